@@ -56,6 +56,8 @@ func (m *Master) scheduleLocked() {
 			taskOf(a.Task).failUnscheduled(tasks.Refused, text)
 		case schedule.GiveUp:
 			taskOf(a.Task).giveUp(w)
+		case schedule.AllBarred:
+			taskOf(a.Task).run.retrySetupLocked()
 		case schedule.Limit:
 			m.cfg.log().Warn("tasks: worker fails what others can run",
 				"worker", w.Info.Name, logs.Quoted("program", a.Program), logs.Quoted("cause", a.Text))

@@ -32,6 +32,9 @@ type runEnvironment struct {
 	failures   map[string]*setupFailure // by id of a worker
 	setupTimes map[string]time.Duration // likewise: its longest preparation of the setup and the image
 
+	logs    setupLogs
+	retries setupRetries
+
 	// These have the last lines of outputs of failures.
 	shownOutputs  map[string]bool // followers have got it
 	storedOutputs map[string]bool // a task has it
@@ -199,10 +202,15 @@ func (a *attempt) timeoutRuns() bool {
 	return a.preparation() == nil && (a.prepared || !a.t.Class.HasEnvironment())
 }
 
-// preparationText describes the preparation of a, which has one, as in "n2 sets up, 40 s".
+// preparationText describes the preparation of a, which has one, as in "n2 sets up, 40 s: its last line".
 func (a *attempt) preparationText() string {
 	p := a.preparation()
-	return fmt.Sprintf("%s %s, %d s", a.worker().Info.Name, p.step, time.Since(p.since)/time.Second)
+	text := fmt.Sprintf("%s %s, %d s", a.worker().Info.Name, p.step, time.Since(p.since)/time.Second)
+
+	if line := a.t.run.extra.environment.logs.lastLineOn(p.link); line != "" {
+		return text + ": " + line
+	}
+	return text
 }
 
 // preparationsLocked returns how many tasks of r have been prepared for at least minAge, and describes the oldest

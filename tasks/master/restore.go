@@ -66,6 +66,8 @@ func (m *Master) restoreLocked() error {
 	if err := rs.restoreRuns(); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
+	rs.restoreSetupLogs()
+
 	if len(rs.unreadable) == 0 {
 		rs.removeOrphans()
 		rs.removeOrphanedCheckpoints()

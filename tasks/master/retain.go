@@ -176,6 +176,8 @@ func (r *Run) retainIfEndedLocked() {
 		return
 	}
 
+	r.saveSetupLogsLocked()
+
 	var e *retainedItem
 	now := max(1, m.cfg.Clock.Now())
 	if b != nil {
@@ -392,6 +394,7 @@ func (s *retention) remove(e *retainedItem) {
 		{Kind: record.KindTotals, ID: e.id},
 		{Kind: record.KindFetched, ID: e.id},
 		{Kind: record.KindChange, ID: e.id},
+		{Kind: record.KindSetupLogs, ID: e.id},
 	}
 	for _, id := range e.tasks {
 		gone = record.AppendEndRemoval(gone, id)

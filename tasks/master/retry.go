@@ -161,13 +161,17 @@ func (a *attempt) retryFailed(o *tasks.Outcome) {
 		return
 	}
 
-	first := t.run.Options.RetryWait
-	if first == 0 {
+	if t.run.Options.RetryWait == 0 {
 		t.requeueWithBackoff(int(t.retries) - 1)
 		return
 	}
+	t.requeueAfter(t.run.retryDelayLocked(int(t.retries)))
+}
 
+// retryDelayLocked returns the delay before retry n, from 1.
+func (r *Run) retryDelayLocked(n int) time.Duration {
+	first := r.Options.RetryWait
 	pauses := backoff.Pauses{First: first, Max: max(first, maxRetryBackoff)}
-	rest := pauses.Nth(int(t.retries))
-	t.requeueAfter(rest + time.Duration(m.sched.Random.Int64N(int64(rest)/4+1)))
+	rest := pauses.Nth(n)
+	return rest + time.Duration(r.m.sched.Random.Int64N(int64(rest)/4+1))
 }

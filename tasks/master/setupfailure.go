@@ -16,7 +16,7 @@ import (
 // This file handles workers that lack something which all tasks of a run need:
 //
 //   - A worker whose setup has failed, or that cannot reach the repository of a batch, gets no more tasks of the run.
-//     If no worker is left, the remaining tasks end without an attempt.
+//     If no worker and no retry (setupretry.go) is left, the remaining tasks end without an attempt.
 //   - A worker that lacks a program of a batch gets no more of its tasks while another may do better.
 
 const (
@@ -77,19 +77,34 @@ func lacksProgram(o *tasks.Outcome) bool {
 }
 
 // handleSetupFailure moves the task to another worker, since that of a could not prepare it. That counts neither as an
-// attempt nor as a retry. It ends the task if no worker is left.
+// attempt nor as a retry. It ends the task if no worker and no retry is left. A task for one worker uses its own retries.
 func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 	t := a.t
 	r := t.run
 	m := r.m
 	t.starts = max(t.starts, 1)
-	if t.Bound != nil {
+
+	switch {
+	case t.Bound != nil && t.mayRetry(o) && !a.hasRivals():
+		a.retryFailed(o)
+		return
+	case t.Bound != nil:
 		a.endTask(tasks.StateFailed, o)
+		return
+	case a.precedesSetupRetry():
+		a.requeueUnprepared(o)
 		return
 	}
 
 	failure := a.noteSetupFailure(o)
 	m.sched.Bar(a.seat)
+
+	if r.mayRetrySetupLocked() {
+		m.sched.ReportIfBarred(&r.Group)
+		a.noticeSetupFailure(failure)
+		a.requeueUnprepared(o)
+		return
+	}
 
 	preparing, _ := r.preparationsLocked(0)
 	awaitsOutput := len(failure.output) == 0 && preparing > 0
@@ -110,7 +125,13 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 		t.endWithSetupFailure(*o, failure)
 		return
 	}
+	a.requeueUnprepared(o)
+}
 
+// requeueUnprepared closes a, which does not count, and queues its task.
+func (a *attempt) requeueUnprepared(o *tasks.Outcome) {
+	t := a.t
+	m := t.run.m
 	m.stats.Moved++
 	a.addPast(o)
 	t.starts--

@@ -86,7 +86,7 @@ func TestRunEndsIfAllSetupsFail(t *testing.T) {
 		b.add("w3", nil) // it does not match
 
 		start := time.Now()
-		got := b.followSetups(5000, "make", func(o *tasks.Options) { o.Retry = 2 })
+		got := b.followSetups(5000, "make")
 
 		if took, tried := time.Since(start), one.attempts.Load()+two.attempts.Load(); took > time.Second || tried != 4 {
 			t.Errorf("the run took %v and %d attempts, want less than 1s and one for each slot", took, tried)
@@ -185,7 +185,7 @@ func TestSingleTaskTriesEachWorkersSetupOnce(t *testing.T) {
 		b.addWithSetups("w1", one.run)
 		b.addWithSetups("w2", two.run)
 
-		r := b.wait(b.submit(withSetup("make", tasks.Any(), func(o *tasks.Options) { o.Retry = 3 })))[0]
+		r := b.wait(b.submit(withSetup("make", tasks.Any())))[0]
 
 		if r.Code != tasks.SetupFailed || !strings.Contains(r.Text, "w1, w2") || string(r.Stderr) != brokenOutput || r.Attempt != 2 {
 			t.Errorf("the task ended with %v, %q, %q in attempt %d", r.Code, r.Text, r.Stderr, r.Attempt)
@@ -199,7 +199,7 @@ func TestEachHostReportsItsOwnSetupFailure(t *testing.T) {
 		b.addWithSetups("w1", broken.run)
 		b.addWithSetups("w2", prepareAndRun(0, time.Second))
 
-		rs := b.wait(b.submit(withSetup("make", tasks.All(), func(o *tasks.Options) { o.Retry = 3 })))
+		rs := b.wait(b.submit(withSetup("make", tasks.All())))
 
 		if r := rs[0]; r.Code != tasks.SetupFailed || r.Text != brokenText || string(r.Stderr) != brokenOutput || r.Attempt != 1 {
 			t.Errorf("the task of w1 ended with %v, %q, %q in attempt %d", r.Code, r.Text, r.Stderr, r.Attempt)

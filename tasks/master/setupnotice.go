@@ -15,8 +15,10 @@ import (
 const maxSetupLines = 100
 
 // lastLine returns the last line of the output that is not blank.
-func (f *setupFailure) lastLine() string {
-	text := bytes.TrimSpace(f.output)
+func (f *setupFailure) lastLine() string { return lastLineOf(f.output) }
+
+func lastLineOf(output []byte) string {
+	text := bytes.TrimSpace(output)
 	return string(text[bytes.LastIndexAny(text, "\r\n")+1:])
 }
 

@@ -70,7 +70,7 @@ func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 		return &tasks.Wait{Code: tasks.WaitDisk}
 	case t.isHeld():
 		return &tasks.Wait{Code: tasks.WaitTurn}
-	case t.backingOff:
+	case t.backingOff, w == nil && t.run.awaitsSetupRetryLocked():
 		return &tasks.Wait{Code: tasks.WaitRetryDelay}
 	case w == nil && m.held != "":
 		return &tasks.Wait{Code: tasks.WaitAgent, Detail: m.held}

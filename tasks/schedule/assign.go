@@ -348,6 +348,7 @@ func (s *Scheduler) front(c *Class) func(func(*Task) bool) {
 // place assigns the first queued task of c for which a worker has room.
 func (s *Scheduler) place(c *Class) {
 	for t := range s.front(c) {
+		s.reportBarred(t)
 		if s.givesUp(t) {
 			s.dequeue(t)
 			s.act(Action{Kind: GiveUp, Task: t, Worker: s.Barred(t)[0]})

@@ -20,6 +20,7 @@ type bar struct {
 type bars struct {
 	byWorker map[string]bar // by id
 	givesUp  bool           // see GiveUpIfBarred
+	reports  bool           // see ReportIfBarred
 }
 
 // barsOf returns the bars of t's run, or nil if it has none.
@@ -113,6 +114,22 @@ func (s *Scheduler) GiveUpIfBarred(g *Group) {
 	if bs := s.bars[g]; bs != nil && !bs.givesUp {
 		bs.givesUp = true
 		s.wakeClasses()
+	}
+}
+
+// ReportIfBarred asks for one action AllBarred, as soon as only barred workers are left for a queued task of a run.
+func (s *Scheduler) ReportIfBarred(g *Group) {
+	if bs := s.bars[g]; bs != nil && !bs.reports {
+		bs.reports = true
+		s.wakeClasses()
+	}
+}
+
+// reportBarred answers ReportIfBarred if that is due for the queued task t.
+func (s *Scheduler) reportBarred(t *Task) {
+	if bs := s.barsOf(t); bs != nil && bs.reports && s.OnlyBarredLeft(t) {
+		bs.reports = false
+		s.act(Action{Kind: AllBarred, Task: t, Worker: s.Barred(t)[0]})
 	}
 }
 

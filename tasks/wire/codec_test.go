@@ -306,6 +306,7 @@ func goldenFrames() (names []string, frames [][]byte) {
 		{"fault", appendKeyed(nil, typeFault, k, byte(tasks.FaultStart))},
 		{"cause", appendCause(nil, k, &tasks.Cause{Code: tasks.CauseNoProgram, Program: "x", Image: "a:1", SetupWarning: "w"})},
 		{"preparing", appendPreparing(nil, k, Preparation{Step: "sets up", Age: 40 * time.Second})},
+		{"setup log", appendSetupLog(nil, k, tasks.SetupLog{ID: 7, State: tasks.SetupStateDone, Offset: 9, Output: []byte("ok")})},
 		{"phase", appendPhase(nil, k, testProspect)},
 		{"move", appendMove(nil, k)},
 		{"checkpoint", appendKeyed(nil, typeCheckpoint, k, appendCheckpointCopy(nil, testCopy)...)},

@@ -84,6 +84,7 @@ const (
 	typeDropped   frameType = 46
 	typeHolders   frameType = 48
 	typeCause     frameType = 50
+	typeSetupLog  frameType = 53
 
 	// About the cache of a worker: the inventory from a worker, the others from a master.
 	typeAskInventory frameType = 51

@@ -212,6 +212,8 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		}
 	case typePreparing:
 		return l.handlePreparing(b, to)
+	case typeSetupLog:
+		return l.handleSetupLog(b, to)
 	case typeDropped:
 		return l.handleDropped(b, to)
 	case typeInventory:

@@ -55,6 +55,7 @@ var frameTypes = [256]struct {
 	typeState:     {right: Work},
 	typeFault:     {Work, keyBytes + 1},
 	typePreparing: {right: Work},
+	typeSetupLog:  {right: Work},
 	typeDropped:   {Work, droppedBytes},
 	typeHolders:   {right: Work},
 	typeCause:     {right: Work},

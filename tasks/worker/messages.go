@@ -279,6 +279,7 @@ func (w *Worker) resumeLocked(a *attempt, l *wire.Link, h wire.Held) {
 	a.link = l
 	a.stopExpiry()
 	a.sendAgeLocked(l) // before any output
+	a.resumeFeedsLocked()
 	a.out.Load().resume(l, h.Received, h.Taken)
 	a.checkpoints.sendProblemLocked()
 	a.checkpoints.sendLocked()

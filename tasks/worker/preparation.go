@@ -21,6 +21,7 @@ type preparation struct {
 	since   time.Time   // when the steps began or, without a step, when the preparation ended; zero: it has not begun
 	timer   *time.Timer // stops the attempt after the timeout; nil while the clock is halted
 
+	feeds       []*setupFeed    // of the setups for which it has waited
 	hasReported bool            // the runner has called report
 	finished    bool            // the runner has returned
 	received    map[string]bool // by hash: the downloads, which the runner may have moved out of the cache

@@ -131,11 +131,7 @@ var ended error = &tasks.StopError{Reason: tasks.StopSuperfluous}
 func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 	defer a.ctx.stop(ended)
 
-	timeout := a.timeout
-	if limit := w.cfg.MaxRun; limit > 0 && (timeout <= 0 || timeout > limit) {
-		timeout = limit
-	}
-
+	timeout := w.withinMaxRun(a.timeout)
 	started := time.Now()
 	if a.mayNeedPreparation() {
 		o := w.runPrepared(a, forRunner, timeout)
@@ -153,6 +149,14 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 	o := w.callWithBudget(&a.ctx, a, forRunner, timeout)
 	o.Started = cmp.Or(o.Started, started)
 	return w.finish(a, &o)
+}
+
+// withinMaxRun applies Config.MaxRun to a time limit. 0 is no limit.
+func (w *Worker) withinMaxRun(timeout time.Duration) time.Duration {
+	if limit := w.cfg.MaxRun; limit > 0 && (timeout <= 0 || timeout > limit) {
+		return limit
+	}
+	return timeout
 }
 
 // callRunner fills at, and calls the runner of the task's kind with it. The runners are below tasks/runner, and an agent
@@ -184,6 +188,10 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 	if p := a.preparation; p != nil && a.hasEnvironment() {
 		at.Preparing = p.report
 		at.Entering = p.enter
+		at.WatchSetup = p.watchSetup
+	}
+	if s := a.task.Setup; s != nil && s.Timeout > 0 {
+		at.SetupTimeout = w.withinMaxRun(s.Timeout)
 	}
 
 	if a.checkpoints != nil {

@@ -188,6 +188,8 @@ type Worker struct {
 	resources resources
 	reported  int // the last argument of Config.Busy
 
+	setupFeeds map[feedKey]*setupFeed // those for which attempts wait
+
 	holdersTimer   *time.Timer // see reportHolders; nil: no attempt has waited lately
 	reconnectTimer *time.Timer // see reconnect; nil: it is not planned
 
@@ -204,10 +206,11 @@ type Worker struct {
 // New returns a Worker with the outcomes of its journal. It starts nothing.
 func New(cfg Config) (*Worker, error) {
 	w := &Worker{
-		cfg:      cfg,
-		attempts: map[wire.Key]*attempt{},
-		handover: make(chan *attempt),
-		quit:     make(chan struct{}),
+		cfg:        cfg,
+		attempts:   map[wire.Key]*attempt{},
+		setupFeeds: map[feedKey]*setupFeed{},
+		handover:   make(chan *attempt),
+		quit:       make(chan struct{}),
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.changed.L = &w.mu

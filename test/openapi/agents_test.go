@@ -251,6 +251,10 @@ func (r *tour) files() {
 	saved := ask[[]schema.TaskStatus](r, "GET /v1/runs/"+saving+"/checkpoints", "")[0]
 	r.ok("GET /v1/tasks/"+saved.ID.String()+"/files/"+saved.Checkpoint.Blob, "")
 
+	prepared := r.submit(`{"task":{"kind":"command","argv":["true"],"setup":"echo ready"}}`)
+	r.ok("GET /v1/runs/"+prepared+"/events", "")
+	r.ok("GET /v1/runs/"+prepared+"/setups", "")
+
 	r.ok("PUT /v1/streams/"+strings.Repeat("a", 64), "input")
 
 	layer := ask[schema.Blob](r, "PUT /v1/layers", "layer").Blob

@@ -175,6 +175,7 @@ func (h *handler) owned() []route {
 		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{schema.JobParameter, schema.FetchedParameter}},
 		{"GET", "/v1/runs/{id}", owner(h.run), []string{schema.JobParameter}},
 		{"GET", "/v1/runs/{id}/checkpoints", owner(h.checkpoints), nil},
+		{"GET", "/v1/runs/{id}/setups", owner(h.setupLogs), nil},
 		{"GET", "/v1/runs/{id}/events", owner(h.runEvents), []string{"follow", "output", schema.AttemptParameter, schema.JobParameter}},
 	}
 }

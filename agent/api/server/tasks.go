@@ -58,6 +58,11 @@ func (h *handler) checkpoints(w http.ResponseWriter, r *http.Request, id tasks.I
 	return answer(w, list, err)
 }
 
+func (h *handler) setupLogs(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	logs, err := h.jobs.SetupLogs(r.Context(), id)
+	return answer(w, logs, err)
+}
+
 func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	var req schema.CancelRequest
 	if err := h.decodeOptional(w, r, &req); err != nil {

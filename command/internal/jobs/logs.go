@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -27,7 +28,7 @@ type LogsOptions struct {
 	cmdutil.Common
 	follow   bool
 	attempt  uint32 // 0: the attempt that counts, or the newest
-	Stream   string // stdout, stderr or both
+	Stream   string // stdout, stderr, both or setup
 	noPrefix bool
 }
 
@@ -35,7 +36,7 @@ func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 	o.Stream = "both"
 	f.Bool(&o.follow, "f", "continue with new output until the tasks end")
 	f.Add(cmdflag.FuncValue(o.setAttempt), "attempt", "print the output of attempt `N`, which may be an earlier one; of a run, that of each task with such an attempt")
-	f.Choice(&o.Stream, "stream", "print only one stream, or both: `stdout|stderr|both`")
+	f.Choice(&o.Stream, "stream", "print only one stream, both, or the output of the setups: `stdout|stderr|both|setup`")
 	f.Bool(&o.noPrefix, "no-prefix", "print no names before the lines of several tasks")
 	o.Common.Define(f)
 
@@ -45,6 +46,9 @@ func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 		}
 		if o.follow && o.attempt > 0 {
 			return errors.New("-f and -attempt exclude each other; -f follows a task through its attempts")
+		}
+		if o.Stream == setupStream && o.attempt > 0 {
+			return errors.New("-stream setup and -attempt exclude each other; the attempts on a worker share its setup")
 		}
 		return CheckIDs(operands)
 	}
@@ -58,6 +62,10 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	id, err := FindID(ctx, cl, operands[0])
 	if err != nil {
 		return 0, err
+	}
+
+	if o.Stream == setupStream {
+		return cmdutil.ExitOK, printSetups(ctx, e, cl, o, id)
 	}
 
 	open := o.opener(cl)
@@ -93,17 +101,25 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	a := follow.StartReading(next, func() error { cancel(); return nil })
 	defer a.Close()
 
+	setups := newSetupPrinter(cl, o, id, l.Out)
+	stopSetups := sync.OnceFunc(setups.accompany(ctx))
+	defer stopSetups()
+
 	advice := attemptAdvice{restarted: map[int]bool{}}
 	event := func(e *api.StreamEvent) {
+		setups.mu.Lock()
+		defer setups.mu.Unlock()
+
 		advice.event(e)
 		l.Event(e)
 	}
 	end := func() {
+		stopSetups()
 		l.Printer.End()
 		advice.say(o, l.Out)
 	}
 
-	err = a.PrintAll(event, end, l.Out.Flush)
+	err = a.PrintAll(event, end, setups.flush)
 	switch {
 	case err != nil || errors.Is(a.Broken, io.EOF):
 		return cmdutil.ExitOK, err

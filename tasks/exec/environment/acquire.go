@@ -1,9 +1,11 @@
 package environment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/dircache"
@@ -16,15 +18,18 @@ func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entr
 		return nil, err
 	}
 
+	r.log = newSetupLog()
 	hold, err := c.dirs.Acquire(ctx, &dircache.Request{
 		Key:       key,
 		Label:     r.label(),
 		Exclusive: !r.shared,
 		IsStale:   r.hasLostInterpreter,
 		Build:     func(ctx context.Context, shared *dircache.Build) error { return c.build(ctx, shared, r) },
-		Timeout:   a.Timeout,
+		Timeout:   r.attempt.Timeout,
 		Retries:   r.maySucceedAfter,
 		Report:    a.Preparing,
+		Shared:    r.log,
+		Join:      func(log any) func() { return log.(*setupLog).showTo(a) },
 		Kill:      a.Kill,
 	})
 	if err != nil {
@@ -32,6 +37,9 @@ func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entr
 	}
 	return &entry{layout: layout(hold.Dir()), hold: hold}, nil
 }
+
+// setupTimeout returns the time limit of the setup of an attempt. 0: none.
+func setupTimeout(a *tasks.Attempt) time.Duration { return cmp.Or(a.SetupTimeout, a.Timeout) }
 
 // maySucceedAfter reports whether r deserves a build of its own after that of another attempt has failed.
 func (r *recipe) maySucceedAfter(err error, starterLeft bool) bool {
@@ -55,7 +63,7 @@ func explain(a *tasks.Attempt, err error) error {
 		failed.showOutput(a)
 		return failed.error
 	case errors.Is(err, dircache.ErrTimeout):
-		return timedOut(a.Timeout, "")
+		return timedOut(setupTimeout(a), "")
 	case dircache.IsFull(err):
 		return errDiskFull
 	}

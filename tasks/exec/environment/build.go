@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/scagent/scagent/tasks"
@@ -12,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/mask"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
@@ -23,16 +25,19 @@ type build struct {
 	recipe  *recipe
 	attempt tasks.Attempt // of the recipe, with the streams of the build
 	output  tail
+	streams *mask.Writer // writes to output and to the log of the recipe
 }
 
 // build makes the files of an entry.
 func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) error {
 	b := &build{entry: layout(shared.Dir()), recipe: r, attempt: r.attempt}
-	b.attempt.Stdout = &b.output
-	b.attempt.Stderr = &b.output
+	b.streams = mask.NewWriter(io.MultiWriter(&b.output, r.log), r.attempt.Task.SecretEnv)
+	b.attempt.Stdout = b.streams
+	b.attempt.Stderr = b.streams
 	b.attempt.Kill = shared.Killed()
 	b.attempt.Preparing = shared.SetStep
 
+	r.log.setState(tasks.SetupStateRunning)
 	shared.SetStep(cmp.Or(r.source.Step, stepSetup))
 	err := c.prepare(ctx, b)
 	if err == nil {
@@ -48,6 +53,8 @@ func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) er
 	if c.metFullDisk(ctx, err) {
 		err = errDiskFull
 	}
+
+	r.log.setState(stateAfter(ctx, err))
 	if err != nil {
 		return &buildError{error: err, secrets: r.attempt.Task.SecretEnv, output: b.output.bytes()}
 	}
@@ -155,7 +162,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		}
 
 		s.Limits.Output = 0 // the build keeps only the end
-		return e.recordProducts(d, func() error { return resultOf(c.runProgram(ctx, &b.attempt, s), &b.output, img, s.Env) })
+		return e.recordProducts(d, func() error { return resultOf(c.runProgram(ctx, b, s), &b.output, img, s.Env) })
 	})
 }
 
@@ -173,9 +180,11 @@ func runStep(ctx context.Context, work *workdir.Config, a *tasks.Attempt, view w
 	return err
 }
 
-func (c *Cache) runProgram(ctx context.Context, a *tasks.Attempt, s *process.Spec) tasks.Outcome {
+func (c *Cache) runProgram(ctx context.Context, b *build, s *process.Spec) tasks.Outcome {
+	defer b.streams.Flush()
+
 	if c.cfg.RunProgram != nil {
-		return c.cfg.RunProgram(ctx, a, s)
+		return c.cfg.RunProgram(ctx, &b.attempt, s)
 	}
 
 	ex, err := process.Run(ctx, s)

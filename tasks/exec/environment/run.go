@@ -46,6 +46,8 @@ type recipe struct {
 	// attempt runs the setup. Its task has the line, the variables and the inputs of the setup.
 	attempt tasks.Attempt
 
+	log *setupLog // of its build
+
 	image  *image          // nil: the host
 	work   *workdir.Config // of the setup and the tasks
 	shared bool            // attempts use the entry through overlays, so any number at the same time
@@ -234,5 +236,6 @@ func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 	r := &recipe{source: source, attempt: own}
 	r.attempt.Task = setup
 	r.attempt.Stdin = nil
+	r.attempt.Timeout = setupTimeout(a)
 	return &own, r
 }

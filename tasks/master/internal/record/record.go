@@ -54,6 +54,7 @@ const (
 	KindPastOutputs journal.Kind = 15 // by task: see PastOutput
 
 	KindConsumers journal.Kind = 20 // by first run of a job: the ids of the jobs of other nodes that take its files
+	KindSetupLogs journal.Kind = 21 // by run: a list of tasks.SetupLog
 )
 
 // Version is the first byte of each record. The struct follows in msgpack; fields may be added.

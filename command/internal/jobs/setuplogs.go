@@ -1,0 +1,195 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+const (
+	// setupStream is the value of -stream that selects the output of setups.
+	setupStream = "setup"
+	// setupInterval is the time between two requests of logs -f for that output.
+	setupInterval = time.Second
+)
+
+// setupPrinter prints the output of the setups of a job. With -stream setup it prints all to standard output. Otherwise it
+// prints unfinished ones to standard error: the tasks report a failure, and a success is of little interest.
+type setupPrinter struct {
+	client  *client.Client
+	options *LogsOptions
+	id      tasks.ID
+
+	mu     sync.Mutex // guards the fields below; the printer of the tasks shares out
+	out    *follow.Streams
+	setups map[setupKey]printedSetup
+}
+
+type setupKey struct {
+	worker string
+	id     uint32
+}
+
+// printedSetup has offsets in the output of a setup, and its last state.
+type printedSetup struct {
+	printed, seen int64
+	state         tasks.SetupState
+}
+
+func newSetupPrinter(cl *client.Client, o *LogsOptions, id tasks.ID, out *follow.Streams) *setupPrinter {
+	return &setupPrinter{client: cl, options: o, id: id, out: out, setups: map[setupKey]printedSetup{}}
+}
+
+// printSetups is logs -stream setup.
+func printSetups(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOptions, id tasks.ID) error {
+	id, err := lastRunOf(ctx, e, cl, id)
+	if err != nil {
+		return err
+	}
+
+	p := newSetupPrinter(cl, o, id, follow.NewStreams(e))
+	err = p.printNew(ctx)
+	if err == nil && o.follow {
+		err = p.follow(ctx)
+	}
+
+	if cmdutil.LacksRoute(err) {
+		return cmdutil.OldAgentError{What: "-stream setup", Forwarded: true}
+	}
+	if err == nil && len(p.setups) == 0 {
+		e.Inform("%s has no output of a setup; a worker that reuses a setup leaves its output with the earlier job", id.Short())
+	}
+	return err
+}
+
+// accompany prints unfinished setups beside the output of tasks, until stop is called. It ignores errors: an older agent
+// has no such output, and the stream of the tasks reports all others.
+func (p *setupPrinter) accompany(ctx context.Context) (stop func()) {
+	if o := p.options; o.JSON || o.attempt > 0 || o.Stream != "both" {
+		return func() {}
+	}
+	if err := p.printNew(ctx); err != nil || !p.options.follow {
+		return func() {}
+	}
+
+	var wg sync.WaitGroup
+	polling, cancel := context.WithCancel(ctx)
+	wg.Go(func() { p.follow(polling) })
+
+	return func() {
+		cancel()
+		wg.Wait()
+		if len(p.setups) > 0 {
+			p.printNew(ctx)
+		}
+	}
+}
+
+// follow prints new output until no more can come. It waits for an agent that restarts.
+func (p *setupPrinter) follow(ctx context.Context) error {
+	answered := time.Now()
+	prepared := true
+	for wake.Wait(ctx, time.After(setupInterval)) {
+		run, err := p.client.Run(ctx, p.id)
+		mayHaveNews := prepared || isPreparing(&run) || setsUpNoMore(&run)
+		if err == nil && mayHaveNews {
+			err = p.printNew(ctx)
+		}
+
+		switch {
+		case err == nil && setsUpNoMore(&run):
+			return nil
+		case err == nil:
+			answered = time.Now()
+			prepared = isPreparing(&run)
+		case !transfer.Restarting(err) || time.Since(answered) > follow.RestartPatience:
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}
+
+func isPreparing(run *api.RunOverview) bool {
+	return run.Preparing > 0 || len(run.Tasks) == 1 && run.Tasks[0].Phase != ""
+}
+
+func setsUpNoMore(run *api.RunOverview) bool {
+	return run.FinishedAt != nil || len(run.Tasks) > 0 && run.Tasks[0].Setup == ""
+}
+
+// printNew prints the output that has come since the last call.
+func (p *setupPrinter) printNew(ctx context.Context) error {
+	logs, err := p.client.SetupLogs(ctx, p.id)
+	if err != nil {
+		return err
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	for _, log := range logs {
+		p.printLocked(log)
+	}
+	return p.out.Flush()
+}
+
+// flush writes the buffered text of both printers.
+func (p *setupPrinter) flush() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.out.Flush()
+}
+
+func (p *setupPrinter) printLocked(log tasks.SetupLog) {
+	key := setupKey{log.Worker, log.ID}
+	before, hasBegun := p.setups[key]
+	hasFinished := log.State == tasks.SetupStateDone || log.State == tasks.SetupStateFailed
+	if hasFinished && !hasBegun && p.options.Stream != setupStream {
+		return
+	}
+
+	// An incomplete line waits while it grows. It may be a prompt, so it does not wait for ever.
+	seen := log.End()
+	log.Skip(before.printed)
+	if p.options.follow && log.State == tasks.SetupStateRunning && seen > before.seen {
+		log.Output = log.Output[:bytes.LastIndexAny(log.Output, "\r\n")+1]
+	}
+	p.setups[key] = printedSetup{printed: max(before.printed, log.End()), seen: seen, state: log.State}
+
+	switch {
+	case !p.options.JSON:
+		p.writeLinesLocked(log, log.Offset-before.printed)
+	case len(log.Output) > 0 || log.State != before.state:
+		json.NewEncoder(p.out.WriterOf(follow.Stdout)).Encode(log) // Flush returns the error
+	}
+}
+
+func (p *setupPrinter) writeLinesLocked(log tasks.SetupLog, missingBytes int64) {
+	prefix := "setup on " + printable.Text(log.Worker) + ": "
+	if missingBytes > 0 {
+		p.out.Note("%s%d bytes are left out", prefix, missingBytes)
+	}
+	if p.options.noPrefix {
+		prefix = ""
+	}
+
+	stream := follow.Stderr
+	if p.options.Stream == setupStream {
+		stream = follow.Stdout
+	}
+	for line := range bytes.Lines(log.Output) {
+		fmt.Fprintf(p.out.WriterOf(stream), "%s%s\n", prefix, bytes.TrimRight(line, "\r\n"))
+	}
+}

@@ -1,0 +1,60 @@
+package environment
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// setupLog has the end of the output of a build, for all attempts that wait for it.
+type setupLog struct {
+	mu  sync.Mutex // guards log
+	log tasks.SetupLog
+}
+
+func newSetupLog() *setupLog {
+	return &setupLog{log: tasks.SetupLog{ID: rand.Uint32(), State: tasks.SetupStateRunning}}
+}
+
+// Write only appends, so the results of read stay valid.
+func (l *setupLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	l.log.Output = append(l.log.Output, p...)
+	l.log.Skip(l.log.End() - tasks.MaxSetupLogBytes)
+	return len(p), nil
+}
+
+func (l *setupLog) read() tasks.SetupLog {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.log
+}
+
+func (l *setupLog) setState(s tasks.SetupState) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.log.State = s
+}
+
+// showTo shows the log to the master of an attempt, until stop is called.
+func (l *setupLog) showTo(a *tasks.Attempt) (stop func()) {
+	if a.WatchSetup == nil {
+		return func() {}
+	}
+	return a.WatchSetup(l.read)
+}
+
+// stateAfter returns the state of a build that has ended with err.
+func stateAfter(ctx context.Context, err error) tasks.SetupState {
+	switch {
+	case err == nil:
+		return tasks.SetupStateDone
+	case ctx.Err() != nil:
+		return tasks.SetupStateStopped
+	}
+	return tasks.SetupStateFailed
+}
