@@ -20,13 +20,17 @@ type simStep string
 const (
 	inputMoves   simStep = "input on its way"
 	inputWaits   simStep = "input prefetched"
+	setupRuns    simStep = "setting up"
 	programRuns  simStep = "running"
 	resultWaits  simStep = "result waiting"
 	resultMoves  simStep = "result on its way"
 	resultStored simStep = "before the ack"
 )
 
-var simSteps = []simStep{inputMoves, inputWaits, programRuns, resultWaits, resultMoves, resultStored}
+var (
+	simFileSteps = []simStep{inputMoves, inputWaits, programRuns, resultWaits, resultMoves, resultStored}
+	simSteps     = append([]simStep{setupRuns}, simFileSteps...)
+)
 
 // simRepair ends a fault.
 type simRepair struct {
@@ -92,6 +96,8 @@ func (w *simWorld) stepOf(s *simSubmitted, worker int, atWorker, atMaster simBlo
 		switch {
 		case s.result.State.Final() || isElsewhere:
 			return ""
+		case s.result.Phase == tasks.PhaseSetup && w.hosts[worker].setups.Load() > 0:
+			return setupRuns
 		case atWorker.has("incoming-" + s.inputs[0].hash):
 			return inputMoves
 		case atWorker.has(s.inputs[0].hash) && busySlots == w.plan.slots:
@@ -211,6 +217,9 @@ func (w *simWorld) kill(i int) (restart func()) {
 	w.must(linkAll(filepath.Join(saved, "blobs"), filepath.Join(state, "blobs")))
 	if i != simMaster {
 		w.must(linkAll(filepath.Join(saved, "work"), filepath.Join(state, "work")))
+	}
+	if _, err := os.Stat(filepath.Join(state, "env")); err == nil {
+		w.must(linkAll(filepath.Join(saved, "env"), filepath.Join(state, "env")))
 	}
 	written, err := os.Stat(w.historyFile(i))
 	w.must(err)

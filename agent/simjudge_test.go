@@ -53,6 +53,8 @@ func (w *simWorld) checkResults() {
 			w.t.Errorf("%v; later it is %s after attempt %d", s, r.State, r.Attempt)
 		}
 
+		w.checkSetupLogs(s)
+
 		mayBeLost := s.atMostOnce && w.countStruck(workerKilled, masterKilled, linkReset, linkCut) > 0
 		maySeemPoison := w.countStruck(workerKilled) >= 3
 		switch {

@@ -24,6 +24,7 @@ type simPlan struct {
 	secured    bool
 	awaitGrace bool // the workers run until unused blobs have expired
 
+	setup  *simSetup // or nil
 	jobs   []simJob
 	tasks  []*simTask // of all jobs
 	faults []simFault
@@ -186,6 +187,7 @@ func drawSimPlan(seed uint64) *simPlan {
 		p.jobs = slices.Insert(p.jobs, 0, simJob{tasks: []*simTask{t}, everywhere: true})
 	}
 	p.drawFaults(d)
+	p.drawSetup(d)
 	return p
 }
 
@@ -258,9 +260,9 @@ func (p *simPlan) drawJobs(d simDice) {
 
 // drawFaults adds up to one fault for each step. Most are over before the other side gives up.
 func (p *simPlan) drawFaults(d simDice) {
-	for _, i := range d.Perm(len(simSteps))[:d.between(2, len(simSteps))] {
+	for _, i := range d.Perm(len(simFileSteps))[:d.between(2, len(simFileSteps))] {
 		f := simFault{
-			simStrike: simStrike{simFaultKinds[d.IntN(len(simFaultKinds))], simSteps[i]},
+			simStrike: simStrike{simFaultKinds[d.IntN(len(simFaultKinds))], simFileSteps[i]},
 			after:     d.millis(0, 3000),
 			lasts:     d.millis(50, 2500),
 		}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
@@ -22,6 +23,7 @@ type simHost struct {
 	world  *simWorld
 	agent  int
 	killed bool
+	setups atomic.Int32 // that run now
 }
 
 // simRun is one run of a program.
@@ -48,8 +50,12 @@ func (r *simRun) outputs(t *simTask) (files [][]byte) {
 	return files
 }
 
-// RunProgram runs the command "work INDEX" for the task of the plan with that index.
+// RunProgram runs the setup, or the command "work INDEX" for the task of the plan with that index.
 func (h *simHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+	if a.Task.Shell == simSetupLine {
+		return h.setUp(ctx, spec)
+	}
+
 	w := h.world
 	index, _ := strconv.Atoi(spec.Argv[1])
 	t := w.plan.tasks[index]
@@ -113,6 +119,9 @@ func (h *simHost) useInputs(t *simTask, spec *process.Spec) {
 	}
 	for i, c := range t.tree {
 		use(simTreeName(i), c)
+	}
+	if setup := h.world.plan.setup; setup != nil {
+		use(simSetupProduct, setup.input)
 	}
 	if t.stdin != nil {
 		got, err := io.ReadAll(spec.Stdin)

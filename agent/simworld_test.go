@@ -52,6 +52,8 @@ type simWorld struct {
 	hosts     []*simHost  // the latest start of each agent, by its number
 	struck    []simStrike // the faults so far
 
+	triedSetup sync.Map // by number of a worker: a setup has run to its end; programs own it
+
 	// mu guards the fields below, simHost.killed and the fields of each simRun.
 	mu   sync.Mutex
 	runs []*simRun
@@ -217,6 +219,9 @@ func (w *simWorld) submit(job simJob) {
 	if job.atMostOnce {
 		options.Attempts = 1
 	}
+	if setup := w.plan.setup; setup != nil && setup.failsOnce {
+		options.Retry = 2
+	}
 
 	// The client withdraws its uploads, so that only the holds of the tasks keep them.
 	var uploads []string
@@ -275,6 +280,10 @@ func (w *simWorld) command(t *simTask, upload func([]byte) tasks.Content) tasks.
 	if t.tree != nil {
 		packed := upload(w.pack(t.tree))
 		command.Tree = &packed
+	}
+	if setup := w.plan.setup; setup != nil {
+		input := tasks.Input{Name: simSetupInput, Content: upload(setup.input.data)}
+		command.Setup = &tasks.Setup{Line: simSetupLine, Apart: true, Inputs: []tasks.Input{input}}
 	}
 	return command
 }
