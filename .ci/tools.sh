@@ -74,7 +74,7 @@ install_tools() {
 }
 
 # install_from_conda PROGRAM puts a program of conda-forge into the PATH, if the machine has micromamba.
-# Otherwise the caller builds the program with Go, which takes much longer.
+# Otherwise the caller builds the program with Go, which takes much longer, or skips its test.
 install_from_conda() {
   local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/$1
   if command -v "$1" >/dev/null || ! command -v micromamba >/dev/null; then
