@@ -2,7 +2,6 @@ package image
 
 import (
 	"context"
-	"errors"
 	"io"
 	"slices"
 
@@ -13,8 +12,6 @@ import (
 
 // indexFile lists the images of an OCI layout.
 const indexFile = "index.json"
-
-var errSeveralImages = errors.New("it contains several images for one platform; save only the one that the task needs")
 
 // layout is an OCI image layout. docker save writes one since Docker 25.
 type layout struct{ files }
@@ -31,14 +28,10 @@ func (l *layout) describe(ctx context.Context, platforms []string) (*tasks.Image
 		return nil, errNoImage
 	}
 
-	entries := distinct(index.Manifests)
-	if len(entries) == 1 {
-		digest = entries[0].Digest.String()
-	}
-
-	// Entries may be the platforms of one image, or several images.
+	// Entries may be the platforms of one image, several images, or artifacts.
 	all := selection{wanted: platforms}
-	for _, entry := range entries {
+	var images []v1.Hash
+	for _, entry := range distinct(index.Manifests) {
 		one := selection{wanted: platforms}
 		if err := one.walk(ctx, l, &manifest{Manifests: []v1.Descriptor{entry}}, 0); err != nil {
 			return nil, err
@@ -46,6 +39,13 @@ func (l *layout) describe(ctx context.Context, platforms []string) (*tasks.Image
 		if err := all.merge(&one); err != nil {
 			return nil, err
 		}
+		if len(one.offered) > 0 {
+			images = append(images, entry.Digest)
+		}
+	}
+
+	if len(images) == 1 {
+		digest = images[0].String()
 	}
 	return all.image(digest)
 }
@@ -58,21 +58,6 @@ func distinct(entries []v1.Descriptor) (unique []v1.Descriptor) {
 		}
 	}
 	return unique
-}
-
-// merge adds what was found in another image of the same file.
-func (s *selection) merge(other *selection) error {
-	for _, platform := range other.offered {
-		s.offer(platform)
-	}
-
-	for _, variant := range other.variants {
-		if !s.lacks(variant.Platform) {
-			return errSeveralImages
-		}
-		s.variants = append(s.variants, variant)
-	}
-	return nil
 }
 
 func blobPath(hash string) string { return "blobs/sha256/" + hash }

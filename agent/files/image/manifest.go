@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -14,7 +15,6 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -50,12 +50,31 @@ type manifest struct {
 	Manifests     []v1.Descriptor `json:"manifests"`
 	Config        *v1.Descriptor  `json:"config"`
 	Layers        []v1.Descriptor `json:"layers"`
+	ArtifactType  string          `json:"artifactType"`
+
+	level string // of the processor, as an index lists it
 }
+
+// artifactType returns the type of a signature, an SBOM or the like. It returns "" for an image. m has a Config.
+func (m *manifest) artifactType() string {
+	if !m.Config.MediaType.IsConfig() {
+		return cmp.Or(m.ArtifactType, string(m.Config.MediaType), "unknown")
+	}
+
+	// cosign and BuildKit give their artifacts the configuration of an image.
+	if len(m.Layers) > 0 && !slices.ContainsFunc(m.Layers, isTar) {
+		return string(m.Layers[0].MediaType)
+	}
+	return ""
+}
+
+func isTar(layer v1.Descriptor) bool { return strings.Contains(string(layer.MediaType), ".tar") }
 
 // configuration has the parts of an image's configuration that count here.
 type configuration struct {
 	OS           string `json:"os"`
 	Architecture string `json:"architecture"`
+	Variant      string `json:"variant"`
 	Config       struct {
 		Env        []string `json:"Env"`
 		Entrypoint []string `json:"Entrypoint"`
@@ -70,57 +89,6 @@ type configuration struct {
 
 func (c *configuration) platform() string { return c.OS + "/" + c.Architecture }
 
-// selection collects the variants of an image for some platforms.
-type selection struct {
-	wanted   []string
-	offered  []string // the platforms of the image, as far as they were seen
-	variants []tasks.ImageVariant
-}
-
-// offer notes a platform of the image, and reports whether a variant for it is still wanted.
-func (s *selection) offer(platform string) bool {
-	if platform != noPlatform && !slices.Contains(s.offered, platform) {
-		s.offered = append(s.offered, platform)
-	}
-	return s.lacks(platform)
-}
-
-func (s *selection) lacks(platform string) bool {
-	isFound := slices.ContainsFunc(s.variants, func(v tasks.ImageVariant) bool { return v.Platform == platform })
-	return !isFound && slices.Contains(s.wanted, platform)
-}
-
-// add adds the variant with a configuration and layers.
-func (s *selection) add(config *configuration, layers []tasks.Content) error {
-	if len(layers) == 0 || len(layers) > tasks.MaxLayers {
-		return fmt.Errorf("it has %d layers; want 1 to %d", len(layers), tasks.MaxLayers)
-	}
-
-	s.variants = append(s.variants, tasks.ImageVariant{
-		Platform:   config.platform(),
-		Env:        config.Config.Env,
-		Layers:     layers,
-		Entrypoint: config.Config.Entrypoint,
-		Cmd:        config.Config.Cmd,
-		WorkDir:    config.Config.WorkingDir,
-		User:       config.Config.User,
-	})
-	return nil
-}
-
-// image returns the image with the variants that were found.
-func (s *selection) image(digest string) (*tasks.Image, error) {
-	if len(s.offered) == 0 {
-		return nil, errors.New("it contains no image for any platform")
-	}
-	if len(s.variants) == 0 {
-		return nil, &schema.PlatformError{Offered: s.offered, Wanted: s.wanted}
-	}
-
-	slices.SortFunc(s.variants, func(a, b tasks.ImageVariant) int { return strings.Compare(a.Platform, b.Platform) })
-	return &tasks.Image{Digest: digest, Variants: s.variants}, nil
-}
-
 // walk adds the variants below a manifest or an index.
 func (s *selection) walk(ctx context.Context, from manifests, m *manifest, depth int) error {
 	switch {
@@ -132,17 +100,17 @@ func (s *selection) walk(ctx context.Context, from manifests, m *manifest, depth
 		return fmt.Errorf("its indexes are nested more than %d deep", maxIndexDepth)
 	}
 
-	// Of amd64 and amd64/v3, or arm/v6 and arm/v7, the first runs on more processors.
+	// The lowest level comes first, so that the manifests of unused levels are not read.
 	entries := slices.Clone(m.Manifests)
 	slices.SortStableFunc(entries, func(a, b v1.Descriptor) int { return strings.Compare(levelOf(a), levelOf(b)) })
 
 	for _, entry := range entries {
-		if p := entry.Platform; p != nil && !s.lacks(p.OS+"/"+p.Architecture) {
+		if p := entry.Platform; p != nil && !s.lacks(p.OS+"/"+p.Architecture, p.Variant) {
 			s.offerIfPresent(from, entry)
 			continue
 		}
 
-		var child manifest
+		child := manifest{level: levelOf(entry)}
 		err := readDocument(ctx, from.openManifest, entry.Digest, &child)
 		if errors.Is(err, fs.ErrNotExist) { // docker save lists platforms that it has not saved
 			continue
@@ -175,22 +143,26 @@ func levelOf(entry v1.Descriptor) string {
 
 // addManifest adds the variant of a manifest if its platform is wanted.
 func (s *selection) addManifest(ctx context.Context, from manifests, m *manifest) error {
-	if !m.Config.MediaType.IsConfig() {
-		return fmt.Errorf("it is an artifact of type %.80q; want a container image", m.Config.MediaType)
+	if kind := m.artifactType(); kind != "" {
+		s.artifact = kind
+		return nil
 	}
 
 	var config configuration
 	if err := readDocument(ctx, from.openBlob, m.Config.Digest, &config); err != nil {
 		return err
 	}
-	if !s.offer(config.platform()) {
+	config.Variant = cmp.Or(m.level, config.Variant)
+
+	s.offer(config.platform())
+	if !s.lacks(config.platform(), config.Variant) {
 		return nil
 	}
 
 	var layers []tasks.Content
 	for n, layer := range m.Layers {
 		kind := string(layer.MediaType)
-		if !strings.Contains(kind, ".tar") || strings.HasSuffix(kind, "+encrypted") {
+		if !isTar(layer) || strings.HasSuffix(kind, "+encrypted") {
 			return fmt.Errorf("layer %d has the type %.80q; want a tar archive, plain or compressed", n+1, kind)
 		}
 		if layer.Digest.Algorithm != "sha256" || layer.Size <= 0 {

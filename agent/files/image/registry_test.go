@@ -68,6 +68,7 @@ func partsOf(platform, version string) parts {
 	}
 
 	system, architecture, _ := strings.Cut(platform, "/")
+	architecture, _, _ = strings.Cut(architecture, "/") // only the index has the level
 	p.config = jsonOf(object{"os": system, "architecture": architecture, "config": object{"Env": []string{"FOR=" + platform}}, "rootfs": object{"diff_ids": diffIDs}})
 	p.manifest = jsonOf(object{"schemaVersion": 2, "config": descriptor("application/vnd.oci.image.config.v1+json", p.config), "layers": layers})
 	return p
@@ -85,8 +86,9 @@ func indexOf(images ...parts) string {
 	var entries []object
 	for _, p := range images {
 		system, architecture, _ := strings.Cut(p.platform, "/")
+		architecture, level, _ := strings.Cut(architecture, "/")
 		entry := descriptor(manifestType, p.manifest)
-		entry["platform"] = object{"os": system, "architecture": architecture}
+		entry["platform"] = object{"os": system, "architecture": architecture, "variant": level}
 		entries = append(entries, entry)
 	}
 	return jsonOf(object{"schemaVersion": 2, "manifests": entries})
@@ -109,6 +111,7 @@ func withRegistry(t *testing.T, test func(t *testing.T, r *testRegistry)) {
 		t.Setenv(name, t.TempDir())
 	}
 	t.Setenv("REGISTRY_AUTH_FILE", "")
+	t.Setenv("CONTAINERS_REGISTRIES_CONF", "")
 
 	original := http.DefaultTransport
 	defer func() { http.DefaultTransport = original }()

@@ -50,7 +50,8 @@ func (s *saved) describe(_ context.Context, platforms []string) (*tasks.Image, e
 		}
 
 		one := selection{wanted: platforms}
-		if one.offer(config.platform()) {
+		one.offer(config.platform())
+		if one.lacks(config.platform(), config.Variant) {
 			imageID = digest
 			if err := s.addVariant(&one, &config, entry.Layers); err != nil {
 				return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/processor"
 )
 
 // image is the unpacked image of an attempt.
@@ -41,9 +42,9 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 		return nil, &process.Error{Code: tasks.Refused, Text: "this worker runs no images"}
 	}
 
-	variant := a.Task.Image.For(tasks.Platform)
+	variant := processor.VariantOf(a.Task.Image)
 	if variant == nil {
-		return nil, &process.Error{Code: tasks.Refused, Text: fmt.Sprintf("image %s is not for %s", a.Task.Image.Name, tasks.Platform)}
+		return nil, &failure{text: fmt.Sprintf("image %s is not for %s; build it with --platform %[2]s", a.Task.Image.Name, processor.Platform())}
 	}
 	if err := checkCommand(a.Task, variant); err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/processor"
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
@@ -111,7 +112,7 @@ func (k *key) addEnvironment(a *tasks.Attempt) {
 
 func (k *key) addImage(image *tasks.Image) {
 	k.addTexts("image")
-	variant := image.For(tasks.Platform)
+	variant := processor.VariantOf(image)
 	if variant == nil {
 		return
 	}

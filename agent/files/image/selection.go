@@ -1,0 +1,129 @@
+package image
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// arm32 is the platform whose workers choose a level. Its lowest lacks hardware floats, and few packages exist for it.
+const arm32 = "linux/arm"
+
+var errSeveralImages = errors.New("it contains several images for one platform; save only the one that the task needs")
+
+// selection collects the variants of an image for some platforms.
+type selection struct {
+	wanted   []string
+	offered  []string // the platforms of the image, as far as they were seen
+	found    []candidate
+	artifact string // the type of a manifest that was skipped, or ""
+}
+
+// candidate is a variant for one level of a processor.
+type candidate struct {
+	tasks.ImageVariant
+	level string // such as v7, or ""
+}
+
+// levelAboveBase returns "" for the level that all processors of a platform have. Only some tools state it.
+func levelAboveBase(platform, level string) string {
+	switch platform + "/" + level {
+	case "linux/amd64/v1", "linux/arm64/v8":
+		return ""
+	}
+	return level
+}
+
+// offer notes a platform of the image.
+func (s *selection) offer(platform string) {
+	if platform != noPlatform && !slices.Contains(s.offered, platform) {
+		s.offered = append(s.offered, platform)
+	}
+}
+
+// lacks reports whether a variant is still wanted.
+func (s *selection) lacks(platform, level string) bool {
+	level = levelAboveBase(platform, level)
+	for _, c := range s.found {
+		suffices := c.level == level || c.level < level && platform != arm32
+		if c.Platform == platform && suffices {
+			return false
+		}
+	}
+	return slices.Contains(s.wanted, platform)
+}
+
+// add adds the variant with a configuration and layers.
+func (s *selection) add(config *configuration, layers []tasks.Content) error {
+	if len(layers) == 0 || len(layers) > tasks.MaxLayers {
+		return fmt.Errorf("it has %d layers; want 1 to %d", len(layers), tasks.MaxLayers)
+	}
+
+	variant := tasks.ImageVariant{
+		Platform:   config.platform(),
+		Env:        config.Config.Env,
+		Layers:     layers,
+		Entrypoint: config.Config.Entrypoint,
+		Cmd:        config.Config.Cmd,
+		WorkDir:    config.Config.WorkingDir,
+		User:       config.Config.User,
+	}
+	s.found = append(s.found, candidate{variant, levelAboveBase(variant.Platform, config.Variant)})
+	return nil
+}
+
+// merge adds what was found in another entry of the same file. A file may list an index, and also its manifests.
+func (s *selection) merge(other *selection) error {
+	s.artifact = cmp.Or(s.artifact, other.artifact)
+	for _, platform := range other.offered {
+		s.offer(platform)
+	}
+
+	for _, next := range other.found {
+		at := slices.IndexFunc(s.found, func(c candidate) bool { return compareCandidates(c, next) == 0 })
+		if at < 0 {
+			s.found = append(s.found, next)
+		} else if !reflect.DeepEqual(s.found[at], next) {
+			return errSeveralImages
+		}
+	}
+	return nil
+}
+
+func compareCandidates(a, b candidate) int {
+	return cmp.Or(strings.Compare(a.Platform, b.Platform), strings.Compare(a.level, b.level))
+}
+
+// image returns the image with the variants that were found.
+func (s *selection) image(digest string) (*tasks.Image, error) {
+	switch {
+	case len(s.offered) == 0 && s.artifact != "":
+		return nil, fmt.Errorf("it is an artifact of type %.80q; want a container image", s.artifact)
+	case len(s.offered) == 0:
+		return nil, errors.New("it contains no image for any platform")
+	case len(s.found) == 0:
+		return nil, &schema.PlatformError{Offered: s.offered, Wanted: s.wanted}
+	}
+
+	image := &tasks.Image{Digest: digest}
+	slices.SortFunc(s.found, compareCandidates)
+	for _, c := range s.found {
+		// The lowest level stands for the platform, because it runs on the most processors.
+		if image.For(c.Platform) == nil {
+			image.Variants = append(image.Variants, c.ImageVariant)
+		}
+
+		// See tasks/internal/processor.
+		if c.Platform == arm32 && c.level != "" {
+			c.Platform += "/" + c.level
+			image.Variants = append(image.Variants, c.ImageVariant)
+		}
+	}
+	return image, nil
+}

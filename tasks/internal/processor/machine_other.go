@@ -1,0 +1,6 @@
+//go:build !linux || !arm
+
+package processor
+
+// armMachine returns "", because this platform has no levels.
+func armMachine() string { return "" }
