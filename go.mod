@@ -20,6 +20,7 @@ require (
 	github.com/mitchellh/cli v1.1.5
 	github.com/moby/sys/mountinfo v0.7.2
 	github.com/netresearch/go-cron v0.15.1
+	github.com/pelletier/go-toml/v2 v2.4.3
 	github.com/prometheus/client_golang v1.24.1
 	github.com/restic/chunker v0.5.0
 	github.com/shirou/gopsutil/v4 v4.26.8

@@ -26,7 +26,7 @@ func (n Named) Fetch(ctx context.Context, platforms []string, to schema.LayerSto
 }
 
 // Resolve is the value of agent.Config.ResolveImage with which clients of the program's HTTP API can name images too. It
-// uses no credentials and opens no file.
+// uses no credentials and opens no image file.
 func Resolve(ctx context.Context, reference string, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
 	return image.Resolve(ctx, reference, platforms, to)
 }

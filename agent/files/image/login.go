@@ -85,6 +85,14 @@ func podmanFiles() []string {
 	return files
 }
 
+// nameInSettings returns the name of a repository's registry in the files of podman and in certs.d.
+func nameInSettings(repository name.Repository) string {
+	if host := repository.RegistryStr(); host != name.DefaultRegistry {
+		return host
+	}
+	return "docker.io"
+}
+
 // podmanLogin returns the entry of a file for a repository, for one of its namespaces or for its registry.
 func podmanLogin(file string, repository name.Repository) (authn.Authenticator, error) {
 	b, err := os.ReadFile(file)
@@ -99,11 +107,7 @@ func podmanLogin(file string, repository name.Repository) (authn.Authenticator, 
 		return nil, fmt.Errorf("%s: %w", file, text.JSONError(b, err, "the file"))
 	}
 
-	host := repository.RegistryStr()
-	if host == name.DefaultRegistry {
-		host = "docker.io"
-	}
-	for key := host + "/" + repository.RepositoryStr(); key != "."; key = path.Dir(key) {
+	for key := nameInSettings(repository) + "/" + repository.RepositoryStr(); key != "."; key = path.Dir(key) {
 		if login, found := logins.Auths[key]; found {
 			return authn.FromConfig(login), nil
 		}

@@ -2,10 +2,8 @@ package image
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 
@@ -14,6 +12,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
+	"github.com/scagent/scagent/agent/files/image/internal/trust"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -23,11 +22,14 @@ const manifestTypes = string(types.OCIImageIndex + "," + types.DockerManifestLis
 // registry is a repository to which the user is logged in. Its fields are constant.
 type registry struct {
 	reference name.Reference
-	client    *http.Client
-	anonymous bool // the user's credentials must not be used
-	hasLogin  bool // the user has credentials for it
+	client    *http.Client // nil until the login has succeeded
+	anonymous bool         // the user's credentials must not be used
+	hasLogin  bool         // the user has credentials for it
 
 	absentHelper string // see findLogin
+
+	settings    *trust.Settings
+	connections *http.Transport // nil: the caller has another kind of transport
 }
 
 func openRegistry(ctx context.Context, s *Source) (origin, error) {
@@ -43,23 +45,57 @@ func openRegistry(ctx context.Context, s *Source) (origin, error) {
 	}
 	r.hasLogin = login != authn.Anonymous
 
+	r.settings = trust.ThisHost().Read(ctx, r.settingsName(), repository.RepositoryStr())
+	if s.Anonymous {
+		r.settings.DropCredentials()
+	}
+
 	base := s.Transport
 	if base == nil {
 		base = http.DefaultTransport
 	}
+	if standard, ok := base.(*http.Transport); ok {
+		r.connections = trustingTransport(standard, r.settings)
+		base = r.connections
+	}
 
-	scopes := []string{repository.Scope(transport.PullScope)}
-	loggedIn, err := transport.NewWithContext(ctx, repository.Registry, login, patientTransport{base}, scopes)
-	if err != nil {
+	if err := r.logIn(ctx, login, base); err != nil {
+		r.Close()
 		return nil, r.explain(err, "registry; check the name")
 	}
-	r.client = &http.Client{Transport: loggedIn}
 	return r, nil
+}
+
+// logIn sets r.client. The library finds out whether the registry speaks HTTPS, and corrects the scheme of each request.
+func (r *registry) logIn(ctx context.Context, login authn.Authenticator, base http.RoundTripper) error {
+	var options []name.Option
+	if r.settings.Insecure {
+		options = append(options, name.Insecure)
+	}
+	server, err := name.NewRegistry(r.host(), options...)
+	if err != nil {
+		return err
+	}
+
+	scopes := []string{r.reference.Scope(transport.PullScope)}
+	loggedIn, err := transport.NewWithContext(ctx, server, login, patientTransport{base}, scopes)
+	if err != nil {
+		return err
+	}
+	r.client = &http.Client{Transport: loggedIn}
+	return nil
 }
 
 func (r *registry) host() string { return r.reference.Context().RegistryStr() }
 
-func (r *registry) Close() error { return nil }
+func (r *registry) settingsName() string { return nameInSettings(r.reference.Context()) }
+
+func (r *registry) Close() error {
+	if r.connections != nil {
+		r.connections.CloseIdleConnections()
+	}
+	return nil
+}
 
 func (r *registry) describe(ctx context.Context, platforms []string) (*tasks.Image, error) {
 	identifier := r.reference.Identifier()
@@ -130,57 +166,4 @@ func (r *registry) get(ctx context.Context, path string, offset int64) (*http.Re
 		return nil, err
 	}
 	return resp, nil
-}
-
-// explain turns the error of a request into a line with a remedy.
-func (r *registry) explain(err error, missing string) error {
-	var refusal *transport.Error
-	if !errors.As(err, &refusal) {
-		return r.explainNetwork(err)
-	}
-
-	switch status := refusal.StatusCode; status {
-	case http.StatusNotFound:
-		return fmt.Errorf("%s has no %s", r.host(), missing)
-	case http.StatusUnauthorized, http.StatusForbidden:
-		return r.explainRefusedLogin()
-	case http.StatusTooManyRequests:
-		return fmt.Errorf("%s limits the rate of requests, also after %d tries; wait, or log in for a higher limit: docker login %[1]s", r.host(), maxTries)
-	default:
-		return fmt.Errorf("%s answers %d %s; try again later", r.host(), status, http.StatusText(status))
-	}
-}
-
-// explainRefusedLogin allows for registries that give the same answer for an image that does not exist.
-func (r *registry) explainRefusedLogin() error {
-	switch {
-	case r.anonymous:
-		return fmt.Errorf("%s wants a login or has no such image, and an agent uses no credentials; check the name, or use scagent submit -image", r.host())
-	case r.hasLogin:
-		return fmt.Errorf("%s refuses your login or has no such image; check the name, or log in again: docker login %[1]s", r.host())
-	case r.absentHelper != "":
-		return fmt.Errorf("%s wants a login or has no such image, and %s names the credential helper %s, which is not installed; install it, or remove it from that file and log in: docker login %[1]s",
-			r.host(), configurationFile(), tasks.Line(r.absentHelper))
-	}
-	return fmt.Errorf("%s wants a login or has no such image; check the name, or log in: docker login %[1]s", r.host())
-}
-
-func (r *registry) explainNetwork(err error) error {
-	if isBreak(err) {
-		return fmt.Errorf("%s broke off %d times (%s); try again later", r.host(), maxTries, lastCause(err))
-	}
-
-	var network *net.OpError
-	if errors.As(err, &network) {
-		err = network.Err
-	}
-	return fmt.Errorf("cannot reach %s: %s; check the name and the network", r.host(), tasks.Line(err.Error()))
-}
-
-// lastCause returns the innermost error. The outer ones repeat the URL, which may contain a token.
-func lastCause(err error) error {
-	for errors.Unwrap(err) != nil {
-		err = errors.Unwrap(err)
-	}
-	return err
 }

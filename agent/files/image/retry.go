@@ -22,6 +22,8 @@ const (
 	maxPause = 15 * time.Second
 	// maxSilence is how long a registry may send nothing.
 	maxSilence = 30 * time.Second
+	// maxRefusalBytes is how much of a refusal is read. The library drops the status of a long one.
+	maxRefusalBytes = 32 << 10
 )
 
 // retryPauses separate the tries.
@@ -67,8 +69,15 @@ func (t patientTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
+// isBusy reports whether the same request may succeed later.
 func isBusy(status int) bool {
-	return status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || status >= http.StatusInternalServerError
+	switch status {
+	case http.StatusTooManyRequests, http.StatusRequestTimeout:
+		return true
+	case http.StatusNotImplemented, http.StatusHTTPVersionNotSupported, http.StatusNetworkAuthenticationRequired:
+		return false
+	}
+	return status >= http.StatusInternalServerError
 }
 
 func (t patientTransport) tryOnce(req *http.Request) (*http.Response, error) {
@@ -83,8 +92,19 @@ func (t patientTransport) tryOnce(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 
-	resp.Body = &watchedBody{ReadCloser: resp.Body, ctx: ctx, cancel: cancel, silence: silence}
+	body := resp.Body
+	if resp.StatusCode >= http.StatusBadRequest {
+		body = limitedBody{io.LimitReader(body, maxRefusalBytes), body}
+	}
+
+	resp.Body = &watchedBody{ReadCloser: body, ctx: ctx, cancel: cancel, silence: silence}
 	return resp, nil
+}
+
+// limitedBody is the beginning of an answer.
+type limitedBody struct {
+	io.Reader
+	io.Closer
 }
 
 // causeOr returns why ctx has ended, or else err.

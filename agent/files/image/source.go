@@ -24,7 +24,8 @@ type Source struct {
 
 	// Anonymous forbids the use of the user's credentials.
 	Anonymous bool
-	// Transport reaches the registry. Default: http.DefaultTransport.
+	// Transport reaches the registry. Default: http.DefaultTransport. The certificates of Docker and podman
+	// apply only to an *http.Transport, which is copied for that.
 	Transport http.RoundTripper
 	// Progress is called while layers are copied, by one goroutine at a time. It may be nil.
 	Progress func(Progress)
@@ -133,7 +134,7 @@ func (s *Source) open(ctx context.Context) (origin, error) {
 	return openRegistry(ctx, s)
 }
 
-// Resolve is the schema.ImageResolver of agents. It uses no credentials and opens no file.
+// Resolve is the schema.ImageResolver of agents. It uses no credentials and opens no image file.
 func Resolve(ctx context.Context, reference string, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
 	s, err := ParseReference(reference)
 	if err != nil {

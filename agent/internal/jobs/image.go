@@ -71,8 +71,11 @@ func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.
 	return image, nil
 }
 
+// maxImageErrorBytes has room for the reason of a registry and the remedy after it.
+const maxImageErrorBytes = 1500
+
 func badImage(err error) error {
-	return &schema.Error{Code: schema.CodeImage, Message: tasks.Line(err.Error()), Status: http.StatusBadRequest}
+	return &schema.Error{Code: schema.CodeImage, Message: tasks.OneLine(err.Error(), maxImageErrorBytes), Status: http.StatusBadRequest}
 }
 
 // allLayers claims to have each layer, so that a dry run fetches none.

@@ -1,0 +1,155 @@
+package image
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/scagent/scagent/agent/files/image/internal/trust"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
+)
+
+// This file configures the connections to a registry, and explains their failures.
+
+const proxyRemedy = "check HTTPS_PROXY, HTTP_PROXY and NO_PROXY"
+
+// proxyRefusal is the status with which a proxy refuses a tunnel.
+type proxyRefusal int
+
+func (p proxyRefusal) Error() string { return fmt.Sprintf("%d %s", int(p), http.StatusText(int(p))) }
+
+// trustingTransport returns a copy of base that obeys the settings.
+func trustingTransport(base *http.Transport, settings *trust.Settings) *http.Transport {
+	t := base.Clone()
+	t.TLSClientConfig = settings.TLS(t.TLSClientConfig)
+	if t.OnProxyConnectResponse == nil {
+		t.OnProxyConnectResponse = checkTunnel
+	}
+	return t
+}
+
+// checkTunnel replaces an error of net/http that does not mention the proxy.
+func checkTunnel(_ context.Context, _ *url.URL, _ *http.Request, answer *http.Response) error {
+	if answer.StatusCode != http.StatusOK {
+		return proxyRefusal(answer.StatusCode)
+	}
+	return nil
+}
+
+// explainTLS returns nil unless one side has rejected the other in the handshake.
+func (r *registry) explainTLS(err error) error {
+	server := r.failedServer(err)
+	dir := trust.ThisHost().CertificateDir(r.settingsName())
+
+	var unverified *tls.CertificateVerificationError
+	if errors.As(err, &unverified) {
+		cause := tasks.Line(strings.TrimPrefix(unverified.Err.Error(), "x509: "))
+		return fmt.Errorf("%s is not trusted: %s; %s%s", server, cause, remedyForCertificate(unverified.Err, dir), r.ignoredSettings())
+	}
+
+	var alert *net.OpError
+	if !errors.As(err, &alert) || alert.Op != "remote error" {
+		return nil
+	}
+
+	remedy := "put client.cert and client.key into " + dir
+	if r.anonymous {
+		remedy = "use scagent submit -image, because an agent uses no credentials"
+	}
+	return fmt.Errorf("%s refuses the connection (%v); if it wants a client certificate, %s%s", server, alert.Err, remedy, r.ignoredSettings())
+}
+
+func remedyForCertificate(err error, dir string) string {
+	var invalid x509.CertificateInvalidError
+
+	switch {
+	case errors.As(err, &x509.HostnameError{}):
+		return "use a name that the certificate lists, or have it issued for this one"
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+		return "check the clock of this host, or have the certificate renewed"
+	}
+	return "save the certificate of its authority as " + filepath.Join(dir, "ca.crt")
+}
+
+func (r *registry) explainNetwork(err error) error {
+	server := r.failedServer(err)
+	cause := tasks.Line(lastCause(err).Error())
+	isFirstContact := r.client == nil
+
+	var network *net.OpError
+	if errors.As(err, &network) {
+		cause = tasks.Line(network.Err.Error())
+	}
+
+	switch {
+	case errors.As(err, new(proxyRefusal)):
+		return fmt.Errorf("the proxy for %s answers %s; check the name, and %s", server, cause, proxyRemedy)
+	case network != nil && network.Op == "proxyconnect":
+		return fmt.Errorf("cannot reach the proxy for %s: %s; %s", server, cause, proxyRemedy)
+	case isBreak(err) && isFirstContact:
+		return fmt.Errorf("%s has not answered %d requests (%s); check the name, the port and the network", server, maxTries, cause)
+	case isBreak(err):
+		return fmt.Errorf("%s broke off %d times (%s); try again later", server, maxTries, cause)
+	case errors.Is(err, http.ErrSchemeMismatch) && !r.settings.Insecure:
+		return fmt.Errorf("%s speaks plain HTTP; to allow that, %s", server, r.remedyForPlainHTTP())
+	case errno.Is(err, syscall.ECONNREFUSED) && r.mayListenOnPort80():
+		return fmt.Errorf("cannot reach %s: %s; check the name and the network, or for plain HTTP %s", server, cause, r.remedyForPlainHTTP())
+	case isFirstContact && !errors.As(err, new(*url.Error)):
+		return fmt.Errorf("cannot log in to %s: %s; ask the operator of the registry, or use a file of docker save", server, cause)
+	}
+	return fmt.Errorf("cannot reach %s: %s; check the name and the network", server, cause)
+}
+
+// mayListenOnPort80 reports whether plain HTTP would use another port than the one that was tried.
+func (r *registry) mayListenOnPort80() bool {
+	return !r.settings.Insecure && !strings.Contains(r.host(), ":")
+}
+
+func (r *registry) remedyForPlainHTTP() string {
+	return fmt.Sprintf(`add %q to "insecure-registries" in Docker's daemon.json, or mark it insecure in podman's registries.conf%s`,
+		r.settingsName(), r.ignoredSettings())
+}
+
+// ignoredSettings returns the end of a line that names the first unusable file, or "".
+func (r *registry) ignoredSettings() string {
+	if len(r.settings.Ignored) == 0 {
+		return ""
+	}
+	return " (ignored: " + tasks.OneLine(r.settings.Ignored[0].Error(), maxReasonBytes) + ")"
+}
+
+// failedServer names the server of the request that has failed.
+func (r *registry) failedServer(err error) string {
+	var request *url.Error
+	if !errors.As(err, &request) {
+		return r.host()
+	}
+
+	u, err := url.Parse(request.URL)
+	if err != nil || u.Host == "" {
+		return r.host()
+	}
+	return r.server(u.Host)
+}
+
+// lastCause returns the innermost error. The outer ones repeat the URL, which may contain a token.
+func lastCause(err error) error {
+	var request *url.Error
+	if errors.As(err, &request) { // the library's list of errors has no Unwrap
+		err = request
+	}
+
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
+}

@@ -1,0 +1,154 @@
+package image_test
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"io"
+	"log"
+	"math/big"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/image"
+	"github.com/scagent/scagent/test/memnet"
+)
+
+// serve makes every address lead to the registry, on a network in memory. A nil config means plain HTTP.
+func (r *testRegistry) serve(config *tls.Config) *http.Transport {
+	const addr = "10.0.0.1:5000"
+	host := memnet.New().Host("10.0.0.1")
+	listener, _, err := host.Listen(r.t.Context(), addr)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	if config != nil {
+		listener = tls.NewListener(listener, config)
+	}
+
+	server := &http.Server{Handler: r.handler, ErrorLog: log.New(io.Discard, "", 0)}
+	go server.Serve(listener)
+	r.t.Cleanup(func() {
+		server.Close()
+		host.Kill()
+		time.Sleep(time.Minute) // net/http lingers after a bad request
+	})
+
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return host.Dial(ctx, addr) }}
+	http.DefaultTransport = transport
+	return transport
+}
+
+// selfSigned returns a server's configuration for registry.test that is valid for an hour, and its parts as PEM.
+func selfSigned(t *testing.T) (config *tls.Config, certificate, key string) {
+	private := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"registry.test"}, NotAfter: time.Now().Add(time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	config = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}
+	certificate = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	key = string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}))
+	return config, certificate, key
+}
+
+func inHome(path string) string { return filepath.Join(os.Getenv("HOME"), path) }
+
+func wantFailure(t *testing.T, name, want string) {
+	t.Helper()
+	_, err := fetch(t, name, &memoryStore{}, amd64)
+	wantLine(t, err, want)
+}
+
+func TestPlainHTTPNeedsASetting(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		intel := partsOf(amd64, "")
+		digest := r.push(intel)
+		r.serve(nil)
+		wantFailure(t, reference, `speaks plain HTTP; to allow that, add "registry.test" to "insecure-registries"`)
+
+		file := inHome(".config/containers/registries.conf")
+		writeFile(t, file, "[[registry")
+		wantFailure(t, reference, "ignored: "+file)
+
+		writeFile(t, file, "[[registry]]\nlocation = 'registry.test'\ninsecure = true")
+		wantImage(t, reference, digest, intel)
+	})
+}
+
+func TestCertificateIsCheckedAgainstTheAuthoritiesOfItsRegistry(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		intel := partsOf(amd64, "")
+		digest := r.push(intel)
+		config, certificate, _ := selfSigned(t)
+		r.serve(config).TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+
+		file := inHome(".config/containers/certs.d/registry.test/ca.crt")
+		wantFailure(t, reference, "save the certificate of its authority as "+file)
+
+		writeFile(t, file, certificate)
+		wantImage(t, reference, digest, intel)
+		wantFailure(t, "registry.test:5001/app:1", "unknown authority")
+		wantFailure(t, "10.0.0.1:5000/app:1", "use a name that the certificate lists")
+
+		time.Sleep(2 * time.Hour)
+		wantFailure(t, reference, "have the certificate renewed")
+
+		writeFile(t, inHome(".docker/daemon.json"), `{"insecure-registries": ["registry.test"]}`)
+		wantImage(t, reference, digest, intel)
+	})
+}
+
+func TestClientCertificateIsUsedButNotByAnAgent(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		intel := partsOf(amd64, "")
+		digest := r.push(intel)
+		config, certificate, key := selfSigned(t)
+		config.ClientAuth = tls.RequireAnyClientCert
+		r.serve(config)
+
+		dir := inHome(".docker/certs.d/registry.test")
+		writeFile(t, filepath.Join(dir, "ca.crt"), certificate)
+		wantFailure(t, reference, "put client.cert and client.key into")
+
+		writeFile(t, filepath.Join(dir, "client.cert"), certificate)
+		writeFile(t, filepath.Join(dir, "client.key"), key)
+		wantImage(t, reference, digest, intel)
+
+		_, err := image.Resolve(t.Context(), reference, []string{amd64}, &memoryStore{})
+		wantLine(t, err, "an agent uses no credentials")
+	})
+}
+
+func TestProxyThatRefusesIsNamed(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		r.handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
+		r.serve(nil).Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"})
+		wantFailure(t, reference, "the proxy for registry.test answers 403 Forbidden")
+	})
+}
+
+func TestRegistryThatNeverAnswersIsNotAPassingFault(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		r.handler = http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { <-req.Context().Done() })
+		config, certificate, _ := selfSigned(t)
+		r.serve(config)
+
+		writeFile(t, inHome(".docker/certs.d/registry.test/ca.crt"), certificate)
+		wantFailure(t, reference, "check the name, the port and the network")
+	})
+}

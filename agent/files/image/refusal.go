@@ -1,0 +1,135 @@
+package image
+
+import (
+	"cmp"
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxReasonBytes limits the reason that a registry gives.
+const maxReasonBytes = 500
+
+// explain turns the error of a request into a line with a remedy. missing completes "HOST has no".
+func (r *registry) explain(err error, missing string) error {
+	// The first contact may try HTTPS and HTTP. A server with TLS refuses the latter, which is not the cause.
+	if distrust := r.explainTLS(err); distrust != nil {
+		return distrust
+	}
+
+	var refusal *transport.Error
+	if errors.As(err, &refusal) {
+		return r.explainRefusal(refusal, missing)
+	}
+	return r.explainNetwork(err)
+}
+
+func (r *registry) explainRefusal(refusal *transport.Error, missing string) error {
+	status := refusal.StatusCode
+	reason := reasonOf(refusal)
+	if reason != "" {
+		reason = " (it says: " + reason + ")"
+	}
+
+	server := r.host()
+	isStorage := false // a redirection has led to a server that gets no login
+	if req := refusal.Request; req != nil {
+		server = r.server(req.URL.Host)
+		isStorage = req.Response != nil && server != r.host()
+	}
+	answer := strings.TrimSpace(fmt.Sprintf("%s answers %d %s", server, status, http.StatusText(status))) + reason
+
+	switch {
+	case status == http.StatusTooManyRequests:
+		return fmt.Errorf("%s limits the rate of requests, also after %d tries%s; %s", server, maxTries, reason, r.remedyForLimit())
+	case isBusy(status):
+		return fmt.Errorf("%s; try again later", answer)
+	case status == http.StatusProxyAuthRequired:
+		return fmt.Errorf("the proxy for %s; %s", answer, proxyRemedy)
+	case isStorage:
+		return fmt.Errorf("%s; check that your network allows this host, or ask the operator of the registry", answer)
+	case status == http.StatusNotFound && server == r.host():
+		return fmt.Errorf("%s has no %s%s", server, missing, reason)
+	case status == http.StatusForbidden && r.hasLogin:
+		return fmt.Errorf("%s; check the name and the rights of your account, or log in again: docker login %s", answer, r.host())
+	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+		return r.explainRefusedLogin(reason)
+	}
+	return fmt.Errorf("%s; check the name, or ask the operator of the registry", answer)
+}
+
+// server names a host that was asked: the registry, or its service for tokens or layers.
+func (r *registry) server(host string) string {
+	if host == r.host() {
+		return host
+	}
+	return fmt.Sprintf("%s (a server of %s)", tasks.Line(host), r.host())
+}
+
+func (r *registry) remedyForLimit() string {
+	if r.hasLogin || r.anonymous {
+		return "try again later"
+	}
+	return "wait, or log in for a higher limit: docker login " + r.host()
+}
+
+// explainRefusedLogin allows for registries that give the same answer for an image that does not exist.
+func (r *registry) explainRefusedLogin(reason string) error {
+	cause := r.host() + " wants a login or has no such image" + reason
+
+	switch {
+	case r.anonymous:
+		return fmt.Errorf("%s, and an agent uses no credentials; check the name, or use scagent submit -image", cause)
+	case r.hasLogin:
+		return fmt.Errorf("%s refuses your login or has no such image%s; check the name, or log in again: docker login %[1]s", r.host(), reason)
+	case r.absentHelper != "":
+		return fmt.Errorf("%s, and %s names the credential helper %s, which is not installed; install it, or remove it from that file and log in: docker login %s",
+			cause, configurationFile(), tasks.Line(r.absentHelper), r.host())
+	}
+	return fmt.Errorf("%s; check the name, or log in: docker login %s", cause, r.host())
+}
+
+// reasonOf returns the server's own words as one line, or "".
+func reasonOf(refusal *transport.Error) string {
+	var messages []string
+	for _, e := range refusal.Errors {
+		messages = append(messages, cmp.Or(e.Message, string(e.Code)))
+	}
+
+	reason := strings.Join(slices.Compact(messages), ", ")
+	if len(messages) == 0 {
+		reason = messageIn(bodyOf(*refusal))
+	}
+	return tasks.OneLine(reason, maxReasonBytes)
+}
+
+// bodyOf returns an answer that lacks the form of the distribution specification. The library shows it only in its text.
+func bodyOf(refusal transport.Error) string {
+	refusal.Request = nil
+	_, body, _ := strings.Cut(refusal.Error(), ": ")
+	return strings.TrimSpace(body)
+}
+
+// messageIn returns a plain text, or the message in the JSON of a token service or the XML of an object store.
+// Other fields may repeat a signature. A web page or an invalid document has no message.
+func messageIn(body string) string {
+	var fields struct{ Message, Details string }
+
+	switch {
+	case strings.HasPrefix(body, "{"):
+		_ = json.Unmarshal([]byte(body), &fields)
+	case strings.HasPrefix(body, "<"):
+		_ = xml.Unmarshal([]byte(body), &fields)
+	default:
+		return body
+	}
+	return cmp.Or(fields.Message, fields.Details)
+}
