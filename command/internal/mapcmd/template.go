@@ -21,6 +21,7 @@ type taskTemplate struct {
 	common  tasks.Task         // the part that is the same for all inputs
 	words   []replacement.Word // of the command, or the line of -shell, or the arguments of a function
 	name    string             // of the function, as the joblog shows it; empty for commands
+	image   string             // the value of -image
 	named   bool               // the joblog shows the input in a comment, because the command does not have it
 	grouped bool               // a task has several inputs
 	asText  bool               // inputs of functions are strings
@@ -34,7 +35,7 @@ type taskTemplate struct {
 func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	t := *common
 	operands := o.Operands
-	p := &taskTemplate{common: t, asText: o.asText, width: o.width(), grouped: o.perTask > 1}
+	p := &taskTemplate{common: t, image: o.ImageName(), asText: o.asText, width: o.width(), grouped: o.perTask > 1}
 	switch {
 	case t.Shell != "":
 		operands = []string{t.Shell}
@@ -183,6 +184,9 @@ func (p *taskTemplate) quoted(in *replacement.Input, quote func(string) string) 
 	t := p.task(in)
 	if t.Shell != "" {
 		return t.Shell
+	}
+	if t.Entrypoint && len(t.Argv) == 0 {
+		return "-image " + quote(p.image)
 	}
 
 	var words []string
