@@ -62,8 +62,11 @@ func TestMountShowsOnlyAllowedData(t *testing.T) {
 			h.sh("ln -sfn v2 " + data + "/current").ok(t)
 			a.call("submit", withSetup...).want(t, 0, "two\ntwo\n")
 
+			// A refusal is one error of the run, not one for each input.
+			a.call("map", "-image", image, "-mount", home+"/other", "--", "cat", ":::", "a", "b").want(t, 125, "")
+
 			for dir, want := range map[string]string{
-				"/../other": "does not mount",
+				"/../other": "mounts only",
 				"/out":      "through a link",
 				"/missing":  "no such directory",
 				"/keys":     "files of the agent",

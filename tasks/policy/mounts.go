@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-
-	"github.com/scagent/scagent/tasks"
 )
 
 func (p *Policy) validateMounts() error {
@@ -17,27 +15,29 @@ func (p *Policy) validateMounts() error {
 	return nil
 }
 
-// checkMounts checks the directories of a task's mounts by their names alone.
-func (p *Policy) checkMounts(t *tasks.Task) error {
-	for _, m := range t.Mounts {
-		if p.Images == RequireImages && len(p.Mounts) == 0 {
-			return &Refusal{MountNotAllowed, fmt.Sprintf(`this worker mounts no directories; leave out -mount, or add %.200q to "mounts" in its policy`, m.Dir)}
-		}
-
-		if list := p.listWithout(m.Dir, filepath.Clean); list != "" {
-			return &Refusal{MountNotAllowed, fmt.Sprintf("this worker does not mount %.200q, only %s and below", m.Dir, list)}
-		}
+// ResolveMount returns the path to which the directory of a mount leads. The error is a *Refusal unless the policy allows
+// both. The path has no links, and the caller must mount it without following any. ResolveMount may block as long as
+// the file system does.
+func (p *Policy) ResolveMount(dir string) (string, error) {
+	if p.Images == RequireImages && len(p.Mounts) == 0 {
+		return "", &Refusal{MountNotAllowed, `this worker mounts no directories; list it under "mounts" in the worker's policy`}
 	}
-	return nil
-}
 
-// CheckMount repeats the check of a mount for the path to which its links lead. That path has no links, and
-// the caller must mount it without following any. CheckMount may block as long as the file system does.
-func (p *Policy) CheckMount(resolved string) error {
+	// The name comes first, so that the error does not tell which other directories exist.
+	dir = filepath.Clean(dir)
+	if list := p.listWithout(dir, filepath.Clean); list != "" {
+		return "", &Refusal{MountNotAllowed, fmt.Sprintf("this worker mounts only %s and below", list)}
+	}
+
+	resolved, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return "", err
+	}
+
 	if list := p.listWithout(resolved, resolveLinks); list != "" {
-		return &Refusal{MountNotAllowed, fmt.Sprintf("it leads through a link out of %s; the policy of this worker must list the link's target too", list)}
+		return "", &Refusal{MountNotAllowed, fmt.Sprintf("it leads through a link out of %s; list the link's target in the worker's policy too", list)}
 	}
-	return nil
+	return resolved, nil
 }
 
 // listWithout returns the text of a list that applies to mounts and excludes dir, or "".

@@ -3,11 +3,10 @@
 package policy
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/scagent/scagent/tasks"
 )
 
 func TestListsDecideWhichDirectoriesAreMounted(t *testing.T) {
@@ -33,8 +32,9 @@ func TestListsDecideWhichDirectoriesAreMounted(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		err = p.Check(&tasks.Task{Kind: tasks.Command, Image: &tasks.Image{}, Mounts: []tasks.Mount{{Dir: c.dir}}})
-		if (err == nil) != c.allowed {
+		var refusal *Refusal
+		_, err = p.ResolveMount(c.dir)
+		if errors.As(err, &refusal) == c.allowed {
 			t.Errorf("mount of %s with %s: %v, want allowed = %t", c.dir, c.policy, err, c.allowed)
 		}
 	}
@@ -48,10 +48,14 @@ func TestListedLinkAllowsMountsOfItsTarget(t *testing.T) {
 	}
 
 	p := Policy{Mounts: []string{link}}
-	if err := p.CheckMount(data); err != nil {
-		t.Error(err)
+	if got, err := p.ResolveMount(link); got != data {
+		t.Errorf("ResolveMount = %q, %v; want %q", got, err, data)
 	}
-	if p.CheckMount(filepath.Dir(data)) == nil {
+
+	if err := os.Symlink("..", data+"/up"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.ResolveMount(link + "/up"); err == nil {
 		t.Error("the directory above the target is allowed")
 	}
 }

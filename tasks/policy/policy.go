@@ -236,7 +236,7 @@ func (p *Policy) Allows(k tasks.Kind) bool {
 }
 
 // Check returns a *Refusal if this worker does not run the task. It does not block. If it returns
-// nil, the caller must call CheckDir too before the task runs.
+// nil, the caller must call CheckDir and ResolveMount too before the task runs.
 func (p *Policy) Check(t *tasks.Task) error {
 	if !p.Allows(t.Kind) {
 		return &Refusal{KindNotAllowed, fmt.Sprintf("this worker runs no tasks of kind %s", t.Kind)}
@@ -248,9 +248,6 @@ func (p *Policy) Check(t *tasks.Task) error {
 		return &Refusal{KindNotAllowed, "this worker runs no tasks of kind git, and so no functions in a repository"}
 	}
 	if err := p.checkImage(t); err != nil {
-		return err
-	}
-	if err := p.checkMounts(t); err != nil {
 		return err
 	}
 

@@ -26,7 +26,7 @@ func (r *Runners) openCaches(cfg *Config) {
 		Root:      cfg.Home.Path("env"),
 		Work:      r.Work,
 		Budget:    cfg.Budget,
-		Mounts:    environment.MountRules{Check: cfg.Policy.CheckMount, Private: cfg.Private},
+		Mounts:    environment.MountRules{Resolve: cfg.Policy.ResolveMount, Private: cfg.Private},
 		System:    sync.OnceValue(systemName),
 		Temporary: cfg.Temporary || cfg.Network != port.Machine,
 		Logger:    cfg.Logger,

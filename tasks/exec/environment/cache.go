@@ -3,6 +3,7 @@ package environment
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
@@ -49,6 +50,9 @@ type Cache struct {
 func New(cfg Config) *Cache {
 	if cfg.System == nil {
 		cfg.System = func() string { return "" }
+	}
+	if cfg.Mounts.Resolve == nil {
+		cfg.Mounts.Resolve = filepath.EvalSymlinks
 	}
 	if cfg.Overlays == nil {
 		cfg.Overlays = func() bool { return false }

@@ -3,7 +3,6 @@ package environment
 import (
 	"os"
 	"path"
-	"path/filepath"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -12,8 +11,8 @@ import (
 
 // MountRules limit the directories of the host that tasks can see in their images.
 type MountRules struct {
-	// Check returns an error if a directory, given without links, is not allowed. nil: all are.
-	Check func(resolved string) error
+	// Resolve returns the path of a directory without links, or an error if it is not allowed. nil: all are.
+	Resolve func(dir string) (string, error)
 	// Private has the absolute paths of the files and directories that no mount may show.
 	Private []string
 }
@@ -25,7 +24,7 @@ func (r *MountRules) hostDirs(t *tasks.Task) ([]sandbox.HostDir, error) {
 		d := sandbox.HostDir{Name: m.Dir, Target: path.Clean(m.Target())}
 
 		var err error
-		if d.Source, err = r.resolve(m.Dir); err != nil {
+		if d.Source, err = r.sourceOf(m.Dir); err != nil {
 			return nil, process.MountFailure(d.Failure(err))
 		}
 		dirs = append(dirs, d)
@@ -33,17 +32,11 @@ func (r *MountRules) hostDirs(t *tasks.Task) ([]sandbox.HostDir, error) {
 	return dirs, nil
 }
 
-// resolve returns the path of a directory without links, if the rules allow it.
-func (r *MountRules) resolve(dir string) (string, error) {
-	resolved, err := filepath.EvalSymlinks(filepath.Clean(dir))
+// sourceOf returns the path of a directory without links, if the rules allow it.
+func (r *MountRules) sourceOf(dir string) (string, error) {
+	resolved, err := r.Resolve(dir)
 	if err != nil {
 		return "", sandbox.ExplainSource(err)
-	}
-
-	if r.Check != nil {
-		if err := r.Check(resolved); err != nil {
-			return "", err
-		}
 	}
 
 	// The sandbox repeats these checks. Here they spare the worker the unpacking of the image.
