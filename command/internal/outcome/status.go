@@ -129,7 +129,7 @@ func FailureText(t *api.TaskStatus) string {
 	case t.Cause.Is(tasks.CauseOutOfMemory), t.Cause.Is(tasks.CauseMoved):
 		return printable.Text(t.Error)
 	case t.Reason == tasks.Exit && t.Cause.Is(tasks.CauseOverlay):
-		return printable.Text(strings.TrimSuffix(t.Error, "; "+t.Cause.SetupWarning)) // the warning is shown once for the run
+		return printable.Text(t.Error)
 	case t.Reason == tasks.Internal && lackedSpace(t):
 		return "no space on the worker: " + printable.Text(t.Error)
 	case t.Reason == tasks.Exit:

@@ -101,8 +101,8 @@ func TestSignalNumbers(t *testing.T) {
 
 func TestExitByOverlayIsExplained(t *testing.T) {
 	const advice = "exit status 1; try -setup-copy"
-	cause := &tasks.Cause{Code: tasks.CauseOverlay, SetupWarning: "a warning"}
-	task := &api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 1, Error: advice + "; a warning", Cause: cause}
+	cause := &tasks.Cause{Code: tasks.CauseOverlay}
+	task := &api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 1, Error: advice, Cause: cause}
 
 	if got := FailureText(task); got != advice || !needsMessage(task, false) {
 		t.Errorf("FailureText = %q, shown: %t; want %q, shown", got, needsMessage(task, false), advice)

@@ -32,7 +32,6 @@ var allowed = []string{
 	`strings.Contains(t.Error, note)`,
 	`strings.Contains(t.Notice, note)`,
 	`strings.Contains(report.Problem, lacksSpace)`,
-	`strings.TrimSuffix(t.Error, "; "+t.Cause.SetupWarning)`,
 	`strings.TrimSuffix(out.Text, remedy)`,
 	`strings.TrimSuffix(t.Notice, t.Cause.OrZero().SetupWarning)`,
 
