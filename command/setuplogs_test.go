@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/port/memnet"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -58,9 +60,15 @@ func (h installingHost) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *
 // withInstallers runs a test on a master and workers with two slots.
 func withInstallers(t *testing.T, workers int, test func(p *pool)) {
 	synctest.Test(t, func(t *testing.T) {
+		secretFile := filepath.Join(t.TempDir(), "secret")
+		if err := (secret.Chain{{Secret: secret.New()}}).Save(secretFile); err != nil {
+			t.Fatal(err)
+		}
+
 		p := &pool{t: t}
 		p.Cluster = agenttest.New(t, 1+workers, agenttest.KeepState(t), func(i int, cfg *agent.Config) {
 			cfg.Network = installingHost{cfg.Network.(*memnet.Host), new(atomic.Int32)}
+			cfg.SecretFile = secretFile
 			cfg.Slots = 2
 			if i == submitter {
 				cfg.Roles = []membership.Role{membership.RoleMaster}
@@ -185,4 +193,20 @@ func TestSetupHasItsLimitAndRetries(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSetupOutputIsStoredByKeepers(t *testing.T) {
+	withInstallers(t, 1, func(p *pool) {
+		if got := p.runWords("keep n1"); got.status != 0 {
+			p.t.Fatalf("keep = %#v", got)
+		}
+
+		id := p.runWords("submit -q -detach -setup 1s work").stdout
+		p.runWords("wait " + id)
+		p.wantStreams("logs -stream setup "+id, setupEnded, "")
+
+		time.Sleep(time.Second)
+		p.restartOwnerOfSetups()
+		p.wantStreams("logs -stream setup "+id, setupEnded, "")
+	})
 }

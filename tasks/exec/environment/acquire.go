@@ -18,7 +18,6 @@ func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entr
 		return nil, err
 	}
 
-	r.log = newSetupLog()
 	hold, err := c.dirs.Acquire(ctx, &dircache.Request{
 		Key:       key,
 		Label:     r.label(),
@@ -28,7 +27,7 @@ func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entr
 		Timeout:   r.attempt.Timeout,
 		Retries:   r.maySucceedAfter,
 		Report:    a.Preparing,
-		Shared:    r.log,
+		NewShared: func() any { return newSetupLog() },
 		Join:      func(log any) func() { return log.(*setupLog).showTo(a) },
 		Kill:      a.Kill,
 	})

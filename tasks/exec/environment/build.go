@@ -25,19 +25,20 @@ type build struct {
 	recipe  *recipe
 	attempt tasks.Attempt // of the recipe, with the streams of the build
 	output  tail
-	streams *mask.Writer // writes to output and to the log of the recipe
+	streams *mask.Writer // writes to output and to the setupLog
 }
 
 // build makes the files of an entry.
 func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) error {
+	log := shared.Shared().(*setupLog)
 	b := &build{entry: layout(shared.Dir()), recipe: r, attempt: r.attempt}
-	b.streams = mask.NewWriter(io.MultiWriter(&b.output, r.log), r.attempt.Task.SecretEnv)
+	b.streams = mask.NewWriter(io.MultiWriter(&b.output, log), r.attempt.Task.SecretEnv)
 	b.attempt.Stdout = b.streams
 	b.attempt.Stderr = b.streams
 	b.attempt.Kill = shared.Killed()
 	b.attempt.Preparing = shared.SetStep
 
-	r.log.setState(tasks.SetupStateRunning)
+	log.setState(tasks.SetupStateRunning)
 	shared.SetStep(cmp.Or(r.source.Step, stepSetup))
 	err := c.prepare(ctx, b)
 	if err == nil {
@@ -54,7 +55,7 @@ func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) er
 		err = errDiskFull
 	}
 
-	r.log.setState(stateAfter(ctx, err))
+	log.setState(stateAfter(ctx, err))
 	if err != nil {
 		return &buildError{error: err, secrets: r.attempt.Task.SecretEnv, output: b.output.bytes()}
 	}

@@ -46,8 +46,6 @@ type recipe struct {
 	// attempt runs the setup. Its task has the line, the variables and the inputs of the setup.
 	attempt tasks.Attempt
 
-	log *setupLog // of its build
-
 	image  *image          // nil: the host
 	work   *workdir.Config // of the setup and the tasks
 	shared bool            // attempts use the entry through overlays, so any number at the same time

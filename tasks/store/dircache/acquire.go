@@ -43,8 +43,8 @@ type Request struct {
 
 	// Report receives the steps of the build that the caller waits for.
 	Report func(step string)
-	// Shared is for the callers that wait for the build of this request.
-	Shared any
+	// NewShared makes Build.Shared, for each build that this request starts. It must not call the cache.
+	NewShared func() any
 	// Join is called with the Shared of each build that the caller waits for, and its result after the wait.
 	Join func(shared any) (leave func())
 	// Kill is passed on to Build.Killed while the caller waits for a build that it has stopped.
@@ -130,7 +130,7 @@ func (c *Cache) check(r *Request, hold *Hold) error {
 // await waits for a build that the caller has joined. After an error, the caller is not a user of the entry any more.
 func (c *Cache) await(ctx context.Context, r *Request, b *Build) error {
 	if r.Join != nil {
-		leave := r.Join(b.request.Shared)
+		leave := r.Join(b.shared)
 		defer leave()
 	}
 

@@ -14,6 +14,7 @@ type Build struct {
 	cache   *Cache
 	entry   *entry
 	request *Request
+	shared  any
 	stop    context.CancelCauseFunc
 	killed  chan struct{}
 	done    chan struct{} // closed when the entry is ready, or removed
@@ -29,6 +30,9 @@ type Build struct {
 
 // Dir returns the directory of the entry. It contains the empty directory Kept, which only the agent's user can enter.
 func (b *Build) Dir() string { return b.entry.dir }
+
+// Shared returns the value that the build shares with the callers that wait, see Request.Join.
+func (b *Build) Shared() any { return b.shared }
 
 // Killed is closed when a build that was stopped must end at once.
 func (b *Build) Killed() <-chan struct{} { return b.killed }
@@ -62,6 +66,9 @@ func (c *Cache) startLocked(ctx context.Context, e *entry, r *Request) {
 		killed:  make(chan struct{}),
 		done:    make(chan struct{}),
 		changed: make(chan struct{}),
+	}
+	if r.NewShared != nil {
+		b.shared = r.NewShared()
 	}
 
 	e.build = b
