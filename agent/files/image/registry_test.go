@@ -69,13 +69,21 @@ func partsOf(platform, version string) parts {
 
 	system, architecture, _ := strings.Cut(platform, "/")
 	architecture, _, _ = strings.Cut(architecture, "/") // only the index has the level
-	p.config = jsonOf(object{"os": system, "architecture": architecture, "config": object{"Env": []string{"FOR=" + platform}}, "rootfs": object{"diff_ids": diffIDs}})
+	config := object{"Env": []string{"FOR=" + platform}, "Entrypoint": []string{"/entry"}, "Cmd": []string{"serve"}, "WorkingDir": "/app", "User": "app"}
+	p.config = jsonOf(object{"os": system, "architecture": architecture, "config": config, "rootfs": object{"diff_ids": diffIDs}})
 	p.manifest = jsonOf(object{"schemaVersion": 2, "config": descriptor("application/vnd.oci.image.config.v1+json", p.config), "layers": layers})
 	return p
 }
 
 func (p parts) variant() tasks.ImageVariant {
-	v := tasks.ImageVariant{Platform: p.platform, Env: []string{"FOR=" + p.platform}}
+	v := tasks.ImageVariant{
+		Platform:   p.platform,
+		Env:        []string{"FOR=" + p.platform},
+		Entrypoint: []string{"/entry"},
+		Cmd:        []string{"serve"},
+		WorkDir:    "/app",
+		User:       "app",
+	}
 	for _, layer := range p.layers {
 		v.Layers = append(v.Layers, tasks.Content{Blob: hashOf(layer), Size: int64(len(layer))})
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
@@ -26,8 +25,6 @@ func entrypointOf(v *tasks.ImageVariant) []string {
 	}
 	return v.Entrypoint
 }
-
-func workDirOf(v *tasks.ImageVariant) string { return path.Join("/", v.WorkDir) }
 
 // usesCmd reports whether a task leaves its command to the image.
 func usesCmd(t *tasks.Task) bool {
@@ -50,7 +47,7 @@ func (img *image) startAsBuilt(t *tasks.Task, s *process.Spec) {
 	}
 	s.Argv = slices.Concat(entrypointOf(img.variant), s.Argv)
 
-	s.Dir = workDirOf(img.variant)
+	s.Dir = path.Join("/", img.variant.WorkDir)
 	s.Box.Image.WorkDir = s.Dir
 }
 
@@ -74,15 +71,5 @@ func advisingEntrypoint(t *tasks.Task, do func(*workdir.Dir, *process.Spec) task
 		out.Cause = &cause
 		out.Text = withAdvice(out.Text, tasks.EntrypointAdvice)
 		return out
-	}
-}
-
-// explainMissingOutputs says where outputs belong, if a program has succeeded in the image's WORKDIR and has left none.
-func (img *image) explainMissingOutputs(t *tasks.Task, out *tasks.Outcome) {
-	dir := workDirOf(img.variant)
-	ranElsewhere := t.Entrypoint && dir != sandbox.TaskDir
-	hasLeftNone := len(t.CollectedOutputs()) > 0 && len(out.Outputs) == 0
-	if ranElsewhere && hasLeftNone && out.Code == tasks.Failed {
-		out.Text = withAdvice(out.Text, "the program ran in "+tasks.Shorten(dir, 60)+", and outputs belong in "+sandbox.TaskDir)
 	}
 }

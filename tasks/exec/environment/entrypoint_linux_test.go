@@ -108,8 +108,8 @@ func TestEntrypointRunsAnImageAsItWasBuilt(t *testing.T) {
 		{"removed ENTRYPOINT", tasks.ImageVariant{Entrypoint: []string{""}, Cmd: pwd}, bare, "/"},
 		{"missing WORKDIR", tasks.ImageVariant{Cmd: pwd, WorkDir: "/new/dir"}, bare, "/new/dir"},
 		{"nothing to run", tasks.ImageVariant{}, bare, "the image app has no ENTRYPOINT and no CMD; give a command"},
-		{"output elsewhere", tasks.ImageVariant{}, tasks.Task{Entrypoint: true, Shell: ">out", Outputs: []string{"out"}},
-			`output "out" was not made; the program ran in /, and outputs belong in /task`},
+		{"output elsewhere", tasks.ImageVariant{}, tasks.Task{Entrypoint: true, Shell: ">out", Outputs: []string{"out"}, PackOutputs: true},
+			`output "out" was not made; the program ran in the image's WORKDIR, and outputs belong in /task`},
 		{"not found", tasks.ImageVariant{}, tasks.Task{Entrypoint: true, Shell: "tool"}, "exit status 127"},
 		{"without the option", app, tasks.Task{Shell: "echo $PWD $HOME; tool"}, "/task /task\nexit status 127; " + tasks.EntrypointAdvice},
 	})

@@ -76,8 +76,6 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		defer func() { img.release(out) }()
 
 		do = advisingEntrypoint(a.Task, do)
-		defer img.explainMissingOutputs(a.Task, &out)
-
 		r.image = img
 		r.work = workInImage(r.work)
 		r.work.Env = img.usableVariables(r.work.Env, a.Task.Mounts)

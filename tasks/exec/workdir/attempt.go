@@ -252,6 +252,10 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 		return
 	}
 
+	if a.Task.Entrypoint && len(got.Missing) > 0 {
+		got.Notes = append(got.Notes, "the program ran in the image's WORKDIR, and outputs belong in /task")
+	}
+
 	switch {
 	case err != nil:
 		failed := process.Failure(ctx, err)
