@@ -1,0 +1,4 @@
+FROM scratch
+COPY static /
+ENTRYPOINT ["./static"]
+CMD ["default"]
