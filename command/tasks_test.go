@@ -84,7 +84,7 @@ func TestIDCommandsUsageErrors(t *testing.T) {
 		{"logs", 2, `scagent logs: want one id of a task or a run; scagent tasks lists the ids (see: scagent logs -h)`},
 		{"logs " + id + " " + id, 2, `scagent logs: want one id of a task or a run; scagent tasks lists the ids (see: scagent logs -h)`},
 		{"logs x", 2, `scagent logs: not an id: "x"; want the 26 letters and digits that submit printed, or at least the last 4 of them; scagent tasks lists the ids (see: scagent logs -h)`},
-		{"logs -stream all " + id, 2, `scagent logs: -stream is "all"; want one of stdout, stderr, both (see: scagent logs -h)`},
+		{"logs -stream all " + id, 2, `scagent logs: -stream is "all"; want one of stdout, stderr, both, setup (see: scagent logs -h)`},
 		{"wait", 125, `scagent wait: want at least one id of a task or a run; scagent tasks lists the ids (see: scagent wait -h)`},
 		{"wait " + id + " x", 125, `scagent wait: not an id: "x"; want the 26 letters and digits that submit printed, or at least the last 4 of them; scagent tasks lists the ids (see: scagent wait -h)`},
 		{"wait -timeout soon " + id, 125, `scagent wait: -timeout is "soon"; want a duration such as 500ms, 10s, 5m or 24h (see: scagent wait -h)`},

@@ -401,7 +401,7 @@ func TestMalformedBodiesAreErrors(t *testing.T) {
 			t.Errorf("%s without a body: %v, want ErrMalformed", names[i], err)
 		}
 		switch names[i] {
-		case "offer", "reject", "phase", "preparing", "output", "not saved", "cause":
+		case "offer", "reject", "phase", "preparing", "setup log", "output", "not saved", "cause":
 			continue // these accept any bytes at the end
 		}
 		if err := l.handle(frameType(f[4]), append(bytes.Clone(b), 1)); !errors.Is(err, ErrMalformed) {

@@ -104,6 +104,9 @@ func (r *recorder) Reject(_ *Link, k Key, c tasks.Code, t string) { r.add("rejec
 func (r *recorder) Preparing(_ *Link, k Key, p Preparation) {
 	r.add("preparing %s %q %v", keyList([]Key{k}), p.Step, p.Age)
 }
+func (r *recorder) SetupLog(_ *Link, k Key, part tasks.SetupLog) {
+	r.add("setup log %s %v", keyList([]Key{k}), part)
+}
 func (r *recorder) Checkpoint(_ *Link, k Key, c tasks.CheckpointCopy) {
 	r.add("checkpoint %s %v", keyList([]Key{k}), c)
 }

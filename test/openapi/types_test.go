@@ -60,6 +60,7 @@ var bodies = map[string]any{
 	"SendRequest":       schema.SendRequest{},
 	"Sent":              schema.Sent{},
 	"Stopped":           schema.Stopped{},
+	"SetupLog":          tasks.SetupLog{},
 	"StreamEvent":       schema.StreamEvent{},
 	"SubmitRequest":     schema.SubmitBody(&tasks.Submission{}, schema.OptionsSpec{}),
 	"Token":             schema.Token{},
