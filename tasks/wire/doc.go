@@ -97,7 +97,8 @@
 //	                          6 no failure: the task stopped its worker's agent, and is
 //	                          done when that agent is back
 //	50    cause       worker  key, code, program, image, warning text; for temp_lost and
-//	                          temp_unreachable a hash text; what follows is ignored:
+//	                          temp_unreachable a hash text; optionally u8, 1: the program
+//	                          ran without its image's ENTRYPOINT; what follows is ignored:
 //	                          the facts behind the text of the next result
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
