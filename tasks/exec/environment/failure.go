@@ -32,7 +32,7 @@ func (f *failure) Outcome() tasks.Outcome {
 var errDiskFull = &failure{text: "setup failed: the disk of the state directory is full; free some space on this worker", full: true}
 
 func timedOut(after time.Duration, lastLine string) error {
-	return &failure{text: withLine("setup failed: timed out after "+after.String(), lastLine), timeout: after}
+	return &failure{text: withLine("setup failed: timed out after "+after.String()+", which -setup-timeout changes", lastLine), timeout: after}
 }
 
 // resultOf returns the error of a setup whose program had this outcome and the variables env, or nil. img is nil on the host.

@@ -36,14 +36,21 @@ type Writer struct {
 func NewWriter(to io.Writer, secrets map[string]string) *Writer {
 	w := &Writer{to: to}
 	for _, value := range secrets {
-		value = strings.TrimSpace(value) // programs drop the newline of a token from a file
-		if len(value) >= minBytes {
-			w.values = append(w.values, []byte(value))
+		w.add(value)
+		for line := range strings.Lines(value) { // a shell joins the lines of a key, and an error quotes only one
+			w.add(line)
 		}
 	}
 
 	slices.SortFunc(w.values, func(a, b []byte) int { return len(b) - len(a) })
 	return w
+}
+
+func (w *Writer) add(value string) {
+	value = strings.TrimSpace(value) // programs drop the newline of a token from a file
+	if len(value) >= minBytes {
+		w.values = append(w.values, []byte(value))
+	}
 }
 
 // Write passes p on, except for an end that may be the beginning of a value.

@@ -40,3 +40,10 @@ func TestOtherOutputIsNotDelayed(t *testing.T) {
 		t.Errorf("the output before Flush is %q, want all of it", &got)
 	}
 }
+
+func TestEachLineOfValueIsMasked(t *testing.T) {
+	key := map[string]string{"KEY": "{\r\n  first\r\n  second\r\n}"}
+	if got, want := Text("{ first second }", key), "{ *** *** }"; got != want {
+		t.Errorf("Text = %q, want %q", got, want)
+	}
+}
