@@ -199,6 +199,9 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 		env.storedOutputs[last] = true
 		t.output = &output.Attempt{N: t.shown}
 		t.output.Add(wire.Stderr, failure.output, !env.hasShown(failure) && len(r.followers) > 0)
+		if env.hasShown(failure) {
+			t.output.MarkShown()
+		}
 		env.setShown(failure)
 		o.StderrBytes = int64(len(failure.output))
 	}

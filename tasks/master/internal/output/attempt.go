@@ -92,6 +92,12 @@ func (o *Attempt) Bookmark() {
 	o.bookmarkEnd = o.Received
 }
 
+// MarkShown says that the present followers have got the bytes so far in another way. Rewind leaves them out.
+func (o *Attempt) MarkShown() {
+	o.bookmark = nil
+	o.bookmarkEnd = o.Received
+}
+
 // Rewind returns the output for a follower that begins to read o: a backlog, and the offset from which After has the
 // rest. If the follower has read o before, the backlog only lacks bytes that it has had. loaded is the result of the
 // task if its output is on disk, and otherwise nil.
