@@ -129,7 +129,7 @@ func FailureText(t *api.TaskStatus) string {
 	case t.Cause.Is(tasks.CauseOutOfMemory), t.Cause.Is(tasks.CauseMoved):
 		return printable.Text(t.Error)
 	case t.Reason == tasks.Exit && t.Cause.Is(tasks.CauseOverlay):
-		return printable.Text(t.Error)
+		return printable.Text(errorWithoutWarning(t))
 	case t.Reason == tasks.Internal && lackedSpace(t):
 		return "no space on the worker: " + printable.Text(t.Error)
 	case t.Reason == tasks.Exit:
@@ -140,6 +140,12 @@ func FailureText(t *api.TaskStatus) string {
 		return printable.Text(t.Error)
 	}
 	return render.JoinNonEmpty(": ", words, printable.Text(t.Error))
+}
+
+// errorWithoutWarning returns the error of a task without the warning about its setup, which a run shows once.
+func errorWithoutWarning(t *api.TaskStatus) string {
+	rest := strings.TrimSuffix(t.Error, t.Cause.OrZero().SetupWarning)
+	return strings.TrimSuffix(rest, "; ")
 }
 
 func lackedSpace(t *api.TaskStatus) bool {

@@ -108,3 +108,13 @@ func TestExitByOverlayIsExplained(t *testing.T) {
 		t.Errorf("FailureText = %q, shown: %t; want %q, shown", got, needsMessage(task, false), advice)
 	}
 }
+
+func TestOverlayAdviceDoesNotRepeatSetupWarning(t *testing.T) {
+	const advice = "exit status 1; try -setup-copy"
+	cause := &tasks.Cause{Code: tasks.CauseOverlay, SetupWarning: "a warning"}
+	task := &api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 1, Error: advice + "; a warning", Cause: cause}
+
+	if got := FailureText(task); got != advice {
+		t.Errorf("FailureText = %q, want %q", got, advice)
+	}
+}

@@ -33,6 +33,7 @@ var allowed = []string{
 	`strings.Contains(t.Notice, note)`,
 	`strings.Contains(report.Problem, lacksSpace)`,
 	`strings.TrimSuffix(out.Text, remedy)`,
+	`strings.TrimSuffix(t.Error, t.Cause.OrZero().SetupWarning)`,
 	`strings.TrimSuffix(t.Notice, t.Cause.OrZero().SetupWarning)`,
 
 	// These read the last line of a user's setup, which the error quotes.
