@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -70,6 +71,9 @@ type RetrySpec struct {
 	Setup   string   // a new line for the setup
 	Image   ImageSource
 	Options tasks.Options // without Start, Pace and Key
+
+	// SetupTimeout is a new time limit for the setup.
+	SetupTimeout time.Duration
 
 	// Env and SecretEnv replace the variables with the same names, or are added. A secret variable stays secret.
 	Env, SecretEnv map[string]string

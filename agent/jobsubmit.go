@@ -113,15 +113,16 @@ func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
 		return err
 	}
 	req := jobs.Retry{RetryRequest: api.RetryRequest{
-		Options:   options,
-		Argv:      slices.Clone(spec.Argv),
-		Setup:     spec.Setup,
-		Env:       maps.Clone(spec.Env),
-		SecretEnv: maps.Clone(spec.SecretEnv),
-		On:        slices.Clone(spec.On),
-		Where:     spec.Where,
-		Except:    slices.Clone(spec.Except),
-		RoundOnly: true,
+		Options:             options,
+		Argv:                slices.Clone(spec.Argv),
+		Setup:               spec.Setup,
+		SetupTimeoutSeconds: spec.SetupTimeout.Seconds(),
+		Env:                 maps.Clone(spec.Env),
+		SecretEnv:           maps.Clone(spec.SecretEnv),
+		On:                  slices.Clone(spec.On),
+		Where:               spec.Where,
+		Except:              slices.Clone(spec.Except),
+		RoundOnly:           true,
 	}}
 
 	return j.do(ctx, func(ctx context.Context) error {

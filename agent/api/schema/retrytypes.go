@@ -25,6 +25,9 @@ type RetryRequest struct {
 	Setup      string      `json:"setup,omitempty"`
 	SetupFiles *RetryFiles `json:"setup_files,omitempty"`
 
+	// SetupTimeoutSeconds is a new time limit for the setup.
+	SetupTimeoutSeconds float64 `json:"setup_timeout_seconds,omitempty"`
+
 	// RoundOnly makes it the error CodeNothingToRepeat if no task needs a retry, in place of running all as a new job. It
 	// travels as JobParameter.
 	RoundOnly bool `json:"-"`

@@ -172,3 +172,11 @@ func (x inputIndex) below(name string) (found []tasks.Input) {
 	}
 	return found
 }
+
+// SetupTimeout returns the new time limit for the setup, or 0 if the limit stays.
+func (r *RetryRequest) SetupTimeout() (time.Duration, error) {
+	if r.SetupTimeoutSeconds < 0 || r.SetupTimeoutSeconds > maxSetupSeconds {
+		return 0, BadRequest("setup_timeout_seconds is %v; want 0 to %.0f", r.SetupTimeoutSeconds, maxSetupSeconds)
+	}
+	return time.Duration(math.Round(r.SetupTimeoutSeconds * float64(time.Second))), nil
+}

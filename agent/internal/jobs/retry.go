@@ -141,7 +141,9 @@ func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none 
 		}
 
 		s.Task.SetVariables(c.Env, c.SecretEnv)
-		c.changeImage(&s.Task)
+		if err := c.changeImage(&s.Task); err != nil {
+			return none, err
+		}
 		if err := (&converter{ctx: ctx, b: svc.backend}).image(&s.Task); err != nil {
 			return none, err
 		}

@@ -22,10 +22,27 @@ type retryChanges struct {
 }
 
 // changeImage gives a task the new image, if there is one.
-func (c *retryChanges) changeImage(t *tasks.Task) {
-	if c.Image != nil {
-		t.Image = c.Image.Image()
+func (c *retryChanges) changeImage(t *tasks.Task) error {
+	if c.Image == nil {
+		return nil
 	}
+
+	image := c.Image.Image()
+	if t.Entrypoint && lacksConfig(image) {
+		return schema.BadRequest("the job uses the ENTRYPOINT of its image, and %s came without a configuration; "+
+			"upgrade the scagent command, or submit the tasks again", tasks.Shorten(image.Name, 100))
+	}
+
+	t.Image = image
+	return nil
+}
+
+// lacksConfig reports whether an image looks as commands of release 4 send it. A reference gets its configuration later.
+func lacksConfig(image *tasks.Image) bool {
+	return len(image.Variants) > 0 && !slices.ContainsFunc(image.Variants, func(v tasks.ImageVariant) bool {
+		hasCommand := len(v.Entrypoint) > 0 || len(v.Cmd) > 0
+		return hasCommand || v.WorkDir != "" || v.User != ""
+	})
 }
 
 // changesOf checks and stores the files of a retry.
@@ -48,7 +65,9 @@ func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c
 	}
 
 	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
-	c.changeImage(&s.Task)
+	if err := c.changeImage(&s.Task); err != nil {
+		return err
+	}
 	if err := c.applyShared(&s.Task); err != nil {
 		return filesGone(err)
 	}
@@ -91,7 +110,9 @@ func retryOwner(ctx context.Context, job *tasks.Options) string {
 // changeTask applies the changes of a retry to a task of a batch.
 func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
 	replaceCommand(t, index, c.Argv)
-	c.changeImage(t)
+	if err := c.changeImage(t); err != nil {
+		return err
+	}
 	t.By = schema.UserOf(ctx)
 	if t.Origin != nil && (len(c.On) > 0 || c.Where != "") {
 		t.Origin.On = ""

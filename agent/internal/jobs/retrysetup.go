@@ -24,12 +24,29 @@ func (c *retryChanges) applyShared(t *tasks.Task) error {
 		}
 		t.Setup.Line = c.Setup
 	}
+	if err := c.changeSetupTimeout(t); err != nil {
+		return err
+	}
 	c.changeVariables(t)
 
 	if err := c.files.applyWithSetup(t); err != nil {
 		return err
 	}
 	return c.setupFiles.applyToSetup(t)
+}
+
+// changeSetupTimeout gives the setup of a task the new time limit, if there is one.
+func (c *retryChanges) changeSetupTimeout(t *tasks.Task) error {
+	timeout, err := c.SetupTimeout()
+	if err != nil || timeout == 0 {
+		return err
+	}
+	if t.Setup == nil {
+		return schema.BadRequest("-setup-timeout needs a setup, and the job has none; to limit its tasks, use -timeout")
+	}
+
+	t.Setup.Timeout = timeout
+	return nil
 }
 
 // changeVariables gives a task the new variables. They are equal for all tasks, so the setup gets them too.

@@ -45,6 +45,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Add(cmdflag.FuncValue(o.addRetryInput), "in", "send `FILE|GLOB[:NAME]` as it is now, in place of the job's file of that name; for map also with {} (repeatable)")
 	f.Text(&o.Setup.Line, "setup", "set up with the shell `LINE`; the setup keeps its files")
 	f.Add(cmdflag.FuncValue(o.addSetupInput), "setup-in", "send `FILE|GLOB[:NAME]` as it is now to the setup, in place of its file of that name. A setup that has seen all files of its task then sees only these (repeatable)")
+	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION`")
 	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in, beside those that the job leaves out (repeatable)")
 	f.Words(&o.Target.On, "on", "on the workers `NAME,…` (repeatable)")
 	f.Text(&o.Target.Where, "where", "on workers that match `EXPR`, see: scagent help query")
@@ -76,7 +77,12 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 
 // checkZeros rejects values that the API reads as "not given".
 func (o *retryOptions) checkZeros() error {
-	isZero := map[string]bool{"timeout": o.RunOptions.Timeout == 0, "retry": o.RunOptions.Retry == 0, "priority": o.RunOptions.Priority == 0}
+	isZero := map[string]bool{
+		"timeout":       o.RunOptions.Timeout == 0,
+		"setup-timeout": o.Setup.Timeout == 0,
+		"retry":         o.RunOptions.Retry == 0,
+		"priority":      o.RunOptions.Priority == 0,
+	}
 	for name, zero := range isZero {
 		if zero && o.Flags.IsSet(name) {
 			return fmt.Errorf("-%s 0 cannot replace the value of the run; give another value, or submit the tasks again", name)
@@ -211,6 +217,7 @@ func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retry
 		Setup:     o.Setup.Line,
 		RoundOnly: true,
 	}
+	r.request.SetupTimeoutSeconds = o.Setup.Timeout.Seconds()
 	r.request.Env, r.request.SecretEnv = o.Variables()
 	o.SetOptions(&r.request.Options)
 	if err := r.fetchImage(ctx); err != nil {

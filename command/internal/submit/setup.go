@@ -18,7 +18,7 @@ import (
 type SetupOptions struct {
 	Line    string
 	Inputs  []transfer.InputFile // of -setup-in
-	timeout time.Duration
+	Timeout time.Duration
 	copy    bool
 
 	// OwnInputs says that each task gets further files, which the setup must not see.
@@ -36,7 +36,7 @@ var (
 func (o *Options) setupFlags(f *cmdflag.Set) {
 	f.Text(&o.Setup.Line, "setup", "run the shell `LINE` once on each worker, such as 'npm ci'; each task starts in its own copy of the directory in which LINE has run. Workers on which it fails get no tasks. To read its output: scagent logs -stream setup")
 	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "give the setup only `FILE|GLOB[:NAME]`, which may be a directory, so that it runs again only when these change; tasks get them too (repeatable; default: all -in that the tasks share, and the commit of -git)")
-	f.Duration(&o.Setup.timeout, "setup-timeout", "stop the setup after `DURATION` (default: that of -timeout)")
+	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION` (default: that of -timeout)")
 	f.Bool(&o.Setup.copy, "setup-copy", "give each task a plain copy of the setup in place of an overlay; slower, but ssh, set-id programs and docker run -v work in it")
 }
 
@@ -136,7 +136,7 @@ func (o *Options) setSetup(t *tasks.Task) error {
 	switch {
 	case t.Setup != nil:
 		t.Setup.Apart = t.Setup.Apart || hasFiles || o.Setup.OwnInputs
-		t.Setup.Timeout = cmp.Or(o.Setup.timeout, t.Setup.Timeout)
+		t.Setup.Timeout = cmp.Or(o.Setup.Timeout, t.Setup.Timeout)
 		t.Setup.Copy = t.Setup.Copy || o.Setup.copy
 	case hasFiles:
 		return errSetupInAlone
