@@ -86,6 +86,12 @@ func (r *Run) noticeLeftOutLocked(c *schedule.Class, workers ...*schedule.Worker
 	}
 }
 
+// isLeftOutBy reports whether o shows that the target does not mean the worker of t. Only an attempt finds out whether
+// a worker has the directory of a mount.
+func (t *task) isLeftOutBy(o *tasks.Outcome) bool {
+	return o.Cause.Is(tasks.CauseNoMount) && t.Bound != nil && !t.Class.NamesWorkers()
+}
+
 // tooOld returns the workers of l that need an upgrade.
 func (l leftOut) tooOld() leftOut {
 	return slices.DeleteFunc(slices.Clone(l), func(w tasks.LeftOutWorker) bool { return w.Reason.Code != tasks.MismatchTooOld })

@@ -31,6 +31,7 @@ const (
 type setupFailure struct {
 	worker string // its name
 	code   tasks.Code
+	cause  *tasks.Cause
 	text   string
 	output []byte // of the setup
 	shown  bool   // followers have got the output
@@ -85,6 +86,10 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 	t.starts = max(t.starts, 1)
 
 	switch {
+	case t.isLeftOutBy(o):
+		o.Cause = &tasks.Cause{Code: tasks.CauseLeftOut}
+		a.endTask(tasks.StateFailed, o)
+		return
 	case t.Bound != nil && t.mayRetry(o) && !a.hasRivals():
 		a.retryFailed(o)
 		return
@@ -152,6 +157,7 @@ func (a *attempt) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 			"run", t.run.id, "worker", w.Info.Name, logs.Quoted("cause", o.Text))
 	}
 	failure.code = o.Code
+	failure.cause = o.Cause
 	failure.text = tasks.Line(o.Text)
 
 	if held := a.dropPreparation(); len(held) > 0 {
@@ -208,6 +214,9 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 
 	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, t.barredNames(failure), tasks.NoWorkerLeftText)
 	o.Cause = &tasks.Cause{Code: tasks.CauseNoWorkerLeft}
+	if failure.cause.Is(tasks.CauseNoMount) {
+		o.Cause = failure.cause
+	}
 	t.end(tasks.StateFailed, &o)
 }
 

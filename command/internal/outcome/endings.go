@@ -44,7 +44,7 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 		if n.Last != nil && needsMessage(n.Last, quiet) {
 			say("%s: %s", n.label, failureWithAdvice(n.Last))
 		}
-	case !quiet:
+	case !quiet || n.Tally.allLeftOut():
 		slices.SortStableFunc(n.lines, func(a, b failure) int { return a.seq - b.seq })
 		for _, l := range n.lines {
 			say("%s", l.name)
