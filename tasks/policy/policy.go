@@ -10,6 +10,9 @@
 //	  "images": "require",               allow (the default) or refuse tasks with an image, or require
 //	                                     one: then no program of a task runs outside an image
 //	  "slot_required": true,             refuses tasks with -slots 0, which run beside all others
+//	  "exec": "refuse",                  allow or refuse scagent exec; default: allow, but refuse with
+//	                                     require or slot_required. It also needs the kind command
+//	  "forward": "refuse",               the same for scagent forward
 //	  "hide_gpus": true,                 tasks see only the GPUs that they need, by CUDA_VISIBLE_DEVICES
 //	                                     and ROCR_VISIBLE_DEVICES
 //	  "limits": {
@@ -76,6 +79,11 @@ type Policy struct {
 	// Mounts has the directories that tasks may see in their images, with those below. Dirs applies too.
 	// Empty: all, but none if images are required.
 	Mounts []string `json:"mounts,omitempty"`
+
+	// Exec and Forward are "allow" or "refuse". They decide whether submitters may run further commands inside tasks,
+	// and connect to the worker's loopback. Empty: allow, unless images or slots are required. Both need the kind command.
+	Exec    string `json:"exec,omitempty"`
+	Forward string `json:"forward,omitempty"`
 }
 
 // Limits bound an attempt; 0 is no bound.
@@ -122,6 +130,9 @@ const (
 	ImageNotAllowed = "image_not_allowed"
 	ImageRequired   = "image_required"
 	MountNotAllowed = "mount_not_allowed"
+
+	ExecNotAllowed    = "exec_not_allowed"
+	ForwardNotAllowed = "forward_not_allowed"
 )
 
 // Error returns "code: text".
@@ -221,6 +232,9 @@ func (p *Policy) Validate() error {
 	}
 
 	if err := p.validateMounts(); err != nil {
+		return err
+	}
+	if err := p.validateEntries(); err != nil {
 		return err
 	}
 	return p.validateImages()
