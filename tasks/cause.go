@@ -33,6 +33,11 @@ type Cause struct {
 	// WithoutEntrypoint says that a program was not found in an image, and that Task.Entrypoint may help.
 	WithoutEntrypoint bool `json:"without_entrypoint,omitempty"`
 
+	// KeptSeconds is how long after the end the worker keeps the task's directory at most, see Options.KeepFailed.
+	KeptSeconds int64 `json:"kept_seconds,omitempty"`
+	// NotKept says why the worker has removed the directory despite Options.KeepFailed.
+	NotKept NotKept `json:"not_kept,omitempty"`
+
 	// FilesDroppedOn names the agent that had no room for the files of a cancelled task.
 	FilesDroppedOn string `json:"files_dropped_on,omitempty"`
 	// SetupWarning says that the setup may not give the task the intended files. It is the last part of Text.

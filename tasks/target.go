@@ -131,6 +131,9 @@ type Options struct {
 	Key string `codec:",omitempty"`
 	// Grace is the time between SIGTERM and SIGKILL when a process is stopped. The worker may cap it. 0: that of the worker, 5s.
 	Grace time.Duration `codec:",omitempty"`
+	// KeepFailed is how long the worker keeps the directory of a failed task, for scagent exec. The directory counts
+	// as a cache, so it may go earlier. Default: 0, it is removed at once.
+	KeepFailed time.Duration `codec:",omitempty"`
 	// From is the id of the node that has handed the job to the keepers. Agents set it.
 	From string `codec:",omitempty"`
 	// Owner names the submitter as USER@HOST. Owners share the slots, see Priority. It is a label, and grants no rights.
@@ -222,6 +225,10 @@ func (o Options) Validate() error {
 		return fmt.Errorf("%w: retry-wait is %v; want 0 to 24h", ErrBadOptions, o.RetryWait)
 	case o.Grace < 0:
 		return fmt.Errorf("%w: grace is %v; want 0 or more", ErrBadOptions, o.Grace)
+	case o.KeepFailed < 0:
+		return fmt.Errorf("%w: keep-failed is %v; want 0 or more", ErrBadOptions, o.KeepFailed)
+	case o.KeepFailed > 0 && o.Ephemeral:
+		return fmt.Errorf("%w: an ephemeral task is forgotten at its end, so keep-failed has no use; leave out ephemeral", ErrBadOptions)
 	case len(o.Key) > MaxLineBytes:
 		return fmt.Errorf("%w: key has %d bytes; want at most %d", ErrBadOptions, len(o.Key), MaxLineBytes)
 	case o.Pace != nil && o.Pace.hasNegativeField():
@@ -260,6 +267,9 @@ func (s *Submission) Validate() error {
 		return err
 	}
 	if err := s.Task.CheckNeed(s.Options.Need); err != nil {
+		return err
+	}
+	if err := s.Task.CheckKeepFailed(&s.Options); err != nil {
 		return err
 	}
 	if err := s.Task.CheckTemp(&s.Options); err != nil {

@@ -115,9 +115,10 @@ type Task struct {
 	SecretEnv map[string]string `json:"secret_env,omitempty"`
 	// Checkpoint names files that outlast an attempt. nil: each attempt starts from the beginning.
 	Checkpoint *Checkpoint `json:"-"`
-	// Grace and Need are those of the Options. Agents set them.
-	Grace time.Duration `json:"-"`
-	Need  string        `json:"-"`
+	// Grace, KeepFailed and Need are those of the Options. Agents set them.
+	Grace      time.Duration `json:"-"`
+	KeepFailed time.Duration `json:"-"`
+	Need       string        `json:"-"`
 	// OwnHome gives the task and its setup a HOME apart from the work directory. In an Image, that is the home of
 	// the image's user.
 	OwnHome bool `json:"own_home,omitempty"`

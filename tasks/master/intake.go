@@ -89,6 +89,7 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 
 	n.Task.Bound = bindsTasks(n.Target)
 	n.Task.Grace = n.Options.Grace
+	n.Task.KeepFailed = n.Options.KeepFailed
 	n.Task.Need = n.Options.Need
 	n.Task.RunName = n.Options.Name
 	n.Task.Owner = n.Options.Owner

@@ -97,7 +97,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	}
 	k.returnsFiles = len(sub.Task.Outputs)+len(sub.Task.OutputsAlways) > 0
 	k.setup = sub.Task.Setup != nil
-	k.newOption = newOptionOf(&sub.Task)
+	k.newOption = newOptionOf(&sub.Task, &sub.Options)
 	k.platforms = platformsOf(sub.Task.Image)
 	if group.IsZero() {
 		k.environment = environmentOf(&sub.Task)

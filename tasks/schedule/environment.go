@@ -71,12 +71,14 @@ func platformsOf(image *tasks.Image) string {
 }
 
 // newOptionOf returns an option of t that workers before release 5 lack, or "".
-func newOptionOf(t *tasks.Task) string {
+func newOptionOf(t *tasks.Task, o *tasks.Options) string {
 	switch {
 	case t.Checkpoint != nil:
 		return "-checkpoint"
 	case len(t.OutputsTemp) > 0:
 		return "-out-temp"
+	case o.KeepFailed > 0:
+		return "-keep-failed"
 	case t.Entrypoint:
 		return "-entrypoint"
 	case t.OwnHome:

@@ -23,8 +23,17 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 	if namesBlob(c) {
 		b = appendBytes(b, c.Blob)
 	}
-	if c.WithoutEntrypoint {
+
+	isAboutKeeping := c.KeptSeconds > 0 || c.NotKept != ""
+	switch {
+	case c.WithoutEntrypoint:
 		b = append(b, 1)
+	case isAboutKeeping:
+		b = append(b, 0)
+	}
+	if isAboutKeeping {
+		b = appendNonNegative(b, c.KeptSeconds)
+		b = appendBytes(b, string(c.NotKept))
 	}
 	return end(b, at)
 }
@@ -46,6 +55,10 @@ func (l *Link) handleCause(b []byte) bool {
 	}
 	if len(d.b) > 0 {
 		l.cause.facts.WithoutEntrypoint = d.u8() == 1
+	}
+	if len(d.b) > 0 {
+		l.cause.facts.KeptSeconds = d.nonNegative()
+		l.cause.facts.NotKept = tasks.NotKept(field())
 	}
 	return !d.bad
 }

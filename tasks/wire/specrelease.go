@@ -14,6 +14,7 @@ var fieldNeeds = [256]release.Need{
 	fieldCheckpoint:  {Release: release.Five, For: "a checkpoint"},
 	fieldCallee:      {Release: release.Five, For: "a function in Python or Node.js"},
 	fieldOutputsTemp: {Release: release.Five, For: "files that stay on their worker"},
+	fieldKeepFailed:  {Release: release.Five, For: "keeping the directory of a failed task"},
 
 	fieldSetupTimeout: {Release: release.Five, For: "a timeout of the setup"},
 	fieldSetupCopy:    {Release: release.Five, For: "a plain copy of the setup"},

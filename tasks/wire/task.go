@@ -58,6 +58,7 @@ const (
 	fieldEntrypoint   = 33
 	fieldMounts       = 34
 	fieldSecretEnv    = 35
+	fieldKeepFailed   = 36 // nanoseconds
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -146,6 +147,9 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = flagField(b, fieldEntrypoint, t.Entrypoint)
 	b = listField(b, fieldMounts, t.Mounts, appendMount)
 	b = mapField(b, fieldSecretEnv, t.SecretEnv)
+	if t.KeepFailed > 0 {
+		b = appendBytes(append(b, fieldKeepFailed), appendNonNegative(nil, int64(t.KeepFailed)))
+	}
 
 	return appendOptionalFields(b, t)
 }
@@ -319,6 +323,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.OutputsTemp = d.texts()
 	case fieldSetupTimeout, fieldSetupCopy:
 		d.setupOption(t.Setup, field)
+	case fieldKeepFailed:
+		t.KeepFailed = time.Duration(d.nonNegative())
 	case fieldOwnHome:
 		t.OwnHome = true
 	case fieldEntrypoint:

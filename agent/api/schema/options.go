@@ -46,6 +46,8 @@ type OptionsSpec struct {
 	GraceSeconds *float64 `json:"grace_seconds,omitempty"`
 	Keep         string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
 
+	KeepFailedSeconds *float64 `json:"keep_failed_seconds,omitempty"`
+
 	Hedge bool `json:"hedge,omitempty"` // for batches, see tasks.Options
 }
 
@@ -72,6 +74,7 @@ func OptionsSpecOf(o tasks.Options) OptionsSpec {
 		Name:               o.Name,
 		Key:                o.Key,
 		GraceSeconds:       secondsUnlessZero(o.Grace),
+		KeepFailedSeconds:  secondsUnlessZero(o.KeepFailed),
 		Hedge:              o.Hedge,
 	}
 
@@ -163,6 +166,7 @@ func (s *OptionsSpec) applyDurations(o *tasks.Options) error {
 		{"retry_wait_seconds", s.RetryWaitSeconds, &o.RetryWait, 0},
 		{"give_up_seconds", s.GiveUpSeconds, &o.GiveUp, time.Nanosecond},
 		{"grace_seconds", s.GraceSeconds, &o.Grace, time.Nanosecond},
+		{"keep_failed_seconds", s.KeepFailedSeconds, &o.KeepFailed, 0},
 		{"wait_workers_seconds", s.WaitWorkersSeconds, &o.WaitWorkers, 0},
 	} {
 		if d.seconds == nil {

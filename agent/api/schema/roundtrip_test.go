@@ -150,7 +150,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 	}
 
 	onlyInGo := []string{"Packed"}
-	fromOptions := []string{"Grace", "Need", "Owner", "RunName"}
+	fromOptions := []string{"Grace", "KeepFailed", "Need", "Owner", "RunName"}
 	setByAgents := []string{"Awaited", "Bound", "By", "FileValue"}
 	fill(t, &want, slices.Concat(onlyInGo, fromOptions, setByAgents)...)
 	fill(t, want.Setup)

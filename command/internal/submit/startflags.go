@@ -42,7 +42,7 @@ func (o *Options) LastingFlag() string {
 	if o.Detach {
 		flags = append(flags, "-detach")
 	}
-	return cmp.Or(append(flags, o.Flags.Given("after", "after-any", "key", "out-temp")...)...)
+	return cmp.Or(append(flags, o.Flags.Given("after", "after-any", "key", "out-temp", "keep-failed")...)...)
 }
 
 // StartFlags defines the flags of startOptions.

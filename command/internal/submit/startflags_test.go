@@ -10,7 +10,7 @@ func TestLastingJobNeedsAgent(t *testing.T) {
 	const id = "aaaaaaaaaaaaaaaaaaaaaaaaae"
 	for flag, want := range map[string]string{
 		"-at=+1h": "-at", "-every=1h": "-every", "-after=" + id: "-after", "-after-any=" + id: "-after-any",
-		"-key=k": "-key", "-detach": "-detach", "-detach=false": "", "-grace=1s": "",
+		"-key=k": "-key", "-detach": "-detach", "-detach=false": "", "-grace=1s": "", "-keep-failed=1h": "-keep-failed",
 	} {
 		o, err := cmdtest.Parsed(Flags, []string{flag, "x"})
 		if err != nil {

@@ -13,6 +13,7 @@ const (
 	Setup  Kind = "setup"  // the directory of a setup
 	Image  Kind = "image"  // an unpacked image, or a layer of one
 	Mirror Kind = "mirror" // a copy of a git repository
+	Failed Kind = "failed" // the directory of a failed task
 )
 
 // Entry is a file or a directory of a cache.

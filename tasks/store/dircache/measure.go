@@ -3,6 +3,7 @@ package dircache
 import (
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -80,4 +81,24 @@ func readRights(mode fs.FileMode) fs.FileMode {
 		return 0o500
 	}
 	return 0
+}
+
+// Usage returns the space that the readable part of a directory takes. It changes nothing.
+func Usage(dir string) (bytes int64) {
+	links := tree.Links{}
+	filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return nil
+		}
+
+		st, err := e.Info()
+		if err != nil {
+			return nil
+		}
+		if first := links.First(st, path); first == "" {
+			bytes += diskBytes(st)
+		}
+		return nil
+	})
+	return bytes
 }

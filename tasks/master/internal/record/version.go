@@ -21,6 +21,8 @@ func OptionsNeed(o *tasks.Options) release.Need {
 	hasZoneRule := o.Start != nil && o.Start.Every != "" && strings.Contains(o.Start.Zone, ",")
 
 	switch {
+	case o.KeepFailed > 0:
+		return release.Need{Release: release.Five, For: "keeping the directory of a failed task"}
 	case hasZoneRule:
 		return release.Need{Release: release.Four, For: "a time zone that a rule describes"}
 	case o.Start != nil:
