@@ -99,6 +99,7 @@ func (s *Spec) explainInBox(e *boxedError) (string, *tasks.Cause) {
 func (p *proc) launchBoxed(attr *syscall.ProcAttr) (pid int, err error) {
 	s := p.s
 	r := &sandbox.Request{Files: attr.Files, Sys: *attr.Sys, Home: lastValue(s.Env, "HOME")}
+	r.Joinable = s.Door != nil
 	r.Program = encode(&boxedProgram{
 		Argv:       s.Argv,
 		Env:        s.Env,

@@ -108,14 +108,15 @@ func (p *proc) noteGroup(pids []int) {
 
 type cgroups struct{ dir string }
 
-func openCgroups() (*cgroups, error) { return nil, errors.New("cgroups: only linux has them") }
-func (c *cgroups) acquire() *cgroup  { return nil }
-func (c *cgroups) release(*cgroup)   {}
-func (c *cgroups) close() error      { return nil }
+func openCgroups() (*cgroups, error)           { return nil, errors.New("cgroups: only linux has them") }
+func (c *cgroups) acquireBelow(string) *cgroup { return nil }
+func (c *cgroups) release(*cgroup)             {}
+func (c *cgroups) close() error                { return nil }
 
 type cgroup struct{}
 
 func (g *cgroup) use(*syscall.SysProcAttr)     {}
+func (g *cgroup) location() string             { return "" }
 func (g *cgroup) kill() []string               { return nil }
 func (g *cgroup) limitMemory(int64)            {}
 func (g *cgroup) noteOutOfMemory(*Exit, int64) {}

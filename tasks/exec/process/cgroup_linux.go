@@ -2,6 +2,7 @@ package process
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -211,6 +212,30 @@ func (c *cgroups) acquire() *cgroup {
 
 	g, _ := newCgroup(path) // an error: the pool is closed, or the machine is out of something
 	return g
+}
+
+// acquireBelow is acquire for a cgroup inside the one at parent, unless that is empty. Its processes count against
+// the memory of the parent, and can be killed alone.
+func (c *cgroups) acquireBelow(parent string) *cgroup {
+	if parent == "" {
+		return c.acquire()
+	}
+
+	g, err := newCgroup(parent + "/" + rand.Text())
+	if err != nil { // the depth of cgroups may be limited
+		return c.acquire()
+	}
+
+	g.spent = true
+	return g
+}
+
+// location returns the path of the cgroup, or "" for none.
+func (g *cgroup) location() string {
+	if g == nil {
+		return ""
+	}
+	return g.path
 }
 
 // release kills the processes that are left in the cgroup, and returns the cgroup to the pool.

@@ -104,6 +104,12 @@
 // process, and reports the status and the CPU time of the program. A failure of the mounts is an Error with
 // tasks.FaultStart.
 //
+// # Visits
+//
+// A Visit is a further command beside a running program, for scagent exec. It comes through Spec.Door, and is a Run of its
+// own: with its own marks and brand, and with a cgroup inside that of the program. So its end kills only its own processes.
+// Visits are killed when the program's main process has exited, before Run looks for processes that are left.
+//
 // # Orphans
 //
 // The kernel may give orphaned processes to the agent, for example when it is process 1 of a

@@ -113,13 +113,14 @@ type tracking struct {
 	brand  brand   // zero: none
 }
 
-func (n *Nets) acquire() tracking {
+// acquire begins to track a program. parentCgroup is as in a Spec.
+func (n *Nets) acquire(parentCgroup string) tracking {
 	if n == nil {
 		n = new(Nets)
 	}
 	n.used.Store(true)
 
-	h := tracking{nets: n, cgroup: n.cgroups.acquire(), number: n.groups.acquire()}
+	h := tracking{nets: n, cgroup: n.cgroups.acquireBelow(parentCgroup), number: n.groups.acquire()}
 	h.brand = n.brand.of(h.number)
 	return h
 }

@@ -82,6 +82,11 @@ type Spec struct {
 	Limits Limits
 	// MemoryBytes bounds the memory of all its processes together, if they have a cgroup that controls memory. 0: no bound.
 	MemoryBytes int64
+
+	// Door is open while the program runs. nil: the program has no visits.
+	Door *Door
+	// parentCgroup is the path of the cgroup of the program that this one visits; empty: none.
+	parentCgroup string
 }
 
 // SignalCause says why processes of a task get a signal.

@@ -45,7 +45,7 @@ type proc struct {
 	s        *Spec
 	streams  *streams
 	pid      int      // the id of the main process and of its group; reused after the process is reaped
-	init     *boxInit // in an image, pid is that of this process 1; nil: there is no image
+	init     *boxInit // pid is that of this helper process, see sandbox.Box.HasInit; nil: there is none
 	tracking tracking
 	memory   memory
 	ex       Exit
@@ -64,6 +64,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 
 	// A short program, such as echo, needs no goroutines: its output fits into the pipes.
 	if !p.endsSoon() {
+		shutDoor := s.openDoor(p.tracking.cgroup.location())
 		p.beginMeasuring()
 		p.streams.copyOutput()
 		exited := make(chan struct{})
@@ -74,6 +75,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		p.waitOrStop(ctx, exited)
 		p.awaitStoppedGroup()
 		p.endMeasuring()
+		shutDoor()
 	}
 
 	p.ex.Finished = time.Now()
@@ -184,7 +186,7 @@ func (p *proc) start(launch func(*syscall.ProcAttr) (pid int, err error)) error 
 	p.streams = streams
 
 	attr := &syscall.ProcAttr{Dir: p.s.Dir, Env: p.s.Env, Files: withExtraFiles(files[:], p.s.ExtraFiles)}
-	p.tracking = p.s.Nets.acquire()
+	p.tracking = p.s.Nets.acquire(p.s.parentCgroup)
 	ownSession := hasTerminal() || p.tracking.nets.guest.needsSession()
 	p.ex.Started = time.Now()
 	for {

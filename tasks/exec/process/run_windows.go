@@ -58,7 +58,10 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		return Exit{}, jobError(err)
 	}
 
+	shutDoor := s.openDoor("")
 	ex.Stopped = awaitEnd(ctx, s, j)
+	shutDoor()
+
 	if ex.Stopped == 0 {
 		j.awaitEmpty(leftWait)
 		ex.Left = j.programs()

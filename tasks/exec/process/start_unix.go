@@ -58,16 +58,6 @@ func (s *Spec) startFromPath(start func(path string) error) error {
 	return cmp.Or(denied, notExecutable, notFound)
 }
 
-// lastValue returns the value of a variable in an environment, or "".
-func lastValue(env []string, name string) (value string) {
-	for _, entry := range env {
-		if v, ok := strings.CutPrefix(entry, name+"="); ok {
-			value = v
-		}
-	}
-	return value
-}
-
 // absolute returns the absolute form of a path that is relative to dir.
 func absolute(dir, path string) string {
 	if filepath.IsAbs(path) {

@@ -25,7 +25,9 @@ type Box struct {
 	Overlay *Overlay // nil: the work directory is Dir itself
 	Image   *Image   // nil: the host's root
 
-	merged *os.File // the top directory of the Overlay, as the last program saw it
+	merged *os.File    // the top directory of the Overlay, as the last program saw it
+	made   *namespaces // of the last program; nil: it cannot be joined
+	joins  *namespaces // of another Box, see Joined; nil: each program gets new ones
 }
 
 // Overlay is a writable view of directories that stay unchanged.
@@ -98,7 +100,15 @@ func (b *Box) Merged() string {
 // Close unmounts the Overlay, once the files that were opened through Merged are closed too. It removes nothing.
 // It may be called twice, and on a nil Box.
 func (b *Box) Close() {
-	if b != nil && b.merged != nil {
+	if b == nil {
+		return
+	}
+
+	if b.made != nil {
+		b.made.close()
+		b.made = nil
+	}
+	if b.merged != nil {
 		b.merged.Close()
 		b.merged = nil
 	}

@@ -34,4 +34,9 @@
 //
 // The kernel and the network are shared with the host. A task reaches the ports on loopback and the abstract
 // unix sockets of other programs. The agent has no abstract socket.
+//
+// # Joining
+//
+// For a program of Box.Joined, the helper process mounts nothing. It joins the namespaces of a running program, gives up
+// its rights in the same way, and stays as the parent of its own program. Box.Hold provides namespaces where no program runs.
 package sandbox

@@ -25,18 +25,29 @@ func Main(launch Launcher) int {
 
 	socket := os.NewFile(socketFile, "sandbox")
 	var o order
-	if _, err := receive(socket, &o); err != nil {
+	namespace, err := receive(socket, &o)
+	if err != nil {
 		return failedStatus
 	}
+	if o.JoinOwner {
+		return joinOwner(socket, namespace)
+	}
 
-	file, err := o.prepare()
+	file, err := o.prepare(socket)
 	if err != nil {
 		send(socket, failed(err), nil)
 		return failedStatus
 	}
 
-	if err := send(socket, &answer{}, file); err != nil || o.LendBinary {
+	if err := send(socket, &answer{Login: loginEntries()}, file); err != nil || o.LendBinary {
 		return failedStatus
+	}
+
+	if o.Hold {
+		return holdNamespaces(socket)
+	}
+	if o.Join {
+		return serveAsInit(socket, o.Program, launch)
 	}
 
 	if len(o.Program) == 0 {
@@ -56,7 +67,10 @@ func Main(launch Launcher) int {
 }
 
 // prepare makes the mounts and gives up the rights for that. It returns the file for the first answer.
-func (o *order) prepare() (*os.File, error) {
+func (o *order) prepare(socket *os.File) (*os.File, error) {
+	if o.Join {
+		return nil, o.join(socket)
+	}
 	if o.LendBinary {
 		return lendBinary()
 	}

@@ -18,7 +18,7 @@ const (
 	binaryFile = 4 // only in an image
 )
 
-// order is the only message from the agent to the helper process.
+// order tells the helper process what to do.
 type order struct {
 	Box     Box
 	User    *User
@@ -26,6 +26,11 @@ type order struct {
 	Program []byte // for the Launcher; empty: the helper tests the mounts and exits
 
 	LendBinary bool // the helper only answers with a read-only descriptor of its binary
+	Hold       bool // the helper mounts, and then only keeps its namespaces alive
+
+	JoinOwner bool     // the order comes with a namespace, see joinOwner
+	Join      bool     // an empty answer follows for each namespace to join, with its file
+	Login     []string // with Join: answer.Login of the helper that has made them
 }
 
 // answer is a message from the helper process. The first answer reports the mounts, and carries the merged
@@ -36,7 +41,8 @@ type answer struct {
 	Errno   syscall.Errno
 	HostDir *HostDirError // the Failure, if it is one of these
 
-	Refusal []byte // from the Launcher
+	Login   []string // the LoginVariables, as NAME=value
+	Refusal []byte   // from the Launcher
 
 	Status syscall.WaitStatus
 	Usage  syscall.Rusage

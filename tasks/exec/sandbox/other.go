@@ -12,3 +12,6 @@ func ProbeImage(string, *User) *Unavailable {
 
 // CheckExposure reports that only Linux runs images.
 func CheckExposure(string, []string) error { return ProbeImage("", nil) }
+
+// Hold reports that only Linux has overlays.
+func (b *Box) Hold(*User, string) (unmount func(), err error) { return nil, ProbeOverlay("", nil) }

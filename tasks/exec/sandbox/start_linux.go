@@ -27,6 +27,8 @@ type Request struct {
 	User    *User  // nil: the agent's own
 	Home    string // the user's directory in /etc/passwd of an image
 
+	Joinable bool // further programs may run beside this one, see Box.Joined
+
 	// Files are the standard three, and any from the number 5 on. Sys has the process group and the cgroup, and no Credential.
 	Files []uintptr
 	Sys   syscall.SysProcAttr
@@ -42,28 +44,16 @@ type Refused struct{ Reason []byte }
 // Error returns a fixed text, since only the Launcher's package can read the reason.
 func (*Refused) Error() string { return "the program was not started" }
 
-// Start starts a program in the Box, and returns when it runs. Without an Image, the helper process has
+// Start starts a program in the Box, and returns when it runs. Without HasInit, the helper process has
 // become the program, and the Init is nil.
 func (b *Box) Start(r *Request) (*Init, error) {
-	b.Close() // two mounts must not share an upper directory
-
-	lacksOrdinaryUser := r.User == nil || r.User.UID == 0
-	if b.Image != nil && isRoot() && lacksOrdinaryUser {
-		return nil, errRootInImage
-	}
-
-	h, err := startHelper(&order{Box: *b, User: r.User, Home: r.Home, Program: r.Program}, r)
+	h, err := b.mount(&order{User: r.User, Home: r.Home, Program: r.Program}, r)
 	if err != nil {
 		return nil, err
 	}
 
-	if b.merged, err = h.await(); err != nil {
-		h.abort()
-		return nil, err
-	}
-
 	pidfd, err := h.await()
-	executed := b.Image == nil && errors.Is(err, io.EOF)
+	executed := !b.HasInit() && errors.Is(err, io.EOF)
 	switch {
 	case executed:
 		h.socket.Close()
@@ -78,13 +68,40 @@ func (b *Box) Start(r *Request) (*Init, error) {
 	return &Init{socket: h.socket, pidfd: pidfd, Program: pidOf(pidfd), ended: make(chan struct{})}, nil
 }
 
+// mount starts a helper process with an order for the Box, and returns when that process is in the mounts.
+func (b *Box) mount(o *order, r *Request) (*helperProcess, error) {
+	b.Close() // two mounts must not share an upper directory
+
+	lacksOrdinaryUser := o.User == nil || o.User.UID == 0
+	if b.Image != nil && isRoot() && lacksOrdinaryUser {
+		return nil, errRootInImage
+	}
+	if b.joins != nil && b.joins.err != nil {
+		return nil, b.joins.err
+	}
+
+	o.Box = *b
+	h, err := startHelper(o, r)
+	if err != nil {
+		return nil, err
+	}
+	b.made = h.made
+
+	if b.merged, err = h.await(); err != nil {
+		h.abort()
+		return nil, err
+	}
+	return h, nil
+}
+
 // helperProcess is the agent's side of a helper process that is starting.
 type helperProcess struct {
 	pid    int
 	socket *os.File
+	made   *namespaces // nil without Request.Joinable
 }
 
-// startHelper starts a helper process in new namespaces, and sends it the order.
+// startHelper starts a helper process, and sends it the order. It has new namespaces unless the Box joins others.
 func startHelper(o *order, r *Request) (*helperProcess, error) {
 	cmd, err := helper.Command(Name)
 	if err != nil {
@@ -105,7 +122,10 @@ func startHelper(o *order, r *Request) (*helperProcess, error) {
 	h := &helperProcess{socket: os.NewFile(uintptr(pair[0]), "sandbox")}
 
 	sys := r.Sys
-	isolate(&sys, o.Box.Image != nil)
+	if o.Box.joins == nil {
+		isolate(&sys, o.Box.Image != nil)
+	}
+
 	attr := &syscall.ProcAttr{
 		Env:   []string{"GOMAXPROCS=1", "GOGC=off"}, // fewer threads, and none that start under the task's limits
 		Files: helper.WithFile(r.Files, socketFile, uintptr(pair[1])),
@@ -124,7 +144,16 @@ func startHelper(o *order, r *Request) (*helperProcess, error) {
 		return nil, fmt.Errorf("%w: %w", errNamespaces, err)
 	}
 
-	send(h.socket, o, nil) // an error: the helper has ended, which await reports
+	if r.Joinable {
+		h.made = o.Box.openNamespaces(h.pid)
+	}
+
+	// An error: the helper has ended, which await reports.
+	if joined := o.Box.joins; joined != nil {
+		joined.sendOrder(h.socket, o)
+	} else {
+		send(h.socket, o, nil)
+	}
 	return h, nil
 }
 
@@ -143,6 +172,10 @@ func (h *helperProcess) await() (*os.File, error) {
 		return nil, &helperError{text: a.Failure, errno: a.Errno}
 	case a.Refusal != nil:
 		return nil, &Refused{Reason: a.Refusal}
+	}
+
+	if h.made != nil && a.Login != nil {
+		h.made.login = a.Login
 	}
 	return file, nil
 }
@@ -188,6 +221,8 @@ func pidOf(pidfd *os.File) int {
 
 // Init is the agent's side of process 1 in an image. That process passes signals on to the process group of the
 // program. It exits when no other process is left, or when the agent has died. If it is killed, all others die too.
+//
+// The helper process of a joined Box does the same for its program, but no process dies with it.
 type Init struct {
 	// Program is the id of the program and of its process group; 0 if the program has ended at once.
 	Program int

@@ -1,0 +1,163 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// The errors of Door.Enter.
+var (
+	// ErrShut means that nothing was started, and that the visit may be tried again.
+	ErrShut = errors.New("the task runs no program now")
+	// ErrHostEnded means that the command was killed because the door was shut.
+	ErrHostEnded = errors.New("the task's program has ended, so the command was killed")
+)
+
+// shutWait is how long a door may take to shut after the kernel has killed a visit together with its host.
+const shutWait = 250 * time.Millisecond
+
+// Host runs a visit, and returns as Run does.
+type Host func(context.Context, *Visit) (Exit, error)
+
+// Door leads visits to a Host while it is open. The zero value is shut. It is safe for concurrent use.
+type Door struct {
+	mu   sync.Mutex
+	open *opening // nil: shut
+}
+
+// opening is the time for which a Door leads to one Host.
+type opening struct {
+	host   Host
+	ended  chan struct{} // closed when the door is shut; nil until the first visit; guarded by Door.mu
+	visits sync.WaitGroup
+}
+
+type doorKey struct{}
+
+// WithDoor returns the context for the runner of an attempt that can be entered through d.
+func WithDoor(ctx context.Context, d *Door) context.Context {
+	return context.WithValue(ctx, doorKey{}, d)
+}
+
+// DoorOf returns the door of an attempt, or nil. A runner opens it only for the task's own programs. A setup or a
+// clone is shared with other tasks.
+func DoorOf(ctx context.Context) *Door {
+	d, _ := ctx.Value(doorKey{}).(*Door)
+	return d
+}
+
+// Open leads visits to host. The caller calls shut once, which kills the visits and waits for their processes, but
+// not for their readers and writers. Open does nothing on a nil Door.
+func (d *Door) Open(host Host) (shut func()) {
+	if d == nil {
+		return func() {}
+	}
+
+	o := &opening{host: host}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.open = o
+	return func() { d.shut(o) }
+}
+
+func (d *Door) shut(o *opening) {
+	d.mu.Lock()
+	if d.open == o {
+		d.open = nil
+	}
+	if o.ended != nil {
+		close(o.ended)
+	}
+	d.mu.Unlock()
+
+	o.visits.Wait()
+}
+
+// admit counts a visit. It returns nil if the door is shut.
+func (d *Door) admit() *opening {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	o := d.open
+	if o == nil {
+		return nil
+	}
+
+	if o.ended == nil {
+		o.ended = make(chan struct{})
+	}
+	o.visits.Add(1)
+	return o
+}
+
+// Enter runs a visit, and returns when its processes have ended and its output is written. The end of ctx stops it as in Run.
+func (d *Door) Enter(ctx context.Context, v *Visit) (Exit, error) {
+	o := d.admit()
+	if o == nil {
+		return Exit{}, ErrShut
+	}
+
+	own := *v
+	finishStreams := own.detachStreams(o.ended)
+	ex, err := o.run(ctx, &own)
+
+	o.visits.Done()
+	finishStreams()
+	return ex, err
+}
+
+// run calls the host, and kills the visit when the opening ends. It changes v.
+func (o *opening) run(ctx context.Context, v *Visit) (Exit, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	returned := make(chan struct{})
+	defer close(returned)
+
+	callersKill := v.Kill
+	kill := make(chan struct{})
+	v.Kill = kill
+	go func() {
+		select {
+		case <-o.ended:
+		case <-callersKill:
+		case <-returned:
+		}
+		close(kill)
+		cancel(&tasks.StopError{Reason: tasks.StopKill})
+	}()
+
+	ex, err := o.host(ctx, v)
+	if ended := o.hasKilled(&ex); ended {
+		return ex, ErrHostEnded
+	}
+	return ex, err
+}
+
+// hasKilled reports whether the end of the opening has caused an exit. It may wait for shutWait.
+func (o *opening) hasKilled(ex *Exit) bool {
+	if ex.Stopped != 0 {
+		return isClosed(o.ended)
+	}
+	if ex.Signal != "SIGKILL" {
+		return false
+	}
+
+	select {
+	case <-o.ended:
+		return true
+	case <-time.After(shutWait):
+		return false
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,141 @@
+package sandbox
+
+import (
+	"fmt"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// joinRights are the capabilities that order.join needs, as a mask.
+const joinRights = 1<<unix.CAP_SYS_ADMIN | 1<<unix.CAP_SYS_CHROOT | 1<<unix.CAP_SETPCAP
+
+// errnoStatus plus an error number is the exit status of a child that could not become a helper process.
+const errnoStatus = 128
+
+// joinOwner runs a second helper process in the user namespace that owns a namespace, and waits for it. That process
+// reads the next order.
+//
+// Only a process with one thread can join a user namespace. In Go that is true only between fork and exec, where
+// package syscall offers no setns(2).
+func joinOwner(socket, owned *os.File) int {
+	if err := runInOwner(owned); err != nil {
+		send(socket, failed(fmt.Errorf("join the user namespace: %w", err)), nil)
+		return failedStatus
+	}
+	return 0
+}
+
+func runInOwner(owned *os.File) error {
+	c, err := newJoiningChild(owned)
+	if err != nil {
+		return err
+	}
+	if _, err := unix.FcntlInt(socketFile, unix.F_SETFD, 0); err != nil {
+		return err
+	}
+
+	// Go has raised the limit of open files. Exec restores it, even if it fails.
+	syscall.Exec("", nil, nil)
+
+	// The child is in the same process group, and passes the signals on.
+	signal.Notify(make(chan os.Signal, 1), passedOn...)
+
+	pid, errno := c.fork()
+	if errno != 0 {
+		return errno
+	}
+
+	// The streams end when the program closes them.
+	for _, stream := range []*os.File{os.Stdin, os.Stdout, os.Stderr} {
+		stream.Close()
+	}
+
+	child, _ := os.FindProcess(int(pid)) // there are no errors on unix
+	state, err := child.Wait()
+	if err == nil && state.ExitCode() > errnoStatus {
+		return syscall.Errno(state.ExitCode() - errnoStatus)
+	}
+	return err
+}
+
+// joiningChild has the arguments of the system calls between fork and exec. The child has no Go runtime, so it must
+// neither allocate nor grow its stack.
+type joiningChild struct {
+	userNamespace uintptr
+	header        unix.CapUserHeader
+	rights        [2]unix.CapUserData
+	path          *byte
+	argv, env     **byte
+}
+
+func newJoiningChild(owned *os.File) (*joiningChild, error) {
+	owner, err := unix.IoctlRetInt(int(owned.Fd()), unix.NS_GET_USERNS)
+	if err != nil {
+		return nil, err
+	}
+
+	// No errors: these strings have no NUL.
+	path, _ := syscall.BytePtrFromString("/proc/self/exe")
+	argv, _ := syscall.SlicePtrFromStrings(os.Args)
+	env, _ := syscall.SlicePtrFromStrings(os.Environ())
+
+	return &joiningChild{
+		userNamespace: uintptr(owner),
+		header:        unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3},
+		rights:        [2]unix.CapUserData{{Effective: joinRights, Permitted: joinRights, Inheritable: joinRights}},
+		path:          path,
+		argv:          &argv[0],
+		env:           &env[0],
+	}, nil
+}
+
+// fork starts the child, and returns only in the parent.
+//
+//go:nosplit
+//go:norace
+func (c *joiningChild) fork() (pid uintptr, errno syscall.Errno) {
+	if runtime.GOARCH == "s390x" { // its first two arguments are swapped
+		pid, _, errno = syscall.RawSyscall6(unix.SYS_CLONE, 0, uintptr(unix.SIGCHLD), 0, 0, 0, 0)
+	} else {
+		pid, _, errno = syscall.RawSyscall6(unix.SYS_CLONE, uintptr(unix.SIGCHLD), 0, 0, 0, 0, 0)
+	}
+	if errno != 0 || pid != 0 {
+		return pid, errno
+	}
+
+	status := errnoStatus + uintptr(c.execute())
+	for {
+		syscall.RawSyscall6(unix.SYS_EXIT_GROUP, status, 0, 0, 0, 0, 0)
+	}
+}
+
+// execute makes the child a helper process in the user namespace. It returns only with an error.
+//
+//go:nosplit
+//go:norace
+func (c *joiningChild) execute() (errno syscall.Errno) {
+	_, _, errno = syscall.RawSyscall6(unix.SYS_SETNS, c.userNamespace, unix.CLONE_NEWUSER, 0, 0, 0, 0)
+	if errno != 0 {
+		return errno
+	}
+
+	// Only ambient capabilities outlast the exec, and these must be inheritable.
+	_, _, errno = syscall.RawSyscall6(unix.SYS_CAPSET, uintptr(unsafe.Pointer(&c.header)), uintptr(unsafe.Pointer(&c.rights)), 0, 0, 0, 0)
+	for right := uintptr(0); right < 32 && errno == 0; right++ {
+		if uint32(joinRights)&(1<<right) != 0 {
+			_, _, errno = syscall.RawSyscall6(unix.SYS_PRCTL, unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_RAISE, right, 0, 0, 0)
+		}
+	}
+	if errno != 0 {
+		return errno
+	}
+
+	_, _, errno = syscall.RawSyscall6(unix.SYS_EXECVE,
+		uintptr(unsafe.Pointer(c.path)), uintptr(unsafe.Pointer(c.argv)), uintptr(unsafe.Pointer(c.env)), 0, 0, 0)
+	return errno
+}
