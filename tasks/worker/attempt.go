@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -59,6 +60,9 @@ type attempt struct {
 	preparation *preparation    // nil unless it runs, and may need one
 	checkpoints *checkpoints    // nil unless its task has a checkpoint; constant
 	ctx         runContext
+
+	door     process.Door  // for Exec; it has its own lock
+	finished chan struct{} // closed when it no longer runs; nil until watchRunning
 
 	task tasks.Task // constant from the start on
 }

@@ -46,6 +46,9 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 		a.abandoned = true
 	}
 
+	if a.finished != nil {
+		close(a.finished)
+	}
 	if a.stall != nil {
 		a.stall.Stop()
 	}

@@ -243,6 +243,10 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 		}
 	}()
 
+	if hasDoor(a.task.Kind) {
+		ctx = process.WithDoor(ctx, &a.door)
+	}
+
 	w.makeRoom(ctx, a, at)
 	o = runMasked(ctx, w.cfg.Runners[a.task.Kind], at)
 	w.label(a, o.Outputs)

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"io"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -22,6 +23,26 @@ type hostRunner struct {
 
 func (r *hostRunner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	return workdir.Run(ctx, &r.work, a, func(_ *workdir.Dir, spec *process.Spec) tasks.Outcome {
+		shutDoor := process.DoorOf(ctx).Open(r.hostOfVisits(a, spec))
+		defer shutDoor()
+
 		return r.host.RunProgram(ctx, a, spec)
 	})
+}
+
+// hostOfVisits runs the visits of an attempt as further programs on the programHost.
+func (r *hostRunner) hostOfVisits(a *tasks.Attempt, spec *process.Spec) process.Host {
+	return func(ctx context.Context, v *process.Visit) (process.Exit, error) {
+		if in, ok := v.Stdin.(io.Closer); ok {
+			stop := context.AfterFunc(ctx, func() { in.Close() })
+			defer stop()
+		}
+
+		out := r.host.RunProgram(ctx, a, v.In(spec))
+		ex := process.Exit{Status: out.Exit, Signal: out.Signal}
+		if ctx.Err() != nil {
+			ex.Stopped = process.Reason(ctx)
+		}
+		return ex, nil
+	}
 }

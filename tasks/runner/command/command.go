@@ -17,6 +17,7 @@ func New(cfg workdir.Config) *Runner { return &Runner{cfg: cfg} }
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	return workdir.Run(ctx, &r.cfg, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
+		s.Door = process.DoorOf(ctx)
 		ex, err := process.Run(ctx, s)
 		if err != nil {
 			return process.Failure(ctx, err)

@@ -77,6 +77,7 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	argv = onSystem(runtime.GOOS, name, argv, isInstalled)
 	s.Argv = slices.Concat(entrypoint, argv, []string{at}, args)
 
+	s.Door = process.DoorOf(ctx)
 	ex, err := process.Run(ctx, s)
 	var start *process.Error
 	startsInterpreter := len(argv) > 0 && len(entrypoint) == 0

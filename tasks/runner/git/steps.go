@@ -48,6 +48,7 @@ func (j *job) commands(s *process.Spec) tasks.Outcome {
 func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []string) tasks.Outcome {
 	one := *s
 	one.Argv = argv
+	one.Door = process.DoorOf(j.ctx)
 	if stage != stageCmd {
 		one.Stdin = nil
 		one.Argv = withOwnShell(runtime.GOOS, argv)

@@ -21,6 +21,7 @@ type home struct {
 	spec  *process.Spec     // of a command in dir
 	files *workdir.Resident // nil until the file is loaded
 	units []string          // see unitsOf
+	door  process.Door      // to the process
 
 	task atomic.Pointer[[]string] // the marks of the latest call
 
@@ -62,12 +63,16 @@ func (r *Runner) enter(ctx context.Context, a *tasks.Attempt) (*home, tasks.Outc
 	mark := "SCAGENT_PROCESS=" + rand.Text()
 	h.spec.Env = append(h.spec.Env, mark)
 	h.spec.Marks = []string{mark}
+	h.spec.Door = &h.door
 	h.spec.MeasuredAs = func() []string { return *h.task.Load() }
 	return h, tasks.Outcome{}
 }
 
 // call makes a call in w, the process of h.
 func (h *home) call(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) tasks.Outcome {
+	shutDoor := h.admitVisits(ctx, a)
+	defer shutDoor()
+
 	watch := environment.WatchOverlay(h.spec)
 	if watch == nil {
 		return w.Call(ctx, a, input)

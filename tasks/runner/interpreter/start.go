@@ -91,7 +91,11 @@ func (r *Runner) load(ctx context.Context, a *tasks.Attempt, h *home, g *childre
 
 	callee := a.Task.Callee
 	fields := []string{filepath.Join(h.dir.Shown(), callee.File), callee.File, callee.Version}
+
+	shutDoor := h.admitVisits(ctx, a)
 	out := w.Call(ctx, a, []byte(strings.Join(fields, separator)))
+	shutDoor()
+
 	out.Value = nil
 	out.Encoding = tasks.NoValue
 
