@@ -44,6 +44,7 @@ func (a *Agent) apiOptions() server.Options {
 		Elsewhere: a.elsewhere,
 		Keeping:   a,
 		Owners:    a.runningOwners,
+		Session:   a.serveClientSession,
 		Remove:    a.remove,
 		Caches:    a.cachesOfHosts,
 		OwnerName: a.ownerName,

@@ -137,6 +137,10 @@ var doors = append([]door{
 	{"clearing the cache", func(t *testing.T, h *host, c *caller) bool {
 		return byHTTP(t, h, c, "DELETE", caches.Path, true, nil) != ""
 	}},
+	{"exec with a certificate", bySession(`"exec":{}`, true)},
+	{"exec with a signature", bySession(`"exec":{}`, false)},
+	{"forward with a certificate", bySession(`"forward":{"port":8888}`, true)},
+	{"forward with a signature", bySession(`"forward":{"port":8888}`, false)},
 }, localAPI...)
 
 // matrix lists for each caller which doors are open: y or n, in their order.
@@ -145,12 +149,12 @@ var matrix = []struct {
 	gets string
 	make func(now, old *secret.Secret) *secret.Secret
 }{
-	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
-	{"right", "yyyyyyyynynyynyyynyynnyyyyynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
-	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
-	{"worker-only", "yyynyyyynynnnnnnynynnnnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
-	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
-	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
+	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
+	{"right", "yyyyyyyynynyynyyynyynnyyyyynynynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
+	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
+	{"worker-only", "yyynyyyynynnnnnnynynnnnnnnnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
+	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
+	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
 }
 
 // TestAccessMatrix tries every door of an agent in a secured pool with every kind of credentials.

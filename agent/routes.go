@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/internal/removal"
 	"github.com/scagent/scagent/agent/internal/rotation"
+	"github.com/scagent/scagent/agent/internal/session"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
@@ -46,6 +47,9 @@ func (a *Agent) publicServer() *http.Server {
 		s.Handle("PUT "+jobs.UploadPath+"{ticket}", reach.Submitters, serveTicket)
 		s.Handle("DELETE "+jobs.UploadPath+"{ticket}", reach.Submitters, serveTicket)
 	}
+
+	// Commands inside the tasks of this worker, and their ports.
+	s.Handle("POST "+session.Path, reach.Submitters, server.Func(a.serveNodeSession).ServeHTTP)
 
 	// The cache.
 	s.Handle("GET "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)

@@ -34,6 +34,7 @@ func commands() []subcommand {
 		{name: "tasks", synopsis: "tasks of this agent (alias: ps)", action: jobs.TasksCommand},
 		{name: "status", synopsis: "show one task or run", action: jobs.StatusCommand},
 		{name: "logs", synopsis: "print the output of a task or run; -f follows it", action: jobs.LogsCommand},
+		{name: "exec", synopsis: "run a command or a shell inside a task", action: jobs.ExecCommand},
 		{name: "wait", synopsis: "wait for tasks, and exit as submit would", action: jobs.WaitCommand},
 		{name: "fetch", synopsis: "bring back the files that a detached run has made", action: jobs.FetchCommand},
 		{name: "cancel", synopsis: "stop what runs, drop what is queued", action: jobs.CancelCommand},

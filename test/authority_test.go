@@ -91,6 +91,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	// HTTP: a route for each call of Handle.
 	routes := 0
 	paths := map[string]string{
+		"session.Path":     "/scagent/v1/session",
 		"content.PinsPath": "/scagent/v1/pins",
 		"content.Path":     blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
 		"server.OwnedTasks": server.OwnedTasks, "server.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",

@@ -23,7 +23,7 @@ func ForHandler(h http.Handler) *Client {
 		switch s {
 		case http.StateNew:
 			wg.Add(1)
-		case http.StateClosed:
+		case http.StateClosed, http.StateHijacked: // a session ends with its own Close
 			wg.Done()
 		}
 	}

@@ -156,6 +156,7 @@ func TestRequestsAndAnswersOfEachRouteMatchDocument(t *testing.T) {
 		r.jobs()
 		r.batches()
 		r.files()
+		r.sessions()
 		r.events()
 		r.page()
 		r.members()

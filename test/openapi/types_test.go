@@ -33,6 +33,8 @@ var bodies = map[string]any{
 	"DryRun":            schema.DryRun{},
 	"ErrorBody":         schema.ErrorBody{},
 	"Event":             schema.Event{},
+	"ExecRequest":       schema.ExecRequest{},
+	"ForwardRequest":    schema.ForwardRequest{},
 	"ForceLeaveRequest": schema.ForceLeaveRequest{},
 	"FoundID":           schema.FoundID{},
 	"HostCache":         schema.HostCache{},

@@ -44,6 +44,9 @@ type Options struct {
 	Remove func(context.Context, schema.RemoveRequest) (schema.Removal, error)
 	// Caches serves /v1/cache. Default: the route is not found.
 	Caches func(context.Context, schema.CacheRequest) ([]schema.HostCache, error)
+	// Session serves exec and forward until the session ends. If it returns an error, it has written nothing.
+	// Default: the routes are not found.
+	Session func(w http.ResponseWriter, r *http.Request, id tasks.ID, req schema.SessionRequest) error
 	// Owners returns what forwards detached jobs to the keepers, or nil. Default: all jobs stay with this agent.
 	Owners func() *Owners
 	// Layers returns the store in whose cache the layers of images stay, or nil. Default: they are ordinary blobs.
@@ -120,6 +123,8 @@ func (h *handler) routes() []route {
 		{"PUT", "/v1/layers", h.putLayer, nil},
 		{"POST", "/v1/layers/{hash}", h.renewLayer, nil},
 		{"POST", "/v1/platforms", withBody(h, h.platforms), nil},
+		{"POST", "/v1/tasks/{id}/exec", h.withID(h.exec), nil},
+		{"POST", "/v1/tasks/{id}/forward", h.withID(h.forward), nil},
 		{"PUT", "/v1/streams/{name}", h.putStream, nil},
 		{"GET", "/v1/blobs/{hash}", h.getBlob, nil},
 		{"HEAD", "/v1/blobs/{hash}", h.getBlob, nil},

@@ -1,0 +1,108 @@
+package schema
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// A session connects a client to the worker of a task, for a command inside the task or for one of its ports.
+
+// The codes for a session that does not start.
+const (
+	CodeSeveralTasks = "several_tasks"
+	CodeNotRunning   = "not_running"
+	CodeNotAllowed   = "not_allowed"
+	CodeUnsupported  = "unsupported"
+	CodeWorkerAway   = "worker_away"
+)
+
+// Headers of the answer that starts a session.
+const (
+	TaskHeader   = "Scagent-Task"
+	WorkerHeader = "Scagent-Worker" // the name, escaped as in a query
+)
+
+// SessionRequest says what a session is for. One field is set.
+type SessionRequest struct {
+	Exec    *ExecRequest    `json:"exec,omitempty"`
+	Forward *ForwardRequest `json:"forward,omitempty"`
+}
+
+// Check returns an error if the request is invalid.
+func (r SessionRequest) Check() error {
+	switch {
+	case (r.Exec == nil) == (r.Forward == nil):
+		return BadRequest("want either exec or forward")
+	case r.Exec != nil:
+		return r.Exec.check()
+	case r.Forward.Port < 1 || r.Forward.Port > math.MaxUint16:
+		return BadRequest("the port is %d; want 1 to 65535", r.Forward.Port)
+	}
+	return nil
+}
+
+// ForwardRequest is the body of POST /v1/tasks/{id}/forward.
+type ForwardRequest struct {
+	Port int `json:"port"`
+}
+
+// ExecRequest is the body of POST /v1/tasks/{id}/exec.
+type ExecRequest struct {
+	Argv       []string      `json:"argv,omitempty"`        // empty: a shell
+	ArgvBase64 [][]byte      `json:"argv_base64,omitempty"` // replaces a list that is not UTF-8
+	Terminal   *TerminalSize `json:"terminal,omitempty"`    // nil: the command has no terminal
+	Term       string        `json:"term,omitempty"`        // the value of TERM
+}
+
+// ExecRequestOf returns the request for a command line of any bytes.
+func ExecRequestOf(argv []string) (r ExecRequest) {
+	r.Argv, r.ArgvBase64 = splitList(argv)
+	return r
+}
+
+// Words returns the command line.
+func (r *ExecRequest) Words() []string {
+	return slices.Concat(r.Argv, textsOf(r.ArgvBase64))
+}
+
+func (r *ExecRequest) check() error {
+	words := r.Words()
+	switch {
+	case r.Argv != nil && r.ArgvBase64 != nil:
+		return BadRequest("argv and argv_base64 are both there; want one of the two")
+	case len(words) > 0 && words[0] == "":
+		return BadRequest("the name of the program is empty; name one, or leave the command out for a shell")
+	case strings.Contains(strings.Join(words, "")+r.Term, "\x00"):
+		return BadRequest("argv or term has a zero byte, which no program can receive; remove it")
+	}
+	return nil
+}
+
+// TerminalSize is the size of a terminal in characters.
+type TerminalSize struct {
+	Rows    uint16 `json:"rows"`
+	Columns uint16 `json:"columns"`
+}
+
+// ExecControl is a message of the client on the control stream.
+type ExecControl struct {
+	Size *TerminalSize `json:"size,omitempty"`
+	Stop string        `json:"stop,omitempty"` // interrupt or cancel
+}
+
+// SessionEnd is the only message of the worker on the control stream. It is empty when the task of a forwarded port has ended.
+type SessionEnd struct {
+	Result ExecResult `json:"result,omitzero"`
+	Error  *Error     `json:"error,omitempty"` // the command has not started
+}
+
+// ExecResult says how a command inside a task has ended. The fields are as in TaskStatus.
+type ExecResult struct {
+	Reason   tasks.Code `json:"reason"`
+	ExitCode int        `json:"exit_code"`
+	Signal   string     `json:"signal"`
+	Error    string     `json:"error"`
+}

@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/duplex"
+	"github.com/scagent/scagent/tasks"
+)
+
+// session is a connection to the worker of a task.
+type session struct {
+	Task   tasks.ID
+	Worker string // its name
+
+	conn   *duplex.Conn
+	ctx    context.Context // ends when this side gives up
+	cancel context.CancelCauseFunc
+}
+
+// openSession starts a session that lasts at most as long as ctx.
+func (c *Client) openSession(ctx context.Context, id tasks.ID, route string, body any) (s session, err error) {
+	req, err := c.newRequest(ctx, http.MethodPost, "/v1/tasks/"+id.String()+route, nil, body)
+	if err != nil {
+		return s, err
+	}
+	duplex.SetUpgrade(req.Header)
+
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return s, c.failed(ctx, err)
+	}
+
+	raw, ok := duplex.Upgraded(resp)
+	if !ok {
+		defer resp.Body.Close()
+		return s, c.refused(resp)
+	}
+
+	// Only messages use these values.
+	s.Task, _ = tasks.ParseID(resp.Header.Get(schema.TaskHeader))
+	s.Worker, _ = url.QueryUnescape(resp.Header.Get(schema.WorkerHeader))
+
+	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	s.conn = duplex.New(s.ctx, raw, nil)
+	return s, nil
+}
+
+// awaitEnd waits for the last message of the worker, and hangs up. The streams keep the bytes that came before it.
+func (s *session) awaitEnd() (schema.ExecResult, error) {
+	defer s.conn.Close()
+
+	var end schema.SessionEnd
+	err := json.NewDecoder(io.LimitReader(s.conn.Control, maxErrorBytes)).Decode(&end)
+	switch {
+	case s.ctx.Err() != nil:
+		return end.Result, context.Cause(s.ctx)
+	case err != nil:
+		return end.Result, fmt.Errorf("the connection to worker %s was lost; see: scagent status %s", s.Worker, s.Task)
+	case end.Error != nil:
+		return end.Result, end.Error
+	}
+	return end.Result, nil
+}
+
+// Close ends the session. The worker kills a command that still runs, and closes forwarded connections.
+func (s *session) Close() {
+	s.cancel(nil)
+	s.conn.Close()
+}

@@ -1,0 +1,99 @@
+package session
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/duplex"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/worker"
+)
+
+// serveExec runs a command inside a task. The end of the connection kills the command.
+func (s *Service) serveExec(ctx context.Context, w http.ResponseWriter, req *request) error {
+	raw, err := duplex.Upgrade(w)
+	if err != nil {
+		return err
+	}
+
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	conn := duplex.New(ctx, raw, nil)
+	defer conn.Close()
+
+	exited := make(chan struct{})
+	visit := &process.Visit{
+		Argv:   req.Exec.Words(),
+		Stdin:  wholeInput{conn.Standard, exited},
+		Stdout: conn.Standard,
+		Stderr: conn.Stderr,
+		Kill:   conn.Done(),
+	}
+
+	running, stop := context.WithCancelCause(context.WithoutCancel(ctx))
+	wg.Go(func() {
+		obey(conn.Control, stop)
+		stop(&tasks.StopError{Reason: tasks.StopKill})
+	})
+
+	out, err := s.Worker.Exec(running, req.idOnWorker(), visit)
+	close(exited)
+	if err != nil {
+		finish(conn, schema.SessionEnd{Error: s.whyNotStarted(req.Task, err)})
+		return nil
+	}
+
+	result := schema.ExecResult{Reason: out.Code, ExitCode: out.Exit, Signal: out.Signal, Error: out.Text}
+	finish(conn, schema.SessionEnd{Result: result})
+	return nil
+}
+
+// obey applies the messages of the client to its command, until their stream fails.
+func obey(control io.Reader, stop context.CancelCauseFunc) {
+	messages := json.NewDecoder(control)
+	for {
+		var m schema.ExecControl
+		if err := messages.Decode(&m); err != nil {
+			return
+		}
+
+		switch {
+		case m.Stop == tasks.StopInterrupt.String():
+			stop(&tasks.StopError{Reason: tasks.StopInterrupt})
+		case m.Stop != "":
+			stop(&tasks.StopError{Reason: tasks.StopCancel})
+		}
+	}
+}
+
+// whyNotStarted returns an error of Worker.Exec as the client sees it.
+func (s *Service) whyNotStarted(task tasks.ID, err error) *schema.Error {
+	switch {
+	case errors.Is(err, worker.ErrNotRunning):
+		return notKept(task)
+	case errors.Is(err, worker.ErrPreparing):
+		return refusal(schema.CodeNotRunning, "%s: %v", s.Name, err)
+	}
+	return refusal(schema.CodeUnsupported, "%s: %v", s.Name, err)
+}
+
+// wholeInput holds back an error until the command has exited, so that the command cannot mistake a part of its input for
+// the whole.
+type wholeInput struct {
+	stream io.Reader
+	exited <-chan struct{}
+}
+
+func (in wholeInput) Read(p []byte) (int, error) {
+	n, err := in.stream.Read(p)
+	if err != nil && err != io.EOF {
+		<-in.exited
+	}
+	return n, err
+}

@@ -1,0 +1,105 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+)
+
+// A script may start a session just after its submission, so a queued task gets some time to start.
+const (
+	startPatience = 5 * time.Second
+	startInterval = 100 * time.Millisecond
+)
+
+// maxChoices is how many tasks the error for a job with several tasks lists.
+const maxChoices = 10
+
+// find returns the newest state of the one task that id stands for, if a session can enter it.
+func (s *Service) find(ctx context.Context, id tasks.ID, wish schema.SessionRequest) (*schema.TaskStatus, error) {
+	deadline := time.Now().Add(startPatience)
+	for {
+		job, err := s.Jobs.Get(ctx, jobs.Job(id))
+		if err != nil {
+			return nil, err
+		}
+
+		task, err := choose(id, &job, wish)
+		mayStart := job.Queued > 0 && job.Running == 0
+		if err == nil || !mayStart || time.Now().After(deadline) {
+			return task, err
+		}
+
+		if !wake.Wait(ctx, time.After(startInterval)) {
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// choose returns the only task of the overview for an id.
+func choose(id tasks.ID, job *schema.RunOverview, wish schema.SessionRequest) (*schema.TaskStatus, error) {
+	hasOthers := id == job.Run && job.Count > 1
+	if hasOthers || len(job.Tasks) != 1 {
+		return nil, listChoices(job, wish)
+	}
+
+	task := &job.Tasks[0]
+	switch {
+	case canEnter(task, wish):
+		return task, nil
+	case task.State == tasks.StateQueued:
+		return nil, refusal(schema.CodeNotRunning, "task %s does not run yet; for the reason, see: scagent status %[1]s", task.ID)
+	case task.State == tasks.StateFailed && wish.Exec != nil:
+		return nil, notKept(task.ID)
+	}
+	return nil, ended(task.ID)
+}
+
+func canEnter(task *schema.TaskStatus, wish schema.SessionRequest) bool {
+	wasKept := task.Cause.OrZero().KeptSeconds > 0
+	return task.State == tasks.StateRunning || wasKept && wish.Exec != nil
+}
+
+// listChoices returns the error for a job that does not have exactly one task.
+func listChoices(job *schema.RunOverview, wish schema.SessionRequest) error {
+	var choices []string
+	for _, task := range job.Tasks {
+		if canEnter(&task, wish) {
+			choices = append(choices, describe(&task))
+		}
+	}
+
+	if len(choices) == 0 {
+		if job.Failed > 0 && wish.Exec != nil {
+			return notKept(job.Run)
+		}
+		return refusal(schema.CodeNotRunning, "no task of job %s runs now; see: scagent status %[1]s", job.Run)
+	}
+
+	list := strings.Join(choices[:min(len(choices), maxChoices)], ", ")
+	if len(choices) > maxChoices {
+		list += fmt.Sprintf("; for more, see: scagent status %s", job.Run)
+	}
+	return refusal(schema.CodeSeveralTasks, "the job has %d tasks; give the id of one: %s", job.Count, list)
+}
+
+func describe(task *schema.TaskStatus) string {
+	if task.Input == "" {
+		return fmt.Sprintf("%s (%s on %s)", task.ID, task.State, task.Worker)
+	}
+	return fmt.Sprintf("%s (%s, %s on %s)", task.ID, tasks.Shorten(task.Input, 30), task.State, task.Worker)
+}
+
+func ended(task tasks.ID) *schema.Error {
+	return refusal(schema.CodeNotRunning, "task %s has ended; see: scagent status %[1]s", task)
+}
+
+func notKept(id tasks.ID) *schema.Error {
+	return refusal(schema.CodeNotRunning, "%s does not run, and no worker keeps its directory; run it again with: scagent retry -keep-failed 1h %[1]s", id)
+}

@@ -1,0 +1,96 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/duplex"
+	"github.com/scagent/scagent/agent/internal/host"
+)
+
+const (
+	// maxConnections limits the open connections of a session. Further ones are refused.
+	maxConnections = 1024
+	// drainTimeout is how long connections may deliver their last bytes after the task has ended.
+	drainTimeout = 5 * time.Second
+)
+
+// serveForward joins each stream of the client to a port, until the task ends.
+func (s *Service) serveForward(ctx context.Context, w http.ResponseWriter, req *request) error {
+	taskEnded, err := s.Worker.Ended(req.idOnWorker())
+	if err != nil {
+		return ended(req.Task)
+	}
+
+	raw, err := duplex.Upgrade(w)
+	if err != nil {
+		return err
+	}
+
+	f := &forwarder{entrance: s.Entrance, port: req.Forward.Port, taskEnded: taskEnded, open: semaphore.NewWeighted(maxConnections)}
+	f.drained, f.cutOff = context.WithCancel(ctx)
+	defer f.cutOff()
+
+	conn := duplex.New(ctx, raw, f.carry)
+	defer conn.Close()
+
+	select {
+	case <-taskEnded:
+		f.drain(ctx)
+		finish(conn, schema.SessionEnd{})
+	case <-conn.Done():
+	}
+	return nil
+}
+
+// forwarder has the connections of a session.
+type forwarder struct {
+	entrance  *host.Entrance
+	port      int
+	taskEnded <-chan struct{}
+	open      *semaphore.Weighted
+
+	drained context.Context // closes all connections, even if the client stays
+	cutOff  context.CancelFunc
+}
+
+// carry joins a stream to a new connection to the port.
+func (f *forwarder) carry(ctx context.Context, stream *duplex.Stream) {
+	select {
+	case <-f.taskEnded: // the port may belong to another program now
+		stream.Close()
+		return
+	default:
+	}
+
+	if !f.open.TryAcquire(1) {
+		stream.Refuse(fmt.Sprintf("%d connections are open, which is the limit; close some", maxConnections))
+		return
+	}
+	defer f.open.Release(1)
+
+	conn, err := f.entrance.Dial(ctx, f.port)
+	if err != nil {
+		stream.Refuse(err.Error())
+		return
+	}
+
+	stop := context.AfterFunc(f.drained, func() { conn.Close() })
+	defer stop()
+	stream.Join(ctx, conn) // both programs learn of an error from their closed connection
+}
+
+// drain waits for the open connections, and closes those that take too long.
+func (f *forwarder) drain(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+
+	if err := f.open.Acquire(ctx, maxConnections); err != nil {
+		f.cutOff()
+	}
+}

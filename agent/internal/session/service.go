@@ -1,0 +1,87 @@
+package session
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/duplex"
+	"github.com/scagent/scagent/agent/internal/host"
+	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/worker"
+)
+
+// Path is the route of a worker for other nodes.
+const Path = "/scagent/v1/session"
+
+// Service has both ends of sessions. Its fields are constant.
+type Service struct {
+	Name     string // of this node
+	Jobs     *jobs.Service
+	Conns    *reach.Connector
+	Worker   *worker.Worker // nil without the role
+	Entrance *host.Entrance
+}
+
+// request is the body of a request to Path.
+type request struct {
+	schema.SessionRequest
+	Task   tasks.ID `json:"task"`
+	Retry  tasks.ID `json:"retry,omitzero"` // the id of the task in its newest round
+	Caller string   `json:"caller"`         // USER@HOST
+}
+
+// idOnWorker returns the id under which the worker has got the task.
+func (r *request) idOnWorker() tasks.ID {
+	if r.Retry.IsZero() {
+		return r.Task
+	}
+	return r.Retry
+}
+
+// ServeClient serves a session of the local API until it ends. If it returns an error, it has written nothing.
+func (s *Service) ServeClient(w http.ResponseWriter, r *http.Request, id tasks.ID, wish schema.SessionRequest) error {
+	if err := check(r, wish); err != nil {
+		return err
+	}
+	if !s.Conns.Submits() {
+		return schema.ErrWorkerToken
+	}
+
+	task, err := s.find(r.Context(), id, wish)
+	if err != nil {
+		return err
+	}
+	w.Header().Set(schema.TaskHeader, task.ID.String())
+	w.Header().Set(schema.WorkerHeader, url.QueryEscape(task.Worker))
+
+	req := &request{SessionRequest: wish, Task: task.ID, Retry: task.Retry, Caller: jobs.CallerOf(r.Context())}
+	if task.WorkerID == s.Conns.ID {
+		return s.serve(s.Conns.Context, w, req, s.Name)
+	}
+	return s.relay(r.Context(), w, req, task)
+}
+
+// check returns an error if a request is not a valid start of a session.
+func check(r *http.Request, wish schema.SessionRequest) error {
+	if !duplex.HasUpgrade(r.Header) {
+		return schema.BadRequest("this route switches protocols; send the headers Connection: Upgrade and Upgrade: %s", duplex.Protocol)
+	}
+	return wish.Check()
+}
+
+// statuses has the HTTP status for each code of this package.
+var statuses = map[string]int{
+	schema.CodeSeveralTasks: http.StatusConflict,
+	schema.CodeNotRunning:   http.StatusConflict,
+	schema.CodeUnsupported:  http.StatusConflict,
+	schema.CodeNotAllowed:   http.StatusForbidden,
+	schema.CodeWorkerAway:   http.StatusServiceUnavailable,
+}
+
+func refusal(code, format string, a ...any) *schema.Error {
+	return &schema.Error{Code: code, Status: statuses[code], Message: tasks.Clean(fmt.Sprintf(format, a...))}
+}

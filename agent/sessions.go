@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/host"
+	"github.com/scagent/scagent/agent/internal/session"
+	"github.com/scagent/scagent/tasks"
+)
+
+func (a *Agent) sessionService() *session.Service {
+	return &session.Service{
+		Name:     a.name,
+		Jobs:     a.service,
+		Conns:    a.conns,
+		Worker:   a.worker,
+		Entrance: &host.Entrance{Policy: &a.cfg.Policy, Network: a.cfg.Network, Logger: a.logger},
+	}
+}
+
+// serveClientSession serves exec and forward of the local API.
+func (a *Agent) serveClientSession(w http.ResponseWriter, r *http.Request, id tasks.ID, req schema.SessionRequest) error {
+	if err := a.running(); err != nil {
+		return err
+	}
+	return a.sessionService().ServeClient(w, r, id, req)
+}
+
+// serveNodeSession serves exec and forward for the client of another node.
+func (a *Agent) serveNodeSession(w http.ResponseWriter, r *http.Request) error {
+	if err := a.running(); err != nil {
+		return err
+	}
+	return a.sessionService().ServeNode(w, r)
+}

@@ -1,0 +1,102 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks"
+)
+
+// ExecCommand is "scagent exec".
+var ExecCommand = cmdutil.WithAgent(execFlags, runExec)
+
+type execOptions struct {
+	cmdutil.Common
+	argv []string // empty: a shell
+}
+
+func execFlags(o *execOptions, f *cmdflag.Set) {
+	o.DefineAddr(f)
+	f.Rest = &o.argv
+
+	f.Finish = func(operands []string) error {
+		if len(operands) != 1 {
+			return errors.New("want one id, and -- before a command, as in: scagent exec ID -- ls -l")
+		}
+		return CheckIDs(operands)
+	}
+}
+
+// runExec runs a command inside a task, and returns its exit status.
+func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOptions, operands []string) (int, error) {
+	id, err := FindID(ctx, cl, operands[0])
+	if err != nil {
+		return 0, err
+	}
+
+	result, err := execPlain(ctx, e, cl, id, schema.ExecRequestOf(o.argv))
+	if errors.Is(err, context.Canceled) {
+		return cmdutil.ExitCancelled, nil
+	}
+	if err != nil {
+		return 0, cmdutil.WriteError("", err)
+	}
+
+	if result.Reason != tasks.Exit && result.Error != "" {
+		e.InformOf(result.Error)
+	}
+
+	status := schema.TaskStatus{State: tasks.StateDone, Reason: result.Reason, ExitCode: result.ExitCode, Signal: result.Signal}
+	return outcome.ExitStatus(&status), nil
+}
+
+// execPlain runs a command without a terminal.
+func execPlain(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID, req schema.ExecRequest) (schema.ExecResult, error) {
+	x, err := cl.Exec(ctx, id, req)
+	if err != nil {
+		return schema.ExecResult{}, err
+	}
+	defer x.Close()
+
+	stopSignals := passSignals(e, x)
+	defer stopSignals()
+	return x.Attach(e.Stdin, e.Stdout, e.Stderr)
+}
+
+// passSignals stops a command at the first signal. It hangs up, which kills the command, at the second signal or after
+// cmdutil.CancelTimeout.
+func passSignals(e *cmdutil.Env, x *client.Execution) (stop func()) {
+	signals, ignore := e.Signals(false)
+
+	return cmdutil.Background(context.Background(), func(ctx context.Context) {
+		defer ignore()
+
+		select {
+		case s := <-signals:
+			go x.Stop(stopReasonOf(s)) // a dead connection blocks it until Close
+		case <-ctx.Done():
+			return
+		}
+
+		select {
+		case <-signals:
+		case <-time.After(cmdutil.CancelTimeout):
+		case <-ctx.Done():
+		}
+		x.Close()
+	})
+}
+
+func stopReasonOf(s os.Signal) tasks.StopReason {
+	if s == os.Interrupt {
+		return tasks.StopInterrupt
+	}
+	return tasks.StopCancel
+}
