@@ -263,6 +263,10 @@ type Submission struct {
 
 // Validate checks the task, the target and the options.
 func (s *Submission) Validate() error {
+	if err := s.checkTerminal(); err != nil {
+		return err
+	}
+
 	if err := s.Task.Validate(); err != nil {
 		return err
 	}

@@ -113,6 +113,11 @@ type Task struct {
 	// SecretEnv has further variables, such as tokens, for the task and its setup. Other values need no new setup. Workers
 	// mask the values in errors, in standard error and in the output of the setup. Journals store them unencrypted.
 	SecretEnv map[string]string `json:"secret_env,omitempty"`
+
+	// Terminal runs the program on a pseudo terminal, whose output is Stdout. StdinStream then carries keys and
+	// sizes, see docs/reference/terminals.md. The task must have only one attempt.
+	Terminal *Terminal `json:"terminal,omitempty"`
+
 	// Checkpoint names files that outlast an attempt. nil: each attempt starts from the beginning.
 	Checkpoint *Checkpoint `json:"-"`
 	// Grace, KeepFailed and Need are those of the Options. Agents set them.

@@ -102,6 +102,7 @@ func (t *Task) checkFields() error {
 		{len(t.SecretEnv) > 0, "command, file, git, python, node", false, "secret_env"},
 		{t.OwnHome, "command, file, git, python, node", false, "own_home"},
 		{t.Entrypoint, "command, file", false, "entrypoint"},
+		{t.Terminal != nil, "command, file, git", false, "terminal"},
 		{t.Source != "", "js", true, "source"},
 		{t.Callee != nil, "python, node", false, "callee"},
 	}
@@ -256,7 +257,7 @@ func (t *Task) checkContents() error {
 	if t.StdinStream != "" && (t.Stdin != nil || !IsHash(t.StdinStream)) {
 		return bad("stdin_stream is %.80q; want 64 hexadecimal digits, and no other standard input", t.StdinStream)
 	}
-	return nil
+	return t.checkTerminal()
 }
 
 func (c *Content) validate() error {

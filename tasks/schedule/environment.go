@@ -87,6 +87,8 @@ func newOptionOf(t *tasks.Task, o *tasks.Options) string {
 		return "-mount"
 	case len(t.SecretEnv) > 0:
 		return "-secret-env"
+	case t.Terminal != nil:
+		return "-tty"
 	case t.Setup != nil && t.Setup.Timeout > 0:
 		return "-setup-timeout"
 	case t.Setup != nil && t.Setup.Copy:

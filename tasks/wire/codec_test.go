@@ -140,6 +140,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full.Entrypoint = true
 	full.Mounts = []tasks.Mount{{Dir: "/srv/data", Path: "/data"}}
 	full.SecretEnv = map[string]string{"TOKEN": "t"}
+	full.Terminal = &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80}
 	everyFieldSet(t, full)
 
 	configured := tasks.ImageVariant{Entrypoint: []string{"/entry"}, Cmd: []string{"a", ""}, WorkDir: "/app", User: "app"}

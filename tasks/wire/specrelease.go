@@ -22,6 +22,7 @@ var fieldNeeds = [256]release.Need{
 	fieldEntrypoint:   {Release: release.Five, For: "the entrypoint of an image"},
 	fieldMounts:       {Release: release.Five, For: "a mount"},
 	fieldSecretEnv:    {Release: release.Five, For: "a secret variable"},
+	fieldTerminal:     {Release: release.Five, For: "a terminal"},
 }
 
 // SpecNeed returns the oldest release whose master can run a spec. It reads only the numbers of the fields. A spec that

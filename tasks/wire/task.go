@@ -59,6 +59,7 @@ const (
 	fieldMounts       = 34
 	fieldSecretEnv    = 35
 	fieldKeepFailed   = 36 // nanoseconds
+	fieldTerminal     = 37
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -150,6 +151,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	if t.KeepFailed > 0 {
 		b = appendBytes(append(b, fieldKeepFailed), appendNonNegative(nil, int64(t.KeepFailed)))
 	}
+	b = terminalField(b, t.Terminal)
 
 	return appendOptionalFields(b, t)
 }
@@ -333,6 +335,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Mounts = list(d, minMountBytes, d.mount)
 	case fieldSecretEnv:
 		t.SecretEnv = d.env()
+	case fieldTerminal:
+		t.Terminal = d.terminal()
 	case fieldImageConfig:
 		d.imageConfig(t.Image)
 	case fieldHolders:

@@ -66,6 +66,7 @@ var laterParts = map[string]OldAgentError{
 	"owner":         {What: "-mine"},
 	"pause_seconds": {What: "-pause"},
 	"percent":       {What: "-n with a percentage"},
+	"terminal":      {What: "-tty"},
 	"unsent":        {What: "-halt with an input that cannot be sent"},
 	"uses_slot":     {What: "{%}"},
 

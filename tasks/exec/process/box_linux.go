@@ -25,6 +25,7 @@ type boxedProgram struct {
 	Path, Dir  string
 	Limits     Limits
 	BrandLimit uint64
+	OnTerminal bool
 
 	ExtraFiles int // their number
 }
@@ -108,6 +109,7 @@ func (p *proc) launchBoxed(attr *syscall.ProcAttr) (pid int, err error) {
 		Dir:        cmp.Or(s.Dir, s.Box.Inside()),
 		Limits:     p.limits(),
 		BrandLimit: p.tracking.brand.limit,
+		OnTerminal: s.Terminal != nil,
 	})
 
 	// The helper process changes the user after the mounts. The groups may include a brand.
@@ -131,6 +133,10 @@ func (p *proc) launchBoxed(attr *syscall.ProcAttr) (pid int, err error) {
 	if err != nil && pid != 0 {
 		reapChild(pid, nil)
 		forgetMain(pid)
+	}
+
+	if s.Terminal != nil && p.init != nil && p.init.Program != 0 {
+		p.tracking.nets.guest.lowerSession(p.init.Program) // the program has left the session of the helper
 	}
 	return pid, err
 }
@@ -247,6 +253,9 @@ func (b *boxedProgram) execute(path string) (int, error) {
 // startChild starts the program as a child of process 1, which has no limits itself.
 func (b *boxedProgram) startChild(path string) (int, error) {
 	attr := &syscall.ProcAttr{Dir: b.Dir, Env: b.Env, Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
+	if b.OnTerminal {
+		attr.Sys = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	}
 	for _, fd := range inheritExtraFiles(b.ExtraFiles) {
 		attr.Files = helper.WithFile(attr.Files, int(fd), fd)
 	}

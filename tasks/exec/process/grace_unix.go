@@ -19,6 +19,9 @@ var groupPauses = backoff.Pauses{First: time.Millisecond, Max: 100 * time.Millis
 // signalGroup asks the processes of the group to end.
 func (p *proc) signalGroup(sig syscall.Signal) {
 	unix.Kill(-p.pid, sig)
+	if sig == unix.SIGTERM && p.s.Terminal != nil {
+		unix.Kill(-p.pid, unix.SIGHUP) // an interactive shell ignores SIGTERM
+	}
 	unix.Kill(-p.pid, unix.SIGCONT) // a process that is suspended cannot handle the signal
 
 	if sig == unix.SIGTERM {

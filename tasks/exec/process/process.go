@@ -50,6 +50,8 @@ type Spec struct {
 	// not return, so the caller must unblock its writers when the task is stopped.
 	// After a Write has failed, the rest of the stream is read and discarded.
 	Stdout, Stderr io.Writer
+	// Terminal, if not nil, replaces the pipes. Stdin has the keys, and its end hangs up. All output goes to Stdout.
+	Terminal *Terminal
 
 	// Resident marks a program that serves many calls. Its Stdout is an *os.File, which is treated like
 	// such a Stdin, and its Stderr may be one. Its memory is not sampled, so MaxRSS may be that of the agent.

@@ -84,6 +84,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	}
 
 	p.streams.closeStdin()
+	p.streams.hangUp()
 	alone := p.endOthers(ctx)
 	p.reap()
 
@@ -187,12 +188,13 @@ func (p *proc) start(launch func(*syscall.ProcAttr) (pid int, err error)) error 
 
 	attr := &syscall.ProcAttr{Dir: p.s.Dir, Env: p.s.Env, Files: withExtraFiles(files[:], p.s.ExtraFiles)}
 	p.tracking = p.s.Nets.acquire(p.s.parentCgroup)
-	ownSession := hasTerminal() || p.tracking.nets.guest.needsSession()
+	ownSession := p.leadsTerminal() || hasTerminal() || p.tracking.nets.guest.needsSession()
 	p.ex.Started = time.Now()
 	for {
 		attr.Sys = &syscall.SysProcAttr{
 			Setpgid:    !ownSession,
 			Setsid:     ownSession,
+			Setctty:    p.leadsTerminal(),
 			Credential: p.s.User.Credential(),
 		}
 		p.tracking.use(attr.Sys)
@@ -219,6 +221,7 @@ func (p *proc) start(launch func(*syscall.ProcAttr) (pid int, err error)) error 
 		p.memory.begin()
 	}
 	p.tracking.record(p.pid)
+	p.announceTerminal()
 	streams.copyStdin()
 	return nil
 }

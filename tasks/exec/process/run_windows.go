@@ -20,6 +20,11 @@ import (
 // run starts the program in a job object, and waits for it. To stop the program, run kills all processes of the
 // job, since windows has no signal that asks them to end.
 func run(ctx context.Context, s *Spec) (Exit, error) {
+	if s.Terminal != nil {
+		s.closeStdin()
+		return Exit{}, errNoTerminals
+	}
+
 	cmd, err := newCommand(s)
 	if err != nil {
 		return Exit{}, err

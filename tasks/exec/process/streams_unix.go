@@ -48,12 +48,16 @@ type streams struct {
 type stream struct {
 	output // of the goroutine that reads the pipe, until it closes done
 	fd     int
-	f      *os.File // owns fd from copyOutput on
+	f      *os.File // owns fd from copyOutput on, and that of a terminal from the start
 	done   chan struct{}
 }
 
 // openStreams makes the pipes, and returns them with the program's standard files.
 func openStreams(s *Spec) (_ *streams, files [3]uintptr, err error) {
+	if s.Terminal != nil {
+		return openTerminal(s)
+	}
+
 	null, err := devNull()
 	if err != nil {
 		return nil, files, err
@@ -177,6 +181,12 @@ func (st *streams) closeTheirs() {
 
 // abort closes the agent's ends when the program was not started.
 func (st *streams) abort() {
+	if st.s.Terminal != nil {
+		st.hangUp()
+		st.out[stdoutStream].f.Close()
+		return
+	}
+
 	st.stdin.Close() // an error: it is nil
 	for _, out := range st.pipes {
 		unix.Close(out.fd)
@@ -197,7 +207,9 @@ func (st *streams) outputEnded() bool {
 func (st *streams) copyOutput() {
 	st.copying = true
 	for _, out := range st.pipes {
-		out.f = watched(out.fd)
+		if out.f == nil {
+			out.f = watched(out.fd)
+		}
 		out.done = make(chan struct{})
 		go out.copy()
 	}
@@ -205,7 +217,7 @@ func (st *streams) copyOutput() {
 
 // copyStdin starts the goroutine that copies the standard input.
 func (st *streams) copyStdin() {
-	if st.stdin == nil {
+	if st.stdin == nil || st.s.Stdin == nil {
 		return
 	}
 
@@ -214,6 +226,7 @@ func (st *streams) copyStdin() {
 		defer close(st.copied)
 		io.Copy(st.stdin, st.s.Stdin) // an error: the program stopped reading
 		st.stdin.Close()
+		st.hangUp()
 	}()
 }
 

@@ -18,6 +18,8 @@ type Visit struct {
 	Stdout, Stderr io.Writer // as in Spec
 
 	Kill <-chan struct{} // closed: kill at once
+
+	Terminal *Terminal // as in Spec
 }
 
 // In returns the spec of the visit, given that of the program.
@@ -33,6 +35,7 @@ func (v *Visit) In(host *Spec) *Spec {
 		Stdin:       v.Stdin,
 		Stdout:      v.Stdout,
 		Stderr:      v.Stderr,
+		Terminal:    v.Terminal,
 		Marks:       marks,
 		Kill:        v.Kill,
 		Nets:        host.Nets,
