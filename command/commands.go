@@ -37,6 +37,7 @@ func commands() []subcommand {
 		{name: "exec", synopsis: "run a command or a shell inside a task", action: jobs.ExecCommand},
 		{name: "wait", synopsis: "wait for tasks, and exit as submit would", action: jobs.WaitCommand},
 		{name: "fetch", synopsis: "bring back the files that a detached run has made", action: jobs.FetchCommand},
+		{name: "forward", synopsis: "bring a port of a running task to this host", action: jobs.ForwardCommand},
 		{name: "cancel", synopsis: "stop what runs, drop what is queued", action: jobs.CancelCommand},
 		{name: "change", synopsis: "hold or release a job, or change its priority or its limit", action: jobs.ChangeCommand},
 		{name: "retry", synopsis: "repeat the tasks of a job that did not succeed", action: retry.Command},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strings"
 	"syscall"
@@ -44,6 +45,8 @@ type Env struct {
 	TermAnswer time.Duration // overrides termAnswer unless 0
 
 	FindAgent func(addr string) (*client.Client, error) // overrides client.Find unless nil
+
+	Listen func(network, addr string) (net.Listener, error) // overrides net.Listen in forward unless nil
 }
 
 // NewEnv returns the Env of this process.

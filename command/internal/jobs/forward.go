@@ -1,0 +1,186 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// ForwardCommand is "scagent forward".
+var ForwardCommand = cmdutil.WithAgent(forwardFlags, runForward)
+
+const (
+	// lastBytesTimeout is how long local programs may take to read what a task has sent before its end.
+	lastBytesTimeout = 5 * time.Second
+
+	// failurePause is the least time between two messages about connections. A browser opens many, and tries again.
+	failurePause = 10 * time.Second
+)
+
+// forwardOptions are the parsed arguments of forward.
+type forwardOptions struct {
+	cmdutil.Common
+	local  int // 0: any free port
+	remote int
+}
+
+// forwardedPort is the output of forward -json.
+type forwardedPort struct {
+	Address string   `json:"address"`
+	Task    tasks.ID `json:"task"`
+	Worker  string   `json:"worker"`
+	Port    int      `json:"port"`
+}
+
+func forwardFlags(o *forwardOptions, f *cmdflag.Set) {
+	o.Common.Define(f)
+
+	f.Finish = func(operands []string) error {
+		if len(operands) != 2 {
+			return errors.New("want the id of a task and one port, as in: scagent forward ID 8888")
+		}
+		if err := CheckIDs(operands[:1]); err != nil {
+			return err
+		}
+		return o.parsePorts(operands[1])
+	}
+}
+
+// parsePorts reads [LOCAL:]PORT.
+func (o *forwardOptions) parsePorts(s string) error {
+	first, second, hasLocal := strings.Cut(s, ":")
+	if !hasLocal {
+		second = first
+	}
+
+	local, localErr := strconv.ParseUint(first, 10, 16)
+	remote, remoteErr := strconv.ParseUint(second, 10, 16)
+	if localErr != nil || remoteErr != nil || remote == 0 {
+		return fmt.Errorf("the port is %.40q; want PORT or LOCAL:PORT, from 1 to 65535 and without a host", s)
+	}
+
+	o.local = int(local)
+	o.remote = int(remote)
+	return nil
+}
+
+// runForward carries connections to a port of a task, until the task ends or a signal comes.
+func runForward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardOptions, operands []string) (int, error) {
+	ctx, stop := e.Interruptible(ctx)
+	defer stop()
+
+	err := forward(ctx, e, cl, o, operands[0])
+	if ctx.Err() != nil { // ^C is the usual end
+		return cmdutil.ExitOK, nil
+	}
+	return cmdutil.ExitOK, err
+}
+
+func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardOptions, operand string) error {
+	id, err := FindID(ctx, cl, operand)
+	if err != nil {
+		return err
+	}
+
+	session, err := cl.Forward(ctx, id, o.remote)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+
+	listener, err := listenForTask(ctx, e, cl, o, session.Worker)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+
+	port := forwardedPort{Address: listener.Addr().String(), Task: session.Task, Worker: session.Worker, Port: o.remote}
+	if err := e.Print(o.JSON, port, port.Address+"\n"); err != nil {
+		return err
+	}
+	e.Inform("forwarding to port %d on %s, until the task ends or ^C", o.remote, printable.Text(session.Worker))
+
+	f := &forwarder{env: e, session: session, listener: listener}
+	if err := f.run(ctx); err != nil {
+		return err
+	}
+
+	if ctx.Err() == nil {
+		e.Inform("the task no longer runs on %s; see: scagent status %s", printable.Text(session.Worker), session.Task)
+	}
+	return nil
+}
+
+// forwarder passes the connections of a listener to a session.
+type forwarder struct {
+	env      *cmdutil.Env
+	session  *client.Forwarding
+	listener net.Listener
+	wg       sync.WaitGroup
+
+	mu       sync.Mutex
+	reported time.Time // of the last message about a connection
+}
+
+// run returns when the session or the listener has ended, and all connections are closed.
+func (f *forwarder) run(ctx context.Context) error {
+	ctx, closeAll := context.WithCancel(ctx)
+	defer closeAll()
+	context.AfterFunc(ctx, f.session.Close)
+
+	ended := make(chan error, 2)
+	f.wg.Go(func() { ended <- f.session.Wait() })
+	f.wg.Go(func() { ended <- f.accept(ctx) })
+
+	err := <-ended
+	f.listener.Close()
+
+	timer := time.AfterFunc(lastBytesTimeout, closeAll)
+	defer timer.Stop()
+	f.wg.Wait()
+	return err
+}
+
+func (f *forwarder) accept(ctx context.Context) error {
+	for {
+		conn, err := f.listener.Accept()
+		if err != nil {
+			return err
+		}
+		f.wg.Go(func() { f.carry(ctx, conn) })
+	}
+}
+
+func (f *forwarder) carry(ctx context.Context, conn net.Conn) {
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	defer stop()
+
+	if err := f.session.Carry(conn); err != nil {
+		f.report(err)
+	}
+}
+
+// report prints why a connection has failed.
+func (f *forwarder) report(err error) {
+	f.mu.Lock()
+	due := time.Since(f.reported) >= failurePause
+	if due {
+		f.reported = time.Now()
+	}
+	f.mu.Unlock()
+
+	if due {
+		f.env.Note("%s", printable.Text(err.Error()))
+	}
+}

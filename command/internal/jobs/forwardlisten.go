@@ -1,0 +1,67 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks/errno"
+)
+
+// listenForTask opens the local port of forward.
+func listenForTask(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardOptions, worker string) (net.Listener, error) {
+	members, err := cl.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	// On the task's own port, the command would lock the task out, and forward each connection to itself.
+	local := o.local
+	if local == o.remote && runsOnThisHost(members, worker) {
+		e.Inform("the task runs on this host and needs port %d itself, so forward takes a free one", o.remote)
+		local = 0
+	}
+
+	listen := net.Listen
+	if e.Listen != nil {
+		listen = e.Listen
+	}
+
+	listener, err := listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(local)))
+	remedy := fmt.Sprintf("name another one as LOCAL:%d, or any free one as 0:%[1]d", o.remote)
+
+	switch {
+	case errno.Is(err, syscall.EADDRINUSE):
+		return nil, fmt.Errorf("port %d of this host is taken; %s", local, remedy)
+	case errors.Is(err, os.ErrPermission):
+		return nil, fmt.Errorf("this user may not listen on port %d; %s", local, remedy)
+	}
+	return listener, err
+}
+
+// runsOnThisHost reports whether a worker is the agent that has listed the members, or another agent of its host.
+func runsOnThisHost(members []api.Member, worker string) bool {
+	i := slices.IndexFunc(members, func(m api.Member) bool { return m.Self })
+	if i < 0 {
+		return false
+	}
+
+	return slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == worker && sharesHost(members[i], m) })
+}
+
+func sharesHost(self, m api.Member) bool {
+	if m.Self || net.ParseIP(m.Addr).IsLoopback() {
+		return true
+	}
+
+	// Hosts behind different routers can have the same address. Agents of one host cannot have the same port.
+	return m.Addr == self.Addr && m.Port != self.Port
+}
