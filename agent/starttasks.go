@@ -136,6 +136,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.CheckDir = a.cfg.Policy.CheckDir
 	cfg.MaxRun = a.cfg.Policy.Limits.Wall()
 	cfg.MaxGrace = a.cfg.Policy.Limits.Grace()
+	cfg.NoExec = a.cfg.Policy.CheckExec() != nil
 	cfg.Env = a.gpus.EnvWithoutGPUs(a.cfg.Policy.HideGPUs)
 	cfg.GPUEnv = a.gpus.EnvOf
 

@@ -53,7 +53,7 @@ func (w *Worker) runPrepared(a *attempt, forRunner *tasks.Attempt, timeout time.
 	if a.task.Kind == tasks.Function && timeout > 0 {
 		o = w.callAfterArguments(a, forRunner, timeout)
 	} else {
-		o = w.callWithBudget(&a.ctx, a, forRunner, timeout)
+		o = w.callKeeping(&a.ctx, a, forRunner, timeout)
 	}
 
 	p.finish(&o)
@@ -80,7 +80,7 @@ func (w *Worker) callAfterArguments(a *attempt, forRunner *tasks.Attempt, timeou
 
 	stop := context.AfterFunc(ctx, func() { a.timeUp(timeout) })
 	defer stop()
-	return w.callWithBudget(ctx, a, forRunner, timeout)
+	return w.callKeeping(ctx, a, forRunner, timeout)
 }
 
 // finish stops the timers when the runner has returned, and completes its outcome.

@@ -146,7 +146,7 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 		defer timer.Stop()
 	}
 
-	o := w.callWithBudget(&a.ctx, a, forRunner, timeout)
+	o := w.callKeeping(&a.ctx, a, forRunner, timeout)
 	o.Started = cmp.Or(o.Started, started)
 	return w.finish(a, &o)
 }

@@ -25,9 +25,13 @@ const (
 
 // Exec runs a further command inside the running attempt of a task, and returns when its processes have ended. The command
 // takes no slot, and is killed when the task's program ends. The cause of ctx says how to stop it, see tasks.StopReason.
-// The caller checks the rights.
+// Without a running attempt, it enters the kept directory of a failed one. The caller checks the rights.
 func (w *Worker) Exec(ctx context.Context, task tasks.ID, v *process.Visit) (tasks.Outcome, error) {
-	return w.visitRunning(ctx, task, v)
+	out, err := w.visitRunning(ctx, task, v)
+	if errors.Is(err, ErrNotRunning) {
+		return w.visitKept(ctx, task, v)
+	}
+	return out, err
 }
 
 // visitRunning enters the running attempt of a task as soon as its program runs.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/observe/histogram"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -57,6 +58,8 @@ type Config struct {
 	GPUEnv func(numbers []int) map[string]string
 	// MaxGrace bounds tasks.Task.Grace; 0 is no bound.
 	MaxGrace time.Duration
+	// NoExec says that nobody may enter a task, so that tasks.Task.KeepFailed has no use.
+	NoExec bool
 
 	// MaxQueued bounds the attempts that wait here, for all masters together. More are
 	// rejected as Busy. Default: 8192.
@@ -167,6 +170,7 @@ type Worker struct {
 	wg  sync.WaitGroup // the goroutines of runAll, and those that report on a new link
 
 	inputs *prefetch.Fetcher // nil without Config.Cache
+	failed *kept.Store
 	speed  speedMeter
 
 	handover chan *attempt // to the idle goroutine of runAll
@@ -206,6 +210,7 @@ type Worker struct {
 // New returns a Worker with the outcomes of its journal. It starts nothing.
 func New(cfg Config) (*Worker, error) {
 	w := &Worker{
+		failed:     kept.NewStore(cfg.Budget),
 		cfg:        cfg,
 		attempts:   map[wire.Key]*attempt{},
 		setupFeeds: map[feedKey]*setupFeed{},
@@ -365,6 +370,7 @@ func (w *Worker) Close(ctx context.Context) error {
 		if w.inputs != nil {
 			w.inputs.Close()
 		}
+		w.failed.Close()
 		w.wg.Wait()
 		close(done)
 	}()

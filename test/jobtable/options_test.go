@@ -41,6 +41,7 @@ var options = []option{
 	{"-priority 7", `"options":{"priority":7}`, func(s *spec) { s.Options.Priority = 7 }, func(e *effect) bool { return e.early.Priority == 7 }},
 	{"-timeout 500ms", `"options":{"timeout_seconds":0.5}`, func(s *spec) { s.Options.Timeout = second / 2 }, func(e *effect) bool { return e.job.Tasks[0].Reason.String() == "timeout" }},
 	{"-grace 3s", `"options":{"grace_seconds":3}`, func(s *spec) { s.Options.Grace = 3 * second }, func(e *effect) bool { return e.task.Grace == 3*second }},
+	{"-keep-failed 1h", `"options":{"keep_failed_seconds":3600}`, func(s *spec) { s.Options.KeepFailed = time.Hour }, func(e *effect) bool { return e.job.Tasks[0].Cause.OrZero().KeptSeconds == 3600 }},
 	{"-retry 1", `"options":{"retry":1}`, func(s *spec) { s.Options.Retry = 1 }, func(e *effect) bool { return e.job.Done == 1 }},
 	{"-retry 1 -retry-wait 2s", `"options":{"retry":1,"retry_wait_seconds":2}`, func(s *spec) { s.Options = tasks.Options{Retry: 1, RetryWait: 2 * second} }, func(e *effect) bool { return e.began(1) >= 2*second }},
 	{"-slots 2", `"options":{"slots":2}`, func(s *spec) { s.Options.Slots = 2 }, func(e *effect) bool { return e.busy == 2 }},

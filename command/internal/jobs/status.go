@@ -87,6 +87,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, now time.Time, width in
 	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
 		b.Add("Ended with", strings.TrimPrefix(outcome.FailureText(t), "timeout: "))
 		b.Add("Last line", t.LastLine) // of standard error
+		b.Add("Directory", outcome.KeptText(t, now))
 	}
 
 	b.Add("Cancelled", render.Prefixed("by ", t.CancelledBy))

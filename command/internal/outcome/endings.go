@@ -30,6 +30,9 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 		n.Causes.AddTask(FailedTask(t), t.Worker, CauseAndLine(t), t)
 	case ExitStatus(t) != cmdutil.ExitOK:
 		n.lines = append(n.lines, failure{index, label + ": " + failureWithAdvice(t)})
+		if line := keptLine(t); line != "" {
+			n.lines = append(n.lines, failure{index, line})
+		}
 	case err != nil:
 		n.Tally.Bad++
 		n.lines = append(n.lines, failure{index, label + ": " + printable.Text(err.Error())})
@@ -41,8 +44,14 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 	switch {
 	case !n.Several:
-		if n.Last != nil && needsMessage(n.Last, quiet) {
+		if n.Last == nil {
+			return
+		}
+		if needsMessage(n.Last, quiet) {
 			say("%s: %s", n.label, failureWithAdvice(n.Last))
+		}
+		if line := keptLine(n.Last); line != "" && !quiet {
+			say("%s", line)
 		}
 	case !quiet || n.Tally.allLeftOut():
 		slices.SortStableFunc(n.lines, func(a, b failure) int { return a.seq - b.seq })

@@ -58,6 +58,7 @@ type cause struct {
 	count   int
 	workers []string  // the first few; one more than maxCauseWorkers is shown as "and others"
 	failed  []failure // the first few
+	kept    keptExample
 }
 
 // CauseOf returns FailureText without the parts that repeat the state.
@@ -90,12 +91,17 @@ func (s *Summary) AddTask(f failure, worker, why string, t *api.TaskStatus) {
 		worker = ""
 	}
 
-	s.Add(f, worker, why)
+	if c := s.add(f, worker, why); c != nil {
+		c.kept.add(cmp.Or(s.Of, "input")+" "+f.name, t)
+	}
 	s.missing.add(worker, t)
 }
 
 // Add adds a failure with its cause.
-func (s *Summary) Add(f failure, worker, why string) {
+func (s *Summary) Add(f failure, worker, why string) { s.add(f, worker, why) }
+
+// add returns the cause, or nil if the summary has too many.
+func (s *Summary) add(f failure, worker, why string) *cause {
 	alike := numbers.ReplaceAllString(why, "0")
 	i := slices.IndexFunc(s.causes, func(c *cause) bool {
 		return c.text == why || s.Of != "" && numbers.ReplaceAllString(c.text, "0") == alike
@@ -104,7 +110,7 @@ func (s *Summary) Add(f failure, worker, why string) {
 	if i < 0 {
 		if len(s.causes) == maxCauses {
 			s.More++
-			return
+			return nil
 		}
 		i = len(s.causes)
 		s.causes = append(s.causes, &cause{text: why})
@@ -120,6 +126,7 @@ func (s *Summary) Add(f failure, worker, why string) {
 	at, _ := slices.BinarySearchFunc(c.failed, f.seq, func(f failure, seq int) int { return f.seq - seq })
 	c.failed = slices.Insert(c.failed, at, f)
 	c.failed = c.failed[:min(len(c.failed), maxCauseFailed)]
+	return c
 }
 
 // Lines returns the summary, a line for each cause.
@@ -143,6 +150,11 @@ func (s *Summary) Lines() []string {
 
 	if s.More > 0 {
 		lines = append(lines, fmt.Sprintf("%d more did not end with 0", s.More))
+	}
+	for _, c := range s.causes {
+		if c.kept.line != "" {
+			lines = append(lines, c.kept.line)
+		}
 	}
 	if line := s.missing.line(); line != "" {
 		lines = append(lines, line)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
@@ -28,11 +29,11 @@ type entry struct {
 }
 
 // release ends the hold of an attempt. If the attempt has failed, deleted files may be the reason.
-func (e *entry) release(out tasks.Outcome) {
+func (e *entry) release(out tasks.Outcome, remains *kept.Remains) {
 	if out.Code != tasks.OK {
 		e.hold.Suspect()
 	}
-	e.hold.Release()
+	remains.CleanUp(e.hold.Release)
 }
 
 // clearTask removes the copy of an attempt that was killed together with its agent.

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/internal/processor"
 )
 
@@ -29,11 +30,11 @@ type image struct {
 }
 
 // release is as for an entry.
-func (img *image) release(out tasks.Outcome) {
+func (img *image) release(out tasks.Outcome, remains *kept.Remains) {
 	if out.Code != tasks.OK {
 		img.Suspect()
 	}
-	img.Release()
+	remains.CleanUp(img.Release)
 }
 
 // openImage returns the image of an attempt for this platform. The caller releases it.

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
 // Source supplies the files with which an environment begins, such as the clone of a repository.
@@ -66,6 +67,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 
 	own, r := split(a, source)
 	r.work = &c.cfg.Work
+	remains := kept.Of(ctx, a)
 
 	if a.Task.Image != nil {
 		own.Entering(tasks.PhaseImage)
@@ -73,7 +75,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		if err != nil {
 			return process.Failure(ctx, err)
 		}
-		defer func() { img.release(out) }()
+		defer func() { img.release(out, remains) }()
 
 		do = advisingEntrypoint(a.Task, do)
 		r.image = img
@@ -95,7 +97,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		if err != nil {
 			return process.Failure(ctx, err)
 		}
-		defer func() { top.release(out) }()
+		defer func() { top.release(out, remains) }()
 
 		above = []string{top.files()}
 		cloned = top
@@ -105,7 +107,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
-	defer func() { e.release(out) }()
+	defer func() { e.release(out, remains) }()
 
 	cloned = cmp.Or(cloned, e)
 	update, err := c.acquireUpdate(ctx, own, *r, source, cloned)
@@ -113,7 +115,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		return process.Failure(ctx, err)
 	}
 	if update != nil {
-		defer func() { update.release(out) }()
+		defer func() { update.release(out, remains) }()
 		above = append(above, update.files())
 	}
 
@@ -149,7 +151,7 @@ func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workd
 	a.Preparing("")
 	return workdir.RunIn(ctx, r.work, a, workdir.View{Shown: sandbox.TaskDir}, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		s.Box = &sandbox.Box{Dir: d.Base()}
-		defer s.Box.Close()
+		defer kept.Of(ctx, a).CleanUp(s.Box.Close)
 
 		r.image.enter(a, d, s)
 		return do(d, s)

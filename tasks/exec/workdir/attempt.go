@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
 // Config says where attempts run, as which user, and with which limits.
@@ -60,7 +61,7 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 
 	var d *Dir
 	var err error
-	if s := cfg.Spares; s != nil && !hasInputs(a.Task) && a.Task.Checkpoint == nil {
+	if s := cfg.Spares; s != nil && mayUseSpare(a.Task) {
 		d = s.lend()
 		defer s.done()
 	}
@@ -71,21 +72,23 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 		return unready(ctx, err)
 	}
 
-	defer func() {
-		if err := d.Remove(); err != nil && out.Text == "" {
-			out.Text = err.Error()
-		}
-	}()
+	remains := kept.Of(ctx, a)
+	defer cleanUp(remains, d.Remove, &out)
 
 	d.cfg = cfg
 	d.link = cfg.Shortcut.link(d.base, d.link)
 	if d.spare != nil {
 		d.spare.dir.link = d.link
 	} else {
-		defer os.Remove(d.link) // fails if the directory has no link
+		defer remains.CleanUp(func() { os.Remove(d.link) }) // fails if the directory has no link
 	}
 
 	return d.run(ctx, a, do)
+}
+
+// mayUseSpare reports whether a task begins in an empty directory, and gives it back at its end.
+func mayUseSpare(t *tasks.Task) bool {
+	return !hasInputs(t) && t.Checkpoint == nil && t.KeepFailed == 0
 }
 
 // run fills the directory, calls do, and adds the outputs to its outcome.
@@ -97,6 +100,8 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 	if c, ok := s.Stdin.(io.Closer); ok {
 		defer c.Close()
 	}
+
+	d.Offer(kept.Of(ctx, a), s)
 
 	var in stdinStream
 	if a.Task.StdinStream != "" {
@@ -221,6 +226,7 @@ func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
 // itself or was stopped, but not killed. If the program succeeded but outputs are missing or incomplete, the attempt
 // has failed. A program that failed keeps its own failure.
 func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+	d.hasFailed = kept.IsFailure(out.Code)
 	collectInto(ctx, a, out, d.Collect)
 }
 

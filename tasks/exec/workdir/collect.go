@@ -121,6 +121,9 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 	}
 
 	err = c.keepAll()
+	if c.leavesFiles() {
+		d.returnToOverlay()
+	}
 	return c.out, err
 }
 
@@ -282,6 +285,10 @@ func (c *collector) keepFile(out *tasks.OutputFile, i int, keep func(path string
 	}
 
 	out.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
+	if c.leavesFiles() {
+		staged = c.putBack(staged, from)
+	}
+
 	out.Content, err = keep(c.pathOf(staged))
 	return err
 }

@@ -22,6 +22,8 @@
 // work directory shows the files of the setup below its own inputs, see View. TMPDIR is
 // then outside of the work directory.
 //
+// With Task.KeepFailed, package kept decides when the directory is removed (keepfailed.go).
+//
 // A process that serves many calls keeps one directory, see Resident. Each call adds its own inputs, and its files
 // are removed afterwards (baseline.go).
 //

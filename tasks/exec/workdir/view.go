@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -83,6 +84,7 @@ type view struct {
 	setupInputs placedInputs // of InputList; nil: it is not read yet
 	inputNames  []string     // see Dir.InputNames
 	warnings    []string     // see Dir.Warn
+	moved       []string     // the outputs that have left the upper layer
 }
 
 // RunIn is Run in a View. It ignores the task's Setup and Image.
@@ -92,11 +94,7 @@ func RunIn(ctx context.Context, cfg *Config, a *tasks.Attempt, v View, do func(*
 		return unready(ctx, err)
 	}
 
-	defer func() {
-		if err := d.removeView(); err != nil && out.Text == "" {
-			out.Text = err.Error()
-		}
-	}()
+	defer cleanUp(kept.Of(ctx, a), d.removeView, &out)
 
 	if err := d.makeView(); err != nil {
 		return unready(ctx, internal("work directory", err))
@@ -228,7 +226,11 @@ func (d *Dir) leaveOverlay(ctx context.Context, t *tasks.Task) error {
 
 	// Files that the task has written are in the upper layer, from where they can move.
 	move := func(name string) error {
-		return scratch.Rename(filepath.Join(upperName, v.Sub, name), filepath.Join(outputsName, name))
+		err := scratch.Rename(filepath.Join(upperName, v.Sub, name), filepath.Join(outputsName, name))
+		if err == nil && t.KeepFailed > 0 {
+			v.moved = append(v.moved, name)
+		}
+		return err
 	}
 	c := &underlay{ctx: ctx, to: root, user: d.cfg.User, patterns: t.CollectedOutputs(), move: move}
 	if err := c.copyFrom(merged + "/" + cmp.Or(v.Sub, ".")); err != nil {

@@ -33,6 +33,7 @@ type Dir struct {
 
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called
+	hasFailed    bool   // its program; set by CollectInto
 }
 
 // Create makes the work directory of an attempt below root, and root itself if it

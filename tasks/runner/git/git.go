@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
@@ -113,6 +114,7 @@ func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string
 	return workdir.Run(ctx, &r.cfg.Config, &at, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		out, err := r.newJob(ctx, a, d).run(url, s, do)
 		if err != nil {
+			kept.Of(ctx, a).SetSpec(nil) // there is no work tree to enter
 			return process.Failure(ctx, err)
 		}
 		return out
@@ -182,13 +184,15 @@ func isHost(allowed, host string) bool {
 
 // run checks the task's repository out and calls do in it.
 func (j *job) run(url string, s *process.Spec, do inClone) (out tasks.Outcome, err error) {
-	defer j.releaseMirrors() // the clone uses their objects
+	remains := kept.Of(j.ctx, j.a)
+	defer remains.CleanUp(j.releaseMirrors) // the clone uses their objects
 
 	t := j.a.Task
 	name := repoName(url)
 	s.Dir = filepath.Join(j.dir.Path(), name)
 	if t.Dir != "" {
 		s.Dir = filepath.Join(t.Dir, name+"-"+filepath.Base(j.dir.Path()))
+		remains.Count(s.Dir)
 		if err := j.dir.Elsewhere(s.Dir); err != nil {
 			return out, err
 		}

@@ -109,6 +109,7 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t.Outputs = nil
 	t.OutputsAlways = nil
 	t.OutputsTemp = nil
+	t.KeepFailed = 0
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return workdir.IsOwnInput(t.Callee, in.Name) })
 
 	t.Env = maps.Clone(t.Env)

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
@@ -27,7 +28,7 @@ func New(cfg workdir.Config, processes *children.Pool, repositories *git.Runner)
 }
 
 // Run runs the attempt. It returns when the function has returned, or its process has ended.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
 	a = withSeparableInputs(a)
 	input, err := encodeCall(a)
 	if err != nil {
@@ -43,7 +44,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if w == nil {
 		return load
 	}
-	defer release(w, a)
+	defer func() { release(ctx, w, a, out.Code) }()
 
 	h := w.Home.(*home)
 	if err := h.files.Place(ctx, a, ownInTree); err != nil {
@@ -53,7 +54,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		return process.Failure(ctx, ctx.Err())
 	}
 
-	out := h.dir.WithWarnings(h.call(ctx, w, a, input))
+	out = h.dir.WithWarnings(h.call(ctx, w, a, input))
 	h.files.CollectInto(ctx, a, &out)
 	if out.Code != tasks.OK {
 		out.Value = nil
@@ -79,7 +80,15 @@ func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*ch
 }
 
 // release keeps a process for later calls if the call of a has left no trace in its directory.
-func release(w *children.Warm, a *tasks.Attempt) {
+func release(ctx context.Context, w *children.Warm, a *tasks.Attempt, code tasks.Code) {
+	if kept.IsFailure(code) && kept.Of(ctx, a) != nil {
+		h := w.Home.(*home)
+		w.Home = nil // it outlasts the process
+		w.End()
+		h.closeAfterFailure(ctx, a)
+		return
+	}
+
 	if !w.Alive() {
 		w.End()
 		return

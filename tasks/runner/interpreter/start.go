@@ -29,7 +29,7 @@ func (r *Runner) start(ctx context.Context, a *tasks.Attempt, key string) (*chil
 
 	w, out := r.loadInFirstFitting(ctx, a, h)
 	if w == nil {
-		h.Close()
+		h.closeAfterFailure(ctx, a)
 		return nil, out
 	}
 	w.Key = key
