@@ -62,7 +62,9 @@ func (x *Execution) copy(name string, to io.Writer, from io.Reader) bool {
 }
 
 // Resize changes the size of the command's terminal.
-func (x *Execution) Resize(size schema.TerminalSize) { x.control(schema.ExecControl{Size: &size}) }
+func (x *Execution) Resize(rows, columns uint16) {
+	x.control(schema.ExecControl{Size: &schema.TerminalSize{Rows: rows, Columns: columns}})
+}
 
 // Stop sends the command the signals of tasks.StopInterrupt, or for any other reason those of tasks.StopCancel.
 func (x *Execution) Stop(reason tasks.StopReason) {

@@ -187,8 +187,10 @@ func TestDocumentHasEachHeader(t *testing.T) {
 			for _, p := range operation.Parameters {
 				described[p.Value.Name] = true
 			}
-			for name := range operation.Responses.Status(200).Value.Headers {
-				described[name] = true
+			for _, response := range operation.Responses.Map() {
+				for name := range response.Value.Headers {
+					described[name] = true
+				}
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/tasks"
 )
 
 // sessions uses the routes that switch protocols. A recorder cannot do that, so the client sends the requests that succeed.
@@ -18,7 +19,7 @@ func (r *tour) sessions() {
 	cl := client.ForHandler(http.HandlerFunc(r.serveSession))
 	defer cl.Close()
 
-	execution, err := cl.Exec(r.t.Context(), id, schema.ExecRequest{Argv: []string{"true"}, Terminal: &schema.TerminalSize{Rows: 24, Columns: 80}})
+	execution, err := cl.Exec(r.t.Context(), id, schema.ExecRequest{Argv: []string{"true"}, Terminal: &tasks.Terminal{Rows: 24, Columns: 80}})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -51,10 +51,9 @@ type ForwardRequest struct {
 
 // ExecRequest is the body of POST /v1/tasks/{id}/exec.
 type ExecRequest struct {
-	Argv       []string      `json:"argv,omitempty"`        // empty: a shell
-	ArgvBase64 [][]byte      `json:"argv_base64,omitempty"` // replaces a list that is not UTF-8
-	Terminal   *TerminalSize `json:"terminal,omitempty"`    // nil: the command has no terminal
-	Term       string        `json:"term,omitempty"`        // the value of TERM
+	Argv       []string        `json:"argv,omitempty"`        // empty: a shell
+	ArgvBase64 [][]byte        `json:"argv_base64,omitempty"` // replaces a list that is not UTF-8
+	Terminal   *tasks.Terminal `json:"terminal,omitempty"`    // nil: the command has no terminal
 }
 
 // ExecRequestOf returns the request for a command line of any bytes.
@@ -75,8 +74,10 @@ func (r *ExecRequest) check() error {
 		return BadRequest("argv and argv_base64 are both there; want one of the two")
 	case len(words) > 0 && words[0] == "":
 		return BadRequest("the name of the program is empty; name one, or leave the command out for a shell")
-	case strings.Contains(strings.Join(words, "")+r.Term, "\x00"):
-		return BadRequest("argv or term has a zero byte, which no program can receive; remove it")
+	case strings.Contains(strings.Join(words, ""), "\x00"):
+		return BadRequest("argv has a zero byte, which no program can receive; remove it")
+	case r.Terminal != nil && strings.Contains(r.Terminal.Type, "\x00"):
+		return BadRequest("terminal.type is %.80q; want a value of TERM, such as xterm", r.Terminal.Type)
 	}
 	return nil
 }

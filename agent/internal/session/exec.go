@@ -35,10 +35,16 @@ func (s *Service) serveExec(ctx context.Context, w http.ResponseWriter, req *req
 		Stderr: conn.Stderr,
 		Kill:   conn.Done(),
 	}
+	if t := req.Exec.Terminal; t != nil {
+		visit.Terminal = process.NewTerminal(t.Rows, t.Columns)
+		if t.Type != "" {
+			visit.Env = []string{"TERM=" + t.Type}
+		}
+	}
 
 	running, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	wg.Go(func() {
-		obey(conn.Control, stop)
+		obey(conn.Control, visit.Terminal, stop)
 		stop(&tasks.StopError{Reason: tasks.StopKill})
 	})
 
@@ -54,13 +60,17 @@ func (s *Service) serveExec(ctx context.Context, w http.ResponseWriter, req *req
 	return nil
 }
 
-// obey applies the messages of the client to its command, until their stream fails.
-func obey(control io.Reader, stop context.CancelCauseFunc) {
+// obey applies the messages of the client to its command, until their stream fails. terminal may be nil.
+func obey(control io.Reader, terminal *process.Terminal, stop context.CancelCauseFunc) {
 	messages := json.NewDecoder(control)
 	for {
 		var m schema.ExecControl
 		if err := messages.Decode(&m); err != nil {
 			return
+		}
+
+		if m.Size != nil && terminal != nil {
+			terminal.Resize(m.Size.Rows, m.Size.Columns)
 		}
 
 		switch {

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/console"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
 )
@@ -41,8 +42,13 @@ func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOpti
 		return 0, err
 	}
 
-	result, err := execPlain(ctx, e, cl, id, schema.ExecRequestOf(o.argv))
-	if errors.Is(err, context.Canceled) {
+	run := execPlain
+	if e.InTerminal && e.Terminal {
+		run = execOnTerminal
+	}
+
+	result, err := run(ctx, e, cl, id, schema.ExecRequestOf(o.argv))
+	if errors.Is(err, context.Canceled) || errors.Is(err, cmdutil.ErrInterrupted) {
 		return cmdutil.ExitCancelled, nil
 	}
 	if err != nil {
@@ -55,6 +61,34 @@ func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOpti
 
 	status := schema.TaskStatus{State: tasks.StateDone, Reason: result.Reason, ExitCode: result.ExitCode, Signal: result.Signal}
 	return outcome.ExitStatus(&status), nil
+}
+
+// execOnTerminal lends the terminal to a command. ^C is a key then, and a signal kills the command.
+func execOnTerminal(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID, req schema.ExecRequest) (none schema.ExecResult, _ error) {
+	con, err := console.Open(e)
+	if err != nil {
+		return none, err
+	}
+	terminal := con.Terminal()
+	req.Terminal = &terminal
+
+	ctx, stopSignals := e.Interruptible(ctx)
+	defer stopSignals()
+
+	x, err := cl.Exec(ctx, id, req)
+	if err != nil {
+		return none, err
+	}
+	defer x.Close()
+
+	if err := con.MakeRaw(); err != nil {
+		return none, err
+	}
+	defer con.Restore()
+
+	stopResizing := con.OnResize(x.Resize)
+	defer stopResizing()
+	return x.Attach(e.Stdin, e.Stdout, e.Stderr)
 }
 
 // execPlain runs a command without a terminal.
