@@ -88,6 +88,8 @@ func (s *Spec) explainInBox(e *boxedError) (string, *tasks.Cause) {
 
 	text := program + tasks.NotInImageText + image.Name
 	switch {
+	case slices.Equal(s.Argv, defaultShell()):
+		text += "; name one of its programs: scagent exec ID -- COMMAND"
 	case program == Shell("")[0]:
 		text += "; -shell and -setup need an image with this shell"
 	case !strings.HasPrefix(program, "/"):

@@ -137,6 +137,17 @@ func TestVisitIsConfinedToTheImage(t *testing.T) {
 	}
 }
 
+func TestVisitOfAnImageWithoutAShellAsksForACommand(t *testing.T) {
+	p := newPlace(t)
+	s := tool(p.image())
+	s.Box.Image.Name = "bare"
+	defer p.host(s)()
+
+	if _, err := s.Door.Enter(t.Context(), &process.Visit{}); err == nil || !strings.HasSuffix(err.Error(), "exec ID -- COMMAND") {
+		t.Errorf("Enter = %v", err)
+	}
+}
+
 func TestVisitGetsItsSignalsAndEndsWithTheProgram(t *testing.T) {
 	inBoth(t, func(p place, b *sandbox.Box) {
 		s := p.withNets(tool(b))
