@@ -67,6 +67,7 @@ install_tools() {
   command -v perl >/dev/null || missing+=(perl)
   command -v fish >/dev/null || missing+=(fish)
   command -v zsh >/dev/null || missing+=(zsh)
+  command -v vim >/dev/null || missing+=(vim)
   [ ${#missing[@]} -eq 0 ] || {
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null

@@ -51,6 +51,7 @@ type Options struct {
 	OutDir  string
 	env     map[string]string
 	stdin   bool
+	tty     bool
 	dir     string
 	image   imageOption
 	Setup   SetupOptions
@@ -130,6 +131,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
 	f.Std.Lookup("setup-in").Value = cmdflag.FuncValue(func(s string) error { setupInputs = append(setupInputs, s); return nil })
 	f.Bool(&o.stdin, "stdin", "stream the standard input of this command to the task")
+	f.Bool(&o.tty, "tty", "run the task on a terminal, for a shell, an editor or a debugger; all keys go to it, including ^C")
 
 	f.StartGroup("Limits, retries and detaching")
 	o.HowFlags(f)
@@ -173,7 +175,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 				return fmt.Errorf("-setup-in is %q; %w", tasks.Shorten(in, 80), err)
 			}
 		}
-		return cmp.Or(o.checkKind(), o.CheckStart(), o.CheckRest())
+		return cmp.Or(o.checkKind(), o.CheckStart(), o.CheckRest(), o.checkTTY())
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 type follower struct {
 	*Sender
 	o       *Options
+	tty     *ttySession
 	labels  *label.Workers
 	printer follow.Printer
 	bar     *follow.Bar // the progress of an input
@@ -80,6 +81,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 	label := f.labels.ForEvent(e)
 	f.bar.Clear()
+	f.tty.event(e, f.Out)
 
 	switch e.Type {
 	case api.StreamNotice:

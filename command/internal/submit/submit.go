@@ -26,11 +26,18 @@ var Command = cmdutil.WithOptions(Flags, runSubmit)
 
 // runSubmit submits a task and, without -detach, follows it. The operands are in o.Operands, see Flags.
 func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
+	tty, err := o.openTTY(e)
+	if err != nil {
+		return 0, err
+	}
+
 	p := transfer.NewPacker(e.InformOf)
 	req, err := o.request(e.Stdin, p)
 	if err != nil {
 		return 0, err
 	}
+
+	tty.addTo(req)
 
 	return WithSender(e, o, p, func(ctx context.Context, s *Sender) (int, error) {
 		if err := s.CheckPatterns(&req.Target); err != nil {
@@ -62,7 +69,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		if placesLost {
 			e.Note("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
 		}
-		return s.sendRequest(ctx, o, req)
+		return s.sendRequest(ctx, o, req, tty)
 	})
 }
 
@@ -129,7 +136,7 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 }
 
 // sendRequest submits the task, and follows it unless it is detached.
-func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitRequest) (int, error) {
+func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitRequest, tty *ttySession) (int, error) {
 	if !s.Stop.Submitting(s.Client) {
 		return 0, cmdutil.ErrInterrupted
 	}
@@ -179,9 +186,13 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 		return cmdutil.ExitOK, PrintSubmitted(ctx, s.Env, s.Client, &o.Common, &run)
 	}
 
+	disconnect := tty.connect(ctx, s.Client)
+	defer disconnect()
+
 	f := &follower{
 		Sender:  s,
 		o:       o,
+		tty:     tty,
 		labels:  label.NewWorkers(&run),
 		printer: follow.NewPrinter(o.printFormat(run.Several, s.Env.Color()), s.Out),
 		endings: outcome.Endings{Several: run.Several},

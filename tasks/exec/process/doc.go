@@ -125,6 +125,8 @@
 // of the group that still holds them open has Spec.Linger to finish. It is then killed or, if
 // it cannot be found, loses its reader.
 //
+// With Spec.Terminal, the program leads a session on a pseudo terminal, whose output ends with the main process.
+//
 // In a series of short programs, the output of the first 3 ms stays in the pipes. Stdout is then read
 // before stderr.
 package process

@@ -105,6 +105,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 
 	var in stdinStream
 	if a.Task.StdinStream != "" {
+		addTerminal(s, a)
 		in.ReadCloser = s.Stdin.(io.ReadCloser) // of Attempt.Open
 		s.Stdin = &in
 	}

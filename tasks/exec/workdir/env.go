@@ -60,6 +60,7 @@ func (d *Dir) account() string {
 //   - USER and LOGNAME, the user that runs the task,
 //   - HOME and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
 //   - those of Config.HostEnv, which replace the ones above,
+//   - TERM, for a task on a terminal,
 //   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX,
 //     SCAGENT_SLOTS, SCAGENT_SLOT and SCAGENT_WORKDIR,
 //   - SCAGENT_MARK in a View, see ViewMark,
@@ -90,6 +91,11 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	}
 	set("PYTHONUNBUFFERED", "1") // otherwise a python program that is stopped loses its last output
 	env = d.cfg.withHostEnv(env, a)
+
+	if t := a.Task.Terminal; t != nil && t.Type != "" {
+		env = slices.DeleteFunc(env, func(entry string) bool { return strings.HasPrefix(entry, "TERM=") })
+		set("TERM", t.Type)
+	}
 
 	env = append(env, Marks(a)...)
 	setAttemptVariables(a, set)

@@ -54,6 +54,10 @@ func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []str
 		one.Argv = withOwnShell(runtime.GOOS, argv)
 		one.ShellParts = nil
 	}
+	if stage != stageCmd && s.Terminal != nil {
+		one.Terminal = nil
+		one.Stdout = s.Stderr // standard output is that of the terminal alone
+	}
 
 	ex, err := process.Run(j.ctx, &one)
 	out := ex.Outcome(j.ctx)

@@ -1,7 +1,7 @@
 // Package stream stores the standard input of a task that starts before the input is complete. It is no part of the
 // stable API.
 //
-// The writer of a stream chooses its name. A file keeps the whole stream until no task needs it,
+// The writer of a stream chooses its name. Memory and a file keep the whole stream until no task needs it,
 // so that each attempt can read it from the beginning. The writer blocks while it is far ahead of
 // all readers.
 package stream
@@ -41,6 +41,7 @@ type Store struct {
 // stream is one stream of a Store.
 type stream struct {
 	changed *sync.Cond // on Store.mu; wakes the writer and the readers
+	head    []byte     // the first headBytes; file has the rest
 	file    *os.File   // nil until the writer begins
 	size    int64      // bytes written; only the writer changes it
 	read    int64      // position of the foremost reader
@@ -209,16 +210,15 @@ func (w *writer) Write(b []byte) (int, error) {
 	if err := w.waitForReaders(); err != nil {
 		return 0, err
 	}
-	n, err := w.st.file.WriteAt(b, w.st.size)
-	if err != nil {
-		return n, err
+	if err := w.store(b); err != nil {
+		return 0, err
 	}
 
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
-	w.st.size += int64(n)
+	w.st.size += int64(len(b))
 	w.st.changed.Broadcast()
-	return n, nil
+	return len(b), nil
 }
 
 // waitForReaders blocks while the writer is too far ahead.
@@ -290,7 +290,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	case r.ctx.Err() != nil:
 		return 0, context.Cause(r.ctx)
 	case r.at < st.size:
-		n, err := st.file.ReadAt(p[:min(int64(len(p)), st.size-r.at)], r.at)
+		n, err := st.readAtLocked(p[:min(int64(len(p)), st.size-r.at)], r.at)
 		if n > 0 {
 			err = nil
 		}

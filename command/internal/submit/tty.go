@@ -1,0 +1,123 @@
+package submit
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/console"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/tasks/syntax/keys"
+)
+
+// notWithTTY are the flags that -tty excludes.
+var notWithTTY = []struct {
+	flags []string
+	why   string
+}{
+	{[]string{"js", "func", "py", "node", "task"}, "only a command, -shell, -file and -git run on a terminal"},
+	{[]string{"detach", "every", "key"}, "the task ends with this command; to enter a detached task, use: scagent exec ID"},
+	{[]string{"json", "json-stream", "group", "fold"}, "the output goes to the terminal as it is"},
+	{[]string{"stdin"}, "-tty already sends the keys"},
+	{[]string{"retry", "attempts", "out-temp"}, "a task on a terminal runs only once"},
+}
+
+// checkTTY checks the combination of -tty with other flags.
+func (o *Options) checkTTY() error {
+	if !o.tty {
+		return nil
+	}
+
+	for _, not := range notWithTTY {
+		if given := o.Flags.Given(not.flags...); len(given) > 0 {
+			return fmt.Errorf("-tty and %s exclude each other: %s", given[0], not.why)
+		}
+	}
+	if o.Target.Several() {
+		return errors.New("-tty needs one worker; name one with -on, or add -one to -where")
+	}
+	return nil
+}
+
+// ttySession connects the terminal of the command with that of its task. Without -tty it is nil, and does nothing.
+type ttySession struct {
+	env     *cmdutil.Env
+	console *console.Console
+	stream  string // the name of the task's standard input
+	keys    keys.Writer
+	typing  bool // the keys go to the task
+}
+
+// openTTY returns the session of -tty, or nil.
+func (o *Options) openTTY(e *cmdutil.Env) (*ttySession, error) {
+	if !o.tty {
+		return nil, nil
+	}
+
+	c, err := console.Open(e)
+	if err != nil {
+		return nil, fmt.Errorf("-tty: %w; for a pipe or a file, use -stdin", err)
+	}
+
+	name := make([]byte, 32)
+	rand.Read(name)
+	return &ttySession{env: e, console: c, stream: hex.EncodeToString(name)}, nil
+}
+
+// addTo makes a request ask for the terminal.
+func (t *ttySession) addTo(req *api.SubmitRequest) {
+	if t == nil {
+		return
+	}
+
+	terminal := t.console.Terminal()
+	req.Task.Task.Terminal = &terminal
+	req.Task.Task.StdinStream = t.stream
+
+	once := 1
+	req.Options.Attempts = &once
+}
+
+// connect sends the stream until end is called, which also restores the terminal. The task reports errors of the stream.
+func (t *ttySession) connect(ctx context.Context, c *client.Client) (end func()) {
+	if t == nil {
+		return func() {}
+	}
+
+	r, w := io.Pipe()
+	t.keys = keys.Writer{To: w}
+	stopSending := cmdutil.Background(ctx, func(ctx context.Context) {
+		context.AfterFunc(ctx, func() { r.Close() }) // net/http waits for a Read that has begun
+		c.PutStream(ctx, t.stream, r)
+	})
+	stopResizing := t.console.OnResize(func(rows, columns uint16) { t.keys.Resize(rows, columns) })
+
+	return func() {
+		t.console.Restore()
+		stopSending()
+		stopResizing()
+	}
+}
+
+// event keeps the terminal raw from the first output to the result. So ^C still cancels a task that waits for a
+// worker or its setup, and the transfer of its files.
+func (t *ttySession) event(e *api.StreamEvent, out *follow.Streams) {
+	switch {
+	case t == nil:
+	case e.Type == api.StreamResult:
+		out.Flush() // the next Flush returns the error again
+		t.console.Restore()
+	case e.Type == api.StreamOutput && e.Stream == follow.Stdout && !t.typing:
+		t.typing = true
+		if err := t.console.MakeRaw(); err != nil {
+			out.Say("%v", err)
+		}
+		go io.Copy(t.keys, t.env.Stdin) // nothing waits for it, because a Read of a terminal has no deadline
+	}
+}

@@ -1,0 +1,23 @@
+package workdir
+
+import (
+	"io"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/syntax/keys"
+)
+
+// addTerminal gives s the terminal that the task asks for. s.Stdin must be the task's stream.
+func addTerminal(s *process.Spec, a *tasks.Attempt) {
+	t := a.Task.Terminal
+	if t == nil {
+		return
+	}
+
+	s.Terminal = process.NewTerminal(t.Rows, t.Columns)
+	s.Stdin = keys.NewReader(s.Stdin.(io.ReadCloser), s.Terminal.Resize)
+
+	// The first output tells the submitter that keys now reach the program, and the program may print nothing.
+	s.Terminal.Started = func() { io.WriteString(a.Stdout, "\r") }
+}

@@ -1,0 +1,29 @@
+package stream
+
+// headBytes is how much of a stream stays in memory. So the keys of a terminal, with their passwords, reach no disk.
+const headBytes = 1 << 20
+
+// fillHead appends the beginning of b to the head of the stream, and returns the part for the file.
+func (w *writer) fillHead(b []byte) (rest []byte) {
+	w.s.mu.Lock()
+	defer w.s.mu.Unlock()
+
+	n := min(len(b), headBytes-len(w.st.head))
+	w.st.head = append(w.st.head, b[:n]...)
+	return b[n:]
+}
+
+// store puts b after the end of the stream, without changing its size.
+func (w *writer) store(b []byte) error {
+	rest := w.fillHead(b)
+	_, err := w.st.file.WriteAt(rest, max(0, w.st.size-headBytes))
+	return err
+}
+
+// readAtLocked reads from the head or from the file, so it may not fill p.
+func (st *stream) readAtLocked(p []byte, at int64) (int, error) {
+	if at < headBytes {
+		return copy(p, st.head[at:]), nil
+	}
+	return st.file.ReadAt(p, at-headBytes)
+}
