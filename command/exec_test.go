@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -160,4 +161,35 @@ func TestExecLeavesNoCommandBehind(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestExecEndsWithItsClient(t *testing.T) {
+	inExecPool(t, nil, func(t *testing.T, p *execPool) {
+		for node := 1; node <= 2; node++ {
+			cl := client.ForHandler(p.Agent(node).APIHandler())
+			defer cl.Close()
+
+			x, err := cl.Exec(t.Context(), p.status(p.id).ID, schema.ExecRequest{Argv: []string{"idle"}})
+			p.must(err)
+			time.AfterFunc(time.Second, x.Close)
+			x.Attach(rand.Reader, io.Discard, io.Discard)
+
+			if got := <-p.stopped; got != tasks.StopKill {
+				t.Errorf("the command from n%d was stopped by %s, want kill", node, got)
+			}
+		}
+
+		if got := p.status(p.id).State; got != tasks.StateRunning {
+			t.Errorf("the task is %s, want running", got)
+		}
+	})
+}
+
+func TestExecNeedsNoDashesBeforeCommand(t *testing.T) {
+	inExecPool(t, nil, func(t *testing.T, p *execPool) {
+		if got := p.run(3, "exec %s copy -h", p.id); got != "-h" {
+			t.Errorf("the command got the argument %q, want -h", got)
+		}
+		p.wantRefusal(p.id+" -it", "put options before it")
+	})
 }

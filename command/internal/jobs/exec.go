@@ -3,7 +3,9 @@ package jobs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
@@ -25,14 +27,25 @@ type execOptions struct {
 
 func execFlags(o *execOptions, f *cmdflag.Set) {
 	o.DefineAddr(f)
-	f.Rest = &o.argv
+	f.Mixed = false
+	f.Finish = o.setOperands
+}
 
-	f.Finish = func(operands []string) error {
-		if len(operands) != 1 {
-			return errors.New("want one id, and -- before a command, as in: scagent exec ID -- ls -l")
-		}
-		return CheckIDs(operands)
+// setOperands reads the id and the command. As in submit, the -- before the command is optional.
+func (o *execOptions) setOperands(operands []string) error {
+	if len(operands) == 0 {
+		return errors.New("want the id of a task; scagent tasks lists the ids")
 	}
+
+	o.argv = operands[1:]
+	switch {
+	case len(o.argv) == 0:
+	case o.argv[0] == "--":
+		o.argv = o.argv[1:]
+	case strings.HasPrefix(o.argv[0], "-"):
+		return fmt.Errorf("%.80q follows the id; put options before it", o.argv[0])
+	}
+	return CheckIDs(operands[:1])
 }
 
 // runExec runs a command inside a task, and returns its exit status.
