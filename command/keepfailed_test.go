@@ -85,3 +85,11 @@ func TestWorkerThatForbidsExecKeepsNothing(t *testing.T) {
 		program.wantLog("")
 	}, func(_ int, cfg *agent.Config) { cfg.Policy.Exec = "refuse" })
 }
+
+func TestTaskWithoutDirectoryRejectsKeepFailed(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		for _, line := range []string{"submit -keep-failed 1h -js x=>x", "map -keep-failed 1h -js x=>x ::: 1"} {
+			cmdtest.WantMessage(t, p.scagent(strings.Fields(line)...).stderr, "has no directory")
+		}
+	})
+}

@@ -21,7 +21,7 @@ func TestPrintedLineEntersFailedTaskOfEachKind(t *testing.T) {
 
 		`fail map -setup 'echo setup >made' -out big -shell 'seq {} >big; exit 1' ::: 500000`,
 		`$enter -- cat made`,
-		`$enter -- cat big | cmp - big.failed`,
+		`$enter -- cat big | cmp - 1/big.failed`,
 
 		`git init -q repo; git -C repo -c user.name=a -c user.email=a@b commit -q --allow-empty -m git`,
 		`fail submit -git "file://$PWD/repo" -- false`,

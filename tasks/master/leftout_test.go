@@ -37,6 +37,7 @@ func TestWorkersThatAreTooOldAreNamed(t *testing.T) {
 		"all slots":      {cmd("x", all, func(o *tasks.Options) { o.Slots = tasks.AllSlots }), forResources},
 		"setup":          {withSetup("make", all), "w2 is too old for -setup"},
 		"checkpoint":     {saving, "w2 is too old for -checkpoint"},
+		"keep failed":    {cmd("x", all, func(o *tasks.Options) { o.KeepFailed = time.Hour }), "w2 is too old for -keep-failed"},
 		"query":          {cmd("x", tasks.Target{Where: "slots > 0"}, needsMemory), forResources},
 		"later fact":     {cmd("x", tasks.Target{Where: `facts.distribution == "debian"`}), "w2 is too old for facts.distribution"},
 		"plain task":     {cmd("x", all), ""},

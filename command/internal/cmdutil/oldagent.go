@@ -79,6 +79,7 @@ var laterParts = map[string]OldAgentError{
 	"files":          {What: "-in of retry", Forwarded: true},
 	"for_setup":      {What: "-setup", Forwarded: true},
 	"image":          {What: "-image", Forwarded: true},
+	"keep_failed":    {What: "-keep-failed", Forwarded: true},
 	"mounts":         {What: "-mount", Forwarded: true},
 	"on":             {What: "-on of retry", Forwarded: true},
 	"outputs_always": {What: "-out-always", Forwarded: true},

@@ -15,8 +15,8 @@ func lastValue(env []string, name string) (value string) {
 	return value
 }
 
-// withVariables returns a copy of env in which the entries replace those of the same names.
-func withVariables(env, entries []string) []string {
+// WithVariables returns a copy of env in which the entries replace those of the same names.
+func WithVariables(env, entries []string) []string {
 	env = slices.Clone(env)
 	for _, entry := range entries {
 		name, _, _ := strings.Cut(entry, "=")

@@ -29,7 +29,7 @@ func (v *Visit) In(host *Spec) *Spec {
 
 	s := &Spec{
 		Argv:        v.Argv,
-		Env:         withVariables(host.Env, slices.Concat(v.Env, marks)),
+		Env:         WithVariables(host.Env, slices.Concat(v.Env, marks)),
 		Dir:         host.Dir,
 		Box:         host.Box,
 		Stdin:       v.Stdin,

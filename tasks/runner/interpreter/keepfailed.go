@@ -2,10 +2,9 @@ package interpreter
 
 import (
 	"context"
-	"slices"
-	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
@@ -17,23 +16,11 @@ func (h *home) closeAfterFailure(ctx context.Context, a *tasks.Attempt) {
 		h.files = nil
 	}
 
+	ofCall, _ := workdir.CallEnv(a) // Run has checked them
 	spec := *h.spec
-	spec.Env = withVariablesOfCall(spec.Env, a)
+	spec.Env = process.WithVariables(spec.Env, ofCall)
 
 	remains := kept.Of(ctx, a)
 	h.dir.Offer(remains, &spec)
 	remains.CleanUp(h.Close)
-}
-
-// withVariablesOfCall returns the variables that a process has during the call of a.
-func withVariablesOfCall(env []string, a *tasks.Attempt) []string {
-	env = slices.Clone(env)
-	ofCall, _ := workdir.CallEnv(a) // Run has checked them
-
-	for _, entry := range ofCall {
-		name, _, _ := strings.Cut(entry, "=")
-		env = slices.DeleteFunc(env, func(old string) bool { return strings.HasPrefix(old, name+"=") })
-		env = append(env, entry)
-	}
-	return env
 }
