@@ -52,6 +52,7 @@ func (a *Agent) apiOptions() server.Options {
 
 		AwaitFigures:  a.awaitFigures,
 		FollowFigures: a.figures.follow,
+		Usage:         a.usageOfJob,
 
 		Layers:       a.layerCache,
 		ResolveImage: a.cfg.ResolveImage,

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/removal"
 	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/session"
+	"github.com/scagent/scagent/agent/internal/usage"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
@@ -50,6 +51,8 @@ func (a *Agent) publicServer() *http.Server {
 
 	// Commands inside the tasks of this worker, and their ports.
 	s.Handle("POST "+session.Path, reach.Submitters, server.Func(a.serveNodeSession).ServeHTTP)
+	// The processor time and memory of running tasks.
+	s.Handle("POST "+usage.Path, reach.Submitters, a.usageService().ServeHTTP)
 
 	// The cache.
 	s.Handle("GET "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)

@@ -194,6 +194,7 @@ func (r *tour) jobs() {
 
 	run := r.submit(`{"task":` + napFor(3600) + `,"target":{"on":["n1"]},"options":{"name":"long","key":"k","timeout_seconds":7200}}`)
 	r.await("GET /v1/here", "long")
+	r.ok("GET /v1/runs/"+run+"/usage", "")
 	r.ok("POST /v1/tasks/"+run+"/change", `{"hold":true,"priority":5,"at_once":2}`)
 	r.ok("GET /v1/runs/"+run+"/events?follow=0", "")
 	r.ok("POST /v1/tasks/"+run+"/cancel", `{"reason":"kill"}`)

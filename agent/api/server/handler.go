@@ -57,6 +57,8 @@ type Options struct {
 	AwaitFigures func(context.Context)
 	// FollowFigures keeps them current for a reader of /v1/events, until stop is called. Default: no call.
 	FollowFigures func() (stop func())
+	// Usage serves /v1/runs/{id}/usage. Default: the route is not found.
+	Usage func(context.Context, tasks.ID) ([]schema.TaskUsage, error)
 	// Metrics serves /metrics. Default: no metrics.
 	Metrics http.Handler
 	// Page serves the files of the web page, which need no token. Default: no page.
@@ -109,6 +111,7 @@ func (h *handler) routes() []route {
 		{"GET", "/v1/events", h.events, []string{"after", "event"}},
 		{"POST", "/v1/events", h.sendEvent, nil},
 		{"GET", "/v1/here", h.here, nil},
+		{"GET", "/v1/runs/{id}/usage", h.withID(h.usage), nil},
 		{"PUT", "/v1/available", withBody(h, h.setAvailable), nil},
 		{"PUT", "/v1/data", h.setData, nil},
 		{"POST", "/v1/drain", h.drain, nil},

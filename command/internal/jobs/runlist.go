@@ -22,12 +22,13 @@ type TaskTable struct {
 	Width  int // largest width in characters; 0: no limit, as for output that programs read
 	rows   render.Table
 	owners []string // of each row
+	usages render.Usages
 }
 
 func (t *TaskTable) Task(k *api.TaskStatus) { t.task(k, k.Rounds) }
 
 func (t *TaskTable) task(k *api.TaskStatus, rounds []tasks.ID) {
-	details := render.JoinNonEmpty("; ", Details(k), t.roundsText(rounds))
+	details := render.JoinNonEmpty("; ", Details(k), render.UsageLine(t.usages[k.ID]), t.roundsText(rounds))
 	t.add(k.ID, k.Owner, cmp.Or(k.Name, k.Command, string(k.Kind)), k.Input, string(k.State), k.Worker, k.QueuedAt, runTime(k, t.Now), details)
 }
 

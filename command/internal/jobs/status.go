@@ -57,20 +57,21 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 		return "", err
 	}
 
+	usages := measure(ctx, cl, id, &run)
 	last := describeLastRun(ctx, cl, &run)
 	if run.Count != 1 || run.Several || len(run.Tasks) != 1 {
 		run.Waits = withListedID(run.Waits, &last)
 		saved, _ := cl.Checkpoints(ctx, id) // an older agent has none
-		return formatRun(&run, saved, time.Now(), width), nil
+		return formatRun(&run, saved, usages, time.Now(), width), nil
 	}
 
 	t, err := cl.Task(ctx, run.Tasks[0].ID)
 	t.Waits = withListedID(t.Waits, &last)
-	return formatTask(&t, &run, time.Now(), width), err
+	return formatTask(&t, &run, usages[t.ID], time.Now(), width), err
 }
 
-// formatTask returns all fields of a task except its output.
-func formatTask(t *api.TaskStatus, run *api.RunOverview, now time.Time, width int) string {
+// formatTask returns all fields of a task except its output. usage may be nil.
+func formatTask(t *api.TaskStatus, run *api.RunOverview, usage *api.TaskUsage, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add("Task", t.ID.String())
 	b.Add("Run", t.Run.String())
@@ -106,6 +107,9 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, now time.Time, width in
 
 	if t.StartedAt != nil && t.FinishedAt != nil {
 		b.Add("Took", t.FinishedAt.Sub(t.StartedAt.Time).Round(time.Millisecond).String())
+	}
+	if t.State == tasks.StateRunning {
+		addUsage(b, usage)
 	}
 	if t.MaxRSSBytes > 0 {
 		b.Add("CPU", fmt.Sprintf("%.3fs user, %.3fs system", t.UserSeconds, t.SystemSeconds))
@@ -169,7 +173,7 @@ const maxShown = 20
 
 // formatRun returns the progress of a run with several tasks, the reasons of failures, and the tasks. saved has
 // the tasks with checkpoints.
-func formatRun(r *api.RunOverview, saved []api.TaskStatus, now time.Time, width int) string {
+func formatRun(r *api.RunOverview, saved []api.TaskStatus, usages render.Usages, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add("Run", r.Run.String())
 	b.Add("Retry of", render.If(!r.RetryOf.IsZero(), r.RetryOf.String()))
@@ -210,7 +214,7 @@ func formatRun(r *api.RunOverview, saved []api.TaskStatus, now time.Time, width 
 	text := b.String()
 
 	failed := outcome.Summary{Of: "task", More: r.Failed + r.Lost}
-	list := TaskTable{Now: now, Width: width}
+	list := TaskTable{Now: now, Width: width, usages: usages}
 	for i := range r.Tasks {
 		k := &r.Tasks[i]
 		if k.State == tasks.StateFailed || k.State == tasks.StateLost {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -33,6 +34,7 @@ type model struct {
 	tab      int              // index in tabs of the state of the visible tasks
 	tasksOf  tasks.ID         // run of the visible tasks
 	overview *api.RunOverview // of that run; nil: not received yet, or forgotten
+	usages   render.Usages    // of its running tasks
 
 	output *output // nil: the panes are visible
 	help   bool

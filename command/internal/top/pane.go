@@ -151,6 +151,7 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 		rows[i] = r.cells(now)
 	}
 	columns := l.addOwners(columnsOf(p, g.width), window, rows, g.width)
+	columns = addUsage(columns, window, rows)
 	fitColumns(columns, rows)
 
 	style := styleTitle

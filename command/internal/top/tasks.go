@@ -9,6 +9,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -17,6 +18,8 @@ type task struct {
 	*api.TaskStatus
 	why  string // what it waits for, or how it ended if not with 0
 	slow bool   // it runs much longer than others of the run did
+
+	usage *api.TaskUsage // nil: unknown, or it does not run
 }
 
 // tabs are the states that the tasks' pane can be limited to; "" is all. lost counts as failed.
@@ -66,6 +69,9 @@ func (m *model) showTasks(now time.Time) {
 		ran := t.ran(now)
 		isOverdue := median > 0 && ran > leastSlow && ran > slowFactor*median
 		t.slow = t.State == tasks.StateRunning && !t.Stopping && isOverdue
+		if t.State == tasks.StateRunning {
+			t.usage = m.usages[t.ID]
+		}
 		if m.tab == 0 || t.group() == tabs[m.tab] {
 			l.unfiltered = append(l.unfiltered, t)
 		}
@@ -195,5 +201,5 @@ func (t *task) detail(now time.Time) string {
 	if t.Attempt > 1 {
 		text += fmt.Sprintf(", attempt %d", t.Attempt)
 	}
-	return sentences(text, capitalized(t.why), cmp.Or(t.Command, string(t.Kind)))
+	return sentences(text, capitalized(t.why), render.UsageLine(t.usage), cmp.Or(t.Command, string(t.Kind)))
 }

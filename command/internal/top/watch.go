@@ -49,6 +49,7 @@ type watcher struct {
 	asking     bool        // a request is under way
 	keepersDue time.Time   // of the next request for the keepers
 	hereDue    time.Time   // of the next request for the tasks of the host
+	usageDue   time.Time   // of the next request for the usage of the selected run
 	followed   *output     // whose task is read
 	unfollow   context.CancelFunc
 }
@@ -154,6 +155,7 @@ func (w *watcher) startRequests(ctx context.Context) {
 	}
 
 	w.requestHere(ctx, c)
+	w.requestUsage(ctx, c)
 
 	for _, k := range w.model.wishes {
 		w.start(ctx, func() func() {

@@ -1,0 +1,18 @@
+package server
+
+import (
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// usage measures the running tasks of a job. This agent asks the workers, wherever the job is kept.
+func (h *handler) usage(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	if h.o.Usage == nil {
+		return notFound(r)
+	}
+
+	list, err := h.o.Usage(r.Context(), id)
+	return answer(w, append([]schema.TaskUsage{}, list...), err) // never null
+}

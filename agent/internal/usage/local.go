@@ -1,0 +1,100 @@
+// Package usage measures the processor time and memory of running tasks, on this host and on other workers. A worker
+// measures only during a request, and nothing is stored.
+package usage
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"net/http"
+	"runtime"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/worker"
+)
+
+// Path is the route on a node's port. The body of a POST lists ids of tasks, and the answer names no others.
+const Path = "/scagent/v1/usage"
+
+// maxBodyBytes limits a request and its answer.
+const maxBodyBytes = 1 << 20
+
+// Service answers requests about usage. Its fields are constant.
+type Service struct {
+	Self   string         // id of this node
+	Worker *worker.Worker // nil: this node is not a worker
+	Client *http.Client   // reaches other nodes by their ids
+}
+
+// ServeHTTP answers another member. The route has checked its right to submit.
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+		http.Error(w, "this route does not serve browsers", http.StatusForbidden)
+		return
+	}
+
+	var ids []tasks.ID
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes)).Decode(&ids); err != nil {
+		http.Error(w, "the body cannot be read; want a JSON array of ids", http.StatusBadRequest)
+		return
+	}
+
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(s.local(r.Context(), ids)) // an error means that the client is gone
+}
+
+// local measures the given tasks on this host. It leaves out tasks without a process here.
+func (s *Service) local(ctx context.Context, ids []tasks.ID) []schema.TaskUsage {
+	if runtime.GOOS != "linux" {
+		return unmeasured(ids, schema.UnmeasuredPlatform)
+	}
+
+	list := []schema.TaskUsage{}
+	attempts := s.newestAttempts(ids)
+	if len(attempts) == 0 {
+		return list
+	}
+
+	usages := process.Measure(ctx)
+	for id, n := range attempts {
+		u, measured := usages.Of(workdir.Marks(&tasks.Attempt{ID: id, N: n}))
+		if !measured {
+			continue
+		}
+
+		list = append(list, schema.TaskUsage{
+			ID:          id,
+			CPUPercent:  math.Round(100 * u.CPUs),
+			CPUSeconds:  u.CPUTime.Seconds(),
+			MemoryBytes: u.MemoryBytes,
+		})
+	}
+	return list
+}
+
+// newestAttempts returns the number of the newest attempt at each of the tasks that runs here.
+func (s *Service) newestAttempts(ids []tasks.ID) map[tasks.ID]uint32 {
+	if s.Worker == nil {
+		return nil
+	}
+
+	attempts := map[tasks.ID]uint32{}
+	for _, l := range s.Worker.List() { // the oldest first
+		if slices.Contains(ids, l.Key.Task) {
+			attempts[l.Key.Task] = l.Key.N
+		}
+	}
+	return attempts
+}
+
+func unmeasured(ids []tasks.ID, why schema.Unmeasured) []schema.TaskUsage {
+	list := make([]schema.TaskUsage, len(ids))
+	for i, id := range ids {
+		list[i] = schema.TaskUsage{ID: id, Unmeasured: why}
+	}
+	return list
+}
