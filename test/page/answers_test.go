@@ -185,5 +185,5 @@ func TestTimelineOfManyTasksShowsDensity(t *testing.T) {
 	address := p.text("location.href")
 	p.must(p.b.Go("about:blank"))
 	p.must(p.b.Go(address + "/1400"))
-	p.sees(".one h2", "/1400: 1399")
+	p.sees(".one h2", ": 1399")
 }

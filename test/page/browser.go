@@ -27,6 +27,7 @@ type driver interface {
 	clickAt(x, y float64) error
 	press(keys string) error
 	picture() ([]byte, error)
+	consoleErrors() ([]string, error)
 	close()
 }
 
@@ -155,6 +156,9 @@ func (b *Browser) Wait(js string) error {
 		}
 	}
 }
+
+// ConsoleErrors returns the errors in the console since the start of the browser. It may be called only once.
+func (b *Browser) ConsoleErrors() ([]string, error) { return b.consoleErrors() }
 
 // Picture returns the content of the window as PNG.
 func (b *Browser) Picture() ([]byte, error) { return b.picture() }

@@ -21,8 +21,9 @@ func TestFirefox(t *testing.T)  { testBrowser(t, OpenFirefox) }
 
 // testBrowser checks the parts in which browsers differ most.
 func testBrowser(t *testing.T, open func(context.Context) (*Browser, error)) {
-	browser := newTab(t, open)
 	c := startCluster(t)
+	browser := newTab(t, open)
+	browser.expectErrors("status of 401") // checkAddresses drops the token
 	browser.must(browser.b.Go(c.run("ui", "-no-open")))
 	browser.sees(".members .row", "w1")
 	for _, part := range []struct {
@@ -151,7 +152,7 @@ func checkFocus(c *cluster, p *tab) {
 	p.hasFocus(".whole h2", "three")
 	p.focus(".tasks .row:nth-child(2)", "")
 	p.press("\r")
-	p.hasFocus(".one h2", "/2: b")
+	p.hasFocus(".one h2", ": b")
 	p.focus(".one .back", "")
 	p.press("\r")
 	p.hasFocus(".tasks .row:nth-child(2)", "")
@@ -171,12 +172,12 @@ func checkAddresses(c *cluster, p *tab) {
 	p.click(".tasks .row", "right")
 	p.sees(".output", "right")
 	address, title := p.text("location.href"), p.text("document.title")
-	number := regexp.MustCompile(`^http://[^/]*/#/run/(\d{7})/2$`).FindStringSubmatch(address)
-	if number == nil || title != "Task "+number[1]+"/2: right – scagent" || strings.Contains(address+title, id[18:]) {
-		p.t.Fatalf("the task has the address %s and the title %q; want its number in both", address, title)
+	hasNumber := regexp.MustCompile(`^http://[^/]*/#/run/\d{7}/2$`).MatchString(address)
+	if !hasNumber || title != "Task: right – scagent" || strings.Contains(address+title, id[18:]) {
+		p.t.Fatalf("the task has the address %s and the title %q; want its number, its input, and no id", address, title)
 	}
 	p.text("history.back()")
-	p.must(p.b.Wait("document.title === 'Run " + number[1] + ": pair – scagent'"))
+	p.must(p.b.Wait("document.title === 'Run: pair – scagent'"))
 	p.must(p.b.Go("about:blank"))
 	p.must(p.b.Go(address))
 	p.sees(".output", "right")
@@ -258,6 +259,7 @@ func TestPageWorksBelowAPrefixWithoutToken(t *testing.T) {
 	p.sees(".events .row", "w1")
 
 	// The agent itself wants the token.
+	p.expectErrors("status of 401")
 	p.must(p.b.Go("http://" + c.http))
 	p.sees("#locked", "scagent ui")
 }

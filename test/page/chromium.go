@@ -2,6 +2,8 @@ package page
 
 import (
 	"context"
+	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 
@@ -14,8 +16,9 @@ import (
 
 // chromium is a driver that uses the DevTools protocol.
 type chromium struct {
-	ctx  context.Context
-	stop func()
+	ctx     context.Context
+	stop    func()
+	console iter.Seq2[chromedp.ConsoleMessage, error] // queues the messages until it is read
 }
 
 // startChromium starts a browser that can connect only to 127.0.0.1.
@@ -39,7 +42,25 @@ func startChromium(ctx context.Context, program, dir string) (driver, error) {
 		c.close()
 		return nil, err
 	}
+	c.console = chromedp.Console(tab)
 	return c, nil
+}
+
+func (c *chromium) consoleErrors() (list []string, _ error) {
+	const last = "end of the console"
+	if _, err := c.eval(fmt.Sprintf("String(console.debug(%q))", last)); err != nil {
+		return nil, err
+	}
+
+	for m, err := range c.console {
+		if err != nil || m.Text == last {
+			return list, err
+		}
+		if m.Type == chromedp.ConsoleError || m.IsException() {
+			list = append(list, fmt.Sprintf("%s at %s:%d", m.Text, m.URL, m.Line+1))
+		}
+	}
+	return list, nil
 }
 
 func run[T any](c *chromium, action chromedp.Action[T]) (T, error) {

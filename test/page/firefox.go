@@ -23,6 +23,7 @@ type firefox struct {
 	conn   *websocket.Conn
 	tab    string
 	lastID int
+	logged []string // the errors in the console
 }
 
 type object = map[string]any
@@ -60,12 +61,23 @@ func startFirefox(ctx context.Context, program, dir string) (driver, error) {
 	if f.conn, err = websocket.Dial(address+"/session", "", origin); err == nil {
 		err = cmp.Or(f.call("session.new", object{"capabilities": object{}}, nil), f.call("browsingContext.create", object{"type": "tab"}, &tab))
 	}
+	if err == nil {
+		err = f.call("session.subscribe", object{"events": []string{"log.entryAdded"}, "contexts": []string{tab.Context}}, nil)
+	}
 	if err != nil {
 		f.close()
 		return nil, err
 	}
 	f.tab = tab.Context
 	return f, nil
+}
+
+// message is the answer to a command, or an entry of the console.
+type message struct {
+	ID             int
+	Error, Message string
+	Result         json.RawMessage
+	Params         struct{ Level, Text string } // of an entry
 }
 
 // call sends a command, and decodes its result unless result is nil.
@@ -75,14 +87,14 @@ func (f *firefox) call(method string, params object, result any) error {
 	if err := websocket.JSON.Send(f.conn, object{"id": f.lastID, "method": method, "params": params}); err != nil {
 		return err
 	}
-	var answer struct {
-		ID             int
-		Error, Message string
-		Result         json.RawMessage
-	}
+	var answer message
 	for answer.ID != f.lastID {
+		answer = message{}
 		if err := websocket.JSON.Receive(f.conn, &answer); err != nil {
 			return err
+		}
+		if answer.Params.Level == "error" {
+			f.logged = append(f.logged, answer.Params.Text)
 		}
 	}
 	if answer.Error != "" {
@@ -92,6 +104,11 @@ func (f *firefox) call(method string, params object, result any) error {
 		return nil
 	}
 	return json.Unmarshal(answer.Result, result)
+}
+
+func (f *firefox) consoleErrors() ([]string, error) {
+	_, err := f.eval("''") // reads the entries that have arrived since the last command
+	return f.logged, err
 }
 
 func (f *firefox) close() {

@@ -45,6 +45,7 @@ func TestPage(t *testing.T) {
 	p.click(".runs .row", "echo {}")
 	p.sees(".one h2", ": x")
 	p.sees(".one button", "Run again…")
+	p.expectErrors("status of 409") // the answer to the question whether it can run again
 	live := c.command("submit", "-stdin", "wc")
 	live.Stdin = bytes.NewReader(make([]byte, 4<<20))
 	p.must(live.Run())
@@ -146,6 +147,7 @@ func TestPage(t *testing.T) {
 		p.sees(".members .row", "does not answer")
 	})
 
+	p.expectErrors("net::ERR_", "status of 503") // while the agent is away, and while it starts
 	t.Run("the page goes on when the agent is back", func(t *testing.T) {
 		p := &tab{t: t, b: p.b}
 		c.kill("m")

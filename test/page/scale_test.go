@@ -112,7 +112,7 @@ func TestALargePool(t *testing.T) {
 	codes := &server.Codes{}
 	srv := api.NewServer(server.NewHandler(c, server.Options{Token: "token", Hosts: []string{l.Addr().String()}, Page: ui.Handler(), Codes: codes}))
 	go srv.Serve(l)
-	defer srv.Close()
+	t.Cleanup(func() { srv.Close() })
 	p := newTab(t, Open)
 	b := p.b
 

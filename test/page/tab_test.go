@@ -21,6 +21,8 @@ type tab struct {
 	t      *testing.T
 	b      *Browser
 	clicks int
+
+	expected []string // see expectErrors
 }
 
 // newTab starts a browser with the window of a small laptop. It skips the test if the browser is not installed.
@@ -34,6 +36,7 @@ func newTab(t *testing.T, open func(context.Context) (*Browser, error)) *tab {
 	}
 	t.Cleanup(b.Close)
 	p := &tab{t: t, b: b}
+	t.Cleanup(p.checkConsole)
 	p.must(b.Look(1366, 660, "light"))
 	return p
 }

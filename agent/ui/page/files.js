@@ -2,7 +2,7 @@
 
 import { call, decode, request, stream } from './api.js';
 import { ask, download, el, fill, save } from './dom.js';
-import { bytes, count } from './format.js';
+import { bytes, count, shortID } from './format.js';
 import { unpack } from './tree.js';
 
 const maxTreeBytes = 64 << 20; // of all trees of a view, which the page holds in memory
@@ -81,7 +81,7 @@ export class Files {
 			try {
 				let files = [{ ...f, parts: !f.blob && [decode(f.content_base64)] }];
 				if (f.type && f.blob && gone) files = (task.origin?.outputs ?? ['*']).map((name) => ({ name }));
-				else if (f.type && f.size > this.room) files = [{ note: `${bytes(f.size)} of small files are too many for the page; run: scagent fetch ${task.id.slice(-8)}` }];
+				else if (f.type && f.size > this.room) files = [{ note: `${bytes(f.size)} of small files are too many for the page; run: scagent fetch ${shortID(task.id)}` }];
 				else if (f.type) {
 					this.room -= f.size;
 					files = unpack(f.blob ? new Uint8Array(await (await read(task, f)).arrayBuffer()) : decode(f.content_base64));

@@ -4,6 +4,9 @@ const number = new Intl.NumberFormat('en');
 export const count = (n) => number.format(n);
 export const plural = (n, one, many = one + 's') => `${count(n)} ${n === 1 ? one : many}`;
 
+// shortID returns the end of an id, which commands accept.
+export const shortID = (id) => id.slice(-8);
+
 // byName sorts names, with the numbers in them by value: n2 before n10.
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 

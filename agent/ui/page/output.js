@@ -24,6 +24,7 @@ export class Output {
 		const step = (by, name, text) => el('button', { 'aria-label': name, onclick: () => this.find(by) }, text);
 		view.append(el('div.bar.filters', el('h3', 'Output'), this.search, step(-1, 'Previous match', '↑'), step(1, 'Next match', '↓'), this.status,
 			el('label', this.follow, ' Follow'), el('button', { id: 'save', onclick: () => save(this.name, [this.dropped ? this.droppedText() : '', ...this.raw]) }, 'Save')), this.empty, this.box);
+		this.clear();
 		new ResizeObserver(() => this.soon()).observe(this.box);
 	}
 

@@ -7,7 +7,7 @@ import { visible } from './dom.js';
 const ids = new Map(); // of runs and tasks, by address
 
 // numberOf returns the number of a run: seven digits of the FNV-1a hash of its id.
-export function numberOf(run) {
+function numberOf(run) {
 	let hash = 0x811c9dc5;
 	for (const c of run) hash = Math.imul(hash ^ c.charCodeAt(0), 0x01000193);
 	return 1e6 + (hash >>> 0) % 9e6;
@@ -26,6 +26,7 @@ export function go(address) {
 	location.hash = address;
 }
 
+// setTitle names the tab. Browsers store titles too, so the text must have no id.
 export function setTitle(text) {
 	document.title = `${visible(text)} – scagent`;
 }

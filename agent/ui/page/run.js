@@ -4,15 +4,16 @@ import { cancelButton, retryButton, whyNoRetry } from './actions.js';
 import { get, tasksOf } from './api.js';
 import { changeButtons, settings } from './change.js';
 import { el, fill, say, throttle } from './dom.js';
-import { count, plural, seconds } from './format.js';
+import { count, plural, seconds, shortID } from './format.js';
 import { Files } from './files.js';
 import { progress, runWords, timeLeft } from './parts.js';
-import { go, numberOf, runAddress, setTitle, taskAddress } from './route.js';
+import { go, runAddress, setTitle, taskAddress } from './route.js';
 import { causes, ended, failures, isOnTime, label, retries, runState, totals, waitText } from './rules.js';
 import { mayBeRetried, now, on, rounds, running } from './store.js';
 import { TaskView } from './task.js';
 import { hear, inJob, learn, TaskTable } from './tasks.js';
 import { Timeline } from './timeline.js';
+import { measure } from './usage.js';
 
 const maxKnown = 20000; // tasks of a run that the page loads for the timeline
 
@@ -162,9 +163,11 @@ export class Detail {
 		if (!this.visible() || this.all.hidden) return;
 		const list = [...this.known.values()];
 		const r = this.summary;
-		const title = this.run ? `Run ${numberOf(this.run)}${r ? `: ${label(r)}` : ''}` : 'All tasks';
+		const name = r ? `: ${label(r)}` : '';
+		const title = this.run ? `Run ${shortID(this.run)}${name}` : 'All tasks';
 		const searching = this.tasks.searching();
-		setTitle(title);
+		setTitle(this.run ? `Run${name}` : title);
+		if (r?.running) measure(this.run);
 		fill(this.about,
 			el('div.title', el('a.back', { href: '#/tasks' }, '← Runs'), el('h2.line', { tabIndex: -1, title: r?.command }, title),
 				r && (r.finished_at ? this.whyNot === '' && retryButton(r) : r.queued + r.running > 0 && [changeButtons(r), cancelButton(r)])),
@@ -181,7 +184,7 @@ export class Detail {
 	facts(r) {
 		const rate = r.started_at && !r.retries && ended(r) > 2 ? ended(r) / seconds(r.started_at, r.finished_at) : 0;
 		return [
-			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `run ${numberOf(r.retry_of)}`), '.'),
+			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `run ${shortID(r.retry_of)}`), '.'),
 			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
 			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} a second` : ` · ${Math.round(rate * 60)} a minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
 			settings(r) && el('p.note', `Settings: ${settings(r)}`),

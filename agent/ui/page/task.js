@@ -5,12 +5,13 @@ import { decode, get, stream } from './api.js';
 import { changeButtons, settings } from './change.js';
 import { el, fill, say, sleep } from './dom.js';
 import { Files } from './files.js';
-import { bytes, clock, plural, seconds, took } from './format.js';
+import { bytes, clock, plural, seconds, shortID, took } from './format.js';
 import { Output } from './output.js';
 import { fields, taskWord, timeLimit } from './parts.js';
-import { numberOf, setTitle } from './route.js';
+import { setTitle } from './route.js';
 import { cause, details, hasFailed, isOnTime, isOpen, label, retries } from './rules.js';
 import { jobOf, mayBeRetried, on } from './store.js';
+import { measure, usageText } from './usage.js';
 
 export class TaskView {
 	constructor(box) {
@@ -64,7 +65,7 @@ export class TaskView {
 			if (newer < 0 || newer === 0 && was && !isOpen(was)) return;
 			if (newer > 0) this.restart();
 			this.task = t;
-			this.out.name = `output-${numberOf(t.run)}-${t.index + 1}.txt`;
+			this.out.name = `output-${t.index + 1}.txt`;
 			if (!isOpen(t)) {
 				if (was) say(`${t.input || label(t)} has ended: ${t.state} ${details(t)}`);
 				this.files.ofTask(t);
@@ -110,9 +111,11 @@ export class TaskView {
 
 	draw() {
 		const t = this.task;
-		const title = t ? `Task ${numberOf(t.run)}/${t.index + 1}: ${t.input || label(t)}` : 'Task';
+		const name = t ? `: ${t.input || label(t)}` : '';
+		const title = `Task ${shortID(this.id)}${name}`;
 		const job = t && isOpen(t) && jobOf(t.run);
-		setTitle(title);
+		setTitle(`Task${name}`);
+		if (t?.state === 'running') measure(t.id);
 		fill(this.about,
 			el('div.title', el('a.back.always', { href: this.back[0] }, `← ${this.back[1]}`), el('h2.line', { tabIndex: -1, title: t?.command }, title),
 				job && job.count === 1 && changeButtons(job), t && (isOpen(t) ? cancelButton(asRun(t)) : this.whyNot === '' && retryButton(asRun(t)))),
@@ -130,6 +133,7 @@ function about(t, job) {
 			['Why it waits', t.waits && el(isOnTime(t) ? 'span' : 'span.warn', t.waits)],
 			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)], ['Retries', t.retry && `${retries(t)}`],
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
+			['Uses', usageText(t)],
 			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`]],
 			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', t.notice],
 			['Owner', t.owner], ['Cancelled by', t.cancelled_by],

@@ -7,6 +7,7 @@ import { List } from './list.js';
 import { searchField, taskWord } from './parts.js';
 import { details, failures, hasFailed, isWorker } from './rules.js';
 import { members, running, taskLabel } from './store.js';
+import { usageText } from './usage.js';
 
 const places = new Map(); // of the open tasks of retries in their jobs, by their own ids
 
@@ -146,7 +147,8 @@ const order = (t) => (t.order ??= t.id.slice(8).replace(/\d/g, (d) => String.fro
 const rank = (t) => ({ running: 0, queued: 2 })[t.state] ?? 1; // waiting tasks come last
 
 function render(t, run) {
-	const why = [t.attempt > 1 && t.state !== 'queued' && `attempt ${t.attempt}`, details(t)].filter(Boolean).join(': ');
+	const state = [t.attempt > 1 && t.state !== 'queued' && `attempt ${t.attempt}`, details(t)].filter(Boolean).join(': ');
+	const why = [state, run && usageText(t)].filter(Boolean).join(' · ');
 	return [
 		el('span.state', el(`i.dot.${t.state}`), taskWord(t)),
 		el('span.what.mono', { title: t.command }, run && t.input || taskLabel(t)),
