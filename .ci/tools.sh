@@ -112,6 +112,19 @@ install_python_libraries() {
   [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn dask-core cloudpickle
 }
 
+# install_jupyter names a Python with a Jupyter server in SCAGENT_TEST_JUPYTER, from the same sources.
+install_jupyter() {
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/jupyter
+  if ! command -v micromamba >/dev/null; then
+    export SCAGENT_TEST_JUPYTER=/usr/bin/python3
+    install_tools python3-jupyter-server python3-ipykernel python3-websocket
+    return
+  fi
+
+  export SCAGENT_TEST_JUPYTER=$dir/bin/python
+  [ -x "$SCAGENT_TEST_JUPYTER" ] || micromamba create -q -y -p "$dir" -c conda-forge jupyter_server ipykernel websocket-client
+}
+
 check_format() {
   local unformatted
   unformatted=$(git ls-files '*.go' | xargs -r gofmt -l)
