@@ -147,6 +147,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 		Checkpoint: &tasks.Checkpoint{},
 		Origin:     &tasks.Origin{},
 		Callee:     &tasks.Callee{},
+		Terminal:   &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80},
 	}
 
 	onlyInGo := []string{"Packed"}
