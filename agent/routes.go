@@ -51,6 +51,7 @@ func (a *Agent) publicServer() *http.Server {
 
 	// Commands inside the tasks of this worker, and their ports.
 	s.Handle("POST "+session.Path, reach.Submitters, server.Func(a.serveNodeSession).ServeHTTP)
+
 	// The processor time and memory of running tasks.
 	s.Handle("POST "+usage.Path, reach.Submitters, a.usageService().ServeHTTP)
 
