@@ -23,7 +23,7 @@ func TestFirefox(t *testing.T)  { testBrowser(t, OpenFirefox) }
 func testBrowser(t *testing.T, open func(context.Context) (*Browser, error)) {
 	c := startCluster(t)
 	browser := newTab(t, open)
-	browser.expectErrors("status of 401") // checkAddresses drops the token
+	browser.expectErrors("status of 401", "/files/") // without the token; for files that were delivered
 	browser.must(browser.b.Go(c.run("ui", "-no-open")))
 	browser.sees(".members .row", "w1")
 	for _, part := range []struct {
@@ -253,13 +253,13 @@ func TestPageWorksBelowAPrefixWithoutToken(t *testing.T) {
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	p := newTab(t, Open)
+	p.expectErrors("status of 401", "/files/") // without the token; for files that were delivered
 	p.must(p.b.Go(server.URL + prefix + "/"))
 	checkDownloads(c, p)
 	p.click("nav a", "Events")
 	p.sees(".events .row", "w1")
 
 	// The agent itself wants the token.
-	p.expectErrors("status of 401")
 	p.must(p.b.Go("http://" + c.http))
 	p.sees("#locked", "scagent ui")
 }

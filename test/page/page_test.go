@@ -21,6 +21,7 @@ func TestPage(t *testing.T) {
 	}
 
 	// A query shows for each worker whether it matches.
+	p.expectErrors("dry_run=1") // the agent rejects a query that is half typed
 	p.write("#where", "name == 'w2'")
 	p.sees("#explanation", "1 of 2 workers")
 	p.sees(".members .row .good", "✓")

@@ -17,7 +17,7 @@ const plain = (text) => text.replace(/\x1b\[[0-?]*[ -/]*[@-~]/g, '');
 export class Output {
 	constructor(view) {
 		this.box = el('pre.output', { tabIndex: 0, role: 'log', 'aria-label': 'Output', 'aria-live': 'off', onscroll: () => this.scrolled() });
-		this.search = el('input', { type: 'search', id: 'search', placeholder: 'Search', 'aria-label': 'Search the output', oninput: debounce(() => this.find(0), 150), onkeydown: (e) => { if (e.key === 'Enter') this.find(e.shiftKey ? -1 : 1); } });
+		this.search = el('input', { type: 'search', id: 'search', placeholder: 'Search', 'aria-label': 'Search the output', oninput: debounce(() => this.typed(), 150), onkeydown: (e) => { if (e.key === 'Enter') this.find(e.shiftKey ? -1 : 1); } });
 		this.status = el('span.note', { id: 'matches', role: 'status' });
 		this.follow = el('input', { type: 'checkbox', id: 'follow', onchange: () => this.draw() });
 		this.empty = el('p.note');
@@ -30,7 +30,7 @@ export class Output {
 
 	clear() {
 		// A block has pieces, each of one stream. raw has the bytes as they came, for Save.
-		Object.assign(this, { blocks: [], made: 0, drawn: new Set(), streams: {}, raw: [], size: 0, unseen: 0, dropped: 0, match: 0, pattern: null });
+		Object.assign(this, { blocks: [], made: 0, drawn: new Set(), streams: {}, raw: [], size: 0, unseen: 0, dropped: 0, match: 0, pattern: null, sought: '' });
 		this.box.replaceChildren();
 		this.box.hidden = this.follow.checked = true;
 		this.search.value = '';
@@ -197,9 +197,15 @@ export class Output {
 		return b;
 	}
 
+	// typed starts a search, unless Enter has done that meanwhile.
+	typed() {
+		if (this.search.value !== this.sought) this.find(0);
+	}
+
 	// find goes to the first match of the search text, or by one match forward or back.
 	find(by) {
 		const text = this.search.value;
+		this.sought = text;
 		this.pattern = text && new RegExp(`(${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'gi');
 		const counts = this.blocks.map((b) => (text && plain(b.pieces.map((p) => p.text).join('')).match(this.pattern)?.length) || 0);
 		const all = counts.reduce((a, b) => a + b, 0);
