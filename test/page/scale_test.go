@@ -114,6 +114,7 @@ func TestALargePool(t *testing.T) {
 	go srv.Serve(l)
 	t.Cleanup(func() { srv.Close() })
 	p := newTab(t, Open)
+	p.expectErrors("status of 404") // the crowd only lists its tasks
 	b := p.b
 
 	// The first time includes the start of a browser process for the site. Later loads do not.
