@@ -141,6 +141,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full.Mounts = []tasks.Mount{{Dir: "/srv/data", Path: "/data"}}
 	full.SecretEnv = map[string]string{"TOKEN": "t"}
 	full.Terminal = &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80}
+	full.KeepFailed = time.Hour
 	everyFieldSet(t, full)
 
 	configured := tasks.ImageVariant{Entrypoint: []string{"/entry"}, Cmd: []string{"a", ""}, WorkDir: "/app", User: "app"}

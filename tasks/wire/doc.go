@@ -98,7 +98,9 @@
 //	                          done when that agent is back
 //	50    cause       worker  key, code, program, image, warning text; for temp_lost and
 //	                          temp_unreachable a hash text; optionally u8, 1: the program
-//	                          ran without its image's ENTRYPOINT; what follows is ignored:
+//	                          ran without its image's ENTRYPOINT; then optionally the seconds
+//	                          for which its directory is kept (uvarint), and why it is not
+//	                          (text); what follows is ignored:
 //	                          the facts behind the text of the next result
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
