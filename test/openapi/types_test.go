@@ -40,6 +40,7 @@ var bodies = map[string]any{
 	"HostCache":         schema.HostCache{},
 	"KeptFiles":         schema.KeptFiles{},
 	"HostTask":          schema.HostTask{},
+	"TaskUsage":         schema.TaskUsage{},
 	"Info":              schema.Info{},
 	"Invitation":        schema.Invitation{},
 	"InviteRequest":     schema.InviteRequest{},
