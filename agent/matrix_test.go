@@ -24,6 +24,7 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/internal/caches"
 	"github.com/scagent/scagent/agent/internal/keeper"
+	"github.com/scagent/scagent/agent/internal/mounts"
 	"github.com/scagent/scagent/agent/internal/usage"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
@@ -145,6 +146,9 @@ var doors = append([]door{
 	{"exec with a signature", bySession(`"exec":{}`, false)},
 	{"forward with a certificate", bySession(`"forward":{"port":8888}`, true)},
 	{"forward with a signature", bySession(`"forward":{"port":8888}`, false)},
+	{"asking for mounts", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "POST", mounts.Path, true, []byte(`[{"dir":"/data"}]`)) != ""
+	}},
 }, localAPI...)
 
 // matrix lists for each caller which doors are open: y or n, in their order.
@@ -153,12 +157,12 @@ var matrix = []struct {
 	gets string
 	make func(now, old *secret.Secret) *secret.Secret
 }{
-	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
-	{"right", "yyyyyyyynynyynyyynyynnyyyyyynynynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
-	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
-	{"worker-only", "yyynyyyynynnnnnnynynnnnnnnnnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
-	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
-	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
+	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
+	{"right", "yyyyyyyynynyynyyynyynnyyyyyynynyynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
+	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
+	{"worker-only", "yyynyyyynynnnnnnynynnnnnnnnnnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
+	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
+	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
 }
 
 // TestAccessMatrix tries every door of an agent in a secured pool with every kind of credentials.

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
+	"github.com/scagent/scagent/agent/internal/mounts"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/internal/removal"
 	"github.com/scagent/scagent/agent/internal/rotation"
@@ -58,6 +59,9 @@ func (a *Agent) publicServer() *http.Server {
 	// The cache.
 	s.Handle("GET "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)
 	s.Handle("DELETE "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)
+
+	// The directories that tasks can mount.
+	s.Handle("POST "+mounts.Path, reach.Submitters, mounts.Check(a.mountMismatch).ServeHTTP)
 
 	// The secret.
 	if a.invitations.Keys() != nil {

@@ -224,6 +224,7 @@ func (a *Agent) masterConfig() master.Config {
 	// Other nodes. The hub and the pool open after the master.
 	mc.Links = links(func(ctx context.Context, node string) (*wire.Link, error) { return a.hub.Connect(ctx, node) })
 	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
+	mc.AskMounts = a.askMounts
 	mc.Offline = port.WatchOffline(a.cfg.Network, a.port.Addr().Addr())
 	mc.TravelTime = otherJobs{a}.travelTime
 	mc.Failed = func(node string) bool {

@@ -9,7 +9,6 @@ const (
 	CauseNoProgram     CauseCode = "no_program"     // the worker, or the Image, lacks the Program
 	CauseNoInterpreter CauseCode = "no_interpreter" // the worker lacks the Program that runs the task's file
 	CauseNoMount       CauseCode = "no_mount"       // the worker lacks or forbids the directory of a Mount
-	CauseLeftOut       CauseCode = "left_out"       // the same, and the target means only the workers that have it
 	CauseNoWorkerLeft  CauseCode = "no_worker_left" // all workers that match have failed to prepare the task
 	CauseVacated       CauseCode = "vacated"        // its worker was taken out of use
 	CauseMoved         CauseCode = "moved"          // its program has not started, and another worker could start it sooner

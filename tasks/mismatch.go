@@ -23,6 +23,7 @@ const (
 	MismatchNoImages      MismatchCode = "no_images"      // it runs no images; Detail may say why
 	MismatchOnlyImages    MismatchCode = "only_images"    // it runs programs only in images
 	MismatchImagePlatform MismatchCode = "image_platform" // it Has another platform than those in Needs
+	MismatchNoMount       MismatchCode = "no_mount"       // it lacks or forbids the directory in Needs; Detail says why
 
 	MismatchSlots      MismatchCode = "slots"       // it has fewer slots than Needs; Has may say how many
 	MismatchPolicy     MismatchCode = "policy"      // its policy forbids Needs

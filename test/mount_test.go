@@ -94,11 +94,37 @@ func TestTasksGoToTheWorkerWithTheMountedDirectory(t *testing.T) {
 	with.sh(fmt.Sprintf("set -e; mkdir %[1]s; mount -t tmpfs tmpfs %[1]s; mkdir %[1]s/data; echo x >%[1]s/data/a", l.dir+"/disk")).ok(t)
 
 	a := without.agent("-name", "without")
-	assemble(t, time.Minute, a, with.agent("-name", "with"))
+	b := with.agent("-name", "with")
+	assemble(t, time.Minute, a, b)
 
-	r := a.call("map", "-image", savedImage(t, l, "cat"), "-mount", l.dir+"/disk/data:/d", "--", "cat", "/d/{}", ":::", "a", "a", "a", "a", "a", "a")
+	image := savedImage(t, l, "cat")
+	r := a.call("map", "-image", image, "-mount", l.dir+"/disk/data:/d", "--", "cat", "/d/{}", ":::", "a", "a", "a", "a", "a", "a")
 	r.want(t, 0, strings.Repeat("x\n", 6))
 	if strings.Count(r.stderr, "without gets no more tasks") != 1 {
 		t.Errorf("%s\nwant one notice about the worker without the directory", r)
+	}
+
+	// The master asks itself, or the other host.
+	for _, master := range []*agent{a, b} {
+		r = master.call("submit", "-all", "-image", image, "-mount", l.dir+"/disk/data:/d", "--", "cat", "/d/a")
+		r.ok(t)
+		if !strings.Contains(r.stderr, "left out: without is unable to mount") {
+			t.Errorf("%s\nwant that the worker without the directory is left out", r)
+		}
+	}
+}
+
+func TestKeepersRefuseAJobIfNoWorkerHasItsMount(t *testing.T) {
+	suite.Long(t)
+	t.Parallel()
+	need(t, "ldd")
+
+	l := newKeptLab(t, 0)
+	l.leader()
+
+	r := l.finish(l.desk.begin("submit", "-detach", "-all", "-image", savedImage(t, l.lab, "cat"), "-mount", l.dir+"/missing:/d", "--", "cat"))
+	r.want(t, 125, "")
+	if !strings.Contains(r.stderr, "worker is unable to mount") {
+		t.Errorf("%s\nwant the worker and its reason", r)
 	}
 }

@@ -91,6 +91,10 @@ type Config struct {
 	// copies, whose chunks need not travel. Default: it fails.
 	FetchVersion func(ctx context.Context, node string, c *tasks.Content, earlier []string) error
 
+	// AskMounts returns why a worker cannot mount one of the directories. It returns the zero value if the worker can, or
+	// does not answer. Default: no worker is asked.
+	AskMounts func(ctx context.Context, node string, mounts []tasks.Mount) tasks.Mismatch
+
 	// CheckNeed returns an error if another agent that may take over the Journal is too old for a job. It is called with
 	// the Master's lock held, so it must not block. Default: it returns nil.
 	CheckNeed func(release.Need) error

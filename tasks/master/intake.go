@@ -153,7 +153,7 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	if missing := m.roster.missingLocked(n.Submission, c); len(missing) > 0 {
 		n.run.allocExtraLocked().missing = missing
 	}
-	if leftOut := m.roster.leftOutLocked(&n.Target, c); len(leftOut) > 0 {
+	if leftOut := m.roster.leftOutLocked(&n.Target, c, n.mounts); len(leftOut) > 0 {
 		n.run.allocExtraLocked().leftOut = leftOut
 	}
 
@@ -200,6 +200,8 @@ func (in *intake) newRunLocked(s *submission) *Run {
 		t := &allocated[i]
 		if s.bound != nil {
 			t.Bound = s.bound[i]
+		} else {
+			s.mounts.steer(t)
 		}
 		r.tasks[i] = t
 		t.ID = m.ids.TakeAt(1, now)

@@ -11,7 +11,7 @@ import (
 )
 
 // LeftOut names the workers that the target meant at the submission, and that got no task because they are too old, or
-// because of its setup, its image or its lack of an image. It is one line with the reasons, or empty.
+// because of its setup, its mounts, its image or its lack of an image. It is one line with the reasons, or empty.
 func (r *Run) LeftOut() string { return leftOut(r.LeftOutWorkers()).line() }
 
 // LeftOutWorkers is LeftOut as fields.
@@ -49,16 +49,24 @@ func (r *Run) LeftOutWorkersAtStart() ([]tasks.LeftOutWorker, error) {
 // leftOut has the workers that a target leaves out, with the reasons of schedule.Class.LeftOut.
 type leftOut []tasks.LeftOutWorker
 
-// leftOutLocked returns the workers that are left out now. Only a target for each worker that matches has any.
-func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class) leftOut {
+// leftOutLocked returns the workers that are left out now. Apart from those in answers, only a target for each worker
+// that matches has any.
+func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class, answers mountAnswers) leftOut {
 	wantsEach := bindsTasks(*target) && len(target.On) == 0 && target.Percent == 0
-	if !wantsEach {
+	if !wantsEach && len(answers) == 0 {
 		return nil
+	}
+
+	reason := func(w *schedule.Worker) tasks.Mismatch {
+		if wantsEach && !answers.excludes(w) {
+			return c.LeftOut(w)
+		}
+		return answers[w.ID]
 	}
 
 	var workers []*schedule.Worker
 	for _, w := range ro.workers {
-		if w.Listed && c.LeftOut(&w.Worker).Found() {
+		if w.Listed && reason(&w.Worker).Found() {
 			workers = append(workers, &w.Worker)
 		}
 	}
@@ -66,7 +74,7 @@ func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class) leftOut
 
 	var list leftOut
 	for _, w := range workers {
-		list = append(list, tasks.LeftOutWorker{ID: w.Info.ID, Name: w.Info.Name, Reason: c.LeftOut(w)})
+		list = append(list, tasks.LeftOutWorker{ID: w.Info.ID, Name: w.Info.Name, Reason: reason(w)})
 	}
 	return list
 }
@@ -84,12 +92,6 @@ func (r *Run) noticeLeftOutLocked(c *schedule.Class, workers ...*schedule.Worker
 		text := "left out: " + list.line()
 		r.noticeLocked(text, text)
 	}
-}
-
-// isLeftOutBy reports whether o shows that the target does not mean the worker of t. Only an attempt finds out whether
-// a worker has the directory of a mount.
-func (t *task) isLeftOutBy(o *tasks.Outcome) bool {
-	return o.Cause.Is(tasks.CauseNoMount) && t.Bound != nil && !t.Class.NamesWorkers()
 }
 
 // tooOld returns the workers of l that need an upgrade.

@@ -260,7 +260,7 @@ func (st *start) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, er
 	if s.Options.Start != nil {
 		st.Selected = schedule.StampOf(time.Now())
 		st.Missing = missingRecords(withoutBound(m.roster.missingLocked(&s, class), sel.bound))
-		st.LeftOutList = m.roster.leftOutLocked(&s.Target, class)
+		st.LeftOutList = m.roster.leftOutLocked(&s.Target, class, sel.mounts)
 		st.WorkersLeftOut = leftOut(st.LeftOutList).line()
 	}
 	return sel.bound, err

@@ -86,10 +86,6 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 	t.starts = max(t.starts, 1)
 
 	switch {
-	case t.isLeftOutBy(o):
-		o.Cause = &tasks.Cause{Code: tasks.CauseLeftOut}
-		a.endTask(tasks.StateFailed, o)
-		return
 	case t.Bound != nil && t.mayRetry(o) && !a.hasRivals():
 		a.retryFailed(o)
 		return

@@ -19,6 +19,9 @@ type selection struct {
 	bound   []*schedule.Worker // nil: any that match
 	count   int                // number of tasks
 	pending bool               // the run does not start yet, see pending.go
+
+	mounts      mountAnswers // also set with ErrNoMatch
+	allDeclined bool         // workers match, and all of them have said no
 }
 
 // awaitLocked resolves the target, and waits for workers if there are too few. It releases
@@ -26,6 +29,7 @@ type selection struct {
 func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *schedule.Class) (selection, error) {
 	m := ro.m
 	var start time.Time
+	var answers mountAnswers
 	for {
 		if m.closed {
 			return selection{}, ErrClosed
@@ -37,13 +41,21 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 			return selection{count: 1}, nil
 		}
 
-		sel, provisional, err := ro.resolveLocked(s, c)
+		if unasked := ro.unaskedLocked(s, c, answers); len(unasked) > 0 && !held {
+			var err error
+			if answers, err = m.askMountsLocked(ctx, unasked, s.Task.Mounts, answers); err != nil {
+				return selection{}, err
+			}
+			continue // the workers may have changed
+		}
+
+		sel, provisional, err := ro.resolveLocked(s, c, answers)
 
 		// With Options.Unmatched, a submission is accepted although no worker matches yet.
 		o := &s.Options
 		acceptsUnmatched := o.Unmatched && !held && len(s.Target.On) == 0
 		switch {
-		case err == nil || !acceptsUnmatched:
+		case err == nil || !acceptsUnmatched || sel.allDeclined:
 		case s.Target.N > 0 || s.Target.One():
 			return selection{count: max(1, s.Target.N)}, nil
 		case o.Expect == 0 && !o.ExpectAll && !o.Ephemeral:
@@ -63,12 +75,15 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 		if s.WaitAtMost > 0 {
 			wait = min(wait, s.WaitAtMost)
 		}
+		if sel.allDeclined && o.Expect == 0 { // the path is probably wrong
+			wait = min(wait, settleTime)
+		}
 		wait -= since
 		if err == nil {
 			wait = m.cfg.DocumentWait - since
 		}
 		if wait <= 0 {
-			return selection{}, err
+			return selection{mounts: answers}, err
 		}
 		if err := m.waitLocked(ctx, &ro.changed, wait); err != nil {
 			return selection{}, err
@@ -90,19 +105,20 @@ func (ro *roster) checkPendingLocked(ctx context.Context, s *tasks.Submission) (
 
 // resolveLocked resolves a target with the present workers. The result is provisional if the
 // documents of some workers have not arrived yet, and could change it.
-func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel selection, provisional bool, err error) {
+func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers mountAnswers) (sel selection, provisional bool, err error) {
 	if len(s.Target.On) > 0 && s.Target.N == 0 {
 		sel.bound, err = ro.namedLocked(s, c)
 		sel.count = len(sel.bound)
 		return sel, false, err
 	}
 
+	sel.mounts = answers
 	match := ro.m.sched.Matching(c)
 	if s.Options.ExpectAll {
 		if missing := ro.missingLocked(s, c); len(missing) > 0 {
 			return sel, false, fmt.Errorf("%w: all are expected; %s", tasks.ErrNoMatch, joinMissing(missing))
 		}
-		if old := ro.leftOutLocked(&s.Target, c).tooOld(); len(old) > 0 {
+		if old := ro.leftOutLocked(&s.Target, c, nil).tooOld(); len(old) > 0 {
 			return sel, false, fmt.Errorf("%w: all are expected; %s; upgrade, or use -except", tasks.ErrNoMatch, old.line())
 		}
 	}
@@ -114,6 +130,13 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel sel
 			provisional = true
 			break
 		}
+	}
+
+	someMatch := len(match) > 0
+	match = slices.DeleteFunc(match, answers.excludes)
+	if someMatch && len(match) == 0 {
+		sel.allDeclined = true
+		return sel, provisional, fmt.Errorf("%w: %s", tasks.ErrNoMatch, ro.leftOutLocked(&s.Target, c, answers).line())
 	}
 
 	want := max(1, s.Options.Expect)
@@ -273,7 +296,7 @@ func (ro *roster) selectLocked(s *tasks.Submission) ([]*schedule.Worker, error) 
 	m.sched.Enter(c)
 	defer m.sched.Leave(c)
 
-	selected, _, err := ro.resolveLocked(s, c)
+	selected, _, err := ro.resolveLocked(s, c, nil)
 	return selected.bound, err
 }
 

@@ -57,7 +57,6 @@ type key struct {
 	kind                                  tasks.Kind
 	function, where, prefer, interpreters string
 	only, except                          string
-	named                                 bool // the target lists its workers
 	owner                                 string
 	force                                 bool // also accepts unavailable workers
 	trusted                               bool // see tasks.Target.Trusted
@@ -110,7 +109,6 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		k.function = sub.Task.Name
 		k.ship = sub.Task.Ship
 	}
-	k.named = len(t.On) > 0
 	if t.N > 0 { // otherwise there is a task for each worker that the target names
 		k.only = strings.Join(t.On, "\x00")
 	}

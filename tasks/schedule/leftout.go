@@ -55,6 +55,3 @@ func (c *Class) unreportedFact(w *Worker) string {
 	}
 	return fact
 }
-
-// NamesWorkers reports whether the target of c lists its workers.
-func (c *Class) NamesWorkers() bool { return c.key.named }

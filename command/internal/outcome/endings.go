@@ -53,7 +53,7 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 		if line := keptLine(n.Last); line != "" && !quiet {
 			say("%s", line)
 		}
-	case !quiet || n.Tally.allLeftOut():
+	case !quiet:
 		slices.SortStableFunc(n.lines, func(a, b failure) int { return a.seq - b.seq })
 		for _, l := range n.lines {
 			say("%s", l.name)

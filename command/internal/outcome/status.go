@@ -81,15 +81,10 @@ type Tally struct {
 	Good, Bad, Cancelled int
 
 	notSetUp int // those of Bad whose setup failed
-	leftOut  int // tasks of workers that lack a mount; neither Good nor Bad
 }
 
 func (n *Tally) Add(t *api.TaskStatus) {
 	if Halted(t) { // the failures that halted the run count
-		return
-	}
-	if t.Cause.Is(tasks.CauseLeftOut) {
-		n.leftOut++
 		return
 	}
 
@@ -106,8 +101,6 @@ func (n *Tally) Add(t *api.TaskStatus) {
 	}
 }
 
-func (n *Tally) allLeftOut() bool { return n.leftOut > 0 && n.Good+n.Bad == 0 }
-
 // MapExitStatus returns the exit status of map. A setup that failed on all workers is one error, not one for each input.
 func (n *Tally) MapExitStatus() int {
 	if n.notSetUp > 0 && n.notSetUp == n.Good+n.Bad {
@@ -121,8 +114,6 @@ func (n *Tally) ExitStatus() int {
 	switch {
 	case n.Cancelled > 0:
 		return cmdutil.ExitCancelled
-	case n.allLeftOut():
-		return cmdutil.ExitOwn
 	case n.Bad > cmdutil.ExitSeveralMax:
 		return cmdutil.ExitSeveralMore
 	}
@@ -135,8 +126,6 @@ func FailureText(t *api.TaskStatus) string {
 	switch {
 	case Cancelled(t):
 		return render.JoinNonEmpty(": ", "cancelled", WhyCancelled(t))
-	case t.Cause.Is(tasks.CauseLeftOut):
-		return "left out: " + printable.Text(t.Error)
 	case t.Cause.Is(tasks.CauseOutOfMemory), t.Cause.Is(tasks.CauseMoved), t.Cause.Is(tasks.CauseNoMount):
 		return printable.Text(t.Error)
 	case t.Reason == tasks.Exit && t.Cause.Is(tasks.CauseOverlay):

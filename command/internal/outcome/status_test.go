@@ -119,27 +119,9 @@ func TestOverlayAdviceDoesNotRepeatSetupWarning(t *testing.T) {
 	}
 }
 
-func TestWorkerWithoutMountFailsOnlyIfNamedOrAlone(t *testing.T) {
-	lacking := func(code tasks.CauseCode) *api.TaskStatus {
-		return &api.TaskStatus{State: tasks.StateFailed, Reason: tasks.SetupFailed, Error: "cannot mount /d", Cause: &tasks.Cause{Code: code}}
-	}
-
-	var tally Tally
-	for _, step := range []struct {
-		task   *api.TaskStatus
-		status int
-		text   string
-	}{
-		{lacking(tasks.CauseLeftOut), 125, "left out: cannot mount /d"},
-		{&api.TaskStatus{State: tasks.StateDone}, 0, ""},
-		{lacking(tasks.CauseNoMount), 1, "cannot mount /d"},
-	} {
-		tally.Add(step.task)
-		if got := tally.ExitStatus(); got != step.status {
-			t.Errorf("ExitStatus of %+v = %d, want %d", tally, got, step.status)
-		}
-		if got := FailureText(step.task); step.text != "" && got != step.text {
-			t.Errorf("FailureText = %q, want %q", got, step.text)
-		}
+func TestFailedMountDoesNotBlameASetup(t *testing.T) {
+	task := &api.TaskStatus{State: tasks.StateFailed, Reason: tasks.SetupFailed, Error: "cannot mount /d", Cause: &tasks.Cause{Code: tasks.CauseNoMount}}
+	if got := FailureText(task); got != task.Error {
+		t.Errorf("FailureText = %q, want %q", got, task.Error)
 	}
 }

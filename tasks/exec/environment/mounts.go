@@ -45,3 +45,14 @@ func (r *MountRules) sourceOf(dir string) (string, error) {
 	}
 	return resolved, sandbox.CheckExposure(resolved, r.Private)
 }
+
+// MountMismatch returns why this worker cannot mount one of the directories, or the zero value. A shortage of files or
+// memory is not a reason, because it passes. MountMismatch may block as long as the file system does.
+func (c *Cache) MountMismatch(mounts []tasks.Mount) tasks.Mismatch {
+	for _, m := range mounts {
+		if _, err := c.cfg.Mounts.sourceOf(m.Dir); err != nil && !process.Exhausted(err) {
+			return tasks.Mismatch{Code: tasks.MismatchNoMount, Needs: m.Dir, Detail: err.Error()}
+		}
+	}
+	return tasks.Mismatch{}
+}

@@ -101,6 +101,8 @@ func condition(m tasks.Mismatch) string {
 		return "only running images (add -image)"
 	case tasks.MismatchImagePlatform:
 		return "on " + m.Has + " (the image is for " + m.Needs + ")"
+	case tasks.MismatchNoMount:
+		return "unable to mount " + m.Needs + inParentheses(m.Detail)
 	}
 	return m.Detail
 }
