@@ -149,8 +149,9 @@ func findNewer(int, time.Time) finder { return findAll }
 
 // Only linux measures running programs.
 
-func (p *proc) beginMeasuring() {}
-func (p *proc) endMeasuring()   {}
+func (p *proc) beginMeasuring()    {}
+func (p *proc) measureBeforeStop() {}
+func (p *proc) endMeasuring()      {}
 
 // Boxes exist only on linux, and Run refuses them here.
 

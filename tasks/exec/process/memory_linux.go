@@ -62,10 +62,7 @@ func (m *memory) timer() <-chan time.Time {
 
 // sample reads the memory of the program, and sets the timer for the next call.
 func (m *memory) sample(pid int) {
-	if f := fieldsOf(pid, "status", "VmHWM:"); len(f) > 0 {
-		kb, _ := strconv.ParseInt(f[0], 10, 64)
-		m.largest = max(m.largest, kb)
-	}
+	m.largest = max(m.largest, statusNumber(pid, "VmHWM:"))
 
 	m.interval = nextSampleInterval(m.interval)
 	m.sampleTimer.Reset(m.interval)

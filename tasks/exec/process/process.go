@@ -173,7 +173,7 @@ type Exit struct {
 	OutputCut bool
 
 	Started, Finished time.Time
-	User, System      time.Duration // with the descendants it waited for
+	User, System      time.Duration // with the descendants it waited for; on linux also with those that ran at a stop
 	// MaxRSS is the peak memory of the largest process, in bytes. On linux, if that is
 	// less than the agent's own memory, it is the largest value seen while the main
 	// process ran. 0: not known, for example of a program that ended within milliseconds.

@@ -293,6 +293,10 @@ func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
 			signals = signalsFor(tasks.StopKill)
 		}
 
+		if p.ex.Stopped == 0 {
+			p.measureBeforeStop()
+		}
+
 		select {
 		case <-exited: // by itself, at the same moment
 			return
@@ -378,9 +382,11 @@ func (p *proc) reap() {
 
 	p.ex.Signal = SignalOf(ws)
 	p.ex.Status = max(0, ws.ExitStatus())
-	p.ex.User = time.Duration(ru.Utime.Nano())
-	p.ex.System = time.Duration(ru.Stime.Nano())
-	p.ex.MaxRSS = p.memory.peak(int64(ru.Maxrss))
+
+	// The figures of measureBeforeStop are higher if the main process has not waited for its children.
+	p.ex.User = max(p.ex.User, time.Duration(ru.Utime.Nano()))
+	p.ex.System = max(p.ex.System, time.Duration(ru.Stime.Nano()))
+	p.ex.MaxRSS = max(p.ex.MaxRSS, p.memory.peak(int64(ru.Maxrss)))
 
 	pauses := backoff.Pauses{First: 100 * time.Microsecond, Max: goneWait}
 	for wait := pauses.First; wait < pauses.Max; wait = pauses.Next(wait) {

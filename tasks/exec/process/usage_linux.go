@@ -129,11 +129,8 @@ func readProcessTable() *processTable {
 			return n
 		}
 
-		u := Usage{MemoryBytes: number(statResident) * int64(os.Getpagesize())}
-		for i := range 4 {
-			u.CPUTime += time.Duration(number(statFirstTime+i)) * statTick
-		}
-		t.usage[pid] = u
+		user, system := timesOf(f)
+		t.usage[pid] = Usage{CPUTime: user + system, MemoryBytes: number(statResident) * int64(os.Getpagesize())}
 
 		parent := int(number(statParent))
 		group := int(number(statGroup))
