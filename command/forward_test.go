@@ -208,6 +208,7 @@ func TestForwardEndsWithTaskDespiteStalledReader(t *testing.T) {
 
 		l.task.exit <- 3
 		c.wantEnd(0, "the task no longer runs on n2")
+		cmdtest.WantMessage(t, c.Err.String(), "cut short")
 	})
 }
 
@@ -220,6 +221,43 @@ func TestForwardDeliversLastAnswerOfTask(t *testing.T) {
 
 		c := l.forward(submitter, "8888")
 		wantEcho(t, c.dial(), make([]byte, 1<<20))
+		c.wantEnd(0, "no longer runs")
+	})
+}
+
+func TestForwardDeliversToSlowReaderAfterTask(t *testing.T) {
+	inPortLab(t, "127.0.0.1", policy.Policy{}, func(t *testing.T, l *portLab) {
+		l.serve(func(conn net.Conn) { conn.Write(make([]byte, 8<<20)) })
+		c := l.forward(submitter, "8888")
+		conn := c.dial()
+		conn.SetDeadline(time.Time{})
+		time.Sleep(time.Second)
+		l.task.exit <- 0
+
+		for i := range 32 {
+			time.Sleep(10 * time.Second)
+			if _, err := io.CopyN(io.Discard, conn, 256<<10); err != nil {
+				t.Fatalf("part %d: %v", i, err)
+			}
+		}
+
+		c.wantEnd(0, "no longer runs")
+		if said := c.Err.String(); strings.Contains(said, "cut short") {
+			t.Errorf("forward warns of a complete connection: %s", said)
+		}
+	})
+}
+
+func TestForwardCutsOffProgramThatOutlivesTask(t *testing.T) {
+	inPortLab(t, "127.0.0.1", policy.Policy{}, func(t *testing.T, l *portLab) {
+		l.serve(echoAtEnd)
+		c := l.forward(submitter, "8888")
+		c.dial()
+		time.Sleep(time.Second)
+
+		l.task.exit <- 0
+		time.Sleep(10 * time.Second)
+		cmdtest.WantMessage(t, c.Err.String(), "cut short")
 		c.wantEnd(0, "no longer runs")
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 )
 
 // ErrLost is the error of a stream whose connection has ended.
@@ -24,6 +25,8 @@ type Conn struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup
+
+	moved atomic.Int64 // bytes that were read from or written to any stream
 
 	// sendBuffer has the only buffer for frames. A sender holds it while it writes to raw.
 	sendBuffer chan []byte

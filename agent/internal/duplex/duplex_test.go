@@ -109,3 +109,34 @@ func FuzzReadFrame(f *testing.F) {
 		}
 	})
 }
+
+// lingerConn records whether its Close is a reset.
+type lingerConn struct {
+	net.Conn
+	resets bool
+}
+
+func (c *lingerConn) SetLinger(seconds int) error {
+	c.resets = seconds == 0
+	return nil
+}
+
+func TestJoinResetsOnlyIncompleteConnection(t *testing.T) {
+	for _, complete := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			client, _ := pair(t, func(_ context.Context, s *Stream) {
+				if complete {
+					s.CloseWrite()
+				}
+				s.Close()
+			})
+			pipe, _ := net.Pipe()
+			local := &lingerConn{Conn: pipe}
+
+			client.Open().Join(t.Context(), local)
+			if local.resets == complete {
+				t.Errorf("complete = %t, but reset = %t", complete, local.resets)
+			}
+		})
+	}
+}

@@ -7,16 +7,28 @@ import (
 )
 
 // Join copies between s and conn until both directions have ended, or ctx has. It then closes both. The error is that
-// of the direction to conn.
+// of the direction to conn. Unless that direction is complete, conn is reset.
 func (s *Stream) Join(ctx context.Context, conn net.Conn) error {
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	return s.JoinThrough(ctx, conn, conn)
+}
+
+// JoinThrough is Join with a reader that wraps conn.
+func (s *Stream) JoinThrough(ctx context.Context, conn net.Conn, source io.Reader) error {
+	// The reset is the default, so that it also follows the death of this process.
+	setLinger(conn, lingerReset)
+
+	stop := context.AfterFunc(ctx, func() {
+		s.cancel(ErrLost)
+		conn.Close()
+	})
 	defer stop()
 
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
 
-		if _, err := io.Copy(s, conn); err != nil {
+		if _, err := io.Copy(s, source); err != nil {
+			s.cancel(err)
 			s.Close()
 			return
 		}
@@ -25,6 +37,7 @@ func (s *Stream) Join(ctx context.Context, conn net.Conn) error {
 
 	_, err := io.Copy(conn, s)
 	if err == nil {
+		setLinger(conn, lingerDeliver)
 		closeWrite(conn)
 	}
 
@@ -34,10 +47,22 @@ func (s *Stream) Join(ctx context.Context, conn net.Conn) error {
 	case <-s.ctx.Done():
 	}
 
-	s.Close()
 	conn.Close()
 	<-sent
+	s.Close()
 	return err
+}
+
+// The arguments of SetLinger decide what Close does with unsent bytes.
+const (
+	lingerReset   = 0
+	lingerDeliver = -1
+)
+
+func setLinger(conn net.Conn, seconds int) {
+	if tcp, ok := conn.(interface{ SetLinger(int) error }); ok {
+		tcp.SetLinger(seconds) // fails only on a closed connection
+	}
 }
 
 // closeWrite lets the other end of conn read io.EOF.

@@ -76,6 +76,8 @@ func closeError(reason []byte) error {
 // Read returns all bytes that have arrived before it returns an error. That is io.EOF only after CloseWrite of the other end.
 func (s *Stream) Read(p []byte) (int, error) {
 	n, credits, err := s.awaitBytes(p)
+	s.conn.moved.Add(int64(n))
+
 	for range credits {
 		s.send(frameCredit, nil) // a later Read reports a lost connection
 	}
@@ -116,6 +118,7 @@ func (s *Stream) Write(p []byte) (written int, err error) {
 			return written, err
 		}
 		written += n
+		s.conn.moved.Add(int64(n))
 	}
 	return written, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -13,12 +12,8 @@ import (
 	"github.com/scagent/scagent/agent/internal/host"
 )
 
-const (
-	// maxConnections limits the open connections of a session. Further ones are refused.
-	maxConnections = 1024
-	// drainTimeout is how long connections may deliver their last bytes after the task has ended.
-	drainTimeout = 5 * time.Second
-)
+// maxConnections limits the open connections of a session. Further ones are refused.
+const maxConnections = 1024
 
 // serveForward joins each stream of the client to a port, until the task ends.
 func (s *Service) serveForward(ctx context.Context, w http.ResponseWriter, req *request) error {
@@ -41,7 +36,7 @@ func (s *Service) serveForward(ctx context.Context, w http.ResponseWriter, req *
 
 	select {
 	case <-taskEnded:
-		f.drain(ctx)
+		f.drain(ctx, conn)
 		finish(conn, schema.SessionEnd{})
 	case <-conn.Done():
 	}
@@ -80,17 +75,26 @@ func (f *forwarder) carry(ctx context.Context, stream *duplex.Stream) {
 		return
 	}
 
-	stop := context.AfterFunc(f.drained, func() { conn.Close() })
+	ctx, cut := context.WithCancel(ctx)
+	defer cut()
+	stop := context.AfterFunc(f.drained, cut)
 	defer stop()
-	stream.Join(ctx, conn) // both programs learn of an error from their closed connection
+
+	port := &portReader{conn: conn}
+	go func() {
+		port.awaitLastBytes(ctx, f.taskEnded)
+		cut()
+	}()
+
+	stream.JoinThrough(ctx, conn, port) // both programs learn of an error from a reset
 }
 
-// drain waits for the open connections, and closes those that take too long.
-func (f *forwarder) drain(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
-	defer cancel()
-
-	if err := f.open.Acquire(ctx, maxConnections); err != nil {
+// drain waits for the open connections, and cuts them off when their bytes stop moving.
+func (f *forwarder) drain(ctx context.Context, conn *duplex.Conn) {
+	go func() {
+		conn.AwaitStall(f.drained)
 		f.cutOff()
-	}
+	}()
+
+	f.open.Acquire(ctx, maxConnections) // the end of ctx closes the connections too
 }

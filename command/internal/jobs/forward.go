@@ -20,13 +20,8 @@ import (
 // ForwardCommand is "scagent forward".
 var ForwardCommand = cmdutil.WithAgent(forwardFlags, runForward)
 
-const (
-	// lastBytesTimeout is how long local programs may take to read what a task has sent before its end.
-	lastBytesTimeout = 5 * time.Second
-
-	// failurePause is the least time between two messages about connections. A browser opens many, and tries again.
-	failurePause = 10 * time.Second
-)
+// failurePause is the least time before a message about connections is repeated. A browser opens many, and tries again.
+const failurePause = 10 * time.Second
 
 // forwardOptions are the parsed arguments of forward.
 type forwardOptions struct {
@@ -112,7 +107,7 @@ func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardO
 	e.Inform("forwarding to port %d on %s, until the task ends or ^C", o.remote, printable.Text(session.Worker))
 
 	f := &forwarder{env: e, session: session, listener: listener}
-	if err := f.run(ctx); err != nil {
+	if err := f.run(); err != nil {
 		return err
 	}
 
@@ -130,42 +125,40 @@ type forwarder struct {
 	wg       sync.WaitGroup
 
 	mu       sync.Mutex
-	reported time.Time // of the last message about a connection
+	message  string // the last one about a connection
+	reported time.Time
 }
 
 // run returns when the session or the listener has ended, and all connections are closed.
-func (f *forwarder) run(ctx context.Context) error {
-	ctx, closeAll := context.WithCancel(ctx)
-	defer closeAll()
-	context.AfterFunc(ctx, f.session.Close)
+func (f *forwarder) run() error {
+	defer f.wg.Wait()
+	defer f.listener.Close()
 
-	ended := make(chan error, 2)
+	ended := make(chan error, 1)
+	broken := make(chan error, 1)
 	f.wg.Go(func() { ended <- f.session.Wait() })
-	f.wg.Go(func() { ended <- f.accept(ctx) })
+	f.wg.Go(func() { broken <- f.accept() })
 
-	err := <-ended
-	f.listener.Close()
-
-	timer := time.AfterFunc(lastBytesTimeout, closeAll)
-	defer timer.Stop()
-	f.wg.Wait()
-	return err
+	select {
+	case err := <-ended:
+		return err
+	case err := <-broken:
+		f.session.Close()
+		return err
+	}
 }
 
-func (f *forwarder) accept(ctx context.Context) error {
+func (f *forwarder) accept() error {
 	for {
 		conn, err := f.listener.Accept()
 		if err != nil {
 			return err
 		}
-		f.wg.Go(func() { f.carry(ctx, conn) })
+		f.wg.Go(func() { f.carry(conn) })
 	}
 }
 
-func (f *forwarder) carry(ctx context.Context, conn net.Conn) {
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	defer stop()
-
+func (f *forwarder) carry(conn net.Conn) {
 	if err := f.session.Carry(conn); err != nil {
 		f.report(err)
 	}
@@ -174,8 +167,9 @@ func (f *forwarder) carry(ctx context.Context, conn net.Conn) {
 // report prints why a connection has failed.
 func (f *forwarder) report(err error) {
 	f.mu.Lock()
-	due := time.Since(f.reported) >= failurePause
+	due := err.Error() != f.message || time.Since(f.reported) >= failurePause
 	if due {
+		f.message = err.Error()
 		f.reported = time.Now()
 	}
 	f.mu.Unlock()
