@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -67,7 +68,15 @@ func inExecPool(t *testing.T, keepers []string, test func(*testing.T, *execPool)
 // console returns a console on the host of an agent.
 func (p *execPool) console(node int, stdin string) *cmdtest.Console {
 	c := cmdtest.NewConsole(stdin)
-	c.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(p.Agent(node).APIHandler()), nil }
+	api := p.Agent(node).APIHandler()
+	untilKilled := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p.Agent(node) == nil {
+			panic(http.ErrAbortHandler)
+		}
+		api.ServeHTTP(w, r)
+	})
+
+	c.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(untilKilled), nil }
 	return c
 }
 
@@ -142,7 +151,7 @@ func TestExecLeavesNoCommandBehind(t *testing.T) {
 		{"interrupt", func(_ *execPool, c *cmdtest.Console) { c.SignalQueue <- os.Interrupt }, tasks.StopInterrupt, 130, ""},
 		{"end of the task", func(p *execPool, _ *cmdtest.Console) { p.program.exit <- 0 }, tasks.StopKill, 130, "ended"},
 		{"reset", func(p *execPool, _ *cmdtest.Console) { p.Reset(2, 3) }, tasks.StopKill, 125, lost},
-		{"killed agent", func(p *execPool, _ *cmdtest.Console) { p.Kill(3) }, tasks.StopKill, 125, lost},
+		{"killed agent", func(p *execPool, _ *cmdtest.Console) { p.Kill(3) }, tasks.StopKill, 125, "the local agent at"},
 		{"silence", func(p *execPool, _ *cmdtest.Console) { p.Cut(1, 3); p.Cut(2, 3) }, tasks.StopKill, 125, lost},
 	} {
 		t.Run(c.name, func(t *testing.T) {

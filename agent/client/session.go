@@ -7,17 +7,22 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/tasks"
 )
 
+// probeTimeout is how long the agent may take to answer after a session was lost.
+const probeTimeout = 3 * time.Second
+
 // session is a connection to the worker of a task.
 type session struct {
 	Task   tasks.ID
 	Worker string // its name
 
+	client *Client
 	conn   *duplex.Conn
 	ctx    context.Context // ends when this side gives up
 	cancel context.CancelCauseFunc
@@ -46,6 +51,7 @@ func (c *Client) openSession(ctx context.Context, id tasks.ID, route string, bod
 	s.Task, _ = tasks.ParseID(resp.Header.Get(schema.TaskHeader))
 	s.Worker, _ = url.QueryUnescape(resp.Header.Get(schema.WorkerHeader))
 
+	s.client = c
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.conn = duplex.New(s.ctx, raw, nil)
 	return s, nil
@@ -61,11 +67,26 @@ func (s *session) awaitEnd() (schema.ExecResult, error) {
 	case s.ctx.Err() != nil:
 		return end.Result, context.Cause(s.ctx)
 	case err != nil:
-		return end.Result, fmt.Errorf("the connection to worker %s was lost; see: scagent status %s", s.Worker, s.Task)
+		return end.Result, s.whyLost()
 	case end.Error != nil:
 		return end.Result, end.Error
 	}
 	return end.Result, nil
+}
+
+// whyLost names the lost party. The connection ends in the same way for both, so it asks whether the agent still answers.
+func (s *session) whyLost() error {
+	ctx, cancel := context.WithTimeout(s.ctx, probeTimeout)
+	defer cancel()
+
+	_, err := s.client.Info(ctx)
+	switch {
+	case s.ctx.Err() != nil:
+		return context.Cause(s.ctx)
+	case err != nil:
+		return fmt.Errorf("the local agent at %s was lost; the task may go on; when the agent runs again, see: scagent status %s", s.client.addr, s.Task)
+	}
+	return fmt.Errorf("the connection to worker %s was lost; see: scagent status %s", s.Worker, s.Task)
 }
 
 // Close ends the session. The worker kills a command that still runs, and closes forwarded connections.
