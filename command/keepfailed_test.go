@@ -73,6 +73,7 @@ func TestRetryKeepsDirectoryUntilCacheIsCleared(t *testing.T) {
 			program.wantLog("why")
 
 			p.run(0, "cache -clear -all")
+			cmdtest.WantMessage(t, p.run(125, "exec %s ls", id), "has removed the directory")
 			program.wantLog("")
 		})
 	}
@@ -80,7 +81,9 @@ func TestRetryKeepsDirectoryUntilCacheIsCleared(t *testing.T) {
 
 func TestWorkerThatForbidsExecKeepsNothing(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
-		program, said := p.failWithLog("submit -keep-failed 1h train")
+		id := p.run(0, "submit -q -detach -keep-failed 1h train")
+		program, said := p.failWithLog("wait " + id)
+		cmdtest.WantMessage(t, p.run(125, "exec %s ls", id), "its policy forbids exec")
 		cmdtest.WantMessage(t, said, "its policy forbids exec")
 		program.wantLog("")
 	}, func(_ int, cfg *agent.Config) { cfg.Policy.Exec = "refuse" })

@@ -56,7 +56,7 @@ func choose(id tasks.ID, job *schema.RunOverview, wish schema.SessionRequest) (*
 	case task.State == tasks.StateQueued:
 		return nil, refusal(schema.CodeNotRunning, "task %s does not run yet; for the reason, see: scagent status %[1]s", task.ID)
 	case task.State == tasks.StateFailed && wish.Exec != nil:
-		return nil, notKept(task.ID)
+		return nil, notKept(task.ID, job)
 	}
 	return nil, ended(task.ID)
 }
@@ -77,7 +77,7 @@ func listChoices(job *schema.RunOverview, wish schema.SessionRequest) error {
 
 	if len(choices) == 0 {
 		if job.Failed > 0 && wish.Exec != nil {
-			return notKept(job.Run)
+			return notKept(job.Run, job)
 		}
 		return refusal(schema.CodeNotRunning, "no task of job %s runs now; see: scagent status %[1]s", job.Run)
 	}
@@ -100,6 +100,13 @@ func ended(task tasks.ID) *schema.Error {
 	return refusal(schema.CodeNotRunning, "task %s has ended; see: scagent status %[1]s", task)
 }
 
-func notKept(id tasks.ID) *schema.Error {
+// notKept advises -keep-failed, unless a worker has already declined that.
+func notKept(id tasks.ID, job *schema.RunOverview) *schema.Error {
+	for _, task := range job.Tasks {
+		if why := task.Cause.OrZero().NotKept; why != "" {
+			return refusal(schema.CodeNotRunning, "the directory of task %s is not kept on %s: %s", task.ID, task.Worker, schema.WhyNotKept(why))
+		}
+	}
+
 	return refusal(schema.CodeNotRunning, "%s does not run, and no worker keeps its directory; run it again with: scagent retry -keep-failed 1h %[1]s", id)
 }

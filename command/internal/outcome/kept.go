@@ -6,24 +6,17 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
-
-var whyNotKept = map[tasks.NotKept]string{
-	tasks.NotKeptForbidden: "its policy forbids exec; use another worker, or -out-always",
-	tasks.NotKeptDiskFull:  "its disk is full; use another worker",
-	tasks.NotKeptTooLarge:  "it exceeds the worker's -cache-size; raise that, or use -out-always",
-	tasks.NotKeptTooMany:   "it has too many of this job; retry this task alone",
-}
 
 // KeptText says what -keep-failed has done with the directory of a task. It is "" without that option, and after its time.
 func KeptText(t *api.TaskStatus, now time.Time) string {
 	cause := t.Cause.OrZero()
 	worker := printable.Text(cmp.Or(t.Worker, "its worker"))
 	if why := cause.NotKept; why != "" {
-		return fmt.Sprintf("not kept on %s: %s", worker, cmp.Or(whyNotKept[why], printable.Text(string(why))))
+		return fmt.Sprintf("not kept on %s: %s", worker, printable.Text(schema.WhyNotKept(why)))
 	}
 
 	left := time.Duration(cause.KeptSeconds) * time.Second
