@@ -19,7 +19,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// execHost is a trainingHost with two more programs. "copy WORD" copies its input, prints the word to standard error
+// execHost is a trainingHost with three more programs. "pwd" prints its directory.
+// "copy WORD" copies its input, prints the word to standard error
 // and exits with 3. "idle" reads nothing, and reports why it was stopped.
 type execHost struct {
 	trainingHost
@@ -32,6 +33,9 @@ func (h execHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *proces
 		io.Copy(spec.Stdout, spec.Stdin)
 		io.WriteString(spec.Stderr, spec.Argv[1])
 		return (&process.Exit{Status: 3}).Outcome(ctx)
+	case "pwd":
+		io.WriteString(spec.Stdout, spec.Dir)
+		return (&process.Exit{}).Outcome(ctx)
 	case "idle":
 		<-ctx.Done()
 		h.stopped <- process.Reason(ctx)
@@ -119,6 +123,30 @@ func TestExecEntersNewestRound(t *testing.T) {
 		p.next("")
 		for _, id := range []string{p.id, task, p.id[len(p.id)-8:]} {
 			p.run(3, "exec %s -- copy x", id)
+		}
+	})
+}
+
+func TestPrintedExecLineEntersItsDirectoryAfterRetries(t *testing.T) {
+	inExecPool(t, nil, func(t *testing.T, p *execPool) {
+		for _, submit := range []string{"submit -q -detach -on n2 -keep-failed 1h train", "map -q -detach -on n2 -keep-failed 1h train ::: a"} {
+			job := p.run(0, "%s", submit)
+
+			dirs := map[string]string{}
+			for range 3 {
+				program, said := p.failWithLog("wait " + job)
+				_, rest, _ := strings.Cut(said, "scagent exec ")
+				dirs[program.dir] = strings.Fields(rest)[0]
+				p.run(0, "retry %s", job)
+			}
+			p.next("").exit <- 0
+			p.run(0, "wait %s", job)
+
+			for dir, id := range dirs {
+				if got := p.run(0, "exec %s pwd", id); got != dir {
+					t.Errorf("exec %s enters %q, want %q", id, got, dir)
+				}
+			}
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -21,13 +22,20 @@ const (
 // maxChoices is how many tasks the error for a job with several tasks lists.
 const maxChoices = 10
 
-// find returns the newest state of the one task that id stands for, if a session can enter it.
+// find returns the one task that id stands for, if a session can enter it. That is the newest round, unless exec
+// names a kept directory.
 func (s *Service) find(ctx context.Context, id tasks.ID, wish schema.SessionRequest) (*schema.TaskStatus, error) {
 	deadline := time.Now().Add(startPatience)
 	for {
 		job, err := s.Jobs.Get(ctx, jobs.Job(id))
 		if err != nil {
 			return nil, err
+		}
+
+		if wish.Exec != nil && job.Retries != nil {
+			if task, err := s.findKept(ctx, id); task != nil || err != nil {
+				return task, err
+			}
 		}
 
 		task, err := choose(id, &job, wish)
@@ -40,6 +48,26 @@ func (s *Service) find(ctx context.Context, id tasks.ID, wish schema.SessionRequ
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// findKept returns the task with exactly this id while its directory is kept, or nil.
+func (s *Service) findKept(ctx context.Context, id tasks.ID) (*schema.TaskStatus, error) {
+	round, err := s.Jobs.Get(ctx, jobs.Ref{ID: id})
+	if err != nil {
+		return nil, err
+	}
+
+	for _, task := range round.Tasks {
+		if task.ID == id && isStillKept(&task) {
+			return &task, nil
+		}
+	}
+	return nil, nil
+}
+
+func isStillKept(task *schema.TaskStatus) bool {
+	kept := time.Duration(task.Cause.OrZero().KeptSeconds) * time.Second
+	return kept > 0 && task.FinishedAt != nil && time.Since(task.FinishedAt.Time) < kept
 }
 
 // choose returns the only task of the overview for an id.
@@ -90,10 +118,11 @@ func listChoices(job *schema.RunOverview, wish schema.SessionRequest) error {
 }
 
 func describe(task *schema.TaskStatus) string {
+	id := cmp.Or(task.Retry, task.ID)
 	if task.Input == "" {
-		return fmt.Sprintf("%s (%s on %s)", task.ID, task.State, task.Worker)
+		return fmt.Sprintf("%s (%s on %s)", id, task.State, task.Worker)
 	}
-	return fmt.Sprintf("%s (%s, %s on %s)", task.ID, tasks.Shorten(task.Input, 30), task.State, task.Worker)
+	return fmt.Sprintf("%s (%s, %s on %s)", id, tasks.Shorten(task.Input, 30), task.State, task.Worker)
 }
 
 func ended(task tasks.ID) *schema.Error {

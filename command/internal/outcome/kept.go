@@ -30,7 +30,7 @@ func KeptText(t *api.TaskStatus, now time.Time) string {
 	if left > time.Minute {
 		left = left.Round(time.Minute)
 	}
-	return fmt.Sprintf("kept on %s for up to %s; to enter it: scagent exec %s", worker, render.Duration(left), t.ID.Short())
+	return fmt.Sprintf("kept on %s for up to %s; to enter it: scagent exec %s", worker, render.Duration(left), cmp.Or(t.Retry, t.ID).Short())
 }
 
 // keptLine is KeptText as a sentence.
