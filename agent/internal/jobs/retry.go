@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
@@ -189,7 +190,20 @@ func (svc *Service) nextRun(ctx context.Context, id tasks.ID, c *retryChanges) (
 	if s.Task.StdinStream != "" {
 		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "its standard input was not kept; submit it again", Status: http.StatusConflict}
 	}
+
+	if c.Options.WaitWorkersSeconds == nil {
+		s.WaitAtMost = retryWait(s.Target)
+	}
 	return s, nil
+}
+
+// retryWait returns how long a retry waits for the workers without which it is rejected. The job's own limit does not
+// suit a caller that waits for an answer: that of a detached job is a week.
+func retryWait(target tasks.Target) time.Duration {
+	if len(target.On) > 0 {
+		return time.Second // enough for a worker that is joining
+	}
+	return tasks.DefaultOptions().WaitWorkers
 }
 
 // repeat returns the submission for a retry of a job that is no batch.
