@@ -180,6 +180,11 @@ func TestExecLeavesNoCommandBehind(t *testing.T) {
 		{"end of the task", func(p *execPool, _ *cmdtest.Console) { p.program.exit <- 0 }, tasks.StopKill, 130, "ended"},
 		{"reset", func(p *execPool, _ *cmdtest.Console) { p.Reset(2, 3) }, tasks.StopKill, 125, lost},
 		{"killed agent", func(p *execPool, _ *cmdtest.Console) { p.Kill(3) }, tasks.StopKill, 125, "the local agent at"},
+		{"stopping agent", func(p *execPool, _ *cmdtest.Console) {
+			p.Reset(2, 3)
+			time.Sleep(time.Second)
+			p.Kill(3)
+		}, tasks.StopKill, 125, "the local agent at"},
 		{"silence", func(p *execPool, _ *cmdtest.Console) { p.Cut(1, 3); p.Cut(2, 3) }, tasks.StopKill, 125, lost},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -14,8 +14,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// probeTimeout is how long the agent may take to answer after a session was lost.
-const probeTimeout = 3 * time.Second
+const (
+	// probeTimeout limits the questions to the agent after a session was lost.
+	probeTimeout = 5 * time.Second
+	// stoppingTime is how long an agent that stops gracefully may still answer after its sessions have ended.
+	stoppingTime = 2 * time.Second
+)
 
 // session is a connection to the worker of a task.
 type session struct {
@@ -80,6 +84,14 @@ func (s *session) whyLost() error {
 	defer cancel()
 
 	_, err := s.client.Info(ctx)
+	if err == nil {
+		select {
+		case <-time.After(stoppingTime):
+			_, err = s.client.Info(ctx)
+		case <-ctx.Done():
+		}
+	}
+
 	switch {
 	case s.ctx.Err() != nil:
 		return context.Cause(s.ctx)
