@@ -51,7 +51,7 @@ func (w *worker) speed() int64 {
 }
 
 // requestMovesLocked asks for the tasks of r that idle workers could start sooner, the oldest preparation first. A worker
-// ignores a request between two inputs, so each call decides anew.
+// ignores a request between two inputs, so each call decides again.
 func (r *Run) requestMovesLocked() {
 	preparing := slices.SortedFunc(maps.Keys(r.extra.environment.preparing), comparePreparations)
 	for _, a := range preparing {

@@ -24,7 +24,7 @@ const (
 )
 
 // receipt is a series of waits of a runner for inputs that the cache lacks. The master sees it as one step. The worker
-// cannot know which wait is the last, so the clock of the timeout starts anew after each. Worker.mu guards it.
+// cannot know which wait is the last, so the clock of the timeout restarts after each. Worker.mu guards it.
 type receipt struct {
 	began time.Time
 	waits int         // calls of Open that have not returned

@@ -57,7 +57,7 @@ func (s *Store) ServePins(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// changePins holds all pinned blobs anew, because a lost one may have been made again.
+// changePins renews the holds of all pinned blobs, because a lost one may have been made again.
 func (s *Store) changePins(c *pinChange) error {
 	p := &s.pins
 	p.mu.Lock()

@@ -45,7 +45,7 @@ type proc struct {
 	s        *Spec
 	streams  *streams
 	pid      int      // the id of the main process and of its group; reused after the process is reaped
-	init     *boxInit // pid is that of this helper process, see sandbox.Box.HasInit; nil: there is none
+	init     *boxInit // the helper process to which pid belongs, or nil; see sandbox.Box.HasInit
 	tracking tracking
 	memory   memory
 	ex       Exit
