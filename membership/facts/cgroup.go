@@ -10,14 +10,13 @@ import (
 	"strings"
 )
 
-// limits are the resource limits of this process's cgroup and those above it; 0 means no limit. They are zero on
-// systems without cgroups.
+// limits are the resource limits of this process; 0 means no limit.
 type limits struct {
 	cpus   float64
 	memory uint64 // bytes
 }
 
-// readLimits reads the limits from the file system at root, which is / except in tests.
+// readLimits reads the limits of this process's cgroup and those above it. root is / except in tests.
 func readLimits(root string) (l limits) {
 	for line := range strings.Lines(read(root, "proc/self/cgroup")) {
 		// ID:CONTROLLERS:PATH; cgroup v2 has no controllers here.

@@ -19,7 +19,7 @@ type Facts struct {
 	OS       string `json:"os"`                 // as in GOOS: linux, darwin, windows
 	Arch     string `json:"arch"`               // as in GOARCH: amd64, arm64
 	CPUs     int    `json:"cpus"`               // available to this process, at least 1; see CPUs
-	Memory   uint64 `json:"memory,omitempty"`   // of the machine or, if lower, the limit of the agent's cgroup, in bytes
+	Memory   uint64 `json:"memory,omitempty"`   // of the machine or, if lower, the limit of the agent's cgroup or Slurm allocation, in bytes
 	Hostname string `json:"hostname,omitempty"` // from the kernel, at most 64 bytes
 	Kernel   string `json:"kernel,omitempty"`   // release as printed by uname -r, at most 64 bytes
 
@@ -35,7 +35,7 @@ func Collect(ctx context.Context) Facts {
 	if m, err := mem.VirtualMemoryWithContext(ctx); err == nil {
 		f.Memory = m.Total
 	}
-	if l := readLimits("/"); l.memory > 0 && l.memory < f.Memory {
+	if l := ownLimits(); l.memory > 0 && l.memory < f.Memory {
 		f.Memory = l.memory
 	}
 
@@ -65,10 +65,17 @@ func osRelease(root string) (name, release string) {
 }
 
 // CPUs returns the number of CPUs available to this process, at least 1: the size of its affinity mask or, if
-// lower, the CPU quota of its cgroup.
+// lower, the CPU quota of its cgroup or its Slurm allocation.
 func CPUs() int {
-	l := readLimits("/")
+	l := ownLimits()
 	return lower(runtime.NumCPU(), l.wholeCPUs())
+}
+
+// ownLimits returns the lower of the limits of this process's cgroup and its Slurm allocation.
+func ownLimits() limits {
+	cgroup := readLimits("/")
+	slurm := slurmLimits(os.Getenv)
+	return limits{cpus: lower(cgroup.cpus, slurm.cpus), memory: lower(cgroup.memory, slurm.memory)}
 }
 
 // clean makes s safe for gossip and terminals: valid UTF-8 without control characters, at most maxTextBytes.

@@ -24,7 +24,7 @@ type GPUs struct {
 
 	root              fs.FS
 	inherited         map[string]string // the Selectors that the process has
-	spare             []GPU             // built-in graphics beside a card
+	spare             []GPU             // offered only after Resize, such as built-in graphics beside a card
 	hasNVIDIA, hasAMD bool              // also GPUs that are not offered count
 }
 
@@ -47,6 +47,12 @@ func FindGPUs(root fs.FS, lookupEnv func(string) (string, bool)) *GPUs {
 		} else {
 			cards = append(cards, g)
 		}
+	}
+
+	// Slurm lists the GPUs of an allocation. Without a list, they may belong to other jobs.
+	if inSlurm(lookupEnv) && !s.isBounded() {
+		s.spare = slices.Concat(cards, builtIn)
+		return s
 	}
 
 	if len(cards) == 0 {

@@ -1,0 +1,41 @@
+package facts
+
+import (
+	"cmp"
+	"os"
+	"strconv"
+)
+
+// slurmCPUs is set only on the nodes of an allocation. SLURM_JOB_ID is also set in the shell of salloc on a login node.
+const slurmCPUs = "SLURM_CPUS_ON_NODE"
+
+// InSlurm reports whether this process runs on a node that Slurm has allocated to it.
+func InSlurm() bool { return inSlurm(os.LookupEnv) }
+
+func inSlurm(lookupEnv func(string) (string, bool)) bool {
+	cpus, _ := lookupEnv(slurmCPUs)
+	return cpus != ""
+}
+
+// slurmLimits returns the share of this node that Slurm has allocated. Not every cluster enforces it with a cgroup.
+func slurmLimits(getenv func(string) string) limits {
+	number := func(name string) uint64 {
+		n, err := strconv.ParseUint(getenv(name), 10, 31)
+		if err != nil {
+			return 0
+		}
+		return n
+	}
+
+	cpus := number(slurmCPUs)
+	if cpus == 0 {
+		return limits{}
+	}
+
+	mebibytes := cmp.Or(
+		number("SLURM_MEM_PER_NODE"),
+		number("SLURM_MEM_PER_CPU")*cpus,
+		number("SLURM_MEM_PER_GPU")*number("SLURM_GPUS_ON_NODE"),
+	)
+	return limits{cpus: float64(cpus), memory: mebibytes << 20}
+}
