@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -139,6 +140,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.NoExec = a.cfg.Policy.CheckExec() != nil
 	cfg.Env = a.gpus.EnvWithoutGPUs(a.cfg.Policy.HideGPUs)
 	cfg.GPUEnv = a.gpus.EnvOf
+	cfg.SharesSignals = facts.InSlurm()
 
 	// The records of attempts.
 	if a.journal != nil {

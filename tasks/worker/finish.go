@@ -105,7 +105,8 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	}
 
 	stoppedWithWorker := a.stopped.Load() && o.Code == tasks.Cancelled
-	if terminated(o) {
+	mayHaveHandledSignal := w.cfg.SharesSignals && o.Code == tasks.Exit
+	if terminated(o) || mayHaveHandledSignal {
 		stoppedWithWorker = w.endsSoon() // may wait
 	}
 	if stoppedWithWorker {

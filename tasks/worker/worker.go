@@ -60,6 +60,9 @@ type Config struct {
 	MaxGrace time.Duration
 	// NoExec says that nobody may enter a task, so that tasks.Task.KeepFailed has no use.
 	NoExec bool
+	// SharesSignals says that the SIGTERM for the agent may reach its tasks too, as under Slurm. A program that
+	// fails while the worker stops may have handled that signal, and so runs again elsewhere.
+	SharesSignals bool
 
 	// MaxQueued bounds the attempts that wait here, for all masters together. More are
 	// rejected as Busy. Default: 8192.
