@@ -223,11 +223,11 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 	}
 
 	if a.task.Stdin != nil {
-		in, err := w.open(ctx, a, a.task.Stdin)
+		in, done, err := w.openStdin(ctx, a)
 		if err != nil {
 			return process.Failure(ctx, fmt.Errorf("standard input: %w", err))
 		}
-		defer in.Close()
+		defer done()
 		at.Stdin = in
 	}
 

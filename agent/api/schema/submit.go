@@ -40,6 +40,9 @@ type BatchRequest struct {
 	// Detached hands the tasks over: the answer is a Submitted, which comes when all tasks were read and are on disk. The
 	// tasks start then. If anything fails before, none of them is left.
 	Detached bool `json:"detached,omitempty"`
+	// InMemory keeps the batch out of the journal. The contents of a task are released at its end, so the batch cannot be
+	// retried, and it ends with the agent. Unlike ephemeral tasks, its tasks are listed.
+	InMemory bool `json:"in_memory,omitempty"`
 
 	// Command is the command as it was typed, see tasks.Options. It travels in CommandHeader, which older agents ignore.
 	Command string `json:"-"`

@@ -32,6 +32,10 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 		return options, err
 	}
 
+	if r.InMemory && r.Detached {
+		return options, fmt.Errorf("%w: a detached batch is stored; leave in_memory out", tasks.ErrBadOptions)
+	}
+
 	if r.ClientHalt != "" {
 		halt, err := tasks.ParseHalt(r.ClientHalt)
 		if err != nil {
@@ -41,7 +45,7 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 	}
 
 	options.Command = tasks.Line(r.Command)
-	options.Durable = !options.Ephemeral
+	options.Durable = !options.Ephemeral && !r.InMemory
 	options.Detached = r.Detached
 	options.Unmatched = r.Detached
 	r.addTo(&options)

@@ -56,6 +56,7 @@ var laterParts = map[string]OldAgentError{
 	"for_seconds":   {What: "-for"},
 	"grace_seconds": {What: "-grace"},
 	"halt":          {What: "-halt"},
+	"in_memory":     {What: "-pipe"},
 	"job":           {What: "a job with retries"},
 	"job_inputs":    {What: "-in ID:GLOB"},
 	"keep":          {What: "-keep"},

@@ -44,7 +44,8 @@ func (m *mapper) feed(ctx context.Context) {
 	m.o.ReportOmitted(m.noteAtOnce, found && m.skipped == 0) // a pattern may be meant for the files of a skipped input
 
 	namesSources := len(m.o.sources) > 1 || len(m.o.sources) == 1 && m.o.sources[0].file != ""
-	if !found && !m.o.noEmpty && namesSources {
+	mayBeEmpty := m.o.noEmpty || m.o.pipe.on
+	if !found && !mayBeEmpty && namesSources {
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
 }
@@ -75,10 +76,16 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 		}), nil
 	}
 
+	if m.o.pipe.on {
+		if more := m.awaitWindow(ctx); !more {
+			return false, nil
+		}
+	}
+
 	job := &openJob{Input: in}
 	t, err := m.inputTask(ctx, job)
 	switch {
-	case errors.As(err, new(flagError)):
+	case errors.As(err, new(flagError)), err != nil && m.o.pipe.on: // a stream must not continue after a gap
 		return false, fmt.Errorf("input %d: %w", in.Seq, err)
 	case err != nil:
 		return m.reportUnsent(&in, err), nil
@@ -114,7 +121,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 
 	job.places = m.o.each.resultPlaces(in, m.o.OutDir)
 	job.sent = m.o.Sent
-	if m.o.each.isUsed() {
+	if m.o.packsEach() {
 		if err := m.packInput(ctx, t, job); err != nil {
 			return nil, err
 		}
@@ -179,6 +186,9 @@ func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) error {
 	p := &transfer.Packer{InlineLeft: m.Packer.InlineLeft, Note: m.noteAtOnce}
 	err := m.o.each.fillTask(t, &job.Input, m.o, p)
+	if err == nil && m.o.pipe.on {
+		err = m.packBlock(t, p)
+	}
 	if err == nil {
 		err = m.firstResult(job)
 	}
@@ -191,7 +201,9 @@ func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) err
 		p.DropUploads(m.Client)
 		return err
 	}
-	job.files = p.Size
+	if !m.o.pipe.on { // its window bounds the files, and grows with the pool
+		job.files = p.Size
+	}
 	job.blobs = p.Uploaded
 
 	job.sent = transfer.SentFrom(m.o.Sent.At, p.Inputs)

@@ -131,6 +131,9 @@ func (p *perInput) isUsed() bool {
 	return len(p.files)+len(p.results)+len(p.temp)+len(p.env)+len(p.dir)+len(p.stdin)+len(p.on) > 0
 }
 
+// packsEach reports whether tasks differ in more than the command line, by flags or by their blocks.
+func (o *mapOptions) packsEach() bool { return o.pipe.on || o.each.isUsed() }
+
 // isOnlyInEnvOrDir reports whether -env or -dir has a replacement string, and neither -in nor -on has one.
 func (p *perInput) isOnlyInEnvOrDir() bool {
 	return len(p.env)+len(p.dir) > 0 && len(p.files)+len(p.on) == 0

@@ -26,6 +26,7 @@ type mapOptions struct {
 
 	from  []string // -a
 	array *array
+	pipe  pipeOptions
 	shape
 
 	null         bool
@@ -47,7 +48,7 @@ var parallelFlags = map[string]string{
 	"arg-file": "-a", "null": "-0", "no-run-if-empty": "-r", "keep-order": "-k", "line-buffer": "-lb", "jobs": "-j", "P": "-j", "max-procs": "-j",
 	"retries": "-retry", "return": "-out", "trc": "-in and -out", "results": "-json", "tag": "-json", "link": ":::+", "transfer": "-in {}", "transferfile": "-in", "basefile": "-in",
 	"eta": "-bar", "progress": "-bar", "max-args": "-N", "S": "-on", "sshlogin": "-on", "wd": "-dir", "workdir": "-dir", "dryrun": "-dry-run",
-	"csv": "-colsep ,",
+	"csv": "-colsep ,", "pipepart": "-pipe", "block-size": "-block",
 }
 
 // notOfMap are the flags of submit that map rejects.
@@ -78,6 +79,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 		return err
 	}), "array", "the inputs are the numbers `A-B[:STEP]`. Each is in SCAGENT_INDEX, and is not appended to the command. With -detach, a range or the combinations of several sources may give at most 10,000,000 tasks")
 	o.shape.define(f)
+	o.pipe.define(f)
 
 	f.StartGroup("Output")
 	f.Bool(&o.keep, "k", "print outputs in the order of the inputs")
@@ -139,6 +141,9 @@ func (o *mapOptions) check(operands []string) (err error) {
 		o.sources = []source{{file: "-"}}
 	}
 	o.grouped = o.Flags.IsSet("N")
+	if err := o.checkPipe(); err != nil {
+		return err
+	}
 	if o.header && o.colsep == nil {
 		o.colsep = tabs
 	}
@@ -260,7 +265,7 @@ func (o *mapOptions) keepsOutput() bool { return o.JSON && !o.JSONStream }
 
 // batch returns the request that opens the run.
 func (o *mapOptions) batch() api.BatchRequest {
-	r := api.BatchRequest{Target: o.Target, Limit: o.limit(), Kept: o.keepsOutput()}
+	r := api.BatchRequest{Target: o.Target, Limit: o.limit(), Kept: o.keepsOutput(), InMemory: o.pipe.on}
 	o.SetOptions(&r.Options)
 
 	if len(o.JobInputs) > 0 {

@@ -1,6 +1,7 @@
 package mapcmd
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -34,6 +35,7 @@ type inputTable struct {
 	ragged bool           // the message about rows longer than the first was printed
 	padded bool           // the message about short rows without a header was printed
 
+	blocks  *blockReader       // with -pipe, in place of the lists
 	command []replacement.Word // the operands, or the line of -shell
 
 	// claimed says that inputs or closeUnread closes the lists. They may run in different goroutines.
@@ -44,6 +46,12 @@ type inputTable struct {
 // must close the table.
 func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, error) {
 	t := &inputTable{o: o, note: note}
+	if o.pipe.on {
+		t.blocks = &blockReader{pipeOptions: o.pipe, from: bufio.NewReader(stdin)}
+		t.total = -1
+		return t, nil
+	}
+
 	if o.colsep != nil {
 		t.format = o.newRowFormat()
 	}
@@ -146,6 +154,11 @@ func (t *inputTable) inputs(yield func(replacement.Input, error) bool) {
 		return
 	}
 	defer t.close()
+
+	if t.blocks != nil {
+		t.blocks.inputs(yield)
+		return
+	}
 
 	var in, full replacement.Input // full has an empty value for each cell that a short row lacks
 	rows, seq := 0, 0
@@ -312,16 +325,17 @@ func (o *mapOptions) appends() bool {
 	return o.array == nil && !o.each.passesInput(o.width())
 }
 
-// takesNoInput reports whether -stdin or -N 0 keeps the input out of the command.
+// takesNoInput reports whether -pipe, -stdin or -N 0 keeps the input out of the command.
 func (o *mapOptions) takesNoInput() bool {
-	return len(o.each.stdin) > 0 || o.grouped && o.perTask == 0
+	readsStdin := o.pipe.on || len(o.each.stdin) > 0
+	return readsStdin || o.grouped && o.perTask == 0
 }
 
 // checkShape checks the flags of shape.
 func (o *mapOptions) checkShape() error {
 	more := o.Flags.Given("colsep", "header", "N")
 	switch {
-	case o.header && len(o.Operands) > 0 && o.Operands[0] == ":":
+	case o.Flags.IsSet("header") && len(o.Operands) > 0 && o.Operands[0] == ":":
 		return errors.New("-header has no value; leave out the colon")
 	case o.array != nil && len(more) > 0:
 		return fmt.Errorf("-array and %s exclude each other", more[0])

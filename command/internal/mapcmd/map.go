@@ -15,7 +15,8 @@ var Command = cmdutil.WithOptions(mapFlags, runMap)
 // runMap runs a task for each input.
 func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	p := transfer.NewPacker(e.InformOf)
-	if e.InTerminal && o.array == nil && slices.ContainsFunc(o.sources, source.isStdin) {
+	readsLists := o.array == nil && !o.pipe.on
+	if e.InTerminal && readsLists && slices.ContainsFunc(o.sources, source.isStdin) {
 		p.Note("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
 	}
 

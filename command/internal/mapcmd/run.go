@@ -67,6 +67,8 @@ type mapper struct {
 	// of its input. Only feed uses it.
 	results map[uint64]int32
 	seed    maphash.Seed
+
+	slots slotCount // only feed uses it
 }
 
 // openJob is an input whose task has not ended.
@@ -158,7 +160,7 @@ func (m *mapper) locked(f func()) {
 // isFull reports whether feed has to wait: with -k until an earlier task has been printed, and otherwise until
 // tasks with files have started.
 func (m *mapper) isFull() bool {
-	if m.o.keep && m.sent-m.printer.(*follow.WholePrinter).Next >= max(maxOpenOrdered, m.o.AtOnce) {
+	if m.o.keep && m.unprinted() >= max(maxOpenOrdered, m.o.AtOnce) {
 		return true
 	}
 	return m.waitingBytes >= maxWaitingFiles

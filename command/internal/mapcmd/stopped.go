@@ -60,7 +60,8 @@ func (m *mapper) stopped(complete bool) string {
 func (m *mapper) canRetry(cancelled int) bool {
 	wasStopped := m.Stop.Signalled() || m.cancelledElsewhere()
 	failed := m.tally.Bad - m.tally.Cancelled - m.unsent
-	return wasStopped && m.Client.Addr() != client.ThisProcess && cancelled+failed > 0
+	isStored := m.Client.Addr() != client.ThisProcess && !m.o.pipe.on
+	return wasStopped && isStored && cancelled+failed > 0
 }
 
 // howToContinue returns the end of the message of stopped. unsubmitted counts the inputs that the agent does not have, and

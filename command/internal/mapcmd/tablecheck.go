@@ -107,11 +107,7 @@ func (o *mapOptions) checkColumns(note func(string)) error {
 		return nil
 	}
 
-	texts := slices.Concat(o.Operands, []string{o.Shell}, o.Target.On)
-	for _, flag := range o.raw {
-		texts = append(texts, flag.value)
-	}
-
+	texts := o.replacedTexts()
 	for _, l := range o.table.lists {
 		if err := o.table.checkList(l, newColumnUse(o.parser(), texts, l)); err != nil {
 			return err

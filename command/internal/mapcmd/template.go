@@ -75,7 +75,8 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	}
 	_, p.common.UsesSlot = sample.WithSlot(1)
 
-	p.named = !p.shows() && (o.array != nil || o.grouped || o.each.isUsed())
+	mayLackInput := o.array != nil || o.grouped || o.packsEach()
+	p.named = mayLackInput && !p.shows()
 	return p
 }
 

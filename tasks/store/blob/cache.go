@@ -9,6 +9,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
+// SingleUseStdin is a key of the metadata of a task. With any value, it says that no other task reads the same standard input, so
+// the worker does not cache it. It is a hint: an older worker caches the input within its budget.
+const SingleUseStdin = "scagent-single-use-stdin"
+
 // DefaultCacheBytes returns the default size of the results that a master retains in a directory: 10 GiB, or a tenth of the
 // free disk space if that is less. On a full disk it is up to 16 MiB, for the time when there is room.
 func DefaultCacheBytes(dir string) int64 {

@@ -1,0 +1,132 @@
+package mapcmd
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// maxBlockBytes bounds a block, which is in memory until the agent has it.
+const maxBlockBytes = 1 << 30
+
+var (
+	errLargeBlock = errors.New("a block would be larger than 1GiB; -pipe needs shorter lines, or a smaller -N")
+	newline       = []byte("\n")
+)
+
+// blockReader cuts a stream at the ends of lines. It cuts where GNU parallel does, so that a command such as wc prints the same.
+type blockReader struct {
+	pipeOptions
+	from  *bufio.Reader
+	ended bool // from has returned io.EOF
+
+	head    []byte       // the line of -header
+	block   []byte       // the present block; the next read overwrites it
+	pending bytes.Buffer // bytes that were read, and are in no block yet
+}
+
+// inputs yields an input for each block, whose text names its lines; an error is the last.
+func (r *blockReader) inputs(yield func(replacement.Input, error) bool) {
+	err := r.readHeader()
+	line := int64(1 + bytes.Count(r.head, newline))
+
+	for seq := 1; err == nil; seq++ {
+		err = r.readBlock()
+		if err != nil || len(r.block) == 0 {
+			break
+		}
+
+		last := line + int64(bytes.Count(bytes.TrimSuffix(r.block, newline), newline))
+		in := replacement.Input{Text: fmt.Sprintf("lines %d-%d", line, last), Seq: seq, Index: uint32(seq - 1)}
+		if !yield(in, nil) {
+			return
+		}
+		line = last + 1
+	}
+
+	if err != nil {
+		yield(replacement.Input{}, fmt.Errorf("read standard input from line %d: %w", line, err))
+	}
+}
+
+// stdin returns the standard input of the task for the present block.
+func (r *blockReader) stdin() io.Reader {
+	return io.MultiReader(bytes.NewReader(r.head), bytes.NewReader(r.block))
+}
+
+// readHeader sets head. A stream without a line end has no header.
+func (r *blockReader) readHeader() error {
+	if !r.header {
+		return nil
+	}
+	if err := r.readLines(1); err != nil || r.ended {
+		return err
+	}
+
+	r.head = bytes.Clone(r.pending.Bytes())
+	r.pending.Reset()
+	return nil
+}
+
+// readBlock sets block, which is empty after the last one.
+func (r *blockReader) readBlock() (err error) {
+	if r.lines > 0 {
+		err = r.readLines(r.lines)
+	} else {
+		err = r.fill()
+	}
+
+	end := r.pending.Len()
+	if !r.ended {
+		end = bytes.LastIndexByte(r.pending.Bytes(), '\n') + 1
+	}
+	r.block = r.pending.Next(end)
+	return err
+}
+
+// readLines adds n lines to pending, or the rest of the stream.
+func (r *blockReader) readLines(n int) error {
+	for n > 0 && !r.ended {
+		part, err := r.from.ReadSlice('\n')
+		if r.pending.Len()+len(part) > maxBlockBytes {
+			return errLargeBlock
+		}
+		r.pending.Write(part)
+
+		switch err {
+		case nil:
+			n--
+		case io.EOF:
+			r.ended = true
+		case bufio.ErrBufferFull: // the line continues
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+// fill reads until pending has blockBytes with a line end among them, or the rest of the stream. A longer line raises blockBytes.
+func (r *blockReader) fill() error {
+	for !r.ended {
+		_, err := io.CopyN(&r.pending, r.from, int64(r.blockBytes-r.pending.Len()))
+		switch {
+		case err == io.EOF:
+			r.ended = true
+		case err != nil:
+			return err
+		case bytes.Contains(r.pending.Bytes(), newline):
+			return nil
+		case r.blockBytes == maxBlockBytes:
+			return errLargeBlock
+		default:
+			r.blockBytes = min(maxBlockBytes, int(math.Ceil(1.3*float64(r.blockBytes)))+1)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package mapcmd
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// The window of -pipe has the blocks that were sent, and whose output is not printed yet. It takes blocksPerSlot for each slot
+// of the pool, or minWindowBytes if that is more.
+const (
+	blocksPerSlot  = 2
+	minWindowBytes = 32 << 20
+)
+
+// recountAfter is how long a count of the slots is used. Workers come and go during a long stream.
+const recountAfter = 5 * time.Second
+
+// slotCount is the number of slots in the pool at a time.
+type slotCount struct {
+	n  int
+	at time.Time
+}
+
+// awaitWindow waits until the present block may be sent, and reports whether more blocks are needed. It precedes the upload,
+// because the agent removes an upload that waits long for its task.
+func (m *mapper) awaitWindow(ctx context.Context) (more bool) {
+	r := m.o.table.blocks
+	window := max(blocksPerSlot*m.usableSlots(ctx), minWindowBytes/(len(r.head)+len(r.block)))
+
+	m.mu.Lock()
+	for m.fillsWindow(window) && m.feeding.Err() == nil {
+		m.progress.Wait()
+	}
+	m.mu.Unlock()
+
+	return m.whenNotFull(func() {})
+}
+
+// fillsWindow reports whether a window of so many blocks is full, or whether the agent would let a further task wait.
+func (m *mapper) fillsWindow(window int) bool {
+	return m.unprinted() >= window || len(m.openJobs) >= m.o.limit()
+}
+
+// unprinted returns how many tasks were sent and have not ended, or wait for their turn with -k.
+func (m *mapper) unprinted() int {
+	if m.o.keep {
+		return m.sent - m.printer.(*follow.WholePrinter).Next
+	}
+	return len(m.openJobs)
+}
+
+// usableSlots returns how many tasks can run at once, at most.
+func (m *mapper) usableSlots(ctx context.Context) int {
+	if time.Since(m.slots.at) >= recountAfter {
+		members, _ := m.Client.Members(ctx) // the stream of events reports an agent that fails
+		m.slots = slotCount{at: time.Now()}
+		for _, member := range members {
+			if member.Status == "alive" {
+				m.slots.n += member.Slots
+			}
+		}
+	}
+	return max(1, min(m.slots.n, m.o.limit()))
+}
+
+// packBlock makes the present block the standard input of its task.
+func (m *mapper) packBlock(t *tasks.Task, p *transfer.Packer) error {
+	metadata := map[string]string{blob.SingleUseStdin: "1"}
+	maps.Copy(metadata, t.Metadata)
+	t.Metadata = metadata
+
+	t.Stdin = &tasks.Content{}
+	return p.PackReader("the block", m.o.table.blocks.stdin(), t.Stdin)
+}

@@ -1,0 +1,109 @@
+package mapcmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// pipeOptions say how -pipe cuts standard input.
+type pipeOptions struct {
+	on         bool
+	blockBytes int
+	lines      int  // of a block; 0: blockBytes applies
+	header     bool // each block begins with the first line
+}
+
+func (p *pipeOptions) define(f *cmdflag.Set) {
+	p.blockBytes = 1 << 20
+
+	f.Bool(&p.on, "pipe", "cut standard input into blocks at the ends of lines, and give each task one as its standard input. -N then counts the lines of a block, and -header repeats the first line in each")
+	f.Add(cmdflag.FuncValue(p.setBlock), "block", "with -pipe and without -N, put up to `SIZE` into a block, such as 64K or 10M; a longer line raises the size (default: 1M)")
+}
+
+// parallelUnits translates the suffixes that GNU parallel has for sizes.
+var parallelUnits = map[string]string{"K": "KiB", "M": "MiB", "G": "GiB", "k": "000", "m": "000000", "g": "000000000"}
+
+func (p *pipeOptions) setBlock(s string) error {
+	suffix := strings.TrimLeft(s, "0123456789")
+	if unit, found := parallelUnits[suffix]; found {
+		s = strings.TrimSuffix(s, suffix) + unit
+	}
+
+	var size cmdflag.SizeValue
+	if err := size.Set(s); err != nil || size < 1 || size > maxBlockBytes {
+		return errors.New("want a size from 1 to 1G, such as 500000, 64K or 10M")
+	}
+	p.blockBytes = int(size)
+	return nil
+}
+
+// notOfPipe has the flags that -pipe excludes.
+var notOfPipe = []struct {
+	flags []string
+	why   string
+}{
+	{[]string{"array", "stdin"}, "each task reads a block of standard input"},
+	{[]string{"0", "r", "colsep", "no-quotes"}, "a block has the lines as they are"},
+	{[]string{"py", "node", "js", "func"}, "a function has no standard input"},
+	{[]string{"detach", "at", "every", "key", "out-temp"}, "blocks are not stored; split the data into files, and use -stdin {}"},
+}
+
+// checkPipe checks the flags of -pipe. It moves -N and -header there, because they do not describe a table then.
+func (o *mapOptions) checkPipe() error {
+	if !o.pipe.on {
+		if o.Flags.IsSet("block") {
+			return errors.New("-block goes with -pipe only")
+		}
+		return nil
+	}
+
+	for _, excluded := range notOfPipe {
+		if given := o.Flags.Given(excluded.flags...); len(given) > 0 {
+			return fmt.Errorf("-pipe and %s exclude each other: %s", given[0], excluded.why)
+		}
+	}
+
+	switch mark := o.sources[0].mark; {
+	case mark != "":
+		return fmt.Errorf("-pipe and %s exclude each other: it reads standard input, as from <FILE", mark)
+	case o.grouped && o.perTask < 1:
+		return fmt.Errorf("-N is %d; with -pipe, want at least 1 line", o.perTask)
+	case o.Halt.Percent > 0:
+		return errors.New("-halt has a share, but -pipe does not know how many blocks will come; give a number")
+	}
+
+	o.pipe.lines = o.perTask
+	o.pipe.header = o.header
+	o.perTask = 0
+	o.grouped = false
+	o.header = false
+	return o.checkNoInputUsed()
+}
+
+// checkNoInputUsed rejects {} and its variants, which have no value for a block.
+func (o *mapOptions) checkNoInputUsed() error {
+	one := &replacement.Input{Text: "a/a"}
+	other := &replacement.Input{Text: "b/b"}
+
+	for _, text := range o.replacedTexts() {
+		if w := o.parseWord(text); w.Fill(one, asIs) != w.Fill(other, asIs) {
+			return fmt.Errorf("%q names an input, but -pipe has only {#} and {%%}; if the braces are plain text, add -I ,,", tasks.Shorten(text, 80))
+		}
+	}
+	return nil
+}
+
+// replacedTexts returns the arguments in which replacement strings work. It is called before readRaw.
+func (o *mapOptions) replacedTexts() []string {
+	texts := slices.Concat(o.Operands, []string{o.Shell}, o.Target.On)
+	for _, flag := range o.raw {
+		texts = append(texts, flag.value)
+	}
+	return texts
+}
