@@ -94,6 +94,8 @@ type Agent struct {
 	parts metrics.Parts
 	bench bench.Runner
 
+	transfers openTransfers // for Config.IdleExit
+
 	opened chan struct{} // closed when Start opens nothing more
 	done   chan struct{} // closed by Leave
 	left   sync.Once     // closes done
@@ -171,7 +173,7 @@ func (a *Agent) Start(ctx context.Context) error {
 // Ready reports whether the agent is up.
 func (a *Agent) Ready() bool { return a.running() == nil }
 
-// Done returns a channel that is closed when a client has asked the agent to leave, see Leave, or
+// Done returns a channel that is closed when a client has asked the agent to leave, see Leave, after Config.IdleExit, or
 // when the agent must be made again, see Copied. The program should close the agent then.
 func (a *Agent) Done() <-chan struct{} { return a.done }
 

@@ -116,6 +116,9 @@ type Config struct {
 	// Grace is how long the agent waits after it has asked a process to end, before it kills the
 	// process. Default: 5s.
 	Grace time.Duration
+	// IdleExit makes the agent leave the pool and close Done when it has had no work for this long, and holds nothing
+	// that is still needed; see docs/reference/scaling.md. Default: 0, it stays.
+	IdleExit time.Duration
 
 	// Retain is how long the agent keeps submitted tasks on disk after their run has ended. Only
 	// time in which an agent with this StateDir runs counts. RetainTasks limits their number, and
@@ -219,6 +222,8 @@ func (c *Config) check() error {
 		return fmt.Errorf("agent: HookTimeout is %v; want above 0", c.HookTimeout)
 	case c.Grace <= 0:
 		return fmt.Errorf("agent: Grace is %v; want above 0", c.Grace)
+	case c.IdleExit < 0:
+		return fmt.Errorf("agent: IdleExit is %v; want above 0, or 0 to stay", c.IdleExit)
 	case c.Network == nil:
 		return fmt.Errorf("agent: Network is nil; want port.Machine or a network for tests")
 	case c.Logger == nil:

@@ -27,7 +27,7 @@ func (a *Agent) publicServer() *http.Server {
 	s.Access = a.access
 
 	// Files, documents and events.
-	s.Handle(content.Path, reach.Members, a.contents.ServeHTTP)
+	s.Handle(content.Path, reach.Members, a.transfers.counted(a.contents))
 	s.Handle("POST "+content.PinsPath, reach.Submitters, a.contents.ServePins)
 	s.Handle("GET "+doctor.NodePath, reach.Members, a.copies.serveProcess)
 	s.Handle("POST "+reach.ProbePath, reach.Members, a.conns.ServeProbe)

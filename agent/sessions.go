@@ -24,6 +24,9 @@ func (a *Agent) serveClientSession(w http.ResponseWriter, r *http.Request, id ta
 	if err := a.running(); err != nil {
 		return err
 	}
+
+	a.transfers.begin()
+	defer a.transfers.end()
 	return a.sessionService().ServeClient(w, r, id, req)
 }
 
@@ -32,5 +35,8 @@ func (a *Agent) serveNodeSession(w http.ResponseWriter, r *http.Request) error {
 	if err := a.running(); err != nil {
 		return err
 	}
+
+	a.transfers.begin()
+	defer a.transfers.end()
 	return a.sessionService().ServeNode(w, r)
 }

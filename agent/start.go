@@ -46,6 +46,7 @@ func (a *Agent) open(ctx context.Context) error {
 		a.openQueue,
 		a.openAPI,
 		a.watchNetwork,
+		a.watchIdleness,
 
 		// Hooks start last, because they can use the API.
 		a.openHooks,

@@ -11,6 +11,9 @@ import (
 type Figures struct {
 	Queued, Running int              // now
 	Ended           map[Ending]Ended // since the start
+
+	// WantedSlots is how many further slots the waiting tasks could use now.
+	WantedSlots int64
 }
 
 // Ending is the kind, state and code with which a task ended.
@@ -34,6 +37,8 @@ type figures struct {
 	ended     map[Ending]*Ended
 	last      Ending // the Ending of the last task
 	lastEnded *Ended // ended[last]; saves most lookups, because tasks usually end like the one before
+
+	lastEnd time.Time // of the last task
 }
 
 // open returns the number of tasks that have not ended.
@@ -41,6 +46,8 @@ func (c *figures) open() int { return c.Queued + c.Running }
 
 // end counts a task that has ended.
 func (c *figures) end(r *tasks.Result) {
+	c.lastEnd = r.FinishedAt
+
 	e := Ending{r.Kind, r.State, r.Code}
 	if c.lastEnded == nil || e != c.last {
 		if c.ended[e] == nil {
@@ -69,6 +76,8 @@ func (m *Master) Figures() Figures {
 		Queued:  m.figures.Queued + m.waiting,
 		Running: m.figures.Running,
 		Ended:   make(map[Ending]Ended, len(m.figures.ended)),
+
+		WantedSlots: m.wantedSlotsLocked(),
 	}
 	for e, n := range m.figures.ended {
 		c.Ended[e] = *n

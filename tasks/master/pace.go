@@ -102,16 +102,11 @@ func (r *Run) advanceLocked() {
 	}
 
 	p := &r.extra.pacing
-	limit := math.MaxInt
+	limit := r.atOnceLocked()
 	waiting := 0
 	if r.kind == detachedBatch {
-		limit = r.batch.limit
 		waiting = r.batch.stored.waiting
 	}
-	if pace := r.Options.Pace; pace != nil {
-		limit = min(limit, pace.AtOnce(int(r.count)))
-	}
-	limit = r.changeLocked().Limit(limit)
 
 	// A single task that was changed keeps its place by age among the single tasks of its class.
 	again := r.changedLocked() && !r.kind.isBatch() && r.count == 1
@@ -126,6 +121,18 @@ func (r *Run) advanceLocked() {
 			r.m.sched.Queue(&t.Task, again)
 		}
 	}
+}
+
+// atOnceLocked returns how many tasks of r may be queued or run at a time.
+func (r *Run) atOnceLocked() int {
+	limit := math.MaxInt
+	if r.kind == detachedBatch {
+		limit = r.batch.limit
+	}
+	if pace := r.Options.Pace; pace != nil {
+		limit = min(limit, pace.AtOnce(int(r.count)))
+	}
+	return r.changeLocked().Limit(limit)
 }
 
 // restLocked keeps the place of a task that has ended free for the pause of its run.

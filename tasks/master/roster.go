@@ -19,6 +19,8 @@ type roster struct {
 	// guarded by Master.mu
 	workers map[string]*worker // by id
 	changed bell               // rings for submissions that wait for workers
+
+	wantedSlots int64 // of these submissions
 }
 
 // digits matches one digit.

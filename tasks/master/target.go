@@ -85,7 +85,7 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 		if wait <= 0 {
 			return selection{mounts: answers}, err
 		}
-		if err := m.waitLocked(ctx, &ro.changed, wait); err != nil {
+		if err := ro.waitForChangeLocked(ctx, s, wait); err != nil {
 			return selection{}, err
 		}
 	}

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"maps"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/histogram"
@@ -25,6 +26,7 @@ type counters struct {
 	ran         map[Ending]*histogram.Times
 	rejected    map[tasks.Code]uint64
 	outputBytes uint64
+	lastEnd     time.Time // of the last attempt
 }
 
 // ended counts an attempt that has ended.
@@ -37,6 +39,9 @@ func (c *counters) ended(k tasks.Kind, o *tasks.Outcome) {
 
 	times.Add(o.Finished.Sub(o.Started))
 	c.outputBytes += uint64(o.StdoutBytes + o.StderrBytes)
+	if o.Finished.After(c.lastEnd) {
+		c.lastEnd = o.Finished
+	}
 }
 
 // Stats returns the counters.

@@ -52,6 +52,7 @@ func (s sender) tasks(n master.Figures) {
 	const help = "Tasks of this node that have not ended."
 	s.gauge("tasks", help, float64(n.Queued), labels{"state": string(tasks.StateQueued)})
 	s.gauge("tasks", help, float64(n.Running), labels{"state": string(tasks.StateRunning)})
+	s.gauge("slots_wanted", "Further slots in which waiting tasks of this node could start now.", float64(n.WantedSlots), nil)
 
 	endings := noEndings()
 	maps.Copy(endings, n.Ended)

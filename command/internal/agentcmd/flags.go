@@ -90,6 +90,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Choice(&o.logFormat, "log-format", "write the log as `text|json|journald`")
 	f.Text(&o.Metrics, "metrics", "serve metrics of this node at `ADDR:PORT`, path /metrics, in the format of Prometheus")
 	f.Duration(&o.drainTimeout, "drain-timeout", "when the agent stops, wait up to `DURATION` for running tasks")
+	f.Duration(&o.IdleExit, "idle-exit", "leave the pool and exit after `DURATION` without work, unless results on this host are still needed")
 	f.Duration(&o.Retain, "retain", "keep records of ended tasks on disk for `DURATION`")
 	f.Int(&o.RetainTasks, "retain-tasks", "keep records of at most `N` ended tasks")
 	f.Add((*cmdflag.SizeValue)(&o.RetainBytes), "retain-bytes", "keep at most `SIZE` of these records, with the files that the tasks made, such as 500MiB (default: a tenth of the free disk space, at most 10GiB)")

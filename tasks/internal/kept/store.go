@@ -140,6 +140,13 @@ func (s *Store) add(d *dir, period time.Duration) (added bool) {
 	return true
 }
 
+// Len returns the number of directories.
+func (s *Store) Len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.dirs)
+}
+
 // Enter returns the door to the directory of a task, or nil. The directory stays until the call of leave, or Close.
 func (s *Store) Enter(task tasks.ID) (door *process.Door, leave func()) {
 	s.mu.Lock()

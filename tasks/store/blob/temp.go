@@ -138,6 +138,19 @@ func (s *Store) HoldTemp(hashes map[string]bool) (release func()) {
 	return func() { s.unpin(held) }
 }
 
+// HoldsTemp reports whether a blob of KeepTemp is fresh, or held by HoldTemp.
+func (s *Store) HoldsTemp() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, e := range s.blobs {
+		if e.freshHolds > 0 || e.pins > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // unpin undoes one HoldTemp of each entry, unless that was removed with its holds.
 func (s *Store) unpin(held map[string]*entry) {
 	s.mu.Lock()

@@ -1,0 +1,137 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+// minIdleExtension is the least time for which a duty postpones the exit.
+const minIdleExtension = time.Second
+
+// watchIdleness starts the timer of Config.IdleExit.
+func (a *Agent) watchIdleness(context.Context) error {
+	if a.cfg.IdleExit > 0 {
+		a.wg.Go(a.leaveWhenIdle)
+	}
+	return nil
+}
+
+// leaveWhenIdle asks the parts of the agent only when the time is up, so tasks need not reset a timer.
+func (a *Agent) leaveWhenIdle() {
+	period := a.cfg.IdleExit
+	wait := period
+	logged := ""
+
+	for wake.Wait(a.ctx, time.After(wait)) {
+		use := a.currentUse()
+		wait = time.Until(use.lastWork.Add(period))
+
+		switch {
+		case wait > 0:
+		case use.duty == "":
+			if left := a.leaveIfIdle(use.lastWork); left {
+				return
+			}
+		default:
+			if use.duty != logged {
+				a.logger.Info("agent: idle exit postponed: " + use.duty)
+				logged = use.duty
+			}
+			wait = max(period, minIdleExtension)
+		}
+	}
+}
+
+// leaveIfIdle leaves the pool, unless the worker has accepted an offer at the last moment.
+func (a *Agent) leaveIfIdle(since time.Time) (left bool) {
+	if a.worker != nil {
+		if drained := a.worker.DrainIfIdle(since); !drained {
+			return false
+		}
+	}
+
+	a.logger.Info("agent: no work, leaving the pool", "idle", a.cfg.IdleExit)
+	ctx, cancel := context.WithTimeout(a.ctx, stopTimeout)
+	defer cancel()
+	a.Leave(ctx) // members that miss the announcement detect the failure
+	return true
+}
+
+// agentUse combines the duties of the parts of an agent.
+type agentUse struct {
+	duty     string // why the agent is still needed, for the log; empty: it is not
+	lastWork time.Time
+}
+
+func (u *agentUse) add(duty string, lastWork time.Time) {
+	u.duty = cmp.Or(u.duty, duty)
+	if lastWork.After(u.lastWork) {
+		u.lastWork = lastWork
+	}
+}
+
+func (a *Agent) currentUse() agentUse {
+	use := agentUse{lastWork: a.started}
+	if a.worker != nil {
+		use.add(a.worker.Duty())
+	}
+	use.add(a.master.Duty())
+	use.add(a.transfers.duty())
+
+	switch {
+	case !a.Ready():
+		use.duty = "the agent is not up"
+	case a.pool.Self().Traits.Has(membership.Keeper):
+		use.duty = "this host is a keeper"
+	case a.contents.Blobs.HoldsTemp():
+		use.duty = "files of -out-temp are new or in use"
+	}
+	return use
+}
+
+// openTransfers counts the downloads and sessions that an agent serves. They need no task of this agent.
+type openTransfers struct {
+	mu      sync.Mutex
+	open    int
+	lastEnd time.Time
+}
+
+func (t *openTransfers) begin() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.open++
+}
+
+func (t *openTransfers) end() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.open--
+	t.lastEnd = time.Now()
+}
+
+// counted returns a handler whose requests count as transfers.
+func (t *openTransfers) counted(h http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		t.begin()
+		defer t.end()
+		h.ServeHTTP(w, r)
+	}
+}
+
+func (t *openTransfers) duty() (duty string, lastEnd time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if t.open > 0 {
+		duty = "a download or a session is open"
+	}
+	return duty, t.lastEnd
+}

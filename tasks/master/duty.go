@@ -1,0 +1,41 @@
+package master
+
+import "time"
+
+// Duty returns why the master is still needed, or "", and when its last task has ended.
+func (m *Master) Duty() (duty string, lastEnd time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	switch {
+	case m.hasOpenJobsLocked():
+		duty = "jobs of this agent have not ended"
+	case m.retention.awaitsClient():
+		duty = "results of this agent's jobs were not fetched"
+	}
+	return duty, m.figures.lastEnd
+}
+
+func (m *Master) hasOpenJobsLocked() bool {
+	if m.figures.open() > 0 || m.roster.wantedSlots > 0 {
+		return true
+	}
+
+	for _, r := range m.runs { // a batch may wait for its next task
+		if !r.hasEndedLocked() {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitsClient reports whether results are protected for a client that has not got them.
+func (s *retention) awaitsClient() bool {
+	now := s.cfg.Clock.Now()
+	for _, e := range s.byID {
+		if e.protectedUntil > now {
+			return true
+		}
+	}
+	return false
+}

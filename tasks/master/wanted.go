@@ -1,0 +1,38 @@
+package master
+
+import (
+	"context"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+// wantedSlotsLocked returns Figures.WantedSlots. Its cost does not grow with the number of queued tasks.
+func (m *Master) wantedSlotsLocked() int64 {
+	n := m.sched.WantedSlots() + m.roster.wantedSlots
+	for _, b := range m.waitingBatchesLocked() {
+		n += schedule.LeastSlots(b.startableOnDiskLocked(), b.Options.Slots)
+	}
+	return n
+}
+
+// startableOnDiskLocked returns how many of the tasks that are only in the journal could start now.
+func (b *Batch) startableOnDiskLocked() int {
+	if b.pendingLocked() || b.onHoldLocked() || b.stored.aside {
+		return 0
+	}
+
+	inMemory := int(b.count-b.ended) - b.stored.waiting
+	places := max(0, b.atOnceLocked()-inMemory)
+	return min(places, b.stored.waiting)
+}
+
+// waitForChangeLocked releases the lock until the workers change. Meanwhile the slots of s count as wanted.
+func (ro *roster) waitForChangeLocked(ctx context.Context, s *tasks.Submission, atMost time.Duration) error {
+	slots := schedule.LeastSlots(max(1, s.Target.N), s.Options.Slots)
+	ro.wantedSlots += slots
+	defer func() { ro.wantedSlots -= slots }()
+
+	return ro.m.waitLocked(ctx, &ro.changed, atMost)
+}
