@@ -22,7 +22,7 @@ python=(docs/deploy docs/examples/{python,training} tasks/runner/interpreter tes
 
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
-  .ci/* test/compat/*.sh test/{clients,images,libraries,lint,pipe}.sh || status=1
+  .ci/* test/compat/*.sh test/{clients,images,libraries,lint,pipe,slurm}.sh docs/deploy/worker.sbatch || status=1
 
 flake8 agent/client/python "${python[@]}" || status=1
 mypy --strict --config-file agent/client/python/pyproject.toml --cache-dir /dev/null \
