@@ -14,6 +14,7 @@ type Record struct {
 	Exclude   []string
 	Gitignore bool
 	Links     string // the value of -links
+	Relative  bool   // the value of -relative
 
 	// Complete says that the record has all patterns. It is false for a job without a record, and if the patterns did not fit.
 	Complete bool
@@ -30,6 +31,7 @@ func ParseRecord(text string) Record {
 		Exclude:   values["exclude"],
 		Gitignore: values.Has("gitignore"),
 		Links:     values.Get("links"),
+		Relative:  values.Has("relative"),
 		Complete:  text != "" && err == nil && !values.Has("incomplete"),
 		dirs:      values["dir"],
 		placed:    values["placed"],
@@ -41,6 +43,9 @@ func (r Record) String() string {
 	values := url.Values{"exclude": r.Exclude, "links": {r.Links}, "dir": r.dirs, "placed": r.placed}
 	if r.Gitignore {
 		values.Set("gitignore", "1")
+	}
+	if r.Relative {
+		values.Set("relative", "1")
 	}
 	if !r.Complete {
 		values.Set("incomplete", "1")
@@ -62,6 +67,7 @@ func (f *Filter) Record(dirs []Dir) Record {
 		Exclude:   distinct(f.earlier.Exclude, f.exclude),
 		Gitignore: f.gitignore,
 		Links:     f.earlier.Links,
+		Relative:  f.earlier.Relative,
 		Complete:  f.earlier.Complete || len(f.exclude) > 0,
 	}
 

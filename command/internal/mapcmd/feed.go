@@ -209,7 +209,9 @@ func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) err
 	job.sent = transfer.SentFrom(m.o.Sent.At, p.Inputs)
 	job.sent.Sources = append(job.sent.Sources, m.o.Sent.Sources...)
 	m.o.RecordSent(t, job.sent)
-	return nil
+
+	// The directories follow the uploads, because p keeps pointers into t.Inputs.
+	return transfer.MarkOwnInputs(t, m.o.AddOutputDirs(t))
 }
 
 // firstResult rejects an input whose result would replace the result of an earlier input.

@@ -23,7 +23,8 @@ func (o *mapOptions) packShared(t *tasks.Task, p *transfer.Packer) error {
 	}
 	if o.Setup.Line != "" {
 		differs := func(j submit.JobInput) bool { return j.Pattern.HasReplacement() }
-		o.Setup.OwnInputs = len(o.each.files) > 0 || slices.ContainsFunc(o.JobInputs, differs)
+		hasOwnDirs := o.Relative && len(o.each.results)+len(o.each.temp) > 0
+		o.Setup.OwnInputs = len(o.each.files) > 0 || hasOwnDirs || slices.ContainsFunc(o.JobInputs, differs)
 		o.Setup.TaskEnv = ownEnv
 	}
 

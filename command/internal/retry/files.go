@@ -147,7 +147,7 @@ func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 	for _, f := range sent {
 		if !transfer.Includes(r.sent, f.Path) && (differsHere(&f) || transfer.WasDeleted(&f)) {
 			changed = append(changed, printable.Text(relativePath(f.Path)))
-			flags = append(flags, "-in "+printable.Text(inArgument(&f, j.job.Tasks)))
+			flags = append(flags, "-in "+printable.Text(r.inArgument(&f, j.job.Tasks)))
 		}
 	}
 	if len(changed) == 0 {
@@ -172,7 +172,7 @@ func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 
 // inArgument returns the value of -in that sends a file of a job again, under the name that it has in the job. A deleted
 // file needs its directory. list has tasks of the job.
-func inArgument(f *api.SentFile, list []api.TaskStatus) string {
+func (r *retrier) inArgument(f *api.SentFile, list []api.TaskStatus) string {
 	file := relativePath(f.Path)
 	name := f.Name
 	for transfer.WasDeleted(&api.SentFile{Path: file, InTree: f.InTree}) && name != "." {
@@ -180,11 +180,16 @@ func inArgument(f *api.SentFile, list []api.TaskStatus) string {
 		name = path.Dir(name)
 	}
 
+	defaultName := filepath.Base(file)
+	if r.o.Relative {
+		defaultName = filepath.ToSlash(file)
+	}
+
 	isInput := func(t api.TaskStatus) bool { return t.Input != "" && path.Clean(filepath.ToSlash(t.Input)) == name }
 	switch {
 	case filepath.ToSlash(file) == name && slices.ContainsFunc(list, isInput):
 		return "{}"
-	case filepath.Base(file) == name:
+	case defaultName == name:
 		return tasks.QuoteWord(file)
 	}
 	return tasks.QuoteWord(file + ":" + name)

@@ -41,7 +41,9 @@ func isNothingToRepeat(err error) bool { return cmdutil.HasCode(err, api.CodeBad
 // client for the request.
 func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPreview, request *api.RetryRequest) (*client.Client, error) {
 	record := omit.ParseRecord(preview.Packing)
-	r.o.PackLike(record)
+	if err := r.o.PackLike(record); err != nil {
+		return nil, err
+	}
 	r.sent = nil
 
 	if err := r.packShared(ctx, request); err != nil {

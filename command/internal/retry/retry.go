@@ -34,6 +34,7 @@ type retryOptions struct {
 
 func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	o.Defaults()
+	o.NamesFollow = true
 	f.Rest = &o.Operands
 	f.Others = map[string]string{"shell": "scagent retry ID -- sh -c LINE"}
 

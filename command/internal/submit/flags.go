@@ -60,6 +60,9 @@ type Options struct {
 	secretNames []string // of -secret-env
 	ownHome     bool
 
+	Relative    bool
+	NamesFollow bool // retry learns only from the job whether it is Relative
+
 	// How directories are packed.
 	links       string
 	Exclude     []string
@@ -83,7 +86,8 @@ type Options struct {
 
 	Local agentcmd.LocalOptions
 
-	inputNames map[listedName]bool // see addInputTo
+	inputNames  map[listedName]bool // see addInputTo
+	typedInputs []typedInput
 }
 
 // targetFlags are the flags of tasks.Target.
@@ -197,6 +201,7 @@ func (o *Options) ChooseFlags(f *cmdflag.Set) {
 // files of several tasks go.
 func (o *Options) WithFlags(f *cmdflag.Set, each string) {
 	f.Add(cmdflag.FuncValue(o.AddInput), "in", "put a file or directory into the work directory, `FILE|GLOB[:NAME]`; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
+	f.Bool(&o.Relative, "relative", "keep the relative path of each -in and -setup-in without a NAME, and make the directories above each -out on the worker")
 	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in: a name at any depth, or with a slash a path from the top, in which ** stands for any directories (repeatable)")
 	f.Bool(&o.gitignore, "gitignore", "leave out .git and the files that git ignores in the directories of -in; needs git on this host")
 	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of a directory of -in; copy sends the files that they point to")
@@ -383,7 +388,13 @@ func (o *Options) addInputTo(list *[]transfer.InputFile, s string) error {
 
 	if _, err := os.Lstat(in.Path); err != nil && tree.IsPattern(filepath.ToSlash(in.Path)) {
 		in.Pattern = filepath.ToSlash(in.Path)
-	} else {
+	}
+	if o.Relative && in.Name == "" {
+		if err := keepPath(&in); err != nil {
+			return err
+		}
+	}
+	if in.Pattern == "" {
 		in.Name = path.Clean(filepath.ToSlash(cmp.Or(in.Name, ownName(in.Path))))
 	}
 
@@ -394,7 +405,8 @@ func (o *Options) addInputTo(list *[]transfer.InputFile, s string) error {
 	}
 
 	listed := listedName{list, in.Name}
-	if in.Pattern == "" && o.inputNames[listed] {
+	mayRepeat := in.Pattern != "" || o.Relative || o.NamesFollow // Expand rejects different files with one name
+	if o.inputNames[listed] && !mayRepeat {
 		return fmt.Errorf("the name %q occurs twice; give one file another name with FILE:NAME", in.Name)
 	}
 
@@ -402,6 +414,7 @@ func (o *Options) addInputTo(list *[]transfer.InputFile, s string) error {
 		o.inputNames = map[listedName]bool{}
 	}
 	o.inputNames[listed] = true
+	o.typedInputs = append(o.typedInputs, typedInput{list, s})
 	*list = append(*list, in)
 	return nil
 }

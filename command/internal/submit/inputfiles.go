@@ -41,6 +41,10 @@ func (o *Options) Expand(all []transfer.InputFile, note func(string)) ([]transfe
 			}
 		}
 	}
+
+	if o.Relative {
+		list = o.withoutNested(list)
+	}
 	return list, nil
 }
 

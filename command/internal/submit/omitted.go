@@ -8,14 +8,16 @@ import (
 // filter returns the filter for -exclude and -gitignore.
 func (o *Options) filter() *omit.Filter {
 	if o.omit == nil {
-		o.omit = omit.New(o.Exclude, omit.Record{Gitignore: o.gitignore, Links: o.links, Complete: true})
+		o.omit = omit.New(o.Exclude, omit.Record{Gitignore: o.gitignore, Links: o.links, Relative: o.Relative, Complete: true})
 	}
 	return o.omit
 }
 
-// PackLike makes a retry pack its directories as those of the job were packed. Its own -exclude adds patterns.
-func (o *Options) PackLike(job omit.Record) {
+// PackLike makes a retry name and pack its files as the job did. Its own -exclude adds patterns.
+func (o *Options) PackLike(job omit.Record) error {
 	o.omit = omit.New(o.Exclude, job)
+	o.Relative = job.Relative
+	return o.rereadInputs()
 }
 
 // Packing returns the record of how a job is packed. shared has the files that all its tasks get.
@@ -25,7 +27,7 @@ func (o *Options) Packing(shared []transfer.InputFile) omit.Record {
 
 // packingText returns what submit and map store for a retry. It is empty without an option for files.
 func (o *Options) packingText() string {
-	if len(o.Flags.Given("in", "setup-in", "file", "exclude", "gitignore", "links")) == 0 {
+	if len(o.Flags.Given("in", "setup-in", "file", "exclude", "gitignore", "links", "relative")) == 0 {
 		return ""
 	}
 

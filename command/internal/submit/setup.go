@@ -95,6 +95,13 @@ func (o *Options) packFiles(t *tasks.Task, p *transfer.Packer) (err error) {
 	if len(code) > 0 && o.Setup.Line != "" { // an edit of the function must not need a new setup
 		o.Setup.OwnInputs = true
 	}
+
+	// The directories precede the files, because p keeps pointers into t.Inputs.
+	dirs := o.AddOutputDirs(t)
+	if len(dirs) > 0 && o.Setup.Line != "" { // another -out must not need a new setup
+		o.Setup.OwnInputs = true
+	}
+
 	if err := o.setSetup(t); err != nil {
 		return err
 	}
