@@ -58,6 +58,7 @@ install_tools() {
   command -v nft >/dev/null || missing+=(nftables)
   command -v curl >/dev/null || missing+=(curl)
   command -v jq >/dev/null || missing+=(jq)
+  command -v make >/dev/null || missing+=(make)
   command -v python3 >/dev/null || missing+=(python3)
   /usr/bin/python3 -c 'import cloudpickle' 2>/dev/null || missing+=(python3-cloudpickle)
   command -v setpriv >/dev/null || missing+=(util-linux)
