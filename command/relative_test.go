@@ -22,6 +22,9 @@ func TestRelativeKeepsPathsOfInputs(t *testing.T) {
 			u.wantSent("submit "+c.flags+" -relative ok", c.files, "")
 			u.wantSent("map "+c.flags+" -relative ok ::: 1", c.files, "")
 		}
+
+		u.wantSent("map -relative -in a -in {} ok ::: a/f", "a/d/g a/f", "")
+		u.wantSent("map -relative -in */f -in {} ok ::: a/f", "a/f b/f", "")
 	})
 }
 

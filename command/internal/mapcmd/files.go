@@ -410,6 +410,9 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 		return fmt.Errorf("-in: %w", err)
 	}
 
+	if o.Relative {
+		files = slices.DeleteFunc(files, o.IsShared)
+	}
 	if err := transfer.MarkOwnInputs(t, files); err != nil {
 		return fmt.Errorf("-in: %w", err)
 	}

@@ -71,6 +71,21 @@ func (o *Options) withoutNested(files []transfer.InputFile) []transfer.InputFile
 	})
 }
 
+// IsShared reports whether all tasks of map get a file anyway, under the same name.
+func (o *Options) IsShared(f transfer.InputFile) bool {
+	if _, err := os.Lstat(f.Path); err != nil {
+		return false
+	}
+
+	source := filepath.Clean(f.Path)
+	return slices.ContainsFunc(o.Inputs, func(in transfer.InputFile) bool {
+		if in.Name == f.Name {
+			return filepath.Clean(in.Path) == source
+		}
+		return o.sourceWithin(in, f.Name) == source
+	})
+}
+
 // sourceWithin returns the path here from which a directory of -in would send a name of the work directory. It returns
 // "" if the name is not below the directory, or is left out.
 func (o *Options) sourceWithin(dir transfer.InputFile, name string) string {
