@@ -18,11 +18,11 @@ trap 'rm -rf "$work"' EXIT
 cp test/lint/{eslint.config.mjs,tsconfig.json} "$work"
 cp -r --parents agent/client/node docs/examples/node tasks/runner/interpreter/*.cjs "$work"
 
-python=(docs/deploy docs/examples/{python,training} tasks/runner/interpreter test/*/*.py)
+python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/interpreter test/*/*.py)
 
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
-  .ci/* test/compat/*.sh test/{clients,images,libraries,lint,pipe,slurm}.sh docs/deploy/worker.sbatch || status=1
+  .ci/* test/compat/*.sh test/{clients,images,libraries,lint,snakemake,pipe,slurm}.sh docs/deploy/worker.sbatch || status=1
 
 flake8 agent/client/python "${python[@]}" || status=1
 mypy --strict --config-file agent/client/python/pyproject.toml --cache-dir /dev/null \
