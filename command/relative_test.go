@@ -71,3 +71,15 @@ func TestRetryInheritsRelative(t *testing.T) {
 		u.wantMessage("-in c/g:g")
 	})
 }
+
+func TestRetryRejectsRepeatedNameAsUsage(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		u.makeEmpty("a/f b/f")
+		id := u.failedJob(3, "submit -detach -on w1 -in a/f fail")
+
+		for _, command := range []string{"retry", "retry -wait"} {
+			u.run(2, "%s -in a/f -in b/f %s", command, id)
+			u.wantMessage(`the name "f" occurs twice`)
+		}
+	})
+}

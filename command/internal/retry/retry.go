@@ -116,8 +116,8 @@ func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 		}
 		return followRounds(ctx, e, cl, o, stop, rounds)
 	})
-	if err == nil {
-		return status, nil
+	if err == nil || errors.As(err, new(cmdutil.UsageError)) {
+		return status, err
 	}
 
 	if status := e.Fail(err); status == cmdutil.ExitPipe {

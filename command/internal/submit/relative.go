@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -34,16 +35,22 @@ type typedInput struct {
 	value string
 }
 
-// rereadInputs names the inputs again, after Relative has changed.
+// rereadInputs names the inputs, now that Relative is known. An error is a cmdutil.UsageError.
 func (o *Options) rereadInputs() error {
 	typed := o.typedInputs
 	o.typedInputs = nil
+	o.NamesFollow = false
+	o.inputNames = nil
 	o.Inputs = nil
 	o.Setup.Inputs = nil
 
 	for _, in := range typed {
-		if err := o.addInputTo(in.list, in.value); err != nil {
-			return fmt.Errorf("the job was submitted with -relative: %w", err)
+		err := o.addInputTo(in.list, in.value)
+		if err != nil && o.Relative {
+			err = fmt.Errorf("the job was submitted with -relative: %w", err)
+		}
+		if err != nil {
+			return cmdutil.UsageError{Err: err}
 		}
 	}
 	return nil
