@@ -143,6 +143,7 @@ func TestHintForMissingFiles(t *testing.T) {
 		{"no shell has expanded ~/c; to run a shell line, use: -shell 'cp ~/c ~/e'\n", "submit cp ~/c ~/e"},
 		{`no shell has expanded $HOME/c; to run a shell line, use: -shell 'cat $HOME/c '\''a.*b'\'''` + "\n", "submit cat $HOME/c a.*b"},
 		{"no shell has expanded {}/*.gz; to run a shell line, use: -shell 'ls {}/*.gz'\n", "map ls {}/*.gz ::: /var"},
+		{`-out reads a[1]/f as a pattern, so its directory was not made; for that exact name, use: -out 'a\[1]/f'` + "\n", "submit -relative -out a[1]/f touch a[1]/f"},
 		{"", "map ls ::: /var/*.gz"},
 		{"", "submit sed c s/x*/c/"},
 		{"", "submit cat c"},

@@ -51,6 +51,7 @@ func TestRelativeSendsDirectoriesOfOutputs(t *testing.T) {
 			{"submit -out o/x ok", ""},
 			{"submit -relative -out x -out o/p/x -out o/p/y -out q/*/x -out-always log/x ok", "log o/p q"},
 			{"submit -relative -in a -out-dir r -out a/d/x -out a/e/x ok", "a/d/f a/e"},
+			{`submit -relative -out o/a\[1]/f ok`, "o/a[1]"},
 			{"map -relative -out o/{}/x ok ::: 1", "o/1"},
 			{"map -relative -in b -in {} -out p/{/} -out log/x ok ::: a/d", "a/d/f b/f log p"},
 		} {
@@ -80,6 +81,43 @@ func TestRetryRejectsRepeatedNameAsUsage(t *testing.T) {
 		for _, command := range []string{"retry", "retry -wait"} {
 			u.run(2, "%s -in a/f -in b/f %s", command, id)
 			u.wantMessage(`the name "f" occurs twice`)
+		}
+	})
+}
+
+// link makes a symbolic link.
+func (u *retryUser) link(target, name string) {
+	u.t.Helper()
+	if err := os.Symlink(target, name); err != nil {
+		u.t.Fatal(err)
+	}
+}
+
+func TestOutputBelowOutsideLinkIsRejectedBeforeRun(t *testing.T) {
+	scratch := t.TempDir()
+	asRetryUser(t, func(u *retryUser) {
+		u.makeEmpty("a/f")
+		u.link(scratch, "results")
+		u.link("a", "inside")
+
+		for _, flags := range []string{"-out results/x", "-relative -out results/q/*", "-out-always results/x"} {
+			u.run(125, "submit %s ok", flags)
+			u.wantMessage("use -out-dir results ")
+		}
+		for _, flags := range []string{"-out-dir results -out x", "-out inside/x", "-out-dir a -out results/x"} {
+			u.run(0, "submit %s ok", flags)
+		}
+	})
+}
+
+func TestNamedLinkInSentDirectoryTravelsAsItsTarget(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		u.makeEmpty("a/f")
+		u.write("top", "1")
+		u.link("../top", "a/l")
+
+		for _, flags := range []string{"-relative -in a -in a/l", "-relative -in a/l:a/l -in a", "-in a -in a/l:a/l"} {
+			u.wantText(flags, u.run(0, "submit -on w1 %s ok", flags), "w1 a/f= a/l=1")
 		}
 	})
 }

@@ -23,6 +23,7 @@ import (
 // whose name only a shell would find. It reports only the first.
 type hinter struct {
 	Said  bool
+	o     *Options
 	tails map[int][]byte // the end of the standard error of tasks, by index
 }
 
@@ -73,6 +74,8 @@ func (h *hinter) Say(out *follow.Streams, e *api.StreamEvent, words, typed []str
 		isLocalFile := err == nil && (st.IsDir() || st.Mode().IsRegular())
 		isPattern := i < len(typed) && forShell.MatchString(typed[i])
 		switch {
+		case h.o.isOutputBelowBrackets(w):
+			out.Note("%s", howToEscape(w))
 		case isLocalFile && !isSent(w, sent):
 			out.Note("%s is a file here, and not on the worker; %s", printable.Text(tasks.Shorten(w, 200)), how(i))
 		case isPattern && (e.Result.Reason == tasks.NotFound || strings.Contains(string(tail), w)):
@@ -131,6 +134,19 @@ func quoteExceptExpansions(word string) string {
 	}
 	addLiteral(word[done:])
 	return quoted.String()
+}
+
+// isOutputBelowBrackets reports whether a word is an output whose directory -relative has read as a pattern.
+func (o *Options) isOutputBelowBrackets(word string) bool {
+	_, unmade := SplitPattern(word)
+	return o.Relative && slices.Contains(o.Outputs, word) && strings.Contains(path.Dir(unmade), "[")
+}
+
+// howToEscape returns a message about an output whose brackets are part of its name.
+func howToEscape(output string) string {
+	literal := tasks.QuoteWord(strings.ReplaceAll(output, "[", `\[`))
+	return fmt.Sprintf("-out reads %s as a pattern, so its directory was not made; for that exact name, use: -out %s",
+		printable.Text(output), printable.Text(literal))
 }
 
 // howToExpand returns a message about the pattern at a place in a command.

@@ -167,7 +167,7 @@ func (o *Options) Pack(t *tasks.Task, all []transfer.InputFile, p *transfer.Pack
 
 // packInto adds files and directories to a task or a setup.
 func (o *Options) packInto(into transfer.Files, all []transfer.InputFile, p *transfer.Packer) error {
-	return p.PackInputs(into, all, transfer.Selection{Filter: o.filter(), Skip: o.isScript})
+	return p.PackInputs(into, all, transfer.Selection{Filter: o.filter(), Skip: o.travelsApart(all)})
 }
 
 // isScript reports whether a file below a directory of -in is the file of -file, which the worker writes

@@ -70,7 +70,8 @@ func (o *Options) withoutNested(files []transfer.InputFile) []transfer.InputFile
 
 		for name := f.Name; name != "."; name = path.Dir(name) {
 			dir, isSent := byName[path.Dir(name)]
-			if isSent && o.sourceWithin(dir, f.Name) == filepath.Clean(f.Path) {
+			isWithin := isSent && o.sourceWithin(dir, f.Name) == filepath.Clean(f.Path)
+			if isWithin && !linksOutOf(dir, f) {
 				return true
 			}
 		}

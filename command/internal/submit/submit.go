@@ -36,6 +36,9 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	if err := o.checkOutputLinks(&req.Task.Task); err != nil {
+		return 0, err
+	}
 
 	tty.addTo(req)
 
@@ -128,7 +131,7 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 			Stop:   stop,
 			Packer: p,
 			Out:    follow.NewStreams(e),
-			Hint:   hinter{Said: e.Quiet, tails: map[int][]byte{}},
+			Hint:   hinter{Said: e.Quiet, o: o, tails: map[int][]byte{}},
 
 			isOldest: sync.OnceValue(func() bool { return isOldestAgent(ctx, c) }),
 		})
