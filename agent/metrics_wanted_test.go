@@ -40,7 +40,7 @@ func TestSlotsWantedCountTasksThatCouldStart(t *testing.T) {
 		"limit":     {many, tasks.Options{Pace: &tasks.Pace{Limit: 7}}, 7},
 		"later":     {many, tasks.Options{Start: &tasks.Start{At: time.Date(2000, 1, 2, 0, 0, 0, 0, time.UTC)}}, 0},
 		"all slots": {3, tasks.Options{Slots: tasks.AllSlots}, 3},
-		"no slot":   {3, tasks.Options{Slots: tasks.NoSlot}, 0},
+		"no slot":   {3, tasks.Options{Slots: tasks.NoSlot}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inPoolWithoutWorkers(t, func(t *testing.T, a *agent.Agent) {
@@ -62,15 +62,17 @@ func TestSlotsWantedCountTasksThatCouldStart(t *testing.T) {
 }
 
 func TestSlotsWantedCountASubmissionThatWaitsForTheFirstWorker(t *testing.T) {
-	inPoolWithoutWorkers(t, func(t *testing.T, a *agent.Agent) {
-		s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}, Target: tasks.Any(), Options: tasks.DefaultOptions()}
-		s.Options.Slots = 4
-		go a.Submit(t.Context(), s)
-		wantSlotsWanted(t, a, "", 4)
+	for slots, want := range map[int]int{4: 4, tasks.NoSlot: 1} {
+		inPoolWithoutWorkers(t, func(t *testing.T, a *agent.Agent) {
+			s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}, Target: tasks.Any(), Options: tasks.DefaultOptions()}
+			s.Options.Slots = slots
+			go a.Submit(t.Context(), s)
+			wantSlotsWanted(t, a, "", want)
 
-		time.Sleep(s.Options.WaitWorkers)
-		wantSlotsWanted(t, a, "", 0)
-	})
+			time.Sleep(s.Options.WaitWorkers)
+			wantSlotsWanted(t, a, "", 0)
+		})
+	}
 }
 
 func TestSlotsWantedOfKeepersLeaveOutRunningTasks(t *testing.T) {

@@ -31,6 +31,8 @@ func (b *Batch) startableOnDiskLocked() int {
 // waitForChangeLocked releases the lock until the workers change. Meanwhile the slots of s count as wanted.
 func (ro *roster) waitForChangeLocked(ctx context.Context, s *tasks.Submission, atMost time.Duration) error {
 	slots := schedule.LeastSlots(max(1, s.Target.N), s.Options.Slots)
+	slots = max(1, slots) // a task that takes no slot still needs a worker
+
 	ro.wantedSlots += slots
 	defer func() { ro.wantedSlots -= slots }()
 

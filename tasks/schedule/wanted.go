@@ -6,7 +6,7 @@ import "github.com/scagent/scagent/tasks"
 // because no further worker could run them.
 func (s *Scheduler) WantedSlots() (n int64) {
 	for _, c := range s.classes {
-		n += LeastSlots(c.queue.n, c.key.slots)
+		n += c.wantedSlots()
 	}
 
 	for _, w := range s.workers {
@@ -18,6 +18,15 @@ func (s *Scheduler) WantedSlots() (n int64) {
 				n += LeastSlots(1, t.Class.key.slots)
 			}
 		}
+	}
+	return n
+}
+
+// wantedSlots returns the slots for the queue of c. Tasks that take no slot still need one worker.
+func (c *Class) wantedSlots() int64 {
+	n := LeastSlots(c.queue.n, c.key.slots)
+	if c.queue.n > 0 && c.matching == 0 {
+		return max(1, n)
 	}
 	return n
 }
