@@ -94,7 +94,10 @@ type Agent struct {
 	parts metrics.Parts
 	bench bench.Runner
 
-	transfers openTransfers // for Config.IdleExit
+	// For Config.IdleExit.
+	transfers     openTransfers
+	metMember     atomic.Bool // another member has been present
+	gaveUpJoining atomic.Bool // see Err
 
 	opened chan struct{} // closed when Start opens nothing more
 	done   chan struct{} // closed by Leave

@@ -3,7 +3,9 @@ package agent
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,6 +16,19 @@ import (
 // minIdleExtension is the least time for which a duty postpones the exit.
 const minIdleExtension = time.Second
 
+// dutyChecks is how often in Config.IdleExit an agent with a duty checks whether that has ended.
+const dutyChecks = 10
+
+// Err returns an error if Config.IdleExit has ended an agent that had Config.Join and never found another member.
+// Otherwise it returns nil. Call it after Done is closed.
+func (a *Agent) Err() error {
+	if !a.gaveUpJoining.Load() {
+		return nil
+	}
+	return fmt.Errorf("the agent has not joined the pool at %s within -idle-exit %v; check the address, the firewall and the secret",
+		strings.Join(a.cfg.Join, ", "), a.cfg.IdleExit)
+}
+
 // watchIdleness starts the timer of Config.IdleExit.
 func (a *Agent) watchIdleness(context.Context) error {
 	if a.cfg.IdleExit > 0 {
@@ -22,28 +37,36 @@ func (a *Agent) watchIdleness(context.Context) error {
 	return nil
 }
 
-// leaveWhenIdle asks the parts of the agent only when the time is up, so tasks need not reset a timer.
+// leaveWhenIdle asks the parts of the agent when the time is up and while a duty lasts, so tasks need not reset a timer.
 func (a *Agent) leaveWhenIdle() {
 	period := a.cfg.IdleExit
 	wait := period
 	logged := ""
+	hadDuty := false
+	var dutyEnd time.Time
 
 	for wake.Wait(a.ctx, time.After(wait)) {
 		use := a.currentUse()
+
+		// Some duties record no end, so the first check without them stands for it.
+		if hadDuty && use.duty == "" {
+			dutyEnd = time.Now()
+		}
+		hadDuty = use.duty != ""
+		use.add("", dutyEnd)
 		wait = time.Until(use.lastWork.Add(period))
 
 		switch {
-		case wait > 0:
-		case use.duty == "":
-			if left := a.leaveIfIdle(use.lastWork); left {
-				return
-			}
-		default:
-			if use.duty != logged {
+		case use.duty != "":
+			if wait <= 0 && use.duty != logged {
 				a.logger.Info("agent: idle exit postponed: " + use.duty)
 				logged = use.duty
 			}
-			wait = max(period, minIdleExtension)
+			wait = max(period/dutyChecks, minIdleExtension)
+		case wait <= 0:
+			if left := a.leaveIfIdle(use.lastWork); left {
+				return
+			}
 		}
 	}
 }
@@ -56,7 +79,12 @@ func (a *Agent) leaveIfIdle(since time.Time) (left bool) {
 		}
 	}
 
-	a.logger.Info("agent: no work, leaving the pool", "idle", a.cfg.IdleExit)
+	if len(a.cfg.Join) > 0 && !a.metMember.Load() {
+		a.gaveUpJoining.Store(true)
+	} else {
+		a.logger.Info("agent: no work, leaving the pool", "idle", a.cfg.IdleExit)
+	}
+
 	ctx, cancel := context.WithTimeout(a.ctx, stopTimeout)
 	defer cancel()
 	a.Leave(ctx) // members that miss the announcement detect the failure

@@ -4,6 +4,7 @@ package agent_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scagent/scagent/agent"
@@ -37,7 +38,10 @@ func wantIdleExit(t *testing.T, a *agent.Agent, within time.Duration) {
 	t.Helper()
 	select {
 	case <-a.Done():
-	case <-time.After(within + 2*time.Second): // the announcement takes a moment
+		if err := a.Err(); err != nil {
+			t.Errorf("Err = %v, want nil", err)
+		}
+	case <-time.After(within + idleExitTime/10 + 2*time.Second): // for the next check of a duty, and the announcement
 		t.Fatalf("the agent has not left within %v", within)
 	}
 }
@@ -95,12 +99,13 @@ func TestIdleExitWaitsForOwnJobAndItsFetch(t *testing.T) {
 			Target:  tasks.On("n2"),
 			Options: tasks.Options{Start: &tasks.Start{At: time.Now().Add(time.Minute)}},
 		})
-		wantStay(t, p.Agent(1), 3*time.Minute)
+		wantStay(t, p.Agent(1), 3*time.Minute+idleExitTime/2)
 
 		if err := p.Agent(1).Jobs().DropFiles(t.Context(), job); err != nil {
 			t.Fatal(err)
 		}
-		wantIdleExit(t, p.Agent(1), idleExitTime)
+		wantStay(t, p.Agent(1), idleExitTime-time.Second)
+		wantIdleExit(t, p.Agent(1), time.Second)
 	}, idleExitOf(1))
 }
 
@@ -115,8 +120,22 @@ func TestIdleExitWaitsUntilTheResultIsDelivered(t *testing.T) {
 		wantStay(t, p.Agent(2), 3*idleExitTime)
 
 		p.Heal(2, 3)
+		wantStay(t, p.Agent(2), idleExitTime)
 		wantIdleExit(t, p.Agent(2), 5*time.Minute)
 	}, idleExitOf(2), agenttest.KeepState(t))
+}
+
+func TestIdleExitFailsOnlyIfAJoinNeverSucceeded(t *testing.T) {
+	for _, join := range [][]string{nil, {"10.0.0.9"}} {
+		synctest.Test(t, func(t *testing.T) {
+			a := agenttest.New(t, 1, idleExitOf(1), func(_ int, cfg *agent.Config) { cfg.Join = join }).Agent(1)
+			<-a.Done()
+
+			if err, want := a.Err(), join != nil; (err != nil) != want {
+				t.Errorf("with Join %q, Err = %v; want an error: %t", join, err, want)
+			}
+		})
+	}
 }
 
 func TestIdleExitSparesAKeeper(t *testing.T) {

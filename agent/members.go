@@ -69,6 +69,10 @@ func (a *Agent) Self() membership.Member {
 
 // onEvent delivers an event of the pool to the master, the bus, the event feed and the program.
 func (a *Agent) onEvent(e membership.Event) {
+	if !e.Member.Self && e.Member.Status.Present() {
+		a.metMember.Store(true)
+	}
+
 	m := &e.Member
 	_, listed := a.pool.Member(m.ID) // not after ForceLeave
 	switch {

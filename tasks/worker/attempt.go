@@ -79,6 +79,7 @@ func (w *Worker) forgetLocked(a *attempt) {
 	a.discardOutput()
 	w.unstoreLocked(a)
 	delete(w.attempts, a.key)
+	w.stats.lastEnd = time.Now()
 
 	if len(a.files) > 0 {
 		w.changed.Broadcast() // Drain may wait for them

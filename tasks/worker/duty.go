@@ -2,7 +2,7 @@ package worker
 
 import "time"
 
-// Duty returns why the worker is still needed, or "", and when its last attempt has ended.
+// Duty returns why the worker is still needed, or "", and when its last attempt has ended or was delivered.
 func (w *Worker) Duty() (duty string, lastEnd time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

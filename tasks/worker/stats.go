@@ -26,7 +26,7 @@ type counters struct {
 	ran         map[Ending]*histogram.Times
 	rejected    map[tasks.Code]uint64
 	outputBytes uint64
-	lastEnd     time.Time // of the last attempt
+	lastEnd     time.Time // of the last attempt, or of the wait for its delivery
 }
 
 // ended counts an attempt that has ended.

@@ -172,8 +172,10 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 
 	debug.FreeOSMemory() // else the memory for reading the journal stays allocated for minutes
 	p.agent = a
-	err = p.serve(signals)
-	return err == nil && a.StartsAgain(), err
+	if err := p.serve(signals); err != nil {
+		return false, err
+	}
+	return a.StartsAgain(), a.Err()
 }
 
 // isReload reports whether a signal asks to read the configuration again. All others stop the agent.
