@@ -24,7 +24,9 @@ if [ $$ != 1 ]; then
 fi
 
 work=$1
-export SLURM_CONF=$work/slurm.conf HOME=$work/home XDG_RUNTIME_DIR=$work/home TMPDIR=$work/tmp
+export SLURM_CONF=$work/slurm.conf HOME=$work/home XDG_RUNTIME_DIR=$work/home
+TMPDIR=$work/$(printf %0100d 0) # too long for a socket
+export TMPDIR
 install -d -o nobody "$HOME" "$TMPDIR"
 cd "$HOME"
 trap '[ $? = 0 ] || tail -n 20 "$work"/*.log "$HOME"/*.out' EXIT
@@ -111,6 +113,7 @@ work_off() {
   await test -e "$marks/node-$second"
   expect "slots and memory with --mem" "$(offer_of "$first")" "1 $((300 << 20))"
   expect "slots and memory with --mem-per-cpu" "$(offer_of "$second")" "1 $((200 << 20))"
+  expect "each agent has its own token" "$(find "$TMPDIR" -maxdepth 2 -name token | wc -l)" 2
 
   scancel "${@:2}" "$first"
   await has_state "$first" "$1"
@@ -131,3 +134,8 @@ work_off CANCELLED
 
 echo "Slurm signals only the script, as before the time limit"
 work_off COMPLETED --batch --signal TERM
+
+echo "No member answers"
+lonely=$(as_user sbatch --parsable "$work/worker.sbatch" 127.0.0.1:1 token -bind 127.0.0.1:0 -idle-exit 1s)
+await has_state "$lonely" FAILED
+expect "the allocation fails with one line" "$(grep -c 'has not joined' "slurm-$lonely.out")" 1

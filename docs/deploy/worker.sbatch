@@ -17,11 +17,18 @@ fi
 
 # The state and the socket belong on this node. The inherited directories are shared, or exist only on the login node.
 dir=$(mktemp -d -t scagent.XXXXXX) || exit
-trap 'chmod -R u+rwX "$dir"; rm -rf "$dir"' EXIT
-export XDG_RUNTIME_DIR=$dir
+sockets=
+trap 'chmod -R u+rwX "$dir"; rm -rf "$dir" "$sockets"' EXIT
+
+# TMPDIR may be too long for the path of a socket.
+sockets=$(mktemp -d /tmp/scagent.XXXXXX) || exit
+export XDG_RUNTIME_DIR=$sockets
+
+# The agent rewrites its token when the secret is rotated, so it needs a copy of its own.
+cp -- "$2" "$dir/token" || exit
 
 scagent agent -role worker -name "$SLURMD_NODENAME-$SLURM_JOB_ID" -state-dir "$dir/state" \
-  -join "$1" -secret-file "$2" -no-multicast -idle-exit 5m -drain-timeout 0s "${@:3}" &
+  -join "$1" -secret-file "$dir/token" -no-multicast -idle-exit 5m -drain-timeout 0s "${@:3}" &
 agent=$!
 
 # Slurm signals either this script or all its processes, and a second SIGTERM would end the agent before its tasks
