@@ -6,6 +6,7 @@ cluster-sync: >-
   --basedir={self.rule.basedir:q}
   --script={self.rule.script:q}
   --benchmark={self.benchmark:q}
+  --params={params!a:.60000q}
 jobs: 32
 # Snakemake's default of 1000 MB would become the limit of each task.
 default-resources:

@@ -15,6 +15,8 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from guard import PLACEHOLDER, digest
+
 Job = dict[str, Any]
 
 # These directories of the usual layouts travel with each job.
@@ -23,7 +25,7 @@ SOURCE_DIRS = ["workflow", "config", "scripts", "schemas"]
 # These options of Snakemake describe the submitting host.
 HOST_OPTIONS = {
     "--wait-for-files", "--wait-for-files-file", "--scheduler-solver-path",
-    "--conda-base-path", "--directory", "--cores",
+    "--conda-base-path", "--directory", "--cores", "--set-threads",
 }
 PATH_OPTIONS = {"--snakefile", "--configfiles"}
 
@@ -41,6 +43,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--basedir")
     parser.add_argument("--script", type=optional)
     parser.add_argument("--benchmark", type=optional)
+    parser.add_argument("--params")
     parser.add_argument("jobscript", type=Path)
     return parser.parse_args()
 
@@ -100,7 +103,7 @@ def add_placeholders(stage: Path, omitted: set[Path]) -> None:
         dirs[:] = [d.name for d in visible(parent, dirs) if not is_loop(d)]
         (stage / parent).mkdir(exist_ok=True)
         for path in visible(parent, files):
-            (stage / path).symlink_to(".not-an-input/file")
+            (stage / path).symlink_to(PLACEHOLDER)
 
 
 def resource_options(job: Job) -> list[str]:
@@ -122,6 +125,7 @@ def resource_options(job: Job) -> list[str]:
 
 def worker_command(job: Job, words: list[str]) -> list[str]:
     command = ["snakemake", f"--cores={job['threads']}",
+               f"--set-threads={job['rule']}={max(job['threads'], 1)}",
                f"--log-handler-script={GUARD}"]
 
     option = ""
@@ -143,6 +147,12 @@ def named_inputs(options: list[str]) -> set[Path]:
     return {Path(name) for p in patterns for name in glob.glob(p)}
 
 
+def failed_files(outputs: list[Path]) -> set[Path]:
+    """Returns the incomplete outputs that scagent saved."""
+    paths = {Path(f"{path}.failed") for path in outputs}
+    return {path for path in paths if path.is_file()}
+
+
 def main() -> int:
     args = parse_arguments()
     if not shutil.which("scagent"):
@@ -160,7 +170,11 @@ def main() -> int:
     submit += [f"-out={glob.escape(str(path))}" for path in outputs]
     submit += [f"-out-always={glob.escape(str(path))}" for path in logs]
     submit += [f"-secret-env={name}" for name in envvars]
-    submit += [f"-env=SNAKEMAKE_INPUT_COUNT={len(job['input'])}", *further]
+    submit += [f"-env=SNAKEMAKE_INPUTS_DIGEST={digest(repr(job['input']))}"]
+    submit += [f"-env=SNAKEMAKE_PARAMS_DIGEST={digest(args.params)}", *further]
+
+    # A file with this suffix that exists already may be the user's own.
+    earlier = failed_files(outputs)
 
     with tempfile.TemporaryDirectory() as stage:
         shutil.copy(Path(__file__).with_name("guard.py"), Path(stage, GUARD))
@@ -172,7 +186,12 @@ def main() -> int:
         with subprocess.Popen(submit) as process:
             # ^C also reaches scagent, which stops the task and then ends.
             signal.signal(signal.SIGINT, signal.SIG_IGN)
-            return process.wait()
+            status = process.wait()
+
+    if status != 0 and "--keep-incomplete" not in words:
+        for path in failed_files(outputs).difference(earlier, logs):
+            path.unlink()
+    return status
 
 
 if __name__ == "__main__":
