@@ -457,6 +457,8 @@ func TestLargeFetchFailsOnAFullDisk(t *testing.T) {
 	}
 	if err := fetch(t.Context(), to, bulkClient(), url+sum(b), sum(b), int64(len(b))); !errors.Is(err, ErrFull) {
 		t.Errorf("Fetch = %v, want ErrFull", err)
+	} else if !strings.HasPrefix(err.Error(), ErrFull.Error()) {
+		t.Errorf("Fetch = %v, want the full disk first", err)
 	}
 	if n, left := gets.Load(), files(t, to); n != 1 || left != 0 {
 		t.Errorf("%d requests and %d files, want one and none", n, left)

@@ -224,6 +224,8 @@ func (d *download) retry(ctx context.Context, request func() error) error {
 			return nil
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case errors.Is(err, ErrFull): // the sender is not the cause, and its URL would fill a short message
+			return err
 		case final(err):
 			return fmt.Errorf("fetch blob from %s: %w", d.from, err)
 		case d.size > before || errors.Is(err, errRoomMade):
