@@ -28,6 +28,8 @@ type blockReader struct {
 	head    []byte       // the line of -header
 	block   []byte       // the present block; the next read overwrites it
 	pending bytes.Buffer // bytes that were read, and are in no block yet
+
+	logged []blockSpan // the blocks of the joblog, sorted by number
 }
 
 // inputs yields an input for each block, whose text names its lines; an error is the last.
@@ -42,7 +44,12 @@ func (r *blockReader) inputs(yield func(replacement.Input, error) bool) {
 		}
 
 		last := line + int64(bytes.Count(bytes.TrimSuffix(r.block, newline), newline))
-		in := replacement.Input{Text: fmt.Sprintf("lines %d-%d", line, last), Seq: seq, Index: uint32(seq - 1)}
+		if err := r.checkLogged(blockSpan{seq, line, last}); err != nil {
+			yield(replacement.Input{}, err)
+			return
+		}
+
+		in := replacement.Input{Text: fmt.Sprintf(blockName, line, last), Seq: seq, Index: uint32(seq - 1)}
 		if !yield(in, nil) {
 			return
 		}

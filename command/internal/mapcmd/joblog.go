@@ -29,6 +29,8 @@ type joblog struct {
 	out  *bufio.Writer
 	done *doneJobs
 	note func(string) // prints a message about the file
+
+	blocks *blockReader // nil without -pipe
 }
 
 // openJoblog opens the file of -joblog. Without -resume the file is emptied, except with -dry-run, which
@@ -56,7 +58,7 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 		return nil, fmt.Errorf("-joblog: %w", err)
 	}
 
-	l := &joblog{file: f, out: bufio.NewWriterSize(f, 64<<10), done: newDoneJobs(t, !o.resumeFailed)}
+	l := &joblog{file: f, out: bufio.NewWriterSize(f, 64<<10), done: newDoneJobs(t, !o.resumeFailed), blocks: o.table.blocks}
 	if o.DryRun {
 		l.out.Reset(io.Discard)
 	}
@@ -149,6 +151,9 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 				return 0, fmt.Errorf("line %d %w", n, bad)
 			default:
 				l.done.add(seq, ok, command)
+				if l.blocks != nil {
+					l.blocks.addLogged(seq, command)
+				}
 			}
 		}
 

@@ -18,10 +18,16 @@ func newMapPrinter(o *mapOptions, s *follow.Streams) follow.Printer {
 		return follow.NewJSONPrinter(s, true)
 	case o.lines:
 		return follow.NewRepeatFilter(follow.NewLinePrinter(s, false, false), s, "without -lb, map prints only the attempt that counts")
-	case o.JSON:
-		return follow.NewWholePrinter(follow.NewJSONPrinter(s, false), o.keep)
 	}
-	return follow.NewWholePrinter(follow.NewRawPrinter(s), o.keep)
+	return follow.NewWholePrinter(newTaskPrinter(o, s), o.keep)
+}
+
+// newTaskPrinter returns the printer for tasks that have ended.
+func newTaskPrinter(o *mapOptions, s *follow.Streams) follow.Printer {
+	if o.JSON {
+		return follow.NewJSONPrinter(s, false)
+	}
+	return follow.NewRawPrinter(s)
 }
 
 // barEvery is how often the bar is drawn.

@@ -36,6 +36,7 @@ type mapper struct {
 	log      *joblog
 	labels   *label.Workers
 	printer  follow.Printer
+	prefix   *prefixPrinter // inside printer; nil unless printsPrefix
 	bar      *follow.Bar
 	files    transfer.ResultWriter
 
@@ -91,7 +92,6 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		o:        o,
 		template: template,
 		labels:   label.NewWorkers(&api.Submitted{}),
-		printer:  newMapPrinter(o, s.Out),
 		bar:      newBar(s.Env, o),
 		files: transfer.ResultWriter{
 			FileWriter: transfer.FileWriter{Client: s.Client, Dir: o.OutDir, Outputs: o.Outputs},
@@ -102,6 +102,7 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		seed:     maphash.MakeSeed(),
 	}
 
+	m.setPrinter()
 	m.progress.L = &m.mu
 	m.summary.SetImage(o.ImageName())
 	o.table.note = m.noteAtOnce
@@ -173,6 +174,13 @@ func (m *mapper) flush() error {
 
 	if m.Out.Out.Buffered()+m.Out.Err.Buffered() > 0 {
 		m.bar.Clear()
+	}
+
+	// -resume must not skip a block whose output could not be written.
+	if m.prefix != nil {
+		if err := m.Out.Flush(); err != nil {
+			return err
+		}
 	}
 
 	// The output is written also if the joblog cannot be.
@@ -275,6 +283,9 @@ func (m *mapper) rejected(job *openJob, err error) {
 		if job != nil && !errors.Is(err, tasks.ErrNoMatch) {
 			err = fmt.Errorf("input %d, %q: %w", job.Seq, tasks.Shorten(job.Text, 80), err)
 		}
+		if m.o.pipe.on && errors.Is(err, tasks.ErrNoMatch) {
+			err = fmt.Errorf("%w; -wait-workers sets how long a block waits for a worker", err)
+		}
 		m.refused = err
 	}
 	m.stopFeeding()
@@ -289,6 +300,16 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 		m.mu.Unlock() // large files take long, and feed goes on meanwhile
 		notes, err = transfer.WriteResults(ctx, m.Client, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
 		m.mu.Lock()
+	}
+
+	isFinished := err == nil && !outcome.Cancelled(t) // -resume must not skip an input whose files were not written
+	switch {
+	case isFinished && m.prefix != nil:
+		m.prefix.finished[job.order] = func() { m.logResult(job, e) }
+	case isFinished:
+		m.logResult(job, e)
+	case m.prefix != nil:
+		m.stopFeeding() // no later block would be printed
 	}
 
 	m.print(label, job, e)
@@ -315,20 +336,25 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 		m.Out.Note("input %d: %s", job.Seq, n)
 	}
 
-	if m.o.joblog != "" && err == nil { // -resume would skip an input whose files were not written
-		if m.o.keepsOutput() {
-			for _, o := range top.KeptOutput(e) {
-				job.received += o.CutBytes + int64(len(o.DataBase64))
-			}
-		}
-		m.log.add(&job.Input, m.template.line(&job.Input), t, job.received)
-	}
-
 	m.tally.Add(t)
 	if outcome.ExitStatus(t) != cmdutil.ExitOK {
 		worker := render.If(t.Worker != "", label) // without a worker, the label is the number of the task
 		m.summary.AddTask(outcome.FailedInput(&job.Input), worker, outcome.CauseOf(t), t)
 	}
+}
+
+// logResult adds a task to the joblog.
+func (m *mapper) logResult(job *openJob, e *api.StreamEvent) {
+	if m.o.joblog == "" {
+		return
+	}
+
+	if m.o.keepsOutput() {
+		for _, o := range top.KeptOutput(e) {
+			job.received += o.CutBytes + int64(len(o.DataBase64))
+		}
+	}
+	m.log.add(&job.Input, m.template.line(&job.Input), e.Result, job.received)
 }
 
 // close prints the last messages, and returns the exit status or an error of scagent's own. broken is
@@ -355,6 +381,8 @@ func (m *mapper) close(broken error) (int, error) {
 	if wasStopped || broken != nil {
 		m.Out.Note("%s", m.stopped(broken == nil))
 	}
+
+	m.noteDropped()
 
 	halt := m.haltMessage()
 	halted := halt != ""

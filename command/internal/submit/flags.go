@@ -194,7 +194,7 @@ func (o *Options) ChooseFlags(f *cmdflag.Set) {
 	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true, or has a larger value")
 	f.Words(&o.Target.Except, "except", "not on the workers `NAME,…` (repeatable)")
 	f.Bool(&o.Target.Force, "force", "with -on, also use workers that were set unavailable")
-	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` for the first worker that matches")
+	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` while no worker matches a new task")
 }
 
 // WithFlags defines the flags for a task's files, variables and directory. each says where the

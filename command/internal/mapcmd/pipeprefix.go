@@ -1,0 +1,54 @@
+package mapcmd
+
+import (
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/follow"
+)
+
+// printsPrefix reports whether the output must have no gap. A run that halts on success wants only some of its blocks.
+func (o *mapOptions) printsPrefix() bool {
+	return o.pipe.on && o.keep && o.Halt.What != "success"
+}
+
+// prefixPrinter receives ended blocks in order, and prints and logs them up to the first gap. A gap is a block that -resume
+// would run again. So the output of -resume continues the output of this run.
+type prefixPrinter struct {
+	follow.Printer
+	next     int            // the order of the block that continues the output
+	finished map[int]func() // by order: blocks that wait for their turn; the function adds one to the joblog
+}
+
+func (p *prefixPrinter) Event(label string, e *api.StreamEvent) {
+	log, isFinished := p.finished[e.Index]
+	if !isFinished || e.Index != p.next {
+		if e.Type == api.StreamOutput && e.Stream == "stderr" { // it may say why the run stopped
+			p.Printer.Event(label, e)
+		}
+		return
+	}
+
+	p.Printer.Event(label, e)
+	if e.Type == api.StreamResult {
+		log()
+		delete(p.finished, p.next)
+		p.next++
+	}
+}
+
+// setPrinter sets the printer for the options of map.
+func (m *mapper) setPrinter() {
+	if !m.o.printsPrefix() {
+		m.printer = newMapPrinter(m.o, m.Out)
+		return
+	}
+
+	m.prefix = &prefixPrinter{Printer: newTaskPrinter(m.o, m.Out), finished: map[int]func(){}}
+	m.printer = follow.NewWholePrinter(m.prefix, true)
+}
+
+// noteDropped prints how many blocks ended after a gap.
+func (m *mapper) noteDropped() {
+	if m.prefix != nil && len(m.prefix.finished) > 0 {
+		m.Out.Note("the output ends before the first unfinished block; later blocks that ended and must run again: %d", len(m.prefix.finished))
+	}
+}
