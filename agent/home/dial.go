@@ -45,7 +45,7 @@ func (d *Dialer) Dial(ctx context.Context) (net.Conn, error) {
 		return c, nil
 	}
 
-	for _, other := range d.env.agents() {
+	for other := range d.env.agents() {
 		moved := other.Up && other.ID == agent.ID
 		eligible := moved || !connected // Find may have read the announcement of a dead agent
 		if !eligible || other.Socket == agent.Socket {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -73,7 +74,7 @@ func (e *Env) Find() (*Agent, error) {
 
 	var others []Agent
 	var denied *NoAccessError
-	for _, a := range e.agents() {
+	for a := range e.agents() {
 		if eligible := e.mayBeInNetNS(a, ns); !eligible {
 			others = append(others, a)
 			continue
@@ -101,7 +102,7 @@ func (e *Env) Find() (*Agent, error) {
 }
 
 // Running returns the agents of this user and of root on this host.
-func Running() []Agent { return OSEnv().agents() }
+func Running() []Agent { return slices.Collect(OSEnv().agents()) }
 
 // FindHTTP returns the agent that serves its API over TCP at one of the URLs, of which earlier
 // ones take precedence. It considers only agents of this user and of root, in this network
@@ -116,7 +117,7 @@ func (e *Env) FindHTTP(urls ...string) (*Agent, error) {
 		return nil, err
 	}
 
-	all := e.agents()
+	all := slices.Collect(e.agents())
 	for _, u := range urls {
 		i := slices.IndexFunc(all, func(a Agent) bool { return a.Up && a.NetNS == ns && a.HTTP == u })
 		if i >= 0 {
@@ -134,23 +135,41 @@ func (e *Env) users() []int {
 	return []int{e.UID}
 }
 
-// agents returns the running agents of these users. For each user, the lowest number is first.
-func (e *Env) agents() (all []Agent) {
-	for _, uid := range e.users() {
-		var found []Agent
-		for _, dir := range e.searchedDirs(uid) {
-			found = append(found, agentsIn(dir, uid, e.systemDir())...)
+// agents yields the running agents of these users. For each user, the lowest number is first. It opens the files of
+// an agent only when the caller gets that far, because the lock files of all earlier agents remain.
+func (e *Env) agents() iter.Seq[Agent] {
+	return func(yield func(Agent) bool) {
+		for _, uid := range e.users() {
+			for _, c := range e.candidates(uid) {
+				a, isRunning := c.read(uid)
+				if isRunning && !yield(a) {
+					return
+				}
+			}
 		}
-		slices.SortStableFunc(found, func(a, b Agent) int { return cmp.Compare(a.N, b.N) })
-		all = append(all, found...)
 	}
+}
+
+// candidate is the lock file of an agent that may have ended.
+type candidate struct {
+	n    int
+	dir  string
+	stem string // the name of the agent's files, without a suffix
+}
+
+// candidates returns the candidates of a user, the lowest number first.
+func (e *Env) candidates(uid int) (all []candidate) {
+	for _, dir := range e.searchedDirs(uid) {
+		all = append(all, candidatesIn(dir, uid, e.systemDir())...)
+	}
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.n, b.n) })
 	return all
 }
 
-// agentsIn returns the running agents of a directory. It ignores a directory that others can write
+// candidatesIn returns the candidates of a directory. It ignores a directory that others can write
 // to: no agent uses one, and anyone could have made the socket. The system's directory may belong
 // to any user, because only root can give it away.
-func agentsIn(dir string, uid int, system string) []Agent {
+func candidatesIn(dir string, uid int, system string) (found []candidate) {
 	err := checkDir(dir, uid)
 	if err != nil && dir == system {
 		err = checkDir(dir, anyUser)
@@ -160,23 +179,27 @@ func agentsIn(dir string, uid int, system string) []Agent {
 	}
 
 	entries, _ := os.ReadDir(dir) // a directory that cannot be read has no agents for this user
-	var live []Agent
 	for _, e := range entries {
-		number, ok := strings.CutSuffix(e.Name(), ".lock")
-		n, err := strconv.Atoi(number)
-		if !ok || err != nil || !isAgentNumber(n) {
+		stem, isLock := strings.CutSuffix(e.Name(), ".lock")
+		if !isLock {
 			continue
 		}
-
-		a := Agent{N: n, UID: uid, Socket: filepath.Join(dir, number+".sock")}
-		a.Up = ReadJSON(filepath.Join(dir, number+".json"), &a.Announcement)
-		held, err := locked(filepath.Join(dir, e.Name()))
-		if errors.Is(err, fs.ErrPermission) { // another user's
-			held = a.Up && running(a.Pid)
-		}
-		if held {
-			live = append(live, a)
+		if n, err := strconv.Atoi(stem); err == nil && isAgentNumber(n) {
+			found = append(found, candidate{n: n, dir: dir, stem: stem})
 		}
 	}
-	return live
+	return found
+}
+
+// read returns the agent that the files of c describe.
+func (c candidate) read(uid int) (a Agent, isRunning bool) {
+	path := filepath.Join(c.dir, c.stem)
+	a = Agent{N: c.n, UID: uid, Socket: path + ".sock"}
+	a.Up = ReadJSON(path+".json", &a.Announcement)
+
+	held, err := locked(path + ".lock")
+	if errors.Is(err, fs.ErrPermission) { // another user's
+		held = a.Up && running(a.Pid)
+	}
+	return a, held
 }

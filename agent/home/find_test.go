@@ -229,3 +229,25 @@ func TestFindWithoutRuntimeVariable(t *testing.T) {
 		t.Errorf("Find = %+v, %v; want the agent of the session", a, err)
 	}
 }
+
+func TestFindDoesNotReadLaterAgents(t *testing.T) {
+	const later = 30
+	e := in(testEnv(t), 1)
+	find := func() {
+		if got, err := e.Find(); err != nil || got.N != 1 {
+			t.Fatalf("Find = %+v, %v; want agent 1", got, err)
+		}
+	}
+
+	up(t, e)
+	alone := testing.AllocsPerRun(10, find)
+	for range later {
+		up(t, e)
+	}
+
+	each := (testing.AllocsPerRun(10, find) - alone) / later
+	t.Logf("%.1f allocations for each later agent", each)
+	if each > 10 {
+		t.Error("want at most 10, for the names of its files")
+	}
+}
