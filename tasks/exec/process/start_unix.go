@@ -30,7 +30,7 @@ func (s *Spec) startFromPath(start func(path string) error) error {
 	for dir := range strings.SplitSeq(path, ":") {
 		file := cmp.Or(dir, ".") + "/" + name
 		at := absolute(s.Dir, file)
-		if st, err := os.Stat(at); err != nil || st.IsDir() {
+		if found := fileExists(at); !found {
 			continue
 		}
 		if unix.Access(at, unix.X_OK) != nil {
@@ -56,6 +56,13 @@ func (s *Spec) startFromPath(start func(path string) error) error {
 		Cause: noProgram(name),
 	}
 	return cmp.Or(denied, notExecutable, notFound)
+}
+
+// fileExists reports whether path exists and is not a directory. Unlike os.Stat, it allocates no result and no error.
+func fileExists(path string) bool {
+	var info unix.Stat_t
+	err := uninterrupted(func() error { return unix.Stat(path, &info) })
+	return err == nil && info.Mode&unix.S_IFMT != unix.S_IFDIR
 }
 
 // absolute returns the absolute form of a path that is relative to dir.
