@@ -72,6 +72,9 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 	logger, filter := newAgentLogger(output, o)
 
 	agent.TuneHeap()
+	stopReleasing := cmdutil.Background(context.Background(), releaseMemoryAtRest)
+	defer stopReleasing()
+
 	p := &agentProcess{
 		env:         e,
 		logger:      logger,
