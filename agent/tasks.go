@@ -194,32 +194,40 @@ func (q *queue) APIBatch(target tasks.Target, options tasks.Options, limit int) 
 
 // Call runs a task on one worker that the target allows and returns its result, which is
 // not kept. If ctx ends, the task is cancelled.
-func (q *queue) Call(ctx context.Context, t tasks.Task, target tasks.Target) (tasks.Result, error) {
-	return q.CallWith(ctx, t, target, tasks.DefaultOptions())
+func (q *queue) Call(ctx context.Context, t tasks.Task, target tasks.Target) (res tasks.Result, err error) {
+	o := tasks.DefaultOptions()
+	err = q.call(ctx, &t, &target, &o, &res)
+	return res, err
 }
 
 // CallWith is Call with options; start from tasks.DefaultOptions.
-func (q *queue) CallWith(ctx context.Context, t tasks.Task, target tasks.Target, o tasks.Options) (tasks.Result, error) {
+func (q *queue) CallWith(ctx context.Context, t tasks.Task, target tasks.Target, o tasks.Options) (res tasks.Result, err error) {
+	err = q.call(ctx, &t, &target, &o, &res)
+	return res, err
+}
+
+// call is CallWith with pointers, because each copy of these large values enlarges the stack of a waiting caller.
+func (q *queue) call(ctx context.Context, t *tasks.Task, target *tasks.Target, o *tasks.Options, res *tasks.Result) error {
 	s := submissions.Get().(*tasks.Submission)
 	defer func() {
 		*s = tasks.Submission{} // the master keeps no reference to it after the call
 		submissions.Put(s)
 	}()
 
-	s.Task = t
-	s.Target = target
-	s.Options = o
+	s.Task = *t
+	s.Target = *target
+	s.Options = *o
 	done, err := q.prepare(ctx, s)
-	if err != nil && ctx.Err() != nil {
-		return q.master.Call(ctx, s) // returns the cause of ctx without sending
+	switch {
+	case err == nil:
+		defer done()
+		defer q.figures.prepare(ctx, &s.Target)()
+	case ctx.Err() == nil: // otherwise the master returns the cause of ctx without sending
+		return err
 	}
-	if err != nil {
-		return tasks.Result{}, err
-	}
-	defer done()
-	defer q.figures.prepare(ctx, &s.Target)()
 
-	return q.master.Call(ctx, s)
+	*res, err = q.master.Call(ctx, s)
+	return err
 }
 
 // submissions reuses the memory of calls, of which a program can make 100,000 a second.

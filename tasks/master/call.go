@@ -12,11 +12,20 @@ import (
 
 // Call submits an ephemeral task for one worker and waits for its result. If ctx ends first, it
 // cancels the task and returns a *tasks.RunError with the cause.
-func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, error) {
+func (m *Master) Call(ctx context.Context, s *tasks.Submission) (res tasks.Result, err error) {
+	r, err := m.call(ctx, s)
+	if err == nil {
+		res = *r
+	}
+	return res, err
+}
+
+// call is Call without copies of the result, which would enlarge the stack of each waiting caller.
+func (m *Master) call(ctx context.Context, s *tasks.Submission) (*tasks.Result, error) {
 	s.Options.Ephemeral = true
 	s.Task.Awaited = true
 	if ctx.Err() != nil && m.ctx.Err() == nil {
-		return tasks.Result{}, &tasks.RunError{Code: tasks.NeverReached, Text: "it was not sent", Cause: contextError(ctx)}
+		return nil, &tasks.RunError{Code: tasks.NeverReached, Text: "it was not sent", Cause: contextError(ctx)}
 	}
 	s.Deadline, _ = ctx.Deadline()
 
@@ -29,9 +38,9 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, e
 	})
 	switch {
 	case err != nil && ctx.Err() != nil && !errors.Is(err, ErrClosed):
-		return tasks.Result{}, &tasks.RunError{Code: tasks.NeverReached, Text: "no worker was found in time", Cause: contextError(ctx)}
+		return nil, &tasks.RunError{Code: tasks.NeverReached, Text: "no worker was found in time", Cause: contextError(ctx)}
 	case err != nil:
-		return tasks.Result{}, err
+		return nil, err
 	}
 
 	c := call{run: r, matchedAt: time.Now()}
@@ -46,9 +55,9 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, e
 
 			rs, err := r.next(ctx, 0)
 			if err != nil {
-				return tasks.Result{}, err
+				return nil, err
 			}
-			return *m.resultFor(rs[0]), nil
+			return m.resultFor(rs[0]), nil
 		case <-check:
 			check = c.check()
 		case <-ctx.Done():
@@ -76,10 +85,10 @@ func contextError(ctx context.Context) error {
 // callResult returns the result of a call. The worker stops a function at the deadline of its call,
 // and the result can arrive before the caller notices the deadline. The caller gets the same error in
 // both cases.
-func callResult(ctx context.Context, r *tasks.Result) (tasks.Result, error) {
+func callResult(ctx context.Context, r *tasks.Result) (*tasks.Result, error) {
 	deadline, ok := ctx.Deadline()
 	if r.Code != tasks.Timeout || !ok || time.Now().Before(deadline) {
-		return *r, nil
+		return r, nil
 	}
 
 	e := &tasks.RunError{
@@ -93,7 +102,7 @@ func callResult(ctx context.Context, r *tasks.Result) (tasks.Result, error) {
 	if ctx.Err() != nil {
 		e.Cause = contextError(ctx)
 	}
-	return tasks.Result{}, e
+	return nil, e
 }
 
 // call is the state of a Call while it waits for its result. Only the goroutine of the caller uses it.
@@ -104,7 +113,7 @@ type call struct {
 
 // abandon cancels the task of a call whose context has ended, and returns an error that says how far
 // the task got. If there is a result by now, it returns that.
-func (c *call) abandon(ctx context.Context) (tasks.Result, error) {
+func (c *call) abandon(ctx context.Context) (*tasks.Result, error) {
 	r, m := c.run, c.run.m
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -145,7 +154,7 @@ func (c *call) abandon(ctx context.Context) (tasks.Result, error) {
 	}
 
 	r.cancelLocked(reason)
-	return tasks.Result{}, e
+	return nil, e
 }
 
 // unschedulableInterval is the time between checks whether a worker still matches a call.

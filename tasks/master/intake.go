@@ -157,7 +157,9 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 		n.run.allocExtraLocked().leftOut = leftOut
 	}
 
-	m.cfg.History.Add(history.Event{Name: history.Submit, Run: n.run.id})
+	if m.cfg.History.On() {
+		m.cfg.History.Add(history.Event{Name: history.Submit, Run: n.run.id})
+	}
 	return nil
 }
 

@@ -55,12 +55,16 @@ func (s *store) run(id tasks.ID) *Run {
 // attempt returns the open attempt k, if it is on the node at the other end of l. Otherwise it returns nil: any node
 // can guess the ids of tasks.
 func (s *store) attempt(l *wire.Link, k wire.Key) *attempt {
-	t := s.tasks[k.Task]
+	return s.tasks[k.Task].attemptAt(l, k.N)
+}
+
+// attemptAt is store.attempt for a task, which may be nil.
+func (t *task) attemptAt(l *wire.Link, number uint32) *attempt {
 	if t == nil {
 		return nil
 	}
 
-	a := t.attemptNumbered(k.N)
+	a := t.attemptNumbered(number)
 	if a == nil || a.seat.Worker.ID != l.Peer().Node || t.distrusts(l) {
 		return nil
 	}
@@ -136,7 +140,9 @@ func (s *store) forget(t *task) {
 		s.cfg.History.Add(history.Event{Name: history.Forgotten, Tasks: []tasks.ID{t.ID}})
 	}
 
-	s.lists[listOf(t.state())].Delete(t)
+	if !t.run.Options.Ephemeral {
+		s.lists[listOf(t.state())].Delete(t)
+	}
 	delete(s.tasks, t.ID)
 	t.run.inMemory--
 	t.run.forgetIfEndedLocked()

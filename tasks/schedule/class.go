@@ -34,6 +34,7 @@ type Class struct {
 	typicalRun time.Duration // exponentially weighted mean; 0: no attempt has ended
 	saver      *Worker       // reserves its free room for the first task in queue
 	due        bool          // in Scheduler.dueClasses
+	removed    bool          // see Removed
 
 	// fits says by Worker.index how each worker matches.
 	fits     []fit
@@ -190,6 +191,7 @@ func (s *Scheduler) removeIdle() {
 	s.latest = nil
 	s.classes = slices.DeleteFunc(s.classes, func(c *Class) bool {
 		if c.tasks == 0 {
+			c.removed = true
 			delete(s.byKey, c.key)
 			s.leaveShare(c.share)
 		}
@@ -197,6 +199,9 @@ func (s *Scheduler) removeIdle() {
 	})
 	s.idle = 0
 }
+
+// Removed reports whether the scheduler has dropped c, which had no tasks. Scheduler.Class then makes a new class.
+func (c *Class) Removed() bool { return c.removed }
 
 // Enter counts one more task of c that has not ended, or another user. Without any, c may be removed.
 func (s *Scheduler) Enter(c *Class) {

@@ -85,6 +85,12 @@ const maxPassed = 1000
 
 // find returns the index at which the level of t is or would be, and whether it is there.
 func (q *queue) find(t *Task) (int, bool) {
+	if len(q.levels) == 1 { // the usual case
+		if l := &q.levels[0]; l.priority == t.Group.rank() && l.owner == t.Class.key.owner {
+			return 0, true
+		}
+	}
+
 	return slices.BinarySearchFunc(q.levels, t, func(l level, t *Task) int {
 		return cmp.Or(cmp.Compare(l.priority, t.Group.rank()), cmp.Compare(l.owner, t.Class.key.owner))
 	})

@@ -47,7 +47,7 @@ func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 	}
 
 	s.Wake(w)
-	if _, crowded := s.crowded[w]; !crowded || w.others == 0 {
+	if !w.crowded || w.others == 0 {
 		return
 	}
 

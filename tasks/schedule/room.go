@@ -103,9 +103,12 @@ func (s *Scheduler) use(w *Worker, t *Task, n int) {
 
 // roomChanged is called when tasks of this master or of others use more or less of w.
 func (s *Scheduler) roomChanged(w *Worker) {
-	if w.usedSlots() > 0 && w.usedSlots()+w.others > w.Info.Slots {
+	wasCrowded := w.crowded
+	w.crowded = w.usedSlots() > 0 && w.usedSlots()+w.others > w.Info.Slots
+	switch {
+	case w.crowded && !wasCrowded:
 		s.crowded[w] = struct{}{}
-	} else {
+	case !w.crowded && wasCrowded:
 		delete(s.crowded, w)
 	}
 

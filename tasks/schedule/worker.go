@@ -42,6 +42,7 @@ type Worker struct {
 	resources    tasks.Resources // that its tasks take
 	others       int             // slots that tasks of other masters use or wait for, as of its last report
 	due          bool            // in Scheduler.dueWorkers
+	crowded      bool            // in Scheduler.crowded
 	ready        bool            // in Class.ready of each class that it matches
 	roomByOwner  bool            // only during Scheduler.fill; see needsRoomByOwner
 	savesFor     *Task           // see savedFor

@@ -11,6 +11,7 @@
 //
 // Each link has a reader and a writer. The reader calls Events.Up, then the handlers of the
 // frames in order, then Events.Down and FromMaster.LinkDown. A handler must not block, and may send.
+// Offers or results that arrive together reach their handler as a Burst.
 // The writer writes all pending frames in one system call, so a busy link needs fewer calls for each
 // frame. In steady state neither allocates memory for a frame. A hub has one goroutine that
 // accepts connections, and one for each dial and each handshake.

@@ -50,6 +50,7 @@ type Link struct {
 	// Only the reader uses these.
 	offer    Offer
 	outcome  tasks.Outcome
+	burst    Burst
 	fault    fault          // for the next result
 	cause    keyedCause     // for the next result
 	prospect keyedProspect  // for the next step of a preparation

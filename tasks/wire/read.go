@@ -91,7 +91,13 @@ func (l *Link) handleAll(b []byte) (int, error) {
 		if err := l.handle(t, b[body:next:next]); err != nil {
 			return r, err
 		}
-		r = next
+
+		burst := l.handleBurst(t, b[next:])
+		frames += uint64(burst.frames)
+		if burst.malformed {
+			return r, fmt.Errorf("%w: type %d", ErrMalformed, t)
+		}
+		r = len(b) - len(burst.rest)
 	}
 	return r, nil
 }
@@ -178,27 +184,35 @@ type fault struct {
 	cause tasks.Fault
 }
 
+// readResult decodes a result into l.outcome, with the fault and the cause that came before it.
+func (l *Link) readResult(b []byte) (k Key, ok bool) {
+	if !decodeResult(b, &k, &l.outcome) {
+		return k, false
+	}
+
+	l.outcome.Fault = tasks.FaultUnknown
+	if l.fault.key == k {
+		l.outcome.Fault = l.fault.cause
+	}
+	l.fault = fault{}
+
+	if l.cause.key == k {
+		l.outcome.Cause = l.cause.facts
+	}
+	l.cause = keyedCause{}
+
+	return k, true
+}
+
 // handleFromWorker is handleFromMaster for the frames of a worker.
 func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 	d := decoder{b: b}
 	switch t {
 	case typeResult:
-		var k Key
-		if !decodeResult(b, &k, &l.outcome) {
+		k, ok := l.readResult(b)
+		if !ok {
 			return false
 		}
-
-		l.outcome.Fault = tasks.FaultUnknown
-		if l.fault.key == k {
-			l.outcome.Fault = l.fault.cause
-		}
-		l.fault = fault{}
-
-		if l.cause.key == k {
-			l.outcome.Cause = l.cause.facts
-		}
-		l.cause = keyedCause{}
-
 		to.Result(l, k, &l.outcome)
 	case typeFault:
 		l.fault = fault{key: d.key(), cause: tasks.Fault(d.u8())}

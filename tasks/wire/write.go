@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"time"
 )
 
@@ -16,6 +17,12 @@ const (
 	goodbyeTimeout = time.Second      // time limit for the last batch after Close
 	keepBytes      = 64 << 10         // larger buffers are released with each ping
 	maxKeepBytes   = 1 << 20          // larger buffers are released at once
+)
+
+// The writer yields once before a batch of less than smallBatch bytes, if manyAcks are pending.
+const (
+	manyAcks   = 16
+	smallBatch = 16 << 10
 )
 
 // write is the link's writer. It repeatedly writes all pending control frames and up to
@@ -60,6 +67,13 @@ func (l *Link) next() (batch []byte, p *ping, ok bool) {
 		l.work.Wait()
 	}
 	l.waiting = false
+
+	// Many results have just woken their callers, whose next offers can share this write.
+	if len(l.acks) >= manyAcks && len(l.control) < smallBatch {
+		l.mu.Unlock()
+		runtime.Gosched()
+		l.mu.Lock()
+	}
 
 	batch = l.takeControlLocked()
 	if l.err != nil {

@@ -64,8 +64,13 @@ type attempt struct {
 	door     process.Door  // for Exec; it has its own lock
 	finished chan struct{} // closed when it no longer runs; nil until watchRunning
 
-	task tasks.Task // constant from the start on
+	// constant from the start on
+	task   *tasks.Task // without Packed; other attempts may share it
+	packed []byte      // the arguments of a function
 }
+
+// unknownTask is the task of the attempts of an earlier start. It is constant.
+var unknownTask tasks.Task
 
 // forgetLocked removes an attempt that does not run.
 func (w *Worker) forgetLocked(a *attempt) {

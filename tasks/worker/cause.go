@@ -64,7 +64,7 @@ func (w *Worker) BeginStop() {
 				programs = append(programs, main)
 			}
 		}
-		a.cause = causeOf(&a.task, programs, time.Since(a.began))
+		a.cause = causeOf(a.task, programs, time.Since(a.began))
 		if a.cause != theCause {
 			continue
 		}

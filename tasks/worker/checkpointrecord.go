@@ -120,6 +120,7 @@ func (w *Worker) restoreCheckpointsLocked() error {
 // reviveDeadLocked adds the attempt of a record, which has died with its agent and has left no outcome.
 func (w *Worker) reviveDeadLocked(rec *checkpointRecord) *attempt {
 	a := &attempt{
+		task:       &unknownTask,
 		w:          w,
 		key:        wire.Key{Task: rec.Task, N: rec.N},
 		master:     rec.Master,

@@ -27,8 +27,8 @@ func usesDisk(t *tasks.Task) bool {
 }
 
 // callWithBudget is callRunner as an attempt of Config.Budget. If the attempt fails on a full disk, the caches give way.
-func (w *Worker) callWithBudget(ctx context.Context, a *attempt, at *tasks.Attempt, timeout time.Duration) tasks.Outcome {
-	if w.cfg.Budget == nil || !usesDisk(&a.task) {
+func (w *Worker) callWithBudget(ctx context.Context, a *attempt, at *runnerView, timeout time.Duration) tasks.Outcome {
+	if w.cfg.Budget == nil || !usesDisk(a.task) {
 		return w.callRunner(ctx, a, at, timeout)
 	}
 

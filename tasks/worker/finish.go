@@ -290,7 +290,9 @@ func (a *attempt) sendOutcomeLocked(l *wire.Link) {
 		return
 	}
 
-	a.w.cfg.History.Add(history.Event{Name: history.ResultSent, Task: a.key.Task, N: a.key.N})
+	if a.w.cfg.History.On() {
+		a.w.cfg.History.Add(history.Event{Name: history.ResultSent, Task: a.key.Task, N: a.key.N})
+	}
 	l.SendResult(a.result)
 }
 

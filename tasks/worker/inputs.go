@@ -65,7 +65,7 @@ func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
 		return
 	}
 
-	if cs := inputsOf(&a.task); len(cs) > 0 {
+	if cs := inputsOf(a.task); len(cs) > 0 {
 		a.wantsInputs = true
 		w.inputs.Want(a.inputsKey(), u, cs)
 	}

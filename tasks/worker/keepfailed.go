@@ -10,7 +10,7 @@ import (
 )
 
 // callKeeping is callWithBudget. It keeps the directory of a failed attempt if the task asks for that.
-func (w *Worker) callKeeping(ctx context.Context, a *attempt, at *tasks.Attempt, timeout time.Duration) tasks.Outcome {
+func (w *Worker) callKeeping(ctx context.Context, a *attempt, at *runnerView, timeout time.Duration) tasks.Outcome {
 	if a.task.KeepFailed == 0 {
 		return w.callWithBudget(ctx, a, at, timeout)
 	}
@@ -19,7 +19,7 @@ func (w *Worker) callKeeping(ctx context.Context, a *attempt, at *tasks.Attempt,
 	if w.cfg.NoExec {
 		return kept.Refuse(call(ctx), tasks.NotKeptForbidden)
 	}
-	return w.failed.Run(ctx, a.key.Task, a.run, &a.task, call)
+	return w.failed.Run(ctx, a.key.Task, a.run, a.task, call)
 }
 
 // visitKept is Exec in the directory of a failed task. No attempt ends the command, so Config.MaxRun does.

@@ -38,7 +38,7 @@ func (w *Worker) List() []Listed {
 			l.Began = now
 		}
 		list = append(list, l)
-		specs = append(specs, &a.task)
+		specs = append(specs, a.task)
 	}
 	w.mu.Unlock()
 

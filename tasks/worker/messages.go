@@ -19,8 +19,28 @@ func (w *Worker) attemptOfLocked(l *wire.Link, k wire.Key) *attempt {
 }
 
 // Offer accepts an attempt into a slot or the queue, or rejects it. If the worker has the
-// attempt already, it answers with its phase. The reader of the link calls Offer for each offer frame.
+// attempt already, it answers with its phase. The reader of the link calls Offer for a single offer frame.
 func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
+	w.accept(l, []offered{w.readOffer(l, o)})
+}
+
+// Offers is Offer for a burst.
+func (w *Worker) Offers(l *wire.Link, burst *wire.Burst) {
+	offers := make([]offered, 0, wire.MaxBurst)
+	for o := range burst.Offers {
+		offers = append(offers, w.readOffer(l, o))
+	}
+	w.accept(l, offers)
+}
+
+// offered is an attempt that is neither accepted nor rejected yet.
+type offered struct {
+	attempt *attempt
+	err     error // why its task cannot be read or run
+}
+
+// readOffer does the part of an offer that needs no lock.
+func (w *Worker) readOffer(l *wire.Link, o *wire.Offer) offered {
 	master := l.Peer()
 	a := &attempt{
 		w:          w,
@@ -42,13 +62,11 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	}
 
 	// An invalid task is rejected in acceptLocked, which has the lock.
-	var err error
-	if a.task, err = wire.DecodeTask(o.Spec); err == nil {
-		err = a.task.Runnable()
-	}
-	mergeSecrets(&a.task)
+	err := w.decode(a, o.Spec)
 
-	a.needs = tasks.NeedsOf(a.task.Need, a.slots)
+	if a.task.Need != "" || a.slots == tasks.NoSlot {
+		a.needs = tasks.NeedsOf(a.task.Need, a.slots)
+	}
 	a.checkpoints = newCheckpoints(a)
 	a.whole = a.slots == tasks.AllSlots
 
@@ -58,20 +76,27 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 		a.share = &share{env: w.cfg.Env}
 	}
 
-	if w.cfg.MaxGrace > 0 {
-		a.task.Grace = min(a.task.Grace, w.cfg.MaxGrace)
-	}
+	return offered{a, err}
+}
+
+// accept accepts or rejects offers, and starts those that get slots. It overwrites the list.
+func (w *Worker) accept(l *wire.Link, offers []offered) {
+	starting := offers[:0]
 
 	w.mu.Lock()
-	starts := w.acceptLocked(l, a, err)
-	if starts {
+	for _, o := range offers {
+		if starts := w.acceptLocked(l, o.attempt, o.err); starts {
+			starting = append(starting, o)
+		}
+	}
+	if len(starting) > 0 {
 		w.wg.Add(1) // Close waits until start has returned
 		defer w.wg.Done()
 	}
 	w.mu.Unlock()
 
-	if starts { // without the lock, since a short task ends almost at once, and then needs the lock
-		w.start(a)
+	for _, o := range starting { // without the lock, since a short task ends almost at once, and then needs the lock
+		w.start(o.attempt)
 	}
 }
 
@@ -139,7 +164,7 @@ func (w *Worker) refusalLocked(a *attempt, skipsQueue bool, err error) (tasks.Co
 		return tasks.Refused, "this worker saves no checkpoints"
 	}
 
-	if err := w.cfg.Check(&a.task); err != nil {
+	if err := w.cfg.Check(a.task); err != nil {
 		return tasks.Refused, err.Error()
 	}
 	if w.cfg.Runners[a.task.Kind] == nil {

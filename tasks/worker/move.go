@@ -30,7 +30,7 @@ func (a *attempt) awaitsPreparationLocked() bool {
 
 // hasLiveInput reports whether a reads a stream, a part of which would be lost in a move.
 func (a *attempt) hasLiveInput() bool {
-	t := &a.task
+	t := a.task
 	return t.StdinStream != "" || t.Stdin != nil && t.Stdin.Size == tasks.StreamSize
 }
 

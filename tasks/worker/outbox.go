@@ -235,6 +235,7 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 	}
 
 	a := &attempt{
+		task:    &unknownTask,
 		w:       w,
 		key:     wire.Key{Task: rec.Task, N: rec.N},
 		master:  rec.Master,

@@ -32,7 +32,7 @@ func (a *attempt) hasEnvironment() bool { return a.task.Setup != nil || a.task.I
 // mayNeedPreparation reports whether the program of a may have to wait for something. The deadline of a function's
 // caller includes the time for the arguments.
 func (a *attempt) mayNeedPreparation() bool {
-	t := &a.task
+	t := a.task
 	if t.Kind == tasks.Function {
 		return t.Content != nil && !t.Awaited
 	}
@@ -41,7 +41,7 @@ func (a *attempt) mayNeedPreparation() bool {
 
 // runPrepared calls the runner of an attempt that may need a preparation. The context of a program has no deadline,
 // because the end of the timeout is not known before the program starts.
-func (w *Worker) runPrepared(a *attempt, forRunner *tasks.Attempt, timeout time.Duration) tasks.Outcome {
+func (w *Worker) runPrepared(a *attempt, forRunner *runnerView, timeout time.Duration) tasks.Outcome {
 	p := &preparation{a: a, timeout: timeout, phase: tasks.PhaseInputs}
 
 	w.mu.Lock()
@@ -61,7 +61,7 @@ func (w *Worker) runPrepared(a *attempt, forRunner *tasks.Attempt, timeout time.
 }
 
 // callAfterArguments fetches the arguments of a function first, because its context must have the deadline.
-func (w *Worker) callAfterArguments(a *attempt, forRunner *tasks.Attempt, timeout time.Duration) tasks.Outcome {
+func (w *Worker) callAfterArguments(a *attempt, forRunner *runnerView, timeout time.Duration) tasks.Outcome {
 	if c := a.task.Content; c.Size <= tasks.MaxLargeValueBytes { // the runner rejects larger ones
 		arguments, err := w.open(&a.ctx, a, c)
 		if err != nil {

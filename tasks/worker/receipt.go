@@ -92,14 +92,14 @@ func (p *preparation) belongsToStepLocked(c *tasks.Content) bool {
 	if p.step == "" || p.receipt != nil {
 		return false
 	}
-	return !slices.ContainsFunc(inputsOf(&p.a.task), func(input tasks.Content) bool { return input.Blob == c.Blob })
+	return !slices.ContainsFunc(inputsOf(p.a.task), func(input tasks.Content) bool { return input.Blob == c.Blob })
 }
 
 func (p *preparation) newReceiptLocked() *receipt {
 	r := &receipt{began: time.Now(), missing: map[string]int64{}}
 	r.tick = time.AfterFunc(firstReportDelay, func() { p.reportProgress(r) })
 
-	for _, c := range inputsOf(&p.a.task) {
+	for _, c := range inputsOf(p.a.task) {
 		if !p.received[c.Blob] && p.a.w.lacks(&c) {
 			r.expect(&c)
 		}

@@ -75,7 +75,8 @@ func (r *resources) take(a *attempt) {
 	}
 
 	if a.task.UsesSlot {
-		a.task, _ = a.task.WithSlot(s.slot)
+		own, _ := a.task.WithSlot(s.slot)
+		a.task = &own
 	}
 
 	if a.needs != nil {

@@ -98,11 +98,11 @@ func (w *Worker) runAll(a *attempt) {
 		}
 	}()
 
-	var forRunner tasks.Attempt
+	var forRunner runnerView
 	for a != nil {
 		a = w.run(a, &forRunner)
 		if a == nil {
-			forRunner = tasks.Attempt{} // so that the task does not stay in memory
+			forRunner = runnerView{} // so that the task does not stay in memory
 			a = w.awaitHandover()
 		}
 	}
@@ -128,7 +128,7 @@ var ended error = &tasks.StopError{Reason: tasks.StopSuperfluous}
 
 // run runs an attempt and reports its outcome. It returns the next attempt to run, or nil. The runner gets
 // the attempt in forRunner, which the next run on this goroutine uses again.
-func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
+func (w *Worker) run(a *attempt, forRunner *runnerView) *attempt {
 	defer a.ctx.stop(ended)
 
 	timeout := w.withinMaxRun(a.timeout)
@@ -159,16 +159,17 @@ func (w *Worker) withinMaxRun(timeout time.Duration) time.Duration {
 	return timeout
 }
 
-// callRunner fills at, and calls the runner of the task's kind with it. The runners are below tasks/runner, and an agent
+// callRunner fills view, and calls the runner of the task's kind with it. The runners are below tasks/runner, and an agent
 // lists them in agent/internal/host. A panic of the runner fails the attempt.
-func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, timeout time.Duration) (o tasks.Outcome) {
+func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, timeout time.Duration) (o tasks.Outcome) {
 	if int64(a.index) > math.MaxInt {
 		text := fmt.Sprintf("the index %d is too large for a system with 32 bits", a.index)
 		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: text}
 	}
 
+	at := &view.Attempt
 	*at = tasks.Attempt{
-		Task:     &a.task,
+		Task:     view.taskOf(a),
 		ID:       a.key.Task,
 		Run:      a.run,
 		N:        a.key.N,
@@ -205,7 +206,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 	}
 
 	// Small functions have no files, and end before this is allocated.
-	if usesDisk(&a.task) {
+	if usesDisk(a.task) {
 		at.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a, c) }
 	}
 
@@ -231,7 +232,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 		at.Stdin = in
 	}
 
-	if err := w.cfg.CheckDir(&a.task); err != nil {
+	if err := w.cfg.CheckDir(a.task); err != nil {
 		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: err.Error()}
 	}
 

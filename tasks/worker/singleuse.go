@@ -16,7 +16,7 @@ func (w *Worker) openStdin(ctx context.Context, a *attempt) (in io.ReadCloser, d
 	}
 
 	held, isHeld := in.(*blob.Held)
-	if !isHeld || !w.evictsStdin(&a.task) {
+	if !isHeld || !w.evictsStdin(a.task) {
 		return in, func() { in.Close() }, nil
 	}
 

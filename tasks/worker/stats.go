@@ -27,17 +27,22 @@ type counters struct {
 	rejected    map[tasks.Code]uint64
 	outputBytes uint64
 	lastEnd     time.Time // of the last attempt, or of the wait for its delivery
+
+	last    Ending           // of the last attempt
+	lastRan *histogram.Times // ran[last]; saves most lookups
 }
 
 // ended counts an attempt that has ended.
 func (c *counters) ended(k tasks.Kind, o *tasks.Outcome) {
-	times := c.ran[Ending{k, o.Code}]
-	if times == nil {
-		times = new(histogram.Times)
-		c.ran[Ending{k, o.Code}] = times
+	if e := (Ending{k, o.Code}); c.lastRan == nil || e != c.last {
+		if c.ran[e] == nil {
+			c.ran[e] = new(histogram.Times)
+		}
+		c.last = e
+		c.lastRan = c.ran[e]
 	}
 
-	times.Add(o.Finished.Sub(o.Started))
+	c.lastRan.Add(o.Finished.Sub(o.Started))
 	c.outputBytes += uint64(o.StdoutBytes + o.StderrBytes)
 	if o.Finished.After(c.lastEnd) {
 		c.lastEnd = o.Finished

@@ -176,6 +176,8 @@ type Worker struct {
 	failed *kept.Store
 	speed  speedMeter
 
+	lastCall atomic.Pointer[sharedCall]
+
 	handover chan *attempt // to the idle goroutine of runAll
 	hasIdle  atomic.Bool
 	quit     chan struct{} // closed by Close

@@ -74,7 +74,11 @@ func (r *Registry) Names() (names []string) {
 
 // Run calls the function that the task names. It returns when the function has returned.
 func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
-	defer func() { out.Text = tasks.OneLine(out.Text, MaxTextBytes) }()
+	defer func() {
+		if out.Text != "" {
+			out.Text = tasks.OneLine(out.Text, MaxTextBytes)
+		}
+	}()
 
 	t := a.Task
 	h, ok := r.funcs.Load(t.Name)

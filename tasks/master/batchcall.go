@@ -1,0 +1,91 @@
+package master
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// checkedCall is a call that a batch has accepted. Calls with the same shape are valid too, and have the same class.
+// It is constant.
+type checkedCall struct {
+	shape wire.Shape
+	class *schedule.Class
+}
+
+// isPlainCall reports whether t calls a function, and has no part that must be checked before t is encoded.
+func isPlainCall(t *tasks.Task) bool {
+	hasEnvironment := t.Setup != nil || t.Image != nil
+	hasParts := hasEnvironment || t.Checkpoint != nil || t.Callee != nil
+	return t.Kind == tasks.Function && !hasParts && t.Owner == ""
+}
+
+// encode checks t, and returns its spec with the options of the batch. If t differs from b.firstCall only in its arguments, encode
+// also returns the class of that call.
+func (b *Batch) encode(t *tasks.Task) (spec []byte, known *schedule.Class, err error) {
+	if first := b.firstCall.Load(); first != nil && isPlainCall(t) {
+		spec, _ = b.specOf(t) // an error occurs again below
+		if _, ok := first.shape.Match(spec); ok {
+			return spec, first.class, nil
+		}
+	}
+
+	if err := b.check(t); err != nil {
+		return nil, nil, err
+	}
+	if spec == nil {
+		spec, err = b.specOf(t)
+	}
+	return spec, nil, err
+}
+
+// check returns an error if t is invalid, or does not fit the options of the batch.
+func (b *Batch) check(t *tasks.Task) error {
+	if err := t.Validate(); err != nil {
+		return err
+	}
+	if err := t.CheckKeepFailed(b.Options); err != nil {
+		return err
+	}
+	if err := t.CheckTemp(b.Options); err != nil {
+		return err
+	}
+	if err := t.CheckNeed(b.Options.Need); err != nil {
+		return err
+	}
+	return checkJobInputs(b.Options.Start, t)
+}
+
+// specOf returns the spec of t with the options that workers need.
+func (b *Batch) specOf(t *tasks.Task) ([]byte, error) {
+	own := *t
+	own.RunName = b.Options.Name
+	own.Grace = b.Options.Grace
+	own.KeepFailed = b.Options.KeepFailed
+	own.Need = b.Options.Need
+	own.Owner = b.Options.Owner
+	return specOf(&own)
+}
+
+// awaitClassLocked returns the class of a task, once a worker matches it. It releases the lock while it waits.
+func (b *Batch) awaitClassLocked(ctx context.Context, t *tasks.Task, needs []string) (*schedule.Class, error) {
+	m := b.m
+	s := b.submissionOf(t, needs)
+	c, err := m.sched.Class(&s, b.id)
+	if err != nil || c.Matched() {
+		return c, err
+	}
+
+	m.sched.Enter(c) // keeps the class while the lock is released
+	defer m.sched.Leave(c)
+
+	if err := b.waitForMatchLocked(ctx, s, c); err != nil {
+		return nil, err
+	}
+	if b.sealed { // while it waited
+		return nil, tasks.ErrSealed
+	}
+	return c, nil
+}
