@@ -278,7 +278,7 @@ func (c *Config) memberlist() (*memberlist.Config, error) {
 	if c.Profile != ProfileWAN {
 		// Gossip to more nodes than memberlist's LAN default: metadata is large here, so a
 		// packet holds only about two announcements. Idle nodes send nothing, so this costs
-		// little. Shorter intervals would also work but wake idle processes more often.
+		// little.
 		m.GossipInterval = 200 * time.Millisecond
 		m.GossipNodes = 8
 	}

@@ -25,13 +25,20 @@ func (d *delegate) NodeMeta(int) []byte {
 // NotifyMsg receives a user message.
 func (d *delegate) NotifyMsg(b []byte) { d.pool.mail.receive(b) }
 
-// GetBroadcasts returns user messages that fit into a gossip packet.
+// GetBroadcasts returns user messages that fit into a gossip packet. It blocks a round of gossip that has nothing
+// to send, see lull.go. memberlist holds no lock during this call.
 func (d *delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	msgs := d.pool.mail.queue.GetBroadcasts(overhead, limit)
 	for _, m := range msgs {
 		limit -= overhead + len(m)
 	}
-	return append(msgs, d.pool.mail.latest.GetBroadcasts(overhead, limit)...)
+	msgs = append(msgs, d.pool.mail.latest.GetBroadcasts(overhead, limit)...)
+
+	isEmptyRound := len(msgs) == 0 && limit == d.pool.lull.emptyBytes // a probe or an ack would take some of the room
+	if isEmptyRound {
+		d.pool.lull.awaitNews(d.pool.ctx)
+	}
+	return msgs
 }
 
 // LocalState returns the user state of a push/pull: the removed processes.
@@ -58,6 +65,8 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 // NotifyAlive validates a member. If it returns an error, memberlist ignores the announcement.
 func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	p := d.pool
+	p.lull.end()
+
 	if n.Name == p.roster.self { // self never changes, so this needs no lock
 		return nil // memberlist itself refutes false claims about this node
 	}
@@ -144,6 +153,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 
 // NotifyLeave handles the death of a member, whether it left or failed.
 func (d *delegate) NotifyLeave(n *memberlist.Node) {
+	d.pool.lull.end()
 	d.pool.tally.remove(n.Name)
 	d.pool.surge.release(n.Name)
 	d.pool.changeRoster(func(r *roster) { r.markDead(n.Name, time.Now()) })

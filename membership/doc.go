@@ -70,6 +70,11 @@
 // gap, a node compares its checksum with those of random members. If a difference lasts, it performs a push/pull, in
 // which two nodes exchange their full state. An overloaded host probes and compares less often (overload.go).
 //
+// # Rest
+//
+// Without news, the rounds of gossip pause (lull.go). The node then wakes for its own probe, and to answer those of
+// others. Periodic work shares the wake-up of the probe (Pool.UntilBeat).
+//
 // # Trust
 //
 // Without a secret, any host that can send packets to a node can impersonate any member, unless a layer below this

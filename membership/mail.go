@@ -65,12 +65,14 @@ func (m *mail) broadcast(encoded []byte) (sent <-chan struct{}) {
 	b := newBroadcast(encoded)
 	m.queue.QueueBroadcast(b)
 	m.queue.Prune(maxOutbox)
+	m.pool.lull.end()
 	return b.sent
 }
 
 // putLatest queues a BroadcastLatest message, in place of an earlier one of the same member.
 func (m *mail) putLatest(msg *userMessage) {
 	m.latest.QueueBroadcast(latestBroadcast{newBroadcast(msg.encode()), msg.from})
+	m.pool.lull.end()
 }
 
 // broadcast is a memberlist.UniqueBroadcast.

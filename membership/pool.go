@@ -41,9 +41,11 @@ type Pool struct {
 	surveys   *surveys
 	peers     *peers
 	surge     *surge
+	lull      *lull
 	overload  overload
 	tally     tally
-	seeds     atomic.Pointer[[]seed] // see SetSeeds
+	seeds     atomic.Pointer[[]seed]    // see SetSeeds
+	started   atomic.Pointer[time.Time] // when memberlist began to probe; nil before that
 	transport *transport
 	counters  guard.Counters
 
@@ -111,6 +113,7 @@ func New(c Config) (*Pool, error) {
 	seeds, _ := parseSeeds(c.Seeds) // complete has checked the seeds and the profile
 	p.seeds.Store(&seeds)
 	p.gossip, _ = c.memberlist()
+	p.lull = newLull(p.gossip)
 	p.transport = newTransport(p, p.gossip.TCPTimeout, p.newGuard())
 	p.gossip.Transport = p.transport
 	p.gossip.Logger = newGossipLog(c.Logger)
@@ -121,6 +124,7 @@ func New(c Config) (*Pool, error) {
 	p.gossip.Alive = d
 	p.gossip.Conflict = d
 	p.gossip.Ping = d
+	p.gossip.DisableTcpPingsForNode = p.noteMissedAck
 
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.docs = newDocuments(p)
@@ -179,6 +183,9 @@ func (p *Pool) Start(ctx context.Context) error {
 		return fmt.Errorf("membership: start gossip: %w", err)
 	}
 	p.list = list
+
+	now := time.Now()
+	p.started.Store(&now)
 
 	p.transport.start()
 	p.wg.Go(p.viewLoop)

@@ -169,7 +169,15 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 		return // only echoes
 	}
 
+	t.noteNews(b)
 	wake.Put(t.pool.ctx, t.packetCh, &memberlist.Packet{Buf: b, From: net.UDPAddrFromAddrPort(source), Timestamp: now})
+}
+
+// noteNews resumes gossip if a packet has news of a member.
+func (t *transport) noteNews(packet []byte) {
+	if t.guard.HasNews(packet) {
+		t.pool.lull.end()
+	}
 }
 
 // accept passes incoming streams to memberlist until the Pool closes.
@@ -218,6 +226,7 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 		return time.Time{}, fmt.Errorf("send a packet: %w", err)
 	}
 	t.guard.ObserveSent(b)
+	t.noteNews(b)
 
 	if t.pool.surge.active() {
 		b = t.guard.Thin(b, t.pool.surge.allow)

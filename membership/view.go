@@ -176,7 +176,7 @@ const expireInterval = time.Second
 
 // viewLoop applies changes of the roster to the view. Nothing else changes the view.
 func (p *Pool) viewLoop() {
-	tick := time.Tick(expireInterval)
+	tick := time.NewTimer(p.UntilBeat(expireInterval))
 	for {
 		var applied chan struct{}
 		select {
@@ -184,7 +184,8 @@ func (p *Pool) viewLoop() {
 			return
 		case <-p.rosterChanged:
 		case applied = <-p.viewWaiters:
-		case due := <-tick:
+		case due := <-tick.C:
+			tick.Reset(p.UntilBeat(expireInterval))
 			p.overload.noteTimer(due)
 			p.expire()
 			p.gossipFigures()

@@ -183,10 +183,7 @@ func otherName(name string) string {
 
 // ObserveSent reads a packet that memberlist sends.
 func (g *Guard) ObserveSent(b []byte) {
-	body, _ := bytes.CutPrefix(b, g.Label)
-	if hasChecksum(body) {
-		body = body[checksumBytes:]
-	}
+	body := g.bodyOf(b)
 
 	for _, fresh := range g.echoes.noteSent(body, time.Now()) {
 		g.reportFirstSent(fresh)
@@ -221,7 +218,7 @@ func (g *Guard) reportFirstSent(message []byte) {
 // replace an unrelated one of the same length.
 func (g *Guard) reportSuspicions(body []byte) {
 	eachMessage(body, func(part []byte) error { // never fails for memberlist's own packets
-		if len(part) > 0 && MessageType(part[0]) == MsgSuspect {
+		if isSuspicion(part) {
 			var m accusation
 			if _, err := decodeFields(part[1:], &m); err == nil {
 				g.OnState(MsgSuspect, m.Node, m.From, m.Incarnation)

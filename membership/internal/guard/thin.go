@@ -1,7 +1,6 @@
 package guard
 
 import (
-	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
@@ -10,10 +9,7 @@ import (
 // Thin removes announcements of live processes from a packet that memberlist sends. It calls keep for each of
 // them. It returns nil if no message remains, and does not change b.
 func (g *Guard) Thin(b []byte, keep func(name string, incarnation uint32) bool) []byte {
-	body, _ := bytes.CutPrefix(b, g.Label)
-	if hasChecksum(body) {
-		body = body[checksumBytes:]
-	}
+	body := g.bodyOf(b)
 
 	var kept [][]byte
 	removed := false
