@@ -8,6 +8,7 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
@@ -338,7 +339,8 @@ func (a *Agent) openHub(context.Context) (err error) {
 		Dial: func(ctx context.Context, node string) (net.Conn, error) {
 			return a.conns.Dial(ctx, port.SortLink, node)
 		},
-		Called: func(node string, token [16]byte) { a.conns.Called(node, token) },
+		Called:    func(node string, token [16]byte) { a.conns.Called(node, token) },
+		UntilBeat: func(d time.Duration) time.Duration { return a.pool.UntilBeat(d) }, // the pool opens later
 	}
 
 	// Without a master there is nothing to submit, and a worker token does not allow a master's frames.

@@ -65,6 +65,9 @@ type Config struct {
 
 	// KeepAlive is the time between two pings on a link. Default: 1s.
 	KeepAlive time.Duration
+	// UntilBeat returns the time, at most d, until other periodic work wakes this process. The first 16 links send
+	// their pings then. nil: each link has its own times.
+	UntilBeat func(d time.Duration) time.Duration
 	// Lease is the time without any received data after which a link counts as broken, at least twice
 	// KeepAlive. The break is noticed up to a quarter of KeepAlive later. Time in which this process
 	// was suspended does not count. A node whose host still answers is slow, not gone: it has ten times

@@ -39,12 +39,13 @@ type Link struct {
 	rtt     atomic.Int64 // nanoseconds, smoothed; 0: none yet
 	used    atomic.Bool  // since the last tick, see noteUse
 	ticker  *time.Timer  // calls tick
+	onBeat  bool         // its pings follow Config.UntilBeat; constant
 
 	// Only tick uses these.
 	ticked   time.Duration // hub clock of the last tick
-	seen     int64         // value of heard at that tick
+	pause    time.Duration // from that tick until the next one is due
 	silent   time.Duration // how long heard has not changed
-	lastPing time.Duration // hub clock when the last regular ping became due
+	nextPing time.Duration // hub clock when the next regular ping is due
 	lastUse  time.Duration // hub clock when the link was last used, or checked for that
 
 	// Only the reader uses these.
@@ -89,12 +90,14 @@ type Link struct {
 	directWrites uint64 // how many of them were made by senders
 }
 
+// newLink returns a link that does not run yet. The caller holds Hub.mu.
 func newLink(h *Hub, conn net.Conn, peer *hello, dialed bool) *Link {
 	l := &Link{
 		hub:        h,
 		conn:       conn,
 		peer:       *peer,
 		dialed:     dialed,
+		onBeat:     h.cfg.UntilBeat != nil && len(h.links) < maxLinksOnBeat,
 		ready:      make(chan struct{}),
 		written:    make(chan struct{}),
 		ended:      make(chan struct{}),
@@ -110,9 +113,6 @@ func newLink(h *Hub, conn net.Conn, peer *hello, dialed bool) *Link {
 
 	now := h.now()
 	l.heard.Store(int64(now))
-	l.ticked = now
-	l.seen = int64(now)
-	l.lastPing = now
 	l.lastUse = now
 	l.ticker = time.AfterFunc(time.Hour, l.tick) // run sets the time
 
@@ -224,7 +224,7 @@ func (l *Link) run() {
 	}
 	close(l.ready)
 
-	l.ticker.Reset(h.cfg.KeepAlive / 4)
+	l.startTicks()
 	defer l.ticker.Stop()
 
 	go func() {
@@ -252,48 +252,6 @@ func (l *Link) run() {
 	}
 	h.mu.Unlock()
 	close(l.ended)
-}
-
-// tick closes a silent or unused link, and sends the regular ping. It repeats that until the link is down.
-func (l *Link) tick() {
-	cfg := &l.hub.cfg
-	now := l.hub.now()
-	// A longer step means that this process or the machine was suspended. The other node was not
-	// silent during that time.
-	step := min(now-l.ticked, cfg.KeepAlive/2)
-	l.ticked = now
-	l.silent += step
-	if heard := l.heard.Load(); heard != l.seen {
-		l.seen = heard
-		l.silent = 0
-	}
-
-	switch {
-	case l.Err() != nil:
-		return
-	case l.peerIsGone():
-		l.fail(fmt.Errorf("link to node %q: %w for %v", l.peer.Name, ErrSilent, l.silent.Round(cfg.KeepAlive)))
-		return
-	case now-l.lastPing >= cfg.KeepAlive:
-		l.lastPing = now
-		l.SendLoad()
-	}
-
-	l.closeIfUnused(now)
-	l.ticker.Reset(cfg.KeepAlive / 4)
-}
-
-// peerIsGone reports whether the other node has been silent for too long. After one lease it asks the kernel
-// whether the other host still answers. Only tick calls it.
-func (l *Link) peerIsGone() bool {
-	cfg := &l.hub.cfg
-	switch {
-	case l.silent < cfg.Lease:
-		return false
-	case l.silent >= slowLeases*cfg.Lease:
-		return true
-	}
-	return !hostAnswers(l.conn, 2*cfg.KeepAlive)
 }
 
 // countViolation counts err if it is about a malformed or forbidden frame, and reports whether it is.

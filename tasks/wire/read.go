@@ -328,10 +328,11 @@ func (l *Link) handlePing(b []byte) bool {
 	l.echo = p.stamp
 	l.echoAt = now
 	l.echoed = l.echoed || p.echo != 0
-	l.pingDue = l.pingDue || p.answerNow
 	l.mu.Unlock()
 
-	l.work.Signal()
+	if p.answerNow {
+		l.SendLoad()
+	}
 	l.hub.cfg.Events.Load(l, p.load)
 	return true
 }
