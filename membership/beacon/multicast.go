@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/membership/netchange"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
@@ -45,6 +46,7 @@ func (m multicast) Open(o Options) (Conn, error) {
 		port:    m.port,
 		options: o,
 		in:      make(chan Packet, 64),
+		stale:   wake.New(),
 		warned:  make(map[string]bool),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -52,6 +54,7 @@ func (m multicast) Open(o Options) (Conn, error) {
 	c.sockets.Store(&map[socketKey]*socket{})
 
 	c.rescan()
+	c.wg.Go(func() { netchange.Watch(c.ctx, c.stale) })
 	c.wg.Go(c.rescanLoop)
 	return c, nil
 }
@@ -63,7 +66,8 @@ type multicastConn struct {
 	in      chan Packet     // if full, readers block and the kernel drops datagrams
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
-	wg      sync.WaitGroup // rescanLoop, and a reader per socket
+	wg      sync.WaitGroup // rescanLoop, netchange.Watch, and a reader per socket
+	stale   wake.Signal    // the interfaces have changed, or something has failed
 	view    atomic.Pointer[view]
 	warned  map[string]bool // warnings already logged; used by Open, then only by rescanLoop
 
@@ -119,10 +123,12 @@ func (c *multicastConn) Send(b []byte) error {
 	return err
 }
 
-// rescanLoop calls rescan regularly until Close.
+// rescanLoop calls rescan after each change or failure, until Close.
 func (c *multicastConn) rescanLoop() {
-	for wake.Wait(c.ctx, time.After(rescanInterval)) {
-		c.rescan()
+	for wake.Wait(c.ctx, c.stale) {
+		if wake.Wait(c.ctx, time.After(rescanInterval)) {
+			c.rescan()
+		}
 	}
 	c.setSockets(nil)
 }
@@ -132,6 +138,7 @@ func (c *multicastConn) rescan() {
 	interfaces, err := net.Interfaces()
 	if err != nil {
 		c.warn("list interfaces", err)
+		c.stale.Send()
 		return
 	}
 
@@ -139,7 +146,11 @@ func (c *multicastConn) rescan() {
 	var want []socketKey
 	for _, ifi := range interfaces {
 		addrs, err := ifi.Addrs()
-		if err != nil || ifi.Flags&net.FlagUp == 0 {
+		if err != nil {
+			c.stale.Send()
+			continue
+		}
+		if ifi.Flags&net.FlagUp == 0 {
 			continue
 		}
 
@@ -218,6 +229,7 @@ func (c *multicastConn) setSockets(want []socketKey) {
 		s, err := openSocket(k, c.port)
 		if err != nil {
 			c.warn("multicast on "+k.name, err)
+			c.stale.Send()
 			continue
 		}
 		next[k] = s
@@ -250,6 +262,7 @@ func (c *multicastConn) read(s *socket) {
 		n, from, ttl, err := s.receive(buf)
 		if err != nil {
 			s.broken.Store(true) // unless s was closed on purpose, the next rescan reopens it
+			c.stale.Send()
 			return
 		}
 

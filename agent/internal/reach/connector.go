@@ -65,6 +65,8 @@ type Connector struct {
 
 	BadMessages atomic.Uint64 // see Handle
 
+	addrsChanged wake.Signal // Endpoints may have another result, see Follow
+
 	started   time.Time
 	sessions  sessions       // that this node has opened
 	dials     chan struct{}  // has a token for each dial that another node has caused
@@ -80,6 +82,7 @@ type Connector struct {
 func NewConnector(cfg ConnectorConfig) *Connector {
 	c := &Connector{
 		ConnectorConfig: cfg,
+		addrsChanged:    wake.New(),
 		started:         time.Now(),
 		dials:           make(chan struct{}, maxDials),
 		notJoined:       rate.Sometimes{First: 10, Interval: 10 * time.Second},
@@ -135,10 +138,10 @@ func (c *Connector) makeClients() {
 	c.Trackers = c.newTrackerClient()
 }
 
-// Beat returns a channel that is ready at the next multiple of d since the start. The periodic checks of an
-// idle agent therefore run at the same moments, and it wakes up less often.
+// Beat returns a channel that is ready at the next multiple of d since the start of the pool. The periodic checks
+// of an idle agent therefore run together with its probes, and cost no wake-up of their own.
 func (c *Connector) Beat(d time.Duration) <-chan time.Time {
-	return time.After(d - time.Since(c.started)%d)
+	return time.After(c.Pool.UntilBeat(d))
 }
 
 // Present returns the number of members that are present in the pool.

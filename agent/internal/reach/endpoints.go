@@ -4,16 +4,22 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
+	"github.com/scagent/scagent/membership/netchange"
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// followInterval is how often Follow checks the addresses of this host.
-const followInterval = 5 * time.Second
+const (
+	// followInterval is the longest time from a change of the network until Follow checks the addresses of this host.
+	followInterval = 5 * time.Second
+	// settleTime is the shortest such time. port.Neighbours may not know of the change for a second.
+	settleTime = 1500 * time.Millisecond
+)
 
 // Endpoints returns the addresses at which others can reach this node, the best first: Advertise, or
 // all addresses of the host that match the bound one. Without a secret only addresses on the LAN count;
@@ -90,14 +96,28 @@ func (o *outside) with(own []netip.AddrPort) []netip.AddrPort {
 
 // Follow updates the pool when the addresses of this host change, and the beacon unless that is nil.
 func (c *Connector) Follow(b *beacon.Beacon) {
-	for wake.Wait(c.Context, c.Beat(followInterval)) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { netchange.Watch(c.Context, c.addrsChanged) })
+
+	for wake.Wait(c.Context, c.addrsChanged) {
+		pause := max(c.Pool.UntilBeat(followInterval), settleTime)
+		if !wake.Wait(c.Context, time.After(pause)) {
+			return
+		}
+
 		list, _, err := c.Endpoints()
-		if err != nil || list[0].Addr().IsLoopback() || slices.Equal(list, c.Pool.Self().Endpoints) {
+		if err != nil {
+			c.addrsChanged.Send() // try again
+			continue
+		}
+		if list[0].Addr().IsLoopback() || slices.Equal(list, c.Pool.Self().Endpoints) {
 			continue // without a network no member would get the update, and the address may come back
 		}
 
 		if err := c.Pool.SetEndpoints(list); err != nil {
 			c.Logger.Warn("agent: addresses not announced", "addrs", list, "err", err)
+			c.addrsChanged.Send()
 			continue
 		}
 		if b != nil {

@@ -258,6 +258,7 @@ func (c *Connector) setOutside(own, open []netip.AddrPort) {
 				own = own[1:] // an earlier outside address
 			}
 			c.outside.Store(&outside{at, own})
+			c.addrsChanged.Send()
 			return
 		}
 	}
