@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,7 +16,7 @@ type Stream struct {
 	c         *Client
 	ctx       context.Context
 	body      io.ReadCloser
-	dec       *json.Decoder
+	events    eventReader
 	submitted schema.Submitted
 }
 
@@ -28,7 +27,7 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 		return nil, err
 	}
 
-	s := &Stream{c: c, ctx: ctx, body: resp.Body, dec: json.NewDecoder(resp.Body)}
+	s := &Stream{c: c, ctx: ctx, body: resp.Body, events: newEventReader(resp.Body)}
 	e, err := s.Next()
 	switch {
 	case err == io.EOF:
@@ -52,7 +51,7 @@ func (s *Stream) Submitted() schema.Submitted { return s.submitted }
 // stream early, the error is an *schema.Error with the reason.
 func (s *Stream) Next() (schema.StreamEvent, error) {
 	var e schema.StreamEvent
-	err := s.dec.Decode(&e)
+	err := s.events.read(&e)
 	switch {
 	case err == io.EOF:
 		return e, io.EOF

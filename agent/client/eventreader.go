@@ -1,0 +1,81 @@
+package client
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"io"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// eventBufferBytes is enough for an event with 32 KiB of output, which is the most that a worker sends at once.
+const eventBufferBytes = 48 << 10
+
+// eventReader reads the events of a stream, one from each line.
+type eventReader struct {
+	from *bufio.Reader
+}
+
+func newEventReader(r io.Reader) eventReader {
+	return eventReader{from: bufio.NewReaderSize(r, eventBufferBytes)}
+}
+
+// read decodes the next event into e. It returns io.EOF after the last one.
+func (r eventReader) read(e *schema.StreamEvent) error {
+	for {
+		line, err := r.readLine()
+		switch {
+		case err == io.EOF: // a Decoder tells an empty rest from an incomplete event
+			return json.NewDecoder(bytes.NewReader(line)).Decode(e)
+		case err != nil:
+			return err
+		case len(bytes.TrimSpace(line)) > 0:
+			return decodeEvent(line, e)
+		}
+	}
+}
+
+// readLine returns a line of any length, which is valid until the next call.
+func (r eventReader) readLine() ([]byte, error) {
+	line, err := r.from.ReadSlice('\n')
+	if err != bufio.ErrBufferFull {
+		return line, err
+	}
+
+	line = bytes.Clone(line)
+	rest, err := r.from.ReadBytes('\n')
+	return append(line, rest...), err
+}
+
+// decodeEvent is json.Unmarshal for an event. The output of a task bypasses package json, whose three passes over a string
+// take ten times as long as the decoding of base64.
+func decodeEvent(line []byte, e *schema.StreamEvent) error {
+	rest, output := cutOutput(line)
+	e.DataBase64 = output
+	return json.Unmarshal(rest, e)
+}
+
+// cutOutput returns an event without its field data_base64, and the decoded value. If the field is missing, or not written
+// as agents write it, rest is the whole line.
+func cutOutput(line []byte) (rest, output []byte) {
+	// These bytes cannot be inside a string, where quotes are escaped.
+	before, value, found := bytes.Cut(line, []byte(`,"data_base64":"`))
+	mayBeNested := bytes.LastIndexByte(before, '{') != 0
+	if !found || mayBeNested {
+		return line, nil
+	}
+
+	value, after, found := bytes.Cut(value, []byte(`"`))
+	if !found || len(value) == 0 {
+		return line, nil
+	}
+
+	output, err := base64.StdEncoding.AppendDecode(nil, value)
+	if err != nil { // the string may have escapes
+		return line, nil
+	}
+	return slices.Concat(before, after), output
+}
