@@ -8,6 +8,12 @@ step() { printf '\n== %s (%ss)\n' "$1" "$SECONDS"; }
 # again COMMAND... runs go test. It rejects skips, and gives tests with real processes a second run, which it reports.
 again() { go run ./test/tools/again -report "$FLAKY_REPORT" "$@"; }
 
+# politely COMMAND... uses only idle processors. It needs a subshell. Tests with real processes wait much of their time.
+politely() {
+  renice -n 19 -p "$BASHPID" >/dev/null
+  "$@"
+}
+
 # holds_overlays DIR tells whether the tests of setups and images can run in a directory. They mount overlays there, which
 # overlayfs itself does not allow, and they run set-user-ID programs and tasks of other users.
 holds_overlays() {

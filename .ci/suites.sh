@@ -1,0 +1,103 @@
+# shellcheck shell=bash
+# The suites of .ci/full. Each runs in a subshell of its own.
+
+# Tests of ./test with very long lists. Their time depends on how fast the disk syncs.
+long_lists='TestMillion|TestFetchBringsAllFilesAfterKilledAgent|TestJobsSurviveLossOfEveryKeeper'
+
+long() { SCAGENT_TEST_LONG=1 again go test -vet=off -count 1 -timeout 60m "$@"; }
+
+# with_packages_except PATTERN COMMAND... appends the other packages to a command.
+with_packages_except() {
+  local packages
+  mapfile -t packages < <(go list ./... | grep -Ev "$1")
+  "${@:2}" "${packages[@]}"
+}
+
+# simulate PACKAGE FLAG... runs a test whose many state directories would wait for the disk.
+simulate() {
+  [ ! -w /dev/shm ] || export TMPDIR=/dev/shm
+  GOGC=400 go test -vet=off -count 1 -timeout 3h "$@"
+}
+
+suite_hosts() { install_client_tools && install_from_conda uv && install_jupyter && long -skip "$long_lists" ./test; }
+suite_packages() { with_packages_except '/test$|/test/chaos|/test/compat' long; }
+suite_chaos() { install_scikit_learn && long ./test/chaos/...; }
+suite_compat() { long ./test/compat; }
+suite_page() { install_programs chromium firefox-esr && test/page.sh; }
+suite_python() { install_python_libraries && test/python/run.sh; }
+suite_images() { install_tools podman runc python3-pip python3-venv && test/images.sh; }
+suite_snakemake() { install_tools snakemake procps && test/snakemake.sh; }
+suite_slurm() { install_tools slurmctld slurmd slurm-client munge && test/slurm.sh; }
+suite_pipe() { install_tools parallel time && test/pipe.sh; }
+suite_users() { test/userbuild.sh; }
+suite_service() { install_tools mmdebstrap systemd-container && install_from_conda goreleaser && test/service.sh; }
+suite_platforms() { install_tools qemu-user wine wine64 binutils && test/platforms.sh; }
+suite_release() { install_tools unzip && install_client_tools && install_from_conda goreleaser && GOGC=400 test/release.sh; }
+
+suite_workflows() {
+  install_from_conda actionlint
+  if command -v actionlint >/dev/null; then
+    actionlint
+  else
+    go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+  fi
+}
+
+# The agents of test/chaos are separate processes, which are built without -race.
+# One thread, as in .ci/run: the race detector crashes if two threads fire timers of a synctest bubble.
+suite_race() { CGO_ENABLED=1 with_packages_except /test/chaos again go test -vet=off -count 1 -race -cpu 1 -timeout 60m; }
+
+# transfers SEEDS, and likewise the others
+transfers() { simulate ./agent -cpu 1 -run 'TestFileWorlds$' -sim.seeds "$1"; }
+keepers() { simulate ./agent/internal/keeper -run 'TestKeeperWorlds$' -sim.seeds "$1"; }
+model() { simulate ./command -cpu 1 -run 'TestJobsFollowModel$' -sim.seeds "$1"; }
+nights() { simulate ./test/night -v -cpu 1 -sim.seeds "$1"; }
+
+# scale SIZES
+scale() { SCAGENT_TEST_LONG=1 GOMEMLIMIT=11GiB simulate ./test/scale -v -scale.hosts "$1"; }
+
+suite_worlds() { simulate ./tasks/master -run 'TestWorlds$' -sim.seeds 10000; }
+suite_transfers() { transfers 200; }
+suite_keepers() { keepers 200; }
+suite_model() { model 500; }
+suite_nights() { nights 100; }
+suite_scale() { scale 10,100; }
+suite_tracing() { cd docs/examples/tracing && go test ./... && go run .; }
+
+# The program in test/compat stands for the first release.
+suite_api() {
+  local commit
+  for commit in $(tail -n +2 test/releases.txt); do
+    RELEASE=$commit test/apicheck.sh || return
+  done
+}
+
+suite_vet() {
+  local os module
+  export GOGC=400
+  check_format && test/lint.sh && go tool staticcheck ./... && go vet -tags scagent_small ./agent || return
+
+  for os in linux darwin windows; do
+    GOOS=$os go build -o /dev/null . && GOOS=$os go vet ./... || return
+  done
+  for module in test/tools/apicheck test/bench test/page docs/examples/tracing; do
+    (cd "$module" && go mod tidy -diff && go vet ./...) || return
+  done
+}
+
+suite_fuzz() { test/fuzz.sh -j $((4 * $(nproc))) 1m; }
+suite_million() { long -v -timeout 4h -run "$long_lists" ./test; }
+suite_thousand() { scale 100,1000; }
+
+# The nights use one processor, and take as long as the others together.
+suite_seeds() {
+  local status=0
+  nights 1000 &
+
+  transfers 1000 || status=1
+  keepers 1000 || status=1
+  model 5000 || status=1
+
+  wait $! || status=1
+  return $status
+}
