@@ -19,10 +19,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// docs/operate/security.md lists who may send which message. The test compares this table with the code:
+// docs/internals/security.md lists who may send which message. The test compares this table with the code:
 // the types of frames and of gossip messages, and the routes of HTTP.
 func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
-	doc, err := os.ReadFile("../docs/operate/security.md")
+	doc, err := os.ReadFile("../docs/internals/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,12 +141,12 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	})
 	for _, m := range messages {
 		if who[m] == "" {
-			t.Errorf("%s has no row in docs/operate/security.md: who may send it?", m)
+			t.Errorf("%s has no row in docs/internals/security.md: who may send it?", m)
 		}
 	}
 	for m := range who {
 		if !slices.Contains(messages, m) {
-			t.Errorf("docs/operate/security.md has a row for %s, which is no message", m)
+			t.Errorf("docs/internals/security.md has a row for %s, which is not a message", m)
 		}
 	}
 }

@@ -237,7 +237,7 @@ func (h *host) listen() (stop func() []byte) {
 }
 
 // The test runs the commands of a section in docs/operate/networks.md, on hosts with the names that
-// are used there. All hosts have the same secret file, so the test does not copy it.
+// are used there.
 func TestCommandsForDistantMachinesInDocsWork(t *testing.T) {
 	suite.Long(t)
 	manual, err := os.ReadFile("../docs/operate/networks.md")
@@ -252,13 +252,15 @@ func TestCommandsForDistantMachinesInDocsWork(t *testing.T) {
 	f := newFar(t, "ip daddr 0.0.0.0/0")
 	tracker, others := f.trackers[0], append(f.homes, f.public)
 	for i, h := range append(others, tracker) {
-		h.Env = append(h.Env, "SCAGENT_SECRET_FILE="+f.dir+"/manual", fmt.Sprint("SCAGENT_NAME=m", i))
+		h.Env = append(h.Env, fmt.Sprint("SCAGENT_SECRET_FILE=", f.dir, "/manual", i), fmt.Sprint("SCAGENT_NAME=m", i))
 	}
+
 	var agents []*agent
+	var code string
 	ran := 0
 	for line := range strings.Lines(section) {
 		line, on, ok := strings.Cut(strings.TrimSpace(line), "# ")
-		args := strings.Fields(strings.ReplaceAll(line, "t.example.org", "10.77.0.1"))
+		args := strings.Fields(strings.NewReplacer("t.example.org", "10.77.0.1", "CODE", code).Replace(line))
 		if !ok || len(args) < 3 || args[0] != "$" || args[1] != "scagent" {
 			continue
 		}
@@ -273,7 +275,14 @@ func TestCommandsForDistantMachinesInDocsWork(t *testing.T) {
 		for _, h := range where {
 			if args[2] == "agent" {
 				agents = append(agents, h.agent(args[3:]...))
-			} else if out := h.scagent(args[2:]...).ok(t); args[2] == "submit" && strings.Count(out, "\n") != 4 {
+				continue
+			}
+
+			out := h.scagent(args[2:]...).ok(t)
+			if args[2] == "invite" {
+				_, code, _ = strings.Cut(out, "scagent join ")
+			}
+			if args[2] == "submit" && strings.Count(out, "\n") != 4 {
 				t.Errorf("%s printed %q; want a line of each of 4", line, out)
 			}
 		}
