@@ -114,23 +114,24 @@ type mover struct {
 }
 
 // destination returns the path for the result called name. failed says that it has the ending of a failed task.
-func (m *mover) destination(name string, isDir bool) (to string, failed bool) {
+func (m *mover) destination(name string, isDir bool) (to destination, failed bool) {
 	arrival := tree.ArrivalName(name, m.state, m.patterns)
 	failed = arrival != name
+	chosen := chosenElements(name, slices.Concat(m.patterns.Outputs, m.patterns.OutputsAlways))
 
 	for _, p := range m.places {
 		if below, ok := strings.CutPrefix(name, p.Name); ok && (below == "" || below[0] == '/') {
 			if failed {
 				p.Here += tree.FailedSuffix
 			}
-			return m.placed.inDir(p.Here, below, isDir), failed
+			return destination{m.placed.inDir(p.Here, below, isDir), min(chosen, strings.Count(below, "/"))}, failed
 		}
 	}
 
 	if filepath.IsAbs(m.subdirectory) {
-		return m.placed.inDir(m.subdirectory, arrival, isDir), failed
+		return destination{m.placed.inDir(m.subdirectory, arrival, isDir), chosen}, failed
 	}
-	return m.placed.inDir(filepath.Join(m.Dir, m.subdirectory), arrival, isDir), failed
+	return destination{m.placed.inDir(filepath.Join(m.Dir, m.subdirectory), arrival, isDir), chosen}, failed
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.
@@ -172,10 +173,11 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 		}
 
 		to, _ := m.destination(name, true)
-		return os.MkdirAll(to, 0o777)
+		return to.mkdirAll()
 	}
 
-	to, failed := m.destination(name, false)
+	dest, failed := m.destination(name, false)
+	to := dest.path
 	if m.guard.keeps(name, at, to) {
 		m.Kept++
 		m.keptNotes = append(m.keptNotes, keptNote(to))
@@ -186,7 +188,7 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 		return fmt.Errorf("%s: another of these jobs has a result of that name; get this one by: scagent fetch -out-dir DIR ID", to)
 	}
 
-	if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
+	if err := dest.parent().mkdirAll(); err != nil {
 		return err
 	}
 	if err := moveFile(at, to); err != nil {
