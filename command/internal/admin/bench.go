@@ -35,11 +35,11 @@ func benchFlags(o *benchOptions, f *cmdflag.Set) {
 	r.Inflight = api.DefaultBenchInflight
 	r.Size = api.DefaultBenchSizeBytes
 
-	f.Words(&r.Only, "only", "measure only `GROUP,…` of "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
+	f.Words(&r.Only, "only", "measure only the groups `GROUP,…`: "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
 	f.Int(&r.N, "n", "measure each figure with `N` tasks, and fanout with N runs; not for payloads (default: as many as fit into one or two seconds)")
 	f.Int(&r.Inflight, "inflight", "run `N` tasks at once for throughput and command")
-	f.Add((*cmdflag.SizeValue)(&r.Size), "size", "`BYTES` of a payload, such as 1000000, 64KiB, 64MiB or 1GiB")
-	f.Text(&r.Where, "where", "only workers that match `EXPR`, see: scagent help query")
+	f.Add((*cmdflag.SizeValue)(&r.Size), "size", "use payloads of `BYTES`, such as 1000000, 64KiB, 64MiB or 1GiB")
+	f.Text(&r.Where, "where", "use only workers that match `EXPR`, see: scagent help query")
 	o.Common.Define(f)
 	o.local.Define(f)
 

@@ -32,8 +32,8 @@ type cacheOptions struct {
 func cacheFlags(o *cacheOptions, f *cmdflag.Set) {
 	o.wait = 3 * time.Second
 	f.Bool(&o.request.Clear, "clear", "remove the entries that are not in use")
-	f.Words(&o.request.On, "on", "on the hosts `NAME,…`, by name, id or pattern (repeatable)")
-	f.Bool(&o.request.All, "all", "on all hosts")
+	f.Words(&o.request.On, "on", "select the hosts `NAME,…`, by name, id or pattern (repeatable)")
+	f.Bool(&o.request.All, "all", "select all hosts")
 	o.Common.Define(f)
 	o.local.Define(f)
 	f.Duration(&o.wait, "wait", "look for other members for up to `DURATION`")

@@ -41,7 +41,7 @@ func inviteFlags(o *inviteOptions, f *cmdflag.Set) {
 	f.Duration(&o.valid, "for", "keep the invitation valid for `DURATION`")
 	f.Int(&o.Uses, "uses", "let up to `NUMBER` hosts use it")
 	f.Bool(&o.list, "list", "show the open invitations of this host")
-	f.Bool(&o.withdraw, "withdraw", "end the invitations with these IDs or CODEs, or else all of this host")
+	f.Bool(&o.withdraw, "withdraw", "withdraw the invitations with these IDs or CODEs, or else all invitations of this host")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

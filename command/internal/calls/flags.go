@@ -30,8 +30,8 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	o.CalleeFlags(f)
 	f.Text(&o.version, "interpreter-version", "use only interpreters of `VERSION`, such as 3.12")
 	o.borrowFlags(f)
-	f.Words(&o.Target.On, "on", "on the workers `NAME,…`, by name, id or pattern (repeatable)")
-	f.Text(&o.Target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
+	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name, id or pattern (repeatable)")
+	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	f.Bool(&o.Target.Trusted, "trusted", "not on hosts that have only a worker token")
 	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which talks to no other host")
 

@@ -26,9 +26,9 @@ type changeOptions struct {
 func changeFlags(o *changeOptions, f *cmdflag.Set) {
 	var hold, release bool
 	var priority, atOnce int
-	f.Bool(&hold, "hold", "start no more tasks of the job; a schedule skips its times")
+	f.Bool(&hold, "hold", "start no more tasks of the job; a schedule skips the runs that become due")
 	f.Bool(&release, "release", "let a held job continue")
-	f.Int(&priority, "priority", "give the tasks that have not started the priority `N`, from -32768 to 32767; larger goes first")
+	f.Int(&priority, "priority", "give the tasks that have not started the priority `N`, from -32768 to 32767; a larger N starts first")
 	f.Int(&atOnce, "j", "limit the tasks that run at once to `N`; 0 removes the limit")
 	o.Common.Define(f)
 

@@ -35,7 +35,7 @@ type LogsOptions struct {
 func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 	o.Stream = "both"
 	f.Bool(&o.follow, "f", "continue with new output until the tasks end")
-	f.Add(cmdflag.FuncValue(o.setAttempt), "attempt", "print the output of attempt `N`, which may be an earlier one; of a run, that of each task with such an attempt")
+	f.Add(cmdflag.FuncValue(o.setAttempt), "attempt", "print the output of attempt `N`, which may be an earlier one; for a run, print it for each task that has this attempt")
 	f.Choice(&o.Stream, "stream", "print only one stream, both, or the output of the setups: `stdout|stderr|both|setup`")
 	f.Bool(&o.noPrefix, "no-prefix", "print no names before the lines of several tasks")
 	o.Common.Define(f)

@@ -42,7 +42,7 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 		o.after = s
 		return CheckIDs([]string{s})
 	}), "after", "list only tasks that were submitted after the task `ID`")
-	f.Bool(&o.here, "here", "list the tasks that run on this host instead, for any user, with their use of processor and memory")
+	f.Bool(&o.here, "here", "list the tasks that run on this host instead, for any user, with their CPU and memory usage")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

@@ -91,12 +91,12 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.StartGroup("Resuming and halting")
 	f.Text(&o.joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
 	f.Bool(&o.resume, "resume", "skip inputs that are in the -joblog")
-	f.Bool(&o.resumeFailed, "resume-failed", "skip only inputs whose task ended with 0 according to the -joblog. The command may be corrected or replaced in between: if the log shows the same inputs, their numbers count, and results get their places again")
+	f.Bool(&o.resumeFailed, "resume-failed", "skip only inputs whose task ended with 0 according to the -joblog. The command may be corrected or replaced in between: if the log shows the same inputs, tasks are matched by number, and results go to the same paths")
 	o.PaceFlags(f, "tasks")
 
 	f.StartGroup("Where (default: all workers)")
-	f.Words(&o.Target.On, "on", "on the workers `NAME,…`, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
-	f.Text(&o.Target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
+	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
+	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	o.ChooseFlags(f)
 
 	f.StartGroup("Files and environment")
@@ -112,7 +112,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	}
 
 	f.StartGroup("Limits, retries and detaching")
-	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "limit the tasks that run at once, on all workers together, to `N|N%`, a number or a share of the slots that these workers have at the start. From 100% on there is no limit")
+	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "limit the tasks that run at once, on all workers together, to `N|N%`, a number or a share of the slots that these workers have at the start. 100% or more means no limit")
 	o.HowFlags(f)
 	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle at the end of the list, start a task a second time on another host if it has taken three times the median, or if its worker is silent. The first success counts")
 	o.DetachFlag(f)

@@ -12,7 +12,7 @@ import (
 // inImageFlags defines the flags that need -image.
 func (o *Options) inImageFlags(f *cmdflag.Set) {
 	f.Bool(&o.image.entrypoint, "entrypoint", "run as docker run does: pass the command to the image's ENTRYPOINT, in its WORKDIR, with -own-home. -image without a command implies it, and runs the image's CMD")
-	f.Add(cmdflag.FuncValue(o.addMount), "mount", "show a directory of the worker in the image, read-only, `DIR[:PATH]`; workers without DIR get no task (repeatable)")
+	f.Add(cmdflag.FuncValue(o.addMount), "mount", "mount the worker's directory `DIR[:PATH]` read-only in the image; workers without DIR get no task (repeatable)")
 }
 
 // addMount reads DIR[:PATH].

@@ -114,17 +114,17 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Text(&o.file, "file", "send the file `PATH` and run it, by its #! line or its extension")
 	o.CalleeFlags(f)
 	o.GitFlags(f)
-	f.Text(&o.JS, "js", "run a JavaScript function, `SOURCE|@FILE`; arguments are JSON")
+	f.Text(&o.JS, "js", "run the JavaScript function `SOURCE|@FILE`; arguments are JSON")
 	f.Text(&o.Function, "func", "call the Go function `NAME`; arguments are JSON")
-	f.Text(&o.task, "task", "submit the task object in `FILE`, - for standard input. Its inputs without a content are files beside FILE, its outputs come back as with -out, and options override its fields")
+	f.Text(&o.task, "task", "submit the task object in `FILE`, - for standard input. Inputs without content are read from files beside FILE. Outputs come back as with -out. Options override its fields")
 
 	f.StartGroup("Where (default: any one worker)")
-	f.Words(&o.Target.On, "on", "on the workers `NAME,…`, by name or id, or by patterns such as web[1-20] and db* (repeatable)")
-	f.Bool(&o.Target.All, "all", "on all available workers")
-	f.Text(&o.Target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
+	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name or id, or by patterns such as web[1-20] and db* (repeatable)")
+	f.Bool(&o.Target.All, "all", "run on all available workers")
+	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	one := false
-	f.Bool(&one, "one", "on only one of these workers")
-	f.Add(cmdflag.FuncValue(o.setCount), "n", "on only `N|N%` of these workers")
+	f.Bool(&one, "one", "run on only one of these workers")
+	f.Add(cmdflag.FuncValue(o.setCount), "n", "run on only `N|N%` of these workers")
 	o.ChooseFlags(f)
 	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match; all: fail if a worker that would match is listed as failed, left in the last 10 minutes, or is too old for the task")
 	f.Bool(&o.DryRun, "dry-run", "only print which workers would get the task, and why the others would not")
@@ -192,7 +192,7 @@ func (o *Options) DetachFlag(f *cmdflag.Set) {
 // ChooseFlags defines the flags of submit and map that choose among the workers.
 func (o *Options) ChooseFlags(f *cmdflag.Set) {
 	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true, or has a larger value")
-	f.Words(&o.Target.Except, "except", "not on the workers `NAME,…` (repeatable)")
+	f.Words(&o.Target.Except, "except", "do not run on the workers `NAME,…` (repeatable)")
 	f.Bool(&o.Target.Force, "force", "with -on, also use workers that were set unavailable")
 	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` while no worker matches a new task")
 }
@@ -200,18 +200,18 @@ func (o *Options) ChooseFlags(f *cmdflag.Set) {
 // WithFlags defines the flags for a task's files, variables and directory. each says where the
 // files of several tasks go.
 func (o *Options) WithFlags(f *cmdflag.Set, each string) {
-	f.Add(cmdflag.FuncValue(o.AddInput), "in", "put a file or directory into the work directory, `FILE|GLOB[:NAME]`; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
+	f.Add(cmdflag.FuncValue(o.AddInput), "in", "copy the files or directories `FILE|GLOB[:NAME]` into the work directory; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
 	f.Bool(&o.Relative, "relative", "keep the relative path of each -in and -setup-in without a NAME, and make the directories above each -out on the worker")
 	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in: a name at any depth, or with a slash a path from the top, in which ** stands for any directories (repeatable)")
 	f.Bool(&o.gitignore, "gitignore", "leave out .git and the files that git ignores in the directories of -in; needs git on this host")
 	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of a directory of -in; copy sends the files that they point to")
-	f.Add(cmdflag.FuncValue(o.addOutput), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). Those of a failed task get the ending .failed")
+	f.Add(cmdflag.FuncValue(o.addOutput), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). The files of a failed task get the suffix .failed")
 	f.Add(cmdflag.FuncValue(o.addOutputAlways), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
 	f.Add(cmdflag.FuncValue(o.addOutputTemp), "out-temp", "leave the files that match `GLOB` on the worker, for later jobs with -in ID:GLOB. If they are lost, the task runs again (repeatable)")
 	f.Text(&o.OutDir, "out-dir", "write the files of -out into `DIR`; "+each)
 	o.EnvFlags(f)
 	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
-	f.Bool(&o.ownHome, "own-home", "give the task and its setup a HOME apart from the work directory; in an image, the home of the image's user")
+	f.Bool(&o.ownHome, "own-home", "give the task and its setup a HOME outside the work directory; in an image, the home of the image's user")
 	o.ImageFlag(f)
 	o.inImageFlags(f)
 	o.setupFlags(f)
@@ -221,7 +221,7 @@ func (o *Options) WithFlags(f *cmdflag.Set, each string) {
 // HowFlags defines the flags for retries, limits and priority.
 func (o *Options) HowFlags(f *cmdflag.Set) {
 	f.Duration(&o.RunOptions.Timeout, "timeout", "stop an attempt after `DURATION` (default: no limit)")
-	f.Duration(&o.RunOptions.Grace, "grace", "give a task that is stopped `DURATION` between SIGTERM and SIGKILL. ^C sends SIGINT first, so a task that saves must trap INT too (default: 5s)")
+	f.Duration(&o.RunOptions.Grace, "grace", "when a task is stopped, wait `DURATION` between SIGTERM and SIGKILL. ^C sends SIGINT first, so a task that saves must trap INT too (default: 5s)")
 	f.Int(&o.RunOptions.Attempts, "attempts", "start the task at most `N` times if workers are lost; with 1, a lost task is not started again")
 	f.Int(&o.RunOptions.Retry, "retry", "run a failed task again, up to `N` times")
 	f.Duration(&o.RunOptions.RetryWait, "retry-wait", "wait `DURATION` before the first retry, twice as long before the next, and so on")

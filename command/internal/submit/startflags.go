@@ -51,7 +51,7 @@ func (o *Options) StartFlags(f *cmdflag.Set) {
 	f.Words(&o.after, "after", "start when the tasks or runs `ID,…` have ended with 0; if one has not, this job is cancelled. -in ID:GLOB gives it their files (repeatable)")
 	f.Words(&o.afterAny, "after-any", "start when the tasks or runs `ID,…` have ended in any way (repeatable)")
 	f.Text(&o.at, "at", "start at `TIME|+DURATION`, such as 22:00, 2026-12-24T06:00 or +2h, in the time zone of this host. Implies -detach")
-	f.Text(&o.every, "every", "repeat the job at `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A time is skipped if the last run has not ended. Implies -detach")
+	f.Text(&o.every, "every", "repeat the job at `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A run is skipped if the previous one has not ended. Implies -detach")
 	f.Text(&o.RunOptions.Key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
 }
 
