@@ -26,15 +26,7 @@ func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
 		escape = markdownText
 	}
 
-	t := template.New(name).Funcs(template.FuncMap{
-		"text":    escape,
-		"blocks":  blocks,
-		"option":  optionOf,
-		"join":    strings.Join,
-		"fields":  strings.Fields,
-		"lines":   func(s string) []string { return strings.Split(s, "\n") },
-		"capital": func(s string) string { return strings.ToUpper(s[:1]) + s[1:] },
-	})
+	t := template.New(name).Funcs(manFuncs(escape))
 
 	// The introduction is the part of the overview between its first paragraph and the list of commands.
 	_, intro, _ := strings.Cut(overview(), "\n\n")
@@ -52,6 +44,19 @@ func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
 		return 0, err
 	}
 	return cmdutil.ExitOK, e.Write(b.String())
+}
+
+// manFuncs returns the functions of the templates. escape makes plain text safe for their format.
+func manFuncs(escape func(string) string) template.FuncMap {
+	return template.FuncMap{
+		"text":    escape,
+		"blocks":  blocks,
+		"option":  optionOf,
+		"join":    strings.Join,
+		"fields":  strings.Fields,
+		"lines":   func(s string) []string { return strings.Split(s, "\n") },
+		"capital": func(s string) string { return strings.ToUpper(s[:1]) + s[1:] },
+	}
 }
 
 // markdownText escapes the characters that Markdown interprets.
@@ -88,7 +93,7 @@ type block struct {
 // with columns that are more than one space apart.
 func blocks(text string) []block {
 	var list []block
-	for part := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
+	for part := range strings.SplitSeq(strings.Trim(text, "\n"), "\n\n") {
 		lines := strings.Split(strings.Trim(part, "\n"), "\n")
 		table := len(lines) > 1 && slices.ContainsFunc(lines, hasColumns)
 

@@ -72,7 +72,7 @@ func parseGiven(args []string, getenv func(string) string) (*Options, error) {
 	}
 
 	for _, name := range f.Names() {
-		env := envName(name)
+		env := EnvName(name)
 		if f.IsSet(name) {
 			o.from[name] = "flag -" + name
 		} else if value := getenv(env); value != "" {
@@ -85,8 +85,8 @@ func parseGiven(args []string, getenv func(string) string) (*Options, error) {
 	return o, nil
 }
 
-// envName returns the environment variable of an agent's flag.
-func envName(flag string) string {
+// EnvName returns the environment variable of an agent's flag.
+func EnvName(flag string) string {
 	return "SCAGENT_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
@@ -305,13 +305,13 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 	names := cmdflag.New(Flags, &Options{}).Names()
 	if len(paths) > 0 {
 		getenv = func(name string) string { // without the variables of flags, which would override the files
-			if slices.ContainsFunc(names, func(flag string) bool { return envName(flag) == name }) {
+			if slices.ContainsFunc(names, func(flag string) bool { return EnvName(flag) == name }) {
 				return ""
 			}
 			return e.Getenv(name)
 		}
 	} else {
-		if path := getenv(envName("config")); path != "" {
+		if path := getenv(EnvName("config")); path != "" {
 			paths = []string{path}
 		}
 		paths = configPaths(paths, defaultConfigPath(getenv))
