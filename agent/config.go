@@ -86,7 +86,7 @@ type Config struct {
 	// Slots is how many tasks run at once. Default: the number of CPUs that the agent may use.
 	Slots int
 	// Guest makes tasks yield to the host's own user. Their processes get the lowest priority, and the worker gets no
-	// new tasks while the host is on battery or busy with other programs; see docs/guide/sharing.md. Registered
+	// new tasks while the host is on battery or busy with other programs; see docs/guide/lending.md. Registered
 	// functions run inside the agent, and keep its priority. Default: false.
 	Guest bool
 	// TaskEnv has variables for all setups and tasks that run as programs on this host. An entry is NAME=VALUE, or NAME for

@@ -20,7 +20,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// docs/guide/events.md: "`build.*` matches `build.done` and not `build.linux.done`; `build.**`
+// scagent help events: "`build.*` matches `build.done` and not `build.linux.done`; `build.**`
 // matches both; neither matches `build`; `**` matches every name."
 func TestPatterns(t *testing.T) {
 	for _, c := range []struct {
