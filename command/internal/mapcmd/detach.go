@@ -65,5 +65,5 @@ func (m *mapper) handOver(ctx context.Context) error {
 	if first != nil {
 		m.sayEarlyHint(first)
 	}
-	return submit.PrintSubmitted(ctx, e, m.Client, &o.Common, &run)
+	return submit.PrintSubmitted(ctx, e, m.Client, &o.Common, &run, o.Flags.IsSet("checkpoint"))
 }

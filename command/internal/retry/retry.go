@@ -132,6 +132,8 @@ type retried struct {
 	job   api.RunOverview
 	round api.Submitted
 	next  tasks.ID // see retrier.nextID
+
+	savesCheckpoints bool
 }
 
 // retryAll starts a round of each job, and prints the ids in the order of the operands. It begins with the oldest job,
@@ -293,6 +295,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	}
 
 	j.next = r.nextID(ctx, j)
+	j.savesCheckpoints = len(preview.Checkpoint) > 0
 	if j.job.Schedule != nil && !jobs.IsActiveSchedule(&j.job) {
 		r.env.Note("%s is a schedule that was cancelled; it runs this once, and not at its times", j.id.Short())
 	}
@@ -364,7 +367,7 @@ func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) 
 		submit.NoteAccepted(r.env, &j.round)
 		if r.o.wait {
 			r.env.Inform("%s runs again as %s", j.id.Short(), submit.IDOf(&j.round))
-		} else if err := submit.PrintSubmitted(ctx, r.env, r.client, &r.o.Common, &j.round); err != nil {
+		} else if err := submit.PrintSubmitted(ctx, r.env, r.client, &r.o.Common, &j.round, j.savesCheckpoints); err != nil {
 			return err
 		}
 	}

@@ -186,7 +186,7 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 
 	if o.Detach {
 		s.sayEarlyHint(o)
-		return cmdutil.ExitOK, PrintSubmitted(ctx, s.Env, s.Client, &o.Common, &run)
+		return cmdutil.ExitOK, PrintSubmitted(ctx, s.Env, s.Client, &o.Common, &run, req.Task.Task.Checkpoint != nil)
 	}
 
 	disconnect := tty.connect(ctx, s.Client)
@@ -264,7 +264,7 @@ func IDOf(s *api.Submitted) tasks.ID {
 }
 
 // PrintSubmitted prints the id of a detached job, and says which host must stay on unless the keepers have the job.
-func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, run *api.Submitted) error {
+func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, run *api.Submitted, savesCheckpoints bool) error {
 	if err := e.Print(o.JSON, run, IDOf(run).String()+"\n"); err != nil {
 		return err
 	}
@@ -274,8 +274,13 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 		return nil
 	}
 
+	until := "all its tasks have started"
+	if savesCheckpoints {
+		until = "the job ends, to receive its checkpoints"
+	}
+
 	info, _ := cl.Info(ctx) // the job is accepted all the same
-	e.Note("%s keeps the job and must stay on until all its tasks have started; other hosts can keep jobs, see: scagent keep -h", cmp.Or(printable.Text(info.Name), "this host"))
+	e.Note("%s keeps the job and must stay on until %s; other hosts can keep jobs, see: scagent keep -h", cmp.Or(printable.Text(info.Name), "this host"), until)
 	if run.OlderWorkers != "" {
 		e.Note("older workers stop the tasks when that host has been away for 10 minutes; upgrade %s", printable.Text(run.OlderWorkers))
 	}

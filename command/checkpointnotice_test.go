@@ -1,0 +1,23 @@
+package command_test
+
+import "testing"
+
+func TestDetachedJobWithCheckpointNeedsItsHostUntilItEnds(t *testing.T) {
+	const untilEnd = "must stay on until the job ends, to receive its checkpoints"
+
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		id := p.detach("")
+		p.next("").exit <- 1
+		p.run(1, "wait %s", id)
+
+		for _, c := range []struct{ line, want string }{
+			{"retry " + id, untilEnd},
+			{"submit -detach -checkpoint state train", untilEnd},
+			{"map -detach -checkpoint {} train ::: state", untilEnd},
+			{"submit -detach train", "must stay on until all its tasks have started"},
+		} {
+			p.wantSaid(0, c.line, c.want)
+			p.next("").exit <- 0
+		}
+	})
+}
