@@ -2,6 +2,7 @@ package facts
 
 import (
 	"cmp"
+	"math"
 	"os"
 	"strconv"
 )
@@ -37,5 +38,8 @@ func slurmLimits(getenv func(string) string) limits {
 		number("SLURM_MEM_PER_CPU")*cpus,
 		number("SLURM_MEM_PER_GPU")*number("SLURM_GPUS_ON_NODE"),
 	)
+	if mebibytes > math.MaxUint64>>20 { // more than any host has
+		mebibytes = 0
+	}
 	return limits{cpus: float64(cpus), memory: mebibytes << 20}
 }
