@@ -208,6 +208,11 @@ func FuzzAPIHandler(f *testing.F) {
 		{"POST", "/v1/tasks?follow=1", `{"task":{"kind":"command","argv":["echo"]}}`, ""},
 		{"POST", "/v1/tasks", `{"task":{"kind":"js","source":"x"},"options":{"wait_workers_seconds":9}}`, ""},
 		{"GET", "/v1/../%2e%2e//x", "\xff\x00", "x/y;;"},
+		{"POST", "/v1/batches", "{}\n" + `{"index":3,"kind":"command","argv":["echo"]}` + "\n", schema.NDJSON},
+		{"POST", "/v1/tasks?dry_run=1", `{"task":{"kind":"command","argv":["echo"],"setup":"make","image":{"name":"x"}}}`, ""},
+		{"POST", "/v1/tasks/aaaaaaaaaaaaaaaaaaaaaaaaaa/retry", `{"files":{"inputs":[{"name":"a"}]}}`, ""},
+		{"GET", "/v1/tasks?owner=a@b&newest=1&before=aaaaaaaaaaaaaaaaaaaaaaaaaa", "", ""},
+		{"GET", "/v1/tasks/aaaaaaaaaaaaaaaaaaaaaaaaaa/output?attempt=2", "", ""},
 	} {
 		f.Add(s.method, s.target, s.body, s.header)
 	}

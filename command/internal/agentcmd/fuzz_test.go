@@ -90,7 +90,7 @@ func FuzzConfig(f *testing.F) {
 // FuzzAgentFlags parses arguments of agent, one on each line, with one environment variable.
 func FuzzAgentFlags(f *testing.F) {
 	for _, s := range []string{"-name\nx", "-bind=:65536", "-slots\n-1", "--role=worker,\n-no-multicast=maybe", "-h", "--\n-x", "-lease\n9223372036854775807ns", "-nam\nx", "-", "-=", "x", "--name",
-		"-on-event\na=b", "-log-level=\x1b", "-data\n{\n-data\na=1"} {
+		"-on-event\na=b", "-log-level=\x1b", "-data\n{\n-data\na=1", "-cache-size\n20GiB", "-task-env\nA=b"} {
 		f.Add(s, "SCAGENT_SLOTS", "0x10")
 	}
 	missingConfig := [3]string{"", "SCAGENT_CONFIG", "/no/such"}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,14 +23,16 @@ import (
 func FuzzSubmitFlags(f *testing.F) {
 	seeds := []string{"-on\na,b\ndf\n-h", "-in\na:b\n-in\n./b\nx", "-in\na:b:c/d\nx", "-in\n:x\nx", "-in\na:.\nx", "-in\na:../x\nx", "-all\n-where\ntrue\nx", "-n\n0\nx", "-where\n((((\nx",
 		"-js\n(a)=>a\n{\"a\":1}\nx", "-func\nf\n1\nnull", "-git\nuser/repo\n-pre\na\n--\nx", "-env\nA\nx", "-env\nA=\x00\nx", "-out\n../x\nx", "-out-dir\nd\nx", "-dir\nrel\nx", "-timeout\n-1s\nx",
-		"-timeout\n2562048h\nx", "-priority\n99999999999\nx", "-attempts\n0\nx", "-shell\nx\ny", "-one\n-n\n2\nx", "-prefer\n\"x\"\nx", "--\n-x", "-stdin\n-task\n-", "-task\n/no/such", "-expect\n-1\nx"}
+		"-timeout\n2562048h\nx", "-priority\n99999999999\nx", "-attempts\n0\nx", "-shell\nx\ny", "-one\n-n\n2\nx", "-prefer\n\"x\"\nx", "--\n-x", "-stdin\n-task\n-", "-task\n/no/such", "-expect\n-1\nx",
+		"-mount\n/a:/b\nx", "-python\na.py:f", "-setup\nmake\nx", "-exclude\n*.o\nx", "-checkpoint\nstate\nx"}
 	for _, s := range seeds {
 		f.Add(s)
 	}
+	fileFlag := regexp.MustCompile(`-(in|js|file|task|python|node)`)
 	f.Chdir(f.TempDir())
 	f.Fuzz(func(t *testing.T, args string) {
 		bounds.Input(t, args)
-		mayNameFile := strings.ContainsAny(args, "@/") && (strings.Contains(args, "-in") || strings.Contains(args, "-js") || strings.Contains(args, "-file") || strings.Contains(args, "-task"))
+		mayNameFile := strings.ContainsAny(args, "@/") && fileFlag.MatchString(args)
 		if mayNameFile && !slices.Contains(seeds, args) {
 			t.Skip("a file of this host, perhaps")
 		}
