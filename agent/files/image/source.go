@@ -60,7 +60,7 @@ func ParseReference(text string) (*Source, error) {
 	}
 
 	reference, err := name.ParseReference(strings.TrimPrefix(text, registryPrefix))
-	if err != nil || strings.Contains(reference.String(), "//") {
+	if err != nil || strings.Contains(reference.Name(), "//") {
 		return nil, fmt.Errorf("image %.80q is not a valid reference; want [REGISTRY/]NAME[:TAG|@DIGEST] in lower case, or a file", text)
 	}
 	return &Source{name: text, reference: reference}, nil
