@@ -151,7 +151,7 @@ func remoteCommit(repository string, names []string) (string, error) {
 
 	ids := map[string]string{}
 	for line := range strings.Lines(list) {
-		id, name, _ := strings.Cut(strings.TrimSpace(line), "\t")
+		id, name, _ := strings.Cut(strings.TrimRight(line, "\r\n"), "\t") // a name may end with a Unicode space
 		ids[name] = id
 	}
 
