@@ -100,6 +100,10 @@ func (s *selection) walk(ctx context.Context, from manifests, m *manifest, depth
 		return fmt.Errorf("its indexes are nested more than %d deep", maxIndexDepth)
 	}
 
+	if s.visited == nil {
+		s.visited = map[string]bool{}
+	}
+
 	// The lowest level comes first, so that the manifests of unused levels are not read.
 	entries := slices.Clone(m.Manifests)
 	slices.SortStableFunc(entries, func(a, b v1.Descriptor) int { return strings.Compare(levelOf(a), levelOf(b)) })
@@ -109,6 +113,13 @@ func (s *selection) walk(ctx context.Context, from manifests, m *manifest, depth
 			s.offerIfPresent(from, entry)
 			continue
 		}
+
+		// Nested indexes that repeat their entries would multiply the reads.
+		key := entry.Digest.String() + " " + levelOf(entry)
+		if s.visited[key] {
+			continue
+		}
+		s.visited[key] = true
 
 		child := manifest{level: levelOf(entry)}
 		err := readDocument(ctx, from.openManifest, entry.Digest, &child)

@@ -23,6 +23,8 @@ type selection struct {
 	offered  []string // the platforms of the image, as far as they were seen
 	found    []candidate
 	artifact string // the type of a manifest that was skipped, or ""
+
+	visited map[string]bool // the entries of indexes that were read, by digest and level
 }
 
 // candidate is a variant for one level of a processor.
