@@ -58,7 +58,10 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 		return nil, fmt.Errorf("-joblog: %w", err)
 	}
 
-	l := &joblog{file: f, out: bufio.NewWriterSize(f, 64<<10), done: newDoneJobs(t, !o.resumeFailed), blocks: o.table.blocks}
+	l := &joblog{file: f, out: bufio.NewWriterSize(f, 64<<10), done: newDoneJobs(t, !o.resumeFailed)}
+	if o.pipe.on {
+		l.blocks = o.table.blocks
+	}
 	if o.DryRun {
 		l.out.Reset(io.Discard)
 	}
