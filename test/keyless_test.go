@@ -138,7 +138,10 @@ func TestHostWithoutSecretCannotHarmSecuredPool(t *testing.T) {
 	file := filepath.Join(l.dir, "secret")
 	l.host().scagent("secret", "new", "-secret-file", file).ok(t)
 	s := besieged(t, "-secret-file", file)
-	did := s.withstand(t, 32<<20, 0)
+
+	// The connections of strangers hold about 11 MiB with their stacks, and Go allows as much garbage. agent.TuneHeap allows
+	// 12 MiB more, and the rest is room for noise.
+	did := s.withstand(t, 44<<20, 0)
 
 	heard, certificates := s.readAll(t, "heard"), s.readAll(t, certificatesOf("heard"))
 	wantNot := func(where string, text []byte, what, secret string) {
