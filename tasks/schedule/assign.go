@@ -74,16 +74,36 @@ func (s *Scheduler) dequeue(t *Task) {
 	t.queue().remove(t)
 	s.countQueued(t, -1)
 
-	if t.Class.saver == nil {
-		return
+	if t.Class.saver != nil {
+		s.wakeSavers(t)
 	}
+}
 
-	for _, w := range s.workers { // earlier savers of the class may still save their room for t
-		if w != nil && (w == t.Class.saver || w.savesFor == t) {
+// wakeSavers wakes the workers that may save their room for t, which has left its queue. The class keeps a saver while
+// any worker saves for another of its tasks, so that this worker is woken in its turn.
+func (s *Scheduler) wakeSavers(t *Task) {
+	c := t.Class
+	last := c.saver
+	c.saver = nil
+
+	for _, w := range s.workers {
+		if w == nil {
+			continue
+		}
+
+		if w == last || w.savesFor == t {
 			s.Wake(w)
 		}
+		if w.savesForTaskOf(c) {
+			c.saver = w
+		}
 	}
-	t.Class.saver = nil
+}
+
+// savesForTaskOf reports whether w saves its room for a task in the queue of c.
+func (w *Worker) savesForTaskOf(c *Class) bool {
+	t := w.savesFor
+	return t != nil && t.queued && t.queue() == &c.queue
 }
 
 // Release takes t from its worker or its queue.

@@ -353,7 +353,8 @@ func TestNoTaskWaitsBesideFreeWorker(t *testing.T) {
 }
 
 func TestNeedsAreGivenOnceAndNeverLieIdle(t *testing.T) {
-	newHistory(303, true).run(t, 303) // two workers save their room for one task
+	newHistory(303, true).run(t, 303)     // two workers save their room for one task
+	newHistory(13602, true).run(t, 13602) // a worker still saves when another task of the class leaves
 	for seed, n := uint64(0), 0; n < suite.Size(5000, 1_000_000); seed++ {
 		n += newHistory(seed, true).run(t, seed)
 	}
