@@ -10,8 +10,9 @@ import (
 
 // moved maps a package of the release to the package that declares its types now. The former has aliases.
 var moved = map[string]string{
-	"agent/api": "agent/api/schema",
-	"agent/bus": "agent/bus/message",
+	"agent/api":  "agent/api/schema",
+	"agent/bus":  "agent/bus/message",
+	"tasks/tree": "tasks/store/tree",
 }
 
 // changesOfMovedTypes returns the changes of fields and methods of moved types, under their released names.
@@ -53,7 +54,7 @@ func packageOf(m *apidiff.Module, path string) *types.Package {
 var (
 	typeChange = regexp.MustCompile(`: changed from (.+) to (.+)$`)
 	// movedPrefix matches the qualifier of a type in a package that has aliases, or that declares their types.
-	movedPrefix = regexp.MustCompile(regexp.QuoteMeta(module) + `/agent/(api|api/schema|api/server|bus|bus/message)\.`)
+	movedPrefix = regexp.MustCompile(regexp.QuoteMeta(module) + `/(agent/(api|api/schema|api/server|bus|bus/message)|tasks/(store/)?tree)\.`)
 )
 
 // isOnlyMove reports whether the two types of a change differ only in the package of moved types. apidiff
