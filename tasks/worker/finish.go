@@ -21,6 +21,10 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	w.audit(a, o)
 
 	w.mu.Lock()
+	if w.isStartOverdueLocked(a) {
+		w.sendStartedLocked()
+	}
+
 	w.stats.ended(a.task.Kind, o)
 	w.queue.accounts.charge(a, o.Finished.Sub(o.Started))
 

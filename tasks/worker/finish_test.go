@@ -43,3 +43,24 @@ func TestFailureAtSharedSignalRunsElsewhere(t *testing.T) {
 		})
 	}
 }
+
+// On a busy host, a program may end before the timer for its start message has run.
+func TestStartMessagePrecedesResultDespiteLateTimer(t *testing.T) {
+	configure := func(cfg *Config) {
+		cfg.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+			time.Sleep(2 * startedDelay)
+			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
+		})
+	}
+
+	inRig(t, 1, configure, func(t *testing.T, r *rig) {
+		r.w.mu.Lock()
+		r.w.started = time.AfterFunc(time.Hour, func() {})
+		r.w.mu.Unlock()
+
+		l, h := r.link("m")
+		offer(l, "m", 1)
+		time.Sleep(time.Second)
+		expect(t, h, "started 1, result 1 exit")
+	})
+}

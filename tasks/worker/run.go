@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,7 +65,16 @@ func (w *Worker) readyLocked(a *attempt) {
 func (w *Worker) sendStarted() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.sendStartedLocked()
+}
 
+// isStartOverdueLocked reports whether a program has run for startedDelay, and the timer has not sent its start message.
+func (w *Worker) isStartOverdueLocked(a *attempt) bool {
+	isProgram := a.kill != nil
+	return isProgram && slices.Contains(w.fresh, a) && time.Since(a.began) > startedDelay
+}
+
+func (w *Worker) sendStartedLocked() {
 	began := time.Now().Add(-startedDelay)
 	for _, a := range w.fresh {
 		if a.began.IsZero() { // short functions do not pay for reading the clock
