@@ -137,7 +137,7 @@ func TestEventsToAllSurviveLoss(t *testing.T) {
 	})
 }
 
-// docs/reference/events.md: "Events of one sender arrive in the order in which they were sent", also if some go
+// docs/reference/events.md: "Events of one sender arrive in the order in which they were sent", even if some go
 // to all members and others only to some.
 func TestEventsOfOneSenderKeepOrder(t *testing.T) {
 	t.Parallel()

@@ -27,11 +27,12 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 		{"submit is not accepted", "/v1/tasks", []string{"submit"}, "may have the task"},
 		{"submit is not stopped", "/cancel", []string{"submit"}, "cannot stop run"},
 		{"map is not accepted", "/v1/batches", []string{"map"}, "may have the task"},
-		{"map is not stopped", "/cancel", []string{"map"}, "cannot stop run"},
+		{"map is not stopped", "/cancel", []string{"map", "-lb"}, "cannot stop run"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			reached := make(chan struct{}, 10)
-			b := apitest.New(t, func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome {
+			b := apitest.New(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+				a.Stdout.Write([]byte("running\n"))
 				reached <- struct{}{}
 				<-ctx.Done()
 				return tasks.Outcome{Code: tasks.Cancelled}
@@ -53,6 +54,11 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 			con.TermAnswer = 50 * time.Millisecond
 			go func() {
 				<-reached
+
+				// The task may start before the command knows its id. The output arrives after the id.
+				for c.hang == "/cancel" && con.Out.String() == "" && t.Context().Err() == nil {
+					time.Sleep(time.Millisecond)
+				}
 				con.SignalQueue <- syscall.SIGTERM
 			}()
 			args := append(c.args, "-addr", addr, "sleep", "1000")

@@ -42,7 +42,7 @@ func (m *mapper) awaitWindow(ctx context.Context) (more bool) {
 	return m.whenNotFull(func() {})
 }
 
-// fillsWindow reports whether a window of so many blocks is full, or whether the agent would let a further task wait.
+// fillsWindow reports whether the unprinted blocks fill the window, or the open tasks have reached the limit of -j.
 func (m *mapper) fillsWindow(window int) bool {
 	return m.unprinted() >= window || len(m.openJobs) >= m.o.limit()
 }
