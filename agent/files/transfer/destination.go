@@ -22,14 +22,19 @@ func (d destination) parent() destination {
 	return destination{filepath.Dir(d.path), max(d.chosen-1, 0)}
 }
 
-// mkdirAll makes the directory d. It fails if the worker's part leads outside, even if the directory exists.
-func (d destination) mkdirAll() error {
-	named, below := d.path, ""
+// split returns the part of the path that the user named, and the worker's part.
+func (d destination) split() (named, below string) {
+	named = d.path
 	for range d.chosen {
 		below = filepath.Join(filepath.Base(named), below)
 		named = filepath.Dir(named)
 	}
+	return named, below
+}
 
+// mkdirAll makes the directory d. It fails if the worker's part leads outside, even if the directory exists.
+func (d destination) mkdirAll() error {
+	named, below := d.split()
 	if err := os.MkdirAll(named, 0o777); err != nil || below == "" {
 		return err
 	}

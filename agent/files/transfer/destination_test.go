@@ -15,9 +15,15 @@ import (
 // taskWithLink returns a task whose only result is a symbolic link.
 func taskWithLink(t *testing.T, name, target string) *api.TaskStatus {
 	t.Helper()
+	return taskWithEntry(t, &tree.Entry{Name: name, Mode: os.ModeSymlink | 0o777, Target: target})
+}
+
+// taskWithEntry returns a task whose results are a tree with one entry.
+func taskWithEntry(t *testing.T, e *tree.Entry) *api.TaskStatus {
+	t.Helper()
 	var packed bytes.Buffer
 	w := tree.NewWriter(&packed)
-	if err := w.Add(&tree.Entry{Name: name, Mode: os.ModeSymlink | 0o777, Target: target}); err != nil {
+	if err := w.Add(e); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.Close(); err != nil {

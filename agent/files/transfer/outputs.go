@@ -253,7 +253,7 @@ func (w *FileWriter) writeFile(ctx context.Context, root *os.Root, u *tree.Unpac
 		u.Later(tree.Entry{Name: name, Mode: os.ModeDir | os.FileMode(f.Mode&0o777)}) // the mode may forbid to write there
 		return root.MkdirAll(filepath.FromSlash(name), 0o777)
 	case api.TypeSymlink:
-		return w.writeLink(root, name, f)
+		return writeLink(u, name, f)
 	}
 
 	r, err := w.openContent(ctx, t, f)
@@ -275,15 +275,10 @@ func (w *FileWriter) writeFile(ctx context.Context, root *os.Root, u *tree.Unpac
 }
 
 // writeLink makes a symbolic link, and rejects one that leads out of the task's files.
-func (w *FileWriter) writeLink(root *os.Root, name string, f *api.OutputStatus) error {
+func writeLink(u *tree.Unpacker, name string, f *api.OutputStatus) error {
 	target := string(f.ContentBase64)
 	if path.IsAbs(target) || tasks.CheckName(path.Join(path.Dir(path.Clean(f.FullName())), target)) != nil {
 		return fmt.Errorf("it is a symbolic link to %s, outside", printable.Text(tasks.Shorten(target, 200)))
 	}
-
-	if err := root.MkdirAll(filepath.FromSlash(path.Dir(name)), 0o777); err != nil {
-		return err
-	}
-	root.Remove(filepath.FromSlash(name)) // an older link; if it stays, Symlink returns an error
-	return root.Symlink(filepath.FromSlash(target), filepath.FromSlash(name))
+	return u.Symlink(&tree.Entry{Name: name, Target: target})
 }

@@ -191,6 +191,11 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 	if err := dest.parent().mkdirAll(); err != nil {
 		return err
 	}
+	if e.Type() == fs.ModeSymlink {
+		if err := m.checkLink(at, dest); err != nil {
+			return err
+		}
+	}
 	if err := moveFile(at, to); err != nil {
 		return err
 	}

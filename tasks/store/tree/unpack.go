@@ -143,30 +143,9 @@ func (u *Unpacker) put(in *Reader, e *Entry) error {
 		_, err := u.enter(e.Name)
 		return err
 	case e.Mode.Type() == fs.ModeSymlink:
-		return u.link(e)
+		return u.Symlink(e)
 	}
 	return u.write(e, func(f *os.File) error { return in.content(f, e) })
-}
-
-// link makes a symbolic link.
-func (u *Unpacker) link(e *Entry) error {
-	d, err := u.enter(path.Dir(e.Name))
-	if err != nil {
-		return err
-	}
-
-	name := path.Base(e.Name)
-	if !u.Outside && !LeadsInside(e.Name, e.Target) {
-		return fmt.Errorf("it is a symbolic link to %.200q, outside", e.Target)
-	}
-
-	if u.Replace {
-		d.root.Remove(name) // an error: Symlink fails too
-	}
-	if err := d.root.Symlink(filepath.FromSlash(e.Target), name); err != nil {
-		return err
-	}
-	return d.setTime(name, e.ModTime)
 }
 
 // File writes a file of size bytes that travels apart from its tree.
@@ -401,24 +380,11 @@ func (u *Unpacker) finish(e *Entry) error {
 
 	switch name := filepath.FromSlash(e.Name); {
 	case e.Same != "":
-		if u.Replace {
-			u.root.Remove(name)
-		}
-		return u.root.Link(filepath.FromSlash(e.Same), name)
+		return u.hardLink(filepath.FromSlash(e.Same), name)
 	case e.Mode.IsDir():
 		if err := u.root.Chmod(name, e.Mode.Perm()); err != nil {
 			return err
 		}
 	}
 	return d.setTime(path.Base(e.Name), e.ModTime)
-}
-
-// LeadsInside reports whether target, the text of the symbolic link name, leads to a path
-// inside the directory that name is relative to. It does not look at files.
-func LeadsInside(name, target string) bool {
-	if target == "" || path.IsAbs(target) || filepath.IsAbs(target) {
-		return false
-	}
-	to := path.Join(path.Dir(name), target)
-	return to == "." || tasks.CheckPath(to) == nil
 }
