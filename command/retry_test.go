@@ -254,6 +254,18 @@ func TestRetryLeavesTaskOfExcludedHostFailed(t *testing.T) {
 	})
 }
 
+func TestRetryRejectsExceptionOfAllNamedWorkers(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.failedJob(1, "map -detach fail ::: a")
+		u.run(1, "retry -wait -on w1 %s", id)
+
+		u.run(cmdutil.ExitFailed, "retry -except w1 %s", id)
+		u.wantMessage("the job runs only on w1")
+
+		u.run(0, "retry -wait -on w1,w2 -except w1 %s -- good", id)
+	})
+}
+
 func TestRetrySendsChangedFilesOnlyOnRequest(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		for _, name := range []string{"src/a", "data/b", "conf/c"} {

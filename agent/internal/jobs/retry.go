@@ -166,7 +166,10 @@ func (svc *Service) nextRound(ctx context.Context, id tasks.ID, c *retryChanges)
 	}
 
 	s = batch.Submission
-	s.Target = c.target.Apply(s.Target)
+	if err := c.changeTarget(&s.Target); err != nil {
+		return s, nil, err
+	}
+
 	s.Options.Durable = true
 	s.Options.Detached = true
 	s.Options.Unmatched = true

@@ -3,6 +3,7 @@ package jobs
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -19,6 +20,31 @@ type retryChanges struct {
 	target     *master.TargetChange // nil: the target stays
 	files      *replacedInputs      // nil: there are none for all tasks
 	setupFiles *replacedInputs      // nil: there are none
+}
+
+// changeTarget applies the changes of a retry to the target of a batch or a schedule. It rejects a target that no worker
+// can ever match, because the round would wait for one.
+func (c *retryChanges) changeTarget(t *tasks.Target) error {
+	*t = c.target.Apply(*t)
+	if len(c.Except) == 0 || len(t.On) == 0 {
+		return nil
+	}
+
+	for _, name := range t.On {
+		if !isExcepted(name, t.Except) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: the job runs only on %s, which -except excludes; name other workers with -on or -where",
+		tasks.ErrNoMatch, tasks.Shorten(strings.Join(t.On, ","), 200))
+}
+
+// isExcepted reports whether except certainly covers all workers of a name or pattern.
+func isExcepted(name string, except []string) bool {
+	if tasks.IsNamePattern(name) {
+		return slices.Contains(except, name)
+	}
+	return slices.ContainsFunc(except, func(pattern string) bool { return tasks.NameMatches(pattern, name) })
 }
 
 // changeImage gives a task the new image, if there is one.

@@ -113,7 +113,10 @@ func (svc *Service) runSchedule(ctx context.Context, id tasks.ID, c *retryChange
 // scheduleChanges returns how the run that a user asks for differs from its schedule.
 func (svc *Service) scheduleChanges(ctx context.Context, schedule *master.Run, c *retryChanges) master.Changes {
 	changeRun := func(s *tasks.Submission) (err error) {
-		s.Target = c.target.Apply(s.Target)
+		if err := c.changeTarget(&s.Target); err != nil {
+			return err
+		}
+
 		if schedule.FromInputs() {
 			err = c.changeBatchOptions(ctx, &s.Options)
 		} else {
