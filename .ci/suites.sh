@@ -31,7 +31,7 @@ suite_slurm() { install_tools slurmctld slurmd slurm-client munge && test/slurm.
 suite_pipe() { install_tools parallel time && test/pipe.sh; }
 suite_users() { test/userbuild.sh; }
 suite_service() { install_tools mmdebstrap systemd-container && install_from_conda goreleaser && test/service.sh; }
-suite_platforms() { install_tools qemu-user wine wine64 binutils && test/platforms.sh; }
+suite_platforms() { install_tools qemu-user wine wine64 binutils && GOGC=400 test/platforms.sh; }
 suite_release() { install_tools unzip && install_client_tools && install_from_conda goreleaser && GOGC=400 test/release.sh; }
 
 suite_workflows() {
@@ -76,9 +76,11 @@ suite_vet() {
   local os module
   export GOGC=400
   check_format && test/lint.sh && go tool staticcheck ./... && go vet -tags scagent_small ./agent || return
+  go vet ./... || return
 
-  for os in linux darwin windows; do
-    GOOS=$os go build -o /dev/null . && GOOS=$os go vet ./... || return
+  # With -trimpath, these share their compiled packages with the suite release.
+  for os in darwin windows; do
+    GOOS=$os go build -trimpath -o /dev/null . && GOOS=$os go vet -trimpath ./... || return
   done
   for module in test/tools/apicheck test/bench test/page docs/examples/tracing; do
     (cd "$module" && go mod tidy -diff && go vet ./...) || return

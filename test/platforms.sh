@@ -54,8 +54,8 @@ part_386() {
 part_arm() {
   step "arm: programs"
   go build -o "$work/amd64" .
-  GOARCH=arm GOARM=7 go build -o "$work/arm" .
-  GOARCH=arm GOARM=7 go build -o "$work/render" ./docs/examples/render
+  GOARCH=arm GOARM=7 go build -trimpath -o "$work/arm" . # as in a release, whose compiled packages it shares
+  GOARCH=arm GOARM=7 go build -trimpath -o "$work/render" ./docs/examples/render
 
   # The end of the namespace of processes also ends the agents.
   unshare --map-root-user --mount --net --pid --fork --kill-child --mount-proc "$PWD/test/platforms.sh" --arm-pool "$work"

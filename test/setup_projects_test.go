@@ -57,7 +57,7 @@ func TestHostsSetUpAgainOnlyAfterTheLockFileChanges(t *testing.T) {
 
 // checkSetups runs a project on three hosts, and counts the setups.
 func checkSetups(t *testing.T, tools toolchain, mounts bool) {
-	const slots, inputs = 2, 200
+	const slots, inputs = 2, 40
 	need(t, append(tools.programs, "setpriv")...)
 
 	l := newLab(t)

@@ -64,7 +64,7 @@ step programs
 if [ $# = 0 ]; then
   linux=$work/scagent windows=$work/scagent.exe
   CGO_ENABLED=0 go build -o "$linux" .
-  CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -o "$windows" .
+  CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -trimpath -o "$windows" .
 fi
 
 step network
