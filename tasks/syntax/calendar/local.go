@@ -150,7 +150,7 @@ func (h host) zoneOfFile(path string) (string, error) {
 }
 
 // zoneOfRule returns the form of a zone that has no name, but perhaps a rule of POSIX. With an error it returns the
-// present offset.
+// present offset, or UTC if In would reject that.
 func (h host) zoneOfRule(zone *time.Location, rule string) (string, error) {
 	if name := equivalentZone(zone, h.now); name != "" {
 		return name, nil
@@ -162,7 +162,12 @@ func (h host) zoneOfRule(zone *time.Location, rule string) (string, error) {
 	if ruled := loadRule(rule); ruled != nil && agree(zone, ruled, h.now) {
 		return rule, nil
 	}
-	return h.now.In(zone).Format(offsetLayout), errors.New("its changes of the clock match no known zone")
+
+	offset := h.now.In(zone).Format(offsetLayout)
+	if _, err := time.Parse(offsetLayout, offset); err != nil {
+		return "UTC", fmt.Errorf("its offset %s is out of range", offset)
+	}
+	return offset, errors.New("its changes of the clock match no known zone")
 }
 
 // isNameOf reports whether other hosts understand a name as the zone.
