@@ -55,7 +55,12 @@ func hasLowWeight(weights []int) bool { return slices.Min(weights) <= lowWeight 
 // cpuTime returns the processor time of all programs that ran in the pool.
 func (c *cgroups) cpuTime() time.Duration {
 	b, _ := os.ReadFile(c.dir + "/cpu.stat") // each cgroup has it, also without the controller
-	for line := range strings.Lines(string(b)) {
+	return parseCPUStat(string(b))
+}
+
+// parseCPUStat returns the processor time in the text of cpu.stat, or 0.
+func parseCPUStat(stat string) time.Duration {
+	for line := range strings.Lines(stat) {
 		if value, ok := strings.CutPrefix(line, "usage_usec "); ok {
 			n, _ := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 			return time.Duration(n) * time.Microsecond

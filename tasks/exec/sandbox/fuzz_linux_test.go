@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -22,6 +23,28 @@ func FuzzAccounts(f *testing.F) {
 		}
 		if again := withEntry(added, "task", 1000, "1000::/home:/bin/sh"); again != added {
 			t.Errorf("the same entry changes %q to %q", added, again)
+		}
+	})
+}
+
+// FuzzPidIn checks that only the line Pid counts, and that the id is never negative. A signal to -1 would reach all processes.
+func FuzzPidIn(f *testing.F) {
+	f.Add("pos:\t0\nflags:\t02000002", 4194304)
+	f.Add("pos:\t0\nPPid:\t7", -1)
+	f.Add("pos:\t0\nPid:\t-1", 0)
+
+	f.Fuzz(func(t *testing.T, other string, pid int) {
+		if got := pidIn(other); got < 0 {
+			t.Errorf("pidIn(%q) = %d, want at least 0", other, got)
+		}
+		if strings.Contains(other, "\nPid:") {
+			return
+		}
+
+		info := fmt.Sprintf("%s\nPid:\t%d\nNSpid:\t2\n%s", other, pid, other)
+		want := max(pid, 0)
+		if got := pidIn(info); got != want {
+			t.Errorf("pidIn(%q) = %d, want %d", info, got, want)
 		}
 	})
 }

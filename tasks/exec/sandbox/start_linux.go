@@ -213,7 +213,12 @@ func isolate(sys *syscall.SysProcAttr, image bool) {
 // pidOf returns the id that the process of a pidfd has for this process; 0 if it has been reaped.
 func pidOf(pidfd *os.File) int {
 	info, _ := os.ReadFile(fmt.Sprintf("/proc/self/fdinfo/%d", pidfd.Fd()))
-	_, rest, _ := strings.Cut(string(info), "\nPid:\t")
+	return pidIn(string(info))
+}
+
+// pidIn returns the process id in the fdinfo of a pidfd, or 0.
+func pidIn(info string) int {
+	_, rest, _ := strings.Cut(info, "\nPid:\t")
 	number, _, _ := strings.Cut(rest, "\n")
 	pid, _ := strconv.Atoi(number)
 	return max(pid, 0)

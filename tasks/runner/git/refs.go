@@ -22,14 +22,18 @@ func (j *job) listRefs(dir, branches string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return refsOfClone(out, branches), nil
+}
 
+// refsOfClone renames the branches in the output of for-each-ref to remote branches, and drops their HEAD.
+func refsOfClone(out, branches string) string {
 	var refs strings.Builder
 	for line := range strings.Lines(out) {
 		if !strings.HasSuffix(line, " "+branches+"HEAD\n") {
 			refs.WriteString(strings.Replace(line, " "+branches, " "+remoteBranches, 1))
 		}
 	}
-	return refs.String(), nil
+	return refs.String()
 }
 
 // mirrorRefs remembers the refs of each mirror until its next update, so that most attempts start no git for them.

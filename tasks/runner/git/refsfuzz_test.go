@@ -9,6 +9,7 @@ import (
 func FuzzRefList(f *testing.F) {
 	f.Add("main", "old/main")
 	f.Add("main", remoteBranches+"main")
+	f.Add(localBranches+"HEAD", "old/HEAD")
 
 	f.Fuzz(func(t *testing.T, name, other string) {
 		if !validRef(name) || !validRef(other) || name == other {
@@ -21,6 +22,16 @@ func FuzzRefList(f *testing.F) {
 		}
 		if got := idsOf(refs); got != "1\n2\n3\n" {
 			t.Errorf("idsOf(%q) = %q", refs, got)
+		}
+
+		if name == "HEAD" || other == "HEAD" {
+			return
+		}
+		for _, branches := range []string{localBranches, remoteBranches} {
+			out := fmt.Sprintf("1 refs/tags/%s\n2 %s\n3 %s\n4 %sHEAD\n", name, branches+other, branches+name, branches)
+			if got := refsOfClone(out, branches); got != refs {
+				t.Errorf("refsOfClone(%q, %q) = %q, want %q", out, branches, got, refs)
+			}
 		}
 	})
 }
