@@ -38,8 +38,8 @@ const (
 	WaitBacklog  WaitCode = "backlog"  // the Worker has a Backlog of files
 
 	// The task waits for one Worker.
-	WaitWorkerQueue       WaitCode = "worker_queue" // it is next there, and may have a Need
-	WaitWorkerUnreached   WaitCode = "worker_unreached"
+	WaitWorkerQueue       WaitCode = "worker_queue"     // it is next there, and may have a Need
+	WaitWorkerUnreached   WaitCode = "worker_unreached" // Detail names an attempt that it may have
 	WaitWorkerAway        WaitCode = "worker_away"
 	WaitWorkerDraining    WaitCode = "worker_draining"
 	WaitWorkerUnavailable WaitCode = "worker_unavailable"

@@ -91,7 +91,7 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	}
 
 	since := time.Now().Add(-report.Age)
-	a.t.StartedAt = min(a.t.StartedAt, schedule.StampOf(since))
+	a.seat.StartedAt = min(a.seat.StartedAt, schedule.StampOf(since))
 	if report.Step == "" {
 		a.noteSetupTime(since)
 		a.endPreparation()

@@ -42,6 +42,14 @@ func (t *task) attemptsText() string {
 	return strings.Join(parts, "; ")
 }
 
+// restoredText says that the worker of t may have an attempt from an earlier start of the master. Otherwise it is "".
+func (t *task) restoredText() string {
+	if a := t.shownAttempt(); a != nil && a.restored {
+		return fmt.Sprintf("attempt %d may still run there", a.number)
+	}
+	return ""
+}
+
 // outlook says what happens if the worker of a stays silent.
 func (a *attempt) outlook() string {
 	t := a.t

@@ -75,7 +75,7 @@ func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 	case w == nil && m.held != "":
 		return &tasks.Wait{Code: tasks.WaitAgent, Detail: m.held}
 	case w != nil && w.link == nil:
-		return &tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: w.Info.Name}
+		return &tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: w.Info.Name, Detail: t.restoredText()}
 	case w != nil:
 		return &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: t.run.Options.Need, Holders: m.sched.SlotHolders(&t.Task)}
 	case t.Bound != nil:

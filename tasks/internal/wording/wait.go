@@ -85,6 +85,9 @@ func reason(w *tasks.Wait) string {
 		if w.Bound {
 			return "not reached"
 		}
+		if w.Detail != "" {
+			return fmt.Sprintf("worker %q is not reached yet; %s", w.Worker, w.Detail)
+		}
 		return fmt.Sprintf("worker %q is not reached yet", w.Worker)
 	case tasks.WaitWorkerAway:
 		return "away"
