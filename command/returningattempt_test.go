@@ -2,6 +2,7 @@ package command_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -204,6 +206,57 @@ func TestOlderAttemptThatWinsCallsItsRivalLater(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestReturningAttemptLeavesStartTimeOfItsRival(t *testing.T) {
+	followWriters(t, "tasks", func(p *pool, started <-chan *writer) {
+		id := strings.TrimSpace(p.scagent("submit", "-q", "-detach", "write").stdout)
+		olderWins("one\n", "other\n", "two\n")(p, started)
+		p.scagent("wait", id)
+
+		var status api.TaskStatus
+		text := p.scagent("status", "-json", id).stdout
+		if err := json.Unmarshal([]byte(text), &status); err != nil || len(status.Attempts) != 2 {
+			p.t.Fatalf("status = %s (%v); want two attempts", text, err)
+		}
+		if apart := status.Attempts[1].StartedAt.Sub(status.Attempts[0].StartedAt.Time); apart.Abs() < 2*time.Second {
+			p.t.Errorf("the attempts started %v apart; want the time of the silence", apart)
+		}
+	})
+}
+
+func TestRestartedAgentSaysThatUnreachedWorkerMayRunTheTask(t *testing.T) {
+	followWriters(t, "tasks", func(p *pool, started <-chan *writer) {
+		id := strings.TrimSpace(p.scagent("submit", "-q", "-detach", "write").stdout)
+		w := <-started
+		w.print("one\n")
+		p.isolate(w.node)
+
+		p.Kill(submitter)
+		p.Restart(p.t, submitter)
+		p.api = p.Agent(submitter).APIHandler()
+		time.Sleep(time.Second)
+
+		if got, want := p.scagent("status", id).stdout, "attempt 1 may still run there"; !strings.Contains(got, want) {
+			p.t.Errorf("status prints\n%s\nwant %q", got, want)
+		}
+	})
+}
+
+func TestTaskWithCheckpointGetsOneNoticeWhenItMoves(t *testing.T) {
+	got := followWriters(t, "submit -checkpoint state write", func(p *pool, started <-chan *writer) {
+		first := <-started
+		first.print("step 1\n")
+		p.Kill(first.node)
+
+		second := <-started
+		second.print("step 2\n")
+		close(second.texts)
+	})
+
+	if got.stdout != "step 1\nstep 2\n" || strings.Count(got.stderr, "starts again") != 1 || !strings.Contains(got.stderr, "from its last checkpoint") {
+		t.Errorf("submit = %+v; want both steps, and one notice that names the checkpoint", got)
+	}
 }
 
 func TestCancelNamesSilentWorkerOfItsJob(t *testing.T) {

@@ -35,6 +35,7 @@ type Format struct {
 	NoPrefix   bool // lines do not begin with the name of their worker
 	Color      bool
 	Group      bool // print the output of a task at its end, and only that of the attempt that counts
+	Continues  bool // a new attempt continues from a checkpoint, so its output is expected to differ
 
 	// Advice ends the warning that a new attempt has printed other output than the one before. It may be empty.
 	Advice string
@@ -65,7 +66,7 @@ func NewPrinter(f Format, s *Streams) Printer {
 	if f.holdsOutput() {
 		return againNotes{Printer: NewWholePrinter(p, false), s: s, holds: true, newest: newestAttempts{}}
 	}
-	return NewRepeatFilter(p, s, f.Advice)
+	return NewRepeatFilter(p, s, f)
 }
 
 // NewRawPrinter returns a printer that passes the output of tasks on unchanged.

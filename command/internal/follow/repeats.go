@@ -16,7 +16,7 @@ import (
 type repeatFilter struct {
 	inner  Printer
 	s      *Streams
-	advice string               // see Format.Advice
+	format Format
 	tasks  map[int]*printedTask // by index; tasks that have not ended
 	newest newestAttempts
 }
@@ -46,9 +46,9 @@ type leftStream struct {
 }
 
 // NewRepeatFilter returns a printer that gives each byte to inner only once, if a task starts again after a loss or a
-// move and repeats its output. advice is as in Format.
-func NewRepeatFilter(inner Printer, s *Streams, advice string) Printer {
-	return &repeatFilter{inner: inner, s: s, advice: advice, tasks: map[int]*printedTask{}, newest: newestAttempts{}}
+// move and repeats its output. It uses Advice and Continues of the format.
+func NewRepeatFilter(inner Printer, s *Streams, f Format) Printer {
+	return &repeatFilter{inner: inner, s: s, format: f, tasks: map[int]*printedTask{}, newest: newestAttempts{}}
 }
 
 func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
@@ -60,7 +60,11 @@ func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
 	case e.Type == api.StreamAgain:
 		p.settle(label, e)
 		p.forget(e.Index)
-		p.s.noteTurn(label, p.newest.turnText(e))
+		if p.continues(e) {
+			p.noteCheckpoint(label, e)
+		} else {
+			p.s.noteTurn(label, p.newest.turnText(e))
+		}
 		p.inner.Event(label, e)
 	case e.Type == api.StreamResult:
 		if wasCutShort := e.Result.State == tasks.StateCancelled || e.Result.State == tasks.StateLost; !wasCutShort {
@@ -84,9 +88,22 @@ func (p *repeatFilter) End() {
 
 // expectRepeat begins to compare the output of a new attempt with the printed one.
 func (p *repeatFilter) expectRepeat(label string, e *api.StreamEvent) {
-	p.s.Note("%s: %s; output that it repeats is printed only once", label, p.newest.turnText(e))
+	if p.continues(e) {
+		p.noteCheckpoint(label, e)
+	} else {
+		p.s.Note("%s: %s; output that it repeats is printed only once", label, p.newest.turnText(e))
+	}
 
 	lists.Entry(p.tasks, e.Index).turnTo(e.Attempt)
+}
+
+// continues reports whether the attempt of an event carries on the work of the one before. An older attempt that returns does not.
+func (p *repeatFilter) continues(e *api.StreamEvent) bool {
+	return p.format.Continues && e.Attempt >= p.newest[e.Index]
+}
+
+func (p *repeatFilter) noteCheckpoint(label string, e *api.StreamEvent) {
+	p.s.Note("%s: %s, from its last checkpoint if one was saved", label, p.newest.turnText(e))
 }
 
 // turnTo prepares t for the output of an attempt from its beginning.
@@ -187,10 +204,12 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 // printAgain warns that the printed bytes of a stream do not count, and prints the held ones. like is an event of this
 // stream.
 func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api.StreamEvent, why string) {
-	if p.advice != "" {
-		why += "; " + p.advice
+	if p.format.Advice != "" {
+		why += "; " + p.format.Advice
 	}
-	p.s.Note("%s: %s; ignore its earlier output on %s, %s", label, p.newest.turnText(like), streamNames[StreamIndex(like.Stream)], why)
+	if !p.continues(like) {
+		p.s.Note("%s: %s; ignore its earlier output on %s, %s", label, p.newest.turnText(like), streamNames[StreamIndex(like.Stream)], why)
+	}
 	p.inner.Event(label, &api.StreamEvent{Type: api.StreamAgain, Index: like.Index, Stream: like.Stream})
 
 	stream.printed = fingerprint{}

@@ -17,7 +17,8 @@ func newMapPrinter(o *mapOptions, s *follow.Streams) follow.Printer {
 	case o.JSONStream:
 		return follow.NewJSONPrinter(s, true)
 	case o.lines:
-		return follow.NewRepeatFilter(follow.NewLinePrinter(s, false, false), s, "without -lb, map prints only the attempt that counts")
+		format := follow.Format{Continues: o.HasCheckpoint(), Advice: "without -lb, map prints only the attempt that counts"}
+		return follow.NewRepeatFilter(follow.NewLinePrinter(s, false, false), s, format)
 	}
 	return follow.NewWholePrinter(newTaskPrinter(o, s), o.keep)
 }

@@ -51,6 +51,10 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 
 	f.endings.Report(o.Quiet, e.Note)
 	f.reportCounts()
+	for _, id := range f.partlyFetched {
+		e.Inform("the files of the repeated tasks are here; if you lack the others: scagent fetch %s", id)
+	}
+
 	switch {
 	case stop.Signalled():
 		return cmdutil.ExitCancelled, nil
@@ -91,6 +95,8 @@ type roundFollower struct {
 	tally     outcome.Tally   // unlike that of endings, without files that could not be written
 	unwritten error           // why a file could not be written
 	written   map[string]bool // the files of the rounds that have ended; nil if there is only one round
+
+	partlyFetched []tasks.ID // jobs with files, of which only some tasks were repeated
 }
 
 // follow follows one round to its end.
@@ -120,6 +126,9 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 		e, err := events.NextEvent(ctx)
 		if errors.Is(err, io.EOF) {
 			output.Printer.End()
+			if files.To.Moved > 0 && job.job.Done > 0 {
+				f.partlyFetched = append(f.partlyFetched, job.id)
+			}
 			return f.out.Flush()
 		}
 		if err != nil {

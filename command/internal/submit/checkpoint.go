@@ -25,6 +25,9 @@ func (o *Options) checkpointFlags(f *cmdflag.Set) {
 	f.Duration(&o.checkpoint.every, "checkpoint-every", "save the -checkpoint every `DURATION`, if it has changed")
 }
 
+// HasCheckpoint reports whether -checkpoint was given.
+func (o *Options) HasCheckpoint() bool { return len(o.checkpoint.paths) > 0 }
+
 func (o *Options) addCheckpoint(name string) error {
 	if strings.ContainsAny(name, "*?") {
 		return errors.New("want a file or directory, not a pattern; let the task write its files into one directory")

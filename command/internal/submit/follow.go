@@ -217,6 +217,7 @@ func (o *Options) printFormat(several, color bool) follow.Format {
 		NoPrefix:   o.noPrefix,
 		Color:      color,
 		Group:      o.group,
+		Continues:  o.HasCheckpoint(),
 		Advice:     "-group prints only the attempt that counts",
 	}
 }
