@@ -53,8 +53,8 @@ keepers() { simulate ./agent/internal/keeper -run 'TestKeeperWorlds$' -sim.seeds
 model() { simulate ./command -cpu 1 -run 'TestJobsFollowModel$' -sim.seeds "$1"; }
 nights() { simulate ./test/night -v -cpu 1 -sim.seeds "$1"; }
 
-# scale SIZES
-scale() { SCAGENT_TEST_LONG=1 GOMEMLIMIT=11GiB simulate ./test/scale -v -scale.hosts "$1"; }
+# scale SIZES [FLAG...]
+scale() { SCAGENT_TEST_LONG=1 GOMEMLIMIT=11GiB simulate ./test/scale -v -scale.hosts "$@"; }
 
 suite_worlds() { simulate ./tasks/master -run 'TestWorlds$' -sim.seeds 10000; }
 suite_transfers() { transfers 200; }
@@ -89,7 +89,9 @@ suite_vet() {
 
 suite_fuzz() { test/fuzz.sh -j $((4 * $(nproc))) 1m; }
 suite_million() { long -v -timeout 4h -run "$long_lists" ./test; }
-suite_thousand() { scale 100,1000; }
+
+# With 1,000 hosts, the phases after this one are too slow for two cores.
+suite_thousand() { scale 100,1000 -scale.last busy; }
 
 # The nights use one processor, and take as long as the others together.
 suite_seeds() {
