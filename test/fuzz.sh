@@ -50,9 +50,9 @@ echo "logs are in $logs"
 # fuzz PACKAGE TARGET
 fuzz() {
 	local log=$logs/${1//\//-}-$2.log
-	# go test makes each interesting input smaller, for 2 s at most: it tries no new inputs
-	# meanwhile.
-	if go test "./$1" -run '^$' -fuzz "^$2\$" -fuzztime "$time" -fuzzminimizetime 2s -parallel "$parallel" >"$log" 2>&1 </dev/null || only_time_up "$log"; then
+	# go test makes each interesting input smaller, and tries no new ones meanwhile. A limit of seconds
+	# would use up the time of a slow test.
+	if go test "./$1" -run '^$' -fuzz "^$2\$" -fuzztime "$time" -fuzzminimizetime 10x -parallel "$parallel" >"$log" 2>&1 </dev/null || only_time_up "$log"; then
 		echo "ok    $1 $2: $(grep -o 'execs: [0-9]*' "$log" | tail -n 1)"
 	else
 		echo "FAIL  $1 $2: see $log"

@@ -146,12 +146,20 @@ var phaseNames = [...]string{Unknown: "unknown", Queued: "queued", AwaitingGrant
 func (r *recorder) State(_ *Link, ss []AttemptState) {
 	if len(ss) > 10 {
 		last := ss[len(ss)-1]
-		r.add("state %d lines, last %v %v", len(ss), last.Key, phaseNames[last.State])
+		r.add("state %d lines, last %v %v", len(ss), last.Key, phaseName(last.State))
 		return
 	}
 	for _, s := range ss {
-		r.add("state %v %v", s.Key, phaseNames[s.State])
+		r.add("state %v %v", s.Key, phaseName(s.State))
 	}
+}
+
+// phaseName also names a phase of a later version, which a link passes on.
+func phaseName(p AttemptPhase) string {
+	if int(p) >= len(phaseNames) {
+		return fmt.Sprint("phase ", p)
+	}
+	return phaseNames[p]
 }
 
 // cluster is a network of hubs. Node "n1" is at 10.0.0.1 and so on.
