@@ -59,7 +59,7 @@ func (c *checker) apply(n *node, e *history.Event) {
 	case history.Journaled:
 		c.journaled(c.task(e.Task), e)
 	case history.Offered, history.Granted, history.ResultReceived, history.ResultAcked, history.Ended, history.CancelledTold, history.Answered,
-		history.LeaseLost, history.Silent, history.Saved, history.Cancel:
+		history.LeaseLost, history.Reattached, history.Silent, history.Saved, history.Cancel:
 		c.applyOwner(n, c.task(e.Task), e)
 	case history.Rejected, history.Started, history.Finished, histories.Killed, history.Revoked:
 		c.applyWorker(n, c.task(e.Task), e)
@@ -81,6 +81,10 @@ func (c *checker) applyOwner(n *node, t *task, e *history.Event) {
 		c.report.LeasesLost++
 		if e.What == history.ByOwner {
 			t.attempt(e.N).lost = c.at
+		}
+	case history.Reattached:
+		if a := t.attempt(e.N); a.boot < len(n.boots) && !a.closed.is() { // a restart undoes a loss that is not on disk
+			a.lost = point{}
 		}
 	case history.Silent:
 		c.report.Silences++

@@ -15,13 +15,14 @@ type story struct {
 	material
 	now     int64
 	workers map[uint32]string // by attempt
+	boots   map[string]int    // restarts, by node
 }
 
 var storyTask = tasks.ID{1}
 
 // newStory starts the agents, and submits the task with the options of an event.
 func newStory(options history.Event) *story {
-	s := &story{workers: map[uint32]string{}}
+	s := &story{workers: map[uint32]string{}, boots: map[string]int{}}
 	for _, node := range []string{m1, w1, w2, w3, harness} {
 		s.event(node, history.Event{Name: history.Booted, Slots: 2, Host: "host"})
 	}
@@ -37,7 +38,7 @@ func newStory(options history.Event) *story {
 
 func (s *story) event(node string, e history.Event) {
 	s.now += ms
-	e.Node, e.Boot = node, "b"
+	e.Node, e.Boot = node, fmt.Sprint("b", s.boots[node])
 	e.Mono, e.Wall = s.now, epoch+s.now
 	s.events = append(s.events, e)
 }
@@ -131,6 +132,32 @@ func (s *story) runTwo() {
 	s.cut(w1)
 	s.note(history.Silent, 1)
 	s.run(2, w2)
+}
+
+func (s *story) restartOwner() {
+	s.boots[m1]++
+	s.event(m1, history.Event{Name: history.Booted, Slots: 2, Host: "host"})
+	s.event(m1, history.Event{Name: history.Recovered, Tasks: []tasks.ID{storyTask}})
+	s.event(m1, history.Event{Name: history.JournalOn})
+}
+
+// failAfterLoss lets the owner give attempt 1 up and restart. Then the attempt fails, and the task is retried.
+func (s *story) failAfterLoss(lossIsStored bool) {
+	s.run(1, w1)
+	s.cut(w1)
+	s.event(m1, history.Event{Name: history.LeaseLost, Task: storyTask, N: 1, What: history.ByOwner})
+	if lossIsStored {
+		s.disk(history.TheResult, 1)
+	}
+
+	s.restartOwner()
+	s.heal(w1)
+	s.note(history.Reattached, 1)
+	s.report(1, "exit")
+	s.disk(history.TheResult, 1)
+
+	s.run(2, w2)
+	s.succeed(2)
 }
 
 func TestRulesOfOpenAttempts(t *testing.T) {
@@ -319,6 +346,13 @@ func TestRulesOfOpenAttempts(t *testing.T) {
 			s.lose(1)
 			s.run(2, w2)
 			s.succeed(2)
+		}, []int{7}, 1},
+
+		{"a restart undoes a loss that was not on disk", once, func(s *story) {
+			s.failAfterLoss(false)
+		}, nil, 0},
+		{"a restart undoes a loss that was on disk", once, func(s *story) {
+			s.failAfterLoss(true)
 		}, []int{7}, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
