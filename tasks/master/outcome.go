@@ -49,7 +49,8 @@ func (a *attempt) handleOutcome(o *tasks.Outcome) {
 		m.sched.Count(a.seat, o, time.Now())
 	}
 
-	if o.Code == tasks.Busy && o.Fault == tasks.FaultStart && t.Stop != 0 { // without the cancellation it would be queued
+	couldNotStart := o.Fault == tasks.FaultStart && o.Code != tasks.Cancelled && !hasFiles(o)
+	if couldNotStart && t.Stop != 0 { // without the cancellation, another worker might have run it
 		a.endUnlessRivals(tasks.StateCancelled, &neverStarted)
 		return
 	}

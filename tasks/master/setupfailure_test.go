@@ -193,6 +193,26 @@ func TestSingleTaskTriesEachWorkersSetupOnce(t *testing.T) {
 	})
 }
 
+func TestCancelledTaskDoesNotFailWithItsWorkersSetup(t *testing.T) {
+	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
+		var broken brokenSetup
+		b.addWithSetups("w1", broken.run)
+		id := b.submit(withSetup("make", tasks.Any(), func(o *tasks.Options) { o.Durable = true })).Tasks()[0].ID
+
+		// The setup fails while the master is away, so the failure arrives after the cancellation.
+		time.Sleep(50 * time.Millisecond)
+		b.killMaster()
+		time.Sleep(time.Second)
+		b.makeMaster()
+		b.cancel(id, tasks.StopCancel)
+		b.linkMaster()
+
+		if r := b.awaitFinal([]tasks.ID{id})[0]; r.State != tasks.StateCancelled {
+			t.Errorf("the task is %s (%s), want cancelled", r.State, r.Text)
+		}
+	})
+}
+
 func TestEachHostReportsItsOwnSetupFailure(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		var broken brokenSetup
