@@ -37,8 +37,8 @@ type room struct {
 	pendingEnds []*task   // tasks whose ends were not yet written at the last check
 }
 
-// MakeRoom frees space for n bytes of files: first it removes unneeded contents, then the oldest ended tasks. It removes
-// no task if the files do not fit even then. It reports whether it freed any space.
+// MakeRoom frees space for n bytes of files: first it removes unneeded contents and delivered values, then the oldest ended
+// tasks. It removes no task if the files do not fit even then. It reports whether it freed any space.
 func (m *Master) MakeRoom(n int64) bool { return m.room.free(demand{fileBytes: n}) }
 
 // free is MakeRoom for any demand.
@@ -59,7 +59,10 @@ func (rm *room) free(d demand) bool {
 	made := m.cfg.Contents.Reclaim(min(max(s.Bytes, minRoom), maxReclaim)) > 0
 	if !made {
 		m.mu.Lock()
-		made = rm.removeForLocked(s, d.endBytes > 0)
+		made = m.retention.trimDeliveredValues(0)
+		if !made {
+			made = rm.removeForLocked(s, d.endBytes > 0)
+		}
 		if !made {
 			made = rm.dropSpareLocked(s)
 		}

@@ -376,6 +376,9 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	}
 	e.Type = EventResult
 	e.Result = f.takeResultLocked(c)
+	if t.run.kind == attendedBatch && t.run.batch.consumer == f {
+		e.Result = f.m.retention.watchDelivery(e.Result)
+	}
 	return e, true
 }
 

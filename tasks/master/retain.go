@@ -36,6 +36,8 @@ type retention struct {
 	retainedTotal                            // of both queues
 	newest        *retainedItem              // the item that was added last
 	byID          map[tasks.ID]*retainedItem // the items with files or blocks, and the protected ones
+
+	deliveredValues deliveredValues
 }
 
 // retainedQueue has items in the order of their ends.

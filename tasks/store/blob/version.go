@@ -70,7 +70,7 @@ func (s *Store) holdIntact(hash string) bool {
 func (s *Store) ensureRoom(n int64) error {
 	for s.freeBytes(s.dir) < n {
 		if made := s.roomFor(n); !made {
-			return fmt.Errorf("%w: %s; free some space there", ErrFull, s.dir)
+			return fmt.Errorf("%w: %s; free some space on that disk", ErrFull, s.dir)
 		}
 	}
 	return nil
