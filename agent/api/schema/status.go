@@ -3,6 +3,7 @@ package schema
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // StatusOf returns a task as clients see it. Output that is not UTF-8 is in the Base64 fields.
@@ -19,6 +21,9 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	s.Stderr, s.StderrBase64 = splitOutput(r.Stderr)
 
 	v, err := r.JSONValue()
+	if errors.Is(err, taskerr.ErrBlobNotFound) || err == nil && len(v) == 0 {
+		err = errors.New("the agent no longer has it")
+	}
 	if err == nil && (!json.Valid(v) || !utf8.Valid(v)) { // json.Valid accepts any bytes inside strings
 		err = fmt.Errorf("it is not JSON")
 	}

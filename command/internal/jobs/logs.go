@@ -205,7 +205,12 @@ func (l *LogPrinter) Event(e *api.StreamEvent) {
 				l.output(label, t, &o)
 			}
 		}
-		if !l.Options.JSON && !l.wants(follow.Stdout) {
+
+		valueIsGone := !l.Options.JSON && lacksValue(e.Result)
+		if valueIsGone && l.wants(follow.Stdout) {
+			l.Out.Note("%s: %s", label, printable.Text(e.Result.Error))
+		}
+		if valueIsGone || !l.Options.JSON && !l.wants(follow.Stdout) {
 			result := *e.Result
 			result.Kind = "" // else its value is printed to standard output
 
@@ -277,4 +282,10 @@ func whyCut(ctx context.Context, c *client.Client, broken error, run tasks.ID) e
 		return err
 	}
 	return follow.CutShort(broken, run)
+}
+
+// lacksValue reports whether a function has succeeded, and its agent could not read the value.
+func lacksValue(t *api.TaskStatus) bool {
+	isEmpty := len(t.Result) == 0 || string(t.Result) == "null"
+	return isEmpty && t.State == tasks.StateDone && t.Kind.ReturnsValue() && t.Error != ""
 }

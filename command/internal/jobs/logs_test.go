@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/tasks"
 )
 
 // If the agent was restarted after the task ended, only the result has the output.
@@ -18,6 +19,20 @@ func TestLogsFromStoredOutput(t *testing.T) {
 	l.Event(&api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &api.TaskStatus{Stdout: &text, StdoutCutBytes: 7, StderrBase64: []byte{0xff}}})
 	s.Flush()
 	if c.Out.String() != "kept" || c.Err.String() != "scagent: w1: 7 bytes of stdout were cut out of the middle\n\xff" {
+		t.Errorf("stdout %q, stderr %q", c.Out.String(), c.Err.String())
+	}
+}
+
+func TestLogsDoesNotPrintRemovedValueAsNull(t *testing.T) {
+	c := cmdtest.NewConsole("")
+	s := follow.NewStreams(&c.Env)
+	l := &LogPrinter{Options: &LogsOptions{Stream: "both"}, Labels: label.NewWorkers(&api.Submitted{}), Out: s, Printer: follow.NewRawPrinter(s), Tasks: map[int]*Logged{}}
+
+	status := api.StatusOf(&tasks.Result{Kind: tasks.JS, State: tasks.StateDone, Outcome: tasks.Outcome{Encoding: tasks.JSON}})
+	l.Event(&api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &status})
+	s.Flush()
+
+	if c.Out.String() != "" || c.Err.String() != "scagent: w1: the result cannot be shown: the agent no longer has it\n" {
 		t.Errorf("stdout %q, stderr %q", c.Out.String(), c.Err.String())
 	}
 }
