@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/taskerr"
 	running "github.com/scagent/scagent/tasks/worker"
 )
 
@@ -100,6 +101,43 @@ func TestTaskRunsAgainWhenItsWorkerHasMadeRoom(t *testing.T) {
 				got := b.wait(b.submit(s))[0]
 				if got.State != c.want || calls.Load() != c.wantCalls {
 					t.Errorf("the task is %s after %d calls, want %s after %d", got.State, calls.Load(), c.want, c.wantCalls)
+				}
+			})
+		})
+	}
+}
+
+func TestTaskMovesIfItsWorkerCannotStoreTheResult(t *testing.T) {
+	for name, c := range map[string]struct {
+		attempts   int
+		otherErr   error
+		wantFailed int
+	}{
+		"another worker has room": {attempts: 3},
+		"at most once":            {attempts: 1, wantFailed: 1},
+		"no worker has room":      {attempts: 3, otherErr: taskerr.ErrStoreFull, wantFailed: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
+				b.killMaster()
+				b.change = func(cfg *Config) { cfg.Contents = &valueDisk{room: 10} }
+				b.restartMaster()
+				b.addWithLargeValues("w1", taskerr.ErrStoreFull)
+				b.addWithLargeValues("w2", c.otherErr)
+
+				s := cmd("", tasks.Any(), func(o *tasks.Options) { o.Attempts = c.attempts })
+				s.Task = largeValueTask
+
+				failed := 0
+				for _, run := range []*Run{b.submit(s), b.submit(s)} { // one on each worker
+					if r := b.wait(run)[0]; r.Cause.Is(tasks.CauseDiskFull) {
+						failed++
+					} else if r.State != tasks.StateDone {
+						t.Errorf("a task is %s without the cause: %s", r.State, r.Text)
+					}
+				}
+				if failed != c.wantFailed {
+					t.Errorf("%d tasks have failed, want %d", failed, c.wantFailed)
 				}
 			})
 		})

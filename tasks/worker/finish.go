@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/taskerr"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -225,17 +227,22 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 func (w *Worker) fileValue(o *tasks.Outcome, kind tasks.Kind) {
 	c, err := w.cfg.Store(o.Value)
 	o.Value = nil
-	if err != nil {
-		*o = tasks.Outcome{
-			Code:     tasks.Internal,
-			Text:     fmt.Sprintf("the result cannot be kept: %v", err),
-			Outputs:  o.Outputs,
-			Started:  o.Started,
-			Finished: o.Finished,
-		}
+	if err == nil {
+		o.Outputs = append(o.Outputs, tasks.OutputFile{Name: kind.ValueName(), Content: c})
 		return
 	}
-	o.Outputs = append(o.Outputs, tasks.OutputFile{Name: kind.ValueName(), Content: c})
+
+	*o = tasks.Outcome{
+		Code:     tasks.Internal,
+		Text:     fmt.Sprintf("the result cannot be kept: %v", err),
+		Outputs:  o.Outputs,
+		Started:  o.Started,
+		Finished: o.Finished,
+	}
+	if errors.Is(err, taskerr.ErrStoreFull) {
+		o.Cause = &tasks.Cause{Code: tasks.CauseDiskFull}
+		w.cfg.Unable()
+	}
 }
 
 // encode returns the message for an outcome, and the files that it names by hash. If the
