@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -329,4 +330,69 @@ func TestScheduleOmitsTaskThatWasCancelled(t *testing.T) {
 			t.Errorf("the run of the schedule has %+v, want 2 tasks done", c)
 		}
 	})
+}
+
+func TestRetryCompletesBatchOfKilledMasterIfItHadAllInputs(t *testing.T) {
+	for _, sealed := range []bool{true, false} {
+		withJournals(t, 1, succeedAfter(time.Minute), func(t *testing.T, b *cluster) {
+			batch := openNumbers(t, b.m, durableOptions(false), 3)
+			next := b.submit(cmd("x", tasks.Any(), starting(tasks.Start{After: []tasks.ID{batch.ID()}})))
+			if sealed {
+				batch.Seal()
+			}
+
+			// The copy lacks what a master writes while it closes.
+			b.m.syncBlocks(batch.Run)
+			time.Sleep(time.Second)
+			crashed := t.TempDir()
+			if err := os.CopyFS(crashed, os.DirFS(b.dir)); err != nil {
+				t.Fatal(err)
+			}
+
+			b.killMaster()
+			b.dir = crashed
+			b.restartMaster()
+			if s := mustSummarize(t, b.m, batch.ID()); !s.Interrupted || s.Cancelled != 3 {
+				t.Fatalf("the run is %+v, want interrupted with 3 cancelled tasks", s)
+			}
+
+			b.wait(b.repeatAsDetached(batch.ID()))
+
+			s, err := b.m.Repeat(next.ID())
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = b.m.Submit(t.Context(), s)
+			if sealed && err != nil {
+				t.Errorf("the retry of the next job fails: %v", err)
+			}
+			if !sealed && (err == nil || !strings.Contains(err.Error(), "run map for the rest")) {
+				t.Errorf("with missing inputs, the retry of the next job returns %v", err)
+			}
+		})
+	}
+}
+
+// repeatAsDetached starts the next round of a batch.
+func (b *cluster) repeatAsDetached(id tasks.ID) *Run {
+	b.t.Helper()
+	again, err := b.m.Unfinished(id)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+
+	again.Options.Detached = true
+	round, err := b.m.OpenBatch(again.Target, again.Options, again.Limit)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	for _, task := range again.Tasks {
+		if _, err := round.Add(b.t.Context(), &task); err != nil {
+			b.t.Fatal(err)
+		}
+	}
+	if err := round.Commit(); err != nil {
+		b.t.Fatal(err)
+	}
+	return round.Run
 }

@@ -157,7 +157,11 @@ func (cn *conditions) checkRetryCanStart(ctx context.Context, o *tasks.Options) 
 
 	for _, id := range o.Start.After {
 		_, s, _, _ := cn.watchConditionLocked(ctx, id)
-		if err := s.checkSuccess(id); err != nil {
+		switch err := s.checkSuccess(id); {
+		case err == nil:
+		case s.Unsuccessful() == 0: // no retry can add the missing inputs
+			return fmt.Errorf("%w: it waits for %w; run map for the rest of its inputs, and submit this job again", ErrBlocked, err)
+		default:
 			return fmt.Errorf("%w: it waits for %w; repeat both: scagent retry %s %s", ErrBlocked, err, id, o.Round.Job)
 		}
 	}

@@ -120,7 +120,9 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	b.counts.Queued = s.waiting
 	m.waiting += s.waiting
 	if b.kind == attendedBatch || s.waiting == 0 {
-		b.interrupted = b.kind == attendedBatch && !rec.Complete
+		cancelsTasks := s.waiting > 0 && !rec.Stopped
+		b.interrupted = b.kind == attendedBatch && (!rec.Complete || cancelsTasks)
+		b.allRead = b.interrupted && rec.Complete
 		m.recipes.restore(id, rec)
 		rs.over = append(rs.over, b)
 		return nil
