@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -114,6 +115,10 @@ func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none sch
 		return accepted(svc.backend.Submit(ctx, s))
 	}
 
+	if err := svc.checkNamedWorkers(ctx, s, batch, c); err != nil {
+		return none, err
+	}
+
 	b, _, err := svc.backend.APIBatch(s.Target, s.Options, batch.Limit)
 	if err != nil {
 		return none, err
@@ -133,15 +138,8 @@ func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none 
 		return none, err
 	}
 
-	if batch != nil { // its first task stands for all
-		s.Target.N = 0 // a batch stores 1, which a submission may not have together with names
-		for i, t := range batch.Tasks {
-			replaceCommand(&t, i, c.Argv)
-			s.Task = t
-			break
-		}
-
-		s.Task.SetVariables(c.Env, c.SecretEnv)
+	if batch != nil {
+		s = withFirstTask(s, batch, c)
 		if err := c.changeImage(&s.Task); err != nil {
 			return none, err
 		}
@@ -150,6 +148,37 @@ func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none 
 		}
 	}
 	return svc.dryRun(ctx, s)
+}
+
+// withFirstTask returns a submission that stands for all tasks of a batch.
+func withFirstTask(s tasks.Submission, batch *master.Repetition, c *retryChanges) tasks.Submission {
+	s.Target.N = 0 // a batch stores 1, which a submission may not have together with names
+	for i, t := range batch.Tasks {
+		replaceCommand(&t, i, c.Argv)
+		s.Task = t
+		break
+	}
+
+	s.Task.SetVariables(c.Env, c.SecretEnv)
+	return s
+}
+
+// checkNamedWorkers returns an error if all workers that the retry of a batch names are too old for it. For any other
+// reason, the round waits.
+func (svc *Service) checkNamedWorkers(ctx context.Context, s tasks.Submission, batch *master.Repetition, c *retryChanges) error {
+	if len(s.Target.On) == 0 {
+		return nil
+	}
+
+	s = withFirstTask(s, batch, c)
+	s.Options.WaitWorkers = 0
+	choices, err := svc.backend.DryRun(ctx, s)
+
+	tooOld := slices.DeleteFunc(choices, func(c master.Choice) bool { return !c.TooOld })
+	if len(tooOld) < len(s.Target.On) {
+		return nil
+	}
+	return err
 }
 
 // nextRound returns the changed submission of a retry. For a batch, it returns the unchanged tasks too.

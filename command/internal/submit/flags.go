@@ -225,7 +225,7 @@ func (o *Options) HowFlags(f *cmdflag.Set) {
 	f.Int(&o.RunOptions.Attempts, "attempts", "start the task at most `N` times if workers are lost; with 1, a lost task is not started again")
 	f.Int(&o.RunOptions.Retry, "retry", "run a failed task again, up to `N` times")
 	f.Duration(&o.RunOptions.RetryWait, "retry-wait", "wait `DURATION` before the first retry, twice as long before the next, and so on")
-	f.Duration(&o.RunOptions.KeepFailed, "keep-failed", "keep the directory of a failed task on its worker for `DURATION`, to enter it with scagent exec")
+	f.Duration(&o.RunOptions.KeepFailed, "keep-failed", "keep the directory of a failed task on its worker for `DURATION`, to enter it with scagent exec; 0 keeps none")
 	f.Duration(&o.RunOptions.GiveUp, "give-up", "wait up to `DURATION` for a worker that is away, if no other may run the task; without -detach, the default for a failed worker is 1m")
 	f.Int(&o.RunOptions.Priority, "priority", "start tasks with a larger `N` first")
 	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "use `N|all` slots of the worker; with 0 the task starts at once, even if all slots are busy (default: 1)")
