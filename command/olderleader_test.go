@@ -97,7 +97,7 @@ func TestOptionThatOldLeaderLacksFailsAndNamesKeepers(t *testing.T) {
 
 		u.runWith(agent, 1, "-mine"+remedy, "cancel", "-mine")
 		u.runWith(agent, 1, "-mine"+remedy, "tasks", "-mine", "-json")
-		u.runWith(agent, 125, "-setup"+remedy, "submit", "-detach", "-setup", "make", "true")
+		u.runWith(agent, 125, "-setup"+remedy+", see: scagent keep; or add: -keep here", "submit", "-detach", "-setup", "make", "true")
 		u.runWith(agent, 125, "on other days; upgrade all keepers", "submit", "-every", "0 4 */10 * 1", "true")
 
 		u.runWith(agent, 0, "", "tasks")

@@ -114,7 +114,11 @@ func explainOldAgent(err error, command string) error {
 	if !isOld {
 		return err
 	}
+
 	old.Node = rejected.Node
+	if old.Node == keepersMember && (command == "submit" || command == "map") {
+		return fmt.Errorf("%w; or add: -keep here", old)
+	}
 	return old
 }
 

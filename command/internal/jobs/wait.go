@@ -134,7 +134,7 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	r := follow.NewRunStream(w.env, stream, ids[i], w.client.AwaitRun)
 	defer func() { r.Close() }()
 
-	stopExplaining := cmdutil.Background(ctx, func(ctx context.Context) { w.explainNoRoom(ctx, ids[i]) })
+	stopExplaining := cmdutil.Background(ctx, func(ctx context.Context) { w.explainStall(ctx, ids[i]) })
 	defer stopExplaining()
 
 	s := stream.Submitted()

@@ -10,26 +10,28 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// roomPauses separate the requests of explainNoRoom.
-var roomPauses = backoff.Pauses{First: WaitUnsaid, Max: 30 * time.Second}
+// stallPauses separate the requests of explainStall.
+var stallPauses = backoff.Pauses{First: WaitUnsaid, Max: 30 * time.Second}
 
-// explainNoRoom says once that a job cannot end because the disk of its agent is full. It asks the agent from time
-// to time, since the stream of results has no notices.
-func (w *waiter) explainNoRoom(ctx context.Context, id tasks.ID) {
-	for pause := roomPauses.First; ; pause = roomPauses.Next(pause) {
+// explainStall says once that no worker matches a job, and once that the disk of its agent is full. It asks the agent
+// from time to time, since the stream of results has no notices.
+func (w *waiter) explainStall(ctx context.Context, id tasks.ID) {
+	unsaid := map[tasks.WaitCode]bool{tasks.WaitNoMatch: true, tasks.WaitFiles: true}
+
+	for pause := stallPauses.First; len(unsaid) > 0; pause = stallPauses.Next(pause) {
 		if elapsed := wake.Wait(ctx, time.After(pause)); !elapsed {
 			return
 		}
 
 		run, err := w.client.Run(ctx, id)
-		if err != nil || !run.Wait.Is(tasks.WaitFiles) {
+		if err != nil || run.Wait == nil || !unsaid[run.Wait.Code] {
 			continue // the stream reports an agent that does not answer
 		}
+		delete(unsaid, run.Wait.Code)
 
 		w.mu.Lock()
 		w.env.Inform("waiting: %s: %s", id.Short(), printable.Text(run.Waits))
 		w.mu.Unlock()
-		return
 	}
 }
 
