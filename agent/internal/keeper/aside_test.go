@@ -134,6 +134,21 @@ func TestDamagedCopyOfOnlyKeeperStays(t *testing.T) {
 	})
 }
 
+func TestLeaderDoesNotReplaceItsOwnLostCopy(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.keep(c.hosts...)
+		_, term := c.leader()
+
+		// The copy is lost while the leader inspects the keepers.
+		v := term.inspectKeepers(t.Context())
+		v.statuses[term.r.cfg.Self.Node] = status{HasCopy: true, Lost: true}
+
+		if err := term.takeStep(v); !errors.Is(err, ErrDeposed) {
+			t.Errorf("takeStep = %v, want ErrDeposed and no assignment", err)
+		}
+	})
+}
+
 func TestOnlyKeeperWithoutDirectoryAcceptsNothing(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.keep(c.hosts...)

@@ -69,6 +69,11 @@ func (t *Term) checkSpace(v *view) {
 
 // takeStep makes the next change, if there is one.
 func (t *Term) takeStep(v *view) error {
+	// The leader may have lost its own copy during the inspection. Only another leader can replace that.
+	if own, asked := v.statuses[t.r.cfg.Self.Node]; asked && own.err == nil && own.ID != t.r.ID {
+		return ErrDeposed
+	}
+
 	if len(v.Conf.VotersOutgoing) > 0 { // Raft completes the last change
 		return nil
 	}
