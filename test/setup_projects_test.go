@@ -71,23 +71,24 @@ func checkSetups(t *testing.T, tools toolchain, mounts bool) {
 		}
 	}
 	logTo := func(name string) string { return `echo "$SCAGENT_NODE $PWD" >> ` + filepath.Join(l.dir, name) }
-	line := fmt.Sprintf("seq %d | scagent map %s -setup '%s && %s' -in src -shell '%s; %s {}'",
-		inputs, tools.setupInputs, tools.setup, logTo("setups"), logTo("tasks"), tools.command)
+	command := fmt.Sprintf("scagent map %s -setup '%s && %s' -in src -shell '%s; %s {}'",
+		tools.setupInputs, tools.setup, logTo("setups"), logTo("tasks"), tools.command)
 
 	perHost := slots
 	if mounts {
 		perHost = 1
 	}
 
-	// wantSetups checks the log after the given number of lock files. A fast host can finish the list before a slow
-	// one has set up all its slots, so the list runs until no setup is missing.
+	// wantSetups checks the log after the given number of lock files. A list can end before all slots have set up, so
+	// it runs again, twice as long, until no setup is missing.
 	wantSetups := func(locks int, prefix string) {
 		t.Helper()
 		want := locks * perHost
 
 		counts := map[string]int{}
 		for round := 0; round == 0 || round < 10 && len(l.read("setups")) < want*len(agents); round++ {
-			wantPrinted(t, p.sh(line), prefix, inputs)
+			n := inputs << round
+			wantPrinted(t, p.sh(fmt.Sprintf("seq %d | %s", n, command)), prefix, n)
 		}
 		for _, entry := range l.read("setups") {
 			counts[strings.Fields(entry)[0]]++
