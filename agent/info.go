@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Info describes this agent.
@@ -31,6 +32,7 @@ func (a *Agent) Info() api.Info {
 		ID:         a.id.ID,
 		Name:       a.name,
 		Version:    a.cfg.Version,
+		Release:    uint8(release.This),
 		Cluster:    a.cfg.Cluster,
 		Roles:      words[string](a.cfg.Roles),
 		Kinds:      words[tasks.Kind](a.document.Kinds),

@@ -14,12 +14,14 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -47,8 +49,8 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 		Remembered:   a.keeperMemory.hosts,
 		Cluster:      a.cfg.Cluster,
 		Lead:         a.runPool,
-
-		HasReleaseThree: a.hasReleaseThree,
+		Release:      release.This,
+		ReleaseOf:    a.releaseOf,
 	})
 }
 
@@ -58,10 +60,13 @@ func (a *Agent) isAlive(node string) bool {
 	return ok && m.Status == membership.Alive
 }
 
-// hasReleaseThree reports whether a member that knows keepers runs release 3. Removals came with release 4.
-func (a *Agent) hasReleaseThree(node string) bool {
+// releaseOf returns the release of a member, or release.Any for another node.
+func (a *Agent) releaseOf(node string) release.Number {
 	m, ok := a.pool.Member(node)
-	return ok && m.Traits.Has(membership.KnowsKeepers) && !m.Traits.Has(membership.KnowsRemovals)
+	if !ok {
+		return release.Any
+	}
+	return jobs.ReleaseOf(&m)
 }
 
 // knownKeepers returns the members that say that they are keepers. While none of them is present, it adds the
@@ -153,7 +158,7 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 		case !m.Status.Present() || m.Traits.Has(membership.Replicated):
 		case m.Name == keeper.Name:
 			return nil, fmt.Errorf("the host at %s is named %s, and the keepers need that name; start its agent with another -name", m.AddrPort.Addr(), keeper.Name)
-		case !m.Traits.Has(membership.KnowsKeepers):
+		case !jobs.ReleaseOf(&m).Has(release.Keepers):
 			old = append(old, m.Name)
 		}
 	}

@@ -148,6 +148,7 @@ func workerOf(m *membership.Member) tasks.Worker {
 		NoImages:     m.Document.NoImages,
 		OnlyImages:   m.Document.OnlyImages,
 		Checkpoints:  m.Document.Checkpoints,
+		Release:      m.Document.Release,
 		Roles:        words[string](m.Roles),
 		Kinds:        words[tasks.Kind](m.Document.Kinds),
 	}

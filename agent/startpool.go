@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // openPool joins the pool, and starts the parts that need the member list.
@@ -63,6 +64,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 
 // completeDocument adds the user's data and the abilities of the worker to the first document of this node.
 func (a *Agent) completeDocument() {
+	a.document.Release = uint8(release.This)
 	a.document.Data = a.cfg.Data
 	if a.settings.Data != nil {
 		a.document.Data = a.settings.Data

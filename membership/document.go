@@ -45,6 +45,8 @@ type Document struct {
 
 	Checkpoints bool     `json:"checkpoints,omitempty"`
 	Pythons     []string `json:"pythons,omitempty"`
+
+	Release uint8 `json:"release,omitempty"` // the number of its release of scagent; 0 before release 6
 }
 
 // digest identifies an encoded document: the first half of its SHA-256.

@@ -34,4 +34,6 @@ type Worker struct {
 	OnlyImages bool   // its policy lets no program run outside an image
 
 	Checkpoints bool // it runs tasks with a Checkpoint
+
+	Release uint8 // the number of its release of scagent; 0 before release 6
 }

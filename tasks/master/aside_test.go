@@ -129,7 +129,7 @@ func TestMasterAcceptsOnlyWhatOtherReadersCanRun(t *testing.T) {
 		changeErr := plain.Change(t.Context(), tasks.Change{Hold: &hold})
 
 		got := fmt.Sprint(submitErr, "; ", listErr, "; ", changeErr)
-		if want := "too old for a setup; too old for a setup; too old for a change"; got != want {
+		if want := "too old for -setup; too old for -setup; too old for a change"; got != want {
 			t.Errorf("the errors are %q, want %q", got, want)
 		}
 		if open := b.m.Stats().Open; open != 1 {

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -82,10 +83,10 @@ func (m *Master) changeJobLocked(id tasks.ID, c tasks.Change) error {
 	}
 
 	if len(records) > 0 {
-		if err := m.cfg.CheckNeed(record.ChangeNeed); err != nil {
+		if err := m.cfg.CheckNeed(release.Changes.Need()); err != nil {
 			return refusal(err.Error())
 		}
-		m.need = m.need.Max(record.ChangeNeed)
+		m.need = m.need.Max(release.Changes.Need())
 
 		if err := m.room.storeLocked(records...); err != nil {
 			return notStored{err}
@@ -285,7 +286,7 @@ func (rs *restore) readChanges() {
 			c = record.Change{Held: true}
 		}
 		rs.changes[id] = c
-		rs.m.need = rs.m.need.Max(record.ChangeNeed)
+		rs.m.need = rs.m.need.Max(release.Changes.Need())
 	}
 }
 

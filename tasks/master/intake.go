@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -115,7 +116,7 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	m := in.m
 	if m.recorder.isDurable(&n.Options) {
-		need := record.OptionsNeed(&n.Options).Max(record.TargetNeed(&n.Target)).Max(wire.SpecNeed(n.spec))
+		need := release.ForMaster(&n.Target, &n.Options).Max(wire.SpecNeed(n.spec))
 		if err := m.admitNeedLocked(&n.Options, need); err != nil {
 			return err
 		}

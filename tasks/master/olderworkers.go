@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // OlderWorkers names the workers that may get tasks of a detached run, and are too old to finish them while this master is
@@ -19,8 +20,7 @@ func (r *Run) OlderWorkers() string {
 
 	var older []*schedule.Worker
 	for _, w := range r.m.roster.workers {
-		knowsTerms := w.Info.Checkpoints // both came with one release
-		isOlder := w.Info.Known && !knowsTerms
+		isOlder := w.Info.Known && !w.Release().Has(release.DetachedAttempts)
 		if w.Listed && isOlder && r.mayUseLocked(&w.Worker) {
 			older = append(older, &w.Worker)
 		}
@@ -52,7 +52,7 @@ func (r *Run) mayUseLocked(w *schedule.Worker) bool {
 // asked this node for the file.
 func (a *attempt) addTempCause(o *tasks.Outcome) {
 	isUnexplained := o.Code == tasks.Internal && o.Fault == tasks.FaultStart && o.Cause == nil
-	if !isUnexplained || a.worker().Info.Checkpoints { // both came with one release
+	if !isUnexplained || a.worker().Release().Has(release.TempFiles) {
 		return
 	}
 

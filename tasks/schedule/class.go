@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/query"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Class has all tasks of one owner with the same demands, so that the workers that match are found once, and not for each task.
@@ -67,11 +68,11 @@ type key struct {
 	slots                                 int  // as in tasks.Options
 	need, ship                            string
 
-	setup       bool          // the tasks have a setup
-	newOption   string        // see newOptionOf
-	platforms   string        // of their image; empty: they have none
-	environment environmentID // 0 in the class of a run, which would otherwise hash it for each task
-	process     environmentID // likewise
+	setup       bool             // the tasks have a setup
+	feature     *release.Feature // the newest that their worker needs; nil: none
+	platforms   string           // of their image; empty: they have none
+	environment environmentID    // 0 in the class of a run, which would otherwise hash it for each task
+	process     environmentID    // likewise
 	callee      calleeKey
 }
 
@@ -97,7 +98,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	}
 	k.returnsFiles = len(sub.Task.Outputs)+len(sub.Task.OutputsAlways) > 0
 	k.setup = sub.Task.Setup != nil
-	k.newOption = newOptionOf(&sub.Task, &sub.Options)
+	k.feature = release.ForWorker(release.Job{Task: &sub.Task, Target: t, Options: &sub.Options})
 	k.platforms = platformsOf(sub.Task.Image)
 	if group.IsZero() {
 		k.environment = environmentOf(&sub.Task)

@@ -70,33 +70,6 @@ func platformsOf(image *tasks.Image) string {
 	return strings.Join(platforms, platformSeparator)
 }
 
-// newOptionOf returns an option of t that workers before release 5 lack, or "".
-func newOptionOf(t *tasks.Task, o *tasks.Options) string {
-	switch {
-	case t.Checkpoint != nil:
-		return "-checkpoint"
-	case len(t.OutputsTemp) > 0:
-		return "-out-temp"
-	case o.KeepFailed > 0:
-		return "-keep-failed"
-	case t.Entrypoint:
-		return "-entrypoint"
-	case t.OwnHome:
-		return "-own-home"
-	case len(t.Mounts) > 0:
-		return "-mount"
-	case len(t.SecretEnv) > 0:
-		return "-secret-env"
-	case t.Terminal != nil:
-		return "-tty"
-	case t.Setup != nil && t.Setup.Timeout > 0:
-		return "-setup-timeout"
-	case t.Setup != nil && t.Setup.Copy:
-		return "-setup-copy"
-	}
-	return ""
-}
-
 // HasEnvironment reports whether the tasks of c have a setup or an image.
 func (c *Class) HasEnvironment() bool { return c.key.setup || c.key.platforms != "" }
 
@@ -111,17 +84,12 @@ func (c *Class) runsPrograms() bool {
 func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 	k, info := &c.key, &w.Info
 	hasImage := k.platforms != ""
-	isOlder := !info.Setups && info.Images == "" && info.NoImages == ""
 
 	switch {
 	case !info.Known:
 		return tasks.Mismatch{}
-	case k.newOption != "" && !info.Checkpoints: // they all came with one release
-		return tooOldFor(k.newOption)
-	case hasImage && isOlder:
-		return tooOldFor("-image")
-	case k.setup && isOlder:
-		return tooOldFor("-setup")
+	case k.feature != nil && !w.Release().Has(k.feature):
+		return tooOldFor(k.feature.Name)
 	case hasImage && info.Images == "":
 		return tasks.Mismatch{Code: tasks.MismatchNoImages, Detail: info.NoImages}
 	case hasImage && !slices.Contains(strings.Split(k.platforms, platformSeparator), info.Images):

@@ -5,10 +5,14 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // laterFacts are the facts that workers without resources do not report.
 var laterFacts = []string{"distribution", "release", "free_disk"}
+
+// Release returns the release of w, as far as its document shows it.
+func (w *Worker) Release() release.Number { return release.Of(release.Worker(&w.Info)) }
 
 // tooOldFor returns a reason for which an upgrade of the worker is the remedy.
 func tooOldFor(feature string) tasks.Mismatch {

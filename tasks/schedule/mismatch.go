@@ -30,7 +30,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 	case k.trusted && w.isUntrusted():
 		return tasks.Mismatch{Code: tasks.MismatchUntrusted}
 	case !w.Info.Known:
-		isPlainCommand := k.kind == tasks.Command && !c.HasEnvironment() && k.newOption == ""
+		isPlainCommand := k.kind == tasks.Command && k.feature == nil
 		if isPlainCommand && c.where == nil && !c.special() {
 			return tasks.Mismatch{} // a command needs nothing from the document
 		}

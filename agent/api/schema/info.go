@@ -39,6 +39,9 @@ type Info struct {
 	Counters    map[string]uint64 `json:"counters"`
 	Goroutines  int               `json:"goroutines"`
 
+	// Release is the number of the agent's release. It is 0 before release 6.
+	Release uint8 `json:"release,omitempty"`
+
 	// Owner is the owner of the jobs that the client submits, USER@HOST. Only GET /v1/info has it.
 	Owner string `json:"owner,omitempty"`
 

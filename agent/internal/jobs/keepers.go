@@ -79,7 +79,7 @@ func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (stri
 	if pool == "" {
 		return "", nil
 	}
-	return pool, o.checkLeaderReads(ctx, pool, options)
+	return pool, o.checkLeaderReads(pool, options)
 }
 
 // submitToPool sends a submission to the member pool, and returns the answer if it is a success.

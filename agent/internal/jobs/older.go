@@ -2,14 +2,14 @@ package jobs
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -55,20 +55,26 @@ func (o *Owners) nameOf(node string) string {
 	return ""
 }
 
+// ReleaseOf returns the release of a member, as far as gossip shows it.
+func ReleaseOf(m *membership.Member) release.Number {
+	return release.Of(release.Peer{
+		Announced:       release.Number(m.Document.Release),
+		RunsCheckpoints: m.Document.Checkpoints,
+		KnowsRemovals:   m.Traits.Has(membership.KnowsRemovals),
+		KnowsKeepers:    m.Traits.Has(membership.KnowsKeepers),
+	})
+}
+
 // checkLeaderReads returns an error if the member pool would accept options, but give them another meaning.
-func (o *Owners) checkLeaderReads(ctx context.Context, pool string, options *schema.OptionsSpec) error {
+func (o *Owners) checkLeaderReads(pool string, options *schema.OptionsSpec) error {
 	if !calendar.DaysChangedSinceRelease3(options.Every) {
 		return nil
 	}
 
-	// The parameter and the rule for days came with the same release.
-	err := o.get(ctx, pool, "/v1/runs?limit=1&"+schema.JobParameter+"=1", poolListTimeout, nil)
-	switch {
-	case schema.RejectsJobParameter(err):
-		return schema.BadRequest("the leader of the keepers is too old, and would run %q on other days; upgrade all keepers, see: scagent keep", options.Every)
-	case err != nil:
-		message := fmt.Sprintf("the job was not accepted: the leader of the keepers does not answer: %v; try again", err)
-		return &schema.Error{Code: schema.CodeNoMajority, Message: message, Status: http.StatusServiceUnavailable}
+	for _, m := range o.Members() {
+		if m.ID == pool && !ReleaseOf(&m).Has(release.CronDays) {
+			return schema.BadRequest("the leader of the keepers is too old, and would run %q on other days; upgrade all keepers, see: scagent keep", options.Every)
+		}
 	}
 	return nil
 }

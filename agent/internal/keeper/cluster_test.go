@@ -2,6 +2,7 @@ package keeper
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -60,7 +61,7 @@ type host struct {
 	copyBytes atomic.Int64 // if not 0, copies to it break off after this number of bytes
 	copies    atomic.Int64 // how many have begun
 
-	releaseThree atomic.Bool
+	release atomic.Uint32 // a release.Number; 0: release.This
 }
 
 // process is one run of the agent of a host.
@@ -187,7 +188,8 @@ func (h *host) newProcess() *process {
 		FreeBytes: func(string) int64 { return h.free.Load() },
 		Caches:    budget.New(budget.Config{}),
 
-		HasReleaseThree: func(node string) bool { return h.c.hosts[node[1]-'1'].releaseThree.Load() },
+		Release:   cmp.Or(release.Number(h.release.Load()), release.This),
+		ReleaseOf: func(node string) release.Number { return release.Number(h.c.hosts[node[1]-'1'].release.Load()) },
 	})
 	p.handler = p.Handler()
 	h.process.Store(p)

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Name is the name of the member that the keepers run.
@@ -28,10 +29,11 @@ type Host struct {
 	Name string `json:"name"`
 }
 
-// Config configures a Keeper. All fields are required, except Cluster, Remembered, TravelTime and HasReleaseThree.
+// Config configures a Keeper. All fields are required, except Cluster, Remembered and TravelTime.
 type Config struct {
-	Dir  string // has the replica while this host is a keeper
-	Self Host
+	Dir     string // has the replica while this host is a keeper
+	Self    Host
+	Release release.Number // of this program
 	// Cluster is the name of the cluster. A replica that was set aside opens only in another one.
 	Cluster string
 
@@ -43,8 +45,8 @@ type Config struct {
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Alive reports whether a node is a member that is not suspected to have failed.
 	Alive func(node string) bool
-	// HasReleaseThree reports whether a node is a member that runs release 3.
-	HasReleaseThree func(node string) bool
+	// ReleaseOf returns the release of a member as far as gossip shows it, and release.Any for another node.
+	ReleaseOf func(node string) release.Number
 	// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime.
 	TravelTime func(node string) time.Duration
 

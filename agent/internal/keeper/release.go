@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 
@@ -9,13 +10,10 @@ import (
 
 // Any keeper may lead next, so the leader accepts only the jobs that each of them can run.
 
-// releaseOf returns the release of a host that has reported the given one. Releases before 5 report none, and a host
-// that is off has reported nothing new.
+// releaseOf returns the release of a host that has reported the given one. Releases before 5 report none, so gossip
+// decides. A host that is not listed either counts with the last of those releases.
 func (k *Keeper) releaseOf(node string, reported release.Number) release.Number {
-	if k.cfg.HasReleaseThree != nil && k.cfg.HasReleaseThree(node) {
-		return release.Three
-	}
-	return max(reported, release.Four)
+	return cmp.Or(reported, k.cfg.ReleaseOf(node), release.Four)
 }
 
 // CheckNeed returns an error that names a keeper which cannot run a job with this need. It does not block.

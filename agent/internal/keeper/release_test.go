@@ -9,6 +9,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
+// restartWith gives the host another release, and waits until the others have noticed.
+func (h *host) restartWith(number release.Number) {
+	h.kill()
+	h.release.Store(uint32(number))
+	h.start()
+	time.Sleep(time.Minute)
+}
+
 func TestLeaderNamesKeeperThatIsTooOld(t *testing.T) {
 	withKeepers(t, func(t *testing.T, c *cluster) {
 		_, term := c.leader()
@@ -18,7 +26,7 @@ func TestLeaderNamesKeeperThatIsTooOld(t *testing.T) {
 			t.Fatalf("CheckNeed with current keepers = %v", err)
 		}
 
-		old.releaseThree.Store(true)
+		old.restartWith(release.Three)
 		if err := term.CheckNeed(setup); !strings.Contains(fmt.Sprint(err), old.Name+" has an older scagent") {
 			t.Errorf("CheckNeed = %v, want an error that names %s", err, old.Name)
 		}
@@ -64,7 +72,7 @@ func TestHostTooOldForStoredJobsCannotBecomeKeeper(t *testing.T) {
 		c.keep(c.hosts[0])
 		_, term := c.leader()
 		term.Started(masterWithSetup{})
-		c.hosts[2].releaseThree.Store(true)
+		c.hosts[2].restartWith(release.Three)
 
 		if err := c.set(c.hosts...); !strings.Contains(fmt.Sprint(err), "k3 cannot become a keeper: its scagent is too old") {
 			t.Errorf("Set = %v, want an error that names k3", err)

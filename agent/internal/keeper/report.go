@@ -66,7 +66,7 @@ func (k *Keeper) status() status {
 	k.keepRoomForLog()
 
 	dir := filepath.Dir(k.cfg.Dir)
-	s := status{Format: format, Release: release.This, FreeBytes: k.freeBytes(), RetainBytes: blob.DefaultCacheBytes(dir)}
+	s := status{Format: format, Release: k.cfg.Release, FreeBytes: k.freeBytes(), RetainBytes: blob.DefaultCacheBytes(dir)}
 	k.describeCopy(&s)
 	s.Ended = k.endedSets()
 

@@ -2,20 +2,24 @@ package cmdutil
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // During an upgrade, a command is newer than the agent that it calls. An agent rejects each field, parameter and route
 // that it does not know. This file turns these errors into the option that the user gave, and the remedy.
 //
-// So a new option travels as a field or a parameter, never as a header or as a new value of an old field. It needs a line in
-// laterParts, unless it is one of JobOptions.
+// So a new option travels as a field or a parameter, never as a header or as a new value of an old field. It needs a row in
+// the table of package release.
 
 // OldAgentError says that an agent is too old for what the command was asked to do.
 type OldAgentError struct {
@@ -40,66 +44,25 @@ func (e OldAgentError) Error() string {
 	return needs + "the agent of this host; upgrade and restart the agent"
 }
 
-var imageConfig = OldAgentError{What: "-image with -entrypoint, with -own-home or without a command", Forwarded: true}
+// AgentRelease returns the release of an agent, as far as its API shows it.
+func AgentRelease(ctx context.Context, c *client.Client) (release.Number, error) {
+	info, err := c.Info(ctx)
+	if err != nil {
+		return release.Any, err
+	}
 
-// laterParts has the options that set the fields and parameters of requests which some release does not know.
-var laterParts = map[string]OldAgentError{
-	"after":         {What: "-after"},
-	"after_any":     {What: "-after-any"},
-	"all_slots":     {What: "-slots all"},
-	"at":            {What: "-at"},
-	"at_once":       {What: "-j"},
-	"code":          {What: "joining by an invitation"},
-	"detached":      {What: "-detach of map"},
-	"every":         {What: "-every"},
-	"files_of":      {What: "-in ID:GLOB"},
-	"for_seconds":   {What: "-for"},
-	"grace_seconds": {What: "-grace"},
-	"halt":          {What: "-halt"},
-	"in_memory":     {What: "-pipe"},
-	"job":           {What: "a job with retries"},
-	"job_inputs":    {What: "-in ID:GLOB"},
-	"keep":          {What: "-keep"},
-	"key":           {What: "-key"},
-	"need":          {What: "-need"},
-	"now":           {What: "-now"},
-	"origin":        {What: "-on with a replacement string"},
-	"owner":         {What: "-mine"},
-	"pause_seconds": {What: "-pause"},
-	"percent":       {What: "-n with a percentage"},
-	"terminal":      {What: "-tty"},
-	"unsent":        {What: "-halt with an input that cannot be sent"},
-	"uses_slot":     {What: "{%}"},
+	peer := release.Peer{Announced: release.Number(info.Release), NamesOwners: info.Owner != ""}
+	if peer == (release.Peer{}) {
+		peer.AcceptsOrigins = acceptsOrigins(ctx, c)
+	}
+	return release.Of(peer), nil
+}
 
-	// Keepers may be too old for these.
-	"attempt":        {What: "-attempt", Forwarded: true},
-	"callee":         {What: "a function in Python or Node.js", Forwarded: true},
-	"checkpoint":     {What: "-checkpoint", Forwarded: true},
-	"env":            {What: "-env of retry", Forwarded: true},
-	"except":         {What: "-except of retry", Forwarded: true},
-	"files":          {What: "-in of retry", Forwarded: true},
-	"for_setup":      {What: "-setup", Forwarded: true},
-	"image":          {What: "-image", Forwarded: true},
-	"keep_failed":    {What: "-keep-failed", Forwarded: true},
-	"mounts":         {What: "-mount", Forwarded: true},
-	"on":             {What: "-on of retry", Forwarded: true},
-	"outputs_always": {What: "-out-always", Forwarded: true},
-	"outputs_temp":   {What: "-out-temp", Forwarded: true},
-	"own_home":       {What: "-own-home", Forwarded: true},
-	"secret_env":     {What: "-secret-env", Forwarded: true},
-	"setup":          {What: "-setup", Forwarded: true},
-	"setup_copy":     {What: "-setup-copy", Forwarded: true},
-	"setup_files":    {What: "-setup-in", Forwarded: true},
-	"setup_timeout":  {What: "-setup-timeout", Forwarded: true},
-	"task_files":     {What: "-in of retry", Forwarded: true},
-	"trusted":        {What: "a job for trusted workers", Forwarded: true},
-	"where":          {What: "-where of retry", Forwarded: true},
-
-	// The configuration of an image travels only with these options.
-	"cmd":        imageConfig,
-	"entrypoint": imageConfig,
-	"user":       imageConfig,
-	"work_dir":   imageConfig,
+// acceptsOrigins sends a task with an origin. The task has no program, so each agent rejects it at once.
+func acceptsOrigins(ctx context.Context, c *client.Client) bool {
+	probe := tasks.Task{Kind: tasks.Command, Origin: &tasks.Origin{}}
+	_, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: probe}})
+	return UnknownField(err) != "origin"
 }
 
 // explainOldAgent returns an OldAgentError if err says that an agent does not know a part of a request. Otherwise it
@@ -141,8 +104,8 @@ func whatIsUnknown(rejected *api.Error, whole OldAgentError) (old OldAgentError,
 // belongs to the option of its stem.
 func optionOf(name string) OldAgentError {
 	for stem := name; stem != ""; stem = stem[:max(0, strings.LastIndex(stem, "_"))] {
-		if known, found := laterParts[stem]; found {
-			return known
+		if f := release.InRequest(stem); f != nil {
+			return OldAgentError{What: f.Name, Forwarded: f.KeepersMayLack()}
 		}
 	}
 

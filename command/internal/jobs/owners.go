@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // onlyMine returns a client that lists only the jobs of this user.
@@ -19,7 +20,7 @@ func onlyMine(ctx context.Context, cl *client.Client) (*client.Client, error) {
 	}
 
 	if info.Owner == "" {
-		return nil, cmdutil.OldAgentError{What: "-mine"}
+		return nil, cmdutil.OldAgentError{What: release.Owners.Name}
 	}
 	return cl.OwnedBy(info.Owner), nil
 }

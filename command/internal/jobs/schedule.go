@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -23,7 +24,8 @@ func IsListedSchedule(run *api.RunSummary) bool { return run.Wait != nil && run.
 // CheckScheduleIsKnown returns an error for a schedule of an older agent, which names no last run and starts none on
 // request. run describes id, and command is for the message.
 func CheckScheduleIsKnown(id tasks.ID, run *api.RunOverview, command string) error {
-	isFromOlderAgent := run.Schedule == nil && run.Owner == ""
+	keptBy := release.Of(release.Peer{NamesOwners: run.Owner != ""})
+	isFromOlderAgent := run.Schedule == nil && !keptBy.Has(release.ScheduleRuns)
 	isTaskOfMap := id != run.Run && run.Task != nil && run.Task.Input != "" // it does not stand for its schedule
 	if isFromOlderAgent && !isTaskOfMap && IsListedSchedule(&run.RunSummary) {
 		return cmdutil.OldAgentError{What: command + " of a schedule", Forwarded: true}

@@ -18,7 +18,7 @@ func (m *mapper) handOver(ctx context.Context) error {
 	sent := 0
 	said := time.Now()
 	req := m.request()
-	if err := m.CheckDays(ctx, &req.Options); err != nil {
+	if err := m.CheckDays(&req.Options); err != nil {
 		return err
 	}
 	submit.WarnOfUnknownZone(e, &req.Options)

@@ -1,14 +1,13 @@
 package submit
 
 import (
-	"context"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -22,8 +21,8 @@ func (s *Sender) FitToAgent(t *tasks.Task) (placesLost bool) {
 		return false
 	}
 
-	isOldest := s.isOldest()
-	if !isOldest {
+	number, err := s.agentRelease() // the submission reports an agent that does not answer
+	if err != nil || number.Has(release.Origins) {
 		return false
 	}
 
@@ -50,12 +49,17 @@ func hasUserMetadata(t *tasks.Task) bool {
 	return false
 }
 
-// isOldestAgent reports whether an agent is of the oldest release, which knows neither the origin and the metadata of a task
-// nor patterns of names. The probe has no program, so other agents reject it at once for that reason.
-func isOldestAgent(ctx context.Context, c *client.Client) bool {
-	probe := tasks.Task{Kind: tasks.Command, Origin: &tasks.Origin{}}
-	_, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: probe}})
-	return cmdutil.UnknownField(err) == "origin"
+// checkAgentHas returns an error if the agent lacks a feature.
+func (s *Sender) checkAgentHas(f *release.Feature) error {
+	number, err := s.agentRelease()
+	if err != nil {
+		return err
+	}
+
+	if !number.Has(f) {
+		return cmdutil.OldAgentError{What: f.Name}
+	}
+	return nil
 }
 
 // CheckPatterns rejects a target with patterns if the agent would take them for names. Such an agent would run tasks on
@@ -64,27 +68,13 @@ func (s *Sender) CheckPatterns(target *tasks.Target) error {
 	if !slices.ContainsFunc(slices.Concat(target.On, target.Except), tasks.IsNamePattern) {
 		return nil
 	}
-
-	isOldest := s.isOldest()
-	if isOldest {
-		return cmdutil.OldAgentError{What: "a pattern in -on or -except"}
-	}
-	return nil
+	return s.checkAgentHas(release.NamePatterns)
 }
 
 // CheckDays rejects a schedule whose day fields the agent would read by the rules of release 3.
-func (s *Sender) CheckDays(ctx context.Context, options *api.OptionsSpec) error {
+func (s *Sender) CheckDays(options *api.OptionsSpec) error {
 	if !calendar.DaysChangedSinceRelease3(options.Every) {
 		return nil
 	}
-
-	info, err := s.Client.Info(ctx)
-	if err != nil {
-		return err
-	}
-
-	if info.Owner == "" { // owners and the rule for days came with the same release
-		return cmdutil.OldAgentError{What: "-every with these day fields"}
-	}
-	return nil
+	return s.checkAgentHas(release.CronDays)
 }

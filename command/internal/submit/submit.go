@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -49,7 +50,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 
 		// The options are set only now, because -after names jobs that the agent had to look up.
 		o.SetOptions(&req.Options)
-		if err := s.CheckDays(ctx, &req.Options); err != nil {
+		if err := s.CheckDays(&req.Options); err != nil {
 			return 0, err
 		}
 
@@ -85,7 +86,7 @@ type Sender struct {
 	Out    *follow.Streams
 	Hint   hinter
 
-	isOldest func() bool // see isOldestAgent; it asks the agent once
+	agentRelease func() (release.Number, error) // it asks the agent once
 }
 
 // WithSender calls send with a sender that uses this host's agent or, where none runs, an agent that it
@@ -133,7 +134,7 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 			Out:    follow.NewStreams(e),
 			Hint:   hinter{Said: e.Quiet, o: o, tails: map[int][]byte{}},
 
-			isOldest: sync.OnceValue(func() bool { return isOldestAgent(ctx, c) }),
+			agentRelease: sync.OnceValues(func() (release.Number, error) { return cmdutil.AgentRelease(ctx, c) }),
 		})
 	})
 }

@@ -2,46 +2,14 @@ package record
 
 import (
 	"encoding/binary"
-	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
 // The record of a run decides which releases read the run: a release omits a run whose record it cannot decode. So that
 // record has the version of everything in the run, and blocks, attempts and ends keep versions that all releases read.
-// testdata/fields.txt has the release of each stored field, and a test compares it with this file.
-
-// ChangeNeed is the need of a run with a Change. An older release would run a held job.
-var ChangeNeed = release.Need{Release: release.Four, For: "a change"}
-
-// OptionsNeed returns the oldest release that obeys the options.
-func OptionsNeed(o *tasks.Options) release.Need {
-	hasZoneRule := o.Start != nil && o.Start.Every != "" && strings.Contains(o.Start.Zone, ",")
-
-	switch {
-	case o.KeepFailed > 0:
-		return release.Need{Release: release.Five, For: "keeping the directory of a failed task"}
-	case hasZoneRule:
-		return release.Need{Release: release.Four, For: "a time zone that a rule describes"}
-	case o.Start != nil:
-		return release.Need{Release: release.Three, For: "a later start"}
-	case o.Pace != nil:
-		return release.Need{Release: release.Three, For: "a limit of tasks"}
-	case o.Need != "" || o.Slots < 0:
-		return release.Need{Release: release.Three, For: "resources"}
-	}
-	return release.Need{}
-}
-
-// TargetNeed returns the oldest release that obeys the target.
-func TargetNeed(t *tasks.Target) release.Need {
-	if t.Trusted {
-		return release.Need{Release: release.Five, For: "trusted workers"}
-	}
-	return release.Need{}
-}
+// testdata/fields.txt lists each stored field, and a test compares it with the table of package release.
 
 // Need returns the oldest release that can run the tasks of the block.
 func (b *Block) Need() (need release.Need) {
@@ -53,7 +21,7 @@ func (b *Block) Need() (need release.Need) {
 
 // Need returns the oldest release that can run the run, apart from its blocks.
 func (rec *Run) Need() release.Need {
-	need := OptionsNeed(&rec.Options).Max(TargetNeed(&rec.Target))
+	need := release.ForMaster(&rec.Target, &rec.Options)
 	if rec.Stored {
 		return need
 	}

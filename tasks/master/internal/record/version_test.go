@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"reflect"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,25 +15,29 @@ import (
 
 const fieldsFile = "testdata/fields.txt"
 
-// readFields returns the release of each field in fieldsFile.
-func readFields(t *testing.T) map[string]release.Number {
+// readFields returns the feature of each field in fieldsFile, which may be nil.
+func readFields(t *testing.T) map[string]*release.Feature {
 	text, err := os.ReadFile(fieldsFile)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	fields := map[string]release.Number{}
+	features := map[string]*release.Feature{}
+	for f := range release.Features() {
+		features[f.Name] = f
+	}
+
+	fields := map[string]*release.Feature{}
 	for line := range strings.Lines(string(text)) {
-		words := strings.Fields(line)
-		if len(words) == 0 || words[0] == "#" {
+		field, name, hasFeature := strings.Cut(strings.TrimSpace(line), " ")
+		if field == "" || field == "#" {
 			continue
 		}
 
-		number, err := strconv.ParseUint(strings.Replace(words[1], "any", "0", 1), 10, 8)
-		if err != nil {
-			t.Fatalf("%s: %q: want a field, and a release or any", fieldsFile, line)
+		if hasFeature && features[name] == nil {
+			t.Fatalf("%s: package release has no feature %q", fieldsFile, name)
 		}
-		fields[words[0]] = release.Number(number)
+		fields[field] = features[name]
 	}
 	return fields
 }
@@ -88,7 +91,7 @@ func TestEachStoredFieldHasRelease(t *testing.T) {
 		eachField(reflect.ValueOf(record).Elem(), nil, func(path []string) {
 			for _, name := range path {
 				if _, listed := fields[name]; !listed && !seen[name] {
-					t.Errorf("the stored field %s has no release; add it to %s, which says how to choose one", name, fieldsFile)
+					t.Errorf("the stored field %s is new; add it to %s, which says when it needs a release", name, fieldsFile)
 				}
 				seen[name] = true
 			}
@@ -109,7 +112,12 @@ func TestRunNeedsNewestReleaseOfItsFields(t *testing.T) {
 	check := func(path []string) {
 		var want release.Number
 		for _, name := range path {
-			want = max(want, fields[name])
+			f := fields[name]
+			want = max(want, f.Need().Release)
+
+			if f != nil && !f.UsedBy(release.Job{Task: &s.Task, Target: &s.Target, Options: &s.Options}) {
+				t.Errorf("a job with %v does not use %s", path, f.Name)
+			}
 		}
 
 		single := Run{Spec: wire.AppendTask(nil, &s.Task), Target: s.Target, Options: s.Options}
@@ -117,7 +125,7 @@ func TestRunNeedsNewestReleaseOfItsFields(t *testing.T) {
 		block := Block{Specs: [][]byte{wire.AppendTask(nil, &tasks.Task{}), single.Spec}}
 		for _, got := range []release.Need{single.Need(), batch.Need().Max(block.Need())} {
 			if got.Release != want {
-				t.Errorf("a run with %v needs release %d, and %s says %d; see OptionsNeed and wire.SpecNeed", path, got.Release, fieldsFile, want)
+				t.Errorf("a run with %v needs release %d, and %s says %d; see the table of package release", path, got.Release, fieldsFile, want)
 			}
 		}
 	}
@@ -148,7 +156,7 @@ func TestVersionOfRunFollowsItsNeed(t *testing.T) {
 	large.Unfetched = true
 	large.CancelledBy = "ann"
 
-	versions := map[release.Number]byte{release.Any: StoredVersion, release.Three: 3, release.Four: 3, release.Five: 5}
+	versions := map[release.Number]byte{release.Any: StoredVersion, release.Three: 3, release.Four: 3, release.Five: 5, release.Six: 6}
 	for number, version := range versions {
 		t.Run(fmt.Sprint("release ", number), func(t *testing.T) {
 			for _, rec := range []Run{small, large} {
