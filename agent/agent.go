@@ -75,6 +75,8 @@ type Agent struct {
 	runners     *host.Runners  // nil without the role worker
 	gpus        *facts.GPUs    // nil without the role worker
 	worker      *worker.Worker // nil without the role
+	facts       facts.Facts
+	resources   *host.Resources
 	health      *doctor.Health
 	mounts      *host.Mounts // nil without the role worker
 	hub         *wire.Hub

@@ -214,9 +214,9 @@ func (c *copies) members(d *server.Directory) (list []api.Member) {
 	return list
 }
 
-// openQueue opens the hub and runs the queue. If the state directory comes from another host, the queue
+// startQueue opens the hub and runs the queue. If the state directory comes from another host, the queue
 // waits until that host was not found in the pool. The error is ErrCopied if it is found at once.
-func (a *Agent) openQueue(ctx context.Context) error {
+func (a *Agent) startQueue(ctx context.Context) error {
 	if a.cfg.Temporary {
 		a.hub.Start()
 		if a.term != nil { // a submission for all workers needs the whole list

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 )
@@ -36,9 +35,9 @@ func (d *ownDocument) change(edit func(*membership.Document)) error {
 const resourcesInterval = 15 * time.Second
 
 // watchResources announces changes of the host until the agent ends.
-func (a *Agent) watchResources(resources *host.Resources) {
+func (a *Agent) watchResources() {
 	for wake.Wait(a.ctx, a.conns.Beat(resourcesInterval)) {
-		if err := a.document.change(resources.Describe); err != nil {
+		if err := a.document.change(a.resources.Describe); err != nil {
 			a.logger.Warn("agent: a change of this host is not announced", "err", err)
 		}
 	}

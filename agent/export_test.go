@@ -19,6 +19,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
+// A Config.Network with the method AfterStep gets a call after each step of a start, including that of the member pool.
+func init() {
+	afterStep = func(a *Agent) {
+		if host, ok := a.cfg.Network.(interface{ AfterStep() }); ok {
+			host.AfterStep()
+		}
+	}
+}
+
 // BlobStats returns the statistics of the blob store.
 func (a *Agent) BlobStats() blob.Stats { return a.contents.Blobs.Stats() }
 

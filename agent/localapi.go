@@ -58,9 +58,9 @@ func (l *localAPI) environ(h *home.Home) []string {
 	return nil
 }
 
-// openAPI serves the local API on the agent's socket and on the port of Config.HTTP, and
+// startAPI serves the local API on the agent's socket and on the port of Config.HTTP, and
 // announces both to clients on this host.
-func (a *Agent) openAPI(context.Context) error {
+func (a *Agent) startAPI(context.Context) error {
 	a.collectParts()
 
 	if a.home.Where() != "" {

@@ -2,17 +2,32 @@ package agent
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 )
 
-// open opens the parts from the bottom up. If a step fails, Close releases the parts that are open by then.
+// open builds the parts, and then starts them. If a step fails, Close releases the parts that are open by then.
 func (a *Agent) open(ctx context.Context) error {
 	a.started = time.Now()
 
-	steps := []func(context.Context) error{
+	for _, do := range slices.Concat(a.buildSteps(), a.startSteps()) {
+		if err := do(ctx); err != nil {
+			return err
+		}
+		afterStep(a)
+	}
+	return nil
+}
+
+type step func(context.Context) error
+
+// buildSteps create the parts from the bottom up, and restore their state. They start no goroutine or timer that uses
+// another part, because that part may not exist yet; see package startup.
+func (a *Agent) buildSteps() []step {
+	return []step{
 		// The state directory and its contents: startstate.go.
 		a.openHome,
 		a.openIdentity,
@@ -38,29 +53,36 @@ func (a *Agent) open(ctx context.Context) error {
 		a.findIdleQueues,
 		a.openHub,
 
-		// Other nodes know of this agent from here on: startpool.go.
+		// The parts that find other nodes: startpool.go.
 		a.openPool,
 		a.openBeacon,
+	}
+}
 
-		// The agent accepts tasks.
-		a.openQueue,
-		a.openAPI,
+// startSteps let the parts work. Each part may use all others.
+func (a *Agent) startSteps() []step {
+	return []step{
+		// Other nodes know of this agent from here on.
+		a.startPool,
+		a.startBeacon,
+
+		// Stored tasks continue, and the agent accepts new ones.
+		a.startTasks,
+		a.startQueue,
+		a.startAPI,
 		a.watchNetwork,
 		a.watchIdleness,
 
 		// Hooks start last, because they can use the API.
-		a.openHooks,
+		a.startHooks,
 	}
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
-// openHooks starts the commands that receive events.
-func (a *Agent) openHooks(context.Context) error {
+// afterStep is called after each step of a start. Only tests change it.
+var afterStep = func(*Agent) {}
+
+// startHooks starts the commands that receive events.
+func (a *Agent) startHooks(context.Context) error {
 	a.hookEnv = func() []string {
 		return append(a.local.environ(a.home), "SCAGENT_NODE="+a.name, "SCAGENT_NODE_ID="+a.id.ID)
 	}

@@ -15,7 +15,7 @@ import (
 // onRealNetwork reports whether the agent uses the network of its host, and not one of a test.
 func (c *Config) onRealNetwork() bool { return c.Network == port.Machine }
 
-// listenHTTP opens the port of Config.HTTP. openAPI starts its server.
+// listenHTTP opens the port of Config.HTTP. startAPI starts its server.
 func (a *Agent) listenHTTP(ctx context.Context) error {
 	if a.cfg.HTTP == "" {
 		return nil

@@ -19,16 +19,16 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// openPool joins the pool, and starts the parts that need the member list.
+// openPool creates the member list, and passes it to the parts that need it.
 func (a *Agent) openPool(ctx context.Context) error {
 	addrs, err := a.conns.FirstEndpoints()
 	if err != nil {
 		return err
 	}
 
-	hostFacts := facts.Collect(ctx)
-	resources := host.NewResources(a.hostConfig(), hostFacts, a.worker, a.gpus)
-	resources.Describe(&a.document.Document)
+	a.facts = facts.Collect(ctx)
+	a.resources = host.NewResources(a.hostConfig(), a.facts, a.worker, a.gpus)
+	a.resources.Describe(&a.document.Document)
 	a.completeDocument()
 
 	if a.pool, err = membership.New(a.membershipConfig(addrs)); err != nil {
@@ -44,7 +44,11 @@ func (a *Agent) openPool(ctx context.Context) error {
 	a.health.Pool = a.pool
 	a.health.Worker = a.worker
 	a.health.Logger = a.logger
+	return nil
+}
 
+// startPool joins the pool, and starts the parts that need the member list.
+func (a *Agent) startPool(ctx context.Context) error {
 	if err := a.pool.Start(ctx); err != nil {
 		return err
 	}
@@ -55,7 +59,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 		a.wg.Go(func() { a.keeperMemory.watch(a.ctx) })
 	}
 	if a.worker != nil {
-		a.watchWorker(resources, hostFacts)
+		a.watchWorker()
 	}
 	a.serve(a.port.HTTP(), a.publicServer())
 	a.watchSecret()
@@ -170,9 +174,9 @@ func (a *Agent) askTracker(ctx context.Context, url string) ([]string, error) {
 }
 
 // watchWorker keeps the pool informed about the worker and its host.
-func (a *Agent) watchWorker(resources *host.Resources, hostFacts facts.Facts) {
+func (a *Agent) watchWorker() {
 	a.wg.Go(func() { a.health.WatchBusy(a.ctx) })
-	a.wg.Go(func() { a.watchResources(resources) })
+	a.wg.Go(a.watchResources)
 
 	if a.cfg.Guest {
 		a.watchAsGuest()
@@ -180,7 +184,7 @@ func (a *Agent) watchWorker(resources *host.Resources, hostFacts facts.Facts) {
 
 	if a.cfg.onRealNetwork() { // a test network has no machine
 		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.contents.Blobs.Shrink) })
-		a.wg.Go(func() { a.health.WatchLoad(a.ctx, a.conns.Beat, hostFacts) })
+		a.wg.Go(func() { a.health.WatchLoad(a.ctx, a.conns.Beat, a.facts) })
 		a.wg.Go(a.watchImages)
 	}
 }
@@ -198,8 +202,8 @@ func (a *Agent) watchSecret() {
 	}
 }
 
-// openBeacon announces the node on the LAN.
-func (a *Agent) openBeacon(ctx context.Context) (err error) {
+// openBeacon creates the beacon, if the agent uses multicast.
+func (a *Agent) openBeacon(context.Context) (err error) {
 	if !a.cfg.Multicast {
 		return nil
 	}
@@ -208,7 +212,14 @@ func (a *Agent) openBeacon(ctx context.Context) (err error) {
 		return err
 	}
 	a.directory.Beacon = a.beacon
+	return nil
+}
 
+// startBeacon announces the node on the LAN.
+func (a *Agent) startBeacon(ctx context.Context) error {
+	if a.beacon == nil {
+		return nil
+	}
 	return a.beacon.Start(ctx)
 }
 

@@ -83,7 +83,6 @@ func (a *Agent) openJournal(context.Context) (err error) {
 // openWorker creates the runners and the worker, if the agent has that role.
 func (a *Agent) openWorker(context.Context) (err error) {
 	if !a.cfg.has(membership.RoleWorker) {
-		a.wg.Go(func() { process.ReapOrphans(a.ctx) }) // in a worker the supervisor does this
 		return nil
 	}
 
@@ -91,7 +90,6 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	a.wg.Go(a.runners.ClearCaches)
 	a.document.Setups = true
 	a.document.Checkpoints = true
 	a.document.Kinds = words[string](a.runners.Kinds())
@@ -192,9 +190,6 @@ func (a *Agent) reconnect(ctx context.Context, node string) {
 // openMaster creates the master. An agent without the role has one too, which gets no tasks.
 func (a *Agent) openMaster(context.Context) (err error) {
 	a.queue.health = a.health
-	if a.term == nil {
-		a.contents.Blobs.SetRoom(func(n int64) bool { return a.master.MakeRoom(n) })
-	}
 
 	mc := a.masterConfig()
 	if mc.Journal != nil {
@@ -204,6 +199,9 @@ func (a *Agent) openMaster(context.Context) (err error) {
 		return err
 	}
 
+	if a.term == nil {
+		a.contents.Blobs.SetRoom(a.master.MakeRoom)
+	}
 	a.master.SetRetain(mc.Retain, mc.MaxRetained, retainBytes(a.cfg.RetainBytes, a.master, a.home))
 	return nil
 }
@@ -355,6 +353,21 @@ func (a *Agent) openHub(context.Context) (err error) {
 
 	a.hub, err = wire.NewHub(cfg)
 	return err
+}
+
+// startTasks starts the background work of the parts that store, run and submit tasks.
+func (a *Agent) startTasks(context.Context) error {
+	a.contents.Start()
+	a.master.Start()
+
+	if a.worker == nil {
+		a.wg.Go(func() { process.ReapOrphans(a.ctx) }) // in a worker the supervisor does this
+		return nil
+	}
+
+	a.worker.Start()
+	a.wg.Go(a.runners.ClearCaches)
+	return nil
 }
 
 // needsLink reports whether the link to a node has open tasks, or would be hard to open again.

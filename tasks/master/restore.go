@@ -467,6 +467,8 @@ func (m *Master) Resume() {
 		return
 	}
 
+	m.Start()
+
 	until := time.Now().Add(m.cfg.Grace)
 	m.resumed = true
 	m.resumedAt = time.Now()

@@ -338,6 +338,7 @@ func (s *simWorker) start() {
 	if err != nil {
 		panic(err)
 	}
+	worker.Start()
 	s.worker, s.life, s.history = worker, l, h
 	s.hub = w.newHub(s.id, s.name, s.ip, s.boot, wire.Config{Worker: worker, Load: worker.Load})
 	s.hub.Start()

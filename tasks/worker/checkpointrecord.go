@@ -112,7 +112,6 @@ func (w *Worker) restoreCheckpointsLocked() error {
 
 		w.cfg.Hold(&rec.Copy.Content)
 		a.checkpoints = &checkpoints{a: a, waiting: []tasks.CheckpointCopy{rec.Copy}, latest: rec.Copy.Blob, recorded: rec.Copy.Blob}
-		w.expireLocked(a)
 		return nil
 	})
 }

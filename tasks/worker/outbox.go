@@ -212,9 +212,6 @@ func (w *Worker) restoreLocked() error {
 	for _, r := range dated {
 		w.cfg.Journal.Write(func(error) {}, r)
 	}
-	for _, a := range w.outbox.attempts {
-		w.expireLocked(a)
-	}
 	return err
 }
 

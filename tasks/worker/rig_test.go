@@ -105,6 +105,7 @@ func inRig(t *testing.T, slots int, change func(*Config), test func(t *testing.T
 		if r.w, err = New(cfg); err != nil {
 			t.Fatal(err)
 		}
+		r.w.Start()
 		r.hub = r.newHub("w", workerHost, wire.Config{Worker: r.w, Load: r.w.Load})
 		defer func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

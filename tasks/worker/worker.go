@@ -256,6 +256,17 @@ func New(cfg Config) (*Worker, error) {
 	return w, nil
 }
 
+// Start starts the timers of the attempts that New has restored. All that Config refers to must be usable by then, and
+// no link may be up yet.
+func (w *Worker) Start() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	for _, a := range w.attempts {
+		w.expireLocked(a)
+	}
+}
+
 // Load returns the load that the worker reports to its masters.
 func (w *Worker) Load() wire.Load {
 	w.mu.Lock()

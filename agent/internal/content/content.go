@@ -91,6 +91,9 @@ func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 	return nil
 }
 
+// Start lets the store send its own requests to other nodes.
+func (s *Store) Start() { s.wanted.wg.Start() }
+
 // Close closes what Open has opened.
 func (s *Store) Close() error {
 	s.wanted.close()

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/tasks/startup"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -32,7 +33,7 @@ var pinPauses = backoff.Pauses{First: time.Second, Max: renewInterval}
 type wanted struct {
 	ctx  context.Context // ends with close, under mu
 	stop context.CancelFunc
-	wg   sync.WaitGroup
+	wg   startup.Group
 
 	mu       sync.Mutex
 	byHolder map[string]*wantedSet
