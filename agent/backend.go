@@ -3,7 +3,9 @@ package agent
 import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // backend is the agent as the local API sees it. Methods that only the API needs belong here, so that they do not
@@ -58,3 +60,6 @@ func (a *Agent) apiOptions() server.Options {
 		ResolveImage: a.cfg.ResolveImage,
 	}
 }
+
+// ReleaseOf implements jobs.ReleaseReader.
+func (b backend) ReleaseOf(run tasks.ID) release.Number { return b.master.ReleaseOf(run) }

@@ -3,12 +3,14 @@ package agent
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // otherJobs implements master.Jobs. It asks the job service, which finds the owner of each job.
@@ -32,6 +34,7 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 		Search:      r.Search,
 		Found:       r.Found,
 		RetryOf:     r.RetryOf,
+		Release:     release.Number(r.NeedsRelease),
 	}, keepAwaiting(err)
 }
 
@@ -52,4 +55,14 @@ func (j otherJobs) travelTime(id tasks.ID) (longest time.Duration) {
 		longest = max(longest, j.a.conns.TravelTime(node))
 	}
 	return longest
+}
+
+// ownerRelease returns the release of the present member that owns a job, or release.Any.
+func (j otherJobs) ownerRelease(id tasks.ID) release.Number {
+	for m := range j.a.pool.Present() {
+		if strings.HasPrefix(m.ID, id.Owner()) {
+			return jobs.ReleaseOf(m)
+		}
+	}
+	return release.Any
 }

@@ -216,6 +216,14 @@ func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
 	return p.Close()
 }
 
+// yieldToNewerKeeper ends the start of the member pool if another keeper can read more of its records.
+func (a *Agent) yieldToNewerKeeper(ctx context.Context) error {
+	if a.term == nil {
+		return nil
+	}
+	return a.term.YieldUnlessReadable(ctx, a.master)
+}
+
 // poolAgentConfig returns the configuration of the member pool. It has the port after that of this agent.
 func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 	c := DefaultConfig()

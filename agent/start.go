@@ -62,6 +62,8 @@ func (a *Agent) buildSteps() []step {
 // startSteps let the parts work. Each part may use all others.
 func (a *Agent) startSteps() []step {
 	return []step{
+		a.yieldToNewerKeeper,
+
 		// Other nodes know of this agent from here on.
 		a.startPool,
 		a.startBeacon,

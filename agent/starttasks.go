@@ -228,6 +228,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.AskMounts = a.askMounts
 	mc.Offline = port.WatchOffline(a.cfg.Network, a.port.Addr().Addr())
 	mc.TravelTime = otherJobs{a}.travelTime
+	mc.OwnerRelease = otherJobs{a}.ownerRelease
 	mc.Failed = func(node string) bool {
 		m, ok := a.pool.Member(node)
 		return ok && m.Status == membership.Failed

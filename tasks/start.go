@@ -26,6 +26,9 @@ type Start struct {
 	ExactZone bool `codec:",omitempty"`
 
 	Schedule ID // the schedule that has started this job; agents set it
+
+	// Release is the oldest release of scagent that can read the jobs of After and AfterAny. Agents set it.
+	Release uint8 `codec:",omitempty"`
 }
 
 // JobInput names files that an earlier job has made, as inputs of a task.

@@ -14,7 +14,7 @@ import (
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
 type Jobs interface {
-	// State returns the Name, Line, Counts, Growing, Interrupted, Search, Found and RetryOf of a job of another node,
+	// State returns the Name, Line, Counts, Growing, Interrupted, Search, Found, RetryOf and Release of a job of another node,
 	// with its retries. The error is tasks.ErrUnknown if that node has forgotten it.
 	State(ctx context.Context, id tasks.ID) (Summary, error)
 	// Files copies the files of an ended task or run of any node to this one, and holds them. After an error it returns
@@ -73,6 +73,10 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 
 	for {
 		watched, s, changed, err := m.conditions.watchConditionLocked(ctx, id)
+		if errors.Is(err, tasks.ErrUnknown) && m.conditions.mayBeOmitted(id, st.run.Options.Start) {
+			err = errOmitted
+		}
+
 		name = cmp.Or(name, s.label())
 		if failure := s.checkSuccess(id); failure != nil && all.mustSucceed[id] {
 			return fmt.Errorf("it waited for %w", failure)

@@ -18,8 +18,7 @@ import (
 // archive reads tasks and runs that are not in memory from the journal. Its methods are called without the lock, except
 // that New calls rebuildRun with it.
 type archive struct {
-	m     *Master           // constant
-	aside map[tasks.ID]bool // the runs that New has set aside; constant after that
+	m *Master // constant
 }
 
 // unknown maps a missing record to ErrUnknown.
@@ -54,7 +53,7 @@ func (ar *archive) task(id tasks.ID) (r *tasks.Result, number uint32, err error)
 
 // run reads an ended run from the journal.
 func (ar *archive) run(id tasks.ID) (*Run, error) {
-	if ar.aside[id] {
+	if ar.m.unread.runs[id] {
 		return nil, asideError{id}
 	}
 
@@ -117,11 +116,15 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 // started.
 func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	m := ar.m
+	if run, isAside := m.unread.runOf[id]; isAside {
+		return nil, asideError{run}
+	}
+
 	r := &tasks.Result{ID: id, State: tasks.StateQueued}
 	if err := m.blocks.complete(r); err != nil {
 		return nil, err
 	}
-	if ar.aside[r.Run] {
+	if ar.m.unread.runs[r.Run] {
 		return nil, asideError{r.Run}
 	}
 
@@ -245,7 +248,7 @@ func (ar *archive) endedRuns(of ownerFilter, limit int, seen map[tasks.ID]bool) 
 		if len(list) >= limit {
 			break
 		}
-		if seen[id] || ar.aside[id] {
+		if seen[id] || ar.m.unread.runs[id] {
 			continue
 		}
 

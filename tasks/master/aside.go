@@ -3,16 +3,33 @@ package master
 import (
 	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// A run with a record that cannot be read is set aside. Its records and files stay on disk, and none of its tasks starts.
-// A release that can read the record continues the run.
+// A run with a record that cannot be read is set aside. None of its tasks starts. Its records and files stay on disk, and so
+// do the jobs that it waits for or repeats. A release that can read the record continues the run.
+
+// unread describes the records that New could not read. It is constant after that.
+type unread struct {
+	exist  bool
+	runs   map[tasks.ID]bool     // that are set aside
+	runOf  map[tasks.ID]tasks.ID // by task of these runs, except for tasks in blocks
+	needed map[tasks.ID]int      // how many of these runs wait for a run or a task, or repeat it
+}
+
+func newUnread() unread {
+	return unread{runs: map[tasks.ID]bool{}, runOf: map[tasks.ID]tasks.ID{}, needed: map[tasks.ID]int{}}
+}
+
+// ReadsAll reports whether New could read all records of the journal.
+func (m *Master) ReadsAll() bool { return !m.unread.exist }
 
 // asideReason is why the tasks of a run that is set aside wait.
 var asideReason = &tasks.Wait{Code: tasks.WaitSetAside}
@@ -30,13 +47,38 @@ func isUnreadable(err error) bool {
 	return errors.Is(err, record.ErrFormat) || errors.Is(err, tasks.ErrBadTarget)
 }
 
-// setAside leaves a run out of this start.
-func (rs *restore) setAside(run tasks.ID, cause error) {
+// setAside leaves a run out of this start. outline has the fields of its record that this release knows.
+func (rs *restore) setAside(run tasks.ID, outline *record.Run, cause error) {
 	m := rs.m
 	rs.unreadable[run] = true
-	m.archive.aside[run] = true
+	m.unread.runs[run] = true
 	m.ids.Past(run)
 	m.logAside(run, cause)
+
+	for _, t := range outline.Tasks {
+		m.unread.runOf[t.ID] = run
+		m.ids.Past(t.ID)
+	}
+	rs.keepJobsFor(run, outline)
+}
+
+// keepJobsFor protects the other jobs that a run needs when it returns, and their files.
+func (rs *restore) keepJobsFor(run tasks.ID, outline *record.Run) {
+	m := rs.m
+	if round := outline.Options.Round; round != nil {
+		m.unread.needed[round.Job]++
+	}
+
+	if when := outline.Options.Start; when != nil {
+		for _, job := range slices.Concat(when.After, when.AfterAny) {
+			m.unread.needed[job]++
+		}
+	}
+	m.consumers.addLocked(run, &outline.Options)
+
+	if outline.Start != nil { // temporary files stay on their workers only while a master holds them
+		jobfiles.EachContent(outline.Start.Files, m.cfg.Contents.Hold)
+	}
 }
 
 func (m *Master) logAside(run tasks.ID, cause error) {
@@ -59,46 +101,63 @@ func (r *Run) isAsideLocked() bool {
 	return r.hasUnloadedTasksLocked() && r.batch.stored.aside
 }
 
-// blobName matches the name of a blob inside any record.
-var blobName = regexp.MustCompile(`[0-9a-f]{64}`)
-
-// holdFilesOfAside protects the files of the runs that are set aside. It finds them by their names, because the records
-// cannot be decoded.
-func (rs *restore) holdFilesOfAside() {
-	store := rs.m.cfg.Contents
-	hold := func(value []byte) {
-		for _, name := range blobName.FindAll(value, -1) {
-			if c := (tasks.Content{Blob: string(name)}); !store.Gone(c) {
-				store.Hold(&c)
-			}
+// noteLaterKinds notes the records whose kinds this release does not know, and protects their files.
+func (rs *restore) noteLaterKinds() {
+	for kind := record.FirstFreeKind; kind <= record.LastFreeKind; kind++ {
+		for _, value := range rs.Records(kind, tasks.ID{}) {
+			rs.keepUnread(value)
 		}
 	}
-	holdRecord := func(kind journal.Kind, id tasks.ID) {
-		if value, err := rs.Get(kind, id); err == nil {
-			hold(value)
+}
+
+// keepUnread protects the files of a record that is not restored.
+func (rs *restore) keepUnread(value []byte) {
+	rs.m.unread.exist = true
+
+	store := rs.m.cfg.Contents
+	for _, c := range release.FilesIn(value) {
+		if !store.Gone(c) {
+			store.Hold(&c)
+		}
+	}
+}
+
+// holdFilesOfAside protects the files in all records that belong to no restored run.
+func (rs *restore) holdFilesOfAside() {
+	keep := func(id tasks.ID, kinds ...journal.Kind) {
+		for _, kind := range kinds {
+			if value, err := rs.Get(kind, id); err == nil {
+				rs.keepUnread(value)
+			}
 		}
 	}
 
 	for id := range rs.unreadable {
-		holdRecord(record.KindRun, id)
-		holdRecord(record.KindBlock, id)
+		keep(id, record.KindRun, record.KindTotals, record.KindBlock, record.KindAttempt)
 	}
 	for id, hasNoRun := range rs.ends {
 		if hasNoRun {
-			holdRecord(record.KindEnd, id)
+			keep(id, record.KindEnd)
 		}
 	}
+
 	for _, b := range rs.blocks {
 		if b.found {
 			continue
 		}
-		for _, c := range b.inputs {
-			hold([]byte(c.Blob))
+
+		keep(b.First, record.KindBlock)
+		for id, value := range rs.Records(record.KindEnd, b.First.Plus(-1)) {
+			if b.Compare(id) != 0 {
+				break
+			}
+			rs.keepUnread(value)
 		}
 	}
+
 	for id, value := range rs.Records(record.KindFiles, tasks.ID{}) {
 		if b := rs.blockOf(id); b == nil || !b.found {
-			hold(value)
+			rs.keepUnread(value)
 		}
 	}
 }

@@ -284,6 +284,7 @@ func (rs *restore) readChanges() {
 		if err := record.Decode(b, &c); err != nil {
 			rs.m.cfg.log().Warn("tasks: the change of a run cannot be read, so the run is held", "run", id, "err", err)
 			c = record.Change{Held: true}
+			rs.keepUnread(b)
 		}
 		rs.changes[id] = c
 		rs.m.need = rs.m.need.Max(release.Changes.Need())

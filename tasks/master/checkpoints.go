@@ -238,6 +238,7 @@ func (rs *restore) readCheckpoints() {
 		c := &checkpoint{durable: true}
 		if err := record.Decode(value, &c.Checkpoint); err != nil || len(c.Tasks) == 0 {
 			m.cfg.log().Warn("tasks: a checkpoint cannot be read, so its task starts without it", "task", id, "err", err)
+			rs.keepUnread(value)
 			continue
 		}
 

@@ -223,6 +223,7 @@ func (b *cluster) add(name string, r runner, change ...func(*running.Config)) *c
 	if err != nil {
 		b.t.Fatal(err)
 	}
+	w.Start()
 	n, err := strconv.Atoi(strings.TrimPrefix(name, "w"))
 	if err != nil {
 		b.t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -99,9 +100,13 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	if isRemake(o) { // it inherits the files of these jobs
 		return nil
 	}
-	if err := cn.checkJobs(ctx, jobs); err != nil {
+
+	needed, err := cn.checkJobs(ctx, jobs)
+	if err != nil {
 		return err
 	}
+	when.Release = uint8(min(needed, release.This)) // this release must read its own record
+
 	return cn.checkRetryCanStart(ctx, o)
 }
 
@@ -118,17 +123,37 @@ func (cn *conditions) askTimeout(jobs []tasks.ID) time.Duration {
 	return min(timeout, maxAskTimeout)
 }
 
-// checkJobs returns an error if a job that a submission names was removed. Its owner may be away.
-func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) error {
+// checkJobs returns an error if a job that a submission names was removed. Otherwise it returns the release that these
+// jobs need, except those whose owner is away.
+func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed release.Number, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
 	defer cancel()
 
 	for _, id := range jobs {
-		if _, err := cn.job(ctx, id); errors.Is(err, tasks.ErrUnknown) {
-			return fmt.Errorf("%w: the job waits for %s, which its agent does not know, or has removed; see: scagent tasks", tasks.ErrBadOptions, id)
+		s, err := cn.job(ctx, id)
+		if errors.Is(err, tasks.ErrUnknown) {
+			return 0, fmt.Errorf("%w: the job waits for %s, which its agent does not know, or has removed; see: scagent tasks", tasks.ErrBadOptions, id)
 		}
+
+		if cn.isLocal(id) {
+			s.Release = cn.m.ReleaseOf(s.Run)
+		}
+		needed = max(needed, s.Release)
 	}
-	return nil
+	return needed, nil
+}
+
+// errOmitted is the reason to wait for a job that its owner does not know at present.
+var errOmitted = errors.New("its agent has returned to a release that cannot read it; upgrade that agent")
+
+// mayBeOmitted reports whether the owner of an unknown job is too old for the jobs that a run waits for.
+func (cn *conditions) mayBeOmitted(id tasks.ID, when *tasks.Start) bool {
+	if cn.isLocal(id) || cn.m.cfg.OwnerRelease == nil {
+		return false
+	}
+
+	owner := cn.m.cfg.OwnerRelease(id)
+	return owner != release.Any && owner < release.Number(when.Release)
 }
 
 // withoutRemovedJobs returns jobs without those that were removed, and so have ended. It keeps those in needed.

@@ -117,6 +117,8 @@ type Config struct {
 	TempFiles TempFiles
 	// TravelTime returns what the distance of the owner of a job adds to the time limit of Jobs.State. It may be nil.
 	TravelTime func(job tasks.ID) time.Duration
+	// OwnerRelease returns the release of the present member that owns a job, or release.Any. It must not block, and may be nil.
+	OwnerRelease func(job tasks.ID) release.Number
 	// Now returns the time of the wall clock, for jobs that start at a time. Default: time.Now.
 	Now func() time.Time
 	// RestoreZone corrects the zone of a stored schedule without tasks.Start.ExactZone, see calendar.RestoreZone.

@@ -107,23 +107,8 @@ func eachOwnContent(jobs []jobfiles.Set, do func(*tasks.Content)) {
 
 // protects reports whether an item is a recipe that another run may need.
 func (rs *recipes) protects(e *retainedItem) bool {
-	if _, isRecipe := rs.taken[e.id]; !isRecipe {
-		return false
-	}
-
-	isTaken := func(id tasks.ID) bool { return rs.takers[id] > 0 }
-	if isTaken(e.id) || slices.ContainsFunc(e.tasks, isTaken) {
-		return true
-	}
-
-	for _, block := range e.blocks {
-		for id := range rs.takers {
-			if block.Compare(id) == 0 {
-				return true
-			}
-		}
-	}
-	return false
+	_, isRecipe := rs.taken[e.id]
+	return isRecipe && e.isAmong(rs.takers)
 }
 
 // storedStartLocked is startRecordLocked for the journal, where an ended recipe still lists the files of other jobs.

@@ -2,6 +2,7 @@ package master
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -46,4 +47,19 @@ func (m *Master) Need() release.Need {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.need
+}
+
+// ReleaseOf returns the oldest release that can read the job of a run, with its rounds. It is release.Any for release 3
+// and earlier, and for a job that is not stored.
+func (m *Master) ReleaseOf(run tasks.ID) (needed release.Number) {
+	m.mu.Lock()
+	runs := m.retried.runsOf(run)
+	m.mu.Unlock()
+
+	for _, id := range runs {
+		if value, err := m.cfg.Journal.Get(record.KindRun, id); err == nil {
+			needed = max(needed, record.ReleaseOf(value))
+		}
+	}
+	return needed
 }

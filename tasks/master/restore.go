@@ -57,6 +57,7 @@ func (m *Master) restoreLocked() error {
 	rs.readChanges()
 	rs.readCheckpoints()
 	rs.readConsumers()
+	rs.noteLaterKinds()
 	for id := range rs.AllIDs(record.KindFetched, tasks.ID{}) {
 		rs.fetched[id] = true
 	}
@@ -142,7 +143,7 @@ func (rs *restore) restoreRuns() error {
 		}
 
 		if err := rs.restoreRecord(id, b); isUnreadable(err) {
-			rs.setAside(id, err)
+			rs.setAside(id, record.Outline(b), err)
 		} else if err != nil {
 			return fmt.Errorf("run %s: %w", id, err)
 		}
@@ -156,6 +157,10 @@ func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
 	if err := record.Decode(b, &rec); err != nil {
 		return err
 	}
+	if job := jobID(id, &rec.Options); rs.m.unread.runs[job] {
+		return fmt.Errorf("it repeats job %s: %w", job, record.ErrFormat)
+	}
+
 	if err := rs.restoreRun(id, &rec, len(b)); err != nil {
 		return err
 	}

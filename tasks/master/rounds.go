@@ -118,7 +118,7 @@ func (s *retention) findEnded(run tasks.ID) *retainedItem {
 func (s *retention) mayRemove(e *retainedItem, now time.Duration) bool {
 	j := s.m.retried[e.id]
 	if j == nil {
-		return e.protectedUntil <= now && !s.m.recipes.protects(e)
+		return e.protectedUntil <= now && !s.isNeeded(e)
 	}
 	if len(j.ended) < len(j.runs) {
 		return false
@@ -126,11 +126,37 @@ func (s *retention) mayRemove(e *retainedItem, now time.Duration) bool {
 
 	for _, other := range j.ended {
 		endedLater := cmp.Or(cmp.Compare(other.endedAt, e.endedAt), other.id.Compare(e.id)) > 0
-		if endedLater || other.protectedUntil > now || s.m.recipes.protects(other) {
+		if endedLater || other.protectedUntil > now || s.isNeeded(other) {
 			return false
 		}
 	}
 	return true
+}
+
+// isNeeded reports whether another run may need an item.
+func (s *retention) isNeeded(e *retainedItem) bool {
+	return s.m.recipes.protects(e) || e.isAmong(s.m.unread.needed)
+}
+
+// isAmong reports whether the run of an item, or one of its tasks, is a key of ids.
+func (e *retainedItem) isAmong(ids map[tasks.ID]int) bool {
+	if len(ids) == 0 {
+		return false
+	}
+
+	isKey := func(id tasks.ID) bool { return ids[id] > 0 }
+	if isKey(e.id) || slices.ContainsFunc(e.tasks, isKey) {
+		return true
+	}
+
+	for _, block := range e.blocks {
+		for id := range ids {
+			if block.Compare(id) == 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // removeJob removes an item that the caller has taken out of its queue, and the other runs of its job. The first run

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Counts has the number of tasks in each state.
@@ -69,6 +70,9 @@ type Summary struct {
 
 	// RetryOf is the first run of the job if this is a round of it, or a task of a round.
 	RetryOf tasks.ID
+
+	// Release is what Master.ReleaseOf returns. Only Jobs.State sets it.
+	Release release.Number
 
 	Settings Settings // zero if the run has ended
 

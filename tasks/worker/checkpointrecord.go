@@ -102,6 +102,7 @@ func (w *Worker) restoreCheckpointsLocked() error {
 		var rec checkpointRecord
 		if len(b) == 0 || b[0] != outcomeVersion || tasks.Unpack(b[1:], &rec) != nil {
 			w.cfg.log().Warn("worker: a checkpoint stays on disk and is not sent, as another version of scagent wrote it", "id", id)
+			w.holdFilesIn(b)
 			return nil
 		}
 

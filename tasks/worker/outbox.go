@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -194,6 +195,7 @@ func (w *Worker) restoreLocked() error {
 		if err != nil {
 			w.cfg.log().Warn("worker: an outcome stays on disk and is not sent, as another version of scagent wrote it", "number", n)
 			w.outbox.newest = max(w.outbox.newest, n)
+			w.holdFilesIn(b)
 			return nil
 		}
 
@@ -213,6 +215,13 @@ func (w *Worker) restoreLocked() error {
 		w.cfg.Journal.Write(func(error) {}, r)
 	}
 	return err
+}
+
+// holdFilesIn protects the files of a record that this release cannot read.
+func (w *Worker) holdFilesIn(record []byte) {
+	for _, c := range release.FilesIn(record) {
+		w.cfg.Hold(&c)
+	}
 }
 
 // revive reads rec from b, and returns the attempt that it describes.

@@ -107,6 +107,7 @@ func (b *boxed) restart() {
 	if b.w, err = New(b.cfg); err != nil {
 		b.t.Fatal(err)
 	}
+	b.w.Start()
 	b.hub = b.newHub("w", workerHost, wire.Config{Worker: b.w, Load: b.w.Load})
 }
 
@@ -343,4 +344,19 @@ func TestUnreadableOutcomeIsSkipped(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFilesOfUnreadableOutcomeAreHeld(t *testing.T) {
+	name := strings.Repeat("0a", 32)
+	later := &disk{records: map[tasks.ID][]byte{recordID(7): append([]byte{outcomeVersion + 1}, name...)}}
+
+	held := ""
+	inBox(t, func(cfg *Config) {
+		cfg.Journal = later
+		cfg.Hold = func(c *tasks.Content) { held = c.Blob }
+	}, func(t *testing.T, _ *boxed) {
+		if held != name {
+			t.Errorf("the worker holds %q, want %q", held, name)
+		}
+	})
 }

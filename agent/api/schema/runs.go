@@ -70,6 +70,9 @@ type RunOverview struct {
 	// Retried says, in an answer without job=1, that the job has retries which the answer leaves out.
 	Retried bool `json:"retried,omitempty"`
 
+	// NeedsRelease is the oldest release that can read the stored job. It is 0 for release 3 and earlier.
+	NeedsRelease uint8 `json:"needs_release,omitempty"`
+
 	Schedule *Schedule `json:"schedule,omitempty"` // nil: it is no schedule
 	// Missing lists the workers that were absent when a job that had waited started. A schedule has those of its last run.
 	Missing []MissingWorker `json:"missing,omitempty"`

@@ -76,6 +76,7 @@ type idleMaster struct{}
 func (idleMaster) MakeRoom(int64) bool                 { return false }
 func (idleMaster) SetRetain(time.Duration, int, int64) {}
 func (idleMaster) Need() release.Need                  { return release.Need{} }
+func (idleMaster) ReadsAll() bool                      { return true }
 func (idleMaster) Keeps() (open, unfetched int)        { return 0, 0 }
 
 // inCluster runs a test in a bubble with n hosts that are no keepers yet.

@@ -33,7 +33,8 @@
 // keeper (nocopy.go). Two sets of keepers that meet both go on, and reports name them (sets.go). A former keeper
 // that was off during the end of the keepers learns of it from the last ones (ended.go).
 //
-// The leader accepts only the jobs that the release of each keeper can run (release.go).
+// The leader accepts only the jobs that the release of each keeper can run (release.go). After a rollback, a leader that
+// cannot read all records yields the lead to a newer keeper (yield.go).
 //
 // # Slow lines
 //

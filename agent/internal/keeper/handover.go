@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"iter"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 const (
@@ -46,7 +48,7 @@ func (t *Term) handOver() bool {
 
 	v := t.inspectKeepers(t.ctx)
 	own := t.r.freeBytes()
-	next, free := v.roomiestVoter(t.r.ID)
+	next, free := t.roomiestSuccessor(v)
 	isBetter := overQuota || free-handOverMargin >= own || t.r.fileWithoutRoom() != ""
 	if next.ID == 0 || !isBetter {
 		return false
@@ -58,12 +60,29 @@ func (t *Term) handOver() bool {
 	return true
 }
 
-// roomiestVoter returns the wanted voter with the most space among those that lack nothing, or the zero value.
-func (v *view) roomiestVoter(except uint64) (best member, free int64) {
-	for _, id := range v.Conf.Voters {
-		m := v.member(id)
-		qualifies := id != except && hasNode(v.Wanted, m.Node) && v.deficiency(m.Host) == ""
-		if s := v.statuses[m.Node]; qualifies && s.FreeBytes > free {
+// successors yields the wanted voters that lack nothing, except the leader.
+func (v *view) successors(leader uint64) iter.Seq2[member, status] {
+	return func(yield func(member, status) bool) {
+		for _, id := range v.Conf.Voters {
+			m := v.member(id)
+			qualifies := id != leader && hasNode(v.Wanted, m.Node) && v.deficiency(m.Host) == ""
+			if qualifies && !yield(m, v.statuses[m.Node]) {
+				return
+			}
+		}
+	}
+}
+
+// roomiestSuccessor returns the successor with the most space, or the zero value. It skips those that cannot read the
+// stored jobs, because they would yield the lead again.
+func (t *Term) roomiestSuccessor(v *view) (best member, free int64) {
+	var need release.Need
+	if m := t.master.Load(); m != nil {
+		need = (*m).Need()
+	}
+
+	for m, s := range v.successors(t.r.ID) {
+		if s.FreeBytes > free && t.r.releaseOf(m.Node, s.Release) >= need.Release {
 			best = m
 			free = s.FreeBytes
 		}

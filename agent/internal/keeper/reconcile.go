@@ -35,6 +35,9 @@ func (t *Term) reconcile() {
 		t.checkSpace(v)
 		t.noteSpace(v)
 		t.handOver()
+		if m := t.master.Load(); m != nil && !(*m).ReadsAll() {
+			t.yield(v)
+		}
 
 		if err := errors.Join(t.noteReleases(v), t.takeStep(v)); err != nil {
 			t.r.log().Debug("keeper: the keepers were not changed", "err", err)

@@ -59,6 +59,8 @@ type Master interface {
 	Keeps() (open, unfetched int)
 	// Need returns the oldest release that can run the stored jobs.
 	Need() release.Need
+	// ReadsAll reports whether this release could read all records.
+	ReadsAll() bool
 }
 
 // write is one call of Write.

@@ -28,8 +28,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Kinds of journal records, with the ids that they are stored by. New kinds get new numbers. Those
-// from 16 on belong to package worker, and those from 32 on to package uptime.
+// Kinds of journal records, with the ids that they are stored by. The kinds 16 to 19 belong to package
+// worker, and those from 32 on to other packages.
 const (
 	KindRun     journal.Kind = 1 // by run: the submission
 	KindAttempt journal.Kind = 2 // by task: its newest attempt, until the task has ended
@@ -55,6 +55,10 @@ const (
 
 	KindConsumers journal.Kind = 20 // by first run of a job: the ids of the jobs of other nodes that take its files
 	KindSetupLogs journal.Kind = 21 // by run: a list of tasks.SetupLog
+
+	// Later releases may use these kinds. A new kind takes the first of them.
+	FirstFreeKind journal.Kind = 22
+	LastFreeKind  journal.Kind = 31
 )
 
 // Version is the first byte of each record. The struct follows in msgpack; fields may be added.

@@ -165,6 +165,10 @@ func TestVersionOfRunFollowsItsNeed(t *testing.T) {
 					t.Errorf("the version is %d, want %d", value[0], version)
 				}
 
+				if got := ReleaseOf(value); max(got, release.Three) != max(number, release.Three) {
+					t.Errorf("ReleaseOf = %d", got)
+				}
+
 				var got Run
 				if err := Decode(value, &got); err != nil || !reflect.DeepEqual(got, rec) {
 					t.Errorf("Decode = %+v, %v; want %+v", got, err, rec)
