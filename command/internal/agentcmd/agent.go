@@ -31,7 +31,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -142,8 +141,8 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 		configureChild(&cfg)
 	}
 
-	for _, warning := range policy.Warnings(&cfg.Policy) {
-		p.log().Warn("agent: policy: " + warning)
+	for _, warning := range p.options.warnings() {
+		p.log().Warn("agent: " + warning)
 	}
 
 	a, err := agent.New(cfg)

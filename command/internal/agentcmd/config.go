@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"io/fs"
@@ -20,9 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -196,7 +193,7 @@ func configFiles(path string) ([]string, error) {
 }
 
 // read adds the keys of one file. A key is the name of a flag, with - or _ between words. Keys
-// that begin with _ are comments.
+// that begin with _ are comments, and the unchanged defaults of config show are skipped.
 func (all settings) read(file string, b []byte, names []string) error {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	at := func() string { return fmt.Sprintf("%s:%d", file, text.Line(b, int(dec.InputOffset()))) }
@@ -213,6 +210,7 @@ func (all settings) read(file string, b []byte, names []string) error {
 		return fmt.Errorf("%s:%d: %w", file, line, err)
 	}
 
+	defaults := readShownDefaults(b)
 	seen := map[string]bool{}
 	for dec.More() {
 		t, err := dec.Token()
@@ -241,8 +239,9 @@ func (all settings) read(file string, b []byte, names []string) error {
 		if err := dec.Decode(&value); err != nil {
 			return fmt.Errorf("%s: %s: %w", where, key, err)
 		}
-		if !comment {
-			seen[name] = true
+
+		seen[name] = true
+		if !comment && !defaults.has(name, value) {
 			all[name] = setting{where, key, value}
 		}
 	}
@@ -342,8 +341,8 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 	}
 
 	if err == nil {
-		for _, warning := range policy.Warnings(&o.Policy) {
-			e.Note("warning: policy: %s", warning)
+		for _, warning := range o.warnings() {
+			e.Note("warning: %s", warning)
 		}
 	}
 
@@ -363,48 +362,4 @@ func (o *Options) checkHost(logger *log.Logger, getenv func(string) string) erro
 		return err
 	}
 	return withSecretRemedy(cfg.CheckHost(), cfg.SecretFile)
-}
-
-// show returns the options as a configuration file, with the source of each value.
-func (o *Options) show(getenv func(string) string) string {
-	if !o.Insecure {
-		o.SecretFile = secret.Find(o.SecretFile, getenv)
-	}
-
-	var keys, sources []string
-	for _, g := range o.flags.Groups {
-		for _, f := range g.Flags {
-			if value := jsonOf(f.Value); value != "" && f.Name != "config" {
-				keys = append(keys, fmt.Sprintf("  %q: %s", f.Name, value))
-				sources = append(sources, fmt.Sprintf("    %q: %s", f.Name, tasks.JSONWord(cmp.Or(o.from[f.Name], "default"))))
-			}
-		}
-	}
-	return "{\n" + strings.Join(keys, ",\n") + ",\n  \"_from\": {\n" + strings.Join(sources, ",\n") + "\n  }\n}\n"
-}
-
-// jsonOf returns the value of a flag as in a configuration file; empty: it has no value.
-func jsonOf(v flag.Value) string {
-	text := v.String()
-	switch v := v.(type) {
-	case *cmdflag.BoolValue, *cmdflag.IntValue:
-		return text
-	case *cmdflag.SizeValue:
-		if *v == 0 {
-			return ""
-		}
-	case *DataValue:
-		if !strings.HasPrefix(text, `"`) { // a string is quoted twice, as -data wants JSON
-			return text
-		}
-	case *cmdflag.ListValue:
-		words := lists.Map(*v.Values, func(w string) string { return string(tasks.JSONWord(w)) })
-		if words != nil {
-			return "[" + strings.Join(words, ", ") + "]"
-		}
-	}
-	if text == "" {
-		return ""
-	}
-	return string(tasks.JSONWord(text))
 }

@@ -165,3 +165,16 @@ func agentConfig(o *Options, logger *log.Logger, getenv func(string) string) (cf
 	}
 	return cfg, nil
 }
+
+// warnings returns a line for each option whose effect may surprise. agentConfig must have read the policy.
+func (o *Options) warnings() (lines []string) {
+	for _, warning := range policy.Warnings(&o.Policy) {
+		lines = append(lines, "policy: "+warning)
+	}
+
+	if source := o.from["lease"]; source != "" {
+		lines = append(lines, fmt.Sprintf("the lease is set (%s), so even a task of hours starts again elsewhere when its worker is silent for %s; "+
+			"remove the setting to let long tasks wait up to 5m", source, o.Lease))
+	}
+	return lines
+}
