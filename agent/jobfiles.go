@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,16 +54,19 @@ func (f *jobFiles) named() []master.JobFile {
 	onWorker := map[string]int{}
 	for _, t := range f.tasks {
 		onWorker[t.worker]++
-		for path := range t.byPath {
-			makers[path]++
+		for path, in := range t.byPath {
+			if !isDirectory(in) {
+				makers[path]++
+			}
 		}
 	}
 
 	var files []master.JobFile
 	for _, t := range f.tasks {
 		dir := f.directory(t, onWorker[t.worker] > 1)
+		collides := t.collisions(makers)
 		for path, in := range t.byPath {
-			if makers[path] > 1 {
+			if collides[path] {
 				in.Name = dir + "/" + in.Name
 			}
 
@@ -73,6 +78,44 @@ func (f *jobFiles) named() []master.JobFile {
 		}
 	}
 	return files
+}
+
+func isDirectory(in tasks.Input) bool { return fs.FileMode(in.Mode).IsDir() }
+
+// collisions returns the paths that need the directory of the task. makers counts the tasks that have made each file.
+// Tasks share an empty directory, unless it belongs to a tree with such paths.
+func (t *taskFiles) collisions(makers map[string]int) map[string]bool {
+	topOf := func(path string) string {
+		top, _, _ := strings.Cut(path, "/")
+		return top
+	}
+
+	collides := map[string]bool{}
+	trees := map[string]bool{}
+	for path := range t.byPath {
+		if makers[path] > 1 {
+			collides[path] = true
+			trees[topOf(path)] = true
+		}
+	}
+
+	for path, in := range t.byPath {
+		if isDirectory(in) {
+			collides[path] = makers[path] > 0 || trees[topOf(path)]
+		}
+	}
+	return collides
+}
+
+// dropParents removes the directories that are not empty. A worker makes them for their contents.
+func (t *taskFiles) dropParents() {
+	for _, name := range slices.Collect(maps.Keys(t.byPath)) {
+		for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
+			if isDirectory(t.byPath[dir]) {
+				delete(t.byPath, dir)
+			}
+		}
+	}
 }
 
 // directory returns the name of the directory of a task. sharesWorker says that another task has the same name of a worker.
@@ -148,7 +191,7 @@ func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
 func (f *jobFiles) addTask(ctx context.Context, index int, t *api.TaskStatus) error {
 	made := &taskFiles{index: index, worker: strings.ReplaceAll(t.Worker, "/", "_"), byPath: map[string]tasks.Input{}}
 	f.tasks = append(f.tasks, made)
-	c := taskCopier{blobs: f.contents.Blobs, service: f.service, task: t, byPath: made.byPath}
+	c := taskCopier{blobs: f.contents.Blobs, service: f.service, task: t, origin: t.Origin.Unescaped(), byPath: made.byPath}
 
 	// A tree comes last, because it may have hard links to large files, which are outputs of their own.
 	slices.SortFunc(t.Outputs, func(a, b api.OutputStatus) int { return strings.Compare(a.Type, b.Type) })
@@ -159,6 +202,7 @@ func (f *jobFiles) addTask(ctx context.Context, index int, t *api.TaskStatus) er
 	}
 
 	f.addTemp(made, t)
+	made.dropParents()
 	return nil
 }
 
@@ -167,6 +211,7 @@ type taskCopier struct {
 	blobs   *blob.Store
 	service *jobs.Service
 	task    *api.TaskStatus
+	origin  tasks.Origin           // of task
 	byPath  map[string]tasks.Input // see taskFiles
 }
 
@@ -176,6 +221,8 @@ func (c *taskCopier) addOutput(ctx context.Context, out *api.OutputStatus) error
 		return c.addFile(ctx, out)
 	case api.TypeSymlink:
 		c.add(out.FullName(), tasks.Input{Mode: uint32(fs.ModeSymlink), Content: tasks.Content{Inline: out.ContentBase64}})
+	case api.TypeDir:
+		c.add(out.FullName(), tasks.Input{Mode: uint32(fs.ModeDir) | out.Mode})
 	case api.TypeTree:
 		return c.addTree(ctx, out)
 	}
@@ -210,7 +257,7 @@ func (c *taskCopier) holdIntact(hash string) error {
 	return c.blobs.Hold(hash)
 }
 
-// addTree adds the files and links of a tree.
+// addTree adds the entries of a tree.
 func (c *taskCopier) addTree(ctx context.Context, out *api.OutputStatus) error {
 	content, err := c.open(ctx, out)
 	if err != nil {
@@ -228,7 +275,7 @@ func (c *taskCopier) addTree(ctx context.Context, out *api.OutputStatus) error {
 			return err
 		}
 
-		if note != "" || e.Apart || e.Mode.IsDir() {
+		if note != "" || e.Apart {
 			continue
 		}
 		if err := c.addEntry(ctx, r, &e); err != nil {
@@ -237,10 +284,10 @@ func (c *taskCopier) addTree(ctx context.Context, out *api.OutputStatus) error {
 	}
 }
 
-// addEntry adds the current file or link of a tree.
+// addEntry adds the current entry of a tree.
 func (c *taskCopier) addEntry(ctx context.Context, r *tree.Reader, e *tree.Entry) error {
 	in := tasks.Input{Mode: uint32(e.Mode), ModTime: e.ModTime}
-	if e.Mode.Type() == fs.ModeSymlink {
+	if !e.Mode.IsRegular() {
 		in.Inline = []byte(e.Target)
 		c.add(e.Name, in)
 		return nil
@@ -281,6 +328,6 @@ func (c *taskCopier) add(path string, in tasks.Input) {
 	if earlier := c.byPath[path]; earlier.Blob != "" { // the result names the path twice
 		c.blobs.Release(earlier.Blob)
 	}
-	in.Name = tree.ArrivalName(path, c.task.State, c.task.Origin)
+	in.Name = tree.ArrivalName(path, c.task.State, &c.origin)
 	c.byPath[path] = in
 }

@@ -78,7 +78,7 @@ func (j Jobs) Output(ctx context.Context, id tasks.ID, stdout, stderr io.Writer)
 // Fetch writes the output files of the tasks that have ended below dir, and returns their sorted paths. The files get the
 // same names as with scagent fetch: those of a job for several workers are in a directory for each worker, and those of
 // a failed task have the suffix .failed. A task that runs or has not succeeded also gives its last checkpoint. An error for
-// one task does not stop the others.
+// one task does not stop the others. A symbolic link leads a file out of dir only if a pattern of the job spells out its name.
 //
 // The pool keeps the files as long as the job, or until DropFiles.
 func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []string, err error) {
@@ -96,10 +96,11 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 
 	results := j.resumedResults(id, jobs.FollowOptions{Past: true, Muted: true})
 	w := &transfer.ResultWriter{
-		FileWriter: transfer.FileWriter{Client: jobContents(j), Dir: filepath.Clean(dir), Resumer: results.Resumer},
-		Only:       patterns,
-		Written:    map[string]bool{},
-		Swept:      map[string]bool{},
+		Client:  jobContents(j),
+		Dir:     filepath.Clean(dir),
+		Resumer: results.Resumer,
+		Only:    patterns,
+		Written: map[string]bool{},
 	}
 
 	err = j.do(ctx, func(ctx context.Context) error {

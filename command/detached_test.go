@@ -183,7 +183,7 @@ func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
 	if err := os.WriteFile("b", nil, 0o644); err != nil { // in place of a directory
 		t.Fatal(err)
 	}
-	fetch(1, "mkdir b", "a/1", "c/1", "rest/a", "rest/b", "rest/c")
+	fetch(1, "write b: it is not a directory", "a/1", "c/1", "rest/a", "rest/b", "rest/c")
 	os.Remove("b")
 	fetch(0, "fetched 6 files of 3 tasks", "b/1")
 }

@@ -57,7 +57,7 @@ func TestFailedTaskReplacesNoGoodFile(t *testing.T) {
 		{"submit -on w1,w2 -out m failtree m", 2, "w1: " + is + "w1/m.failed", "w1/m.failed w2/m.failed"},
 		{"map -out m failtree m ::: m", 1, is + "1/m.failed", "1/m.failed"},
 		{"map -out {}* failtree {}/x ::: d", 1, is + "d.failed/x", "d.failed/x"},
-		{"submit -out m goodtree n", 0, `output "none" was not made`, "n"},
+		{"submit -out m -out n goodtree n", 0, `output "none" was not made`, "n"},
 	} {
 		t.Run(c.command, func(t *testing.T) {
 			good := []string{"m", "d/x", "to/d/x", "w1/m", "w2/m", "1/m"}

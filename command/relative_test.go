@@ -93,23 +93,6 @@ func (u *retryUser) link(target, name string) {
 	}
 }
 
-func TestOutputBelowOutsideLinkIsRejectedBeforeRun(t *testing.T) {
-	scratch := t.TempDir()
-	asRetryUser(t, func(u *retryUser) {
-		u.makeEmpty("a/f")
-		u.link(scratch, "results")
-		u.link("a", "inside")
-
-		for _, flags := range []string{"-out results/x", "-relative -out results/q/*", "-out-always results/x"} {
-			u.run(125, "submit %s ok", flags)
-			u.wantMessage("use -out-dir results ")
-		}
-		for _, flags := range []string{"-out-dir results -out x", "-out inside/x", "-out-dir a -out results/x"} {
-			u.run(0, "submit %s ok", flags)
-		}
-	})
-}
-
 func TestNamedLinkInSentDirectoryTravelsAsItsTarget(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		u.makeEmpty("a/f")

@@ -45,6 +45,9 @@ type Outcome struct {
 	Text   string // one line: what went wrong, or a remark about a task that succeeded
 	Fault  Fault  // what caused the failure
 
+	// TrustedWorker says that the files come from a host with more than a worker token. The master sets it.
+	TrustedWorker bool `json:",omitempty"`
+
 	// Cause has the facts behind Text. It is nil if Code says all.
 	Cause *Cause `json:",omitempty"`
 

@@ -3,7 +3,10 @@ package tasks
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 	"time"
+
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
 // Sent says when and from where the submitter has read the inputs of a task. The commands that write
@@ -25,7 +28,7 @@ const sentKey = "scagent-sent"
 
 // SetSent records where the inputs of t come from. It does not change other copies of t.
 func (t *Task) SetSent(s *Sent) {
-	text, _ := json.Marshal(s) // it has only texts and a current time
+	text, _ := json.Marshal(s.converted(rawtext.Escape)) // it has only texts and a current time
 
 	metadata := map[string]string{}
 	maps.Copy(metadata, t.Metadata)
@@ -44,5 +47,19 @@ func (t *Task) Sent() *Sent {
 	if err := json.Unmarshal([]byte(text), s); err != nil {
 		return nil
 	}
-	return s
+	return s.converted(rawtext.Unescape)
+}
+
+// converted is as Origin.converted. s may be nil.
+func (s *Sent) converted(convert func(string) string) *Sent {
+	if s == nil {
+		return nil
+	}
+
+	c := *s
+	c.Sources = slices.Clone(s.Sources)
+	for i, source := range s.Sources {
+		c.Sources[i] = Source{Name: convert(source.Name), Path: convert(source.Path)}
+	}
+	return &c
 }

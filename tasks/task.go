@@ -168,29 +168,6 @@ func (t *Task) AllOutputs() []string {
 // HasOwnHome reports whether t has OwnHome, or an option that implies it.
 func (t *Task) HasOwnHome() bool { return t.OwnHome || t.Entrypoint }
 
-// Origin is what the submitter knows of a task of scagent map, or of scagent submit -detach.
-type Origin struct {
-	// Values are the values of the input, if InputText is not the only one.
-	Values []string `json:"values,omitempty"`
-	// Names are the names of the values, with -header.
-	Names []string `json:"names,omitempty"`
-	// Seq is the position of the input, from 1. Zero means that it follows from the index of the task.
-	Seq int `json:"seq,omitempty"`
-	// Separate says that a command gets the input only where a replacement string says so. Other commands without
-	// replacement strings get it as their last argument.
-	Separate bool `json:"separate,omitempty"`
-	// Places has the paths that files of the task get on the submitter's host, by their path in the work directory.
-	// The path "" stands for all others, and CheckpointPlace for the checkpoint. Without a place, a file keeps its path.
-	Places map[string]string `json:"places,omitempty"`
-	// On is the name or id of the only worker that may run this task of a batch.
-	On string `json:"on,omitempty"`
-	// Outputs and OutputsAlways are the patterns of the task. Only results have them here.
-	Outputs       []string `json:"outputs,omitempty"`
-	OutputsAlways []string `json:"outputs_always,omitempty"`
-	// Sent is that of Task.Sent. Only results have it here.
-	Sent *Sent `json:"sent,omitempty"`
-}
-
 // Content is bytes that a task carries, in place or by hash.
 type Content struct {
 	Inline []byte // at most MaxInlineBytes; empty if Blob is set

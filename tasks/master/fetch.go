@@ -166,9 +166,6 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 	m, t := f.m, f.t
 	files := f.outcome.Outputs
-	if t.Class.Trusted() {
-		ctx = context.WithValue(ctx, trustedSenderKey{}, true)
-	}
 
 	waits := false
 	defer func() {

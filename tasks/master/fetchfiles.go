@@ -81,7 +81,7 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 		defer func() { <-places }()
 
 		name := files[i].Blob
-		if err := f.m.cfg.Contents.Fetch(ctx, f.w.ID, &files[i].Content); err != nil {
+		if err := f.m.cfg.Contents.Fetch(f.withTrust(ctx, &files[i]), f.w.ID, &files[i].Content); err != nil {
 			err = fmt.Errorf("output %q: %w", files[i].Name, err)
 			firstErr.CompareAndSwap(nil, &err)
 			return

@@ -57,6 +57,16 @@ func (t *task) findsNoTrustedWorker() bool {
 
 type trustedSenderKey struct{}
 
-// NeedsTrustedSender reports whether a call of Contents.Fetch is for a task with a trusted target. The sender must then prove
-// its rights again: files travel on a connection of their own, and a worker token can make a certificate for any id.
+// withTrust returns the context for the fetch of a file, see NeedsTrustedSender. A trusted target needs that for all files.
+// Outcome.TrustedWorker needs it for a tree, which has the names of files.
+func (f *outputFetch) withTrust(ctx context.Context, file *tasks.OutputFile) context.Context {
+	hasTrustedNames := f.outcome.TrustedWorker && file.Mode == tasks.TreeMode
+	if hasTrustedNames || f.t.Class.Trusted() {
+		return context.WithValue(ctx, trustedSenderKey{}, true)
+	}
+	return ctx
+}
+
+// NeedsTrustedSender reports whether the sender for a call of Contents.Fetch must prove its rights again.
+// Files travel on a connection of their own, and a worker token can make a certificate for any id.
 func NeedsTrustedSender(ctx context.Context) bool { return ctx.Value(trustedSenderKey{}) != nil }

@@ -230,6 +230,7 @@ func TestOutcomeSurvivesEncoding(t *testing.T) {
 	withCause := testOutcome
 	withCause.Cause = &tasks.Cause{Code: tasks.CauseVacated} // it has a frame of its own, see TestCauseComesWithItsResult
 	withCause.Temp = testOutcome.Outputs                     // see TestTempFilesSurviveEncoding
+	withCause.TrustedWorker = true                           // only the master sets it
 	everyFieldSet(t, withCause)
 
 	for name, o := range map[string]tasks.Outcome{"every field": testOutcome, "empty": {}, "value": {Value: []byte("v"), Encoding: tasks.Msgpack}} {

@@ -408,6 +408,8 @@ func (d *decoder) origin() *tasks.Origin {
 	if err := json.Unmarshal(d.restBytes(), o); err != nil {
 		d.fail()
 	}
+
+	*o = o.Unescaped()
 	return o
 }
 

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
 // taskBytes has base64 versions of the fields of a task that may not be UTF-8, and so cannot be JSON
@@ -43,6 +44,7 @@ func splitBytes(t *tasks.Task) (b taskBytes) {
 	t.Post, b.PostBase64 = splitLists(t.Post)
 	t.Env, b.EnvBase64 = splitEnv(t.Env)
 	t.SecretEnv, b.SecretBase64 = splitEnv(t.SecretEnv)
+	t.JobInputs = convertPatterns(t.JobInputs, rawtext.Escape)
 
 	if t.Kind == tasks.File && slices.ContainsFunc(t.Args, func(a json.RawMessage) bool { return !utf8.Valid(a) }) {
 		b.ArgsBase64 = each(t.Args, func(a json.RawMessage) []byte {
@@ -56,6 +58,8 @@ func splitBytes(t *tasks.Task) (b taskBytes) {
 
 // join moves the base64 versions back into t. It returns an error if a field has both forms.
 func (b *taskBytes) join(t *tasks.Task) error {
+	t.JobInputs = convertPatterns(t.JobInputs, rawtext.Unescape)
+
 	return cmp.Or(
 		joinField("argv", &t.Argv, b.ArgvBase64, textsOf),
 		joinField("shell", &t.Shell, b.ShellBase64, textOf),
@@ -71,6 +75,15 @@ func (b *taskBytes) join(t *tasks.Task) error {
 		joinField("outputs_always", &t.OutputsAlways, b.AlwaysBase64, textsOf),
 		joinField("outputs_temp", &t.OutputsTemp, b.TempBase64, textsOf),
 	)
+}
+
+// convertPatterns returns a copy of inputs in which a function has replaced each pattern.
+func convertPatterns(inputs []tasks.JobInput, convert func(string) string) []tasks.JobInput {
+	inputs = slices.Clone(inputs)
+	for i := range inputs {
+		inputs[i].Pattern = convert(inputs[i].Pattern)
+	}
+	return inputs
 }
 
 // joinField sets a field to its base64 version, if there is one.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
 // maxCheckpointSeconds bounds the interval of a checkpoint, so that it fits into a time.Duration.
@@ -68,7 +69,7 @@ func checkpointStatusOf(c *tasks.SavedCheckpoint) *CheckpointStatus {
 		RunningSeconds: c.Ran.Seconds(),
 		Attempt:        c.Attempt,
 		Worker:         c.Worker,
-		Place:          c.Place,
+		Place:          rawtext.Escape(c.Place),
 		Problem:        c.Problem,
 	}
 }

@@ -44,6 +44,7 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	}
 
 	s.Origin = r.Origin
+	s.TrustedWorker = r.TrustedWorker
 	s.Attempts = attemptsOf(r, &s)
 	for _, st := range r.Steps {
 		s.Steps = append(s.Steps, StepStatus{Stage: st.Stage, Command: st.Command, ExitCode: st.Exit, Signal: st.Signal})

@@ -46,6 +46,9 @@ type TaskStatus struct {
 	Origin *tasks.Origin `json:"origin,omitempty"`
 	Steps  []StepStatus  `json:"steps,omitempty"` // of a git task
 
+	// TrustedWorker says that the files come from a host with more than a worker token. Releases up to 5 do not set it.
+	TrustedWorker bool `json:"trusted_worker,omitempty"`
+
 	Name     string          `json:"name,omitempty"`      // of the submission
 	Command  string          `json:"command,omitempty"`   // one line: the command line, or the name of the script, function or repository
 	Input    string          `json:"input,omitempty"`     // of map, in one line

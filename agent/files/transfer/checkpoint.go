@@ -26,9 +26,13 @@ const (
 
 // WriteCheckpoint writes the checkpoint of t below dir. It adds all files to made, also those that w does not want.
 func (w *ResultWriter) WriteCheckpoint(ctx context.Context, t *api.TaskStatus, dir string, made *tree.NameList) (notes []string, err error) {
+	if _, err := newPathFinder(w.Dir).make(destination{path: dir}); err != nil {
+		return nil, writeError{err}
+	}
+
 	stage, err := w.stage(dir)
 	if err != nil {
-		return nil, err
+		return nil, writeError{err}
 	}
 	defer os.RemoveAll(stage)
 
@@ -87,8 +91,8 @@ func (c *stagedCheckpoint) unpack(ctx context.Context, w *ResultWriter, t *api.T
 		State:   tasks.StateDone,
 		Outputs: []api.OutputStatus{{Name: ".", Type: api.TypeTree, Blob: t.Checkpoint.Blob, Size: t.Checkpoint.Size}},
 	}
-	to := FileWriter{Client: w.Client, Dir: filepath.Join(c.root.Name(), c.arrived(".")), Elsewhere: w.Elsewhere, Resumer: w.Resumer}
-	if notes, err = to.Write(ctx, "", copied); err != nil {
+	to := ResultWriter{Client: w.Client, Dir: filepath.Join(c.root.Name(), c.arrived(".")), Elsewhere: w.Elsewhere, Resumer: w.Resumer}
+	if notes, err = to.Write(ctx, copied, Plan{}); err != nil {
 		return notes, err
 	}
 
@@ -96,7 +100,10 @@ func (c *stagedCheckpoint) unpack(ctx context.Context, w *ResultWriter, t *api.T
 	for _, f := range copied.Outputs { // the entries of the tree, each directory before its contents
 		name := f.FullName()
 		isDir[name] = f.Type == api.TypeDir
-		local := filepath.FromSlash(to.names.below("", name, isDir[name]))
+		local, err := filepath.Rel(to.Dir, to.names.inDir(to.Dir, name, isDir[name]))
+		if err != nil {
+			return notes, err
+		}
 
 		if !isDir[name] {
 			c.made.Add(name)
@@ -129,12 +136,25 @@ func (c *stagedCheckpoint) has(name string) bool {
 
 // mayReplace reports whether nothing is lost if the checkpoint takes a name.
 func (c *stagedCheckpoint) mayReplace(name string, earlier *fetchedFiles) bool {
+	if c.isBehindReturnedLink(name) {
+		return false
+	}
 	if !c.has(name) {
 		return true
 	}
 
 	here := fingerprint(c.root, name)
 	return here != "" && (here == earlier.byName[name] || here == fingerprint(c.root, c.arrived(name)))
+}
+
+// isBehindReturnedLink reports whether the way to a name has a link that a task has returned.
+func (c *stagedCheckpoint) isBehindReturnedLink(name string) bool {
+	for dir := filepath.Dir(name); dir != "."; dir = filepath.Dir(dir) {
+		if st, err := c.root.Lstat(dir); err == nil && isReturnedLink(st) {
+			return true
+		}
+	}
+	return false
 }
 
 // moveIn gives the files their own names. If they are the whole checkpoint, the unchanged rest of the earlier one goes.

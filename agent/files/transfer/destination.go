@@ -1,8 +1,6 @@
 package transfer
 
 import (
-	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -10,45 +8,81 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// destination is the path of a result here. The user named its first part, which may pass through any symbolic link.
-// The worker chose the rest, which must stay inside the first part, because a link there may be an earlier result.
+// The rule for a symbolic link on the way to a result:
+//
+//   - A link that a task has returned is never followed (resultlinks.go). Where the result itself has a directory, that
+//     directory replaces the link.
+//   - A link that the user has made is followed.
+//   - For a worker with only a token, and for the job of another owner, a link in the part of the path that the worker
+//     chose must lead to a directory below the part that was named.
+
+// destination is the path of a result here.
 type destination struct {
-	path   string
-	chosen int // number of elements at the end of path that the worker chose
+	path     string
+	returned int // number of elements at the end of path that stand for files of the task
+	confined int // number of elements at the end of path that must stay below the others
 }
 
 // parent returns the directory that contains d.
 func (d destination) parent() destination {
-	return destination{filepath.Dir(d.path), max(d.chosen-1, 0)}
+	return destination{filepath.Dir(d.path), max(d.returned-1, 0), max(d.confined-1, 0)}
 }
 
-// split returns the part of the path that the user named, and the worker's part.
-func (d destination) split() (named, below string) {
-	named = d.path
-	for range d.chosen {
-		below = filepath.Join(filepath.Base(named), below)
-		named = filepath.Dir(named)
+// destinationOf returns the path for the result called name. isPartial says that it has the suffix of a failed task.
+func (d *delivery) destinationOf(name string, isDir bool) (to destination, isPartial bool) {
+	below := tree.ArrivalName(name, d.task.State, &d.naming)
+	isPartial = below != name
+	to.returned = countElements(name)
+
+	dir := d.plan.Sub
+	if !filepath.IsAbs(dir) {
+		dir = filepath.Join(d.w.Dir, dir)
 	}
-	return named, below
+
+	if place, found := d.placeOf(name); found {
+		dir = place.Here
+		below = strings.TrimPrefix(name[len(place.Name):], "/")
+		if !strings.HasSuffix(filepath.ToSlash(dir), place.Name) { // it is renamed
+			to.returned = countElements(below) + 1
+		}
+		if isPartial {
+			dir += tree.FailedSuffix
+		}
+	}
+
+	to.path = filepath.Clean(d.w.names.inDir(dir, below, isDir))
+	to.confined = d.confinedElements(name, below)
+	return to, isPartial
 }
 
-// mkdirAll makes the directory d. It fails if the worker's part leads outside, even if the directory exists.
-func (d destination) mkdirAll() error {
-	named, below := d.split()
-	if err := os.MkdirAll(named, 0o777); err != nil || below == "" {
-		return err
+// placeOf returns the place of a result, or else that of the nearest directory above it.
+func (d *delivery) placeOf(name string) (nearest Place, found bool) {
+	for _, p := range d.plan.Places {
+		covers := name == p.Name || strings.HasPrefix(name, p.Name+"/")
+		if covers && len(p.Name) > len(nearest.Name) {
+			nearest = p
+			found = true
+		}
 	}
+	return nearest, found
+}
 
-	root, err := os.OpenRoot(named)
-	if err != nil {
-		return err
+// confinedElements returns destination.confined for the result called name. below is its path in its place.
+func (d *delivery) confinedElements(name, below string) int {
+	switch {
+	case d.plan.Own && d.task.TrustedWorker:
+		return 0
+	case d.plan.Confined:
+		return countElements(path.Join(d.plan.Sub, below))
 	}
-	defer root.Close()
+	return min(chosenElements(name, d.patterns), countElements(below))
+}
 
-	if err := root.MkdirAll(below, 0o777); err != nil {
-		return fmt.Errorf("%s: make a directory inside %s: %w", d.path, named, err)
+func countElements(name string) int {
+	if name == "" {
+		return 0
 	}
-	return nil
+	return strings.Count(name, "/") + 1
 }
 
 // chosenElements returns the number of elements of name after the longest beginning that a pattern spells out.

@@ -4,9 +4,11 @@ package transfer
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -46,8 +48,8 @@ func forEachKindOfPlace(t *testing.T, test func(t *testing.T, dir string, write 
 			}
 
 			test(t, dir, func(task *api.TaskStatus) error {
-				w := &ResultWriter{FileWriter: FileWriter{Dir: dir}, Swept: map[string]bool{}}
-				_, err := w.WritePlaces(t.Context(), task, places, "", []string{pattern})
+				w := &ResultWriter{Dir: dir}
+				_, err := w.Write(t.Context(), task, Plan{Places: places, Outputs: []string{pattern}})
 				return err
 			})
 		})
@@ -74,15 +76,15 @@ func TestResultDoesNotLeaveItsPlaceThroughEarlierLink(t *testing.T) {
 		} {
 			err := write(later.task)
 			_, missing := os.Lstat(filepath.Join(dir, later.outside))
-			if err == nil || missing == nil {
-				t.Errorf("write(%s) = %v, and %s exists: %t; want an error and no file",
+			if err != nil || missing == nil {
+				t.Errorf("write(%s) = %v, and %s exists: %t; want no error and no such file",
 					later.task.Outputs[0].Name, err, later.outside, missing == nil)
 			}
 		}
 	})
 }
 
-func TestResultFollowsLinkInsideItsPlace(t *testing.T) {
+func TestDirectoryReplacesReturnedLink(t *testing.T) {
 	forEachKindOfPlace(t, func(t *testing.T, dir string, write func(*api.TaskStatus) error) {
 		runs := []*api.TaskStatus{taskWithFiles("out/a/d/x"), taskWithLink(t, "out/a/link", "d"), taskWithFiles("out/a/link/x")}
 		for _, task := range runs {
@@ -90,8 +92,66 @@ func TestResultFollowsLinkInsideItsPlace(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		wantContents(t, filepath.Join(dir, "out/a/d"), map[string]string{"x": "out/a/link/x"})
+		wantContents(t, filepath.Join(dir, "out/a"), map[string]string{"d/x": "out/a/d/x", "link/x": "out/a/link/x"})
 	})
+}
+
+func TestRenamedResultDoesNotPassReturnedLink(t *testing.T) {
+	dir := t.TempDir()
+	for _, task := range []*api.TaskStatus{taskWithFiles("raw/x"), taskWithLink(t, "clean", "raw")} {
+		if err := writeToPlaces(t, dir, task); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if err := writeToPlaces(t, dir, taskWithFiles("out"), Place{"out", filepath.Join(dir, "clean/x")}); err == nil {
+		t.Error("the file was written")
+	}
+	wantContents(t, filepath.Join(dir, "raw"), map[string]string{"x": "raw/x"})
+}
+
+func TestLinkWithoutMarkMustNotLeadToDirectoryOutside(t *testing.T) {
+	marks := markReturned
+	markReturned = func(string, time.Time) bool { return false }
+	defer func() { markReturned = marks }()
+
+	dir, archive := t.TempDir(), t.TempDir()
+	if err := errors.Join(os.Symlink(archive, dir+"/raw"), os.WriteFile(archive+"/table", nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+
+	for target, arrives := range map[string]bool{"raw": false, "raw/later": false, "raw/table": true, "missing": true} {
+		if err := writeToPlaces(t, dir, taskWithLink(t, "clean", target)); (err == nil) != arrives {
+			t.Errorf("a link to %s: %v; want that it arrives: %t", target, err, arrives)
+		}
+	}
+}
+
+func TestOnlyNamesThatMatchPatternsAreWritten(t *testing.T) {
+	w := &ResultWriter{Dir: t.TempDir()}
+	task := taskWithFiles("a.txt", ".a.txt", "Makefile", "out/.kept", "x/y/b.log", ".git/b.log")
+
+	notes, err := w.Write(t.Context(), task, Plan{Outputs: []string{"*.txt", "out/**", "**/*.log"}})
+
+	if err == nil || len(notes) != 2 {
+		t.Errorf("Write = %q, %v; want three files named", notes, err)
+	}
+	wantContents(t, w.Dir, map[string]string{"a.txt": "a.txt", "out/.kept": "out/.kept", "x/y/b.log": "x/y/b.log"})
+}
+
+func TestExistingDirectoryGetsOnlyChosenMode(t *testing.T) {
+	for sent, want := range map[uint32]os.FileMode{0o755: 0o700, 0o750: 0o750} {
+		dir := t.TempDir()
+		if err := os.Mkdir(dir+"/d", 0o700); err != nil {
+			t.Fatal(err)
+		}
+
+		err := writeFiles(t, &ResultWriter{Dir: dir}, "", api.OutputStatus{Name: "d", Type: api.TypeDir, Mode: sent})
+
+		if st, _ := os.Stat(dir + "/d"); err != nil || st.Mode().Perm() != want {
+			t.Errorf("after a result with the mode %o, the directory has %v, %v; want %v", sent, st.Mode(), err, want)
+		}
+	}
 }
 
 func TestResultFollowsLinkThatTheUserNamed(t *testing.T) {

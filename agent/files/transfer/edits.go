@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"bytes"
-	"crypto/rand"
 	"crypto/sha256"
 	"io"
 	"io/fs"
@@ -64,7 +63,7 @@ type editGuard struct {
 	inputs map[string]tree.Entry // results that may be unchanged inputs, by their names in the work directory
 }
 
-// newEditGuard returns the guard for a task. If sent is nil, the result has it.
+// newEditGuard returns the guard for a task. sent may be nil.
 func newEditGuard(t *api.TaskStatus, sent *tasks.Sent) *editGuard {
 	g := &editGuard{inputs: map[string]tree.Entry{}}
 	if t.StartedAt != nil {
@@ -74,8 +73,6 @@ func newEditGuard(t *api.TaskStatus, sent *tasks.Sent) *editGuard {
 	switch {
 	case sent != nil:
 		g.sent = *sent
-	case t.Origin != nil && t.Origin.Sent != nil:
-		g.sent = *t.Origin.Sent
 	case t.QueuedAt != nil:
 		g.sent = tasks.Sent{At: t.QueuedAt.Time, Sources: []tasks.Source{{Name: ".", Path: "."}}}
 		g.guessed = true
@@ -83,17 +80,14 @@ func newEditGuard(t *api.TaskStatus, sent *tasks.Sent) *editGuard {
 	return g
 }
 
-// watch reports whether a result may be an unchanged input, and remembers it for keeps. If the worker
+// watch remembers a result for keeps if it may be an unchanged input. If the worker
 // does not know, the time decides: an input has the time of its source, which is before the task began.
-func (g *editGuard) watch(e *tree.Entry) bool {
+func (g *editGuard) watch(e *tree.Entry) {
 	old := e.ModTime.Before(g.sent.At) && e.ModTime.Before(g.started)
 	unchanged := e.Change == tree.Unchanged || e.Change == tree.ChangeUnknown && old
-	if !unchanged || e.Mode.IsDir() {
-		return false
+	if unchanged && !e.Mode.IsDir() {
+		g.inputs[e.Name] = *e
 	}
-
-	g.inputs[e.Name] = *e
-	return true
 }
 
 // keeps reports whether the file at the path here stays. Otherwise the result called name, which is at
@@ -186,68 +180,4 @@ func contentHash(file string) ([]byte, error) {
 // keptNote says that an edited file has stayed.
 func keptNote(file string) string {
 	return "kept " + file + ": it was changed here, and the task has not changed the copy that was sent"
-}
-
-// heldFiles are unchanged inputs whose places are taken. They are unpacked under temporary names, so that
-// the guard decides when the transfer is over. Names are relative to the directory sub of root.
-type heldFiles struct {
-	guard *editGuard
-	root  *os.Root
-	sub   string
-
-	files  []heldFile
-	byName map[string]string // temporary names, by the names in the work directory
-}
-
-// heldFile has the names of a result: in the work directory, here, and until the decision.
-type heldFile struct{ name, arrival, temporary string }
-
-// inRoot returns the path of a name in root.
-func (h *heldFiles) inRoot(name string) string { return filepath.FromSlash(path.Join(h.sub, name)) }
-
-// hold gives an entry a temporary name if it may replace an edited file. arrival is its name here.
-func (h *heldFiles) hold(e *tree.Entry, arrival string) {
-	if !h.guard.watch(e) {
-		return
-	}
-	if _, err := h.root.Lstat(h.inRoot(arrival)); err != nil {
-		return
-	}
-
-	temporary := path.Join(path.Dir(arrival), ".scagent-"+rand.Text())
-	h.files = append(h.files, heldFile{e.Name, arrival, temporary})
-	h.byName[e.Name] = temporary
-}
-
-// settle moves the files to their places, or removes them. It returns a note for each file that stays.
-func (h *heldFiles) settle() (notes []string, err error) {
-	for _, f := range h.files {
-		from, to := h.inRoot(f.temporary), h.inRoot(f.arrival)
-		here := filepath.Join(h.root.Name(), to)
-
-		_, err = h.root.Lstat(from)
-		if os.IsNotExist(err) { // it did not fit on the disk
-			continue
-		}
-
-		if h.guard.keeps(f.name, filepath.Join(h.root.Name(), from), here) {
-			notes = append(notes, keptNote(here))
-			err = h.root.Remove(from)
-		} else {
-			err = h.root.Rename(from, to)
-		}
-		if err != nil {
-			return notes, err
-		}
-	}
-
-	h.files = nil
-	return notes, nil
-}
-
-// discard removes the files that are left after an error.
-func (h *heldFiles) discard() {
-	for _, f := range h.files {
-		h.root.Remove(h.inRoot(f.temporary)) // it may not have arrived
-	}
 }

@@ -9,9 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errOtherFileSystem is the error of a rename between file systems.
-const errOtherFileSystem = unix.EXDEV
-
 // umask is that of this process, without the bits of the owner. It is read before other goroutines create files,
 // because reading changes it for a moment. Only tests change it.
 var umask = readUmask()
@@ -29,4 +26,10 @@ func changeTime(file string, st fs.FileInfo) time.Time {
 		return st.ModTime()
 	}
 	return time.Unix(raw.Ctim.Unix())
+}
+
+// setLinkTime sets the time of a symbolic link itself, if the file system allows that.
+func setLinkTime(link string, t time.Time) {
+	at := unix.NsecToTimespec(t.UnixNano())
+	unix.UtimesNanoAt(unix.AT_FDCWD, link, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
 }

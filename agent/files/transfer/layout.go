@@ -42,10 +42,10 @@ func Confine(at string) string {
 	return at[1:]
 }
 
-// WriteResult is WritePlaces for the places that a result names.
+// WriteResult is Write for the places that a result names.
 func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.StreamEvent) (notes []string, err error) {
 	t := e.Result
-	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
+	origin := t.Origin.Unescaped() // an older agent sends none
 	var places []Place
 	sub := "" // for files without a place
 	for name, at := range origin.Places {
@@ -65,7 +65,9 @@ func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.Stream
 		}
 	}
 
-	notes, err = w.WritePlaces(ctx, t, places, filepath.Join(sub, l.Directory(e)), origin.Outputs)
+	notes, err = w.Write(ctx, t, Plan{Places: places, Sub: filepath.Join(sub, l.Directory(e)), Own: w.owns(t)})
 	tempNotes, tempErr := w.writeTemp(ctx, l, e)
 	return append(notes, tempNotes...), cmp.Or(err, tempErr)
 }
+
+func (w *ResultWriter) owns(t *api.TaskStatus) bool { return w.Owner != "" && t.Owner == w.Owner }

@@ -88,16 +88,6 @@ func numbered(name string, number int) string {
 	return fmt.Sprintf("%s.scagent-%d%s", strings.TrimSuffix(name, extension), number, extension)
 }
 
-// below is local for a path that is relative to the directory sub. The result is relative to the local path of sub.
-func (n *localNames) below(sub, name string, isDir bool) string {
-	if !filename.IgnoresCase(localSystem) {
-		return name
-	}
-
-	top := n.local(path.Clean(sub), true)
-	return strings.TrimPrefix(n.local(path.Join(sub, name), isDir), top+"/")
-}
-
 // inDir returns the path of this system for a result. dir is a path of this system, and name is relative to it.
 func (n *localNames) inDir(dir, name string, isDir bool) string {
 	if name == "" && !filename.IgnoresCase(localSystem) {
@@ -107,14 +97,6 @@ func (n *localNames) inDir(dir, name string, isDir bool) string {
 	volume := filepath.VolumeName(dir)
 	wanted := path.Join(filepath.ToSlash(dir[len(volume):]), name)
 	return volume + filepath.FromSlash(n.local(wanted, isDir))
-}
-
-// wanted reverses local.
-func (n *localNames) wanted(local string) string {
-	if owner, ok := n.owners[fold(local)]; ok {
-		return owner.wanted
-	}
-	return local
 }
 
 // takeNotes returns a note for each name that has changed since the last call.

@@ -67,30 +67,24 @@ func TestResultsGetNamesThatTheSystemAllows(t *testing.T) {
 				t.Skip("the test needs a file system that allows all of its names")
 			}
 			onSystem(t, tt.goos)
-			w := &FileWriter{Dir: t.TempDir()}
-			notes, err := w.Write(t.Context(), "w1", taskWithFiles(tt.files...))
+			w := &ResultWriter{Dir: t.TempDir()}
+			notes, err := w.Write(t.Context(), taskWithFiles(tt.files...), Plan{Sub: "w1"})
 			if err != nil || len(notes) != tt.notes {
 				t.Errorf("Write(%q) = %q, %v; want %d notes", tt.files, notes, err, tt.notes)
 			}
 			wantContents(t, filepath.Join(w.Dir, "w1"), tt.want)
-
-			placed := &ResultWriter{FileWriter: FileWriter{Dir: t.TempDir()}, Swept: map[string]bool{}}
-			notes, err = placed.WritePlaces(t.Context(), taskWithFiles(tt.files...), nil, "1", nil)
-			if err != nil || len(notes) != tt.notes || placed.Moved != len(tt.files) {
-				t.Errorf("WritePlaces(%q) = %q, %v, and has moved %d files; want %d notes", tt.files, notes, err, placed.Moved, tt.notes)
-			}
 		})
 	}
 }
 
 func TestResultsOfTwoTasksDoNotCollide(t *testing.T) {
 	onSystem(t, "windows")
-	w := &ResultWriter{FileWriter: FileWriter{Dir: t.TempDir()}, Swept: map[string]bool{}}
+	w := &ResultWriter{Dir: t.TempDir()}
 
 	var said []string
 	for _, name := range []string{"N.txt", "n.txt", "12:30/log"} {
 		places := []Place{{Name: name, Here: filepath.Join(w.Dir, "out", name)}}
-		notes, err := w.WritePlaces(t.Context(), taskWithFiles(name), places, "", nil)
+		notes, err := w.Write(t.Context(), taskWithFiles(name), Plan{Places: places})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -128,7 +122,7 @@ func TestResultsFromWindowsGetTheUmask(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	w := &FileWriter{Dir: t.TempDir()}
+	w := &ResultWriter{Dir: t.TempDir()}
 	err := writeFiles(t, w, "", api.OutputStatus{Type: api.TypeTree, ContentBase64: packed.Bytes()}, api.OutputStatus{Name: "read-only, apart", Mode: 0o444})
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
 // maxCheckpointTries is how often a fetch asks for a checkpoint that newer ones keep replacing.
@@ -42,7 +43,7 @@ func (w *CheckpointWriter) WriteNewest(ctx context.Context, t *api.TaskStatus) (
 }
 
 func (w *CheckpointWriter) write(ctx context.Context, t api.TaskStatus) (notes []string, err error) {
-	dir, err := w.Layout.allow(filepath.Clean(t.Checkpoint.Place))
+	dir, err := w.Layout.allow(filepath.Clean(rawtext.Unescape(t.Checkpoint.Place)))
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"fmt"
-	"slices"
 	"syscall"
 
 	"github.com/scagent/scagent/tasks/errno"
@@ -27,21 +26,22 @@ func (e *NoRoomError) Unwrap() error { return e.cause }
 
 // add records the file called name if err says that it did not fit, and reports whether it did so.
 func (e *NoRoomError) add(name string, err error) bool {
-	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
-		if errno.Is(err, cause) {
-			e.names = append(e.names, name)
-			e.cause = cause
-			return true
-		}
+	cause := noRoomCause(err)
+	if cause == 0 {
+		return false
 	}
-	return false
+
+	e.names = append(e.names, name)
+	e.cause = cause
+	return true
 }
 
-// only returns the error for the wanted files, or nil if all of them did fit.
-func (e *NoRoomError) only(wanted func(name string) bool) error {
-	names := slices.DeleteFunc(slices.Clone(e.names), func(name string) bool { return !wanted(name) })
-	if len(names) == 0 {
-		return nil
+// noRoomCause returns the cause of an error for lack of room, and otherwise 0.
+func noRoomCause(err error) syscall.Errno {
+	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
+		if errno.Is(err, cause) {
+			return cause
+		}
 	}
-	return &NoRoomError{names: names, cause: e.cause}
+	return 0
 }

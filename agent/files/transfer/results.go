@@ -1,137 +1,187 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
+	"io"
 	"path"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// ResultWriter writes the results of map's inputs to their places here. It writes them to a temporary
-// directory beside the place first, and moves them when they are complete.
-type ResultWriter struct {
-	FileWriter
-	Only  []string // patterns of the wanted files; none: all
-	Moved int      // number of files that WritePlaces has written
-	Kept  int      // number of edited files that it has not replaced
-	// Written gets the path of each written file, unless it is nil. The paths in taken belong to results of other jobs.
-	Written, Taken map[string]bool
-
-	Swept map[string]bool // directories from which sweep has removed the files of killed runs
-
-	placed localNames // of the results that WritePlaces has written
+// Source is the agent from which the files of tasks come.
+type Source interface {
+	GetBlob(ctx context.Context, hash string) (io.ReadCloser, error)
+	GetFileFrom(ctx context.Context, task tasks.ID, hash string, offset int64) (io.ReadCloser, error)
 }
 
-// WritePlaces writes the files of a task to their places, and those without a place to the subdirectory sub. outputs are
-// the patterns of all -out. A file that cannot be written does not stop the others: the first such error is returned, and
-// later ones are notes.
-func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, places []Place, sub string, outputs []string) (notes []string, err error) {
+// ResultWriter writes the files of tasks on this host, for all commands and for the Go API.
+//
+// It first receives all files of a task into temporary directories, each on the disk of the file's destination
+// (receive.go). Then it renames them (commit.go). destination.go has the rule for symbolic links.
+type ResultWriter struct {
+	Client Source
+	Dir    string // the output directory
+	// Elsewhere: the tasks may belong to another agent of the pool.
+	Elsewhere bool
+	// Resumer continues a file whose transfer breaks. nil: the break is an error.
+	Resumer *Resumer
+	// Owner is the user for whose jobs WriteResult sets Plan.Own; empty: nobody.
+	Owner string
+
+	Only  []string // patterns of the wanted files; none: all
+	Moved int      // number of files that were written
+	Kept  int      // number of edited files that were not replaced
+	// Written gets the path of each written file, unless it is nil. The paths in Taken belong to results of other jobs.
+	Written, Taken map[string]bool
+
+	swept map[string]bool // directories from which sweep has removed the files of killed runs
+	names localNames      // of the results so far
+}
+
+// Plan says where the files of one task belong.
+type Plan struct {
+	Places []Place
+	// Sub is the directory for files without a place: absolute, or relative to the output directory.
+	Sub string
+
+	// Outputs and Always are the patterns of -out and -out-always, and Sent has the sources of the inputs. The default of
+	// each is what the result says.
+	Outputs, Always []string
+	Sent            *tasks.Sent
+
+	// Own says that this user has submitted the job. Files from a trusted worker then follow all links of the user.
+	Own bool
+	// Confined says that other files follow no link out of the output directory, even if a pattern names it.
+	Confined bool
+
+	verifies bool // see verifiedFile
+}
+
+// Place is the path of a result in the work directory, and its path here.
+type Place struct{ Name, Here string }
+
+// Write writes the files of a task. If their transfer fails, it writes none. A file that cannot be written does not stop
+// the others: the first such error is returned, and later ones are notes. In t.Outputs, a tree is replaced by its files.
+//
+// The notes also say what the worker has left out, which edited files have stayed, which results have another name on
+// this system, and where the results of a failed task are.
+func (w *ResultWriter) Write(ctx context.Context, t *api.TaskStatus, p Plan) (notes []string, err error) {
 	if len(t.Outputs) == 0 {
 		return nil, nil
 	}
 
-	base := w.Dir
-	switch {
-	case len(places) > 0:
-		base = w.placed.inDir(filepath.Dir(places[0].Here), "", true)
-	case filepath.IsAbs(sub):
-		base = filepath.Dir(sub)
-	}
+	d := newDelivery(w, t, p)
+	defer d.finish()
 
-	stage, err := w.stage(base)
-	if err != nil { // the other files may have a place that can be written
-		stage, err = w.stage(w.Dir)
-	}
-	if err != nil {
+	if err := d.receive(ctx); err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(stage)
+	d.commit()
+	return d.report()
+}
 
-	to := FileWriter{Client: w.Client, Dir: stage, Elsewhere: w.Elsewhere, Resumer: w.Resumer, verifies: w.verifies}
-	guard := newEditGuard(t, w.Sent)
-	notes, err = to.writeGuarded(ctx, "", t, guard)
+// delivery is the writing of one task's files.
+type delivery struct {
+	w    *ResultWriter
+	task *api.TaskStatus
+	plan Plan
 
-	m := mover{
-		ResultWriter: w,
-		stage:        stage,
-		staged:       &to.names,
-		places:       places,
-		subdirectory: sub,
-		state:        t.State,
-		patterns:     w.patternsOf(t, outputs),
-		guard:        guard,
+	naming   tasks.Origin // has the patterns that decide the names of a failed task's files
+	patterns []string     // of which a name must match one; none: they are not known
+	guard    *editGuard
+	paths    *pathFinder
+
+	files  []*arrival // in the order in which they have arrived
+	byName map[string]*arrival
+	stages map[string]string // temporary directories, by the directory that contains them
+
+	committed bool // the transfer is complete
+	notes     []string
+	failures  []error
+	reported  map[string]bool // the texts of failures
+	unfit     NoRoomError
+	partial   string // the last path that got the suffix of a failed task
+}
+
+// arrival is a file, directory or link of a task.
+type arrival struct {
+	tree.Entry
+	to        destination
+	isPartial bool   // it gets the suffix of a failed task
+	isWanted  bool   // it is selected, and nothing has failed for it
+	staged    string // its temporary path, once its content is complete
+}
+
+func newDelivery(w *ResultWriter, t *api.TaskStatus, p Plan) *delivery {
+	stored := t.Origin.Unescaped()
+	d := &delivery{
+		w:        w,
+		task:     t,
+		plan:     p,
+		naming:   stored,
+		patterns: slices.Concat(p.Outputs, p.Always, stored.Outputs, stored.OutputsAlways),
+		guard:    newEditGuard(t, cmp.Or(p.Sent, stored.Sent)),
+		paths:    newPathFinder(w.Dir),
+		byName:   map[string]*arrival{},
+		stages:   map[string]string{},
+		reported: map[string]bool{},
 	}
-	var unfit *NoRoomError
-	if errors.As(err, &unfit) {
-		err = unfit.only(m.wants)
-	} else if err != nil {
-		return notes, err
+
+	if p.Outputs != nil {
+		d.naming.Outputs = p.Outputs
+	}
+	if p.Always != nil {
+		d.naming.OutputsAlways = p.Always
+	}
+	return d
+}
+
+// fail leaves a file out.
+func (d *delivery) fail(f *arrival, err error) {
+	if !f.isWanted {
+		return
+	}
+	f.isWanted = false
+
+	if isUnfit := d.unfit.add(f.Name, err); isUnfit {
+		return
+	}
+	if !d.reported[err.Error()] { // all files below a directory have its error
+		d.reported[err.Error()] = true
+		d.failures = append(d.failures, writeError{err})
+	}
+}
+
+// writeError is an error whose text may have names from a worker.
+type writeError struct{ error }
+
+func (e writeError) Error() string { return "write " + printable.Text(e.error.Error()) }
+func (e writeError) Unwrap() error { return e.error }
+
+// report returns the results of Write.
+func (d *delivery) report() (notes []string, err error) {
+	notes = slices.Concat(d.w.names.takeNotes(), d.paths.notes, d.notes)
+	if len(d.unfit.names) > 0 {
+		err = &d.unfit
 	}
 
-	filepath.WalkDir(stage, func(at string, e fs.DirEntry, failed error) error {
-		if failed == nil && at != stage {
-			failed = m.move(at, e)
+	for _, failure := range d.failures {
+		if err == nil {
+			err = failure
+		} else {
+			notes = append(notes, failure.Error())
 		}
-		switch {
-		case failed != nil && err == nil:
-			err = fmt.Errorf("write %w", failed)
-		case failed != nil:
-			notes = append(notes, "write "+failed.Error())
-		}
-		return nil
-	})
+	}
 
-	notes = slices.Concat(notes, w.placed.takeNotes(), m.keptNotes)
-	if m.lastFailed != "" {
-		notes = append(notes, failedNote(m.lastFailed))
+	if d.partial != "" {
+		notes = append(notes, failedNote(d.partial))
 	}
 	return notes, err
-}
-
-// mover moves the results of a task to their places.
-type mover struct {
-	*ResultWriter
-	stage        string
-	staged       *localNames // of the files in stage
-	places       []Place
-	subdirectory string        // for results without a place
-	state        tasks.State   // of the task
-	patterns     *tasks.Origin // of its outputs
-	guard        *editGuard
-	keptNotes    []string // on the edited files that have stayed
-	lastFailed   string   // the last file that got the ending of a failed task
-}
-
-// destination returns the path for the result called name. failed says that it has the ending of a failed task.
-func (m *mover) destination(name string, isDir bool) (to destination, failed bool) {
-	arrival := tree.ArrivalName(name, m.state, m.patterns)
-	failed = arrival != name
-	chosen := chosenElements(name, slices.Concat(m.patterns.Outputs, m.patterns.OutputsAlways))
-
-	for _, p := range m.places {
-		if below, ok := strings.CutPrefix(name, p.Name); ok && (below == "" || below[0] == '/') {
-			if failed {
-				p.Here += tree.FailedSuffix
-			}
-			return destination{m.placed.inDir(p.Here, below, isDir), min(chosen, strings.Count(below, "/"))}, failed
-		}
-	}
-
-	if filepath.IsAbs(m.subdirectory) {
-		return destination{m.placed.inDir(m.subdirectory, arrival, isDir), chosen}, failed
-	}
-	return destination{m.placed.inDir(filepath.Join(m.Dir, m.subdirectory), arrival, isDir), chosen}, failed
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.
@@ -139,7 +189,7 @@ func (w *ResultWriter) wants(name string) bool {
 	return len(w.Only) == 0 || slices.ContainsFunc(w.Only, func(pattern string) bool {
 		whole, _ := path.Match(pattern, name) // fetchFlags has checked the pattern
 		last, _ := path.Match(pattern, path.Base(name))
-		return whole || last || matchesParent(pattern, name)
+		return whole || last || pattern == name || matchesParent(pattern, name)
 	})
 }
 
@@ -152,146 +202,3 @@ func matchesParent(pattern, name string) bool {
 	}
 	return false
 }
-
-func (m *mover) move(at string, e fs.DirEntry) error {
-	staged, err := filepath.Rel(m.stage, at)
-	if err != nil {
-		return err
-	}
-
-	name := m.staged.wanted(filepath.ToSlash(staged))
-	if !m.wants(name) {
-		return nil
-	}
-
-	if e.IsDir() {
-		if err := os.Chmod(at, 0o700); err != nil { // so that files can be moved out of it
-			return err
-		}
-		if files, err := os.ReadDir(at); err != nil || len(files) > 0 {
-			return err
-		}
-
-		to, _ := m.destination(name, true)
-		return to.mkdirAll()
-	}
-
-	dest, failed := m.destination(name, false)
-	to := dest.path
-	if m.guard.keeps(name, at, to) {
-		m.Kept++
-		m.keptNotes = append(m.keptNotes, keptNote(to))
-		return nil
-	}
-
-	if m.Taken[to] {
-		return fmt.Errorf("%s: another of these jobs has a result of that name; get this one by: scagent fetch -out-dir DIR ID", to)
-	}
-
-	if err := dest.parent().mkdirAll(); err != nil {
-		return err
-	}
-	if e.Type() == fs.ModeSymlink {
-		if err := m.checkLink(at, dest); err != nil {
-			return err
-		}
-	}
-	if err := moveFile(at, to); err != nil {
-		return err
-	}
-
-	if m.Written != nil {
-		m.Written[to] = true
-	}
-	m.Moved++
-	if failed {
-		m.lastFailed = to
-	}
-	return nil
-}
-
-// moveFile renames a file, or copies it to another file system.
-func moveFile(from, to string) error {
-	err := os.Rename(from, to)
-	if err == nil {
-		return nil
-	}
-	if !errors.Is(err, errOtherFileSystem) {
-		return fmt.Errorf("%s: %w", to, tree.WithoutTemporary(err))
-	}
-
-	st, err := os.Lstat(from)
-	if err != nil {
-		return err
-	}
-	if !st.Mode().IsRegular() {
-		return fmt.Errorf("%s: only regular files can be moved to another file system", to)
-	}
-
-	src, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer src.Close()
-
-	root, err := os.OpenRoot(filepath.Dir(to))
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-
-	u := tree.NewUnpacker(root)
-	u.Replace = true
-	if err := u.File(filepath.Base(to), st.Mode(), src, st.Size()); err != nil {
-		return errors.Join(err, u.Finish()) // Finish releases the directory
-	}
-
-	u.Later(tree.Entry{Name: filepath.Base(to), ModTime: st.ModTime()})
-	return u.Finish()
-}
-
-// stage makes a temporary directory in dir.
-func (w *ResultWriter) stage(dir string) (string, error) {
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return "", err
-	}
-
-	host, err := os.Hostname()
-	if err != nil {
-		return "", err
-	}
-	ours := tree.TemporaryPrefix + filepath.Base(host) + "-"
-
-	if !w.Swept[dir] {
-		w.Swept[dir] = true
-		sweep(dir, ours)
-	}
-
-	stage, err := os.MkdirTemp(dir, ours+strconv.Itoa(os.Getpid())+"-")
-	if err != nil {
-		return "", fmt.Errorf("write into the directory %s: %w", dir, tree.WithoutTemporary(err))
-	}
-	return stage, nil
-}
-
-// sweep removes the temporary directories that killed runs of this host have left in dir. After an
-// error they stay.
-func sweep(dir, ours string) {
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		rest, ok := strings.CutPrefix(e.Name(), ours)
-		number, _, _ := strings.Cut(rest, "-")
-		if pid, err := strconv.Atoi(number); ok && err == nil && !isRunning(pid) {
-			os.RemoveAll(filepath.Join(dir, e.Name()))
-		}
-	}
-}
-
-// isRunning reports whether there is a process with the number.
-func isRunning(pid int) bool {
-	p, err := os.FindProcess(pid)
-	return err == nil && !errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)
-}
-
-// Place is the path of a result in the work directory, and its path here.
-type Place struct{ Name, Here string }

@@ -36,15 +36,15 @@ func (w *ResultWriter) writeTemp(ctx context.Context, l *Layout, e *api.StreamEv
 	}
 
 	sub := ""
-	if origin := selected.Origin; origin != nil && origin.Places[TempPlace] != "" {
+	origin := selected.Origin.Unescaped()
+	if origin.Places[TempPlace] != "" {
 		if sub, err = l.allow(origin.Places[TempPlace]); err != nil {
 			return nil, err
 		}
 	}
 
-	w.verifies = true
-	defer func() { w.verifies = false }()
-	return w.WritePlaces(ctx, &selected, nil, filepath.Join(sub, l.Directory(e)), nil)
+	selected.Origin = &tasks.Origin{Outputs: origin.OutputsTemp}
+	return w.Write(ctx, &selected, Plan{Sub: filepath.Join(sub, l.Directory(e)), Own: w.owns(&selected), verifies: true})
 }
 
 // verifiedFile compares a file with its hash before it returns the last bytes. The master only passes the files of -out-temp

@@ -19,7 +19,7 @@ func (forger) GetBlob(context.Context, string) (io.ReadCloser, error) {
 }
 
 func TestTempFileWithAnotherHashIsNotWritten(t *testing.T) {
-	w := &ResultWriter{FileWriter: FileWriter{Client: forger{}, Dir: t.TempDir()}, Only: []string{"*"}, Swept: map[string]bool{}}
+	w := &ResultWriter{Client: forger{}, Dir: t.TempDir(), Only: []string{"*"}}
 	result := &api.TaskStatus{Temp: []api.OutputStatus{{Name: "part", Mode: 0o644, Size: 6, Blob: strings.Repeat("0", 64)}}}
 
 	_, err := w.WriteResult(t.Context(), &Layout{}, &api.StreamEvent{Result: result})

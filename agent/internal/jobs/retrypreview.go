@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -97,7 +98,7 @@ func appendCheckpointPaths(list []string, t *tasks.Task) []string {
 // retryInputOf returns the input of a task of a batch.
 func retryInputOf(t *tasks.Task, index uint32) schema.RetryInput {
 	in, names := inputOf(t, index)
-	return schema.RetryInput{Index: index, Seq: in.Seq, Values: replacement.AllValues(in), Names: names}
+	return schema.RetryInput{Index: index, Seq: in.Seq, Values: each(replacement.AllValues(in), rawtext.Escape), Names: names}
 }
 
 // sentFiles collects the regular files of tasks.

@@ -163,7 +163,7 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 
 	f := &Fetcher{
 		o:      o,
-		To:     transfer.ResultWriter{FileWriter: transfer.FileWriter{Client: cl, Dir: o.OutDir, Elsewhere: true}, Only: only, Swept: map[string]bool{}},
+		To:     transfer.ResultWriter{Client: cl, Dir: o.OutDir, Elsewhere: true, Owner: info.Owner, Only: only},
 		tasks:  map[tasks.ID]bool{},
 		client: cl,
 		here:   strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,

@@ -7,6 +7,7 @@ import (
 	"hash/maphash"
 	"io"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -156,6 +157,15 @@ func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 	}
 	if in.Seq != int(in.Index)+1 {
 		origin.Seq = in.Seq
+	}
+
+	// Files whose names differ between inputs share the output directory.
+	hasOutDir := m.o.OutDir != "."
+	if hasOutDir && slices.ContainsFunc(m.o.each.results, inputPath.isPattern) {
+		origin.Places[""] = m.o.OutDir
+	}
+	if hasOutDir && len(m.o.each.temp) > 0 {
+		origin.Places[transfer.TempPlace] = m.o.OutDir
 	}
 
 	ownDir := filepath.Join(m.o.OutDir, strconv.Itoa(in.Seq))

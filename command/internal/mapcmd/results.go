@@ -5,22 +5,24 @@ import (
 	"strconv"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // writeFiles writes the files of an input's task. Those of -out without replacement strings get a directory.
 func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus) (notes []string, err error) {
-	m.files.Always = job.always
-	m.files.Sent = job.sent
-
-	sub := strconv.Itoa(job.Seq)
-	if len(m.o.each.results) == 0 {
-		return m.files.Write(ctx, sub, t)
+	plan := transfer.Plan{
+		Places:   job.places,
+		Outputs:  job.outputs,
+		Always:   job.always,
+		Sent:     job.sent,
+		Own:      true,
+		Confined: len(m.o.each.results) == 0,
 	}
-	if len(m.o.Outputs) == 0 {
-		sub = ""
+	if len(m.o.Outputs) > 0 {
+		plan.Sub = strconv.Itoa(job.Seq)
 	}
-	return m.files.WritePlaces(ctx, t, job.places, sub, job.outputs)
+	return m.files.Write(ctx, t, plan)
 }
 
 // noteSavedFiles says where the files of a cancelled task are, or why they could not be written.

@@ -93,10 +93,7 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		template: template,
 		labels:   label.NewWorkers(&api.Submitted{}),
 		bar:      newBar(s.Env, o),
-		files: transfer.ResultWriter{
-			FileWriter: transfer.FileWriter{Client: s.Client, Dir: o.OutDir, Outputs: o.Outputs},
-			Swept:      map[string]bool{},
-		},
+		files:    transfer.ResultWriter{Client: s.Client, Dir: o.OutDir},
 		openJobs: map[int]*openJob{},
 		results:  map[uint64]int32{},
 		seed:     maphash.MakeSeed(),

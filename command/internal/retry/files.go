@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -112,8 +113,9 @@ func (r *retrier) packPerInput(ctx context.Context, inputs []api.RetryInput) (ma
 
 // filesOfInput returns the files that values of -in with replacement strings name for an input.
 func filesOfInput(flags []string, input *api.RetryInput) (files []transfer.InputFile, err error) {
-	in := &replacement.Input{Text: strings.Join(input.Values, "\t"), Values: input.Values, Seq: input.Seq, Index: input.Index}
-	in.Columns = lists.Map(input.Values, func(v string) []string { return []string{v} })
+	values := lists.Map(input.Values, rawtext.Unescape)
+	in := &replacement.Input{Text: strings.Join(values, "\t"), Values: values, Seq: input.Seq, Index: input.Index}
+	in.Columns = lists.Map(values, func(v string) []string { return []string{v} })
 	parser := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: input.Names}
 
 	for _, flag := range flags {

@@ -28,7 +28,7 @@ type follower struct {
 	printer follow.Printer
 	bar     *follow.Bar // the progress of an input
 
-	files transfer.FileWriter // for all tasks, so that it notices results whose names collide
+	files transfer.ResultWriter // for all tasks, so that it notices results whose names collide
 
 	earlier bool // -key has selected an earlier job
 	kept    bool // the keepers have the job
@@ -141,20 +141,17 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 	var notes []string
 	var err error
 	if len(f.o.Outputs) > 0 {
-		sub := ""
+		plan := transfer.Plan{Outputs: f.o.Outputs, Always: f.o.always, Sent: f.o.Sent, Own: f.owns(ctx, e.Result), Confined: true}
 		if f.endings.Several {
-			sub = f.labels.Directory(e)
+			plan.Sub = f.labels.Directory(e)
 		}
 
 		files := &f.files
 		files.Client = f.Client
 		files.Dir = f.o.OutDir
-		files.Outputs = f.o.Outputs
-		files.Always = f.o.always
-		files.Sent = f.o.Sent
 		files.Elsewhere = f.earlier || f.kept
 
-		notes, err = transfer.WriteResults(ctx, f.Client, e.Result, func() ([]string, error) { return files.Write(ctx, sub, e.Result) })
+		notes, err = transfer.WriteResults(ctx, f.Client, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
 		if f.earlier {
 			notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)
 		}
@@ -177,10 +174,10 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 	}
 }
 
-// adviseFetch adds to an error about a full disk how to get the files later. An agent in this process ends with the command.
+// adviseFetch adds to an error about a full disk or a link how to get the files later. An agent in this process ends with the command.
 func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
-	var unfit *transfer.NoRoomError
-	if !errors.As(err, &unfit) || f.Client.Addr() == client.ThisProcess {
+	fitsElsewhere := errors.As(err, new(*transfer.NoRoomError)) || errors.Is(err, transfer.ErrLinkNotFollowed)
+	if !fitsElsewhere || f.Client.Addr() == client.ThisProcess {
 		return err
 	}
 	return fmt.Errorf("%w; the agent still has the files: scagent fetch -out-dir DIR %s", err, t.ID)
@@ -220,4 +217,14 @@ func (o *Options) printFormat(several, color bool) follow.Format {
 		Continues:  o.HasCheckpoint(),
 		Advice:     "-group prints only the attempt that counts",
 	}
+}
+
+// owns reports whether this user has submitted a task. The job of a -key may be that of another user.
+func (f *follower) owns(ctx context.Context, t *api.TaskStatus) bool {
+	if !f.earlier {
+		return true
+	}
+
+	info, err := f.Client.Info(ctx)
+	return err == nil && info.Owner == t.Owner
 }

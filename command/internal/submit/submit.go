@@ -37,9 +37,6 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := o.checkOutputLinks(&req.Task.Task); err != nil {
-		return 0, err
-	}
 
 	tty.addTo(req)
 
@@ -62,8 +59,9 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 
 		t := &req.Task.Task
 		t.JobInputs = append(t.JobInputs, o.JobInputsOf(nil)...)
-		if o.Detach && o.OutDir != "." {
-			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}} // for a later "scagent fetch"
+		needsFetch := o.Detach || len(t.OutputsTemp) > 0
+		if needsFetch && o.OutDir != "." {
+			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}}
 			if len(t.OutputsTemp) > 0 {
 				t.Origin.Places[transfer.TempPlace] = o.OutDir
 			}

@@ -9,6 +9,8 @@ import (
 // Glob finds files by patterns. Each element of a pattern matches as in path.Match, but it matches a hidden
 // name only if it begins with a dot too. The element ** stands for any number of directories. Directories
 // are entered, symbolic links to them are not.
+//
+// If a pattern matches nothing, its elements are also tried as names, such as "Talk [1].mp4".
 type Glob struct {
 	Stat  func(name string) (fs.FileInfo, error)    // does not follow links; after an error there is no such file
 	List  func(dir string) ([]fs.DirEntry, error)   // after an error the directory is empty
@@ -20,11 +22,36 @@ func IsPattern(name string) bool { return strings.ContainsAny(name, `*?[\`) }
 
 // Match calls Found with the files that match. A file can match several times.
 func (g *Glob) Match(pattern string) error {
-	return g.match(".", strings.Split(path.Clean(pattern), "/"))
+	elems := elementsOf(pattern)
+	s := search{Glob: g}
+	matchesItself := !strings.ContainsAny(pattern, `[\`)
+	if err := s.match(".", elems); err != nil || s.hasFound || matchesItself {
+		return err
+	}
+
+	s.triesNames = true
+	return s.match(".", elems)
+}
+
+// search is one call of Match.
+type search struct {
+	*Glob
+	triesNames bool
+	hasFound   bool
+}
+
+func elementsOf(pattern string) []string { return strings.Split(path.Clean(pattern), "/") }
+
+// spells reports whether an element of a pattern is a name, with or without its backslashes.
+func spells(elem, name string) bool { return elem == name || strings.ReplaceAll(elem, `\`, "") == name }
+
+// skipsHidden reports whether a name is hidden, and an element of a pattern does not ask for that.
+func skipsHidden(elem, name string) bool {
+	return strings.HasPrefix(name, ".") && !strings.HasPrefix(elem, ".")
 }
 
 // match matches the elements of a pattern against the files in dir.
-func (g *Glob) match(dir string, elems []string) error {
+func (g *search) match(dir string, elems []string) error {
 	elem, rest := elems[0], elems[1:]
 	switch {
 	case elem == "**":
@@ -37,7 +64,7 @@ func (g *Glob) match(dir string, elems []string) error {
 
 // matchAny matches elems, which begin with **, against the files in dir and in all
 // directories below it.
-func (g *Glob) matchAny(dir string, elems []string) error {
+func (g *search) matchAny(dir string, elems []string) error {
 	rest := elems[1:]
 	switch {
 	case len(rest) == 0 && dir == ".":
@@ -55,13 +82,13 @@ func (g *Glob) matchAny(dir string, elems []string) error {
 }
 
 // matchEntries continues with rest at each entry of dir that matches elem.
-func (g *Glob) matchEntries(dir, elem string, rest []string) error {
+func (g *search) matchEntries(dir, elem string, rest []string) error {
 	entries, err := g.List(dir)
 	if err != nil {
 		return nil
 	}
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), ".") && !strings.HasPrefix(elem, ".") {
+		if skipsHidden(elem, e.Name()) {
 			continue
 		}
 
@@ -69,7 +96,8 @@ func (g *Glob) matchEntries(dir, elem string, rest []string) error {
 		if err != nil {
 			return err
 		}
-		if !ok {
+		isNamed := g.triesNames && spells(elem, e.Name())
+		if !ok && !isNamed {
 			continue
 		}
 		if err := g.matched(path.Join(dir, e.Name()), rest); err != nil {
@@ -80,12 +108,13 @@ func (g *Glob) matchEntries(dir, elem string, rest []string) error {
 }
 
 // matched continues with the rest of a pattern below name, or reports name if there is none.
-func (g *Glob) matched(name string, rest []string) error {
+func (g *search) matched(name string, rest []string) error {
 	st, err := g.Stat(name)
 	switch {
 	case err != nil:
 		return nil
 	case len(rest) == 0:
+		g.hasFound = true
 		return g.Found(name, st.Mode())
 	case st.IsDir():
 		return g.match(name, rest)
@@ -99,7 +128,7 @@ func Matched(patterns []string, name string) int {
 	parts := strings.Split(name, "/")
 	for n := range parts {
 		for _, p := range patterns {
-			if matches(strings.Split(path.Clean(p), "/"), parts[:n+1]) {
+			if matches(elementsOf(p), parts[:n+1]) {
 				return len(strings.Join(parts[:n+1], "/"))
 			}
 		}
@@ -109,7 +138,7 @@ func Matched(patterns []string, name string) int {
 
 // Matches reports whether a pattern matches the path of a file, or of a directory above it.
 func Matches(pattern, name string) bool {
-	elems := append(strings.Split(path.Clean(pattern), "/"), "**")
+	elems := append(elementsOf(pattern), "**")
 	return matches(elems, strings.Split(name, "/"))
 }
 
@@ -124,6 +153,37 @@ func matches(elems, parts []string) bool {
 	case elems[0] == "**":
 		return matches(elems, parts[1:])
 	}
-	ok, _ := path.Match(elems[0], parts[0])
-	return ok && matches(elems[1:], parts[1:])
+	return matchesElement(elems[0], parts[0]) && matches(elems[1:], parts[1:])
+}
+
+func matchesElement(elem, name string) bool {
+	ok, _ := path.Match(elem, name) // a bad pattern matches nothing
+	return ok || spells(elem, name)
+}
+
+// Selects reports whether a Glob can find a file by a pattern, or a directory above it. Unlike Matches, it obeys the
+// rule for hidden names.
+func Selects(pattern, name string) bool {
+	elems := elementsOf(pattern)
+	for len(elems) > 0 && elems[len(elems)-1] == "**" { // dir/** is all of dir
+		elems = elems[:len(elems)-1]
+	}
+	if len(elems) == 0 {
+		elems = []string{"*"}
+	}
+	return selects(elems, strings.Split(name, "/"))
+}
+
+func selects(elems, parts []string) bool {
+	switch {
+	case len(elems) == 0:
+		return true
+	case elems[0] == "**" && selects(elems[1:], parts):
+		return true
+	case len(parts) == 0 || skipsHidden(elems[0], parts[0]):
+		return false
+	case elems[0] == "**":
+		return selects(elems, parts[1:])
+	}
+	return matchesElement(elems[0], parts[0]) && selects(elems[1:], parts[1:])
 }

@@ -20,7 +20,7 @@ func (u *Unpacker) Symlink(e *Entry) error {
 
 	target := filepath.FromSlash(e.Target)
 	if !u.Outside {
-		target = withoutDetours(target)
+		target = WithoutDetours(target)
 		if !LeadsInside(e.Name, e.Target) || !u.resolvesInside(d, target) {
 			return fmt.Errorf("it is a symbolic link to %.200q, outside", e.Target)
 		}
@@ -36,8 +36,8 @@ func (u *Unpacker) Symlink(e *Entry) error {
 	return d.setTime(name, e.ModTime)
 }
 
-// withoutDetours shortens a target such as a/../b. If a is or becomes a link, that target leads elsewhere than its text says.
-func withoutDetours(target string) string {
+// WithoutDetours shortens a target such as a/../b. If a is or becomes a link, that target leads elsewhere than its text says.
+func WithoutDetours(target string) string {
 	clean := filepath.Clean(target)
 	if strings.Count(clean, "..") < strings.Count(target, "..") {
 		return clean

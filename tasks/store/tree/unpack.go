@@ -145,7 +145,7 @@ func (u *Unpacker) put(in *Reader, e *Entry) error {
 	case e.Mode.Type() == fs.ModeSymlink:
 		return u.Symlink(e)
 	}
-	return u.write(e, func(f *os.File) error { return in.content(f, e) })
+	return u.write(e, func(f *os.File) error { return CopyContent(f, in, e) })
 }
 
 // File writes a file of size bytes that travels apart from its tree.
@@ -154,17 +154,20 @@ func (u *Unpacker) File(name string, mode fs.FileMode, from io.Reader, size int6
 		return &PathError{name, err}
 	}
 
-	fill := func(f *os.File) error {
-		n, err := copyToFile(f, from, size+1)
-		if err == nil && n != size {
-			err = fmt.Errorf("its size is not the announced %d bytes", size)
-		}
-		return err
-	}
+	fill := func(f *os.File) error { return CopyExactly(f, from, size) }
 	if err := u.write(&Entry{Name: name, Mode: mode.Perm()}, fill); err != nil {
 		return &PathError{name, err}
 	}
 	return nil
+}
+
+// CopyExactly copies a stream to f, and returns an error unless it has size bytes.
+func CopyExactly(f *os.File, from io.Reader, size int64) error {
+	n, err := copyToFile(f, from, size+1)
+	if err == nil && n != size {
+		err = fmt.Errorf("its size is not the announced %d bytes", size)
+	}
+	return err
 }
 
 // copyToFile copies at most limit bytes. It writes a large stream in larger pieces than io.Copy.
@@ -249,8 +252,8 @@ func WithoutTemporary(err error) error {
 	return err
 }
 
-// content writes the content of the current entry to f.
-func (r *Reader) content(f *os.File, e *Entry) error {
+// CopyContent writes the content of e, the current entry of r, to f. Holes stay holes.
+func CopyContent(f *os.File, r *Reader, e *Entry) error {
 	if r.spans == nil {
 		_, err := io.CopyBuffer(writeOnly{f}, struct{ io.Reader }{r}, r.buf)
 		return err

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -215,6 +216,9 @@ func (n *inputNames) claim(job tasks.ID, f *File) bool {
 	if !taken {
 		n.owners[f.Name] = nameOwner{job, f}
 		return true
+	}
+	if fs.FileMode(f.Mode).IsDir() { // it is empty, so nothing is lost
+		return false
 	}
 	if first.file != nil && first.file.Blob == f.Blob && bytes.Equal(first.file.Inline, f.Inline) {
 		return false

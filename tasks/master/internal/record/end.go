@@ -37,6 +37,7 @@ type endRecord struct {
 	Temp        []tasks.OutputFile `codec:",omitempty"`
 
 	Owner, CancelledBy string `codec:",omitempty"`
+	TrustedWorker      bool   `codec:",omitempty"`
 }
 
 // storedEnd is the result of a task in a block. It lacks what the block says, and the names of its fields, because there
@@ -58,6 +59,7 @@ type storedEnd struct {
 	CancelledBy          string             // earlier versions do not write it, and skip it
 	Cause                *tasks.Cause       // as CancelledBy
 	Temp                 []tasks.OutputFile // as CancelledBy
+	TrustedWorker        bool               // as CancelledBy
 }
 
 // FinalStates has the states in which a task ends. New ones are appended.
@@ -120,9 +122,10 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		Order:      r.Order,
 		Origin:     r.Origin,
 
-		Environment: r.Environment,
-		Owner:       r.Owner,
-		CancelledBy: r.CancelledBy,
+		Environment:   r.Environment,
+		Owner:         r.Owner,
+		CancelledBy:   r.CancelledBy,
+		TrustedWorker: r.TrustedWorker,
 	})
 }
 
@@ -146,7 +149,8 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 		Order:      r.Order,
 		Past:       pastRecords(r.Past),
 
-		CancelledBy: r.CancelledBy,
+		CancelledBy:   r.CancelledBy,
+		TrustedWorker: r.TrustedWorker,
 	})
 }
 
@@ -177,6 +181,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.CancelledBy = e.CancelledBy
 	r.Past = PastAttempts(e.Past)
 	r.Temp = e.Temp
+	r.TrustedWorker = e.TrustedWorker
 	return r, e.Number, nil
 }
 
@@ -219,5 +224,6 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	}
 	r.Cause = cmp.Or(e.Cause, oldtext.ResultCause(r.State, r.Code, r.Text))
 	r.Temp = e.Temp
+	r.TrustedWorker = e.TrustedWorker
 	return r, e.Clock, nil
 }

@@ -1,0 +1,227 @@
+package transfer
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// receive reads all files of the task into temporary directories.
+func (d *delivery) receive(ctx context.Context) error {
+	outputs := d.task.Outputs
+	if i := slices.IndexFunc(outputs, func(f api.OutputStatus) bool { return f.Type == api.TypeTree }); i >= 0 {
+		if err := d.receiveTree(ctx, &outputs[i]); err != nil {
+			return err
+		}
+		outputs = slices.Delete(slices.Clone(outputs), i, i+1)
+	}
+
+	for i := range outputs {
+		if err := d.receiveSingle(ctx, &outputs[i]); err != nil {
+			return writeError{fmt.Errorf("%s: %w", tasks.Shorten(outputs[i].FullName(), 200), err)}
+		}
+	}
+	return nil
+}
+
+// receiveTree reads a tree, and lists its entries as the outputs of the task.
+func (d *delivery) receiveTree(ctx context.Context, packed *api.OutputStatus) error {
+	d.task.Outputs = nil
+	content, err := d.w.openContent(ctx, d.task.ID, packed)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+
+	for r := tree.NewReader(bufio.NewReaderSize(content, 256<<10)); ctx.Err() == nil; {
+		e, note, err := r.Next()
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return writeError{err}
+		case note != "":
+			d.notes = append(d.notes, note)
+			continue
+		}
+
+		if err := d.receiveEntry(r, e); err != nil {
+			return writeError{&tree.PathError{Name: e.Name, Err: err}}
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// receiveEntry reads the current entry of a tree.
+func (d *delivery) receiveEntry(r *tree.Reader, e tree.Entry) error {
+	if err := tasks.CheckRemotePath(e.Name); err != nil {
+		return err
+	}
+	e.Mode = e.ModeWith(umask)
+
+	listed := api.OutputStatus{Mode: uint32(e.Mode.Perm()), Type: api.FileType(e.Mode), Size: e.Size}
+	listed.SetName(e.Name)
+	d.task.Outputs = append(d.task.Outputs, listed)
+
+	f := d.add(e)
+	d.guard.watch(&f.Entry)
+
+	hasContent := e.Mode.IsRegular() && !e.Apart && e.Same == ""
+	if !hasContent {
+		return nil
+	}
+	return d.stageFile(f, func(to *os.File) error { return tree.CopyContent(to, r, &e) })
+}
+
+// receiveSingle reads an output that travels by itself. A tree may have announced it.
+func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) error {
+	if err := tasks.CheckRemoteName(out.FullName()); err != nil {
+		return err
+	}
+
+	f := d.byName[path.Clean(out.FullName())]
+	if f == nil || !f.Apart {
+		f = d.add(entryOf(out))
+	}
+	if !f.Mode.IsRegular() {
+		return nil
+	}
+
+	content, err := d.w.openContent(ctx, d.task.ID, out)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+
+	if d.plan.verifies {
+		content = newVerifiedFile(content, out)
+	}
+	return d.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, content, out.Size) })
+}
+
+func entryOf(out *api.OutputStatus) tree.Entry {
+	e := tree.Entry{Name: out.FullName(), Mode: fs.FileMode(out.Mode).Perm()}
+	switch out.Type {
+	case api.TypeDir:
+		e.Mode |= fs.ModeDir
+	case api.TypeSymlink:
+		e.Mode |= fs.ModeSymlink
+		e.Target = string(out.ContentBase64)
+	}
+	return e
+}
+
+// add lists an entry, and finds its destination.
+func (d *delivery) add(e tree.Entry) *arrival {
+	e.Name = path.Clean(e.Name)
+	f := &arrival{Entry: e, isWanted: d.w.wants(e.Name)}
+	f.to, f.isPartial = d.destinationOf(e.Name, e.Mode.IsDir())
+
+	if !d.wasAskedFor(e.Name) {
+		d.fail(f, fmt.Errorf("%.200q: the worker %s has sent this file, but no output of the job matches it", e.Name, d.task.Worker))
+		return f
+	}
+
+	d.files = append(d.files, f)
+	d.byName[e.Name] = f
+	if e.Mode.IsDir() && e.Mode&0o200 == 0 { // an earlier run may have delivered it so
+		d.paths.unlock(f.to)
+	}
+	return f
+}
+
+// wasAskedFor reports whether a pattern of the job selects a name.
+func (d *delivery) wasAskedFor(name string) bool {
+	asText := string([]rune(name)) // as in the patterns from agents up to release 5, which replace bytes that are not UTF-8
+	selects := func(pattern string) bool { return tree.Selects(pattern, name) || tree.Selects(pattern, asText) }
+	return len(d.patterns) == 0 || slices.ContainsFunc(d.patterns, selects)
+}
+
+// stageFile writes the content of a file to a temporary path. It does so for an unwanted file too, because a wanted one
+// may be a hard link to it. It returns only the errors that end the transfer.
+func (d *delivery) stageFile(f *arrival, fill func(*os.File) error) error {
+	at, err := d.temporaryPath(f)
+	if err != nil {
+		d.fail(f, err)
+		return nil
+	}
+
+	err = tree.WithoutTemporary(createFile(at, &f.Entry, fill))
+	if err == nil {
+		f.staged = at
+		return nil
+	}
+
+	os.Remove(at) // the next file may fit
+	if noRoomCause(err) == 0 {
+		return err
+	}
+	d.fail(f, err)
+	return nil
+}
+
+func createFile(at string, e *tree.Entry, fill func(*os.File) error) error {
+	f, err := os.OpenFile(at, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	if err := fill(f); err != nil {
+		return err
+	}
+	if err := f.Chmod(e.Mode.Perm()); err != nil { // exactly, whatever the umask
+		return err
+	}
+	if err := f.Close(); err != nil {
+		return err
+	}
+	return os.Chtimes(at, e.ModTime, e.ModTime)
+}
+
+// temporaryPath returns a free path from which a file can be renamed to its destination.
+func (d *delivery) temporaryPath(f *arrival) (string, error) {
+	dir := f.to.parent()
+	if !f.isWanted {
+		dir = destination{path: d.paths.top}
+	}
+
+	nearest, err := d.paths.find(dir)
+	if err != nil {
+		return "", err
+	}
+
+	if d.stages[nearest.real] == "" {
+		stage, err := d.w.stage(nearest.real)
+		if err != nil {
+			return "", err
+		}
+		d.stages[nearest.real] = stage
+	}
+	return filepath.Join(d.stages[nearest.real], tree.TemporaryPrefix+rand.Text()), nil
+}
+
+// openContent returns the content of a file.
+func (w *ResultWriter) openContent(ctx context.Context, t tasks.ID, f *api.OutputStatus) (io.ReadCloser, error) {
+	switch {
+	case f.Blob == "":
+		return io.NopCloser(bytes.NewReader(f.ContentBase64)), nil
+	case w.Resumer != nil:
+		return w.Resumer.openFile(ctx, w.Client, t, f.Blob)
+	case w.Elsewhere:
+		return w.Client.GetFileFrom(ctx, t, f.Blob, 0)
+	}
+	return w.Client.GetBlob(ctx, f.Blob)
+}
