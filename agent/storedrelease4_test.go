@@ -33,18 +33,21 @@ func testJobsOfRelease4(t *testing.T, archive string, agents int) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(beforeTimedJobOfRelease4))
 		s := openStoredJobs(t, dir, agents)
-
-		s.checkOwners()
-		s.checkEnded()
-		s.checkRounds()
-		s.checkKey()
-		s.checkRetry()
-		s.checkWaiting()
-		s.checkSetup()
-		s.checkChange()
-		s.checkSchedule("2026-12-28 14:")
-		s.checkZone()
+		s.checkJobsOfRelease4("2026-12-28 14:")
 	})
+}
+
+func (s *storedJobs) checkJobsOfRelease4(nextOfSchedule string) {
+	s.checkOwners()
+	s.checkEnded()
+	s.checkRounds()
+	s.checkKey()
+	s.checkRetry()
+	s.checkWaiting()
+	s.checkSetup()
+	s.checkChange()
+	s.checkSchedule(nextOfSchedule)
+	s.checkZone()
 }
 
 func (s *storedJobs) overview(name string) api.RunOverview {

@@ -64,6 +64,24 @@ store_waiting_jobs() {
   sc 1 change -hold -priority 5 -j 1 "$(id_of changed)" >&2
 }
 
+# shellcheck disable=SC2016 # the task expands its variable
+store_jobs_of_release_5() {
+  local timed parts
+  job parts map -out-temp 'part{}' -- sh -c 'echo part {} >part{}' ::: a b
+  job saved submit -checkpoint state -keep-failed 1h -shell 'cat state 2>/dev/null || { echo half >state; exit 4; }'
+  finish parts
+  finish saved
+
+  timed=$(id_of timed)
+  parts=$(id_of parts)
+  job joined submit -after "$parts,$timed" -in "$parts:part*" -- cat parta partb
+  job copied map -after "$timed" -hedge -setup 'echo copy >made' -setup-copy -setup-timeout 1h -- cat ::: made
+  note secret "$(on 1 TOKEN=0123456789 "$CLI" submit -detach -name secret -after "$timed" -secret-env TOKEN -shell 'echo ${#TOKEN}')"
+
+  echo 'def double(n): return 2 * n' >calls.py
+  job python map -at 2137-01-10T00:00 -py calls.py:double ::: 1 2
+}
+
 store_schedules() {
   job schedule submit -at +1s -every 24h -- echo tick
   soon "sc 1 logs $(id_of schedule) | grep tick"
@@ -95,5 +113,6 @@ echo input >in.txt
 start_pool
 store_ended_jobs
 store_waiting_jobs
+store_jobs_of_release_5
 store_schedules
 write_archive
