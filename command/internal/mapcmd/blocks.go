@@ -2,7 +2,6 @@ package mapcmd
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -25,9 +24,9 @@ type blockReader struct {
 	from  *bufio.Reader
 	ended bool // from has returned io.EOF
 
-	head    []byte       // the line of -header
-	block   []byte       // the present block; the next read overwrites it
-	pending bytes.Buffer // bytes that were read, and are in no block yet
+	head    pieces // the line of -header
+	block   pieces // the present block
+	pending pieces // bytes that were read, and are in no block yet
 
 	logged []blockSpan // the blocks of the joblog, sorted by number
 }
@@ -35,15 +34,15 @@ type blockReader struct {
 // inputs yields an input for each block, whose text names its lines; an error is the last.
 func (r *blockReader) inputs(yield func(replacement.Input, error) bool) {
 	err := r.readHeader()
-	line := int64(1 + bytes.Count(r.head, newline))
+	line := 1 + r.head.lines()
 
 	for seq := 1; err == nil; seq++ {
 		err = r.readBlock()
-		if err != nil || len(r.block) == 0 {
+		if err != nil || r.block.size == 0 {
 			break
 		}
 
-		last := line + int64(bytes.Count(bytes.TrimSuffix(r.block, newline), newline))
+		last := line + r.block.lines() - 1
 		if err := r.checkLogged(blockSpan{seq, line, last}); err != nil {
 			yield(replacement.Input{}, err)
 			return
@@ -63,7 +62,7 @@ func (r *blockReader) inputs(yield func(replacement.Input, error) bool) {
 
 // stdin returns the standard input of the task for the present block.
 func (r *blockReader) stdin() io.Reader {
-	return io.MultiReader(bytes.NewReader(r.head), bytes.NewReader(r.block))
+	return io.MultiReader(r.head.reader(), r.block.reader())
 }
 
 // readHeader sets head. A stream without a line end has no header.
@@ -75,24 +74,25 @@ func (r *blockReader) readHeader() error {
 		return err
 	}
 
-	r.head = bytes.Clone(r.pending.Bytes())
-	r.pending.Reset()
+	r.head = r.pending.take(r.pending.size)
 	return nil
 }
 
 // readBlock sets block, which is empty after the last one.
 func (r *blockReader) readBlock() (err error) {
+	r.block = pieces{} // frees its memory
+
 	if r.lines > 0 {
 		err = r.readLines(r.lines)
 	} else {
 		err = r.fill()
 	}
 
-	end := r.pending.Len()
+	end := r.pending.size
 	if !r.ended {
-		end = bytes.LastIndexByte(r.pending.Bytes(), '\n') + 1
+		end = r.pending.wholeLinesSize()
 	}
-	r.block = r.pending.Next(end)
+	r.block = r.pending.take(end)
 	return err
 }
 
@@ -100,10 +100,10 @@ func (r *blockReader) readBlock() (err error) {
 func (r *blockReader) readLines(n int) error {
 	for n > 0 && !r.ended {
 		part, err := r.from.ReadSlice('\n')
-		if r.pending.Len()+len(part) > maxBlockBytes {
+		if r.pending.size+len(part) > maxBlockBytes {
 			return errLargeBlock
 		}
-		r.pending.Write(part)
+		r.pending.write(part)
 
 		switch err {
 		case nil:
@@ -121,13 +121,13 @@ func (r *blockReader) readLines(n int) error {
 // fill reads until pending has blockBytes with a line end among them, or the rest of the stream. A longer line raises blockBytes.
 func (r *blockReader) fill() error {
 	for !r.ended {
-		_, err := io.CopyN(&r.pending, r.from, int64(r.blockBytes-r.pending.Len()))
+		err := r.pending.fill(r.from, r.blockBytes)
 		switch {
 		case err == io.EOF:
 			r.ended = true
 		case err != nil:
 			return err
-		case bytes.Contains(r.pending.Bytes(), newline):
+		case r.pending.wholeLinesSize() > 0:
 			return nil
 		case r.blockBytes == maxBlockBytes:
 			return errLargeBlock

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -76,6 +77,46 @@ func TestPipeRejectsContradictions(t *testing.T) {
 	} {
 		if _, err := cmdtest.Parsed(mapFlags, strings.Fields(line)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("map %s = %v, want %q", line, err, want)
+		}
+	}
+}
+
+func joined(p pieces) []byte { return slices.Concat(p.parts...) }
+
+func TestBlocksOfManyPiecesLoseNothing(t *testing.T) {
+	stream := strings.Repeat("short\n"+strings.Repeat("x", 2*pieceBytes-7)+"\n", 3) + "end"
+
+	for _, flags := range []string{"-N 1", "-N 3", "-block 64K", "-block 200k"} {
+		blocks, err := blocksOf(t, flags, strings.NewReader(stream))
+
+		got := ""
+		for _, block := range blocks {
+			_, content, _ := strings.Cut(block, ":")
+			got += content
+		}
+		if err != nil || got != stream {
+			t.Errorf("%s: the blocks have %d bytes, %v; want the %d of the stream", flags, len(got), err, len(stream))
+		}
+	}
+}
+
+// endlessLine leaves the zeros in the buffers of its caller.
+type endlessLine struct{}
+
+func (endlessLine) Read(p []byte) (int, error) { return len(p), nil }
+
+func TestEndlessLineIsRefusedWithTheMemoryOfOneBlock(t *testing.T) {
+	for _, options := range []pipeOptions{{blockBytes: 1 << 20}, {lines: 1}} {
+		var before, after runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&before)
+
+		r := &blockReader{pipeOptions: options, from: bufio.NewReader(endlessLine{})}
+		err := r.readBlock()
+
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; err != errLargeBlock || allocated > maxBlockBytes*11/10 {
+			t.Fatalf("%+v: readBlock = %v after allocating %d MiB, want a refusal after 1 GiB", options, err, allocated>>20)
 		}
 	}
 }

@@ -28,14 +28,14 @@ func FuzzBlocks(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			before := bytes.Count(r.head, newline) + bytes.Count(body, newline)
-			count := len(slices.Collect(bytes.Lines(r.block)))
-			body = append(body, r.block...)
+			before := bytes.Count(joined(r.head), newline) + bytes.Count(body, newline)
+			count := len(slices.Collect(bytes.Lines(joined(r.block))))
+			body = append(body, joined(r.block)...)
 
-			isLast := len(r.head)+len(body) == len(stream)
-			isFull := bytes.HasSuffix(r.block, newline) && (lines == 0 || count == int(lines))
+			isLast := len(joined(r.head))+len(body) == len(stream)
+			isFull := bytes.HasSuffix(joined(r.block), newline) && (lines == 0 || count == int(lines))
 			if !isLast && !isFull {
-				t.Fatalf("block %d is incomplete: %q", in.Seq, r.block)
+				t.Fatalf("block %d is incomplete: %q", in.Seq, joined(r.block))
 			}
 
 			var resumed blockReader
@@ -46,7 +46,7 @@ func FuzzBlocks(f *testing.F) {
 			}
 		}
 
-		if got := string(r.head) + string(body); got != stream {
+		if got := string(joined(r.head)) + string(body); got != stream {
 			t.Errorf("the blocks have %q, want %q", got, stream)
 		}
 	})

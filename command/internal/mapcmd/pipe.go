@@ -31,7 +31,7 @@ type slotCount struct {
 // because the agent removes an upload that waits long for its task.
 func (m *mapper) awaitWindow(ctx context.Context) (more bool) {
 	r := m.o.table.blocks
-	window := max(blocksPerSlot*m.usableSlots(ctx), minWindowBytes/(len(r.head)+len(r.block)))
+	window := max(blocksPerSlot*m.usableSlots(ctx), minWindowBytes/(r.head.size+r.block.size))
 
 	m.mu.Lock()
 	for m.fillsWindow(window) && m.feeding.Err() == nil {
