@@ -86,13 +86,13 @@ start_pool() {
   await as_user scagent info
 }
 
-allocate() { as_user sbatch --parsable "$@" "$work/worker.sbatch" 127.0.0.1 token -bind 127.0.0.1:0 -idle-exit 5s; }
+allocate() { as_user sbatch --parsable "$@" "$work/worker.sbatch" 127.0.0.1 token -bind 127.0.0.1:0 -idle-exit 5s ${DRAIN:+-drain-timeout "$DRAIN"}; }
 has_state() { [ "$(squeue --noheader --states all --jobs "$1" --format %T)" = "$2" ]; }
 offer_of() { as_user scagent members -json | jq -r --arg name "node-$1" '.[] | select(.name == $name) | "\(.slots) \(.resources.memory)"'; }
 
-# From input 10 on, a task waits for the file "go". It saves only at SIGTERM.
+# From input 10 on, a task waits for the file "go". It saves only at SIGTERM, which takes SAVE_SECONDS, and exits with STATUS.
 task='
-save() { trap "" TERM; echo resumed >next; mv next saved; exit 1; }
+save() { trap "" TERM; sleep $SAVE_SECONDS; echo resumed >next; mv next saved; exit $STATUS; }
 trap save TERM
 while [ $SCAGENT_INDEX -ge 10 ] && [ ! -e $MARKS/go ]; do
   touch $MARKS/$SCAGENT_NODE
@@ -104,7 +104,8 @@ echo $SCAGENT_INDEX $(cat saved 2>/dev/null)'
 work_off() {
   local marks map first second
   marks=$(as_user mktemp -d -p "$HOME")
-  as_user scagent map -k -array 1-20 -wait-workers 2m -checkpoint saved -env "MARKS=$marks" -- sh -c "$task" >results.out &
+  as_user scagent map -k -array 1-20 -wait-workers 2m -checkpoint saved -env "MARKS=$marks" \
+    -env "STATUS=${STATUS:-1}" -env "SAVE_SECONDS=${SAVE_SECONDS:-0}" -- sh -c "$task" >results.out &
   map=$!
 
   first=$(allocate --mem 300M)
@@ -131,6 +132,12 @@ start_pool
 
 echo "Slurm signals all processes"
 work_off CANCELLED
+
+echo "The task exits with 0 at the signal"
+STATUS=0 work_off CANCELLED
+
+echo "The task saves slowly and exits with 0, while the agent drains"
+STATUS=0 SAVE_SECONDS=2 DRAIN=20s work_off CANCELLED
 
 echo "Slurm signals only the script, as before the time limit"
 work_off COMPLETED --batch --signal TERM

@@ -48,6 +48,8 @@ func causeOf(t *tasks.Task, programs []string, age time.Duration) cause {
 // the stop, while their programs still run. It interrupts those that wait for the end of the agent, because
 // Drain would wait for them in vain. Package managers do not wait, and must not be interrupted.
 func (w *Worker) BeginStop() {
+	w.noteStop() // before the slow search for programs
+
 	running := w.cfg.Running(stoppers)
 
 	w.mu.Lock()

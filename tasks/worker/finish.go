@@ -110,11 +110,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 		o.Finished = time.Now()
 	}
 
-	stoppedWithWorker := a.stopped.Load() && o.Code == tasks.Cancelled
-	mayHaveHandledSignal := w.cfg.SharesSignals && o.Code == tasks.Exit
-	if terminated(o) || mayHaveHandledSignal {
-		stoppedWithWorker = w.endsSoon() // may wait
-	}
+	stoppedWithWorker := w.endedWithWorker(a, o) // may wait
 	if stoppedWithWorker {
 		w.interrupted(a, o)
 	}
@@ -140,32 +136,6 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	}
 
 	o.StdoutBytes, o.StderrBytes = a.out.Load().totals()
-}
-
-// terminated reports whether a program was ended by a SIGTERM from elsewhere. An attempt that this
-// worker stopped has another code.
-func terminated(o *tasks.Outcome) bool {
-	const shellStatus = 128 + 15 // of a shell whose child process got SIGTERM
-
-	bySignal := o.Code == tasks.Signalled && o.Signal == "SIGTERM"
-	byStatus := o.Code == tasks.Exit && o.Exit == shellStatus
-	return bySignal || byStatus
-}
-
-// A service manager may send SIGTERM to the agent and to all programs of its tasks at the same
-// time. The programs may end before the agent starts to drain, so endsSoon waits for that.
-const (
-	endWait = 300 * time.Millisecond
-	endPoll = 10 * time.Millisecond
-)
-
-// endsSoon reports whether the worker drains, or begins to drain within endWait.
-func (w *Worker) endsSoon() bool {
-	for end := time.Now().Add(endWait); ; time.Sleep(endPoll) {
-		if draining := w.Load().Draining; draining || time.Now().After(end) {
-			return draining
-		}
-	}
 }
 
 // interrupted makes o the outcome of an attempt that was stopped because the worker ends or is vacated.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/observe/histogram"
 	"github.com/scagent/scagent/tasks/observe/history"
@@ -61,8 +62,10 @@ type Config struct {
 	// NoExec says that nobody may enter a task, so that tasks.Task.KeepFailed has no use.
 	NoExec bool
 	// SharesSignals says that the SIGTERM for the agent may reach its tasks too, as under Slurm. A program that
-	// fails while the worker stops may have handled that signal, and so runs again elsewhere.
+	// may have ended because of that signal runs again elsewhere, whatever its exit status.
 	SharesSignals bool
+	// LastContinued returns when the agent last received SIGCONT. Default: process.LastContinued.
+	LastContinued func() time.Time
 
 	// MaxQueued bounds the attempts that wait here, for all masters together. More are
 	// rejected as Busy. Default: 8192.
@@ -162,6 +165,8 @@ func DefaultConfig() Config {
 		Unable:      func() {},
 		Logger:      log.New(io.Discard, "", 0),
 
+		LastContinued: process.LastContinued,
+
 		KeepDetached:     7 * 24 * time.Hour,
 		MaxRetainedBytes: 32 << 20,
 	}
@@ -204,6 +209,7 @@ type Worker struct {
 
 	fresh       []*attempt  // started since the timer was set
 	started     *time.Timer // calls sendStarted; runs while there are fresh attempts
+	stopBegan   time.Time   // see BeginStop; zero before it
 	draining    bool
 	vacated     bool // see Vacate
 	unavailable bool // see SetAvailable

@@ -30,6 +30,8 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/membership/facts"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -63,6 +65,11 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 
 		signals, stop = terminateAtEOF(e.Stdin, signals)
 		defer stop()
+	}
+
+	if facts.InSlurm() {
+		stopWatching := process.WatchContinue() // Slurm announces the end of an allocation with SIGCONT
+		defer stopWatching()
 	}
 
 	output := newLossy(e.Stderr) // the agent must not wait for a reader of its log

@@ -187,9 +187,28 @@ func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.
 	}
 
 	collect()
-	if out.Code != tasks.OK {
+	if needed := c.needsLastCopy(out, left); needed {
 		c.report(ctx, copyOnce())
 	}
+}
+
+// doubtingSaver is a saver whose worker may run a program again although it has exited with 0.
+type doubtingSaver interface {
+	// DoubtsSuccess reports that for a program that ended at a time. It may wait briefly.
+	DoubtsSuccess(end time.Time) bool
+}
+
+// needsLastCopy reports whether another attempt may continue from the files that a program has left.
+func (c *checkpointer) needsLastCopy(out *tasks.Outcome, left snapshot) bool {
+	if out.Code != tasks.OK {
+		return true
+	}
+
+	saver, mayDoubt := c.saver.(doubtingSaver)
+	if !mayDoubt || !c.isNew(left) {
+		return false
+	}
+	return saver.DoubtsSuccess(cmp.Or(out.Finished, time.Now()))
 }
 
 // copyLast copies the files that a program has left, unless it was killed while it may have been writing them.

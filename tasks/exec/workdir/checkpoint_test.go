@@ -180,3 +180,30 @@ func TestLinkWithoutUsableTargetReplacesNoCheckpoint(t *testing.T) {
 		})
 	}
 }
+
+// doubtingSaver belongs to a worker that may run a program again after its success.
+type doubtingSaver struct {
+	tasks.CheckpointSaver
+	doubts bool
+}
+
+func (s doubtingSaver) DoubtsSuccess(time.Time) bool { return s.doubts }
+
+func TestOnlyDoubtedSuccessGetsLastCopy(t *testing.T) {
+	for doubts, want := range map[bool]string{true: "state=half", false: ""} {
+		a := &tasks.Attempt{Task: &tasks.Task{Checkpoint: &tasks.Checkpoint{Paths: []string{"state"}}}}
+		saver := &checkpointtest.Saver{}
+		saver.Attach(a)
+		a.Checkpoints = doubtingSaver{a.Checkpoints, doubts}
+
+		workdir.Run(t.Context(), &workdir.Config{Root: t.TempDir()}, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
+			p := &savingProgram{t, s.Dir, saver}
+			p.write("state", "half")
+			return tasks.Outcome{}
+		})
+
+		if got := saver.Files(); got != want {
+			t.Errorf("with doubts = %t, the checkpoint has %q, want %q", doubts, got, want)
+		}
+	}
+}
