@@ -6,18 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 )
 
 // bytecodeCache is written by Python whenever it imports a module for the first time. It is not a file of a call.
 const bytecodeCache = "__pycache__"
-
-// Without notifications, the directories nearest to the top are compared after each call, up to alwaysCompared files. All are
-// compared whenever that takes less than a part in fullCompareShare of the time.
-const (
-	alwaysCompared   = 256
-	fullCompareShare = 20
-)
 
 // area is a tree of files in which a resident process writes.
 type area struct {
@@ -55,7 +47,7 @@ type baseline struct {
 	dirs     []*knownDir // those nearer to the top come first
 	notifier *notifier
 
-	nextFullCompare time.Time
+	unwatched []*knownDir // the notifier reports no changes of these
 }
 
 func newBaseline(areas []*area) (*baseline, error) {
@@ -97,9 +89,12 @@ func (b *baseline) add(a *area, name string) *knownDir {
 	dir := &knownDir{area: a, name: name, entries: map[string]entryState{}}
 	b.dirs = append(b.dirs, dir)
 
-	b.notifier.watch(filepath.Join(a.stored, name), dir)
-	if a.seen != a.stored { // older kernels report a write only in the overlay, and a copy from below only in the layer
-		b.notifier.watch(filepath.Join(a.seen, name), dir)
+	watched := b.notifier.watch(filepath.Join(a.stored, name), dir)
+	if watched && a.seen != a.stored { // older kernels report a write only in the overlay, and a copy from below only in the layer
+		watched = b.notifier.watch(filepath.Join(a.seen, name), dir)
+	}
+	if !watched {
+		b.unwatched = append(b.unwatched, dir)
 	}
 	return dir
 }
@@ -116,34 +111,13 @@ func (dir *knownDir) list() ([]fs.FileInfo, error) {
 }
 
 // restore removes the files that are not in the baseline. It fails if another file has changed.
+// It compares each directory that is not known to be unchanged.
 func (b *baseline) restore() error {
-	if changed, known := b.notifier.changed(); known {
-		return b.restoreDirs(changed)
+	changed, known := b.notifier.changed()
+	if !known {
+		return b.restoreDirs(b.dirs)
 	}
-
-	began := time.Now()
-	if began.Before(b.nextFullCompare) {
-		return b.restoreDirs(b.topDirs())
-	}
-
-	err := b.restoreDirs(b.dirs)
-	b.nextFullCompare = began.Add(fullCompareShare * time.Since(began))
-	return err
-}
-
-// topDirs returns the work directory, TMPDIR, and as many further directories as alwaysCompared allows.
-func (b *baseline) topDirs() (top []*knownDir) {
-	files := 0
-	for _, dir := range b.dirs {
-		isDeep := filepath.Dir(dir.name) != "."
-		if isDeep && files > alwaysCompared {
-			break
-		}
-
-		top = append(top, dir)
-		files += len(dir.entries)
-	}
-	return top
+	return b.restoreDirs(append(changed, b.unwatched...))
 }
 
 func (b *baseline) restoreDirs(dirs []*knownDir) error {

@@ -1,6 +1,7 @@
 package workdir
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -30,5 +31,35 @@ func TestBaselineIsRestoredWithoutNotifications(t *testing.T) {
 	os.WriteFile(filepath.Join(deep, "shared"), []byte("changed"), 0o644)
 	if err := b.restore(); err == nil {
 		t.Error("restore accepts a changed file")
+	}
+}
+
+func TestEachCallIsUndoneInMoreDirectoriesThanAreWatched(t *testing.T) {
+	dir := t.TempDir()
+	for i := range 8300 {
+		os.MkdirAll(filepath.Join(dir, "data", fmt.Sprint(i)), 0o755)
+	}
+
+	b, err := newBaseline([]*area{{stored: dir, seen: dir}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.close()
+
+	watched := b.dirs[1000]
+	unwatched := b.dirs[len(b.dirs)-1]
+	for call, in := range []*knownDir{watched, unwatched, watched, unwatched} {
+		if call == 2 {
+			b.notifier.close()
+		}
+
+		scratch := filepath.Join(dir, in.name, "scratch")
+		os.WriteFile(scratch, nil, 0o644)
+		if err := b.restore(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(scratch); err == nil {
+			t.Fatalf("the file of call %d remains in %s", call, in.name)
+		}
 	}
 }

@@ -33,18 +33,20 @@ func newNotifier() *notifier {
 	return &notifier{fd: fd, dirs: map[int]*knownDir{}}
 }
 
-// watch reports changes at path as those of dir.
-func (n *notifier) watch(path string, dir *knownDir) {
-	if n.fd < 0 {
-		return
+// watch reports changes at path as those of dir, unless it returns false.
+func (n *notifier) watch(path string, dir *knownDir) bool {
+	if n.fd < 0 || len(n.dirs) == maxWatches {
+		return false
 	}
 
 	watch, err := unix.InotifyAddWatch(n.fd, path, watchedEvents|unix.IN_ONLYDIR)
-	if err != nil || len(n.dirs) == maxWatches {
-		n.close()
-		return
+	if err != nil {
+		n.close() // the user may have no watches left, and other programs need some
+		return false
 	}
+
 	n.dirs[watch] = dir
+	return true
 }
 
 // changed returns the directories that may have changed since its last call, if it knows them.

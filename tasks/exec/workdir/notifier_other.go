@@ -7,7 +7,7 @@ type notifier struct{}
 
 func newNotifier() *notifier { return &notifier{} }
 
-func (*notifier) watch(string, *knownDir) {}
+func (*notifier) watch(string, *knownDir) bool { return false }
 
 func (*notifier) changed() (dirs []*knownDir, known bool) { return nil, false }
 

@@ -8,7 +8,7 @@
 //
 // A process ends after a call that was stopped, that crashed, or that changed a shared file. Other files of a call are
 // removed after it, see workdir.Resident. In an image that covers /task and /tmp. Variables of the module, threads and child
-// processes last as long as the process. Without inotify, a change deep in a large directory may be noticed some calls later.
+// processes last as long as the process. Directories that inotify does not watch are compared after each call.
 //
 // # Loops
 //
