@@ -3,10 +3,10 @@
 
 const fs = require('node:fs');
 const http = require('node:http');
-const { createInterface } = require('node:readline');
 const { json } = require('node:stream/consumers');
 
 const { ScagentError } = require('./errors');
+const { linesOf } = require('./lines');
 
 const ANSWER_TIMEOUT_MS = 60_000;
 
@@ -69,7 +69,7 @@ class Api {
   async events() {
     const answer = await this.#open('GET', '/v1/events?event=**');
     answer.setTimeout(0);
-    return this.#readEvents(createInterface({ input: answer }).on('error', () => {})[Symbol.asyncIterator]());
+    return this.#readEvents(linesOf(answer));
   }
 
   /** Returns the error for an agent that does not answer. */

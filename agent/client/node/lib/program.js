@@ -2,9 +2,9 @@
 'use strict';
 
 const { spawn } = require('node:child_process');
-const { createInterface } = require('node:readline');
 
 const { ScagentError } = require('./errors');
+const { linesOf, onLines } = require('./lines');
 
 const KEPT_STDERR_CHARS = 8192;
 const KILL_AFTER_MS = 20_000; // longer than an agent drains
@@ -55,19 +55,19 @@ class Child {
 
   /** @returns {AsyncGenerator<any>} */
   async *values() {
-    for await (const line of createInterface({ input: this.process.stdout })) {
+    for await (const line of linesOf(this.process.stdout)) {
       if (line.startsWith('{')) yield JSON.parse(line);
     }
   }
 
   /** @param {(line: string) => void} listener gets each line of standard error */
   onLog(listener) {
-    createInterface({ input: this.process.stderr }).on('line', listener);
+    onLines(this.process.stderr, listener);
   }
 
   /** Returns the latest messages of scagent itself. */
   messages() {
-    return this.#stderr.match(/(?<=^scagent( \w+)?: ).*/gm) ?? [];
+    return this.#stderr.match(/(?<=^scagent( \w+)?: )[^\n]*/gm) ?? [];
   }
 
   /** Closes the input, which stops an agent or a bridge, and waits for the end. */
