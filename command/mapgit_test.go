@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/git"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -118,5 +119,26 @@ func TestLocalRepositoryWithChangesGetsAWarning(t *testing.T) {
 		if status != 0 || strings.Count(stderr, want) != 1 {
 			t.Errorf("%q: status %d, stderr %q; want once %q", args, status, stderr, want)
 		}
+	}
+}
+
+func TestMapTellsWorkersOfANewTag(t *testing.T) {
+	enterRepository(t)
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		fmt.Fprint(a.Stdout, a.Task.Metadata[git.PinnedKey])
+		return tasks.Outcome{}
+	})
+	digest := func() string {
+		con := cmdtest.NewConsole("")
+		Run(&con.Env, []string{"map", "-addr", addr, "-git", ".", "x", ":::", "1"})
+		return con.Out.String()
+	}
+
+	before := digest()
+	unchanged := digest()
+	runGit(t, "tag", "new")
+
+	if after := digest(); before != unchanged || after == before {
+		t.Errorf("the digests are %q, %q and %q; want a change only after the tag", before, unchanged, after)
 	}
 }

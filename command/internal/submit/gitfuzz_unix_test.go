@@ -34,7 +34,7 @@ func FuzzRemoteCommit(f *testing.F) {
 		}
 		setOutput(t, list)
 
-		if got, err := remoteCommit(t.TempDir(), names); err != nil || got != want {
+		if got, _, err := remoteCommit(t.TempDir(), names); err != nil || got != want {
 			t.Errorf("%q in %q is %q, %v; want %s", ref, list, got, err, want)
 		}
 	})

@@ -3,8 +3,11 @@ package submit
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"os/exec"
@@ -120,10 +123,10 @@ func (o *Options) PinCommit(t *tasks.Task, note func(string)) error {
 		return err
 	}
 
-	commit, err := remoteCommit(repository, names)
+	commit, digest, err := remoteCommit(repository, names)
 	switch {
 	case commit != "":
-		t.Ref = commit
+		pin(t, commit, digest)
 	case git.MayBeID(t.Ref): // only a worker's mirror can complete it, and it does not move
 	case err != nil:
 		note(fmt.Sprintf("this host cannot read %s, so each task gets the commit that %s names when it starts; give -ref a full commit id to run only one",
@@ -136,18 +139,31 @@ func (o *Options) PinCommit(t *tasks.Task, note func(string)) error {
 	return nil
 }
 
-// remoteCommit returns the commit of the first of the names that a repository has, or "".
-func remoteCommit(repository string, names []string) (string, error) {
+// pin gives a task a commit in place of its ref, and asks the workers for current branches and tags all the same.
+func pin(t *tasks.Task, commit, digest string) {
+	t.Ref = commit
+
+	metadata := map[string]string{git.PinnedKey: digest}
+	maps.Copy(metadata, t.Metadata)
+	t.Metadata = metadata
+}
+
+// remoteCommit returns the commit of the first of the names that a repository has, or "". digest changes with any
+// branch or tag.
+func remoteCommit(repository string, names []string) (commit, digest string, err error) {
 	const peeled = "^{}" // the ending of the name for the commit of an annotated tag
 
 	var wanted []string
 	for _, name := range names {
 		wanted = append(wanted, name+peeled, name)
 	}
-	list, err := askGit(append([]string{"ls-remote", "--", repository}, wanted...)...)
+	list, err := askGit("ls-remote", "--", repository, "HEAD", "refs/heads/*", "refs/tags/*")
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
+
+	sum := sha256.Sum256([]byte(list))
+	digest = hex.EncodeToString(sum[:8])
 
 	ids := map[string]string{}
 	for line := range strings.Lines(list) {
@@ -157,10 +173,10 @@ func remoteCommit(repository string, names []string) (string, error) {
 
 	for _, name := range wanted {
 		if id := ids[name]; id != "" {
-			return id, nil
+			return id, digest, nil
 		}
 	}
-	return "", nil
+	return "", digest, nil
 }
 
 // askGit runs git with the user's configuration and without prompts, and returns its standard output.

@@ -13,6 +13,7 @@
 // fetch began during the wait. An attempt needs no fetch if its ref is a full
 // commit id that the mirror has. If the repository cannot be reached, but the ref
 // is a tag that the mirror has, the attempt uses that tag, and standard error says so.
+// Tasks with PinnedKey share one fetch for each run, whatever their ref.
 //
 // A mirror has all branches and tags, and other commits only if a task or a
 // submodule named their full id. It only grows, until the budget removes it. An attempt

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/git"
 )
 
 func TestTaskSeesSameRepositoryWithSetupAsWithout(t *testing.T) {
@@ -112,5 +113,39 @@ func TestSetupInputThatDiffersFromCommitIsNamed(t *testing.T) {
 		if got.Code != tasks.OK || named != c.want {
 			t.Errorf("%s: Run = %v %q, want the names %q", c.name, got.Code, got.Text, c.want)
 		}
+	}
+}
+
+func TestPinnedRunFetchesOnce(t *testing.T) {
+	for name, setup := range map[string]*tasks.Setup{"own clone": nil, "setup": {Line: "true"}} {
+		t.Run(name, func(t *testing.T) {
+			w, _ := newCachingWorker(t, false)
+			r := newRepo(t)
+			task := tasks.Task{Kind: tasks.Git, URL: r.url(), Ref: r.git("rev-parse", "main"), Setup: setup, Shell: "git tag -l 'new*'"}
+			task.Metadata = map[string]string{git.PinnedKey: "digest"}
+
+			wantTags := func(run tasks.ID, want string) (stderr string) {
+				t.Helper()
+				var out, errs buffer
+				a := attempt(&task, &out, &errs)
+				a.Run = run
+
+				if got := w.Run(t.Context(), a); got.Code != tasks.OK || out.String() != want {
+					t.Fatalf("Run = %v %q with the tags %q, want %q", got.Code, got.Text, out.String(), want)
+				}
+				return errs.String()
+			}
+
+			first := newID()
+			wantTags(first, "")
+			r.git("tag", "new")
+			wantTags(first, "")
+			wantTags(newID(), "new\n")
+
+			os.RemoveAll(r.dir)
+			if said := wantTags(newID(), "new\n"); !strings.Contains(said, "fetched before") {
+				t.Errorf("without the repository, stderr is %q, want a note", said)
+			}
+		})
 	}
 }

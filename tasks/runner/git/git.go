@@ -53,6 +53,7 @@ type Runner struct {
 	cfg     Config // constant
 	clones  clones
 	refs    mirrorRefs
+	updates runUpdates
 	mirrors *dircache.Cache
 }
 
@@ -79,6 +80,10 @@ func (r *Runner) Enter(ctx context.Context, a *tasks.Attempt, do inClone) tasks.
 	url, err := r.check(a.Task)
 	if err != nil {
 		return process.Failure(ctx, err)
+	}
+
+	if a.Task.Metadata[PinnedKey] != "" {
+		r.updateForRun(ctx, a, url)
 	}
 
 	needsEnvironment := a.Task.Setup != nil || a.Task.Image != nil

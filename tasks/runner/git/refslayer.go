@@ -63,7 +63,7 @@ func (r *Runner) findOutdated(ctx context.Context, a *tasks.Attempt, kept enviro
 			return nil
 		}
 		if out.Code != tasks.OK {
-			fmt.Fprintf(a.Stderr, "scagent: %s; branches and tags are used as they were fetched before\n", out.Text)
+			noteOldRefs(a, &out)
 			continue
 		}
 		if refs == c.Refs || !kept.IsUntouched(path.Join(c.Path, ".git", packedRefs)) {

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/runner/git"
 )
 
 // home is the directory of a process. A goroutine waits inside of workdir.Run until Close, so the directory, its setup and
@@ -105,7 +106,7 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t := *a.Task
 	t.PackOutputs = packsOutputs(&t)
 	t.Args = nil
-	t.Metadata = nil
+	t.Metadata = map[string]string{git.PinnedKey: t.Metadata[git.PinnedKey]}
 	t.Outputs = nil
 	t.OutputsAlways = nil
 	t.OutputsTemp = nil

@@ -1,0 +1,92 @@
+package git
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/dircache"
+)
+
+// PinnedKey is a key of the metadata of a task. It says that the submitter has replaced a branch or tag by its commit, so
+// the task expects current refs although its commit needs no fetch. The value is a digest of the refs that the submitter saw.
+const PinnedKey = "scagent-git-refs"
+
+// runUpdates remembers the runs for which a mirror was updated.
+type runUpdates struct {
+	mu    sync.Mutex // guards byRun
+	byRun map[cloneKey]*runUpdate
+}
+
+type runUpdate struct {
+	turn chan struct{} // has a token while an attempt uses the fields below
+
+	done    bool
+	outcome tasks.Outcome
+}
+
+func (u *runUpdates) lookUp(key cloneKey) *runUpdate {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	if update := u.byRun[key]; update != nil {
+		return update
+	}
+	if u.byRun == nil || len(u.byRun) >= maxRemembered {
+		u.byRun = map[cloneKey]*runUpdate{}
+	}
+
+	update := &runUpdate{turn: make(chan struct{}, 1)}
+	u.byRun[key] = update
+	return update
+}
+
+// updateForRun updates the mirror of a pinned task, once for its run. A failure is only a note, because the worker may
+// have the commit.
+func (r *Runner) updateForRun(ctx context.Context, a *tasks.Attempt, url string) {
+	update := r.updates.lookUp(keyOf(a))
+	select {
+	case update.turn <- struct{}{}:
+	case <-ctx.Done():
+		return
+	}
+
+	if !update.done {
+		update.outcome = r.withMirrors(ctx, a, func(j *job) error { return j.updateExisting(url) })
+		update.done = ctx.Err() == nil
+		r.refs.forget(url)
+	}
+	out := update.outcome
+	<-update.turn
+
+	if out.Code != tasks.OK && ctx.Err() == nil {
+		noteOldRefs(a, &out)
+	}
+}
+
+// updateExisting updates the mirror of a URL, if there is one. Otherwise the first use makes it.
+func (j *job) updateExisting(url string) error {
+	m, err := j.holdMirror(url)
+	if err != nil || !m.exists() {
+		return err
+	}
+
+	update := func() error { return j.update(m) }
+	err = j.r.mirrors.WithRoom(j.ctx, func() error { return m.hold.Change(j.ctx, update) })
+
+	var failed *gitError
+	switch {
+	case errors.Is(err, dircache.ErrDamaged): // the next use replaces it
+		return nil
+	case errors.As(err, &failed):
+		return failed.explain(url)
+	}
+	return err
+}
+
+// noteOldRefs tells the user of an attempt why its branches and tags may be outdated.
+func noteOldRefs(a *tasks.Attempt, failure *tasks.Outcome) {
+	fmt.Fprintf(a.Stderr, "scagent: %s; branches and tags are used as they were fetched before\n", failure.Text)
+}
