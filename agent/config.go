@@ -98,6 +98,7 @@ type Config struct {
 	Resources tasks.Resources
 	// CacheBytes limits the caches that keep inputs, results, setups, images and repositories for
 	// later tasks. They drop the least recently used entries first. Entries in use do not count.
+	// Setups, images and repositories stay for a minute after their last use, whatever the limit.
 	// 0: no cache. Default: -1, which is a quarter of the disk of StateDir, and at most half
 	// of the space that is free without the unused entries.
 	CacheBytes int64

@@ -188,6 +188,7 @@ func TestUnusedEntriesGoAboveTheBudget(t *testing.T) {
 		}
 
 		<-long
+		time.Sleep(time.Minute)
 		synctest.Wait()
 		r.wantDirs(0)
 	})

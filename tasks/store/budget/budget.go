@@ -42,6 +42,9 @@ type Budget struct {
 	watching bool      // the goroutine of watch exists
 	tightAt  time.Time // when watch last saw less than tightBytes
 	closed   bool
+
+	trimTimer *time.Timer // see planTrim; nil: no call is planned
+	trimAt    time.Time
 }
 
 // New returns a Budget without caches.
@@ -61,6 +64,7 @@ func (b *Budget) Close() {
 	b.mu.Lock()
 	if !b.closed {
 		b.closed = true
+		b.cancelTrimLocked()
 		close(b.quit)
 	}
 	b.mu.Unlock()

@@ -25,6 +25,9 @@ type Entry struct {
 	LastUse time.Time
 	InUse   bool
 	Brief   bool // only holds of ReleaseAfter keep it in use
+
+	// StaysUntil is the time before which the limit does not remove the entry. A full disk and Clear do.
+	StaysUntil time.Time
 }
 
 // Cache is a set of entries on the disk. It must be comparable, and safe for concurrent use.

@@ -40,7 +40,7 @@ func (b *Budget) trimOnce() (removed bool) {
 	var total int64
 	for _, it := range b.unused() {
 		if it.Bytes > limit {
-			removed = b.remove(it) > 0 || removed
+			removed = b.removeWhenDue(it) || removed
 			continue
 		}
 		fitting = append(fitting, it)
@@ -54,7 +54,7 @@ func (b *Budget) trimOnce() (removed bool) {
 		if total <= limit {
 			break
 		}
-		removed = b.remove(it) > 0 || removed
+		removed = b.removeWhenDue(it) || removed
 		total -= it.Bytes
 	}
 	return removed

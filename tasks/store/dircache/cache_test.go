@@ -98,6 +98,7 @@ func TestRunKeepsAnExclusiveEntryForItsNextTask(t *testing.T) {
 
 			h.Release()
 			attempt.End()
+			time.Sleep(stayTime)
 			r.wantDirs("a-1")
 		}
 
@@ -233,5 +234,22 @@ func TestSetupOfRelease4IsTakenOver(t *testing.T) {
 		r := newRig(t, dir, plenty)
 		r.hold("a", 0).Release()
 		r.wantDirs("a-1")
+	})
+}
+
+func TestEntryAboveTheLimitServesASeriesOfJobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 0)
+		for range 3 {
+			r.hold("a", 1).Release()
+			time.Sleep(stayTime - time.Second)
+		}
+
+		time.Sleep(time.Second)
+		r.wantDirs()
+
+		r.hold("a", 2).Release()
+		r.budget.MakeRoom(1)
+		r.wantDirs()
 	})
 }

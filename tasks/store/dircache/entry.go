@@ -30,14 +30,15 @@ type entry struct {
 	memo     any
 
 	// Cache.mu guards these fields.
-	state     state
-	build     *Build // while it is building
-	users     int    // holds, and callers that wait for its build
-	occupied  bool   // by an exclusive hold
-	size      size
-	used      time.Time
-	suspect   bool      // files may be missing
-	nextCount time.Time // the files are not counted again before this time
+	state      state
+	build      *Build // while it is building
+	users      int    // holds, and callers that wait for its build
+	occupied   bool   // by an exclusive hold
+	size       size
+	used       time.Time
+	staysUntil time.Time // see stayTime
+	suspect    bool      // files may be missing
+	nextCount  time.Time // the files are not counted again before this time
 }
 
 // Kept returns the directory for the files of the entry in dir.

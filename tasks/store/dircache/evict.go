@@ -46,6 +46,8 @@ func (c *Cache) Entries() (entries []budget.Entry) {
 			Bytes:   e.size.bytes,
 			LastUse: e.used,
 			InUse:   e.users > 0,
+
+			StaysUntil: e.staysUntil,
 		})
 	}
 	return entries

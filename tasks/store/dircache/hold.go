@@ -9,6 +9,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
+// stayTime is how long an entry stays after a use, whatever the limit of the budget. Otherwise an entry above that limit
+// would be built again for each of a series of jobs.
+const stayTime = time.Minute
+
 // Hold keeps an entry on the disk until Release.
 type Hold struct {
 	ctx      context.Context // of Acquire, for budget.ReleaseAfterRun
@@ -79,6 +83,7 @@ func (h *Hold) Release() {
 
 		h.cache.mu.Lock()
 		h.entry.occupied = false
+		h.entry.staysUntil = now.Add(stayTime)
 		h.cache.mu.Unlock()
 
 		budget.ReleaseAfterRun(h.ctx, func() { h.cache.release(h.entry) })
