@@ -102,6 +102,8 @@ func doStep(words []string) {
 		syscall.Exit(status)
 	case "die":
 		syscall.Kill(os.Getpid(), syscall.SIGKILL)
+	case "killparent":
+		syscall.Kill(os.Getppid(), syscall.SIGKILL)
 	case "catch":
 		signal.Notify(caught, syscall.SIGINT, syscall.SIGTERM)
 	case "signal":

@@ -193,3 +193,20 @@ func TestVisitsAfterTheProgramOutlastEachOther(t *testing.T) {
 		}
 	})
 }
+
+func TestVisitWhoseHelperIsKilledDoesNotSucceed(t *testing.T) {
+	inBoth(t, func(p place, b *sandbox.Box) {
+		if b.Image != nil {
+			return // the program cannot see its helper
+		}
+
+		s := tool(b)
+		defer p.host(s)()
+
+		// The helper may die before or after it has reported the start.
+		ex, err := visiting(p.Context(), s.Door.Enter, "sleep 100ms", "killparent")(nil)
+		if err == nil && ex.Signal != "SIGKILL" {
+			p.Errorf("the visit = %+v, want SIGKILL", ex)
+		}
+	})
+}

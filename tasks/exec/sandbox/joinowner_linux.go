@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -23,11 +24,27 @@ const errnoStatus = 128
 // Only a process with one thread can join a user namespace. In Go that is true only between fork and exec, where
 // package syscall offers no setns(2).
 func joinOwner(socket, owned *os.File) int {
-	if err := runInOwner(owned); err != nil {
-		send(socket, failed(fmt.Errorf("join the user namespace: %w", err)), nil)
-		return failedStatus
+	err := runInOwner(owned)
+	if err == nil {
+		return 0
 	}
-	return 0
+
+	// If the program has started, the agent reads this answer as its end.
+	a := failed(fmt.Errorf("join the user namespace: %w", err))
+	var killed killedError
+	if errors.As(err, &killed) {
+		a.Status = killed.status
+	}
+
+	send(socket, a, nil)
+	return failedStatus
+}
+
+// killedError says that a signal has killed the second helper process.
+type killedError struct{ status syscall.WaitStatus }
+
+func (e killedError) Error() string {
+	return "the helper process was killed by " + unix.SignalName(e.status.Signal())
 }
 
 func runInOwner(owned *os.File) error {
@@ -45,9 +62,9 @@ func runInOwner(owned *os.File) error {
 	// The child is in the same process group, and passes the signals on.
 	signal.Notify(make(chan os.Signal, 1), passedOn...)
 
-	pid, errno := c.fork()
-	if errno != 0 {
-		return errno
+	pid, err := c.start()
+	if err != nil {
+		return err
 	}
 
 	// The streams end when the program closes them.
@@ -57,10 +74,18 @@ func runInOwner(owned *os.File) error {
 
 	child, _ := os.FindProcess(int(pid)) // there are no errors on unix
 	state, err := child.Wait()
-	if err == nil && state.ExitCode() > errnoStatus {
-		return syscall.Errno(state.ExitCode() - errnoStatus)
+	if err != nil {
+		return err
 	}
-	return err
+
+	status := state.Sys().(syscall.WaitStatus)
+	switch {
+	case status.Signaled():
+		return killedError{status}
+	case status.ExitStatus() > errnoStatus:
+		return syscall.Errno(status.ExitStatus() - errnoStatus)
+	}
+	return nil
 }
 
 // joiningChild has the arguments of the system calls between fork and exec. The child has no Go runtime, so it must
@@ -71,6 +96,7 @@ type joiningChild struct {
 	rights        [2]unix.CapUserData
 	path          *byte
 	argv, env     **byte
+	signals       forkSignals
 }
 
 func newJoiningChild(owned *os.File) (*joiningChild, error) {
@@ -94,6 +120,20 @@ func newJoiningChild(owned *os.File) (*joiningChild, error) {
 	}, nil
 }
 
+// start starts the child with all signals blocked. The goroutine must be locked to its thread.
+func (c *joiningChild) start() (pid uintptr, err error) {
+	if errno := c.signals.block(); errno != 0 {
+		return 0, os.NewSyscallError("rt_sigprocmask", errno)
+	}
+	defer c.signals.unblock()
+
+	pid, errno := c.fork()
+	if errno != 0 {
+		return 0, errno
+	}
+	return pid, nil
+}
+
 // fork starts the child, and returns only in the parent.
 //
 //go:nosplit
@@ -107,6 +147,9 @@ func (c *joiningChild) fork() (pid uintptr, errno syscall.Errno) {
 	if errno != 0 || pid != 0 {
 		return pid, errno
 	}
+
+	c.signals.resetHandlers()
+	c.signals.unblock()
 
 	status := errnoStatus + uintptr(c.execute())
 	for {

@@ -245,7 +245,8 @@ type Init struct {
 func (i *Init) Wait() (status syscall.WaitStatus, usage syscall.Rusage, ok bool) {
 	i.once.Do(func() {
 		_, err := receive(i.socket, &i.end)
-		i.reported = err == nil
+		hasStatus := i.end.Failure == "" || i.end.Status.Signaled() // see joinOwner
+		i.reported = err == nil && hasStatus
 		close(i.ended)
 	})
 	return i.end.Status, i.end.Usage, i.reported
