@@ -28,6 +28,7 @@ type blockReader struct {
 	block   pieces // the present block
 	pending pieces // bytes that were read, and are in no block yet
 
+	cells  cutCellWatch
 	logged []blockSpan // the blocks of the joblog, sorted by number
 }
 
@@ -35,6 +36,7 @@ type blockReader struct {
 func (r *blockReader) inputs(yield func(replacement.Input, error) bool) {
 	err := r.readHeader()
 	line := 1 + r.head.lines()
+	r.cells.read(&r.head, 1)
 
 	for seq := 1; err == nil; seq++ {
 		err = r.readBlock()
@@ -47,6 +49,8 @@ func (r *blockReader) inputs(yield func(replacement.Input, error) bool) {
 			yield(replacement.Input{}, err)
 			return
 		}
+
+		r.cells.read(&r.block, last)
 
 		in := replacement.Input{Text: fmt.Sprintf(blockName, line, last), Seq: seq, Index: uint32(seq - 1)}
 		if !yield(in, nil) {

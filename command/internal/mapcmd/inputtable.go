@@ -48,6 +48,7 @@ func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, e
 	t := &inputTable{o: o, note: note}
 	if o.pipe.on {
 		t.blocks = &blockReader{pipeOptions: o.pipe, from: bufio.NewReader(stdin)}
+		t.blocks.cells = cutCellWatch{note: func(text string) { t.note(text) }, isTable: o.pipe.header}
 		t.total = -1
 		return t, nil
 	}

@@ -1,0 +1,110 @@
+package mapcmd
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+)
+
+// cellBorders are the bytes before and after a cell in the usual dialects of CSV.
+const cellBorders = ",;\t|\r\n"
+
+const byteOrderMark = "\xef\xbb\xbf"
+
+// cellState is a position in a stream that may be CSV.
+type cellState int
+
+const (
+	atCellStart cellState = iota
+	inPlainCell
+	inQuotedCell
+	afterQuote // in a quoted cell; the next byte says whether the quote has closed it
+	finished   // the warning is printed, or the stream is not CSV
+)
+
+// cutCellWatch warns once if a block of -pipe ends inside a quoted cell. It waits for the proper end of that cell, because
+// other text has single quotes too.
+type cutCellWatch struct {
+	note    func(string) // nil: no warning
+	isTable bool         // a stray quote is a flaw of one row, and no sign of another format
+
+	state    cellState
+	cutAfter int64 // the line at which the present cell was cut, or 0
+}
+
+// read examines the header or the next block, which ends with a line.
+func (w *cutCellWatch) read(block *pieces, lastLine int64) {
+	if w.note == nil {
+		return
+	}
+
+	for _, part := range block.parts {
+		if w.state == atCellStart {
+			part = bytes.TrimPrefix(part, []byte(byteOrderMark))
+		}
+		for len(part) > 0 && w.state != finished {
+			part = w.advance(part)
+		}
+	}
+
+	switch {
+	case w.state == afterQuote: // the stream has no last line end
+		w.closeCell()
+	case w.state == inQuotedCell && w.cutAfter == 0:
+		w.cutAfter = lastLine
+	}
+}
+
+// advance reads the text up to its next quote, or the byte after a quote, and returns the rest.
+func (w *cutCellWatch) advance(text []byte) []byte {
+	if w.state == afterQuote {
+		w.followQuote(text[0])
+		return text[1:]
+	}
+
+	before, rest, hasQuote := bytes.Cut(text, []byte{'"'})
+	if w.state != inQuotedCell && len(before) > 0 {
+		w.state = inPlainCell
+		if isCellBorder(before[len(before)-1]) {
+			w.state = atCellStart
+		}
+	}
+
+	switch {
+	case !hasQuote:
+	case w.state == atCellStart:
+		w.state = inQuotedCell
+	case w.state == inQuotedCell:
+		w.state = afterQuote
+	case !w.isTable:
+		w.state = finished
+	}
+	return rest
+}
+
+func (w *cutCellWatch) followQuote(next byte) {
+	switch {
+	case next == '"':
+		w.state = inQuotedCell
+	case isCellBorder(next):
+		w.closeCell()
+	case w.isTable:
+		w.state = inPlainCell
+		w.cutAfter = 0
+	default:
+		w.state = finished
+	}
+}
+
+func (w *cutCellWatch) closeCell() {
+	if w.cutAfter == 0 {
+		w.state = atCellStart
+		return
+	}
+
+	w.state = finished
+	w.note(fmt.Sprintf("-pipe has cut a quoted cell of CSV after line %d, so tasks get parts of its row; "+
+		"split the data into files with a program that reads CSV and use -stdin {}, or use -colsep without -pipe", w.cutAfter))
+}
+
+func isCellBorder(b byte) bool { return strings.IndexByte(cellBorders, b) >= 0 }
