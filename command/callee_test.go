@@ -106,3 +106,24 @@ func TestRetryChangesFunction(t *testing.T) {
 		}
 	}
 }
+
+func TestMapWarnsOnceOfAConvertedInput(t *testing.T) {
+	l := newCalleeLab(t)
+
+	for inputs, want := range map[string]string{
+		"::: 40213e5 40213e6":     "input 40213e5 ",
+		"::: 1234567 a41c09f":     "input 1234567 ",
+		"::: word null true":      "input null ",
+		"::: 3.9 3.10":            "input 3.10 ",
+		"::: 1 1.0 0.50 1e-3 1e6": "",
+		"::: a b ::: 1 2":         "",
+		"-text ::: a 40213e5":     "",
+	} {
+		_, said := l.RunLine("map -py f.py:g "+inputs, 0)
+
+		wantWarnings := min(1, len(want))
+		if !strings.Contains(said, want) || strings.Count(said, "add -text") != wantWarnings {
+			t.Errorf("%s says %q, want %d warnings with %q", inputs, said, wantWarnings, want)
+		}
+	}
+}

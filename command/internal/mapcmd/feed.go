@@ -115,6 +115,8 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 		return nil, flagError{fmt.Errorf("%q is not UTF-8, as the arguments of functions are", tasks.Shorten(in.Text, 80))}
 	}
 
+	m.conversions.check(m.template, in, m.noteAtOnce)
+
 	t := m.template.task(in)
 	if err := m.o.each.addCheckpoints(t, in); err != nil {
 		return nil, err

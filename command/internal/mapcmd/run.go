@@ -69,7 +69,8 @@ type mapper struct {
 	results map[uint64]int32
 	seed    maphash.Seed
 
-	slots slotCount // only feed uses it
+	slots       slotCount       // only feed uses it
+	conversions conversionWatch // only inputTask uses it
 }
 
 // openJob is an input whose task has not ended.

@@ -122,7 +122,6 @@ func shellParts(line replacement.Word, in *replacement.Input) []tasks.ShellPart 
 
 // args returns the arguments of a function.
 func (p *taskTemplate) args(in *replacement.Input) []json.RawMessage {
-	isJavaScript := p.common.Kind == tasks.JS || p.common.Kind == tasks.Node
 	args := make([]json.RawMessage, 0, len(p.words))
 	for _, w := range p.words {
 		if !w.IsReplacement() {
@@ -131,15 +130,24 @@ func (p *taskTemplate) args(in *replacement.Input) []json.RawMessage {
 		}
 
 		for _, v := range w.Arguments(in) {
-			isValue := !p.asText && json.Valid([]byte(v))
-			if !isValue || isJavaScript && !fitsJS(v) {
-				args = append(args, tasks.JSONWord(v))
-			} else {
+			if p.isJSON(v) {
 				args = append(args, json.RawMessage(v))
+			} else {
+				args = append(args, tasks.JSONWord(v))
 			}
 		}
 	}
 	return args
+}
+
+// isJSON reports whether the function gets a value of an input as the JSON that it spells, and not as a string.
+func (p *taskTemplate) isJSON(value string) bool {
+	if p.asText || !json.Valid([]byte(value)) {
+		return false
+	}
+
+	isJavaScript := p.common.Kind == tasks.JS || p.common.Kind == tasks.Node
+	return !isJavaScript || fitsJS(value)
 }
 
 // fitsJS reports whether JavaScript can hold a JSON value. It has 64 bits for each number, which is too
