@@ -21,7 +21,7 @@ type options struct {
 }
 
 // borrowedFlags are the flags that calls shares with submit, apart from whole groups.
-var borrowedFlags = []string{"git", "ref", "in", "exclude", "gitignore", "links", "env", "image", "setup", "setup-in", "prefer", "except", "wait-workers"}
+var borrowedFlags = []string{"git", "ref", "in", "exclude", "gitignore", "links", "env", "image", "setup", "setup-in", "prefer", "except", "trusted", "wait-workers"}
 
 func defineFlags(o *options, f *cmdflag.Set) {
 	o.Defaults()
@@ -32,7 +32,6 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	o.borrowFlags(f)
 	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name, id or pattern (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
-	f.Bool(&o.Target.Trusted, "trusted", "not on hosts that have only a worker token")
 	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which talks to no other host")
 
 	f.StartGroup("Limits and retries")

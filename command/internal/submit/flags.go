@@ -90,9 +90,6 @@ type Options struct {
 	typedInputs []typedInput
 }
 
-// targetFlags are the flags of tasks.Target.
-var targetFlags = []string{"on", "all", "where", "one", "n", "prefer", "except", "force"}
-
 var errOutDirAlone = errors.New("-out-dir needs -out, which selects the files to bring back")
 
 // Defaults sets the values that hold without flags.
@@ -193,6 +190,7 @@ func (o *Options) DetachFlag(f *cmdflag.Set) {
 func (o *Options) ChooseFlags(f *cmdflag.Set) {
 	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true, or has a larger value")
 	f.Words(&o.Target.Except, "except", "do not run on the workers `NAME,…` (repeatable)")
+	f.Bool(&o.Target.Trusted, "trusted", "do not run on hosts that have only a worker token")
 	f.Bool(&o.Target.Force, "force", "with -on, also use workers that were set unavailable")
 	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` while no worker matches a new task")
 }

@@ -126,11 +126,13 @@ func (n *namedInputs) restoreAttributes(inputs []tasks.Input) {
 	}
 }
 
-// overrideTarget returns the target of a task file with the flags applied. -on, -all and -where replace all of it.
+// overrideTarget returns the target of a task file with the flags applied. -on, -all and -where replace all of it but Trusted.
 func (o *Options) overrideTarget(target tasks.Target, note func(string)) tasks.Target {
+	target.Trusted = target.Trusted || o.Target.Trusted
+
 	if len(o.Flags.Given("on", "all", "where")) > 0 {
 		replaced := o.Target
-		replaced.Trusted = target.Trusted // no flag stands for it
+		replaced.Trusted = target.Trusted
 		return replaced
 	}
 

@@ -36,9 +36,7 @@ func (o *Options) request(stdin io.Reader, p *transfer.Packer) (*api.SubmitReque
 		return nil, err
 	}
 
-	if len(o.Flags.Given(targetFlags...)) > 0 {
-		r.Target = o.Target
-	}
+	r.Target = o.Target
 	return r, nil
 }
 
