@@ -352,3 +352,11 @@ func TestForwardRejectsBadPorts(t *testing.T) {
 		cmdtest.NewConsole("").Want(t, []string{"forward", "7k2m5x4q", ports}, 2, "", want)
 	}
 }
+
+func TestForwardSaysThatEveryUserCanConnect(t *testing.T) {
+	inPortLab(t, "127.0.0.1", policy.Policy{}, func(t *testing.T, l *portLab) {
+		if said := l.forward(submitter, "8888").Err.String(); strings.Count(said, "every user of this host") != 1 {
+			t.Errorf("forward says %q, want one line about other users", said)
+		}
+	})
+}

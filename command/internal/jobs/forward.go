@@ -26,8 +26,9 @@ const failurePause = 10 * time.Second
 // forwardOptions are the parsed arguments of forward.
 type forwardOptions struct {
 	cmdutil.Common
-	local  int // 0: any free port
-	remote int
+	local   int // 0: any free port
+	remote  int
+	private bool
 }
 
 // forwardedPort is the output of forward -json.
@@ -39,9 +40,13 @@ type forwardedPort struct {
 }
 
 func forwardFlags(o *forwardOptions, f *cmdflag.Set) {
+	f.Bool(&o.private, "private", "serve only the programs of your own user; needs Linux")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {
+		if o.private && !hasPrivatePorts {
+			return errors.New("-private needs Linux; protect the server of the task with a token or password")
+		}
 		if len(operands) != 2 {
 			return errors.New("want the id of a task and one port, as in: scagent forward ID 8888")
 		}
@@ -100,13 +105,22 @@ func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardO
 	}
 	defer listener.Close()
 
+	if o.private {
+		if err := checkPrivate(listener); err != nil {
+			return err
+		}
+	}
+
 	port := forwardedPort{Address: listener.Addr().String(), Task: session.Task, Worker: session.Worker, Port: o.remote}
 	if err := e.Print(o.JSON, port, port.Address+"\n"); err != nil {
 		return err
 	}
 	e.Inform("forwarding to port %d on %s, until the task ends or ^C", o.remote, printable.Text(session.Worker))
+	if !o.private {
+		e.InformOf(openPortText())
+	}
 
-	f := &forwarder{env: e, session: session, listener: listener}
+	f := &forwarder{env: e, session: session, listener: listener, private: o.private}
 	if err := f.run(); err != nil {
 		return err
 	}
@@ -122,6 +136,7 @@ type forwarder struct {
 	env      *cmdutil.Env
 	session  *client.Forwarding
 	listener net.Listener
+	private  bool
 	wg       sync.WaitGroup
 
 	mu       sync.Mutex
@@ -159,6 +174,14 @@ func (f *forwarder) accept() error {
 }
 
 func (f *forwarder) carry(conn net.Conn) {
+	if f.private {
+		if err := checkOwnUser(conn); err != nil {
+			reset(conn)
+			f.report(err)
+			return
+		}
+	}
+
 	if err := f.session.Carry(conn); err != nil {
 		f.report(err)
 	}

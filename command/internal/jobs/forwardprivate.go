@@ -1,0 +1,55 @@
+package jobs
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"runtime"
+)
+
+// hasPrivatePorts says that this system supports forward -private.
+const hasPrivatePorts = runtime.GOOS == "linux"
+
+// openPortText returns the warning about a port without -private.
+func openPortText() string {
+	const text = "every user of this host can connect to the port"
+	if hasPrivatePorts {
+		return text + "; to serve only yourself, add -private"
+	}
+	return text
+}
+
+// checkPrivate returns an error if the kernel does not name the users of sockets, so that each connection would be refused.
+func checkPrivate(listener net.Listener) error {
+	if _, err := socketOwner(addrPortOf(listener.Addr()), netip.AddrPort{}); err != nil {
+		return fmt.Errorf("-private cannot identify users on this host: %w; it needs the kernel module tcp_diag", err)
+	}
+	return nil
+}
+
+// checkOwnUser returns an error unless the user of this process has made an accepted connection.
+func checkOwnUser(conn net.Conn) error {
+	uid, err := socketOwner(addrPortOf(conn.RemoteAddr()), addrPortOf(conn.LocalAddr()))
+	if err != nil {
+		return fmt.Errorf("-private has refused a connection whose user is unknown: %w", err)
+	}
+
+	if uid != os.Geteuid() {
+		return fmt.Errorf("-private has refused a connection of the user %d", uid)
+	}
+	return nil
+}
+
+func addrPortOf(addr net.Addr) netip.AddrPort {
+	parsed, _ := netip.ParseAddrPort(addr.String()) // the zero value matches no socket
+	return parsed
+}
+
+// reset closes a connection so that its program sees an error, and not an empty answer.
+func reset(conn net.Conn) {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		tcp.SetLinger(0)
+	}
+	conn.Close()
+}
