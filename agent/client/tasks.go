@@ -190,6 +190,17 @@ func (c *Client) Retry(ctx context.Context, id tasks.ID, r schema.RetryRequest) 
 	return ask[schema.Submitted](ctx, c, http.MethodPost, path, nil, body)
 }
 
+// DryRetry is DryRun for a retry.
+func (c *Client) DryRetry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.DryRun, error) {
+	path := "/v1/tasks/" + id.String() + "/retry"
+	query := url.Values{"dry_run": {"1"}}
+
+	if r.RoundOnly {
+		return askAboutJob[schema.DryRun](ctx, c.ByJob(), id, http.MethodPost, path, query, r)
+	}
+	return ask[schema.DryRun](ctx, c, http.MethodPost, path, query, r)
+}
+
 // Drop stops the queued tasks of a run, and returns their number.
 func (c *Client) Drop(ctx context.Context, run tasks.ID) (int, error) {
 	return c.cancel(ctx, run, schema.CancelRequest{Queued: true})

@@ -132,6 +132,10 @@ func (t *task) sendOffer() {
 		return
 	}
 
+	if w.TokenOnly {
+		t.noticeSecrets(spec)
+	}
+
 	t.Step = schedule.Offered
 	if !opt.AtMostOnce() {
 		t.starts++ // from here on it may start

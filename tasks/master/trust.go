@@ -55,6 +55,26 @@ func (t *task) findsNoTrustedWorker() bool {
 	return overdue && !r.m.sched.HasWorker(&t.Task, schedule.Refused, nil)
 }
 
+// noticeSecrets tells the followers if the first task of a run for a worker with only a token has secret variables. That
+// worker may have joined after the submitter looked for such hosts.
+func (t *task) noticeSecrets(spec []byte) {
+	r := t.run
+	if len(r.followers) == 0 {
+		return
+	}
+
+	extra := r.allocExtraLocked()
+	if extra.metTokenHost {
+		return
+	}
+	extra.metTokenHost = true
+
+	sent, err := wire.DecodeTask(spec)
+	if err == nil && len(sent.SecretEnv) > 0 {
+		r.noticeLocked("secrets", fmt.Sprintf("-secret-env was sent to %s, which has only a worker token; -trusted prevents that", t.Worker.Info.Name))
+	}
+}
+
 type trustedSenderKey struct{}
 
 // withTrust returns the context for the fetch of a file, see NeedsTrustedSender. A trusted target needs that for all files.

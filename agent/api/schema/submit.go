@@ -118,6 +118,9 @@ type DryRunWorker struct {
 	Name  string `json:"name"`
 	Takes bool   `json:"takes"`
 	Why   string `json:"why"`
+	// TokenOnly says that the worker has proved only a worker token. It is set only for a task with secret variables
+	// whose target is not Trusted.
+	TokenOnly bool `json:"token_only,omitempty"`
 }
 
 // Blob answers PUT /v1/blobs with the hash of the content, by which tasks refer to it, and

@@ -85,6 +85,12 @@ type attemptBackend interface {
 	AttemptOutput(task tasks.ID, attempt uint32) ([]master.Event, error)
 }
 
+// tokenBackend is a Backend that checks the rights of members. Backend is released API and cannot grow.
+type tokenBackend interface {
+	// TokenHosts returns the ids of the workers that prove only a worker token.
+	TokenHosts(ctx context.Context) map[string]bool
+}
+
 // fullBatch has the further methods of a Batch that can be durable. Batch is released API and cannot grow.
 type fullBatch interface {
 	Commit() error

@@ -170,8 +170,14 @@ func (svc *Service) dryRun(ctx context.Context, s tasks.Submission) (schema.DryR
 		return schema.DryRun{}, err
 	}
 
+	var tokenOnly map[string]bool
+	exposesSecrets := len(s.Task.SecretEnv) > 0 && !s.Target.Trusted
+	if b, ok := svc.backend.(tokenBackend); ok && exposesSecrets {
+		tokenOnly = b.TokenHosts(ctx)
+	}
+
 	out := schema.DryRun{Workers: each(choices, func(c master.Choice) schema.DryRunWorker {
-		return schema.DryRunWorker{ID: c.Worker.ID, Name: c.Worker.Name, Takes: c.Takes, Why: c.Why}
+		return schema.DryRunWorker{ID: c.Worker.ID, Name: c.Worker.Name, Takes: c.Takes, Why: c.Why, TokenOnly: tokenOnly[c.Worker.ID]}
 	})}
 	if err != nil {
 		out.Error = schema.ErrorOf(err)

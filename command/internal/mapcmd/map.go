@@ -50,6 +50,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
 		sample := m.template.task(sampleInput(o.width(), 1, 1))
 		s.FitToAgent(sample)
+		s.WarnOfTokenHosts(ctx, sample, o.Target)
 		if err := o.countSlots(ctx, s.Client, sample); err != nil {
 			return 0, err
 		}

@@ -1,6 +1,7 @@
 package retry
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -34,4 +36,23 @@ func (o *retryOptions) checkVariables() error {
 		}
 	}
 	return o.CheckSecretEnv()
+}
+
+// warnOfTokenHosts names the hosts with only a worker token that may get the variables of -secret-env.
+func (r *retrier) warnOfTokenHosts(ctx context.Context, id tasks.ID) {
+	if len(r.request.SecretEnv) == 0 || r.o.Quiet {
+		return
+	}
+
+	request := r.request
+	request.Options.WaitWorkersSeconds = new(float64)
+	d, _ := r.client.DryRetry(ctx, id, request) // the retry reports an error
+
+	var names []string
+	for _, w := range d.Workers {
+		if w.Takes && w.TokenOnly {
+			names = append(names, w.Name)
+		}
+	}
+	submit.NoteTokenHosts(r.env, names)
 }

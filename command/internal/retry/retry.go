@@ -281,6 +281,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, err
 	}
 	r.warnOfCheckpoint(ctx, j.id, preview.Checkpoint) // a round that succeeds removes the checkpoint
+	r.warnOfTokenHosts(ctx, j.id)
 
 	j.round, err = sender.Retry(ctx, j.id, request)
 	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {

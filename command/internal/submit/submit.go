@@ -52,6 +52,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		}
 
 		WarnOfUnknownZone(e, &req.Options)
+		s.WarnOfTokenHosts(ctx, &req.Task.Task, req.Target)
 		if o.DryRun {
 			s.FitToAgent(&req.Task.Task)
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
