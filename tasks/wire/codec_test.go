@@ -236,7 +236,8 @@ func TestOutcomeSurvivesEncoding(t *testing.T) {
 	for name, o := range map[string]tasks.Outcome{"every field": testOutcome, "empty": {}, "value": {Value: []byte("v"), Encoding: tasks.Msgpack}} {
 		b := appendResult(nil, testKey(9), &o)
 		var k Key
-		got := withCause    // as after an earlier frame
+		got := withCause // as after an earlier frame
+		got.TrustedWorker = false
 		got.Fault = o.Fault // it has a frame of its own, see TestFaultComesWithItsResult
 		if !decodeResult(b[headerBytes:], &k, &got) || k != testKey(9) || !reflect.DeepEqual(got, o) {
 			t.Errorf("%s: came back as %v\n%+v, want\n%+v", name, k, got, o)

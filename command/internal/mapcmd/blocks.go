@@ -25,7 +25,7 @@ type blockReader struct {
 	ended bool // from has returned io.EOF
 
 	head    pieces // the line of -header
-	block   pieces // the present block
+	block   pieces // the present block; the next read overwrites it
 	pending pieces // bytes that were read, and are in no block yet
 
 	cells  cutCellWatch
@@ -84,7 +84,7 @@ func (r *blockReader) readHeader() error {
 
 // readBlock sets block, which is empty after the last one.
 func (r *blockReader) readBlock() (err error) {
-	r.block = pieces{} // frees its memory
+	r.pending.reuse(r.block)
 
 	if r.lines > 0 {
 		err = r.readLines(r.lines)

@@ -14,6 +14,7 @@ const pieceBytes = 64 << 10
 type pieces struct {
 	parts [][]byte
 	size  int
+	spare [][]byte // unused parts
 }
 
 // room returns free memory after the last byte. grow adds its first bytes to p.
@@ -25,9 +26,23 @@ func (p *pieces) room() []byte {
 		}
 	}
 
-	part := make([]byte, pieceBytes)
+	if len(p.spare) == 0 {
+		p.spare = append(p.spare, make([]byte, pieceBytes))
+	}
+	part := p.spare[len(p.spare)-1]
+	p.spare = p.spare[:len(p.spare)-1]
+
 	p.parts = append(p.parts, part[:0])
 	return part
+}
+
+// reuse gives p the memory of bytes that were taken from it, and that nobody reads any more.
+func (p *pieces) reuse(taken pieces) {
+	for _, part := range taken.parts {
+		if len(part) == pieceBytes { // a shorter part may share its memory with p
+			p.spare = append(p.spare, part)
+		}
+	}
 }
 
 func (p *pieces) grow(n int) {
