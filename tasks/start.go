@@ -27,8 +27,8 @@ type Start struct {
 
 	Schedule ID // the schedule that has started this job; agents set it
 
-	// Release is the oldest release of scagent that can read the jobs of After and AfterAny. Agents set it.
-	Release uint8 `codec:",omitempty"`
+	// Releases has, for each job of After and then of AfterAny, the oldest release of scagent that can read it. Agents set it.
+	Releases []uint8 `codec:",omitempty"`
 }
 
 // JobInput names files that an earlier job has made, as inputs of a task.

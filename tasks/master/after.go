@@ -73,7 +73,9 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 
 	for {
 		watched, s, changed, err := m.conditions.watchConditionLocked(ctx, id)
-		if errors.Is(err, tasks.ErrUnknown) && m.conditions.mayBeOmitted(id, st.run.Options.Start) {
+		isBadNews := errors.Is(err, tasks.ErrUnknown) || s.Unsuccessful() > 0
+		if isBadNews && m.conditions.mayBeOmitted(id, st.run.Options.Start) {
+			s = Summary{}
 			err = errOmitted
 		}
 

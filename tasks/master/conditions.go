@@ -105,7 +105,7 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	if err != nil {
 		return err
 	}
-	when.Release = uint8(min(needed, release.This)) // this release must read its own record
+	when.Releases = needed
 
 	return cn.checkRetryCanStart(ctx, o)
 }
@@ -123,22 +123,22 @@ func (cn *conditions) askTimeout(jobs []tasks.ID) time.Duration {
 	return min(timeout, maxAskTimeout)
 }
 
-// checkJobs returns an error if a job that a submission names was removed. Otherwise it returns the release that these
-// jobs need, except those whose owner is away.
-func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed release.Number, _ error) {
+// checkJobs returns an error if a job that a submission names was removed. Otherwise it returns the release that each
+// job needs, which is 0 if its owner is away.
+func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed []uint8, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
 	defer cancel()
 
 	for _, id := range jobs {
 		s, err := cn.job(ctx, id)
 		if errors.Is(err, tasks.ErrUnknown) {
-			return 0, fmt.Errorf("%w: the job waits for %s, which its agent does not know, or has removed; see: scagent tasks", tasks.ErrBadOptions, id)
+			return nil, fmt.Errorf("%w: the job waits for %s, which its agent does not know, or has removed; see: scagent tasks", tasks.ErrBadOptions, id)
 		}
 
 		if cn.isLocal(id) {
 			s.Release = cn.m.ReleaseOf(s.Run)
 		}
-		needed = max(needed, s.Release)
+		needed = append(needed, uint8(min(s.Release, release.This))) // this release must read its own record
 	}
 	return needed, nil
 }
@@ -146,14 +146,15 @@ func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed re
 // errOmitted is the reason to wait for a job that its owner does not know at present.
 var errOmitted = errors.New("its agent has returned to a release that cannot read it; upgrade that agent")
 
-// mayBeOmitted reports whether the owner of an unknown job is too old for the jobs that a run waits for.
+// mayBeOmitted reports whether the owner of an awaited job is too old for that job, or for one of its rounds.
 func (cn *conditions) mayBeOmitted(id tasks.ID, when *tasks.Start) bool {
 	if cn.isLocal(id) || cn.m.cfg.OwnerRelease == nil {
 		return false
 	}
 
+	i := slices.Index(slices.Concat(when.After, when.AfterAny), id)
 	owner := cn.m.cfg.OwnerRelease(id)
-	return owner != release.Any && owner < release.Number(when.Release)
+	return owner != release.Any && i < len(when.Releases) && owner < release.Number(when.Releases[i])
 }
 
 // withoutRemovedJobs returns jobs without those that were removed, and so have ended. It keeps those in needed.

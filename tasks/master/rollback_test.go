@@ -71,6 +71,9 @@ func (o *changingOwner) State(context.Context, tasks.ID) (Summary, error) {
 	if o.forgot.Load() {
 		return Summary{}, tasks.ErrUnknown
 	}
+	if o.release.Load() == uint32(release.Four) { // it omits the round that repeats the task
+		return Summary{Counts: Counts{Failed: 1}}, nil
+	}
 	return Summary{Counts: Counts{Running: 1}, Release: release.Five}, nil
 }
 
@@ -88,6 +91,7 @@ func TestJobWaitsWhileOwnerOfAwaitedJobIsTooOld(t *testing.T) {
 		waiting := b.submitAfter(ids.Next())
 
 		owner.release.Store(uint32(release.Four))
+		time.Sleep(time.Minute)
 		owner.forgot.Store(true)
 		time.Sleep(time.Minute)
 		if s := waiting.summarize(); !strings.Contains(s.Waits, "upgrade that agent") {

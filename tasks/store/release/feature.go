@@ -92,12 +92,12 @@ var noTask tasks.Task
 // ForMaster returns the oldest release that obeys a target and options. wire.SpecNeed does the same for a task.
 func ForMaster(target *tasks.Target, options *tasks.Options) Need {
 	need := newest(ofMasters, Job{&noTask, target, options}).Need()
-	if options.Start == nil {
+	if options.Start == nil || len(options.Start.Releases) == 0 {
 		return need
 	}
 
 	// A release that omits the awaited job would cancel this one.
-	return need.Max(Need{Release: Number(options.Start.Release), For: "-after for a job with newer options"})
+	return need.Max(Need{Release: Number(slices.Max(options.Start.Releases)), For: "-after for a job with newer options"})
 }
 
 // newest returns the newest of some features that a job uses, or nil. Within a release, the first row wins.
