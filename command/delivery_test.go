@@ -170,15 +170,30 @@ func TestResultsFollowLinksOfUser(t *testing.T) {
 	})
 }
 
-func TestResultsNeverPassReturnedLink(t *testing.T) {
+func TestReturnedLinkLeadsNoResultOutside(t *testing.T) {
 	forEachWriter(t, func(p *deliveryPool, deliver deliverer) {
 		cmdtest.WriteText(p.t, p.linkOutside("raw")+"/table", "original")
 
 		p.must(deliver("", "clean", "raw/ clean=raw"))
 		cmdtest.WantFiles(p.t, map[string]string{"clean/table": "original"})
 
+		p.wantRefused(deliver("", "clean/new", "clean/new"), "clean/new")
+
 		p.must(deliver("", "clean", "clean/table"))
 		cmdtest.WantFiles(p.t, map[string]string{"raw/table": "original", "clean/table": "clean/table"})
+	})
+}
+
+func TestNamedResultBelowReturnedLinkOnlyAddsFiles(t *testing.T) {
+	forEachWriter(t, func(p *deliveryPool, deliver deliverer) {
+		p.must(deliver("", "out", "out/v1/a out/latest=v1"))
+
+		p.must(deliver("", "out/latest/a.gz", "out/latest/a.gz"))
+		if err := deliver("", "out/latest/a", "out/latest/a"); !strings.Contains(fmt.Sprint(err), "touch -h out/latest") {
+			p.t.Errorf("a result that replaces a file behind the link: %v; want a refusal with the remedy", err)
+		}
+
+		cmdtest.WantFiles(p.t, map[string]string{"out/latest/a": "out/v1/a", "out/v1/a.gz": "out/latest/a.gz"})
 	})
 }
 
@@ -224,6 +239,22 @@ func TestPatternWithoutMatchIsTriedAsName(t *testing.T) {
 		if _, err := os.Stat("both[1]"); err == nil {
 			p.t.Error("a pattern with a match was also taken as a name")
 		}
+	})
+}
+
+func TestOutputThatIsNoPatternIsName(t *testing.T) {
+	inDeliveryPool(t, func(p *deliveryPool) {
+		p.run("submit -out Talk[-a].mp4 make Talk[-a].mp4")
+		p.run("fetch " + p.finish("submit -out d[1] make d[1]/a") + " d[1]")
+
+		cmdtest.WantFiles(p.t, map[string]string{"Talk[-a].mp4": "Talk[-a].mp4", "d[1]/a": "d[1]/a"})
+	})
+}
+
+func TestNameThatIsNotUTF8Arrives(t *testing.T) {
+	forEachWriter(t, func(p *deliveryPool, deliver deliverer) {
+		p.must(deliver("", "caf\xe9", "caf\xe9"))
+		cmdtest.WantFiles(p.t, map[string]string{"caf\xe9": "caf\xe9"})
 	})
 }
 

@@ -24,9 +24,10 @@ func TestSecretVariableNamesTokenHost(t *testing.T) {
 			"submit -detach -secret-env KEY -except n2 x":   false,
 			"submit -detach -env KEY x":                     false,
 
-			"retry -secret-env KEY " + failedJob("submit -q -detach x"):          true,
-			"retry -secret-env KEY " + failedJob("map -q -detach x ::: a"):       true,
-			"retry -secret-env KEY " + failedJob("submit -q -detach -trusted x"): false,
+			"retry -secret-env KEY " + failedJob("submit -q -detach x"):               true,
+			"retry -on n2 " + failedJob("submit -q -detach -on n3 -secret-env KEY x"): true,
+			"retry -secret-env KEY " + failedJob("map -q -detach x ::: a"):            true,
+			"retry -secret-env KEY " + failedJob("submit -q -detach -trusted x"):      false,
 		} {
 			said := failedJob(line)
 			if got := strings.Contains(said, "may reach n2, which has only a worker token"); got != warns {

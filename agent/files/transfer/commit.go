@@ -88,7 +88,8 @@ func (d *delivery) move(f *arrival) error {
 	if f.staged == "" {
 		return fmt.Errorf("%s: the worker has not sent its content", to)
 	}
-	if _, err := d.paths.make(f.to.parent()); err != nil {
+	dir, err := d.paths.make(f.to.parent())
+	if err != nil {
 		return err
 	}
 
@@ -96,6 +97,9 @@ func (d *delivery) move(f *arrival) error {
 		d.w.Kept++
 		d.notes = append(d.notes, keptNote(to))
 		return nil
+	}
+	if dir.returnedLink != "" && f.wouldChangeFile() {
+		return returnedLinkError(dir.returnedLink, "results would replace files behind it")
 	}
 	if d.w.Taken[to] {
 		return fmt.Errorf("%s: another of these jobs has a result of that name; get this one by: scagent fetch -out-dir DIR ID", to)
@@ -113,6 +117,12 @@ func (d *delivery) move(f *arrival) error {
 		d.partial = to
 	}
 	return nil
+}
+
+// wouldChangeFile reports whether the destination exists, and differs from the staged file.
+func (f *arrival) wouldChangeFile() bool {
+	_, err := os.Lstat(f.to.path)
+	return err == nil && !sameContent(f.staged, f.to.path)
 }
 
 func (f *arrival) rename() error {
@@ -148,15 +158,14 @@ func (d *delivery) finishDirectory(f *arrival) {
 		return
 	}
 
-	// The usual mode is no choice of the task, so it does not open a private directory.
+	// The usual mode is no choice of the task, so the umask applies. An existing directory keeps its mode.
 	isNew := d.paths.made[at]
-	hasArrived := isNew || d.committed && f.isWanted
-	if isNew || hasArrived && f.Mode.Perm() != tree.ParentMode {
+	if isNew && f.Mode.Perm() != tree.ParentMode {
 		mode = mode&^fs.ModePerm | f.Mode.Perm()
 	}
 
 	os.Chmod(at, mode)
-	if hasArrived {
+	if isNew || d.committed && f.isWanted {
 		os.Chtimes(at, f.ModTime, f.ModTime)
 	}
 }

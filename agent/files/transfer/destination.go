@@ -10,8 +10,8 @@ import (
 
 // The rule for a symbolic link on the way to a result:
 //
-//   - A link that a task has returned is never followed (resultlinks.go). Where the result itself has a directory, that
-//     directory replaces the link.
+//   - A link that a task has returned (resultlinks.go) gives way to a later directory of that name. If the user asks for
+//     a result below such a link, it leads neither out of the output directory nor to a file that exists.
 //   - A link that the user has made is followed.
 //   - For a worker with only a token, and for the job of another owner, a link in the part of the path that the worker
 //     chose must lead to a directory below the part that was named.
@@ -19,7 +19,7 @@ import (
 // destination is the path of a result here.
 type destination struct {
 	path     string
-	returned int // number of elements at the end of path that stand for files of the task
+	returned int // number of elements at the end of path that the task has returned: a match and what is below it
 	confined int // number of elements at the end of path that must stay below the others
 }
 
@@ -33,6 +33,9 @@ func (d *delivery) destinationOf(name string, isDir bool) (to destination, isPar
 	below := tree.ArrivalName(name, d.task.State, &d.naming)
 	isPartial = below != name
 	to.returned = countElements(name)
+	if len(d.patterns) > 0 {
+		to.returned -= strings.Count(name[:tree.Matched(d.patterns, name)], "/")
+	}
 
 	dir := d.plan.Sub
 	if !filepath.IsAbs(dir) {
@@ -42,9 +45,7 @@ func (d *delivery) destinationOf(name string, isDir bool) (to destination, isPar
 	if place, found := d.placeOf(name); found {
 		dir = place.Here
 		below = strings.TrimPrefix(name[len(place.Name):], "/")
-		if !strings.HasSuffix(filepath.ToSlash(dir), place.Name) { // it is renamed
-			to.returned = countElements(below) + 1
-		}
+		to.returned = countElements(below) + 1
 		if isPartial {
 			dir += tree.FailedSuffix
 		}

@@ -96,7 +96,7 @@ func TestDirectoryReplacesReturnedLink(t *testing.T) {
 	})
 }
 
-func TestRenamedResultDoesNotPassReturnedLink(t *testing.T) {
+func TestResultReplacesNoFileBehindReturnedLink(t *testing.T) {
 	dir := t.TempDir()
 	for _, task := range []*api.TaskStatus{taskWithFiles("raw/x"), taskWithLink(t, "clean", "raw")} {
 		if err := writeToPlaces(t, dir, task); err != nil {
@@ -139,8 +139,8 @@ func TestOnlyNamesThatMatchPatternsAreWritten(t *testing.T) {
 	wantContents(t, w.Dir, map[string]string{"a.txt": "a.txt", "out/.kept": "out/.kept", "x/y/b.log": "x/y/b.log"})
 }
 
-func TestExistingDirectoryGetsOnlyChosenMode(t *testing.T) {
-	for sent, want := range map[uint32]os.FileMode{0o755: 0o700, 0o750: 0o750} {
+func TestExistingDirectoryKeepsItsMode(t *testing.T) {
+	for sent, want := range map[uint32]os.FileMode{0o755: 0o700, 0o775: 0o700} {
 		dir := t.TempDir()
 		if err := os.Mkdir(dir+"/d", 0o700); err != nil {
 			t.Fatal(err)
@@ -169,4 +169,16 @@ func TestResultFollowsLinkThatTheUserNamed(t *testing.T) {
 		}
 		wantContents(t, elsewhere, map[string]string{"x": "out/a/x", "d/y": "out/a/d/y"})
 	})
+}
+
+func TestOutputDirectoryIsWhereTheShellFindsIt(t *testing.T) {
+	dir, far := t.TempDir(), t.TempDir()
+	if err := errors.Join(os.Mkdir(far+"/s", 0o755), os.Symlink(far+"/s", dir+"/link")); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := writeToPlaces(t, dir+"/link/../out", taskWithFiles("a")); err != nil {
+		t.Fatal(err)
+	}
+	wantContents(t, far, map[string]string{"out/a": "a"})
 }

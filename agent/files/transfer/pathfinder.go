@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -28,7 +29,8 @@ type directory struct {
 	named  string   // the directory at or above it that confined elements must not leave
 	linked []string // the directories on the way that the user has linked into the results
 
-	isAncestor bool // the wanted directory does not exist, and this is the nearest one above it
+	returnedLink string // a returned link on the way, as the user names it; empty: there is none
+	isAncestor   bool   // the wanted directory does not exist, and this is the nearest one above it
 }
 
 func newPathFinder(top string) *pathFinder {
@@ -62,6 +64,16 @@ func (p *pathFinder) find(at destination) (dir directory, err error) {
 	return dir, nil
 }
 
+// resolveDetours returns the real path of a directory such as link/../out, which is not where its cleaned name says.
+func resolveDetours(dir string) string {
+	if tree.WithoutDetours(dir) == dir {
+		return dir
+	}
+
+	top, _ := openTop(dir) // the first file reports an error
+	return cmp.Or(top.real, dir)
+}
+
 func openTop(dir string) (directory, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return directory{}, err
@@ -90,9 +102,35 @@ func (p *pathFinder) findInParent(at destination) (directory, error) {
 	case at.returned > 0:
 		dir.isAncestor = true
 	default:
-		return dir, fmt.Errorf("%s: it is a symbolic link that a task has returned; remove it, or name its target", at.path)
+		return p.followReturned(dir, at)
 	}
 	return dir, nil
+}
+
+// followReturned returns the target of a returned link in dir, below which the user has asked for a result.
+func (p *pathFinder) followReturned(dir directory, link destination) (directory, error) {
+	top, err := p.find(destination{path: p.top})
+	if err != nil {
+		return dir, err
+	}
+
+	target, err := p.follow(dir, link)
+	if err != nil {
+		return dir, err
+	}
+
+	contains := func(bound string) bool { return isWithin(bound, target.real) }
+	if !contains(top.real) && !slices.ContainsFunc(dir.linked, contains) {
+		return dir, returnedLinkError(link.path, "it leads outside")
+	}
+
+	target.returnedLink = link.path
+	return target, nil
+}
+
+func returnedLinkError(link, problem string) error {
+	return fmt.Errorf("%s: a task has returned this symbolic link, and %s; remove it, or make it your own: touch -h %s",
+		link, problem, tasks.QuoteWord(link))
 }
 
 // ErrLinkNotFollowed is the error for a link of the user that a result may not pass.

@@ -75,6 +75,7 @@ func (w *ResultWriter) Write(ctx context.Context, t *api.TaskStatus, p Plan) (no
 		return nil, nil
 	}
 
+	w.Dir = resolveDetours(w.Dir)
 	d := newDelivery(w, t, p)
 	defer d.finish()
 
@@ -196,7 +197,7 @@ func (w *ResultWriter) wants(name string) bool {
 // matchesParent reports whether a pattern matches a directory above a file.
 func matchesParent(pattern, name string) bool {
 	for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
-		if matches, _ := path.Match(path.Clean(pattern), dir); matches {
+		if matches, _ := path.Match(path.Clean(pattern), dir); matches || path.Clean(pattern) == dir {
 			return true
 		}
 	}

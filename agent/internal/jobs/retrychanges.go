@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -105,7 +106,7 @@ func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c
 		if s.Task.Kind != tasks.Command && s.Task.Kind != tasks.Git {
 			return schema.BadRequest("argv is for commands, and the task is of kind %s", s.Task.Kind)
 		}
-		s.Task.Argv = c.Argv
+		s.Task.Argv = rawtext.UnescapeAll(c.Argv)
 		s.Task.Shell = ""
 	}
 	s.Task.By = schema.UserOf(ctx)
@@ -122,7 +123,7 @@ func (c *retryChanges) changeBatchOptions(ctx context.Context, o *tasks.Options)
 	o.Owner = retryOwner(ctx, o)
 	c.addTo(o)
 	if c.Argv != nil {
-		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: c.Argv}).TypedLine()
+		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: rawtext.UnescapeAll(c.Argv)}).TypedLine()
 	}
 	*o, err = c.Options.Apply(*o)
 	return err
@@ -191,7 +192,7 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string) {
 
 	takesInput := t.Origin != nil && t.Origin.Separate
 	r := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: names}
-	for _, s := range argv {
+	for _, s := range rawtext.UnescapeAll(argv) {
 		word := r.Parse(s)
 		takesInput = takesInput || word.HasReplacement()
 		t.Argv = append(t.Argv, word.Arguments(in)...)

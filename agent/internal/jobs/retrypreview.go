@@ -98,7 +98,7 @@ func appendCheckpointPaths(list []string, t *tasks.Task) []string {
 // retryInputOf returns the input of a task of a batch.
 func retryInputOf(t *tasks.Task, index uint32) schema.RetryInput {
 	in, names := inputOf(t, index)
-	return schema.RetryInput{Index: index, Seq: in.Seq, Values: each(replacement.AllValues(in), rawtext.Escape), Names: names}
+	return schema.RetryInput{Index: index, Seq: in.Seq, Values: rawtext.EscapeAll(replacement.AllValues(in)), Names: names}
 }
 
 // sentFiles collects the regular files of tasks.

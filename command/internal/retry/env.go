@@ -40,7 +40,8 @@ func (o *retryOptions) checkVariables() error {
 
 // warnOfTokenHosts names the hosts with only a worker token that may get the variables of -secret-env.
 func (r *retrier) warnOfTokenHosts(ctx context.Context, id tasks.ID) {
-	if len(r.request.SecretEnv) == 0 || r.o.Quiet {
+	mayReachMore := len(r.o.Flags.Given("secret-env", "on", "where", "except")) > 0
+	if !mayReachMore || r.o.Quiet {
 		return
 	}
 

@@ -113,7 +113,7 @@ func (r *retrier) packPerInput(ctx context.Context, inputs []api.RetryInput) (ma
 
 // filesOfInput returns the files that values of -in with replacement strings name for an input.
 func filesOfInput(flags []string, input *api.RetryInput) (files []transfer.InputFile, err error) {
-	values := lists.Map(input.Values, rawtext.Unescape)
+	values := rawtext.UnescapeAll(input.Values)
 	in := &replacement.Input{Text: strings.Join(values, "\t"), Values: values, Seq: input.Seq, Index: input.Index}
 	in.Columns = lists.Map(values, func(v string) []string { return []string{v} })
 	parser := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: input.Names}

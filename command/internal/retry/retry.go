@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
 // Command is "scagent retry".
@@ -213,7 +214,7 @@ type retrier struct {
 func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions) (*retrier, error) {
 	r := &retrier{env: e, client: cl, o: o}
 	r.request = api.RetryRequest{
-		Argv:      o.Operands,
+		Argv:      rawtext.EscapeAll(o.Operands),
 		On:        o.Target.On,
 		Where:     o.Target.Where,
 		Except:    o.Target.Except,

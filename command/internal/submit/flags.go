@@ -447,18 +447,26 @@ func (o *Options) setSlots(s string) error {
 }
 
 func (o *Options) addOutput(pattern string) error {
-	o.Outputs = append(o.Outputs, pattern)
+	o.Outputs = append(o.Outputs, asPattern(pattern))
 	return tasks.CheckRemotePath(pattern)
 }
 
 func (o *Options) addOutputAlways(pattern string) error {
-	o.always = append(o.always, pattern)
+	o.always = append(o.always, asPattern(pattern))
 	return o.addOutput(pattern)
 }
 
 func (o *Options) addOutputTemp(pattern string) error {
-	o.Temp = append(o.Temp, pattern)
+	o.Temp = append(o.Temp, asPattern(pattern))
 	return tasks.CheckRemotePath(pattern)
+}
+
+// asPattern returns the pattern for an output. A text that is no valid pattern, such as "Talk [-a].mp4", is a name.
+func asPattern(output string) string {
+	if _, err := path.Match(output, ""); err != nil {
+		return PatternQuoter.Replace(output)
+	}
+	return output
 }
 
 func (o *Options) setDir(dir string) error {

@@ -6,6 +6,7 @@ package rawtext
 
 import (
 	"encoding/base64"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -33,4 +34,18 @@ func Unescape(s string) string {
 		return s
 	}
 	return string(raw)
+}
+
+// EscapeAll returns a copy of a list with each text escaped.
+func EscapeAll(list []string) []string { return convertAll(list, Escape) }
+
+// UnescapeAll reverses EscapeAll.
+func UnescapeAll(list []string) []string { return convertAll(list, Unescape) }
+
+func convertAll(list []string, convert func(string) string) []string {
+	list = slices.Clone(list)
+	for i, s := range list {
+		list[i] = convert(s)
+	}
+	return list
 }
