@@ -32,7 +32,7 @@ func (a *Agent) Info() api.Info {
 		ID:         a.id.ID,
 		Name:       a.name,
 		Version:    a.cfg.Version,
-		Release:    uint8(release.This),
+		Release:    uint8(release.Current),
 		Cluster:    a.cfg.Cluster,
 		Roles:      words[string](a.cfg.Roles),
 		Kinds:      words[tasks.Kind](a.document.Kinds),

@@ -49,7 +49,7 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 		Remembered:   a.keeperMemory.hosts,
 		Cluster:      a.cfg.Cluster,
 		Lead:         a.runPool,
-		Release:      release.This,
+		Release:      release.Current,
 		ReleaseOf:    a.releaseOf,
 	})
 }

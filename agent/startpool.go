@@ -68,7 +68,7 @@ func (a *Agent) startPool(ctx context.Context) error {
 
 // completeDocument adds the user's data and the abilities of the worker to the first document of this node.
 func (a *Agent) completeDocument() {
-	a.document.Release = uint8(release.This)
+	a.document.Release = uint8(release.Current)
 	a.document.Data = a.cfg.Data
 	if a.settings.Data != nil {
 		a.document.Data = a.settings.Data

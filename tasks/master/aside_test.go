@@ -42,7 +42,7 @@ func (b *cluster) replaceRecord(kind journal.Kind, id tasks.ID, change func(old 
 
 func TestUnreadableListIsSetAside(t *testing.T) {
 	newer := func(old []byte) []byte {
-		return append([]byte{byte(release.This + 1)}, old[min(1, len(old)):]...)
+		return append([]byte{byte(release.Current + 1)}, old[min(1, len(old)):]...)
 	}
 	withField := func(field ...byte) func([]byte) []byte {
 		return func(old []byte) []byte {

@@ -138,7 +138,7 @@ func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed []
 		if cn.isLocal(id) {
 			s.Release = cn.m.ReleaseOf(s.Run)
 		}
-		needed = append(needed, uint8(min(s.Release, release.This))) // this release must read its own record
+		needed = append(needed, uint8(min(s.Release, release.Current))) // this release must read its own record
 	}
 	return needed, nil
 }

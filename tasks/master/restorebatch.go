@@ -164,7 +164,7 @@ func (rs *restore) checkBlocks(run tasks.ID, rec *record.Run, blocks []*restored
 	}
 
 	for _, b := range blocks {
-		if b.need.Release > release.This {
+		if b.need.Release > release.Current {
 			return fmt.Errorf("tasks from %s on: %w", b.First, record.ErrFormat)
 		}
 		for id := range rs.unreadable {

@@ -98,7 +98,7 @@ func TestJobWaitsWhileOwnerOfAwaitedJobIsTooOld(t *testing.T) {
 			t.Errorf("after the rollback the job is %+v, want it to wait for an upgrade", s)
 		}
 
-		owner.release.Store(uint32(release.This))
+		owner.release.Store(uint32(release.Current))
 		time.Sleep(time.Minute)
 		if s := waiting.summarize(); s.Cancelled != 1 {
 			t.Errorf("after the removal of the awaited job, the job is %+v; want it cancelled", s)
@@ -114,7 +114,7 @@ func TestChainOfJobsOutlastsLongRollback(t *testing.T) {
 		third := b.submitAfter(second.tasks[0].ID).tasks[0].ID
 
 		b.killMaster()
-		b.replaceRecord(record.KindRun, second.id, withVersion(release.This+1))
+		b.replaceRecord(record.KindRun, second.id, withVersion(release.Current+1))
 		b.change = func(cfg *Config) { cfg.Retain = time.Minute }
 		b.restartMaster()
 		b.add("w1", tally.run(time.Second))
@@ -125,7 +125,7 @@ func TestChainOfJobsOutlastsLongRollback(t *testing.T) {
 		}
 
 		b.killMaster()
-		b.replaceRecord(record.KindRun, second.id, withVersion(release.This))
+		b.replaceRecord(record.KindRun, second.id, withVersion(release.Current))
 		b.restartMaster()
 		b.awaitFinal([]tasks.ID{third})
 
@@ -154,7 +154,7 @@ func TestFilesOfUnreadableRecordsAreHeld(t *testing.T) {
 			withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
 				id := b.m.ids.Next()
 				b.killMaster()
-				b.replaceRecord(c.kind, id, func([]byte) []byte { return withVersion(release.This + 1)(c.value) })
+				b.replaceRecord(c.kind, id, func([]byte) []byte { return withVersion(release.Current + 1)(c.value) })
 
 				var held []string
 				b.change = func(cfg *Config) { contentsOf(cfg).hold = func(c *tasks.Content) { held = append(held, c.Blob) } }

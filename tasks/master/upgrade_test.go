@@ -98,7 +98,7 @@ func TestUnreadableRunIsIgnored(t *testing.T) {
 				if kind == record.KindRun {
 					id = newer.ID()
 				}
-				value := []byte{byte(release.This + 1), 1, 2, 3}
+				value := []byte{byte(release.Current + 1), 1, 2, 3}
 				j := b.openJournal(b.dir, nodeID("m"))
 				j.Write(func(error) {}, journal.Record{Kind: kind, ID: id, Value: value})
 				if err := j.Close(); err != nil {

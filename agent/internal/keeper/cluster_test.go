@@ -61,7 +61,7 @@ type host struct {
 	copyBytes atomic.Int64 // if not 0, copies to it break off after this number of bytes
 	copies    atomic.Int64 // how many have begun
 
-	release atomic.Uint32 // a release.Number; 0: release.This
+	release atomic.Uint32 // a release.Number; 0: release.Current
 }
 
 // process is one run of the agent of a host.
@@ -189,7 +189,7 @@ func (h *host) newProcess() *process {
 		FreeBytes: func(string) int64 { return h.free.Load() },
 		Caches:    budget.New(budget.Config{}),
 
-		Release:   cmp.Or(release.Number(h.release.Load()), release.This),
+		Release:   cmp.Or(release.Number(h.release.Load()), release.Current),
 		ReleaseOf: func(node string) release.Number { return release.Number(h.c.hosts[node[1]-'1'].release.Load()) },
 	})
 	p.handler = p.Handler()

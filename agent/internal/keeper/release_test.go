@@ -44,7 +44,7 @@ func TestNextLeaderKnowsReleaseOfKeeperThatIsOff(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		_, term := c.leader()
-		if err := term.CheckNeed(release.Need{Release: release.This}); err != nil {
+		if err := term.CheckNeed(release.Need{Release: release.Current}); err != nil {
 			t.Errorf("CheckNeed = %v, want nil", err)
 		}
 

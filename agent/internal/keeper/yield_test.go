@@ -16,7 +16,7 @@ type masterOfRelease struct {
 	own release.Number
 }
 
-func (m masterOfRelease) ReadsAll() bool { return m.own > release.This }
+func (m masterOfRelease) ReadsAll() bool { return m.own > release.Current }
 
 // withLaterRecords runs a test with three keepers that cannot read all records. blindStarts counts how often such a
 // keeper has started the member pool.
@@ -58,7 +58,7 @@ func TestKeepersOfOneReleaseDoNotTakeTurns(t *testing.T) {
 func TestLeaderYieldsToKeeperThatReadsAllRecords(t *testing.T) {
 	withLaterRecords(t, func(t *testing.T, c *cluster, blindStarts *atomic.Int32) {
 		newer := c.followers()[0]
-		newer.restartWith(release.This + 1)
+		newer.restartWith(release.Current + 1)
 
 		leader, term := c.leader()
 		if leader != newer {

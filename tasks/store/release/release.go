@@ -18,9 +18,12 @@ const (
 	Five  Number = 5 // 3939a02
 	Six   Number = 6
 
-	// This is the release of this program.
-	This = Six
+	// Deprecated: Use Current. The stable API exposes Number, so the values of its constants cannot change.
+	This = Five
 )
+
+// Current is the release of this program. It has no type, which keeps it out of the stable API.
+const Current = 6
 
 // Has reports whether the release has a feature.
 func (n Number) Has(f *Feature) bool { return n >= f.Since }

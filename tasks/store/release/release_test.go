@@ -38,7 +38,7 @@ func TestWorkerNeedsNewestFeatureOfJob(t *testing.T) {
 
 func TestRowsAreCompleteAndDistinct(t *testing.T) {
 	for f := range Features() {
-		if f.Since <= Two || f.Since > This {
+		if f.Since <= Two || f.Since > Current {
 			t.Errorf("%s has the release %d", f.Name, f.Since)
 		}
 

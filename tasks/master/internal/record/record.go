@@ -88,7 +88,7 @@ func encodeVersion(version byte, v any) []byte {
 
 // Decode reads the value of a record into v. The error wraps ErrFormat.
 func Decode(b []byte, v any) (err error) {
-	if len(b) == 0 || b[0] < Version || b[0] > byte(release.This) {
+	if len(b) == 0 || b[0] < Version || b[0] > byte(release.Current) {
 		return ErrFormat
 	}
 
