@@ -1,0 +1,87 @@
+//go:build unix
+
+package crossing
+
+import "maps"
+
+// token is the variable TOKEN of the user.
+const token = "a-secret-token"
+
+func savesState(j *job) { j.program.savesState = true }
+
+func runsOnEachWorker(j *job) { j.onEachWorker = true }
+
+func runsOn(worker string) func(*job) {
+	return func(j *job) { j.onlyWorker = worker }
+}
+
+func setsVariable(name, value string) func(*job) {
+	return func(j *job) { j.variables[name] = value }
+}
+
+func setsUp(j *job) { j.hasSetup = true }
+
+func setsUpFromRecipe(j *job) {
+	setsUp(j)
+	j.send("recipe", file("flour and water\n"))
+}
+
+func callsFunction(j *job) {
+	j.program.returnsValue = true
+	j.send("f.py", file("def work(*args): ...\n"))
+}
+
+func describesTaskInFile(j *job) {
+	j.home["task.json"] = file(`{"kind": "command", "argv": ["work", "1", "a"]}`)
+}
+
+func streamsStdin(j *job) {
+	j.stdin = j.input()
+	j.taskStdin = j.stdin
+}
+
+func listInFile(list string, inputs ...string) func(*job) {
+	return func(j *job) {
+		j.home["list"] = file(list)
+		j.inputs = inputs
+		j.hasList = true
+	}
+}
+
+func listOnStdin(list string, inputs ...string) func(*job) { return column("{}", list, inputs...) }
+
+// column gives map a table, in which a replacement string selects the cells.
+func column(replacement, table string, cells ...string) func(*job) {
+	return func(j *job) {
+		j.replacement = replacement
+		j.stdin = table
+		j.inputs = cells
+		j.hasList = true
+	}
+}
+
+func sendsProject(omitted ...string) func(*job) {
+	return func(j *job) {
+		project := tree{
+			"project/.gitignore":  file("ignored\n"),
+			"project/ignored":     file("git ignores this\n"),
+			"project/main.o":      file("an object\n"),
+			"project/deep/a b.db": file(content("project", j.InputBytes, j.Binary)),
+			"project/run":         {executable, "#!/bin/sh\n"},
+			"project/start":       {symlink, "run"},
+			"project/void":        {kind: emptyDirectory},
+		}
+		maps.Copy(j.home, project)
+		maps.Copy(j.sent, project)
+
+		for _, name := range omitted {
+			delete(j.sent, name)
+		}
+	}
+}
+
+func sendsProjectWithOuterLink(j *job) {
+	sendsProject()(j)
+	j.home["project/outer"] = entry{symlink, "../" + inputPath}
+	j.sent["project/outer"] = file(j.input())
+}

@@ -1,0 +1,184 @@
+//go:build unix
+
+package crossing
+
+import (
+	"slices"
+	"strings"
+)
+
+// knownFault is a fault of scagent that is not mended yet. Remove it together with the fault.
+type knownFault struct {
+	fault    string
+	example  scenario // must show it
+	explains func(*world, finding) bool
+}
+
+var knownFaults = []knownFault{
+	{
+		fault:   "stored output loses its middle above 1 MiB",
+		example: scenario{Verb: submit, Watcher: detachedWait, Course: once, StdoutBytes: 2 * mib},
+		explains: func(_ *world, f finding) bool {
+			return f.isBeyondStoredSize() && f.command.readsStoredOutput()
+		},
+	},
+	{
+		fault: "a task that continues from a checkpoint loses its earlier files",
+		example: scenario{Verb: submit, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
+			ResultBytes: 300, Disturbance: movedTask, Moment: midway},
+		explains: func(w *world, f finding) bool {
+			return f.symptom == wrongFile && f.got == entry{} && w.isFrameBeforeCheckpoint(f.path)
+		},
+	},
+	{
+		fault: "a task that continues from a checkpoint loses or repeats its earlier output",
+		example: scenario{Verb: mapList, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
+			StdoutBytes: 300, Disturbance: movedTask, Moment: midway},
+		explains: (*world).isJumpToCheckpoint,
+	},
+	{
+		fault:   "a followed job does not outlast a restart of its agent",
+		example: scenario{Verb: mapList, Watcher: followed, Course: once, Disturbance: killedAgent, Moment: midway},
+		explains: func(w *world, f finding) bool {
+			submits := f.command.has("submit") || f.command.has("map")
+			if f.symptom != failedCommand || !submits || w.Watcher != followed {
+				return false
+			}
+
+			hasLostLeader := w.isAtKeepers() && w.victim == w.owner && f.command.says("may go on")
+			return w.hasEndedWithAgent(f.command) || hasLostLeader
+		},
+	},
+	{
+		fault:   "-in ID:DIR drops empty directories",
+		example: scenario{Verb: submit, Watcher: followed, Course: after},
+		explains: func(w *world, f finding) bool {
+			return f.symptom == wrongInput && f.path == "frames0/empty" && w.Course != afterTemp
+		},
+	},
+	{
+		fault:   "temporary files lose their empty directories",
+		example: scenario{Verb: submit, Watcher: followed, Course: afterTemp},
+		explains: func(w *world, f finding) bool {
+			if f.symptom == wrongInput {
+				return f.path == "frames0/empty" && w.Course == afterTemp
+			}
+			return w.leavesFrames && strings.HasSuffix(f.path, "/empty") && f.got == entry{}
+		},
+	},
+	{
+		fault:   "output above 192 KiB does not outlast a restart of the job's agent, or a new leader",
+		example: scenario{Verb: submit, Watcher: detachedWait, Course: once, StdoutBytes: mib, Disturbance: killedAgent, Moment: midway},
+		explains: func(w *world, f finding) bool {
+			if !w.hasReplacedOwner() || w.StdoutBytes+w.StderrBytes < 192*kib || !f.command.readsStoredOutput() {
+				return false
+			}
+
+			// A follower does not know where the rest belongs.
+			if f.command.isLive() {
+				return f.symptom == missingOutput || f.symptom == repeatedOutput
+			}
+			return f.symptom == missingOutput && f.from == 0
+		},
+	},
+	{
+		fault:   "the worker of a detached task drops output above 1 MiB during an outage",
+		example: scenario{Verb: submit, Watcher: detachedLogs, Course: once, StdoutBytes: 2 * mib, Disturbance: submitterOutage, Moment: moments[0]},
+		explains: func(w *world, f finding) bool {
+			if !w.suffered(outages...) || !f.command.readsStoredOutput() || !f.command.isLive() || f.size <= mib {
+				return false
+			}
+
+			if f.symptom == repeatedOutput {
+				return f.from == 0 && f.command.says("was not kept")
+			}
+			return f.symptom == missingOutput && f.command.says("cut out of the middle")
+		},
+	},
+	{
+		fault: "temporary files of map ignore -out-dir",
+		example: scenario{Verb: mapList, Watcher: detachedWait, Course: once, Options: []string{"-out-temp frames{#}", "-out-dir results"},
+			ResultBytes: 300},
+		explains: func(w *world, f finding) bool {
+			return f.symptom == misplacedFile && w.Verb == mapList && w.leavesFrames && strings.HasPrefix(f.path, "frames")
+		},
+	},
+	{
+		fault:   "retry and fetch forget the -out-dir of a followed submit",
+		example: scenario{Verb: submit, Watcher: followed, Course: retried, Options: []string{"-out-dir results"}, ResultBytes: 300},
+		explains: func(w *world, f finding) bool {
+			comesLater := w.Course == retried || w.leavesFrames && strings.Contains(f.path, "frames")
+			return f.symptom == misplacedFile && w.Verb == submit && w.Watcher == followed && comesLater
+		},
+	},
+	{
+		fault:    "map does not erase its bar before large output",
+		example:  scenario{Verb: mapList, Watcher: followed, Course: once, Options: []string{"-bar"}, StderrBytes: mib},
+		explains: func(_ *world, f finding) bool { return f.symptom == garbledBar },
+	},
+	{
+		fault:   "a task cannot be decoded if its setup takes files of a job, and it has metadata or -out-always",
+		example: scenario{Verb: mapPipe, Watcher: followed, Course: after, Options: []string{"-setup prepare", "-in data/own{#}:own"}},
+		explains: func(w *world, f finding) bool {
+			isUndecodable := f.command.blames("is cut off or out of order") || strings.Contains(w.lastList, "it is set aside")
+			return f.symptom == failedCommand && w.hasSetup && w.hasEarlierJob() && isUndecodable
+		},
+	},
+	{
+		fault: "submit -after for several workers exits with 0 if its agent goes after the first result",
+		example: scenario{Verb: submit, Watcher: followed, Course: after, Options: []string{"-all"},
+			ResultBytes: 300, Disturbance: killedAgent, Moment: midway, SecondStage: true},
+		explains: func(w *world, f finding) bool {
+			isMissing := f.symptom == missingOutput && f.to == f.size || f.symptom == wrongFile && f.got == entry{}
+			return isMissing && w.onEachWorker && w.hasEarlierJob() && w.Watcher == followed && w.hasRestartedAgent()
+		},
+	},
+	{
+		fault: "a detached task with -attempts 1 is lost in an outage of less than a minute",
+		example: scenario{Verb: submit, Watcher: detachedWait, Course: once, Options: []string{"-attempts 1"},
+			Disturbance: longOutage, Moment: midway},
+		explains: func(w *world, f finding) bool {
+			return f.symptom == failedCommand && w.hasAny("-attempts") && w.isDetachedInOutage() && f.command.says("lost")
+		},
+	},
+	{
+		fault: "-resume skips tasks whose output -k has held back",
+		example: scenario{Verb: mapList, Watcher: followed, Course: once, Options: []string{"-k -joblog joblog -resume"},
+			StdoutBytes: 300, Disturbance: killedCommand, Moment: midway},
+		explains: func(w *world, f finding) bool {
+			isAllMissing := f.symptom == missingOutput && f.from == 0 && f.to == f.size
+			wasHeldBack := w.Verb == mapList && w.hasAny("-k") && slices.Contains(w.logged, f.task)
+			return isAllMissing && wasHeldBack && w.suffered(killedCommand)
+		},
+	},
+}
+
+func (a answer) readsStoredOutput() bool { return a.has("logs") || a.has("retry") }
+
+// hasReplacedOwner reports whether the job has been restored from its records.
+func (w *world) hasReplacedOwner() bool {
+	if w.suffered(outages...) {
+		return w.victim == w.owner && w.isAtKeepers() && w.Keepers > 1
+	}
+	return w.suffered(stoppedWorker, killedWorker, lostCache, stoppedAgent, killedAgent, killedLeader) && w.victim == w.owner
+}
+
+func (w *world) knownFaultFor(f finding) string {
+	for _, k := range knownFaults {
+		if k.explains(w, f) {
+			return k.fault
+		}
+	}
+	return ""
+}
+
+func (w *world) isFrameBeforeCheckpoint(path string) bool {
+	for _, task := range w.want.tasks {
+		for step := 1; w.ledger.resumedAfter(task, step); step++ {
+			if strings.HasSuffix(path, frameName(task, step)) {
+				return true
+			}
+		}
+	}
+	return false
+}

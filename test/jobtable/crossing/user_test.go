@@ -1,0 +1,267 @@
+//go:build unix
+
+package crossing
+
+import (
+	"encoding/json"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The methods of the user return the answer of the first command that fails, or nil.
+
+// useWithRecovery runs the job. After a failure that the disturbance explains, the user begins again, so that this
+// scenario too ends with a comparison.
+func (w *world) useWithRecovery() *answer {
+	failed := w.use()
+	if failed == nil {
+		return nil
+	}
+
+	w.excuse = w.excuseFor(*failed)
+	if w.excuse == "" {
+		return failed
+	}
+
+	narrate("the user begins again, because %s", w.excuse)
+	return w.beginAgain(*failed)
+}
+
+// beginAgain types the same lines once more. With -resume, the user appends to the earlier output.
+func (w *world) beginAgain(failed answer) *answer {
+	w.begunAgain = true
+	if w.canResume() {
+		failed = w.withResumedOutput(failed)
+		w.resumed = &failed
+		w.logged, _ = readJoblog()
+	}
+	return w.use()
+}
+
+func (j *job) canResume() bool { return j.hasAny("-resume", "-resume-failed") }
+
+func (w *world) withResumedOutput(a answer) answer {
+	if w.resumed != nil {
+		a.stdout = w.resumed.stdout + a.stdout
+		a.stderr = w.resumed.stderr + a.stderr
+	}
+	return a
+}
+
+func (w *world) use() *answer {
+	switch {
+	case w.needsRetry():
+		w.ledger.planFailures(math.MaxInt)
+	case w.failsOnce:
+		w.ledger.planFailures(1)
+	default:
+		w.ledger.planFailures(0)
+	}
+
+	earlier := ""
+	if w.hasEarlierJob() {
+		a := w.scagent("", w.earlierCommandLine()...)
+		if a.status != 0 {
+			return &a
+		}
+		earlier = strings.TrimSpace(a.stdout)
+	}
+
+	if w.Watcher == followed {
+		return w.follow(w.commandLine(earlier))
+	}
+	return w.detach(w.commandLine(earlier))
+}
+
+func (w *world) needsRetry() bool { return w.Course == retried && !w.begunAgain }
+
+func (w *world) follow(line []string) *answer {
+	if i := slices.Index(line, "-resume"); i >= 0 && w.hasResumedFailures() {
+		line[i] = "-resume-failed"
+	}
+
+	a := w.await(w.userStdin(), line...)
+	if a.status != w.firstStatus() {
+		return &a
+	}
+
+	id := w.ledger.lastRunOf(firstTask)
+	if !w.needsRetry() {
+		w.checkOutput(w.withResumedOutput(a), w.want.tasks)
+		w.checkJoblog()
+		return w.fetchTemporary(id)
+	}
+
+	if w.canResume() {
+		return w.beginAgain(a)
+	}
+
+	w.checkOutput(a, w.want.tasks[1:])
+	if failed := w.retry(id); failed != nil {
+		return failed
+	}
+	return w.fetchTemporary(id)
+}
+
+// firstStatus returns the status of the job before a retry.
+func (w *world) firstStatus() int {
+	switch {
+	case !w.needsRetry():
+		return 0
+	case len(w.want.tasks) == 1:
+		return failedStatus
+	}
+	return 1
+}
+
+func (w *world) detach(line []string) *answer {
+	a := w.scagent(w.userStdin(), line...)
+	if a.status != 0 {
+		return &a
+	}
+
+	id := idIn(a.stdout)
+	run := id
+	if w.Course == scheduled {
+		var failed *answer
+		if run, failed = w.holdSchedule(id); failed != nil {
+			return failed
+		}
+	}
+
+	if failed := w.watch(run); failed != nil {
+		return failed
+	}
+	if w.needsRetry() {
+		if failed := w.retry(id); failed != nil {
+			return failed
+		}
+	}
+	return w.collect(id)
+}
+
+func idIn(stdout string) string {
+	var submitted struct{ Run string }
+	if json.Unmarshal([]byte(stdout), &submitted) == nil {
+		return submitted.Run
+	}
+	return strings.TrimSpace(stdout)
+}
+
+func (w *world) awaitSecondRun() (started bool) {
+	w.waiting.Store(true)
+	defer w.waiting.Store(false)
+
+	before := w.ledger.countRuns()
+	for began := time.Now(); time.Since(began) < patience; time.Sleep(100 * time.Millisecond) {
+		if w.ledger.countRuns() >= before+2 {
+			return true
+		}
+	}
+	return false
+}
+
+var lastRunField = regexp.MustCompile(`"last_run": ?"(\w+)"`)
+
+// holdSchedule holds a schedule after its second run has started, and returns its last run.
+func (w *world) holdSchedule(id string) (run string, failed *answer) {
+	if !w.awaitSecondRun() {
+		return "", &answer{args: []string{"the schedule"}, status: hasHung}
+	}
+	if failed := w.succeed("change", "-hold", id); failed != nil {
+		return "", failed
+	}
+
+	a := w.scagent("", "status", "-json", id)
+	field := lastRunField.FindStringSubmatch(a.stdout)
+	if field == nil {
+		return "", &a
+	}
+	return field[1], nil
+}
+
+func (w *world) watch(id string) *answer {
+	var logs answer
+	if w.Watcher == detachedLogs {
+		if logs = w.awaitAgainIfKilled("logs", "-f", "-no-prefix", id); logs.status != 0 {
+			return &logs
+		}
+	}
+
+	if a := w.awaitAgainIfKilled("wait", id); a.status != w.firstStatus() {
+		return &a
+	}
+
+	if w.Watcher == detachedLogs && !w.needsRetry() {
+		w.checkOutput(logs, w.want.tasks)
+	}
+	return nil
+}
+
+func (w *world) retry(id string) *answer {
+	w.ledger.planFailures(0)
+
+	a := w.await("", "retry", "-wait", id)
+	switch {
+	case a.status == wasKilled && w.Watcher != followed:
+		a = w.await("", "wait", id)
+	case a.status == 0:
+		w.checkOutput(a, w.want.tasks[:1])
+	}
+
+	if a.status != 0 {
+		return &a
+	}
+	return nil
+}
+
+// collect reads the stored output and files of a job that has succeeded.
+func (w *world) collect(id string) *answer {
+	a := w.scagent("", "logs", "-no-prefix", id)
+	if a.status != 0 {
+		return &a
+	}
+	w.checkOutput(a, w.want.tasks)
+
+	if w.ResultBytes == 0 {
+		return nil
+	}
+	if failed := w.succeed("fetch", id); failed != nil {
+		return failed
+	}
+	return w.fetchTemporary(id)
+}
+
+func (w *world) fetchTemporary(id string) *answer {
+	if !w.leavesFrames {
+		return nil
+	}
+	if w.resumed == nil {
+		return w.succeed("fetch", id, "frames*")
+	}
+
+	// Each command of -resume is a job of its own.
+	for _, task := range w.want.tasks {
+		if failed := w.succeed("fetch", w.ledger.lastRunOf(task), "frames"+task); failed != nil {
+			return failed
+		}
+	}
+	return nil
+}
+
+func (w *world) succeed(args ...string) *answer {
+	if a := w.scagent("", args...); a.status != 0 {
+		return &a
+	}
+	return nil
+}
+
+func (w *world) awaitAgainIfKilled(args ...string) answer {
+	if a := w.await("", args...); a.status != wasKilled {
+		return a
+	}
+	return w.await("", args...)
+}
