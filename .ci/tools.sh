@@ -5,7 +5,7 @@ export CGO_ENABLED=0 SCAGENT_TEST_NO_SKIP=1
 
 step() { printf '\n== %s (%ss)\n' "$1" "$SECONDS"; }
 
-# again COMMAND... runs go test. It rejects skips, and gives tests with real processes a second run, which it reports.
+# again COMMAND... runs go test. It rejects skips, and gives listed tests a second run, which it reports.
 again() { go run ./test/tools/again -report "$FLAKY_REPORT" "$@"; }
 
 # politely COMMAND... uses only idle processors. It needs a subshell. Tests with real processes wait much of their time.

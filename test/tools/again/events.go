@@ -6,8 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // event is a line of the output of `go test -json`; see `go doc test2json`.
@@ -116,7 +114,6 @@ func (r *reader) endPackage(end event, events []event) {
 		quiet := ends[e.Test] == "pass" || ends[e.Test] == "skip"
 		return quiet && !isCrash(e) || isProgress(e)
 	})
-	shown = withoutRepeatedMarks(shown)
 	r.print(logOf(shown, func(string) bool { return true }))
 
 	if len(failed) == 0 || slices.ContainsFunc(shown, isCrash) || hasUnfinished(logs, ends) {
@@ -133,22 +130,6 @@ func (r *reader) print(text string) {
 	if !r.verbose {
 		io.WriteString(r.out, text)
 	}
-}
-
-// withoutRepeatedMarks keeps one mark of real processes for each test, which may log one for each process.
-func withoutRepeatedMarks(events []event) []event {
-	marked := map[string]bool{}
-	var kept []event
-	for _, e := range events {
-		if strings.Contains(e.Output, suite.ProcessesMark) {
-			if marked[topLevel(e.Test)] {
-				continue
-			}
-			marked[topLevel(e.Test)] = true
-		}
-		kept = append(kept, e)
-	}
-	return kept
 }
 
 // logOf returns the output of some tests. A line names the test wherever the output of another one begins.

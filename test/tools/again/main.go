@@ -1,9 +1,9 @@
-// Command again runs `go test` for the gate. It gives failed tests with real processes a second run, and rejects skips.
+// Command again runs `go test` for the gate. It gives listed tests a second run, and rejects skips.
 //
 //	go run ./test/tools/again [-report FILE] go test [FLAG...] PACKAGE...
 //
-// Such a test declares itself by suite.Processes, because it can fail when the machine is busy. It runs once more by
-// itself, with the same flags. If it then passes, the status is 0, and its name and the log of its failure are appended to
+// If secondruns.txt names a failed test with the reason that its log shows, the test runs once more by itself, with the
+// same flags. If it then passes, the status is 0, and its name and the log of its failure are appended to
 // the report. No other test gets a second run, and neither does a package that does not build, panics or is out of time.
 //
 // With SCAGENT_TEST_NO_SKIP in the environment, a skipped test is a failure unless skips.txt names it with its reason.
@@ -19,8 +19,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 const module = "github.com/scagent/scagent"
@@ -34,7 +32,7 @@ func main() {
 	}
 
 	var flaky strings.Builder
-	g := gate{out: os.Stdout, report: &flaky, strict: os.Getenv("SCAGENT_TEST_NO_SKIP") != ""}
+	g := gate{out: os.Stdout, report: &flaky, secondRuns: secondRunList, strict: os.Getenv("SCAGENT_TEST_NO_SKIP") != ""}
 	err := g.runTests(flag.Args())
 
 	if err := errors.Join(err, writeReport(*report, flaky.String())); err != nil {
@@ -45,9 +43,10 @@ func main() {
 
 // gate runs tests, and judges their outcome.
 type gate struct {
-	out    io.Writer // gets the output of the tests
-	report io.Writer // gets the tests that needed a second run
-	strict bool      // a skip needs a line in the list
+	out        io.Writer // gets the output of the tests
+	report     io.Writer // gets the tests that needed a second run
+	secondRuns string    // the list of the tests that may get one
+	strict     bool      // a skip needs a line in the list
 }
 
 // runTests runs the command, and repeats the tests that may run again.
@@ -57,7 +56,7 @@ func (g gate) runTests(command []string) error {
 
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
 		var flaky []result
-		flaky, err = retry(first.failures, func(pkg, test string) error {
+		flaky, err = retry(g.secondRuns, first.failures, func(pkg, test string) error {
 			fmt.Fprintf(g.out, "again: %s of %s once more, by itself\n", test, pkg)
 			second, err := g.run(alone(command, pkg, test))
 			skips = append(skips, second.skips...)
@@ -101,29 +100,6 @@ func alone(command []string, pkg, test string) []string {
 	}
 	withFlags := slices.DeleteFunc(slices.Clone(command), isPackage)
 	return append(withFlags, "-count=1", "-run", "^"+test+"$", pkg)
-}
-
-// retry repeats the failed tests if all of them have declared real processes. It returns them if all pass.
-func retry(failures []result, run func(pkg, test string) error) ([]result, error) {
-	if len(failures) == 0 {
-		return nil, errors.New("the command failed, and no test did")
-	}
-
-	for _, f := range failures {
-		if f.test == "" {
-			return nil, fmt.Errorf("%s failed as a whole", f.dir())
-		}
-		if !strings.Contains(f.log, suite.ProcessesMark) {
-			return nil, fmt.Errorf("%s of %s failed, which declares no real processes", f.test, f.dir())
-		}
-	}
-
-	for _, f := range failures {
-		if err := run(f.pkg, f.test); err != nil {
-			return nil, fmt.Errorf("%s of %s failed twice", f.test, f.dir())
-		}
-	}
-	return failures, nil
 }
 
 // writeReport appends text to a file, or to standard error if its name is empty.

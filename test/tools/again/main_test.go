@@ -4,13 +4,13 @@ import (
 	"errors"
 	"strings"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
-func TestOnlyTestsWithProcessesRunAgain(t *testing.T) {
-	declared := result{module + "/test", "TestOne", "    a_test.go:3: " + suite.ProcessesMark + "\n"}
-	pure := result{module + "/tasks", "TestTwo", "    a_test.go:9: why\n"}
+func TestOnlyListedFailuresRunAgain(t *testing.T) {
+	const list = "./test TestOne the browser is gone"
+	const log = "    a_test.go:3: the browser is gone\n"
+	listed := result{module + "/test", "TestOne", log}
+
 	for _, c := range []struct {
 		name      string
 		failures  []result
@@ -18,15 +18,17 @@ func TestOnlyTestsWithProcessesRunAgain(t *testing.T) {
 		wantRuns  int
 		wantError string
 	}{
-		{"passes then", []result{declared}, nil, 1, ""},
-		{"fails twice", []result{declared}, errors.New("exit 1"), 1, "failed twice"},
-		{"a pure test fails too", []result{declared, pure}, nil, 0, "declares no real processes"},
+		{"passes then", []result{listed}, nil, 1, ""},
+		{"fails twice", []result{listed}, errors.New("exit 1"), 1, "failed twice"},
+		{"another test fails too", []result{listed, {listed.pkg, "TestTwo", log}}, nil, 0, "no second run"},
+		{"another package", []result{{module + "/tasks", listed.test, log}}, nil, 0, "no second run"},
+		{"another reason", []result{{listed.pkg, listed.test, "a wrong result"}}, nil, 0, "no second run"},
 		{"a whole package", []result{{pkg: module + "/test"}}, nil, 0, "as a whole"},
 		{"no test", nil, nil, 0, "no test did"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			runs := 0
-			flaky, err := retry(c.failures, func(string, string) error {
+			flaky, err := retry(list, c.failures, func(string, string) error {
 				runs++
 				return c.secondRun
 			})

@@ -6,15 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The test runs the real `go test`, because the format of its events belongs to the release of Go.
 func TestVerdictOnRealRuns(t *testing.T) {
-	suite.Processes(t)
 	t.Setenv("SCAGENT_TEST_LONG", "")
 	const sample = "./test/tools/again/testdata/sample"
+	const secondRuns = sample + " * the first run fails\n" + sample + " TestPanics on purpose"
 
 	for _, c := range []struct {
 		name       string
@@ -27,7 +25,7 @@ func TestVerdictOnRealRuns(t *testing.T) {
 		{name: "another skip fails with its line", tests: "SkipsInSubtest", wantError: "\n" + sample + " TestSkipsInSubtest/part no overlays here"},
 		{name: "outside the gate any skip passes", tests: "SkipsInSubtest", lenient: true},
 		{name: "a run without a test fails", tests: "Misspelt", wantError: "no test has run"},
-		{name: "a pure test gets no second run", tests: "FailsInSubtest", wantError: "TestFailsInSubtest of " + sample + " failed, which"},
+		{name: "an unlisted test gets no second run", tests: "FailsInSubtest", wantError: "TestFailsInSubtest of " + sample + " failed, which"},
 		{name: "a second run is reported", tests: "FailsOnce", wantReport: "the first run fails"},
 		{name: "a skip in the second run fails", tests: "FailsThenSkips", wantError: "the second run lacks something", wantReport: "flaky"},
 		{name: "a panic gets no second run", tests: "Panics", wantError: "as a whole"},
@@ -36,7 +34,7 @@ func TestVerdictOnRealRuns(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Setenv("SAMPLE_MARK", filepath.Join(t.TempDir(), "mark"))
 			var output, report strings.Builder
-			g := gate{out: &output, report: &report, strict: !c.lenient}
+			g := gate{out: &output, report: &report, secondRuns: secondRuns, strict: !c.lenient}
 
 			err := g.runTests([]string{"go", "test", "-vet=off", "-count=1", "-run", c.tests, "./testdata/sample"})
 
@@ -106,8 +104,13 @@ func TestSkipNeedsItsPackageNameAndReason(t *testing.T) {
 	}
 }
 
-func TestSkipListNamesExistingTests(t *testing.T) {
-	rules, err := parseSkipList(skipList)
+func TestListsNameExistingTests(t *testing.T) {
+	checkTestsExist(t, skipListPath, skipList)
+	checkTestsExist(t, secondRunListPath, secondRunList)
+}
+
+func checkTestsExist(t *testing.T, path, list string) {
+	rules, err := parseRules(path, list)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +118,7 @@ func TestSkipListNamesExistingTests(t *testing.T) {
 	for _, r := range rules {
 		test := topLevel(r.test)
 		if !strings.HasSuffix(test, "*") && !strings.Contains(testSources(t, r.dir), "func "+test+"(") {
-			t.Errorf("%s has no %s; remove its line from %s", r.dir, test, skipListPath)
+			t.Errorf("%s has no %s; remove its line from %s", r.dir, test, path)
 		}
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 const skipListPath = "test/tools/again/skips.txt"
@@ -15,43 +13,9 @@ const skipListPath = "test/tools/again/skips.txt"
 //go:embed skips.txt
 var skipList string
 
-// skipRule is a line of the list of tests that may be skipped.
-type skipRule struct {
-	dir    string // a pattern for the directory of the package
-	test   string // a pattern for the name of the test
-	reason string // a part of the message of the test
-}
-
-var ruleLine = regexp.MustCompile(`^(\S+)\s+(\S+)\s+(\S.*)$`)
-
-func parseSkipList(text string) ([]skipRule, error) {
-	var rules []skipRule
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-
-		m := ruleLine.FindStringSubmatch(line)
-		if m == nil {
-			return nil, fmt.Errorf("%s:%d: want a package, a test and a reason", skipListPath, i+1)
-		}
-		rules = append(rules, skipRule{dir: m[1], test: m[2], reason: m[3]})
-	}
-	return rules, nil
-}
-
-func (r skipRule) allows(skip result) bool {
+func (r rule) allowsSkip(skip result) bool {
 	hasReason := func(message string) bool { return strings.Contains(message, r.reason) }
-	return matches(r.dir, skip.dir()) && matches(r.test, skip.test) && slices.ContainsFunc(messages(skip.log), hasReason)
-}
-
-// matches compares a name with a pattern, in which a last * stands for any text.
-func matches(pattern, name string) bool {
-	if prefix, open := strings.CutSuffix(pattern, "*"); open {
-		return strings.HasPrefix(name, prefix)
-	}
-	return name == pattern
+	return r.names(skip) && slices.ContainsFunc(messages(skip.log), hasReason)
 }
 
 var messageLine = regexp.MustCompile(`(?m)^\s+\S+\.go:\d+: (\S.*)$`)
@@ -60,23 +24,21 @@ var messageLine = regexp.MustCompile(`(?m)^\s+\S+\.go:\d+: (\S.*)$`)
 func messages(log string) []string {
 	var found []string
 	for _, m := range messageLine.FindAllStringSubmatch(log, -1) {
-		if m[1] != suite.ProcessesMark {
-			found = append(found, m[1])
-		}
+		found = append(found, m[1])
 	}
 	return found
 }
 
 // checkSkips returns an error that has the missing line of the list for each skip that no rule allows.
 func checkSkips(list string, skips []result) error {
-	rules, err := parseSkipList(list)
+	rules, err := parseRules(skipListPath, list)
 	if err != nil {
 		return err
 	}
 
 	var missing []string
 	for _, skip := range skips {
-		if slices.ContainsFunc(rules, func(r skipRule) bool { return r.allows(skip) }) {
+		if slices.ContainsFunc(rules, func(r rule) bool { return r.allowsSkip(skip) }) {
 			continue
 		}
 
