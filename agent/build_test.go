@@ -53,7 +53,6 @@ func main() {
 `
 
 func TestSmallBuildLacksScriptsAndMetrics(t *testing.T) {
-	suite.Processes(t)
 	suite.Long(t)
 	t.Parallel()
 	dir := t.TempDir()

@@ -20,7 +20,6 @@ import (
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // withHooks gives the first agent hooks. In their commands $D is a directory.
@@ -130,7 +129,6 @@ func TestHooksEndWithAgent(t *testing.T) {
 }
 
 func TestInvalidHooks(t *testing.T) {
-	suite.Processes(t)
 	for want, change := range map[string]func(*agent.Config){
 		`agent: hook "a*=x": not the name of an event`: func(c *agent.Config) { c.Hooks = []hook.Hook{{Pattern: "a*", Command: "x"}} },
 		`agent: HookTimeout is 0s; want above 0`:       func(c *agent.Config) { c.HookTimeout = 0 },

@@ -8,14 +8,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // asNobody runs TestOpenSocket of this program as another user, and reports whether that
 // user got in.
 func asNobody(t *testing.T, env string) bool {
-	suite.Processes(t)
 	if os.Geteuid() != 0 {
 		t.Skip("only root can be another user")
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Each archive has the state directory of an agent that was killed, written by the commit in its
@@ -25,7 +24,6 @@ func TestOpenStateOfEarlierVersions(t *testing.T) {
 }
 
 func testStored(t *testing.T, archive string) {
-	suite.Processes(t)
 	dir := t.TempDir()
 	if out, err := exec.Command("tar", "xzf", archive, "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v\n%s", err, out)

@@ -6,13 +6,10 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // A program that writes to a closed pipe must end as it does anywhere else.
 func TestChildProcessesKeepDefaultSIGPIPE(t *testing.T) {
-	suite.Processes(t)
 	catchSIGPIPE()
 	cmd := exec.Command("sh", "-c", "kill -PIPE $$; echo alive")
 	out, err := cmd.Output()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // offered returns the words that "scagent completion words" offers for the last of args, without
@@ -114,7 +113,6 @@ func TestCompletionWithoutAgent(t *testing.T) {
 
 // TestCompletionScriptsInShells skips shells that are not installed.
 func TestCompletionScriptsInShells(t *testing.T) {
-	suite.Processes(t)
 	dir := t.TempDir()
 	stub := "#!/bin/sh\n[ \"$*\" = \"completion words $WANT_SHELL submit -on n\" ] && printf 'n1\\tone\\nn2\\ttwo\\n'\n"
 	if err := os.WriteFile(filepath.Join(dir, "scagent"), []byte(stub), 0o755); err != nil {

@@ -8,7 +8,6 @@ import (
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestManualsAreComplete(t *testing.T) {
@@ -56,7 +55,6 @@ func TestManualListsEveryCommandFlagAndTopic(t *testing.T) {
 
 func TestManPageIsValidRoff(t *testing.T) {
 	t.Parallel()
-	suite.Processes(t)
 	groff, err := exec.LookPath("groff")
 	if err != nil {
 		t.Skip("no groff here")

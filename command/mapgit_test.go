@@ -19,7 +19,6 @@ import (
 func enterRepository(t *testing.T) (dir string) {
 	t.Helper()
 	suite.Needs(t, "git")
-	suite.Processes(t)
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
 

@@ -54,7 +54,6 @@ var program struct {
 // binary returns the path of the program.
 func binary(t testing.TB) string {
 	t.Helper()
-	suite.Processes(t)
 	program.once.Do(buildProgram)
 	if program.err != nil {
 		t.Fatal(program.err)
@@ -180,7 +179,6 @@ type process struct {
 // start starts a command. out and err record its output, unless the command already has writers.
 func start(t testing.TB, cmd *exec.Cmd) *process {
 	t.Helper()
-	suite.Processes(t)
 	p := &process{t: t, cmd: cmd, out: newOutput(), err: newOutput(), done: make(chan struct{})}
 	if cmd.Stdout == nil {
 		cmd.Stdout = p.out

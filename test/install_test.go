@@ -53,7 +53,6 @@ type site struct {
 
 func newSite(t *testing.T, n int) *site {
 	t.Helper()
-	suite.Processes(t)
 	need(t, "ssh", "sshd", "ssh-keygen", "setsid")
 	l := newLab(t)
 	all := l.hosts(1 + n)

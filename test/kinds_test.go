@@ -10,8 +10,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestJavaScriptFunctionsRun(t *testing.T) {
@@ -90,7 +88,6 @@ func TestFileRunsOnWorkerWithItsInterpreter(t *testing.T) {
 
 // TestDirectoryIsSentAndReturned sends 2,000 files in a tree.
 func TestDirectoryIsSentAndReturned(t *testing.T) {
-	suite.Processes(t)
 	t.Parallel()
 	master, ws := workers(t, 1)
 	l := master.host.lab

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/test/harness/hosts"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // lab is a set of hosts.
@@ -29,7 +28,6 @@ type host struct {
 // newLab returns a lab without hosts.
 func newLab(t testing.TB) *lab {
 	t.Helper()
-	suite.Processes(t)
 	need(t, "ip", "unshare", "nsenter", "mount")
 	l := &lab{t: t, dir: openDir(t)}
 	l.Lab = hosts.New(l.dir, processes.Use)

@@ -25,7 +25,6 @@ type uninstalledPool struct {
 
 func newUninstalledPool(t *testing.T, pkg string) *uninstalledPool {
 	t.Helper()
-	suite.Processes(t)
 	l := newLab(t)
 	path := filepath.Join(t.TempDir(), "program") // the user of the tasks cannot read this directory
 	build := exec.Command("go", "build", "-o", path, pkg)

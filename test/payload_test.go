@@ -17,7 +17,6 @@ import (
 // hashes. Neither agent may need more memory than for a small file, and calls between the two
 // agents may take at most three times as long meanwhile.
 func TestLargeFilesTakeLittleMemory(t *testing.T) {
-	suite.Processes(t)
 	suite.Long(t)
 	const mib = 1024
 	program := filepath.Join(t.TempDir(), "payload")

@@ -14,7 +14,6 @@ const firstRolling = "78c09cb"
 
 // buildCommit builds the program of an earlier commit, and returns its path.
 func buildCommit(t *testing.T, commit string) string {
-	suite.Processes(t)
 	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		t.Skipf("the history of the repository ends before %s", commit)
 	}

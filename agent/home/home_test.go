@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/filelock"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestMain runs the tests or, depending on the environment, an agent until it is killed, a client
@@ -434,7 +433,6 @@ func TestClaimRemovesFilesOfDeadAgent(t *testing.T) {
 }
 
 func TestNumberOfKilledAgentIsFree(t *testing.T) {
-	suite.Processes(t)
 	root := t.TempDir()
 	start := func() (*exec.Cmd, string) {
 		cmd := exec.Command(os.Args[0])
@@ -512,7 +510,6 @@ func TestFindDoesNotDisturbClaim(t *testing.T) {
 // of an agent that was killed during its start behaves in the same way.
 func lingering(t *testing.T, path string, pid int, forSeconds string) {
 	t.Helper()
-	suite.Processes(t)
 	l, err := tryLock(path)
 	if err != nil {
 		t.Fatal(err)
@@ -537,7 +534,6 @@ func setGoneWithin(t *testing.T, d time.Duration) {
 }
 
 func TestRestartedAgentKeepsItsPlace(t *testing.T) {
-	suite.Processes(t)
 	dead := exec.Command("true")
 	if err := dead.Run(); err != nil {
 		t.Fatal(err)
@@ -580,7 +576,6 @@ func TestClaimDoesNotWaitForRunningAgent(t *testing.T) {
 
 // Hosts can share a home directory, but not their process ids.
 func TestLockOfAnotherHostIsNotAwaited(t *testing.T) {
-	suite.Processes(t)
 	dead := exec.Command("true")
 	if err := dead.Run(); err != nil {
 		t.Fatal(err)
@@ -598,7 +593,6 @@ func TestLockOfAnotherHostIsNotAwaited(t *testing.T) {
 }
 
 func TestWaitForLockIsLimited(t *testing.T) {
-	suite.Processes(t)
 	dead := exec.Command("true")
 	if err := dead.Run(); err != nil {
 		t.Fatal(err)

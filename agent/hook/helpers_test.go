@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/hook"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // patience bounds waits for events that should happen at once, also on a busy machine.
@@ -78,7 +77,6 @@ type fixture struct {
 // start runs hooks, one for each text.
 func start(t *testing.T, change func(*hook.Config), texts ...string) *fixture {
 	t.Helper()
-	suite.Processes(t)
 	f := &fixture{t: t, dir: t.TempDir()}
 	cfg := hook.DefaultConfig()
 	for _, s := range texts {

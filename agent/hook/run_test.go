@@ -16,7 +16,6 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // environment parses the output of env -0 in a file.
@@ -404,7 +403,6 @@ func TestClosedFeedIsNotAnError(t *testing.T) {
 }
 
 func TestNewErrors(t *testing.T) {
-	suite.Processes(t)
 	good := start(t, nil)
 	for _, c := range []struct {
 		name   string

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/test/harness/suite"
 	"golang.org/x/sys/unix"
 )
 
@@ -97,7 +96,6 @@ func TestRoutedTrafficIsRefused(t *testing.T) {
 // While the system answers with SYN cookies, it does not keep first packets, so the hops of a
 // connection are unknown. An attacker must not get in by causing that with a flood.
 func TestConnectionsWithSYNCookiesAreRefused(t *testing.T) {
-	suite.Processes(t)
 	if os.Getuid() != 0 {
 		t.Skip("only root can")
 	}

@@ -10,8 +10,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Root replaces the secret in a directory of another user. That user must not become the owner of
@@ -88,7 +86,6 @@ func TestLoadDoesNotWaitForFIFO(t *testing.T) {
 
 // If it is unknown whether the file exists, the agent must not run without a secret.
 func TestFindFailsClosed(t *testing.T) {
-	suite.Processes(t)
 	if os.Geteuid() == 0 {
 		// Root uses a fixed path and can read all directories, so run the test as another user.
 		if os.Getenv("SCAGENT_TEST_FIND") == "" {

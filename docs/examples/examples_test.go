@@ -37,7 +37,6 @@ type program struct {
 // build returns the path of the executable of an example.
 func build(t *testing.T, name string) string {
 	t.Helper()
-	suite.Processes(t)
 	path := filepath.Join(t.TempDir(), name)
 	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "./"+name).CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", name, err, out)
@@ -168,7 +167,6 @@ func (g *program) status() int {
 }
 
 func TestProgramInReadmeCompiles(t *testing.T) {
-	suite.Processes(t)
 	t.Parallel()
 	text, err := os.ReadFile("../../README.md")
 	if err != nil {

@@ -21,7 +21,6 @@ func withAndWithoutKeepers(t *testing.T, profile string, seed uint64, long time.
 		keepers bool
 	}{{"master", 1, false}, {"keepers", 3, true}} {
 		t.Run(pool.name, func(t *testing.T) {
-			suite.Processes(t)
 			res := mustRun(t, func(o *options) {
 				o.profile = profile
 				o.seed = seed

@@ -138,7 +138,6 @@ func (tr *training) firstEpoch(id string, attempt int) (epoch int) {
 
 func TestTrainingThatIsMovedAndKilledMakesTheSameModel(t *testing.T) {
 	suite.Long(t)
-	suite.Processes(t)
 	need(t)
 	tr := newTraining(t)
 

@@ -72,7 +72,6 @@ func TestAnswerMayOnlyGainFields(t *testing.T) {
 
 // build builds a main package, and returns a path of the program that all users can reach.
 func build(t *testing.T, pkg string) string {
-	suite.Processes(t)
 	dir := t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil {
 		t.Fatal(err)

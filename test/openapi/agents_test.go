@@ -22,7 +22,6 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // tour sends requests to the first agent of a pool, and validates each with its answer.
@@ -149,7 +148,6 @@ func napFor(seconds int) string {
 }
 
 func TestRequestsAndAnswersOfEachRouteMatchDocument(t *testing.T) {
-	suite.Processes(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := newTour(t)
 		r.node()

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // cluster is a pool of agents on 127.0.0.1, each in its own process.
@@ -37,7 +35,6 @@ func startCluster(t *testing.T) *cluster {
 
 // newCluster builds scagent, and starts no agent.
 func newCluster(t *testing.T) *cluster {
-	suite.Processes(t)
 	t.Helper()
 	dir, err := os.MkdirTemp("", "scagent-page-")
 	if err != nil {

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // expectErrors allows errors in the console that contain one of the texts. Chromium logs each failed request there.
@@ -36,7 +34,6 @@ func TestBrowsersReportErrorsInTheConsole(t *testing.T) {
 }
 
 func checkReportedErrors(t *testing.T, open func(context.Context) (*Browser, error)) {
-	suite.Processes(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		io.WriteString(w, `<script>console.log('harmless'); console.error('logged'); throw new TypeError('thrown')</script>`)
 	}))

@@ -53,7 +53,6 @@ type client struct {
 // run starts the client.
 func run(t *testing.T, args ...string) *client {
 	t.Helper()
-	suite.Processes(t)
 	node, err := exec.LookPath("node")
 	if err != nil {
 		lack(t, "node, to run a client of sc-discovery's protocol")

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // FuzzIgnoredFiles checks that a file is ignored exactly if git lists it or a directory above it.
@@ -47,7 +45,6 @@ func scriptedGit(f *testing.F) func(*testing.T, string) {
 	}
 
 	return func(t *testing.T, output string) {
-		suite.Processes(t)
 		t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 		if err := os.WriteFile(script+".out", []byte(output), 0o600); err != nil {
 			t.Fatal(err)

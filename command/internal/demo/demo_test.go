@@ -28,7 +28,6 @@ func TestDemoSurvivesLossOfLeader(t *testing.T) {
 
 func TestDemoHasSetupStep(t *testing.T) {
 	suite.Long(t)
-	suite.Processes(t)
 	c := cmdtest.NewConsole("")
 	d := &demo{env: &c.Env, runLine: RunLine, dir: t.TempDir(), cluster: "demo-" + rand.Text()}
 	d.logger = log.New(io.Discard, "", 0)

@@ -14,7 +14,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // emptyHost returns a host on which nothing is installed.
@@ -112,7 +111,6 @@ const (
 )
 
 func TestInstallSkipsUnchangedFiles(t *testing.T) {
-	suite.Processes(t)
 	sh, err := exec.LookPath("sh")
 	if err != nil {
 		t.Skip("SKIPPED: this machine lacks sh")
@@ -179,7 +177,6 @@ func TestDevelBuildsAreAlwaysCopied(t *testing.T) {
 }
 
 func TestInstallScriptsAreValidShell(t *testing.T) {
-	suite.Processes(t)
 	sh, err := exec.LookPath("sh")
 	if err != nil {
 		t.Skip("SKIPPED: this machine lacks sh")

@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The flags of processors with the levels of amd64.
@@ -203,7 +202,6 @@ func TestOneCommandInstallsOnSeveralKinds(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("SKIPPED: the program that stands for ssh is a shell script")
 	}
-	suite.Processes(t)
 	ssh := filepath.Join(directoryOf(t, map[string][]byte{"ssh": []byte(mixedSSH)}), "ssh")
 	dir := directoryOf(t, map[string][]byte{
 		"scagent_armv6.tar.gz": archived("scagent", forARMv6),

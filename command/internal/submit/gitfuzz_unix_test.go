@@ -10,7 +10,6 @@ import (
 	"unicode"
 
 	"github.com/scagent/scagent/tasks/runner/git"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // FuzzRemoteCommit checks that the commit of an annotated tag, or else of a branch, is found for any valid ref.
@@ -69,7 +68,6 @@ func scriptedGit(f *testing.F) func(*testing.T, string) {
 	}
 
 	return func(t *testing.T, output string) {
-		suite.Processes(t)
 		t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 		if err := os.WriteFile(script+".out", []byte(output), 0o600); err != nil {
 			t.Fatal(err)

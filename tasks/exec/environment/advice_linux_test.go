@@ -16,11 +16,9 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestFailuresInAnImagePointToTheImage(t *testing.T) {
-	suite.Processes(t)
 	if why := sandbox.ProbeImage(t.TempDir(), rootfs.Owner(nil).InBox()); why != nil {
 		t.Skip(why)
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/command"
 	"github.com/scagent/scagent/tasks/runner/file"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // appLayer returns a layer with accounts and an entry script.
@@ -46,7 +45,6 @@ type builtCase struct {
 }
 
 func runBuiltCases(t *testing.T, cases []builtCase) {
-	suite.Processes(t)
 	if why := sandbox.ProbeImage(t.TempDir(), rootfs.Owner(nil).InBox()); why != nil {
 		t.Skip(why)
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // shellLayer returns a layer with the shell of this host and its libraries.
@@ -44,7 +43,6 @@ func shellLayer(t *testing.T) []byte {
 }
 
 func TestTaskRunsInItsImageWithTheRootOfItsSetup(t *testing.T) {
-	suite.Processes(t)
 	if why := sandbox.ProbeImage(t.TempDir(), rootfs.Owner(nil).InBox()); why != nil {
 		t.Skip(why)
 	}

@@ -19,11 +19,9 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/runner/command"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestKeptDirectoryHasItsEnvironmentAndOutputs(t *testing.T) {
-	suite.Processes(t)
 	if why := sandbox.ProbeImage(t.TempDir(), rootfs.Owner(nil).InBox()); why != nil {
 		t.Skip(why)
 	}

@@ -7,11 +7,9 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/runner/command"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestOwnHomeIsFreshAndOutsideOfProject(t *testing.T) {
-	suite.Processes(t)
 	if why := sandbox.ProbeOverlay(t.TempDir(), nil); why != nil {
 		t.Skip(why)
 	}

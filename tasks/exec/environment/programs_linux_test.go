@@ -13,7 +13,6 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestMain(m *testing.M) {
@@ -24,7 +23,6 @@ func TestMain(m *testing.M) {
 }
 
 func TestOverlayAndCopyGiveTheSameOutputs(t *testing.T) {
-	suite.Processes(t)
 	for name, overlays := range map[string]bool{"copy": false, "overlay": true} {
 		t.Run(name, func(t *testing.T) {
 			if overlays {
@@ -93,7 +91,6 @@ func commitSource(commit, sub string) environment.Source {
 }
 
 func TestCommitLiesBetweenSetupAndInputs(t *testing.T) {
-	suite.Processes(t)
 	for name, overlays := range map[string]bool{"copy": false, "overlay": true} {
 		t.Run(name, func(t *testing.T) {
 			if overlays {

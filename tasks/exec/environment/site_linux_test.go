@@ -18,7 +18,6 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 type variables = map[string]string
@@ -104,7 +103,6 @@ func TestPathOfHostPassesOnlyIfItsUserMayReadIt(t *testing.T) {
 }
 
 func TestImageKeepsItsVariablesAndGetsNoPathThatItLacks(t *testing.T) {
-	suite.Processes(t)
 	if why := sandbox.ProbeImage(t.TempDir(), rootfs.Owner(nil).InBox()); why != nil {
 		t.Skip(why)
 	}

@@ -13,12 +13,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestFindCgroup(t *testing.T) {
-	suite.Processes(t)
 	const (
 		unified = "30 24 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n"
 		hybrid  = "31 24 0:27 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu\n40 24 0:28 / /sys/fs/cgroup/unified rw - cgroup2 cgroup2 rw\n"
@@ -51,7 +48,6 @@ func TestRemovingMissingCgroupSucceeds(t *testing.T) {
 }
 
 func TestCgroupsOfDeadAgentAreRemoved(t *testing.T) {
-	suite.Processes(t)
 	dead, err := openCgroups()
 	if err != nil {
 		t.Skip(err)
@@ -100,7 +96,6 @@ func TestCgroupsOfDeadAgentAreRemoved(t *testing.T) {
 
 // When an agent dies, the pipe to its supervisor process may be closed long before the lock.
 func TestBroodKillWaitsForDyingAgent(t *testing.T) {
-	suite.Processes(t)
 	c, err := openCgroups()
 	if err != nil {
 		t.Skip(err)
@@ -154,7 +149,6 @@ func TestAgentsStartingTogetherGetCgroups(t *testing.T) {
 
 // A directory stands for the file system of cgroups, because few machines let a test control memory.
 func TestMemoryOfTasksIsControlled(t *testing.T) {
-	suite.Processes(t)
 	self := fmt.Sprintln(os.Getpid())
 	for _, c := range []struct {
 		name, controllers, procs string
@@ -204,7 +198,6 @@ func (c tell) Write(b []byte) (int, error) {
 }
 
 func TestRunContinuesWithoutRemovedCgroup(t *testing.T) {
-	suite.Processes(t)
 	pool, err := openCgroups()
 	if err != nil {
 		t.Skip(err)

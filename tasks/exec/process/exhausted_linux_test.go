@@ -11,12 +11,10 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The test runs in a new process, which has not yet opened the files that stay open.
 func TestRunWorksAgainWhenFilesAreAvailable(t *testing.T) {
-	suite.Processes(t)
 	if os.Getenv("PROCESS_TEST_EXHAUSTED") == "" {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRunWorksAgainWhenFilesAreAvailable$", "-test.v")
 		cmd.Env = append(os.Environ(), "PROCESS_TEST_EXHAUSTED=1")

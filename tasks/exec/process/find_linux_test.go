@@ -8,8 +8,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestVisitNewerIncludesProcessesStartedMeanwhile(t *testing.T) {
@@ -97,7 +95,6 @@ func TestConcurrentFindsShareOneSearch(t *testing.T) {
 }
 
 func TestSearchFindsProcessesStartedMeanwhile(t *testing.T) {
-	suite.Processes(t)
 	if _, ok := lastPid(); !ok {
 		t.Skip("this kernel does not report the last number")
 	}

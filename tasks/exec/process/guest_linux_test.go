@@ -12,13 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // guestNets returns the nets of a guest, or skips the test if this way is not possible here.
 func guestNets(t *testing.T, way string) *process.Nets {
-	suite.Processes(t)
-
 	n, err := process.OpenWay(way, t.TempDir(), nil)
 	t.Cleanup(func() { n.Close() })
 	if err != nil {
@@ -115,7 +112,6 @@ func TestGuestLowersSessionsOfTasksAndKeepsItsOwn(t *testing.T) {
 func TestCPUTimeIncludesRunningTasks(t *testing.T) {
 	for _, way := range []string{"brands", "cgroups"} {
 		t.Run(way, func(t *testing.T) {
-			suite.Processes(t)
 			n, err := process.OpenWay(way, t.TempDir(), nil)
 			t.Cleanup(func() { n.Close() })
 			if err != nil {

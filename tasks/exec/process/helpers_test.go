@@ -42,7 +42,6 @@ func shell(t *testing.T, line string, args ...string) *process.Spec {
 
 func mustRun(t *testing.T, ctx context.Context, s *process.Spec) process.Exit {
 	t.Helper()
-	suite.Processes(t)
 	ex, err := process.Run(ctx, s)
 	if err != nil {
 		t.Fatalf("Run(%q) = %v", s.Argv, err)

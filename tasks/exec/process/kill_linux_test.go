@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // markOf returns a mark that no other test has, in this process or in another one that runs
@@ -82,7 +80,6 @@ func TestKillFindsChildOfDeadProcess(t *testing.T) {
 
 // Kernels before 5.3 have no pidfd.
 func TestDeadWithoutPidfd(t *testing.T) {
-	suite.Processes(t)
 	cmd := exec.Command("/bin/sleep", "300")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -49,7 +49,6 @@ func withoutCapability(t *testing.T, capability uint, f func()) {
 
 // In a container the agent may be root without CAP_SYS_RESOURCE.
 func TestLimitsOfAnotherUserWithoutCapability(t *testing.T) {
-	suite.Processes(t)
 	withoutCapability(t, unix.CAP_SYS_RESOURCE, func() {
 		s, out := bounded(t, all, `id -u; cat /proc/self/limits; echo "$A" "$1"`, "x y")
 		s.Dir, s.User, s.Env = "/", nobody, append(s.Env, "A=b c")

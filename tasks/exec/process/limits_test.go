@@ -58,7 +58,6 @@ func TestLimitsHoldFromTheFirstInstruction(t *testing.T) {
 }
 
 func TestLimitsBindChildProcesses(t *testing.T) {
-	suite.Processes(t)
 	for _, c := range []struct {
 		name  string
 		limit process.Limits
@@ -132,7 +131,6 @@ func TestOutputIsCutAtLimit(t *testing.T) {
 
 // Tracing the start of a program must change nothing that it notices.
 func TestLimitsDoNotChangeHowProgramsRun(t *testing.T) {
-	suite.Processes(t)
 	eachNet(t, func(t *testing.T, nets *process.Nets, u *process.User) {
 		if u != nil {
 			t.Skip("see TestLimitsOfAnotherUser")
@@ -249,7 +247,6 @@ func runPrivileged(t *testing.T, dir string) {
 }
 
 func TestLimitsOfAnotherUser(t *testing.T) {
-	suite.Processes(t)
 	if os.Getuid() != 0 {
 		t.Skip("only root can run programs as another user")
 	}
@@ -269,7 +266,6 @@ func TestLimitsOfAnotherUser(t *testing.T) {
 
 // The test stops tasks at random moments of their start.
 func TestStopDuringStartLeavesNoProcess(t *testing.T) {
-	suite.Processes(t)
 	eachNet(t, func(t *testing.T, nets *process.Nets, u *process.User) {
 		if u != nil {
 			return
@@ -298,7 +294,7 @@ func TestStopDuringStartLeavesNoProcess(t *testing.T) {
 			if pids := withArgument(t, m); len(pids) > 0 {
 				t.Errorf("the processes %v still run", pids)
 			}
-			if left := children(t); len(left) > 0 {
+			if left := children(); len(left) > 0 {
 				t.Errorf("the children %v are left", left)
 			}
 		})
@@ -306,8 +302,7 @@ func TestStopDuringStartLeavesNoProcess(t *testing.T) {
 }
 
 // children returns the child processes of this one with their states, also dead ones.
-func children(t *testing.T) (left []string) {
-	t.Helper()
+func children() (left []string) {
 	files, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, f := range files {
 		b, err := os.ReadFile(f)

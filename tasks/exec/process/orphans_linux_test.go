@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // deadChildren returns the children of this process that have exited and are not reaped.
@@ -32,7 +31,6 @@ func deadChildren() (pids []int) {
 // As process 1 of a container the agent gets orphans. It must reap only these, since something else
 // waits for its other child processes.
 func TestOrphansAreReaped(t *testing.T) {
-	suite.Processes(t)
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +70,6 @@ func TestOrphansAreReaped(t *testing.T) {
 // reaped.
 func leaveOrphan(t *testing.T) {
 	t.Helper()
-	suite.Processes(t)
 	out, err := exec.Command("sh", "-c", "sleep 0.1 >/dev/null & echo $!").Output()
 	if err != nil {
 		t.Fatal(err)

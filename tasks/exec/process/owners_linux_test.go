@@ -7,13 +7,10 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // sudo starts its program without the variables of the task.
 func TestOwnersOfProgramWithoutEnvironment(t *testing.T) {
-	suite.Processes(t)
 	program := filepath.Join(t.TempDir(), "scagent-reboot") // no other test runs a program of this name
 	if err := os.WriteFile(program, []byte("#!/bin/sh\necho up\nread line\n"), 0o700); err != nil {
 		t.Fatal(err)

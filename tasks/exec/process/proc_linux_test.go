@@ -5,14 +5,11 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // startSleep starts a process with an environment, and kills it at the end of the test.
 func startSleep(t *testing.T, env ...string) int {
 	t.Helper()
-	suite.Processes(t)
 	cmd := exec.Command("/bin/sleep", "300")
 	cmd.Env = append([]string{}, env...)
 	if err := cmd.Start(); err != nil {
@@ -26,7 +23,6 @@ func startSleep(t *testing.T, env ...string) int {
 // its environment. The moment is short, so there are many tries; without the wait in environOf
 // some of them fail.
 func TestMarksAreFoundDuringExec(t *testing.T) {
-	suite.Processes(t)
 	mark := markOf(t)
 	f := newFilter([]string{mark}, brand{})
 	for range 300 {

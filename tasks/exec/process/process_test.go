@@ -22,11 +22,9 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestExitStatusAndSignal(t *testing.T) {
-	suite.Processes(t)
 	for line, want := range map[string]process.Exit{
 		"exit 0":        {},
 		"exit 7":        {Status: 7},
@@ -78,7 +76,6 @@ func TestEverySignalHasName(t *testing.T) {
 }
 
 func TestStartErrorCodes(t *testing.T) {
-	suite.Processes(t)
 	dir := t.TempDir()
 	write := func(name, text string, mode os.FileMode) string {
 		path := filepath.Join(dir, name)
@@ -136,7 +133,6 @@ func TestStartErrorCodes(t *testing.T) {
 }
 
 func TestProgramIsLookedUpInTaskPath(t *testing.T) {
-	suite.Processes(t)
 	dir := t.TempDir()
 	if err := os.MkdirAll(dir+"/sub", 0o755); err != nil {
 		t.Fatal(err)
@@ -204,7 +200,6 @@ func TestRunWaitsForProgramOpenForWriting(t *testing.T) {
 
 // The test runs in its own process, since its memory would count in the other tests.
 func TestMaxRSSExcludesAgentMemory(t *testing.T) {
-	suite.Processes(t)
 	const inner = "SCAGENT_TEST_BALLAST"
 	if os.Getenv(inner) == "" {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestMaxRSSExcludesAgentMemory$")

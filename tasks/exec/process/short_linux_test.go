@@ -8,7 +8,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // afterShortProgram returns a Spec for a program that Run expects to end within d.
@@ -20,7 +19,6 @@ func afterShortProgram(t *testing.T, d time.Duration, line string) *process.Spec
 }
 
 func TestOutputOfProgramExpectedToBeShortIsWhole(t *testing.T) {
-	suite.Processes(t)
 	for _, c := range []struct {
 		name, line, stdin, stdout, stderr string
 		wait                              time.Duration

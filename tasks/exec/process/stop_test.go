@@ -18,13 +18,11 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // eachWay runs a test with marks alone and, where the system has them, with brands and with
 // cgroups.
 func eachWay(t *testing.T, fn func(t *testing.T, nets *process.Nets)) {
-	suite.Processes(t)
 	t.Run("marks", func(t *testing.T) { fn(t, nil) })
 	for _, way := range process.Ways {
 		t.Run(way, func(t *testing.T) {
@@ -146,7 +144,6 @@ func TestRestOfGroupIsKilledAtEnd(t *testing.T) {
 }
 
 func TestOutputHeldOpenOutsideGroup(t *testing.T) {
-	suite.Processes(t)
 	finishSoon(t)
 	eachWay(t, func(t *testing.T, nets *process.Nets) {
 		t.Run("that ends is read to its end", func(t *testing.T) {
@@ -217,7 +214,6 @@ func (l *limited) Write(b []byte) (int, error) {
 }
 
 func TestConcurrentRunsLeakNothing(t *testing.T) {
-	suite.Processes(t)
 	eachWay(t, func(t *testing.T, nets *process.Nets) {
 		mustRun(t, t.Context(), shell(t, "exit 0")) // opens the files that stay open
 		process.OpenProc()                          // which a long run does

@@ -6,12 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestAnotherUserOpensItsStreamsByName(t *testing.T) {
-	suite.Processes(t)
 	if os.Getuid() != 0 {
 		t.Skip("only root can change the user")
 	}

@@ -15,11 +15,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestStdin(t *testing.T) {
-	suite.Processes(t)
 	finishSoon(t)
 	big := strings.Repeat("0123456789abcdef", 1<<17) // 2 MiB
 	file := filepath.Join(t.TempDir(), "in")

@@ -91,7 +91,6 @@ var nobody = &process.User{Name: "nobody", UID: 65534, GID: 65534}
 // eachNet runs a test with marks alone and with each kind of nets that the system has. u is the user
 // of the programs.
 func eachNet(t *testing.T, fn func(t *testing.T, nets *process.Nets, u *process.User)) {
-	suite.Processes(t)
 	t.Run("marks", func(t *testing.T) { fn(t, nil, nil) })
 	for _, way := range process.Ways {
 		t.Run(way, func(t *testing.T) {
@@ -125,7 +124,6 @@ func open(t *testing.T) string {
 
 // Each task tries all escapes at once.
 func TestNoProcessSurvivesItsTask(t *testing.T) {
-	suite.Processes(t)
 	finishSoon(t)
 	eachNet(t, func(t *testing.T, nets *process.Nets, u *process.User) {
 		for _, end := range []string{"ends", "fails", "cancel", "timeout", "kill"} {
@@ -140,7 +138,6 @@ func TestNoProcessSurvivesItsTask(t *testing.T) {
 }
 
 func tryEscapes(t *testing.T, nets *process.Nets, u *process.User, end string) {
-	suite.Processes(t)
 	var lines strings.Builder
 	markers := make(map[string]string)
 	for i, e := range escapes {
@@ -269,7 +266,6 @@ func TestCloseKillsRunningPrograms(t *testing.T) {
 
 // The test does what the supervisor processes of two dead agents do, one after the other.
 func TestBroodKillSparesOtherBroods(t *testing.T) {
-	suite.Processes(t)
 	for name, u := range map[string]*process.User{"own user": nil, "another user": nobody} {
 		t.Run(name, func(t *testing.T) {
 			if u != nil && os.Getuid() != 0 {
@@ -314,7 +310,6 @@ func TestBroodKillSparesOtherBroods(t *testing.T) {
 }
 
 func TestBroodKillWithoutMarkSparesOthers(t *testing.T) {
-	suite.Processes(t)
 	cmd := exec.Command("/bin/sleep", "300")
 	cmd.Env = []string{"A=b"}
 	if err := cmd.Start(); err != nil {
@@ -329,7 +324,6 @@ func TestBroodKillWithoutMarkSparesOthers(t *testing.T) {
 }
 
 func TestMarksMatchWholeEntries(t *testing.T) {
-	suite.Processes(t)
 	start := func(env ...string) string {
 		cmd := exec.Command("/bin/sleep", "300")
 		cmd.Env = env
@@ -360,7 +354,6 @@ func TestMarksMatchWholeEntries(t *testing.T) {
 // run.
 func asNobody(t *testing.T) bool {
 	t.Helper()
-	suite.Processes(t)
 	if os.Getuid() != 0 {
 		return true
 	}
@@ -417,7 +410,6 @@ func TestForkBombIsKilled(t *testing.T) {
 
 // The user learns that a daemon was killed when its task ended.
 func TestProgramsLeftRunningAreNamed(t *testing.T) {
-	suite.Processes(t)
 	eachNet(t, func(t *testing.T, nets *process.Nets, u *process.User) {
 		var wg sync.WaitGroup // most cases wait for a second
 		defer wg.Wait()
@@ -462,7 +454,6 @@ func TestStopEndsWaitForOthers(t *testing.T) {
 // With pam_systemd, su and sudo move themselves into the cgroup of a new session. sudo also gives its
 // command another environment.
 func TestProcessesThatLeftTheirCgroupAreKilled(t *testing.T) {
-	suite.Processes(t)
 	finishSoon(t)
 	nets, err := process.OpenWay("cgroups", t.TempDir(), nil)
 	if err != nil {

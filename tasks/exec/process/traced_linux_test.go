@@ -8,14 +8,11 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 var tracedAttr = &syscall.ProcAttr{Env: []string{}, Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
 
 func TestKilledTracedProgramIsReaped(t *testing.T) {
-	suite.Processes(t)
 	for name, prepare := range map[string]func(pid int) error{
 		"before its limits": func(pid int) error {
 			unix.Kill(pid, unix.SIGKILL)
@@ -63,7 +60,6 @@ func TestProgramWithoutItsLimitsIsKilled(t *testing.T) {
 // The test runs itself again in a new process, which starts a traced program. The new process is
 // killed before it has set the limits of the program.
 func TestTracedProgramDiesWithTracer(t *testing.T) {
-	suite.Processes(t)
 	if os.Getenv("SCAGENT_TEST_TRACER") != "" {
 		startTraced("/bin/sleep", []string{"sleep", "300"}, tracedAttr, func(pid int) error {
 			os.Stdout.WriteString("x")

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestMayPass(t *testing.T) {
@@ -52,7 +50,6 @@ func TestMayPass(t *testing.T) {
 // Like a shell, Run skips programs in the PATH that the task's user may not execute, even if the
 // agent may.
 func TestLookupSkipsProgramsForbiddenToUser(t *testing.T) {
-	suite.Processes(t)
 	if os.Getuid() != 0 {
 		t.Skip("only root can")
 	}

@@ -9,12 +9,10 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // startHost starts a program with a door. At the end of the test it must exit by itself, and leave no process.
 func startHost(t *testing.T, way string) (s *process.Spec, pid string) {
-	suite.Processes(t)
 	nets, err := process.OpenWay(way, t.TempDir(), nil)
 	t.Cleanup(func() { nets.Close() })
 	if err != nil {

@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestMain(m *testing.M) {
@@ -81,7 +80,6 @@ func attemptWith(layers ...[]byte) (*tasks.Attempt, *tasks.ImageVariant) {
 // realCache returns a cache that starts helper processes.
 func realCache(t *testing.T, cfg Config) *Cache {
 	t.Helper()
-	suite.Processes(t)
 
 	cfg.Dir = filepath.Join(t.TempDir(), "images")
 	cfg.Temporary = true

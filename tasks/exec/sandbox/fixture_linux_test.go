@@ -149,7 +149,6 @@ type place struct {
 // newPlace skips the test if the host has no overlays. Its path has the characters that mount options reserve.
 func newPlace(t *testing.T) place {
 	t.Helper()
-	suite.Processes(t)
 
 	dir, err := os.MkdirTemp("", "a,b:c")
 	must(t, err)

@@ -9,12 +9,10 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The orphan has neither a cgroup nor a brand, since package process does not start it.
 func TestOrphanInAnEnvironmentIsFoundByItsMark(t *testing.T) {
-	suite.Processes(t)
 	s, err := supervisor.Open(supervisor.Config{Root: t.TempDir(), Logger: quiet})
 	if err != nil {
 		t.Fatal(err)

@@ -19,7 +19,6 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 const (
@@ -105,7 +104,6 @@ func TestInputsReturnUnchangedWithoutRoot(t *testing.T) {
 // reports whether this is that run.
 func asNobody(t *testing.T, arg string) bool {
 	t.Helper()
-	suite.Processes(t)
 	if os.Getenv("WORKDIR_TEST_USER") != "" {
 		return true
 	}

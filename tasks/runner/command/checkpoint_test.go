@@ -10,11 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/test/harness/checkpointtest"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestLastCopyIsSavedUnlessItsWriterWasKilled(t *testing.T) {
-	suite.Processes(t)
 	const waits = `; echo ready; while :; do sleep 0.02; done`
 
 	for _, c := range []struct {

@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/file"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // script returns a file task with arguments.
@@ -40,7 +39,6 @@ type result struct {
 // run runs a task in a work directory of its own.
 func run(t *testing.T, ctx context.Context, task tasks.Task, stdin string) result {
 	t.Helper()
-	suite.Processes(t)
 	root := filepath.Join(t.TempDir(), "work")
 	r := file.New(workdir.Config{Root: root})
 	var out, errs bytes.Buffer
@@ -205,7 +203,6 @@ func TestProgramNeedsNoInterpreter(t *testing.T) {
 // In a work directory of another user, a process of that user can replace the file by a pipe.
 // The agent must not wait for its other end.
 func TestPipeInPlaceOfFileDoesNotBlock(t *testing.T) {
-	suite.Processes(t)
 	root := filepath.Join(t.TempDir(), "work")
 	r := file.New(workdir.Config{Root: root, Grace: time.Millisecond})
 	task := script("a.sh", "#!/bin/sh\n")

@@ -11,13 +11,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/runner/git"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // newCachingWorker returns a worker with a cache of environments. overlays is what the runner is told about them.
 func newCachingWorker(t *testing.T, overlays bool) (*worker, *environment.Cache) {
 	t.Helper()
-	suite.Processes(t)
 
 	var cache *environment.Cache
 	w := newWorker(t, func(cfg *git.Config) {

@@ -37,7 +37,6 @@ func closedPort(t *testing.T) string {
 }
 
 func TestCloneErrorsNameTheCause(t *testing.T) {
-	suite.Processes(t)
 	r := newRepo(t)
 	empty := filepath.Join(t.TempDir(), "empty")
 	if err := exec.Command("git", "init", "-q", "--bare", empty).Run(); err != nil {
@@ -165,7 +164,6 @@ func TestMissingGitIsNotFound(t *testing.T) {
 // serve returns a web server with the repository, at /project.git.
 func serve(t *testing.T, r *repo) *httptest.Server {
 	t.Helper()
-	suite.Processes(t)
 	exe, err := exec.Command("git", "--exec-path").Output()
 	if err != nil {
 		t.Fatal(err)
@@ -253,7 +251,6 @@ func TestCloneWaitsForSilentServer(t *testing.T) {
 }
 
 func TestStopEndsTheCommands(t *testing.T) {
-	suite.Processes(t)
 	t.Parallel()
 	r := newRepo(t)
 	for _, c := range []struct {
@@ -303,7 +300,6 @@ func silentServer(t *testing.T) (addr string, connected <-chan struct{}) {
 }
 
 func TestStopEndsGit(t *testing.T) {
-	suite.Processes(t)
 	t.Parallel()
 	addr, connected := silentServer(t)
 	w := newWorker(t, nil)

@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/git"
 	"github.com/scagent/scagent/tasks/runner/interpreter"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The files in testdata have the same functions. `run` evaluates its argument, and `count` counts the calls of its process.
@@ -41,9 +40,6 @@ type rig struct {
 type edit = func(*tasks.Attempt)
 
 func newRig(t testing.TB, kind tasks.Kind, options ...func(*environment.Config)) *rig {
-	if t, ok := t.(*testing.T); ok {
-		suite.Processes(t)
-	}
 	if _, err := exec.LookPath(map[tasks.Kind]string{tasks.Python: "python3", tasks.Node: "node"}[kind]); err != nil {
 		t.Skip(err)
 	}

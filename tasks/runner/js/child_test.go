@@ -44,7 +44,6 @@ var unboundedScripts = []struct{ name, source, want string }{
 }
 
 func TestUnboundedScriptEndsOnlyItsChild(t *testing.T) {
-	suite.Processes(t)
 	needLimits(t)
 	lowMemory := js.NewInChild(js.Config{MemoryBytes: 128 << 20})
 	defer lowMemory.Close()
@@ -76,7 +75,6 @@ var longSteps = map[string]string{
 }
 
 func TestLongStepsAreStopped(t *testing.T) {
-	suite.Processes(t)
 	for name, source := range longSteps {
 		for _, c := range []struct {
 			reason tasks.StopReason
@@ -109,7 +107,6 @@ func TestLongStepsAreStopped(t *testing.T) {
 
 // The compiler evaluates constant expressions, and cannot be interrupted.
 func TestCompilingIsStopped(t *testing.T) {
-	suite.Processes(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	out := inChild.Run(ctx, &tasks.Attempt{Task: &tasks.Task{Source: "10n**10n**9n"}})
@@ -121,7 +118,6 @@ func TestCompilingIsStopped(t *testing.T) {
 func TestManyShortScripts(t *testing.T) { withEachRunner(t, testManyShortScripts) }
 
 func testManyShortScripts(t *testing.T, r *js.Runner) {
-	suite.Processes(t)
 	var wg sync.WaitGroup
 	for g := range 8 {
 		wg.Go(func() {
@@ -149,7 +145,6 @@ func TestScriptsRunWithMinimumMemory(t *testing.T) {
 }
 
 func TestCloseEndsScripts(t *testing.T) {
-	suite.Processes(t)
 	r := js.NewInChild(js.Config{})
 	out := r.Run(t.Context(), &tasks.Attempt{
 		Task:   &tasks.Task{Source: "()=>{ console.log(); while(1){} }"},

@@ -15,7 +15,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/js"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func args(list ...string) (out []json.RawMessage) {
@@ -212,7 +211,6 @@ func (f onWrite) Write(p []byte) (int, error) { f(); return len(p), nil }
 func TestScriptIsInterrupted(t *testing.T) { withEachRunner(t, testScriptIsInterrupted) }
 
 func testScriptIsInterrupted(t *testing.T, r *js.Runner) {
-	suite.Processes(t)
 	for _, source := range []string{
 		"()=>{ console.log(); while(1){} }",
 		"console.log(); while(1){}",
@@ -264,7 +262,6 @@ func TestTimeoutWithSlowReader(t *testing.T) {
 func TestEndedContextRunsNothing(t *testing.T) { withEachRunner(t, testEndedContextRunsNothing) }
 
 func testEndedContextRunsNothing(t *testing.T, r *js.Runner) {
-	suite.Processes(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	out := r.Run(ctx, &tasks.Attempt{
@@ -278,7 +275,6 @@ func testEndedContextRunsNothing(t *testing.T, r *js.Runner) {
 
 // With a child the panic reaches the worker, which recovers it.
 func TestWriterPanicEndsAttempt(t *testing.T) {
-	suite.Processes(t)
 	var stderr bytes.Buffer
 	out := inProcess.Run(t.Context(), &tasks.Attempt{
 		Task:   &tasks.Task{Source: "()=>{ try { console.log() } catch { } }"},
@@ -292,7 +288,6 @@ func TestWriterPanicEndsAttempt(t *testing.T) {
 func TestAttemptsShareNothing(t *testing.T) { withEachRunner(t, testAttemptsShareNothing) }
 
 func testAttemptsShareNothing(t *testing.T, r *js.Runner) {
-	suite.Processes(t)
 	task := &tasks.Task{Source: "x=>{ globalThis.n = (globalThis.n||0)+1; Object.prototype.bad = 1; return [n, x, /a(.)/y.exec('ab')[1], `t${x}`] }", Args: args("1")}
 	var wg sync.WaitGroup
 	for range 8 {
@@ -312,7 +307,6 @@ func testAttemptsShareNothing(t *testing.T, r *js.Runner) {
 func TestRandomIsSeededByAttempt(t *testing.T) { withEachRunner(t, testRandomIsSeededByAttempt) }
 
 func testRandomIsSeededByAttempt(t *testing.T, r *js.Runner) {
-	suite.Processes(t)
 	random := func(id tasks.ID, n uint32) string {
 		return string(r.Run(t.Context(), &tasks.Attempt{ID: id, N: n, Task: &tasks.Task{Source: "()=>[Math.random(),Math.random()]"}}).Value)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/runner/js"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Runners that evaluate scripts in this process and in a child. Scripts must behave the same in both.
@@ -48,7 +47,6 @@ func run(t *testing.T, source string, args ...json.RawMessage) (out tasks.Outcom
 
 func runOn(t *testing.T, r *js.Runner, source string, args ...json.RawMessage) (out tasks.Outcome, stdout, stderr string) {
 	t.Helper()
-	suite.Processes(t)
 	var o, e bytes.Buffer
 	out = r.Run(t.Context(), &tasks.Attempt{Task: &tasks.Task{Kind: tasks.JS, Source: source, Args: args}, Stdout: &o, Stderr: &e})
 	if strings.ContainsAny(out.Text, "\n\x1b") {

@@ -219,7 +219,6 @@ func runs(pid string) bool {
 }
 
 func TestProcessIsReusedUnlessBusy(t *testing.T) {
-	suite.Processes(t)
 	f := newFixture(t)
 	first := f.call("pid")
 	if second := f.call("pid"); second != first {
@@ -286,7 +285,6 @@ func TestVersionsRunSideBySide(t *testing.T) {
 }
 
 func TestProgramIsCopiedOnce(t *testing.T) {
-	suite.Processes(t)
 	f := newFixture(t)
 	var opened atomic.Int32
 	run := func(in string) {
@@ -312,7 +310,6 @@ func TestProgramIsCopiedOnce(t *testing.T) {
 }
 
 func TestProgramThatCannotStartBlamesWorker(t *testing.T) {
-	suite.Processes(t)
 	unfetched, forged := attempt("v1", "pid"), attempt("v1", "pid")
 	unfetched.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) { return nil, io.ErrClosedPipe }
 	forged.Open = attempt("v2", "pid").Open
@@ -324,7 +321,6 @@ func TestProgramThatCannotStartBlamesWorker(t *testing.T) {
 }
 
 func TestProgramForNewerProcessorNeverStarted(t *testing.T) {
-	suite.Processes(t)
 	for script, isTooNew := range map[string]bool{
 		"echo 'This program can only be run on AMD64 processors with v3 microarchitecture support.' >&2; exit 1": true,
 		"echo 'runtime: this CPU has no VFPv3 floating point hardware, so it cannot run' >&2; exit 1":            true,
@@ -377,7 +373,6 @@ func TestLogAndOutputReachAgent(t *testing.T) {
 }
 
 func TestDeadlineReachesFunction(t *testing.T) {
-	suite.Processes(t)
 	f := newFixture(t)
 	pid := f.call("pid")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Hour)
@@ -405,7 +400,6 @@ func TestCancelReachesFunction(t *testing.T) {
 }
 
 func TestLateCancelSparesNextCall(t *testing.T) {
-	suite.Processes(t)
 	f := newFixture(t)
 	for i := range 200 {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -428,7 +422,6 @@ func TestFunctionThatIgnoresContextIsKilled(t *testing.T) {
 }
 
 func TestErrorKeepsItsProperties(t *testing.T) {
-	suite.Processes(t)
 	f := newFixture(t)
 	pid := f.call("pid")
 	r := tasks.Result{State: tasks.StateFailed, Outcome: f.Run(t.Context(), attempt("v1", "fail"))}
@@ -443,7 +436,6 @@ func TestErrorKeepsItsProperties(t *testing.T) {
 }
 
 func TestCrashEndsOnlyItsProcess(t *testing.T) {
-	suite.Processes(t)
 	lost := []byte{byte(tasks.Busy), 0, 0, 0, 0}
 	f := newFixture(t)
 	f.call("pid")
@@ -510,7 +502,6 @@ func TestLargeArgumentAndResult(t *testing.T) {
 }
 
 func TestKilledAgentLeavesNoProcess(t *testing.T) {
-	suite.Processes(t)
 	agent := exec.Command("/proc/self/exe")
 	agent.Env = []string{agentEnv + "=" + t.TempDir()}
 	out, err := agent.StdoutPipe()

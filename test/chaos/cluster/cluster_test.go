@@ -426,7 +426,6 @@ func act(binary string) {
 
 // The test kills a program that has a cluster.
 func TestNextRunRemovesWhatKilledRunLeft(t *testing.T) {
-	suite.Processes(t)
 	suite.Long(t)
 	need(t)
 	binary, err := Build(t.TempDir())

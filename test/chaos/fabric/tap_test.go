@@ -12,13 +12,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/test/harness/hosts"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // pair returns a switch with two hosts, 10.79.0.1 and 10.79.0.2, at the ports one and two.
 func pair(t testing.TB) (*Switch, []*hosts.Host) {
 	t.Helper()
-	suite.Processes(t)
 	if os.Geteuid() != 0 {
 		if os.Getenv("SCAGENT_TEST_NO_SKIP") != "" {
 			t.Fatal("this is not root, and nothing may be skipped")

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // spy is a test that remembers whether it has failed.
@@ -48,7 +46,6 @@ func TestLogSeesControlCharacters(t *testing.T) {
 }
 
 func TestLoopsAreEnded(t *testing.T) {
-	suite.Processes(t)
 	if os.Getenv("BOUNDS_LOOP") != "" {
 		watch(t.Name(), 10*time.Millisecond)
 		for {

@@ -34,13 +34,3 @@ func Size(fast, all int) int {
 	}
 	return fast
 }
-
-// ProcessesMark is the line that Processes logs.
-const ProcessesMark = "suite: this test runs real processes"
-
-// Processes declares that a test runs real processes, and so may fail because the machine is busy. The gate gives only
-// such tests a second run; see test/tools/again. A function that starts processes for several tests calls it for them.
-func Processes(t testing.TB) {
-	t.Helper()
-	t.Log(ProcessesMark)
-}

@@ -4,12 +4,9 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestFindsFaultsOfTargetPlatformOnly(t *testing.T) {
-	suite.Processes(t)
 	t.Chdir(t.TempDir())
 	for name, source := range map[string]string{
 		"go.mod":     "module example\ngo 1.26\n",

@@ -14,7 +14,6 @@ func TestIsLong(t *testing.T) { suite.Long(t) }
 
 func TestSkipsInSubtest(t *testing.T) {
 	t.Run("part", func(t *testing.T) {
-		suite.Processes(t)
 		t.Skip("no overlays here")
 	})
 }
@@ -31,7 +30,6 @@ func TestFailsThenSkips(t *testing.T) {
 }
 
 func TestPanics(t *testing.T) {
-	suite.Processes(t)
 	panic("on purpose")
 }
 
@@ -39,7 +37,6 @@ func TestExits(t *testing.T) { os.Exit(3) }
 
 // failOnce fails unless an earlier run has left its mark.
 func failOnce(t *testing.T) {
-	suite.Processes(t)
 	if os.Mkdir(os.Getenv("SAMPLE_MARK"), 0o700) == nil {
 		t.Fatal("the first run fails")
 	}
