@@ -25,8 +25,9 @@ type output struct {
 	key wire.Key // constant
 
 	// sending is held while pieces are sent, which keeps them in order. It is locked before
-	// mu, and held over a send that can block.
-	sending sync.Mutex
+	// mu, and held over a send that can block. So it is a channel: waiting for a mutex would stop
+	// the clock of a simulation.
+	sending chan struct{}
 
 	// mu guards the fields below.
 	mu        sync.Mutex
@@ -53,7 +54,7 @@ type piece struct {
 }
 
 func newOutput(k wire.Key, l *wire.Link, discarded bool) *output {
-	o := &output{key: k, link: l, discarded: discarded}
+	o := &output{key: k, sending: make(chan struct{}, 1), link: l, discarded: discarded}
 	o.changed.L = &o.mu
 	return o
 }
@@ -186,8 +187,9 @@ func (o *output) send() {
 		return
 	}
 
-	o.sending.Lock()
-	defer o.sending.Unlock()
+	o.sending <- struct{}{}
+	defer func() { <-o.sending }()
+
 	for {
 		o.mu.Lock()
 		o.blocked = o.link != nil && o.next < len(o.kept)
