@@ -52,6 +52,7 @@ transfers() { simulate ./agent -cpu 1 -run 'TestFileWorlds$' -sim.seeds "$1"; }
 keepers() { simulate ./agent/internal/keeper -run 'TestKeeperWorlds$' -sim.seeds "$1"; }
 model() { simulate ./command -cpu 1 -run 'TestJobsFollowModel$' -sim.seeds "$1"; }
 nights() { simulate ./test/night -v -cpu 1 -sim.seeds "$1"; }
+crossing() { simulate ./test/jobtable/crossing -v -sim.seeds "$1"; }
 
 # scale SIZES [FLAG...]
 scale() { SCAGENT_TEST_LONG=1 GOMEMLIMIT=11GiB simulate ./test/scale -v -scale.hosts "$@"; }
@@ -61,6 +62,7 @@ suite_transfers() { transfers 200; }
 suite_keepers() { keepers 200; }
 suite_model() { model 500; }
 suite_nights() { nights 100; }
+suite_crossing() { crossing 500; }
 suite_scale() { scale 10,100; }
 suite_tracing() { cd docs/examples/tracing && go test ./... && go run .; }
 
@@ -101,6 +103,7 @@ suite_seeds() {
   transfers 1000 || status=1
   keepers 1000 || status=1
   model 5000 || status=1
+  crossing 2000 || status=1
 
   wait $! || status=1
   return $status
