@@ -16,6 +16,8 @@ func TestMap(t *testing.T) {
 	if err := os.WriteFile(file, []byte("x\x00y\nz"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
+	const isConverted = " is valid JSON, so the function gets that value and not the text; to pass all inputs as strings, add -text\n"
 	for _, c := range []struct {
 		name           string
 		args           []string
@@ -33,11 +35,11 @@ func TestMap(t *testing.T) {
 		{"numbers", []string{"-k", "-array", "3-8:2", "index"}, "", 0, "3 []\n5 []\n7 []\n", ""},
 		{"indexes", []string{"-k", "index"}, "a\nb", 0, "0 [a]\n1 [b]\n", ""},
 		{"a line of the shell", []string{"-k", "-shell", "cat {} | wc"}, "it's\nb c\nplain", 0, "cat 'it'\\''s' | wc\ncat 'b c' | wc\ncat plain | wc\n", ""},
-		{"a function", []string{"-k", "-func", "f"}, "1\n{\"a\": 2}\nword", 0, "1\n{\"a\":2}\n\"word\"\n", ""},
+		{"a function", []string{"-k", "-func", "f"}, "1\n{\"a\": 2}\nword", 0, "1\n{\"a\":2}\n\"word\"\n", "scagent: the input 1" + isConverted},
 		{"a function's argument", []string{"-k", "-func", "f", "[3]", "{}"}, "1", 0, "[3]\n", ""},
 		{"combinations", []string{"-k", "show", "-{}-", ":::", "a b", "c", ":::", "1"}, "", 0, "[\"-a b 1-\"]\n[\"-c 1-\"]\n", ""},
 		{"a value per argument", []string{"-k", "show", ":::", "a b", "c", ":::", "1"}, "", 0, "[\"a b\" \"1\"]\n[\"c\" \"1\"]\n", ""},
-		{"a function of several inputs", []string{"-k", "-func", "f", "-colsep", ",", "{2}"}, "1,12e5\nx,y", 0, "12e5\n\"y\"\n", ""},
+		{"a function of several inputs", []string{"-k", "-func", "f", "-colsep", ",", "{2}"}, "1,12e5\nx,y", 0, "12e5\n\"y\"\n", "scagent: the input 12e5" + isConverted},
 		{"by lines", []string{"-lb", "echo", "a\nb"}, "x", 0, "a\nb\n", ""},
 		{"as they are written", []string{"echo"}, "x", 0, "x", ""},
 		{"failures", []string{"-k", "exit"}, "1\n0\n2", 2, "", "scagent: input 1, \"1\", on w: exit 1\nscagent: input 3, \"2\", on w: exit 2\n"},
