@@ -156,7 +156,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	return appendOptionalFields(b, t)
 }
 
-// appendOptionalFields appends the fields from fieldOptional on.
+// appendOptionalFields appends the fields from fieldOptional on, in the order of their numbers.
 func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 	hasTime := func(in tasks.Input) bool { return !in.ModTime.IsZero() }
 	if slices.ContainsFunc(t.Inputs, hasTime) {
@@ -185,11 +185,11 @@ func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 		b = append(b, in.Job[:]...)
 		return appendBytes(b, in.Pattern)
 	})
-	b = jobInputsForSetupField(b, t.JobInputs)
 	b = mapField(b, fieldMetadata, t.Metadata)
 	if n := len(t.OutputsAlways); n > 0 {
 		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
 	}
+	b = jobInputsForSetupField(b, t.JobInputs)
 	b = textField(b, fieldOwner, t.Owner)
 	b = textField(b, fieldRunName, t.RunName)
 	b = holdersField(b, t)

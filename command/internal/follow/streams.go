@@ -31,6 +31,8 @@ type Streams struct {
 	last     *bufio.Writer // the one that was written to last
 	// Open reports whether the last line on the terminal has no line end yet.
 	Open bool
+	// Bar is erased before any text is written. It may be nil.
+	Bar *Bar
 	// Quiet makes Note write nothing.
 	Quiet bool
 	// killed reports whether a remark about killed processes was written.
@@ -47,22 +49,24 @@ type Streams struct {
 
 func NewStreams(e *cmdutil.Env) *Streams {
 	s := &Streams{Quiet: e.Quiet}
-	s.Out = bufio.NewWriterSize(&shown{e.Stdout, &s.Open, e.Terminal}, 64<<10)
-	s.Err = bufio.NewWriterSize(&shown{e.Stderr, &s.Open, e.ErrTerminal}, 16<<10)
+	s.Out = bufio.NewWriterSize(&shown{e.Stdout, s, e.Terminal}, 64<<10)
+	s.Err = bufio.NewWriterSize(&shown{e.Stderr, s, e.ErrTerminal}, 16<<10)
 	s.last = s.Out
 	return s
 }
 
-// shown records whether the last line on a terminal has ended.
+// shown erases the bar, and records whether the last line on a terminal has ended.
 type shown struct {
 	w        io.Writer
-	open     *bool
+	streams  *Streams
 	terminal bool
 }
 
 func (s *shown) Write(b []byte) (int, error) {
+	s.streams.Bar.Clear()
+
 	if s.terminal && len(b) > 0 {
-		*s.open = b[len(b)-1] != '\n'
+		s.streams.Open = b[len(b)-1] != '\n'
 	}
 	return s.w.Write(b)
 }

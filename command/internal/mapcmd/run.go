@@ -100,6 +100,7 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		seed:     maphash.MakeSeed(),
 	}
 
+	m.Out.Bar = m.bar
 	m.setPrinter()
 	m.progress.L = &m.mu
 	m.summary.SetImage(o.ImageName())
@@ -169,10 +170,6 @@ func (m *mapper) isFull() bool {
 func (m *mapper) flush() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-
-	if m.Out.Out.Buffered()+m.Out.Err.Buffered() > 0 {
-		m.bar.Clear()
-	}
 
 	// -resume must not skip a block whose output could not be written.
 	if m.prefix != nil {
@@ -365,6 +362,7 @@ func (m *mapper) close(broken error) (int, error) {
 		m.preparation = ""
 		m.draw()
 		io.WriteString(m.Env.Stderr, "\n")
+		m.Out.Bar = nil // its last drawing stays
 	}
 
 	for _, l := range m.summary.Lines() {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
@@ -46,18 +47,23 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	f.earlier = s.Duplicate
 	f.kept = s.From != ""
 
+	// One task stands for all while a job for several workers waits for other jobs.
+	mayGrow := f.endings.Several && len(s.Tasks) == 1
+
 	events := follow.StartReading(stream.Next, stream.Close)
 	defer events.Close()
 	defer func() { f.bar.Clear() }() // a notice replaces f.bar
 
 	if err := events.PrintAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer.End, f.Out.Flush); err != nil {
-		if f.ended < len(s.Tasks) {
+		if mayGrow || f.ended < len(s.Tasks) {
 			events.CancelRun(f.Client, s.Run)
 		}
 		return 0, err
 	}
 
-	if f.ended >= len(s.Tasks) {
+	knowsAllTasks := !mayGrow || errors.Is(events.Broken, io.EOF)
+	complete := knowsAllTasks && f.ended >= len(s.Tasks)
+	if complete {
 		f.endings.Report(f.o.Quiet, f.Out.Say)
 		if hint := ShellHint(f.o, f.endings.Last); hint != "" {
 			f.Out.Note("%s", hint)
@@ -68,7 +74,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	switch {
 	case f.Stop.Signalled():
 		return cmdutil.ExitCancelled, nil
-	case f.ended < len(s.Tasks):
+	case !complete:
 		return 0, follow.CutShort(events.Broken, s.Run)
 	case !f.endings.Several && f.failed != nil:
 		return 0, f.failed

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// knownFault is a fault of scagent that is not mended yet. Remove it together with the fault.
+// knownFault is a fault of scagent that is not mended yet. The change that mends it moves its example to fixedScenarios.
 type knownFault struct {
 	fault    string
 	example  scenario // must show it
@@ -50,13 +50,6 @@ var knownFaults = []knownFault{
 		},
 	},
 	{
-		fault:   "-in ID:DIR drops empty directories",
-		example: scenario{Verb: submit, Watcher: followed, Course: after},
-		explains: func(w *world, f finding) bool {
-			return f.symptom == wrongInput && f.path == "frames0/empty" && w.Course != afterTemp
-		},
-	},
-	{
 		fault:   "temporary files lose their empty directories",
 		example: scenario{Verb: submit, Watcher: followed, Course: afterTemp},
 		explains: func(w *world, f finding) bool {
@@ -96,41 +89,11 @@ var knownFaults = []knownFault{
 		},
 	},
 	{
-		fault: "temporary files of map ignore -out-dir",
-		example: scenario{Verb: mapList, Watcher: detachedWait, Course: once, Options: []string{"-out-temp frames{#}", "-out-dir results"},
-			ResultBytes: 300},
-		explains: func(w *world, f finding) bool {
-			return f.symptom == misplacedFile && w.Verb == mapList && w.leavesFrames && strings.HasPrefix(f.path, "frames")
-		},
-	},
-	{
 		fault:   "retry and fetch forget the -out-dir of a followed submit",
 		example: scenario{Verb: submit, Watcher: followed, Course: retried, Options: []string{"-out-dir results"}, ResultBytes: 300},
 		explains: func(w *world, f finding) bool {
 			comesLater := w.Course == retried || w.leavesFrames && strings.Contains(f.path, "frames")
 			return f.symptom == misplacedFile && w.Verb == submit && w.Watcher == followed && comesLater
-		},
-	},
-	{
-		fault:    "map does not erase its bar before large output",
-		example:  scenario{Verb: mapList, Watcher: followed, Course: once, Options: []string{"-bar"}, StderrBytes: mib},
-		explains: func(_ *world, f finding) bool { return f.symptom == garbledBar },
-	},
-	{
-		fault:   "a task cannot be decoded if its setup takes files of a job, and it has metadata or -out-always",
-		example: scenario{Verb: mapPipe, Watcher: followed, Course: after, Options: []string{"-setup prepare", "-in data/own{#}:own"}},
-		explains: func(w *world, f finding) bool {
-			isUndecodable := f.command.blames("is cut off or out of order") || strings.Contains(w.lastList, "it is set aside")
-			return f.symptom == failedCommand && w.hasSetup && w.hasEarlierJob() && isUndecodable
-		},
-	},
-	{
-		fault: "submit -after for several workers exits with 0 if its agent goes after the first result",
-		example: scenario{Verb: submit, Watcher: followed, Course: after, Options: []string{"-all"},
-			ResultBytes: 300, Disturbance: killedAgent, Moment: midway, SecondStage: true},
-		explains: func(w *world, f finding) bool {
-			isMissing := f.symptom == missingOutput && f.to == f.size || f.symptom == wrongFile && f.got == entry{}
-			return isMissing && w.onEachWorker && w.hasEarlierJob() && w.Watcher == followed && w.hasRestartedAgent()
 		},
 	},
 	{

@@ -71,6 +71,7 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-all -no-prefix", only: ofSubmit, topic: "target", effect: runsOnEachWorker},
 	{flags: "-all -fold", only: ofSubmit, topic: "target", effect: runsOnEachWorker},
 	{flags: "-wait-workers 2m"},
+	{flags: "-trusted"},
 
 	// Files and environment
 	{flags: "-in data/own{#}:own", only: ofMap, topic: "own file", effect: func(j *job) { j.hasOwnFiles = true }},

@@ -29,7 +29,6 @@ type world struct {
 	excuse     string   // why the user had to begin again
 	resumed    *answer  // the command that -resume continues
 	logged     []string // the tasks that had succeeded in its joblog
-	lastList   string   // of the tasks, after the user has given up
 	findings   []finding
 }
 
@@ -67,8 +66,7 @@ func play(t *testing.T, s scenario) verdict {
 	<-w.calm
 
 	if failed != nil {
-		w.lastList = w.scagent("", "tasks").stdout
-		narrate("%s", indented(w.lastList))
+		narrate("%s", indented(w.scagent("", "tasks").stdout))
 	}
 	return w.judge(failed)
 }

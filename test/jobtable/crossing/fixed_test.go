@@ -1,0 +1,35 @@
+//go:build unix
+
+package crossing
+
+import "testing"
+
+// fixedScenarios are combinations that few seeds draw, and that each run plays.
+var fixedScenarios = map[string]scenario{
+	"-in ID:DIR has empty directories": {
+		Verb: submit, Watcher: followed, Course: after,
+	},
+	"temporary files of map go to -out-dir": {
+		Verb: mapList, Watcher: detachedWait, Course: once, Options: []string{"-out-temp frames{#}", "-out-dir results"},
+		ResultBytes: 300,
+	},
+	"map erases its bar before large output": {
+		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-bar"}, StderrBytes: mib,
+	},
+	"a task with metadata has a setup that takes files of a job": {
+		Verb: mapPipe, Watcher: followed, Course: after, Options: []string{"-setup prepare", "-in data/own{#}:own"},
+	},
+	"submit -after for several workers notices missing results": {
+		Verb: submit, Watcher: followed, Course: after, Options: []string{"-all"},
+		ResultBytes: 300, Disturbance: killedAgent, Moment: midway, SecondStage: true,
+	},
+}
+
+func TestFixedScenariosMatchLocalRun(t *testing.T) {
+	for name, s := range fixedScenarios {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check(t, s)
+		})
+	}
+}
