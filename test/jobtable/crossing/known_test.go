@@ -23,6 +23,16 @@ var knownFaults = []knownFault{
 		},
 	},
 	{
+		fault: "a follower that returns to an earlier attempt gets only the stored parts of its output",
+		example: scenario{Verb: mapList, Watcher: followed, Course: after, Keepers: 1, Options: []string{"-json-stream", "-checkpoint state"},
+			StdoutBytes: 2 * mib, Disturbance: shortOutage, Moment: slowRunTime + linkDelay/2, SecondStage: true},
+		explains: func(w *world, f finding) bool {
+			followsStoredHead := f.symptom == missingOutput && f.from > 64*kib-lineBytes && f.from <= 64*kib && f.size > mib
+			hadRival := w.ledger.has(func(s start) bool { return s.task == f.task && s.err != nil })
+			return followsStoredHead && hadRival && w.suffered(outages...) && f.command.says("cut out of the middle")
+		},
+	},
+	{
 		fault: "a task that continues from a checkpoint loses its earlier files",
 		example: scenario{Verb: submit, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
 			ResultBytes: 300, Disturbance: movedTask, Moment: midway},
