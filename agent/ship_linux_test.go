@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -37,6 +38,9 @@ var travel = tasks.NewFunc("travel", func(ctx context.Context, in string) (strin
 
 func TestMain(m *testing.M) {
 	agent.RunShipped(travel)
+	if !suite.HasBenchmarks() {
+		master.EnableChecks()
+	}
 	suite.Run(m)
 }
 

@@ -76,6 +76,8 @@
 // it", and their methods leave out the suffix.
 //
 // A function that changes what the scheduler knows calls Master.scheduleLocked before it releases the lock, mostly by
-// Master.scheduleAndUnlock. Messages are sent under the lock, since a link buffers them and never blocks. Anything that
+// Master.scheduleAndUnlock. In tests, the release of the lock verifies the state (check.go).
+//
+// Messages are sent under the lock, since a link buffers them and never blocks. Anything that
 // can block, such as dialling and fetching files, runs in a goroutine; Close waits for these.
 package master

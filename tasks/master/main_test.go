@@ -6,4 +6,9 @@ import (
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
-func TestMain(m *testing.M) { suite.Run(m) }
+func TestMain(m *testing.M) {
+	if !suite.HasBenchmarks() {
+		EnableChecks()
+	}
+	suite.Run(m)
+}

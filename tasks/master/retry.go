@@ -55,15 +55,20 @@ func (t *task) requeueAfter(d time.Duration) {
 	}
 
 	m.after(d, func() {
-		if t.Bound != nil {
-			t.bound().refs--
-			m.sched.Wake(t.Bound)
-		}
 		if t.backingOff {
-			t.backingOff = false
+			t.endBackoff()
 			t.enqueue(true)
 		}
 	})
+}
+
+// endBackoff undoes requeueAfter, but does not queue t.
+func (t *task) endBackoff() {
+	t.backingOff = false
+	if t.Bound != nil {
+		t.bound().refs--
+		t.run.m.sched.Wake(t.Bound)
+	}
 }
 
 // requeue queues t again at once, unless it has open attempts.

@@ -3,6 +3,7 @@
 package suite
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"testing"
@@ -33,4 +34,10 @@ func Size(fast, all int) int {
 		return all
 	}
 	return fast
+}
+
+// HasBenchmarks reports whether the command line selects benchmarks. TestMain may call it.
+func HasBenchmarks() bool {
+	flag.Parse()
+	return flag.Lookup("test.bench").Value.String() != ""
 }

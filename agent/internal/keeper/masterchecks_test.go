@@ -1,0 +1,5 @@
+package keeper
+
+import "github.com/scagent/scagent/tasks/master"
+
+func init() { master.EnableChecks() }

@@ -1,0 +1,5 @@
+package jobtable
+
+import "github.com/scagent/scagent/tasks/master"
+
+func init() { master.EnableChecks() }

@@ -1,0 +1,5 @@
+package night
+
+import "github.com/scagent/scagent/tasks/master"
+
+func init() { master.EnableChecks() }
