@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -136,7 +137,7 @@ func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	}
 	if run := m.runs[r.Run]; run == nil || run.batch.stored.stopped {
 		r.State = tasks.StateCancelled
-		r.Outcome = neverStarted
+		r.Outcome = life.NeverStarted
 		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
 		r.Cause = m.retention.byID[r.Run].cause
 		r.CancelledBy = m.retention.byID[r.Run].cancelledBy

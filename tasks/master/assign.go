@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -239,8 +240,7 @@ func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 
 		m.stats.Recalled++
 		a.addHistory(history.GivenBack)
-		a.closeUnstarted()
-		a.t.requeue()
+		a.finish(life.AfterReturn(a.facts()))
 	}
 
 	if w := m.roster.workers[l.Peer().Node]; w != nil {

@@ -138,7 +138,7 @@ func (t *task) openAttempt(number uint32) *attempt {
 	return t.open
 }
 
-// close removes a from its task and its worker. The caller then decides about the task: it calls requeue or end.
+// close removes a from its task and its worker. Unless the task ends, only finish may do that.
 func (a *attempt) close() {
 	t := a.t
 	for link := &t.open; *link != nil; link = &(*link).next {

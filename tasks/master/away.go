@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/patience"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -109,7 +110,7 @@ func (a *attempt) timeOut() {
 	a.expectLateCopies()
 
 	text := fmt.Sprintf("timed out after %v while its worker %q was not reachable", a.t.run.Options.Timeout, w.Info.Name)
-	a.endUnlessRivals(tasks.StateFailed, &tasks.Outcome{Code: tasks.Timeout, Text: text})
+	a.finish(life.Abandon(&tasks.Outcome{Code: tasks.Timeout, Text: text}, a.facts()))
 }
 
 // watchAway checks the tasks of w periodically until w has a link. since is when w became silent.

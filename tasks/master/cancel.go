@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -19,7 +20,7 @@ func (t *task) cancel(r tasks.StopReason) {
 	case t.endRecorded:
 		return
 	case t.open == nil:
-		t.end(tasks.StateCancelled, &neverStarted)
+		t.end(tasks.StateCancelled, &life.NeverStarted)
 		return
 	}
 
@@ -57,7 +58,7 @@ func (a *attempt) stop(r tasks.StopReason) {
 		w.noteUnconfirmedStop()
 		a.expectLateCopies()
 		text := fmt.Sprintf("cancelled; its worker %q is not reachable, and may still run it", w.Info.Name)
-		a.endUnlessRivals(tasks.StateCancelled, &tasks.Outcome{Code: tasks.Cancelled, Text: text})
+		a.finish(life.Abandon(&tasks.Outcome{Code: tasks.Cancelled, Text: text}, a.facts()))
 	}
 }
 

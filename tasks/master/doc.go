@@ -13,7 +13,7 @@
 // # Scheduling
 //
 // Package schedule decides which worker runs which task, and when. The master tells it about workers
-// and tasks, and carries out its actions (assign.go). retry.go decides when a task is tried again.
+// and tasks, and carries out its actions (assign.go).
 // preparation.go follows the inputs, setups and images of attempts, and setupfailure.go keeps a run from workers on which they fail.
 // move.go takes a task from a worker whose preparation is slow.
 //
@@ -23,6 +23,9 @@
 // from its offer until its result arrives, its agent is known to have ended, or the master gives it up (attempt.go,
 // outcome.go, loss.go, giveup.go). The master dials again at once when a link breaks (links.go). If the same agent
 // answers, both ends compare their attempts, and nothing runs twice.
+//
+// Package internal/life decides what follows the end of an attempt, from its facts (facts.go). attempt.finish carries
+// that out (finish.go).
 //
 // Silence does not end an attempt. The master keeps dialling (away.go), and gives the task a further attempt beside the
 // open ones (further.go), as it does for a straggler (hedge.go). The first success counts. Package internal/patience

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -483,7 +484,7 @@ func TestRepeatedAttemptsBackOff(t *testing.T) {
 			t.Errorf("the second attempt came after %v, want at once", d)
 		}
 		for i := 2; i < len(at); i++ {
-			if d := at[i].Sub(at[i-1]); d > min(100*time.Millisecond<<(i-2), maxBackoff)+10*time.Millisecond {
+			if d := at[i].Sub(at[i-1]); d > min(100*time.Millisecond<<(i-2), life.MaxBackoff)+10*time.Millisecond {
 				t.Errorf("attempt %d came after %v", i+1, d)
 			}
 		}

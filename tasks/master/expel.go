@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -30,7 +31,7 @@ func (m *Master) Expel(node string) {
 	for a := range w.attempts() {
 		runsOnlyThere := a.t.Bound != nil && !a.hasRun()
 		if runsOnlyThere && a.t.Stop == 0 && !a.restarting() {
-			a.endTask(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: fmt.Sprintf("worker %q: %v", w.Info.Name, errExpelled)})
+			a.finish(life.Verdict{Reason: life.Lost, Outcome: &tasks.Outcome{Code: tasks.Lost, Text: fmt.Sprintf("worker %q: %v", w.Info.Name, errExpelled)}, Next: life.End})
 		}
 	}
 

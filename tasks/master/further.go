@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/patience"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
@@ -121,7 +122,7 @@ func (t *task) furtherIn() (left time.Duration, wanted bool) {
 
 // mayGetFurther reports whether the options and the state of t allow an attempt beside the open ones.
 func (t *task) mayGetFurther() bool {
-	isPoison := t.extra != nil && t.extra.deaths >= maxDeaths
+	isPoison := t.extra != nil && t.extra.deaths >= life.MaxDeaths
 	if t.Bound != nil || t.Stop != 0 || isPoison || t.run.onHoldLocked() {
 		return false
 	}
@@ -130,7 +131,7 @@ func (t *task) mayGetFurther() bool {
 	}
 
 	if failed := t.failedAttempt(); failed != nil {
-		return t.mayRetry(failed.extra.failure)
+		return failed.facts().MayRetry(failed.extra.failure)
 	}
 	return t.hasAttemptsLeft()
 }
@@ -143,8 +144,7 @@ func (t *task) hasEntry() bool {
 // queueEntry queues t for a further attempt. That attempt is the retry of a failure that was kept.
 func (t *task) queueEntry() {
 	if failed := t.failedAttempt(); failed != nil {
-		failed.countRetry()
-		failed.dropFailure()
+		failed.finish(life.Verdict{Reason: life.Retried, Outcome: failed.extra.failure, Avoid: schedule.Failed, Next: life.Stay})
 		t.showBest()
 	}
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -150,11 +151,7 @@ func (a *attempt) handleMove(o *tasks.Outcome) (moved bool) {
 	m.cfg.log().Info("tasks: attempt moves, another worker can start it sooner",
 		"task", t.ID, "attempt", a.number, "worker", from.Info.Name, "to", to.Info.Name, "phase", p.Phase)
 
-	m.stats.Recalled++
-	t.uncountStart()
-	a.addPast(o)
-	a.close()
-	m.recorder.closedLocked(t, a.number)
+	a.finish(life.Verdict{Reason: life.Moved, Outcome: o, Uncounted: true, Next: life.Stay})
 
 	t.setState(tasks.StateQueued)
 	isTaker := func(w *schedule.Worker) bool { return w == &to.Worker }

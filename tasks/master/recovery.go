@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -96,10 +96,7 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 	}
 
 	a.dropPreparation()
-	a.addPast(o)
-	t.uncountStart()
-	a.close()
-	m.recorder.closedLocked(t, a.number)
+	a.finish(life.Verdict{Reason: life.MissingFile, Outcome: o, Uncounted: true, Next: life.Stay})
 
 	switch {
 	case t.open != nil: // another attempt may have the file, but its worker may be silent for good
@@ -140,8 +137,7 @@ func (a *attempt) preferOtherWorker() {
 		return
 	}
 
-	t.allocExtra().failedAt = time.Now()
-	t.Avoid(a.worker().ID, schedule.Failed)
+	a.avoidWorker(schedule.Failed)
 	if !sched.HasWorker(&t.Task, schedule.Failed, nil) {
 		sched.Forgive(&t.Task, schedule.Failed)
 	}
@@ -300,7 +296,7 @@ func (rc *recovery) run() {
 		if last := rs.misses[t.ID]; err != nil && last.job == rc.job {
 			t.failForTemp(err)
 		} else {
-			t.requeueWithBackoff(max(last.count-1, 0))
+			t.requeueAfter(life.Backoff(max(last.count-1, 0)))
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -33,10 +34,11 @@ func (a *attempt) restarting() bool { return a.extra != nil && a.extra.restartin
 // endRestart ends the task because the agent that a has stopped is back, or has been away for too long.
 func (a *attempt) endRestart(cause error) {
 	if errors.Is(cause, errRestarted) {
-		a.endTask(tasks.StateDone, &tasks.Outcome{Text: "it stopped its worker's agent"})
+		done := &tasks.Outcome{Text: "it stopped its worker's agent"}
+		a.finish(life.Verdict{Reason: life.Concluded, Outcome: done, Next: life.End})
 		return
 	}
 
 	text := fmt.Sprintf("it stopped the agent of its worker %q, which did not come back: %v", a.worker().Info.Name, cause)
-	a.endUnlessRivals(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: text})
+	a.finish(life.Abandon(&tasks.Outcome{Code: tasks.Lost, Text: text}, a.facts()))
 }

@@ -4,48 +4,22 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// This file decides when a task is retried, and which workers it avoids:
-//
-//   - After a recall or the first loss of its worker, it is queued at once. After each further loss, it
-//     waits for a while.
-//   - If its worker could not start it, it goes to another worker at once.
-//   - If it ran and failed, it waits for Options.RetryWait or longer. It then goes to a worker on which it
-//     has not failed, if there is one.
-//   - While other attempts are open, it is queued only for a further attempt (further.go).
+// This file queues a task again, and keeps it from workers. Package internal/life decides when.
 
-const (
-	// maxBackoff bounds the delay of requeueWithBackoff.
-	maxBackoff = 30 * time.Second
-	// maxRetryBackoff bounds the delays that begin with Options.RetryWait, unless this is longer.
-	maxRetryBackoff = 5 * time.Minute
-	// maxMoves is how many workers may fail to start a task before the task fails.
-	maxMoves = 20
-	// avoidTime is how long a task avoids workers on which it has failed.
-	avoidTime = 10 * time.Minute
-)
+// avoidTime is how long a task avoids workers on which it has failed.
+const avoidTime = 10 * time.Minute
 
-// requeuePauses bound the random delays of requeueWithBackoff.
-var requeuePauses = backoff.Pauses{First: 100 * time.Millisecond, Max: maxBackoff}
-
-// requeueWithBackoff queues t again. n is how often this has happened before. The first time, t
-// is queued at once. Later there is a random delay of up to 100 ms, 200 ms, and so on ("full jitter":
-// M. Brooker, "Exponential Backoff and Jitter", 2015).
-func (t *task) requeueWithBackoff(n int) {
-	if n == 0 || t.Stop != 0 || t.open != nil {
+// requeueAfter queues t again after a delay.
+func (t *task) requeueAfter(d life.Delay) {
+	if d == (life.Delay{}) || t.Stop != 0 || t.open != nil {
 		t.requeue()
 		return
 	}
 
-	rest := requeuePauses.Nth(n)
-	t.requeueAfter(time.Duration(t.run.m.sched.Random.Int64N(int64(rest))))
-}
-
-// requeueAfter queues t again after a delay.
-func (t *task) requeueAfter(d time.Duration) {
 	m := t.run.m
 	m.sched.Release(&t.Task)
 	t.setState(tasks.StateQueued)
@@ -54,7 +28,7 @@ func (t *task) requeueAfter(d time.Duration) {
 		t.bound().refs++ // keeps the worker in memory
 	}
 
-	m.after(d, func() {
+	m.after(m.drawDelayLocked(d), func() {
 		if t.backingOff {
 			t.endBackoff()
 			t.enqueue(true)
@@ -81,7 +55,7 @@ func (t *task) requeue() {
 
 	t.run.m.sched.Release(&t.Task)
 	if t.Stop != 0 {
-		t.end(tasks.StateCancelled, &neverStarted)
+		t.end(tasks.StateCancelled, &life.NeverStarted)
 		return
 	}
 
@@ -89,94 +63,29 @@ func (t *task) requeue() {
 	t.enqueue(true)
 }
 
-// requeueBusy retries the task of a, whose worker accepted it and then had no file descriptors or processes
-// left to start it. Like a rejection, this does not count as an attempt.
-func (a *attempt) requeueBusy() {
-	t := a.t
-	t.run.m.stats.Rejected++
-	t.uncountStart()
-
-	extra := t.allocExtra()
-	extra.rejects++
-	a.worker().pause(200 * time.Millisecond)
-	a.close()
-	t.run.m.recorder.closedLocked(t, a.number)
-	t.requeueWithBackoff(extra.rejects - 1)
+func (m *Master) drawDelayLocked(d life.Delay) time.Duration {
+	if d.Jitter == 0 {
+		return d.Fixed
+	}
+	return d.Fixed + time.Duration(m.sched.Random.Int64N(int64(d.Jitter)))
 }
 
-// retryElsewhere moves the task to another worker at once, since that of a could not start it. That
-// counts neither as an attempt nor as a retry. It returns false if there is no other worker.
-func (a *attempt) retryElsewhere(o *tasks.Outcome) bool {
-	t := a.t
-	m := t.run.m
-	if t.Bound != nil {
-		return false
+// avoidWorker keeps the task from the worker of a: for avoidTime, or for good after a refusal.
+func (a *attempt) avoidWorker(why schedule.Aversion) {
+	a.t.Avoid(a.worker().ID, why)
+	if why != schedule.Refused {
+		a.t.allocExtra().failedAt = time.Now()
 	}
-
-	w := a.worker()
-	extra := t.allocExtra()
-	extra.failedAt = time.Now()
-	t.Avoid(w.ID, schedule.Unable)
-	if extra.moves >= maxMoves || !m.sched.HasWorker(&t.Task, schedule.Unable, nil) {
-		return false
-	}
-
-	extra.moves++
-	m.stats.Moved++
-	a.addPast(o)
-	t.uncountStart()
-	m.cfg.log().Info("tasks: attempt moves, its worker could not start it",
-		"task", t.ID, "attempt", a.number, "worker", w.Info.Name)
-
-	a.close()
-	m.recorder.closedLocked(t, a.number)
-	t.requeue()
-	return true
 }
 
-// countRetry counts the failure of a against Options.Retry, and keeps the task from the worker of a.
+// countRetry counts the failure of a against Options.Retry. A task that has failed on all workers avoids only the last one.
 func (a *attempt) countRetry() {
-	t, w := a.t, a.worker()
+	t := a.t
 	sched := t.run.m.sched
 	t.retries++
-	if t.Bound != nil {
-		return
-	}
 
-	t.allocExtra().failedAt = time.Now()
-	t.Avoid(w.ID, schedule.Failed)
-	if !sched.HasWorker(&t.Task, schedule.Failed, nil) { // it has failed on all workers, so it avoids only the last one
+	if t.Bound == nil && !sched.HasWorker(&t.Task, schedule.Failed, nil) {
 		sched.Forgive(&t.Task, schedule.Failed)
-		t.Avoid(w.ID, schedule.Failed)
+		a.avoidWorker(schedule.Failed)
 	}
-}
-
-// retryFailed retries the task after a delay. a was its only open attempt, and has failed with o.
-func (a *attempt) retryFailed(o *tasks.Outcome) {
-	t := a.t
-	m := t.run.m
-	a.addPast(o)
-	a.countRetry()
-	a.close()
-	t.withdrawEntry()
-	m.recorder.closedLocked(t, a.number)
-
-	if asked := o.RetryAfter(); asked > 0 {
-		t.requeueAfter(asked)
-		return
-	}
-
-	if t.run.Options.RetryWait == 0 {
-		t.requeueWithBackoff(int(t.retries) - 1)
-		return
-	}
-	t.requeueAfter(t.run.retryDelayLocked(int(t.retries)))
-}
-
-// retryDelayLocked returns the delay before retry n, from 1.
-func (r *Run) retryDelayLocked(n int) time.Duration {
-	first := r.Options.RetryWait
-	pauses := backoff.Pauses{First: first, Max: max(first, maxRetryBackoff)}
-	rest := pauses.Nth(n)
-	return rest + time.Duration(r.m.sched.Random.Int64N(int64(rest)/4+1))
 }

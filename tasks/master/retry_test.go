@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/observe/history"
 )
 
@@ -111,8 +112,8 @@ func TestTaskFailsIfNoWorkerCanStartIt(t *testing.T) {
 	r, runs := failing(1000, tasks.Busy)
 	withJournals(t, 2, r, func(t *testing.T, b *cluster) {
 		res := b.awaitFinal(b.submitMany(1, tasks.Any()))[0]
-		if res.State != tasks.StateFailed || res.Code != tasks.Busy || runs.Load() != maxRejects+1 {
-			t.Errorf("it is %s with the code %s after %d tries, want failed, busy and %d", res.State, res.Code, runs.Load(), maxRejects+1)
+		if res.State != tasks.StateFailed || res.Code != tasks.Busy || runs.Load() != life.MaxRejects+1 {
+			t.Errorf("it is %s with the code %s after %d tries, want failed, busy and %d", res.State, res.Code, runs.Load(), life.MaxRejects+1)
 		}
 	})
 }

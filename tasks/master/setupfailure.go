@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -85,15 +86,13 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 	m := r.m
 	t.starts = max(t.starts, 1)
 
+	requeue := life.Verdict{Reason: life.Unprepared, Outcome: o, Uncounted: true}
 	switch {
-	case t.Bound != nil && t.mayRetry(o) && !a.hasRivals():
-		a.retryFailed(o)
-		return
-	case t.Bound != nil:
-		a.endTask(tasks.StateFailed, o)
+	case t.Bound != nil: // such a task has no rivals
+		a.finish(life.Conclude(o, a.facts()))
 		return
 	case a.precedesSetupRetry():
-		a.requeueUnprepared(o)
+		a.finish(requeue)
 		return
 	}
 
@@ -103,7 +102,7 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 	if r.mayRetrySetupLocked() {
 		m.sched.ReportIfBarred(&r.Group)
 		a.noticeSetupFailure(failure)
-		a.requeueUnprepared(o)
+		a.finish(requeue)
 		return
 	}
 
@@ -126,19 +125,7 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 		t.endWithSetupFailure(*o, failure)
 		return
 	}
-	a.requeueUnprepared(o)
-}
-
-// requeueUnprepared closes a, which does not count, and queues its task.
-func (a *attempt) requeueUnprepared(o *tasks.Outcome) {
-	t := a.t
-	m := t.run.m
-	m.stats.Moved++
-	a.addPast(o)
-	t.starts--
-	a.close()
-	m.recorder.closedLocked(t, a.number)
-	t.requeue()
+	a.finish(requeue)
 }
 
 // noteSetupFailure stores the failure of a as that of its worker, and shows its output once.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -38,7 +39,7 @@ func (r *Run) retrySetupLocked() {
 	env.retries.pending = true
 
 	n := env.retries.begun + 1
-	delay := max(r.retryDelayLocked(n), minSetupRetryDelay)
+	delay := max(r.m.drawDelayLocked(life.RetryDelay(r.Options.RetryWait, n)), minSetupRetryDelay)
 	text := fmt.Sprintf("no worker is left; all try again in %v (retry %d of %d)", delay.Round(minSetupRetryDelay), n, r.Options.Retry)
 	r.noticeLocked(text, text)
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 )
@@ -35,9 +36,6 @@ func (b *Batch) addCommitted() {
 	}
 }
 
-// neverStarted is the outcome of tasks that were cancelled before they started.
-var neverStarted = tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}
-
 // addStoppedLocked adds to the history that waiting tasks were cancelled.
 func (b *Batch) addStoppedLocked(blocks []taskBlock) {
 	h := b.m.cfg.History
@@ -50,8 +48,8 @@ func (b *Batch) addStoppedLocked(blocks []taskBlock) {
 			Name:  history.Ended,
 			Task:  id,
 			State: tasks.StateCancelled,
-			Why:   neverStarted.Code.String(),
-			Hash:  history.Hash(&neverStarted),
+			Why:   life.NeverStarted.Code.String(),
+			Hash:  history.Hash(&life.NeverStarted),
 		})
 	}
 }

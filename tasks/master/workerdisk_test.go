@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/taskerr"
 	running "github.com/scagent/scagent/tasks/worker"
@@ -78,7 +79,7 @@ func TestTaskRunsAgainWhenItsWorkerHasMadeRoom(t *testing.T) {
 		"an input, at most once":  {failure: noStart, attempts: 1, wantCalls: 2, want: tasks.StateDone},
 		"another disk":            {failure: exit, attempts: 3, freeBytes: 1 << 35, wantCalls: 1, want: tasks.StateFailed},
 		"the program never fits":  {failure: exit, attempts: 2, refills: true, wantCalls: 2, want: tasks.StateFailed},
-		"the input never fits":    {failure: noStart, attempts: 3, refills: true, wantCalls: 1 + maxRoomRepeats, want: tasks.StateFailed},
+		"the input never fits":    {failure: noStart, attempts: 3, refills: true, wantCalls: 1 + life.MaxRoomRepeats, want: tasks.StateFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 0, nil, func(t *testing.T, b *cluster) {

@@ -1,0 +1,131 @@
+package master
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+)
+
+// busyPause is how long a worker gets no tasks after it was too busy for one.
+const busyPause = 200 * time.Millisecond
+
+// finish carries out the verdict about a. It keeps no reference to the outcome.
+func (a *attempt) finish(v life.Verdict) {
+	t := a.t
+	if v.Avoid != 0 {
+		a.avoidWorker(v.Avoid)
+	}
+
+	switch v.Next {
+	case life.Queue:
+		a.retire(v)
+		t.requeueAfter(v.Delay)
+	case life.Stay:
+		a.retire(v)
+	case life.Fail:
+		a.retire(v)
+		t.end(tasks.StateFailed, v.Outcome)
+	case life.End:
+		a.endTask(v.Outcome)
+	case life.AwaitRivals:
+		a.keepFailure(v.Outcome)
+	case life.BarWorker:
+		a.handleSetupFailure(v.Outcome)
+	}
+}
+
+// retire counts, closes and records an attempt that does not give the result.
+func (a *attempt) retire(v life.Verdict) {
+	t := a.t
+	hasBegun := !v.Reason.IsUnstarted()
+
+	if v.Uncounted {
+		t.starts = max(t.starts, 1) - 1
+	}
+	if v.Reason != life.Returned { // recalls are frequent, and need no memory
+		t.allocExtra().setbacks.Count(v.Reason)
+	}
+
+	a.noteReason(v.Reason)
+	if hasBegun && v.Outcome != nil {
+		a.addPast(v.Outcome)
+	}
+
+	a.close()
+	if v.Reason == life.Retried && t.open == nil {
+		t.withdrawEntry() // a further attempt would not wait for the delay
+	}
+
+	// After a restart, the worker tells the master that it does not have an unstarted attempt.
+	if hasBegun || t.open != nil {
+		t.run.m.recorder.closedLocked(t, a.number)
+	}
+}
+
+// noteReason updates the statistics, the log and what the master knows about the worker.
+func (a *attempt) noteReason(r life.Reason) {
+	t, w := a.t, a.worker()
+	stats := &t.run.m.stats
+
+	switch r {
+	case life.Declined, life.Exhausted:
+		stats.Rejected++
+		w.pause(busyPause)
+	case life.Draining:
+		stats.Rejected++
+		w.setDraining(true)
+	case life.Refused:
+		stats.Rejected++
+		t.extra.refusedBy = w.Info.Name
+	case life.Unable:
+		stats.Moved++
+		a.log("tasks: attempt moves, its worker could not start it")
+	case life.Unprepared:
+		stats.Moved++
+	case life.Moved:
+		stats.Recalled++
+	case life.Retried:
+		a.countRetry()
+	case life.RoomMade:
+		a.noticeFullDisk("it has emptied its caches, and the task runs again")
+	case life.DiskFull:
+		a.noticeFullDisk("the task runs again on another worker")
+	case life.Interrupted:
+		a.log("tasks: attempt interrupted, its worker was stopped")
+	case life.Lost:
+		t.extra.lostOn = w.Info.Name
+	}
+}
+
+func (a *attempt) log(message string) {
+	a.t.run.m.cfg.log().Info(message, "task", a.t.ID, "attempt", a.number, "worker", a.worker().Info.Name)
+}
+
+// endTask ends the task with the outcome of a, and dismisses its other attempts.
+func (a *attempt) endTask(o *tasks.Outcome) {
+	a.show()
+	for rival := range a.t.attempts {
+		if rival == a {
+			continue
+		}
+
+		if o.Code != tasks.OK {
+			rival.expectLateCopies()
+		}
+		rival.addReplaced(a)
+		rival.dismiss()
+	}
+
+	a.t.end(life.StateOf(o), o)
+}
+
+// addReplaced adds a to the past attempts, because the outcome of another one counts.
+func (a *attempt) addReplaced(by *attempt) {
+	if a.hasFailed() {
+		a.addPast(a.extra.failure)
+		return
+	}
+	a.addPast(&tasks.Outcome{Code: tasks.Cancelled, Text: fmt.Sprintf("replaced by the result of attempt %d", by.number)})
+}

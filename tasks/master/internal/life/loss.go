@@ -1,0 +1,70 @@
+package life
+
+import (
+	"fmt"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+const agentStoppedText = "its worker's agent was stopped"
+
+// AfterStop decides about an attempt that may run again, and whose worker's agent has stopped without a result.
+func AfterStop(f Facts) Verdict {
+	return interruption(&tasks.Outcome{Code: tasks.Lost, Text: agentStoppedText}, f)
+}
+
+func interruption(o *tasks.Outcome, f Facts) Verdict {
+	v := Verdict{Reason: Interrupted, Uncounted: !f.awaitsGrant()}
+	if f.Step >= schedule.Started {
+		v.Outcome = o
+	}
+	return v
+}
+
+// AfterLoss decides about an attempt that may have started, and will have no result.
+func AfterLoss(cause error, f Facts) Verdict {
+	if o := finalLoss(f); o != nil {
+		return Verdict{Reason: Lost, Outcome: o, Next: End}
+	}
+
+	return Verdict{
+		Reason:    Lost,
+		Outcome:   &tasks.Outcome{Code: tasks.Lost, Text: cause.Error()},
+		Uncounted: f.SavedCheckpoint,
+		Delay:     Backoff(f.Losses),
+	}
+}
+
+// finalLoss returns the result of a task that ends with the loss, or nil.
+func finalLoss(f Facts) *tasks.Outcome {
+	switch {
+	case f.HasRivals:
+		return nil
+	case f.Stopping:
+		text := fmt.Sprintf("cancelled; its worker %q was lost meanwhile", f.Worker)
+		return &tasks.Outcome{Code: tasks.Cancelled, Text: text}
+	case f.Deaths >= MaxDeaths:
+		text := fmt.Sprintf("%d workers ended while they ran it, the last of them %q", f.Deaths, f.Worker)
+		return &tasks.Outcome{Code: tasks.Poison, Text: text}
+	case f.HasAttemptsLeft:
+		return nil
+	}
+
+	text := fmt.Sprintf("worker %q was lost while it ran", f.Worker)
+	if f.Step < schedule.Started {
+		text = fmt.Sprintf("worker %q was lost; whether it ran is not known", f.Worker)
+	}
+	if f.Starts > 1 {
+		text += fmt.Sprintf(", attempt %d of %d", f.Starts, f.Options.Attempts)
+	}
+	return &tasks.Outcome{Code: tasks.Lost, Text: text}
+}
+
+// Abandon ends the task with an outcome that the master has made. If other attempts are open, only this one ends.
+func Abandon(o *tasks.Outcome, f Facts) Verdict {
+	if f.HasRivals {
+		return Verdict{Reason: Abandoned, Outcome: o}
+	}
+	return Verdict{Reason: Abandoned, Outcome: o, Next: End}
+}
