@@ -18,7 +18,7 @@ func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 	case IsSuccess(o):
 		return Verdict{Reason: Concluded, Outcome: o, Next: End}
 
-	case f.Stopping && !hasRun(o) && o.Code != tasks.Cancelled && !f.HasFiles:
+	case f.Stopping && couldNotStart(o, f):
 		return Abandon(&NeverStarted, f) // without the cancellation, another worker might have run it
 
 	case f.Stopping:
@@ -96,6 +96,11 @@ func delayOfRetry(o *tasks.Outcome, f Facts) Delay {
 }
 
 func hasRun(o *tasks.Outcome) bool { return o.Fault != tasks.FaultStart }
+
+// couldNotStart reports whether the worker has failed before the program by itself, and returns no files.
+func couldNotStart(o *tasks.Outcome, f Facts) bool {
+	return !hasRun(o) && o.Code != tasks.Cancelled && !f.HasFiles
+}
 
 func roomWasMade(o *tasks.Outcome) bool { return o.Cause.Is(tasks.CauseRoomMade) && o.Code != tasks.OK }
 
