@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
@@ -129,5 +130,5 @@ func (s *Summary) label() string {
 // awaitsFirstAnswerLocked reports whether r does not know yet why it waits for a job.
 func (r *Run) awaitsFirstAnswerLocked() bool {
 	isUnanswered := func(why *tasks.Wait) bool { return why.Is(tasks.WaitJobAnswer) }
-	return r.pendingLocked() && r.ended == 0 && slices.ContainsFunc(r.extra.start.why, isUnanswered)
+	return r.phase == life.RunPending && r.ended == 0 && slices.ContainsFunc(r.extra.start.why, isUnanswered)
 }

@@ -103,6 +103,7 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	m.retention.byID[id] = item
 	b.progress = progress{counts: countsOf(totals), line: totals.Line, firstStart: totals.StartedAt, lastEnd: totals.FinishedAt}
 	b.sealed = true
+	b.phase = life.RunEnded
 	b.count = uint32(b.counts.Tasks())
 	b.ended = uint32(b.counts.Tasks())
 	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
@@ -157,14 +158,13 @@ func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 func (ar *archive) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
 	m := ar.m
 	r = &Run{
-		m:        m,
-		id:       id,
-		several:  rec.Target.Several(),
-		sealed:   true,
-		kind:     durableRun,
-		Group:    schedule.Group{Options: &rec.Options},
-		count:    uint32(len(rec.Tasks)),
-		inMemory: uint32(len(rec.Tasks)),
+		m:       m,
+		id:      id,
+		several: rec.Target.Several(),
+		sealed:  true,
+		kind:    durableRun,
+		Group:   schedule.Group{Options: &rec.Options},
+		count:   uint32(len(rec.Tasks)),
 	}
 
 	r.tasks = make([]*task, len(rec.Tasks))
@@ -195,6 +195,7 @@ func (ar *archive) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID)
 			return nil, 0, err
 		}
 
+		t.phase = life.Ended
 		m.setValueLoader(t.result)
 		at = max(at, clock)
 		r.blocks += recordBlocks(len(b))
@@ -204,6 +205,9 @@ func (ar *archive) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID)
 		r.ended++
 		r.addEndedLocked(t)
 		t.unloadOutput()
+	}
+	if r.ended == r.count {
+		r.phase = life.RunEnded
 	}
 	return r, at, nil
 }

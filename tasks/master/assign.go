@@ -96,7 +96,7 @@ func (t *task) offer() {
 	}
 
 	if rc := t.blockingRecovery(); rc != nil {
-		t.park(rc)
+		t.block(rc)
 		return
 	}
 
@@ -116,7 +116,7 @@ func (t *task) offer() {
 func (t *task) sendOffer() {
 	w, opt := ownerOf(t.Worker), t.run.Options
 	if w.link == nil { // it broke meanwhile, and the worker is dialled again
-		t.Step = schedule.Assigned
+		t.run.m.sched.Advance(&t.Task, schedule.Assigned)
 		return
 	}
 	if t.distrusts(w.link) { // it was replaced meanwhile
@@ -137,7 +137,7 @@ func (t *task) sendOffer() {
 		t.noticeSecrets(spec)
 	}
 
-	t.Step = schedule.Offered
+	t.run.m.sched.Advance(&t.Task, schedule.Offered)
 	if !opt.AtMostOnce() {
 		t.starts++ // from here on it may start
 	}

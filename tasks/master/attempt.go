@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -52,6 +53,9 @@ func (a *attempt) allocExtra() *attemptExtra {
 
 func (a *attempt) key() wire.Key   { return wire.Key{Task: a.t.ID, N: a.number} }
 func (a *attempt) worker() *worker { return ownerOf(a.seat.Worker) }
+
+// advance moves a to its next step.
+func (a *attempt) advance(to schedule.Step) { a.t.run.m.sched.Advance(a.seat, to) }
 
 // hasRun reports whether the result of a has arrived.
 func (a *attempt) hasRun() bool { return a.seat.Step == schedule.Ending }
@@ -135,6 +139,9 @@ func (w *worker) unsent() (ts []*task) {
 // openAttempt opens an attempt in the task's own seat, which has a worker.
 func (t *task) openAttempt(number uint32) *attempt {
 	t.open = &attempt{t: t, seat: &t.Task, next: t.open, number: number}
+	if !t.open.hasRivals() {
+		t.move(destination{phase: life.Sent})
+	}
 	return t.open
 }
 
@@ -177,16 +184,4 @@ func (a *attempt) acknowledgeLater() {
 			t.run.m.recorder.ackLocked(t, w.link, key, wire.MaxFrameBytes)
 		}
 	})
-}
-
-// dismiss closes a, which is no longer needed, and has its worker stop it.
-func (a *attempt) dismiss() {
-	w := a.worker()
-	switch {
-	case !a.hasRun():
-		w.sendStop(a.key(), tasks.StopSuperfluous)
-	case !a.hasFailed():
-		a.acknowledgeLater()
-	}
-	a.close()
 }

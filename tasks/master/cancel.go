@@ -17,7 +17,7 @@ func (t *task) cancel(r tasks.StopReason) {
 
 	t.setStop(r, false)
 	switch {
-	case t.endRecorded:
+	case t.phase == life.Ending:
 		return
 	case t.open == nil:
 		t.end(tasks.StateCancelled, &life.NeverStarted)

@@ -1,6 +1,10 @@
 package master
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/scagent/scagent/tasks/master/internal/life"
+)
 
 // The results of cancelled tasks name the user who has cancelled them first.
 
@@ -11,7 +15,7 @@ func (r *Run) noteCancellerLocked(by string) {
 	}
 
 	e := r.allocExtraLocked()
-	if e.cancelText == "" { // otherwise the master was first
+	if r.phase != life.RunHalting { // otherwise the master was first
 		e.cancelledBy = cmp.Or(e.cancelledBy, by)
 	}
 }

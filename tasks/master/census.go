@@ -7,20 +7,19 @@ type census struct {
 	inQueues int
 	onDisk   int
 
-	runs  map[*Run]*runCensus
-	refs  map[*worker]int
-	paced map[*task]bool // the entries of pacing.later
+	runs map[*Run]*runCensus
+	refs map[*worker]int
 }
 
 // runCensus is the recount of one run.
 type runCensus struct {
 	states Counts // of the tasks in memory
-	held   int
+	paced  int
 	onDisk int
 }
 
 func (m *Master) takeCensusLocked() *census {
-	c := &census{runs: map[*Run]*runCensus{}, refs: map[*worker]int{}, paced: map[*task]bool{}}
+	c := &census{runs: map[*Run]*runCensus{}, refs: map[*worker]int{}}
 	for _, r := range m.runs {
 		c.addRun(r)
 	}
@@ -44,17 +43,6 @@ func (c *census) addRun(r *Run) *runCensus {
 		c.onDisk += counted.onDisk
 	}
 
-	if r.extra != nil {
-		for _, t := range r.extra.later {
-			c.paced[t] = true
-		}
-	}
-
-	if r.accepting {
-		for _, t := range r.tasks {
-			c.refs[t.bound()]++
-		}
-	}
 	return counted
 }
 
@@ -71,10 +59,10 @@ func (c *census) addTask(t *task) {
 	if t.Queued() {
 		c.inQueues++
 	}
-	if t.isHeld() {
-		run.held++
+	if t.isPaced() {
+		run.paced++
 	}
-	if t.backingOff || t.parkedFor() != nil {
+	if t.phase.IsBeforeQueue() {
 		c.refs[t.bound()]++
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -115,7 +116,7 @@ func (m *Master) openRunsLocked(id tasks.ID) (open []*Run) {
 	}
 
 	for _, id := range ids {
-		if r := m.store.run(id); r != nil && !r.accepting && !r.hasEndedLocked() {
+		if r := m.store.run(id); r != nil && r.phase.IsOpen() {
 			open = append(open, r)
 		}
 	}
@@ -182,7 +183,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 	for _, t := range r.tasksLocked() {
 		switch {
 		case t.Stop != 0:
-		case t.open == nil && t.hasEntry():
+		case t.phase == life.Queued:
 			unsent = append(unsent, t)
 		default:
 			t.withdrawEntry()          // the next review queues it again, as far as the change allows
@@ -191,10 +192,10 @@ func (r *Run) applyChangeLocked(c record.Change) {
 	}
 
 	for _, t := range unsent {
-		m.sched.Release(&t.Task)
+		t.block(r.pacingLocked())
 	}
 	r.setChangeLocked(c)
-	r.postponeLocked(unsent)
+	r.advanceAfterReturnLocked(unsent...)
 
 	for l, keys := range ahead {
 		for part := range slices.Chunk(keys, 1000) {

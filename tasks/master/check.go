@@ -2,21 +2,21 @@ package master
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // checkLocked verifies that each open task is in exactly one place, and that the counters agree with the tasks.
 func (m *Master) checkLocked() error {
-	if m.closed {
-		return nil
+	if m.closed || m.badMove != nil {
+		return m.badMove
 	}
 
 	c := m.takeCensusLocked()
 	for _, t := range m.tasks {
-		if err := cmp.Or(c.checkPlace(t), t.checkAttempts()); err != nil {
+		if err := cmp.Or(t.checkPlace(), t.checkAttempts()); err != nil {
 			return fmt.Errorf("task %s: %w", t.ID, err)
 		}
 	}
@@ -50,39 +50,44 @@ func compareCount(name string, counter, counted int) error {
 	return fmt.Errorf("the counter of %s is %d, but there are %d", name, counter, counted)
 }
 
-// checkPlace verifies that exactly one part is responsible for the next step of an open task, and none for an ended one.
-func (c *census) checkPlace(t *task) error {
-	places := c.placesOf(t)
+// checkPlace verifies that t is in the place of its phase, and in no other.
+func (t *task) checkPlace() error {
+	places := t.places()
+	want := t.phase
+	if want == life.Running {
+		want = life.Sent
+	}
 
 	switch {
-	case t.result != nil && len(places) > 0:
-		return fmt.Errorf("it has ended, and is still %v", places)
-	case t.result == nil && len(places) == 0:
-		return errors.New("it is open, and in no place")
+	case len(places) == 0:
+		return fmt.Errorf("it is %v, and in no place", t.phase)
 	case len(places) > 1:
 		return fmt.Errorf("it is in several places: %v", places)
+	case places[0] != want:
+		return fmt.Errorf("it is %v, and in the place for %v", t.phase, places[0])
 	}
 	return nil
 }
 
-// placesOf names the parts that have t.
-func (c *census) placesOf(t *task) (places []string) {
-	add := func(place string, isThere bool) {
+// places returns a phase for each part that has t.
+func (t *task) places() (places []life.Phase) {
+	add := func(place life.Phase, isThere bool) {
 		if isThere {
 			places = append(places, place)
 		}
 	}
 
-	isEnding := t.endRecorded && t.result == nil
-	keepsSeatUntilEnd := isEnding && t.open != nil && t.open.hasRun()
+	e := t.run.extra
+	isInPacing := e != nil && e.pacing.len() > 0 && e.later.Has(t)
+	keepsSeatUntilEnd := t.phase == life.Ending && t.open != nil && t.open.hasRun()
 
-	add("accepting", t.run.accepting && !t.hasEnded())
-	add("paced", t.isHeld() && c.paced[t])
-	add("backing off", t.backingOff && !t.isHeld())
-	add("parked", t.parkedFor() != nil)
-	add("scheduled", t.hasEntry() && t.open == nil) // beside open attempts, the entry is for a further one
-	add("active", t.open != nil && !keepsSeatUntilEnd)
-	add("ending", isEnding)
+	add(life.Accepting, t.run.phase == life.RunAccepting && !t.hasEnded())
+	add(life.Blocked, isInPacing)
+	add(life.Blocked, t.extra != nil && t.extra.blocker != nil)
+	add(life.Queued, t.hasEntry() && t.open == nil) // beside open attempts, the entry is for a further one
+	add(life.Sent, t.open != nil && !keepsSeatUntilEnd)
+	add(life.Ending, t.phase == life.Ending)
+	add(life.Ended, t.result != nil)
 	return places
 }
 
@@ -114,16 +119,20 @@ func (w *worker) checkSeats() error {
 }
 
 func (r *Run) checkCountersLocked(counted *runCensus) error {
-	held := 0
+	if r.phase.IsOpen() && r.sealed && r.ended == r.count {
+		return fmt.Errorf("it has no task left, and is still %v", r.phase)
+	}
+
+	paced := 0
 	if r.extra != nil {
-		held = r.extra.held
+		paced = r.extra.pacing.len()
 	}
 
 	states := r.countsLocked()
 	queued := counted.states.Queued + counted.onDisk
 
 	return cmp.Or(
-		compareCount("held tasks", held, counted.held),
+		compareCount("paced tasks", paced, counted.paced),
 		compareCount("tasks in memory", int(r.inMemory), counted.states.Tasks()),
 		compareCount("open tasks", int(r.count-r.ended), queued+counted.states.Running),
 		compareCount("queued tasks", states.Queued, queued),

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -27,25 +28,38 @@ var omissions = map[string]struct {
 		"several places",
 	},
 	"a task is paced, and not listed in its run": {
-		func(_ *Master, ts checkedTasks) { ts.paced.run.extra.later = nil },
+		func(_ *Master, ts checkedTasks) { ts.paced.run.extra.later.Delete(ts.paced) },
 		"in no place",
 	},
-	"a task leaves the pacing, and is still counted there": {
+	"a task leaves the pacing, and keeps its phase": {
 		func(m *Master, ts checkedTasks) {
-			ts.paced.backingOff = false
+			ts.paced.leaveBlocker()
 			m.sched.Queue(&ts.paced.Task, false)
 		},
-		"held tasks",
+		"in the place for queued",
+	},
+	"a task is accepted twice": {
+		func(_ *Master, ts checkedTasks) { ts.queued.move(destination{phase: life.Accepting}) },
+		"no transition of a task",
+	},
+	"an attempt goes back": {
+		func(_ *Master, ts checkedTasks) { ts.running.open.advance(schedule.Offered) },
+		"no transition of an attempt",
+	},
+	"a run is pending again": {
+		func(_ *Master, ts checkedTasks) { ts.running.run.moveLocked(life.RunPending) },
+		"no transition of a run",
 	},
 	"a task backs off, and does not keep its worker in memory": {
 		func(m *Master, ts checkedTasks) {
 			ts.running.open.close()
-			ts.running.backingOff = true
+			ts.running.phase = life.Blocked
+			ts.running.joinBlocker(&retryDelay{})
 		},
 		"refs",
 	},
 	"a task runs, and is still counted as queued": {
-		func(_ *Master, ts checkedTasks) { ts.queued.Running = true },
+		func(_ *Master, ts checkedTasks) { ts.queued.looksRunning = true },
 		"queued tasks",
 	},
 	"a seat is released, and its attempt stays open": {
@@ -78,6 +92,7 @@ func TestCheckFindsOmissions(t *testing.T) {
 
 				// The damaged master cannot cancel its tasks.
 				b.m.closed = true
+				b.m.badMove = nil
 				ts.running.open = nil
 			})
 		})

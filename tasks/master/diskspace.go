@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -178,7 +179,7 @@ func (rm *room) unwrittenEnds() (ts []*task) {
 		if checked > auditTasks {
 			break
 		}
-		if t.endRecorded && !t.state().Final() {
+		if t.phase == life.Ending {
 			ts = append(ts, t)
 		}
 	}

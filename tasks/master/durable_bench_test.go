@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -129,13 +130,13 @@ func BenchmarkEndRunWithFullRetention(b *testing.B) {
 	defer m.mu.Unlock()
 	ended := func() *Run {
 		r := &Run{m: m, id: m.ids.Next(), kind: durableRun, sealed: true, count: 1, ended: 1, Group: schedule.Group{Options: &tasks.Options{}}}
-		r.tasks = []*task{{Task: schedule.Task{ID: m.ids.Next()}, run: r, result: &tasks.Result{ID: m.ids.Next(), Run: r.id, FinishedAt: time.Now()}}}
+		r.tasks = []*task{{Task: schedule.Task{ID: m.ids.Next()}, run: r, phase: life.Ended, result: &tasks.Result{ID: m.ids.Next(), Run: r.id, FinishedAt: time.Now()}}}
 		return r
 	}
 	for range m.cfg.MaxRetained {
-		ended().retainIfEndedLocked()
+		ended().retainLocked()
 	}
 	for b.Loop() {
-		ended().retainIfEndedLocked()
+		ended().retainLocked()
 	}
 }

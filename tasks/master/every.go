@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -142,7 +143,9 @@ func (st *start) countMissedLocked(due, now time.Time) {
 }
 
 // keepsTimesLocked reports whether r is a schedule that no longer waits for other jobs.
-func (r *Run) keepsTimesLocked() bool { return r.pendingLocked() && r.extra.start.times != nil }
+func (r *Run) keepsTimesLocked() bool {
+	return r.phase == life.RunPending && r.extra.start.times != nil
+}
 
 // awaitsResultLocked reports whether a schedule has started a run whose end it has not noted yet.
 func (st *start) awaitsResultLocked() bool { return !st.LastRun.IsZero() && st.LastResult == "" }
@@ -261,7 +264,7 @@ func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 		return
 	}
 	r := m.store.run(when.Schedule)
-	if r == nil || !r.pendingLocked() || r.extra.start.LastRun.Compare(run) >= 0 {
+	if r == nil || r.startRecordLocked() == nil || r.extra.start.LastRun.Compare(run) >= 0 {
 		return
 	}
 

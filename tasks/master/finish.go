@@ -59,7 +59,8 @@ func (a *attempt) retire(v life.Verdict) {
 	}
 
 	// After a restart, the worker tells the master that it does not have an unstarted attempt.
-	if hasBegun || t.open != nil {
+	needsRecord := hasBegun || t.open != nil
+	if taskEnds := v.Reason == life.Replaced; needsRecord && !taskEnds {
 		t.run.m.recorder.closedLocked(t, a.number)
 	}
 }
@@ -114,18 +115,23 @@ func (a *attempt) endTask(o *tasks.Outcome) {
 		if o.Code != tasks.OK {
 			rival.expectLateCopies()
 		}
-		rival.addReplaced(a)
-		rival.dismiss()
+		rival.dismiss(a)
 	}
 
 	a.t.end(life.StateOf(o), o)
 }
 
-// addReplaced adds a to the past attempts, because the outcome of another one counts.
-func (a *attempt) addReplaced(by *attempt) {
-	if a.hasFailed() {
-		a.addPast(a.extra.failure)
-		return
+// dismiss retires a because the outcome of another attempt counts, and has its worker stop it.
+func (a *attempt) dismiss(by *attempt) {
+	o := &tasks.Outcome{Code: tasks.Cancelled, Text: fmt.Sprintf("replaced by the result of attempt %d", by.number)}
+
+	switch {
+	case a.hasFailed():
+		o = a.extra.failure
+	case a.hasRun():
+		a.acknowledgeLater()
+	default:
+		a.worker().sendStop(a.key(), tasks.StopSuperfluous)
 	}
-	a.addPast(&tasks.Outcome{Code: tasks.Cancelled, Text: fmt.Sprintf("replaced by the result of attempt %d", by.number)})
+	a.retire(life.Verdict{Reason: life.Replaced, Outcome: o})
 }

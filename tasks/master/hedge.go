@@ -115,7 +115,7 @@ func (w *worker) isUntried() bool { return w.isIdle() && w.dialErr == nil }
 
 // isAtEndLocked reports whether all tasks of r have been given to workers.
 func (r *Run) isAtEndLocked() bool {
-	if !r.sealed || r.extra.held > 0 || r.m.sched.First(r.id) != nil {
+	if !r.sealed || r.extra.pacing.len() > 0 || r.m.sched.First(r.id) != nil {
 		return false
 	}
 	return !r.hasUnloadedTasksLocked()

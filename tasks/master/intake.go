@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -178,13 +179,12 @@ func (in *intake) newRunLocked(s *submission) *Run {
 	m := in.m
 	now := time.Now()
 	r := &Run{
-		m:         m,
-		id:        m.ids.TakeAt(1, now),
-		several:   s.Target.Several(),
-		sealed:    true,
-		kind:      kindOfSubmission(m.recorder.isDurable(&s.Options)),
-		accepting: true,
-		Group:     schedule.Group{Options: in.latest.shareOptions(&s.Options)},
+		m:       m,
+		id:      m.ids.TakeAt(1, now),
+		several: s.Target.Several(),
+		sealed:  true,
+		kind:    kindOfSubmission(m.recorder.isDurable(&s.Options)),
+		Group:   schedule.Group{Options: in.latest.shareOptions(&s.Options)},
 	}
 	if !s.Deadline.IsZero() {
 		r.allocExtraLocked().deadline = s.Deadline
@@ -242,8 +242,7 @@ func (in *intake) acceptLocked(subs []submission) error {
 	}
 
 	for _, n := range subs {
-		n.run.accepting = false
-		in.m.retention.delivered(n.run.id) // it may have been cancelled meanwhile, and have ended
+		n.run.openLocked()
 		in.historySubmittedLocked(n)
 	}
 	return nil
@@ -252,18 +251,7 @@ func (in *intake) acceptLocked(subs []submission) error {
 // journalRunsLocked writes the records of new runs.
 func (in *intake) journalRunsLocked(subs []submission, records []journal.Record) error {
 	m := in.m
-	pin := func(d int) { // keeps the workers of bound tasks in memory
-		for _, n := range subs {
-			for _, w := range n.bound {
-				ownerOf(w).refs += d
-				m.sched.Wake(w)
-			}
-		}
-	}
-
-	pin(1)
 	err := m.room.storeLocked(records...)
-	pin(-1)
 	in.setJournalOffLocked(err)
 
 	if err == nil && m.cfg.History.On() {
@@ -287,23 +275,17 @@ func (in *intake) setJournalOffLocked(err error) {
 	in.journalOff = err != nil
 }
 
-// discardLocked removes a new run that no client knows.
+// discardLocked removes a new run that no client knows. The next start removes the ends of tasks that were cancelled meanwhile.
 func (in *intake) discardLocked(n submission) {
-	m := in.m
 	for _, t := range n.run.tasks {
-		if t.hasEnded() { // it was cancelled meanwhile
-			continue
+		if t.phase == life.Accepting {
+			in.m.stats.Submitted--
+			t.move(destination{phase: life.Absent})
 		}
-
-		m.stats.Submitted--
-		m.sched.Leave(t.Class)
-		t.releaseContents()
-		delete(m.tasks, t.ID)
-		t.moveState(t.state(), "")
 	}
 
-	delete(m.runs, n.run.id)
-	m.retention.delivered(n.run.id) // it may have been cancelled, and have ended
+	n.run.moveLocked(life.RunDiscarded)
+	delete(in.m.runs, n.run.id)
 }
 
 // historySubmittedLocked adds to the history that a client gets the ids of the run and its tasks.
@@ -330,7 +312,7 @@ func (in *intake) historySubmittedLocked(n submission) {
 // queueRunLocked queues the tasks of a new run, as far as they may start. bound has their workers, if they are bound.
 func (in *intake) queueRunLocked(r *Run, bound []*schedule.Worker) {
 	for _, t := range r.tasks {
-		if t.Step == schedule.NoAttempt && !t.hasEnded() { // otherwise it was cancelled meanwhile
+		if t.phase == life.Accepting { // otherwise it was cancelled meanwhile
 			t.start()
 		}
 	}

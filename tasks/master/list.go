@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -13,31 +14,6 @@ import (
 
 // pageTasks is how many tasks a list reads before it releases the lock for a moment.
 const pageTasks = 256
-
-// moveState updates lists and counters when t enters another state; "" is no state. Ephemeral
-// tasks are in no list.
-func (t *task) moveState(was, is tasks.State) {
-	m := t.run.m
-	m.figures.move(was, is)
-	if t.run.Options.Ephemeral {
-		if t.run.kind.isBatch() {
-			t.run.batch.counts.move(was, is) // for its Halt
-		}
-		return
-	}
-
-	if was != "" {
-		m.lists[listOf(was)].Delete(t)
-	}
-	onlyJournalLists := is.Final() && t.resumes()
-	if is != "" && !onlyJournalLists {
-		m.lists[listOf(is)].ReplaceOrInsert(t)
-	}
-
-	if t.run.kind.isBatch() {
-		t.run.batch.moved(t, was, is)
-	}
-}
 
 // List returns at most limit tasks after the given id (zero: from the first), in order of submission.
 // With states, it only returns tasks in one of these states. The results have no output, values and
@@ -177,7 +153,7 @@ func (l *listing) nextLocked(from tasks.ID, n int) []*task {
 			if !l.wants(t.state()) {
 				return i == endedList // the others are in another state too
 			}
-			if !t.run.accepting && l.owner.selects(t.run.Options.Owner) {
+			if t.run.phase != life.RunAccepting && l.owner.selects(t.run.Options.Owner) {
 				ts = append(ts, t)
 			}
 			return len(ts)-had < n
@@ -243,7 +219,7 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]*tasks.Wait) []
 			all[i].Past = t.past()
 			specs[i] = t.Spec
 			setWait(&r, t.waitReason(waits))
-			r.Phase = t.phase()
+			r.Phase = t.preparationPhase()
 			all[i].Timeout = t.run.Options.Timeout
 			all[i].Stopping = t.stopping()
 			if t.stopping() {

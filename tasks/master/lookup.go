@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/observe/history"
 )
@@ -110,7 +111,7 @@ func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 
 // endedTask returns a task of r with its result.
 func (r *Run) endedTask(res *tasks.Result) *task {
-	t := &task{run: r, result: res, index: uint32(res.Index), attempt: res.Attempt, shown: res.Attempt, output: output.Of(res)}
+	t := &task{run: r, phase: life.Ended, result: res, index: uint32(res.Index), attempt: res.Attempt, shown: res.Attempt, output: output.Of(res)}
 	t.ID = res.ID
 	t.Group = &r.Group
 	t.Owner = t

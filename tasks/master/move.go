@@ -153,7 +153,11 @@ func (a *attempt) handleMove(o *tasks.Outcome) (moved bool) {
 
 	a.finish(life.Verdict{Reason: life.Moved, Outcome: o, Uncounted: true, Next: life.Stay})
 
-	t.setState(tasks.StateQueued)
+	t.enqueue(true)
+	if t.phase != life.Queued {
+		return true
+	}
+
 	isTaker := func(w *schedule.Worker) bool { return w == &to.Worker }
 	if assigned := m.sched.AssignIdle(&t.Task, isTaker); !assigned {
 		t.requeue()

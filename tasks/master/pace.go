@@ -1,103 +1,96 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
-// pacing has the tasks of a run that are not queued yet: the run is pending or on hold, or as many tasks go on as it allows.
-// Master.mu guards it.
+// pacing is the blocker of the tasks that their run does not let start: it is pending or on hold, or as many tasks go on as it
+// allows. Master.mu guards it.
 type pacing struct {
-	later   []*task // in the order in which they start; may have tasks that were cancelled
-	held    int     // how many of them were not
-	resting int     // places that are free after a pause
-	unsent  int     // see Batch.CountUnsent
+	later   sortedTasks // zero until the first task
+	resting int         // places that are free after a pause
+	unsent  int         // see Batch.CountUnsent
 }
+
+func (r *Run) pacingLocked() *pacing { return &r.allocExtraLocked().pacing }
+
+func (p *pacing) add(t *task) {
+	if p.later.BTreeG == nil {
+		p.later = newSortedTasks()
+	}
+	p.later.ReplaceOrInsert(t)
+}
+
+func (p *pacing) remove(t *task) { p.later.Delete(t) }
+
+func (p *pacing) reason(t *task) *tasks.Wait {
+	if t.run.phase == life.RunPending {
+		return t.pendingReason()
+	}
+	return cmp.Or(t.run.diskReasonLocked(), &tasks.Wait{Code: tasks.WaitTurn})
+}
+
+// len returns the number of tasks that wait.
+func (p *pacing) len() int {
+	if p.later.BTreeG == nil {
+		return 0
+	}
+	return p.later.Len()
+}
+
+// isPaced reports whether t waits for the pacing.
+func (t *task) isPaced() bool { return t.phase == life.Blocked && t.blocker() == t.run.pacingLocked() }
 
 // pacedLocked reports whether new tasks of r wait for advanceLocked.
 func (r *Run) pacedLocked() bool {
 	hasLimit := r.Options.Pace != nil || r.kind == detachedBatch
-	return hasLimit || r.pendingLocked() || r.changedLocked()
+	return hasLimit || r.phase == life.RunPending || r.changedLocked()
 }
 
-// start queues a new task, or leaves that to advanceLocked.
+// start queues a task that has had no attempt, or leaves that to advanceLocked.
 func (t *task) start() {
-	t.notify()
-	if !t.run.pacedLocked() {
-		t.enqueue(false)
+	if t.run.pacedLocked() {
+		t.block(t.run.pacingLocked())
 		return
 	}
-
-	p := &t.run.allocExtraLocked().pacing
-	p.later = append(p.later, t)
-	t.hold()
+	t.enqueue(false)
 }
 
-// postponeLocked returns tasks that have neither a worker nor a queue to pacing.later, and queues as many as r allows.
-func (r *Run) postponeLocked(ts []*task) {
-	p := &r.extra.pacing
-	if len(ts) == 1 {
-		i, _ := slices.BinarySearchFunc(p.later, ts[0], compareTasks)
-		p.later = slices.Insert(p.later, i, ts[0])
-	} else {
-		p.later = slices.Concat(ts, p.later)
-		slices.SortFunc(p.later, compareTasks)
+// resume queues a task that has had its turn. The task of a changed run must pass the pacing once more.
+func (t *task) resume(again bool) {
+	if t.run.changedLocked() {
+		t.block(t.run.pacingLocked())
+		t.run.advanceAfterReturnLocked(t)
+		return
 	}
+	t.enqueue(again)
+}
 
-	for _, t := range ts {
-		t.hold()
-	}
+// advanceAfterReturnLocked is advanceLocked after tasks have returned to the pacing.
+func (r *Run) advanceAfterReturnLocked(returned ...*task) {
 	r.advanceLocked()
 
-	// The task may wait for long, so a restart must not look for its last attempt on a worker.
-	for _, t := range ts {
-		if t.attempt > 0 && t.isHeld() {
+	// A task may wait for long, so a restart must not look for its last attempt on a worker.
+	for _, t := range returned {
+		if t.attempt > 0 && t.phase == life.Blocked {
 			r.m.recorder.closedLocked(t, t.attempt)
 		}
 	}
 }
 
-// hold is called when t enters pacing.later.
-func (t *task) hold() {
-	t.backingOff = true
-	if t.attempt > 0 {
-		t.allocExtra().postponed = true
-	}
-
-	t.run.extra.held++
-	if w := t.bound(); w != nil {
-		w.refs++
-	}
-}
-
-// isHeld reports whether t is in pacing.later.
-func (t *task) isHeld() bool {
-	postponed := t.extra != nil && t.extra.postponed
-	return t.backingOff && (t.attempt == 0 || postponed)
-}
-
-// unhold is called when a held task starts or ends.
-func (t *task) unhold() {
-	t.backingOff = false
-	if t.extra != nil {
-		t.extra.postponed = false
-	}
-
-	t.run.extra.held--
-	if w := t.bound(); w != nil {
-		w.refs--
-	}
-}
-
-// advanceLocked queues as many held tasks as r allows, or halts it.
+// advanceLocked queues as many paced tasks as r allows, or halts it.
 func (r *Run) advanceLocked() {
-	if r.extra == nil || r.pendingLocked() {
+	if r.extra == nil || r.phase != life.RunActive {
 		return
 	}
-	if halted := r.haltsLocked(); halted || r.onHoldLocked() {
+
+	r.haltIfReachedLocked()
+	if r.phase == life.RunHalting || r.onHoldLocked() {
 		return
 	}
 
@@ -111,15 +104,10 @@ func (r *Run) advanceLocked() {
 	// A single task that was changed keeps its place by age among the single tasks of its class.
 	again := r.changedLocked() && !r.kind.isBatch() && r.count == 1
 
-	placesTaken := func() int { return int(r.count-r.ended) - waiting - p.held + p.resting }
-	for len(p.later) > 0 && placesTaken() < limit {
-		t := p.later[0]
-		p.later[0] = nil
-		p.later = p.later[1:]
-		if t.isHeld() {
-			t.unhold()
-			r.m.sched.Queue(&t.Task, again)
-		}
+	placesTaken := func() int { return int(r.count-r.ended) - waiting - p.len() + p.resting }
+	for p.len() > 0 && placesTaken() < limit {
+		t, _ := p.later.Min()
+		t.enqueue(again)
 	}
 }
 
@@ -146,11 +134,11 @@ func (r *Run) restLocked(t *task) {
 	}
 }
 
-// haltsLocked stops r if its condition is true, and reports whether it is.
-func (r *Run) haltsLocked() bool {
+// haltIfReachedLocked halts r, which is open, if its condition is true.
+func (r *Run) haltIfReachedLocked() {
 	pace := r.Options.Pace
-	if pace == nil || pace.Halt == (tasks.Halt{}) || r.extra.cancelText != "" {
-		return r.extra.cancelText != ""
+	if pace == nil || pace.Halt == (tasks.Halt{}) || r.phase == life.RunHalting {
+		return
 	}
 
 	c, total := r.countsLocked(), -1
@@ -158,12 +146,12 @@ func (r *Run) haltsLocked() bool {
 		total = int(r.count) + r.extra.unsent
 	}
 	failed := c.Failed + c.Lost + r.extra.unsent
-	r.extra.cancelText = pace.Halt.Reached(failed, failed+c.Done, total)
-	if r.extra.cancelText == "" {
-		return false
+	text := pace.Halt.Reached(failed, failed+c.Done, total)
+	if text == "" {
+		return
 	}
 
-	r.extra.cancelCause = &tasks.Cause{Code: tasks.CauseHalted}
+	r.beginHaltLocked(tasks.CauseHalted, text)
 	r.m.after(0, func() { // the end of a task is not complete yet
 		if pace.Halt.Now {
 			r.cancelLocked(tasks.StopCancel)
@@ -171,11 +159,7 @@ func (r *Run) haltsLocked() bool {
 			r.dropLocked()
 		}
 	})
-	return true
 }
-
-// isStoppingLocked reports whether the master has decided to cancel r. A halt takes effect a moment later.
-func (r *Run) isStoppingLocked() bool { return r.extra != nil && r.extra.cancelText != "" }
 
 // CountUnsent counts a task that the client could not make as a failure, for the Halt of the batch only.
 func (b *Batch) CountUnsent() error {

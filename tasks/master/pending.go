@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -49,11 +50,6 @@ type start struct {
 	ranNow    bell // RunNow has started a run, or the schedule was changed
 }
 
-// pendingLocked reports whether the tasks of r must not be queued yet.
-func (r *Run) pendingLocked() bool {
-	return r.extra != nil && r.extra.start != nil && r.extra.start.Pending
-}
-
 // startRecordLocked returns the part of the record of r, or nil.
 func (r *Run) startRecordLocked() *record.Start {
 	if r.extra == nil || r.extra.start == nil {
@@ -92,7 +88,7 @@ func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte
 
 // endStartLocked ends the waiting of a run that has ended, and releases the files of other jobs.
 func (r *Run) endStartLocked() {
-	if r.extra == nil || !r.hasEndedLocked() {
+	if r.extra == nil {
 		return
 	}
 
@@ -125,10 +121,10 @@ func (r *Run) beginLocked() {
 		r.m.recipes.protectGivers(r.id, r.Options.Start)
 	}
 	if r.Options.Pace != nil {
-		r.allocExtraLocked() // a restored run may have no held tasks, and must still halt
+		r.allocExtraLocked() // a restored run may have no paced tasks, and must still halt
 	}
 
-	if !r.pendingLocked() {
+	if r.phase != life.RunPending {
 		r.advanceLocked()
 		return
 	}
@@ -150,17 +146,16 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 
-	r.endStartLocked() // it may have been cancelled while it was accepted
 	workers, err := st.awaitLocked(ctx)
 
 	switch {
 	case m.closed || ctx.Err() != nil || r.stoppedLocked(): // the next start continues, or the run was cancelled
+	case r.phase != life.RunPending: // it was halted
 	case errors.Is(err, tasks.ErrNoMatch) || errors.Is(err, tasks.ErrBadTarget):
 		st.saveLocked()
 		r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
 	case err != nil:
-		r.extra.cancelText = tasks.NotStartedPrefix + err.Error()
-		r.extra.cancelCause = &tasks.Cause{Code: tasks.CauseNotStarted}
+		r.beginHaltLocked(tasks.CauseNotStarted, tasks.NotStartedPrefix+err.Error())
 		r.cancelLocked(tasks.StopCancel)
 	default:
 		st.releaseLocked(workers)
@@ -273,7 +268,7 @@ func (st *start) releaseLocked(workers []*schedule.Worker) {
 	for i, w := range workers {
 		if i == 0 {
 			r.tasks[0].Bound = w
-			ownerOf(w).refs++ // see task.start
+			r.tasks[0].referToWorker(1) // it is blocked
 			continue
 		}
 
@@ -293,6 +288,7 @@ func (st *start) releaseLocked(workers []*schedule.Worker) {
 		m.store.addRun(r)
 	}
 
+	r.moveLocked(life.RunActive)
 	st.Pending = false
 	st.Released = schedule.StampOf(time.Now())
 	st.saveLocked()

@@ -117,8 +117,8 @@ func (a *attempt) noteSetupTime(ready time.Time) {
 	}
 }
 
-// phase returns the phase of the attempt that clients see. Older workers name none, and report only setups and images.
-func (t *task) phase() tasks.Phase {
+// preparationPhase returns the phase of the attempt that clients see. Older workers name none, and report only setups and images.
+func (t *task) preparationPhase() tasks.Phase {
 	a := t.shownAttempt()
 	if a == nil || a.preparation() == nil {
 		return ""

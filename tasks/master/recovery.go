@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A task whose worker cannot get a temporary file of an earlier job is parked: it waits outside the queue. Its run asks
+// A task whose worker cannot get a temporary file of an earlier job is blocked by a recovery. Its run asks
 // that job to make lost files again (remake.go), takes the job's files once more, and queues the task.
 //
 // The journal has none of this state. After a restart the task misses the file again, and finds the round that was begun.
@@ -28,8 +28,7 @@ const maxMisses = 10
 type recoveries struct {
 	open   map[tasks.ID]*recovery // by the job that made the files
 	failed map[tasks.ID]error     // why the files of a job are lost for good
-	parked map[*task]*recovery
-	misses map[tasks.ID]miss // by task
+	misses map[tasks.ID]miss      // by task
 }
 
 // miss counts how often in a row a task has missed one file.
@@ -49,9 +48,14 @@ type recovery struct {
 	holder string   // constant: the worker that has not supplied a file
 	blobs  []string // constant: the temporary files of the job that open tasks need
 
-	why   *tasks.Wait // guarded by Master.mu
-	round int         // see Remaking.Round; only the goroutine of the recovery uses it
+	why     *tasks.Wait    // guarded by Master.mu
+	blocked map[*task]bool // guarded by Master.mu
+	round   int            // see Remaking.Round; only the goroutine of the recovery uses it
 }
+
+func (rc *recovery) add(t *task)              { rc.blocked[t] = true }
+func (rc *recovery) remove(t *task)           { delete(rc.blocked, t) }
+func (rc *recovery) reason(*task) *tasks.Wait { return rc.why }
 
 // recoveriesLocked returns nil unless r has missed a file.
 func (r *Run) recoveriesLocked() *recoveries {
@@ -81,7 +85,6 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 		st.recoveries = &recoveries{
 			open:   map[tasks.ID]*recovery{},
 			failed: map[tasks.ID]error{},
-			parked: map[*task]*recovery{},
 			misses: map[tasks.ID]miss{},
 		}
 	}
@@ -112,7 +115,7 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 		if st.recoveries.open[job] == nil {
 			st.beginRecoveriesLocked(file.holder)
 		}
-		t.park(st.recoveries.open[job])
+		t.block(st.recoveries.open[job])
 	}
 	return true
 }
@@ -196,6 +199,7 @@ func (st *start) beginRecoveriesLocked(holder string) {
 
 		rc := &recovery{st: st, job: job, holder: holder, blobs: slices.Collect(maps.Keys(needed[job]))}
 		rc.why = checkingWait(job)
+		rc.blocked = map[*task]bool{}
 		rs.open[job] = rc
 		if !st.m.closed {
 			st.m.wg.Go(rc.run)
@@ -225,37 +229,6 @@ func (t *task) awaitsRecovery() bool {
 	return rs != nil && rs.open[rs.misses[t.ID].job] != nil
 }
 
-// park takes t, which has no open attempt, from its worker until a recovery has ended.
-func (t *task) park(rc *recovery) {
-	t.run.m.sched.Release(&t.Task)
-	rc.st.recoveries.parked[t] = rc
-	t.setState(tasks.StateQueued)
-	if t.Bound != nil {
-		t.bound().refs++ // keeps the worker in memory
-	}
-}
-
-// unpark undoes park, but does not queue t. It does nothing if t is not parked.
-func (t *task) unpark() {
-	if t.parkedFor() == nil {
-		return
-	}
-
-	delete(t.run.recoveriesLocked().parked, t)
-	if t.Bound != nil {
-		t.bound().refs--
-		t.run.m.sched.Wake(t.Bound)
-	}
-}
-
-// parkedFor returns the recovery that t waits for, or nil.
-func (t *task) parkedFor() *recovery {
-	if rs := t.run.recoveriesLocked(); rs != nil {
-		return rs.parked[t]
-	}
-	return nil
-}
-
 // failForTemp ends t, because a file that it needs is lost for good.
 func (t *task) failForTemp(why error) {
 	t.end(tasks.StateFailed, &tasks.Outcome{
@@ -266,7 +239,7 @@ func (t *task) failForTemp(why error) {
 	})
 }
 
-// run is the goroutine of a recovery. At its end it queues the parked tasks. After an error, those that have missed a
+// run is the goroutine of a recovery. At its end it queues the blocked tasks. After an error, those that have missed a
 // file of the job fail at once. The others may not need a lost one.
 func (rc *recovery) run() {
 	m, rs := rc.st.m, rc.st.recoveries
@@ -287,12 +260,7 @@ func (rc *recovery) run() {
 		rs.failed[rc.job] = err
 	}
 
-	for _, t := range slices.SortedFunc(maps.Keys(rs.parked), compareTasks) {
-		if rs.parked[t] != rc {
-			continue
-		}
-
-		t.unpark()
+	for _, t := range slices.SortedFunc(maps.Keys(rc.blocked), compareTasks) {
 		if last := rs.misses[t.ID]; err != nil && last.job == rc.job {
 			t.failForTemp(err)
 		} else {
@@ -300,7 +268,7 @@ func (rc *recovery) run() {
 		}
 	}
 
-	// Tasks with a silent attempt were not parked. They may get a further one now.
+	// Tasks with a silent attempt were not blocked. They may get a further one now.
 	for _, t := range rc.st.run.tasksLocked() {
 		if t.open != nil && rs.misses[t.ID].job == rc.job {
 			t.review()
@@ -348,7 +316,7 @@ func (rc *recovery) replaceFilesLocked(ctx context.Context) error {
 	return nil
 }
 
-// explainLocked sets the reason of the parked tasks, and shows it once to the followers of the run.
+// explainLocked sets the reason of the blocked tasks, and shows it once to the followers of the run.
 func (rc *recovery) explainLocked(why *tasks.Wait) {
 	rc.why = why
 	rc.st.run.noticeLocked(string(why.Code), "waiting: "+wording.Wait(why))

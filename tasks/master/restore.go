@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -80,8 +81,8 @@ func (m *Master) restoreLocked() error {
 		slices.SortFunc(q.items, func(a, b *retainedItem) int { return cmp.Compare(a.endedAt, b.endedAt) })
 	}
 	for _, b := range rs.over {
+		b.openLocked()
 		b.stopWaitingLocked()
-		b.retainIfEndedLocked()
 	}
 
 	m.retention.expire()
@@ -229,22 +230,26 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	r.setStartLocked(rec.Start, &s, rec.Spec)
 	rs.restoreChange(r)
 
+	r.openLocked()
+
 	for i, t := range r.tasks {
-		t.Class = c
-		m.tasks[t.ID] = t
-		if t.result != nil {
+		if t.phase == life.Ended {
+			t.Class = c
 			rs.restoreResult(t, &s.Task)
 			continue
 		}
 
-		m.sched.Enter(c)
-		t.moveState("", t.state())
-		t.Spec = rec.Spec
-		t.describe(&s.Task)
 		if w := rec.Tasks[i].Worker; w != "" {
 			t.Bound = &m.roster.restoredLocked(w, rec.Tasks[i].Name).Worker
 		}
-		rs.restoreTask(t)
+		r.enterLocked(life.Restoring, c, t, &s.Task, rec.Spec)
+	}
+
+	// The pacing counts all tasks, so none continues before the last is in memory.
+	for _, t := range r.tasks {
+		if t.phase == life.Restoring {
+			rs.restoreTask(t)
+		}
 	}
 
 	m.store.addRun(r)
@@ -267,6 +272,8 @@ func (rs *restore) restoreResult(t *task, what *tasks.Task) {
 		}
 	}
 
+	m.tasks[t.ID] = t
+	r.inMemory++
 	m.store.keepEnded(t)
 	if t.result.WorkerID != "" {
 		m.sched.SetApart(&t.Task, t.result.WorkerID)
@@ -286,10 +293,10 @@ func (rs *restore) restoreTask(t *task) {
 	case t.open != nil:
 	case t.Stop != 0:
 		t.cancel(t.Stop)
-	case !sent && t.run.pacedLocked():
-		t.start()
+	case sent:
+		t.resume(false)
 	default:
-		t.enqueue(false)
+		t.start()
 	}
 }
 
@@ -307,9 +314,7 @@ func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at t
 
 	for _, t := range r.tasks {
 		state := t.state()
-		if !state.Final() {
-			state = ""
-		} else {
+		if state.Final() {
 			rs.ends[t.ID] = false
 		}
 
@@ -435,7 +440,7 @@ func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 		rs.reopen(t, open)
 	}
 	if a.Granted && t.open != nil {
-		t.open.seat.Step = schedule.Granted
+		t.open.advance(schedule.Granted)
 	}
 }
 
@@ -445,10 +450,10 @@ func (rs *restore) reopen(t *task, open record.Open) {
 	w.boot = max(w.boot, open.Boot) // an earlier start of the agent cannot have the attempt
 
 	t.vacateSeat()
-	t.Step = schedule.Offered
 	rs.m.sched.Take(&t.Task, &w.Worker)
 
 	a := t.openAttempt(open.N)
+	a.advance(schedule.Offered)
 	a.sentAt = open.Sent
 	a.restored = true
 	a.unheard = true

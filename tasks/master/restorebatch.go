@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -131,6 +132,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	m.store.addRun(b.Run)
 	b.setStartLocked(rec.Start, &b.common, nil)
 	rs.restoreChange(b.Run)
+	b.openLocked()
 
 	// Blocks with attempts or stops come into memory at once.
 	for i, block := range s.item.blocks {
@@ -139,7 +141,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		}
 		stored, ended, err := m.blocks.read(block.First)
 		if err == nil {
-			err = b.enterBlockLocked(i, stored, ended, rs.restoreTask)
+			err = b.enterBlockLocked(i, stored, ended, life.Restoring, rs.restoreTask)
 		}
 		if isUnreadable(err) {
 			b.setAsideLocked(err)

@@ -169,12 +169,10 @@ func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 	return 0
 }
 
-// retainIfEndedLocked hands r to the retention if it is durable and has ended, unless the retention has it.
-func (r *Run) retainIfEndedLocked() {
-	r.endStartLocked()
+// retainLocked hands r, which has ended, to the retention if it is durable.
+func (r *Run) retainLocked() {
 	m, b := r.m, r.batch
-	isRetained := r.kind.isDurableBatch() && b.stored.item.endedAt != 0
-	if !r.kind.isDurable() || !r.hasEndedLocked() || isRetained {
+	if !r.kind.isDurable() {
 		return
 	}
 
@@ -199,7 +197,7 @@ func (r *Run) retainIfEndedLocked() {
 	}
 
 	e.protectedUntil = e.protection(now)
-	if r.accepting || len(r.followers) > 0 { // the record of the run may not be written yet, and followers may read from disk
+	if len(r.followers) > 0 { // they may read from disk
 		e.protectedUntil = forever
 	}
 	m.retention.add(e)

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -20,29 +21,28 @@ func (t *task) requeueAfter(d life.Delay) {
 		return
 	}
 
-	m := t.run.m
-	m.sched.Release(&t.Task)
-	t.setState(tasks.StateQueued)
-	t.backingOff = true
-	if t.Bound != nil {
-		t.bound().refs++ // keeps the worker in memory
-	}
+	t.block(&retryDelay{length: t.run.m.drawDelayLocked(d)})
+}
 
-	m.after(m.drawDelayLocked(d), func() {
-		if t.backingOff {
-			t.endBackoff()
-			t.enqueue(true)
+// retryDelay is the blocker of one task before its next attempt.
+type retryDelay struct {
+	length time.Duration
+	task   *task // nil once it has left
+}
+
+func (d *retryDelay) add(t *task) {
+	d.task = t
+	t.run.m.after(d.length, func() {
+		if d.task != nil {
+			d.task.requeue()
 		}
 	})
 }
 
-// endBackoff undoes requeueAfter, but does not queue t.
-func (t *task) endBackoff() {
-	t.backingOff = false
-	if t.Bound != nil {
-		t.bound().refs--
-		t.run.m.sched.Wake(t.Bound)
-	}
+func (d *retryDelay) remove(*task) { d.task = nil }
+
+func (d *retryDelay) reason(t *task) *tasks.Wait {
+	return cmp.Or(t.run.diskReasonLocked(), &tasks.Wait{Code: tasks.WaitRetryDelay})
 }
 
 // requeue queues t again at once, unless it has open attempts.
@@ -53,14 +53,13 @@ func (t *task) requeue() {
 		return
 	}
 
-	t.run.m.sched.Release(&t.Task)
 	if t.Stop != 0 {
+		t.withdrawEntry() // the result must name no worker
 		t.end(tasks.StateCancelled, &life.NeverStarted)
 		return
 	}
 
-	t.setState(tasks.StateQueued)
-	t.enqueue(true)
+	t.resume(true)
 }
 
 func (m *Master) drawDelayLocked(d life.Delay) time.Duration {

@@ -64,7 +64,7 @@ func TestRetriesSurviveMasterRestart(t *testing.T) {
 				for resting := false; !resting; time.Sleep(time.Millisecond) {
 					b.m.mu.Lock()
 					task := b.m.tasks[id]
-					resting = task != nil && task.backingOff && int(task.retries) > 2+i
+					resting = task != nil && task.phase == life.Blocked && int(task.retries) > 2+i
 					b.m.mu.Unlock()
 					if task == nil {
 						t.Fatalf("%d kills: the task ended before it had waited for a retry %d times", kills, i+1)

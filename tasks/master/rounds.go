@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
 // retriedJobs has the jobs that have rounds, by the id of each of their runs. Master.mu guards it.
@@ -53,7 +54,7 @@ func (m *Master) acceptRoundLocked(r *Run) {
 	m.addRoundLocked(r.id, round)
 
 	s := m.store.run(round.Schedule)
-	if s != nil && s.pendingLocked() && s.extra.start.LastRun == round.Job {
+	if s != nil && s.phase == life.RunPending && s.extra.start.LastRun == round.Job {
 		s.extra.start.LastResult = ""
 		s.extra.start.ranNow.ring()
 		s.extra.start.saveLocked()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
 var (
@@ -87,7 +88,7 @@ func (r *Run) RunNow(ctx context.Context, changes Changes) (*Run, error) {
 }
 
 func (r *Run) isActiveScheduleLocked() bool {
-	return r.Every() != "" && r.pendingLocked() && !r.stoppedLocked()
+	return r.Every() != "" && r.phase == life.RunPending && !r.stoppedLocked()
 }
 
 // awaitTimesLocked returns when the goroutine of a schedule has begun to keep its times. That takes a moment after a

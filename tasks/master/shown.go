@@ -1,7 +1,7 @@
 package master
 
 import (
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
@@ -59,7 +59,7 @@ func (t *task) showOutput(number uint32, o *output.Attempt) {
 	t.output = o
 }
 
-// showBest shows the open attempt with the best prospects, and gives t its state.
+// showBest shows the open attempt with the best prospects, and gives t its phase.
 func (t *task) showBest() {
 	a := t.open
 	if a.next != nil {
@@ -69,12 +69,13 @@ func (t *task) showBest() {
 	isOther := a.number != t.shown
 	a.show()
 
-	state := tasks.StateQueued
+	phase := life.Sent
 	if a.started {
-		state = tasks.StateRunning
+		phase = life.Running
 	}
-	if state != t.state() {
-		t.setState(state)
+
+	if phase != t.phase {
+		t.move(destination{phase: phase})
 	} else if isOther && a.started {
 		t.notify()
 	}

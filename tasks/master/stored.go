@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -259,7 +260,7 @@ func (b *Batch) commit() error {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 
-	if b.uncommittedLocked() {
+	if b.phase == life.RunAccepting {
 		if err == nil {
 			err = m.room.storeLocked(append(b.stored.unwritten(), b.runRecordLocked())...)
 		}
@@ -276,6 +277,7 @@ func (b *Batch) commit() error {
 		m.waiting += b.stored.waiting
 		m.store.addRun(b.Run)
 		m.acceptRoundLocked(b.Run)
+		b.openLocked()
 		defer b.beginLocked()
 	}
 
@@ -292,7 +294,7 @@ func (b *Batch) syncInputs() error {
 	inputs := map[string]*tasks.Content{}
 
 	b.m.mu.Lock()
-	if b.uncommittedLocked() {
+	if b.phase == life.RunAccepting {
 		for _, block := range b.stored.item.blocks {
 			for i := range block.inputs {
 				inputs[block.inputs[i].Blob] = &block.inputs[i]
@@ -320,14 +322,9 @@ func (m *Master) syncAll(cs []*tasks.Content) error {
 	return m.ctx.Err()
 }
 
-// uncommittedLocked reports whether b is detached, and can still be discarded.
-func (b *Batch) uncommittedLocked() bool {
-	return b.kind == detachedBatch && !b.sealed
-}
-
 // stopLocked seals the batch, and cancels the waiting tasks. It returns how many.
 func (b *Batch) stopLocked() int {
-	if b.uncommittedLocked() {
+	if b.phase == life.RunAccepting {
 		b.discardLocked()
 		return int(b.count)
 	}
@@ -339,9 +336,9 @@ func (b *Batch) stopLocked() int {
 
 // discardLocked removes an uncommitted batch.
 func (b *Batch) discardLocked() {
-	b.sealed = true
+	b.moveLocked(life.RunDiscarded)
+	b.sealLocked()
 	b.stored.waiting = 0 // another Cancel finds nothing to record
-	b.releaseContentsLocked()
 
 	item := b.stored.item
 	item.keepInputs()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -263,7 +264,7 @@ func (m *Master) recentRuns(of ownerFilter, limit int) map[*Run]bool {
 	for _, list := range m.lists {
 		seen := map[*Run]bool{}
 		m.walkPages(list, func(t *task) bool {
-			if !t.run.accepting && of.selects(t.run.Options.Owner) {
+			if t.run.phase != life.RunAccepting && of.selects(t.run.Options.Owner) {
 				seen[t.run] = true
 				runs[t.run] = true
 			}
@@ -334,7 +335,7 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	s := r.summarize()
 	if s.Waits != "" && s.Preparing == 0 {
 		m.mu.Lock()
-		if t := r.queuedLocked(); t != nil && !r.pendingLocked() && !r.onHoldLocked() {
+		if t := r.queuedLocked(); t != nil && r.phase != life.RunPending && !r.onHoldLocked() {
 			s.Waits += t.slotsHeldBy()
 		}
 		m.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
@@ -28,7 +29,7 @@ func (b *Batch) loadNextLocked() {
 	if s == nil || s.waiting == 0 || s.loading || s.aside {
 		return
 	}
-	if b.m.closed || b.uncommittedLocked() {
+	if b.m.closed || b.phase == life.RunAccepting {
 		return
 	}
 	inMemory := int(b.count-b.ended) - s.waiting
@@ -63,14 +64,13 @@ func (b *Batch) loadLocked(i int) error {
 	defer b.m.scheduleLocked()
 
 	if err == nil {
-		err = b.enterBlockLocked(i, rec, ended, (*task).start)
+		err = b.enterBlockLocked(i, rec, ended, life.Accepting, (*task).start)
 	}
 	if isUnreadable(err) {
 		b.setAsideLocked(err)
 		return nil
 	}
 
-	slices.SortFunc(b.allocExtraLocked().later, compareTasks) // loadTaskLocked may have loaded a later block
 	b.advanceLocked()
 	return err
 }
@@ -99,7 +99,7 @@ func (m *Master) waitingBatchesLocked() (batches []*Batch) {
 }
 
 // enterBlockLocked makes all open tasks of a block, or none after an error. start queues a task, or continues it.
-func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bool, start func(*task)) error {
+func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bool, phase life.Phase, start func(*task)) error {
 	m, s := b.m, b.stored
 	block := &s.item.blocks[i]
 	if m.closed || s.stopped || block.loaded {
@@ -122,7 +122,7 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 
 		t := &task{index: rec.Indexes[o.position], queuedAt: rec.QueuedAt}
 		t.ID = block.First.Plus(o.position)
-		b.enterLocked(o.class, t, &o.what, rec.Specs[o.position])
+		b.enterLocked(phase, o.class, t, &o.what, rec.Specs[o.position])
 		start(t)
 	}
 
@@ -174,9 +174,9 @@ func (b *Batch) stopWaitingLocked() int {
 	n := s.waiting
 	s.stopped = true
 	s.waiting = 0
-	s.item.why = cmp.Or(s.item.why, b.allocExtraLocked().cancelText)
-	s.item.cause = cmp.Or(s.item.cause, b.extra.cancelCause)
-	s.item.cancelledBy = cmp.Or(s.item.cancelledBy, b.extra.cancelledBy)
+	s.item.why = cmp.Or(s.item.why, b.haltLocked().text)
+	s.item.cause = cmp.Or(s.item.cause, b.haltLocked().cause)
+	s.item.cancelledBy = cmp.Or(s.item.cancelledBy, b.allocExtraLocked().cancelledBy)
 	b.m.waiting -= n
 	b.counts.Queued -= n
 	b.counts.Cancelled += n
@@ -197,8 +197,7 @@ func (b *Batch) stopWaitingLocked() int {
 
 	b.taskEnded.ring()
 	b.m.conditions.taskBells.ringAll()
-	b.retainIfEndedLocked()
-	b.forgetIfEndedLocked()
+	b.endIfDoneLocked()
 	return n
 }
 

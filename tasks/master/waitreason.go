@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -46,42 +47,80 @@ func (f *Follower) Notify() {
 	})
 }
 
-// waitReason returns the reason why t is queued or cannot end, or nil. known is that of schedule.Scheduler.Wait.
+// waitReason returns the reason why t does not start or end, or nil. known is that of schedule.Scheduler.Wait.
 func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
+	switch t.phase {
+	case life.Blocked:
+		return t.blockedReason()
+	case life.Queued:
+		return t.queuedReason(known)
+	case life.Sent, life.Running:
+		return t.attemptReason()
+	}
+	return nil
+}
+
+// blockedReason names a hold first, because only the user can end it. The reason of a schedule includes its hold.
+func (t *task) blockedReason() *tasks.Wait {
+	if r := t.run; r.onHoldLocked() && !r.keepsTimesLocked() {
+		return r.holdReason()
+	}
+	return t.blocker().reason(t)
+}
+
+func (t *task) queuedReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 	m := t.run.m
-	w, shown := t.worker(), t.shownAttempt()
-	attempts := t.attemptsText()
-	switch {
-	case t.extra != nil && t.extra.waitsForRoom:
-		return &tasks.Wait{Code: tasks.WaitFiles, Host: m.hostName()}
-	case attempts != "":
-		return &tasks.Wait{Code: tasks.WaitAttempts, Detail: attempts}
-	case shown != nil && shown.preparation() != nil:
-		return &tasks.Wait{Code: tasks.WaitPreparation, Detail: shown.preparationText()}
-	case !t.awaitsStart():
-		return nil
-	case w == nil && t.run.onHoldLocked() && !t.run.keepsTimesLocked():
-		return t.run.holdReason()
-	case t.parkedFor() != nil:
-		return t.parkedFor().why
-	case t.run.pendingLocked():
-		return t.pendingReason()
-	case w == nil && t.run.extra != nil && t.run.extra.noRoom > 0:
-		return &tasks.Wait{Code: tasks.WaitDisk}
-	case t.isHeld():
-		return &tasks.Wait{Code: tasks.WaitTurn}
-	case t.backingOff, w == nil && t.run.awaitsSetupRetryLocked():
+
+	switch disk := t.run.diskReasonLocked(); {
+	case t.Worker != nil:
+		return t.workerReason()
+	case disk != nil:
+		return disk
+	case t.run.awaitsSetupRetryLocked():
 		return &tasks.Wait{Code: tasks.WaitRetryDelay}
-	case w == nil && m.held != "":
+	case m.held != "":
 		return &tasks.Wait{Code: tasks.WaitAgent, Detail: m.held}
-	case w != nil && w.link == nil:
-		return &tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: w.Info.Name, Detail: t.restoredText()}
-	case w != nil:
-		return &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: t.run.Options.Need, Holders: m.sched.SlotHolders(&t.Task)}
 	case t.Bound != nil:
 		return t.boundReason()
 	}
 	return m.sched.Wait(&t.Task, known)
+}
+
+func (t *task) attemptReason() *tasks.Wait {
+	shown := t.shownAttempt()
+
+	switch attempts := t.attemptsText(); {
+	case t.extra != nil && t.extra.waitsForRoom:
+		return &tasks.Wait{Code: tasks.WaitFiles, Host: t.run.m.hostName()}
+	case attempts != "":
+		return &tasks.Wait{Code: tasks.WaitAttempts, Detail: attempts}
+	case shown == nil || shown.hasRun():
+		return nil
+	case shown.preparation() != nil:
+		return &tasks.Wait{Code: tasks.WaitPreparation, Detail: shown.preparationText()}
+	case t.phase == life.Running:
+		return nil
+	}
+	return t.workerReason()
+}
+
+// workerReason returns the reason why t has not started on the worker that it has.
+func (t *task) workerReason() *tasks.Wait {
+	w := t.worker()
+	if w.link == nil {
+		return &tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: w.Info.Name, Detail: t.restoredText()}
+	}
+
+	holders := t.run.m.sched.SlotHolders(&t.Task)
+	return &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: t.run.Options.Need, Holders: holders}
+}
+
+// diskReasonLocked returns a reason if the tasks of r wait because the files of another one have no room, or else nil.
+func (r *Run) diskReasonLocked() *tasks.Wait {
+	if r.extra == nil || r.extra.noRoom == 0 {
+		return nil
+	}
+	return &tasks.Wait{Code: tasks.WaitDisk}
 }
 
 // boundReason returns the reason why the only worker that may run t has not got it.
@@ -110,13 +149,6 @@ func (t *task) waitText() string { return wording.Wait(t.waitReason(nil)) }
 func setWait(r *tasks.Result, wait *tasks.Wait) {
 	r.Wait = wait
 	r.Waits = wording.Wait(wait)
-}
-
-// awaitsStart reports whether t is queued, and neither its submission nor its end is under way.
-func (t *task) awaitsStart() bool {
-	shown := t.shownAttempt()
-	isEnding := t.endRecorded || shown != nil && shown.hasRun()
-	return t.state() == tasks.StateQueued && !isEnding && !t.run.accepting
 }
 
 // slotsHeldBy returns which other runs have tasks on the workers that match t, the two with most, in the form of an addition

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -19,7 +20,7 @@ func (m *Master) wantedSlotsLocked() int64 {
 
 // startableOnDiskLocked returns how many of the tasks that are only in the journal could start now.
 func (b *Batch) startableOnDiskLocked() int {
-	if b.pendingLocked() || b.onHoldLocked() || b.stored.aside {
+	if b.phase == life.RunPending || b.onHoldLocked() || b.stored.aside {
 		return 0
 	}
 

@@ -25,6 +25,7 @@ func (s *Scheduler) Take(t *Task, w *Worker) {
 		w.claimant = nil
 	}
 
+	s.Advance(t, Assigned)
 	t.Worker = w
 	w.tasks.insert(t, w.tasks.last)
 	s.use(w, t, 1)
@@ -38,7 +39,6 @@ func (s *Scheduler) assign(t *Task, w *Worker) {
 	s.turn = max(s.turn, t.Group.turn())
 	t.Group.setTurn(s.turn + 1)
 	s.takeTurn(t, w)
-	t.Step = Assigned
 	s.Take(t, w)
 	s.act(Action{Kind: Assign, Task: t, Worker: w})
 }
@@ -47,7 +47,7 @@ func (s *Scheduler) assign(t *Task, w *Worker) {
 func (s *Scheduler) Free(t *Task) {
 	s.use(t.Worker, t, -1)
 	s.Wake(t.Worker)
-	t.Step = Ending
+	s.Advance(t, Ending)
 	t.Worker.ending++
 }
 
@@ -132,7 +132,7 @@ func (s *Scheduler) Release(t *Task) {
 	}
 
 	t.Worker = nil
-	t.Step = NoAttempt
+	s.Advance(t, NoAttempt)
 	if t.Group.Apart[w.ID] == t {
 		delete(t.Group.Apart, w.ID)
 	}

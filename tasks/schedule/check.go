@@ -9,6 +9,10 @@ import (
 // Check verifies the queues, and recounts the tasks of the workers. queued is the number of tasks that the caller has in
 // the queues. It is for tests and simulations.
 func (s *Scheduler) Check(queued int) error {
+	if s.badStep != nil {
+		return s.badStep
+	}
+
 	var queues []*queue
 	for _, c := range s.classes {
 		queues = append(queues, &c.queue)

@@ -25,7 +25,7 @@ func (s *Scheduler) Detach(t *Task) *Task {
 	}
 
 	t.Worker = nil
-	t.Step = NoAttempt
+	s.Advance(t, NoAttempt)
 	s.detached[t.ID] = append(s.detached[t.ID], detached)
 	return detached
 }
@@ -67,7 +67,7 @@ func (s *Scheduler) HasOtherWorker(t *Task) bool {
 	return s.HasWorker(t, Refused, t.Worker)
 }
 
-// AssignIdle gives t, which has neither a worker nor a queue, to a usable worker on which it starts at once. It reports
+// AssignIdle gives t, which has no worker, to a usable worker on which it starts at once. It reports
 // whether there was one. Queued tasks lose nothing, because they have had their choice of these slots.
 func (s *Scheduler) AssignIdle(t *Task, usable func(*Worker) bool) bool {
 	c := t.Class
@@ -84,7 +84,9 @@ func (s *Scheduler) AssignIdle(t *Task, usable func(*Worker) bool) bool {
 		return false
 	}
 
-	t.Step = Assigned
+	if t.queued {
+		s.dequeue(t)
+	}
 	s.Take(t, best)
 	s.act(Action{Kind: Assign, Task: t, Worker: best})
 	return true

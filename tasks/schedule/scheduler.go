@@ -48,6 +48,8 @@ type Scheduler struct {
 	detached map[tasks.ID][]*Task // see Detach
 
 	announced announcer
+
+	badStep error // see Advance
 }
 
 // New returns a Scheduler without workers.

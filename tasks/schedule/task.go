@@ -6,21 +6,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Step is the progress of the attempt that a Task stands for, as far as the master knows.
-type Step uint8
-
-const (
-	NoAttempt Step = iota // the task is queued or has ended
-	Assigned              // has a worker, and waits for the connection
-	Recording             // is being written to the journal, and is sent after that
-	Offered
-	Accepted // waits in the worker's queue or for its grant
-	Granting // the grant is being written to the journal, and is sent after that
-	Granted
-	Started
-	Ending // is over, and its room is free: the master still stores its result
-)
-
 // Task is a task that has not ended. The caller embeds it in its own type. There may be millions.
 type Task struct {
 	ID      tasks.ID
@@ -37,7 +22,6 @@ type Task struct {
 	Inputs     uint16  // a digest of the contents that a worker has to fetch; 0: none. Constant while it is queued
 	Step       Step
 	Stop       tasks.StopReason // not 0: the task is to be stopped, and does not move
-	Running    bool             // for the caller
 	queued     bool
 
 	prev, next *Task               // neighbours in a list

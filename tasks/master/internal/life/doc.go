@@ -1,4 +1,5 @@
-// Package life decides what follows the end of an attempt. It has no I/O, clock, lock or random numbers.
+// Package life has the phases of tasks and runs with their transitions, and decides what follows the end of an attempt.
+// It has no I/O, clock, lock or random numbers.
 //
 // A function for each event takes the Facts of the attempt, and returns a Verdict, which the master carries out:
 //

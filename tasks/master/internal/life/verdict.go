@@ -39,6 +39,7 @@ const (
 	Concluded   // its outcome is the result
 	Retried     // it has failed, and Options.Retry applies
 	Rivalled    // it has failed, and another attempt may succeed
+	Replaced    // the outcome of another attempt is the result
 	RoomMade    // the disk was full, and the worker has emptied its caches
 	DiskFull    // the worker had no room for the result
 	Interrupted // its worker's agent was stopped

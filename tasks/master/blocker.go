@@ -1,0 +1,50 @@
+package master
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+)
+
+// blocker is a reason why tasks wait outside the scheduler. It must end each wait, mostly by task.requeue. A task may
+// leave it earlier, such as by a cancellation. The journal has no blockers: a restored task passes task.enqueue again.
+//
+// The blockers are pacing, retryDelay and recovery. Master.mu guards them.
+type blocker interface {
+	// add and remove are called by task.move, and must not move the task.
+	add(*task)
+	remove(*task)
+
+	// reason says what the task waits for.
+	reason(*task) *tasks.Wait
+}
+
+// block lets t, which has no open attempt, wait for b.
+func (t *task) block(b blocker) { t.move(destination{phase: life.Blocked, blocker: b}) }
+
+// blocker returns what t, which is blocked, waits for. Millions may wait for the pacing, so a task does not store that one.
+func (t *task) blocker() blocker {
+	if t.extra != nil && t.extra.blocker != nil {
+		return t.extra.blocker
+	}
+	return t.run.pacingLocked()
+}
+
+func (t *task) joinBlocker(b blocker) {
+	if _, isPacing := b.(*pacing); !isPacing {
+		t.allocExtra().blocker = b
+	}
+	b.add(t)
+}
+
+func (t *task) leaveBlocker() {
+	t.blocker().remove(t)
+	if t.extra != nil {
+		t.extra.blocker = nil
+	}
+}
+
+// enqueue gives t to the scheduler. Each task passes here before it gets its next worker, so this is the place to block
+// it for a further reason. With again, t was queued before, and returns to its place.
+func (t *task) enqueue(again bool) {
+	t.move(destination{phase: life.Queued, again: again})
+}

@@ -1,0 +1,74 @@
+package master
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+)
+
+// moveLocked is the only function that changes the phase of r.
+func (r *Run) moveLocked(to life.RunPhase) {
+	if err := life.RunPhases.Use(r.phase, to); err != nil {
+		r.m.noteBadMoveLocked(r.id, err)
+	}
+	r.phase = to
+
+	if to == life.RunEnded {
+		r.endStartLocked()
+		r.m.sched.Ended(&r.Group)
+		r.withdrawLocked()
+		r.retainLocked()
+		r.forgetIfEndedLocked()
+	}
+}
+
+// openLocked is called when a new run is accepted, or a stored one is restored. Its tasks may have ended by then.
+func (r *Run) openLocked() {
+	if rec := r.startRecordLocked(); rec != nil && rec.Pending {
+		r.moveLocked(life.RunPending)
+	} else {
+		r.moveLocked(life.RunActive)
+	}
+	r.endIfDoneLocked()
+}
+
+// endIfDoneLocked ends an open run that gets no more tasks, if all its tasks have ended.
+func (r *Run) endIfDoneLocked() {
+	if r.phase.IsOpen() && r.sealed && r.ended == r.count {
+		r.moveLocked(life.RunEnded)
+	}
+}
+
+// hasEndedLocked reports whether nothing more will happen to r.
+func (r *Run) hasEndedLocked() bool { return r.phase >= life.RunEnded }
+
+// forgetIfEndedLocked removes r from the index if it has ended and none of its tasks is in memory.
+func (r *Run) forgetIfEndedLocked() {
+	if !r.hasEndedLocked() || r.inMemory > 0 {
+		return
+	}
+
+	delete(r.m.runs, r.id)
+	if !r.kind.isDurable() {
+		r.m.keys.forgetLocked(r.id)
+	}
+}
+
+// halt says why the master has stopped a run. The results of its cancelled tasks repeat that.
+type halt struct {
+	text  string
+	cause *tasks.Cause
+}
+
+// beginHaltLocked lets no more tasks of r start. The caller cancels them.
+func (r *Run) beginHaltLocked(code tasks.CauseCode, text string) {
+	r.allocExtraLocked().halt = halt{text, &tasks.Cause{Code: code}}
+	r.moveLocked(life.RunHalting)
+}
+
+// haltLocked returns the zero value unless the master has stopped r.
+func (r *Run) haltLocked() halt {
+	if r.extra == nil {
+		return halt{}
+	}
+	return r.extra.halt
+}
