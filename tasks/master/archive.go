@@ -12,7 +12,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -84,7 +83,7 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	m := ar.m
 	totals, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	if errors.Is(err, journal.ErrNone) { // a batch that has just ended, such as by a restart, may have left memory before they are written
-		m.recorder.sync()
+		m.syncJournal()
 		totals, err = record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	}
 	if err == nil {
@@ -99,17 +98,15 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 		return nil, cmp.Or(unknown(err), tasks.ErrUnknown)
 	}
 
-	b := m.newBatchLocked(id, rec.Target, rec.Options, true)
-	m.retention.byID[id] = item
+	b := m.newBatch(id, rec.Target, rec.Options, rec.Limit, &storedTasks{item: item, stopped: true})
+	b.delivery = fromJournal{} // the client of an attended batch is gone
 	b.progress = progress{counts: countsOf(totals), line: totals.Line, firstStart: totals.StartedAt, lastEnd: totals.FinishedAt}
 	b.sealed = true
 	b.phase = life.RunEnded
 	b.count = uint32(b.counts.Tasks())
 	b.ended = uint32(b.counts.Tasks())
-	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
+	b.stored.known = b.count
 	b.interrupted = totals.Interrupted
-	b.kind = detachedBatch // the client of an attended batch is gone, and the results are in the journal
-	b.limit = rec.Limit
 	b.allRead = totals.AllRead
 	return b.Run, nil
 }
@@ -157,15 +154,8 @@ func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 // ended. Output of more than a few KiB stays on disk. No other goroutine knows the run yet, so it needs no lock.
 func (ar *archive) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
 	m := ar.m
-	r = &Run{
-		m:       m,
-		id:      id,
-		several: rec.Target.Several(),
-		sealed:  true,
-		kind:    durableRun,
-		Group:   schedule.Group{Options: &rec.Options},
-		count:   uint32(len(rec.Tasks)),
-	}
+	r = m.newRun(id, durableForm, &rec.Options, &rec.Target)
+	r.count = uint32(len(rec.Tasks))
 
 	r.tasks = make([]*task, len(rec.Tasks))
 	batch := make([]task, len(rec.Tasks))

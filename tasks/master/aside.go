@@ -98,7 +98,7 @@ func (b *Batch) setAsideLocked(cause error) {
 
 // isAsideLocked reports whether r is a batch whose waiting tasks cannot be read.
 func (r *Run) isAsideLocked() bool {
-	return r.hasUnloadedTasksLocked() && r.batch.stored.aside
+	return r.set.unloaded() > 0 && r.batch.stored.aside
 }
 
 // noteLaterKinds notes the records whose kinds this release does not know, and protects their files.

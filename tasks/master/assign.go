@@ -105,11 +105,7 @@ func (t *task) offer() {
 		t.showOutput(t.attempt, nil)
 	}
 
-	if t.resumes() {
-		t.run.m.recorder.attemptLocked(t, schedule.Recording, t.sendOffer)
-	} else {
-		t.sendOffer()
-	}
+	t.run.attempts.record(t, schedule.Recording, (*task).sendOffer)
 }
 
 // sendOffer sends the newest attempt of t to its worker, where Worker.Offer of package worker receives it.
@@ -144,7 +140,7 @@ func (t *task) sendOffer() {
 	t.run.m.stats.Attempts++
 
 	a := t.openAttempt(t.attempt)
-	if t.resumes() {
+	if t.run.resumes {
 		a.sentAt = schedule.StampOf(time.Now())
 	}
 	if !a.hasRivals() {
@@ -168,7 +164,7 @@ func (t *task) sendOffer() {
 		Priority:   int16(opt.Priority),
 		Timeout:    t.run.timeoutLocked(),
 		AtMostOnce: opt.AtMostOnce(),
-		Durable:    t.resumes(),
+		Durable:    t.run.resumes,
 		Spec:       spec,
 		Terms:      t.terms(),
 	})

@@ -181,7 +181,7 @@ func (a *attempt) acknowledgeLater() {
 	t, w, key := a.t, a.worker(), a.key()
 	t.run.m.after(0, func() {
 		if w.link != nil { // otherwise the worker sends the result again
-			t.run.m.recorder.ackLocked(t, w.link, key, wire.MaxFrameBytes)
+			t.run.attempts.ack(t, w.link, key, wire.MaxFrameBytes)
 		}
 	})
 }

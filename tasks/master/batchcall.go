@@ -61,11 +61,7 @@ func (b *Batch) check(t *tasks.Task) error {
 // specOf returns the spec of t with the options that workers need.
 func (b *Batch) specOf(t *tasks.Task) ([]byte, error) {
 	own := *t
-	own.RunName = b.Options.Name
-	own.Grace = b.Options.Grace
-	own.KeepFailed = b.Options.KeepFailed
-	own.Need = b.Options.Need
-	own.Owner = b.Options.Owner
+	passOptions(&own, b.Options)
 	return specOf(&own)
 }
 

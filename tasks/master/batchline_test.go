@@ -56,7 +56,7 @@ func TestGuessedCommandInTotalsIsNotShown(t *testing.T) {
 	withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
 		id := commitWithCommand(t, b.m, "")
 		time.Sleep(time.Minute)
-		b.m.recorder.sync()
+		b.m.syncJournal()
 
 		totals, err := record.Read[record.Totals](b.m.cfg.Journal, record.KindTotals, id)
 		if err != nil {
@@ -64,8 +64,8 @@ func TestGuessedCommandInTotalsIsNotShown(t *testing.T) {
 		}
 		totals.Line = "echo {}"
 		totals.Verbatim = false
-		b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindTotals, ID: id, Value: record.Encode(totals)})
-		b.m.recorder.sync()
+		b.m.write(journal.Record{Kind: record.KindTotals, ID: id, Value: record.Encode(totals)})
+		b.m.syncJournal()
 
 		b.killMaster()
 		b.restartMaster()

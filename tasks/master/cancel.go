@@ -24,9 +24,7 @@ func (t *task) cancel(r tasks.StopReason) {
 		return
 	}
 
-	if t.resumes() {
-		t.run.m.recorder.stopLocked(t)
-	}
+	t.run.attempts.stopped(t)
 	t.withdrawEntry()
 	for a := range t.attempts {
 		if a.isOpen() && !t.hasEnded() { // the end of one attempt may have ended the task

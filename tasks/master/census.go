@@ -38,10 +38,8 @@ func (c *census) addRun(r *Run) *runCensus {
 	counted := &runCensus{}
 	c.runs[r] = counted
 
-	if r.kind.isDurableBatch() {
-		counted.onDisk = r.batch.stored.waiting
-		c.onDisk += counted.onDisk
-	}
+	counted.onDisk = r.set.unloaded()
+	c.onDisk += counted.onDisk
 
 	return counted
 }

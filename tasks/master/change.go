@@ -78,7 +78,7 @@ func (m *Master) changeJobLocked(id tasks.ID, c tasks.Change) error {
 			return err
 		}
 		sums[i] = r.changeLocked().With(c, m.cfg.Now())
-		if r.kind.isDurable() {
+		if r.durable {
 			records = append(records, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&sums[i])})
 		}
 	}
@@ -126,15 +126,15 @@ func (m *Master) openRunsLocked(id tasks.ID) (open []*Run) {
 // checkLimit returns an error for a new limit that would have no effect. A client that halts its batch sends no more
 // tasks than its own limit allows. atOnce may be nil.
 func (r *Run) checkLimit(atOnce *int) error {
-	if atOnce == nil || !r.kind.isBatch() {
+	if atOnce == nil {
 		return nil
 	}
 
-	clientLimits := r.Options.ClientHalt != nil && !r.Options.Detached && r.batch.limit < leastBatchWindow
-	isHigher := *atOnce == 0 || *atOnce > r.batch.limit
+	clientLimits := r.Options.ClientHalt != nil && !r.Options.Detached && r.set.limit() < leastBatchWindow
+	isHigher := *atOnce == 0 || *atOnce > r.set.limit()
 	if clientLimits && isHigher {
 		return refusal(fmt.Sprintf("%s is a map with -halt that sends at most %d %s at a time; give a limit up to that, or use map -detach",
-			r.id.Short(), r.batch.limit, tasks.Plural(r.batch.limit, "task", "tasks")))
+			r.id.Short(), r.set.limit(), tasks.Plural(r.set.limit(), "task", "tasks")))
 	}
 	return nil
 }
@@ -203,9 +203,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 		}
 	}
 
-	if r.kind.isBatch() {
-		r.batch.resultsTaken.ring() // Add may have room for more tasks
-	}
+	r.delivery.limitChanged()
 	if r.keepsTimesLocked() {
 		r.extra.start.describeLocked()
 		r.extra.start.ranNow.ring()
@@ -248,8 +246,8 @@ func (r *Run) settingsLocked() Settings {
 		s.AtOnce = *c.AtOnce
 	case isPaced:
 		s.AtOnce = pace.AtOnce(int(r.count))
-	case r.kind.isBatch() && r.batch.limit < leastBatchWindow:
-		s.AtOnce = r.batch.limit
+	case r.set.limit() < leastBatchWindow:
+		s.AtOnce = r.set.limit()
 	}
 	return s
 }

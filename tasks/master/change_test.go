@@ -416,7 +416,7 @@ func TestChangeThatJournalRefusesHasNoEffect(t *testing.T) {
 func TestChangeOfRemovedRunLeavesJournal(t *testing.T) {
 	withJournals(t, 1, new(starts).run, func(t *testing.T, b *cluster) {
 		orphan := b.m.ids.Next()
-		if err := <-b.m.recorder.try([]journal.Record{{Kind: record.KindChange, ID: orphan, Value: record.Encode(&record.Change{Held: true})}}); err != nil {
+		if err := <-b.m.tryWrite([]journal.Record{{Kind: record.KindChange, ID: orphan, Value: record.Encode(&record.Change{Held: true})}}); err != nil {
 			t.Fatal(err)
 		}
 		b.killMaster()
@@ -428,7 +428,7 @@ func TestChangeOfRemovedRunLeavesJournal(t *testing.T) {
 		b.m.mu.Lock()
 		b.m.retention.removeJob(b.m.retention.findEnded(r.ID()))
 		b.m.mu.Unlock()
-		b.m.recorder.sync()
+		b.m.syncJournal()
 
 		for _, id := range []tasks.ID{orphan, r.ID()} {
 			if _, err := b.journal.Get(record.KindChange, id); !errors.Is(err, journal.ErrNone) {

@@ -41,7 +41,7 @@ func TestLogNamesOnlyScheduleThatUpgradeMoves(t *testing.T) {
 		moved := submit("0 4 */10 * 1", true)
 		submit("0 4 */10 * 1", false)
 		submit("0 4 1 * 1", true)
-		b.m.recorder.sync()
+		b.m.syncJournal()
 
 		warnings := &scheduleWarnings{}
 		b.change = func(cfg *Config) { cfg.Logger = log.New(warnings, "", 0) }

@@ -128,7 +128,7 @@ func (r *Run) checkCountersLocked(counted *runCensus) error {
 		paced = r.extra.pacing.len()
 	}
 
-	states := r.countsLocked()
+	states := r.set.counts(r)
 	queued := counted.states.Queued + counted.onDisk
 
 	return cmp.Or(

@@ -44,7 +44,7 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 		return c
 	}
 
-	c := &checkpoint{durable: t.durable()}
+	c := &checkpoint{durable: t.run.durable}
 	c.Tasks = []tasks.ID{t.ID}
 	c.Job = cs.m.retried.runsOf(t.run.id)[0]
 
@@ -68,11 +68,8 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 
 // numberInRun returns how many tasks were submitted to the run of t, which is durable, before t.
 func (t *task) numberInRun() (n int) {
-	if !t.run.kind.isBatch() {
-		return int(t.index)
-	}
 
-	for _, block := range t.run.batch.stored.item.blocks {
+	for _, block := range t.run.set.spans(t.run) {
 		if inBlock, found := block.Position(t.ID); found {
 			return n + inBlock
 		}
@@ -154,7 +151,7 @@ func (job *jobCheckpoints) expectsLateCopies() bool {
 // inherit gives t, which enters the memory, the checkpoint of the task that it repeats.
 func (cs *checkpoints) inherit(t *task) {
 	round := t.run.Options.Round
-	if round == nil || !t.durable() || cs.byJob[round.Job] == nil {
+	if round == nil || !t.run.durable || cs.byJob[round.Job] == nil {
 		return
 	}
 
@@ -227,7 +224,7 @@ func (cs *checkpoints) remove(c *checkpoint) {
 	}
 
 	if c.durable { // after an error the next start removes it
-		cs.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0]})
+		cs.m.write(journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0]})
 	}
 }
 

@@ -229,7 +229,7 @@ func (cn *conditions) job(ctx context.Context, id tasks.ID) (Summary, error) {
 func (cn *conditions) watchJobLocked(ctx context.Context, id tasks.ID) (Summary, *bell, error) {
 	m := cn.m
 	if r := m.store.run(id); r != nil && r.ended < r.count && m.retried[id] == nil {
-		return Summary{Counts: r.countsLocked(), Search: r.Options.Search() != nil}, &r.taskEnded, nil
+		return Summary{Counts: r.set.counts(r), Search: r.Options.Search() != nil}, &r.taskEnded, nil
 	}
 	if t := m.tasks[id]; t != nil && !t.state().Final() {
 		return Summary{Counts: Counts{Queued: 1}}, cn.taskBells.of(id), nil
@@ -251,7 +251,7 @@ func (cn *conditions) watchJobLocked(ctx context.Context, id tasks.ID) (Summary,
 // isUnloadedLocked reports whether a task of a run is queued, and only in the journal.
 func (cn *conditions) isUnloadedLocked(run, id tasks.ID) bool {
 	r := cn.m.store.run(run)
-	if r == nil || !r.kind.isDurableBatch() || r.batch.stored.stopped {
+	if r == nil || r.set.unloaded() == 0 {
 		return false
 	}
 	return slices.ContainsFunc(r.batch.stored.item.blocks, func(b taskBlock) bool { return !b.loaded && b.Compare(id) == 0 })

@@ -47,7 +47,7 @@ func (cs *consumers) forgetLocked(job tasks.ID) {
 
 	if cs.foreign[job] != nil {
 		delete(cs.foreign, job)
-		cs.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindConsumers, ID: job})
+		cs.m.write(journal.Record{Kind: record.KindConsumers, ID: job})
 	}
 }
 
@@ -85,7 +85,7 @@ func (r *Run) AddConsumer(consumer tasks.ID) {
 
 	job := cmp.Or(m.retried.retryOf(r.id), r.id)
 	ids := m.consumers.foreign[job]
-	if m.closed || !r.kind.isDurable() || slices.Contains(ids, consumer) {
+	if m.closed || !r.durable || slices.Contains(ids, consumer) {
 		return
 	}
 
@@ -94,7 +94,7 @@ func (r *Run) AddConsumer(consumer tasks.ID) {
 	}
 	ids = append(ids, consumer)
 	m.consumers.foreign[job] = ids
-	m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindConsumers, ID: job, Value: record.Encode(ids)})
+	m.write(journal.Record{Kind: record.KindConsumers, ID: job, Value: record.Encode(ids)})
 }
 
 // exist reports whether any job may need the files of another.

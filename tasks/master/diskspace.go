@@ -81,7 +81,7 @@ func (rm *room) free(d demand) bool {
 // room. It releases the lock until the records are stored or refused.
 func (rm *room) storeLocked(rs ...journal.Record) error {
 	m := rm.m
-	stored := m.recorder.try(rs) // called under the lock, so that later records are written after these
+	stored := m.tryWrite(rs) // called under the lock, so that later records are written after these
 
 	m.mu.Unlock()
 	defer m.mu.Lock()
@@ -101,7 +101,7 @@ func (rm *room) storeLocked(rs ...journal.Record) error {
 func (rm *room) storeAgain(rs []journal.Record) error {
 	begin := time.Now()
 	for {
-		err := <-rm.m.recorder.try(rs)
+		err := <-rm.m.tryWrite(rs)
 		if !errors.Is(err, journal.ErrFull) || time.Since(begin) >= journalRetryTime {
 			return err
 		}
@@ -127,7 +127,7 @@ func (rm *room) check() {
 	probe := demand{records: []journal.Record{{Kind: record.KindFetched}}}
 	var err error
 	select {
-	case err = <-m.recorder.try(probe.records):
+	case err = <-m.tryWrite(probe.records):
 	case <-m.ctx.Done():
 		return
 	}

@@ -129,14 +129,14 @@ func BenchmarkEndRunWithFullRetention(b *testing.B) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	ended := func() *Run {
-		r := &Run{m: m, id: m.ids.Next(), kind: durableRun, sealed: true, count: 1, ended: 1, Group: schedule.Group{Options: &tasks.Options{}}}
+		r := &Run{m: m, id: m.ids.Next(), form: durableForm, sealed: true, count: 1, ended: 1, Group: schedule.Group{Options: &tasks.Options{}}}
 		r.tasks = []*task{{Task: schedule.Task{ID: m.ids.Next()}, run: r, phase: life.Ended, result: &tasks.Result{ID: m.ids.Next(), Run: r.id, FinishedAt: time.Now()}}}
 		return r
 	}
 	for range m.cfg.MaxRetained {
-		ended().retainLocked()
+		singleRecords{}.retain(ended())
 	}
 	for b.Loop() {
-		ended().retainLocked()
+		singleRecords{}.retain(ended())
 	}
 }

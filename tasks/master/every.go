@@ -252,7 +252,7 @@ func (st *start) submitCopy(ctx context.Context, s tasks.Submission, when *tasks
 	s.Options.Key = ""
 	s.Options.Start = when
 
-	if st.run.kind.isBatch() {
+	if st.run.FromInputs() {
 		return st.run.batch.submitTasksAgain(ctx, s, changes)
 	}
 	return st.m.Submit(ctx, s)

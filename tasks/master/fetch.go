@@ -130,7 +130,7 @@ func (f *outputFetch) finishLocked(err error) {
 
 	a.handleOutcome(&f.outcome)
 	if w.link != nil && !a.hasFailed() {
-		f.m.recorder.ackLocked(f.t, w.link, a.key(), wire.MaxFrameBytes)
+		f.t.run.attempts.ack(f.t, w.link, a.key(), wire.MaxFrameBytes)
 	}
 }
 

@@ -35,7 +35,7 @@ func (f *outputFetch) storeFiles(ctx context.Context) error {
 		f.unsynced = files
 	}
 
-	if f.t.run.kind.isDurable() {
+	if f.t.run.durable {
 		if err := f.m.syncAll(fileContents(f.unsynced)); err != nil {
 			return fmt.Errorf("store the output files: %w", err)
 		}

@@ -28,7 +28,7 @@ func (m *Master) dropFiles(id tasks.ID) error {
 	case r == nil:
 	case !r.hasEndedLocked():
 		return filesInUse("run", id)
-	case r.kind == memoryRun: // the retention has an item for each task
+	case r.form == memoryForm: // the retention has an item for each task
 		for _, t := range r.tasks {
 			m.retention.removeFiles(t.ID, t.ID)
 		}
@@ -64,18 +64,10 @@ func (m *Master) dropFiles(id tasks.ID) error {
 		t = run.tasks[r.Index]
 	}
 
-	switch {
-	case !t.state().Final():
+	if !t.state().Final() {
 		return filesInUse("task", id)
-	case !t.durable():
-		m.retention.removeFiles(id, id)
-	case t.run.kind.isBatch(), t.run.ended == t.run.count:
-		m.retention.removeFiles(t.run.id, id)
-	case !t.filesGone() && hasFiles(&t.result.Outcome): // other tasks of the run go on, so the retention does not have it yet
-		eachFile(t.result.Outputs, m.cfg.Contents.Discard)
-		t.allocExtra().filesFetched = true
-		m.retention.recordFetched(id, 0)
 	}
+	t.run.ledger.dropFiles(t)
 	return nil
 }
 

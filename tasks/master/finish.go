@@ -61,7 +61,7 @@ func (a *attempt) retire(v life.Verdict) {
 	// After a restart, the worker tells the master that it does not have an unstarted attempt.
 	needsRecord := hasBegun || t.open != nil
 	if taskEnds := v.Reason == life.Replaced; needsRecord && !taskEnds {
-		t.run.m.recorder.closedLocked(t, a.number)
+		t.run.attempts.closed(t, a.number)
 	}
 }
 

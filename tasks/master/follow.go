@@ -95,7 +95,7 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 	f := &Follower{m: r.m, run: r, all: all, left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
 
 	b := r.batch
-	past := all && r.kind.isDurableBatch() // the journal has the tasks that have ended
+	past := all && b != nil && b.durable // the journal has the tasks that have ended
 	for _, t := range ts {
 		if !past || !t.state().Final() {
 			f.watchLocked(t)
@@ -145,7 +145,7 @@ func (f *Follower) loadPast(block taskBlock) {
 	m := f.m
 	n := f.past.next
 	if !f.past.synced {
-		m.recorder.sync()
+		m.syncJournal()
 		f.past.synced = true
 	}
 
@@ -375,10 +375,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 		return Event{}, false
 	}
 	e.Type = EventResult
-	e.Result = f.takeResultLocked(c)
-	if t.run.kind == attendedBatch && t.run.batch.consumer == f {
-		e.Result = f.m.retention.watchDelivery(e.Result)
-	}
+	e.Result = t.run.delivery.read(f, t, f.takeResultLocked(c))
 	return e, true
 }
 
@@ -387,14 +384,6 @@ func (f *Follower) takeResultLocked(c *cursor) *tasks.Result {
 	t := c.t
 	c.done = true
 	f.left--
-
-	if b := t.run.batch; b != nil {
-		delete(f.cursors, t)
-		if b.consumer == f {
-			b.takenLocked(1)
-			f.m.retention.delivered(t.ID)
-		}
-	}
 
 	if r := c.loaded; r != nil {
 		c.loaded = nil
@@ -468,14 +457,9 @@ func (f *Follower) Close() {
 		t.updateWindows()
 		if t.state().Final() {
 			ended++
-			if !t.durable() {
-				f.m.retention.delivered(t.ID)
-			}
+			f.m.retention.delivered(t.ID) // only a task outside the journal is an item by itself
 		}
 	}
 
-	if b := f.run.batch; b != nil && b.consumer == f { // the remaining results count as taken
-		b.consumer = nil
-		b.takenLocked(ended)
-	}
+	f.run.delivery.left(f, ended)
 }

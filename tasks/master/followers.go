@@ -35,7 +35,7 @@ func (fs followers) wantOutput(t *task) bool {
 func (fs followers) wake(t *task) {
 	for f := range fs {
 		c := f.cursors[t]
-		if c == nil && f.all && t.run.kind.isBatch() {
+		if c == nil && f.all {
 			c = &cursor{t: t, attempt: t.shown}
 			f.cursors[t] = c
 		}

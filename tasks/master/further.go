@@ -47,7 +47,7 @@ func (a *attempt) situation() patience.Attempt {
 	s.Silence = w.silence()
 	s.GivenUp = a.giveUpIn() <= 0
 	s.AgentEnded = agentEnded(w.dialErr)
-	s.Unheard = a.unheard && a.t.resumes()
+	s.Unheard = a.unheard && a.t.run.resumes
 	s.Overrun = a.hasOverrun()
 	s.MaySave = a.maySave()
 	s.Restarting = a.restarting()
@@ -170,7 +170,7 @@ func (t *task) withdrawEntry() {
 	wasRecorded := t.Step == schedule.Recording
 	t.run.m.sched.Release(&t.Task)
 	if wasRecorded && t.open != nil {
-		t.run.m.recorder.closedLocked(t, t.attempt)
+		t.run.attempts.closed(t, t.attempt)
 	}
 }
 

@@ -118,15 +118,12 @@ func (r *Run) isAtEndLocked() bool {
 	if !r.sealed || r.extra.pacing.len() > 0 || r.m.sched.First(r.id) != nil {
 		return false
 	}
-	return !r.hasUnloadedTasksLocked()
+	return r.set.unloaded() == 0
 }
 
 // placesLocked returns how many attempts of r may run at once.
 func (r *Run) placesLocked() int {
-	places := MaxBatchLimit
-	if r.kind.isBatch() {
-		places = r.batch.limit
-	}
+	places := r.set.limit()
 	if pace := r.Options.Pace; pace != nil {
 		places = min(places, pace.AtOnce(int(r.count)))
 	}

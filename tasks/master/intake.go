@@ -90,16 +90,12 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 	}
 
 	n.Task.Bound = bindsTasks(n.Target)
-	n.Task.Grace = n.Options.Grace
-	n.Task.KeepFailed = n.Options.KeepFailed
-	n.Task.Need = n.Options.Need
-	n.Task.RunName = n.Options.Name
-	n.Task.Owner = n.Options.Owner
+	passOptions(&n.Task, &n.Options)
 	if n.Target.N > 1 {
 		n.unique = m.ids.Next()
 	}
 
-	if m.recorder.isDurable(&n.Options) {
+	if m.isDurable(&n.Options) {
 		for _, c := range contents(&n.Task) {
 			if err := m.cfg.Contents.Sync(c); err != nil {
 				return fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
@@ -116,7 +112,7 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 // lock while it waits. After a success, the caller must leave n.class.
 func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	m := in.m
-	if m.recorder.isDurable(&n.Options) {
+	if m.isDurable(&n.Options) {
 		need := release.ForMaster(&n.Target, &n.Options).Max(wire.SpecNeed(n.spec))
 		if err := m.admitNeedLocked(&n.Options, need); err != nil {
 			return err
@@ -178,19 +174,10 @@ func (in *intake) checkFullLocked(n int) error {
 func (in *intake) newRunLocked(s *submission) *Run {
 	m := in.m
 	now := time.Now()
-	r := &Run{
-		m:       m,
-		id:      m.ids.TakeAt(1, now),
-		several: s.Target.Several(),
-		sealed:  true,
-		kind:    kindOfSubmission(m.recorder.isDurable(&s.Options)),
-		Group:   schedule.Group{Options: in.latest.shareOptions(&s.Options)},
-	}
+	form := formOfSubmission(m.isDurable(&s.Options))
+	r := m.newRun(m.ids.TakeAt(1, now), form, in.latest.shareOptions(&s.Options), &s.Target)
 	if !s.Deadline.IsZero() {
 		r.allocExtraLocked().deadline = s.Deadline
-	}
-	if s.Target.N > 1 {
-		r.Apart = map[string]*schedule.Task{}
 	}
 
 	// All tasks share one allocation, and a run with one task needs none for its list.
@@ -223,7 +210,7 @@ func (in *intake) newRunLocked(s *submission) *Run {
 func (in *intake) acceptLocked(subs []submission) error {
 	var records []journal.Record
 	for _, n := range subs {
-		if n.run.kind.isDurable() {
+		if n.run.durable {
 			value := n.run.encodeSubmissionLocked(n.Submission, n.spec)
 			n.run.blocks += recordBlocks(len(value))
 			records = append(records, journal.Record{Kind: record.KindRun, ID: n.run.id, Value: value})

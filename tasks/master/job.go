@@ -30,11 +30,11 @@ const allPositions = -1
 // round is one run of a Job.
 type round struct {
 	*Run
-	blocks   []taskBlock // the ids of its tasks
-	offsets  []int       // for each block, the number of tasks before it
-	count    int         // of tasks
-	repeats  []uint32    // the positions of its first tasks
-	firstNew int         // the position of the next task, if it has more
+	blocks   []record.Span // the ids of its tasks
+	offsets  []int         // for each block, the number of tasks before it
+	count    int           // of tasks
+	repeats  []uint32      // the positions of its first tasks
+	firstNew int           // the position of the next task, if it has more
 }
 
 // Job returns the job that an id stands for. id is that of r, or of one of its tasks. The id of a round, or of a task
@@ -96,7 +96,10 @@ func (r *Run) wholeJob() (*Job, error) {
 
 // addRound appends a run.
 func (j *Job) addRound(r *Run) {
-	next := &round{Run: r, blocks: r.taskIDs(), firstNew: j.size}
+	r.m.mu.Lock()
+	next := &round{Run: r, blocks: r.set.spans(r), firstNew: j.size}
+	r.m.mu.Unlock()
+
 	for _, block := range next.blocks {
 		next.offsets = append(next.offsets, next.count)
 		next.count += block.Len
@@ -110,24 +113,9 @@ func (j *Job) addRound(r *Run) {
 	j.rounds = append(j.rounds, next)
 }
 
-// taskIDs returns the ids of the tasks of r in the order of their submission. A batch outside the journal returns none,
-// because it forgets its tasks. Such a batch cannot be retried.
-func (r *Run) taskIDs() (blocks []taskBlock) {
-	r.m.mu.Lock()
-	defer r.m.mu.Unlock()
-
-	if r.kind.isDurableBatch() {
-		return slices.Clone(r.batch.stored.item.blocks)
-	}
-	for _, t := range r.tasks {
-		blocks = append(blocks, taskBlock{Span: record.Span{First: t.ID, Len: 1}})
-	}
-	return blocks
-}
-
 // numberOf returns how many tasks the round has before the task with an id.
 func (r *round) numberOf(id tasks.ID) (n int, found bool) {
-	i, found := slices.BinarySearchFunc(r.blocks, id, func(b taskBlock, id tasks.ID) int { return b.Compare(id) })
+	i, found := slices.BinarySearchFunc(r.blocks, id, func(b record.Span, id tasks.ID) int { return b.Compare(id) })
 	if !found {
 		return 0, false
 	}
@@ -285,7 +273,7 @@ func (j *Job) Present(r *tasks.Result) (newest bool) {
 	r.Retry = r.ID
 	r.ID = j.tasksAt(position)[0]
 	r.Run = j.rounds[0].id
-	if !in.kind.isBatch() { // the tasks of a batch keep their indexes in all rounds
+	if !in.FromInputs() { // the tasks of a batch keep their indexes in all rounds
 		r.Index = position
 	}
 	return true
@@ -333,7 +321,7 @@ func (j *Job) Summary() (Summary, error) {
 	for _, r := range j.rounds[1:] {
 		s.addRound(r.summarize(), r.Options.Round)
 	}
-	if !j.rounds[0].kind.isBatch() { // its rounds may have replaced fewer results than they were meant to
+	if !j.rounds[0].FromInputs() { // its rounds may have replaced fewer results than they were meant to
 		j.countTasks(&s)
 	}
 
@@ -418,7 +406,7 @@ func (j *Job) Overview() (Summary, []tasks.Result, error) {
 
 	var list []tasks.Result
 	for _, r := range slices.Backward(j.rounds) {
-		for _, t := range r.overviewTasks(s.Tasks() <= maxNotable) {
+		for _, t := range r.set.overview(r.Run, s.Tasks() <= maxNotable) {
 			if len(list) < maxNotable && j.Present(&t) {
 				list = append(list, t)
 			}

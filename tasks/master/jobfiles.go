@@ -29,7 +29,7 @@ func (st *start) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 	if len(files) > maxJobFiles {
 		err = fmt.Errorf("%w: it has made %d files, and another job takes at most %d", tasks.ErrBadTask, len(files), maxJobFiles)
 	}
-	if err == nil && st.run.kind.isDurable() {
+	if err == nil && st.run.durable {
 		err = m.syncAll(taken.Contents())
 	}
 

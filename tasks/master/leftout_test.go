@@ -121,6 +121,7 @@ func TestBatchesAvoidWorkersThatLackAnOption(t *testing.T) {
 			"-mount":         {Image: image, Mounts: []tasks.Mount{{Dir: "/data"}}},
 		} {
 			task.Kind = tasks.Command
+			task.Argv = []string{"x"}
 			batch := &Batch{common: cmd("x", tasks.Any())}
 
 			_, err := b.m.Submit(t.Context(), batch.submissionOf(&task, nil))

@@ -146,12 +146,12 @@ func TestIndexOfEarlierVersionIsBuilt(t *testing.T) {
 		b.journal.Write(func(error) {}, journal.Record{Kind: record.KindFailed, ID: id}, journal.Record{Kind: record.KindIndexed})
 		b.killMaster()
 		b.restartMaster()
-		b.m.recorder.sync()
+		b.m.syncJournal()
 		if rs := b.m.List(tasks.ID{}, []tasks.State{tasks.StateFailed}, 10); len(rs) != 1 || rs[0].ID != id {
 			t.Errorf("failed tasks are %v, want %s", idsOf(rs), id)
 		}
 		time.Sleep(2 * time.Hour)
-		b.m.recorder.sync()
+		b.m.syncJournal()
 		if n, m := countRecords(b.journal, record.KindEnd), countRecords(b.journal, record.KindFailed); n != 0 || m != 0 {
 			t.Errorf("%d ends and %d marks are left, want none", n, m)
 		}

@@ -89,12 +89,12 @@ func (m *Master) findLocked(id tasks.ID) (*Run, []*task, error) {
 		return nil, nil, err
 	case only == nil:
 		return r, r.tasksLocked(), nil
-	case r.kind.isBatch() && !only.State.Final(): // its end is on the way to the disk
+	case only.Index < len(r.tasks):
+		return r, r.tasks[only.Index : only.Index+1], nil
+	case !only.State.Final(): // its end is on the way to the disk
 		return nil, nil, tasks.ErrUnknown
-	case r.kind.isBatch():
-		return r, []*task{r.endedTask(only)}, nil
 	}
-	return r, r.tasks[only.Index : only.Index+1], nil
+	return r, []*task{r.endedTask(only)}, nil
 }
 
 // Follow attaches a follower to the run or the task with the id.

@@ -33,7 +33,7 @@ func (r *Run) OlderWorkers() string {
 // mayUseLocked reports whether w may get a task of r. The tasks of a batch have targets of their own, which may be
 // only on disk, so every worker counts.
 func (r *Run) mayUseLocked(w *schedule.Worker) bool {
-	if r.kind.isBatch() {
+	if r.FromInputs() {
 		return true
 	}
 

@@ -32,7 +32,7 @@ func (a *attempt) rateWorker(o *tasks.Outcome) {
 	case o.Code == tasks.OK:
 		sched.Succeeded(a.seat)
 		r.noteSuccessLocked(o)
-	case r.kind.isBatch() && lacksProgram(o):
+	case r.FromInputs() && lacksProgram(o):
 		sched.Suspect(a.seat)
 	}
 

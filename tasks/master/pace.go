@@ -48,7 +48,7 @@ func (t *task) isPaced() bool { return t.phase == life.Blocked && t.blocker() ==
 
 // pacedLocked reports whether new tasks of r wait for advanceLocked.
 func (r *Run) pacedLocked() bool {
-	hasLimit := r.Options.Pace != nil || r.kind == detachedBatch
+	hasLimit := r.Options.Pace != nil || r.pacesLimit
 	return hasLimit || r.phase == life.RunPending || r.changedLocked()
 }
 
@@ -78,7 +78,7 @@ func (r *Run) advanceAfterReturnLocked(returned ...*task) {
 	// A task may wait for long, so a restart must not look for its last attempt on a worker.
 	for _, t := range returned {
 		if t.attempt > 0 && t.phase == life.Blocked {
-			r.m.recorder.closedLocked(t, t.attempt)
+			t.run.attempts.closed(t, t.attempt)
 		}
 	}
 }
@@ -96,13 +96,10 @@ func (r *Run) advanceLocked() {
 
 	p := &r.extra.pacing
 	limit := r.atOnceLocked()
-	waiting := 0
-	if r.kind == detachedBatch {
-		waiting = r.batch.stored.waiting
-	}
+	waiting := r.set.unloaded()
 
 	// A single task that was changed keeps its place by age among the single tasks of its class.
-	again := r.changedLocked() && !r.kind.isBatch() && r.count == 1
+	again := r.changedLocked() && len(r.tasks) == 1
 
 	placesTaken := func() int { return int(r.count-r.ended) - waiting - p.len() + p.resting }
 	for p.len() > 0 && placesTaken() < limit {
@@ -114,8 +111,8 @@ func (r *Run) advanceLocked() {
 // atOnceLocked returns how many tasks of r may be queued or run at a time.
 func (r *Run) atOnceLocked() int {
 	limit := math.MaxInt
-	if r.kind == detachedBatch {
-		limit = r.batch.limit
+	if r.pacesLimit {
+		limit = r.set.limit()
 	}
 	if pace := r.Options.Pace; pace != nil {
 		limit = min(limit, pace.AtOnce(int(r.count)))
@@ -141,7 +138,7 @@ func (r *Run) haltIfReachedLocked() {
 		return
 	}
 
-	c, total := r.countsLocked(), -1
+	c, total := r.set.counts(r), -1
 	if r.sealed {
 		total = int(r.count) + r.extra.unsent
 	}
@@ -163,7 +160,7 @@ func (r *Run) haltIfReachedLocked() {
 
 // CountUnsent counts a task that the client could not make as a failure, for the Halt of the batch only.
 func (b *Batch) CountUnsent() error {
-	if b.kind == detachedBatch { // the count is not stored
+	if b.resumes { // the count is not stored
 		return fmt.Errorf("%w: unsent is not for a detached batch; leave the line out", tasks.ErrBadTask)
 	}
 
@@ -177,15 +174,4 @@ func (b *Batch) CountUnsent() error {
 	b.allocExtraLocked().unsent++
 	b.advanceLocked()
 	return nil
-}
-
-// countsLocked returns how many tasks of r are in each state.
-func (r *Run) countsLocked() (c Counts) {
-	if r.kind.isBatch() {
-		return r.batch.counts
-	}
-	for _, t := range r.tasks {
-		*c.of(t.state())++
-	}
-	return c
 }

@@ -95,7 +95,7 @@ func (t *task) keepPastOutput(n uint32, w *worker, o *output.Attempt) {
 		m.store.endedBytes += after.bytes() - before.bytes()
 	}
 
-	if !t.durable() || t.run.fillsRetentionLocked() {
+	if !t.run.ledger.wantsExtras() {
 		return
 	}
 

@@ -132,15 +132,15 @@ func TestOnlyListedAttemptsKeepOutput(t *testing.T) {
 func TestPastOutputsGoWithTheirRun(t *testing.T) {
 	withJournals(t, 2, failsFirst, func(t *testing.T, b *cluster) {
 		isStored := func(id tasks.ID) bool {
-			b.m.recorder.sync()
+			b.m.syncJournal()
 			_, err := b.m.cfg.Journal.Get(record.KindPastOutputs, id)
 			return err == nil
 		}
 
 		id := b.wait(b.submit(cmd("x", tasks.Any(), withRetry)))[0].ID
 		leftByOlderRelease := id.Plus(1000)
-		b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindPastOutputs, ID: leftByOlderRelease, Value: record.Encode(pastOutputs{{N: 1}})})
-		b.m.recorder.sync()
+		b.m.write(journal.Record{Kind: record.KindPastOutputs, ID: leftByOlderRelease, Value: record.Encode(pastOutputs{{N: 1}})})
+		b.m.syncJournal()
 
 		b.killMaster()
 		b.restartMaster()

@@ -12,7 +12,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -95,7 +94,7 @@ func (r *Run) endStartLocked() {
 	r.m.recipes.runEnded(r)
 	if st := r.extra.start; st != nil {
 		st.end()
-		if !r.kind.isDurable() { // it cannot be retried
+		if !r.durable { // it cannot be retried
 			r.m.consumers.forgetLocked(r.id)
 		}
 		jobfiles.EachContent(st.Files, r.m.cfg.Contents.Release)
@@ -106,12 +105,8 @@ func (r *Run) endStartLocked() {
 // saveLocked writes the record of the run. Attempts are written later, and so after it.
 func (st *start) saveLocked() {
 	r := st.run
-	switch {
-	case !r.kind.isDurable() || st.m.closed || r.stoppedLocked():
-	case r.kind.isBatch():
-		st.m.cfg.Journal.Write(func(error) {}, r.batch.runRecordLocked())
-	default:
-		st.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindRun, ID: r.id, Value: r.encodeSubmissionLocked(&st.sub, st.spec)})
+	if !st.m.closed && !r.set.isStopped(r) {
+		r.ledger.saveRun(r)
 	}
 }
 
@@ -149,7 +144,7 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 	workers, err := st.awaitLocked(ctx)
 
 	switch {
-	case m.closed || ctx.Err() != nil || r.stoppedLocked(): // the next start continues, or the run was cancelled
+	case m.closed || ctx.Err() != nil || r.set.isStopped(r): // the next start continues, or the run was cancelled
 	case r.phase != life.RunPending: // it was halted
 	case errors.Is(err, tasks.ErrNoMatch) || errors.Is(err, tasks.ErrBadTarget):
 		st.saveLocked()
@@ -160,14 +155,6 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 	default:
 		st.releaseLocked(workers)
 	}
-}
-
-// stoppedLocked reports whether all tasks of r are to be stopped. They may not have ended yet.
-func (r *Run) stoppedLocked() bool {
-	if r.kind.isBatch() {
-		return r.hasEndedLocked() || r.kind.isDurableBatch() && r.batch.stored.stopped
-	}
-	return !slices.ContainsFunc(r.tasks, func(t *task) bool { return t.Stop == 0 })
 }
 
 // awaitLocked returns when the run may start, with the workers of a target that binds tasks. It releases the lock while it
@@ -206,7 +193,7 @@ func (st *start) selectAfterHoldLocked(ctx context.Context) ([]*schedule.Worker,
 		}
 
 		st.why = nil
-		needsWorkers := !r.kind.isBatch() && bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
+		needsWorkers := bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
 		if !needsWorkers || ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

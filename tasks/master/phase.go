@@ -119,24 +119,19 @@ func (t *task) hasEnded() bool { return t.phase >= life.Ending }
 func (t *task) recount(was, is tasks.State) {
 	m := t.run.m
 	m.figures.move(was, is)
+	t.run.set.moved(t, was, is)
 	if t.run.Options.Ephemeral {
-		if t.run.kind.isBatch() {
-			t.run.batch.counts.move(was, is) // for its Halt
-		}
 		return
 	}
 
 	if was != "" {
 		m.lists[listOf(was)].Delete(t)
 	}
-	onlyJournalLists := is.Final() && t.resumes()
+	onlyJournalLists := is.Final() && t.run.resumes
 	if is != "" && !onlyJournalLists {
 		m.lists[listOf(is)].ReplaceOrInsert(t)
 	}
 
-	if t.run.kind.isBatch() {
-		t.run.batch.moved(t, was, is)
-	}
 }
 
 // notify reports the new state of t to the followers of its run, callers that wait for results, and Config.Changed,

@@ -27,7 +27,7 @@ func newRecipes(m *Master) recipes {
 
 // noteRecipeLocked makes r a recipe if one of its tasks makes temporary files.
 func (r *Run) noteRecipeLocked(t *tasks.Task) {
-	if len(t.OutputsTemp) > 0 && r.kind.isDurable() {
+	if len(t.OutputsTemp) > 0 && r.durable {
 		r.allocExtraLocked().isRecipe = true
 	}
 }

@@ -23,7 +23,7 @@ func (m *Master) admitNeedLocked(o *tasks.Options, need release.Need) error {
 // admitSpecLocked is admitNeedLocked for a further task of b. It raises the version of the run's record before the
 // journal gets the task.
 func (b *Batch) admitSpecLocked(spec []byte) error {
-	if b.kind == memoryBatch || b.sealed {
+	if !b.durable || b.sealed {
 		return nil
 	}
 	need := wire.SpecNeed(spec)
@@ -36,9 +36,7 @@ func (b *Batch) admitSpecLocked(spec []byte) error {
 	}
 
 	b.stored.need = need
-	if b.kind == attendedBatch { // Commit writes the record of a detached batch
-		b.m.cfg.Journal.Write(func(error) {}, b.runRecordLocked())
-	}
+	b.ledger.saveRun(b.Run)
 	return nil
 }
 

@@ -181,13 +181,13 @@ func (p *retryPlan) submitRemake(ctx context.Context) (err error) {
 		}
 	}
 
-	switch kind := j.First().kind; {
-	case kind.isDurableBatch():
-		err = p.remakeBatch(ctx)
-	case kind.isDurable():
-		err = p.remakeRun(ctx)
-	default:
+	switch first := j.First(); {
+	case !first.durable:
 		err = ErrNoSubmission
+	case first.batch != nil:
+		err = p.remakeBatch(ctx)
+	default:
+		err = p.remakeRun(ctx)
 	}
 
 	cannotRun := errors.Is(err, ErrNoSubmission) || errors.Is(err, errStdinNotKept) || errors.Is(err, tasks.ErrNoMatch)

@@ -55,7 +55,7 @@ func (r *Run) planRetry(id tasks.ID) (*retryPlan, error) {
 	for position := range j.positionsOf(id) {
 		newest := j.newestAt(position)
 		res, err := j.m.Task(newest)
-		if errors.Is(err, record.ErrFormat) && r.kind.isBatch() {
+		if errors.Is(err, record.ErrFormat) && r.FromInputs() {
 			j.m.cfg.log().Error("tasks: a task cannot be read, and is not repeated", "task", newest, "err", err)
 			continue
 		}
@@ -205,7 +205,7 @@ func (m *Master) Repeat(id tasks.ID) (tasks.Submission, error) {
 
 // Repeat is Master.Repeat for the id of r or of one of its tasks. change may be nil.
 func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err error) {
-	if r.kind != durableRun {
+	if r.form != durableForm {
 		return s, ErrNoSubmission
 	}
 
@@ -262,7 +262,7 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !r.kind.isDurableBatch() {
+	if r.batch == nil || !r.durable {
 		return nil, ErrNoSubmission
 	}
 
@@ -282,9 +282,9 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 // syncBlocks returns when the journal has all blocks of a durable batch.
 func (m *Master) syncBlocks(r *Run) {
 	m.mu.Lock()
-	r.batch.flushLocked()
+	r.ledger.flush()
 	m.mu.Unlock()
-	m.recorder.sync()
+	m.syncJournal()
 }
 
 // repetition returns the tasks of a plan for a batch.

@@ -6,8 +6,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
-	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // A task may stop its worker's agent, for example by a reboot. It is done when that agent is back, and is never
@@ -21,11 +19,7 @@ func (a *attempt) awaitRestart() {
 	}
 
 	a.allocExtra().restarting = true
-	if t := a.t; t.resumes() {
-		rec := t.attemptRecord()
-		rec.Granted = true
-		t.run.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindAttempt, ID: t.ID, Value: record.Encode(&rec)})
-	}
+	a.t.run.attempts.restarting(a.t)
 }
 
 // restarting reports whether a waits for the agent that it has stopped.

@@ -106,7 +106,7 @@ func (rs *restore) removeOrphans() {
 		orphans = append(orphans, journal.Record{Kind: record.KindChange, ID: id})
 	}
 	for part := range slices.Chunk(orphans, 1000) {
-		rs.m.cfg.Journal.Write(func(error) {}, part...)
+		rs.m.write(part...)
 	}
 
 	var blocks []taskBlock
@@ -217,9 +217,6 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	r, _, err := rs.rebuild(id, rec, size)
 	if err != nil {
 		return err
-	}
-	if s.Target.N > 1 {
-		r.Apart = map[string]*schedule.Task{}
 	}
 
 	r.Options = m.intake.latest.shareOptions(&s.Options)
@@ -351,7 +348,7 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 		e = newRetainedItemLocked(r, at)
 		if e.endedAt == 0 { // an earlier version only stored wall clock times, which may be wrong
 			e.endedAt = max(1, m.cfg.Clock.Now())
-			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e))
+			m.write(r.summaryLocked().record(e))
 		}
 	}
 

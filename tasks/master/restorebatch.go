@@ -88,10 +88,9 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		return err
 	}
 
-	b := m.newBatchLocked(id, rec.Target, rec.Options, true)
+	b := m.newBatch(id, rec.Target, rec.Options, max(1, rec.Limit), m.newStoredLocked(id))
 	b.sealed = true
 	b.firstStart = rec.QueuedAt
-	b.limit = max(1, rec.Limit)
 	b.allocExtraLocked().isRecipe = rec.Recipe
 
 	s := b.stored
@@ -116,13 +115,14 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		return nil
 	}
 
-	rs.addRecovered(b, b.kind == attendedBatch)
+	isAttended := !b.resumes
+	rs.addRecovered(b, isAttended)
 	s.waiting = int(b.count - b.ended)
 	b.counts.Queued = s.waiting
 	m.waiting += s.waiting
-	if b.kind == attendedBatch || s.waiting == 0 {
+	if isAttended || s.waiting == 0 {
 		cancelsTasks := s.waiting > 0 && !rec.Stopped
-		b.interrupted = b.kind == attendedBatch && (!rec.Complete || cancelsTasks)
+		b.interrupted = isAttended && (!rec.Complete || cancelsTasks)
 		b.allRead = b.interrupted && rec.Complete
 		m.recipes.restore(id, rec)
 		rs.over = append(rs.over, b)

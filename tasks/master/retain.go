@@ -1,7 +1,6 @@
 package master
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
-	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -131,33 +129,6 @@ func (e *retainedItem) keepInputs() {
 	}
 }
 
-// newRetainedItemLocked returns the item for r, whose last task ended at a time of Config.Clock.
-func newRetainedItemLocked(r *Run, at time.Duration) *retainedItem {
-	e := &retainedItem{
-		id:      r.id,
-		durable: true,
-		tasks:   make([]tasks.ID, 0, len(r.tasks)),
-		endedAt: at,
-		bytes:   int64(r.blocks) * blockBytes,
-	}
-	e.unfetched = r.m.checkpoints.awaitFetch(r)
-	if r.extra != nil {
-		e.addInputs(r.tasks[0].ID, r.extra.inputs...)
-	}
-
-	for _, t := range r.tasks {
-		e.tasks = append(e.tasks, t.ID)
-		e.hasFailed = e.hasFailed || t.state() != tasks.StateDone
-		e.unfetched = e.unfetched || r.Options.Detached && len(t.result.Outputs) > 0 && !t.filesGone()
-		if t.filesGone() {
-			e.hadFiles = true
-		} else {
-			e.addOutputs(t.ID, t.result.Outputs)
-		}
-	}
-	return e
-}
-
 // protection returns until when an item is protected, by Config.Clock, if its last client had the results at a time.
 func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 	switch {
@@ -169,82 +140,13 @@ func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 	return 0
 }
 
-// retainLocked hands r, which has ended, to the retention if it is durable.
-func (r *Run) retainLocked() {
-	m, b := r.m, r.batch
-	if !r.kind.isDurable() {
-		return
-	}
-
-	r.saveSetupLogsLocked()
-
-	var e *retainedItem
-	now := max(1, m.cfg.Clock.Now())
-	if b != nil {
-		b.flushLocked()
-		e = b.stored.item
-		e.endedAt = now
-		e.hasFailed = b.counts.Done < int(b.count)
-		e.unfetched = e.unfetched || m.checkpoints.awaitFetch(r)
-		e.bytes += int64(b.blocks) * blockBytes
-		b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // it may have no tasks
-		m.cfg.Journal.Write(func(error) {}, b.runRecordLocked(), r.summaryLocked().record(e))
-	} else {
-		e = newRetainedItemLocked(r, now)
-		if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
-			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e)) // after an error, lists read the results
-		}
-	}
-
-	e.protectedUntil = e.protection(now)
-	if len(r.followers) > 0 { // they may read from disk
+// add adds an item that has just ended, and enforces the bounds. With hasClient, it is protected until delivered is called.
+func (s *retention) add(e *retainedItem, hasClient bool) {
+	e.protectedUntil = e.protection(e.endedAt)
+	if hasClient {
 		e.protectedUntil = forever
 	}
-	m.retention.add(e)
-}
 
-// keepFiles keeps the files that t, which has ended, has made, and those that it needs when it is run again.
-func (s *retention) keepFiles(t *task) {
-	var inputs []*tasks.Content
-	if t.extra != nil && t.mayRunAgain(t.result.State) {
-		inputs = t.extra.contents
-		t.extra.contents = nil
-	}
-
-	if b := t.run.batch; b != nil {
-		b.stored.known++
-		b.stored.item.addOutputs(t.ID, t.result.Outputs)
-		b.stored.item.addInputs(t.ID, inputs...)
-		return
-	}
-
-	if len(inputs) > 0 && t.run.allocExtraLocked().inputs == nil { // all tasks of the run have the same
-		t.run.extra.inputs = inputs
-		inputs = nil
-	}
-	for _, c := range inputs {
-		s.cfg.Contents.Release(c)
-	}
-}
-
-// addFilesOf adds the files of t, which has ended outside the journal.
-func (s *retention) addFilesOf(t *task) {
-	e := &retainedItem{id: t.ID, endedAt: s.cfg.Clock.Now(), protectedUntil: forever}
-	e.hasFailed = t.state() != tasks.StateDone
-	e.addOutputs(t.ID, t.result.Outputs)
-	if len(e.files) == 0 {
-		return
-	}
-
-	if !t.run.kind.isBatch() && len(t.run.followers) == 0 {
-		e.protectedUntil = e.endedAt + fetchGrace
-	}
-	e.tasks = []tasks.ID{t.ID}
-	s.add(e)
-}
-
-// add adds an item and enforces the bounds.
-func (s *retention) add(e *retainedItem) {
 	s.restore(e)
 	s.expire()
 }

@@ -88,7 +88,7 @@ func (r *Run) RunNow(ctx context.Context, changes Changes) (*Run, error) {
 }
 
 func (r *Run) isActiveScheduleLocked() bool {
-	return r.Every() != "" && r.phase == life.RunPending && !r.stoppedLocked()
+	return r.Every() != "" && r.phase == life.RunPending && !r.set.isStopped(r)
 }
 
 // awaitTimesLocked returns when the goroutine of a schedule has begun to keep its times. That takes a moment after a

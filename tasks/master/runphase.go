@@ -16,7 +16,8 @@ func (r *Run) moveLocked(to life.RunPhase) {
 		r.endStartLocked()
 		r.m.sched.Ended(&r.Group)
 		r.withdrawLocked()
-		r.retainLocked()
+		r.saveSetupLogsLocked()
+		r.ledger.retain(r)
 		r.forgetIfEndedLocked()
 	}
 }
@@ -48,7 +49,7 @@ func (r *Run) forgetIfEndedLocked() {
 	}
 
 	delete(r.m.runs, r.id)
-	if !r.kind.isDurable() {
+	if !r.durable {
 		r.m.keys.forgetLocked(r.id)
 	}
 }

@@ -140,7 +140,7 @@ func (env *runEnvironment) listLogs() (list []tasks.SetupLog) {
 // saveSetupLogsLocked writes the logs of a durable run. After the end of the run, it frees their memory.
 func (r *Run) saveSetupLogsLocked() {
 	env := r.environmentLocked()
-	if env == nil || !r.kind.isDurable() {
+	if env == nil || !r.durable {
 		return
 	}
 
@@ -174,7 +174,7 @@ func (rs *restore) restoreSetupLogs() {
 		if r := rs.m.store.run(id); r != nil && !r.hasEndedLocked() {
 			r.readSetupLogsLocked()
 		} else if _, err := rs.Reader.Get(record.KindRun, id); errors.Is(err, journal.ErrNone) {
-			rs.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindSetupLogs, ID: id})
+			rs.m.write(journal.Record{Kind: record.KindSetupLogs, ID: id})
 		}
 	}
 }

@@ -120,7 +120,7 @@ func (a *attempt) updateWindow() {
 	}
 
 	least := uint64(wire.Window / 4)
-	if a.t.resumes() {
+	if a.t.run.resumes {
 		// The worker keeps what is not credited, and sends it again to a restarted master.
 		least = resumingCredit
 	}

@@ -36,7 +36,7 @@ func newStore(cfg *Config) store {
 
 // addRun adds r, whose tasks are in the store.
 func (s *store) addRun(r *Run) {
-	if r.kind.isBatch() || len(r.tasks) != 1 || r.tasks[0].ID != r.id.Follow() {
+	if len(r.tasks) != 1 || r.tasks[0].ID != r.id.Follow() {
 		s.runs[r.id] = r
 	}
 }
@@ -136,7 +136,7 @@ func (s *store) forget(t *task) {
 	t.unloadOutput()
 	t.forgetPastOutputs()
 
-	if !t.durable() && !t.run.Options.Ephemeral {
+	if !t.run.durable && !t.run.Options.Ephemeral {
 		s.cfg.History.Add(history.Event{Name: history.Forgotten, Tasks: []tasks.ID{t.ID}})
 	}
 

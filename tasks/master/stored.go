@@ -11,7 +11,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
-	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -143,78 +142,6 @@ func (b *Batch) flushLocked() {
 	}
 }
 
-// recordLaterLocked writes the end of a task of an attended batch within a second. The client that sees the end before has the
-// result itself.
-func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record) {
-	s := b.stored
-	if t.extra != nil && !t.mayRunAgain(r.State) { // keepFiles keeps those of other tasks
-		s.inputs = append(s.inputs, t.extra.contents...)
-		t.extra.contents = nil
-	}
-
-	if len(s.later) == 0 {
-		b.m.after(flushInterval, b.flushLocked)
-	}
-	s.later = append(s.later, rs...)
-	if len(s.later) >= blockTasks {
-		b.flushLocked()
-	}
-}
-
-// fillsRetentionLocked reports whether r is an attended batch whose records take half of Config.RetainBytes.
-func (r *Run) fillsRetentionLocked() bool {
-	return r.kind == attendedBatch && int64(r.blocks)*blockBytes > r.m.cfg.RetainBytes/2
-}
-
-// endRecordsLocked returns the records that the journal gets when a task of the batch ends.
-func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
-	if b.fillsRetentionLocked() && r.State == tasks.StateDone {
-		r = output.Strip(r) // the client has it, and a run that goes on must not fill the disk
-		r.Outputs = nil
-	}
-
-	rs := record.ForEnd(r, record.EncodeStoredEnd(r, b.stored.ends), t.resumes())
-	b.stored.ends++
-	if item := b.stored.item; b.Options.Detached && len(r.Outputs) > 0 && !item.unfetched {
-		item.unfetched = true
-		rs = append(rs, b.runRecordLocked())
-	}
-
-	var kept retainedItem
-	kept.addOutputs(t.ID, r.Outputs)
-	if t.extra != nil && t.mayRunAgain(r.State) {
-		kept.addInputs(t.ID, t.extra.contents...)
-	}
-	if kept.hadFiles {
-		rs = append(rs, record.ForFiles(t.ID, kept.files[t.ID]))
-	}
-	return rs
-}
-
-// runRecordLocked returns the record of a durable batch.
-func (b *Batch) runRecordLocked() journal.Record {
-	rec := record.Run{
-		Target:    b.common.Target,
-		Options:   b.common.Options,
-		QueuedAt:  schedule.StampOf(b.id.Time()),
-		Start:     b.storedStartLocked(),
-		Recipe:    b.isRecipeLocked(),
-		Stored:    true,
-		Limit:     b.limit,
-		Complete:  b.sealed && !b.interrupted,
-		Stopped:   b.stored.stopped,
-		Why:       b.stored.item.why,
-		Cause:     b.stored.item.cause,
-		Unfetched: b.stored.item.unfetched,
-
-		CancelledBy: b.stored.item.cancelledBy,
-	}
-	if b.Options.Detached {
-		rec.Blocks = len(b.stored.item.blocks)
-	}
-	return journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode(b.stored.need)}
-}
-
 // addDetachedLocked adds a task to a detached batch. It releases the lock while a full block is written.
 func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs []string) (id tasks.ID, err error) {
 	if b.sealed {
@@ -282,7 +209,7 @@ func (b *Batch) commit() error {
 	}
 
 	b.sealLocked()
-	b.loadNextLocked()
+	b.set.refill()
 	return nil
 }
 
@@ -320,18 +247,6 @@ func (m *Master) syncAll(cs []*tasks.Content) error {
 		return err
 	}
 	return m.ctx.Err()
-}
-
-// stopLocked seals the batch, and cancels the waiting tasks. It returns how many.
-func (b *Batch) stopLocked() int {
-	if b.phase == life.RunAccepting {
-		b.discardLocked()
-		return int(b.count)
-	}
-
-	b.interrupted = b.interrupted || b.kind == attendedBatch && !b.sealed
-	b.sealLocked()
-	return b.stopWaitingLocked()
 }
 
 // discardLocked removes an uncommitted batch.

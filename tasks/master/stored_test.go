@@ -484,8 +484,8 @@ func runWithDamagedResult(t *testing.T, b *cluster) (run, damaged tasks.ID) {
 	damaged = slices.Collect(batch.Results(t.Context()))[9].ID
 	b.killMaster()
 	b.restartMaster()
-	b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindEnd, ID: damaged, Value: []byte{record.StoredVersion}})
-	b.m.recorder.sync()
+	b.m.write(journal.Record{Kind: record.KindEnd, ID: damaged, Value: []byte{record.StoredVersion}})
+	b.m.syncJournal()
 	return batch.ID(), damaged
 }
 

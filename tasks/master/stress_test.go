@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
-// ledger has what the tasks of a stress test did. The results of the master are compared with it.
-type ledger struct {
+// stressLog has what the tasks of a stress test did. The results of the master are compared with it.
+type stressLog struct {
 	mu     sync.Mutex
 	starts map[string]int // by argv[0]
 	ends   map[string]int // tasks that ran to their end
@@ -26,7 +26,7 @@ type ledger struct {
 
 // run runs a task as its argv says: a name, the milliseconds that it takes, the bytes that it writes,
 // and how many of its first attempts fail.
-func (l *ledger) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (l *stressLog) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	name := a.Task.Argv[0]
 	l.mu.Lock()
 	l.starts[name]++
@@ -64,7 +64,7 @@ func TestEveryTaskEndsDespiteFaults(t *testing.T) {
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			l := &ledger{starts: map[string]int{}, ends: map[string]int{}}
+			l := &stressLog{starts: map[string]int{}, ends: map[string]int{}}
 			inBubble(t, 3, l.run, func(t *testing.T, b *cluster) {
 				b.m.cfg.Logger = log.New(discard{}, "", 0)
 				s := &stress{b: b, l: l, r: rand.New(rand.NewPCG(seed, 1))}
@@ -81,7 +81,7 @@ func (discard) Write(p []byte) (int, error) { return len(p), nil }
 
 type stress struct {
 	b    *cluster
-	l    *ledger
+	l    *stressLog
 	r    *rand.Rand
 	subs []tasks.Submission // of runs
 	runs []*Run
@@ -138,7 +138,7 @@ func (s *stress) injectFaults(t *testing.T) {
 	}
 }
 
-// submit submits tasks of all kinds. The tasks of a run share a name, so the numbers in the ledger are those of
+// submit submits tasks of all kinds. The tasks of a run share a name, so the numbers in the stressLog are those of
 // the run.
 func (s *stress) submit() {
 	for range 1 + s.r.IntN(4) {
@@ -170,7 +170,7 @@ func (s *stress) submit() {
 	}
 }
 
-// check waits until all tasks have ended, and compares the results with the ledger.
+// check waits until all tasks have ended, and compares the results with the stressLog.
 func (s *stress) check(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()

@@ -119,11 +119,14 @@ type progress struct {
 
 // moved is called when t goes from one state to another.
 func (b *progress) moved(t *task, was, is tasks.State) {
+	b.counts.move(was, is)
+	if t.run.Options.Ephemeral {
+		return
+	}
+
 	if was == "" && b.line == "" {
 		b.line = lineOf(t.Spec)
 	}
-
-	b.counts.move(was, is)
 	if is != tasks.StateQueued && b.firstStart == 0 {
 		b.firstStart = t.StartedAt
 	}
@@ -143,16 +146,7 @@ func (r *Run) summaryLocked() Summary {
 		Growing:  !r.sealed,
 		QueuedAt: r.id.Time(),
 	}
-	if b := r.batch; b != nil {
-		s.Counts = b.counts
-		s.Line = b.line
-		s.StartedAt = b.firstStart.Time()
-		s.FinishedAt = b.lastEnd.Time()
-		s.Interrupted = b.interrupted
-		s.allRead = b.allRead
-	} else {
-		s.addTasksLocked(r)
-	}
+	r.set.describe(r, &s)
 
 	s.setSearch(r.Options)
 	s.Settings = r.settingsLocked()
@@ -221,7 +215,7 @@ func (r *Run) summarize() Summary {
 	ts := r.tasks
 	r.m.mu.Unlock()
 
-	if !r.kind.isBatch() {
+	if len(ts) > 0 {
 		first := r.m.snapshots(ts[:1], nil)[0].Result
 		s.Line = first.Line
 		if len(ts) == 1 {
@@ -340,31 +334,11 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 		}
 		m.mu.Unlock()
 	}
-	return s, r.overviewTasks(s.Tasks() <= maxNotable), nil
+	return s, r.set.overview(r, s.Tasks() <= maxNotable), nil
 }
 
-// overviewTasks returns the tasks of r for Overview: all, or only the notable ones.
-func (r *Run) overviewTasks(all bool) (rs []tasks.Result) {
-	m := r.m
-	if r.kind.isDurableBatch() {
-		if !all {
-			return r.batch.notable()
-		}
-		for res := range r.Each() {
-			rs = append(rs, *trimForList(&res))
-		}
-		return rs
-	}
-
-	m.mu.Lock()
-	var ts []*task
-	if all || !r.kind.isBatch() {
-		ts = r.tasksLocked()
-	} else {
-		ts = r.byIndexLocked(m.lists[runningList:])
-	}
-	m.mu.Unlock()
-
+// overviewOf returns all of some tasks for Overview, or only the notable ones.
+func (m *Master) overviewOf(ts []*task, all bool) (rs []tasks.Result) {
 	for _, a := range m.snapshots(ts, map[*schedule.Class]*tasks.Wait{}) {
 		isNotable := a.State != tasks.StateQueued && a.State != tasks.StateDone
 		if len(rs) < maxNotable && (all || isNotable) {

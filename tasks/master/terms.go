@@ -11,8 +11,8 @@ func (t *task) terms() wire.Terms {
 	return wire.Terms{
 		Stated:   true,
 		Forced:   t.Class.Forced(),
-		Detached: t.run.Options.Detached && t.resumes(),
-		Batch:    t.run.kind.isBatch(),
+		Detached: t.run.Options.Detached && t.run.resumes,
+		Batch:    t.run.FromInputs(),
 		GiveUp:   t.run.Options.GiveUp,
 	}
 }

@@ -2,7 +2,6 @@ package master
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"iter"
 	"slices"
@@ -26,7 +25,7 @@ const (
 // loadNextLocked brings the next block into memory if the batch has few tasks there.
 func (b *Batch) loadNextLocked() {
 	s := b.stored
-	if s == nil || s.waiting == 0 || s.loading || s.aside {
+	if s.waiting == 0 || s.loading || s.aside {
 		return
 	}
 	if b.m.closed || b.phase == life.RunAccepting {
@@ -90,7 +89,7 @@ func (m *Master) loadTaskLocked(id tasks.ID) error {
 func (m *Master) waitingBatchesLocked() (batches []*Batch) {
 	if m.waiting > 0 {
 		for _, r := range m.runs {
-			if r.hasUnloadedTasksLocked() {
+			if r.set.unloaded() > 0 {
 				batches = append(batches, r.batch)
 			}
 		}
@@ -167,7 +166,7 @@ func (b *Batch) decodeBlockLocked(first tasks.ID, rec *record.Block, ended map[t
 // stopWaitingLocked cancels the waiting tasks, and returns how many.
 func (b *Batch) stopWaitingLocked() int {
 	s := b.stored
-	if s == nil || s.waiting == 0 {
+	if s.waiting == 0 {
 		return 0
 	}
 
@@ -186,7 +185,7 @@ func (b *Batch) stopWaitingLocked() int {
 	never := s.notLoaded()
 	b.addStoppedLocked(never)
 	s.item.keepInputs()
-	b.m.cfg.Journal.Write(func(error) {}, b.runRecordLocked())
+	b.m.write(b.runRecordLocked())
 
 	for f := range b.followers {
 		if f.all {
@@ -229,23 +228,6 @@ func (b *Batch) eachStored(yield func(tasks.Result) bool) {
 		r, err := b.m.Task(id)
 		if err == nil && !yield(r) {
 			return
-		}
-	}
-}
-
-// followResults yields each result of a detached batch.
-func (b *Batch) followResults(ctx context.Context) iter.Seq[tasks.Result] {
-	return func(yield func(tasks.Result) bool) {
-		b.m.mu.Lock()
-		f := b.followLocked(b.tasksLocked(), true)
-		b.m.mu.Unlock()
-		defer f.Close()
-
-		for {
-			e, err := f.Next(ctx)
-			if err != nil || e.Type == EventResult && !yield(*e.Result) {
-				return
-			}
 		}
 	}
 }

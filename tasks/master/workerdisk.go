@@ -4,7 +4,7 @@ package master
 
 // noteOfferLocked notes that w gets a task of r. A worker keeps what the tasks of a batch share, see wire.Terms.
 func (r *Run) noteOfferLocked(w *worker) {
-	if !r.kind.isBatch() {
+	if !r.FromInputs() {
 		return
 	}
 

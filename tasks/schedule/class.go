@@ -96,7 +96,9 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		need:     sub.Options.Need,
 		usesSlot: sub.Task.UsesSlot,
 	}
-	k.returnsFiles = len(sub.Task.Outputs)+len(sub.Task.OutputsAlways) > 0
+	if isBatch := !group.IsZero() && t.N <= 1; !isBatch { // a second class would change the order of a batch
+		k.returnsFiles = len(sub.Task.Outputs)+len(sub.Task.OutputsAlways) > 0
+	}
 	k.setup = sub.Task.Setup != nil
 	k.feature = release.ForWorker(release.Job{Task: &sub.Task, Target: t, Options: &sub.Options})
 	k.platforms = platformsOf(sub.Task.Image)

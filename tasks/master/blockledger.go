@@ -1,0 +1,137 @@
+package master
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// blockRecords is the ledger of a detached batch. Its tasks are in blocks (stored.go), and an end omits what the block has.
+type blockRecords struct{ b *Batch }
+
+func (l blockRecords) flush()            { l.b.flushLocked() }
+func (l blockRecords) wantsExtras() bool { return true }
+func (l blockRecords) dropFiles(t *task) { l.b.m.retention.removeFiles(l.b.id, t.ID) }
+
+func (l blockRecords) saveRun(r *Run) {
+	if r.phase != life.RunAccepting { // otherwise Commit writes it
+		r.m.write(l.b.runRecordLocked())
+	}
+}
+
+func (l blockRecords) recordEnd(t *task, r *tasks.Result) {
+	records := l.b.endRecordsLocked(t, r)
+
+	if item := l.b.stored.item; len(r.Outputs) > 0 && !item.unfetched {
+		item.unfetched = true
+		records = append(records, l.b.runRecordLocked())
+	}
+	t.publishAfter(r, records)
+}
+
+func (l blockRecords) keepFiles(t *task) {
+	s := l.b.stored
+	s.known++
+	s.item.addOutputs(t.ID, t.result.Outputs)
+	s.item.addInputs(t.ID, t.takeInputsForRetry()...)
+}
+
+func (l blockRecords) retain(r *Run) {
+	m, b := r.m, l.b
+	b.flushLocked()
+	b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // it may have no tasks
+
+	e := b.stored.item
+	e.endedAt = m.clockTime()
+	e.hasFailed = b.counts.Done < int(b.count)
+	e.unfetched = e.unfetched || m.checkpoints.awaitFetch(r)
+	e.bytes += int64(b.blocks) * blockBytes
+
+	m.write(b.runRecordLocked(), r.summaryLocked().record(e))
+	m.retention.add(e, len(r.followers) > 0)
+}
+
+// lateBlockRecords is the ledger of an attended batch. Its client gets each result at once, and the journal within a second.
+type lateBlockRecords struct{ blockRecords }
+
+// wantsExtras is false once the records take half of Config.RetainBytes. A run that goes on must not fill the disk.
+func (l lateBlockRecords) wantsExtras() bool {
+	return int64(l.b.blocks)*blockBytes <= l.b.m.cfg.RetainBytes/2
+}
+
+func (l lateBlockRecords) recordEnd(t *task, r *tasks.Result) {
+	stored := r
+	if !l.wantsExtras() && r.State == tasks.StateDone { // the client has it
+		stored = output.Strip(r)
+		stored.Outputs = nil
+	}
+
+	l.b.recordLaterLocked(t, r, l.b.endRecordsLocked(t, stored))
+	t.publishEnd(r)
+}
+
+// recordLaterLocked writes the end of a task of an attended batch within a second. The client that sees the end before has the
+// result itself.
+func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record) {
+	s := b.stored
+	if t.extra != nil && !t.mayRunAgain(r.State) { // keepFiles keeps those of other tasks
+		s.inputs = append(s.inputs, t.extra.contents...)
+		t.extra.contents = nil
+	}
+
+	if len(s.later) == 0 {
+		b.m.after(flushInterval, b.flushLocked)
+	}
+	s.later = append(s.later, rs...)
+	if len(s.later) >= blockTasks {
+		b.flushLocked()
+	}
+}
+
+// endRecordsLocked returns the records that the journal gets when a task of the batch ends.
+func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
+
+	rs := record.ForEnd(r, record.EncodeStoredEnd(r, b.stored.ends), t.run.resumes)
+	b.stored.ends++
+	b.blocks += recordBlocks(len(rs[0].Value))
+
+	var kept retainedItem
+	kept.addOutputs(t.ID, r.Outputs)
+	if t.extra != nil && t.mayRunAgain(r.State) {
+		kept.addInputs(t.ID, t.extra.contents...)
+	}
+	if kept.hadFiles {
+		rs = append(rs, record.ForFiles(t.ID, kept.files[t.ID]))
+	}
+	return rs
+}
+
+// runRecordLocked returns the record of a durable batch.
+func (b *Batch) runRecordLocked() journal.Record {
+	rec := record.Run{
+		Target:    b.common.Target,
+		Options:   b.common.Options,
+		QueuedAt:  schedule.StampOf(b.id.Time()),
+		Start:     b.storedStartLocked(),
+		Recipe:    b.isRecipeLocked(),
+		Stored:    true,
+		Limit:     b.limit,
+		Complete:  b.sealed && !b.interrupted,
+		Stopped:   b.stored.stopped,
+		Why:       b.stored.item.why,
+		Cause:     b.stored.item.cause,
+		Unfetched: b.stored.item.unfetched,
+
+		CancelledBy: b.stored.item.cancelledBy,
+	}
+	if b.Options.Detached {
+		rec.Blocks = len(b.stored.item.blocks)
+	}
+	return journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode(b.stored.need)}
+}

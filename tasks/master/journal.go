@@ -1,0 +1,61 @@
+package master
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// Journal stores records on disk. *journal.Journal implements and documents it.
+type Journal interface {
+	Try(done func(error), rs ...journal.Record)
+	Write(done func(error), rs ...journal.Record)
+	journal.Reader
+}
+
+// noJournal is the empty Journal of a master without one.
+type noJournal struct{}
+
+func (noJournal) Try(done func(error), _ ...journal.Record)                       { done(nil) }
+func (noJournal) Write(done func(error), _ ...journal.Record)                     { done(nil) }
+func (noJournal) Get(journal.Kind, tasks.ID) ([]byte, error)                      { return nil, journal.ErrNone }
+func (noJournal) Scan(journal.Kind, tasks.ID, func(tasks.ID, []byte) error) error { return nil }
+func (noJournal) IDs(journal.Kind, tasks.ID, func(tasks.ID) error) error          { return nil }
+func (noJournal) IDsBefore(journal.Kind, tasks.ID, func(tasks.ID) error) error    { return nil }
+
+// isDurable reports whether a submission with these options goes into the journal.
+func (m *Master) isDurable(o *tasks.Options) bool {
+	return m.cfg.Journal != noJournal{} && !o.Ephemeral
+}
+
+// writeThen writes records about an attempt of t. Once they are on disk, it calls the function then under the lock.
+// While the disk is full, the records wait.
+func (t *task) writeThen(number uint32, what history.What, then func(), rs ...journal.Record) {
+	m := t.run.m
+	m.cfg.Journal.Write(func(err error) {
+		m.mu.Lock()
+		defer m.scheduleAndUnlock()
+
+		if err != nil {
+			return
+		}
+
+		m.cfg.History.Add(history.Event{Name: history.Journaled, Task: t.ID, N: number, What: what})
+		if !m.closed {
+			then()
+		}
+	}, rs...)
+}
+
+// syncJournal waits until all earlier records are on disk, or the journal has failed.
+func (m *Master) syncJournal() { <-m.tryWrite(nil) }
+
+// tryWrite has the journal store or refuse records.
+func (m *Master) tryWrite(rs []journal.Record) <-chan error {
+	stored := make(chan error, 1)
+	m.cfg.Journal.Try(func(err error) { stored <- err }, rs...)
+	return stored
+}
+
+// write stores records as soon as the disk has room. It does not wait, and a failure of the journal loses them.
+func (m *Master) write(rs ...journal.Record) { m.cfg.Journal.Write(func(error) {}, rs...) }

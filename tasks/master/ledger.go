@@ -1,0 +1,174 @@
+package master
+
+import (
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
+)
+
+// ledger records a run and the ends of its tasks, and hands them to the retention. Master.mu guards it.
+type ledger interface {
+	// saveRun writes the record of an accepted run again.
+	saveRun(*Run)
+
+	// recordEnd stores the result of t. It calls task.publishEnd, at once or when the record is on disk.
+	recordEnd(t *task, r *tasks.Result)
+
+	// flush writes the records that were left for later.
+	flush()
+
+	// wantsExtras reports whether the journal should get records that no result needs, such as past outputs.
+	wantsExtras() bool
+
+	// keepFiles keeps the files that an ended task has made, and those that it needs when it is run again.
+	// dropFiles removes the former.
+	keepFiles(*task)
+	dropFiles(*task)
+
+	// retain hands an ended run to the retention.
+	retain(*Run)
+}
+
+// noLedger is the ledger of a run outside the journal. The retention gets each task with files by itself.
+type noLedger struct{}
+
+func (noLedger) saveRun(*Run)                       {}
+func (noLedger) recordEnd(t *task, r *tasks.Result) { t.publishEnd(r) }
+func (noLedger) flush()                             {}
+func (noLedger) wantsExtras() bool                  { return false }
+func (noLedger) dropFiles(t *task)                  { t.run.m.retention.removeFiles(t.ID, t.ID) }
+func (noLedger) retain(*Run)                        {}
+
+func (noLedger) keepFiles(t *task) {
+	r := t.run
+	if r.Options.Ephemeral || !hasFiles(&t.result.Outcome) {
+		return
+	}
+
+	e := &retainedItem{id: t.ID, tasks: []tasks.ID{t.ID}, endedAt: r.m.cfg.Clock.Now()}
+	e.hasFailed = t.state() != tasks.StateDone
+	e.addOutputs(t.ID, t.result.Outputs)
+	r.m.retention.add(e, r.delivery.hasClient(r))
+}
+
+// singleRecords is the ledger of a durable submission. Its record lists its tasks, and each end is complete by itself.
+type singleRecords struct{}
+
+func (singleRecords) flush()            {}
+func (singleRecords) wantsExtras() bool { return true }
+
+// saveRun is only needed by a run with a start, which has kept its submission.
+func (singleRecords) saveRun(r *Run) {
+	st := r.extra.start
+	r.m.write(journal.Record{Kind: record.KindRun, ID: r.id, Value: r.encodeSubmissionLocked(&st.sub, st.spec)})
+}
+
+func (singleRecords) recordEnd(t *task, r *tasks.Result) {
+	value := record.EncodeEnd(r, t.run.m.clockTime())
+	t.run.blocks += recordBlocks(len(value))
+	t.publishAfter(r, record.ForEnd(r, value, true))
+}
+
+func (singleRecords) keepFiles(t *task) {
+	if e := t.run.extra; e != nil && e.inputs != nil { // all tasks of the run have the same
+		return
+	}
+	if inputs := t.takeInputsForRetry(); len(inputs) > 0 {
+		t.run.allocExtraLocked().inputs = inputs
+	}
+}
+
+func (singleRecords) dropFiles(t *task) {
+	m := t.run.m
+
+	switch {
+	case t.run.hasEndedLocked():
+		m.retention.removeFiles(t.run.id, t.ID)
+	case !t.filesGone() && hasFiles(&t.result.Outcome): // the retention does not have the run yet
+		eachFile(t.result.Outputs, m.cfg.Contents.Discard)
+		t.allocExtra().filesFetched = true
+		m.retention.recordFetched(t.ID, 0)
+	}
+}
+
+func (singleRecords) retain(r *Run) {
+	m := r.m
+	e := newRetainedItemLocked(r, m.clockTime())
+
+	if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
+		m.write(r.summaryLocked().record(e)) // after an error, lists read the results
+	}
+	m.retention.add(e, len(r.followers) > 0)
+}
+
+// encodeSubmissionLocked returns the record.Run of r, which was submitted as s.
+func (r *Run) encodeSubmissionLocked(s *tasks.Submission, spec []byte) []byte {
+	rec := record.Run{
+		Start:    r.startRecordLocked(),
+		Recipe:   r.isRecipeLocked(),
+		Spec:     spec,
+		Target:   s.Target,
+		Options:  s.Options,
+		Needs:    s.Needs,
+		QueuedAt: r.tasks[0].queuedAt,
+		Tasks:    make([]record.Task, len(r.tasks)),
+	}
+
+	for i, t := range r.tasks {
+		rec.Tasks[i].ID = t.ID
+		if t.bound() != nil {
+			rec.Tasks[i].Worker, rec.Tasks[i].Name = t.bound().ID, t.bound().Info.Name
+		}
+	}
+	return rec.Encode(release.Need{})
+}
+
+// newRetainedItemLocked returns the item for r, whose last task ended at a time of Config.Clock.
+func newRetainedItemLocked(r *Run, at time.Duration) *retainedItem {
+	e := &retainedItem{
+		id:      r.id,
+		durable: true,
+		tasks:   make([]tasks.ID, 0, len(r.tasks)),
+		endedAt: at,
+		bytes:   int64(r.blocks) * blockBytes,
+	}
+	e.unfetched = r.m.checkpoints.awaitFetch(r)
+	if r.extra != nil {
+		e.addInputs(r.tasks[0].ID, r.extra.inputs...)
+	}
+
+	for _, t := range r.tasks {
+		e.tasks = append(e.tasks, t.ID)
+		e.hasFailed = e.hasFailed || t.state() != tasks.StateDone
+		e.unfetched = e.unfetched || r.Options.Detached && len(t.result.Outputs) > 0 && !t.filesGone()
+		if t.filesGone() {
+			e.hadFiles = true
+		} else {
+			e.addOutputs(t.ID, t.result.Outputs)
+		}
+	}
+	return e
+}
+
+// publishAfter writes the end of t, and then publishes it.
+func (t *task) publishAfter(r *tasks.Result, records []journal.Record) {
+	t.move(destination{phase: life.Ending})
+	t.writeThen(t.shown, history.TheEnd, func() { t.publishEnd(r) }, records...)
+}
+
+// takeInputsForRetry returns the contents of an ended task that may run again. The caller holds them from then on.
+func (t *task) takeInputsForRetry() (inputs []*tasks.Content) {
+	if t.extra != nil && t.mayRunAgain(t.result.State) {
+		inputs = t.extra.contents
+		t.extra.contents = nil
+	}
+	return inputs
+}
+
+// clockTime returns the time of Config.Clock for a record. It is never 0, which marks records without a time.
+func (m *Master) clockTime() time.Duration { return max(1, m.cfg.Clock.Now()) }

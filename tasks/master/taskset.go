@@ -1,0 +1,157 @@
+package master
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+)
+
+// taskSet has the tasks of a run. Master.mu guards it, but each and overview are called without the lock.
+type taskSet interface {
+	// inMemory returns the tasks in memory, in order of their index.
+	inMemory(*Run) []*task
+
+	// unloaded returns the number of open tasks that are only in the journal. refill loads more of them if there is room.
+	unloaded() int
+	refill()
+
+	// spans returns the ids of all tasks in the order of their submission, or none if the set forgets its tasks.
+	spans(*Run) []record.Span
+
+	// limit returns how many tasks may be open at once.
+	limit() int
+
+	// entered is called when a task comes into memory, and moved when its state changes.
+	entered(*tasks.Task)
+	moved(t *task, was, is tasks.State)
+
+	counts(*Run) Counts
+	describe(*Run, *Summary)
+
+	// each is Run.Each. overview returns the tasks for Master.Overview: all, or only the notable ones.
+	each(*Run) iter.Seq[tasks.Result]
+	overview(r *Run, all bool) []tasks.Result
+
+	// stop seals the run, cancels the tasks that are not in memory, and returns how many.
+	stop() int
+
+	// isStopped reports whether all tasks are to be stopped. They may not have ended yet.
+	isStopped(*Run) bool
+}
+
+// fixedSet is the taskSet of a single submission. Run.tasks has all its tasks.
+type fixedSet struct{}
+
+func (fixedSet) inMemory(r *Run) []*task               { return r.tasks }
+func (fixedSet) unloaded() int                         { return 0 }
+func (fixedSet) refill()                               {}
+func (fixedSet) limit() int                            { return MaxBatchLimit }
+func (fixedSet) entered(*tasks.Task)                   {}
+func (fixedSet) moved(*task, tasks.State, tasks.State) {}
+func (fixedSet) describe(r *Run, s *Summary)           { s.addTasksLocked(r) }
+func (fixedSet) each(r *Run) iter.Seq[tasks.Result]    { return r.eachInMemory() }
+func (fixedSet) stop() int                             { return 0 }
+
+func (fixedSet) spans(r *Run) []record.Span {
+	spans := make([]record.Span, len(r.tasks))
+	for i, t := range r.tasks {
+		spans[i] = record.Span{First: t.ID, Len: 1}
+	}
+	return spans
+}
+
+func (fixedSet) counts(r *Run) (c Counts) {
+	for _, t := range r.tasks {
+		*c.of(t.state())++
+	}
+	return c
+}
+
+func (fixedSet) overview(r *Run, all bool) []tasks.Result {
+	r.m.mu.Lock()
+	ts := r.tasks
+	r.m.mu.Unlock()
+
+	return r.m.overviewOf(ts, all)
+}
+
+func (fixedSet) isStopped(r *Run) bool {
+	return !slices.ContainsFunc(r.tasks, func(t *task) bool { return t.Stop == 0 })
+}
+
+// growingSet is the taskSet of a batch in memory. It counts its tasks, and finds them in the lists of the Master.
+type growingSet struct{ b *Batch }
+
+func (growingSet) inMemory(r *Run) []*task              { return r.byIndexLocked(r.m.lists[:]) }
+func (growingSet) unloaded() int                        { return 0 }
+func (growingSet) refill()                              {}
+func (growingSet) spans(*Run) []record.Span             { return nil }
+func (g growingSet) limit() int                         { return g.b.limit }
+func (g growingSet) entered(t *tasks.Task)              { g.b.noteRepositoryLocked(t) }
+func (g growingSet) moved(t *task, was, is tasks.State) { g.b.progress.moved(t, was, is) }
+func (g growingSet) counts(*Run) Counts                 { return g.b.counts }
+func (growingSet) each(r *Run) iter.Seq[tasks.Result]   { return r.eachInMemory() }
+func (growingSet) isStopped(r *Run) bool                { return r.hasEndedLocked() }
+
+func (g growingSet) describe(_ *Run, s *Summary) {
+	b := g.b
+	s.Counts = b.counts
+	s.Line = b.line
+	s.StartedAt = b.firstStart.Time()
+	s.FinishedAt = b.lastEnd.Time()
+	s.Interrupted = b.interrupted
+	s.allRead = b.allRead
+}
+
+func (growingSet) overview(r *Run, all bool) []tasks.Result {
+	lists := r.m.lists[:]
+	if !all {
+		lists = lists[runningList:]
+	}
+
+	r.m.mu.Lock()
+	ts := r.byIndexLocked(lists)
+	r.m.mu.Unlock()
+
+	return r.m.overviewOf(ts, all)
+}
+
+func (g growingSet) stop() int {
+	g.b.sealLocked()
+	return 0
+}
+
+// storedSet is the taskSet of a batch whose tasks are in blocks of the journal (stored.go).
+type storedSet struct{ growingSet }
+
+func (s storedSet) unloaded() int                    { return s.b.stored.waiting }
+func (s storedSet) refill()                          { s.b.loadNextLocked() }
+func (s storedSet) spans(*Run) []record.Span         { return spansOf(s.b.stored.item.blocks) }
+func (s storedSet) each(*Run) iter.Seq[tasks.Result] { return s.b.eachStored }
+func (s storedSet) isStopped(r *Run) bool            { return r.hasEndedLocked() || s.b.stored.stopped }
+
+func (s storedSet) overview(_ *Run, all bool) (rs []tasks.Result) {
+	if !all {
+		return s.b.notable()
+	}
+
+	for res := range s.b.eachStored {
+		rs = append(rs, *trimForList(&res))
+	}
+	return rs
+}
+
+func (s storedSet) stop() int {
+	b := s.b
+	if b.phase == life.RunAccepting {
+		b.discardLocked()
+		return int(b.count)
+	}
+
+	b.interrupted = b.interrupted || !b.sealed
+	b.sealLocked()
+	return b.stopWaitingLocked()
+}
