@@ -93,8 +93,8 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	item := m.retention.byID[id]
-	if err != nil || item == nil || item.endedAt == 0 {
+	item := m.retention.Item(id)
+	if err != nil || item == nil || item.EndedAt == 0 {
 		return nil, cmp.Or(unknown(err), tasks.ErrUnknown)
 	}
 
@@ -130,15 +130,15 @@ func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if m.retention.byID[r.Run] == nil { // it is being removed
+	if m.retention.Item(r.Run) == nil { // it is being removed
 		return nil, tasks.ErrUnknown
 	}
 	if run := m.runs[r.Run]; run == nil || run.batch.stored.stopped {
 		r.State = tasks.StateCancelled
 		r.Outcome = life.NeverStarted
-		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
-		r.Cause = m.retention.byID[r.Run].cause
-		r.CancelledBy = m.retention.byID[r.Run].cancelledBy
+		r.Text = cmp.Or(m.retention.Item(r.Run).Why, r.Text)
+		r.Cause = m.retention.Item(r.Run).Cause
+		r.CancelledBy = m.retention.Item(r.Run).CancelledBy
 	} else if run.onHoldLocked() {
 		setWait(r, run.holdReason())
 	} else if run.isAsideLocked() {
@@ -270,8 +270,8 @@ func (ar *archive) lineOfTotals(run tasks.ID, totals *record.Totals) string {
 
 	var first tasks.ID
 	m.mu.Lock()
-	if item := m.retention.byID[run]; item != nil && len(item.blocks) > 0 {
-		first = item.blocks[0].First
+	if item := m.retention.Item(run); item != nil && len(item.Blocks) > 0 {
+		first = item.Blocks[0].First
 	}
 	m.mu.Unlock()
 
@@ -299,5 +299,5 @@ func (ar *archive) keepsBatch(run tasks.ID) bool {
 	m := ar.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.retention.byID[run] != nil
+	return m.retention.Item(run) != nil
 }

@@ -18,14 +18,13 @@ import (
 
 // unread describes the records that New could not read. It is constant after that.
 type unread struct {
-	exist  bool
-	runs   map[tasks.ID]bool     // that are set aside
-	runOf  map[tasks.ID]tasks.ID // by task of these runs, except for tasks in blocks
-	needed map[tasks.ID]int      // how many of these runs wait for a run or a task, or repeat it
+	exist bool
+	runs  map[tasks.ID]bool     // that are set aside
+	runOf map[tasks.ID]tasks.ID // by task of these runs, except for tasks in blocks
 }
 
 func newUnread() unread {
-	return unread{runs: map[tasks.ID]bool{}, runOf: map[tasks.ID]tasks.ID{}, needed: map[tasks.ID]int{}}
+	return unread{runs: map[tasks.ID]bool{}, runOf: map[tasks.ID]tasks.ID{}}
 }
 
 // ReadsAll reports whether New could read all records of the journal.
@@ -66,12 +65,12 @@ func (rs *restore) setAside(run tasks.ID, outline *record.Run, cause error) {
 func (rs *restore) keepJobsFor(run tasks.ID, outline *record.Run) {
 	m := rs.m
 	if round := outline.Options.Round; round != nil {
-		m.unread.needed[round.Job]++
+		m.retention.Pin(round.Job)
 	}
 
 	if when := outline.Options.Start; when != nil {
 		for _, job := range slices.Concat(when.After, when.AfterAny) {
-			m.unread.needed[job]++
+			m.retention.Pin(job)
 		}
 	}
 	m.consumers.addLocked(run, &outline.Options)

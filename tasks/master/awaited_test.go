@@ -76,7 +76,7 @@ func TestWaiterOfATaskSleepsUntilThatTaskEnds(t *testing.T) {
 		time.Sleep(time.Second)
 
 		b.m.mu.Lock()
-		loaded := batch.stored.item.blocks[0].First
+		loaded := batch.stored.item.Blocks[0].First
 		woken := map[tasks.ID]chan struct{}{}
 		for _, id := range []tasks.ID{loaded, loaded.Plus(1), unloaded} {
 			_, changed, _ := b.m.conditions.watchJobLocked(t.Context(), id)

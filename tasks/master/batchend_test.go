@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -309,7 +310,7 @@ func TestRestoredBatchReleasesNoInputThatWasGone(t *testing.T) {
 		}
 		b.restartMaster()
 		mustRun(t, b.m, batch.ID()).Cancel(tasks.StopCancel)
-		time.Sleep(2 * fetchGrace)
+		time.Sleep(2 * retention.FetchGrace)
 		b.m.SetRetain(time.Second, 1000, 1<<30)
 		if !slices.Equal(released, []string{there}) {
 			t.Errorf("%q was released, want only the input that was there", released)

@@ -2,6 +2,7 @@ package master
 
 import (
 	"context"
+	"math"
 	"time"
 )
 
@@ -46,3 +47,6 @@ func (m *Master) waitLocked(ctx context.Context, b *bell, atMost time.Duration) 
 	}
 	return nil
 }
+
+// forever is the limit of a wait that has none.
+const forever = time.Duration(math.MaxInt64)

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -17,7 +18,7 @@ type blockRecords struct{ b *Batch }
 
 func (l blockRecords) flush()            { l.b.flushLocked() }
 func (l blockRecords) wantsExtras() bool { return true }
-func (l blockRecords) dropFiles(t *task) { l.b.m.retention.removeFiles(l.b.id, t.ID) }
+func (l blockRecords) dropFiles(t *task) { l.b.m.retention.RemoveFiles(l.b.id, t.ID) }
 
 func (l blockRecords) saveRun(r *Run) {
 	if r.phase != life.RunAccepting { // otherwise Commit writes it
@@ -28,8 +29,8 @@ func (l blockRecords) saveRun(r *Run) {
 func (l blockRecords) recordEnd(t *task, r *tasks.Result) {
 	records := l.b.endRecordsLocked(t, r)
 
-	if item := l.b.stored.item; len(r.Outputs) > 0 && !item.unfetched {
-		item.unfetched = true
+	if item := l.b.stored.item; len(r.Outputs) > 0 && !item.Unfetched {
+		item.Unfetched = true
 		records = append(records, l.b.runRecordLocked())
 	}
 	t.publishAfter(r, records)
@@ -38,8 +39,8 @@ func (l blockRecords) recordEnd(t *task, r *tasks.Result) {
 func (l blockRecords) keepFiles(t *task) {
 	s := l.b.stored
 	s.known++
-	s.item.addOutputs(t.ID, t.result.Outputs)
-	s.item.addInputs(t.ID, t.takeInputsForRetry()...)
+	s.item.AddOutputs(t.ID, t.result.Outputs)
+	s.item.AddInputs(t.ID, t.takeInputsForRetry()...)
 }
 
 func (l blockRecords) retain(r *Run) {
@@ -48,13 +49,13 @@ func (l blockRecords) retain(r *Run) {
 	b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // it may have no tasks
 
 	e := b.stored.item
-	e.endedAt = m.clockTime()
-	e.hasFailed = b.counts.Done < int(b.count)
-	e.unfetched = e.unfetched || m.checkpoints.awaitFetch(r)
-	e.bytes += int64(b.blocks) * blockBytes
+	e.EndedAt = m.clockTime()
+	e.HasFailed = b.counts.Done < int(b.count)
+	e.Unfetched = e.Unfetched || m.checkpoints.awaitFetch(r)
+	e.Bytes += int64(b.blocks) * blockBytes
 
 	m.write(b.runRecordLocked(), r.summaryLocked().record(e))
-	m.retention.add(e, len(r.followers) > 0)
+	m.retention.Add(e, len(r.followers) > 0)
 }
 
 // lateBlockRecords is the ledger of an attended batch. Its client gets each result at once, and the journal within a second.
@@ -62,7 +63,7 @@ type lateBlockRecords struct{ blockRecords }
 
 // wantsExtras is false once the records take half of Config.RetainBytes. A run that goes on must not fill the disk.
 func (l lateBlockRecords) wantsExtras() bool {
-	return int64(l.b.blocks)*blockBytes <= l.b.m.cfg.RetainBytes/2
+	return int64(l.b.blocks)*blockBytes <= l.b.m.retention.Limits().Bytes/2
 }
 
 func (l lateBlockRecords) recordEnd(t *task, r *tasks.Result) {
@@ -101,13 +102,13 @@ func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
 	b.stored.ends++
 	b.blocks += recordBlocks(len(rs[0].Value))
 
-	var kept retainedItem
-	kept.addOutputs(t.ID, r.Outputs)
+	var kept retention.Item
+	kept.AddOutputs(t.ID, r.Outputs)
 	if t.extra != nil && t.mayRunAgain(r.State) {
-		kept.addInputs(t.ID, t.extra.contents...)
+		kept.AddInputs(t.ID, t.extra.contents...)
 	}
-	if kept.hadFiles {
-		rs = append(rs, record.ForFiles(t.ID, kept.files[t.ID]))
+	if kept.HadFiles {
+		rs = append(rs, record.ForFiles(t.ID, kept.Files[t.ID]))
 	}
 	return rs
 }
@@ -124,14 +125,14 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Limit:     b.limit,
 		Complete:  b.sealed && !b.interrupted,
 		Stopped:   b.stored.stopped,
-		Why:       b.stored.item.why,
-		Cause:     b.stored.item.cause,
-		Unfetched: b.stored.item.unfetched,
+		Why:       b.stored.item.Why,
+		Cause:     b.stored.item.Cause,
+		Unfetched: b.stored.item.Unfetched,
 
-		CancelledBy: b.stored.item.cancelledBy,
+		CancelledBy: b.stored.item.CancelledBy,
 	}
 	if b.Options.Detached {
-		rec.Blocks = len(b.stored.item.blocks)
+		rec.Blocks = len(b.stored.item.Blocks)
 	}
 	return journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode(b.stored.need)}
 }

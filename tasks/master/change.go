@@ -111,8 +111,8 @@ func (e notStored) Unwrap() []error { return []error{tasks.ErrNotKept, e.cause} 
 // openRunsLocked returns the runs that an id stands for, as far as they have not ended.
 func (m *Master) openRunsLocked(id tasks.ID) (open []*Run) {
 	ids := []tasks.ID{id}
-	if m.retried.retryOf(id).IsZero() {
-		ids = m.retried.runsOf(id)
+	if m.retention.RetryOf(id).IsZero() {
+		ids = m.retention.RunsOf(id)
 	}
 
 	for _, id := range ids {

@@ -425,9 +425,8 @@ func TestChangeOfRemovedRunLeavesJournal(t *testing.T) {
 		r := b.submit(cmd("x", tasks.Any()))
 		b.changeRun(r.ID(), prioritizing(1))
 		b.wait(r)
-		b.m.mu.Lock()
-		b.m.retention.removeJob(b.m.retention.findEnded(r.ID()))
-		b.m.mu.Unlock()
+		time.Sleep(time.Second)
+		b.m.SetRetain(0, 0, 0)
 		b.m.syncJournal()
 
 		for _, id := range []tasks.ID{orphan, r.ID()} {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -26,8 +27,8 @@ type checkpoints struct {
 // jobCheckpoints has the checkpoints of a job.
 type jobCheckpoints struct {
 	byPosition map[int]*checkpoint
-	bytes      int64         // of all copies
-	item       *retainedItem // of the first run, whose size includes bytes; nil until that run has ended
+	bytes      int64           // of all copies
+	item       *retention.Item // of the first run, whose size includes bytes; nil until that run has ended
 }
 
 // checkpoint is the checkpoint of a task, and of the tasks that repeat it. Master.mu guards it.
@@ -46,7 +47,7 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 
 	c := &checkpoint{durable: t.run.durable}
 	c.Tasks = []tasks.ID{t.ID}
-	c.Job = cs.m.retried.runsOf(t.run.id)[0]
+	c.Job = cs.m.retention.RunsOf(t.run.id)[0]
 
 	switch {
 	case !c.durable:
@@ -91,7 +92,7 @@ func (t *task) positionInJob() int {
 func (cs *checkpoints) add(c *checkpoint) {
 	job := cs.byJob[c.Job]
 	if job == nil {
-		job = &jobCheckpoints{byPosition: map[int]*checkpoint{}, item: cs.m.retention.findEnded(c.Job)}
+		job = &jobCheckpoints{byPosition: map[int]*checkpoint{}, item: cs.m.retention.FindEnded(c.Job)}
 		cs.byJob[c.Job] = job
 	}
 
@@ -114,15 +115,13 @@ func (c *checkpoint) bytes() (n int64) {
 func (cs *checkpoints) charge(job *jobCheckpoints, n int64) {
 	job.bytes += n
 	if e := job.item; e != nil {
-		e.bytes += n
-		cs.m.retention.bytes += n
-		cs.m.retention.queueOf(e).bytes += n
+		cs.m.retention.Charge(e, n)
 	}
 }
 
 // retain adds the checkpoints of a job to the size of its first run, which the retention has just received.
-func (cs *checkpoints) retain(e *retainedItem) {
-	if job := cs.byJob[e.id]; job != nil && job.item == nil {
+func (cs *checkpoints) retain(e *retention.Item) {
+	if job := cs.byJob[e.ID]; job != nil && job.item == nil {
 		n := job.bytes
 		job.bytes = 0
 		job.item = e

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
@@ -228,7 +229,7 @@ func (cn *conditions) job(ctx context.Context, id tasks.ID) (Summary, error) {
 // their summary may have only the counts. It releases the lock while it reads other jobs.
 func (cn *conditions) watchJobLocked(ctx context.Context, id tasks.ID) (Summary, *bell, error) {
 	m := cn.m
-	if r := m.store.run(id); r != nil && r.ended < r.count && m.retried[id] == nil {
+	if r := m.store.run(id); r != nil && r.ended < r.count && !m.retention.IsRetried(id) {
 		return Summary{Counts: r.set.counts(r), Search: r.Options.Search() != nil}, &r.taskEnded, nil
 	}
 	if t := m.tasks[id]; t != nil && !t.state().Final() {
@@ -254,14 +255,14 @@ func (cn *conditions) isUnloadedLocked(run, id tasks.ID) bool {
 	if r == nil || r.set.unloaded() == 0 {
 		return false
 	}
-	return slices.ContainsFunc(r.batch.stored.item.blocks, func(b taskBlock) bool { return !b.loaded && b.Compare(id) == 0 })
+	return slices.ContainsFunc(r.batch.stored.item.Blocks, func(b retention.Block) bool { return !b.Loaded && b.Compare(id) == 0 })
 }
 
 // bellOfOpenRoundLocked returns the bell of the only open run in the job of a run. It returns nil if that job has no open
 // run on this node, or several.
 func (cn *conditions) bellOfOpenRoundLocked(run tasks.ID) *bell {
 	var open []*Run
-	for _, id := range cn.m.retried.runsOf(run) {
+	for _, id := range cn.m.retention.RunsOf(run) {
 		if r := cn.m.store.run(id); r != nil && r.ended < r.count {
 			open = append(open, r)
 		}

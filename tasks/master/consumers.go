@@ -83,7 +83,7 @@ func (r *Run) AddConsumer(consumer tasks.ID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	job := cmp.Or(m.retried.retryOf(r.id), r.id)
+	job := cmp.Or(m.retention.RetryOf(r.id), r.id)
 	ids := m.consumers.foreign[job]
 	if m.closed || !r.durable || slices.Contains(ids, consumer) {
 		return

@@ -85,13 +85,13 @@ func (h *handover) read(f *Follower, t *task, result *tasks.Result) *tasks.Resul
 	if !t.run.durable {
 		return result
 	}
-	return t.run.m.retention.watchDelivery(result)
+	return t.run.m.watchDelivery(result)
 }
 
 func (h *handover) noteTaken(t *task) {
 	h.taken++
 	h.hasRoom.ring()
-	t.run.m.retention.delivered(t.ID)
+	t.run.m.retention.Delivered(t.ID)
 }
 
 func (h *handover) left(f *Follower, unread int) {

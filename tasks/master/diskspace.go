@@ -60,7 +60,7 @@ func (rm *room) free(d demand) bool {
 	made := m.cfg.Contents.Reclaim(min(max(s.Bytes, minRoom), maxReclaim)) > 0
 	if !made {
 		m.mu.Lock()
-		made = m.retention.trimDeliveredValues(0)
+		made = m.retention.TrimDeliveredValues(0)
 		if !made {
 			made = rm.removeForLocked(s, d.endBytes > 0)
 		}

@@ -10,7 +10,7 @@ func (m *Master) Duty() (duty string, lastEnd time.Time) {
 	switch {
 	case m.hasOpenJobsLocked():
 		duty = "jobs of this agent have not ended"
-	case m.retention.awaitsClient():
+	case m.retention.AwaitsClient():
 		duty = "results of this agent's jobs were not fetched"
 	}
 	return duty, m.figures.lastEnd
@@ -23,17 +23,6 @@ func (m *Master) hasOpenJobsLocked() bool {
 
 	for _, r := range m.runs { // a batch may wait for its next task
 		if !r.hasEndedLocked() {
-			return true
-		}
-	}
-	return false
-}
-
-// awaitsClient reports whether results are protected for a client that has not got them.
-func (s *retention) awaitsClient() bool {
-	now := s.cfg.Clock.Now()
-	for _, e := range s.byID {
-		if e.protectedUntil > now {
 			return true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -279,7 +280,7 @@ func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 // submitTasksAgain submits the tasks of a detached batch as another one, except those that were cancelled.
 func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, changes Changes) (*Run, error) {
 	b.m.mu.Lock()
-	blocks := slices.Clone(b.stored.item.blocks)
+	blocks := slices.Clone(b.stored.item.Blocks)
 	limit := b.changeLocked().Limit(b.limit)
 	b.m.mu.Unlock()
 
@@ -288,7 +289,7 @@ func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, change
 		return nil, err
 	}
 
-	for id := range eachID(blocks) {
+	for id := range retention.EachID(blocks) {
 		if r, _ := b.m.Task(id); r.State == tasks.StateCancelled { // an error shows below
 			continue
 		}

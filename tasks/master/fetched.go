@@ -3,10 +3,8 @@ package master
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // KeepFetched decides whether files must stay although a client has fetched them. id is that of r, or of one of its tasks.
@@ -56,68 +54,19 @@ func (j *Job) hasStoredOutputs() bool {
 	defer j.m.mu.Unlock()
 
 	return slices.ContainsFunc(j.rounds, func(r *round) bool {
-		e := j.m.retention.byID[r.id]
-		return e != nil && e.outputBytes() > 0
+		e := j.m.retention.Item(r.id)
+		return e != nil && e.OutputBytes() > 0
 	})
 }
 
-// setSpare sets retainedItem.spare for all runs of the job.
+// setSpare sets retention.Item.spare for all runs of the job.
 func (j *Job) setSpare(spare bool) {
 	j.m.mu.Lock()
 	defer j.m.mu.Unlock()
 
 	for _, r := range j.rounds {
-		if e := j.m.retention.byID[r.id]; e != nil {
-			e.spare = spare
+		if e := j.m.retention.Item(r.id); e != nil {
+			e.Spare = spare
 		}
 	}
-}
-
-// outputBytes returns the size of the stored files that the tasks of the item made.
-func (e *retainedItem) outputBytes() (n int64) {
-	for _, files := range e.files {
-		for _, f := range files {
-			if !f.Input {
-				n += f.Size
-			}
-		}
-	}
-	return n
-}
-
-// isSpare reports whether the outputs of an item may give way. They stay while its job is retried.
-func (s *retention) isSpare(e *retainedItem) bool {
-	j := s.m.retried[e.id]
-	isRetrying := j != nil && len(j.ended) < len(j.runs)
-	return e.spare && !isRetrying
-}
-
-// dropSpareLocked removes fetched files, the oldest first, if that ends a shortage. It reports whether it did.
-func (rm *room) dropSpareLocked(short journal.Shortage) bool {
-	s := &rm.m.retention
-	if !rm.mayRemoveLocked(short) {
-		return false
-	}
-
-	var spare []*retainedItem
-	var bytes int64
-	for _, e := range slices.Concat(s.good.items, s.failed.items) {
-		if bytes < short.Bytes && s.isSpare(e) {
-			spare = append(spare, e)
-			bytes += e.outputBytes()
-		}
-	}
-	if bytes == 0 || bytes+s.removableBytes(short.MinValueBytes) < short.Bytes {
-		return false
-	}
-
-	var ids []tasks.ID
-	for _, e := range spare {
-		e.spare = false
-		s.fetched(e)
-		ids = append(ids, e.id)
-	}
-	rm.removedAt = time.Now()
-	s.cfg.log().Warn("tasks: removed fetched files, because the disk is full", "bytes", bytes, "ids", firstIDs(ids))
-	return true
 }

@@ -30,20 +30,20 @@ func (m *Master) dropFiles(id tasks.ID) error {
 		return filesInUse("run", id)
 	case r.form == memoryForm: // the retention has an item for each task
 		for _, t := range r.tasks {
-			m.retention.removeFiles(t.ID, t.ID)
+			m.retention.RemoveFiles(t.ID, t.ID)
 		}
 		return nil
 	}
 
-	switch e := m.retention.byID[id]; {
+	switch e := m.retention.Item(id); {
 	case e == nil:
-	case !e.durable: // a task outside the journal, which may have left memory
-		m.retention.removeFiles(id, id)
+	case !e.Durable: // a task outside the journal, which may have left memory
+		m.retention.RemoveFiles(id, id)
 		return nil
-	case e.endedAt == 0:
+	case e.EndedAt == 0:
 		return filesInUse("run", id)
 	default:
-		m.retention.fetched(e)
+		m.retention.Fetched(e)
 		return nil
 	}
 
@@ -58,7 +58,7 @@ func (m *Master) dropFiles(id tasks.ID) error {
 
 		run := m.store.run(r.Run)
 		if run == nil || r.Index >= len(run.tasks) {
-			m.retention.removeFiles(r.Run, id)
+			m.retention.RemoveFiles(r.Run, id)
 			return nil
 		}
 		t = run.tasks[r.Index]

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -31,13 +32,13 @@ func (m *Master) FindID(e tasks.Ending) ([]tasks.ID, error) {
 	}
 
 	// Tasks that wait, or were cancelled while they waited, have no records of their own.
-	var blocks []taskBlock
+	var blocks []retention.Block
 	m.mu.Lock()
-	for _, item := range m.retention.byID {
-		blocks = append(blocks, item.blocks...)
+	for item := range m.retention.Items() {
+		blocks = append(blocks, item.Blocks...)
 	}
 	m.mu.Unlock()
-	for id := range eachID(blocks) {
+	for id := range retention.EachID(blocks) {
 		check(id)
 	}
 

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -64,11 +65,11 @@ type Follower struct {
 
 // pastTasks has the tasks of a durable batch whose results a follower reads from the journal.
 type pastTasks struct {
-	blocks []taskBlock // if loaded is set, those of the tasks that have ended; otherwise the cancelled ones
-	next   int         // the next task of the first block
-	synced bool        // the journal has all ends that count
-	known  uint32      // how many ends count: later ones are of tasks that the follower has a cursor for
-	err    error       // why the first missing result could not be read
+	blocks []retention.Block // if loaded is set, those of the tasks that have ended; otherwise the cancelled ones
+	next   int               // the next task of the first block
+	synced bool              // the journal has all ends that count
+	known  uint32            // how many ends count: later ones are of tasks that the follower has a cursor for
+	err    error             // why the first missing result could not be read
 }
 
 // maxPastBytes is the size from which no more results are read from the journal until these were returned.
@@ -106,8 +107,8 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 		b.flushLocked()
 		f.left = int(r.count)
 		f.past.known = b.stored.known
-		for _, block := range b.stored.item.blocks {
-			block.loaded = true
+		for _, block := range b.stored.item.Blocks {
+			block.Loaded = true
 			f.past.blocks = append(f.past.blocks, block)
 		}
 		if b.stored.stopped {
@@ -141,7 +142,7 @@ func (f *Follower) watchLocked(t *task) {
 }
 
 // loadPast reads results of the first block from the journal.
-func (f *Follower) loadPast(block taskBlock) {
+func (f *Follower) loadPast(block retention.Block) {
 	m := f.m
 	n := f.past.next
 	if !f.past.synced {
@@ -152,7 +153,7 @@ func (f *Follower) loadPast(block taskBlock) {
 	var read []*task
 	ended, err := record.Ended(m.cfg.Journal, block.Span)
 	for size := int64(0); n < block.Len && size < maxPastBytes; n++ {
-		if ended[block.First.Plus(n)] != block.loaded {
+		if ended[block.First.Plus(n)] != block.Loaded {
 			continue
 		}
 
@@ -161,7 +162,7 @@ func (f *Follower) loadPast(block taskBlock) {
 			err = cmp.Or(err, readErr)
 			continue
 		}
-		if number < f.past.known || !block.loaded {
+		if number < f.past.known || !block.Loaded {
 			read = append(read, f.run.endedTask(r))
 			size += output.Bytes(r)
 		}
@@ -174,7 +175,7 @@ func (f *Follower) loadPast(block taskBlock) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if m.retention.byID[f.run.id] == nil { // it was removed, so results may be missing
+	if m.retention.Item(f.run.id) == nil { // it was removed, so results may be missing
 		err = cmp.Or(err, tasks.ErrUnknown)
 	}
 	f.past.err = cmp.Or(f.past.err, err)
@@ -449,7 +450,7 @@ func (f *Follower) Close() {
 
 	delete(f.run.followers, f)
 	if len(f.run.followers) == 0 {
-		f.m.retention.delivered(f.run.id)
+		f.m.retention.Delivered(f.run.id)
 	}
 
 	ended := 0
@@ -457,7 +458,7 @@ func (f *Follower) Close() {
 		t.updateWindows()
 		if t.state().Final() {
 			ended++
-			f.m.retention.delivered(t.ID) // only a task outside the journal is an item by itself
+			f.m.retention.Delivered(t.ID) // only a task outside the journal is an item by itself
 		}
 	}
 

@@ -18,8 +18,8 @@ func (m *Master) Keeps() (open, unfetched int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	for _, e := range m.retention.byID {
-		if e.unfetched {
+	for e := range m.retention.Items() {
+		if e.Unfetched {
 			unfetched++
 		}
 	}

@@ -77,7 +77,7 @@ func (r *Run) RetriedJob() *Job {
 // wholeJob returns the job that r belongs to.
 func (r *Run) wholeJob() (*Job, error) {
 	r.m.mu.Lock()
-	runs := r.m.retried.runsOf(r.id)
+	runs := r.m.retention.RunsOf(r.id)
 	r.m.mu.Unlock()
 
 	j := &Job{m: r.m, id: runs[0], only: allPositions}

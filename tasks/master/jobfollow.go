@@ -157,7 +157,7 @@ func (f *JobFollower) advance() error {
 func (f *JobFollower) refresh() error {
 	j := f.job
 	j.m.mu.Lock()
-	retried := j.m.retried[j.First().id] != nil
+	retried := j.m.retention.IsRetried(j.First().id)
 	j.m.mu.Unlock()
 	if !retried {
 		return nil

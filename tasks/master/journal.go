@@ -59,3 +59,9 @@ func (m *Master) tryWrite(rs []journal.Record) <-chan error {
 
 // write stores records as soon as the disk has room. It does not wait, and a failure of the journal loses them.
 func (m *Master) write(rs ...journal.Record) { m.cfg.Journal.Write(func(error) {}, rs...) }
+
+// blockBytes is the unit in which the size of journal records is counted.
+const blockBytes = 64
+
+// recordBlocks returns the approximate size on disk of a record with n bytes, key included, in blockBytes.
+func recordBlocks(n int) uint32 { return uint32(2 + n/blockBytes) }

@@ -152,7 +152,7 @@ func (k *keys) checkRound(round *tasks.Round) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if len(m.retried.runsOf(round.Job)) == round.Number {
+	if len(m.retention.RunsOf(round.Job)) == round.Number {
 		return nil
 	}
 	return fmt.Errorf("%w: %s was retried or removed meanwhile; see: scagent status %[2]s", ErrNothingToRepeat, round.Job)

@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -41,7 +42,7 @@ func (noLedger) saveRun(*Run)                       {}
 func (noLedger) recordEnd(t *task, r *tasks.Result) { t.publishEnd(r) }
 func (noLedger) flush()                             {}
 func (noLedger) wantsExtras() bool                  { return false }
-func (noLedger) dropFiles(t *task)                  { t.run.m.retention.removeFiles(t.ID, t.ID) }
+func (noLedger) dropFiles(t *task)                  { t.run.m.retention.RemoveFiles(t.ID, t.ID) }
 func (noLedger) retain(*Run)                        {}
 
 func (noLedger) keepFiles(t *task) {
@@ -50,10 +51,10 @@ func (noLedger) keepFiles(t *task) {
 		return
 	}
 
-	e := &retainedItem{id: t.ID, tasks: []tasks.ID{t.ID}, endedAt: r.m.cfg.Clock.Now()}
-	e.hasFailed = t.state() != tasks.StateDone
-	e.addOutputs(t.ID, t.result.Outputs)
-	r.m.retention.add(e, r.delivery.hasClient(r))
+	e := &retention.Item{ID: t.ID, Tasks: []tasks.ID{t.ID}, EndedAt: r.m.cfg.Clock.Now()}
+	e.HasFailed = t.state() != tasks.StateDone
+	e.AddOutputs(t.ID, t.result.Outputs)
+	r.m.retention.Add(e, r.delivery.hasClient(r))
 }
 
 // singleRecords is the ledger of a durable submission. Its record lists its tasks, and each end is complete by itself.
@@ -88,11 +89,11 @@ func (singleRecords) dropFiles(t *task) {
 
 	switch {
 	case t.run.hasEndedLocked():
-		m.retention.removeFiles(t.run.id, t.ID)
+		m.retention.RemoveFiles(t.run.id, t.ID)
 	case !t.filesGone() && hasFiles(&t.result.Outcome): // the retention does not have the run yet
 		eachFile(t.result.Outputs, m.cfg.Contents.Discard)
 		t.allocExtra().filesFetched = true
-		m.retention.recordFetched(t.ID, 0)
+		m.retention.RecordFetched(t.ID, 0)
 	}
 }
 
@@ -103,7 +104,7 @@ func (singleRecords) retain(r *Run) {
 	if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
 		m.write(r.summaryLocked().record(e)) // after an error, lists read the results
 	}
-	m.retention.add(e, len(r.followers) > 0)
+	m.retention.Add(e, len(r.followers) > 0)
 }
 
 // encodeSubmissionLocked returns the record.Run of r, which was submitted as s.
@@ -129,27 +130,27 @@ func (r *Run) encodeSubmissionLocked(s *tasks.Submission, spec []byte) []byte {
 }
 
 // newRetainedItemLocked returns the item for r, whose last task ended at a time of Config.Clock.
-func newRetainedItemLocked(r *Run, at time.Duration) *retainedItem {
-	e := &retainedItem{
-		id:      r.id,
-		durable: true,
-		tasks:   make([]tasks.ID, 0, len(r.tasks)),
-		endedAt: at,
-		bytes:   int64(r.blocks) * blockBytes,
+func newRetainedItemLocked(r *Run, at time.Duration) *retention.Item {
+	e := &retention.Item{
+		ID:      r.id,
+		Durable: true,
+		Tasks:   make([]tasks.ID, 0, len(r.tasks)),
+		EndedAt: at,
+		Bytes:   int64(r.blocks) * blockBytes,
 	}
-	e.unfetched = r.m.checkpoints.awaitFetch(r)
+	e.Unfetched = r.m.checkpoints.awaitFetch(r)
 	if r.extra != nil {
-		e.addInputs(r.tasks[0].ID, r.extra.inputs...)
+		e.AddInputs(r.tasks[0].ID, r.extra.inputs...)
 	}
 
 	for _, t := range r.tasks {
-		e.tasks = append(e.tasks, t.ID)
-		e.hasFailed = e.hasFailed || t.state() != tasks.StateDone
-		e.unfetched = e.unfetched || r.Options.Detached && len(t.result.Outputs) > 0 && !t.filesGone()
+		e.Tasks = append(e.Tasks, t.ID)
+		e.HasFailed = e.HasFailed || t.state() != tasks.StateDone
+		e.Unfetched = e.Unfetched || r.Options.Detached && len(t.result.Outputs) > 0 && !t.filesGone()
 		if t.filesGone() {
-			e.hadFiles = true
+			e.HadFiles = true
 		} else {
-			e.addOutputs(t.ID, t.result.Outputs)
+			e.AddOutputs(t.ID, t.result.Outputs)
 		}
 	}
 	return e

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
@@ -245,7 +246,7 @@ func (l *listing) waiting() (rs []*tasks.Result) {
 		return nil
 	}
 
-	var blocks []taskBlock
+	var blocks []retention.Block
 	m.mu.Lock()
 	for _, b := range m.waitingBatchesLocked() {
 		if l.owner.selects(b.Options.Owner) {
@@ -254,7 +255,7 @@ func (l *listing) waiting() (rs []*tasks.Result) {
 	}
 	m.mu.Unlock()
 
-	slices.SortFunc(blocks, func(a, b taskBlock) int { return a.First.Compare(b.First) })
+	slices.SortFunc(blocks, func(a, b retention.Block) int { return a.First.Compare(b.First) })
 	if l.newest {
 		slices.Reverse(blocks)
 	}

@@ -91,7 +91,12 @@ func (r *Run) endStartLocked() {
 		return
 	}
 
-	r.m.recipes.runEnded(r)
+	if r.isRecipeLocked() {
+		r.m.retention.KeepRecipe(r.id, r.startRecordLocked())
+	} else if r.Options.Start != nil {
+		r.m.retention.ForgetRecipe(r.id)
+	}
+
 	if st := r.extra.start; st != nil {
 		st.end()
 		if !r.durable { // it cannot be retried
@@ -113,7 +118,7 @@ func (st *start) saveLocked() {
 // beginLocked queues the tasks of a new or restored run that may start, or starts the goroutine of a pending one.
 func (r *Run) beginLocked() {
 	if !r.hasEndedLocked() {
-		r.m.recipes.protectGivers(r.id, r.Options.Start)
+		r.m.retention.ProtectGivers(r.id, r.Options.Start)
 	}
 	if r.Options.Pace != nil {
 		r.allocExtraLocked() // a restored run may have no paced tasks, and must still halt

@@ -51,7 +51,7 @@ func (m *Master) Need() release.Need {
 // and earlier, and for a job that is not stored.
 func (m *Master) ReleaseOf(run tasks.ID) (needed release.Number) {
 	m.mu.Lock()
-	runs := m.retried.runsOf(run)
+	runs := m.retention.RunsOf(run)
 	m.mu.Unlock()
 
 	for _, id := range runs {

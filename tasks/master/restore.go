@@ -1,7 +1,6 @@
 package master
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -77,15 +77,13 @@ func (m *Master) restoreLocked() error {
 		rs.holdFilesOfAside()
 	}
 
-	for _, q := range []*retainedQueue{&m.retention.good, &m.retention.failed} {
-		slices.SortFunc(q.items, func(a, b *retainedItem) int { return cmp.Compare(a.endedAt, b.endedAt) })
-	}
+	m.retention.Sort()
 	for _, b := range rs.over {
 		b.openLocked()
 		b.stopWaitingLocked()
 	}
 
-	m.retention.expire()
+	m.retention.Expire()
 	rs.logRecovered()
 	return nil
 }
@@ -109,13 +107,13 @@ func (rs *restore) removeOrphans() {
 		rs.m.write(part...)
 	}
 
-	var blocks []taskBlock
+	var blocks []retention.Block
 	for _, b := range rs.blocks {
 		if !b.found {
-			blocks = append(blocks, b.taskBlock)
+			blocks = append(blocks, b.Block)
 		}
 	}
-	rs.m.retention.removeBlocks(blocks)
+	rs.m.retention.RemoveBlocks(blocks)
 }
 
 // readOpen decodes all records of a kind that only tasks without an end have, and marks their blocks as active.
@@ -167,7 +165,7 @@ func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
 	}
 	delete(rs.changes, id)
 	rs.m.need = rs.m.need.Max(rec.Need())
-	rs.m.addRoundLocked(id, rec.Options.Round)
+	rs.m.retention.AddRound(id, rec.Options.Round, rs.m.isOpenLocked)
 	return nil
 }
 
@@ -330,7 +328,7 @@ func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at t
 // no totals of the run.
 func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 	m := rs.m
-	var e *retainedItem
+	var e *retention.Item
 	if !m.cfg.History.On() { // the history needs the state of each task
 		e = rs.endedFromTotals(id, rec)
 	}
@@ -346,70 +344,60 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 		}
 
 		e = newRetainedItemLocked(r, at)
-		if e.endedAt == 0 { // an earlier version only stored wall clock times, which may be wrong
-			e.endedAt = max(1, m.cfg.Clock.Now())
+		if e.EndedAt == 0 { // an earlier version only stored wall clock times, which may be wrong
+			e.EndedAt = max(1, m.cfg.Clock.Now())
 			m.write(r.summaryLocked().record(e))
 		}
 	}
 
-	e.eachFile(m.cfg.Contents.Hold)
-	m.recipes.restore(id, rec)
+	e.EachFile(m.cfg.Contents.Hold)
+	m.retention.RestoreRecipe(id, rec)
 	rs.retain(e)
 	return nil
 }
 
 // retain hands an ended run to the retention.
-func (rs *restore) retain(e *retainedItem) {
-	if rs.fetched[e.id] {
-		delete(rs.fetched, e.id)
-		e.unfetched = false
-		if from, err := record.Read[time.Duration](rs.Reader, record.KindFetched, e.id); err == nil { // earlier versions stored no time
-			e.endedAt = max(e.endedAt, *from)
+func (rs *restore) retain(e *retention.Item) {
+	if rs.fetched[e.ID] {
+		delete(rs.fetched, e.ID)
+		e.Unfetched = false
+		if from, err := record.Read[time.Duration](rs.Reader, record.KindFetched, e.ID); err == nil { // earlier versions stored no time
+			e.EndedAt = max(e.EndedAt, *from)
 		}
 	}
 
-	rs.m.cfg.Clock.Advance(e.endedAt)
-	e.protectedUntil = e.protection(e.endedAt)
-	rs.m.retention.restore(e)
+	rs.m.retention.Restore(e)
 }
 
 // endedFromTotals makes the item of an ended run from its totals, or returns nil if there are none.
-func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retainedItem {
+func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retention.Item {
 	t, err := record.Read[record.Totals](rs.Reader, record.KindTotals, id)
 	if err != nil || t.Clock == 0 {
 		return nil
 	}
 
-	e := &retainedItem{id: id, durable: true, tasks: make([]tasks.ID, len(rec.Tasks))}
-	e.applyTotals(t)
+	e := &retention.Item{ID: id, Durable: true, Tasks: make([]tasks.ID, len(rec.Tasks))}
+	e.ApplyTotals(t)
 	for i, tr := range rec.Tasks {
-		e.tasks[i] = tr.ID
+		e.Tasks[i] = tr.ID
 	}
 
 	for _, f := range t.Files {
-		if int(f.Index) >= len(e.tasks) {
+		if int(f.Index) >= len(e.Tasks) {
 			return nil
 		}
-		id := e.tasks[f.Index]
-		e.hadFiles = true
+		id := e.Tasks[f.Index]
+		e.HadFiles = true
 		if f.Input || !rs.fetched[id] {
-			e.addFile(id, f)
+			e.AddFile(id, f)
 		}
 	}
 
-	for _, id := range e.tasks {
+	for _, id := range e.Tasks {
 		rs.ends[id] = false
 		delete(rs.fetched, id)
 	}
 	return e
-}
-
-// applyTotals sets what the totals of an ended run say about its item.
-func (e *retainedItem) applyTotals(t *record.Totals) {
-	e.endedAt = t.Clock
-	e.bytes = t.Bytes
-	e.unfetched = t.Unfetched
-	e.hasFailed = t.Failed+t.Cancelled+t.Lost > 0
 }
 
 // restoreAttempt restores what t's attempts have shown, and those that are open.

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
@@ -16,7 +17,7 @@ import (
 
 // restoredBlock is a block in the journal.
 type restoredBlock struct {
-	taskBlock
+	retention.Block
 	run    tasks.ID
 	line   string // see Summary, of its first task
 	need   release.Need
@@ -36,7 +37,7 @@ func (rs *restore) readBlocks() {
 			continue
 		}
 
-		block := &restoredBlock{taskBlock: taskBlock{Span: record.Span{First: id, Len: len(rec.Specs)}, inputs: rec.Inputs}, run: rec.Run}
+		block := &restoredBlock{Block: retention.Block{Span: record.Span{First: id, Len: len(rec.Specs)}, Inputs: rec.Inputs}, run: rec.Run}
 		block.line = lineOf(rec.Specs[0])
 		block.need = rec.Need()
 		rs.blocks = append(rs.blocks, block)
@@ -88,17 +89,17 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		return err
 	}
 
-	b := m.newBatch(id, rec.Target, rec.Options, max(1, rec.Limit), m.newStoredLocked(id))
+	b := m.newBatch(id, rec.Target, rec.Options, max(1, rec.Limit), &storedTasks{item: m.retention.Open(id)})
 	b.sealed = true
 	b.firstStart = rec.QueuedAt
 	b.allocExtraLocked().isRecipe = rec.Recipe
 
 	s := b.stored
-	s.item.bytes = int64(recordBlocks(size)) * blockBytes
-	s.item.why = rec.Why
-	s.item.cause = cmp.Or(rec.Cause, oldtext.Cause(tasks.Cancelled, rec.Why))
-	s.item.cancelledBy = rec.CancelledBy
-	s.item.unfetched = rec.Unfetched
+	s.item.Bytes = int64(recordBlocks(size)) * blockBytes
+	s.item.Why = rec.Why
+	s.item.Cause = cmp.Or(rec.Cause, oldtext.Cause(tasks.Cancelled, rec.Why))
+	s.item.CancelledBy = rec.CancelledBy
+	s.item.Unfetched = rec.Unfetched
 	for _, r := range blocks {
 		rs.addBlock(b, r)
 	}
@@ -107,10 +108,10 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 
 	if hasEnded {
 		rs.addRecovered(b, true)
-		s.item.keepInputs()
-		s.item.applyTotals(totals)
-		s.item.eachFile(func(c *tasks.Content) { s.item.bytes += c.Size })
-		m.recipes.restore(id, rec)
+		s.item.KeepInputs()
+		s.item.ApplyTotals(totals)
+		s.item.EachFile(func(c *tasks.Content) { s.item.Bytes += c.Size })
+		m.retention.RestoreRecipe(id, rec)
 		rs.retain(s.item)
 		return nil
 	}
@@ -124,7 +125,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		cancelsTasks := s.waiting > 0 && !rec.Stopped
 		b.interrupted = isAttended && (!rec.Complete || cancelsTasks)
 		b.allRead = b.interrupted && rec.Complete
-		m.recipes.restore(id, rec)
+		m.retention.RestoreRecipe(id, rec)
 		rs.over = append(rs.over, b)
 		return nil
 	}
@@ -135,7 +136,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	b.openLocked()
 
 	// Blocks with attempts or stops come into memory at once.
-	for i, block := range s.item.blocks {
+	for i, block := range s.item.Blocks {
 		if !rs.blockOf(block.First).active {
 			continue
 		}
@@ -193,13 +194,13 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	n := r.ended.Tasks()
 	s.need = s.need.Max(r.need)
 	r.found = true
-	r.loaded = n == r.Len
-	if r.loaded {
-		r.inputs = nil
+	r.Loaded = n == r.Len
+	if r.Loaded {
+		r.Inputs = nil
 	}
-	r.inputs = slices.DeleteFunc(r.inputs, rs.m.cfg.Contents.Gone) // of tasks that are done; their release would end the hold of a later run
-	for i := range r.inputs {
-		rs.m.cfg.Contents.Hold(&r.inputs[i])
+	r.Inputs = slices.DeleteFunc(r.Inputs, rs.m.cfg.Contents.Gone) // of tasks that are done; their release would end the hold of a later run
+	for i := range r.Inputs {
+		rs.m.cfg.Contents.Hold(&r.Inputs[i])
 	}
 
 	for id, value := range rs.Records(record.KindFiles, r.First.Plus(-1)) {
@@ -210,11 +211,11 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 		rs.Note(record.Decode(value, &files))
 		for _, f := range files {
 			rs.m.cfg.Contents.Hold(f.Content())
-			s.item.addFile(id, f)
+			s.item.AddFile(id, f)
 		}
 	}
 
-	s.item.blocks = append(s.item.blocks, r.taskBlock)
+	s.item.Blocks = append(s.item.Blocks, r.Block)
 	b.count += uint32(r.Len)
 	b.ended += uint32(n)
 	s.ends += uint32(n)

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/harness/bounds"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -255,8 +256,8 @@ func TestRetainBytesBoundsEndedTasks(t *testing.T) {
 		if n := len(b.m.List(tasks.ID{}, nil, 100)); n != 9 || p.refused > 0 {
 			t.Errorf("of tasks with 10 KiB each %d are kept, want 9 within 100 KiB", n)
 		}
-		if b.m.retention.bytes > 100<<10 {
-			t.Errorf("%d bytes are retained, want at most 100 KiB", b.m.retention.bytes)
+		if b.m.retention.Size().Bytes > 100<<10 {
+			t.Errorf("%d bytes are retained, want at most 100 KiB", b.m.retention.Size().Bytes)
 		}
 	}, func(cfg *Config) { cfg.RetainBytes = 100 << 10 })
 }
@@ -448,7 +449,7 @@ func TestFilesStayWhileClientFetches(t *testing.T) {
 		if r := b.wait(second)[0]; r.State != tasks.StateDone || time.Since(begin) > 10*time.Second {
 			t.Errorf("the next task is %s after %v, want done within seconds", r.State, time.Since(begin))
 		}
-		time.Sleep(fetchGrace)
+		time.Sleep(retention.FetchGrace)
 		if r := b.wait(b.submit(cmd("x", tasks.Any())))[0]; r.State != tasks.StateDone {
 			t.Errorf("the third is %s", r.State)
 		}
@@ -470,8 +471,8 @@ func TestDropFilesRemovesFilesOnce(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if n := len(c.held); n != 1 || b.m.retention.bytes < 0 {
-				t.Errorf("%d files are held, want that of the other task; %d bytes", n, b.m.retention.bytes)
+			if n := len(c.held); n != 1 || b.m.retention.Size().Bytes < 0 {
+				t.Errorf("%d files are held, want that of the other task; %d bytes", n, b.m.retention.Size().Bytes)
 			}
 			if err := b.m.DropFiles(tasks.ID{1}); !errors.Is(err, tasks.ErrUnknown) {
 				t.Errorf("DropFiles of no task = %v, want ErrUnknown", err)
@@ -530,7 +531,7 @@ func TestDropFilesOfUnfinishedRun(t *testing.T) {
 			t.Errorf("%d files are held, want none yet", len(c.held))
 		}
 		b.wait(run)
-		if len(c.held) != 1 || b.m.retention.bytes > 5<<10 {
+		if len(c.held) != 1 || b.m.retention.Size().Bytes > 5<<10 {
 			t.Errorf("%d files are held, want that of the second task", len(c.held))
 		}
 	}, c.config)
@@ -550,7 +551,7 @@ func TestRestartSkipsLongResults(t *testing.T) {
 		if err := b.m.DropFiles(fetched.Tasks()[0].ID); err != nil {
 			t.Fatal(err)
 		}
-		was, at, held := b.m.retention, b.m.retention.good.items[1].endedAt, 0
+		was, at, held := b.m.retention.Size(), b.m.retention.Ended()[1].EndedAt, 0
 		before := b.change
 		b.change = func(cfg *Config) {
 			before(cfg)
@@ -562,8 +563,8 @@ func TestRestartSkipsLongResults(t *testing.T) {
 		if n := p.read[record.KindEnd]; n != 0 {
 			t.Errorf("a start reads %d results of 100 KiB, want none", n)
 		}
-		if r := &b.m.retention; r.retainedTotal != was.retainedTotal || r.good.items[1].endedAt != at || held != 1 {
-			t.Errorf("after a restart %d tasks with %d bytes and %d files are retained, want %d with %d and 1", r.tasks, r.bytes, held, was.tasks, was.bytes)
+		if r := b.m.retention; r.Size() != was || r.Ended()[1].EndedAt != at || held != 1 {
+			t.Errorf("after a restart %d tasks with %d bytes and %d files are retained, want %d with %d and 1", r.Size().Tasks, r.Size().Bytes, held, was.Tasks, was.Bytes)
 		}
 		if r := other.Tasks()[0]; len(r.Stdout) != 100<<10 {
 			t.Errorf("the output has %d bytes", len(r.Stdout))

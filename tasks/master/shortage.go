@@ -51,37 +51,6 @@ func firstIDs(ids []tasks.ID) string {
 	return strings.Join(names, ",")
 }
 
-// removableBytes returns how many bytes the removal of all unprotected items frees, see freedBy.
-func (s *retention) removableBytes(minValueBytes int) (n int64) {
-	now := s.cfg.Clock.Now()
-	for _, q := range []*retainedQueue{&s.good, &s.failed} {
-		for _, e := range q.items {
-			if s.mayRemove(e, now) {
-				n += s.freedBy(e, minValueBytes)
-			}
-		}
-	}
-	return n
-}
-
-// freedBy estimates how many bytes removeJob frees. The records of a run count only if those of its average task are
-// longer than minValueBytes.
-func (s *retention) freedBy(e *retainedItem, minValueBytes int) (n int64) {
-	runs := []*retainedItem{e}
-	if j := s.m.retried[e.id]; j != nil {
-		runs = j.ended
-	}
-
-	for _, run := range runs {
-		n += run.bytes
-		count := int64(len(run.tasks) + len(run.blocks)*blockTasks)
-		if run.recordBytes <= count*int64(minValueBytes) {
-			n -= run.recordBytes
-		}
-	}
-	return n
-}
-
 // shortage returns what must be freed for a demand.
 func (rm *room) shortage(d demand) journal.Shortage {
 	j, measured := rm.m.cfg.Journal.(measuredJournal)
@@ -115,12 +84,12 @@ func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
 	if !rm.mayRemoveLocked(s) {
 		return false
 	}
-	removable := m.retention.removableBytes(s.MinValueBytes)
+	removable := m.retention.RemovableBytes(s.MinValueBytes)
 	if removable == 0 || removable < s.Bytes && !partial {
 		return false
 	}
 
-	ids, freed := m.retention.evict(max(s.Bytes, minRoom, m.retention.bytes/8), s.MinValueBytes)
+	ids, freed := m.retention.Evict(max(s.Bytes, minRoom, m.retention.Size().Bytes/8), s.MinValueBytes)
 	rm.removedAt = time.Now()
 	m.cfg.log().Warn("tasks: removed ended jobs, because the disk is full",
 		"jobs", len(ids), "bytes", freed, "missing_bytes", s.Bytes, "ids", firstIDs(ids))
@@ -130,4 +99,19 @@ func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
 // mayRemoveLocked reports whether a removal can help now. The space of the last one may not be free yet.
 func (rm *room) mayRemoveLocked(s journal.Shortage) bool {
 	return !s.Exempt && time.Since(rm.removedAt) >= s.Delay
+}
+
+// dropSpareLocked removes fetched files, the oldest first, if that ends a shortage. It reports whether it did.
+func (rm *room) dropSpareLocked(short journal.Shortage) bool {
+	if !rm.mayRemoveLocked(short) {
+		return false
+	}
+
+	ids, bytes := rm.m.retention.DropSpare(short.Bytes, short.MinValueBytes)
+	if bytes == 0 {
+		return false
+	}
+	rm.removedAt = time.Now()
+	rm.m.cfg.log().Warn("tasks: removed fetched files, because the disk is full", "bytes", bytes, "ids", firstIDs(ids))
+	return true
 }

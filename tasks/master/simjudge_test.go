@@ -211,12 +211,12 @@ func (w *world) checkLeftovers() {
 			}
 		}
 		n, all, bytes := 0, 0, int64(0)
-		for _, e := range slices.Concat(m.retention.good.items, m.retention.failed.items) {
-			all, bytes = all+len(e.tasks)+len(e.blocks), bytes+e.bytes
-			if e.durable {
-				n += len(e.tasks)
+		for _, e := range m.retention.Ended() {
+			all, bytes = all+len(e.Tasks)+len(e.Blocks), bytes+e.Bytes
+			if e.Durable {
+				n += len(e.Tasks)
 			}
-			for _, b := range e.blocks {
+			for _, b := range e.Blocks {
 				ended, err := record.Ended(s.journal, b.Span)
 				if err != nil {
 					w.wrong("master %s: %v", s.name, err)
@@ -224,8 +224,8 @@ func (w *world) checkLeftovers() {
 				n += len(ended)
 			}
 		}
-		if all != m.retention.tasks || bytes != m.retention.bytes {
-			w.wrong("master %s: %d tasks with %d bytes are retained, and it counts %d with %d", s.name, all, bytes, m.retention.tasks, m.retention.bytes)
+		if all != m.retention.Size().Tasks || bytes != m.retention.Size().Bytes {
+			w.wrong("master %s: %d tasks with %d bytes are retained, and it counts %d with %d", s.name, all, bytes, m.retention.Size().Tasks, m.retention.Size().Bytes)
 		}
 		m.mu.Unlock()
 		if n := s.journal.Len(record.KindAttempt) + s.journal.Len(record.KindCancel); n != 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -113,13 +114,13 @@ func (s *store) keepEnded(t *task) {
 }
 
 // forgetItem removes the tasks of an item that was removed from the disk, if they are still in memory.
-func (s *store) forgetItem(e *retainedItem) {
-	if e.blocks == nil && !slices.ContainsFunc(e.tasks, func(id tasks.ID) bool { return s.tasks[id] != nil }) {
+func (s *store) forgetItem(e *retention.Item) {
+	if e.Blocks == nil && !slices.ContainsFunc(e.Tasks, func(id tasks.ID) bool { return s.tasks[id] != nil }) {
 		return
 	}
 
 	s.ended = slices.DeleteFunc(s.ended, func(t *task) bool {
-		if t.run.id != e.id && t.ID != e.id {
+		if t.run.id != e.ID && t.ID != e.ID {
 			return false
 		}
 		s.endedBytes -= t.weight()

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -23,22 +24,15 @@ import (
 // The tasks of a detached batch are first only in the journal, where they wait (waiting.go).
 
 const (
-	blockTasks    = 1000
+	blockTasks    = record.BlockTasks
 	leastBlock    = 100      // tasks of a block that is not written again with more tasks
 	blockSpecs    = 40 << 10 // bytes of the specs in a block, so that it needs no file of its own
 	flushInterval = time.Second
 )
 
-// taskBlock has tasks with consecutive ids.
-type taskBlock struct {
-	record.Span
-	loaded bool            // its tasks that have not ended are in memory
-	inputs []tasks.Content // held until it is loaded
-}
-
 // storedTasks has the tasks of a durable batch. Master.mu guards it.
 type storedTasks struct {
-	item    *retainedItem    // of the run, with the blocks
+	item    *retention.Item  // of the run, with the blocks
 	last    record.Block     // the last block
 	bytes   int              // of its specs
 	blobs   map[string]bool  // of its inputs
@@ -54,15 +48,8 @@ type storedTasks struct {
 	stopped bool // the waiting tasks were cancelled
 }
 
-// newStoredLocked returns the storedTasks of a run.
-func (m *Master) newStoredLocked(run tasks.ID) *storedTasks {
-	s := &storedTasks{item: &retainedItem{id: run, blocks: []taskBlock{}, durable: true, protectedUntil: forever}}
-	m.retention.byID[run] = s.item
-	return s
-}
-
 // lastBlock returns the block to which tasks are added.
-func (s *storedTasks) lastBlock() *taskBlock { return &s.item.blocks[len(s.item.blocks)-1] }
+func (s *storedTasks) lastBlock() *retention.Block { return &s.item.Blocks[len(s.item.Blocks)-1] }
 
 // full reports whether the next task begins a block.
 func (s *storedTasks) full(spec []byte) bool {
@@ -82,7 +69,7 @@ func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []st
 		s.bytes = 0
 		s.blobs = map[string]bool{}
 		s.written = 0
-		s.item.blocks = append(s.item.blocks, taskBlock{Span: record.Span{First: b.m.ids.Take(blockTasks)}, loaded: !b.Options.Detached})
+		s.item.Blocks = append(s.item.Blocks, retention.Block{Span: record.Span{First: b.m.ids.Take(blockTasks)}, Loaded: !b.Options.Detached})
 		if !b.Options.Detached {
 			b.m.after(flushInterval, b.flushLocked)
 		}
@@ -104,9 +91,9 @@ func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []st
 		}
 		s.blobs[c.Blob] = true
 		r.Inputs = append(r.Inputs, *c)
-		if !block.loaded {
+		if !block.Loaded {
 			b.m.cfg.Contents.Hold(c)
-			block.inputs = r.Inputs
+			block.Inputs = r.Inputs
 		}
 	}
 
@@ -122,7 +109,7 @@ func (s *storedTasks) unwritten() []journal.Record {
 
 	s.written = len(s.last.Specs)
 	value := s.last.Encode()
-	s.item.bytes += int64(recordBlocks(len(value))) * blockBytes
+	s.item.Bytes += int64(recordBlocks(len(value))) * blockBytes
 	return []journal.Record{{Kind: record.KindBlock, ID: s.lastBlock().First, Value: value}}
 }
 
@@ -222,9 +209,9 @@ func (b *Batch) syncInputs() error {
 
 	b.m.mu.Lock()
 	if b.phase == life.RunAccepting {
-		for _, block := range b.stored.item.blocks {
-			for i := range block.inputs {
-				inputs[block.inputs[i].Blob] = &block.inputs[i]
+		for _, block := range b.stored.item.Blocks {
+			for i := range block.Inputs {
+				inputs[block.Inputs[i].Blob] = &block.Inputs[i]
 			}
 		}
 	}
@@ -255,18 +242,5 @@ func (b *Batch) discardLocked() {
 	b.sealLocked()
 	b.stored.waiting = 0 // another Cancel finds nothing to record
 
-	item := b.stored.item
-	item.keepInputs()
-	item.eachFile(b.m.cfg.Contents.Release) // no task has run, so these are the inputs
-	delete(b.m.retention.byID, b.id)
-	b.m.retention.removeBlocks(item.blocks)
-}
-
-// spansOf returns the ranges of ids that blocks have.
-func spansOf(blocks []taskBlock) []record.Span {
-	spans := make([]record.Span, len(blocks))
-	for i, b := range blocks {
-		spans[i] = b.Span
-	}
-	return spans
+	b.m.retention.Discard(b.stored.item)
 }

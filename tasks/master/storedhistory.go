@@ -1,11 +1,10 @@
 package master
 
 import (
-	"slices"
-
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/history"
 )
 
@@ -16,7 +15,7 @@ func (b *Batch) addCommitted() {
 		return
 	}
 
-	for id := range eachID(b.stored.item.blocks) {
+	for id := range retention.EachID(b.stored.item.Blocks) {
 		what, rec, n, err := b.m.blocks.task(id)
 		if err != nil {
 			continue // the checker reports that the task is unknown
@@ -37,13 +36,13 @@ func (b *Batch) addCommitted() {
 }
 
 // addStoppedLocked adds to the history that waiting tasks were cancelled.
-func (b *Batch) addStoppedLocked(blocks []taskBlock) {
+func (b *Batch) addStoppedLocked(blocks []retention.Block) {
 	h := b.m.cfg.History
 	if !h.On() {
 		return
 	}
 
-	for id := range eachID(blocks) {
+	for id := range retention.EachID(blocks) {
 		h.Add(history.Event{
 			Name:  history.Ended,
 			Task:  id,
@@ -60,7 +59,7 @@ func (rs *restore) addRecovered(b *Batch, over bool) {
 		return
 	}
 
-	for id := range eachID(b.stored.item.blocks) {
+	for id := range retention.EachID(b.stored.item.Blocks) {
 		var state tasks.State
 		if value, err := rs.m.cfg.Journal.Get(record.KindEnd, id); err == nil {
 			if r, _, err := record.DecodeStoredEnd(id, value); err == nil {
@@ -71,9 +70,4 @@ func (rs *restore) addRecovered(b *Batch, over bool) {
 		}
 		rs.states[state] = append(rs.states[state], id)
 	}
-}
-
-// forgotten returns the tasks of an item for the history.
-func (e *retainedItem) forgotten() []tasks.ID {
-	return slices.AppendSeq(slices.Clone(e.tasks), eachID(e.blocks))
 }

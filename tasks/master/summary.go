@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -150,7 +151,7 @@ func (r *Run) summaryLocked() Summary {
 
 	s.setSearch(r.Options)
 	s.Settings = r.settingsLocked()
-	s.RetryOf = r.m.retried.retryOf(r.id)
+	s.RetryOf = r.m.retention.RetryOf(r.id)
 	if s.Open() {
 		s.FinishedAt = time.Time{}
 	}
@@ -272,7 +273,7 @@ func (m *Master) recentRuns(of ownerFilter, limit int) map[*Run]bool {
 const maxEndsBytes = 16 << 10
 
 // record returns the totals of an ended run for the journal, so that lists need not read its results.
-func (s Summary) record(e *retainedItem) journal.Record {
+func (s Summary) record(e *retention.Item) journal.Record {
 	rec := record.Totals{
 		Name:        s.Name,
 		Owner:       s.Owner,
@@ -285,19 +286,19 @@ func (s Summary) record(e *retainedItem) journal.Record {
 		QueuedAt:    schedule.StampOf(s.QueuedAt),
 		StartedAt:   schedule.StampOf(s.StartedAt),
 		FinishedAt:  schedule.StampOf(s.FinishedAt),
-		Clock:       e.endedAt,
-		Bytes:       e.bytes,
+		Clock:       e.EndedAt,
+		Bytes:       e.Bytes,
 		Interrupted: s.Interrupted,
-		Stored:      e.blocks != nil,
-		Unfetched:   e.unfetched,
+		Stored:      e.Blocks != nil,
+		Unfetched:   e.Unfetched,
 		Found:       s.Found,
 		AllRead:     s.allRead,
 		Verbatim:    true,
 	}
 
-	e.eachFile(func(c *tasks.Content) { rec.Bytes -= c.Size })
-	for i, id := range e.tasks { // the files of tasks in blocks have records of their own
-		for _, f := range e.files[id] {
+	e.EachFile(func(c *tasks.Content) { rec.Bytes -= c.Size })
+	for i, id := range e.Tasks { // the files of tasks in blocks have records of their own
+		for _, f := range e.Files[id] {
 			f.Index = uint32(i)
 			rec.Files = append(rec.Files, f)
 		}

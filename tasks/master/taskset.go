@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 )
 
 // taskSet has the tasks of a run. Master.mu guards it, but each and overview are called without the lock.
@@ -129,7 +130,7 @@ type storedSet struct{ growingSet }
 
 func (s storedSet) unloaded() int                    { return s.b.stored.waiting }
 func (s storedSet) refill()                          { s.b.loadNextLocked() }
-func (s storedSet) spans(*Run) []record.Span         { return spansOf(s.b.stored.item.blocks) }
+func (s storedSet) spans(*Run) []record.Span         { return retention.SpansOf(s.b.stored.item.Blocks) }
 func (s storedSet) each(*Run) iter.Seq[tasks.Result] { return s.b.eachStored }
 func (s storedSet) isStopped(r *Run) bool            { return r.hasEndedLocked() || s.b.stored.stopped }
 

@@ -3,13 +3,13 @@ package master
 import (
 	"cmp"
 	"fmt"
-	"iter"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -37,7 +37,7 @@ func (b *Batch) loadNextLocked() {
 	}
 
 	s.loading = true
-	i := slices.IndexFunc(s.item.blocks, func(t taskBlock) bool { return !t.loaded })
+	i := slices.IndexFunc(s.item.Blocks, func(t retention.Block) bool { return !t.Loaded })
 	b.m.wg.Go(func() {
 		b.m.mu.Lock()
 		defer b.m.mu.Unlock()
@@ -55,7 +55,7 @@ func (b *Batch) loadNextLocked() {
 
 // loadLocked brings a block into memory. It releases the lock while it reads.
 func (b *Batch) loadLocked(i int) error {
-	first := b.stored.item.blocks[i].First
+	first := b.stored.item.Blocks[i].First
 
 	b.m.mu.Unlock()
 	rec, ended, err := b.m.blocks.read(first)
@@ -77,7 +77,7 @@ func (b *Batch) loadLocked(i int) error {
 // loadTaskLocked brings the task with the id into memory if it waits. It releases the lock while it reads.
 func (m *Master) loadTaskLocked(id tasks.ID) error {
 	for _, b := range m.waitingBatchesLocked() {
-		i := slices.IndexFunc(b.stored.item.blocks, func(t taskBlock) bool { return !t.loaded && t.Compare(id) == 0 })
+		i := slices.IndexFunc(b.stored.item.Blocks, func(t retention.Block) bool { return !t.Loaded && t.Compare(id) == 0 })
 		if i >= 0 {
 			return b.loadLocked(i)
 		}
@@ -100,8 +100,8 @@ func (m *Master) waitingBatchesLocked() (batches []*Batch) {
 // enterBlockLocked makes all open tasks of a block, or none after an error. start queues a task, or continues it.
 func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bool, phase life.Phase, start func(*task)) error {
 	m, s := b.m, b.stored
-	block := &s.item.blocks[i]
-	if m.closed || s.stopped || block.loaded {
+	block := &s.item.Blocks[i]
+	if m.closed || s.stopped || block.Loaded {
 		return nil
 	}
 
@@ -113,7 +113,7 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 		return err
 	}
 
-	block.loaded = true
+	block.Loaded = true
 	for _, o := range open {
 		s.waiting--
 		m.waiting--
@@ -125,10 +125,10 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 		start(t)
 	}
 
-	for c := range block.inputs { // the tasks hold them
-		m.cfg.Contents.Release(&block.inputs[c])
+	for c := range block.Inputs { // the tasks hold them
+		m.cfg.Contents.Release(&block.Inputs[c])
 	}
-	block.inputs = nil
+	block.Inputs = nil
 	return nil
 }
 
@@ -173,9 +173,9 @@ func (b *Batch) stopWaitingLocked() int {
 	n := s.waiting
 	s.stopped = true
 	s.waiting = 0
-	s.item.why = cmp.Or(s.item.why, b.haltLocked().text)
-	s.item.cause = cmp.Or(s.item.cause, b.haltLocked().cause)
-	s.item.cancelledBy = cmp.Or(s.item.cancelledBy, b.allocExtraLocked().cancelledBy)
+	s.item.Why = cmp.Or(s.item.Why, b.haltLocked().text)
+	s.item.Cause = cmp.Or(s.item.Cause, b.haltLocked().cause)
+	s.item.CancelledBy = cmp.Or(s.item.CancelledBy, b.allocExtraLocked().cancelledBy)
 	b.m.waiting -= n
 	b.counts.Queued -= n
 	b.counts.Cancelled += n
@@ -184,7 +184,7 @@ func (b *Batch) stopWaitingLocked() int {
 
 	never := s.notLoaded()
 	b.addStoppedLocked(never)
-	s.item.keepInputs()
+	s.item.KeepInputs()
 	b.m.write(b.runRecordLocked())
 
 	for f := range b.followers {
@@ -201,30 +201,17 @@ func (b *Batch) stopWaitingLocked() int {
 }
 
 // notLoaded returns the blocks that were not loaded.
-func (s *storedTasks) notLoaded() []taskBlock {
-	return slices.DeleteFunc(slices.Clone(s.item.blocks), func(b taskBlock) bool { return b.loaded })
-}
-
-// eachID yields the ids of the tasks in blocks.
-func eachID(blocks []taskBlock) iter.Seq[tasks.ID] {
-	return func(yield func(tasks.ID) bool) {
-		for _, b := range blocks {
-			for n := range b.Len {
-				if !yield(b.First.Plus(n)) {
-					return
-				}
-			}
-		}
-	}
+func (s *storedTasks) notLoaded() []retention.Block {
+	return slices.DeleteFunc(slices.Clone(s.item.Blocks), func(b retention.Block) bool { return b.Loaded })
 }
 
 // eachStored yields the state of each task of a durable batch.
 func (b *Batch) eachStored(yield func(tasks.Result) bool) {
 	b.m.mu.Lock()
-	blocks := slices.Clone(b.stored.item.blocks)
+	blocks := slices.Clone(b.stored.item.Blocks)
 	b.m.mu.Unlock()
 
-	for id := range eachID(blocks) {
+	for id := range retention.EachID(blocks) {
 		r, err := b.m.Task(id)
 		if err == nil && !yield(r) {
 			return
@@ -237,7 +224,7 @@ func (b *Batch) notable() (rs []tasks.Result) {
 	m := b.m
 	m.mu.Lock()
 	running := slices.Collect(b.tasksInLocked(m.lists[runningList]))
-	blocks := slices.Clone(b.stored.item.blocks)
+	blocks := slices.Clone(b.stored.item.Blocks)
 	m.mu.Unlock()
 
 	for _, a := range m.snapshots(running[:min(len(running), maxNotable)], nil) {
@@ -246,7 +233,7 @@ func (b *Batch) notable() (rs []tasks.Result) {
 
 	s := record.Scanner{Reader: m.cfg.Journal} // after an error, the list is short
 	for _, kind := range record.StateKinds {
-		for id := range s.Marked(kind, spansOf(blocks)) {
+		for id := range s.Marked(kind, retention.SpansOf(blocks)) {
 			if len(rs) == maxNotable {
 				break
 			}

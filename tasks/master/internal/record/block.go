@@ -84,3 +84,6 @@ func (s Span) Position(id tasks.ID) (position int, ok bool) {
 	}
 	return int(binary.BigEndian.Uint64(id[8:]) - binary.BigEndian.Uint64(s.First[8:])), true
 }
+
+// BlockTasks is the most tasks that a block has.
+const BlockTasks = 1000
