@@ -2,7 +2,6 @@ package master
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -261,18 +260,6 @@ func (m *Master) settingsOf(id tasks.ID) Settings {
 		return r.settingsLocked()
 	}
 	return Settings{}
-}
-
-// storedChange returns the sum of the changes of a durable run, also of one that has ended.
-func (m *Master) storedChange(run tasks.ID) (record.Change, error) {
-	c, err := record.Read[record.Change](m.cfg.Journal, record.KindChange, run)
-	if errors.Is(err, journal.ErrNone) {
-		return record.Change{}, nil
-	}
-	if err != nil {
-		return record.Change{}, fmt.Errorf("the change of run %s: %w", run, err)
-	}
-	return *c, nil
 }
 
 // readChanges reads the changes of all runs. A run whose change cannot be read is held, because it may have been.

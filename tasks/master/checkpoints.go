@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -347,7 +348,7 @@ func (r *Run) Checkpointed(id tasks.ID) (list []tasks.Result, err error) {
 
 		if res.Checkpoint != nil {
 			j.Present(&res)
-			list = append(list, *trimForList(&res))
+			list = append(list, *archive.Trim(&res))
 		}
 	}
 

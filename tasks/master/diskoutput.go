@@ -31,7 +31,7 @@ func (t *task) unloadOutput() {
 // caller does not hold the lock.
 func (m *Master) resultFor(a snapshot) *tasks.Result {
 	if a.outputOnDisk {
-		full, _, err := m.archive.task(a.ID)
+		full, _, err := m.archive.Task(a.ID)
 		if err != nil { // it was removed from the disk
 			return a.Result
 		}

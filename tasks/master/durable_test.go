@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/wire"
@@ -218,7 +219,7 @@ func TestEndedTasksSurviveRestart(t *testing.T) {
 				t.Fatal(err)
 			}
 			short := before[i]
-			trimForList(&short)
+			archive.Trim(&short)
 			if want := fmt.Sprintf("%+v", before[i]); fmt.Sprintf("%+v", got) != want || fmt.Sprintf("%+v", list[i]) != fmt.Sprintf("%+v", short) {
 				t.Errorf("after the restart\n%+v\nin the list\n%+v\nwant\n%s", got, list[i], want)
 			}

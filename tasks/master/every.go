@@ -303,7 +303,7 @@ func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, change
 
 // addCopy adds a copy of a task of another durable batch.
 func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error {
-	t, block, n, err := b.m.blocks.task(id)
+	t, block, n, err := b.m.archive.BlockTask(id)
 	if err != nil {
 		return err
 	}

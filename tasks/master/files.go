@@ -50,7 +50,7 @@ func (m *Master) dropFiles(id tasks.ID) error {
 	t := m.tasks[id]
 	if t == nil { // the task may have left memory before its run
 		m.mu.Unlock()
-		r, _, err := m.archive.task(id)
+		r, _, err := m.archive.Task(id)
 		m.mu.Lock()
 		if err != nil {
 			return err

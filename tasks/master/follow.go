@@ -157,7 +157,7 @@ func (f *Follower) loadPast(block retention.Block) {
 			continue
 		}
 
-		r, number, readErr := m.archive.task(block.First.Plus(n))
+		r, number, readErr := m.archive.Task(block.First.Plus(n))
 		if readErr != nil {
 			err = cmp.Or(err, readErr)
 			continue

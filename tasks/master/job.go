@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
@@ -389,7 +390,7 @@ func (j *Job) countTasks(s *Summary) {
 	for r := range j.Each() {
 		*s.of(r.State)++
 		if j.size == 1 {
-			s.Only = trimForList(&r)
+			s.Only = archive.Trim(&r)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -63,7 +64,7 @@ func TestListFiltersStatesInOrder(t *testing.T) {
 			add(tasks.StateRunning, b.submit(cmd("wait", tasks.Any())).Tasks()[0].ID)
 		}
 		time.Sleep(time.Second)
-		for range 2*pageTasks + 3 {
+		for range 2*archive.PageTasks + 3 {
 			add(tasks.StateQueued, b.submit(cmd("x", tasks.Any())).Tasks()[0].ID)
 		}
 		dropped := b.submit(cmd("x", tasks.Any())).Tasks()[0].ID
@@ -113,10 +114,11 @@ func TestListReadsOnlyWhatItReturns(t *testing.T) {
 	t.Parallel()
 	withJournals(t, 1, byName, func(t *testing.T, b *cluster) {
 		failed := b.submit(cmd("fail", tasks.Any())).Tasks()[0].ID
-		ids := append([]tasks.ID{failed}, b.submitMany(suite.Size(pageTasks+50, 2000), tasks.Any())...)
+		ids := append([]tasks.ID{failed}, b.submitMany(suite.Size(archive.PageTasks+50, 2000), tasks.Any())...)
 		b.awaitFinal(ids)
 		c := &readCounter{Journal: b.journal}
 		b.m.cfg.Journal = c
+		b.m.archive = b.m.newArchive()
 		for _, l := range []struct {
 			states []tasks.State
 			limit  int

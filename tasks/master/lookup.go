@@ -23,7 +23,7 @@ func (m *Master) Task(id tasks.ID) (tasks.Result, error) {
 		}
 	}
 
-	r, _, err := m.archive.task(id)
+	r, _, err := m.archive.Task(id)
 	if err != nil {
 		return tasks.Result{}, err
 	}
@@ -48,7 +48,7 @@ func (m *Master) Run(id tasks.ID) (*Run, error) {
 	if r != nil {
 		return r, nil
 	}
-	return m.archive.run(id)
+	return m.storedRun(id)
 }
 
 // runOf returns the run with the id or, if there is none, the task with the id and its run. It also returns the task

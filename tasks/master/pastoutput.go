@@ -2,7 +2,6 @@ package master
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
@@ -151,7 +150,7 @@ func (m *Master) AttemptOutput(id tasks.ID, n uint32) ([]Event, error) {
 		stored = &res
 	}
 	if stored == nil {
-		if stored, err = m.archive.pastOutput(id, n); err != nil {
+		if stored, err = m.archive.PastOutput(id, n); err != nil {
 			return nil, err
 		}
 	}
@@ -201,18 +200,4 @@ func (m *Master) outputInMemory(id tasks.ID, n uint32) *tasks.Result {
 	}
 	o.Store(&r)
 	return &r
-}
-
-// pastOutput reads the worker and the output of an attempt that did not count. It returns nil if the journal lacks them.
-func (ar *archive) pastOutput(id tasks.ID, n uint32) (*tasks.Result, error) {
-	kept, err := record.Read[pastOutputs](ar.m.cfg.Journal, record.KindPastOutputs, id)
-	switch {
-	case errors.Is(err, journal.ErrNone):
-		return nil, nil
-	case err != nil:
-		return nil, fmt.Errorf("output of the earlier attempts of task %s: %w", id, err)
-	case kept.of(n) == nil:
-		return nil, nil
-	}
-	return kept.of(n).Result(), nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
@@ -72,7 +73,7 @@ func (r *Run) loadStartRecord() (record.Start, error) {
 
 	stored, err := record.Read[record.Run](r.m.cfg.Journal, record.KindRun, r.id)
 	if err != nil || stored.Start == nil {
-		return rec, unknown(err)
+		return rec, archive.Unknown(err)
 	}
 	return *stored.Start, nil
 }

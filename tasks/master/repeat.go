@@ -8,12 +8,13 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
 // ErrNoSubmission is returned by Repeat if the journal does not have the submission. It never has one
 // for a batch.
-var ErrNoSubmission = errors.New("its submission is not in the journal")
+var ErrNoSubmission = archive.ErrNoSubmission
 
 // ErrNothingToRepeat is returned for a retry of a job whose unsuccessful tasks are being repeated already. It wraps
 // tasks.ErrBadOptions.
@@ -222,7 +223,7 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 // submission returns the tasks of a plan for a job that is not a batch. change may be nil.
 func (p *retryPlan) submission(change *TargetChange) (s tasks.Submission, err error) {
 	r := p.job.First()
-	before, err := r.m.archive.submission(p.newestRound().id)
+	before, err := r.m.archive.Submission(p.newestRound().id)
 	if err != nil {
 		return s, err
 	}
@@ -234,7 +235,7 @@ func (p *retryPlan) submission(change *TargetChange) (s tasks.Submission, err er
 		return s, err
 	}
 
-	changed, err := r.m.storedChange(p.newestRound().id)
+	changed, err := r.m.archive.Change(p.newestRound().id)
 	if err != nil {
 		return s, err
 	}
@@ -290,12 +291,12 @@ func (m *Master) syncBlocks(r *Run) {
 // repetition returns the tasks of a plan for a batch.
 func (p *retryPlan) repetition() (*Repetition, error) {
 	m := p.job.m
-	before, err := m.archive.submission(p.newestRound().id)
+	before, err := m.archive.Submission(p.newestRound().id)
 	if err != nil {
 		return nil, err
 	}
 
-	changed, err := m.storedChange(p.newestRound().id)
+	changed, err := m.archive.Change(p.newestRound().id)
 	if err != nil {
 		return nil, err
 	}
@@ -306,8 +307,8 @@ func (p *retryPlan) repetition() (*Repetition, error) {
 	changed.ApplyTo(&again.Options)
 	again.Tasks = func(yield func(uint32, tasks.Task) bool) {
 		for _, planned := range p.tasks {
-			t, block, n, err := m.blocks.task(planned.id)
-			if err == nil && !m.archive.keepsBatch(block.Run) {
+			t, block, n, err := m.archive.BlockTask(planned.id)
+			if err == nil && !m.keepsBatch(block.Run) {
 				err = tasks.ErrUnknown
 			}
 			if err != nil {

@@ -80,7 +80,7 @@ func (p *retryPlan) workers() ([]taskWorker, error) {
 	j := p.job
 	workers := make([]taskWorker, j.size)
 	for _, r := range j.rounds {
-		rec, err := j.m.archive.submission(r.id)
+		rec, err := j.m.archive.Submission(r.id)
 		if err != nil {
 			return nil, err
 		}

@@ -299,7 +299,7 @@ func (rs *restore) restoreTask(t *task) {
 // time of Config.Clock when its last task ended.
 func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at time.Duration, err error) {
 	m := rs.m
-	r, at, err = m.archive.rebuildRun(id, rec, func(id tasks.ID) bool { return rs.ends[id] })
+	r, at, err = m.rebuildRun(id, rec, func(id tasks.ID) bool { return rs.ends[id] })
 	if err != nil {
 		return nil, 0, err
 	}

@@ -140,7 +140,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		if !rs.blockOf(block.First).active {
 			continue
 		}
-		stored, ended, err := m.blocks.read(block.First)
+		stored, ended, err := m.archive.Block(block.First)
 		if err == nil {
 			err = b.enterBlockLocked(i, stored, ended, life.Restoring, rs.restoreTask)
 		}

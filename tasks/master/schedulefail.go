@@ -61,7 +61,7 @@ func (m *Master) firstFailure(run tasks.ID, target tasks.Target) Failure {
 	}
 
 	names := target.On
-	what, _, _, err := m.blocks.task(first.ID) // only the tasks of a batch are in blocks
+	what, _, _, err := m.archive.BlockTask(first.ID) // only the tasks of a batch are in blocks
 	if err == nil && what.Origin != nil && what.Origin.On != "" {
 		names = []string{what.Origin.On}
 	}

@@ -3,7 +3,6 @@ package master
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -181,28 +180,11 @@ func (rs *restore) restoreSetupLogs() {
 
 // readSetupLogsLocked loads the logs of a restored run, which continues without them if they cannot be read.
 func (r *Run) readSetupLogsLocked() {
-	stored, _ := r.storedSetupLogs()
+	stored, _ := r.m.archive.SetupLogs(r.id)
 	logs := &r.allocEnvironmentLocked().logs
 	for _, log := range stored {
 		logs.add(nil, log)
 	}
-}
-
-func (r *Run) storedSetupLogs() ([]tasks.SetupLog, error) {
-	stored, err := record.Read[[]tasks.SetupLog](r.m.cfg.Journal, record.KindSetupLogs, r.id)
-	switch {
-	case errors.Is(err, journal.ErrNone):
-		return nil, nil
-	case err != nil:
-		return nil, fmt.Errorf("output of the setups of run %s: %w", r.id, err)
-	}
-
-	for i, log := range *stored {
-		if log.State == tasks.SetupStateRunning {
-			(*stored)[i].State = tasks.SetupStateStopped
-		}
-	}
-	return *stored, nil
 }
 
 // SetupLogs returns the output of the setups for which tasks of r have waited, the oldest first. The caller must not
@@ -215,5 +197,5 @@ func (r *Run) SetupLogs() ([]tasks.SetupLog, error) {
 	if list != nil {
 		return list, nil
 	}
-	return r.storedSetupLogs()
+	return r.m.archive.SetupLogs(r.id)
 }

@@ -16,7 +16,7 @@ func (b *Batch) addCommitted() {
 	}
 
 	for id := range retention.EachID(b.stored.item.Blocks) {
-		what, rec, n, err := b.m.blocks.task(id)
+		what, rec, n, err := b.m.archive.BlockTask(id)
 		if err != nil {
 			continue // the checker reports that the task is unknown
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -220,7 +221,7 @@ func (r *Run) summarize() Summary {
 		first := r.m.snapshots(ts[:1], nil)[0].Result
 		s.Line = first.Line
 		if len(ts) == 1 {
-			s.Only = trimForList(first)
+			s.Only = archive.Trim(first)
 		}
 	}
 	return s
@@ -228,10 +229,10 @@ func (r *Run) summarize() Summary {
 
 // Runs returns at most limit runs, in order of submission. It selects the newest runs that have not
 // ended and, if these are fewer, the newest that have.
-func (m *Master) Runs(limit int) []Summary { return m.runsOf(anyOwner, limit) }
+func (m *Master) Runs(limit int) []Summary { return m.runsOf(archive.AnyOwner, limit) }
 
 // runsOf is Runs for the owners that a filter selects.
-func (m *Master) runsOf(of ownerFilter, limit int) []Summary {
+func (m *Master) runsOf(of archive.OwnerFilter, limit int) []Summary {
 	var open, ended []Summary
 	seen := map[tasks.ID]bool{}
 	for r := range m.recentRuns(of, limit) {
@@ -249,17 +250,17 @@ func (m *Master) runsOf(of ownerFilter, limit int) []Summary {
 		return list[max(0, len(list)-n):]
 	}
 	room := max(0, limit-len(open))
-	ended = append(ended, m.archive.endedRuns(of, room, seen)...)
+	ended = append(ended, m.endedRuns(of, room, seen)...)
 	return newest(limit, append(open, newest(room, ended)...))
 }
 
 // recentRuns returns the newest runs that have not ended, and ended runs that are only in memory.
-func (m *Master) recentRuns(of ownerFilter, limit int) map[*Run]bool {
+func (m *Master) recentRuns(of archive.OwnerFilter, limit int) map[*Run]bool {
 	runs := map[*Run]bool{}
 	for _, list := range m.lists {
 		seen := map[*Run]bool{}
 		m.walkPages(list, func(t *task) bool {
-			if t.run.phase != life.RunAccepting && of.selects(t.run.Options.Owner) {
+			if t.run.phase != life.RunAccepting && of.Selects(t.run.Options.Owner) {
 				seen[t.run] = true
 				runs[t.run] = true
 			}
@@ -343,7 +344,7 @@ func (m *Master) overviewOf(ts []*task, all bool) (rs []tasks.Result) {
 	for _, a := range m.snapshots(ts, map[*schedule.Class]*tasks.Wait{}) {
 		isNotable := a.State != tasks.StateQueued && a.State != tasks.StateDone
 		if len(rs) < maxNotable && (all || isNotable) {
-			rs = append(rs, *trimForList(a.Result))
+			rs = append(rs, *archive.Trim(a.Result))
 		}
 	}
 	return rs
@@ -354,7 +355,7 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 	if err != nil {
 		return Summary{}, nil, err
 	}
-	trimForList(&r)
+	archive.Trim(&r)
 
 	s := Summary{
 		Run:        r.Run,

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -140,7 +141,7 @@ func (s storedSet) overview(_ *Run, all bool) (rs []tasks.Result) {
 	}
 
 	for res := range s.b.eachStored {
-		rs = append(rs, *trimForList(&res))
+		rs = append(rs, *archive.Trim(&res))
 	}
 	return rs
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -58,7 +59,7 @@ func (b *Batch) loadLocked(i int) error {
 	first := b.stored.item.Blocks[i].First
 
 	b.m.mu.Unlock()
-	rec, ended, err := b.m.blocks.read(first)
+	rec, ended, err := b.m.archive.Block(first)
 	b.m.mu.Lock()
 	defer b.m.scheduleLocked()
 
@@ -228,7 +229,7 @@ func (b *Batch) notable() (rs []tasks.Result) {
 	m.mu.Unlock()
 
 	for _, a := range m.snapshots(running[:min(len(running), maxNotable)], nil) {
-		rs = append(rs, *trimForList(a.Result))
+		rs = append(rs, *archive.Trim(a.Result))
 	}
 
 	s := record.Scanner{Reader: m.cfg.Journal} // after an error, the list is short
@@ -237,8 +238,8 @@ func (b *Batch) notable() (rs []tasks.Result) {
 			if len(rs) == maxNotable {
 				break
 			}
-			if r, _, err := m.archive.task(id); err == nil {
-				rs = append(rs, *trimForList(r))
+			if r, _, err := m.archive.Task(id); err == nil {
+				rs = append(rs, *archive.Trim(r))
 			}
 		}
 	}

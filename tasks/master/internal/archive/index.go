@@ -1,4 +1,4 @@
-package master
+package archive
 
 import (
 	"slices"
@@ -11,12 +11,12 @@ import (
 // idsOf returns the next n ids of a kind after the id from, in the order of the listing.
 func (l *listing) idsOf(s *record.Scanner, k journal.Kind, from tasks.ID, n int) (ids []tasks.ID) {
 	walk := s.AllIDs
-	if l.newest {
+	if l.Newest {
 		walk = s.IDsDownFrom
 	}
 
 	for id := range walk(k, from) {
-		if len(ids) == n || !l.includes(id) {
+		if len(ids) == n || !l.Includes(id) {
 			break
 		}
 		ids = append(ids, id)
@@ -26,18 +26,18 @@ func (l *listing) idsOf(s *record.Scanner, k journal.Kind, from tasks.ID, n int)
 
 // endedIDs returns the ids of ended tasks for a listing.
 func endedIDs(s *record.Scanner, l *listing) (ids []tasks.ID) {
-	if l.wants(tasks.StateDone) {
+	if l.Wants(tasks.StateDone) {
 		ids = unmarkedIDs(s, l)
 	} else {
-		ids = l.indexed(s, true, l.from(), l.limit)
+		ids = l.indexed(s, true, l.From(), l.Limit)
 	}
-	return sortAndLimit(l, ids, func(id tasks.ID) tasks.ID { return id })
+	return SortAndLimit(&l.Query, ids, func(id tasks.ID) tasks.ID { return id })
 }
 
 // indexed returns the next n ids after from in the index of each state that l wants or, with wanted unset, does not want.
 func (l *listing) indexed(s *record.Scanner, wanted bool, from tasks.ID, n int) (ids []tasks.ID) {
 	for state, k := range record.StateKinds {
-		if l.wants(state) == wanted {
+		if l.Wants(state) == wanted {
 			ids = append(ids, l.idsOf(s, k, from, n)...)
 		}
 	}
@@ -46,9 +46,9 @@ func (l *listing) indexed(s *record.Scanner, wanted bool, from tasks.ID, n int) 
 
 // unmarkedIDs returns the ids of ended tasks, except those in the index of a state that l does not want.
 func unmarkedIDs(s *record.Scanner, l *listing) (ids []tasks.ID) {
-	for from := l.from(); len(ids) < l.limit; {
-		ended := l.idsOf(s, record.KindEnd, from, pageTasks)
-		unwanted := l.indexed(s, false, from, pageTasks) // these cover all of ended, because the index has no other tasks in its range
+	for from := l.From(); len(ids) < l.Limit; {
+		ended := l.idsOf(s, record.KindEnd, from, PageTasks)
+		unwanted := l.indexed(s, false, from, PageTasks) // these cover all of ended, because the index has no other tasks in its range
 		if s.Err != nil || len(ended) == 0 {
 			break
 		}
@@ -57,4 +57,38 @@ func unmarkedIDs(s *record.Scanner, l *listing) (ids []tasks.ID) {
 		ids = append(ids, slices.DeleteFunc(ended, func(id tasks.ID) bool { return slices.Contains(unwanted, id) })...)
 	}
 	return ids
+}
+
+// endedIDsOfOwner is endedIDs without the tasks of other owners. The journal has no index of owners, so it reads one
+// task of each block, and all tasks outside blocks.
+func (l *listing) endedIDsOfOwner(s *record.Scanner) (ids []tasks.ID) {
+	if l.Owner == AnyOwner {
+		return endedIDs(s, l)
+	}
+
+	var block record.Span // of the task that was read last
+	selected := false     // that task has the owner
+
+	page := *l
+	page.Limit = PageTasks
+	for len(ids) < l.Limit {
+		some := endedIDs(s, &page)
+		if len(some) == 0 {
+			break
+		}
+
+		for _, id := range some {
+			if block.Compare(id) != 0 {
+				r, _, err := l.ar.Task(id)
+				selected = err == nil && l.Owner.Selects(r.Owner)
+				block = l.ar.cachedSpan(id)
+			}
+			if selected {
+				ids = append(ids, id)
+			}
+		}
+
+		page.skipTo(some[len(some)-1])
+	}
+	return ids[:min(len(ids), l.Limit)]
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
@@ -15,60 +16,26 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// archive reads tasks and runs that are not in memory from the journal. Its methods are called without the lock, except
-// that New calls rebuildRun with it.
-type archive struct {
-	m *Master // constant
-}
+// This file makes a Run or a Summary of a run that has left memory.
 
-// unknown maps a missing record to ErrUnknown.
-func unknown(err error) error {
-	if errors.Is(err, journal.ErrNone) {
-		return tasks.ErrUnknown
-	}
-	return err
-}
-
-// task reads a task from the journal. For an ended task of a block, number says how many tasks of its run ended before.
-func (ar *archive) task(id tasks.ID) (r *tasks.Result, number uint32, err error) {
-	m := ar.m
-	b, err := m.cfg.Journal.Get(record.KindEnd, id)
-	switch {
-	case errors.Is(err, journal.ErrNone):
-		r, err = ar.waitingResult(id)
-	case err != nil:
-	case len(b) == 0 || b[0] != record.StoredVersion:
-		r, _, err = record.DecodeEnd(id, b)
-	default:
-		if r, number, err = record.DecodeStoredEnd(id, b); err == nil {
-			err = m.blocks.complete(r)
-		}
-	}
-
-	if err == nil {
-		m.setValueLoader(r)
-	}
-	return r, number, err
-}
-
-// run reads an ended run from the journal.
-func (ar *archive) run(id tasks.ID) (*Run, error) {
-	if ar.m.unread.runs[id] {
+// storedRun reads an ended run from the journal.
+func (m *Master) storedRun(id tasks.ID) (*Run, error) {
+	if m.unread.runs[id] {
 		return nil, asideError{id}
 	}
 
-	rec, err := record.Read[record.Run](ar.m.cfg.Journal, record.KindRun, id)
+	rec, err := record.Read[record.Run](m.cfg.Journal, record.KindRun, id)
 	if errors.Is(err, record.ErrFormat) {
 		return nil, fmt.Errorf("run %s: %w", id, err)
 	} else if err != nil {
-		return nil, unknown(err)
+		return nil, archive.Unknown(err)
 	}
 
 	if rec.Stored {
-		return ar.endedBatch(id, rec)
+		return m.endedBatch(id, rec)
 	}
 
-	r, _, err := ar.rebuildRun(id, rec, func(tasks.ID) bool { return true })
+	r, _, err := m.rebuildRun(id, rec, func(tasks.ID) bool { return true })
 	if err != nil {
 		return nil, err
 	}
@@ -79,15 +46,14 @@ func (ar *archive) run(id tasks.ID) (*Run, error) {
 }
 
 // endedBatch returns a durable batch that has ended, from its totals. For others, the error is ErrUnknown.
-func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
-	m := ar.m
+func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	totals, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	if errors.Is(err, journal.ErrNone) { // a batch that has just ended, such as by a restart, may have left memory before they are written
 		m.syncJournal()
 		totals, err = record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	}
 	if err == nil {
-		totals.Line = ar.lineOfTotals(id, totals)
+		totals.Line = m.lineOfTotals(id, totals)
 	}
 
 	m.mu.Lock()
@@ -95,7 +61,7 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 
 	item := m.retention.Item(id)
 	if err != nil || item == nil || item.EndedAt == 0 {
-		return nil, cmp.Or(unknown(err), tasks.ErrUnknown)
+		return nil, cmp.Or(archive.Unknown(err), tasks.ErrUnknown)
 	}
 
 	b := m.newBatch(id, rec.Target, rec.Options, rec.Limit, &storedTasks{item: item, stopped: true})
@@ -111,49 +77,10 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	return b.Run, nil
 }
 
-// waitingResult returns the result of a task that is in no memory and has no end: it waits, or was cancelled before it
-// started.
-func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
-	m := ar.m
-	if run, isAside := m.unread.runOf[id]; isAside {
-		return nil, asideError{run}
-	}
-
-	r := &tasks.Result{ID: id, State: tasks.StateQueued}
-	if err := m.blocks.complete(r); err != nil {
-		return nil, err
-	}
-	if ar.m.unread.runs[r.Run] {
-		return nil, asideError{r.Run}
-	}
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	if m.retention.Item(r.Run) == nil { // it is being removed
-		return nil, tasks.ErrUnknown
-	}
-	if run := m.runs[r.Run]; run == nil || run.batch.stored.stopped {
-		r.State = tasks.StateCancelled
-		r.Outcome = life.NeverStarted
-		r.Text = cmp.Or(m.retention.Item(r.Run).Why, r.Text)
-		r.Cause = m.retention.Item(r.Run).Cause
-		r.CancelledBy = m.retention.Item(r.Run).CancelledBy
-	} else if run.onHoldLocked() {
-		setWait(r, run.holdReason())
-	} else if run.isAsideLocked() {
-		setWait(r, asideReason)
-	} else {
-		setWait(r, &tasks.Wait{Code: tasks.WaitTurn})
-	}
-	return r, nil
-}
-
 // rebuildRun makes a run from its record and the results of its tasks. ended saves reads: it returns
 // false for tasks that are known to have no result. at is the time of Config.Clock when the last task
 // ended. Output of more than a few KiB stays on disk. No other goroutine knows the run yet, so it needs no lock.
-func (ar *archive) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
-	m := ar.m
+func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
 	r = m.newRun(id, durableForm, &rec.Options, &rec.Target)
 	r.count = uint32(len(rec.Tasks))
 
@@ -202,10 +129,9 @@ func (ar *archive) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID)
 	return r, at, nil
 }
 
-// summary returns the summary of a run that has no task in the lists. Such a run has ended, or is a batch whose
+// storedSummary returns the summary of a run that has no task in the lists. Such a run has ended, or is a batch whose
 // next block is being read.
-func (ar *archive) summary(id tasks.ID) (Summary, error) {
-	m := ar.m
+func (m *Master) storedSummary(id tasks.ID) (Summary, error) {
 	rec, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	isSingle := err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1
 	switch {
@@ -223,7 +149,7 @@ func (ar *archive) summary(id tasks.ID) (Summary, error) {
 		Run:         id,
 		Name:        rec.Name,
 		Owner:       rec.Owner,
-		Line:        ar.lineOfTotals(id, rec),
+		Line:        m.lineOfTotals(id, rec),
 		Several:     rec.Several,
 		Interrupted: rec.Interrupted,
 		Counts:      countsOf(rec),
@@ -237,17 +163,17 @@ func (ar *archive) summary(id tasks.ID) (Summary, error) {
 }
 
 // endedRuns returns the newest ended runs from the journal, except those in seen.
-func (ar *archive) endedRuns(of ownerFilter, limit int, seen map[tasks.ID]bool) (list []Summary) {
-	scan := record.Scanner{Reader: ar.m.cfg.Journal}
+func (m *Master) endedRuns(of archive.OwnerFilter, limit int, seen map[tasks.ID]bool) (list []Summary) {
+	scan := record.Scanner{Reader: m.cfg.Journal}
 	for id := range scan.IDsDownFrom(record.KindRun, tasks.ID{}) {
 		if len(list) >= limit {
 			break
 		}
-		if seen[id] || ar.m.unread.runs[id] {
+		if seen[id] || m.unread.runs[id] {
 			continue
 		}
 
-		if s, err := ar.summary(id); err == nil && of.selects(s.Owner) {
+		if s, err := m.storedSummary(id); err == nil && of.Selects(s.Owner) {
 			list = append(list, s)
 		} else if err != nil && !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
 			scan.Note(err)
@@ -255,15 +181,14 @@ func (ar *archive) endedRuns(of ownerFilter, limit int, seen map[tasks.ID]bool) 
 	}
 
 	if scan.Err != nil {
-		ar.m.cfg.log().Error("tasks: the journal cannot be read", logs.Quoted("error", scan.Err))
+		m.cfg.log().Error("tasks: the journal cannot be read", logs.Quoted("error", scan.Err))
 	}
 	return list
 }
 
 // lineOfTotals returns the Line of an ended run. Totals that are not Verbatim may have {} for any word that resembled
 // the first input, so the command of the first task replaces such a line.
-func (ar *archive) lineOfTotals(run tasks.ID, totals *record.Totals) string {
-	m := ar.m
+func (m *Master) lineOfTotals(run tasks.ID, totals *record.Totals) string {
 	if totals.Verbatim || !totals.Stored || !strings.Contains(totals.Line, "{}") {
 		return totals.Line
 	}
@@ -275,28 +200,15 @@ func (ar *archive) lineOfTotals(run tasks.ID, totals *record.Totals) string {
 	}
 	m.mu.Unlock()
 
-	t, _, _, err := m.blocks.task(first)
+	t, _, _, err := m.archive.BlockTask(first)
 	if err != nil { // the run is being removed, or is damaged
 		return totals.Line
 	}
 	return t.Line()
 }
 
-// submission reads the submission of a run.
-func (ar *archive) submission(id tasks.ID) (*record.Run, error) {
-	rec, err := record.Read[record.Run](ar.m.cfg.Journal, record.KindRun, id)
-	if errors.Is(err, journal.ErrNone) {
-		return nil, ErrNoSubmission
-	}
-	if err != nil {
-		return nil, fmt.Errorf("run %s: %w", id, err)
-	}
-	return rec, nil
-}
-
 // keepsBatch reports whether a durable batch was not removed. Its blocks stay readable for a moment after that.
-func (ar *archive) keepsBatch(run tasks.ID) bool {
-	m := ar.m
+func (m *Master) keepsBatch(run tasks.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.retention.Item(run) != nil

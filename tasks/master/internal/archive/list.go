@@ -1,0 +1,124 @@
+package archive
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+)
+
+// PageTasks is how many tasks a list reads before it releases the lock for a moment.
+const PageTasks = 256
+
+// listing is a Query while it is answered.
+type listing struct {
+	Query
+	ar *Archive
+}
+
+// List returns the tasks that a query selects, in order of submission. After an error it returns those that it could read.
+func (ar *Archive) List(q Query) ([]tasks.Result, error) {
+	if q.Limit <= 0 {
+		return nil, nil
+	}
+	l := &listing{Query: q, ar: ar}
+
+	// This order misses no task: one that ends after the first list was made is in the second.
+	waiting := l.waiting()
+	open := l.inMemory()
+	ended, err := l.ended()
+
+	rs := SortAndLimit(&l.Query, slices.Concat(ended, open, waiting), func(r *tasks.Result) tasks.ID { return r.ID })
+	if l.Newest {
+		slices.Reverse(rs)
+	}
+
+	list := make([]tasks.Result, len(rs))
+	for i, r := range rs {
+		list[i] = *Trim(r)
+	}
+	return list, err
+}
+
+// inMemory lists tasks that have not ended, and others that are not in the journal.
+func (l *listing) inMemory() (rs []*tasks.Result) {
+	page := l.Query
+	for next := l.ar.memory.Pager(); len(rs) < l.Limit; {
+		page.Limit = min(PageTasks, l.Limit-len(rs))
+		some := next(page)
+		if len(some) == 0 {
+			break
+		}
+
+		rs = append(rs, some...)
+		page.skipTo(some[len(some)-1].ID)
+	}
+	return rs
+}
+
+// ended lists ended tasks in the journal.
+func (l *listing) ended() (rs []*tasks.Result, _ error) {
+	s := record.Scanner{Reader: l.ar.journal}
+	for _, id := range l.endedIDsOfOwner(&s) {
+		r, _, err := l.ar.Task(id)
+		if err == nil {
+			rs = append(rs, Trim(r))
+		} else if !errors.Is(err, tasks.ErrUnknown) && !errors.Is(err, record.ErrFormat) { // otherwise removed meanwhile, or from another version
+			s.Note(err)
+		}
+	}
+
+	return rs, s.Err
+}
+
+// waiting lists waiting tasks.
+func (l *listing) waiting() (rs []*tasks.Result) {
+	if !l.Wants(tasks.StateQueued) {
+		return nil
+	}
+
+	blocks := l.ar.memory.Unloaded(l.Owner)
+
+	slices.SortFunc(blocks, func(a, b record.Span) int { return a.First.Compare(b.First) })
+	if l.Newest {
+		slices.Reverse(blocks)
+	}
+
+	for _, block := range blocks {
+		for n := range block.Len {
+			if l.Newest {
+				n = block.Len - 1 - n
+			}
+			id := block.First.Plus(n)
+			if !l.Includes(id) {
+				continue
+			}
+
+			r, _, err := l.ar.Task(id) // after a restart, some tasks of a block may have ended
+			if err == nil && r.State == tasks.StateQueued {
+				rs = append(rs, r)
+			}
+			if err != nil || len(rs) == l.Limit {
+				return rs
+			}
+		}
+	}
+	return rs
+}
+
+// Trim removes the parts of a result that lists do not show, and returns r.
+func Trim(r *tasks.Result) *tasks.Result {
+	r.LastLine = r.Said()
+	r.Stdout = nil
+	r.Stderr = nil
+	r.Order = nil
+	r.Value = nil
+	r.Load = nil
+	r.Outputs = nil
+	r.Temp = nil
+	r.Steps = nil
+	r.Past = nil
+	r.Origin = nil
+	return r
+}

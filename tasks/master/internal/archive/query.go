@@ -1,0 +1,68 @@
+package archive
+
+import (
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// OwnerFilter is the owner whose jobs a list has.
+type OwnerFilter string
+
+// AnyOwner selects all jobs, also those without an owner.
+const AnyOwner OwnerFilter = ""
+
+// Selects reports whether the list has the jobs of an owner.
+func (f OwnerFilter) Selects(owner string) bool { return f == AnyOwner || string(f) == owner }
+
+// Query selects the tasks of a list. Its cost depends on what it returns, not on how many tasks are in other states.
+type Query struct {
+	Owner  OwnerFilter
+	States []tasks.State // empty: all
+	Limit  int
+
+	After  tasks.ID
+	Newest bool     // start with the last task
+	Before tasks.ID // with Newest, only tasks before this one; zero: all
+}
+
+// skipTo lets the query start after an id.
+func (q *Query) skipTo(id tasks.ID) {
+	if q.Newest {
+		q.Before = id
+	} else {
+		q.After = id
+	}
+}
+
+// Wants reports whether the query selects tasks in a state.
+func (q *Query) Wants(s tasks.State) bool {
+	return len(q.States) == 0 || slices.Contains(q.States, s)
+}
+
+// Includes reports whether id is in the range of the query.
+func (q *Query) Includes(id tasks.ID) bool {
+	return id.Compare(q.After) > 0 && (q.Before.IsZero() || id.Compare(q.Before) < 0)
+}
+
+// From returns the id after which the query starts.
+func (q *Query) From() tasks.ID {
+	if q.Newest {
+		return q.Before
+	}
+	return q.After
+}
+
+// SortAndLimit sorts items in the direction of the query, and returns the first ones. Of items with the same id, it
+// keeps the first.
+func SortAndLimit[T any](q *Query, list []T, id func(T) tasks.ID) []T {
+	slices.SortStableFunc(list, func(a, b T) int {
+		if q.Newest {
+			a, b = b, a
+		}
+		return id(a).Compare(id(b))
+	})
+
+	list = slices.CompactFunc(list, func(a, b T) bool { return id(a) == id(b) })
+	return list[:min(len(list), q.Limit)]
+}
