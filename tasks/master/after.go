@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
@@ -35,7 +36,7 @@ func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 	defer all.saveLocked()
 
 	g, ctx := errgroup.WithContext(ctx)
-	watched := idSet{}
+	watched := idset.Set{}
 	for i, id := range jobs {
 		if all.met[id] || watched[id] {
 			continue

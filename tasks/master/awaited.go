@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/idset"
 )
 
 // A run may wait for thousands of jobs, and its record lists them all. So the run does not write its record for each job
@@ -16,25 +17,14 @@ const (
 	minSaveDelay    = time.Second
 )
 
-// idSet is a list of ids, for lookups in constant time.
-type idSet map[tasks.ID]bool
-
-func setOf(ids []tasks.ID) idSet {
-	set := make(idSet, len(ids))
-	for _, id := range ids {
-		set[id] = true
-	}
-	return set
-}
-
 // awaited has the jobs that a pending run waits for. Master.mu guards it.
 type awaited struct {
 	st *start
 
-	mustSucceed idSet
-	givesFiles  idSet
-	met         idSet // start.Met
-	count       int   // of all jobs
+	mustSucceed idset.Set
+	givesFiles  idset.Set
+	met         idset.Set // start.Met
+	count       int       // of all jobs
 
 	unsaved int         // jobs in met that the journal lacks
 	timer   *time.Timer // saves them; nil if there are none
@@ -44,9 +34,9 @@ func (st *start) newAwaitedLocked(count int) *awaited {
 	when := st.run.Options.Start
 	return &awaited{
 		st:          st,
-		mustSucceed: setOf(when.After),
-		givesFiles:  setOf(when.Files),
-		met:         setOf(st.Met),
+		mustSucceed: idset.Of(when.After),
+		givesFiles:  idset.Of(when.Files),
+		met:         idset.Of(st.Met),
 		count:       count,
 	}
 }

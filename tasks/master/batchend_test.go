@@ -343,7 +343,7 @@ func TestRetryCompletesBatchOfKilledMasterIfItHadAllInputs(t *testing.T) {
 			}
 
 			// The copy lacks what a master writes while it closes.
-			b.m.syncBlocks(batch.Run)
+			b.m.syncBlocks(batch.ID())
 			time.Sleep(time.Second)
 			crashed := t.TempDir()
 			if err := os.CopyFS(crashed, os.DirFS(b.dir)); err != nil {

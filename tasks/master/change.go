@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
@@ -84,7 +85,7 @@ func (m *Master) changeJobLocked(id tasks.ID, c tasks.Change) error {
 
 	if len(records) > 0 {
 		if err := m.cfg.CheckNeed(release.Changes.Need()); err != nil {
-			return refusal(err.Error())
+			return refusal.Error(err.Error())
 		}
 		m.need = m.need.Max(release.Changes.Need())
 
@@ -132,7 +133,7 @@ func (r *Run) checkLimit(atOnce *int) error {
 	clientLimits := r.Options.ClientHalt != nil && !r.Options.Detached && r.set.limit() < leastBatchWindow
 	isHigher := *atOnce == 0 || *atOnce > r.set.limit()
 	if clientLimits && isHigher {
-		return refusal(fmt.Sprintf("%s is a map with -halt that sends at most %d %s at a time; give a limit up to that, or use map -detach",
+		return refusal.Error(fmt.Sprintf("%s is a map with -halt that sends at most %d %s at a time; give a limit up to that, or use map -detach",
 			r.id.Short(), r.set.limit(), tasks.Plural(r.set.limit(), "task", "tasks")))
 	}
 	return nil

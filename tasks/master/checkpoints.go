@@ -330,14 +330,14 @@ func (r *Run) Checkpointed(id tasks.ID) (list []tasks.Result, err error) {
 	}
 	only, _ := j.Newest(id)
 
-	for _, first := range r.m.tasksWithCheckpoints(j.id) {
+	for _, first := range r.m.tasksWithCheckpoints(j.view.ID()) {
 		newest, _ := j.Newest(first)
 		if id != r.id && newest != only {
 			continue
 		}
 
 		res, err := r.m.Task(newest)
-		isOfOtherRound := id == r.id && id != j.id && res.Run != id
+		isOfOtherRound := id == r.id && id != j.view.ID() && res.Run != id
 		if err != nil || isOfOtherRound { // after an error it is being removed
 			continue
 		}

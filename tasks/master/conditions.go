@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/idset"
+	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/master/internal/rounds"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
@@ -29,7 +32,7 @@ const (
 )
 
 // ErrBlocked is returned for a retry that would wait for an unsuccessful job. It wraps tasks.ErrBadOptions.
-var ErrBlocked error = refusal("the job cannot start")
+var ErrBlocked error = refusal.Error("the job cannot start")
 
 // checkJobInputs returns an error if t takes files that its run does not get. when may be nil.
 func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
@@ -37,9 +40,9 @@ func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
 		return nil
 	}
 
-	var givesFiles idSet
+	var givesFiles idset.Set
 	if when != nil {
-		givesFiles = setOf(when.Files)
+		givesFiles = idset.Of(when.Files)
 	}
 
 	isMissing := func(in tasks.JobInput) bool { return !givesFiles[in.Job] }
@@ -75,7 +78,7 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	}
 
 	// The run takes the files of a job if its options or its task name that job.
-	givesFiles := setOf(o.Start.Files)
+	givesFiles := idset.Of(o.Start.Files)
 	for _, in := range t.JobInputs {
 		givesFiles[in.Job] = true
 	}
@@ -98,7 +101,7 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	if err := checkJobInputs(&when, t); err != nil {
 		return err
 	}
-	if isRemake(o) { // it inherits the files of these jobs
+	if rounds.IsRemake(o) { // it inherits the files of these jobs
 		return nil
 	}
 
@@ -163,7 +166,7 @@ func (cn *conditions) withoutRemovedJobs(ctx context.Context, jobs, needed []tas
 	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
 	defer cancel()
 
-	isNeeded := setOf(needed)
+	isNeeded := idset.Of(needed)
 	return slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
 		_, err := cn.job(ctx, id)
 		return errors.Is(err, tasks.ErrUnknown) && !isNeeded[id]

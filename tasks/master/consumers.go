@@ -106,21 +106,17 @@ func (cs *consumers) exist() bool {
 
 // of returns the consumers of a job, those of this master first.
 func (cs *consumers) of(j *Job) (ids []tasks.ID) {
-	isPart := func(id tasks.ID) bool {
-		_, _, isTask := j.find(id)
-		return isTask || slices.ContainsFunc(j.rounds, func(r *round) bool { return r.id == id })
-	}
 
 	cs.m.mu.Lock()
 	defer cs.m.mu.Unlock()
 
 	for consumer, producers := range cs.own {
-		if slices.ContainsFunc(producers, isPart) {
+		if slices.ContainsFunc(producers, j.view.Has) {
 			ids = append(ids, consumer)
 		}
 	}
 	slices.SortFunc(ids, tasks.ID.Compare)
-	return append(ids, cs.foreign[j.id]...)
+	return append(ids, cs.foreign[j.view.ID()]...)
 }
 
 // unsuccessful returns one of the consumers that has not succeeded, or the zero ID. It prefers an open one. A consumer

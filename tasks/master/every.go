@@ -3,13 +3,11 @@ package master
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -275,49 +273,4 @@ func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 	if !when.At.IsZero() {
 		st.Last = schedule.StampOf(when.At)
 	}
-}
-
-// submitTasksAgain submits the tasks of a detached batch as another one, except those that were cancelled.
-func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, changes Changes) (*Run, error) {
-	b.m.mu.Lock()
-	blocks := slices.Clone(b.stored.item.Blocks)
-	limit := b.changeLocked().Limit(b.limit)
-	b.m.mu.Unlock()
-
-	run, err := b.m.OpenBatch(s.Target, s.Options, limit)
-	if err != nil {
-		return nil, err
-	}
-
-	for id := range retention.EachID(blocks) {
-		if r, _ := b.m.Task(id); r.State == tasks.StateCancelled { // an error shows below
-			continue
-		}
-		if err := run.addCopy(ctx, id, changes); err != nil {
-			run.Cancel(tasks.StopCancel)
-			return nil, err
-		}
-	}
-	return run.Run, run.Commit()
-}
-
-// addCopy adds a copy of a task of another durable batch.
-func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error {
-	t, block, n, err := b.m.archive.BlockTask(id)
-	if err != nil {
-		return err
-	}
-
-	kind, needs := t.Kind, block.NeedsOf(n)
-	if changes.Input != nil {
-		if err := changes.Input(block.Indexes[n], &t); err != nil {
-			return err
-		}
-	}
-	if t.Kind != kind { // the interpreter was that of the replaced program
-		needs = nil
-	}
-
-	_, err = b.AddAt(ctx, block.Indexes[n], &t, needs...)
-	return err
 }

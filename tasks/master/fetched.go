@@ -40,7 +40,7 @@ func (r *Run) KeepFetched(ctx context.Context, id tasks.ID) (keptFor tasks.ID, e
 
 	keptFor, isOpen := m.consumers.unsuccessful(ctx, consumers)
 	if !s.Succeeded() {
-		keptFor = j.id
+		keptFor = j.view.ID()
 	}
 	if !keptFor.IsZero() {
 		j.setSpare(!isOpen)
@@ -50,22 +50,24 @@ func (r *Run) KeepFetched(ctx context.Context, id tasks.ID) (keptFor tasks.ID, e
 
 // hasStoredOutputs reports whether DropFiles would remove any file of an ended job.
 func (j *Job) hasStoredOutputs() bool {
-	j.m.mu.Lock()
-	defer j.m.mu.Unlock()
+	m := j.First().m
+	m.mu.Lock()
+	defer m.mu.Unlock()
 
-	return slices.ContainsFunc(j.rounds, func(r *round) bool {
-		e := j.m.retention.Item(r.id)
+	return slices.ContainsFunc(j.runs, func(r *Run) bool {
+		e := m.retention.Item(r.id)
 		return e != nil && e.OutputBytes() > 0
 	})
 }
 
 // setSpare sets retention.Item.spare for all runs of the job.
 func (j *Job) setSpare(spare bool) {
-	j.m.mu.Lock()
-	defer j.m.mu.Unlock()
+	m := j.First().m
+	m.mu.Lock()
+	defer m.mu.Unlock()
 
-	for _, r := range j.rounds {
-		if e := j.m.retention.Item(r.id); e != nil {
+	for _, r := range j.runs {
+		if e := m.retention.Item(r.id); e != nil {
 			e.Spare = spare
 		}
 	}

@@ -89,7 +89,7 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 		return err
 	}
 
-	n.Task.Bound = bindsTasks(n.Target)
+	n.Task.Bound = schedule.BindsTasks(n.Target)
 	passOptions(&n.Task, &n.Options)
 	if n.Target.N > 1 {
 		n.unique = m.ids.Next()

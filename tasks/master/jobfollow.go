@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/idset"
 )
 
 // JobFollower returns the events of the tasks of a job, with the ids and indexes that the tasks have in the job. It
@@ -40,7 +41,7 @@ type FollowOptions struct {
 
 // Follow attaches a follower to the job.
 func (j *Job) Follow(o FollowOptions) (*JobFollower, error) {
-	f := &JobFollower{job: j, options: o, skipped: &skippedResults{ids: idSet{}}}
+	f := &JobFollower{job: j, options: o, skipped: &skippedResults{ids: idset.Set{}}}
 	if err := f.attach(j.partsToMerge(o.Past)); err != nil {
 		f.Close()
 		return nil, err
@@ -54,22 +55,22 @@ func (j *Job) partsToMerge(past bool) int {
 		return 1
 	}
 	if past {
-		return len(j.rounds)
+		return len(j.runs)
 	}
 
-	for i, r := range j.rounds {
+	for i, r := range j.runs {
 		if s := r.summarize(); s.Open() {
 			return max(i, 1)
 		}
 	}
-	return len(j.rounds)
+	return len(j.runs)
 }
 
 // attach begins to follow the next n parts.
 func (f *JobFollower) attach(n int) error {
 	f.current = &partGroup{}
 	for _, id := range f.job.Parts()[f.attached:][:n] {
-		next, err := f.job.m.Follow(id)
+		next, err := f.job.First().m.Follow(id)
 		if err != nil {
 			return err
 		}
@@ -156,9 +157,10 @@ func (f *JobFollower) advance() error {
 // refresh adds the rounds and tasks that the job has got since the Job was made.
 func (f *JobFollower) refresh() error {
 	j := f.job
-	j.m.mu.Lock()
-	retried := j.m.retention.IsRetried(j.First().id)
-	j.m.mu.Unlock()
+	m := j.First().m
+	m.mu.Lock()
+	retried := m.retention.IsRetried(j.First().id)
+	m.mu.Unlock()
 	if !retried {
 		return nil
 	}
@@ -167,8 +169,7 @@ func (f *JobFollower) refresh() error {
 	if err != nil {
 		return err
 	}
-	whole.id = j.id
-	whole.only = j.only
+	whole.view = whole.view.At(j.view.ID())
 	f.job = whole
 	return nil
 }
@@ -201,4 +202,29 @@ func (f *JobFollower) Close() {
 	for _, p := range f.current.parts {
 		p.Close()
 	}
+}
+
+// skippedResults has the successful tasks that a JobFollower has left out, because a round was repeating them.
+type skippedResults struct{ ids idset.Set }
+
+// replace is called for a result that the job does not show. If a skipped result counts again, replace changes r to that
+// one, as the job presents it.
+func (s *skippedResults) replace(j *Job, r *tasks.Result) (replaced bool) {
+	if r.State == tasks.StateDone {
+		s.ids[r.ID] = true
+		return false
+	}
+
+	id, _ := j.Newest(r.ID)
+	if !r.State.Final() || !s.ids[id] {
+		return false
+	}
+	earlier, err := j.First().m.Task(id)
+	if err != nil { // the job was removed
+		return false
+	}
+
+	delete(s.ids, id)
+	*r = earlier
+	return j.Present(r)
 }

@@ -52,7 +52,7 @@ type leftOut []tasks.LeftOutWorker
 // leftOutLocked returns the workers that are left out now. Apart from those in answers, only a target for each worker
 // that matches has any.
 func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class, answers mountAnswers) leftOut {
-	wantsEach := bindsTasks(*target) && len(target.On) == 0 && target.Percent == 0
+	wantsEach := schedule.BindsTasks(*target) && len(target.On) == 0 && target.Percent == 0
 	if !wantsEach && len(answers) == 0 {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (ro *roster) unaskedLocked(s *tasks.Submission, c *schedule.Class, answers 
 		return nil
 	}
 
-	selectsSeveral := s.Target.N > 1 || bindsTasks(s.Target) && len(s.Target.On) == 0
+	selectsSeveral := s.Target.N > 1 || schedule.BindsTasks(s.Target) && len(s.Target.On) == 0
 	if !selectsSeveral {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/rounds"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
@@ -168,7 +169,7 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 func (st *start) awaitLocked(ctx context.Context) ([]*schedule.Worker, error) {
 	r := st.run
 	if when := r.Options.Start; when != nil {
-		if isRemake(r.Options) && !r.hasEndedLocked() {
+		if rounds.IsRemake(r.Options) && !r.hasEndedLocked() {
 			st.inheritFilesLocked()
 		}
 		if err := st.awaitJobsLocked(ctx, slices.Concat(when.After, when.AfterAny)); err != nil {
@@ -199,7 +200,7 @@ func (st *start) selectAfterHoldLocked(ctx context.Context) ([]*schedule.Worker,
 		}
 
 		st.why = nil
-		needsWorkers := bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
+		needsWorkers := schedule.BindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
 		if !needsWorkers || ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -213,9 +214,6 @@ func (st *start) selectAfterHoldLocked(ctx context.Context) ([]*schedule.Worker,
 		}
 	}
 }
-
-// bindsTasks reports whether each task of a target is for a certain worker.
-func bindsTasks(t tasks.Target) bool { return !t.One() && t.N == 0 }
 
 // awaitWorkersLocked resolves the target of a pending run. Hosts often start together, so it looks again a moment
 // after a match that it had to wait for. It releases the lock while it waits.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
@@ -42,7 +43,7 @@ func (r *Run) storedStartLocked() *record.Start {
 // may have been fetched or removed since.
 func (st *start) inheritFilesLocked() {
 	m := st.m
-	met := setOf(st.Met)
+	met := idset.Of(st.Met)
 
 	for _, run := range slices.Backward(m.retention.RunsOf(st.run.id)) {
 		for _, set := range m.retention.TakenBy(run) {

@@ -10,8 +10,10 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/rounds"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -174,7 +176,7 @@ func (t *task) findTempInput(hash string) (tasks.ID, heldBlob) {
 // and their tasks should not be repeated one after the other.
 func (st *start) beginRecoveriesLocked(holder string) {
 	needed := map[tasks.ID]map[string]bool{}
-	affected := idSet{}
+	affected := idset.Set{}
 	for _, t := range st.run.tasksLocked() {
 		if t.hasEnded() {
 			continue
@@ -198,7 +200,7 @@ func (st *start) beginRecoveriesLocked(holder string) {
 		}
 
 		rc := &recovery{st: st, job: job, holder: holder, blobs: slices.Collect(maps.Keys(needed[job]))}
-		rc.why = checkingWait(job)
+		rc.why = rounds.CheckingWait(job)
 		rc.blocked = map[*task]bool{}
 		rs.open[job] = rc
 		if !st.m.closed {

@@ -3,6 +3,7 @@ package master
 import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -12,7 +13,7 @@ import (
 func (m *Master) admitNeedLocked(o *tasks.Options, need release.Need) error {
 	if need.Release > release.Any && !isOfSchedule(o) {
 		if err := m.cfg.CheckNeed(need); err != nil {
-			return refusal(err.Error())
+			return refusal.Error(err.Error())
 		}
 	}
 

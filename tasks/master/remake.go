@@ -3,27 +3,18 @@ package master
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/rounds"
 )
 
 // Temporary files (tasks.Task.OutputsTemp) stay on the worker that made them. If they are lost, a round repeats their
-// task. This file has the side of the job that made them, and recovery.go that of a run that needs them.
-
-const (
-	// maxRemakes is how often a task is repeated for its temporary files.
-	maxRemakes = 5
-	// remakeWorkerWait is how long a round of bound tasks waits for a worker that the master does not know.
-	remakeWorkerWait = 5 * time.Second
-)
+// task. Package internal/rounds has the side of the job that made them, and recovery.go that of a run that needs them.
 
 // ErrCannotRemake is returned for temporary files that are lost for good. It wraps tasks.ErrBadOptions.
-var ErrCannotRemake error = refusal("temporary files are lost")
+var ErrCannotRemake error = rounds.ErrCannotRemake
 
 // TempFiles is what a master needs from its agent to replace lost temporary files.
 type TempFiles interface {
@@ -55,211 +46,50 @@ func (r *Run) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited i
 	if err != nil {
 		return Remaking{}, err
 	}
-	if in, n, found := j.find(id); found {
-		j.only = in.position(n)
-		j.id = j.tasksAt(j.only)[0]
+	view := j.view.At(id)
+	p, err := r.m.remaker.Check(ctx, view, blobs, awaited)
+	if r.m.ctx.Err() != nil {
+		err = ErrClosed
 	}
-
-	state, err := j.remakeInTime(ctx, blobs, awaited)
-	state.Job = j.id
-	state.Waits = wording.Wait(state.Wait)
-	state.Round = cmp.Or(awaited, state.Round)
-	return state, err
+	return Remaking{Job: view.ID(), Wait: p.Wait, Waits: wording.Wait(p.Wait), Round: cmp.Or(awaited, p.Round)}, err
 }
 
-// remake asks the holders of some files, and starts a round for those that are lost. It sets only Wait and Round.
-func (j *Job) remake(ctx context.Context, blobs []string, awaited int) (Remaking, error) {
-	makers, err := j.makersOf(blobs)
-	if err != nil {
-		return Remaking{}, err
-	}
+// remakeHost is a Master as a rounds.Host.
+type remakeHost Master
 
-	remaking := &tasks.Wait{Code: tasks.WaitRemake, Job: j.id}
-	if i := slices.IndexFunc(makers, func(t maker) bool { return t.state != tasks.StateDone }); i >= 0 {
-		return Remaking{Wait: remaking, Round: j.roundOf(makers[i].id)}, nil
+func (m *remakeHost) Missing(ctx context.Context, files []tasks.Content) ([]string, error) {
+	if m.cfg.TempFiles == nil {
+		return nil, nil
 	}
-	if err := j.checkRemade(makers, awaited); err != nil {
-		return Remaking{}, err
-	}
-
-	lost, silent := j.m.silentHolders.findLost(ctx, makers)
-	switch {
-	case ctx.Err() != nil:
-		return Remaking{}, context.Cause(ctx)
-	case len(lost) == 0 && silent != "":
-		return Remaking{Wait: &tasks.Wait{Code: tasks.WaitHolder, Job: j.id, Worker: silent}}, nil
-	case len(lost) == 0:
-		return Remaking{}, nil
-	}
-
-	plan := &retryPlan{job: j, tasks: lost, isRound: true}
-	err = plan.submitRemake(ctx)
-	if err != nil && !errors.Is(err, ErrNothingToRepeat) { // otherwise another caller was faster
-		return Remaking{}, err
-	}
-	return Remaking{Wait: remaking, Round: len(j.rounds)}, nil
+	return m.cfg.TempFiles.Missing(ctx, files)
 }
 
-// maker is the newest task at a position of a job whose temporary files a caller needs.
-type maker struct {
-	plannedTask
-	holder     string          // the id of its worker
-	holderName string          // the name of that worker
-	files      []tasks.Content // its version of these files; nil while it is open
+func (m *remakeHost) Offline() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	return m.cfg.Offline()
 }
 
-// makersOf returns a maker for each position at which any round has made one of some blobs.
-func (j *Job) makersOf(blobs []string) (makers []maker, _ error) {
-	wanted := make(map[string]bool, len(blobs))
-	for _, hash := range blobs {
-		wanted[hash] = true
-	}
+func (m *remakeHost) Sync(run tasks.ID) { (*Master)(m).syncBlocks(run) }
 
-	for position := range j.positions() {
-		names, newest, err := j.tempNamesAt(position, wanted)
-		if err != nil {
-			return nil, err
-		}
-		if len(names) == 0 {
-			continue
-		}
-
-		t := maker{plannedTask: plannedTask{newest.ID, position, newest.State}, holder: newest.WorkerID, holderName: newest.Worker}
-		for _, f := range newest.Temp {
-			if names[f.Name] && f.Blob != "" {
-				t.files = append(t.files, tasks.Content{Blob: f.Blob, Size: f.Size, Holder: t.holder})
-			}
-		}
-		makers = append(makers, t)
-	}
-	return makers, nil
-}
-
-// tempNamesAt returns the names under which the tasks at a position have made wanted blobs, and the newest task there
-// that is open or has succeeded.
-func (j *Job) tempNamesAt(position int, wanted map[string]bool) (names map[string]bool, newest tasks.Result, err error) {
-	names = map[string]bool{}
-	for _, id := range j.tasksAt(position) {
-		t, err := j.m.Task(id)
-		if err != nil {
-			return nil, newest, err
-		}
-		if t.State.Final() && t.State != tasks.StateDone {
-			continue
-		}
-
-		newest = t
-		for _, f := range newest.Temp {
-			if wanted[f.Blob] {
-				names[f.Name] = true
-			}
-		}
-	}
-	return names, newest, nil
-}
-
-// isRemake reports whether options are those of a round that makes lost files again.
-func isRemake(o *tasks.Options) bool { return o.Round != nil && o.Round.Done > 0 }
-
-// remakesAt returns how often the task at a position has made its files again.
-func (j *Job) remakesAt(position int) (n int) {
-	for _, r := range j.rounds {
-		if i, found := r.numberAt(position); found && isRemake(r.Options) && !j.isFailedRemake(r.taskID(i)) {
-			n++
-		}
-	}
-	return n
-}
-
-// submitRemake starts the round of a plan whose tasks have succeeded.
-func (p *retryPlan) submitRemake(ctx context.Context) (err error) {
-	j := p.job
-	for _, t := range p.tasks {
-		if j.remakesAt(t.position) >= maxRemakes {
-			return fmt.Errorf("%w, and %s has made them again %d times already; submit it with -out, or give the workers a larger -cache-size",
-				ErrCannotRemake, j.id.Short(), maxRemakes)
-		}
-	}
-
-	switch first := j.First(); {
-	case !first.durable:
-		err = ErrNoSubmission
-	case first.batch != nil:
-		err = p.remakeBatch(ctx)
-	default:
-		err = p.remakeRun(ctx)
-	}
-
-	cannotRun := errors.Is(err, ErrNoSubmission) || errors.Is(err, errStdinNotKept) || errors.Is(err, tasks.ErrNoMatch)
-	if cannotRun {
-		return fmt.Errorf("%w, and %s cannot run again: %v; submit it again", ErrCannotRemake, j.id.Short(), err)
-	}
-	if err == nil {
-		j.m.cfg.log().Warn("tasks: temporary files are lost, and are made again", "run", j.First().id, "tasks", len(p.tasks))
-	}
+func (m *remakeHost) Submit(ctx context.Context, s tasks.Submission) error {
+	_, err := (*Master)(m).Submit(ctx, s)
 	return err
 }
 
-var errStdinNotKept = errors.New("its standard input was not kept")
-
-// remakeRun is submitRemake for a job that is not a batch.
-func (p *retryPlan) remakeRun(ctx context.Context) error {
-	s, err := p.submission(nil)
-	if err != nil {
-		return err
-	}
-	if s.Task.StdinStream != "" {
-		return errStdinNotKept
-	}
-
-	setRemakeOptions(&s.Options)
-	s.WaitAtMost = remakeWorkerWait
-	_, err = p.job.m.Submit(ctx, s)
+func (m *remakeHost) SubmitCopies(ctx context.Context, s tasks.Submission, limit int, of []tasks.ID) error {
+	_, err := (*Master)(m).submitCopies(ctx, s, limit, slices.Values(of), Changes{})
 	return err
 }
 
-// remakeBatch is submitRemake for a batch.
-func (p *retryPlan) remakeBatch(ctx context.Context) error {
-	m := p.job.m
-	m.syncBlocks(p.job.First())
+func (m *remakeHost) Go(f func(context.Context)) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 
-	again, err := p.repetition()
-	if err != nil {
-		return err
+	if m.closed {
+		return ErrClosed
 	}
-	setRemakeOptions(&again.Options)
-
-	b, err := m.OpenBatch(again.Target, again.Options, again.Limit)
-	if err != nil {
-		return err
-	}
-	for _, t := range p.tasks {
-		if err := b.addCopy(ctx, t.id, Changes{}); err != nil {
-			b.Cancel(tasks.StopCancel)
-			return err
-		}
-	}
-	return b.Commit()
-}
-
-// setRemakeOptions turns the options of a retry into those of a round that no client attends. All its tasks must run,
-// and the conditions of their start were met before.
-func setRemakeOptions(o *tasks.Options) {
-	o.Durable = true
-	o.Detached = true
-	o.Unmatched = true
-	o.WaitWorkers = max(o.WaitWorkers, tasks.DetachedWait)
-	o.Round.Schedule = tasks.ID{}
-
-	if o.Pace != nil {
-		o.Pace.Halt = tasks.Halt{}
-	}
-
-	when := cmp.Or(o.Start, &tasks.Start{})
-	if len(when.Files) == 0 {
-		o.Start = nil
-		return
-	}
-	givesFiles := setOf(when.Files)
-	when.AfterAny = slices.DeleteFunc(slices.Clone(when.AfterAny), func(id tasks.ID) bool { return !givesFiles[id] })
+	m.wg.Go(func() { f(m.ctx) })
+	return nil
 }

@@ -1,11 +1,10 @@
 package master
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // TargetChange has what replaces parts of the target of a job in a retry. Empty fields replace nothing.
@@ -41,133 +40,6 @@ func (c *TargetChange) Apply(t tasks.Target) tasks.Target {
 	return t
 }
 
-// target returns the target of a retry that is no batch. s is the submission of its newest round. It removes the tasks
-// from the plan for which the changed target has no worker.
-func (p *retryPlan) target(s *tasks.Submission, change *TargetChange) (tasks.Target, error) {
-	workers, err := p.workers()
-	if err != nil {
-		return tasks.Target{}, err
-	}
-
-	first := workers[p.tasks[0].position]
-	switch {
-	case !first.bound && bindsTasks(s.Target): // the job ended before its workers were selected
-		return change.Apply(s.Target), nil
-	case !first.bound && (change == nil || len(change.On) == 0):
-		return p.unboundTarget(change.Apply(s.Target), workers), nil
-	}
-
-	var on []string
-	for _, t := range p.tasks {
-		on = append(on, workers[t.position].id)
-	}
-	if change != nil {
-		if on, err = p.moveTasks(s, change, workers); err != nil {
-			return tasks.Target{}, err
-		}
-	}
-	return tasks.Target{On: on, Force: s.Target.Force, Trusted: s.Target.Trusted}, nil
-}
-
-// taskWorker is the worker of the newest task at a position of a job.
-type taskWorker struct {
-	id    string // empty: the task is not bound, and has had no attempt
-	bound bool
-}
-
-// workers returns the worker at each position of the job.
-func (p *retryPlan) workers() ([]taskWorker, error) {
-	j := p.job
-	workers := make([]taskWorker, j.size)
-	for _, r := range j.rounds {
-		rec, err := j.m.archive.Submission(r.id)
-		if err != nil {
-			return nil, err
-		}
-		for n, t := range rec.Tasks[:min(len(rec.Tasks), r.count)] {
-			workers[r.position(n)] = taskWorker{id: t.Worker, bound: t.Worker != ""}
-		}
-	}
-
-	for position, w := range workers {
-		if w.bound {
-			continue
-		}
-		t, err := j.m.Task(j.newestAt(position))
-		if err != nil {
-			return nil, err
-		}
-		workers[position].id = t.WorkerID
-	}
-	return workers, nil
-}
-
-// otherWorkers returns the workers of the tasks that the plan does not repeat.
-func (p *retryPlan) otherWorkers(workers []taskWorker) (ids []string) {
-	repeated := make([]bool, len(workers))
-	for _, t := range p.tasks {
-		repeated[t.position] = true
-	}
-
-	for position, w := range workers {
-		if w.id != "" && !repeated[position] {
-			ids = append(ids, w.id)
-		}
-	}
-	return ids
-}
-
-// unboundTarget returns the target for tasks that any matching worker may run. The tasks of one job stay on
-// different workers.
-func (p *retryPlan) unboundTarget(t tasks.Target, workers []taskWorker) tasks.Target {
-	if t.N > 0 || t.Where != "" || len(p.tasks) > 1 {
-		t.N = len(p.tasks)
-	}
-	if p.isRound {
-		t.Except = slices.Concat(t.Except, p.otherWorkers(workers))
-	}
-	return t
-}
-
-// moveTasks returns the worker of each task by a changed target. A task stays on its worker if the target has it.
-// Otherwise it moves to a worker of the target that has no task of the job. Without such a worker it leaves the plan.
-func (p *retryPlan) moveTasks(s *tasks.Submission, change *TargetChange, workers []taskWorker) (on []string, err error) {
-	allowed, err := p.job.m.roster.allowed(*s, change, workers)
-	if err != nil {
-		return nil, err
-	}
-
-	isAllowed := make(map[string]bool, len(allowed))
-	for _, id := range allowed {
-		isAllowed[id] = true
-	}
-	hasTask := make(map[string]bool, len(workers))
-	for _, w := range workers {
-		hasTask[w.id] = true
-	}
-	free := slices.DeleteFunc(allowed, func(id string) bool { return hasTask[id] })
-
-	var kept []plannedTask
-	for _, t := range p.tasks {
-		worker := workers[t.position].id
-		if !isAllowed[worker] {
-			if len(free) == 0 {
-				continue
-			}
-			worker, free = free[0], free[1:]
-		}
-		kept = append(kept, t)
-		on = append(on, worker)
-	}
-
-	if len(kept) == 0 {
-		return nil, fmt.Errorf("%w: with %s, no worker is left for the tasks to repeat; a worker gets one task of a job, so name one that failed or has none",
-			tasks.ErrNoMatch, change)
-	}
-	p.tasks = kept
-	return on, nil
-}
-
 // String returns the change as the options of the command line.
 func (c *TargetChange) String() string {
 	var flags []string
@@ -181,4 +53,46 @@ func (c *TargetChange) String() string {
 		flags = append(flags, "-except "+tasks.QuoteWord(strings.Join(c.Except, ",")))
 	}
 	return strings.Join(flags, " ")
+}
+
+// retarget is a TargetChange with the workers that it chooses from. It implements rounds.TargetChange.
+type retarget struct {
+	*TargetChange
+	roster *roster
+}
+
+func (c retarget) NamesWorkers() bool { return len(c.On) > 0 }
+
+// Allowed returns the ids of the workers that a changed target allows. If the change only excludes workers,
+// these are the present workers of the job without the excluded ones.
+func (c retarget) Allowed(s tasks.Submission, present []string) (ids []string, err error) {
+	ro := c.roster
+	s.Target = c.Apply(tasks.Target{Except: s.Target.Except, Force: s.Target.Force, Trusted: s.Target.Trusted})
+	s.Options.Detached = true
+	s.Options.Expect = 0
+	s.Options.ExpectAll = false
+	if err := s.Target.Validate(); err != nil {
+		return nil, err
+	}
+
+	ro.m.mu.Lock()
+	defer ro.m.mu.Unlock()
+
+	var found []*schedule.Worker
+	if c.selects() {
+		if found, err = ro.selectLocked(&s); err != nil {
+			return nil, err
+		}
+	} else {
+		for _, id := range present {
+			found = append(found, ro.knownLocked(id))
+		}
+	}
+
+	for _, w := range found {
+		if !w.Named(s.Target.Except) {
+			ids = append(ids, w.ID)
+		}
+	}
+	return ids, nil
 }

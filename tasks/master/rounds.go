@@ -3,6 +3,7 @@ package master
 import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
 // retryOf is retention.Store.RetryOf for callers without the lock.
@@ -37,3 +38,10 @@ func (m *Master) isOpenLocked(run tasks.ID) bool {
 	r := m.store.run(run)
 	return r != nil && !r.hasEndedLocked()
 }
+
+// roundSource is a Master as a rounds.Source.
+type roundSource Master
+
+func (m *roundSource) Task(id tasks.ID) (tasks.Result, error)       { return (*Master)(m).Task(id) }
+func (m *roundSource) Submission(run tasks.ID) (*record.Run, error) { return m.archive.Submission(run) }
+func (m *roundSource) Change(run tasks.ID) (record.Change, error)   { return m.archive.Change(run) }

@@ -299,36 +299,3 @@ func (ro *roster) selectLocked(s *tasks.Submission) ([]*schedule.Worker, error) 
 	selected, _, err := ro.resolveLocked(s, c, nil)
 	return selected.bound, err
 }
-
-// allowed returns the ids of the workers that a changed target allows. If the change only excludes workers,
-// these are the present workers of the job without the excluded ones.
-func (ro *roster) allowed(s tasks.Submission, change *TargetChange, present []taskWorker) (ids []string, err error) {
-	s.Target = change.Apply(tasks.Target{Except: s.Target.Except, Force: s.Target.Force, Trusted: s.Target.Trusted})
-	s.Options.Detached = true
-	s.Options.Expect = 0
-	s.Options.ExpectAll = false
-	if err := s.Target.Validate(); err != nil {
-		return nil, err
-	}
-
-	ro.m.mu.Lock()
-	defer ro.m.mu.Unlock()
-
-	var found []*schedule.Worker
-	if change.selects() {
-		if found, err = ro.selectLocked(&s); err != nil {
-			return nil, err
-		}
-	} else {
-		for _, w := range present {
-			found = append(found, ro.knownLocked(w.id))
-		}
-	}
-
-	for _, w := range found {
-		if !w.Named(s.Target.Except) {
-			ids = append(ids, w.ID)
-		}
-	}
-	return ids, nil
-}

@@ -348,3 +348,6 @@ func (s *Scheduler) Matching(c *Class) []*Worker {
 	}
 	return ws
 }
+
+// BindsTasks reports whether each task of a target is for a certain worker.
+func BindsTasks(t tasks.Target) bool { return !t.One() && t.N == 0 }

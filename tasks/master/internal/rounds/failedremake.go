@@ -1,4 +1,4 @@
-package master
+package rounds
 
 import (
 	"fmt"
@@ -12,11 +12,11 @@ import (
 // isFailedRemake reports whether a task of the job was to make lost files again, and has ended without success.
 func (j *Job) isFailedRemake(id tasks.ID) bool {
 	in, _, found := j.find(id)
-	if !found || in == j.rounds[0] || !isRemake(in.Options) {
+	if !found || in == j.rounds[0] || !IsRemake(in.Options) {
 		return false
 	}
 
-	t, err := j.m.Task(id)
+	t, err := j.source.Task(id)
 	return err == nil && t.State.Final() && t.State != tasks.StateDone
 }
 
@@ -44,29 +44,4 @@ func (j *Job) checkRemade(makers []maker, awaited int) error {
 		}
 	}
 	return nil
-}
-
-// skippedResults has the successful tasks that a JobFollower has left out, because a round was repeating them.
-type skippedResults struct{ ids idSet }
-
-// replace is called for a result that the job does not show. If a skipped result counts again, replace changes r to that
-// one, as the job presents it.
-func (s *skippedResults) replace(j *Job, r *tasks.Result) (replaced bool) {
-	if r.State == tasks.StateDone {
-		s.ids[r.ID] = true
-		return false
-	}
-
-	id, _ := j.Newest(r.ID)
-	if !r.State.Final() || !s.ids[id] {
-		return false
-	}
-	earlier, err := j.m.Task(id)
-	if err != nil { // the job was removed
-		return false
-	}
-
-	delete(s.ids, id)
-	*r = earlier
-	return j.Present(r)
 }

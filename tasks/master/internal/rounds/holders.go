@@ -1,4 +1,4 @@
-package master
+package rounds
 
 import (
 	"context"
@@ -18,14 +18,6 @@ const (
 	maxAskedHolders = 32
 )
 
-// silentHolders decides whether temporary files are lost. All jobs share what it knows of a worker, so the steps of a
-// pipeline do not wait for that worker in turn.
-type silentHolders struct {
-	m *Master // constant
-
-	byID map[string]holderSilence // guarded by Master.mu
-}
-
 // holderSilence is the time in which a worker has answered no question about its files.
 type holderSilence struct{ from, to time.Time }
 
@@ -38,7 +30,7 @@ type holderCheck struct {
 }
 
 // findLost returns the makers whose files are lost, and the name of a worker that is silent and may still come back.
-func (h *silentHolders) findLost(ctx context.Context, makers []maker) (lost []plannedTask, silent string) {
+func (rm *Remaker) findLost(ctx context.Context, makers []maker) (lost []plannedTask, silent string) {
 	checks := map[string]*holderCheck{}
 	for _, t := range makers {
 		if checks[t.holder] == nil {
@@ -50,7 +42,7 @@ func (h *silentHolders) findLost(ctx context.Context, makers []maker) (lost []pl
 	var g errgroup.Group
 	g.SetLimit(maxAskedHolders)
 	for holder, c := range checks {
-		g.Go(func() error { return h.ask(ctx, holder, c) })
+		g.Go(func() error { return rm.ask(ctx, holder, c) })
 	}
 	g.Wait() // the caller checks ctx
 
@@ -67,23 +59,23 @@ func (h *silentHolders) findLost(ctx context.Context, makers []maker) (lost []pl
 }
 
 // ask sets the answer of a check. The error is that of ctx.
-func (h *silentHolders) ask(ctx context.Context, holder string, c *holderCheck) error {
-	if len(c.files) == 0 || h.m.cfg.TempFiles == nil {
+func (rm *Remaker) ask(ctx context.Context, holder string, c *holderCheck) error {
+	if len(c.files) == 0 {
 		return nil
 	}
 
 	asked := time.Now()
-	missing, err := h.m.cfg.TempFiles.Missing(ctx, c.files)
+	missing, err := rm.host.Missing(ctx, c.files)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 
-	h.m.mu.Lock()
-	defer h.m.mu.Unlock()
+	rm.mu.Lock()
+	defer rm.mu.Unlock()
 
 	if err == nil {
-		delete(h.byID, holder)
-	} else if silence := h.noteSilenceLocked(holder, asked); silence < holderPatience {
+		delete(rm.silent, holder)
+	} else if silence := rm.noteSilenceLocked(holder, asked); silence < holderPatience {
 		c.awaited = true
 	} else {
 		c.gone = true
@@ -96,15 +88,15 @@ func (h *silentHolders) ask(ctx context.Context, holder string, c *holderCheck) 
 }
 
 // noteSilenceLocked records a question without an answer, and returns how long the worker had been silent before it.
-func (h *silentHolders) noteSilenceLocked(holder string, asked time.Time) time.Duration {
+func (rm *Remaker) noteSilenceLocked(holder string, asked time.Time) time.Duration {
 	// A worker that was not asked for a while may have been back meanwhile.
-	maps.DeleteFunc(h.byID, func(_ string, s holderSilence) bool { return asked.Sub(s.to) > holderPatience })
+	maps.DeleteFunc(rm.silent, func(_ string, s holderSilence) bool { return asked.Sub(s.to) > holderPatience })
 
-	s, known := h.byID[holder]
-	if !known || h.m.cfg.Offline() {
+	s, known := rm.silent[holder]
+	if !known || rm.host.Offline() {
 		s.from = asked
 	}
 	s.to = time.Now()
-	h.byID[holder] = s
+	rm.silent[holder] = s
 	return asked.Sub(s.from)
 }

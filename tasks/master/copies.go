@@ -1,0 +1,66 @@
+package master
+
+import (
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
+)
+
+// submitCopies submits a detached batch with copies of the tasks of another one. s has the target and the options.
+func (m *Master) submitCopies(ctx context.Context, s tasks.Submission, limit int, of iter.Seq[tasks.ID], changes Changes) (*Run, error) {
+	b, err := m.OpenBatch(s.Target, s.Options, limit)
+	if err != nil {
+		return nil, err
+	}
+
+	for id := range of {
+		if err := b.addCopy(ctx, id, changes); err != nil {
+			b.Cancel(tasks.StopCancel)
+			return nil, err
+		}
+	}
+	return b.Run, b.Commit()
+}
+
+// addCopy adds a copy of a task of another durable batch.
+func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error {
+	t, block, n, err := b.m.archive.BlockTask(id)
+	if err != nil {
+		return err
+	}
+
+	kind, needs := t.Kind, block.NeedsOf(n)
+	if changes.Input != nil {
+		if err := changes.Input(block.Indexes[n], &t); err != nil {
+			return err
+		}
+	}
+	if t.Kind != kind { // the interpreter was that of the replaced program
+		needs = nil
+	}
+
+	_, err = b.AddAt(ctx, block.Indexes[n], &t, needs...)
+	return err
+}
+
+// submitTasksAgain submits the tasks of a detached batch as another one, except those that were cancelled.
+func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, changes Changes) (*Run, error) {
+	b.m.mu.Lock()
+	blocks := slices.Clone(b.stored.item.Blocks)
+	limit := b.changeLocked().Limit(b.limit)
+	b.m.mu.Unlock()
+
+	wanted := func(yield func(tasks.ID) bool) {
+		for id := range retention.EachID(blocks) {
+			r, _ := b.m.Task(id) // an error shows when the task is copied
+			if r.State != tasks.StateCancelled && !yield(id) {
+				return
+			}
+
+		}
+	}
+	return b.m.submitCopies(ctx, s, limit, wanted, changes)
+}

@@ -1,0 +1,204 @@
+package rounds
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/idset"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/refusal"
+)
+
+// ErrNothingToRepeat is master.ErrNothingToRepeat.
+var ErrNothingToRepeat error = refusal.Error("nothing to repeat")
+
+// Plan has the tasks of a job that are to run once more.
+type Plan struct {
+	job   *Job
+	tasks []plannedTask // in the order of their positions
+
+	// isRound says that the tasks have ended without success, or have lost their temporary files.
+	// Otherwise all selected tasks run again, as a new job.
+	isRound bool
+	open    int // selected tasks that have not ended
+}
+
+// plannedTask is the newest task at a position of a job.
+type plannedTask struct {
+	id       tasks.ID
+	position int
+	state    tasks.State
+}
+
+// Plan selects the tasks that an id stands for, and of these the ones whose newest result is unsuccessful. If
+// there are none, it keeps all.
+func (j *Job) Plan(id tasks.ID, log *slog.Logger) (*Plan, error) {
+
+	p := &Plan{job: j}
+	for position := range j.positionsOf(id) {
+		newest := j.newestAt(position)
+		res, err := j.source.Task(newest)
+		if errors.Is(err, record.ErrFormat) && j.rounds[0].FromInputs {
+			log.Error("tasks: a task cannot be read, and is not repeated", "task", newest, "err", err)
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		p.add(plannedTask{newest, position, res.State})
+	}
+	return p, nil
+}
+
+// add adds a selected task. The first unsuccessful one replaces those before it.
+func (p *Plan) add(t plannedTask) {
+	unsuccessful := t.state.Final() && t.state != tasks.StateDone
+	if !t.state.Final() {
+		p.open++
+	}
+	if unsuccessful && !p.isRound {
+		p.isRound = true
+		p.tasks = nil
+	}
+	if unsuccessful || !p.isRound {
+		p.tasks = append(p.tasks, t)
+	}
+}
+
+// newestRound returns the newest run that has one of the tasks. The retry has its options.
+func (p *Plan) newestRound() *round {
+	newest := slices.MaxFunc(p.tasks, func(a, b plannedTask) int { return a.id.Compare(b.id) })
+	in, _, _ := p.job.find(newest.id)
+	return in
+}
+
+// paceOfRetry returns the pace with which a run is repeated. A search stays one. Any other halt of a followed map has
+// ended with its command.
+func paceOfRetry(o *tasks.Options) *tasks.Pace {
+	pace := *cmp.Or(o.Pace, &tasks.Pace{})
+	isFollowedMap := o.Command != "" && !o.Detached
+	if search := o.Search(); search != nil {
+		pace.Halt = *search
+	} else if isFollowedMap {
+		pace.Halt = tasks.Halt{}
+	}
+
+	if pace == (tasks.Pace{}) {
+		return nil
+	}
+	return &pace
+}
+
+// options returns the options of the retry. before is the record of its newest round.
+func (p *Plan) options(before *record.Run) tasks.Options {
+	o := before.Options
+	o.Expect = 0
+	o.ExpectAll = false
+	o.Start = remainingOrder(before, p.isRound)
+	o.Round = nil
+	o.Pace = paceOfRetry(&before.Options)
+	if !p.isRound {
+		o.Key = ""
+		return o
+	}
+
+	first := p.job.rounds[0]
+	o.Round = &tasks.Round{Job: first.ID, Number: len(p.job.rounds), Several: first.Several}
+	if when := first.Options.Start; when != nil {
+		o.Round.Schedule = when.Schedule
+	}
+
+	replaced := map[tasks.State]int{}
+	for _, t := range p.tasks {
+		o.Round.Positions = append(o.Round.Positions, uint32(t.position))
+		replaced[t.state]++
+	}
+	o.Round.Done = replaced[tasks.StateDone]
+	o.Round.Failed = replaced[tasks.StateFailed]
+	o.Round.Cancelled = replaced[tasks.StateCancelled]
+	o.Round.Lost = replaced[tasks.StateLost]
+	return o
+}
+
+// remainingOrder returns the conditions of a run that count when it runs again, or nil. A success that it has seen is
+// final, unless it takes files. A job of AfterAny may be open again, so a round waits for it once more. No retry waits for
+// a time.
+func remainingOrder(rec *record.Run, isRound bool) *tasks.Start {
+	before := rec.Options.Start
+	if before == nil {
+		return nil
+	}
+
+	var met idset.Set
+	if rec.Start != nil {
+		met = idset.Of(rec.Start.Met)
+	}
+
+	givesFiles := idset.Of(before.Files)
+	settled := func(job tasks.ID) bool { return met[job] && !givesFiles[job] }
+	when := &tasks.Start{After: slices.DeleteFunc(slices.Clone(before.After), settled), AfterAny: before.AfterAny, Files: before.Files}
+	if !isRound {
+		when.AfterAny = slices.DeleteFunc(slices.Clone(before.AfterAny), settled)
+	}
+	if len(when.After)+len(when.AfterAny) == 0 {
+		return nil
+	}
+	return when
+}
+
+// Submission returns the tasks of a plan for a job that is not a batch. change may be nil.
+func (p *Plan) Submission(change TargetChange) (s tasks.Submission, err error) {
+	r := p.job.rounds[0]
+	before, err := p.job.source.Submission(p.newestRound().ID)
+	if err != nil {
+		return s, err
+	}
+	if s, err = before.Submission(); err != nil {
+		return s, fmt.Errorf("run %s: %w", r.ID, err)
+	}
+
+	if s.Target, err = p.target(&s, change); err != nil {
+		return s, err
+	}
+
+	changed, err := p.job.source.Change(p.newestRound().ID)
+	if err != nil {
+		return s, err
+	}
+	s.Options = p.options(before)
+	changed.ApplyTo(&s.Options)
+	return s, nil
+}
+
+// Batch returns the target and the options for the tasks of a batch, and their limit.
+func (p *Plan) Batch() (s tasks.Submission, limit int, _ error) {
+	run := p.newestRound().ID
+	before, err := p.job.source.Submission(run)
+	if err != nil {
+		return s, 0, err
+	}
+	changed, err := p.job.source.Change(run)
+	if err != nil {
+		return s, 0, err
+	}
+
+	s.Target = before.Target
+	s.Options = p.options(before)
+	changed.ApplyTo(&s.Options)
+	return s, changed.Limit(before.Limit), nil
+}
+
+// Tasks returns the ids of the tasks to repeat.
+func (p *Plan) Tasks() (ids []tasks.ID) {
+	for _, t := range p.tasks {
+		ids = append(ids, t.id)
+	}
+	return ids
+}
+
+// IsEarly reports whether no selected task has failed, and some have not ended.
+func (p *Plan) IsEarly() bool { return !p.isRound && p.open > 0 }

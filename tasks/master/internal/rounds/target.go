@@ -1,0 +1,156 @@
+package rounds
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+// TargetChange replaces parts of the target of a retry. String returns it as options of the command line.
+type TargetChange interface {
+	fmt.Stringer
+	Apply(tasks.Target) tasks.Target
+	NamesWorkers() bool
+
+	// Allowed returns the ids of the workers that may get the tasks of s. present has those of the job's tasks.
+	Allowed(s tasks.Submission, present []string) ([]string, error)
+}
+
+// target returns the target of a retry that is no batch. s is the submission of its newest round. It removes the tasks
+// from the plan for which the changed target has no worker.
+func (p *Plan) target(s *tasks.Submission, change TargetChange) (tasks.Target, error) {
+	workers, err := p.workers()
+	if err != nil {
+		return tasks.Target{}, err
+	}
+
+	changed := s.Target
+	if change != nil {
+		changed = change.Apply(changed)
+	}
+
+	first := workers[p.tasks[0].position]
+	switch {
+	case !first.bound && schedule.BindsTasks(s.Target): // the job ended before its workers were selected
+		return changed, nil
+	case !first.bound && (change == nil || !change.NamesWorkers()):
+		return p.unboundTarget(changed, workers), nil
+	}
+
+	var on []string
+	for _, t := range p.tasks {
+		on = append(on, workers[t.position].id)
+	}
+	if change != nil {
+		if on, err = p.moveTasks(s, change, workers); err != nil {
+			return tasks.Target{}, err
+		}
+	}
+	return tasks.Target{On: on, Force: s.Target.Force, Trusted: s.Target.Trusted}, nil
+}
+
+// taskWorker is the worker of the newest task at a position of a job.
+type taskWorker struct {
+	id    string // empty: the task is not bound, and has had no attempt
+	bound bool
+}
+
+// workers returns the worker at each position of the job.
+func (p *Plan) workers() ([]taskWorker, error) {
+	j := p.job
+	workers := make([]taskWorker, j.size)
+	for _, r := range j.rounds {
+		rec, err := j.source.Submission(r.ID)
+		if err != nil {
+			return nil, err
+		}
+		for n, t := range rec.Tasks[:min(len(rec.Tasks), r.count)] {
+			workers[r.position(n)] = taskWorker{id: t.Worker, bound: t.Worker != ""}
+		}
+	}
+
+	for position, w := range workers {
+		if w.bound {
+			continue
+		}
+		t, err := j.source.Task(j.newestAt(position))
+		if err != nil {
+			return nil, err
+		}
+		workers[position].id = t.WorkerID
+	}
+	return workers, nil
+}
+
+// otherWorkers returns the workers of the tasks that the plan does not repeat.
+func (p *Plan) otherWorkers(workers []taskWorker) (ids []string) {
+	repeated := make([]bool, len(workers))
+	for _, t := range p.tasks {
+		repeated[t.position] = true
+	}
+
+	for position, w := range workers {
+		if w.id != "" && !repeated[position] {
+			ids = append(ids, w.id)
+		}
+	}
+	return ids
+}
+
+// unboundTarget returns the target for tasks that any matching worker may run. The tasks of one job stay on
+// different workers.
+func (p *Plan) unboundTarget(t tasks.Target, workers []taskWorker) tasks.Target {
+	if t.N > 0 || t.Where != "" || len(p.tasks) > 1 {
+		t.N = len(p.tasks)
+	}
+	if p.isRound {
+		t.Except = slices.Concat(t.Except, p.otherWorkers(workers))
+	}
+	return t
+}
+
+// moveTasks returns the worker of each task by a changed target. A task stays on its worker if the target has it.
+// Otherwise it moves to a worker of the target that has no task of the job. Without such a worker it leaves the plan.
+func (p *Plan) moveTasks(s *tasks.Submission, change TargetChange, workers []taskWorker) (on []string, err error) {
+	var present []string
+	for _, w := range workers {
+		present = append(present, w.id)
+	}
+
+	allowed, err := change.Allowed(*s, present)
+	if err != nil {
+		return nil, err
+	}
+
+	isAllowed := make(map[string]bool, len(allowed))
+	for _, id := range allowed {
+		isAllowed[id] = true
+	}
+	hasTask := make(map[string]bool, len(workers))
+	for _, w := range workers {
+		hasTask[w.id] = true
+	}
+	free := slices.DeleteFunc(allowed, func(id string) bool { return hasTask[id] })
+
+	var kept []plannedTask
+	for _, t := range p.tasks {
+		worker := workers[t.position].id
+		if !isAllowed[worker] {
+			if len(free) == 0 {
+				continue
+			}
+			worker, free = free[0], free[1:]
+		}
+		kept = append(kept, t)
+		on = append(on, worker)
+	}
+
+	if len(kept) == 0 {
+		return nil, fmt.Errorf("%w: with %s, no worker is left for the tasks to repeat; a worker gets one task of a job, so name one that failed or has none",
+			tasks.ErrNoMatch, change)
+	}
+	p.tasks = kept
+	return on, nil
+}
