@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/rounds"
 )
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
@@ -26,14 +27,18 @@ type Jobs interface {
 	ScheduleFailed(schedule tasks.ID, run Summary, first Failure)
 }
 
-// awaitJobsLocked returns when the jobs that the run waits for have ended, or with the reason why the run can never start. It waits for
-// all of them at once, because one may end and be removed while another still runs. It releases the lock meanwhile.
-func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
+// awaitJobs returns when the jobs that the run waits for have ended, or with the reason why the run can never start. It waits for
+// all of them at once, because one may end and be removed while another still runs.
+func (st *start) awaitJobs(ctx context.Context, jobs []tasks.ID) error {
+	st.m.mu.Lock()
+	if rounds.IsRemake(st.run.Options) && !st.run.hasEndedLocked() {
+		st.inheritFilesLocked()
+	}
+
 	why := make([]*tasks.Wait, len(jobs))
 	st.why = why
 
 	all := st.newAwaitedLocked(len(jobs))
-	defer all.saveLocked()
 
 	g, ctx := errgroup.WithContext(ctx)
 	watched := idset.Set{}
@@ -48,11 +53,17 @@ func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 	}
 
 	st.m.mu.Unlock()
-	defer st.m.mu.Lock()
-	return g.Wait()
+
+	err := g.Wait()
+
+	st.m.mu.Lock()
+	defer st.m.mu.Unlock()
+
+	all.saveLocked()
+	return err
 }
 
-// awaitJob is awaitJobsLocked for one job. It gives the run the files of that job, and sets why while it waits.
+// awaitJob is awaitJobs for one job. It gives the run the files of that job, and sets why while it waits.
 func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **tasks.Wait) error {
 	m := st.m
 	if all.givesFiles[id] {
@@ -66,15 +77,12 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 		name = s.label()
 	}
 
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	needsHold := all.givesFiles[id]
+	needsProtection := all.givesFiles[id]
 
 	for {
-		watched, s, changed, err := m.conditions.watchConditionLocked(ctx, id)
+		watched, s, changed, err := m.conditions.watchCondition(ctx, id)
 		isBadNews := errors.Is(err, tasks.ErrUnknown) || s.Unsuccessful() > 0
 		if isBadNews && m.conditions.mayBeOmitted(id, st.run.Options.Start) {
 			s = Summary{}
@@ -86,38 +94,55 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 			return fmt.Errorf("it waited for %w", failure)
 		}
 
-		if err == nil && !s.Open() && all.givesFiles[id] {
-			err = st.takeFilesLocked(ctx, id, watched)
+		if err == nil && !s.Open() {
+			if err = st.meet(ctx, all, id, watched, why); err == nil {
+				return nil
+			}
 		}
 
 		wait := &tasks.Wait{Code: tasks.WaitJob, Job: id, JobName: name}
-		*why = wait
 		switch {
 		case errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask):
 			return fmt.Errorf("it waited for %s: %w", id.Short(), err)
 		case err != nil:
 			wait.Detail = err.Error()
-		case !s.Open():
-			*why = nil
-			all.meetLocked(id)
-			return nil
 		}
 
-		if needsHold && err == nil {
-			needsHold = false
-			m.holdTempLocked(ctx, watched)
+		m.mu.Lock()
+		*why = wait
+		m.mu.Unlock()
+
+		if needsProtection && err == nil {
+			needsProtection = false
+			m.protectTemp(ctx, watched)
 		}
 
-		// A job without a bell belongs to another node, and is polled.
+		// A job without a channel belongs to another node, and is polled.
 		atMost := clockInterval
 		if changed == nil {
-			changed = &bell{}
 			atMost = askInterval
 		}
-		if err := m.waitLocked(ctx, changed, atMost); err != nil {
+		if err := m.sleep(ctx, changed, atMost); err != nil {
 			return err
 		}
 	}
+}
+
+// meet ends the wait for a job that has ended. The run takes its files first, from the id that was watched.
+func (st *start) meet(ctx context.Context, all *awaited, id, watched tasks.ID, why **tasks.Wait) error {
+	meetLocked := func() {
+		*why = nil
+		all.meetLocked(id)
+	}
+	if all.givesFiles[id] {
+		return st.takeFiles(ctx, id, watched, meetLocked)
+	}
+
+	st.m.mu.Lock()
+	defer st.m.mu.Unlock()
+
+	meetLocked()
+	return nil
 }
 
 // maxLabelLength is how many characters of a job's name or command the reason of a waiting job has.

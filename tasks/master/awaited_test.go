@@ -77,13 +77,12 @@ func TestWaiterOfATaskSleepsUntilThatTaskEnds(t *testing.T) {
 
 		b.m.mu.Lock()
 		loaded := batch.stored.item.Blocks[0].First
-		woken := map[tasks.ID]chan struct{}{}
-		for _, id := range []tasks.ID{loaded, loaded.Plus(1), unloaded} {
-			_, changed, _ := b.m.conditions.watchJobLocked(t.Context(), id)
-			changed.c = make(chan struct{})
-			woken[id] = changed.c
-		}
 		b.m.mu.Unlock()
+		woken := map[tasks.ID]<-chan struct{}{}
+		for _, id := range []tasks.ID{loaded, loaded.Plus(1), unloaded} {
+			_, changed, _ := b.m.conditions.watchJob(t.Context(), id)
+			woken[id] = changed
+		}
 
 		cancel := func(id tasks.ID, want int) {
 			t.Helper()

@@ -1,8 +1,6 @@
 package master
 
 import (
-	"context"
-
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
@@ -63,25 +61,4 @@ func (b *Batch) specOf(t *tasks.Task) ([]byte, error) {
 	own := *t
 	passOptions(&own, b.Options)
 	return specOf(&own)
-}
-
-// awaitClassLocked returns the class of a task, once a worker matches it. It releases the lock while it waits.
-func (b *Batch) awaitClassLocked(ctx context.Context, t *tasks.Task, needs []string) (*schedule.Class, error) {
-	m := b.m
-	s := b.submissionOf(t, needs)
-	c, err := m.sched.Class(&s, b.id)
-	if err != nil || c.Matched() {
-		return c, err
-	}
-
-	m.sched.Enter(c) // keeps the class while the lock is released
-	defer m.sched.Leave(c)
-
-	if err := b.waitForMatchLocked(ctx, s, c); err != nil {
-		return nil, err
-	}
-	if b.sealed { // while it waited
-		return nil, tasks.ErrSealed
-	}
-	return c, nil
 }

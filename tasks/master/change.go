@@ -2,6 +2,7 @@ package master
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -48,7 +49,7 @@ func (r *Run) Change(ctx context.Context, c tasks.Change) error {
 	defer m.scheduleAndUnlock()
 
 	for m.changing.taken {
-		if err := m.waitLocked(ctx, &m.changing.ended, forever); err != nil {
+		if err := m.waitLocked(ctx, &m.changing.ended); err != nil {
 			return err
 		}
 	}
@@ -58,48 +59,64 @@ func (r *Run) Change(ctx context.Context, c tasks.Change) error {
 		m.changing.ended.ring()
 	}()
 
-	return m.changeJobLocked(r.id, c)
+	sums, records, err := m.planChangeLocked(r.id, c)
+	if err != nil {
+		return err
+	}
+
+	if len(records) > 0 {
+		stored := m.room.storeLocked(records...)
+		m.mu.Unlock()
+		err = stored.wait(ctx)
+		m.mu.Lock()
+	}
+	if refused := (notKept{}); errors.As(err, &refused) {
+		return notStored(refused)
+	}
+
+	for _, s := range sums {
+		if !m.closed && !s.run.hasEndedLocked() {
+			s.run.applyChangeLocked(s.sum)
+		}
+	}
+	return nil
 }
 
-// changeJobLocked is Change for a caller that has the turn. It releases the lock while it writes.
-func (m *Master) changeJobLocked(id tasks.ID, c tasks.Change) error {
+// changedRun is a run with the new sum of its changes.
+type changedRun struct {
+	run *Run
+	sum record.Change
+}
+
+// planChangeLocked checks a change of a job, and returns what it makes of each open run.
+func (m *Master) planChangeLocked(id tasks.ID, c tasks.Change) (sums []changedRun, records []journal.Record, _ error) {
 	if m.closed {
-		return ErrClosed
+		return nil, nil, ErrClosed
 	}
 	runs := m.openRunsLocked(id)
 	if len(runs) == 0 {
-		return fmt.Errorf("%w, so %s cannot be changed; to run it again: scagent retry %s", tasks.ErrEnded, id.Short(), id)
+		return nil, nil, fmt.Errorf("%w, so %s cannot be changed; to run it again: scagent retry %s", tasks.ErrEnded, id.Short(), id)
 	}
 
-	sums := make([]record.Change, len(runs))
-	var records []journal.Record
-	for i, r := range runs {
+	for _, r := range runs {
 		if err := r.checkLimit(c.AtOnce); err != nil {
-			return err
+			return nil, nil, err
 		}
-		sums[i] = r.changeLocked().With(c, m.cfg.Now())
+		sum := r.changeLocked().With(c, m.cfg.Now())
+		sums = append(sums, changedRun{r, sum})
 		if r.durable {
-			records = append(records, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&sums[i])})
+			records = append(records, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&sum)})
 		}
 	}
 
 	if len(records) > 0 {
 		if err := m.cfg.CheckNeed(release.Changes.Need()); err != nil {
-			return refusal.Error(err.Error())
+			return nil, nil, refusal.Error(err.Error())
 		}
 		m.need = m.need.Max(release.Changes.Need())
 
-		if err := m.room.storeLocked(records...); err != nil {
-			return notStored{err}
-		}
 	}
-
-	for i, r := range runs {
-		if !m.closed && !r.hasEndedLocked() {
-			r.applyChangeLocked(sums[i])
-		}
-	}
-	return nil
+	return sums, records, nil
 }
 
 // notStored is the error for a change that the journal has refused. It has the code of tasks.ErrNotKept, but not its text.
@@ -205,8 +222,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 
 	r.delivery.limitChanged()
 	if r.keepsTimesLocked() {
-		r.extra.start.describeLocked()
-		r.extra.start.ranNow.ring()
+		r.extra.start.times.ChangedLocked()
 	}
 	if c.Held && !wasHeld {
 		r.noticeLocked(fmt.Sprint("held ", c.Released), "waiting: "+wording.Wait(r.holdReason()))
@@ -219,16 +235,6 @@ func (r *Run) applyChangeLocked(c record.Change) {
 // holdReason returns the reason why the tasks of a held run wait.
 func (r *Run) holdReason() *tasks.Wait {
 	return &tasks.Wait{Code: tasks.WaitHeld, Job: r.id}
-}
-
-// awaitReleaseLocked returns when r is not held. It releases the lock while it waits.
-func (r *Run) awaitReleaseLocked(ctx context.Context) error {
-	for r.onHoldLocked() {
-		if err := r.m.waitLocked(ctx, &r.extra.change.replaced, forever); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // settingsLocked returns the settings that are in force for r. They are zero if r has ended.

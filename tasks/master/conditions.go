@@ -182,11 +182,9 @@ func (cn *conditions) checkRetryCanStart(ctx context.Context, o *tasks.Options) 
 
 	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(o.Start.After))
 	defer cancel()
-	cn.m.mu.Lock()
-	defer cn.m.mu.Unlock()
 
 	for _, id := range o.Start.After {
-		_, s, _, _ := cn.watchConditionLocked(ctx, id)
+		_, s, _, _ := cn.watchCondition(ctx, id)
 		switch err := s.checkSuccess(id); {
 		case err == nil:
 		case s.Unsuccessful() == 0: // no retry can add the missing inputs
@@ -228,28 +226,39 @@ func (cn *conditions) job(ctx context.Context, id tasks.ID) (Summary, error) {
 	return r.summarize(), nil
 }
 
-// watchJobLocked is job with a bell that rings when the state may have changed. Only open jobs in memory have a bell, and
-// their summary may have only the counts. It releases the lock while it reads other jobs.
-func (cn *conditions) watchJobLocked(ctx context.Context, id tasks.ID) (Summary, *bell, error) {
-	m := cn.m
-	if r := m.store.run(id); r != nil && r.ended < r.count && !m.retention.IsRetried(id) {
-		return Summary{Counts: r.set.counts(r), Search: r.Options.Search() != nil}, &r.taskEnded, nil
+// watchJob is job with a channel that is closed when the state may have changed. Only open jobs in memory have one, and
+// their summary may have only the counts.
+func (cn *conditions) watchJob(ctx context.Context, id tasks.ID) (Summary, <-chan struct{}, error) {
+	if s, changed := cn.watchInMemory(id); changed != nil {
+		return s, changed, nil
 	}
-	if t := m.tasks[id]; t != nil && !t.state().Final() {
-		return Summary{Counts: Counts{Queued: 1}}, cn.taskBells.of(id), nil
-	}
-
-	m.mu.Unlock()
 	s, err := cn.job(ctx, id)
-	m.mu.Lock()
+
+	cn.m.mu.Lock()
+	defer cn.m.mu.Unlock()
 
 	switch {
 	case !s.Open():
 		return s, nil, err
 	case cn.isUnloadedLocked(s.Run, id):
-		return s, cn.taskBells.of(id), err
+		return s, cn.taskBells.of(id).listen(), err
 	}
-	return s, cn.bellOfOpenRoundLocked(s.Run), err
+	return s, cn.watchOpenRoundLocked(s.Run), err
+}
+
+// watchInMemory is watchJob for an open task, or an open run without rounds. For other ids the channel is nil.
+func (cn *conditions) watchInMemory(id tasks.ID) (Summary, <-chan struct{}) {
+	m := cn.m
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if r := m.store.run(id); r != nil && r.ended < r.count && !m.retention.IsRetried(id) {
+		return Summary{Counts: r.set.counts(r), Search: r.Options.Search() != nil}, r.taskEnded.listen()
+	}
+	if t := m.tasks[id]; t != nil && !t.state().Final() {
+		return Summary{Counts: Counts{Queued: 1}}, cn.taskBells.of(id).listen()
+	}
+	return Summary{}, nil
 }
 
 // isUnloadedLocked reports whether a task of a run is queued, and only in the journal.
@@ -261,9 +270,9 @@ func (cn *conditions) isUnloadedLocked(run, id tasks.ID) bool {
 	return slices.ContainsFunc(r.batch.stored.item.Blocks, func(b retention.Block) bool { return !b.Loaded && b.Compare(id) == 0 })
 }
 
-// bellOfOpenRoundLocked returns the bell of the only open run in the job of a run. It returns nil if that job has no open
+// watchOpenRoundLocked listens to the bell of the only open run in the job of a run. It returns nil if that job has no open
 // run on this node, or several.
-func (cn *conditions) bellOfOpenRoundLocked(run tasks.ID) *bell {
+func (cn *conditions) watchOpenRoundLocked(run tasks.ID) <-chan struct{} {
 	var open []*Run
 	for _, id := range cn.m.retention.RunsOf(run) {
 		if r := cn.m.store.run(id); r != nil && r.ended < r.count {
@@ -274,17 +283,17 @@ func (cn *conditions) bellOfOpenRoundLocked(run tasks.ID) *bell {
 	if len(open) != 1 {
 		return nil
 	}
-	return &open[0].taskEnded
+	return open[0].taskEnded.listen()
 }
 
-// watchConditionLocked is watchJobLocked for the id in a condition. Later rounds may make up for an unsuccessful round,
+// watchCondition is watchJob for the id in a condition. Later rounds may make up for an unsuccessful round,
 // so it looks at the whole job then. It returns the id that it has looked at.
-func (cn *conditions) watchConditionLocked(ctx context.Context, id tasks.ID) (tasks.ID, Summary, *bell, error) {
-	s, changed, err := cn.watchJobLocked(ctx, id)
+func (cn *conditions) watchCondition(ctx context.Context, id tasks.ID) (tasks.ID, Summary, <-chan struct{}, error) {
+	s, changed, err := cn.watchJob(ctx, id)
 	if err != nil || s.RetryOf.IsZero() || s.Unsuccessful() == 0 {
 		return id, s, changed, err
 	}
 
-	whole, changed, err := cn.watchJobLocked(ctx, s.RetryOf)
+	whole, changed, err := cn.watchJob(ctx, s.RetryOf)
 	return s.RetryOf, whole, changed, err
 }

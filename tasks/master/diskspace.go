@@ -2,12 +2,14 @@ package master
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -77,16 +79,26 @@ func (rm *room) free(d demand) bool {
 	return made
 }
 
-// storeLocked stores records that the journal may refuse. If it is full, ended tasks are removed to make
-// room. It releases the lock until the records are stored or refused.
-func (rm *room) storeLocked(rs ...journal.Record) error {
-	m := rm.m
-	stored := m.tryWrite(rs) // called under the lock, so that later records are written after these
+// storeLocked offers records that the journal may refuse. Later records are written after these. The pause lasts until they
+// are stored or refused, whatever its context.
+func (rm *room) storeLocked(rs ...journal.Record) *pause {
+	stored := rm.m.tryWrite(rs)
+	return &pause{wait: func(context.Context) error {
+		if err := rm.insist(rs, <-stored); err != nil {
+			return notKept{err}
+		}
+		return nil
+	}}
+}
 
-	m.mu.Unlock()
-	defer m.mu.Lock()
+// notKept is the error for records that the journal has refused.
+type notKept struct{ cause error }
 
-	err := <-stored
+func (e notKept) Error() string   { return tasks.ErrNotKept.Error() + ": " + e.cause.Error() }
+func (e notKept) Unwrap() []error { return []error{tasks.ErrNotKept, e.cause} }
+
+// insist removes ended tasks and offers records again, while the journal is full. err is its last answer.
+func (rm *room) insist(rs []journal.Record, err error) error {
 	for errors.Is(err, journal.ErrFull) {
 		made := rm.free(demand{records: rs, cause: err})
 		if !made {

@@ -310,7 +310,7 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 		if f.past.err != nil || complete {
 			return e, nil, cmp.Or(f.past.err, io.EOF)
 		}
-		if err := f.m.waitLocked(ctx, &f.changed, forever); err != nil {
+		if err := f.m.waitLocked(ctx, &f.changed); err != nil {
 			return e, nil, err
 		}
 	}

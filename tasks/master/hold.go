@@ -45,5 +45,5 @@ func (m *Master) Unsettled() (sent, memory int) {
 	return sent, memory
 }
 
-// holdsNewLocked reports whether submissions wait for Resume, see Config.HoldNew.
-func (m *Master) holdsNewLocked() bool { return m.cfg.HoldNew && !m.resumed }
+// defersNewLocked reports whether submissions wait for Resume, see Config.HoldNew.
+func (m *Master) defersNewLocked() bool { return m.cfg.HoldNew && !m.resumed }

@@ -2,6 +2,7 @@ package master
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -29,11 +30,11 @@ type intake struct {
 // submission is a tasks.Submission while the master makes a run of it.
 type submission struct {
 	*tasks.Submission
-	spec      []byte   // the encoded task
-	unique    tasks.ID // see schedule.Scheduler.Class
-	class     *schedule.Class
-	selection // the number of tasks, and their workers if they are bound
-	run       *Run
+	spec         []byte   // the encoded task
+	unique       tasks.ID // see schedule.Scheduler.Class
+	class        *schedule.Class
+	workerSearch // gives the number of tasks, and their workers if they are bound
+	run          *Run
 }
 
 // submitAll accepts all submissions or none. It calls beforeStartLocked with each run, before a task of it
@@ -46,37 +47,32 @@ func (in *intake) submitAll(ctx context.Context, subs []submission, beforeStartL
 		}
 	}
 
-	m.mu.Lock()
-	defer m.scheduleAndUnlock() // assigns the queued tasks to workers, see assign.go
-
-	// admitLocked keeps the class of each submission in the scheduler. After this function, the tasks keep it.
-	admitted := 0
-	defer func() {
-		for _, n := range subs[:admitted] {
-			m.sched.Leave(n.class)
-		}
-	}()
-
-	for i := range subs {
-		if err := in.admitLocked(ctx, &subs[i]); err != nil {
-			for _, n := range subs[:i] {
-				in.discardLocked(n)
+	admitted, isStored := 0, false
+	err = m.stepwise(ctx, func() (*pause, error) {
+		for ; admitted < len(subs); admitted++ {
+			if p, err := in.admitLocked(&subs[admitted]); p != nil || err != nil {
+				return p, err
 			}
-			return i, err
 		}
-		admitted++
-	}
 
-	if err := in.acceptLocked(subs); err != nil {
-		return -1, err
-	}
+		if isStored {
+			in.noteStoredLocked(subs)
+		} else if records := runRecordsLocked(subs); len(records) > 0 {
+			isStored = true
+			return m.room.storeLocked(records...), nil
+		}
 
-	for _, n := range subs {
-		m.acceptRoundLocked(n.run)
-		beforeStartLocked(n.run)
-		in.queueRunLocked(n.run, n.bound)
+		in.acceptLocked(subs, beforeStartLocked)
+		return nil, nil
+	})
+
+	if err != nil {
+		in.refuse(subs[:admitted], err)
 	}
-	return -1, nil
+	if admitted < len(subs) {
+		return admitted, err
+	}
+	return -1, err
 }
 
 // prepare does the part of a submission that needs no lock.
@@ -108,40 +104,39 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 	return err
 }
 
-// admitLocked waits until there are workers for a submission, and then makes its run. It releases the
-// lock while it waits. After a success, the caller must leave n.class.
-func (in *intake) admitLocked(ctx context.Context, n *submission) error {
+// admitLocked makes the run of a submission, once there are workers for it.
+func (in *intake) admitLocked(n *submission) (*pause, error) {
 	m := in.m
 	if m.isDurable(&n.Options) {
 		need := release.ForMaster(&n.Target, &n.Options).Max(wire.SpecNeed(n.spec))
 		if err := m.admitNeedLocked(&n.Options, need); err != nil {
-			return err
+			return nil, err
 		}
 	}
 
 	c, err := m.sched.Class(n.Submission, n.unique)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	n.class = c
-	m.sched.Enter(c) // keeps the class while the lock is released
+
+	var p *pause
 
 	switch {
 	case n.Options.Start == nil: // it starts now, and so needs its workers now
-		n.selection, err = m.roster.awaitLocked(ctx, n.Submission, c)
+		p, err = m.roster.searchLocked(&n.workerSearch, n.Submission, c)
 	case n.Options.Round != nil && len(n.Target.On) > 0: // each task repeats that of one worker, also if it never starts
-		n.selection, err = m.roster.awaitLocked(ctx, n.Submission, c)
+		p, err = m.roster.searchLocked(&n.workerSearch, n.Submission, c)
 		n.pending = true
 	default: // it starts later, and its workers are selected then
 		n.selection = selection{count: max(1, n.Target.N), pending: true}
-		err = m.roster.checkPendingLocked(ctx, n.Submission)
+		p, err = m.roster.checkPendingLocked(n.Submission)
 	}
-	if err == nil {
-		err = in.checkFullLocked(n.count)
+	if p != nil || err != nil {
+		return p, err
 	}
-	if err != nil {
-		m.sched.Leave(c)
-		return err
+	if err := in.checkFullLocked(n.count); err != nil {
+		return nil, err
 	}
 
 	n.run = in.newRunLocked(n)
@@ -158,7 +153,7 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	if m.cfg.History.On() {
 		m.cfg.History.Add(history.Event{Name: history.Submit, Run: n.run.id})
 	}
-	return nil
+	return nil, nil
 }
 
 // checkFullLocked returns ErrFull if there is no room for n more tasks.
@@ -205,10 +200,8 @@ func (in *intake) newRunLocked(s *submission) *Run {
 	return r
 }
 
-// acceptLocked accepts new runs, all or none: it writes the durable ones to the journal, and adds all
-// to the history. It releases the lock meanwhile. After an error it has removed all of them.
-func (in *intake) acceptLocked(subs []submission) error {
-	var records []journal.Record
+// runRecordsLocked returns the records of the new runs that are durable.
+func runRecordsLocked(subs []submission) (records []journal.Record) {
 	for _, n := range subs {
 		if n.run.durable {
 			value := n.run.encodeSubmissionLocked(n.Submission, n.spec)
@@ -216,39 +209,52 @@ func (in *intake) acceptLocked(subs []submission) error {
 			records = append(records, journal.Record{Kind: record.KindRun, ID: n.run.id, Value: value})
 		}
 	}
+	return records
+}
 
-	if len(records) > 0 {
-		if err := in.journalRunsLocked(subs, records); err != nil {
-			err = fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
-			for _, n := range subs {
-				in.m.cfg.History.Add(history.Event{Name: history.Refused, Run: n.run.id, Why: err.Error()})
-				in.discardLocked(n)
-			}
-			return err
-		}
+// noteStoredLocked adds to the history that the journal has new runs.
+func (in *intake) noteStoredLocked(subs []submission) {
+	h := in.m.cfg.History
+	in.setJournalOffLocked(nil)
+	if !h.On() {
+		return
 	}
 
 	for _, n := range subs {
-		n.run.openLocked()
-		in.historySubmittedLocked(n)
-	}
-	return nil
-}
-
-// journalRunsLocked writes the records of new runs.
-func (in *intake) journalRunsLocked(subs []submission, records []journal.Record) error {
-	m := in.m
-	err := m.room.storeLocked(records...)
-	in.setJournalOffLocked(err)
-
-	if err == nil && m.cfg.History.On() {
-		for _, n := range subs {
-			for _, t := range n.run.tasks {
-				m.cfg.History.Add(history.Event{Name: history.Journaled, Task: t.ID, What: history.TheTask})
-			}
+		for _, t := range n.run.tasks {
+			h.Add(history.Event{Name: history.Journaled, Task: t.ID, What: history.TheTask})
 		}
 	}
-	return err
+}
+
+// acceptLocked opens new runs, and starts their tasks.
+func (in *intake) acceptLocked(subs []submission, beforeStartLocked func(*Run)) {
+	for _, n := range subs {
+		n.run.openLocked()
+		in.historySubmittedLocked(n)
+		in.m.acceptRoundLocked(n.run)
+
+		beforeStartLocked(n.run)
+		in.queueRunLocked(n.run, n.bound)
+	}
+}
+
+// refuse removes the runs of admitted submissions after an error.
+func (in *intake) refuse(subs []submission, err error) {
+	in.m.mu.Lock()
+	defer in.m.scheduleAndUnlock()
+
+	var refused notKept
+	if errors.As(err, &refused) {
+		in.setJournalOffLocked(refused.cause)
+	}
+
+	for _, n := range subs {
+		if refused.cause != nil {
+			in.m.cfg.History.Add(history.Event{Name: history.Refused, Run: n.run.id, Why: err.Error()})
+		}
+		in.discardLocked(n)
+	}
 }
 
 // setJournalOffLocked adds an event to the history when the journal begins or ceases to refuse new

@@ -17,11 +17,11 @@ type JobFile = jobfiles.File
 // maxJobFiles bounds the files of a job that another takes. The record of that run lists them.
 const maxJobFiles = 100_000
 
-// takeFilesLocked gets the files of an ended job for the run, whose tasks know it by id. It releases the lock meanwhile.
-func (st *start) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
+// takeFiles gets the files of an ended job for the run, whose tasks know it by id. Unless the run has ended, it calls
+// thenLocked in the same step.
+func (st *start) takeFiles(ctx context.Context, id, from tasks.ID, thenLocked func()) error {
 	m := st.m
 
-	m.mu.Unlock()
 	files, err := m.cfg.Jobs.Files(ctx, from)
 
 	slices.SortFunc(files, func(a, b JobFile) int { return strings.Compare(a.Name, b.Name) })
@@ -34,6 +34,8 @@ func (st *start) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 	}
 
 	m.mu.Lock()
+	defer m.mu.Unlock()
+
 	if err == nil {
 		err = ctx.Err()
 	}
@@ -43,6 +45,7 @@ func (st *start) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 	}
 
 	st.setFilesLocked(taken)
+	thenLocked()
 	return nil
 }
 

@@ -98,7 +98,7 @@ func (k *keys) claim(ctx context.Context, c claim) (release func(), err error) {
 	defer m.mu.Unlock()
 
 	for k.claimed[c] {
-		if err := m.waitLocked(ctx, &k.released, forever); err != nil {
+		if err := m.waitLocked(ctx, &k.released); err != nil {
 			return nil, err
 		}
 	}

@@ -66,47 +66,55 @@ func (m *Master) runOf(id tasks.ID) (r *Run, only *tasks.Result, err error) {
 	return r, &t, err
 }
 
-// findLocked looks up an id. For the id of a run, it returns the run and its tasks in memory. For the id of a task, it
-// returns the run and only that task. It releases the lock while it reads the journal.
-func (m *Master) findLocked(id tasks.ID) (*Run, []*task, error) {
-	if r := m.store.run(id); r != nil {
-		return r, r.tasksLocked(), nil
-	}
-
-	if err := m.loadTaskLocked(id); err != nil {
+// find looks up an id. For that of a run, the task is nil.
+func (m *Master) find(id tasks.ID) (*Run, *task, error) {
+	if err := m.loadTask(id); err != nil {
 		return nil, nil, err
 	}
-	if t := m.tasks[id]; t != nil {
-		return t.run, []*task{t}, nil
+
+	m.mu.Lock()
+	t := m.tasks[id]
+	m.mu.Unlock()
+	if t != nil {
+		return t.run, t, nil
 	}
 
-	m.mu.Unlock()
-	r, only, err := m.runOf(id) // it has left memory
+	r, only, err := m.runOf(id)
+	if err != nil || only == nil {
+		return r, nil, err
+	}
+
 	m.mu.Lock()
+	defer m.mu.Unlock()
 
 	switch {
-	case err != nil:
-		return nil, nil, err
-	case only == nil:
-		return r, r.tasksLocked(), nil
 	case only.Index < len(r.tasks):
-		return r, r.tasks[only.Index : only.Index+1], nil
+		return r, r.tasks[only.Index], nil
 	case !only.State.Final(): // its end is on the way to the disk
 		return nil, nil, tasks.ErrUnknown
 	}
-	return r, []*task{r.endedTask(only)}, nil
+	return r, r.endedTask(only), nil
+}
+
+// selectLocked returns one task of r or, if that is nil, all in memory.
+func (r *Run) selectLocked(only *task) []*task {
+	if only != nil {
+		return []*task{only}
+	}
+	return r.tasksLocked()
 }
 
 // Follow attaches a follower to the run or the task with the id.
 func (m *Master) Follow(id tasks.ID) (*Follower, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	r, ts, err := m.findLocked(id)
+	r, only, err := m.find(id)
 	if err != nil {
 		return nil, err
 	}
-	return r.followLocked(ts, r.id == id), nil
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	return r.followLocked(r.selectLocked(only), only == nil), nil
 }
 
 // endedTask returns a task of r with its result.

@@ -48,11 +48,13 @@ func (ro *roster) unaskedLocked(s *tasks.Submission, c *schedule.Class, answers 
 	})
 }
 
-// askMountsLocked asks workers in parallel, and returns answers with theirs added. It releases the lock meanwhile.
-func (m *Master) askMountsLocked(ctx context.Context, workers []*schedule.Worker, mounts []tasks.Mount, answers mountAnswers) (mountAnswers, error) {
-	if answers == nil {
-		answers = mountAnswers{}
-	}
+// askMountsLocked returns a pause in which workers are asked. It adds their replies to answers.
+func (m *Master) askMountsLocked(workers []*schedule.Worker, mounts []tasks.Mount, answers mountAnswers) *pause {
+	return &pause{wait: func(ctx context.Context) error { return m.askMounts(ctx, workers, mounts, answers) }}
+}
+
+// askMounts asks workers in parallel. It reads only their ids, which are constant.
+func (m *Master) askMounts(ctx context.Context, workers []*schedule.Worker, mounts []tasks.Mount, answers mountAnswers) error {
 
 	asking, cancel := context.WithTimeout(m.ctx, mountAnswerWait)
 	defer cancel()
@@ -64,18 +66,15 @@ func (m *Master) askMountsLocked(ctx context.Context, workers []*schedule.Worker
 		go func() { replies <- tasks.LeftOutWorker{ID: id, Reason: m.cfg.AskMounts(asking, id, mounts)} }()
 	}
 
-	m.mu.Unlock()
-	defer m.mu.Lock()
-
 	for range workers {
 		select {
 		case reply := <-replies:
 			answers[reply.ID] = reply.Reason
 		case <-asking.Done():
-			return answers, nil
+			return nil
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return ctx.Err()
 		}
 	}
-	return answers, nil
+	return nil
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/master/internal/rounds"
-	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/master/internal/timetable"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -24,8 +23,7 @@ import (
 // A schedule is a run that stays pending, see every.go.
 
 const (
-	// clockInterval is how often a run that waits for a time reads the clock, which may have been set.
-	clockInterval = time.Minute
+	clockInterval = timetable.ClockInterval
 	// settleTime is how long the list of workers may still be incomplete after a start.
 	settleTime = 5 * time.Second
 )
@@ -44,11 +42,7 @@ type start struct {
 
 	recoveries *recoveries // nil: no task has missed a temporary file
 
-	// Only schedules have the fields below.
-	times     *calendar.Schedule // nil while it waits for other jobs
-	turnTaken bool               // see takeTurnLocked
-	turnEnded bell
-	ranNow    bell // RunNow has started a run, or the schedule was changed
+	times *timetable.Schedule // nil unless it is a schedule that no longer waits for other jobs
 }
 
 // startRecordLocked returns the part of the record of r, or nil.
@@ -145,149 +139,66 @@ func (r *Run) beginLocked() {
 // awaitAndRelease is the goroutine of a pending run. It releases the tasks, or ends them if they can never start.
 func (st *start) awaitAndRelease(ctx context.Context) {
 	m, r := st.m, st.run
+
+	err := st.awaitConditions(ctx)
+	if err == nil {
+		late := lateSelection{st: st}
+		err = m.stepwise(ctx, late.stepLocked)
+	}
+
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 
-	workers, err := st.awaitLocked(ctx)
-
 	switch {
-	case m.closed || ctx.Err() != nil || r.set.isStopped(r): // the next start continues, or the run was cancelled
-	case r.phase != life.RunPending: // it was halted
+	case err == nil || !st.isWaitingLocked():
 	case errors.Is(err, tasks.ErrNoMatch) || errors.Is(err, tasks.ErrBadTarget):
 		st.saveLocked()
 		r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
-	case err != nil:
+	default:
 		r.beginHaltLocked(tasks.CauseNotStarted, tasks.NotStartedPrefix+err.Error())
 		r.cancelLocked(tasks.StopCancel)
-	default:
-		st.releaseLocked(workers)
 	}
 }
 
-// awaitLocked returns when the run may start, with the workers of a target that binds tasks. It releases the lock while it
-// waits.
-func (st *start) awaitLocked(ctx context.Context) ([]*schedule.Worker, error) {
+// isWaitingLocked is false if the run was released or stopped, or if the next start of the agent must continue.
+func (st *start) isWaitingLocked() bool {
 	r := st.run
-	if when := r.Options.Start; when != nil {
-		if rounds.IsRemake(r.Options) && !r.hasEndedLocked() {
-			st.inheritFilesLocked()
-		}
-		if err := st.awaitJobsLocked(ctx, slices.Concat(when.After, when.AfterAny)); err != nil {
-			return nil, err
-		}
-		if when.Every != "" {
-			return nil, st.repeatLocked(ctx, when)
-		}
-		for now := st.m.cfg.Now; now().Before(when.At); {
-			at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case
-			st.why = []*tasks.Wait{{Code: tasks.WaitTime, At: at}}
-			if err := st.m.waitLocked(ctx, &bell{}, min(when.At.Sub(now()), clockInterval)); err != nil {
-				return nil, err
-			}
-		}
-	}
-
-	return st.selectAfterHoldLocked(ctx)
+	return !st.m.closed && r.phase == life.RunPending && !r.set.isStopped(r)
 }
 
-// selectAfterHoldLocked is the last step of awaitLocked. The workers are those that are there when the run is not held,
-// and the time for a first match begins again at each release.
-func (st *start) selectAfterHoldLocked(ctx context.Context) ([]*schedule.Worker, error) {
-	r := st.run
-	for {
-		if err := r.awaitReleaseLocked(ctx); err != nil {
-			return nil, err
+// awaitConditions returns when the jobs that the run waits for have ended, and its time has come. For a schedule it returns
+// only with an error.
+func (st *start) awaitConditions(ctx context.Context) error {
+	m, when := st.m, st.run.Options.Start
+	if when == nil {
+		return nil
+	}
+
+	if err := st.awaitJobs(ctx, slices.Concat(when.After, when.AfterAny)); err != nil {
+		return err
+	}
+	if when.Every != "" {
+		return st.keepTimes(ctx, when)
+	}
+
+	for now := m.cfg.Now; now().Before(when.At); {
+		at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case
+		m.mu.Lock()
+		st.why = []*tasks.Wait{{Code: tasks.WaitTime, At: at}}
+		m.mu.Unlock()
+
+		if err := m.sleep(ctx, nil, min(when.At.Sub(now()), clockInterval)); err != nil {
+			return err
 		}
-
-		st.why = nil
-		needsWorkers := schedule.BindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
-		if !needsWorkers || ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-
-		released := r.changeLocked().Released
-		workers, err := st.awaitWorkersLocked(ctx)
-
-		gaveUpEarly := errors.Is(err, tasks.ErrNoMatch) && r.changeLocked().Released != released
-		if !r.onHoldLocked() && !gaveUpEarly {
-			return workers, err
-		}
 	}
-}
-
-// awaitWorkersLocked resolves the target of a pending run. Hosts often start together, so it looks again a moment
-// after a match that it had to wait for. It releases the lock while it waits.
-func (st *start) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error) {
-	m := st.m
-	class := st.run.tasks[0].Class
-	s := st.sub
-	began := time.Now()
-
-	m.sched.Enter(class) // the task may be cancelled meanwhile
-	defer m.sched.Leave(class)
-
-	s.Options.Unmatched = false
-	s.WaitAtMost = 0
-	if s.Options.Start == nil { // it has waited since its submission or its last release
-		since := max(schedule.StampOf(st.run.id.Time()), st.run.changeLocked().Released)
-		s.WaitAtMost = max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(since.Time()))
-	}
-	if isOfSchedule(&s.Options) {
-		s.Options.WaitWorkers = max(scheduledWait(&s.Options), m.graceLeftLocked(s.Options.Start.Schedule))
-	}
-
-	sel, err := m.roster.awaitLocked(ctx, &s, class)
-	moreMayCome := s.Options.Start == nil || time.Since(began) > m.cfg.DocumentWait || time.Since(m.resumedAt) < settleTime
-	if err == nil && moreMayCome {
-		m.waitLocked(ctx, &bell{}, m.cfg.DocumentWait) // the caller checks ctx
-		sel, err = m.roster.awaitLocked(ctx, &s, class)
-	}
-
-	if s.Options.Start != nil {
-		st.Selected = schedule.StampOf(time.Now())
-		st.Missing = missingRecords(withoutBound(m.roster.missingLocked(&s, class), sel.bound))
-		st.LeftOutList = m.roster.leftOutLocked(&s.Target, class, sel.mounts)
-		st.WorkersLeftOut = leftOut(st.LeftOutList).line()
-	}
-	return sel.bound, err
-}
-
-// releaseLocked ends the pending of the run. If there are workers, each gets a task.
-func (st *start) releaseLocked(workers []*schedule.Worker) {
-	r := st.run
-	m := st.m
-	for i, w := range workers {
-		if i == 0 {
-			r.tasks[0].Bound = w
-			r.tasks[0].referToWorker(1) // it is blocked
-			continue
-		}
-
-		t := &task{index: r.count}
-		t.ID = m.ids.Next()
-		t.Bound = w
-		r.tasks = append(r.tasks, t)
-		r.addTaskLocked(r.tasks[0].Class, t, &st.sub.Task, st.spec, time.Now())
-		m.cfg.History.Add(t.submittedEvent())
-
-		t.start()
-		for f := range r.followers {
-			if f.all {
-				f.watchLocked(t)
-			}
-		}
-		m.store.addRun(r)
-	}
-
-	r.moveLocked(life.RunActive)
-	st.Pending = false
-	st.Released = schedule.StampOf(time.Now())
-	st.saveLocked()
-	r.advanceLocked()
+	return nil
 }
 
 // pendingReason returns what a task of a pending run waits for.
 func (t *task) pendingReason() *tasks.Wait {
+	if times := t.run.extra.start.times; times != nil {
+		return times.ReasonLocked()
+	}
 	if why := cmp.Or(t.run.extra.start.why...); why != nil {
 		return why
 	}

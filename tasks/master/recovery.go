@@ -245,14 +245,16 @@ func (t *task) failForTemp(why error) {
 // file of the job fail at once. The others may not need a lost one.
 func (rc *recovery) run() {
 	m, rs := rc.st.m, rc.st.recoveries
-	m.mu.Lock()
-	defer m.scheduleAndUnlock()
 
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()
-	m.holdTempLocked(ctx, rc.job) // the first files of a long round must last until its end
+	m.protectTemp(ctx, rc.job) // the first files of a long round must last until its end
 
-	err := rc.replaceFilesLocked(ctx)
+	err := rc.replaceFiles(ctx)
+
+	m.mu.Lock()
+	defer m.scheduleAndUnlock()
+
 	if m.closed {
 		return
 	}
@@ -278,25 +280,25 @@ func (rc *recovery) run() {
 	}
 }
 
-// replaceFilesLocked returns when the run has available files of the job, or has ended. It releases the lock while it waits.
-func (rc *recovery) replaceFilesLocked(ctx context.Context) error {
+// replaceFiles returns when the run has available files of the job, or has ended.
+func (rc *recovery) replaceFiles(ctx context.Context) error {
 	r := rc.st.run
-	for !r.hasEndedLocked() {
-		state, err := rc.askLocked(ctx)
+	for !r.hasEnded() {
+		state, err := r.m.cfg.TempFiles.Remake(ctx, rc.job, rc.blobs, rc.round)
 		rc.round = cmp.Or(rc.round, state.Round)
 		if state.Wait != nil && state.Wait.Detail == "" { // a check that goes on says nothing new
-			rc.explainLocked(state.Wait)
+			rc.explain(state.Wait)
 		}
 
 		switch {
 		case err != nil:
 		case state.Wait == nil:
-			err = rc.takeFilesLocked(ctx, state.Job)
+			err = rc.takeFiles(ctx, state.Job)
 			if err == nil {
 				return nil
 			}
 		case state.Wait.Is(tasks.WaitRemake):
-			err = rc.awaitEndLocked(ctx, state.Job)
+			err = rc.awaitEnd(ctx, state.Job)
 			if err == nil {
 				continue
 			}
@@ -308,64 +310,56 @@ func (rc *recovery) replaceFilesLocked(ctx context.Context) error {
 		case errors.Is(err, tasks.ErrBadOptions) || errors.Is(err, tasks.ErrBadTask):
 			return err
 		case err != nil:
+			r.m.mu.Lock()
 			rc.why = &tasks.Wait{Code: tasks.WaitRemake, Job: rc.job, Detail: err.Error()}
+			r.m.mu.Unlock()
 		}
 
-		if err := r.m.waitLocked(ctx, &bell{}, askInterval); err != nil {
+		if err := r.m.sleep(ctx, nil, askInterval); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// explainLocked sets the reason of the blocked tasks, and shows it once to the followers of the run.
-func (rc *recovery) explainLocked(why *tasks.Wait) {
+// explain sets the reason of the blocked tasks, and shows it once to the followers of the run.
+func (rc *recovery) explain(why *tasks.Wait) {
+	rc.st.m.mu.Lock()
+	defer rc.st.m.mu.Unlock()
+
 	rc.why = why
 	rc.st.run.noticeLocked(string(why.Code), "waiting: "+wording.Wait(why))
 }
 
-// askLocked asks the owner of the job for the files. It releases the lock meanwhile.
-func (rc *recovery) askLocked(ctx context.Context) (Remaking, error) {
-	m := rc.st.m
-	m.mu.Unlock()
-	defer m.mu.Lock()
-	return m.cfg.TempFiles.Remake(ctx, rc.job, rc.blobs, rc.round)
-}
-
-// awaitEndLocked returns when a job or the waiting run has ended. It releases the lock meanwhile.
-func (rc *recovery) awaitEndLocked(ctx context.Context, job tasks.ID) error {
+// awaitEnd returns when a job or the waiting run has ended.
+func (rc *recovery) awaitEnd(ctx context.Context, job tasks.ID) error {
 	m := rc.st.m
 	for {
-		s, changed, err := m.conditions.watchJobLocked(ctx, job)
-		if err != nil || !s.Open() || rc.st.run.hasEndedLocked() {
+		s, changed, err := m.conditions.watchJob(ctx, job)
+		if err != nil || !s.Open() || rc.st.run.hasEnded() {
 			return err
 		}
-		if err := m.waitLocked(ctx, cmp.Or(changed, &bell{}), askInterval); err != nil {
+		if err := m.sleep(ctx, changed, askInterval); err != nil {
 			return err
 		}
 	}
 }
 
-// takeFilesLocked gives the run the newest files of the job. It releases the lock meanwhile.
-func (rc *recovery) takeFilesLocked(ctx context.Context, from tasks.ID) error {
+// takeFiles gives the run the newest files of the job.
+func (rc *recovery) takeFiles(ctx context.Context, from tasks.ID) error {
 	st := rc.st
-	if err := rc.awaitEndLocked(ctx, from); err != nil {
+	if err := rc.awaitEnd(ctx, from); err != nil {
 		return err
 	}
 
-	if err := st.takeFilesLocked(ctx, rc.job, from); err != nil {
-		return err
-	}
-	if st.run.hasEndedLocked() {
-		return nil
-	}
+	return st.takeFiles(ctx, rc.job, from, func() {
 
-	// The tasks prefer the new holders.
-	for _, t := range st.run.tasksLocked() {
-		if t.extra != nil && t.extra.placing != nil {
-			t.extra.placing.lacksJobFiles = true
+		// The tasks prefer the new holders.
+		for _, t := range st.run.tasksLocked() {
+			if t.extra != nil && t.extra.placing != nil {
+				t.extra.placing.lacksJobFiles = true
+			}
 		}
-	}
-	st.saveLocked()
-	return nil
+		st.saveLocked()
+	})
 }

@@ -25,8 +25,10 @@ func (m *Master) acceptRoundLocked(r *Run) {
 	s := m.store.run(round.Schedule)
 	if s != nil && s.phase == life.RunPending && s.extra.start.LastRun == round.Job {
 		s.extra.start.LastResult = ""
-		s.extra.start.ranNow.ring()
 		s.extra.start.saveLocked()
+		if s.keepsTimesLocked() {
+			s.extra.start.times.ChangedLocked()
+		}
 	}
 }
 

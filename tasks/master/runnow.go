@@ -3,20 +3,20 @@ package master
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/timetable"
 )
 
 var (
 	// ErrNoSchedule is returned by RunNow for a run that is no schedule, or a cancelled one.
-	ErrNoSchedule = errors.New("it is not an active schedule")
+	ErrNoSchedule = timetable.ErrInactive
 	// ErrNotNow is returned by RunNow while the schedule waits for other jobs, or for the end of its last run.
-	ErrNotNow = errors.New("the schedule cannot run now")
+	ErrNotNow = timetable.ErrNotNow
 )
 
 // Changes makes one run differ from its schedule. Both functions may be nil. They must replace slices and maps instead
@@ -53,59 +53,45 @@ func (r *Run) LastRun() (tasks.ID, error) {
 // RunNow starts a run of a schedule outside its times, and returns that run. It counts as the last run of the schedule,
 // whose next time stays. Besides the errors of Submit, RunNow returns ErrNoSchedule and ErrNotNow.
 func (r *Run) RunNow(ctx context.Context, changes Changes) (*Run, error) {
-	m := r.m
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	if !r.isActiveScheduleLocked() {
-		return nil, ErrNoSchedule
-	}
-	st := r.extra.start
-	if err := st.awaitTimesLocked(ctx); err != nil {
+	var st *start
+	err := r.m.stepwise(ctx, func() (*pause, error) {
+		if !r.isActiveScheduleLocked() {
+			return nil, ErrNoSchedule
+		}
+		st = r.extra.start
+		return st.awaitTimesLocked()
+	})
+	if err != nil {
 		return nil, err
 	}
 
-	if err := st.takeTurnLocked(ctx); err != nil {
+	var run *Run
+	err = st.times.RunNow(ctx, func(ctx context.Context, at time.Time) (_ tasks.ID, err error) {
+		run, err = st.submitCopy(ctx, at, changes)
+		return idOf(run, err)
+	})
+	if err != nil {
 		return nil, err
 	}
-	defer st.endTurnLocked()
+	return run, nil
+}
 
-	// The result of the last run is reported before the new run replaces it.
-	if st.awaitsResultLocked() {
-		st.checkLastRunLocked(ctx, m.cfg.Now())
-	}
-	switch {
-	case !r.isActiveScheduleLocked(): // it was cancelled meanwhile
-		return nil, ErrNoSchedule
-	case st.awaitsResultLocked():
-		return nil, fmt.Errorf("%w: its last run has not ended; wait for it, or stop it: scagent cancel %s", ErrNotNow, st.LastRun.Short())
-	}
+// awaitTimesLocked pauses until the goroutine of a schedule has begun to keep its times. That takes a moment after a
+// submission or a restart. The error is ErrNotNow if the schedule waits for another job.
+func (st *start) awaitTimesLocked() (*pause, error) {
+	const pollInterval = 10 * time.Millisecond
 
-	run, err := st.submitCopyLocked(ctx, time.Time{}, changes)
-	st.describeLocked()
-	st.ranNow.ring()
-	return run, err
+	switch why := cmp.Or(st.why...); {
+	case st.times != nil:
+		return nil, nil
+	case why != nil:
+		return nil, fmt.Errorf("%w: %s; try again when that job has ended", ErrNotNow, wording.Wait(why))
+	case st.m.closed:
+		return nil, ErrClosed
+	}
+	return st.m.pauseLocked(&bell{}, pollInterval), nil
 }
 
 func (r *Run) isActiveScheduleLocked() bool {
 	return r.Every() != "" && r.phase == life.RunPending && !r.set.isStopped(r)
-}
-
-// awaitTimesLocked returns when the goroutine of a schedule has begun to keep its times. That takes a moment after a
-// submission or a restart. The error is ErrNotNow if the schedule waits for another job. It releases the lock while it waits.
-func (st *start) awaitTimesLocked(ctx context.Context) error {
-	const pollInterval = 10 * time.Millisecond
-
-	for st.times == nil {
-		if !st.run.isActiveScheduleLocked() {
-			return ErrNoSchedule
-		}
-		if why := cmp.Or(st.why...); why != nil {
-			return fmt.Errorf("%w: %s; try again when that job has ended", ErrNotNow, wording.Wait(why))
-		}
-		if err := st.m.waitLocked(ctx, &bell{}, pollInterval); err != nil {
-			return err
-		}
-	}
-	return nil
 }

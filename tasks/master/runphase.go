@@ -42,6 +42,13 @@ func (r *Run) endIfDoneLocked() {
 // hasEndedLocked reports whether nothing more will happen to r.
 func (r *Run) hasEndedLocked() bool { return r.phase >= life.RunEnded }
 
+func (r *Run) hasEnded() bool {
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+
+	return r.hasEndedLocked()
+}
+
 // forgetIfEndedLocked removes r from the index if it has ended and none of its tasks is in memory.
 func (r *Run) forgetIfEndedLocked() {
 	if !r.hasEndedLocked() || r.inMemory > 0 {

@@ -2,7 +2,6 @@ package master
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -129,34 +128,6 @@ func (b *Batch) flushLocked() {
 	}
 }
 
-// addDetachedLocked adds a task to a detached batch. It releases the lock while a full block is written.
-func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs []string) (id tasks.ID, err error) {
-	if b.sealed {
-		return id, tasks.ErrSealed
-	}
-
-	if index < 0 {
-		index = int64(b.count)
-	}
-
-	if s := b.stored; s.full(spec) {
-		if rs := s.unwritten(); rs != nil {
-			err = b.m.room.storeLocked(rs...)
-		}
-	}
-	if err != nil {
-		return id, fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
-	}
-
-	id = b.storeLocked(uint32(index), t, spec, needs)
-	b.count++
-	b.stored.waiting++
-	if b.line == "" {
-		b.line = lineOf(spec)
-	}
-	return id, nil
-}
-
 // Commit seals the batch. If it is detached, its tasks start as soon as all of them are on disk. After an error, none of
 // them is left. The error is a *DuplicateError if its key belongs to another run.
 func (b *Batch) Commit() error {
@@ -169,24 +140,19 @@ func (b *Batch) Commit() error {
 
 func (b *Batch) commit() error {
 	m := b.m
-	err := b.syncInputs()
+	isStored, err := b.storeAll()
 
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 
-	if b.phase == life.RunAccepting {
-		if err == nil {
-			err = m.room.storeLocked(append(b.stored.unwritten(), b.runRecordLocked())...)
-		}
-		if err != nil {
-			b.discardLocked()
-			return fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
-		}
-
-		m.mu.Unlock()
-		b.addCommitted()
-		m.mu.Lock()
-
+	switch {
+	case b.phase == life.RunDiscarded && isStored: // it was cancelled meanwhile
+		m.write(journal.Record{Kind: record.KindRun, ID: b.id})
+	case b.phase != life.RunAccepting:
+	case err != nil:
+		b.discardLocked()
+		return err
+	default:
 		b.counts.Queued += b.stored.waiting
 		m.waiting += b.stored.waiting
 		m.store.addRun(b.Run)
@@ -198,6 +164,28 @@ func (b *Batch) commit() error {
 	b.sealLocked()
 	b.set.refill()
 	return nil
+}
+
+// storeAll has the disk store the inputs and the records of a batch that is not committed yet. It reports whether it did.
+func (b *Batch) storeAll() (bool, error) {
+	m := b.m
+	if err := b.syncInputs(); err != nil {
+		return false, notKept{err}
+	}
+
+	m.mu.Lock()
+	if b.phase != life.RunAccepting {
+		m.mu.Unlock()
+		return false, nil
+	}
+	stored := m.room.storeLocked(append(b.stored.unwritten(), b.runRecordLocked())...)
+	m.mu.Unlock()
+
+	if err := stored.wait(m.ctx); err != nil {
+		return false, err
+	}
+	b.addCommitted()
+	return true, nil
 }
 
 // maxSyncs is how many contents are synced at once.

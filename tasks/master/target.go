@@ -2,12 +2,10 @@ package master
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
@@ -22,85 +20,6 @@ type selection struct {
 
 	mounts      mountAnswers // also set with ErrNoMatch
 	allDeclined bool         // workers match, and all of them have said no
-}
-
-// awaitLocked resolves the target, and waits for workers if there are too few. It releases
-// the lock while it waits.
-func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *schedule.Class) (selection, error) {
-	m := ro.m
-	var start time.Time
-	var answers mountAnswers
-	for {
-		if m.closed {
-			return selection{}, ErrClosed
-		}
-
-		held := m.holdsNewLocked()
-		anyOneWillDo := s.Target.One() && s.Options.Expect <= 1
-		if !held && anyOneWillDo && c.Matched() {
-			return selection{count: 1}, nil
-		}
-
-		if unasked := ro.unaskedLocked(s, c, answers); len(unasked) > 0 && !held {
-			var err error
-			if answers, err = m.askMountsLocked(ctx, unasked, s.Task.Mounts, answers); err != nil {
-				return selection{}, err
-			}
-			continue // the workers may have changed
-		}
-
-		sel, provisional, err := ro.resolveLocked(s, c, answers)
-
-		// With Options.Unmatched, a submission is accepted although no worker matches yet.
-		o := &s.Options
-		acceptsUnmatched := o.Unmatched && !held && len(s.Target.On) == 0
-		switch {
-		case err == nil || !acceptsUnmatched || sel.allDeclined:
-		case s.Target.N > 0 || s.Target.One():
-			return selection{count: max(1, s.Target.N)}, nil
-		case o.Expect == 0 && !o.ExpectAll && !o.Ephemeral:
-			return selection{count: 1, pending: true}, nil
-		}
-		if held {
-			err = fmt.Errorf("%w yet: the agent first looks for another host with its state directory", tasks.ErrNoMatch)
-		}
-
-		start = cmp.Or(start, time.Now())
-		since := time.Since(start)
-		if err == nil && (!provisional || since >= m.cfg.DocumentWait) {
-			return sel, nil
-		}
-
-		wait := s.Options.WaitWorkers
-		if s.WaitAtMost > 0 {
-			wait = min(wait, s.WaitAtMost)
-		}
-		if sel.allDeclined && o.Expect == 0 { // the path is probably wrong
-			wait = min(wait, settleTime)
-		}
-		wait -= since
-		if err == nil {
-			wait = m.cfg.DocumentWait - since
-		}
-		if wait <= 0 {
-			return selection{mounts: answers}, err
-		}
-		if err := ro.waitForChangeLocked(ctx, s, wait); err != nil {
-			return selection{}, err
-		}
-	}
-}
-
-// checkPendingLocked is awaitLocked for a submission whose workers are selected later. It waits only for Resume.
-func (ro *roster) checkPendingLocked(ctx context.Context, s *tasks.Submission) (err error) {
-	m := ro.m
-	for err == nil && (m.closed || m.holdsNewLocked()) {
-		err = m.waitLocked(ctx, &ro.changed, forever)
-	}
-	if err == nil && s.Options.Start.Schedule.IsZero() {
-		err = ro.checkNamesLocked(s.Target.On)
-	}
-	return err
 }
 
 // resolveLocked resolves a target with the present workers. The result is provisional if the

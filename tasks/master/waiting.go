@@ -39,11 +39,13 @@ func (b *Batch) loadNextLocked() {
 
 	s.loading = true
 	i := slices.IndexFunc(s.item.Blocks, func(t retention.Block) bool { return !t.Loaded })
+	first := s.item.Blocks[i].First
 	b.m.wg.Go(func() {
+		err := b.load(i, first)
+
 		b.m.mu.Lock()
 		defer b.m.mu.Unlock()
 
-		err := b.loadLocked(i)
 		s.loading = false
 		if err != nil {
 			b.m.cfg.log().Error("tasks: waiting tasks cannot be read, and are tried again", "run", b.id, "err", err)
@@ -54,14 +56,12 @@ func (b *Batch) loadNextLocked() {
 	})
 }
 
-// loadLocked brings a block into memory. It releases the lock while it reads.
-func (b *Batch) loadLocked(i int) error {
-	first := b.stored.item.Blocks[i].First
-
-	b.m.mu.Unlock()
+// load brings block i, which begins with an id, into memory.
+func (b *Batch) load(i int, first tasks.ID) error {
 	rec, ended, err := b.m.archive.Block(first)
+
 	b.m.mu.Lock()
-	defer b.m.scheduleLocked()
+	defer b.m.scheduleAndUnlock()
 
 	if err == nil {
 		err = b.enterBlockLocked(i, rec, ended, life.Accepting, (*task).start)
@@ -75,14 +75,19 @@ func (b *Batch) loadLocked(i int) error {
 	return err
 }
 
-// loadTaskLocked brings the task with the id into memory if it waits. It releases the lock while it reads.
-func (m *Master) loadTaskLocked(id tasks.ID) error {
+// loadTask brings the task with the id into memory if it waits.
+func (m *Master) loadTask(id tasks.ID) error {
+	m.mu.Lock()
 	for _, b := range m.waitingBatchesLocked() {
 		i := slices.IndexFunc(b.stored.item.Blocks, func(t retention.Block) bool { return !t.Loaded && t.Compare(id) == 0 })
 		if i >= 0 {
-			return b.loadLocked(i)
+			first := b.stored.item.Blocks[i].First
+			m.mu.Unlock()
+			return b.load(i, first)
 		}
 	}
+
+	m.mu.Unlock()
 	return nil
 }
 

@@ -1,10 +1,6 @@
 package master
 
 import (
-	"context"
-	"time"
-
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
@@ -27,15 +23,4 @@ func (b *Batch) startableOnDiskLocked() int {
 	inMemory := int(b.count-b.ended) - b.stored.waiting
 	places := max(0, b.atOnceLocked()-inMemory)
 	return min(places, b.stored.waiting)
-}
-
-// waitForChangeLocked releases the lock until the workers change. Meanwhile the slots of s count as wanted.
-func (ro *roster) waitForChangeLocked(ctx context.Context, s *tasks.Submission, atMost time.Duration) error {
-	slots := schedule.LeastSlots(max(1, s.Target.N), s.Options.Slots)
-	slots = max(1, slots) // a task that takes no slot still needs a worker
-
-	ro.wantedSlots += slots
-	defer func() { ro.wantedSlots -= slots }()
-
-	return ro.m.waitLocked(ctx, &ro.changed, atMost)
 }

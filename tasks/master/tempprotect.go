@@ -12,8 +12,8 @@ type TempHolder interface {
 	HoldTemp(ctx context.Context, id tasks.ID)
 }
 
-// holdTempLocked protects the files of a job that a run waits for, until ctx ends. By then the run holds them itself.
-func (m *Master) holdTempLocked(ctx context.Context, id tasks.ID) {
+// protectTemp protects the files of a job that a run waits for, until ctx ends. By then the run holds them itself.
+func (m *Master) protectTemp(ctx context.Context, id tasks.ID) {
 	if holder, ok := m.cfg.Jobs.(TempHolder); ok {
 		m.wg.Go(func() { holder.HoldTemp(ctx, id) })
 	}

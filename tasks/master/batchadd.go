@@ -1,0 +1,217 @@
+package master
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// Add queues a task that needs the given interpreters. It first waits until fewer than Limit tasks
+// are open. The index of the task is the number of tasks before it. Add returns an error if the task
+// is invalid, ErrNoMatch if no worker matches, ErrFull, ErrSealed, or the cause of ctx.
+func (b *Batch) Add(ctx context.Context, t *tasks.Task, needs ...string) (tasks.ID, error) {
+	return b.add(ctx, -1, t, needs)
+}
+
+// AddAt is Add with an index chosen by the caller, which appears in results, events and
+// SCAGENT_INDEX.
+func (b *Batch) AddAt(ctx context.Context, index uint32, t *tasks.Task, needs ...string) (tasks.ID, error) {
+	return b.add(ctx, int64(index), t, needs)
+}
+
+// addition is a task on its way into a batch. Only the caller of Add uses it.
+type addition struct {
+	spec  []byte
+	needs []string
+	index int64           // -1: the number of tasks before it
+	class *schedule.Class // nil until it is known
+
+	search workerSearch
+	notice *time.Timer // explains a long search; nil before the search
+	id     tasks.ID
+}
+
+func (b *Batch) add(ctx context.Context, index int64, t *tasks.Task, needs []string) (tasks.ID, error) {
+	spec, c, err := b.encode(t)
+	if err != nil {
+		return tasks.ID{}, err
+	}
+	if index > math.MaxInt {
+		return tasks.ID{}, fmt.Errorf("%w: the index is %d; want at most %d on a system with 32 bits", tasks.ErrBadOptions, index, math.MaxInt32)
+	}
+
+	a := addition{spec: spec, needs: needs, index: index, class: c}
+	err = b.m.stepwise(ctx, func() (*pause, error) {
+		if err := b.admitLocked(t, spec); err != nil {
+			return nil, err
+		}
+
+		if b.resumes {
+			return b.addToJournalLocked(t, &a)
+		}
+		return b.addToMemoryLocked(t, &a)
+	})
+
+	if a.notice != nil {
+		a.notice.Stop()
+	}
+	return a.id, err
+}
+
+// admitLocked returns an error for a task that names an unknown worker, or needs a newer keeper.
+func (b *Batch) admitLocked(t *tasks.Task, spec []byte) error {
+	namesWorker := t.Origin != nil && t.Origin.On != ""
+	if namesWorker && b.Options.Detached && !isOfSchedule(b.Options) { // others wait for the worker
+		if err := b.m.roster.checkNamesLocked([]string{t.Origin.On}); err != nil {
+			return err
+		}
+	}
+	return b.admitSpecLocked(spec)
+}
+
+func (b *Batch) indexLocked(a *addition) uint32 {
+	if a.index < 0 {
+		return b.count
+	}
+	return uint32(a.index)
+}
+
+// addToJournalLocked adds a task that waits for Commit. It pauses while a full block is written.
+func (b *Batch) addToJournalLocked(t *tasks.Task, a *addition) (*pause, error) {
+	if b.sealed {
+		return nil, tasks.ErrSealed
+	}
+
+	if b.stored.full(a.spec) {
+		if rs := b.stored.unwritten(); rs != nil {
+			return b.m.room.storeLocked(rs...), nil
+		}
+	}
+
+	a.id = b.storeLocked(b.indexLocked(a), t, a.spec, a.needs)
+	b.count++
+	b.stored.waiting++
+	if b.line == "" {
+		b.line = lineOf(a.spec)
+	}
+	return nil, nil
+}
+
+// addToMemoryLocked adds a task that starts at once. It pauses until another task may be open, and a worker matches.
+func (b *Batch) addToMemoryLocked(t *tasks.Task, a *addition) (*pause, error) {
+	m := b.m
+	switch {
+	case m.closed:
+		return nil, ErrClosed
+	case !b.sealed && int(b.count)-b.handover.taken >= b.maxOpenLocked():
+		return m.pauseLocked(&b.handover.hasRoom, forever), nil
+	case b.sealed || b.phase == life.RunHalting:
+		return nil, tasks.ErrSealed
+	}
+
+	hasClass := a.class != nil && len(a.needs) == 0 && !a.class.Removed()
+	if !hasClass || !a.class.Matched() || a.notice != nil {
+		if p, err := b.findClassLocked(t, a); p != nil || err != nil {
+			return p, err
+		}
+	}
+
+	if b.count == 0 && len(a.needs) == 0 && isPlainCall(t) {
+		b.firstCall.Store(&checkedCall{shape: wire.ShapeOf(a.spec), class: a.class})
+	}
+	if err := m.intake.checkFullLocked(1); err != nil {
+		return nil, err
+	}
+
+	b.startLocked(t, a)
+	return nil, nil
+}
+
+// findClassLocked sets the class of a task, and pauses until a worker matches it.
+func (b *Batch) findClassLocked(t *tasks.Task, a *addition) (p *pause, err error) {
+	m := b.m
+	s := b.submissionOf(t, a.needs)
+	if a.class, err = m.sched.Class(&s, b.id); err != nil {
+		return nil, err
+	}
+
+	if a.notice == nil {
+		if a.class.Matched() {
+			return nil, nil
+		}
+		a.notice = b.explainSearchLater(s)
+	}
+
+	p, err = m.roster.searchLocked(&a.search, &s, a.class)
+	if errors.Is(err, tasks.ErrNoMatch) && len(b.common.Target.On) == 0 { // the input may name the worker
+		err = cmp.Or(m.roster.checkNamesLocked(s.Target.On), err)
+	}
+	return p, err
+}
+
+// explainSearchLater tells the followers after a while why no worker matches. s is a copy, because the timer moves it to
+// the heap. Otherwise each call of Add would allocate its submission there.
+func (b *Batch) explainSearchLater(s tasks.Submission) *time.Timer {
+	return b.m.after(explainAfter, func() {
+		if _, err := b.m.roster.selectLocked(&s); err != nil {
+			b.noticeLocked("wait", fmt.Sprintf("waiting: %v", err))
+		}
+	})
+}
+
+// startLocked makes and starts the task of an addition that has its class.
+func (b *Batch) startLocked(t *tasks.Task, a *addition) {
+	m := b.m
+	m.now = time.Now()
+
+	added := &task{index: b.indexLocked(a)}
+	if b.durable {
+		a.id = b.storeLocked(added.index, t, a.spec, a.needs)
+	} else {
+		a.id = m.ids.TakeAt(1, m.now)
+	}
+	added.ID = a.id
+
+	b.addTaskLocked(a.class, added, t, a.spec, m.now)
+	if m.cfg.History.On() {
+		m.cfg.History.Add(added.submittedEvent())
+	}
+	if b.count == 1 && (t.Callee != nil || a.class.Trusted()) {
+		b.noticeLeftOutLocked(a.class, m.roster.listedLocked()...)
+	}
+
+	added.start()
+	if b.count == 1 { // not earlier: if the batch can never start, this task tells its client why
+		b.beginLocked()
+	}
+	b.advanceLocked()
+}
+
+// submissionOf returns a task with the target and the options of the batch.
+func (b *Batch) submissionOf(t *tasks.Task, needs []string) tasks.Submission {
+	s := b.common
+	s.Task = *t
+
+	s.Needs = needs
+	if t.Origin != nil && t.Origin.On != "" {
+		s.Target.On = []string{t.Origin.On}
+	}
+	return s
+}
+
+// maxOpenLocked returns how many tasks may be open. A change can raise that number. A lower limit only paces the tasks.
+func (b *Batch) maxOpenLocked() int {
+	atOnce := b.changeLocked().AtOnce
+	if atOnce == nil {
+		return b.limit
+	}
+	return max(b.limit, cmp.Or(*atOnce, defaultBatchLimit))
+}

@@ -1,0 +1,87 @@
+package timetable
+
+import (
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+// NoteRun adds a run to the progress of its schedule, unless that has a later one. at is zero for a run outside the times.
+func NoteRun(p *record.Start, run tasks.ID, at time.Time) {
+	if p.LastRun.Compare(run) >= 0 {
+		return
+	}
+
+	p.LastRun = run
+	p.LastResult = ""
+	if !at.IsZero() {
+		p.Last = schedule.StampOf(at)
+	}
+}
+
+// maxMissed limits the count of missed times, because each takes a step through the calendar.
+const maxMissed = 1000
+
+// countMissedLocked counts the times from due until now, except the last one, for which a run has just started.
+func (s *Schedule) countMissedLocked(due, now time.Time) {
+	if submitted := s.ID.Time(); due.Before(submitted) {
+		due = s.Times.Next(submitted)
+	}
+
+	for s.Progress.Missed < maxMissed {
+		due = s.Times.Next(due)
+		if due.IsZero() || due.After(now) {
+			break
+		}
+		s.Progress.Missed++
+	}
+
+}
+
+// awaitsResultLocked reports whether a schedule has started a run whose end it has not noted yet.
+func (s *Schedule) awaitsResultLocked() bool {
+	return !s.Progress.LastRun.IsZero() && s.Progress.LastResult == ""
+}
+
+// describeLocked updates the reason that lists show for a schedule, and returns its next time.
+func (s *Schedule) describeLocked() (due time.Time) {
+	due = s.Times.Next(s.Progress.Last.Time())
+
+	// The times during a hold are left out. A release in the future was noted by a wrong clock.
+	released := s.Host.ChangeLocked().Released.Time()
+	if due.Before(released) && !released.After(s.Now()) {
+		s.Progress.Last = schedule.StampOf(released)
+		due = s.Times.Next(released)
+	}
+
+	s.reason = s.reasonForLocked(due)
+	return due
+}
+
+// runResults maps the stored results of a schedule's last run to their codes.
+var runResults = map[string]tasks.RunResult{
+	record.ResultDone:    tasks.RunDone,
+	record.ResultFailed:  tasks.RunFailed,
+	record.ResultRemoved: tasks.RunRemoved,
+}
+
+// reasonForLocked returns the state of a schedule for lists.
+func (s *Schedule) reasonForLocked(next time.Time) *tasks.Wait {
+	wait := &tasks.Wait{Code: tasks.WaitSchedule, At: next}
+	if s.Host.ChangeLocked().Held {
+		wait = &tasks.Wait{Code: tasks.WaitHeld, Job: s.ID}
+	}
+
+	wait.Schedule = &tasks.ScheduleState{
+		Every:      s.Every,
+		LastRun:    s.Progress.LastRun,
+		LastResult: runResults[s.Progress.LastResult],
+		LeftOut:    s.Progress.LeftOut,
+		Missed:     s.Progress.Missed,
+		MissedMore: s.Progress.Missed >= maxMissed,
+	}
+	return wait
+}

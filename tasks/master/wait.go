@@ -1,0 +1,100 @@
+package master
+
+import (
+	"context"
+	"math"
+	"time"
+)
+
+// A function whose name ends in Locked never releases the lock, so no other goroutine changes the state while it runs.
+// The only exception is waitLocked, which only the function that has taken the lock may call.
+
+// forever is the limit of a wait that has none.
+const forever = time.Duration(math.MaxInt64)
+
+// bell wakes goroutines that wait. Master.mu guards it.
+type bell struct{ c chan struct{} }
+
+func (b *bell) ring() {
+	if b.c != nil {
+		close(b.c)
+		b.c = nil
+	}
+}
+
+// listen returns a channel that is closed when b rings next.
+func (b *bell) listen() <-chan struct{} {
+	if b.c == nil {
+		b.c = make(chan struct{})
+	}
+	return b.c
+}
+
+// sleep returns when rung is closed, the time is over, or the Master is closed. rung may be nil. The error is that of ctx.
+func (m *Master) sleep(ctx context.Context, rung <-chan struct{}, atMost time.Duration) error {
+	var over <-chan time.Time
+	if atMost != forever {
+		over = time.After(atMost)
+	}
+
+	select {
+	case <-rung:
+	case <-over:
+	case <-m.ctx.Done():
+	case <-ctx.Done():
+	}
+
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+// waitLocked releases the lock until b rings. It returns an error if ctx has ended or the Master is closed.
+func (m *Master) waitLocked(ctx context.Context, b *bell) error {
+	if m.closed {
+		return ErrClosed
+	}
+
+	rung := b.listen()
+	m.mu.Unlock()
+	defer m.mu.Lock()
+
+	return m.sleep(ctx, rung, forever)
+}
+
+// pause is what an operation must wait for before its next step.
+type pause struct {
+	wait      func(context.Context) error // runs without the lock
+	endLocked func()                      // runs after that, also after an error; may be nil
+}
+
+// pauseLocked returns a pause until b rings, for a limited time.
+func (m *Master) pauseLocked(b *bell, atMost time.Duration) *pause {
+	rung := b.listen()
+	return &pause{wait: func(ctx context.Context) error { return m.sleep(ctx, rung, atMost) }}
+}
+
+// stepwise runs an operation that may have to wait. It calls stepLocked until that returns no pause, or a pause fails.
+func (m *Master) stepwise(ctx context.Context, stepLocked func() (*pause, error)) error {
+	m.mu.Lock()
+	defer m.scheduleAndUnlock()
+
+	for {
+		p, err := stepLocked()
+		if p == nil {
+			return err
+		}
+
+		m.scheduleAndUnlock()
+		err = p.wait(ctx)
+		m.mu.Lock()
+
+		if p.endLocked != nil {
+			p.endLocked()
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
