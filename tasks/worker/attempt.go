@@ -31,16 +31,10 @@ type attempt struct {
 	whole              bool // it takes all slots
 
 	phase       wire.AttemptPhase
-	cause       cause // see BeginStop
-	stopReason  tasks.StopReason
-	killed      bool
-	onlyCopies  bool                   // it delivers its checkpoint and no outcome: it was given up, or has died with its agent
-	evicted     bool                   // Vacate has stopped it
-	moved       bool                   // Move has stopped it
-	abandoned   bool                   // the master does not want the outcome
+	stop        stop
+	suspicion   suspicion              // see BeginStop
 	wantsInputs bool                   // Worker.inputs knows it
 	discards    bool                   // its output is discarded
-	stopped     atomic.Bool            // it was stopped for the sake of the worker, see Worker.Stop and Vacate
 	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
 	sawFullDisk atomic.Bool            // its standard error has reported a full disk
 	wasOrphaned atomic.Bool            // the link of its offer has ended
@@ -96,7 +90,6 @@ const stallLimit = 5 * time.Second
 
 // endLocked ends the context of a running attempt.
 func (a *attempt) endLocked(why *tasks.StopError) {
-	a.stopReason = why.Reason
 	a.ctx.stop(why)
 	a.out.Load().stalled() // checkStall looks for progress since this call
 	a.stall = time.AfterFunc(stallLimit, a.checkStall)
@@ -120,28 +113,29 @@ func (a *attempt) checkStall() {
 func (a *attempt) timeUp(d time.Duration) {
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
-	if a.phase == wire.Running && a.stopReason == 0 {
+	if a.phase == wire.Running && !a.stop.hasBegun() {
+		a.stop.add(byTimeout, tasks.StopTimeout)
 		a.endLocked(&tasks.StopError{Reason: tasks.StopTimeout, After: d})
 	}
 }
 
-// stopLocked asks a running attempt to stop. The runner gets the first reason. Only
-// tasks.StopKill shortens the grace: a master repeats its request on each new link, and a
-// cancellation may come while the attempt is stopped for another reason.
-func (a *attempt) stopLocked(r tasks.StopReason) {
+// stopLocked asks a running attempt to stop. It may have been stopped before, see stop.add.
+func (a *attempt) stopLocked(cause stopCause, r tasks.StopReason) {
 	if a.phase != wire.Running {
 		return
 	}
 
-	if r == tasks.StopKill && !a.killed {
-		a.killed = true
+	before := a.stop
+	a.stop.add(cause, r)
+
+	if a.stop.killed && !before.killed {
 		if a.kill != nil {
 			close(a.kill)
 		}
 		a.discardOutput()
 	}
 
-	if a.stopReason == 0 {
+	if !before.hasBegun() {
 		a.w.cfg.History.Add(history.Event{Name: history.Revoked, Task: a.key.Task, N: a.key.N, Why: r.String()})
 		a.endLocked(&tasks.StopError{Reason: r})
 	}
@@ -159,9 +153,8 @@ func (w *Worker) dropLocked(a *attempt) {
 			w.start(next)
 		}
 	case wire.Running:
-		a.abandoned = true
 		a.discardOutput()
-		a.stopLocked(tasks.StopSuperfluous)
+		a.stopLocked(byDrop, tasks.StopSuperfluous)
 	case wire.Finished:
 		w.forgetLocked(a)
 	}
@@ -171,14 +164,13 @@ func (w *Worker) dropLocked(a *attempt) {
 // The master may have ended the task, and a retry continues from them. giveUpLocked reports whether a stays for that.
 func (w *Worker) giveUpLocked(a *attempt) (stays bool) {
 	maySave := a.phase == wire.Running && a.checkpoints != nil
-	if !maySave || a.abandoned {
+	if !maySave || a.stop.isDropped() {
 		w.dropLocked(a)
 		return false
 	}
 
-	a.onlyCopies = true
 	a.discardOutput()
-	a.stopLocked(tasks.StopSuperfluous)
+	a.stopLocked(byGiveUp, tasks.StopSuperfluous)
 	return true
 }
 

@@ -13,13 +13,13 @@ import (
 // Some tasks stop their own agent: systemctl restart scagent, reboot, an upgrade of the package. Such a task
 // must not be started again, because it would stop the agent each time.
 
-// cause says whether a task has caused the stop of its agent.
-type cause uint8
+// suspicion says whether a task has caused the stop of its agent.
+type suspicion uint8
 
 const (
-	notTheCause   cause = iota // the task is run again
-	maybeTheCause              // the task ends as lost
-	theCause                   // the task is done when the agent is back
+	notTheCause   suspicion = iota // the task is run again
+	maybeTheCause                  // the task ends as lost
+	theCause                       // the task is done when the agent is back
 )
 
 // suspectAge is the age below which a task may have caused the stop of its agent.
@@ -31,9 +31,9 @@ var (
 	stoppers = append([]string{"systemctl", "service", "rc-service", "openrc-run.sh", "reboot", "shutdown", "poweroff"}, packageManagers...)
 )
 
-// causeOf is the rule for a task that runs when its agent is stopped. programs are the stoppers among its
+// suspicionOf is the rule for a task that runs when its agent is stopped. programs are the stoppers among its
 // processes, and age is how long it has run.
-func causeOf(t *tasks.Task, programs []string, age time.Duration) cause {
+func suspicionOf(t *tasks.Task, programs []string, age time.Duration) suspicion {
 	runsPrograms := t.Kind == tasks.Command || t.Kind == tasks.File || t.Kind == tasks.Git
 	switch {
 	case len(programs) > 0:
@@ -56,7 +56,7 @@ func (w *Worker) BeginStop() {
 	defer w.mu.Unlock()
 	w.draining = true
 	for _, a := range w.attempts {
-		if a.phase != wire.Running || a.stopReason != 0 {
+		if a.phase != wire.Running || a.stop.hasBegun() {
 			continue
 		}
 
@@ -66,16 +66,15 @@ func (w *Worker) BeginStop() {
 				programs = append(programs, main)
 			}
 		}
-		a.cause = causeOf(a.task, programs, time.Since(a.began))
-		if a.cause != theCause {
+		a.suspicion = suspicionOf(a.task, programs, time.Since(a.began))
+		if a.suspicion != theCause {
 			continue
 		}
 
 		w.cfg.log().Info("worker: a task stops this agent", "task", a.key.Task, logs.Quoted("programs", programs))
 		isPackageManager := func(program string) bool { return slices.Contains(packageManagers, program) }
 		if !slices.ContainsFunc(programs, isPackageManager) {
-			a.stopped.Store(true)
-			a.stopLocked(tasks.StopCancel)
+			a.stopLocked(byShutdown, tasks.StopCancel)
 		}
 	}
 }

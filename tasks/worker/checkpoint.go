@@ -78,7 +78,7 @@ func (c *checkpoints) add(taken tasks.CheckpointCopy, last bool) {
 	defer w.mu.Unlock()
 
 	c.problem = ""
-	isUnwanted := c.a.abandoned || c.a.killed
+	isUnwanted := c.a.stop.isDropped() || c.a.stop.killed
 	if taken.Blob == c.latest || isUnwanted {
 		w.cfg.Checkpoints.Discard(&taken.Content)
 		return
@@ -169,7 +169,7 @@ func (c *checkpoints) endLocked(o *tasks.Outcome) {
 		return
 	}
 
-	c.succeeded = o.Code == tasks.OK && !c.a.onlyCopies
+	c.succeeded = o.Code == tasks.OK && !c.a.stop.isGivenUp()
 	if c.a.link != nil {
 		c.dropAfterSuccessLocked()
 	}

@@ -120,14 +120,14 @@ func (w *Worker) restoreCheckpointsLocked() error {
 // reviveDeadLocked adds the attempt of a record, which has died with its agent and has left no outcome.
 func (w *Worker) reviveDeadLocked(rec *checkpointRecord) *attempt {
 	a := &attempt{
-		task:       &unknownTask,
-		w:          w,
-		key:        wire.Key{Task: rec.Task, N: rec.N},
-		master:     rec.Master,
-		durable:    true,
-		terms:      wire.Terms{Detached: rec.Detached},
-		phase:      wire.Finished,
-		onlyCopies: true,
+		task:    &unknownTask,
+		w:       w,
+		key:     wire.Key{Task: rec.Task, N: rec.N},
+		master:  rec.Master,
+		durable: true,
+		terms:   wire.Terms{Detached: rec.Detached},
+		phase:   wire.Finished,
+		stop:    stop{delivery: sendCopies},
 	}
 
 	w.attempts[a.key] = a

@@ -5,7 +5,7 @@
 // Otherwise the attempt waits in a queue, in which the owner with the fewest slots is next
 // (account.go). The Runner of the task's kind runs the attempt. Its output streams back on the link,
 // see output. Its outcome is kept until the master has acknowledged it. The slots stay in use
-// until the runner has returned.
+// until the runner has returned. stop.go has the causes for which an attempt is stopped, and their precedence.
 //
 // The worker does not know where a task came from. It checks the task against its policy
 // (Config.Check) before it accepts an attempt. Each master counts resources such as GPUs for its

@@ -48,8 +48,8 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	a.result = result
 	a.files = files
 	a.checkpoints.endLocked(o)
-	if a.onlyCopies && w.closed {
-		a.abandoned = true
+	if a.stop.isGivenUp() && w.closed {
+		a.stop.add(byDrop, tasks.StopKill)
 	}
 
 	if a.finished != nil {
@@ -61,7 +61,7 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 
 	switch {
 	case record == nil, w.closed:
-	case a.abandoned, a.onlyCopies: // the master gets no outcome
+	case a.stop.delivery != sendOutcome:
 	case len(files) > 0:
 		time.AfterFunc(storeFilesAfter, func() { w.storeWithFiles(a, record) })
 	default:
@@ -88,8 +88,8 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 // whether output must be sent first. The caller then calls report, without the lock.
 func (w *Worker) deliverLocked(a *attempt) (unsent bool) {
 	switch {
-	case a.abandoned || w.closed:
-		if !a.abandoned && a.link != nil {
+	case a.stop.isDropped() || w.closed:
+		if !a.stop.isDropped() && a.link != nil {
 			a.sendOutcomeLocked(a.link)
 		}
 		w.forgetLocked(a)
@@ -144,8 +144,8 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 // another code.
 func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	w.mu.Lock()
-	cause := a.cause
-	evicted := a.evicted
+	suspected := a.suspicion
+	evicted := a.stop.beganWithVacate()
 	w.mu.Unlock()
 
 	code := tasks.Busy
@@ -156,11 +156,11 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	}
 
 	switch {
-	case cause == theCause:
+	case suspected == theCause:
 		code = tasks.OK
 		fault = tasks.FaultRestart
 		text = "it stopped its worker's agent"
-	case cause == maybeTheCause:
+	case suspected == maybeTheCause:
 		code = tasks.Lost
 		fault = tasks.FaultFinal
 		text = fmt.Sprintf("its worker's agent was stopped less than %v after it had begun; it may be the cause, and is not started again", suspectAge)
@@ -265,7 +265,7 @@ func (a *attempt) sendOutcomeLocked(l *wire.Link) {
 	}
 	a.sentOn = l
 
-	if a.onlyCopies {
+	if a.stop.isGivenUp() {
 		l.SendState([]wire.AttemptState{{Key: a.key, State: wire.Unknown}})
 		a.w.forgetLocked(a)
 		return

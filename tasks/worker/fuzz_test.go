@@ -267,7 +267,7 @@ func runSession(t *testing.T, b []byte) {
 		}
 		// Runners that ignore a stop run until the worker is closed.
 		for _, a := range r.w.attempts {
-			if a.phase != wire.Running || len(a.task.Argv) == 0 || a.task.Argv[0] != "deaf" || a.killed {
+			if a.phase != wire.Running || len(a.task.Argv) == 0 || a.task.Argv[0] != "deaf" || a.stop.killed {
 				t.Errorf("attempt %d is still in phase %d, %q", a.key.N, a.phase, a.task.Argv)
 			}
 		}

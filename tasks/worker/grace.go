@@ -29,12 +29,12 @@ func (w *Worker) LongestGrace() time.Duration {
 // graceLocked returns how long a worker that ends must wait for a. The default grace counts only
 // for an attempt that a cancellation or its time limit has stopped, because the others run again.
 func (a *attempt) graceLocked() time.Duration {
-	if a.stopReason == 0 || a.stopped.Load() {
+	if !a.stop.hasBegun() || a.stop.isForWorker() {
 		return a.task.Grace
 	}
 
 	grace := cmp.Or(a.task.Grace, process.DefaultGrace)
-	if a.stopReason == tasks.StopInterrupt {
+	if a.stop.reason == tasks.StopInterrupt {
 		return 2 * grace // after SIGINT, and after SIGTERM
 	}
 	return grace
@@ -54,7 +54,7 @@ func (a *attempt) checkpointGrace() time.Duration {
 // deliversSavedFilesLocked reports whether a has files that its master is about to fetch: a checkpoint, or those that
 // it has saved when it was stopped.
 func (a *attempt) deliversSavedFilesLocked() bool {
-	hasSaved := a.stopReason != 0 && len(a.files) > 0 || a.checkpoints.waitsLocked()
+	hasSaved := a.stop.hasBegun() && len(a.files) > 0 || a.checkpoints.waitsLocked()
 	return hasSaved && a.link != nil
 }
 

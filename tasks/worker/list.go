@@ -33,7 +33,7 @@ func (w *Worker) List() []Listed {
 			continue
 		}
 
-		l := Listed{Key: a.key, Master: a.masterName, Slots: a.slots, Began: a.began, Stopping: a.stopReason != 0}
+		l := Listed{Key: a.key, Master: a.masterName, Slots: a.slots, Began: a.began, Stopping: a.stop.hasBegun()}
 		if l.Began.IsZero() { // a function in its first millisecond
 			l.Began = now
 		}

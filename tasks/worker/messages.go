@@ -247,10 +247,10 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 		r, _ := wire.NewResult(k, &tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}) // it fits
 		l.SendResult(r)
 	default:
-		if r != tasks.StopSuperfluous {
-			a.stopped.Store(false) // the task will not run again, so its outcome keeps the files
+		if a.phase == wire.Finished && a.stop.isForWorker() {
+			a.stop.add(byCancel, r) // graceLocked depends on the cause
 		}
-		a.stopLocked(r)
+		a.stopLocked(byCancel, r)
 		if r == tasks.StopSuperfluous {
 			a.discardOutput()
 		}
@@ -272,7 +272,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 	for i, h := range held {
 		wanted[h.Key] = true
 		states[i].Key = h.Key
-		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.abandoned {
+		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.stop.isDropped() {
 			states[i].State = a.phase
 			states[i].From = a.out.Load().from(h.Received)
 		}
@@ -292,7 +292,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 	}
 
 	for _, h := range held {
-		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.abandoned {
+		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.stop.isDropped() {
 			a.checkpoints.dropAfterSuccessLocked()
 			w.resumeLocked(a, l, h)
 		}

@@ -12,11 +12,11 @@ func (w *Worker) Move(l *wire.Link, k wire.Key) {
 	defer w.mu.Unlock()
 
 	a := w.attemptOfLocked(l, k)
-	if a == nil || a.stopReason != 0 || !a.awaitsPreparationLocked() {
+	if a == nil || a.stop.hasBegun() || !a.awaitsPreparationLocked() {
 		return
 	}
 
-	a.moved = true
+	a.stop.add(byMove, tasks.StopSuperfluous)
 	a.endLocked(&tasks.StopError{Reason: tasks.StopSuperfluous})
 }
 

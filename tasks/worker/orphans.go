@@ -21,7 +21,7 @@ const (
 
 // keepTime returns how long the orphan a is kept from now on. limited is false if it runs to its end.
 func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
-	stopping := a.stopReason != 0 // it ends by itself, and its master may want the files that it saves
+	stopping := a.stop.hasBegun() // it ends by itself, and its master may want the files that it saves
 	runsOnLease := a.atMostOnce && a.phase != wire.Finished && !stopping
 	needsMaster := a.phase == wire.Queued || runsOnLease
 
@@ -140,12 +140,12 @@ func (w *Worker) Expel(master string) {
 	}
 
 	for _, a := range w.attempts {
-		if a.master != master || a.killed && a.abandoned {
+		if a.master != master || a.stop.killed && a.stop.isDropped() {
 			continue
 		}
 
 		w.cfg.log().Info("worker: master was removed from the pool, attempt given up", "task", a.key.Task, "attempt", a.key.N)
-		a.stopLocked(tasks.StopKill)
+		a.stopLocked(byDrop, tasks.StopKill)
 		w.dropLocked(a)
 	}
 

@@ -97,7 +97,7 @@ func (p *preparation) finish(o *tasks.Outcome) {
 	if p.step == "" && o.Started.Before(p.since) {
 		o.Started = p.since
 	}
-	if a.moved && o.Code != tasks.OK {
+	if a.stop.cause == byMove && o.Code != tasks.OK {
 		a.w.markMoved(o)
 	}
 }
@@ -116,7 +116,7 @@ func (p *preparation) report(step string) {
 	defer a.w.mu.Unlock()
 
 	isRepeated := step == p.step && p.hasReported
-	if a.phase != wire.Running || a.moved || isRepeated {
+	if a.phase != wire.Running || a.stop.cause == byMove || isRepeated {
 		return
 	}
 

@@ -161,7 +161,7 @@ func (p *preparation) endAfterGap(r *receipt) {
 func (p *preparation) endReceiptLocked() {
 	shown := p.receipt.shown
 	p.dropReceiptLocked()
-	if shown && !p.a.moved { // the master needs the step for the move
+	if shown && p.a.stop.cause != byMove { // the master needs the step for the move
 		p.sendLocked(p.a.link)
 	}
 }

@@ -10,7 +10,9 @@ import (
 func (w *Worker) endedWithWorker(a *attempt, o *tasks.Outcome) bool {
 	switch {
 	case o.Code == tasks.Cancelled:
-		return a.stopped.Load()
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return a.stop.isForWorker()
 	case terminated(o):
 		return w.endsSoon()
 	case !w.cfg.SharesSignals:

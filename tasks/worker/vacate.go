@@ -30,13 +30,11 @@ func (w *Worker) Vacate(spare tasks.ID) (v Vacated) {
 	}
 
 	for _, a := range w.attempts {
-		if a.phase != wire.Running || a.stopReason != 0 || a.key.Task == spare {
+		if a.phase != wire.Running || a.stop.hasBegun() || a.key.Task == spare {
 			continue
 		}
 
-		a.evicted = true
-		a.stopped.Store(true)
-		a.stopLocked(tasks.StopCancel)
+		a.stopLocked(byVacate, tasks.StopCancel)
 
 		v.Stopped++
 		if a.atMostOnce {

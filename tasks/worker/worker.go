@@ -327,10 +327,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 func (w *Worker) Stop(ctx context.Context) error {
 	w.mu.Lock()
 	for _, a := range w.attempts {
-		if a.phase == wire.Running && a.stopReason == 0 {
-			a.stopped.Store(true)
-			a.stopLocked(tasks.StopCancel)
-		}
+		a.stopLocked(byShutdown, tasks.StopCancel)
 	}
 	w.mu.Unlock()
 	return w.Drain(ctx)
@@ -367,12 +364,11 @@ func (w *Worker) Close(ctx context.Context) error {
 	for _, a := range w.attempts {
 		a.stopExpiry()
 		a.checkpoints.giveUpLocked()
-		if a.phase == wire.Running && a.stopReason == 0 {
-			a.stopped.Store(true) // the master gets this outcome if there is still a link
-		}
 
-		a.abandoned = !a.stopped.Load() || a.link == nil
-		a.stopLocked(tasks.StopKill)
+		a.stopLocked(byClose, tasks.StopKill)
+		if a.link == nil {
+			a.stopLocked(byDrop, tasks.StopKill)
+		}
 		a.discardOutput()
 
 		if a.phase == wire.AwaitingGrant {
