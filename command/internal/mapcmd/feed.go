@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -133,9 +134,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 		return nil, errors.New("-on names no worker for an empty input")
 	}
 
-	job.outputs = t.Outputs
-	job.always = t.OutputsAlways
-	job.temp = t.OutputsTemp
+	job.outputs = outputs.Of(t)
 	t.JobInputs = m.o.taskJobInputs(in)
 	m.o.markOwnJobInputs(t)
 	m.describeInput(t, job)

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -39,12 +40,12 @@ type inputPath struct {
 	flag     string
 	From, To replacement.Word // to is the path on the other host; empty: the same path
 	grouped  bool             // from names a file for each of the inputs that -N gives a task
-	always   bool             // it is a result of -out-always
+	mode     outputs.Mode     // of a result
 }
 
 // resultFlag returns the name of the flag that has selected a result.
 func (f inputPath) resultFlag() string {
-	if f.always {
+	if f.mode == outputs.Always {
 		return "out-always"
 	}
 	return "out"
@@ -107,7 +108,9 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 		o.each.files = append(o.each.files, o.newInputPath(r.value, w))
 	case "out", "out-always":
 		result := o.newInputPath(r.value, w)
-		result.always = r.name == "out-always"
+		if r.name == "out-always" {
+			result.mode = outputs.Always
+		}
 		if result.isPattern() && len(result.To) > 0 {
 			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
 		}
@@ -325,11 +328,10 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 	}
 
 	if len(p.results) > 0 {
-		t.Outputs = slices.Clip(t.Outputs)
-		t.OutputsAlways = slices.Clip(t.OutputsAlways)
 		t.PackOutputs = true
 	}
 
+	var own outputs.List
 	for r, in := range eachFile(p.results, in) {
 		pattern := filepath.ToSlash(r.From.Fill(in, submit.PatternQuoter.Replace))
 		if err := tasks.CheckRemotePath(pattern); err != nil {
@@ -339,12 +341,9 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 			return fmt.Errorf("-%s: %w", r.resultFlag(), err)
 		}
 
-		if r.always {
-			t.OutputsAlways = append(t.OutputsAlways, pattern)
-		} else {
-			t.Outputs = append(t.Outputs, pattern)
-		}
+		own = append(own, outputs.Pattern{Glob: pattern, Mode: r.mode})
 	}
+	outputs.Add(t, own)
 
 	if err := p.fillTemp(t, in); err != nil {
 		return err

@@ -2,12 +2,12 @@ package mapcmd
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
 )
 
 // sayEarlyHint prints the hint for a job of map, if there is one. first is its first input.
@@ -16,7 +16,7 @@ func (m *mapper) sayEarlyHint(first *openJob) {
 		return
 	}
 
-	c := &submit.CommandWords{Outputs: slices.Concat(first.outputs, first.temp)}
+	c := &submit.CommandWords{Outputs: first.outputs.Globs(outputs.Plain, outputs.Temp)}
 	hasOwnFiles := len(m.o.each.files) > 0 || len(m.o.each.dir) > 0 || len(m.o.each.stdin) > 0
 	if !hasOwnFiles {
 		words, typed, how := m.hintWords(first)

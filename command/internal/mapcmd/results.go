@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -13,8 +14,8 @@ import (
 func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus) (notes []string, err error) {
 	plan := transfer.Plan{
 		Places:   job.places,
-		Outputs:  job.outputs,
-		Always:   job.always,
+		Outputs:  job.outputs.Globs(outputs.Plain),
+		Always:   job.outputs.Globs(outputs.Always),
 		Sent:     job.sent,
 		Own:      true,
 		Confined: len(m.o.each.results) == 0,

@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -80,9 +81,7 @@ type openJob struct {
 	received int64            // bytes that its last attempt wrote
 	files    int64            // bytes of its files that count as waiting
 	blobs    []string         // uploaded for it
-	outputs  []string         // patterns of its results
-	always   []string         // those of -out-always
-	temp     []string         // those of -out-temp
+	outputs  outputs.List     // of its task
 	sent     *tasks.Sent      // of its inputs
 	places   []transfer.Place // of its results
 }

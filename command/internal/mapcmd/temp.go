@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -23,13 +23,15 @@ func (p *perInput) addTemp(f inputPath) error {
 
 // fillTemp adds the patterns of -out-temp that differ between inputs to a task.
 func (p *perInput) fillTemp(t *tasks.Task, in *replacement.Input) error {
-	t.OutputsTemp = slices.Clip(t.OutputsTemp)
+	var own outputs.List
 	for f, in := range eachFile(p.temp, in) {
 		pattern := filepath.ToSlash(f.From.Fill(in, submit.PatternQuoter.Replace))
 		if err := tasks.CheckRemotePath(pattern); err != nil {
 			return fmt.Errorf("-out-temp: %w", err)
 		}
-		t.OutputsTemp = append(t.OutputsTemp, pattern)
+		own = append(own, outputs.Pattern{Glob: pattern, Mode: outputs.Temp})
 	}
+
+	outputs.Add(t, own)
 	return nil
 }

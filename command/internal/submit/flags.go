@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/query"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
@@ -44,10 +45,10 @@ type Options struct {
 	RunOptions tasks.Options
 
 	Inputs  []transfer.InputFile
-	Sent    *tasks.Sent // of the inputs that all tasks share; SetExtras sets it
-	Outputs []string    // of -out and -out-always
-	always  []string    // those of -out-always
-	Temp    []string    // of -out-temp
+	Sent    *tasks.Sent  // of the inputs that all tasks share; SetExtras sets it
+	Outputs []string     // of -out and -out-always
+	Temp    []string     // of -out-temp
+	outputs outputs.List // of these three flags; after SetExtras, those of the task
 	OutDir  string
 	env     map[string]string
 	stdin   bool
@@ -203,9 +204,9 @@ func (o *Options) WithFlags(f *cmdflag.Set, each string) {
 	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in: a name at any depth, or with a slash a path from the top, in which ** stands for any directories (repeatable)")
 	f.Bool(&o.gitignore, "gitignore", "leave out .git and the files that git ignores in the directories of -in; needs git on this host")
 	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of a directory of -in; copy sends the files that they point to")
-	f.Add(cmdflag.FuncValue(o.addOutput), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). The files of a failed task get the suffix .failed")
-	f.Add(cmdflag.FuncValue(o.addOutputAlways), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
-	f.Add(cmdflag.FuncValue(o.addOutputTemp), "out-temp", "leave the files that match `GLOB` on the worker, for later jobs with -in ID:GLOB. If they are lost, the task runs again (repeatable)")
+	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Plain)), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). The files of a failed task get the suffix .failed")
+	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Always)), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
+	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Temp)), "out-temp", "leave the files that match `GLOB` on the worker, for later jobs with -in ID:GLOB. If they are lost, the task runs again (repeatable)")
 	f.Text(&o.OutDir, "out-dir", "write the files of -out into `DIR`; "+each)
 	o.EnvFlags(f)
 	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
@@ -446,19 +447,19 @@ func (o *Options) setSlots(s string) error {
 	return nil
 }
 
-func (o *Options) addOutput(pattern string) error {
-	o.Outputs = append(o.Outputs, asPattern(pattern))
-	return tasks.CheckRemotePath(pattern)
-}
+// outputAdder returns the function that reads a value of the flag for a mode.
+func (o *Options) outputAdder(mode outputs.Mode) func(string) error {
+	return func(value string) error {
+		glob := asPattern(value)
+		o.outputs = append(o.outputs, outputs.Pattern{Glob: glob, Mode: mode})
 
-func (o *Options) addOutputAlways(pattern string) error {
-	o.always = append(o.always, asPattern(pattern))
-	return o.addOutput(pattern)
-}
-
-func (o *Options) addOutputTemp(pattern string) error {
-	o.Temp = append(o.Temp, asPattern(pattern))
-	return tasks.CheckRemotePath(pattern)
+		if mode == outputs.Temp {
+			o.Temp = append(o.Temp, glob)
+		} else {
+			o.Outputs = append(o.Outputs, glob)
+		}
+		return tasks.CheckRemotePath(value)
+	}
 }
 
 // asPattern returns the pattern for an output. A text that is no valid pattern, such as "Talk [-a].mp4", is a name.

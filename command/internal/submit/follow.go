@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -147,7 +148,13 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 	var notes []string
 	var err error
 	if len(f.o.Outputs) > 0 {
-		plan := transfer.Plan{Outputs: f.o.Outputs, Always: f.o.always, Sent: f.o.Sent, Own: f.owns(ctx, e.Result), Confined: true}
+		plan := transfer.Plan{
+			Outputs:  f.o.Outputs,
+			Always:   f.o.outputs.Globs(outputs.Always),
+			Sent:     f.o.Sent,
+			Own:      f.owns(ctx, e.Result),
+			Confined: true,
+		}
 		if f.endings.Several {
 			plan.Sub = f.labels.Directory(e)
 		}

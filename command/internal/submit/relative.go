@@ -115,7 +115,7 @@ func (o *Options) AddOutputDirs(t *tasks.Task) (added []transfer.InputFile) {
 	}
 
 	t.Inputs = slices.Clip(t.Inputs) // the tasks of map share the array
-	for _, pattern := range slices.Concat(t.Outputs, t.OutputsAlways, t.OutputsTemp) {
+	for _, pattern := range t.CollectedOutputs() {
 		dir, _ := SplitPattern(path.Clean(pattern))
 		dir = path.Clean(dir)
 		if dir == "." || o.getsDir(t, dir) {

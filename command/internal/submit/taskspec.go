@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/original"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -81,6 +82,20 @@ func (o *Options) SetProgram(t *tasks.Task, p *transfer.Packer) error {
 	return nil
 }
 
+// setOutputs adds the patterns of the flags to the task. -out-always overrides an -out with the same pattern.
+func (o *Options) setOutputs(t *tasks.Task) {
+	always := o.outputs.Globs(outputs.Always)
+	slices.Sort(always)
+	isOverridden := func(p outputs.Pattern) bool {
+		_, isAlways := slices.BinarySearch(always, p.Glob)
+		return isAlways && p.Mode == outputs.Plain
+	}
+
+	outputs.Add(t, slices.DeleteFunc(o.outputs, isOverridden))
+	o.outputs = outputs.Of(t) // with those of a task file
+	t.PackOutputs = t.PackOutputs || len(o.Outputs) > 0
+}
+
 // SetExtras sets the files, variables and standard input of the task.
 func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) error {
 	o.setEnvironment(t)
@@ -90,16 +105,7 @@ func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) 
 		return err
 	}
 
-	always := slices.Sorted(slices.Values(o.always))
-	for _, pattern := range o.Outputs {
-		if _, isAlways := slices.BinarySearch(always, pattern); !isAlways {
-			t.Outputs = append(t.Outputs, pattern)
-		}
-	}
-	t.OutputsAlways = append(t.OutputsAlways, o.always...)
-	o.always = t.OutputsAlways // with those of a task file
-	t.OutputsTemp = append(t.OutputsTemp, o.Temp...)
-	t.PackOutputs = t.PackOutputs || len(o.Outputs) > 0
+	o.setOutputs(t)
 
 	begun := time.Now()
 	if err := o.packFiles(t, p); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/kept"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
@@ -109,9 +110,7 @@ func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string
 		bare := *t
 		bare.Inputs = nil
 		bare.Tree = nil
-		bare.Outputs = nil
-		bare.OutputsAlways = nil
-		bare.OutputsTemp = nil
+		outputs.Clear(&bare)
 		bare.Checkpoint = nil
 		at.Task = &bare
 	}

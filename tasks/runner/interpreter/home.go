@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
@@ -107,9 +108,7 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t.PackOutputs = packsOutputs(&t)
 	t.Args = nil
 	t.Metadata = map[string]string{git.PinnedKey: t.Metadata[git.PinnedKey]}
-	t.Outputs = nil
-	t.OutputsAlways = nil
-	t.OutputsTemp = nil
+	outputs.Clear(&t)
 	t.KeepFailed = 0
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return workdir.IsOwnInput(t.Callee, in.Name) })
 
