@@ -72,10 +72,14 @@ func (r *Runner) source(t *tasks.Task, url, commit string) environment.Source {
 	return environment.Source{Key: key, Label: labelOf(url), Sub: sub, Step: "clones the repository", Fill: fill, Update: update}
 }
 
+// cloningTask returns the task that clones for the environment of t. The build may outlive the attempt, and serves other tasks.
+func cloningTask(t *tasks.Task) *tasks.Task {
+	return &tasks.Task{Kind: tasks.Git, NoSubmodules: t.NoSubmodules, Setup: t.Setup}
+}
+
 // filler returns an environment.Source.Fill that runs a job.
 func (r *Runner) filler(t *tasks.Task, do func(*job) error) func(context.Context, *tasks.Attempt, *workdir.Dir) ([]environment.Clone, error) {
-	// The build may outlive the attempt, so it gets a task of its own.
-	kept := &tasks.Task{Kind: tasks.Git, NoSubmodules: t.NoSubmodules, Setup: t.Setup}
+	kept := cloningTask(t)
 
 	return func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
 		cloning := *a

@@ -104,15 +104,9 @@ func (r *Runner) Enter(ctx context.Context, a *tasks.Attempt, do inClone) tasks.
 
 // runInOwnClone runs an attempt in a clone that is made for it.
 func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string, do inClone) tasks.Outcome {
-	t := a.Task
 	at := *a
-	if t.Dir == "" { // the inputs go into the work tree, and the outputs come from there
-		bare := *t
-		bare.Inputs = nil
-		bare.Tree = nil
-		outputs.Clear(&bare)
-		bare.Checkpoint = nil
-		at.Task = &bare
+	if a.Task.Dir == "" {
+		at.Task = withoutFiles(a.Task)
 	}
 
 	return workdir.Run(ctx, &r.cfg.Config, &at, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
@@ -123,6 +117,17 @@ func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string
 		}
 		return out
 	})
+}
+
+// withoutFiles returns a copy of t for the directory around its clone. The inputs go into the work tree, and the outputs
+// come from there.
+func withoutFiles(t *tasks.Task) *tasks.Task {
+	bare := *t
+	bare.Inputs = nil
+	bare.Tree = nil
+	bare.Checkpoint = nil
+	outputs.Clear(&bare)
+	return &bare
 }
 
 // failure returns the outcome of an attempt whose work tree could not be made. If another worker may succeed,

@@ -56,6 +56,18 @@ func packRequest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 	return tasks.Pack(r)
 }
 
+// task returns the part of the task that the function needs.
+func (r *request) task() *tasks.Task {
+	return &tasks.Task{
+		Kind:      tasks.Function,
+		Name:      r.Function,
+		Packed:    r.Packed,
+		Args:      r.Args,
+		Metadata:  r.Metadata,
+		FileValue: true,
+	}
+}
+
 // Serve runs the functions for the worker that has started this process, and then ends the process. In any other process
 // it returns at once.
 func Serve(functions *function.Registry) {
@@ -96,16 +108,8 @@ func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Write
 	}
 
 	logger := slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	task := &tasks.Task{
-		Kind:      tasks.Function,
-		Name:      r.Function,
-		Packed:    r.Packed,
-		Args:      r.Args,
-		Metadata:  r.Metadata,
-		FileValue: true,
-	}
 	o := h.functions.Run(ctx, &tasks.Attempt{
-		Task:     task,
+		Task:     r.task(),
 		ID:       tasks.ID(r.Task),
 		Run:      tasks.ID(r.Run),
 		N:        r.Attempt,
