@@ -33,25 +33,25 @@ type output struct {
 	ctx   context.Context // ends when the run must end
 	slow  *rate.Limiter   // of the bytes that are not logged
 
-	// hold is set if the previous run of the hook failed. The lines are then kept until method end, so that a hook that
+	// buffers is set if the previous run of the hook failed. The lines are then kept until method end, so that a hook that
 	// fails for each event does not repeat its output in the log.
-	hold bool
+	buffers bool
 
-	mu      sync.Mutex // guards the fields below; not held over I/O
-	held    []heldLine // see hold
-	left    int        // bytes that may still be logged
-	dropped int64      // bytes that were not logged
-	lines   int        // lines above lineRate, which were not logged
+	mu       sync.Mutex     // guards the fields below; not held over I/O
+	buffered []bufferedLine // see buffers
+	left     int            // bytes that may still be logged
+	dropped  int64          // bytes that were not logged
+	lines    int            // lines above lineRate, which were not logged
 }
 
-// heldLine is a line of output with the name of its stream.
-type heldLine struct{ stream, text string }
+// bufferedLine is a line of output with the name of its stream.
+type bufferedLine struct{ stream, text string }
 
-// end logs the held lines if logHeld is set, and otherwise drops them. The command must have ended.
-func (o *output) end(logHeld bool) {
-	o.hold = false
-	if logHeld {
-		for _, l := range o.held {
+// end logs the buffered lines if logBuffered is set, and otherwise drops them. The command must have ended.
+func (o *output) end(logBuffered bool) {
+	o.buffers = false
+	if logBuffered {
+		for _, l := range o.buffered {
 			o.line(l.stream, l.text)
 		}
 	}
@@ -68,9 +68,9 @@ func (o *output) reserve(n int) int {
 	return logged
 }
 
-// line logs a line, holds it, or drops it if the hook exceeds lineRate.
+// line logs a line, buffers it, or drops it if the hook exceeds lineRate.
 func (o *output) line(stream, line string) {
-	logged := !o.hold && o.r.lines.Allow()
+	logged := !o.buffers && o.r.lines.Allow()
 	if logged {
 		o.r.h.cfg.log().Info("hook: output",
 			"hook", o.r.name, logs.Quoted("event", o.event), "stream", stream, logs.Quoted("text", line))
@@ -80,8 +80,8 @@ func (o *output) line(stream, line string) {
 	defer o.mu.Unlock()
 
 	switch {
-	case o.hold:
-		o.held = append(o.held, heldLine{stream: stream, text: line})
+	case o.buffers:
+		o.buffered = append(o.buffered, bufferedLine{stream: stream, text: line})
 	case !logged:
 		o.lines++
 	}

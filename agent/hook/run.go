@@ -97,12 +97,12 @@ func (r *runner) run(ctx context.Context, e *api.Event, reply *reply) error {
 	defer cancel()
 
 	out := &output{
-		r:     r,
-		event: e.Event,
-		ctx:   ctx,
-		hold:  r.failing(),
-		left:  outputBytes,
-		slow:  rate.NewLimiter(floodBytes, floodBytes),
+		r:       r,
+		event:   e.Event,
+		ctx:     ctx,
+		buffers: r.failing(),
+		left:    outputBytes,
+		slow:    rate.NewLimiter(floodBytes, floodBytes),
 	}
 	stdout := &stream{o: out, name: "stdout"}
 	stderr := &stream{o: out, name: "stderr"}

@@ -263,13 +263,13 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 // Reattach continues, on a new link, the attempts that the master names. It stops and forgets
 // the master's other attempts, but first sends what may still be useful: their checkpoints, and
 // the outcome of an ended attempt if the master has, or had, the task on disk.
-func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
+func (w *Worker) Reattach(l *wire.Link, named []wire.Held) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	states := make([]wire.AttemptState, len(held))
-	wanted := make(map[wire.Key]bool, len(held))
-	for i, h := range held {
+	states := make([]wire.AttemptState, len(named))
+	wanted := make(map[wire.Key]bool, len(named))
+	for i, h := range named {
 		wanted[h.Key] = true
 		states[i].Key = h.Key
 		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.stop.isDropped() {
@@ -291,7 +291,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 		}
 	}
 
-	for _, h := range held {
+	for _, h := range named {
 		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.stop.isDropped() {
 			a.checkpoints.dropAfterSuccessLocked()
 			w.resumeLocked(a, l, h)

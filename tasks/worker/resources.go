@@ -71,7 +71,7 @@ func (r *resources) take(a *attempt) {
 		for r.taken[unitKey{number: s.slot}] {
 			s.slot++
 		}
-		r.hold(s, unitKey{number: s.slot})
+		r.assign(s, unitKey{number: s.slot})
 	}
 
 	if a.task.UsesSlot {
@@ -101,7 +101,7 @@ func (r *resources) takeNeeds(s *share, needs tasks.Resources) {
 
 		units := r.freeUnits(name)[:amount]
 		for _, n := range units {
-			r.hold(s, unitKey{name, n})
+			r.assign(s, unitKey{name, n})
 			lists[variable] = append(lists[variable], strconv.Itoa(n))
 		}
 
@@ -123,7 +123,7 @@ func withLists(env map[string]string, lists map[string][]string) map[string]stri
 	return all
 }
 
-func (r *resources) hold(s *share, k unitKey) {
+func (r *resources) assign(s *share, k unitKey) {
 	r.taken[k] = true
 	s.units = append(s.units, k)
 }

@@ -67,7 +67,7 @@ func (i *Invitations) secure(now bool) {
 // interrupted, and starts and sends no others meanwhile. Then it ends the agent, and the program starts it again
 // in the secured pool, with the same identity and queue.
 func (i *Invitations) SecureWhenSettled() {
-	held := false
+	suspended := false
 	wake.Wait(i.conns.Context, i.secured)
 
 	for i.conns.Context.Err() == nil {
@@ -78,8 +78,8 @@ func (i *Invitations) SecureWhenSettled() {
 			i.cfg.Logger.Info("agent: this host joins the secured pool when these have ended: " + waits)
 		}
 
-		// Without the hold, a task could still start.
-		settled := held && waits == ""
+		// Unless the agent is suspended, a task could still start.
+		settled := suspended && waits == ""
 		if settled || i.interrupts.Load() {
 			i.ready.Store(true)
 			i.leaveOpenPool()
@@ -87,13 +87,13 @@ func (i *Invitations) SecureWhenSettled() {
 		}
 
 		ctx, cancel := context.WithTimeout(i.conns.Context, secureInterval)
-		mayHold := work.InMemory == 0
-		if mayHold {
+		maySuspend := work.InMemory == 0
+		if maySuspend {
 			i.cfg.Agent.Hold(ctx, "this host joins a secured pool first")
-		} else if held {
+		} else if suspended {
 			i.cfg.Agent.Release()
 		}
-		held = mayHold
+		suspended = maySuspend
 
 		<-ctx.Done()
 		cancel()

@@ -94,7 +94,7 @@ func (s *Service) whyNotStarted(task tasks.ID, err error) *schema.Error {
 	return refusal(schema.CodeUnsupported, "%s: %v", s.Name, err)
 }
 
-// wholeInput holds back an error until the command has exited, so that the command cannot mistake a part of its input for
+// wholeInput withholds an error until the command has exited, so that the command cannot mistake a part of its input for
 // the whole.
 type wholeInput struct {
 	stream io.Reader

@@ -2,5 +2,5 @@
 //
 // A RunStream reads the events, also across a restart of the agent. A Printer formats the output of
 // tasks and writes it to Streams, which keep standard output and standard error in order.
-// A Spool holds output that must wait.
+// A Spool buffers output that must wait.
 package follow

@@ -41,8 +41,8 @@ type Format struct {
 	Advice string
 }
 
-// holdsOutput reports whether the output of a task is printed only at its end.
-func (f *Format) holdsOutput() bool {
+// buffersOutput reports whether the output of a task is printed only at its end.
+func (f *Format) buffersOutput() bool {
 	needsWholeTasks := f.Fold || f.Retries
 	return f.Group || f.Several && needsWholeTasks
 }
@@ -50,7 +50,7 @@ func (f *Format) holdsOutput() bool {
 // NewPrinter returns the printer for a format. It also says when a task starts again.
 func NewPrinter(f Format, s *Streams) Printer {
 	if f.JSON || f.JSONStream {
-		return againNotes{Printer: NewJSONPrinter(s, f.JSONStream), s: s, holds: !f.JSONStream, newest: newestAttempts{}}
+		return againNotes{Printer: NewJSONPrinter(s, f.JSONStream), s: s, buffers: !f.JSONStream, newest: newestAttempts{}}
 	}
 
 	var p Printer
@@ -63,8 +63,8 @@ func NewPrinter(f Format, s *Streams) Printer {
 		p = NewLinePrinter(s, !f.NoPrefix, f.Color)
 	}
 
-	if f.holdsOutput() {
-		return againNotes{Printer: NewWholePrinter(p, false), s: s, holds: true, newest: newestAttempts{}}
+	if f.buffersOutput() {
+		return againNotes{Printer: NewWholePrinter(p, false), s: s, buffers: true, newest: newestAttempts{}}
 	}
 	return NewRepeatFilter(p, s, f)
 }

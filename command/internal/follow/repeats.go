@@ -11,7 +11,7 @@ import (
 // repeatFilter precedes a printer that prints output as it arrives. After the loss or the move of an attempt, it leaves
 // out the bytes that the next attempt repeats.
 //
-// It compares standard output and standard error separately, and holds the new bytes of a stream back until they have
+// It compares standard output and standard error separately, and buffers the new bytes of a stream until they have
 // reached the end of the printed ones. If they differ, it warns, and prints the new stream from its beginning.
 type repeatFilter struct {
 	inner  Printer
@@ -29,12 +29,12 @@ type printedTask struct {
 
 // printedStream is what the user has seen of one stream of a task.
 type printedStream struct {
-	printed fingerprint
-	overlap overlap     // of the present attempt
-	repeat  *comparison // with printed; nil: new bytes are printed at once
-	held    Spool       // the bytes that have arrived for repeat
-	heldCut int64       // the bytes that are missing in held
-	left    []leftStream
+	printed     fingerprint
+	overlap     overlap     // of the present attempt
+	repeat      *comparison // with printed; nil: new bytes are printed at once
+	buffered    Spool       // the bytes that have arrived for repeat
+	bufferedCut int64       // the bytes that are missing in buffered
+	left        []leftStream
 }
 
 // leftStream says how far an attempt had come when the events turned to another one. It applies as long as the printed
@@ -174,9 +174,9 @@ func (p *repeatFilter) output(label string, e *api.StreamEvent) {
 		fresh.DataBase64 = rest
 		p.print(label, stream, &fresh)
 	default:
-		stream.held.Add(e.Stream, e.DataBase64)
-		stream.heldCut += e.CutBytes
-		if stream.held.full { // it would grow in memory
+		stream.buffered.Add(e.Stream, e.DataBase64)
+		stream.bufferedCut += e.CutBytes
+		if stream.buffered.full { // it would grow in memory
 			p.printAgain(label, stream, e, "which cannot be compared without room in the temporary directory")
 		}
 	}
@@ -191,7 +191,7 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 
 	for i, name := range streamNames {
 		stream := &t.streams[i]
-		isSilentStderr := name == Stderr && stream.held.Count == 0 // a stopped attempt often complains there
+		isSilentStderr := name == Stderr && stream.buffered.Count == 0 // a stopped attempt often complains there
 		if stream.repeat == nil || isSilentStderr {
 			continue
 		}
@@ -201,7 +201,7 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 	}
 }
 
-// printAgain warns that the printed bytes of a stream do not count, and prints the held ones. like is an event of this
+// printAgain warns that the printed bytes of a stream do not count, and prints the buffered ones. like is an event of this
 // stream.
 func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api.StreamEvent, why string) {
 	if p.format.Advice != "" {
@@ -217,8 +217,8 @@ func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api
 	stream.left = nil
 
 	e := *like
-	e.CutBytes = stream.heldCut
-	stream.held.replay(func(_ string, data []byte) {
+	e.CutBytes = stream.bufferedCut
+	stream.buffered.replay(func(_ string, data []byte) {
 		e.DataBase64 = data
 		p.print(label, stream, &e)
 		e.CutBytes = 0
@@ -244,22 +244,22 @@ func (p *repeatFilter) forget(index int) {
 
 func (s *printedStream) stopComparing() {
 	s.repeat = nil
-	s.held.Close()
-	s.heldCut = 0
+	s.buffered.Close()
+	s.bufferedCut = 0
 }
 
 // againNotes precedes a printer without a repeatFilter, and says when a task starts again.
 type againNotes struct {
 	Printer
-	s      *Streams
-	holds  bool // the printer prints only the attempt that counts
-	newest newestAttempts
+	s       *Streams
+	buffers bool // the printer prints only the attempt that counts
+	newest  newestAttempts
 }
 
 func (p againNotes) Event(label string, e *api.StreamEvent) {
 	switch {
 	case e.Type != api.StreamAgain:
-	case p.holds:
+	case p.buffers:
 		p.s.Note("%s: %s", label, p.newest.turnText(e))
 	default:
 		p.s.noteTurn(label, p.newest.turnText(e))

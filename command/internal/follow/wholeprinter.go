@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 )
 
-// WholePrinter holds the output of a task back until the task ends, and then gives the output
+// WholePrinter buffers the output of a task until the task ends, and then gives the output
 // of the attempt that counts to the inner printer. With keep, tasks are printed in the order of their
 // indexes, which begin at 0 and have no gaps.
 type WholePrinter struct {
@@ -20,14 +20,14 @@ type WholePrinter struct {
 
 // wholeTask is a task that is not printed yet.
 type wholeTask struct {
-	shown  heldAttempt
-	left   []heldAttempt // earlier ones, which may return
+	shown  bufferedAttempt
+	left   []bufferedAttempt // earlier ones, which may return
 	label  string
 	result *api.StreamEvent // nil: the task has not ended
 }
 
-// heldAttempt is the output of an attempt.
-type heldAttempt struct {
+// bufferedAttempt is the output of an attempt.
+type bufferedAttempt struct {
 	number   uint32
 	spool    Spool
 	overlaps [2]overlap // by StreamIndex
@@ -98,9 +98,9 @@ func (p *WholePrinter) End() {
 // turnTo prepares t for the output of an attempt from its beginning. mayReturn says that the present one may still be open.
 func (t *wholeTask) turnTo(attempt uint32, mayReturn bool) {
 	present := t.shown
-	t.shown = heldAttempt{number: attempt}
+	t.shown = bufferedAttempt{number: attempt}
 
-	if i := slices.IndexFunc(t.left, func(a heldAttempt) bool { return a.number == attempt }); i >= 0 {
+	if i := slices.IndexFunc(t.left, func(a bufferedAttempt) bool { return a.number == attempt }); i >= 0 {
 		t.shown = t.left[i]
 		t.left = slices.Delete(t.left, i, i+1)
 		for i := range t.shown.overlaps {
@@ -129,7 +129,7 @@ func (t *wholeTask) dropLeft() {
 }
 
 // add appends the bytes of an event that a does not have.
-func (a *heldAttempt) add(e *api.StreamEvent) {
+func (a *bufferedAttempt) add(e *api.StreamEvent) {
 	i := StreamIndex(e.Stream)
 	fresh := a.overlaps[i].trim(e)
 

@@ -240,7 +240,7 @@ func (f *Fetcher) claim(hash string) (stopped <-chan struct{}) {
 	}
 
 	f.uncountLocked(in)
-	if in.state != missing || in.content.Size <= windowBytes { // a large one holds back later ones until passOn
+	if in.state != missing || in.content.Size <= windowBytes { // a large one delays later ones until passOn
 		in.state = leftToRunner
 	}
 	if in.stop == nil {
