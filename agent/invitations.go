@@ -67,12 +67,12 @@ func (a admissionAgent) Unsettled() (w admission.Work) {
 }
 
 func (a admissionAgent) Hold(ctx context.Context, reason string) {
-	a.master.Hold(reason)
+	a.master.Suspend(reason)
 	a.health.Drain(ctx)
 }
 
 func (a admissionAgent) Release() {
-	a.master.Hold("")
+	a.master.Suspend("")
 	available, _ := a.health.Wanted()
 	a.health.SetAvailable(available)
 }

@@ -214,7 +214,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.Lease = a.cfg.Lease
 	mc.Logger = a.cfg.Logger
 	mc.History = a.history
-	mc.HoldNew = true
+	mc.DeferNew = true
 	mc.Jobs = otherJobs{a}
 	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}

@@ -30,7 +30,7 @@ type Jobs interface {
 // awaitJobs returns when the jobs that the run waits for have ended, or with the reason why the run can never start. It waits for
 // all of them at once, because one may end and be removed while another still runs.
 func (st *start) awaitJobs(ctx context.Context, jobs []tasks.ID) error {
-	st.m.mu.Lock()
+	st.run.m.mu.Lock()
 	if rounds.IsRemake(st.run.Options) && !st.run.hasEndedLocked() {
 		st.inheritFilesLocked()
 	}
@@ -52,12 +52,12 @@ func (st *start) awaitJobs(ctx context.Context, jobs []tasks.ID) error {
 		g.Go(func() error { return st.awaitJob(ctx, all, id, &why[i]) })
 	}
 
-	st.m.mu.Unlock()
+	st.run.m.mu.Unlock()
 
 	err := g.Wait()
 
-	st.m.mu.Lock()
-	defer st.m.mu.Unlock()
+	st.run.m.mu.Lock()
+	defer st.run.m.mu.Unlock()
 
 	all.saveLocked()
 	return err
@@ -65,7 +65,7 @@ func (st *start) awaitJobs(ctx context.Context, jobs []tasks.ID) error {
 
 // awaitJob is awaitJobs for one job. It gives the run the files of that job, and sets why while it waits.
 func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **tasks.Wait) error {
-	m := st.m
+	m := st.run.m
 	if all.givesFiles[id] {
 		ctx = context.WithValue(ctx, consumerKey{}, jobID(st.run.id, st.run.Options))
 	}
@@ -138,8 +138,8 @@ func (st *start) meet(ctx context.Context, all *awaited, id, watched tasks.ID, w
 		return st.takeFiles(ctx, id, watched, meetLocked)
 	}
 
-	st.m.mu.Lock()
-	defer st.m.mu.Unlock()
+	st.run.m.mu.Lock()
+	defer st.run.m.mu.Unlock()
 
 	meetLocked()
 	return nil

@@ -52,7 +52,7 @@ func (a *awaited) meetLocked(id tasks.ID) {
 		a.saveLocked()
 	case a.timer == nil:
 		delay := max(minSaveDelay, time.Duration(a.count)*saveDelayPerJob)
-		a.timer = a.st.m.after(delay, a.saveLocked)
+		a.timer = a.st.run.m.after(delay, a.saveLocked)
 	}
 }
 

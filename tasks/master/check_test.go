@@ -59,7 +59,7 @@ var omissions = map[string]struct {
 		"refs",
 	},
 	"a task runs, and is still counted as queued": {
-		func(_ *Master, ts checkedTasks) { ts.queued.looksRunning = true },
+		func(_ *Master, ts checkedTasks) { ts.queued.Running = true },
 		"queued tasks",
 	},
 	"a seat is released, and its attempt stays open": {

@@ -18,11 +18,18 @@ import (
 
 // checkpoints has the checkpoints of all tasks. Master.mu guards it.
 type checkpoints struct {
-	m      *Master
+	cfg       *Config
+	store     *store
+	retention *retention.Store
+
 	byTask map[tasks.ID]*checkpoint     // by each of record.Checkpoint.Tasks
 	byJob  map[tasks.ID]*jobCheckpoints // by the first run
 
 	unplaced int // the last position, below zero, of a task outside the journal
+}
+
+func newCheckpoints(cfg *Config, s *store, r *retention.Store) checkpoints {
+	return checkpoints{cfg: cfg, store: s, retention: r, byTask: map[tasks.ID]*checkpoint{}, byJob: map[tasks.ID]*jobCheckpoints{}}
 }
 
 // jobCheckpoints has the checkpoints of a job.
@@ -48,7 +55,7 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 
 	c := &checkpoint{durable: t.run.durable}
 	c.Tasks = []tasks.ID{t.ID}
-	c.Job = cs.m.retention.RunsOf(t.run.id)[0]
+	c.Job = cs.retention.RunsOf(t.run.id)[0]
 
 	switch {
 	case !c.durable:
@@ -93,7 +100,7 @@ func (t *task) positionInJob() int {
 func (cs *checkpoints) add(c *checkpoint) {
 	job := cs.byJob[c.Job]
 	if job == nil {
-		job = &jobCheckpoints{byPosition: map[int]*checkpoint{}, item: cs.m.retention.FindEnded(c.Job)}
+		job = &jobCheckpoints{byPosition: map[int]*checkpoint{}, item: cs.retention.FindEnded(c.Job)}
 		cs.byJob[c.Job] = job
 	}
 
@@ -116,7 +123,7 @@ func (c *checkpoint) bytes() (n int64) {
 func (cs *checkpoints) charge(job *jobCheckpoints, n int64) {
 	job.bytes += n
 	if e := job.item; e != nil {
-		cs.m.retention.Charge(e, n)
+		cs.retention.Charge(e, n)
 	}
 }
 
@@ -172,7 +179,7 @@ func (cs *checkpoints) write(c *checkpoint, done func(error)) {
 		done(nil)
 		return
 	}
-	cs.m.cfg.Journal.Write(done, journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0], Value: record.Encode(&c.Checkpoint)})
+	cs.cfg.Journal.Write(done, journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0], Value: record.Encode(&c.Checkpoint)})
 }
 
 // taskEnded removes the checkpoint of t unless a retry can use it. Only the transfers from late workers go on.
@@ -220,11 +227,11 @@ func (cs *checkpoints) remove(c *checkpoint) {
 		delete(cs.byTask, id)
 	}
 	for _, saved := range c.Copies {
-		cs.m.cfg.Contents.Discard(saved.Content())
+		cs.cfg.Contents.Discard(saved.Content())
 	}
 
 	if c.durable { // after an error the next start removes it
-		cs.m.write(journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0]})
+		cs.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0]})
 	}
 }
 
@@ -258,7 +265,7 @@ func (rs *restore) removeOrphanedCheckpoints() {
 
 // usable returns the copies that the store still has, the best one first.
 func (cs *checkpoints) usable(c *checkpoint) []record.CheckpointCopy {
-	isGone := func(saved record.CheckpointCopy) bool { return cs.m.cfg.Contents.Gone(*saved.Content()) }
+	isGone := func(saved record.CheckpointCopy) bool { return cs.cfg.Contents.Gone(*saved.Content()) }
 	return slices.DeleteFunc(slices.Clone(c.Copies), isGone)
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 func TestOnlyNewCopyWithEnoughRunningTimeIsWanted(t *testing.T) {
-	cs := &checkpoints{m: &Master{cfg: DefaultConfig()}}
+	cs := &checkpoints{cfg: &Config{Contents: NoContents{}}}
 	c := &checkpoint{}
 	c.Copies = []record.CheckpointCopy{{Blob: "best", Ran: time.Hour}, {Blob: "previous", Ran: time.Minute}}
 

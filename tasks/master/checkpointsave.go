@@ -31,14 +31,6 @@ type checkpointTransfer struct {
 	link *wire.Link // of the latest report, which gets the answer
 }
 
-// checkpointTaskLocked returns the task of an attempt, if that is open and on the node at the other end of l. Otherwise it returns nil.
-func (m *Master) checkpointTaskLocked(l *wire.Link, k wire.Key) *task {
-	if m.store.attempt(l, k) == nil {
-		return nil
-	}
-	return m.tasks[k.Task]
-}
-
 // expectLateCopies lets the worker of a deliver copies after a was closed without a result. The task may have left the
 // memory by then, so its checkpoint is made now.
 func (a *attempt) expectLateCopies() {
@@ -58,8 +50,8 @@ func (a *attempt) expectLateCopies() {
 // reportedBy returns the checkpoint for a copy that the node at the other end of l reports. It returns nil if the task has
 // succeeded, if its job was removed, or if that node has not run it.
 func (cs *checkpoints) reportedBy(l *wire.Link, k wire.Key) *checkpoint {
-	if t := cs.m.checkpointTaskLocked(l, k); t != nil {
-		return cs.of(t)
+	if a := cs.store.attempt(l, k); a != nil {
+		return cs.of(a.t)
 	}
 	if c := cs.byTask[k.Task]; c != nil && slices.Contains(c.LateWorkers, l.Peer().Node) {
 		return c
@@ -230,8 +222,8 @@ func (m *Master) CheckpointProblem(l *wire.Link, k wire.Key, text string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if t := m.checkpointTaskLocked(l, k); t != nil && !m.closed {
-		t.noteCheckpointProblem(fmt.Sprintf("on %s: %s", l.Peer().Name, text))
+	if a := m.store.attempt(l, k); a != nil && !m.closed {
+		a.t.noteCheckpointProblem(fmt.Sprintf("on %s: %s", l.Peer().Name, text))
 	}
 }
 
@@ -243,15 +235,14 @@ func (t *task) noteCheckpointProblem(text string) {
 
 // noteProblem is noteCheckpointProblem for a task that may have ended.
 func (cs *checkpoints) noteProblem(c *checkpoint, task tasks.ID, text string) {
-	m := cs.m
 	text = tasks.Line(text)
 	if text == c.problem {
 		return
 	}
 
 	c.problem = text
-	m.cfg.log().Warn("tasks: checkpoint not saved", "task", task, logs.Quoted("cause", text))
-	if t := m.tasks[task]; t != nil && !t.hasEnded() {
+	cs.cfg.log().Warn("tasks: checkpoint not saved", "task", task, logs.Quoted("cause", text))
+	if t := cs.store.tasks[task]; t != nil && !t.hasEnded() {
 		t.run.noticeLocked("checkpoint", "a checkpoint was not saved: "+text)
 	}
 }

@@ -99,9 +99,9 @@ type Config struct {
 	// the Master's lock held, so it must not block. Default: it returns nil.
 	CheckNeed func(release.Need) error
 
-	// HoldNew makes submissions wait for Resume, as they wait for workers. The agent may have to give
+	// DeferNew makes submissions wait for Resume, as they wait for workers. The agent may have to give
 	// its queue away until then, and they must not be in it.
-	HoldNew bool
+	DeferNew bool
 
 	// History records the events of all tasks for a checker. It may be nil.
 	History *history.Log

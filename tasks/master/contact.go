@@ -14,7 +14,8 @@ const maxWitnesses = 3
 // contact is the master's knowledge of its own network. Master.mu guards it.
 type contact struct {
 	patience.Contact
-	m           *Master
+	cfg         *Config
+	workers     map[string]*worker // of the roster
 	checkedAt   time.Time
 	hearsWorker bool // at that time
 }
@@ -27,12 +28,12 @@ func (c *contact) check() {
 }
 
 func (c *contact) checkNow() {
-	cfg := &c.m.cfg
+	cfg := c.cfg
 	o := patience.Observation{Now: time.Now(), Lease: cfg.Lease}
 	c.checkedAt = o.Now
 
 	var witnesses []*worker
-	for _, w := range c.m.roster.workers {
+	for _, w := range c.workers {
 		switch {
 		case w.ID == cfg.Node, w.ID == cfg.Host:
 		case w.answers():

@@ -3,12 +3,29 @@
 //
 // Each task belongs to the master that it was submitted to. Only this master changes the state of the
 // task, so masters need not agree with each other. A submission becomes a Run with one or more tasks
-// (submit.go, intake.go). The kind of a run says whether it is a batch, and what a restart leaves of it (runkind.go).
-//
-// The journal has the tasks of a durable Batch in compressed blocks of up to 1,000 (stored.go). Those of a detached batch
-// come into memory block by block, so a million inputs take no more memory than some thousands.
+// (submit.go, intake.go). A Batch is the handle of a run that gains tasks over time (batchadd.go).
 //
 // A retry is a further Run, a round of the first one (repeat.go). A Job shows them together (job.go).
+//
+// # Phases
+//
+// A task, a run and an attempt each have one phase, a table of transitions, and one function that changes it:
+//
+//	task     life.Phases      task.move (phase.go)
+//	run      life.RunPhases   Run.moveLocked (runphase.go)
+//	attempt  schedule.Steps   schedule.Scheduler.Advance
+//
+// A task that waits outside the scheduler is blocked. Its blocker gives the reason and ends the wait (blocker.go).
+//
+// # Forms of runs
+//
+// A run gets its form when it is made or restored (form.go). That has four parts, which the other code calls:
+//
+//   - A taskSet has the tasks. The journal has those of a durable batch in compressed blocks of up to 1,000 (stored.go).
+//     A detached batch loads them block by block, so a million inputs take no more memory than some thousands.
+//   - A ledger records the run and the ends of its tasks.
+//   - An attemptLedger records the attempts, if the run continues after a restart.
+//   - A delivery hands the results to clients.
 //
 // # Scheduling
 //
@@ -41,16 +58,15 @@
 // # Persistence
 //
 // With a Journal, everything that must survive a restart is on disk before it takes effect
-// (durable.go): a run before Submit returns, an attempt before it is sent, a grant before the
+// (ledger.go): a run before Submit returns, an attempt before it is sent, a grant before the
 // attempt may start, and an end before any client learns of it and before the worker may
-// forget the result. While a task waits for such a write, its step is recording, granting or
+// forget the result. While an attempt waits for such a write, its step is recording, granting or
 // ending. Ephemeral tasks are not written, nor are those of a Batch without Options.Durable.
 //
 // Package internal/record has the formats. New reads the journal (restore.go). Resume then dials the
 // workers that had attempts, which continue.
 //
-// Ended tasks leave memory first (store.go) and the disk later (retain.go).
-// A full disk removes them early (diskspace.go), and archive.go reads those that have left memory.
+// Ended tasks leave memory first (store.go) and the disk later. A full disk removes them early (diskspace.go).
 //
 // # Output
 //
@@ -60,23 +76,28 @@
 //
 // # Parts
 //
+// These packages below internal know no Master, and call it through an interface:
+//
+//   - retention bounds the ended runs on disk (retain.go).
+//   - archive reads the journal, and makes lists (memory.go).
+//   - rounds shows the runs of a job together, and plans retries and remakes (rounds.go, remake.go).
+//   - timetable starts the runs of a schedule (every.go).
+//
 // Master has the exported methods, and connects parts that have one job each:
 //
 //   - intake makes runs of submissions, and keys rejects duplicates.
 //   - conditions checks the jobs that a submission names. The start of each pending run waits for them.
 //   - roster has the workers, and resolves targets (target.go).
-//   - store has the tasks in memory, and recorder writes their progress to the journal.
-//   - retention bounds the ended runs on disk. archive reads them, and blockReader reads the tasks of batches.
+//   - store has the tasks in memory.
 //   - outputFetch copies the files of an attempt, and room frees space for them.
 //   - checkpoints has the saved states of tasks, and checkpointTransfer fetches a new one.
 //   - followers hands the output of a run to its readers.
-//   - auditor finds tasks that wait in vain.
 //
 // # Locking
 //
 // Master.mu guards the state of the whole package. A function whose caller must hold it has a name that ends in
 // Locked. Some types, such as task and worker, are never used without the lock. Their comments say "Master.mu guards
-// it", and their methods leave out the suffix.
+// it", and their methods leave out the suffix. Such functions keep the lock. If an operation must wait, they return a pause (wait.go).
 //
 // A function that changes what the scheduler knows calls Master.scheduleLocked before it releases the lock, mostly by
 // Master.scheduleAndUnlock. In tests, the release of the lock verifies the state (check.go).

@@ -165,7 +165,7 @@ func TestRestoredTasksWaitForResume(t *testing.T) {
 		r := b.submit(cmd("once", tasks.On("w1")))
 		b.killMaster()
 		b.net.Heal(masterHost, b.workers["w1"].ip)
-		b.change = func(cfg *Config) { cfg.HoldNew = true }
+		b.change = func(cfg *Config) { cfg.DeferNew = true }
 		b.makeMaster()
 		b.hub = b.newHub(nodeID("m"), "m", masterHost, wire.Config{Master: b.m, Events: b.m})
 		b.m.Update(b.workers["w1"].info())
@@ -505,9 +505,9 @@ func TestAuditRequeuesStuckTask(t *testing.T) {
 		b.m.mu.Lock()
 		t1 := run.tasks[0]
 		b.m.sched.Release(&t1.Task)
-		b.m.auditor.auditLocked()
+		b.m.auditLocked()
 		stuck := b.m.stats.Stuck
-		b.m.auditor.auditLocked()
+		b.m.auditLocked()
 		if stuck != 1 || b.m.stats.Stuck != 1 {
 			t.Errorf("the audit counts %d, and then %d, want 1 and no more", stuck, b.m.stats.Stuck)
 		}

@@ -18,7 +18,7 @@ import (
 
 // keepTimes runs a schedule until ctx ends.
 func (st *start) keepTimes(ctx context.Context, when *tasks.Start) error {
-	m, r := st.m, st.run
+	m, r := st.run.m, st.run
 
 	st.warnOfChangedDays(when)
 	times, err := calendar.Parse(when.Every, r.scheduleZone(when), cmp.Or(when.At, r.id.Time()))
@@ -62,7 +62,7 @@ func (h scheduleHost) ChangeLocked() record.Change { return h.st.run.changeLocke
 func (h scheduleHost) SaveLocked()                 { h.st.saveLocked() }
 
 func (h scheduleHost) Watch(ctx context.Context, run tasks.ID) timetable.RunState {
-	s, changed, err := h.st.m.conditions.watchJob(ctx, run)
+	s, changed, err := h.st.run.m.conditions.watchJob(ctx, run)
 	state := timetable.RunState{Finished: s.FinishedAt, Changed: changed}
 
 	switch {
@@ -79,7 +79,7 @@ func (h scheduleHost) Watch(ctx context.Context, run tasks.ID) timetable.RunStat
 }
 
 func (h scheduleHost) reportFailure(run Summary) {
-	if m := h.st.m; m.cfg.Jobs != nil {
+	if m := h.st.run.m; m.cfg.Jobs != nil {
 		m.cfg.Jobs.ScheduleFailed(h.st.run.id, run, m.firstFailure(run.Run, h.st.sub.Target))
 	}
 }
@@ -91,7 +91,7 @@ func (st *start) warnOfChangedDays(when *tasks.Start) {
 		return
 	}
 
-	st.m.cfg.log().Warn("tasks: a schedule runs on other days than before the upgrade, because its day fields now count as in cron; "+
+	st.run.m.cfg.log().Warn("tasks: a schedule runs on other days than before the upgrade, because its day fields now count as in cron; "+
 		"check it with scagent status, then cancel it and submit it again", "schedule", st.run.id, logs.Quoted("every", when.Every))
 }
 
@@ -102,10 +102,10 @@ func (r *Run) keepsTimesLocked() bool {
 
 // submitCopy starts a run of a schedule. at is zero for a run outside its times.
 func (st *start) submitCopy(ctx context.Context, at time.Time, changes Changes) (*Run, error) {
-	st.m.mu.Lock()
+	st.run.m.mu.Lock()
 	s := st.sub
 	st.run.changeLocked().ApplyTo(&s.Options)
-	st.m.mu.Unlock()
+	st.run.m.mu.Unlock()
 
 	if err := changes.applyToRun(&s); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (st *start) submitCopy(ctx context.Context, at time.Time, changes Changes) 
 	if st.run.FromInputs() {
 		return st.run.batch.submitTasksAgain(ctx, s, changes)
 	}
-	return st.m.Submit(ctx, s)
+	return st.run.m.Submit(ctx, s)
 }
 
 // noteCopyLocked tells a schedule of a restored run that it has started. when is the Start of any run, or nil.

@@ -17,7 +17,6 @@ const maxFetches = 16
 // outputFetch copies the files that an attempt made to this node, and then ends or retries the task. The worker keeps
 // the files until the ack.
 type outputFetch struct {
-	m       *Master
 	t       *task
 	a       *attempt
 	w       *worker
@@ -38,7 +37,7 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 		return
 	}
 
-	f := &outputFetch{m: m, t: t, a: a, w: a.worker(), link: l, boot: l.Peer().Boot, outcome: o}
+	f := &outputFetch{t: t, a: a, w: a.worker(), link: l, boot: l.Peer().Boot, outcome: o}
 	f.arrived = m.sched.Returning(a.seat.Worker, t.Class, filesSize(o.Outputs))
 	m.sched.Free(a.seat)
 
@@ -59,14 +58,14 @@ func (f *outputFetch) run(ctx context.Context) {
 	for err != nil && f.awaitWorker(ctx) {
 		err = f.fetchInTurn(ctx)
 	}
-	eachFile(f.unsynced, f.m.cfg.Contents.Release)
+	eachFile(f.unsynced, f.w.m.cfg.Contents.Release)
 
 	if err == nil && f.t.run.Options.Ephemeral {
 		err = f.loadValue()
 	}
 
-	f.m.mu.Lock()
-	defer f.m.scheduleAndUnlock()
+	f.w.m.mu.Lock()
+	defer f.w.m.scheduleAndUnlock()
 	f.arrived()
 	f.finishLocked(err)
 }
@@ -81,7 +80,7 @@ func (f *outputFetch) fetchInTurn(ctx context.Context) error {
 // awaitWorker is called after a transfer has failed. If the worker was silent meanwhile, it waits until that answers, and
 // reports whether to try again.
 func (f *outputFetch) awaitWorker(ctx context.Context) bool {
-	m, w, extra := f.m, f.w, f.a.extra
+	m, w, extra := f.w.m, f.w, f.a.extra
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -109,8 +108,8 @@ func (f *outputFetch) finishLocked(err error) {
 	a, w := f.a, f.w
 	a.extra.stopFetch = nil
 	if !f.isWantedLocked() {
-		if err == nil && !f.m.closed {
-			eachFile(f.outcome.Outputs, f.m.cfg.Contents.Release)
+		if err == nil && !f.w.m.closed {
+			eachFile(f.outcome.Outputs, f.w.m.cfg.Contents.Release)
 		}
 		return
 	}
@@ -140,7 +139,7 @@ func (t *task) survivesLoss() bool {
 }
 
 // isWantedLocked reports whether the task still waits for these files.
-func (f *outputFetch) isWantedLocked() bool { return !f.m.closed && f.a.isOpen() && !f.t.hasEnded() }
+func (f *outputFetch) isWantedLocked() bool { return !f.w.m.closed && f.a.isOpen() && !f.t.hasEnded() }
 
 // isAvailableLocked reports whether the agent that has the files is connected.
 func (f *outputFetch) isAvailableLocked() bool { return f.w.link != nil && f.w.boot == f.boot }
@@ -154,9 +153,9 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 
 	o.Code = tasks.Cancelled
 	o.Text = "cancelled while its files were fetched: " + o.Text
-	if f.m.cfg.Contents.Full(err) {
-		o.Text = tasks.FilesDroppedText + f.m.hostName()
-		o.Cause = &tasks.Cause{FilesDroppedOn: f.m.hostName()}
+	if f.w.m.cfg.Contents.Full(err) {
+		o.Text = tasks.FilesDroppedText + f.w.m.hostName()
+		o.Cause = &tasks.Cause{FilesDroppedOn: f.w.m.hostName()}
 	}
 	return o
 }
@@ -164,7 +163,7 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 // fetchWhenRoom fetches the files. While the disk is full, it removes ended tasks or waits for space. It gives up when
 // the worker no longer has the files, or when ctx ends because the task is cancelled.
 func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
-	m, t := f.m, f.t
+	m, t := f.w.m, f.t
 	files := f.outcome.Outputs
 
 	waits := false
@@ -222,7 +221,7 @@ func (f *outputFetch) waitForRoomLocked(n int) {
 	e := t.run.allocExtraLocked()
 	e.noRoom += n
 	t.allocExtra().waitsForRoom = n > 0
-	f.m.sched.Hold(&t.run.Group, t.Class, e.noRoom > 0)
+	f.w.m.sched.Suspend(&t.run.Group, t.Class, e.noRoom > 0)
 }
 
 // loadValue reads the value of a function that arrived as a file into the outcome of an ephemeral
@@ -234,8 +233,8 @@ func (f *outputFetch) loadValue() (err error) {
 		return nil
 	}
 
-	o.Value, err = f.m.cfg.Contents.Load(c)
-	f.m.cfg.Contents.Release(c)
+	o.Value, err = f.w.m.cfg.Contents.Load(c)
+	f.w.m.cfg.Contents.Release(c)
 	o.Outputs = o.Outputs[:len(o.Outputs)-1]
 	return err
 }

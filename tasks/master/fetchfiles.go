@@ -36,7 +36,7 @@ func (f *outputFetch) storeFiles(ctx context.Context) error {
 	}
 
 	if f.t.run.durable {
-		if err := f.m.syncAll(fileContents(f.unsynced)); err != nil {
+		if err := f.w.m.syncAll(fileContents(f.unsynced)); err != nil {
 			return fmt.Errorf("store the output files: %w", err)
 		}
 	}
@@ -54,7 +54,7 @@ func fileContents(files []tasks.OutputFile) (cs []*tasks.Content) {
 
 // fetchIfRoom is fetchFiles, but no byte travels unless all files fit on the disk.
 func (f *outputFetch) fetchIfRoom(ctx context.Context, files []tasks.OutputFile) error {
-	store := f.m.cfg.Contents
+	store := f.w.m.cfg.Contents
 	if measured, ok := store.(measuredContents); ok {
 		done, err := measured.Promise(ctx, fileContents(files), f.wasFull)
 		if err != nil {
@@ -81,7 +81,7 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 		defer func() { <-places }()
 
 		name := files[i].Blob
-		if err := f.m.cfg.Contents.Fetch(f.withTrust(ctx, &files[i]), f.w.ID, &files[i].Content); err != nil {
+		if err := f.w.m.cfg.Contents.Fetch(f.withTrust(ctx, &files[i]), f.w.ID, &files[i].Content); err != nil {
 			err = fmt.Errorf("output %q: %w", files[i].Name, err)
 			firstErr.CompareAndSwap(nil, &err)
 			return
@@ -116,7 +116,7 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 
 	for i := range files {
 		if fetched[i] {
-			f.m.cfg.Contents.Discard(&files[i].Content) // the next try needs the space
+			f.w.m.cfg.Contents.Discard(&files[i].Content) // the next try needs the space
 		}
 	}
 	return *err

@@ -104,7 +104,7 @@ func (f *Follower) noticeProgressLocked(shown bool) {
 
 	text := ""
 	for _, c := range f.run.tasks[i].extra.contents {
-		text = cmp.Or(text, f.m.cfg.Contents.Progress(c))
+		text = cmp.Or(text, f.run.m.cfg.Contents.Progress(c))
 	}
 	if text != "" || shown {
 		progress := &tasks.Progress{Code: tasks.ProgressInput, Detail: text}
@@ -112,5 +112,5 @@ func (f *Follower) noticeProgressLocked(shown bool) {
 		f.changed.ring()
 	}
 
-	f.noticeTimer = f.m.after(progressInterval, func() { f.noticeProgressLocked(text != "") })
+	f.noticeTimer = f.run.m.after(progressInterval, func() { f.noticeProgressLocked(text != "") })
 }

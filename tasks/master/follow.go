@@ -46,9 +46,8 @@ type Event struct {
 // order. While Next is not called, tasks that write more than wire.Window bytes have to wait. Only
 // one goroutine at a time may use a Follower, which must be closed.
 type Follower struct {
-	m   *Master // constant
-	run *Run    // constant
-	all bool    // constant: it follows all tasks of the run, including tasks that are added later
+	run *Run // constant
+	all bool // constant: it follows all tasks of the run, including tasks that are added later
 
 	// guarded by Master.mu
 	queue       []*cursor   // of tasks with new events
@@ -93,7 +92,7 @@ type cursor struct {
 // the first and the last part. With all, it also follows tasks that are added later; ts are then all
 // present tasks.
 func (r *Run) followLocked(ts []*task, all bool) *Follower {
-	f := &Follower{m: r.m, run: r, all: all, left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
+	f := &Follower{run: r, all: all, left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
 
 	b := r.batch
 	past := all && b != nil && b.durable // the journal has the tasks that have ended
@@ -143,7 +142,7 @@ func (f *Follower) watchLocked(t *task) {
 
 // loadPast reads results of the first block from the journal.
 func (f *Follower) loadPast(block retention.Block) {
-	m := f.m
+	m := f.run.m
 	n := f.past.next
 	if !f.past.synced {
 		m.syncJournal()
@@ -193,9 +192,9 @@ func (f *Follower) loadPast(block retention.Block) {
 
 // loadOutput reads the result of a task whose output is on disk.
 func (f *Follower) loadOutput(c *cursor) {
-	r := f.m.resultFor(snapshot{c.t.result, true})
-	f.m.mu.Lock()
-	defer f.m.mu.Unlock()
+	r := f.run.m.resultFor(snapshot{c.t.result, true})
+	f.run.m.mu.Lock()
+	defer f.run.m.mu.Unlock()
 
 	c.loaded = r
 	if c.backlogOnDisk && !f.muted {
@@ -206,8 +205,8 @@ func (f *Follower) loadOutput(c *cursor) {
 
 // Mute ends the delivery of output. Tasks no longer wait for this follower to read.
 func (f *Follower) Mute() {
-	f.m.mu.Lock()
-	defer f.m.mu.Unlock()
+	f.run.m.mu.Lock()
+	defer f.run.m.mu.Unlock()
 
 	f.muted = true
 	for t, c := range f.cursors {
@@ -219,8 +218,8 @@ func (f *Follower) Mute() {
 // keepOrder makes Next return all events of an ended task together. Tasks that had ended before the follower was
 // attached then come in the order of their submission.
 func (f *Follower) keepOrder() {
-	f.m.mu.Lock()
-	defer f.m.mu.Unlock()
+	f.run.m.mu.Lock()
+	defer f.run.m.mu.Unlock()
 	f.inOrder = true
 }
 
@@ -274,8 +273,8 @@ func (f *Follower) Next(ctx context.Context) (Event, error) {
 
 // nextInMemory is Next, unless the next event is on disk. It then returns the function that reads it, without the lock.
 func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err error) {
-	f.m.mu.Lock()
-	defer f.m.mu.Unlock()
+	f.run.m.mu.Lock()
+	defer f.run.m.mu.Unlock()
 	for {
 		if len(f.notices) > 0 {
 			e = Event{Type: EventNotice, Text: f.notices[0].text, Progress: f.notices[0].progress}
@@ -301,7 +300,7 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 			f.queue = f.queue[1:]
 		}
 
-		if len(f.past.blocks) > 0 && !f.m.closed {
+		if len(f.past.blocks) > 0 && !f.run.m.closed {
 			block := f.past.blocks[0]
 			return e, func() { f.loadPast(block) }, nil
 		}
@@ -310,7 +309,7 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 		if f.past.err != nil || complete {
 			return e, nil, cmp.Or(f.past.err, io.EOF)
 		}
-		if err := f.m.waitLocked(ctx, &f.changed); err != nil {
+		if err := f.run.m.waitLocked(ctx, &f.changed); err != nil {
 			return e, nil, err
 		}
 	}
@@ -390,7 +389,7 @@ func (f *Follower) takeResultLocked(c *cursor) *tasks.Result {
 		c.loaded = nil
 		return r
 	}
-	f.m.historyAnswered(t.result)
+	f.run.m.historyAnswered(t.result)
 	return t.result
 }
 
@@ -436,8 +435,8 @@ func (c *cursor) nextOfPrevious() output.Chunk {
 // Close detaches the follower: its tasks no longer wait for it. Next still returns the stored output, the results of ended
 // tasks, and those in the journal.
 func (f *Follower) Close() {
-	f.m.mu.Lock()
-	defer f.m.mu.Unlock()
+	f.run.m.mu.Lock()
+	defer f.run.m.mu.Unlock()
 
 	if f.closed {
 		return
@@ -450,7 +449,7 @@ func (f *Follower) Close() {
 
 	delete(f.run.followers, f)
 	if len(f.run.followers) == 0 {
-		f.m.retention.Delivered(f.run.id)
+		f.run.m.retention.Delivered(f.run.id)
 	}
 
 	ended := 0
@@ -458,7 +457,7 @@ func (f *Follower) Close() {
 		t.updateWindows()
 		if t.state().Final() {
 			ended++
-			f.m.retention.Delivered(t.ID) // only a task outside the journal is an item by itself
+			f.run.m.retention.Delivered(t.ID) // only a task outside the journal is an item by itself
 		}
 	}
 

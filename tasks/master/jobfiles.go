@@ -20,7 +20,7 @@ const maxJobFiles = 100_000
 // takeFiles gets the files of an ended job for the run, whose tasks know it by id. Unless the run has ended, it calls
 // thenLocked in the same step.
 func (st *start) takeFiles(ctx context.Context, id, from tasks.ID, thenLocked func()) error {
-	m := st.m
+	m := st.run.m
 
 	files, err := m.cfg.Jobs.Files(ctx, from)
 
@@ -60,7 +60,7 @@ func (st *start) setFilesLocked(taken jobfiles.Set) {
 		return
 	}
 
-	jobfiles.EachContent(st.Files[i:i+1], st.m.cfg.Contents.Release)
+	jobfiles.EachContent(st.Files[i:i+1], st.run.m.cfg.Contents.Release)
 	st.Files[i] = taken
 }
 

@@ -86,7 +86,7 @@ func (l *lateSelection) beginLocked() {
 
 // expectsMoreLocked reports whether to look again a moment after a match, because hosts often start together.
 func (l *lateSelection) expectsMoreLocked() bool {
-	m := l.st.m
+	m := l.st.run.m
 	hasWaited := l.sub.Options.Start == nil || time.Since(l.began) > m.cfg.DocumentWait
 	return !l.settled && (hasWaited || time.Since(m.resumedAt) < settleTime)
 }
@@ -98,7 +98,7 @@ func (l *lateSelection) noteAbsentLocked() {
 	}
 
 	st := l.st
-	roster, class := &st.m.roster, st.run.tasks[0].Class
+	roster, class := &st.run.m.roster, st.run.tasks[0].Class
 	st.Selected = schedule.StampOf(time.Now())
 	st.Missing = missingRecords(withoutBound(roster.missingLocked(&l.sub, class), l.search.bound))
 	st.LeftOutList = roster.leftOutLocked(&l.sub.Target, class, l.search.mounts)
@@ -108,7 +108,7 @@ func (l *lateSelection) noteAbsentLocked() {
 // releaseLocked ends the pending of the run. If there are workers, each gets a task.
 func (st *start) releaseLocked(workers []*schedule.Worker) {
 	r := st.run
-	m := st.m
+	m := st.run.m
 	for i, w := range workers {
 		if i == 0 {
 			r.tasks[0].Bound = w

@@ -114,7 +114,7 @@ func (f *outputFetch) noteResultHeld(name string, c *tasks.Content) {
 		return
 	}
 
-	m := f.m
+	m := f.w.m
 	m.cfg.Hints.Note(hints.KeyOf(c.Blob), f.w.ID)
 
 	m.mu.Lock()

@@ -30,8 +30,7 @@ const (
 
 // start waits for the conditions of a pending run, and then releases its tasks. For a schedule it starts the runs.
 type start struct {
-	m   *Master // constant
-	run *Run    // constant
+	run *Run // constant
 
 	// guarded by Master.mu
 	record.Start
@@ -76,7 +75,7 @@ func (r *Run) loadStartRecord() (record.Start, error) {
 // setStartLocked gives a new or restored run its state. rec may be nil.
 func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte) {
 	if rec != nil {
-		r.allocExtraLocked().start = &start{m: r.m, run: r, Start: *rec, sub: *s, spec: spec, end: func() {}}
+		r.allocExtraLocked().start = &start{run: r, Start: *rec, sub: *s, spec: spec, end: func() {}}
 		jobfiles.EachContent(rec.Files, r.m.cfg.Contents.Hold)
 	}
 }
@@ -106,7 +105,7 @@ func (r *Run) endStartLocked() {
 // saveLocked writes the record of the run. Attempts are written later, and so after it.
 func (st *start) saveLocked() {
 	r := st.run
-	if !st.m.closed && !r.set.isStopped(r) {
+	if !st.run.m.closed && !r.set.isStopped(r) {
 		r.ledger.saveRun(r)
 	}
 }
@@ -138,7 +137,7 @@ func (r *Run) beginLocked() {
 
 // awaitAndRelease is the goroutine of a pending run. It releases the tasks, or ends them if they can never start.
 func (st *start) awaitAndRelease(ctx context.Context) {
-	m, r := st.m, st.run
+	m, r := st.run.m, st.run
 
 	err := st.awaitConditions(ctx)
 	if err == nil {
@@ -163,13 +162,13 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 // isWaitingLocked is false if the run was released or stopped, or if the next start of the agent must continue.
 func (st *start) isWaitingLocked() bool {
 	r := st.run
-	return !st.m.closed && r.phase == life.RunPending && !r.set.isStopped(r)
+	return !st.run.m.closed && r.phase == life.RunPending && !r.set.isStopped(r)
 }
 
 // awaitConditions returns when the jobs that the run waits for have ended, and its time has come. For a schedule it returns
 // only with an error.
 func (st *start) awaitConditions(ctx context.Context) error {
-	m, when := st.m, st.run.Options.Start
+	m, when := st.run.m, st.run.Options.Start
 	if when == nil {
 		return nil
 	}

@@ -24,8 +24,8 @@ func (t *task) move(to destination) {
 
 	t.phase = to.phase
 	t.result = to.result
-	if to.phase != life.Ending {
-		t.looksRunning = to.phase == life.Running
+	if to.phase != life.Ending { // clients see the earlier state until the end is recorded
+		t.Running = to.phase == life.Running
 	}
 
 	is := t.state()
@@ -105,7 +105,7 @@ func (t *task) state() tasks.State {
 		return ""
 	case t.phase == life.Ended:
 		return t.result.State
-	case t.looksRunning:
+	case t.Running:
 		return tasks.StateRunning
 	}
 	return tasks.StateQueued

@@ -19,8 +19,8 @@ import (
 const (
 	// maxPreparingShown is how many workers the reason for waiting of a run names.
 	maxPreparingShown = 3
-	// maxHeldOutput bounds preparation.output. It is less than wire.Window, so the worker never waits for credit.
-	maxHeldOutput = wire.Window / 2
+	// maxBufferedOutput bounds preparation.output. It is less than wire.Window, so the worker never waits for credit.
+	maxBufferedOutput = wire.Window / 2
 )
 
 // runEnvironment is the state of a run whose tasks need a preparation. Master.mu guards it.
@@ -154,7 +154,7 @@ func (a *attempt) preparation() *preparation {
 	return a.extra.preparation
 }
 
-// dropPreparation ends the preparation of a, if it has one, and returns the output that was held back.
+// dropPreparation ends the preparation of a, if it has one, and returns the output that was buffered.
 func (a *attempt) dropPreparation() []byte {
 	p := a.preparation()
 	if p == nil {
@@ -167,25 +167,25 @@ func (a *attempt) dropPreparation() []byte {
 	return p.output
 }
 
-// endPreparation ends the preparation of a, if it has one. Output that was held back becomes that of the attempt.
+// endPreparation ends the preparation of a, if it has one. Output that was buffered becomes that of the attempt.
 func (a *attempt) endPreparation() {
-	if held := a.dropPreparation(); len(held) > 0 {
-		a.addOutput(wire.Stderr, held)
+	if buffered := a.dropPreparation(); len(buffered) > 0 {
+		a.addOutput(wire.Stderr, buffered)
 	}
 }
 
-// hasOutput reports whether a has written anything that was not held back.
+// hasOutput reports whether a has written anything that was not buffered.
 func (a *attempt) hasOutput() bool { return a.output != nil && a.output.Received > 0 }
 
-// holdOutput keeps output from followers while the worker prepares a, and reports whether it has done so. A task for
+// bufferOutput keeps output from followers while the worker prepares a, and reports whether it has done so. A task for
 // one worker shows the output of its setup as its own.
-func (a *attempt) holdOutput(s wire.Stream, b []byte) (held bool) {
+func (a *attempt) bufferOutput(s wire.Stream, b []byte) (buffered bool) {
 	p := a.preparation()
 	if p == nil || a.t.Bound != nil {
 		return false
 	}
 
-	if !a.hasOutput() && s == wire.Stderr && len(p.output)+len(b) <= maxHeldOutput {
+	if !a.hasOutput() && s == wire.Stderr && len(p.output)+len(b) <= maxBufferedOutput {
 		p.output = append(p.output, b...)
 		return true
 	}

@@ -42,7 +42,7 @@ func (r *Run) storedStartLocked() *record.Start {
 // inheritFilesLocked gives a round that makes lost files again the newest files that its job took from others. Those jobs
 // may have been fetched or removed since.
 func (st *start) inheritFilesLocked() {
-	m := st.m
+	m := st.run.m
 	met := idset.Of(st.Met)
 
 	for _, run := range slices.Backward(m.retention.RunsOf(st.run.id)) {

@@ -203,8 +203,8 @@ func (st *start) beginRecoveriesLocked(holder string) {
 		rc.why = rounds.CheckingWait(job)
 		rc.blocked = map[*task]bool{}
 		rs.open[job] = rc
-		if !st.m.closed {
-			st.m.wg.Go(rc.run)
+		if !st.run.m.closed {
+			st.run.m.wg.Go(rc.run)
 		}
 	}
 }
@@ -244,7 +244,7 @@ func (t *task) failForTemp(why error) {
 // run is the goroutine of a recovery. At its end it queues the blocked tasks. After an error, those that have missed a
 // file of the job fail at once. The others may not need a lost one.
 func (rc *recovery) run() {
-	m, rs := rc.st.m, rc.st.recoveries
+	m, rs := rc.st.run.m, rc.st.recoveries
 
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()
@@ -324,8 +324,8 @@ func (rc *recovery) replaceFiles(ctx context.Context) error {
 
 // explain sets the reason of the blocked tasks, and shows it once to the followers of the run.
 func (rc *recovery) explain(why *tasks.Wait) {
-	rc.st.m.mu.Lock()
-	defer rc.st.m.mu.Unlock()
+	rc.st.run.m.mu.Lock()
+	defer rc.st.run.m.mu.Unlock()
 
 	rc.why = why
 	rc.st.run.noticeLocked(string(why.Code), "waiting: "+wording.Wait(why))
@@ -333,7 +333,7 @@ func (rc *recovery) explain(why *tasks.Wait) {
 
 // awaitEnd returns when a job or the waiting run has ended.
 func (rc *recovery) awaitEnd(ctx context.Context, job tasks.ID) error {
-	m := rc.st.m
+	m := rc.st.run.m
 	for {
 		s, changed, err := m.conditions.watchJob(ctx, job)
 		if err != nil || !s.Open() || rc.st.run.hasEnded() {

@@ -488,7 +488,7 @@ func (m *Master) Resume() {
 		}
 	}
 
-	m.auditor.timer = time.AfterFunc(auditInterval, m.auditor.run)
+	m.auditTimer = time.AfterFunc(auditInterval, m.audit)
 }
 
 // mayHaveAttempts reports whether w may have received any of its attempts.

@@ -86,10 +86,10 @@ func (st *start) awaitTimesLocked() (*pause, error) {
 		return nil, nil
 	case why != nil:
 		return nil, fmt.Errorf("%w: %s; try again when that job has ended", ErrNotNow, wording.Wait(why))
-	case st.m.closed:
+	case st.run.m.closed:
 		return nil, ErrClosed
 	}
-	return st.m.pauseLocked(&bell{}, pollInterval), nil
+	return st.run.m.pauseLocked(&bell{}, pollInterval), nil
 }
 
 func (r *Run) isActiveScheduleLocked() bool {

@@ -143,8 +143,8 @@ func (a *attempt) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 	failure.cause = o.Cause
 	failure.text = tasks.Line(o.Text)
 
-	if held := a.dropPreparation(); len(held) > 0 {
-		failure.output = held
+	if buffered := a.dropPreparation(); len(buffered) > 0 {
+		failure.output = buffered
 		a.noticeSetupOutput(failure)
 	} else if a.hasOutput() { // followers have got it already
 		var stored tasks.Result

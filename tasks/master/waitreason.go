@@ -19,10 +19,10 @@ const explainAfter = 2 * time.Second
 // Notify enables notices for people, such as the reason why no task of the run has started for a
 // while. It is called at most once, before Next.
 func (f *Follower) Notify() {
-	f.m.mu.Lock()
-	defer f.m.mu.Unlock()
+	f.run.m.mu.Lock()
+	defer f.run.m.mu.Unlock()
 
-	f.noticeTimer = f.m.after(explainAfter, func() {
+	f.noticeTimer = f.run.m.after(explainAfter, func() {
 		if !f.closed && f.run.awaitsFirstAnswerLocked() {
 			f.noticeTimer.Reset(explainAfter)
 			return
@@ -33,7 +33,7 @@ func (f *Follower) Notify() {
 			return
 		}
 
-		t := f.m.sched.First(f.run.id)
+		t := f.run.m.sched.First(f.run.id)
 		if len(f.run.tasks) > 0 {
 			t = &f.run.tasks[0].Task
 		}
@@ -78,8 +78,8 @@ func (t *task) queuedReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 		return disk
 	case t.run.awaitsSetupRetryLocked():
 		return &tasks.Wait{Code: tasks.WaitRetryDelay}
-	case m.held != "":
-		return &tasks.Wait{Code: tasks.WaitAgent, Detail: m.held}
+	case m.suspendedFor != "":
+		return &tasks.Wait{Code: tasks.WaitAgent, Detail: m.suspendedFor}
 	case t.Bound != nil:
 		return t.boundReason()
 	}

@@ -140,7 +140,7 @@ func (s *Scheduler) firstUnannounced(q *queue, w *Worker) *Task {
 }
 
 // suits reports whether w may run t, given that it matches the class of t.
-func (s *Scheduler) suits(t *Task, w *Worker) bool { return !s.holds(t) && !s.Avoids(t, w) }
+func (s *Scheduler) suits(t *Task, w *Worker) bool { return !s.isSuspended(t) && !s.Avoids(t, w) }
 
 // peersOf ranges over t and the tasks of equal priority behind it in its queue, as far as w may run them.
 func (s *Scheduler) peersOf(t *Task, w *Worker) iter.Seq[*Task] {

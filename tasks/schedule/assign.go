@@ -51,22 +51,22 @@ func (s *Scheduler) Free(t *Task) {
 	t.Worker.ending++
 }
 
-// Hold keeps the queued tasks of a group from workers, or ends that. c is the class of a task.
-func (s *Scheduler) Hold(g *Group, c *Class, held bool) {
-	if held {
-		s.held[g] = struct{}{}
+// Suspend keeps the queued tasks of a group from workers, or ends that. c is the class of a task.
+func (s *Scheduler) Suspend(g *Group, c *Class, suspended bool) {
+	if suspended {
+		s.suspended[g] = struct{}{}
 	} else {
-		delete(s.held, g)
+		delete(s.suspended, g)
 	}
 	s.wakeClass(c)
 }
 
-func (s *Scheduler) holds(t *Task) bool {
-	if len(s.held) == 0 {
+func (s *Scheduler) isSuspended(t *Task) bool {
+	if len(s.suspended) == 0 {
 		return false
 	}
-	_, held := s.held[t.Group]
-	return held
+	_, suspended := s.suspended[t.Group]
+	return suspended
 }
 
 // dequeue removes t from its queue.
@@ -153,11 +153,11 @@ func (s *Scheduler) SetApart(t *Task, worker string) {
 // isOpen reports whether w gets tasks that other workers may run too.
 func (s *Scheduler) isOpen(w *Worker) bool { return w.Listed && !w.Draining && !s.paused(w) }
 
-func (s *Scheduler) paused(w *Worker) bool { return s.Held || s.now.Before(w.PausedUntil) }
+func (s *Scheduler) paused(w *Worker) bool { return s.Suspended || s.now.Before(w.PausedUntil) }
 
 // mayRun reports whether w may run t, apart from its room.
 func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
-	if s.holds(t) || !s.isOpen(w) {
+	if s.isSuspended(t) || !s.isOpen(w) {
 		return false
 	}
 	if !t.Class.fits[w.index].now || s.Avoids(t, w) {

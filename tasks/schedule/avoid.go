@@ -51,7 +51,7 @@ func (s *Scheduler) differs(t *Task) bool {
 		return true
 	}
 	hasOwnLimits := len(t.avoided) > 0 || s.copiesOf(t) != nil
-	return hasOwnLimits || s.holds(t) || t.Group.Apart != nil || s.limitOf(t) != nil
+	return hasOwnLimits || s.isSuspended(t) || t.Group.Apart != nil || s.limitOf(t) != nil
 }
 
 // Avoids reports whether t must not go to w now.

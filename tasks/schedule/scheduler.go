@@ -12,8 +12,8 @@ import (
 
 // Scheduler has the workers and the queued tasks of one master.
 type Scheduler struct {
-	Random *rand.Rand // chooses among workers with equal load
-	Held   bool       // no worker gets tasks; the caller calls Wake for all workers after a change
+	Random    *rand.Rand // chooses among workers with equal load
+	Suspended bool       // no worker gets tasks; the caller calls Wake for all workers after a change
 
 	// FilesOf returns the files of a task, the same value each time, or nil. Hints has their holders. Both may be nil together.
 	FilesOf func(*Task) *Files
@@ -41,9 +41,9 @@ type Scheduler struct {
 	bars      map[*Group]*bars           // see Bar
 	succeeded map[*Group]map[string]bool // ids of the workers on which tasks of a run have succeeded
 
-	held    map[*Group]struct{}  // see Hold
-	crowded map[*Worker]struct{} // workers with too little room for the tasks of all masters
-	stalled map[*Worker]*Task    // workers on which no task starts, with the first task that waits there
+	suspended map[*Group]struct{}  // see Suspend
+	crowded   map[*Worker]struct{} // workers with too little room for the tasks of all masters
+	stalled   map[*Worker]*Task    // workers on which no task starts, with the first task that waits there
 
 	detached map[tasks.ID][]*Task // see Detach
 
@@ -62,7 +62,7 @@ func New() *Scheduler {
 		breakers:  map[string]*breaker{},
 		bars:      map[*Group]*bars{},
 		succeeded: map[*Group]map[string]bool{},
-		held:      map[*Group]struct{}{},
+		suspended: map[*Group]struct{}{},
 		crowded:   map[*Worker]struct{}{},
 		stalled:   map[*Worker]*Task{},
 		detached:  map[tasks.ID][]*Task{},

@@ -24,7 +24,7 @@ var Steps = moves.New("an attempt", map[Step][]Step{
 	Recording: {NoAttempt, Assigned, Offered},
 	Offered:   {NoAttempt, Accepted, Granted, Started, Ending},
 	Accepted:  {NoAttempt, Granting, Granted, Started, Ending},
-	Granting:  {NoAttempt, Accepted, Granted, Ending},
+	Granting:  {NoAttempt, Accepted, Granted, Started, Ending},
 	Granted:   {NoAttempt, Started, Ending},
 	Started:   {NoAttempt, Ending},
 	Ending:    {NoAttempt},

@@ -22,6 +22,7 @@ type Task struct {
 	Inputs     uint16  // a digest of the contents that a worker has to fetch; 0: none. Constant while it is queued
 	Step       Step
 	Stop       tasks.StopReason // not 0: the task is to be stopped, and does not move
+	Running    bool             // for the caller
 	queued     bool
 
 	prev, next *Task               // neighbours in a list

@@ -1,13 +1,13 @@
 package master
 
-// Hold assigns no more tasks until it is called with "". Lists show why the tasks wait. Attempts that workers
+// Suspend assigns no more tasks until it is called with "". Lists show why the tasks wait. Attempts that workers
 // have continue.
-func (m *Master) Hold(why string) {
+func (m *Master) Suspend(why string) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 
-	m.held = why
-	m.sched.Held = why != ""
+	m.suspendedFor = why
+	m.sched.Suspended = why != ""
 	for _, w := range m.roster.workers {
 		m.sched.Wake(&w.Worker)
 	}
@@ -45,5 +45,5 @@ func (m *Master) Unsettled() (sent, memory int) {
 	return sent, memory
 }
 
-// defersNewLocked reports whether submissions wait for Resume, see Config.HoldNew.
-func (m *Master) defersNewLocked() bool { return m.cfg.HoldNew && !m.resumed }
+// defersNewLocked reports whether submissions wait for Resume, see Config.DeferNew.
+func (m *Master) defersNewLocked() bool { return m.cfg.DeferNew && !m.resumed }
