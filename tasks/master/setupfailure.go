@@ -47,12 +47,12 @@ type repository struct {
 
 // noteRepositoryLocked compares the repository of a new task with that of the earlier ones. A worker that cannot
 // reach one of several repositories may still reach the others.
-func (b *Batch) noteRepositoryLocked(t *tasks.Task) {
+func (b *Batch) noteRepositoryLocked(url, ref string) {
 	r := &b.repository
 	switch {
 	case !r.known:
-		*r = repository{url: t.URL, ref: t.Ref, known: true}
-	case !r.differs && (r.url != t.URL || r.ref != t.Ref):
+		*r = repository{url: url, ref: ref, known: true}
+	case !r.differs && (r.url != url || r.ref != ref):
 		r.differs = true
 		b.m.sched.Unbar(&b.Group)
 	}

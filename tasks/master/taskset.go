@@ -26,8 +26,8 @@ type taskSet interface {
 	// limit returns how many tasks may be open at once.
 	limit() int
 
-	// entered is called when a task comes into memory, and moved when its state changes.
-	entered(*tasks.Task)
+	// entered is called with the repository of a task that comes into memory, and moved when its state changes.
+	entered(url, ref string)
 	moved(t *task, was, is tasks.State)
 
 	counts(*Run) Counts
@@ -51,7 +51,7 @@ func (fixedSet) inMemory(r *Run) []*task               { return r.tasks }
 func (fixedSet) unloaded() int                         { return 0 }
 func (fixedSet) refill()                               {}
 func (fixedSet) limit() int                            { return MaxBatchLimit }
-func (fixedSet) entered(*tasks.Task)                   {}
+func (fixedSet) entered(_, _ string)                   {}
 func (fixedSet) moved(*task, tasks.State, tasks.State) {}
 func (fixedSet) describe(r *Run, s *Summary)           { s.addTasksLocked(r) }
 func (fixedSet) each(r *Run) iter.Seq[tasks.Result]    { return r.eachInMemory() }
@@ -92,7 +92,7 @@ func (growingSet) unloaded() int                        { return 0 }
 func (growingSet) refill()                              {}
 func (growingSet) spans(*Run) []record.Span             { return nil }
 func (g growingSet) limit() int                         { return g.b.limit }
-func (g growingSet) entered(t *tasks.Task)              { g.b.noteRepositoryLocked(t) }
+func (g growingSet) entered(url, ref string)            { g.b.noteRepositoryLocked(url, ref) }
 func (g growingSet) moved(t *task, was, is tasks.State) { g.b.progress.moved(t, was, is) }
 func (g growingSet) counts(*Run) Counts                 { return g.b.counts }
 func (growingSet) each(r *Run) iter.Seq[tasks.Result]   { return r.eachInMemory() }
