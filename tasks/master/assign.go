@@ -95,9 +95,11 @@ func (t *task) offer() {
 		return
 	}
 
-	if rc := t.blockingRecovery(); rc != nil {
-		t.block(rc)
-		return
+	if t.open == nil {
+		if b := t.blockerBeforeOffer(); b != nil {
+			t.block(b)
+			return
+		}
 	}
 
 	t.attempt++

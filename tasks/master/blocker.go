@@ -6,7 +6,7 @@ import (
 )
 
 // blocker is a reason why tasks wait outside the scheduler. It must end each wait, mostly by task.requeue. A task may
-// leave it earlier, such as by a cancellation. The journal has no blockers: a restored task passes task.enqueue again.
+// leave it earlier, such as by a cancellation. The journal has no blockers: a restored task meets its reason again.
 //
 // The blockers are pacing, retryDelay and recovery. Master.mu guards them.
 type blocker interface {
@@ -20,6 +20,14 @@ type blocker interface {
 
 // block lets t, which has no open attempt, wait for b.
 func (t *task) block(b blocker) { t.move(destination{phase: life.Blocked, blocker: b}) }
+
+// blockerBeforeOffer returns a reason why t, which has no open attempt, must not be sent to its worker now, or nil.
+func (t *task) blockerBeforeOffer() blocker {
+	if rc := t.blockingRecovery(); rc != nil {
+		return rc
+	}
+	return nil
+}
 
 // blocker returns what t, which is blocked, waits for. Millions may wait for the pacing, so a task does not store that one.
 func (t *task) blocker() blocker {
@@ -43,8 +51,7 @@ func (t *task) leaveBlocker() {
 	}
 }
 
-// enqueue gives t to the scheduler. Each task passes here before it gets its next worker, so this is the place to block
-// it for a further reason. With again, t was queued before, and returns to its place.
+// enqueue gives t to the scheduler. With again, t was queued before, and returns to its place.
 func (t *task) enqueue(again bool) {
 	t.move(destination{phase: life.Queued, again: again})
 }

@@ -213,7 +213,7 @@ func (st *start) beginRecoveriesLocked(holder string) {
 // until it misses that file too.
 func (t *task) blockingRecovery() *recovery {
 	rs := t.run.recoveriesLocked()
-	if rs == nil || len(rs.open) == 0 || t.open != nil {
+	if rs == nil || len(rs.open) == 0 {
 		return nil
 	}
 
