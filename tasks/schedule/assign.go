@@ -29,7 +29,9 @@ func (s *Scheduler) Take(t *Task, w *Worker) {
 	t.Worker = w
 	w.tasks.insert(t, w.tasks.last)
 	s.use(w, t, 1)
-	s.SetApart(t, w.ID)
+	if !t.Elsewhere(w.ID) {
+		s.SetApart(t, w.ID)
+	}
 }
 
 // assign gives the queued task t to w.
@@ -134,9 +136,22 @@ func (s *Scheduler) Release(t *Task) {
 	t.Worker = nil
 	s.Advance(t, NoAttempt)
 	if t.Group.Apart[w.ID] == t {
-		delete(t.Group.Apart, w.ID)
+		t.Group.vacate(w)
 	}
 	s.Wake(w)
+}
+
+// vacate frees w for the tasks of g, unless it has another of them. A restart restores attempts that their worker had
+// given back, so it may find two on one worker.
+func (g *Group) vacate(w *Worker) {
+	delete(g.Apart, w.ID)
+
+	for other := range w.Tasks() {
+		if other.Group == g {
+			g.Apart[w.ID] = other
+			return
+		}
+	}
 }
 
 // SetApart notes that t is on a worker or has run there, so that other tasks of its group go elsewhere if they must

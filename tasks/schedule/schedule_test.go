@@ -431,3 +431,29 @@ func TestPriorityCanChangeBetweenItsExtremes(t *testing.T) {
 		}
 	}
 }
+
+// The journal does not say that a worker has given an attempt back, so a restart may find two on one worker.
+func TestStaleAttemptDoesNotFreeTheWorkerOfAnotherTask(t *testing.T) {
+	restores := map[string]func(s *Scheduler, w *Worker, real, stale *Task){
+		"ended first": func(s *Scheduler, w *Worker, real, stale *Task) { s.SetApart(real, w.ID); s.Take(stale, w) },
+		"ended last":  func(s *Scheduler, w *Worker, real, stale *Task) { s.Take(stale, w); s.SetApart(real, w.ID) },
+		"open first":  func(s *Scheduler, w *Worker, real, stale *Task) { s.Take(real, w); s.Take(stale, w) },
+		"open last":   func(s *Scheduler, w *Worker, real, stale *Task) { s.Take(stale, w); s.Take(real, w) },
+	}
+
+	for name, restore := range restores {
+		b := newTable(2)
+		w := b.workers[0]
+		real, stale := b.queue("X 0"), b.queue("X 1")
+		real.Group.Apart = map[string]*Task{}
+		b.s.Release(real)
+		b.s.Release(stale)
+
+		restore(b.s, w, real, stale)
+		b.s.Release(stale)
+
+		if !stale.Elsewhere(w.ID) {
+			t.Errorf("%s: both tasks may run on one worker", name)
+		}
+	}
+}
