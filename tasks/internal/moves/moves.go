@@ -36,13 +36,18 @@ func New[P Phase](subject string, next map[P][]P) *Table[P] {
 
 // Use notes a transition. It returns an error if the table lacks it.
 func (t *Table[P]) Use(from, to P) error {
+	if t.used[from][to].Load() {
+		return nil
+	}
+	return t.useFirst(from, to)
+}
+
+func (t *Table[P]) useFirst(from, to P) error {
 	if !t.allowed[from][to] {
 		return fmt.Errorf("the table has no transition of %s", t.describe(from, to))
 	}
 
-	if used := &t.used[from][to]; !used.Load() {
-		used.Store(true)
-	}
+	t.used[from][to].Store(true)
 	return nil
 }
 
