@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"context"
 	"errors"
 
@@ -44,3 +45,10 @@ func (m masterContents) Gone(c tasks.Content) bool             { return !m.Blobs
 func (m masterContents) Full(err error) bool                   { return errors.Is(err, blob.ErrFull) }
 func (m masterContents) Reclaim(n int64) int64                 { return m.Blobs.Shrink(n) }
 func (m masterContents) Settle()                               { m.Blobs.Settle() }
+
+func (m masterContents) FreeBytes() int64 { return m.Blobs.FreeDiskBytes() }
+
+func (m masterContents) Keep(ctx context.Context, b []byte) (tasks.Content, error) {
+	hash, size, err := m.Blobs.Take(ctx, bytes.NewReader(b), int64(len(b)))
+	return tasks.Content{Blob: hash, Size: size}, err
+}

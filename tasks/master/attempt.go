@@ -33,6 +33,7 @@ type attempt struct {
 type attemptExtra struct {
 	preparation *preparation   // nil unless the worker prepares it now
 	failure     *tasks.Outcome // it has failed, and stays open until the other attempts have ended
+	transcript  *transcript    // nil before its first output, or if its run has none
 	restarting  bool           // see awaitRestart
 
 	stopFetch    context.CancelFunc // cancels the transfer of its files; nil unless they travel
@@ -165,6 +166,9 @@ func (a *attempt) close() {
 func (a *attempt) release() {
 	m := a.t.run.m
 	a.dropPreparation()
+	if x := a.transcript(); x != nil && !x.isKept {
+		m.dropTranscriptLocked(x)
+	}
 	if a.fetches() {
 		a.extra.stopFetch()
 	}

@@ -119,9 +119,10 @@ func (fromJournal) read(f *Follower, t *task, result *tasks.Result) *tasks.Resul
 func (fromJournal) results(ctx context.Context, r *Run) iter.Seq[tasks.Result] {
 	return func(yield func(tasks.Result) bool) {
 		r.m.mu.Lock()
-		f := r.followLocked(r.tasksLocked(), true)
+		f := r.followLocked(r.tasksLocked(), true, true)
 		r.m.mu.Unlock()
 		defer f.Close()
+		f.Mute()
 
 		for {
 			e, err := f.Next(ctx)

@@ -64,6 +64,9 @@ func (rm *room) free(d demand) bool {
 		m.mu.Lock()
 		made = m.retention.TrimDeliveredValues(0)
 		if !made {
+			made = rm.dropOutputLocked(s)
+		}
+		if !made {
 			made = rm.removeForLocked(s, d.endBytes > 0)
 		}
 		if !made {

@@ -70,9 +70,9 @@
 //
 // # Output
 //
-// A result has the first and the last part of each output stream (package internal/output). A
-// Follower gets every byte (follow.go). If it stops reading, only the attempts that it follows have
-// to wait.
+// A result has the first and the last part of each output stream (package internal/output), and a transcript has the
+// rest (transcripts.go). A Follower gets every byte (follow.go). If that of a submission stops reading, the attempts that
+// it follows have to wait. Later ones read the transcripts (watch.go).
 //
 // # Parts
 //

@@ -54,6 +54,8 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 }
 
 func (f *outputFetch) run(ctx context.Context) {
+	f.a.awaitTranscript(ctx)
+
 	err := f.fetchInTurn(ctx)
 	for err != nil && f.awaitWorker(ctx) {
 		err = f.fetchInTurn(ctx)
@@ -72,6 +74,10 @@ func (f *outputFetch) run(ctx context.Context) {
 
 // fetchInTurn fetches the files as soon as the worker has fewer than maxFetches transfers.
 func (f *outputFetch) fetchInTurn(ctx context.Context) error {
+	if !hasFiles(&f.outcome) {
+		return nil
+	}
+
 	f.w.fetching <- struct{}{}
 	defer func() { <-f.w.fetching }()
 	return f.fetchWhenRoom(ctx)

@@ -43,11 +43,13 @@ type Event struct {
 }
 
 // Follower receives all output and the results of the tasks of a run. The events of each task are in
-// order. While Next is not called, tasks that write more than wire.Window bytes have to wait. Only
+// order. While the follower of a submission does not call Next, tasks that write more than wire.Window bytes have to wait.
+// Later followers of a stored run delay no task. Only
 // one goroutine at a time may use a Follower, which must be closed.
 type Follower struct {
-	run *Run // constant
-	all bool // constant: it follows all tasks of the run, including tasks that are added later
+	run     *Run // constant
+	all     bool // constant: it follows all tasks of the run, including tasks that are added later
+	watches bool // constant: see watch.go
 
 	// guarded by Master.mu
 	queue       []*cursor   // of tasks with new events
@@ -55,6 +57,7 @@ type Follower struct {
 	left        int         // number of tasks whose result Next has not returned yet
 	muted       bool        // Mute was called
 	closed      bool        // Close was called
+	lagged      bool        // see ErrLagged
 	inOrder     bool        // see keepOrder
 	changed     bell        // rings for Next
 	noticeTimer *time.Timer // see Notify; nil: it wants no notices
@@ -86,19 +89,23 @@ type cursor struct {
 	done          bool            // Next has returned the result
 	backlogOnDisk bool            // backlog has yet to be read from disk
 	loaded        *tasks.Result   // the result with its output, read from disk; nil if that is in memory
+
+	watching
 }
 
-// followLocked attaches a new follower to the tasks ts of the run. Of their earlier output, it gets
-// the first and the last part. With all, it also follows tasks that are added later; ts are then all
+// followLocked attaches a new follower to the tasks ts of the run. With watches, it delays no task if it can read transcripts.
+// Otherwise it gets the first and the last part of earlier output. With all, it also follows tasks that are added later; ts are then all
 // present tasks.
-func (r *Run) followLocked(ts []*task, all bool) *Follower {
+func (r *Run) followLocked(ts []*task, all, watches bool) *Follower {
 	f := &Follower{run: r, all: all, left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
+
+	f.watches = watches && r.transcribes()
 
 	b := r.batch
 	past := all && b != nil && b.durable // the journal has the tasks that have ended
 	for _, t := range ts {
 		if !past || !t.state().Final() {
-			f.watchLocked(t)
+			f.addTaskLocked(t)
 		}
 	}
 
@@ -122,12 +129,15 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 	return f
 }
 
-// watchLocked adds a task that is in memory.
-func (f *Follower) watchLocked(t *task) {
+// addTaskLocked adds a task that is in memory.
+func (f *Follower) addTaskLocked(t *task) {
 	c := &cursor{t: t, attempt: t.shown}
 	f.cursors[t] = c
 
-	if o := t.output; o != nil && o.Received > 0 {
+	if o := t.output; o != nil && f.watches {
+		c.attachedAt = o.Received
+		c.hadEnded = t.state().Final()
+	} else if o != nil && o.Received > 0 {
 		c.offset = o.Received
 		c.backlogOnDisk = t.outputOnDisk
 		if !f.muted {
@@ -186,7 +196,7 @@ func (f *Follower) loadPast(block retention.Block) {
 	}
 
 	for _, t := range read {
-		f.watchLocked(t)
+		f.addTaskLocked(t)
 	}
 }
 
@@ -287,9 +297,13 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 			if c.t.outputOnDisk && !c.done && c.loaded == nil {
 				return e, func() { f.loadOutput(c) }, nil
 			}
+			if load := f.refillLocked(c); load != nil {
+				return e, load, nil
+			}
+
 			if e, ok := f.nextEventLocked(c); ok {
 				// Tasks take turns. But a result that was loaded from disk takes memory, so its task goes first.
-				goesFirst := c.loaded != nil || f.inOrder && c.t.state().Final()
+				goesFirst := c.loaded != nil || f.watches && len(c.backlog) > 0 || f.inOrder && c.t.state().Final()
 				if !goesFirst || c.done {
 					f.queue = append(f.queue[1:], c)
 				}
@@ -306,6 +320,9 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 		}
 
 		complete := f.left == 0 && (!f.all || f.run.sealed)
+		if complete && f.lagged {
+			return e, nil, ErrLagged
+		}
 		if f.past.err != nil || complete {
 			return e, nil, cmp.Or(f.past.err, io.EOF)
 		}
@@ -333,14 +350,14 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	// The rest of the attempt that was shown before comes first.
 	if c.attempt != t.shown {
 		if !f.muted {
-			if p := c.nextOfPrevious(); p.Data != nil {
+			if p := c.nextOfPrevious(f.takesChunks()); p.Data != nil {
 				e.Attempt = c.attempt
 				return e.withOutput(p), true
 			}
 		}
 		again := c.offset > 0
 		e.Failed = again && t.isRetriedAfter(c.attempt)
-		c.enterShown(!f.muted)
+		c.enterShown(f.takesChunks())
 		if again {
 			e.Type = EventAgain
 			return e, true
@@ -361,7 +378,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 		return e.withOutput(p), true
 	}
 
-	wantsOutput := !f.muted && !f.closed
+	wantsOutput := f.takesChunks() && !f.closed
 	if o := t.output; wantsOutput && o != nil && c.offset < o.Received {
 		if p := o.After(c.offset); p.Data != nil {
 			c.offset = p.End()
@@ -407,6 +424,7 @@ func (c *cursor) enterShown(wantsOutput bool) {
 	c.attempt = c.t.shown
 	c.offset = 0
 	c.startReturned = false
+	c.watching = watching{}
 	c.previous = nil
 
 	if o := c.t.output; o != nil && wantsOutput {
@@ -416,14 +434,14 @@ func (c *cursor) enterShown(wantsOutput bool) {
 
 // nextOfPrevious returns the next unread output of the cursor's attempt after another
 // attempt has taken its place. EventAgain follows when all of it was read.
-func (c *cursor) nextOfPrevious() output.Chunk {
+func (c *cursor) nextOfPrevious(takesChunks bool) output.Chunk {
 	if len(c.backlog) > 0 {
 		p := c.backlog[0]
 		c.backlog = c.backlog[1:]
 		return p
 	}
 
-	if c.previous == nil {
+	if c.previous == nil || !takesChunks {
 		return output.Chunk{}
 	}
 

@@ -13,7 +13,7 @@ func (fs followers) leaveOutput(t *task) {
 		}
 
 		if hasReadNothing := c.offset == 0 && c.previous == nil; hasReadNothing && c.attempt != t.shown {
-			c.enterShown(true)
+			c.enterShown(f.takesChunks())
 		}
 		if c.attempt == t.shown && c.offset < t.output.Received {
 			c.previous = t.output
@@ -24,7 +24,7 @@ func (fs followers) leaveOutput(t *task) {
 // wantOutput reports whether a follower reads the output of t.
 func (fs followers) wantOutput(t *task) bool {
 	for f := range fs {
-		if f.cursors[t] != nil && !f.muted {
+		if f.cursors[t] != nil && f.takesChunks() {
 			return true
 		}
 	}
@@ -50,7 +50,7 @@ func (fs followers) read(t *task) uint64 {
 	offset := t.output.Received
 	for f := range fs {
 		switch c := f.cursors[t]; {
-		case c == nil || f.muted:
+		case c == nil || !f.takesChunks():
 		case c.attempt != t.shown: // still in another attempt
 			return 0
 		default:

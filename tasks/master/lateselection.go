@@ -126,7 +126,7 @@ func (st *start) releaseLocked(workers []*schedule.Worker) {
 		t.start()
 		for f := range r.followers {
 			if f.all {
-				f.watchLocked(t)
+				f.addTaskLocked(t)
 			}
 		}
 		m.store.addRun(r)

@@ -114,7 +114,7 @@ func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	return r.followLocked(r.selectLocked(only), only == nil), nil
+	return r.followLocked(r.selectLocked(only), only == nil, true), nil
 }
 
 // endedTask returns a task of r with its result.

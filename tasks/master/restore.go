@@ -57,6 +57,7 @@ func (m *Master) restoreLocked() error {
 	rs.readEnds()
 	rs.readChanges()
 	rs.readCheckpoints()
+	rs.readTranscripts()
 	rs.readConsumers()
 	rs.noteLaterKinds()
 	for id := range rs.AllIDs(record.KindFetched, tasks.ID{}) {

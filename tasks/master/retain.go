@@ -29,6 +29,7 @@ func (m *itemOwner) Retained(e *retention.Item) {
 
 func (m *itemOwner) Removing(e *retention.Item) {
 	m.checkpoints.removeJob(e.ID)
+	(*Master)(m).dropTranscriptsOfLocked(e.ID)
 	m.store.forgetItem(e)
 	m.keys.forgetLocked(e.ID)
 	m.consumers.forgetLocked(e.ID)

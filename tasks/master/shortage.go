@@ -115,3 +115,24 @@ func (rm *room) dropSpareLocked(short journal.Shortage) bool {
 	rm.m.cfg.log().Warn("tasks: removed fetched files, because the disk is full", "bytes", bytes, "ids", firstIDs(ids))
 	return true
 }
+
+// dropOutputLocked removes transcripts, and reports whether it did. Those that no client has had go only if that can end the shortage.
+func (rm *room) dropOutputLocked(s journal.Shortage) bool {
+	m := rm.m
+	if m.transcripts.bytes == 0 || !rm.mayRemoveLocked(s) {
+		return false
+	}
+
+	wanted := max(s.Bytes, minRoom)
+	freed := m.dropTranscriptsLocked(wanted, (*transcript).wasDelivered)
+	if freed == 0 && m.transcripts.bytes+m.retention.RemovableBytes(s.MinValueBytes) >= s.Bytes {
+		freed = m.dropTranscriptsLocked(wanted, func(*transcript) bool { return true })
+	}
+	if freed == 0 {
+		return false
+	}
+
+	rm.removedAt = time.Now()
+	m.cfg.log().Warn("tasks: removed the middle of long outputs, because the disk is full", "bytes", freed)
+	return true
+}

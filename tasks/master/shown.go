@@ -85,6 +85,7 @@ func (t *task) showBest() {
 func (a *attempt) allocOutput() *output.Attempt {
 	if a.output == nil {
 		a.output = &output.Attempt{N: a.number}
+		a.beginTranscript()
 	}
 	if a.number == a.t.shown {
 		a.t.output = a.output
@@ -96,6 +97,7 @@ func (a *attempt) allocOutput() *output.Attempt {
 func (a *attempt) addOutput(s wire.Stream, b []byte) {
 	t := a.t
 	a.allocOutput().Add(s, b, len(t.run.followers) > 0)
+	a.storeSegments()
 	if a.number == t.shown {
 		t.run.followers.wake(t)
 	}
@@ -137,6 +139,8 @@ func (a *attempt) updateWindow() {
 func (a *attempt) takeOutput() uint64 {
 	t, o := a.t, a.output
 	switch {
+	case a.outrunsDisk():
+		return o.Credited
 	case a.number == t.shown:
 		o.MarkRead(t.run.followers.read(t))
 	case t.run.followers.wantOutput(t):

@@ -126,9 +126,9 @@ func (s *Streams) noteTurn(label, turn string) {
 	s.Note("%s: %s; ignore its earlier output", label, turn)
 }
 
-// noteCut says how many bytes are missing in the output of an event, if any.
+// noteCut says how many bytes are missing in the output of an event, if any, even with -q.
 func (s *Streams) noteCut(label string, e *api.StreamEvent) {
 	if e.CutBytes > 0 {
-		s.Note("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
+		s.Say("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
 	}
 }

@@ -27,7 +27,7 @@ type promises struct {
 func (s *Store) Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error) {
 	for {
 		n := s.missingBytes(files)
-		free := s.freeDiskBytes()
+		free := s.FreeDiskBytes()
 
 		fits := n <= free
 		if fits && probe {
@@ -65,8 +65,8 @@ func (s *Store) missingBytes(files []*tasks.Content) (n int64) {
 	return n
 }
 
-// freeDiskBytes returns the free space of the disk, or the largest number if that is unknown.
-func (s *Store) freeDiskBytes() int64 {
+// FreeDiskBytes returns the free space of the disk, or the largest number if that is unknown.
+func (s *Store) FreeDiskBytes() int64 {
 	if err := fulldisk.Check(s.dir); err != nil {
 		return 0
 	}

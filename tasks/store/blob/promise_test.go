@@ -12,7 +12,7 @@ import (
 func TestTransfersThatFitOnlyAloneTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openWithChunks(t, t.TempDir())
-		file := &tasks.Content{Size: s.freeDiskBytes() / 10 * 7}
+		file := &tasks.Content{Size: s.FreeDiskBytes() / 10 * 7}
 
 		if _, err := s.Promise(t.Context(), []*tasks.Content{file, file}, false); !errors.Is(err, ErrFull) {
 			t.Errorf("Promise of more than the free space = %v, want ErrFull", err)

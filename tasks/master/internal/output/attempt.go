@@ -2,6 +2,7 @@
 //
 // An Attempt keeps the first and the last part of each stream for the result (headtail.go), and the order in which the
 // streams were written (order.go). For followers it also keeps every byte until all of them have read it.
+// A Transcript has all bytes, for readers that come late or must not delay the attempt.
 //
 // The package does no I/O and has no locks. The caller serializes all calls.
 package output
@@ -15,7 +16,9 @@ import (
 // and every byte that a follower has not read yet. Offsets count the bytes of both streams
 // together, in the order of their arrival.
 type Attempt struct {
-	N        uint32
+	N          uint32
+	Transcript *Transcript // may be nil
+
 	streams  [3]headTail // by wire.Stream
 	order    order
 	result   *tasks.Result // instead of streams and order, once the task has ended
@@ -61,6 +64,9 @@ func (o *Attempt) Store(r *tasks.Result) {
 	r.Stderr, r.StderrCut = o.streams[wire.Stderr].bytes()
 }
 
+// IsAbridged reports whether head and tail lack bytes. It is called before Finish.
+func (o *Attempt) IsAbridged() bool { return o.streams[wire.Stdout].cut+o.streams[wire.Stderr].cut > 0 }
+
 // Backlog returns the stored output in the order in which it was written.
 func (o *Attempt) Backlog() []Chunk {
 	var r tasks.Result
@@ -76,6 +82,9 @@ func (o *Attempt) Add(s wire.Stream, b []byte, followed bool) {
 
 	o.streams[s].add(b)
 	o.order.add(s, b)
+	if o.Transcript != nil {
+		o.Transcript.add(s, o.gaps[s], b)
+	}
 	if followed {
 		o.chunks = append(o.chunks, Chunk{Offset: o.Received, Stream: s, Data: append([]byte(nil), b...), Cut: o.gaps[s]})
 	}
@@ -118,6 +127,7 @@ func (o *Attempt) SkipTo(offset uint64) {
 		return
 	}
 
+	o.gaps[wire.Stdout] += int64(offset - o.Received)
 	o.streams[wire.Stdout].skip(offset - o.Received)
 	o.order.last[newer][stdout] += offset - o.Received
 	o.Received = offset

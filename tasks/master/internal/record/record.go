@@ -9,6 +9,7 @@
 //   - attempt.go: the newest attempt of a task, with the attempts before it
 //   - pastoutput.go: the output of attempts that did not count
 //   - end.go: results
+//   - transcript.go: the whole output of a task whose result has only a part
 //   - checkpoint.go: the saved copies of the checkpoint of a task
 //   - version.go: the release that a run needs, and the version of its record
 //   - index.go: the index of the tasks that ended without success
@@ -53,11 +54,12 @@ const (
 	KindCheckpoint  journal.Kind = 14 // by task: see Checkpoint
 	KindPastOutputs journal.Kind = 15 // by task: see PastOutput
 
-	KindConsumers journal.Kind = 20 // by first run of a job: the ids of the jobs of other nodes that take its files
-	KindSetupLogs journal.Kind = 21 // by run: a list of tasks.SetupLog
+	KindConsumers  journal.Kind = 20 // by first run of a job: the ids of the jobs of other nodes that take its files
+	KindSetupLogs  journal.Kind = 21 // by run: a list of tasks.SetupLog
+	KindTranscript journal.Kind = 22 // by task: see Transcript
 
 	// Later releases may use these kinds. A new kind takes the first of them.
-	FirstFreeKind journal.Kind = 22
+	FirstFreeKind journal.Kind = 23
 	LastFreeKind  journal.Kind = 31
 )
 

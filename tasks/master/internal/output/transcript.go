@@ -1,0 +1,148 @@
+package output
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// A transcript is a sequence of frames: a byte for the stream, a uvarint for the missing bytes before the data, a uvarint for
+// its length, and the data. It is cut into segments between frames. A stored segment is compressed with Zstandard.
+const (
+	// segmentBytes is the size from which a segment is full.
+	segmentBytes = 2 << 20
+
+	// MaxTranscriptBytes is how much output of one attempt is stored.
+	MaxTranscriptBytes = 1 << 30
+
+	// maxUnstored is how many full segments may wait. The window of the worker allows only two.
+	maxUnstored = 4
+)
+
+// Transcript is the whole output of an attempt. Its owner stores the full segments in their order. Once it is cut, it
+// keeps only the stored segments, and the one that grows.
+type Transcript struct {
+	Stored  []tasks.Content // the first segments
+	IsCut   bool
+	HasGaps bool // some output has never arrived
+
+	unstored [][]byte // the full segments after these
+	last     []byte   // the segment that grows
+	full     int      // number of segments before that
+	written  int64    // bytes of output
+}
+
+// StoredTranscript returns the transcript of an attempt that has ended.
+func StoredTranscript(segments []tasks.Content, isCut, hasGaps bool) *Transcript {
+	t := &Transcript{Stored: segments, IsCut: isCut, HasGaps: hasGaps, full: len(segments)}
+	if isCut {
+		t.full++
+	}
+	return t
+}
+
+func (t *Transcript) add(s wire.Stream, cut int64, b []byte) {
+	t.last = append(t.last, byte(s))
+	t.last = binary.AppendUvarint(t.last, uint64(cut))
+	t.last = binary.AppendUvarint(t.last, uint64(len(b)))
+	t.last = append(t.last, b...)
+	t.written += int64(len(b))
+	t.HasGaps = t.HasGaps || cut > 0
+
+	if len(t.last) >= segmentBytes {
+		t.EndSegment()
+	}
+}
+
+// EndSegment treats the segment that grows as full.
+func (t *Transcript) EndSegment() {
+	if len(t.last) == 0 {
+		return
+	}
+
+	t.unstored = append(t.unstored, t.last)
+	t.last = nil
+	t.full++
+
+	isTooLong := t.written > MaxTranscriptBytes+maxUnstored*segmentBytes
+	if t.IsCut || isTooLong || len(t.unstored) > maxUnstored {
+		t.Cut()
+	}
+}
+
+// Unstored returns the full segments that are still to be stored. They are constant.
+func (t *Transcript) Unstored() [][]byte { return t.unstored }
+
+// SetStored replaces the first of Unstored by its blob.
+func (t *Transcript) SetStored(c tasks.Content) {
+	t.Stored = append(t.Stored, c)
+	t.unstored = slices.Delete(t.unstored, 0, 1)
+}
+
+// Cut gives up the segments that are not stored, and all later ones.
+func (t *Transcript) Cut() {
+	t.IsCut = true
+	t.unstored = nil
+}
+
+// Clear gives up all segments. The caller removes those that are stored.
+func (t *Transcript) Clear() {
+	t.Cut()
+	t.EndSegment()
+	t.Stored = nil
+}
+
+// Bytes returns the size of the stored segments.
+func (t *Transcript) Bytes() (n int64) {
+	for _, c := range t.Stored {
+		n += c.Size
+	}
+	return n
+}
+
+// segment returns a segment that is in memory.
+func (t *Transcript) segment(i int) (frames []byte, found bool) {
+	if i == t.full {
+		return t.last, true
+	}
+	if i -= len(t.Stored); i >= 0 && i < len(t.unstored) {
+		return t.unstored[i], true
+	}
+	return nil, false
+}
+
+// An idle agent must not keep the tables of an encoder.
+var encoders = sync.Pool{New: func() any {
+	e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1)) // the options are valid
+	return e
+}}
+
+// Compress returns a segment in its stored form.
+func Compress(frames []byte) []byte {
+	e := encoders.Get().(*zstd.Encoder)
+	defer encoders.Put(e)
+
+	// EncodeAll would use a channel, which a pool must not pass between tests in simulated time.
+	var stored bytes.Buffer
+	e.Reset(&stored)
+	e.Write(frames) // a buffer accepts all writes
+	e.Close()
+	return stored.Bytes()
+}
+
+// Decompress is the reverse of Compress. It verifies a checksum.
+func Decompress(stored []byte) ([]byte, error) {
+	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(8*segmentBytes))
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+
+	return d.DecodeAll(stored, make([]byte, 0, segmentBytes+wire.Window))
+}

@@ -1,0 +1,296 @@
+package master
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// The result of a task has the head and the tail of its output. If that leaves bytes out, a durable task also keeps a
+// transcript, in blobs. Transcripts have their own share of the disk, and give way before any other part of a result.
+
+// minFreeForOutput is the free space that transcripts leave on a disk. They also leave as much as they take.
+const minFreeForOutput = 64 << 20
+
+// outputContents is a Contents that can store transcripts.
+type outputContents interface {
+	// Keep stores bytes, and holds them.
+	Keep(context.Context, []byte) (tasks.Content, error)
+	FreeBytes() int64
+}
+
+// transcript is an output.Transcript with the state of its storage. Master.mu guards it.
+type transcript struct {
+	output.Transcript
+	task, run tasks.ID
+	detached  bool
+
+	isKept  bool // its task has ended with this output
+	writing bool // a goroutine stores its segments
+	written bell // rings when that ends
+}
+
+// transcripts has those that take space, or are about to. Master.mu guards it.
+type transcripts struct {
+	all   map[*transcript]bool
+	kept  map[tasks.ID]map[tasks.ID]*transcript // by run and task
+	bytes int64
+}
+
+func newTranscripts() transcripts {
+	return transcripts{all: map[*transcript]bool{}, kept: map[tasks.ID]map[tasks.ID]*transcript{}}
+}
+
+func (ts *transcripts) keep(x *transcript) {
+	if ts.kept[x.run] == nil {
+		ts.kept[x.run] = map[tasks.ID]*transcript{}
+	}
+
+	x.isKept = true
+	ts.kept[x.run][x.task] = x
+	ts.all[x] = true
+}
+
+// transcribes reports whether the attempts of r get transcripts.
+func (r *Run) transcribes() bool {
+	_, canStore := r.m.cfg.Contents.(outputContents)
+	return r.durable && canStore
+}
+
+// beginTranscript is called at the first output of a.
+func (a *attempt) beginTranscript() {
+	if r := a.t.run; r.transcribes() {
+		x := &transcript{task: a.t.ID, run: r.id, detached: r.Options.Detached}
+		a.allocExtra().transcript = x
+		a.output.Transcript = &x.Transcript
+	}
+}
+
+func (a *attempt) transcript() *transcript {
+	if a.extra == nil {
+		return nil
+	}
+	return a.extra.transcript
+}
+
+// needsTranscript reports whether a has output that only its transcript can keep.
+func (a *attempt) needsTranscript() bool { return a.transcript() != nil && a.output.IsAbridged() }
+
+// outrunsDisk reports whether the worker of a must wait until more of the transcript is stored.
+func (a *attempt) outrunsDisk() bool {
+	return a.transcript() != nil && len(a.transcript().Unstored()) > 1
+}
+
+// storeSegments starts to store the full segments of a, if it has any.
+func (a *attempt) storeSegments() {
+	m, x := a.t.run.m, a.transcript()
+	if x == nil || x.writing || len(x.Unstored()) == 0 || m.closed {
+		return
+	}
+
+	x.writing = true
+	m.transcripts.all[x] = true
+	m.wg.Go(func() { a.writeTranscript(x) })
+}
+
+// writeTranscript is the goroutine that stores segments.
+func (a *attempt) writeTranscript(x *transcript) {
+	m := a.t.run.m
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for len(x.Unstored()) > 0 {
+		frames := x.Unstored()[0]
+		m.mu.Unlock()
+		c, err := m.storeSegment(x, output.Compress(frames))
+		m.mu.Lock()
+
+		m.addSegmentLocked(x, c, err)
+		if a.isOpen() {
+			a.updateWindow()
+		}
+	}
+
+	x.writing = false
+	x.written.ring()
+	m.saveTranscriptLocked(x)
+}
+
+var errNoRoomForOutput = errors.New("stored output has used its share of the disk or of the retention")
+
+// storeSegment stores a compressed segment of x. The output that clients have followed gives way to it.
+func (m *Master) storeSegment(x *transcript, segment []byte) (tasks.Content, error) {
+	store := m.cfg.Contents.(outputContents)
+	free := store.FreeBytes() - minFreeForOutput
+
+	m.mu.Lock()
+	limit := min(m.retention.Limits().Bytes/2, free/2+m.transcripts.bytes/2)
+	missing := m.transcripts.bytes + int64(len(segment)) - limit
+	if missing > 0 {
+		missing -= m.dropTranscriptsLocked(missing, func(other *transcript) bool { return other.wasDelivered() && other != x })
+	}
+	m.mu.Unlock()
+
+	if missing > 0 || free < 0 {
+		return tasks.Content{}, errNoRoomForOutput
+	}
+	return store.Keep(m.ctx, segment)
+}
+
+func (m *Master) addSegmentLocked(x *transcript, c tasks.Content, err error) {
+	switch {
+	case err != nil:
+		x.Cut()
+		if !m.closed {
+			m.cfg.log().Warn("tasks: the middle of an output is not stored", "task", x.task, logs.Quoted("cause", err))
+		}
+	case x.IsCut: // meanwhile
+		m.cfg.Contents.Discard(&c)
+	default:
+		x.SetStored(c)
+		m.transcripts.bytes += c.Size
+	}
+}
+
+// awaitTranscript returns when the output of a, which has a result, is stored. The worker must keep it until then.
+func (a *attempt) awaitTranscript(ctx context.Context) {
+	m := a.t.run.m
+	var unsynced []*tasks.Content
+
+	m.stepwise(ctx, func() (*pause, error) { // after an error, the rest is stored after the end of the task
+		x := a.transcript()
+		if !a.needsTranscript() {
+			return nil, nil
+		}
+
+		x.EndSegment()
+		a.storeSegments()
+		if x.writing {
+			return m.pauseLocked(&x.written, forever), nil
+		}
+
+		if x.detached {
+			for _, c := range x.Stored {
+				unsynced = append(unsynced, &c)
+			}
+		}
+		return nil, nil
+	})
+
+	if err := m.syncAll(unsynced); err != nil && m.ctx.Err() == nil {
+		m.cfg.log().Warn("tasks: the middle of an output may not survive a crash", "task", a.t.ID, logs.Quoted("cause", err))
+	}
+}
+
+// keepTranscript is called when t ends, before its end is recorded.
+func (t *task) keepTranscript() {
+	a := t.shownAttempt()
+	if a == nil || !a.needsTranscript() || !t.run.ledger.wantsExtras() {
+		return
+	}
+
+	x := a.transcript()
+	t.run.m.transcripts.keep(x)
+	x.EndSegment()
+	a.storeSegments()
+	t.run.m.saveTranscriptLocked(x)
+}
+
+// saveTranscriptLocked writes the record of x, if x is kept and stored.
+func (m *Master) saveTranscriptLocked(x *transcript) {
+	if !x.isKept || x.writing || m.closed {
+		return
+	}
+
+	rec := record.Transcript{Run: x.run, IsCut: x.IsCut, HasGaps: x.HasGaps, Detached: x.detached}
+	for _, c := range x.Stored {
+		rec.Segments = append(rec.Segments, record.File{Blob: c.Blob, Size: c.Size})
+	}
+
+	// A full disk may reject the record, so that it never delays a result.
+	m.cfg.Journal.Try(func(error) {}, journal.Record{Kind: record.KindTranscript, ID: x.task, Value: record.Encode(&rec)})
+}
+
+func (x *transcript) wasDelivered() bool { return x.isKept && !x.detached }
+
+// dropTranscriptsLocked removes transcripts that may go, the largest first, until it has freed n bytes. It returns how many.
+func (m *Master) dropTranscriptsLocked(n int64, mayGo func(*transcript) bool) (freed int64) {
+	sizes := map[*transcript]int64{}
+	for x := range m.transcripts.all {
+		if len(x.Stored) > 0 && mayGo(x) {
+			sizes[x] = x.Bytes()
+		}
+	}
+
+	for _, x := range slices.SortedFunc(maps.Keys(sizes), func(a, b *transcript) int { return cmp.Compare(sizes[b], sizes[a]) }) {
+		if freed >= n {
+			break
+		}
+		freed += sizes[x]
+		m.dropTranscriptLocked(x)
+	}
+	return freed
+}
+
+// dropTranscriptLocked removes x. Its task keeps the head and the tail.
+func (m *Master) dropTranscriptLocked(x *transcript) {
+	ts := &m.transcripts
+	ts.bytes -= x.Bytes()
+	delete(ts.all, x)
+
+	for _, c := range x.Stored {
+		m.cfg.Contents.Discard(&c)
+	}
+	x.Clear()
+
+	if x.isKept {
+		x.isKept = false
+		delete(ts.kept[x.run], x.task)
+		m.write(journal.Record{Kind: record.KindTranscript, ID: x.task})
+	}
+}
+
+// dropTranscriptsOfLocked is called when a run is removed.
+func (m *Master) dropTranscriptsOfLocked(run tasks.ID) {
+	for _, x := range m.transcripts.kept[run] {
+		m.dropTranscriptLocked(x)
+	}
+	delete(m.transcripts.kept, run)
+}
+
+// readTranscripts restores the transcripts. A crash or an older release may have left one without the end of its task.
+func (rs *restore) readTranscripts() {
+	m := rs.m
+	for id, value := range rs.Records(record.KindTranscript, tasks.ID{}) {
+		var rec record.Transcript
+		if err := record.Decode(value, &rec); err != nil {
+			rs.keepUnread(value)
+			continue
+		}
+
+		var segments []tasks.Content
+		for _, f := range rec.Segments {
+			segments = append(segments, *f.Content())
+			m.cfg.Contents.Hold(f.Content())
+			m.transcripts.bytes += f.Size
+		}
+
+		stored := output.StoredTranscript(segments, rec.IsCut, rec.HasGaps)
+		m.transcripts.keep(&transcript{Transcript: *stored, task: id, run: rec.Run, detached: rec.Detached})
+	}
+
+	for x := range m.transcripts.all {
+		ended, err := record.Ended(m.cfg.Journal, record.Span{First: x.task, Len: 1})
+		if err == nil && !ended[x.task] {
+			m.dropTranscriptLocked(x)
+		}
+	}
+}
