@@ -31,7 +31,7 @@ func (j Jobs) Results(ctx context.Context, id tasks.ID) iter.Seq2[api.TaskStatus
 			defer results.Close()
 
 			for {
-				e, err := results.Next(ctx)
+				e, err := results.NextResult(ctx)
 				if err != nil {
 					return unlessEOF(err)
 				}
@@ -111,12 +111,12 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 }
 
 // writeFiles writes the files of each result and then the checkpoints, and returns the first error.
-func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *transfer.ResumedResults, w *transfer.ResultWriter) (first error) {
+func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *transfer.Events, w *transfer.ResultWriter) (first error) {
 	remaker := &transfer.Remaker{Job: id, Results: results, Writer: w, Ask: j.a.service.Remake, Waiting: j.warn}
 
 	var layout *transfer.Layout
 	for {
-		e, err := results.Next(ctx)
+		e, err := results.NextResult(ctx)
 		if unlessEOF(err) != nil {
 			return cmp.Or(first, err)
 		}
@@ -191,7 +191,7 @@ func unlessEOF(err error) error {
 }
 
 // resumedResults returns the results of a job. They continue after a restart of the agent that stores it.
-func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *transfer.ResumedResults {
+func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *transfer.Events {
 	waiting := func(err error) {
 		j.a.logger.Warn("agent: the owner of a job is away", "job", id, logs.Quoted("err", err))
 	}
@@ -203,7 +203,7 @@ func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *transfer.Resume
 		}
 		return jobStream{ctx, events}, nil
 	}
-	return &transfer.ResumedResults{Resumer: &transfer.Resumer{Waiting: waiting}, Open: open, Seen: map[tasks.ID]bool{}}
+	return &transfer.Events{Resumer: &transfer.Resumer{Waiting: waiting}, Open: open, Past: o.Past}
 }
 
 // codedError gives an error of the job service the code by which transfer.Restarting judges it.

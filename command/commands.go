@@ -35,6 +35,7 @@ func commands() []subcommand {
 		{name: "status", synopsis: "show one task or run", action: jobs.StatusCommand},
 		{name: "logs", synopsis: "print the output of a task or run; -f follows it", action: jobs.LogsCommand},
 		{name: "exec", synopsis: "run a command or a shell inside a task", action: jobs.ExecCommand},
+		{name: "attach", synopsis: "follow a job from its beginning: output, files and exit status", action: jobs.AttachCommand},
 		{name: "wait", synopsis: "wait for tasks, and exit as submit would", action: jobs.WaitCommand},
 		{name: "fetch", synopsis: "bring back the files that a detached run has made", action: jobs.FetchCommand},
 		{name: "forward", synopsis: "forward a port of a running task to this host", action: jobs.ForwardCommand},

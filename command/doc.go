@@ -12,7 +12,7 @@
 //	submit     submit
 //	mapcmd     map, built on submit
 //	retry      retry, built on submit, mapcmd and jobs
-//	jobs       tasks, status, logs, wait, fetch, cancel, change
+//	jobs       tasks, status, logs, attach, wait, fetch, cancel, change
 //	admin      members, join, invite, keep, secret, event, doctor, ui and the other commands for a pool
 //	install    install
 //	top        the screen of top

@@ -20,7 +20,7 @@ import (
 
 // taskCommands are the commands whose exit status is that of tasks. For errors of scagent itself they
 // exit with ExitOwn.
-var taskCommands = []string{"submit", "map", "wait", "exec"}
+var taskCommands = []string{"submit", "map", "attach", "wait", "exec"}
 
 // Run runs the command, prints its error, and returns the exit status.
 func (c *subcommand) Run(args []string) int {

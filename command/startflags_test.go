@@ -93,7 +93,7 @@ func TestInvalidStartFlagError(t *testing.T) {
 		"submit -at= x":                 "-at is empty",
 		"submit -key= x":                "-key is empty",
 		"map -key k x ::: 1":            "-key needs -detach",
-		"map -at +1h -k x ::: 1":        "-at and -k exclude each other",
+		"map -at +1h -lb x ::: 1":       "-at and -lb exclude each other",
 		"map -on {} -on w1 x ::: w2":    "leave out the other names",
 		"map -detach -on {} x ::: w9":   `no worker is named "w9"`,
 

@@ -152,6 +152,8 @@ type Options struct {
 	// Hedge uses the slots that are idle at the end of a batch. A task that has taken three times the median, or whose
 	// worker is silent, gets a second attempt on another worker, and the first success counts. Attempts must be above 1.
 	Hedge bool `codec:",omitempty"`
+	// Ordered asks clients to show the outputs of a batch in the order of its tasks. It does not affect the tasks.
+	Ordered bool `codec:",omitempty"`
 }
 
 // MaxPackingBytes limits Options.Packing.

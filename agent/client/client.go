@@ -26,6 +26,7 @@ type Client struct {
 	byJob   bool   // see ByJob
 	sources string // see WithSources
 	packing string // see WithPacking
+	view    string // see WithView
 	owner   string // see OwnedBy
 
 	incomplete *func() // see OnIncomplete; a pointer, so that a Client is comparable

@@ -36,6 +36,13 @@ func (c *Client) WithPacking(text string) *Client {
 	return &own
 }
 
+// WithView returns a client that asks for a view of the events of runs, see schema.ViewHeader. Both clients share their connections.
+func (c *Client) WithView(view string) *Client {
+	own := *c
+	own.view = view
+	return &own
+}
+
 // inJobView calls send with the query of a request about runs or tasks. For ByJob it adds the parameter that asks for
 // jobs, and calls send again without it if the agent is too old. id is zero for a list.
 func inJobView[T any](ctx context.Context, c *Client, id tasks.ID, query url.Values, send func(url.Values) (T, error)) (T, error) {

@@ -57,6 +57,7 @@ type Follower struct {
 	left        int         // number of tasks whose result Next has not returned yet
 	muted       bool        // Mute was called
 	closed      bool        // Close was called
+	abridges    bool        // see Abridge
 	lagged      bool        // see ErrLagged
 	inOrder     bool        // see keepOrder
 	changed     bell        // rings for Next
@@ -135,6 +136,7 @@ func (f *Follower) addTaskLocked(t *task) {
 	f.cursors[t] = c
 
 	if o := t.output; o != nil && f.watches {
+		c.skips = f.abridges
 		c.attachedAt = o.Received
 		c.hadEnded = t.state().Final()
 	} else if o != nil && o.Received > 0 {

@@ -35,8 +35,9 @@ type partFollower struct {
 
 // FollowOptions say which events a JobFollower returns.
 type FollowOptions struct {
-	Past  bool // only the events so far; Next never waits
-	Muted bool // see Follower.Mute
+	Past     bool // only the events so far; Next never waits
+	Muted    bool // see Follower.Mute
+	Abridged bool // see Follower.Abridge
 }
 
 // Follow attaches a follower to the job.
@@ -76,6 +77,9 @@ func (f *JobFollower) attach(n int) error {
 		}
 
 		next.keepOrder()
+		if f.options.Abridged {
+			next.Abridge()
+		}
 		if f.options.Muted {
 			next.Mute()
 		} else if f.options.Past { // tasks do not wait for a client that reads stored events

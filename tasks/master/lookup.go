@@ -125,3 +125,28 @@ func (r *Run) endedTask(res *tasks.Result) *task {
 	t.Owner = t
 	return t
 }
+
+// StoredTask returns a task of a durable batch as it was added, and how many tasks precede it.
+func (r *Run) StoredTask(id tasks.ID) (t tasks.Task, position int, found bool) {
+	m := r.m
+	if r.batch == nil || !r.durable {
+		return t, 0, false
+	}
+
+	t, _, position, err := m.archive.BlockTask(id)
+	if err != nil { // its block may not be written yet
+		m.syncBlocks(r.id)
+		t, _, position, err = m.archive.BlockTask(id)
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for _, block := range r.batch.stored.item.Blocks {
+		if block.Compare(id) == 0 {
+			return t, position, err == nil
+		}
+		position += block.Len
+	}
+	return t, 0, false
+}

@@ -129,6 +129,7 @@ func (f *Follower) Abridge() {
 	f.run.m.mu.Lock()
 	defer f.run.m.mu.Unlock()
 
+	f.abridges = true
 	for _, c := range f.cursors {
 		c.skips = true
 	}

@@ -20,6 +20,22 @@ const (
 // without this feature ignore it.
 const NoticesHeader = "Scagent-Notices"
 
+// ViewHeader selects a view of the events of a run. Agents without this feature ignore it.
+const ViewHeader = "Scagent-View"
+
+// Values of ViewHeader.
+const (
+	ViewAbridged = "abridged" // of the output so far, only the head and the tail of each stream
+	ViewInputs   = "inputs"   // the results of a batch come with their StreamInput
+)
+
+// StreamInput describes the input of a task of a batch.
+type StreamInput struct {
+	Position int    `json:"position"` // how many tasks of the job precede it
+	Seq      int    `json:"seq"`      // its number in the list, from 1
+	Command  string `json:"command"`  // whole, for a POSIX shell
+}
+
 // StreamEvent is a line of the answers to POST /v1/tasks?follow=1 and POST /v1/batches, and
 // of GET /v1/runs/{id}/events. Its type determines which fields are set.
 type StreamEvent struct {
@@ -44,4 +60,7 @@ type StreamEvent struct {
 	// Failed says, in an event of the type StreamAgain, that the attempt before has failed, and that the option retry runs
 	// the task again. Otherwise that attempt was lost, moved or replaced.
 	Failed bool `json:"failed,omitempty"`
+
+	// Input comes with a result, see ViewInputs.
+	Input *StreamInput `json:"input,omitempty"`
 }

@@ -43,6 +43,8 @@ type BatchRequest struct {
 	// InMemory keeps the batch out of the journal. The contents of a task are released at its end, so the batch cannot be
 	// retried, and it ends with the agent. Unlike ephemeral tasks, its tasks are listed.
 	InMemory bool `json:"in_memory,omitempty"`
+	// Ordered asks the clients that follow the batch to show its outputs in the order of its tasks.
+	Ordered bool `json:"ordered,omitempty"`
 
 	// Command is the command as it was typed, see tasks.Options. It travels in CommandHeader, which older agents ignore.
 	Command string `json:"-"`
@@ -89,6 +91,10 @@ type Submitted struct {
 	Search bool `json:"search,omitempty"`
 	// Schedule says that the job is a schedule. Its runs have the results, see RunOverview.Schedule.
 	Schedule bool `json:"schedule,omitempty"`
+	// Retries says that tasks run again after a failure, see OptionsSpec.
+	Retries bool `json:"retries,omitempty"`
+	// Ordered is that of the BatchRequest.
+	Ordered bool `json:"ordered,omitempty"`
 }
 
 // MissingWorker is a worker of Submitted.Missing. Text describes it in a line.

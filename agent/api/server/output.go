@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -27,15 +28,23 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if !out.Live {
 		w.Header().Set(jobs.CutHeader, strconv.FormatInt(out.CutBytes, 10))
-		io.Copy(w, out) // an error means that the client is gone
+		http.NewResponseController(w).SetWriteDeadline(time.Time{})
+		copyOutput(w, out)
 		return nil
 	}
 
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{})
 	rc.Flush() // sends the headers; later writes return errors
-	io.Copy(flushingWriter{w}, out)
+	copyOutput(flushingWriter{w}, out)
 	return nil
+}
+
+// copyOutput breaks the connection if output is missing. Other errors mean that the client or the agent is gone.
+func copyOutput(w io.Writer, out io.Reader) {
+	if _, err := io.Copy(w, out); errors.Is(err, jobs.ErrLagged) {
+		panic(http.ErrAbortHandler)
+	}
 }
 
 // flushingWriter sends each write to the client at once.

@@ -130,6 +130,7 @@ func (h *handler) runEvents(w http.ResponseWriter, r *http.Request, id tasks.ID)
 	}
 
 	o := jobs.FollowOptions{Past: !isOn(q, "follow", true), Muted: !isOn(q, "output", true), Attempt: attempt}
+	o.View = r.Header.Get(schema.ViewHeader)
 	events, err := h.jobs.Follow(r.Context(), refOf(r, id), o)
 	return answerEvents(w, r, events, err)
 }

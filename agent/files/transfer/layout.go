@@ -11,8 +11,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
+// FollowedPlace is the key of tasks.Origin.Places for the -out-dir of a followed submit. No file has this name.
+const FollowedPlace = "/followed"
+
 // Layout decides where the files of a job's tasks belong here.
 type Layout struct {
+	AsFollowed bool // FollowedPlace applies
+
 	labels  *label.Workers
 	several bool // the files of each task get a directory
 	allow   func(at string) (string, error)
@@ -49,7 +54,10 @@ func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.Stream
 	var places []Place
 	sub := "" // for files without a place
 	for name, at := range origin.Places {
-		if name == tasks.CheckpointPlace || name == TempPlace {
+		if name == FollowedPlace && l.AsFollowed {
+			name = ""
+		}
+		if name == tasks.CheckpointPlace || name == TempPlace || name == FollowedPlace {
 			continue
 		}
 

@@ -100,6 +100,9 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 	}
 
 	content, err := d.w.openContent(ctx, d.task.ID, out)
+	if err != nil && d.w.AcceptsPresent && hasContent(f.to.path, out) {
+		content, err = os.Open(f.to.path)
+	}
 	if err != nil {
 		return err
 	}
@@ -109,6 +112,22 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 		content = newVerifiedFile(content, out)
 	}
 	return d.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, content, out.Size) })
+}
+
+// hasContent reports whether a regular file here has the bytes of an output.
+func hasContent(file string, out *api.OutputStatus) bool {
+	if st, err := os.Lstat(file); err != nil || !st.Mode().IsRegular() || st.Size() != out.Size {
+		return false
+	}
+
+	f, err := os.Open(file)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+
+	_, err = io.Copy(io.Discard, newVerifiedFile(f, out))
+	return err == nil
 }
 
 func entryOf(out *api.OutputStatus) tree.Entry {

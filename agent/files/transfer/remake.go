@@ -27,7 +27,7 @@ var remakePauses = backoff.Pauses{First: 100 * time.Millisecond, Max: 2 * time.S
 // Remaker has the lost files of -out-temp made again during a fetch.
 type Remaker struct {
 	Job     tasks.ID
-	Results *ResumedResults // of Job
+	Results *Events // of Job
 	Writer  *ResultWriter
 	Ask     func(ctx context.Context, id tasks.ID, blobs []string, awaited int) (schema.Remaking, error) // see client.Client.Remake
 	Waiting func(why string)                                                                             // is called for each new reason
@@ -54,7 +54,7 @@ func (r *Remaker) Recover(ctx context.Context, t *schema.TaskStatus, failure err
 		return err
 	}
 
-	delete(r.Results.Seen, t.ID)
+	delete(r.Results.ended, seenKey{t.ID, t.Index})
 	return nil
 }
 
@@ -69,7 +69,8 @@ func missesTemp(err error) bool {
 // neededBlobs returns the selected temporary files of t, and of the tasks that the fetch has not reached. One round then
 // makes all that are lost.
 func (r *Remaker) neededBlobs(ctx context.Context, t *schema.TaskStatus) (blobs []string, _ error) {
-	rest := &ResumedResults{Resumer: r.Results.Resumer, Open: r.Results.Open, Seen: maps.Clone(r.Results.Seen)}
+	rest := &Events{Resumer: r.Results.Resumer, Open: r.Results.Open, Past: true}
+	rest.ended = maps.Clone(r.Results.ended)
 	defer rest.Close()
 
 	for len(blobs) < maxRemakeBlobs {
@@ -79,7 +80,7 @@ func (r *Remaker) neededBlobs(ctx context.Context, t *schema.TaskStatus) (blobs 
 			}
 		}
 
-		e, err := rest.Next(ctx)
+		e, err := rest.NextResult(ctx)
 		if err == io.EOF {
 			break
 		}
@@ -98,12 +99,12 @@ func (r *Remaker) await(ctx context.Context, blobs []string) error {
 	for n := 1; ; n++ {
 		state, err := r.Ask(ctx, r.Job, blobs, awaited)
 		if err != nil {
-			if err := r.Results.backOff(ctx, err); err != nil {
+			if err := r.Results.BackOff(ctx, err); err != nil {
 				return err
 			}
 			continue
 		}
-		r.Results.progress()
+		r.Results.Progress()
 		awaited = state.Round
 
 		switch {

@@ -30,6 +30,8 @@ type ResultWriter struct {
 	Elsewhere bool
 	// Resumer continues a file whose transfer breaks. nil: the break is an error.
 	Resumer *Resumer
+	// AcceptsPresent: a file that the agent has removed counts as received if its place here has the same bytes.
+	AcceptsPresent bool
 	// Owner is the user for whose jobs WriteResult sets Plan.Own; empty: nobody.
 	Owner string
 

@@ -34,11 +34,12 @@ func Restarting(err error) bool {
 	return !errors.As(err, new(*home.NoAccessError))
 }
 
-// Resumer repeats the requests of a fetch while the owner of the job is away, as during a change of the leader of the
-// keepers. Its patience is shared by the list and all files.
+// Resumer repeats the requests of a client while the owner of the job is away, as during a change of the leader of the
+// keepers. One goroutine may use it for the events and all files.
 type Resumer struct {
 	Patience time.Duration       // 0: RestartPatience
 	Waiting  func(failure error) // is called once in each wait that lasts for SayAfter
+	GivesUp  func() bool         // ends a wait early; may be nil
 
 	since  time.Time // of the first failure after the last progress
 	pause  time.Duration
@@ -46,22 +47,22 @@ type Resumer struct {
 	gaveUp error // the failure with which the patience ended
 }
 
-// progress notes that new data has arrived.
-func (r *Resumer) progress() {
+// Progress notes that new data has arrived.
+func (r *Resumer) Progress() {
 	r.since = time.Time{}
 	r.pause = 0
 	r.noted = false
 }
 
-// backOff returns nil when it is time to repeat a request that has failed, and otherwise the error to report.
-func (r *Resumer) backOff(ctx context.Context, failure error) error {
+// BackOff returns nil when it is time to repeat a request that has failed, and otherwise the error to report.
+func (r *Resumer) BackOff(ctx context.Context, failure error) error {
 	if ctx.Err() != nil || !Restarting(failure) {
 		return failure
 	}
 
 	r.since = cmp.Or(r.since, time.Now())
 	past := time.Since(r.since)
-	if past >= cmp.Or(r.Patience, RestartPatience) {
+	if past >= cmp.Or(r.Patience, RestartPatience) || r.GivesUp != nil && r.GivesUp() {
 		r.gaveUp = failure
 		return failure
 	}
@@ -75,69 +76,6 @@ func (r *Resumer) backOff(ctx context.Context, failure error) error {
 	}
 	r.pause = RestartPauses.Next(r.pause)
 	return nil
-}
-
-// Stream has the events of a job, as a client.Stream does.
-type Stream interface {
-	Submitted() api.Submitted
-	Next() (api.StreamEvent, error)
-	Close() error
-}
-
-// ResumedResults is the list of the results of a job. It continues after a break, and returns each result once.
-type ResumedResults struct {
-	*Resumer
-	Open   func(context.Context) (Stream, error)
-	Stream Stream // nil until it is opened, and after a break
-	Seen   map[tasks.ID]bool
-}
-
-// Next returns the next new result, or io.EOF after the last.
-func (l *ResumedResults) Next(ctx context.Context) (api.StreamEvent, error) {
-	for l.gaveUp == nil {
-		e, err := l.read(ctx)
-		switch {
-		case err == io.EOF: // a wrapped one is that of a broken connection
-			return e, io.EOF
-		case err != nil:
-			l.Close()
-			if err := l.backOff(ctx, err); err != nil {
-				return e, brokenList(err)
-			}
-		case e.Type == api.StreamResult && e.Result != nil && !l.Seen[e.Result.ID]:
-			l.Seen[e.Result.ID] = true
-			l.progress()
-			return e, nil
-		}
-	}
-	return api.StreamEvent{}, errors.New("the fetch is not complete; the files are kept, so repeat it later")
-}
-
-// brokenList returns an error that callers cannot mistake for the end of the list.
-func brokenList(err error) error {
-	if errors.Is(err, io.EOF) {
-		return errors.New(err.Error())
-	}
-	return err
-}
-
-// read returns the next event. After a break it starts again with the first.
-func (l *ResumedResults) read(ctx context.Context) (api.StreamEvent, error) {
-	if l.Stream == nil {
-		stream, err := l.Open(ctx)
-		if err != nil {
-			return api.StreamEvent{}, err
-		}
-		l.Stream = stream
-	}
-	return l.Stream.Next()
-}
-
-func (l *ResumedResults) Close() {
-	if l.Stream != nil {
-		l.Stream.Close()
-		l.Stream = nil
-	}
 }
 
 // resumedFile is a file of a task. After a break it continues at the first missing byte.
@@ -167,7 +105,7 @@ func (f *resumedFile) connect() error {
 			f.body = body
 			return nil
 		}
-		if err := f.backOff(f.ctx, err); err != nil {
+		if err := f.BackOff(f.ctx, err); err != nil {
 			return err
 		}
 	}
@@ -178,14 +116,14 @@ func (f *resumedFile) Read(p []byte) (int, error) {
 		n, err := f.body.Read(p)
 		if n > 0 { // the next Read returns the error again
 			f.offset += int64(n)
-			f.progress()
+			f.Progress()
 			return n, nil
 		}
 		if err == nil || err == io.EOF {
 			return 0, err
 		}
 
-		if err := f.backOff(f.ctx, err); err != nil {
+		if err := f.BackOff(f.ctx, err); err != nil {
 			return 0, err
 		}
 		f.body.Close()

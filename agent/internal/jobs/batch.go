@@ -47,6 +47,7 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 	options.Command = tasks.Line(r.Command)
 	options.Durable = !options.Ephemeral && !r.InMemory
 	options.Detached = r.Detached
+	options.Ordered = r.Ordered
 	options.Unmatched = r.Detached
 	r.addTo(&options)
 	return options, nil

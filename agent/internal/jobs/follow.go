@@ -3,6 +3,7 @@ package jobs
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/url"
 
 	"github.com/scagent/scagent/agent/api/schema"
@@ -12,8 +13,9 @@ import (
 
 // FollowOptions select events. The zero value selects all, until the last result.
 type FollowOptions struct {
-	Past  bool // only the events so far
-	Muted bool // no output, so that a slow reader does not delay the tasks
+	Past  bool   // only the events so far
+	Muted bool   // no output
+	View  string // see schema.ViewHeader
 	// Attempt, unless it is 0, selects the output so far of one attempt, and its result. It excludes the other fields.
 	Attempt uint32
 }
@@ -37,7 +39,7 @@ func (svc *Service) Follow(ctx context.Context, ref Ref, o FollowOptions) (*Even
 	case err != nil:
 		return nil, err
 	case owner != nil:
-		return receiveEvents(owner.do(ctx, call{route: "GET /v1/runs/{id}/events", ref: ref, query: o.query()}))
+		return receiveEvents(owner.do(ctx, call{route: "GET /v1/runs/{id}/events", ref: ref, query: o.query(), header: http.Header{schema.ViewHeader: {o.View}}}))
 	case o.Attempt != 0:
 		return svc.followAttempt(ref, o.Attempt)
 	case !ref.Rounds:
@@ -72,18 +74,22 @@ func (svc *Service) followRun(id tasks.ID, o FollowOptions) (*Events, error) {
 		return nil, svc.unknown(id, err)
 	}
 
+	if o.View == schema.ViewAbridged {
+		f.Abridge()
+	}
+
 	switch {
 	case o.Muted:
 		f.Mute()
 	case o.Past: // tasks do not wait for a client that reads stored events
 		f.Close()
 	}
-	return &Events{Submitted: first, source: ownEvents{f, o.Past}}, nil
+	return &Events{Submitted: first, source: svc.viewOf(ownEvents{f, o.Past}, first.Run, o)}, nil
 }
 
 // followJob returns the events of a job.
 func (svc *Service) followJob(job *master.Job, first schema.Submitted, o FollowOptions) (*Events, error) {
-	f, err := job.Follow(master.FollowOptions{Past: o.Past, Muted: o.Muted})
+	f, err := job.Follow(master.FollowOptions{Past: o.Past, Muted: o.Muted, Abridged: o.View == schema.ViewAbridged})
 	if err != nil {
 		return nil, svc.unknown(first.Run, err)
 	}
@@ -94,7 +100,7 @@ func (svc *Service) followJob(job *master.Job, first schema.Submitted, o FollowO
 			first.Tasks = append(first.Tasks, schema.SubmittedTask{ID: t.ID, Worker: t.Worker})
 		}
 	}
-	return &Events{Submitted: first, source: ownEvents{f, o.Past}}, nil
+	return &Events{Submitted: first, source: svc.viewOf(ownEvents{f, o.Past}, first.Run, o)}, nil
 }
 
 // followDuplicate returns the events of the job that has the key of a submission. first describes its first run.
@@ -121,6 +127,7 @@ func (svc *Service) submitted(id tasks.ID) (schema.Submitted, error) {
 	s := schema.Submitted{Run: t.Run, Tasks: []schema.SubmittedTask{{ID: t.ID, Worker: t.Worker}}}
 	if run, err := svc.backend.Run(t.Run); err == nil {
 		s.Several = run.Several()
+		s.Retries = run.Options.Retry > 0
 		s.InBatch = run.FromInputs()
 		s.JobSeveral = retriesSeveral(run)
 		s.Schedule = run.Every() != "" && !s.InBatch

@@ -3,6 +3,7 @@ package jobs
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strconv"
@@ -15,6 +16,9 @@ import (
 
 // CutHeader has Output.CutBytes in an answer of the API. Live output has no such header.
 const CutHeader = "Scagent-Cut-Bytes"
+
+// ErrLagged is the error of an Output that has lost bytes while it was read.
+var ErrLagged = master.ErrLagged
 
 // OutputOptions select output of a task. The zero value selects the standard output so far.
 type OutputOptions struct {
@@ -97,24 +101,30 @@ func (svc *Service) newestTask(ref Ref) (tasks.ID, error) {
 // taskOutput returns the output of the newest attempt of a task.
 func (svc *Service) taskOutput(ctx context.Context, id tasks.ID, o OutputOptions) (*Output, error) {
 	res, err := svc.backend.Task(id)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, svc.unknown(id, err)
-	case res.State.Final() && o.Stderr:
-		return storedOutput(res.Stderr, res.StderrCut), nil
-	case res.State.Final():
-		return storedOutput(res.Stdout, res.StdoutCut), nil
 	}
 
 	f, err := svc.backend.Follow(id)
 	if err != nil {
 		return nil, svc.unknown(id, err)
 	}
-	if o.Follow {
+	if o.Follow && !res.State.Final() {
 		return &Output{ReadCloser: &liveOutput{ctx: ctx, follower: f, from: o.stream()}, Live: true}, nil
 	}
-	defer f.Close()
+	f.Close() // only the output so far
+	if f.HasTranscripts() {
+		return &Output{ReadCloser: &liveOutput{ctx: NoWait, follower: f, from: o.stream()}}, nil
+	}
 
+	switch {
+	case res.State.Final() && o.Stderr:
+		return storedOutput(res.Stderr, res.StderrCut), nil
+	case res.State.Final():
+		return storedOutput(res.Stdout, res.StdoutCut), nil
+	}
+
+	f.Abridge()
 	var events []master.Event
 	for ev, err := f.Next(NoWait); err == nil; ev, err = f.Next(NoWait) {
 		ev.Output = slices.Clone(ev.Output)
@@ -151,6 +161,12 @@ type liveOutput struct {
 func (l *liveOutput) Read(p []byte) (int, error) {
 	for len(l.unread) == 0 {
 		ev, err := l.follower.Next(l.ctx)
+		if l.ctx == NoWait && errors.Is(err, context.Canceled) {
+			return 0, io.EOF
+		}
+		if l.ctx == NoWait && ev.Cut > 0 { // the caller was promised all bytes
+			return 0, master.ErrLagged
+		}
 		if err != nil {
 			return 0, err
 		}

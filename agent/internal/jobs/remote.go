@@ -34,7 +34,7 @@ type Request struct {
 	Method string
 	Path   string      // escaped
 	Query  string      // escaped
-	Header http.Header // only Range and the headers that describe a body travel
+	Header http.Header // only Range, schema.ViewHeader and the headers that describe a body travel
 	Body   []byte
 }
 
@@ -134,8 +134,10 @@ func (o *Owners) newRequest(ctx context.Context, node string, r Request, body io
 			req.Header.Set(name, v)
 		}
 	}
-	if v := r.Header.Get("Range"); v != "" {
-		req.Header.Set("Range", v)
+	for _, name := range []string{"Range", schema.ViewHeader} {
+		if v := r.Header.Get(name); v != "" {
+			req.Header.Set(name, v)
+		}
 	}
 	if r.Method == http.MethodPost {
 		req.Header.Set(UserHeader, url.QueryEscape(schema.UserOf(ctx)))

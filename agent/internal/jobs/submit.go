@@ -153,6 +153,8 @@ func submitted(run *master.Run) schema.Submitted {
 
 	s.OlderWorkers = run.OlderWorkers()
 	s.JobSeveral = retriesSeveral(run)
+	s.Retries = run.Options.Retry > 0
+	s.Ordered = run.Options.Ordered
 	s.Search = run.Options.Search() != nil
 	if s.Several {
 		s.LeftOut = run.LeftOut()

@@ -81,4 +81,4 @@ async function* objects(answer) {
 }
 
 // stream returns the objects of a path.
-export const stream = async (path, signal) => objects(await request('GET', path, undefined, signal));
+export const stream = async (path, signal) => objects(await request('GET', path, undefined, signal, { 'Scagent-View': 'abridged' }));

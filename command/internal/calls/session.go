@@ -4,20 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
 )
 
 // session is the side of the command that faces the agent.
 type session struct {
 	*bridge
+	env    *cmdutil.Env
 	client *client.Client
 	files  *files
-	batch  *client.Batch
+	batch  *follow.Feeder
 }
 
 // serve opens the batch, and returns after its last event.
@@ -34,7 +35,7 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	if !stop.Submitting(s.client) {
 		return cmdutil.ErrInterrupted
 	}
-	if s.batch, err = s.client.OpenBatch(ctx, s.options.batchRequest(s.files.common)); err != nil {
+	if s.batch, err = follow.OpenFeeder(ctx, s.env, s.client, s.options.batchRequest(s.files.common)); err != nil {
 		return err
 	}
 
@@ -49,10 +50,9 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	background.Go(func() { s.watchSlots(ctx, probe, slots) })
 	background.Go(func() { s.files.renew(ctx) })
 
-	s.receive()
+	s.receive(ctx)
 
 	s.ledger.close()
-	s.batch.Close()
 	cancel()
 	background.Wait()
 	return nil
@@ -92,26 +92,29 @@ func (s *session) send(ctx context.Context, r *request) {
 }
 
 // receive handles the events of the batch until they end.
-func (s *session) receive() {
+func (s *session) receive(ctx context.Context) {
 	var warned sync.Once // all calls have the same setup
-	for {
-		s.out.awaitRoom()
-
-		switch e, err := s.batch.Next(); {
-		case e.Error != nil: // the results of the accepted tasks follow
-			s.ledger.fail(failureOf(e.Error, reasonLost))
-		case err == io.EOF:
-			return
-		case err != nil:
-			s.ledger.fail(failureOf(err, reasonNoAgent))
-			return
-		case e.Type == api.StreamNotice && e.Progress == nil:
-			s.out.notice(e.Text)
-		case e.Type == api.StreamResult && e.Result != nil:
-			if warning := e.Result.Cause.OrZero().SetupWarning; warning != "" {
-				warned.Do(func() { s.out.notice(warning) })
-			}
-			s.ledger.finish(e.Index, answerOf(e.Result))
+	job := &follow.Job{Source: s.batch, Out: follow.NewStreams(s.env), Inspect: s.inspect}
+	job.Ended = func(e follow.Ending) {
+		if warning := e.Result.Cause.OrZero().SetupWarning; warning != "" {
+			warned.Do(func() { s.out.notice(warning) })
 		}
+		s.ledger.finish(e.Index, answerOf(e.Result))
+		s.out.awaitRoom()
 	}
+
+	job.Run(ctx) // it prints nothing
+	if job.Broken != nil {
+		s.ledger.fail(failureOf(job.Broken, reasonNoAgent))
+	}
+}
+
+func (s *session) inspect(e *api.StreamEvent) bool {
+	switch {
+	case e.Error != nil: // the results of the accepted tasks follow
+		s.ledger.fail(failureOf(e.Error, reasonLost))
+	case e.Type == api.StreamNotice && e.Progress == nil:
+		s.out.notice(e.Text)
+	}
+	return e.Result != nil
 }

@@ -19,6 +19,9 @@ type Bar struct {
 // StartBar returns a bar that measures the rate of tasks from now on.
 func StartBar(w io.Writer) *Bar { return &Bar{w: w, begin: time.Now()} }
 
+// CountFrom lets the bar measure the rate of tasks from another time on.
+func (b *Bar) CountFrom(begin time.Time) { b.begin = begin }
+
 // ShowProgress writes text, and returns the bar that clears it.
 func ShowProgress(w io.Writer, text string) *Bar {
 	io.WriteString(w, text)

@@ -9,13 +9,17 @@ import (
 )
 
 // WholePrinter buffers the output of a task until the task ends, and then gives the output
-// of the attempt that counts to the inner printer. With keep, tasks are printed in the order of their
-// indexes, which begin at 0 and have no gaps.
+// of the attempt that counts to the inner printer. With keep, tasks are printed in their Order, which
+// begins at 0. Those behind a gap are printed at the end.
 type WholePrinter struct {
 	inner Printer
 	keep  bool
-	tasks map[int]*wholeTask // not printed yet
-	Next  int                // with keep: the index that is printed next
+	tasks map[int]*wholeTask // by index: those that have not ended
+	ready map[int]*wholeTask // by order: those that wait for their turn
+
+	// Order returns the place of a result. Default: its index.
+	Order func(*api.StreamEvent) int
+	Next  int // with keep: the place that is printed next
 }
 
 // wholeTask is a task that is not printed yet.
@@ -35,7 +39,8 @@ type bufferedAttempt struct {
 }
 
 func NewWholePrinter(inner Printer, keep bool) *WholePrinter {
-	return &WholePrinter{inner: inner, keep: keep, tasks: map[int]*wholeTask{}}
+	byIndex := func(e *api.StreamEvent) int { return e.Index }
+	return &WholePrinter{inner: inner, keep: keep, tasks: map[int]*wholeTask{}, ready: map[int]*wholeTask{}, Order: byIndex}
 }
 
 func (p *WholePrinter) Event(label string, e *api.StreamEvent) {
@@ -52,20 +57,23 @@ func (p *WholePrinter) Event(label string, e *api.StreamEvent) {
 		t.dropLeft()
 		t.label = label
 		t.result = e
+		delete(p.tasks, e.Index)
 		if !p.keep {
-			p.print(e.Index, t)
+			p.print(t)
 			return
 		}
 
-		for t := p.tasks[p.Next]; t != nil && t.result != nil; t = p.tasks[p.Next] {
-			p.print(p.Next, t)
+		p.ready[p.Order(e)] = t
+		for p.ready[p.Next] != nil {
+			p.print(p.ready[p.Next])
+			delete(p.ready, p.Next)
 			p.Next++
 		}
 	}
 }
 
 // print gives a task that has ended to the inner printer.
-func (p *WholePrinter) print(index int, t *wholeTask) {
+func (p *WholePrinter) print(t *wholeTask) {
 	e := *t.result
 	e.Type = api.StreamOutput
 	t.shown.spool.replay(func(stream string, data []byte) {
@@ -79,18 +87,18 @@ func (p *WholePrinter) print(index int, t *wholeTask) {
 
 	p.inner.Event(t.label, t.result)
 	t.shown.spool.Close()
-	delete(p.tasks, index)
 }
 
 // End prints the ended tasks that were waiting for an earlier task.
 func (p *WholePrinter) End() {
-	for _, index := range slices.Sorted(maps.Keys(p.tasks)) {
-		if t := p.tasks[index]; t.result != nil {
-			p.print(index, t)
-		} else {
-			t.shown.spool.Close()
-			t.dropLeft()
-		}
+	for _, order := range slices.Sorted(maps.Keys(p.ready)) {
+		p.print(p.ready[order])
+	}
+	clear(p.ready)
+
+	for _, t := range p.tasks {
+		t.shown.spool.Close()
+		t.dropLeft()
 	}
 	p.inner.End()
 }

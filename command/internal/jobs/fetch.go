@@ -67,9 +67,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return 0, err
 	}
 
-	reopen := func(ctx context.Context) (transfer.Stream, error) { return cl.Results(ctx, id) }
-	resumer := &transfer.Resumer{Patience: e.Patience, Waiting: func(err error) { follow.NoteWaiting(e, id, err) }}
-	results := &transfer.ResumedResults{Resumer: resumer, Open: reopen, Stream: stream, Seen: map[tasks.ID]bool{}}
+	results := follow.Resumed(e, stream, id, cl.Results)
+	results.Past = true
 	defer results.Close()
 
 	s := stream.Submitted()
@@ -84,8 +83,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	status := cmdutil.ExitOK
 	gone := 0
 	hasLargeValue := false
-	next := func() (api.StreamEvent, error) { return results.Next(ctx) }
-	err = follow.EachResult(next, func(event *api.StreamEvent) {
+	job := &follow.Job{Source: results, Out: follow.NewStreams(e)}
+	job.Files = func(ctx context.Context, event *api.StreamEvent) ([]string, error) {
 		hasLargeValue = hasLargeValue || len(event.Result.Result) > tasks.MaxValueBytes
 		err := f.Fetch(ctx, e, event)
 		if err := remaker.Recover(ctx, event.Result, err); cmdutil.HasCode(err, api.CodeUnknownBlob) {
@@ -93,7 +92,11 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		} else if err != nil {
 			status = e.Fail(err)
 		}
-	})
+		return nil, nil
+	}
+
+	job.Run(ctx) // it prints nothing
+	err = job.Broken
 
 	if gone > 0 && f.To.Moved > 0 && before.Retries != nil { // a fetch between two rounds has removed them
 		e.Inform("the files of %d %s were fetched before", gone, tasks.Plural(gone, "task", "tasks"))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"sync"
 	"time"
 
@@ -14,8 +13,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -75,7 +72,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	}
 
 	s := stream.Submitted()
-	l := &LogPrinter{Options: o, Labels: label.NewWorkers(&s), Out: follow.NewStreams(e), Tasks: map[int]*Logged{}}
+	l := &logFilter{o: o, labels: label.NewWorkers(&s), out: follow.NewStreams(e), inputs: map[int]string{}}
 	format := follow.Format{
 		JSON:       o.JSON,
 		JSONStream: o.JSON,
@@ -83,7 +80,6 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 		NoPrefix:   o.noPrefix,
 		Color:      e.Color(),
 	}
-	l.Printer = follow.NewPrinter(format, l.Out)
 
 	isMap := s.Several && len(s.Tasks) == 0
 	if isMap && !o.JSON && !o.noPrefix {
@@ -93,180 +89,83 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 		}
 	}
 
-	next := stream.Next
-	if o.follow {
-		r := follow.NewRunStream(e, stream, id, open)
-		next = func() (api.StreamEvent, error) { return r.NextEvent(ctx) }
+	events := follow.Resumed(e, stream, id, open)
+	events.Output = true
+	if !o.follow {
+		events.Past = true
+		events.Resumer = nil
 	}
-	a := follow.StartReading(next, func() error { cancel(); return nil })
-	defer a.Close()
 
-	setups := newSetupPrinter(cl, o, id, l.Out)
+	setups := newSetupPrinter(cl, o, id, l.out)
 	stopSetups := sync.OnceFunc(setups.accompany(ctx))
 	defer stopSetups()
 
 	advice := attemptAdvice{restarted: map[int]bool{}}
-	event := func(e *api.StreamEvent) {
-		setups.mu.Lock()
-		defer setups.mu.Unlock()
-
+	job := &follow.Job{Source: events, Out: l.out, Label: l.label, Printer: follow.NewPrinter(format, l.out), Mu: &setups.mu}
+	job.Inspect = func(e *api.StreamEvent) bool {
 		advice.event(e)
-		l.Event(e)
+		return l.inspect(e)
 	}
-	end := func() {
-		stopSetups()
-		l.Printer.End()
-		advice.say(o, l.Out)
+	if err := job.Run(ctx); err != nil {
+		return 0, err
 	}
 
-	err = a.PrintAll(event, end, setups.flush)
-	switch {
-	case err != nil || errors.Is(a.Broken, io.EOF):
+	stopSetups()
+	advice.say(o, l.out)
+	if err := setups.flush(); err != nil || job.Broken == nil {
 		return cmdutil.ExitOK, err
-	case o.follow:
-		return 0, a.Broken
 	}
-	return 0, whyCut(ctx, cl, a.Broken, s.Run)
+	if o.follow {
+		return 0, follow.Explain(job.Broken, s.Run)
+	}
+	return 0, whyCut(ctx, cl, job.Broken, s.Run)
 }
 
-// LogPrinter prints the events of a run. After a restart of the agent it prints only output that is new.
-type LogPrinter struct {
-	Options *LogsOptions
-	Labels  *label.Workers
-	Out     *follow.Streams
-	Printer follow.Printer
-	Tasks   map[int]*Logged       // by index
+// logFilter selects and labels the events that logs prints.
+type logFilter struct {
+	o      *LogsOptions
+	out    *follow.Streams
+	labels *label.Workers
+
 	inputOf func(tasks.ID) string // nil: lines are labelled with the worker
+	inputs  map[int]string        // of the open tasks, by index
 }
 
-// Logged is what was printed of a task.
-type Logged struct {
-	input   string   // of map; empty: not known
-	retry   tasks.ID // see api.StreamEvent
-	attempt uint32
-	started bool
-	ended   bool
-	printed [2]int64 // bytes of the attempt, by StreamIndex
-	arrived [2]int64 // bytes that came since the events were opened, by StreamIndex
-	output  bool     // there was output since then
-}
-
-// Event prints the part of an event that is new.
-func (l *LogPrinter) Event(e *api.StreamEvent) {
-	if e.Type == follow.Reopened {
-		for _, t := range l.Tasks {
-			t.arrived = [2]int64{}
-			t.output = false
-		}
-		return
+// inspect drops the output and the values that -stream does not select.
+func (l *logFilter) inspect(e *api.StreamEvent) bool {
+	if e.Result == nil || l.o.JSON {
+		return e.Type != api.StreamOutput || l.wants(e.Stream)
 	}
 
-	t := lists.Entry(l.Tasks, e.Index)
-	if t.retry != e.Retry { // the task was repeated while the command followed its job
-		*t = Logged{retry: e.Retry}
+	valueIsGone := lacksValue(e.Result)
+	if valueIsGone && l.wants(follow.Stdout) {
+		l.out.Note("%s: %s", l.label(e), printable.Text(e.Result.Error))
 	}
-	if t.ended {
-		return // after a restart of the agent, the results come again
+	if valueIsGone || !l.wants(follow.Stdout) {
+		e.Result.Kind = "" // else its value is printed to standard output
 	}
-
-	label := l.label(t, e)
-	printedOtherAttempt := e.Attempt != t.attempt && t.printed != [2]int64{}
-	if e.Type == api.StreamAgain || printedOtherAttempt {
-		*t = Logged{retry: e.Retry}
-		if e.Type != api.StreamAgain { // the stream was broken when that event came
-			again := *e
-			again.Type = api.StreamAgain
-			again.Stream = ""
-			again.DataBase64 = nil
-			again.CutBytes = 0
-			again.Result = nil
-			l.Printer.Event(label, &again)
-		}
-	}
-
-	t.attempt = e.Attempt
-	switch e.Type {
-	case api.StreamOutput:
-		t.output = true
-		l.output(label, t, e)
-		return
-	case api.StreamStarted:
-		if t.started {
-			return
-		}
-		t.started = true
-	case api.StreamResult:
-		if e.Result == nil {
-			return // not about a task
-		}
-		t.ended = true
-		if !t.output { // the task ended before its agent started, and only the result has the output
-			for _, o := range top.KeptOutput(e) {
-				l.output(label, t, &o)
-			}
-		}
-
-		valueIsGone := !l.Options.JSON && lacksValue(e.Result)
-		if valueIsGone && l.wants(follow.Stdout) {
-			l.Out.Note("%s: %s", label, printable.Text(e.Result.Error))
-		}
-		if valueIsGone || !l.Options.JSON && !l.wants(follow.Stdout) {
-			result := *e.Result
-			result.Kind = "" // else its value is printed to standard output
-
-			event := *e
-			event.Result = &result
-			e = &event
-		}
-	}
-
-	l.Printer.Event(label, e)
-}
-
-// HasEnded reports whether the result of the task of an event was printed before.
-func (l *LogPrinter) HasEnded(e *api.StreamEvent) bool {
-	t := l.Tasks[e.Index]
-	return t != nil && t.ended && t.retry == e.Retry
+	return true
 }
 
 // label returns the input of a task of map, and the worker of other tasks. Only results have the input, so for
 // output that comes earlier the agent is asked.
-func (l *LogPrinter) label(t *Logged, e *api.StreamEvent) string {
+func (l *logFilter) label(e *api.StreamEvent) string {
+	input, known := l.inputs[e.Index]
 	switch {
-	case l.inputOf == nil || t.input != "":
+	case l.inputOf == nil:
 	case e.Result != nil:
-		t.input = e.Result.Input
-	case e.Type != api.StreamStarted && !t.output:
-		t.input = l.inputOf(e.Task)
+		input = e.Result.Input
+		delete(l.inputs, e.Index)
+	case !known && e.Type != api.StreamStarted:
+		input = l.inputOf(e.Task)
+		l.inputs[e.Index] = input
 	}
-	return cmp.Or(printable.Text(t.input), l.Labels.ForEvent(e))
+	return cmp.Or(printable.Text(input), l.labels.ForEvent(e))
 }
 
 // wants reports whether -stream selects the stream.
-func (l *LogPrinter) wants(stream string) bool {
-	return l.Options.Stream == "both" || l.Options.Stream == stream
-}
-
-// output prints the part of an event's output that was not printed before.
-func (l *LogPrinter) output(label string, t *Logged, e *api.StreamEvent) {
-	i := follow.StreamIndex(e.Stream)
-	t.arrived[i] += e.CutBytes + int64(len(e.DataBase64))
-	fresh := t.arrived[i] - t.printed[i]
-	if fresh <= 0 {
-		return
-	}
-
-	if had := int64(len(e.DataBase64)) - fresh; had > 0 {
-		rest := *e
-		rest.DataBase64 = e.DataBase64[had:]
-		rest.CutBytes = 0
-		e = &rest
-	}
-	t.printed[i] = t.arrived[i]
-
-	if l.wants(e.Stream) {
-		l.Printer.Event(label, e)
-	}
+func (l *logFilter) wants(stream string) bool {
+	return l.o.Stream == "both" || l.o.Stream == stream
 }
 
 // whyTimeout is how long it may take to find out why a stream broke.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/label"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
@@ -15,8 +16,7 @@ func TestLogsFromStoredOutput(t *testing.T) {
 	text := "kept"
 	c := cmdtest.NewConsole("")
 	s := follow.NewStreams(&c.Env)
-	l := &LogPrinter{Options: &LogsOptions{Stream: "both"}, Labels: label.NewWorkers(&api.Submitted{}), Out: s, Printer: follow.NewRawPrinter(s), Tasks: map[int]*Logged{}}
-	l.Event(&api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &api.TaskStatus{Stdout: &text, StdoutCutBytes: 7, StderrBase64: []byte{0xff}}})
+	printLogs(s, &api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &api.TaskStatus{Stdout: &text, StdoutCutBytes: 7, StderrBase64: []byte{0xff}}})
 	s.Flush()
 	if c.Out.String() != "kept" || c.Err.String() != "scagent: w1: 7 bytes of stdout were cut out of the middle\n\xff" {
 		t.Errorf("stdout %q, stderr %q", c.Out.String(), c.Err.String())
@@ -26,13 +26,22 @@ func TestLogsFromStoredOutput(t *testing.T) {
 func TestLogsDoesNotPrintRemovedValueAsNull(t *testing.T) {
 	c := cmdtest.NewConsole("")
 	s := follow.NewStreams(&c.Env)
-	l := &LogPrinter{Options: &LogsOptions{Stream: "both"}, Labels: label.NewWorkers(&api.Submitted{}), Out: s, Printer: follow.NewRawPrinter(s), Tasks: map[int]*Logged{}}
 
 	status := api.StatusOf(&tasks.Result{Kind: tasks.JS, State: tasks.StateDone, Outcome: tasks.Outcome{Encoding: tasks.JSON}})
-	l.Event(&api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &status})
+	printLogs(s, &api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &status})
 	s.Flush()
 
 	if c.Out.String() != "" || c.Err.String() != "scagent: w1: the result cannot be shown: the agent no longer has it\n" {
 		t.Errorf("stdout %q, stderr %q", c.Out.String(), c.Err.String())
+	}
+}
+
+func printLogs(s *follow.Streams, e *api.StreamEvent) {
+	l := &logFilter{o: &LogsOptions{Stream: "both"}, labels: label.NewWorkers(&api.Submitted{}), out: s}
+	events := transfer.Repeats{Output: true}
+	events.Push(e)
+
+	for e, ok := events.Pop(); ok && l.inspect(&e); e, ok = events.Pop() {
+		follow.NewRawPrinter(s).Event(l.label(&e), &e)
 	}
 }

@@ -131,8 +131,6 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	if err != nil {
 		return err
 	}
-	r := follow.NewRunStream(w.env, stream, ids[i], w.client.AwaitRun)
-	defer func() { r.Close() }()
 
 	stopExplaining := cmdutil.Background(ctx, func(ctx context.Context) { w.explainStall(ctx, ids[i]) })
 	defer stopExplaining()
@@ -148,13 +146,19 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	}
 
 	labels := label.NewWorkers(&s)
-	err = follow.EachResult(func() (api.StreamEvent, error) { return r.NextEvent(ctx) }, func(e *api.StreamEvent) {
+	job := &follow.Job{Source: follow.Resumed(w.env, stream, ids[i], w.client.AwaitRun), Out: w.out, Mu: &w.mu}
+	job.Ended = func(e follow.Ending) {
 		if len(ids) == 1 {
-			w.countResult(labels.ForEvent(e), e.Index, e.Result)
+			w.countResultLocked(labels.ForEvent(e.StreamEvent), e.Index, e.Result)
 		} else {
-			w.countResult(e.Result.ID.String(), i, e.Result)
+			w.countResultLocked(e.Result.ID.String(), i, e.Result)
 		}
-	})
+	}
+
+	if err := job.Run(ctx); err != nil {
+		w.cancel(err)
+	}
+	err = follow.Explain(job.Broken, s.Run)
 
 	if w.pass == 1 {
 		w.noteMissing(ctx, ids[i], &s)
@@ -188,12 +192,9 @@ func (w *waiter) setFound(id tasks.ID) {
 	w.recount = true
 }
 
-// countResult counts the result of a task, once. order is the position of its message among those about
+// countResultLocked counts the result of a task, once. order is the position of its message among those about
 // failed tasks.
-func (w *waiter) countResult(label string, order int, t *api.TaskStatus) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
+func (w *waiter) countResultLocked(label string, order int, t *api.TaskStatus) {
 	before := w.seen[t.ID]
 	now := seenResult{retry: t.Retry, pass: w.pass}
 	if before == now {
@@ -206,8 +207,5 @@ func (w *waiter) countResult(label string, order int, t *api.TaskStatus) {
 	printed := before.pass > 0 && before.retry == t.Retry
 	if w.json && !printed {
 		json.NewEncoder(w.out.Out).Encode(follow.WithoutFiles(t)) // flush returns write errors
-	}
-	if err := w.out.Flush(); err != nil {
-		w.cancel(err)
 	}
 }

@@ -74,7 +74,7 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 	if skip, line := m.log.done.skipOrNumber(&in); skip {
 		return m.whenNotFull(func() {
 			m.skipped++
-			m.log.out.WriteString(line) // an error shows in flush
+			m.log.out.WriteString(line)
 		}), nil
 	}
 

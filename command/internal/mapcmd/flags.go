@@ -82,7 +82,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.pipe.define(f)
 
 	f.StartGroup("Output")
-	f.Bool(&o.keep, "k", "print outputs in the order of the inputs")
+	f.Bool(&o.keep, "k", "print outputs in the order of the inputs; with -detach, scagent attach does so")
 	f.Bool(&o.lines, "lb", "print each line when it is written, not the whole output when a task ends")
 	f.Bool(&o.bar, "bar", "show the progress (default: on a terminal)")
 	f.Bool(&o.JSONStream, "json-stream", "print a line of JSON for each event")
@@ -126,7 +126,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 }
 
 // followingFlags are flags of map for a command that follows its run.
-var followingFlags = []string{"k", "lb", "json-stream", "joblog", "resume", "resume-failed", "dry-run"}
+var followingFlags = []string{"lb", "json-stream", "joblog", "resume", "resume-failed", "dry-run"}
 
 // check separates the command from its inputs, and rejects contradictions.
 func (o *mapOptions) check(operands []string) (err error) {
@@ -202,7 +202,7 @@ func (o *mapOptions) checkInputs() error {
 	case o.lines && (o.JSON || o.JSONStream):
 		return errors.New("-lb and -json exclude each other")
 	case o.Detach && len(o.Flags.Given(followingFlags...)) > 0:
-		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run", o.LastingFlag(), o.Flags.Given(followingFlags...)[0])
+		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run; scagent attach follows it", o.LastingFlag(), o.Flags.Given(followingFlags...)[0])
 	case o.RunOptions.Key != "" && !o.Detach:
 		return errors.New("-key needs -detach, because a run that this command follows ends with it")
 	case o.DryRun && (o.JSON || o.JSONStream):

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
@@ -275,12 +276,12 @@ func TestJoblogLines(t *testing.T) {
 		{State: tasks.StateFailed, Reason: tasks.Timeout},
 		{State: tasks.StateLost, Reason: tasks.Lost},
 	} {
-		l.add(&replacement.Input{Seq: i + 1}, "echo\n1", &s, 5)
+		addRow(l, &replacement.Input{Seq: i + 1}, "echo\n1", &s, 5)
 	}
-	if err := l.flush(); err != nil {
+	if err := l.out.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	want := joblogHead +
+	want := follow.JoblogHead +
 		"1\tn1\t1700000000.123\t     1.500\t0\t5\t0\t0\techo\x001\n" +
 		"2\ta\\tb\t0.000\t     0.000\t0\t5\t3\t0\techo\x001\n" +
 		"3\t\t0.000\t     0.000\t0\t5\t0\t9\techo\x001\n" +
@@ -295,8 +296,8 @@ func TestJoblogLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	l = open("-resume-failed")
-	l.add(&replacement.Input{Seq: 3}, "again", &api.TaskStatus{State: tasks.StateDone}, 0)
-	if err := l.flush(); err != nil {
+	addRow(l, &replacement.Input{Seq: 3}, "again", &api.TaskStatus{State: tasks.StateDone}, 0)
+	if err := l.out.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := os.ReadFile(file); err != nil || string(b) != want+"3\t\t0.000\t     0.000\t0\t0\t0\t0\tagain\n" {
@@ -324,4 +325,12 @@ func TestInputTooLong(t *testing.T) {
 			t.Errorf("input %+v, %v", in, err)
 		}
 	}
+}
+
+// addRow lets a task with received bytes of output pass the joblog.
+func addRow(l *joblog, in *replacement.Input, line string, t *api.TaskStatus, received int64) {
+	l.out.Printer = follow.NewRawPrinter(follow.NewStreams(&cmdtest.NewConsole("").Env))
+	l.out.Expect(0, follow.JoblogRow{Seq: in.Seq, Command: line})
+	l.out.Event("", &api.StreamEvent{Type: api.StreamOutput, CutBytes: received})
+	l.out.Event("", &api.StreamEvent{Type: api.StreamResult, Result: t})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -60,7 +61,7 @@ func TestInputListNormalization(t *testing.T) {
 
 // A joblog that an editor has saved can be read, and lines can be added.
 func TestJoblogSavedByEditor(t *testing.T) {
-	lines := joblogHead + "1\tw\t1.0\t0.1\t0\t0\t3\t0\tx a\n2\tw\t1.0\t0.1\t0\t0\t0\t0\tx b\n"
+	lines := follow.JoblogHead + "1\tw\t1.0\t0.1\t0\t0\t3\t0\tx a\n2\tw\t1.0\t0.1\t0\t0\t0\t0\tx b\n"
 	for name, text := range map[string]string{
 		"as written": lines, "CRLF and a mark": "\ufeff" + strings.ReplaceAll(lines, "\n", "\r\n") + "\r\n",
 		"no last newline": strings.TrimSuffix(lines, "\n"), "broken off": lines + "3\tw\t1.0", "UTF-16": cmdtest.UTF16File(lines),
@@ -89,7 +90,7 @@ func TestJoblogSavedByEditor(t *testing.T) {
 			if round == 0 {
 				l.out.WriteString("9\tw\t1.0\t0.1\t0\t0\t0\t0\tx c\n")
 			}
-			if err := l.flush(); err != nil {
+			if err := l.out.Flush(); err != nil {
 				t.Fatal(err)
 			}
 			l.file.Close()
@@ -100,7 +101,7 @@ func TestJoblogSavedByEditor(t *testing.T) {
 // If all lines counted as one, all inputs would run again.
 func TestJoblogWithCRLineEndsIsRejected(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
-	text := strings.ReplaceAll(joblogHead+"1\tw\t1.0\t0.1\t0\t0\t0\t0\ta\n", "\n", "\r")
+	text := strings.ReplaceAll(follow.JoblogHead+"1\tw\t1.0\t0.1\t0\t0\t0\t0\ta\n", "\n", "\r")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -11,22 +11,16 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/printable"
-	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
-
-const joblogHead = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n"
 
 // joblog is a file with a line for each task that ended, in the columns of GNU parallel. With
 // -resume, another run skips their inputs.
 type joblog struct {
 	file *os.File // nil without -joblog
-	out  *bufio.Writer
+	out  *follow.Joblog
 	done *doneJobs
 	note func(string) // prints a message about the file
 
@@ -36,7 +30,7 @@ type joblog struct {
 // openJoblog opens the file of -joblog. Without -resume the file is emptied, except with -dry-run, which
 // never changes it. Without a file, the joblog is empty and records nothing.
 func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
-	empty := &joblog{out: bufio.NewWriter(io.Discard), done: &doneJobs{}}
+	empty := &joblog{out: follow.NewJoblog(io.Discard), done: &doneJobs{}}
 	resume := o.resume || o.resumeFailed
 	if o.joblog == "" || o.DryRun && !resume {
 		return empty, nil
@@ -58,12 +52,12 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 		return nil, fmt.Errorf("-joblog: %w", err)
 	}
 
-	l := &joblog{file: f, out: bufio.NewWriterSize(f, 64<<10), done: newDoneJobs(t, !o.resumeFailed)}
+	l := &joblog{file: f, out: follow.NewJoblog(f), done: newDoneJobs(t, !o.resumeFailed)}
 	if o.pipe.on {
 		l.blocks = o.table.blocks
 	}
 	if o.DryRun {
-		l.out.Reset(io.Discard)
+		l.out.File = io.Discard
 	}
 	if err := l.read(o.DryRun); err != nil {
 		f.Close()
@@ -124,7 +118,7 @@ func (l *joblog) read(dryRun bool) error {
 		return err
 	}
 	if whole == 0 {
-		l.out.WriteString(joblogHead) // an error shows in flush
+		l.out.WriteString(follow.JoblogHead)
 	}
 	return nil
 }
@@ -149,7 +143,7 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 			switch {
 			case err == io.EOF && bad == nil:
 				l.done.addCut(text, command, ok)
-			case err == io.EOF && (n > 1 || strings.HasPrefix(joblogHead, text)):
+			case err == io.EOF && (n > 1 || strings.HasPrefix(follow.JoblogHead, text)):
 			case bad != nil:
 				return 0, fmt.Errorf("line %d %w", n, bad)
 			default:
@@ -167,7 +161,7 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 	}
 }
 
-// The columns of joblogHead that parseJob reads.
+// The columns of follow.JoblogHead that parseJob reads.
 const (
 	seqColumn     = 0
 	exitColumn    = 6
@@ -188,26 +182,3 @@ func parseJob(line string) (seq int, ok bool, command string, err error) {
 	}
 	return 0, false, "", fmt.Errorf("is %q; want the columns of a joblog, as map writes it", tasks.Shorten(strings.TrimSpace(line), 40))
 }
-
-// add writes the line of a task that ended. received is how many bytes the task wrote.
-func (l *joblog) add(in *replacement.Input, line string, t *api.TaskStatus, received int64) {
-	start, took := 0.0, 0.0
-	if t.StartedAt != nil {
-		start = float64(t.StartedAt.UnixMicro()) / 1e6
-		if t.FinishedAt != nil {
-			took = t.FinishedAt.Sub(t.StartedAt.Time).Seconds()
-		}
-	}
-
-	exit, signal := outcome.ExitStatus(t), 0
-	if t.Reason == tasks.Signalled {
-		exit = 0
-		signal = outcome.SignalNumber(t.Signal)
-	}
-
-	host := strings.ReplaceAll(printable.Text(t.Worker), "\t", " ")
-	// As in GNU parallel, a NUL replaces each newline, so that a task has one line.
-	fmt.Fprintf(l.out, "%d\t%s\t%.3f\t%10.3f\t0\t%d\t%d\t%d\t%s\n", in.Seq, host, start, took, received, exit, signal, strings.ReplaceAll(line, "\n", "\x00"))
-}
-
-func (l *joblog) flush() error { return cmdutil.WriteError("-joblog: ", l.out.Flush()) }

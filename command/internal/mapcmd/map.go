@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/submit"
 )
 
@@ -67,11 +68,12 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 		return 0, err
 	}
 	defer m.log.file.Close() // run flushes it
+	m.setPrinter()
 
 	if !m.Stop.Submitting(m.Client) {
 		return 0, cmdutil.ErrInterrupted
 	}
-	if m.batch, err = m.Client.OpenBatch(ctx, m.request()); err != nil {
+	if m.batch, err = follow.OpenFeeder(ctx, m.Env, m.Client, m.request()); err != nil {
 		return 0, err
 	}
 	defer m.batch.Close()

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 )
 
 func TestMapResume(t *testing.T) {
@@ -26,7 +27,7 @@ func TestMapResume(t *testing.T) {
 	run(0, "", "-resume-failed", "echo")
 	run(0, "030", "echo") // without -resume all inputs run again
 	b, err := os.ReadFile(log)
-	if lines := strings.Split(strings.TrimSpace(string(b)), "\n"); err != nil || len(lines) != 4 || lines[0]+"\n" != joblogHead || !strings.HasSuffix(string(b), "\techo 0\n") && !strings.HasSuffix(string(b), "\techo 3\n") {
+	if lines := strings.Split(strings.TrimSpace(string(b)), "\n"); err != nil || len(lines) != 4 || lines[0]+"\n" != follow.JoblogHead || !strings.HasSuffix(string(b), "\techo 0\n") && !strings.HasSuffix(string(b), "\techo 3\n") {
 		t.Errorf("the log is %q, %v", b, err)
 	}
 }

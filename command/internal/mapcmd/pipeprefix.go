@@ -14,13 +14,12 @@ func (o *mapOptions) printsPrefix() bool {
 // would run again. So the output of -resume continues the output of this run.
 type prefixPrinter struct {
 	follow.Printer
-	next     int            // the order of the block that continues the output
-	finished map[int]func() // by order: blocks that wait for their turn; the function adds one to the joblog
+	next     int          // the order of the block that continues the output
+	finished map[int]bool // by order: blocks that wait for their turn
 }
 
 func (p *prefixPrinter) Event(label string, e *api.StreamEvent) {
-	log, isFinished := p.finished[e.Index]
-	if !isFinished || e.Index != p.next {
+	if !p.finished[e.Index] || e.Index != p.next {
 		if e.Type == api.StreamOutput && e.Stream == "stderr" { // it may say why the run stopped
 			p.Printer.Event(label, e)
 		}
@@ -29,7 +28,6 @@ func (p *prefixPrinter) Event(label string, e *api.StreamEvent) {
 
 	p.Printer.Event(label, e)
 	if e.Type == api.StreamResult {
-		log()
 		delete(p.finished, p.next)
 		p.next++
 	}
@@ -38,11 +36,12 @@ func (p *prefixPrinter) Event(label string, e *api.StreamEvent) {
 // setPrinter sets the printer for the options of map.
 func (m *mapper) setPrinter() {
 	if !m.o.printsPrefix() {
-		m.printer = newMapPrinter(m.o, m.Out)
+		m.printer = newMapPrinter(m.o, m.Out, m.log.out)
 		return
 	}
 
-	m.prefix = &prefixPrinter{Printer: newTaskPrinter(m.o, m.Out), finished: map[int]func(){}}
+	m.log.out.Printer = newTaskPrinter(m.o, m.Out)
+	m.prefix = &prefixPrinter{Printer: m.log.out, finished: map[int]bool{}}
 	m.printer = follow.NewWholePrinter(m.prefix, true)
 }
 

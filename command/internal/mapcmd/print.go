@@ -12,15 +12,19 @@ import (
 )
 
 // newMapPrinter returns the printer for the options of map.
-func newMapPrinter(o *mapOptions, s *follow.Streams) follow.Printer {
+func newMapPrinter(o *mapOptions, s *follow.Streams, log *follow.Joblog) follow.Printer {
 	switch {
 	case o.JSONStream:
-		return follow.NewJSONPrinter(s, true)
+		log.Printer = follow.NewJSONPrinter(s, true)
+		return log
 	case o.lines:
 		format := follow.Format{Continues: o.HasCheckpoint(), Advice: "without -lb, map prints only the attempt that counts"}
-		return follow.NewRepeatFilter(follow.NewLinePrinter(s, false, false), s, format)
+		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(s, false, false), s, format)
+		return log
 	}
-	return follow.NewWholePrinter(newTaskPrinter(o, s), o.keep)
+
+	log.Printer = newTaskPrinter(o, s)
+	return follow.NewWholePrinter(log, o.keep)
 }
 
 // newTaskPrinter returns the printer for tasks that have ended.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 )
 
 func TestMapDryRunKeepsJoblog(t *testing.T) {
@@ -17,7 +18,7 @@ func TestMapDryRunKeepsJoblog(t *testing.T) {
 	if _, err := os.Stat(path); err == nil {
 		t.Error("there is a log now")
 	}
-	log := joblogHead + "1\tw\t1.0\t0.1\t0\t0\t0\t0\techo a\n2\tw\t1.0"
+	log := follow.JoblogHead + "1\tw\t1.0\t0.1\t0\t0\t0\t0\techo a\n2\tw\t1.0"
 	if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/shellwords"
 )
 
@@ -51,7 +52,7 @@ func TestResumeSkipsLoggedInputs(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := filepath.Join(t.TempDir(), "log")
-			cmdtest.WriteText(t, log, joblogHead+c.log)
+			cmdtest.WriteText(t, log, follow.JoblogHead+c.log)
 			con := cmdtest.NewConsole("a b\x00c\x00d")
 			flag := "-resume"
 			if strings.Contains(c.command, "-resume-failed") {
@@ -98,7 +99,7 @@ func TestResumeWithInputNumbers(t *testing.T) {
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-k", "-joblog", log, "-array", "5-6", "index"}, 0, "5 []\n6 []\n", "")
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-k", "-joblog", log, "-resume", "-array", "4-7", "index"}, 0, "4 []\n7 []\n", "")
 	// Logs of earlier versions have no such comment, so the position of the input counts.
-	cmdtest.WriteText(t, log, joblogHead+jobLines("index", "index"))
+	cmdtest.WriteText(t, log, follow.JoblogHead+jobLines("index", "index"))
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-k", "-joblog", log, "-resume", "-array", "4-7", "index"}, 0, "6 []\n7 []\n", "")
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 )
 
 func TestResumeSkipsOnlyInputsThatTheLogShows(t *testing.T) {
@@ -29,7 +30,7 @@ func TestResumeSkipsOnlyInputsThatTheLogShows(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cmdtest.EnterDir(t)
-			cmdtest.WriteText(t, "log", joblogHead+c.log)
+			cmdtest.WriteText(t, "log", follow.JoblogHead+c.log)
 
 			out, said := cmdtest.DryRunOf(t, nil, strings.Fields("-joblog log "+c.args)...)
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 )
 
 func TestResumeFailedWithAnotherCommand(t *testing.T) {
@@ -36,7 +37,7 @@ func TestResumeFailedWithAnotherCommand(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cmdtest.EnterDir(t)
-			cmdtest.WriteText(t, "log", joblogHead+c.log)
+			cmdtest.WriteText(t, "log", follow.JoblogHead+c.log)
 
 			out, said := cmdtest.DryRunOf(t, nil, append([]string{"-joblog", "log", "-resume-failed"}, c.args...)...)
 

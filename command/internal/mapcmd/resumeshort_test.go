@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 )
 
 func TestResumeFindsShortRowsOfEarlierReleases(t *testing.T) {
@@ -17,7 +18,7 @@ func TestResumeFindsShortRowsOfEarlierReleases(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cmdtest.EnterDir(t)
-			cmdtest.WriteText(t, "log", joblogHead+c.log)
+			cmdtest.WriteText(t, "log", follow.JoblogHead+c.log)
 
 			args := strings.Fields("-joblog log -resume -header -colsep , " + c.command)
 			if got, _ := cmdtest.DryRunOf(t, strings.NewReader("a,b\n1,2\n3\n"), args...); got != c.want {

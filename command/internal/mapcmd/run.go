@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -19,10 +18,10 @@ import (
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/submit"
-	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -32,7 +31,7 @@ import (
 type mapper struct {
 	*submit.Sender
 	o        *mapOptions
-	batch    *client.Batch
+	batch    *follow.Feeder
 	template *taskTemplate
 	log      *joblog
 	labels   *label.Workers
@@ -58,6 +57,7 @@ type mapper struct {
 	refused        error            // why the agent accepts no more tasks
 	failed         error            // why files could not be written
 	openJobs       map[int]*openJob // by the index of the task
+	current        *openJob         // of the event that is being handled
 	sent           int              // tasks
 	waitingBytes   int64            // bytes of files whose tasks have not started
 	skipped        int              // inputs
@@ -77,13 +77,13 @@ type mapper struct {
 // openJob is an input whose task has not ended.
 type openJob struct {
 	replacement.Input
-	order    int              // among the sent tasks, from 0
-	received int64            // bytes that its last attempt wrote
-	files    int64            // bytes of its files that count as waiting
-	blobs    []string         // uploaded for it
-	outputs  outputs.List     // of its task
-	sent     *tasks.Sent      // of its inputs
-	places   []transfer.Place // of its results
+	worker  string           // the label of its last event
+	order   int              // among the sent tasks, from 0
+	files   int64            // bytes of its files that count as waiting
+	blobs   []string         // uploaded for it
+	outputs outputs.List     // of its task
+	sent    *tasks.Sent      // of its inputs
+	places  []transfer.Place // of its results
 }
 
 func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper {
@@ -100,7 +100,6 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 	}
 
 	m.Out.Bar = m.bar
-	m.setPrinter()
 	m.progress.L = &m.mu
 	m.summary.SetImage(o.ImageName())
 	o.table.note = m.noteAtOnce
@@ -112,23 +111,31 @@ func (m *mapper) request() api.BatchRequest {
 	r := m.o.batch()
 	r.Command = m.template.common.TypedLine()
 	r.Options.Halt = m.o.haltOfRun().Text()
+	r.Ordered = m.o.keep && (m.o.Detach || m.AgentHas(release.StoredOrder))
 	return r
 }
 
 // run returns the exit status, or an error of scagent's own.
 func (m *mapper) run(ctx context.Context) (int, error) {
 	m.feeding, m.stopFeeding = context.WithCancel(context.Background())
-	a := follow.StartReading(func() (api.StreamEvent, error) {
-		e, err := m.batch.Next()
-		if e.Error != nil { // it is about one task, and event handles it
-			err = nil
-		}
-		return e, err
-	}, m.batch.Close)
+	job := &follow.Job{
+		Source:  m.batch,
+		Out:     m.Out,
+		Inspect: m.inspect,
+		Label:   m.label,
+		Files:   m.deliverFiles,
+		Printer: m.printer,
+		Ended:   m.result,
+		Flushed: m.log.out.Flush,
+		Mu:      wakingLock{&m.progress},
+		Cancel: func(ctx context.Context) error {
+			m.stopFeeding()
+			return m.Cancel(ctx, m.batch.Submitted().Run)
+		},
+	}
 
 	// Nothing waits for feed: it can block on standard input after the last task has ended.
 	go m.feed(ctx)
-	defer a.Close()
 	defer m.locked(m.stopFeeding)
 
 	endBar := cmdutil.Background(ctx, func(ctx context.Context) {
@@ -137,15 +144,22 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		}
 	})
 
-	event := func(e *api.StreamEvent) { m.locked(func() { m.event(ctx, e) }) }
-	err := a.PrintAll(event, func() { m.locked(m.printer.End) }, m.flush)
+	err := job.Run(ctx)
 	endBar()
 	if err != nil {
-		m.stopFeeding()
-		a.CancelRun(m.Client, m.batch.Submitted().Run)
 		return 0, err
 	}
-	return m.close(a.Broken)
+	return m.close(job.Broken)
+}
+
+// wakingLock is the lock of a condition. Its release wakes the waiters.
+type wakingLock struct{ *sync.Cond }
+
+func (l wakingLock) Lock() { l.L.Lock() }
+
+func (l wakingLock) Unlock() {
+	l.Broadcast()
+	l.L.Unlock()
 }
 
 // locked calls f with mu held, and then wakes feed.
@@ -163,24 +177,6 @@ func (m *mapper) isFull() bool {
 		return true
 	}
 	return m.waitingBytes >= maxWaitingFiles
-}
-
-// flush writes the buffered text.
-func (m *mapper) flush() error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	// -resume must not skip a block whose output could not be written.
-	if m.prefix != nil {
-		if err := m.Out.Flush(); err != nil {
-			return err
-		}
-	}
-
-	// The output is written also if the joblog cannot be.
-	logErr := m.log.flush()
-	outErr := m.Out.Flush()
-	return cmp.Or(logErr, outErr)
 }
 
 func (m *mapper) draw() {
@@ -217,55 +213,43 @@ func (m *mapper) notice(e *api.StreamEvent) {
 	m.Out.Note("%s", printable.Text(e.Text))
 }
 
-func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
+// inspect finds the input of an event, and handles the events that are about no task.
+func (m *mapper) inspect(e *api.StreamEvent) bool {
 	if e.Type == api.StreamNotice {
 		m.notice(e)
-		return
+		return false
 	}
 
 	job := m.openJobs[e.Index]
 	if job != nil {
-		if e.Type == api.StreamResult {
-			defer delete(m.openJobs, e.Index) // not earlier, see whenDue
-		}
 		m.waitingBytes -= job.files // after the first event, they no longer count as waiting
 		job.files = 0
 	}
-
 	if e.Error != nil {
 		m.rejected(job, e.Error)
-		return
+		return false
 	}
-	if job == nil || e.Type == api.StreamResult && e.Result == nil {
-		return // not about a task that was sent
+	if job == nil {
+		return false
 	}
 
-	label := m.labels.ForEvent(e)
+	m.current = job
+	job.worker = m.labels.ForEvent(e)
 	if !m.o.JSONStream {
 		e.Index = job.order // by which WholePrinter orders the tasks
 	}
-
-	switch e.Type {
-	case api.StreamOutput:
-		job.received += e.CutBytes + int64(len(e.DataBase64))
-	case api.StreamAgain:
-		job.received = 0
-	case api.StreamResult:
-		m.result(ctx, label, job, e)
-		m.sayHint(job, e)
-		return
+	if e.Result == nil {
+		m.Hint.Event(e)
 	}
-
-	m.print(label, job, e)
-	m.Hint.Event(e)
+	return true
 }
 
-// print gives an event to the printer. With -lb, the label appears only in messages, which name the input.
-func (m *mapper) print(label string, job *openJob, e *api.StreamEvent) {
+// label returns the worker of the current task. With -lb, the label appears only in messages, which name the input.
+func (m *mapper) label(*api.StreamEvent) string {
 	if m.o.lines {
-		label = fmt.Sprint("input ", job.Seq)
+		return fmt.Sprint("input ", m.current.Seq)
 	}
-	m.printer.Event(label, e)
+	return m.current.worker
 }
 
 // rejected handles an error for a task that the agent did not accept. ErrSealed is no failure: it means that
@@ -285,28 +269,35 @@ func (m *mapper) rejected(job *openJob, err error) {
 	m.stopFeeding()
 }
 
-// result handles the result of a task.
-func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.StreamEvent) {
-	t := e.Result
-	var notes []string
-	var err error
+// deliverFiles writes the files of the current task, and decides whether the joblog gets it.
+func (m *mapper) deliverFiles(ctx context.Context, e *api.StreamEvent) (notes []string, err error) {
+	job, t := m.current, e.Result
 	if len(m.o.Outputs)+len(m.o.each.results) > 0 {
-		m.mu.Unlock() // large files take long, and feed goes on meanwhile
 		notes, err = transfer.WriteResults(ctx, m.Client, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
-		m.mu.Lock()
 	}
 
 	isFinished := err == nil && !outcome.Cancelled(t) // -resume must not skip an input whose files were not written
-	switch {
-	case isFinished && m.prefix != nil:
-		m.prefix.finished[job.order] = func() { m.logResult(job, e) }
-	case isFinished:
-		m.logResult(job, e)
-	case m.prefix != nil:
-		m.stopFeeding() // no later block would be printed
+	if isFinished && m.o.joblog != "" {
+		m.log.out.Expect(e.Index, follow.JoblogRow{Seq: job.Seq, Command: m.template.line(&job.Input)})
 	}
 
-	m.print(label, job, e)
+	switch {
+	case m.prefix == nil:
+	case isFinished:
+		m.prefix.finished[job.order] = true
+	default:
+		m.stopFeeding() // no later block would be printed
+	}
+	return notes, err
+}
+
+// result counts the result of the current task.
+func (m *mapper) result(end follow.Ending) {
+	job, t := m.current, end.Result
+	notes, err := end.Notes, end.Err
+	defer delete(m.openJobs, int(job.Index)) // not earlier, see whenDue
+	defer m.sayHint(job, end.StreamEvent)
+
 	transfer.DropBlobs(m.Client, job.blobs)
 	m.ended++
 	if outcome.Cancelled(t) {
@@ -332,23 +323,9 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 
 	m.tally.Add(t)
 	if outcome.ExitStatus(t) != cmdutil.ExitOK {
-		worker := render.If(t.Worker != "", label) // without a worker, the label is the number of the task
+		worker := render.If(t.Worker != "", job.worker) // without a worker, the label is the number of the task
 		m.summary.AddTask(outcome.FailedInput(&job.Input), worker, outcome.CauseOf(t), t)
 	}
-}
-
-// logResult adds a task to the joblog.
-func (m *mapper) logResult(job *openJob, e *api.StreamEvent) {
-	if m.o.joblog == "" {
-		return
-	}
-
-	if m.o.keepsOutput() {
-		for _, o := range top.KeptOutput(e) {
-			job.received += o.CutBytes + int64(len(o.DataBase64))
-		}
-	}
-	m.log.add(&job.Input, m.template.line(&job.Input), e.Result, job.received)
 }
 
 // close prints the last messages, and returns the exit status or an error of scagent's own. broken is
@@ -366,10 +343,6 @@ func (m *mapper) close(broken error) (int, error) {
 
 	for _, l := range m.summary.Lines() {
 		m.Out.Note("%s", l)
-	}
-
-	if errors.Is(broken, io.EOF) {
-		broken = nil
 	}
 
 	wasStopped := m.Stop.Signalled() || m.runCancelled() || m.tasksCancelled

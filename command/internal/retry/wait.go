@@ -1,24 +1,19 @@
 package retry
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // followRounds follows rounds one after the other, and returns the exit status of wait for them. A signal stops the round
@@ -28,7 +23,6 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 		env:     e,
 		client:  cl,
 		o:       o,
-		out:     follow.NewStreams(e),
 		endings: outcome.Endings{Several: len(rounds) > 1},
 	}
 	if len(rounds) > 1 {
@@ -89,7 +83,6 @@ type roundFollower struct {
 	env    *cmdutil.Env
 	client *client.Client
 	o      *retryOptions
-	out    *follow.Streams
 
 	endings   outcome.Endings
 	tally     outcome.Tally   // unlike that of endings, without files that could not be written
@@ -101,91 +94,39 @@ type roundFollower struct {
 
 // follow follows one round to its end.
 func (f *roundFollower) follow(ctx context.Context, job *retried) error {
-	round := &job.round
-	defer cmdutil.Background(ctx, func(ctx context.Context) { f.explainWait(ctx, round.Run) })()
+	run := job.round.Run
+	defer cmdutil.Background(ctx, func(ctx context.Context) { jobs.ExplainWait(ctx, f.env, f.client, run) })()
 
-	stream, err := f.client.FollowRun(ctx, round.Run)
+	w, err := jobs.NewWatch(ctx, f.env, f.client, &jobs.FetchOptions{Common: f.o.Common, OutDir: f.o.OutDir}, run)
 	if err != nil {
 		return err
 	}
-	events := follow.NewRunStream(f.env, stream, round.Run, f.client.FollowRun)
-	defer func() { events.Close() }()
 
-	s := stream.Submitted()
-	files, err := jobs.NewFetcher(ctx, f.client, &jobs.FetchOptions{Common: f.o.Common, OutDir: f.o.OutDir}, round.Run, &s, nil)
-	if err != nil {
-		return err
-	}
+	files := &w.Fetcher.To
 	if f.written != nil {
-		files.To.Taken = maps.Clone(f.written)
-		files.To.Written = f.written
-	}
-	output := f.newLogs(&s)
-
-	for {
-		e, err := events.NextEvent(ctx)
-		if errors.Is(err, io.EOF) {
-			output.Printer.End()
-			if files.To.Moved > 0 && job.job.Done > 0 {
-				f.partlyFetched = append(f.partlyFetched, job.id)
-			}
-			return f.out.Flush()
-		}
-		if err != nil {
-			return err
-		}
-
-		if e.Result != nil && !output.HasEnded(&e) {
-			err := files.Fetch(ctx, f.env, &e)
-			if err != nil {
-				f.unwritten = err
-			}
-			label := output.Labels.ForEvent(&e)
-			if f.written != nil {
-				label = job.id.Short() + " on " + label
-			}
-			f.endings.Add(e.Index, label, e.Result, err)
-			f.tally.Add(e.Result)
-		}
-
-		output.Event(&e)
-		if err := f.out.Flush(); err != nil {
-			return err
-		}
-	}
-}
-
-// explainWait says why a round waits if none of its tasks has started after a moment.
-func (f *roundFollower) explainWait(ctx context.Context, round tasks.ID) {
-	if !wake.Wait(ctx, time.After(jobs.WaitUnsaid)) {
-		return
+		files.Taken = maps.Clone(f.written)
+		files.Written = f.written
 	}
 
-	run, err := f.client.Run(ctx, round)
-	if err == nil && run.Queued == run.Count && run.Waits != "" {
-		f.env.Inform("waiting: %s", printable.Text(run.Waits))
-	}
-}
-
-// newLogs returns what prints the output of a round as the command that submitted its job does.
-func (f *roundFollower) newLogs(s *api.Submitted) *jobs.LogPrinter {
-	several := s.Several || s.JobSeveral
-	isMap := s.Several && len(s.Tasks) == 0
-	f.endings.Several = f.endings.Several || several
-	if isMap && f.endings.Causes == nil {
+	f.endings.Several = f.endings.Several || w.Several
+	if w.IsList && f.endings.Causes == nil {
 		f.endings.Causes = &outcome.Summary{Of: "task"}
 	}
+	w.Ended = func(e follow.Ending) {
+		if f.written != nil {
+			e.Label = job.id.Short() + " on " + e.Label
+		}
+		f.endings.Add(e.Index, e.Label, e.Result, e.Err)
+		f.tally.Add(e.Result)
+	}
 
-	l := &jobs.LogPrinter{
-		Options: &jobs.LogsOptions{Common: f.o.Common, Stream: "both"},
-		Labels:  label.NewWorkers(s),
-		Out:     f.out,
-		Tasks:   map[int]*jobs.Logged{},
+	if err := w.Run(ctx); err != nil {
+		return err
 	}
-	if isMap && !f.o.JSON {
-		l.Printer = follow.NewWholePrinter(follow.NewRawPrinter(f.out), false)
-	} else {
-		l.Printer = follow.NewPrinter(follow.Format{JSON: f.o.JSON, Several: several, Color: f.env.Color()}, f.out)
+
+	f.unwritten = cmp.Or(w.Unwritten, f.unwritten)
+	if files.Moved > 0 && job.job.Done > 0 {
+		f.partlyFetched = append(f.partlyFetched, job.id)
 	}
-	return l
+	return nil
 }

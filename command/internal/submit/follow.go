@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
@@ -37,7 +36,9 @@ type follower struct {
 
 	ended   int // tasks whose results have arrived
 	endings outcome.Endings
-	failed  error // why files could not be written
+	rejoins bool // the job outlasts a restart of the agent
+
+	hasRejoined bool
 
 	inputProgress string // of the input that is being sent; empty: none is
 }
@@ -51,18 +52,29 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	// One task stands for all while a job for several workers waits for other jobs.
 	mayGrow := f.endings.Several && len(s.Tasks) == 1
 
-	events := follow.StartReading(stream.Next, stream.Close)
-	defer events.Close()
-	defer func() { f.bar.Clear() }() // a notice replaces f.bar
+	job := &follow.Job{
+		Source:  f.events(stream),
+		Out:     f.Out,
+		Inspect: f.inspect,
+		Label:   f.labels.ForEvent,
+		Files:   f.writeFiles,
+		Printer: f.printer,
+		Endings: &f.endings,
+		Ended:   f.result,
+		Cancel: func(ctx context.Context) error {
+			if !mayGrow && f.ended >= len(s.Tasks) {
+				return nil
+			}
+			return f.Cancel(ctx, s.Run)
+		},
+	}
 
-	if err := events.PrintAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer.End, f.Out.Flush); err != nil {
-		if mayGrow || f.ended < len(s.Tasks) {
-			events.CancelRun(f.Client, s.Run)
-		}
+	defer func() { f.bar.Clear() }() // a notice replaces f.bar
+	if err := job.Run(ctx); err != nil {
 		return 0, err
 	}
 
-	knowsAllTasks := !mayGrow || errors.Is(events.Broken, io.EOF)
+	knowsAllTasks := !mayGrow || job.Broken == nil
 	complete := knowsAllTasks && f.ended >= len(s.Tasks)
 	if complete {
 		f.endings.Report(f.o.Quiet, f.Out.Say)
@@ -76,33 +88,54 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	case f.Stop.Signalled():
 		return cmdutil.ExitCancelled, nil
 	case !complete:
-		return 0, follow.CutShort(events.Broken, s.Run)
-	case !f.endings.Several && f.failed != nil:
-		return 0, f.failed
+		return 0, follow.CutShort(job.Broken, s.Run)
+	case !f.endings.Several && job.Unwritten != nil:
+		return 0, job.Unwritten
+	case f.hasRejoined && job.Gaps > 0:
+		return 0, job.GapError()
 	case f.o.Halt.What == "success" && f.o.Halt.Reached(0, f.endings.Tally.Good, f.ended) != "":
 		return cmdutil.ExitOK, nil
 	}
 	return f.endings.ExitStatus(), nil
 }
 
-func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
-	label := f.labels.ForEvent(e)
+// events returns the events of the job. If that outlasts the agent, so do they.
+func (f *follower) events(stream *client.Stream) *transfer.Events {
+	run := stream.Submitted().Run
+	events := follow.Resumed(f.Env, stream, run, func(ctx context.Context, id tasks.ID) (*client.Stream, error) {
+		f.hasRejoined = true
+		return f.Client.FollowRun(ctx, id)
+	})
+	events.Output = true
+	events.Live = true
+
+	events.Resumer = nil
+	if f.rejoins {
+		events.Resumer = f.NewResumer(run)
+		f.files.Resumer = f.NewResumer(run)
+	}
+	return events
+}
+
+// NewResumer returns what waits for the agent of a run that this command has submitted. A signal ends the wait.
+func (s *Sender) NewResumer(run tasks.ID) *transfer.Resumer {
+	r := follow.NewResumer(s.Env, run, follow.SubmitterPatience)
+	r.GivesUp = s.Stop.Signalled
+	return r
+}
+
+func (f *follower) inspect(e *api.StreamEvent) bool {
 	f.bar.Clear()
 	f.tty.event(e, f.Out)
 
-	switch e.Type {
-	case api.StreamNotice:
+	if e.Type == api.StreamNotice {
 		f.notice(e)
-		return
-	case api.StreamResult:
-		if e.Result != nil {
-			f.result(ctx, label, e)
-		}
-		return
+		return false
 	}
-
-	f.printer.Event(label, e)
-	f.Hint.Event(e)
+	if e.Result == nil {
+		f.Hint.Event(e)
+	}
+	return true
 }
 
 // notice prints a notice. Progress appears only on a terminal, in a line that the next event erases.
@@ -143,45 +176,45 @@ func (f *follower) showProgress(text string) {
 	f.bar = follow.ShowProgress(f.Env.Stderr, follow.WithinLine("scagent: "+text, f.Env.Width))
 }
 
-// result handles the result of a task.
-func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent) {
-	var notes []string
-	var err error
-	if len(f.o.Outputs) > 0 {
-		plan := transfer.Plan{
-			Outputs:  f.o.Outputs,
-			Always:   f.o.outputs.Globs(outputs.Always),
-			Sent:     f.o.Sent,
-			Own:      f.owns(ctx, e.Result),
-			Confined: true,
-		}
-		if f.endings.Several {
-			plan.Sub = f.labels.Directory(e)
-		}
-
-		files := &f.files
-		files.Client = f.Client
-		files.Dir = f.o.OutDir
-		files.Elsewhere = f.earlier || f.kept
-
-		notes, err = transfer.WriteResults(ctx, f.Client, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
-		if f.earlier {
-			notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)
-		}
-
-		err = f.adviseFetch(e.Result, err)
-		f.failed = cmp.Or(err, f.failed)
+// writeFiles writes the files of a task.
+func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []string, err error) {
+	if len(f.o.Outputs) == 0 {
+		return nil, nil
 	}
 
-	f.printer.Event(label, e)
-	f.ended++
-	f.Out.Remark(label, e.Result)
-	f.endings.Add(e.Index, label, e.Result, err)
-	f.sayHint(e)
+	plan := transfer.Plan{
+		Outputs:  f.o.Outputs,
+		Always:   f.o.outputs.Globs(outputs.Always),
+		Sent:     f.o.Sent,
+		Own:      f.owns(ctx, e.Result),
+		Confined: true,
+	}
+	if f.endings.Several {
+		plan.Sub = f.labels.Directory(e)
+	}
 
-	for _, n := range notes {
+	files := &f.files
+	files.Client = f.Client
+	files.Dir = f.o.OutDir
+	files.Elsewhere = f.earlier || f.kept
+
+	notes, err = transfer.WriteResults(ctx, f.Client, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
+	if f.earlier {
+		notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)
+	}
+
+	return notes, f.adviseFetch(e.Result, err)
+}
+
+// result prints the remarks about a task that has ended.
+func (f *follower) result(e follow.Ending) {
+	f.ended++
+	f.Out.Remark(e.Label, e.Result)
+	f.sayHint(e.StreamEvent)
+
+	for _, n := range e.Notes {
 		if f.endings.Several {
-			n = label + ": " + n
+			n = e.Label + ": " + n
 		}
 		f.Out.Note("%s", n)
 	}

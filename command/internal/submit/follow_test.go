@@ -33,7 +33,7 @@ func TestProgressIsOneLineOnATerminal(t *testing.T) {
 		f := &follower{Sender: &Sender{Env: &c.env, Out: follow.NewStreams(&c.env)}, labels: label.NewWorkers(&api.Submitted{})}
 		f.Out.WriterOf(follow.Stderr).WriteString(c.before)
 		for _, e := range notices {
-			f.event(t.Context(), e)
+			f.inspect(e)
 		}
 		if f.Out.Flush(); screen.String() != c.want {
 			t.Errorf("%s: the output is %q, want %q", c.name, screen.String(), c.want)

@@ -66,10 +66,12 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 			if len(t.OutputsTemp) > 0 {
 				t.Origin.Places[transfer.TempPlace] = o.OutDir
 			}
+		} else if len(o.Outputs) > 0 && o.OutDir != "." {
+			t.Origin = &tasks.Origin{Places: map[string]string{transfer.FollowedPlace: o.OutDir}}
 		}
 
 		placesLost := s.FitToAgent(t)
-		if placesLost {
+		if placesLost && needsFetch {
 			e.Note("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
 		}
 		return s.sendRequest(ctx, o, req, tty)
@@ -138,6 +140,18 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 	})
 }
 
+// AgentHas reports whether the agent of this host knows a feature.
+func (s *Sender) AgentHas(f *release.Feature) bool {
+	number, err := s.agentRelease()
+	return err == nil && number.Has(f)
+}
+
+// Cancel stops a run that this command has submitted.
+func (s *Sender) Cancel(ctx context.Context, run tasks.ID) error {
+	_, err := s.Client.Cancel(ctx, run, tasks.StopCancel)
+	return err
+}
+
 // sendRequest submits the task, and follows it unless it is detached.
 func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitRequest, tty *ttySession) (int, error) {
 	if !s.Stop.Submitting(s.Client) {
@@ -200,6 +214,8 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 		printer: follow.NewPrinter(o.printFormat(run.Several, s.Env.Color()), s.Out),
 		endings: outcome.Endings{Several: run.Several},
 	}
+	needsAgent := req.Task.Task.StdinStream != "" || req.Task.Task.Terminal != nil || req.Options.Ephemeral
+	f.rejoins = !needsAgent && s.Client.Addr() != client.ThisProcess
 	return f.run(ctx, stream)
 }
 

@@ -13,7 +13,9 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -267,7 +269,7 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 	}
 	defer c.Close()
 
-	s, err := c.FollowRun(ctx, id)
+	s, err := c.WithView(schema.ViewAbridged).FollowRun(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -316,7 +318,7 @@ func beginAttempt(to *tail, e *api.StreamEvent) {
 // the output that the agent has stored.
 func writeResult(to *tail, e *api.StreamEvent, written bool) {
 	if !written {
-		for _, o := range KeptOutput(e) {
+		for _, o := range transfer.KeptOutput(e) {
 			writeOutput(to, &o)
 		}
 	}
@@ -338,28 +340,4 @@ func writeOutput(to *tail, e *api.StreamEvent) {
 		to.addRemark("… some output was not kept …")
 	}
 	to.write(e.Stream == "stderr", e.DataBase64)
-}
-
-// KeptOutput returns the output that the result of a task has, as an event for each stream.
-func KeptOutput(e *api.StreamEvent) []api.StreamEvent {
-	t, out := e.Result, *e
-	out.Type = api.StreamOutput
-	out.Result = nil
-	err := out
-
-	out.Stream = "stdout"
-	out.DataBase64 = t.StdoutBase64
-	out.CutBytes = t.StdoutCutBytes
-
-	err.Stream = "stderr"
-	err.DataBase64 = t.StderrBase64
-	err.CutBytes = t.StderrCutBytes
-
-	if t.Stdout != nil {
-		out.DataBase64 = []byte(*t.Stdout)
-	}
-	if t.Stderr != nil {
-		err.DataBase64 = []byte(*t.Stderr)
-	}
-	return []api.StreamEvent{out, err}
 }

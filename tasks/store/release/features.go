@@ -220,6 +220,7 @@ var (
 		Request: []string{"trusted"},
 		UsedBy:  func(j Job) bool { return j.Target.Trusted },
 	})
+	StoredOrder = add(&Feature{Since: Six, Name: "-k with -detach", Request: []string{"ordered"}})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

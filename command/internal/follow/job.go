@@ -1,0 +1,239 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"iter"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks"
+)
+
+const (
+	// maxWaitingEvents is how many events are read ahead of the printer. When the queue is
+	// full, the reader waits, and the tasks wait for the reader.
+	maxWaitingEvents = 64
+
+	// maxUnflushedEvents is how many events may pass before their output is written.
+	maxUnflushedEvents = 1000
+	// pipeGrace is how long the command waits for cancelled tasks to end when its
+	// standard output is closed.
+	pipeGrace = 10 * time.Second
+)
+
+// Source has the events of a job, each once. Next returns io.EOF after the last, and fails when its context ends.
+type Source interface {
+	Next(context.Context) (api.StreamEvent, error)
+	Close()
+}
+
+// Job follows a job: for each task it writes the files, prints the output, and counts the result. All commands use it.
+// Only Source and Out are required.
+type Job struct {
+	Source Source
+	Out    *Streams
+
+	// Inspect sees each event first, and may change it. It returns false for one that needs no further step.
+	Inspect func(*api.StreamEvent) bool
+	Label   func(*api.StreamEvent) string
+
+	// Files writes the files of a result. It runs without Mu.
+	Files   func(context.Context, *api.StreamEvent) (notes []string, err error)
+	Printer Printer
+	Endings *outcome.Endings
+	Ended   func(Ending)
+
+	// Flushed is called when the printed output has been written.
+	Flushed func() error
+
+	// Cancel stops the job if its output cannot be written. nil: the job goes on.
+	Cancel func(context.Context) error
+
+	// Mu is held while the functions and the printer run.
+	Mu sync.Locker
+
+	// Run sets these fields.
+	Broken    error // why the events have ended early
+	Unwritten error // why the files of some task were not written
+	Gaps      int   // tasks whose output lacks bytes
+
+	hasGap map[tasks.ID]bool
+}
+
+// Ending is the result of a task with the outcome of Job.Files.
+type Ending struct {
+	*api.StreamEvent
+	Label string
+	Notes []string
+	Err   error
+}
+
+// Run follows the job to its last event, and closes the source. It returns an error if the output cannot be written.
+func (j *Job) Run(ctx context.Context) error {
+	j.Mu = cmp.Or[sync.Locker](j.Mu, new(sync.Mutex))
+	j.hasGap = map[tasks.ID]bool{}
+
+	defer j.Source.Close()
+	if j.Printer == nil {
+		return j.runWithoutOutput(ctx)
+	}
+
+	reading, stop := context.WithCancel(ctx)
+	events := j.readAhead(reading)
+	defer func() {
+		for range events {
+		}
+	}()
+	defer stop()
+
+	err := j.printAll(ctx, events)
+	if err != nil && j.Cancel != nil {
+		j.cancelAndWait(events)
+	}
+	return err
+}
+
+// runWithoutOutput reads no event ahead, so Files may use the source too.
+func (j *Job) runWithoutOutput(ctx context.Context) error {
+	for e := range j.read(ctx) {
+		j.handle(ctx, &e)
+		if err := j.flush(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *Job) read(ctx context.Context) iter.Seq[api.StreamEvent] {
+	return func(yield func(api.StreamEvent) bool) {
+		for {
+			e, err := j.Source.Next(ctx)
+			if err != nil && err != io.EOF {
+				j.Broken = err
+			}
+			if err != nil || !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+func (j *Job) readAhead(ctx context.Context) <-chan api.StreamEvent {
+	events := make(chan api.StreamEvent, maxWaitingEvents)
+	go func() {
+		defer close(events)
+		for e := range j.read(ctx) {
+			events <- e
+		}
+	}()
+	return events
+}
+
+// printAll writes the output of events that arrive together in one piece.
+func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error {
+	unflushed := 0
+	for e := range events {
+		j.handle(ctx, &e)
+
+		unflushed++
+		if len(events) > 0 && unflushed < maxUnflushedEvents {
+			continue
+		}
+		unflushed = 0
+		if err := j.flush(); err != nil {
+			return err
+		}
+	}
+
+	j.Mu.Lock()
+	j.Printer.End()
+	j.Mu.Unlock()
+
+	return j.flush()
+}
+
+func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
+	j.Mu.Lock()
+	defer j.Mu.Unlock()
+
+	if j.Inspect != nil && !j.Inspect(e) {
+		return
+	}
+	j.countGap(e)
+
+	end := Ending{StreamEvent: e}
+	if j.Label != nil {
+		end.Label = j.Label(e)
+	}
+
+	if e.Result != nil && j.Files != nil {
+		j.Mu.Unlock()
+		end.Notes, end.Err = j.Files(ctx, e)
+		j.Mu.Lock()
+		j.Unwritten = cmp.Or(end.Err, j.Unwritten)
+	}
+	if j.Printer != nil {
+		j.Printer.Event(end.Label, e)
+	}
+
+	if e.Result != nil && j.Endings != nil {
+		j.Endings.Add(e.Index, end.Label, e.Result, end.Err)
+	}
+	if e.Result != nil && j.Ended != nil {
+		j.Ended(end)
+	}
+}
+
+// countGap counts a task if the output of its last attempt lacks bytes.
+func (j *Job) countGap(e *api.StreamEvent) {
+	switch {
+	case e.CutBytes > 0:
+		j.hasGap[e.Task] = true
+	case e.Type == api.StreamAgain:
+		delete(j.hasGap, e.Task)
+	case e.Result != nil && j.hasGap[e.Task]:
+		delete(j.hasGap, e.Task)
+		j.Gaps++
+	}
+}
+
+// GapError returns an error if Gaps is not 0.
+func (j *Job) GapError() error {
+	if j.Gaps == 0 {
+		return nil
+	}
+	return fmt.Errorf("the output of %d %s is not whole, because the agent has not kept all of it; to get all of it, run the job again",
+		j.Gaps, tasks.Plural(j.Gaps, "task", "tasks"))
+}
+
+func (j *Job) flush() error {
+	j.Mu.Lock()
+	defer j.Mu.Unlock()
+
+	if err := j.Out.Flush(); err != nil || j.Flushed == nil {
+		return err
+	}
+	return j.Flushed()
+}
+
+// cancelAndWait cancels the job, and waits for its last event, at most pipeGrace.
+func (j *Job) cancelAndWait(events <-chan api.StreamEvent) {
+	ctx, cancel := context.WithTimeout(context.Background(), pipeGrace)
+	defer cancel()
+
+	if err := j.Cancel(ctx); err != nil {
+		return
+	}
+	for isOpen := true; isOpen; {
+		select {
+		case _, isOpen = <-events:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,204 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks"
+)
+
+// AttachCommand is "scagent attach".
+var AttachCommand = cmdutil.WithAgent(attachFlags, runAttach)
+
+// attachOptions are the parsed arguments of attach.
+type attachOptions struct {
+	FetchOptions
+	keep   bool
+	lines  bool
+	bar    bool
+	joblog string
+}
+
+func attachFlags(o *attachOptions, f *cmdflag.Set) {
+	o.OutDir = "."
+	f.Bool(&o.keep, "k", "print outputs in the order of the tasks (default: if the job had -k)")
+	f.Bool(&o.lines, "lb", "print each line of a list when it is written, not the whole output when a task ends")
+	f.Bool(&o.bar, "bar", "show the progress (default: for a list, on a terminal)")
+	f.Text(&o.joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
+	f.Text(&o.OutDir, "out-dir", "write the files below `DIR`")
+	o.Common.Define(f)
+
+	f.Finish = func(operands []string) error {
+		switch {
+		case len(operands) != 1:
+			return errors.New("want one id of a task or a run; scagent tasks lists the ids")
+		case o.lines && (o.keep || o.JSON):
+			return errors.New("-lb excludes -k and -json, which print whole tasks")
+		}
+		return CheckIDs(operands)
+	}
+}
+
+// attachment is the state of attach.
+type attachment struct {
+	*Watch
+	env    *cmdutil.Env
+	client *client.Client
+	o      *attachOptions
+	id     tasks.ID
+
+	// mu guards the fields below, and the output.
+	mu         sync.Mutex
+	log        *follow.Joblog
+	endings    outcome.Endings
+	lostValues int
+}
+
+// runAttach follows a job from its beginning. It never stops the job.
+func runAttach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *attachOptions, operands []string) (int, error) {
+	id, err := FindID(ctx, cl, operands[0])
+	if err == nil {
+		id, err = lastRunOf(ctx, e, cl, id)
+	}
+	if err != nil {
+		return 0, err
+	}
+
+	ctx, stop := e.Interruptible(ctx)
+	defer stop()
+
+	a := &attachment{env: e, client: cl, o: o, id: id, log: follow.NewJoblog(io.Discard)}
+	status, err := a.follow(ctx)
+	if errors.Is(context.Cause(ctx), cmdutil.ErrInterrupted) {
+		e.Inform("the job goes on; to stop it: scagent cancel %s", id.Short())
+		return cmdutil.ExitCancelled, nil
+	}
+	return status, err
+}
+
+func (a *attachment) follow(ctx context.Context) (_ int, err error) {
+	if a.Watch, err = NewWatch(ctx, a.env, a.client.WithView(schema.ViewInputs), &a.o.FetchOptions, a.id); err != nil {
+		return 0, err
+	}
+	defer a.Source.Close()
+
+	if a.o.joblog != "" {
+		file, err := os.Create(a.o.joblog)
+		if err != nil {
+			return 0, fmt.Errorf("-joblog: %w", err)
+		}
+		defer file.Close()
+
+		a.log.File = file
+		a.log.WriteString(follow.JoblogHead)
+	}
+
+	a.connect()
+	endProgress := a.showProgress(ctx)
+	err = a.Run(ctx)
+	endProgress()
+
+	if err != nil {
+		return 0, err
+	}
+	return a.conclude(ctx)
+}
+
+// connect adds the printer, the joblog and the counts to the watch.
+func (a *attachment) connect() {
+	a.endings.Several = a.Several
+	if a.IsList {
+		a.endings.Causes = &outcome.Summary{Of: "task"}
+	}
+
+	a.Mu = &a.mu
+	a.Endings = &a.endings
+	a.Flushed = a.log.Flush
+	a.Printer = a.newPrinter()
+	a.Fetcher.To.AcceptsPresent = true
+
+	inspect := a.Inspect
+	a.Inspect = func(e *api.StreamEvent) bool {
+		if e.Result != nil && lacksValue(e.Result) {
+			a.lostValues++
+		}
+		return inspect(e)
+	}
+
+	a.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
+		err := a.Fetcher.Fetch(ctx, a.env, e)
+		if err == nil && !outcome.Cancelled(e.Result) {
+			in := inputOf(e)
+			a.log.Expect(e.Index, follow.JoblogRow{Seq: in.Seq, Command: in.Command})
+		}
+		return nil, err
+	}
+}
+
+func (a *attachment) newPrinter() follow.Printer {
+	o, log := a.o, a.log
+	keep := o.keep || a.Submitted.Ordered && !o.Flags.IsSet("k")
+
+	switch {
+	case a.IsList && o.lines:
+		format := follow.Format{Advice: "without -lb, attach prints only the attempt that counts"}
+		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(a.Out, false, false), a.Out, format)
+		return log
+	case a.IsList && !o.JSON:
+		log.Printer = follow.NewRawPrinter(a.Out)
+	default:
+		log.Printer = a.Printer
+	}
+
+	if !a.IsList && !keep && !a.Submitted.Retries {
+		return log
+	}
+	whole := follow.NewWholePrinter(log, keep)
+	whole.Order = func(e *api.StreamEvent) int { return inputOf(e).Position }
+	return whole
+}
+
+// inputOf returns the input of a result. Tasks outside lists, and those of older agents, have only an index.
+func inputOf(e *api.StreamEvent) *schema.StreamInput {
+	return cmp.Or(e.Input, &schema.StreamInput{Position: e.Index, Seq: e.Index + 1, Command: e.Result.Command})
+}
+
+// conclude prints the failures, and returns the exit status. It fails unless the user has all that the job has made.
+func (a *attachment) conclude(ctx context.Context) (int, error) {
+	a.endings.Report(a.o.Quiet, a.env.Note)
+	if a.Fetcher.leftTemp {
+		a.env.Inform("%s", transfer.TempNote(a.id))
+	}
+
+	run, err := a.client.Run(ctx, a.id)
+	switch {
+	case cmdutil.HasCode(a.Unwritten, api.CodeUnknownBlob):
+		return 0, errors.New("files of the job are neither here nor with the agent, which removes them when they were fetched; attach where they are")
+	case a.Unwritten != nil:
+		return 0, a.Unwritten
+	case a.Gaps > 0:
+		return 0, a.GapError()
+	case a.lostValues > 0:
+		return 0, fmt.Errorf("the agent no longer has the results of %d %s", a.lostValues, tasks.Plural(a.lostValues, "function", "functions"))
+	case err != nil && a.IsList: // inputs may be missing
+		return 0, err
+	case run.Found:
+		return cmdutil.ExitOK, nil
+	case run.Interrupted && run.Done == run.Count:
+		return 0, fmt.Errorf("%s was interrupted before its last input; run map for the rest", a.id.Short())
+	}
+	return a.endings.ExitStatus(), nil
+}

@@ -1,0 +1,81 @@
+package jobs
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// progressEvery is how often attach asks for the progress of its job.
+const progressEvery = 500 * time.Millisecond
+
+// showProgress draws the bar of the job until end is called. Without a bar, it says once why the job has not begun.
+func (a *attachment) showProgress(ctx context.Context) (end func()) {
+	e, o := a.env, a.o
+	hasTerminal := e.ErrTerminal && e.Getenv("TERM") != "dumb"
+	showsByDefault := a.IsList && hasTerminal && !o.Quiet && !o.Flags.IsSet("bar")
+	if !o.bar && !showsByDefault {
+		return cmdutil.Background(ctx, func(ctx context.Context) { ExplainWait(ctx, e, a.client, a.id) })
+	}
+
+	a.Out.Bar = follow.StartBar(e.Stderr)
+	stop := cmdutil.Background(ctx, func(ctx context.Context) {
+		for wake.Wait(ctx, time.After(progressEvery)) {
+			a.draw(ctx)
+		}
+	})
+
+	return func() {
+		stop()
+		a.draw(ctx)
+		io.WriteString(e.Stderr, "\n")
+		a.Out.Bar = nil // its last drawing stays
+	}
+}
+
+func (a *attachment) draw(ctx context.Context) {
+	run, err := a.client.Run(ctx, a.id)
+	if err != nil { // the events report that
+		return
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	if a.Out.Open { // the bar would replace this line
+		io.WriteString(a.env.Stderr, "\n")
+		a.Out.Open = false
+	}
+	if run.StartedAt != nil {
+		a.Out.Bar.CountFrom(run.StartedAt.Time)
+	}
+
+	counts := follow.Counts{
+		Ended:     run.Count - run.Queued - run.Running,
+		Failed:    run.Failed + run.Lost,
+		Cancelled: run.Cancelled,
+		Total:     run.Count,
+		Known:     !run.Growing,
+	}
+	a.Out.Bar.Draw(counts, render.If(run.Running == 0, printable.Text(run.Waits)), a.env.Width)
+}
+
+// ExplainWait says why a job waits if none of its tasks has started after a moment.
+func ExplainWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID) {
+	if !wake.Wait(ctx, time.After(WaitUnsaid)) {
+		return
+	}
+
+	run, err := cl.Run(ctx, id)
+	if err == nil && run.Queued == run.Count && run.Waits != "" {
+		e.Inform("waiting: %s", printable.Text(run.Waits))
+	}
+}
