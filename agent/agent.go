@@ -307,6 +307,9 @@ func (a *Agent) Close() error {
 		a.bus.Close()
 	}
 	errs := []error{a.hooks.Close()}
+	if a.master != nil {
+		a.master.BeginClose()
+	}
 	a.closeServers()
 	closeOpen(a.local.tcp) // a failed start may have opened it without a server
 	errs = append(errs, closeOpen(a.beacon))

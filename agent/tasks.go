@@ -192,6 +192,9 @@ func (q *queue) APIBatch(target tasks.Target, options tasks.Options, limit int) 
 	return q.OpenBatchFollowed(target, options, limit)
 }
 
+// APIBatchOf is for the HTTP API. It returns the handle of a batch that a client has rejoined.
+func (q *queue) APIBatchOf(b *master.Batch) api.Batch { return &Batch{Batch: b, q: q} }
+
 // Call runs a task on one worker that the target allows and returns its result, which is
 // not kept. If ctx ends, the task is cancelled.
 func (q *queue) Call(ctx context.Context, t tasks.Task, target tasks.Target) (res tasks.Result, err error) {

@@ -41,7 +41,7 @@ func TestLogsOfEndedTask(t *testing.T) {
 		{"several, without", []string{"-where", `name == "w1"`, "echo", "a\nb"}, []string{"-no-prefix"}, "a\nb\n", ""},
 		{"all that is kept", []string{"-on", "w1", "big", fmt.Sprint(kept)}, nil, strings.Repeat("x", kept), ""},
 		{"more than is kept", []string{"-on", "w1", "big", fmt.Sprint(kept + 5)}, nil, strings.Repeat("x", kept), "scagent: w1: 5 bytes of stdout were cut out of the middle\n"},
-		{"more than is kept, quietly", []string{"-on", "w1", "big", fmt.Sprint(kept + 5)}, []string{"-q"}, strings.Repeat("x", kept), ""},
+		{"more than is kept, quietly", []string{"-on", "w1", "big", fmt.Sprint(kept + 5)}, []string{"-q"}, strings.Repeat("x", kept), "scagent: w1: 5 bytes of stdout were cut out of the middle\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			id := submit(c.args...)

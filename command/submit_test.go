@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -268,7 +269,9 @@ func TestBrokenStreamIsReported(t *testing.T) {
 		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamSubmitted, Submitted: &api.Submitted{Run: id, Tasks: make([]api.SubmittedTask, 1)}})
 		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamOutput, Stream: "stdout", DataBase64: []byte("begun")})
 	}))
-	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "x"}, 125, "begun",
+	con := cmdtest.NewConsole("")
+	con.Env.Patience = time.Millisecond
+	con.Want(t, []string{"submit", "-addr", addr, "x"}, 125, "begun",
 		"scagent: the agent hung up; run "+id.String()+" may go on, see: scagent status "+id.String()+"\n")
 }
 

@@ -22,13 +22,16 @@ type Change struct {
 	Priority *int `json:"priority,omitempty"`
 	// AtOnce replaces the limit of tasks that run at once. 0 removes the limit.
 	AtOnce *int `json:"at_once,omitempty"`
+
+	// Detach makes a followed job independent of its client. For a batch, the change waits until the client has sent all tasks.
+	Detach bool `json:"detach,omitempty"`
 }
 
 // Validate returns an error that wraps ErrBadOptions if the change is empty, or if a value is out of range.
 func (c Change) Validate() error {
 	switch {
 	case c == Change{}:
-		return fmt.Errorf("%w: the change is empty; want hold, priority or at_once", ErrBadOptions)
+		return fmt.Errorf("%w: the change is empty; want hold, priority, at_once or detach", ErrBadOptions)
 	case c.Priority != nil && (*c.Priority < math.MinInt16 || *c.Priority > math.MaxInt16):
 		return fmt.Errorf("%w: priority is %d; want -32768 to 32767", ErrBadOptions, *c.Priority)
 	case c.AtOnce != nil && (*c.AtOnce < 0 || *c.AtOnce > MaxAtOnce):

@@ -154,6 +154,10 @@ type Options struct {
 	Hedge bool `codec:",omitempty"`
 	// Ordered asks clients to show the outputs of a batch in the order of its tasks. It does not affect the tasks.
 	Ordered bool `codec:",omitempty"`
+	// Rejoinable lets a durable batch that is not detached continue after a restart of the agent, if its client returns.
+	Rejoinable bool `codec:",omitempty"`
+	// Detachable says that the client of a rejoinable batch sends the rest of its tasks on request, see Change.Detach.
+	Detachable bool `codec:",omitempty"`
 }
 
 // MaxPackingBytes limits Options.Packing.

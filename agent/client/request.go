@@ -155,8 +155,11 @@ func (c *Client) failed(ctx context.Context, err error) error {
 	if errors.As(err, &urlErr) {
 		err = urlErr.Err
 	}
-	return fmt.Errorf("the agent at %s hung up: %w", c.addr, err)
+	return fmt.Errorf("the agent at %s %w: %w", c.addr, ErrHungUp, err)
 }
+
+// ErrHungUp is part of the error for a connection that broke during a request.
+var ErrHungUp = errors.New("hung up")
 
 // refused returns the error that an answer contains.
 func (c *Client) refused(resp *http.Response) error {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -215,6 +216,18 @@ func (c *Client) Cancel(ctx context.Context, id tasks.ID, reason tasks.StopReaso
 // CancelAndReport is Cancel, and also returns the workers that the cancellation has not reached.
 func (c *Client) CancelAndReport(ctx context.Context, id tasks.ID, reason tasks.StopReason) (schema.Stopped, error) {
 	return c.postCancel(ctx, id, schema.CancelRequest{Reason: reason.String()})
+}
+
+// CancelUnlessDetached is Cancel for the client that has submitted a job. It reports whether a change has detached the job,
+// which then goes on.
+func (c *Client) CancelUnlessDetached(ctx context.Context, id tasks.ID, reason tasks.StopReason) (detached bool, _ error) {
+	out, err := c.postCancel(ctx, id, schema.CancelRequest{Reason: reason.String(), UnlessDetached: true})
+
+	var rejected *schema.Error
+	if errors.As(err, &rejected) && rejected.Status == http.StatusBadRequest { // an older agent cannot detach jobs
+		_, err = c.Cancel(ctx, id, reason)
+	}
+	return out.Detached, err
 }
 
 func (c *Client) cancel(ctx context.Context, id tasks.ID, r schema.CancelRequest) (int, error) {

@@ -65,8 +65,10 @@ func (recordedAttempts) closed(t *task, number uint32) {
 	}, t.encodeAttempts(t.attemptRecord()))
 }
 
-func (recordedAttempts) stopped(t *task) {
-	t.run.m.write(journal.Record{Kind: record.KindCancel, ID: t.ID, Value: record.Encode(t.Stop)})
+func (recordedAttempts) stopped(t *task) { t.run.m.write(t.encodeStop()) }
+
+func (t *task) encodeStop() journal.Record {
+	return journal.Record{Kind: record.KindCancel, ID: t.ID, Value: record.Encode(t.Stop)}
 }
 
 func (recordedAttempts) restarting(t *task) {
@@ -85,6 +87,7 @@ func (recordedAttempts) ack(t *task, l *wire.Link, k wire.Key, weight int) {
 }
 
 func (t *task) encodeAttempts(rec record.Attempt) journal.Record {
+	t.hasRecord = true
 	return journal.Record{Kind: record.KindAttempt, ID: t.ID, Value: record.Encode(&rec)}
 }
 

@@ -54,7 +54,7 @@ func (b *Batch) add(ctx context.Context, index int64, t *tasks.Task, needs []str
 			return nil, err
 		}
 
-		if b.resumes {
+		if b.phase == life.RunAccepting {
 			return b.addToJournalLocked(t, &a)
 		}
 		return b.addToMemoryLocked(t, &a)
@@ -209,6 +209,10 @@ func (b *Batch) submissionOf(t *tasks.Task, needs []string) tasks.Submission {
 
 // maxOpenLocked returns how many tasks may be open. A change can raise that number. A lower limit only paces the tasks.
 func (b *Batch) maxOpenLocked() int {
+	if b.handsOver > 0 {
+		return MaxBatchLimit
+	}
+
 	atOnce := b.changeLocked().AtOnce
 	if atOnce == nil {
 		return b.limit

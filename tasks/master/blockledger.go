@@ -70,7 +70,9 @@ func (l lateBlockRecords) recordEnd(t *task, r *tasks.Result) {
 	stored := r
 	if !l.wantsExtras() && r.State == tasks.StateDone { // the client has it
 		stored = output.Strip(r)
-		stored.Outputs = nil
+		if !t.run.resumes { // otherwise a client that returns must notice that the files are gone
+			stored.Outputs = nil
+		}
 	}
 
 	l.b.recordLaterLocked(t, r, l.b.endRecordsLocked(t, stored))
@@ -86,9 +88,7 @@ func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record)
 		t.extra.contents = nil
 	}
 
-	if len(s.later) == 0 {
-		b.m.after(flushInterval, b.flushLocked)
-	}
+	b.flushSoonLocked()
 	s.later = append(s.later, rs...)
 	if len(s.later) >= blockTasks {
 		b.flushLocked()
@@ -98,7 +98,7 @@ func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record)
 // endRecordsLocked returns the records that the journal gets when a task of the batch ends.
 func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
 
-	rs := record.ForEnd(r, record.EncodeStoredEnd(r, b.stored.ends), t.run.resumes)
+	rs := record.ForEnd(r, record.EncodeStoredEnd(r, b.stored.ends), t.hasRecord || t.Stop != 0)
 	b.stored.ends++
 	b.blocks += recordBlocks(len(rs[0].Value))
 
@@ -124,14 +124,15 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Stored:    true,
 		Limit:     b.limit,
 		Complete:  b.sealed && !b.interrupted,
-		Stopped:   b.stored.stopped,
+		Unsent:    b.unsentLocked(),
+		Stopped:   b.stored.stopped || b.stored.isCancelled,
 		Why:       b.stored.item.Why,
 		Cause:     b.stored.item.Cause,
 		Unfetched: b.stored.item.Unfetched,
 
 		CancelledBy: b.stored.item.CancelledBy,
 	}
-	if b.Options.Detached {
+	if rec.Options.Detached {
 		rec.Blocks = len(b.stored.item.Blocks)
 	}
 	return journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode(b.stored.need)}

@@ -44,6 +44,12 @@ func (r *Run) Change(ctx context.Context, c tasks.Change) error {
 		return err
 	}
 
+	if c.Detach {
+		if err := r.prepareDetach(ctx); err != nil {
+			return err
+		}
+	}
+
 	m := r.m
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -94,7 +100,7 @@ func (m *Master) planChangeLocked(id tasks.ID, c tasks.Change) (sums []changedRu
 		return nil, nil, ErrClosed
 	}
 	runs := m.openRunsLocked(id)
-	if len(runs) == 0 {
+	if len(runs) == 0 && c != (tasks.Change{Detach: true}) { // a job that has ended needs no client
 		return nil, nil, fmt.Errorf("%w, so %s cannot be changed; to run it again: scagent retry %s", tasks.ErrEnded, id.Short(), id)
 	}
 
@@ -106,6 +112,9 @@ func (m *Master) planChangeLocked(id tasks.ID, c tasks.Change) (sums []changedRu
 		sums = append(sums, changedRun{r, sum})
 		if r.durable {
 			records = append(records, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&sum)})
+		}
+		if c.Detach {
+			records = append(records, r.detachedRecordsLocked()...)
 		}
 	}
 
@@ -194,6 +203,9 @@ func (r *Run) setChangeLocked(c record.Change) {
 func (r *Run) applyChangeLocked(c record.Change) {
 	m := r.m
 	wasHeld := r.onHoldLocked()
+	if c.Detached && !r.changeLocked().Detached {
+		r.detachLocked()
+	}
 
 	var unsent []*task
 	ahead := map[*wire.Link][]wire.Key{}

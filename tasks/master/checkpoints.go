@@ -143,7 +143,7 @@ func (cs *checkpoints) awaitFetch(r *Run) bool {
 	if round := r.Options.Round; round != nil {
 		job = cs.byJob[round.Job]
 	}
-	return r.Options.Detached && job != nil && (job.bytes > 0 || job.expectsLateCopies())
+	return r.isDetachedLocked() && job != nil && (job.bytes > 0 || job.expectsLateCopies())
 }
 
 func (job *jobCheckpoints) expectsLateCopies() bool {

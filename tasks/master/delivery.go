@@ -56,7 +56,7 @@ func (h *handover) hasClient(*Run) bool { return true }
 func (h *handover) limitChanged()       { h.hasRoom.ring() }
 
 func (h *handover) taskEnded(t *task) {
-	if h.consumer == nil {
+	if h.consumer == nil && !t.run.Options.Rejoinable { // a client that returns reads the journal
 		h.ended = append(h.ended, t)
 	}
 }

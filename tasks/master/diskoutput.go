@@ -16,7 +16,7 @@ func (t *task) unloadOutput() {
 	if t.outputOnDisk || t.result == nil {
 		return
 	}
-	if !t.run.resumes || output.Bytes(t.result) < minUnloadBytes {
+	if !t.run.storesFirst || output.Bytes(t.result) < minUnloadBytes {
 		return
 	}
 

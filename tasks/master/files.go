@@ -108,7 +108,7 @@ func (f *Follower) noticeProgressLocked(shown bool) {
 	}
 	if text != "" || shown {
 		progress := &tasks.Progress{Code: tasks.ProgressInput, Detail: text}
-		f.notices = append(f.notices, notice{tasks.ProgressText + text, progress})
+		f.notices = append(f.notices, notice{text: tasks.ProgressText + text, progress: progress})
 		f.changed.ring()
 	}
 

@@ -39,6 +39,7 @@ type Event struct {
 	Result   *tasks.Result   // of EventResult; not to be changed
 	Text     string          // of EventNotice: one line
 	Progress *tasks.Progress // of an EventNotice that replaces an earlier one
+	Detach   DetachStep      // of an EventNotice about tasks.Change.Detach
 	Failed   bool            // of EventAgain: the attempt before has failed, and Options.Retry runs the task again
 }
 
@@ -49,7 +50,7 @@ type Event struct {
 type Follower struct {
 	run     *Run // constant
 	all     bool // constant: it follows all tasks of the run, including tasks that are added later
-	watches bool // constant: see watch.go
+	watches bool // see watch.go; Master.mu guards it
 
 	// guarded by Master.mu
 	queue       []*cursor   // of tasks with new events
@@ -248,6 +249,7 @@ func (f *Follower) wakeLocked(c *cursor) {
 type notice struct {
 	text     string
 	progress *tasks.Progress
+	detach   DetachStep
 }
 
 // noticeLocked sends a line to the followers of r that want notices. It does nothing if the run
@@ -289,7 +291,7 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 	defer f.run.m.mu.Unlock()
 	for {
 		if len(f.notices) > 0 {
-			e = Event{Type: EventNotice, Text: f.notices[0].text, Progress: f.notices[0].progress}
+			e = Event{Type: EventNotice, Text: f.notices[0].text, Progress: f.notices[0].progress, Detach: f.notices[0].detach}
 			f.notices = f.notices[1:]
 			return e, nil, nil
 		}
@@ -384,6 +386,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	if o := t.output; wantsOutput && o != nil && c.offset < o.Received {
 		if p := o.After(c.offset); p.Data != nil {
 			c.offset = p.End()
+			c.reader.Had(p)
 			t.updateWindows()
 			return e.withOutput(p), true
 		}
@@ -431,6 +434,9 @@ func (c *cursor) enterShown(wantsOutput bool) {
 
 	if o := c.t.output; o != nil && wantsOutput {
 		c.backlog, c.offset = o.Rewind(c.loaded)
+		for _, p := range c.backlog {
+			c.reader.Had(p)
+		}
 	}
 }
 
@@ -449,6 +455,7 @@ func (c *cursor) nextOfPrevious(takesChunks bool) output.Chunk {
 
 	p := c.previous.After(c.offset)
 	c.offset = max(c.offset, p.End())
+	c.reader.Had(p)
 	return p
 }
 

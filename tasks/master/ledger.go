@@ -146,7 +146,7 @@ func newRetainedItemLocked(r *Run, at time.Duration) *retention.Item {
 	for _, t := range r.tasks {
 		e.Tasks = append(e.Tasks, t.ID)
 		e.HasFailed = e.HasFailed || t.state() != tasks.StateDone
-		e.Unfetched = e.Unfetched || r.Options.Detached && len(t.result.Outputs) > 0 && !t.filesGone()
+		e.Unfetched = e.Unfetched || r.isDetachedLocked() && len(t.result.Outputs) > 0 && !t.filesGone()
 		if t.filesGone() {
 			e.HadFiles = true
 		} else {

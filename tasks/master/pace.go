@@ -158,9 +158,10 @@ func (r *Run) haltIfReachedLocked() {
 	})
 }
 
-// CountUnsent counts a task that the client could not make as a failure, for the Halt of the batch only.
+// CountUnsent counts a task that the client could not make as a failurefor the Halt of the batch, which is then
+// listed as interrupted.
 func (b *Batch) CountUnsent() error {
-	if b.resumes { // the count is not stored
+	if b.durable && b.Options.Detached {
 		return fmt.Errorf("%w: unsent is not for a detached batch; leave the line out", tasks.ErrBadTask)
 	}
 
@@ -172,6 +173,24 @@ func (b *Batch) CountUnsent() error {
 	}
 
 	b.allocExtraLocked().unsent++
+	if b.extra.unsent == 1 {
+		b.ledger.saveRun(b.Run)
+	}
 	b.advanceLocked()
 	return nil
+}
+
+// Unsent returns how often CountUnsent was called.
+func (b *Batch) Unsent() int {
+	b.m.mu.Lock()
+	defer b.m.mu.Unlock()
+
+	return b.unsentLocked()
+}
+
+func (b *Batch) unsentLocked() int {
+	if b.extra == nil {
+		return 0
+	}
+	return b.extra.unsent
 }

@@ -127,7 +127,7 @@ func (t *task) recount(was, is tasks.State) {
 	if was != "" {
 		m.lists[listOf(was)].Delete(t)
 	}
-	onlyJournalLists := is.Final() && t.run.resumes
+	onlyJournalLists := is.Final() && t.run.storesFirst
 	if is != "" && !onlyJournalLists {
 		m.lists[listOf(is)].ReplaceOrInsert(t)
 	}

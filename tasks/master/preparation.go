@@ -283,6 +283,6 @@ func (f *Follower) noticePreparationLocked(text string) {
 
 	progress := &tasks.Progress{Code: tasks.ProgressPreparation, Detail: text}
 	f.notices = slices.DeleteFunc(f.notices, func(n notice) bool { return n.progress.Is(progress.Code) })
-	f.notices = append(f.notices, notice{tasks.PreparingText + text, progress})
+	f.notices = append(f.notices, notice{text: tasks.PreparingText + text, progress: progress})
 	f.changed.ring()
 }

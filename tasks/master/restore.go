@@ -98,6 +98,7 @@ func (rs *restore) removeOrphans() {
 			orphans = record.AppendEndRemoval(orphans, id)
 		}
 	}
+	orphans = rs.appendStaleAttempts(orphans)
 	for id := range rs.fetched {
 		orphans = append(orphans, journal.Record{Kind: record.KindFetched, ID: id})
 	}
@@ -115,6 +116,18 @@ func (rs *restore) removeOrphans() {
 		}
 	}
 	rs.m.retention.RemoveBlocks(blocks)
+}
+
+// appendStaleAttempts appends the records that remove the attempts of tasks which do not continue, as in a cancelled batch.
+func (rs *restore) appendStaleAttempts(orphans []journal.Record) []journal.Record {
+	for id := range rs.attempts {
+		block := rs.blockOf(id)
+		hasOpenRun := rs.m.tasks[id] != nil || block != nil && rs.m.runs[block.run] != nil
+		if !hasOpenRun {
+			orphans = append(orphans, journal.Record{Kind: record.KindAttempt, ID: id}, journal.Record{Kind: record.KindCancel, ID: id})
+		}
+	}
+	return orphans
 }
 
 // readOpen decodes all records of a kind that only tasks without an end have, and marks their blocks as active.
@@ -403,6 +416,7 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retention.Item
 
 // restoreAttempt restores what t's attempts have shown, and those that are open.
 func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
+	t.hasRecord = true
 	t.attempt = a.N
 	t.shown = a.N
 	t.starts = a.Starts
@@ -489,6 +503,7 @@ func (m *Master) Resume() {
 		}
 	}
 
+	m.awaitClientsLocked()
 	m.auditTimer = time.AfterFunc(auditInterval, m.audit)
 }
 

@@ -93,6 +93,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	b.sealed = true
 	b.firstStart = rec.QueuedAt
 	b.allocExtraLocked().isRecipe = rec.Recipe
+	b.extra.unsent = rec.Unsent
 
 	s := b.stored
 	s.item.Bytes = int64(recordBlocks(size)) * blockBytes
@@ -116,12 +117,18 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		return nil
 	}
 
-	isAttended := !b.resumes
+	isRejoinable := b.resumes && !b.storesFirst
+	isAttended := !b.resumes || isRejoinable && rec.Stopped
+	if isRejoinable && !isAttended {
+		b.sealed = rec.Complete
+		b.absence = &clientAbsence{newSortedTasks()}
+	}
+
 	rs.addRecovered(b, isAttended)
 	s.waiting = int(b.count - b.ended)
 	b.counts.Queued = s.waiting
 	m.waiting += s.waiting
-	if isAttended || s.waiting == 0 {
+	if isAttended || s.waiting == 0 && b.sealed {
 		cancelsTasks := s.waiting > 0 && !rec.Stopped
 		b.interrupted = isAttended && (!rec.Complete || cancelsTasks)
 		b.allRead = b.interrupted && rec.Complete
@@ -135,9 +142,9 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	rs.restoreChange(b.Run)
 	b.openLocked()
 
-	// Blocks with attempts or stops come into memory at once.
+	// Blocks with attempts or stops come into memory at once. So do all of a batch with a client.
 	for i, block := range s.item.Blocks {
-		if !rs.blockOf(block.First).active {
+		if block.Loaded || !rs.blockOf(block.First).active && !isRejoinable {
 			continue
 		}
 		stored, ended, err := m.archive.Block(block.First)
@@ -155,7 +162,9 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		b.stopWaitingLocked()
 	}
 	b.loadNextLocked()
-	b.beginLocked()
+	if b.count > 0 { // otherwise Add does it
+		b.beginLocked()
+	}
 	return nil
 }
 

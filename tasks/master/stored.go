@@ -42,9 +42,11 @@ type storedTasks struct {
 	known   uint32           // how many of the ends clients may see
 	waiting int              // tasks that have not been in memory
 	need    release.Need     // of its tasks
-	loading bool
-	aside   bool // see setAsideLocked
-	stopped bool // the waiting tasks were cancelled
+	lateRecords
+	isCancelled bool // it was stopped, and must not wait for its client after a restart
+	loading     bool
+	aside       bool // see setAsideLocked
+	stopped     bool // the waiting tasks were cancelled
 }
 
 // lastBlock returns the block to which tasks are added.
@@ -69,9 +71,9 @@ func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []st
 		s.blobs = map[string]bool{}
 		s.written = 0
 		s.item.Blocks = append(s.item.Blocks, retention.Block{Span: record.Span{First: b.m.ids.Take(blockTasks)}, Loaded: !b.Options.Detached})
-		if !b.Options.Detached {
-			b.m.after(flushInterval, b.flushLocked)
-		}
+	}
+	if !b.Options.Detached {
+		b.flushSoonLocked()
 	}
 
 	r := &s.last
@@ -115,12 +117,19 @@ func (s *storedTasks) unwritten() []journal.Record {
 // flushLocked writes the tasks of the last block, and the ends that were left for later.
 func (b *Batch) flushLocked() {
 	rs := append(b.stored.unwritten(), b.stored.later...)
+	rs = b.stored.appendAttempts(rs)
+	acks := b.stored.acks
+	b.stored.acks = nil
+
 	inputs := b.stored.inputs
 	b.stored.later = nil
 	b.stored.inputs = nil
 
-	if len(rs) > 0 {
-		b.m.cfg.Journal.Write(func(error) {
+	if len(rs)+len(acks) > 0 {
+		b.m.cfg.Journal.Write(func(err error) {
+			if err == nil {
+				b.m.sendAcks(acks)
+			}
 			for _, c := range inputs {
 				b.m.cfg.Contents.Release(c)
 			}

@@ -38,7 +38,7 @@ func (m *Master) Unsettled() (sent, memory int) {
 	}
 
 	for _, r := range m.runs {
-		if !r.resumes && !r.hasEndedLocked() {
+		if !r.storesFirst && !r.hasEndedLocked() {
 			memory++
 		}
 	}

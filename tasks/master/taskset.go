@@ -104,8 +104,8 @@ func (g growingSet) describe(_ *Run, s *Summary) {
 	s.Line = b.line
 	s.StartedAt = b.firstStart.Time()
 	s.FinishedAt = b.lastEnd.Time()
-	s.Interrupted = b.interrupted
-	s.allRead = b.allRead
+	s.Interrupted = b.interrupted || b.unsentLocked() > 0
+	s.allRead = b.allRead && b.unsentLocked() == 0
 }
 
 func (growingSet) overview(r *Run, all bool) []tasks.Result {
@@ -154,6 +154,10 @@ func (s storedSet) stop() int {
 	}
 
 	b.interrupted = b.interrupted || !b.sealed
+	if b.interrupted && b.resumes && b.phase.IsOpen() { // a restart must not wait for more tasks
+		b.stored.isCancelled = true
+		b.ledger.saveRun(b.Run)
+	}
 	b.sealLocked()
 	return b.stopWaitingLocked()
 }

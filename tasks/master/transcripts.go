@@ -68,7 +68,7 @@ func (r *Run) transcribes() bool {
 // beginTranscript is called at the first output of a.
 func (a *attempt) beginTranscript() {
 	if r := a.t.run; r.transcribes() {
-		x := &transcript{task: a.t.ID, run: r.id, detached: r.Options.Detached}
+		x := &transcript{task: a.t.ID, run: r.id}
 		a.allocExtra().transcript = x
 		a.output.Transcript = &x.Transcript
 	}
@@ -177,7 +177,7 @@ func (a *attempt) awaitTranscript(ctx context.Context) {
 			return m.pauseLocked(&x.written, forever), nil
 		}
 
-		if x.detached {
+		if a.t.run.isDetachedLocked() {
 			for _, c := range x.Stored {
 				unsynced = append(unsynced, &c)
 			}
@@ -198,6 +198,7 @@ func (t *task) keepTranscript() {
 	}
 
 	x := a.transcript()
+	x.detached = t.run.isDetachedLocked()
 	t.run.m.transcripts.keep(x)
 	x.EndSegment()
 	a.storeSegments()

@@ -69,6 +69,9 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 	if w.cfg.Journal == nil || !a.durable {
 		return nil
 	}
+	if a.terms.Batch && !a.terms.Detached { // a client waits, and a write for each task would delay it
+		return nil
+	}
 	if len(files) > 0 && w.cfg.Sync == nil {
 		return nil
 	}

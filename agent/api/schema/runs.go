@@ -92,6 +92,8 @@ type CancelRequest struct {
 	Reason string `json:"reason,omitempty"` // cancel (the default), interrupt or kill
 	// Queued stops only the tasks of a run that have not started. It excludes Reason.
 	Queued bool `json:"queued,omitempty"`
+	// UnlessDetached spares a job that a change has detached. The client that has submitted the job sets it.
+	UnlessDetached bool `json:"unless_detached,omitempty"`
 }
 
 // Stopped answers a cancel with the number of stopped tasks.
@@ -100,4 +102,6 @@ type Stopped struct {
 	// SilentWorkers names the workers that do not answer, and may run their tasks until they do. It is a pointer so that
 	// the type stays comparable.
 	SilentWorkers *[]string `json:"silent_workers,omitempty"`
+	// Detached says that CancelRequest.UnlessDetached has spared the job.
+	Detached bool `json:"detached,omitempty"`
 }

@@ -29,6 +29,18 @@ const (
 	ViewInputs   = "inputs"   // the results of a batch come with their StreamInput
 )
 
+// Rejoin names the batch that a client continues.
+type Rejoin struct {
+	Run tasks.ID `json:"run"`
+	Had int      `json:"had,omitempty"` // the client has the results of this many of the first tasks
+}
+
+// Values of StreamEvent.Detach.
+const (
+	DetachBegun = "begun" // the client of a batch must add the rest of its tasks
+	DetachDone  = "done"  // the job no longer ends with its client
+)
+
 // StreamInput describes the input of a task of a batch.
 type StreamInput struct {
 	Position int    `json:"position"` // how many tasks of the job precede it
@@ -60,6 +72,9 @@ type StreamEvent struct {
 	// Failed says, in an event of the type StreamAgain, that the attempt before has failed, and that the option retry runs
 	// the task again. Otherwise that attempt was lost, moved or replaced.
 	Failed bool `json:"failed,omitempty"`
+
+	// Detach is set in a notice about a change that detaches the job.
+	Detach string `json:"detach,omitempty"`
 
 	// Input comes with a result, see ViewInputs.
 	Input *StreamInput `json:"input,omitempty"`

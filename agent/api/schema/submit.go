@@ -43,6 +43,12 @@ type BatchRequest struct {
 	// InMemory keeps the batch out of the journal. The contents of a task are released at its end, so the batch cannot be
 	// retried, and it ends with the agent. Unlike ephemeral tasks, its tasks are listed.
 	InMemory bool `json:"in_memory,omitempty"`
+	// Rejoinable lets the batch continue after a restart of the agent, if the client then sends a request with Rejoin.
+	Rejoinable bool `json:"rejoinable,omitempty"`
+	// Detachable says that the client of a rejoinable batch adds all its tasks after a notice with DetachBegun.
+	Detachable bool `json:"detachable,omitempty"`
+	// Rejoin continues a rejoinable batch. Of the other fields, only Target and Kept count then.
+	Rejoin *Rejoin `json:"rejoin,omitempty"`
 	// Ordered asks the clients that follow the batch to show its outputs in the order of its tasks.
 	Ordered bool `json:"ordered,omitempty"`
 
@@ -93,6 +99,12 @@ type Submitted struct {
 	Schedule bool `json:"schedule,omitempty"`
 	// Retries says that tasks run again after a failure, see OptionsSpec.
 	Retries bool `json:"retries,omitempty"`
+	// Rejoinable says that the agent has accepted that field of a BatchRequest.
+	Rejoinable bool `json:"rejoinable,omitempty"`
+	// Accepted answers a Rejoin: the batch has this many of the first tasks, and the client must send the others again.
+	Accepted int `json:"accepted,omitempty"`
+	// Unsent answers a Rejoin with the number of lines with BatchTask.Unsent that the batch has stored.
+	Unsent int `json:"unsent,omitempty"`
 	// Ordered is that of the BatchRequest.
 	Ordered bool `json:"ordered,omitempty"`
 }

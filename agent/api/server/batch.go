@@ -101,6 +101,10 @@ func followBatch(w http.ResponseWriter, r *http.Request, b *jobs.Batch, lines io
 	http.NewResponseController(w).SetReadDeadline(time.Now().Add(patience))
 	cancel()
 	<-read
+
+	if !complete && b.Submitted.Rejoinable { // the client must not take this for the end of the batch
+		panic(http.ErrAbortHandler)
+	}
 }
 
 // batchStream writes the events of a batch.

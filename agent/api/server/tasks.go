@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/jobs"
@@ -83,7 +84,12 @@ func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 		return schema.BadRequest("reason is %.80q; want cancel, interrupt or kill", req.Reason)
 	}
 
-	stopped, err := h.jobs.Cancel(r.Context(), refOf(r, id), reasons[i])
+	cancel := h.jobs.Cancel
+	if req.UnlessDetached {
+		cancel = h.jobs.CancelUnlessDetached
+	}
+
+	stopped, err := cancel(r.Context(), refOf(r, id), reasons[i])
 	return answer(w, stopped, err)
 }
 
@@ -91,6 +97,10 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	var c tasks.Change
 	if err := h.decode(w, r, maxSmallBody, &c); err != nil {
 		return err
+	}
+
+	if c.Detach { // the client of the job may have many files to send
+		http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	}
 
 	summary, err := h.jobs.Change(r.Context(), id, c)

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -32,6 +34,15 @@ func Restarting(err error) bool {
 		return slices.Contains([]string{api.CodeClosing, api.CodeStarting, api.CodeOwnerAway}, rejected.Code)
 	}
 	return !errors.As(err, new(*home.NoAccessError))
+}
+
+// IsAgentAway is Restarting for an operation that can also fail for a local reason, such as an upload.
+func IsAgentAway(err error) bool {
+	isOfConnection := errors.As(err, new(*client.NoAnswerError)) || errors.Is(err, client.ErrHungUp)
+	if errors.As(err, new(*fs.PathError)) && !errors.As(err, new(*client.NoAnswerError)) { // a file of the request cannot be read
+		return false
+	}
+	return (isOfConnection || errors.As(err, new(*api.Error))) && Restarting(err)
 }
 
 // Resumer repeats the requests of a client while the owner of the job is away, as during a change of the leader of the

@@ -48,6 +48,8 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 	options.Durable = !options.Ephemeral && !r.InMemory
 	options.Detached = r.Detached
 	options.Ordered = r.Ordered
+	options.Rejoinable = r.Rejoinable && !r.Detached
+	options.Detachable = r.Detachable
 	options.Unmatched = r.Detached
 	r.addTo(&options)
 	return options, nil
@@ -79,6 +81,9 @@ func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.
 
 // OpenBatch begins a batch of this agent whose tasks start as the caller adds them.
 func (svc *Service) OpenBatch(ctx context.Context, req BatchRequest) (*Batch, error) {
+	if req.Rejoin != nil {
+		return svc.rejoinBatch(&req)
+	}
 	if req.HandsOver() {
 		req.Detached = false
 	}
@@ -92,20 +97,66 @@ func (svc *Service) OpenBatch(ctx context.Context, req BatchRequest) (*Batch, er
 
 // openBatch begins a batch. A detached one has no events.
 func (svc *Service) openBatch(req *BatchRequest, options tasks.Options) (*Batch, error) {
+	if _, canRejoin := svc.backend.(rejoiningBackend); !canRejoin {
+		options.Rejoinable = false
+	}
+
 	run, f, err := svc.backend.APIBatch(req.Target, options, req.Limit)
 	if err != nil {
 		return nil, err
 	}
+	return svc.newBatch(req, run, f, &options), nil
+}
+
+// rejoiningBackend is a Backend whose batches may outlast a restart.
+type rejoiningBackend interface {
+	APIBatchOf(*master.Batch) schema.Batch
+}
+
+// rejoinableBatch is a batch of such a backend.
+type rejoinableBatch interface {
+	Rejoinable() bool
+	Interrupt()
+}
+
+// rejoinBatch gives a batch back to its client.
+func (svc *Service) rejoinBatch(req *BatchRequest) (*Batch, error) {
+	run, err := svc.backend.Run(req.Rejoin.Run)
+	if err != nil {
+		return nil, svc.unknown(req.Rejoin.Run, err)
+	}
+
+	backend, canRejoin := svc.backend.(rejoiningBackend)
+	if !canRejoin {
+		return nil, schema.BadRequest("this agent has no rejoinable batches; leave rejoin out")
+	}
+
+	batch, f, count, err := run.Rejoin(req.Rejoin.Had)
+	if err != nil {
+		return nil, err
+	}
+
+	b := svc.newBatch(req, backend.APIBatchOf(batch), f, run.Options)
+	b.Submitted.Accepted = count
+	b.Submitted.Unsent = batch.Unsent()
+	b.index = uint32(count)
+	return b, nil
+}
+
+func (svc *Service) newBatch(req *BatchRequest, run schema.Batch, f *master.Follower, options *tasks.Options) *Batch {
 	if f != nil && req.Notices {
 		f.Notify()
 	}
 
 	b := &Batch{svc: svc, run: run, target: req.Target}
-	b.Submitted = submittedBatch(run, &options)
+	b.Submitted = submittedBatch(run, options)
+	if own, ok := run.(rejoinableBatch); ok {
+		b.Submitted.Rejoinable = own.Rejoinable()
+	}
 	b.Submitted.TakesInputText = true
 	b.events = &batchEvents{follower: f, kept: req.Kept}
 	b.source = b.events
-	return b, nil
+	return b
 }
 
 // submittedBatch returns the description of a batch.
@@ -236,6 +287,11 @@ func (b *Batch) Seal() { b.run.Seal() }
 
 // Abandon cancels the unfinished tasks of a batch whose client is gone.
 func (b *Batch) Abandon() {
+	if own, ok := b.run.(rejoinableBatch); ok {
+		own.Interrupt()
+		return
+	}
+
 	b.cutShort()
 	b.run.Cancel(tasks.StopCancel)
 }

@@ -14,6 +14,14 @@ func (svc *Service) Cancel(ctx context.Context, ref Ref, reason tasks.StopReason
 	return svc.stop(ctx, ref, schema.CancelRequest{Reason: reason.String()}, cancel)
 }
 
+// CancelUnlessDetached is Cancel for the client that has submitted a job of this agent.
+func (svc *Service) CancelUnlessDetached(ctx context.Context, ref Ref, reason tasks.StopReason) (schema.Stopped, error) {
+	if run, err := svc.runOf(ref.ID); err == nil && run.WasDetached() {
+		return schema.Stopped{Detached: true}, nil
+	}
+	return svc.Cancel(ctx, ref, reason)
+}
+
 // Drop is Cancel for the tasks that have not started.
 func (svc *Service) Drop(ctx context.Context, ref Ref) (schema.Stopped, error) {
 	return svc.stop(ctx, ref, schema.CancelRequest{Queued: true}, Canceller.Drop)

@@ -93,6 +93,7 @@ func streamEvent(ev *master.Event) schema.StreamEvent {
 		Text:     ev.Text,
 		Progress: ev.Progress,
 		Failed:   ev.Failed,
+		Detach:   string(ev.Detach),
 	}
 	switch ev.Type {
 	case master.EventOutput:

@@ -130,7 +130,7 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 	}
 
 	_, err = submit.WithSender(&e, &b.options.Options, packer, func(ctx context.Context, sender *submit.Sender) (int, error) {
-		s := &session{bridge: b, env: sender.Env, client: sender.Client, files: newFiles(sender, &b.options.Options, common)}
+		s := &session{bridge: b, sender: sender, client: sender.Client, files: newFiles(sender, &b.options.Options, common)}
 		return 0, s.serve(ctx, sender.Stop)
 	})
 	if err != nil {

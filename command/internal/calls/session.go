@@ -10,12 +10,14 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
 )
 
 // session is the side of the command that faces the agent.
 type session struct {
 	*bridge
-	env    *cmdutil.Env
+	sender *submit.Sender
 	client *client.Client
 	files  *files
 	batch  *follow.Feeder
@@ -35,11 +37,11 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	if !stop.Submitting(s.client) {
 		return cmdutil.ErrInterrupted
 	}
-	if s.batch, err = follow.OpenFeeder(ctx, s.env, s.client, s.options.batchRequest(s.files.common)); err != nil {
+	if s.batch, err = s.sender.OpenFeeder(ctx, s.options.batchRequest(s.files.common)); err != nil {
 		return err
 	}
 
-	run := s.batch.Submitted().Run
+	run := s.batch.Run
 	stop.Submitted(run)
 	s.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Run: run, Slots: slots}})
 
@@ -67,7 +69,8 @@ func (s *session) feed(ctx context.Context) {
 		case r.Forget != "":
 			s.files.forget(r.Forget)
 		default:
-			if err := s.files.share(ctx, r.Inputs); err != nil { // later calls would run stale code
+			share := func() error { return s.files.share(ctx, r.Inputs) }
+			if err := s.batch.Persist(ctx, share); err != nil { // later calls would run stale code
 				s.abort(failureOf(fmt.Errorf("inputs: %w", err), reasonBadInput))
 			}
 		}
@@ -80,7 +83,11 @@ func (s *session) feed(ctx context.Context) {
 
 // send adds the task of a call to the batch.
 func (s *session) send(ctx context.Context, r *request) {
-	t, err := s.files.taskOf(ctx, r)
+	var t *tasks.Task
+	err := s.batch.Persist(ctx, func() (err error) {
+		t, err = s.files.taskOf(ctx, r)
+		return err
+	})
 	if err != nil {
 		s.ledger.reject(r, failureOf(err, reasonBadInput))
 		return
@@ -94,7 +101,7 @@ func (s *session) send(ctx context.Context, r *request) {
 // receive handles the events of the batch until they end.
 func (s *session) receive(ctx context.Context) {
 	var warned sync.Once // all calls have the same setup
-	job := &follow.Job{Source: s.batch, Out: follow.NewStreams(s.env), Inspect: s.inspect}
+	job := &follow.Job{Source: s.batch, Out: s.sender.Out, Inspect: s.inspect}
 	job.Ended = func(e follow.Ending) {
 		if warning := e.Result.Cause.OrZero().SetupWarning; warning != "" {
 			warned.Do(func() { s.out.notice(warning) })

@@ -47,12 +47,13 @@ type Interrupter struct {
 	over  context.Context         // ends with the command
 
 	// mu guards the fields below; it is not held over I/O.
-	mu     sync.Mutex
-	client *client.Client // nil: the submission has not begun
-	run    tasks.ID       // zero: the agent has not accepted the submission
-	first  os.Signal
-	count  int           // received signals
-	grace  time.Duration // of -grace
+	mu       sync.Mutex
+	client   *client.Client // nil: the submission has not begun
+	run      tasks.ID       // zero: the agent has not accepted the submission
+	first    os.Signal
+	detached bool          // see Detach
+	count    int           // received signals
+	grace    time.Duration // of -grace
 }
 
 // Interruptibly calls f with an interrupter. If f returns an error after a signal, the exit
@@ -110,6 +111,22 @@ func (i *Interrupter) Submitted(run tasks.ID) {
 	}
 }
 
+// Detach records that the run no longer belongs to this command. A signal then ends only the command.
+func (i *Interrupter) Detach() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+
+	i.detached = true
+}
+
+// Detached reports whether Detach was called.
+func (i *Interrupter) Detached() bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+
+	return i.detached
+}
+
 // Signalled reports whether a signal came.
 func (i *Interrupter) Signalled() bool {
 	i.mu.Lock()
@@ -124,7 +141,7 @@ func (i *Interrupter) signal(s os.Signal) {
 		i.first = s
 	}
 	n := i.count
-	submitting := i.client != nil
+	submitting := i.client != nil && !i.detached
 	running := !i.run.IsZero()
 	i.mu.Unlock()
 
@@ -221,7 +238,11 @@ func (i *Interrupter) cancel(reason tasks.StopReason, timeout time.Duration) err
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
-	_, err := i.client.Cancel(ctx, i.run, reason)
+	detached, err := i.client.CancelUnlessDetached(ctx, i.run, reason)
+	if detached {
+		i.Detach()
+		i.endCommand()
+	}
 	return err
 }
 

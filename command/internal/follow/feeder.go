@@ -2,34 +2,250 @@ package follow
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
 )
 
 // Feeder adds tasks to a batch, and is the Source of its events. One goroutine calls Add and Seal, and another one Next.
 // An event with an Error is about a task that the agent has rejected. The results of the accepted tasks follow.
+//
+// After a restart of the agent it rejoins the batch, and sends the tasks again that the agent has lost.
 type Feeder struct {
-	*client.Batch
-	watch sync.Once
+	*transfer.Events
+	Run tasks.ID
+
+	client     *client.Client
+	request    api.BatchRequest
+	newResumer func(tasks.ID) *transfer.Resumer
+
+	// mu guards the fields below. It is not held over I/O.
+	mu       sync.Mutex
+	changed  sync.Cond
+	batch    *client.Batch    // nil while tasks are sent again
+	open     map[int]*fedTask // by index: those without a result
+	count    int              // of the tasks that the agent has, or is about to get
+	unsent   *api.BatchTask   // the last line for an input without a task
+	rejoins  int
+	isSealed bool
+	isOver   bool // the agent accepts no more tasks
+}
+
+// fedTask is a task with the number of those before it in the batch.
+type fedTask struct {
+	*api.BatchTask
+	position int
 }
 
 // OpenFeeder begins a batch.
-func OpenFeeder(ctx context.Context, e *cmdutil.Env, c *client.Client, r api.BatchRequest) (*Feeder, error) {
+func OpenFeeder(ctx context.Context, c *client.Client, r api.BatchRequest, newResumer func(tasks.ID) *transfer.Resumer) (*Feeder, error) {
 	b, err := c.OpenBatch(ctx, r)
-	return &Feeder{Batch: b}, err
-}
-
-func (f *Feeder) Next(ctx context.Context) (api.StreamEvent, error) {
-	f.watch.Do(func() { context.AfterFunc(ctx, f.Close) })
-
-	e, err := f.Batch.Next()
-	if e.Error != nil {
-		err = nil
+	if err != nil {
+		return nil, err
 	}
-	return e, err
+
+	f := &Feeder{Run: b.Submitted().Run, client: c, request: r, batch: b, open: map[int]*fedTask{}}
+	f.changed.L = &f.mu
+
+	f.Events = &transfer.Events{Stream: fedStream{b, f}, Open: f.rejoin, Interrupts: true}
+	f.Repeats = transfer.Repeats{Output: !r.Kept, Live: true, Forgets: true}
+	if b.Submitted().Rejoinable {
+		f.newResumer = newResumer
+		f.Resumer = f.NewResumer()
+	}
+	return f, nil
 }
 
-func (f *Feeder) Close() { f.Batch.Close() }
+// NewResumer returns what waits for a restart of the agent, or nil if the batch would not outlast that.
+func (f *Feeder) NewResumer() *transfer.Resumer {
+	if f.newResumer == nil {
+		return nil
+	}
+	return f.newResumer(f.Run)
+}
+
+// Persist calls upload, and again while the agent restarts.
+func (f *Feeder) Persist(ctx context.Context, upload func() error) error {
+	err := upload()
+	if err == nil || f.newResumer == nil {
+		return err
+	}
+
+	for resumer := f.NewResumer(); transfer.IsAgentAway(err); err = upload() {
+		if err := resumer.BackOff(ctx, err); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// Add sends a task that has an index. It waits while the agent accepts none. The events explain an error.
+func (f *Feeder) Add(t *api.BatchTask) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	for f.batch == nil && !f.isOver {
+		f.changed.Wait()
+	}
+	if f.isOver {
+		return client.ErrBatchEnded
+	}
+
+	b := f.batch
+	f.rememberLocked(t)
+
+	f.mu.Unlock()
+	err := b.Add(t)
+	f.mu.Lock()
+
+	if f.newResumer == nil {
+		return err
+	}
+	for err != nil && f.batch == b && !f.isOver { // rejoin sends it again
+		f.changed.Wait()
+	}
+	return nil
+}
+
+func (f *Feeder) rememberLocked(t *api.BatchTask) {
+	switch {
+	case f.newResumer == nil:
+	case t.Unsent:
+		f.unsent = t
+	default:
+		f.open[int(*t.Index)] = &fedTask{t, f.count}
+		f.count++
+	}
+}
+
+// Seal tells the agent that no more tasks follow.
+func (f *Feeder) Seal() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.isSealed = true
+	if f.batch != nil {
+		f.batch.Seal()
+	}
+}
+
+// Close ends the stream, and so the batch unless it is detached.
+func (f *Feeder) Close() {
+	f.Events.Close()
+	f.end()
+}
+
+// HasRejoined reports whether the stream has been opened again.
+func (f *Feeder) HasRejoined() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	return f.rejoins > 0
+}
+
+func (f *Feeder) end() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.isOver = true
+	f.changed.Broadcast()
+}
+
+// rejoin opens the batch again.
+func (f *Feeder) rejoin(ctx context.Context) (transfer.Stream, error) {
+	f.mu.Lock()
+	f.batch = nil
+	f.rejoins++
+	had := f.count
+	open := slices.SortedFunc(maps.Values(f.open), func(a, b *fedTask) int { return a.position - b.position })
+	f.mu.Unlock()
+
+	if len(open) > 0 {
+		had = open[0].position
+	}
+	r := f.request
+	r.Rejoin = &schema.Rejoin{Run: f.Run, Had: had}
+
+	b, err := f.client.OpenBatch(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.count = b.Submitted().Accepted
+	var lost []*api.BatchTask
+	if f.unsent != nil && b.Submitted().Unsent == 0 {
+		lost = append(lost, f.unsent)
+	}
+	for _, t := range open {
+		if t.position >= b.Submitted().Accepted && !f.isOver {
+			f.rememberLocked(t.BatchTask)
+			lost = append(lost, t.BatchTask)
+		}
+	}
+
+	go f.sendAgain(b, lost, f.rejoins) // the agent accepts them only while their results are read
+	return fedStream{b, f}, nil
+}
+
+// sendAgain sends tasks after a rejoin with a number, and then lets Add continue. It ends at the latest with the stream.
+func (f *Feeder) sendAgain(b *client.Batch, lost []*api.BatchTask, rejoin int) {
+	for _, t := range lost {
+		if err := b.Add(t); err != nil {
+			return
+		}
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if rejoin != f.rejoins {
+		return
+	}
+	f.batch = b
+	f.changed.Broadcast()
+	if f.isSealed {
+		b.Seal()
+	}
+}
+
+// fedStream has the events of one connection, without those of tasks that had ended before.
+type fedStream struct {
+	*client.Batch
+	f *Feeder
+}
+
+func (s fedStream) Next() (api.StreamEvent, error) {
+	for {
+		e, err := s.Batch.Next()
+		mayRejoin := s.f.newResumer != nil
+
+		switch {
+		case e.Error != nil && !(mayRejoin && transfer.Restarting(err)):
+			s.f.end()
+			return e, nil
+		case err != nil || !mayRejoin || e.Type == api.StreamNotice || s.f.accept(&e):
+			return e, err
+		}
+	}
+}
+
+// accept reports whether the task of an event is open, and closes it at its result.
+func (f *Feeder) accept(e *api.StreamEvent) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	isOpen := f.open[e.Index] != nil
+	if e.Result != nil {
+		delete(f.open, e.Index)
+	}
+	return isOpen
+}

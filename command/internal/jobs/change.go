@@ -30,6 +30,7 @@ func changeFlags(o *changeOptions, f *cmdflag.Set) {
 	f.Bool(&release, "release", "let a held job continue")
 	f.Int(&priority, "priority", "give the tasks that have not started the priority `N`, from -32768 to 32767; a larger N starts first")
 	f.Int(&atOnce, "j", "limit the tasks that run at once to `N`; 0 removes the limit")
+	f.Bool(&o.change.Detach, "detach", "let a followed job go on without its command, which then only watches; returns when the agent has the whole job")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {
@@ -47,7 +48,7 @@ func changeFlags(o *changeOptions, f *cmdflag.Set) {
 		case hold && release:
 			return errors.New("-hold and -release exclude each other")
 		case o.change == tasks.Change{}:
-			return errors.New("want at least one of -hold, -release, -priority and -j before the ids")
+			return errors.New("want at least one of -hold, -release, -priority, -j and -detach before the ids")
 		}
 		if err := o.change.Validate(); err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -37,7 +38,10 @@ func (m *mapper) feed(ctx context.Context) {
 			more, err = m.sendInput(ctx, in)
 		}
 		if !more {
-			m.whenDue(func() { m.inputErr = err })
+			isDue := m.whenDue(func() { m.inputErr = err })
+			if isDue && err != nil && m.AgentHas(release.Rejoining) {
+				m.sendUnsent(in.Index) // the events explain an error
+			}
 			return
 		}
 	}
@@ -85,7 +89,12 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 	}
 
 	job := &openJob{Input: in}
-	t, err := m.inputTask(ctx, job)
+	var t *tasks.Task
+	err = m.batch.Persist(ctx, func() (err error) {
+		t, err = m.inputTask(ctx, job)
+		return err
+	})
+
 	switch {
 	case errors.As(err, new(flagError)), err != nil && m.o.pipe.on: // a stream must not continue after a gap
 		return false, fmt.Errorf("input %d: %w", in.Seq, err)
@@ -229,7 +238,7 @@ func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) err
 func (m *mapper) firstResult(job *openJob) error {
 	for _, p := range job.places {
 		hash := maphash.String(m.seed, p.Here)
-		if first, twice := m.results[hash]; twice {
+		if first, twice := m.results[hash]; twice && int(first) != job.Seq {
 			return fmt.Errorf("its result %s is also the result of input %d", tasks.Shorten(printable.Text(p.Here), 200), first)
 		}
 		m.results[hash] = int32(job.Seq)
@@ -251,12 +260,16 @@ func (m *mapper) noteAtOnce(text string) {
 // reportUnsent handles an input whose task could not be made, and reports whether more inputs are needed.
 func (m *mapper) reportUnsent(in *replacement.Input, err error) (more bool) {
 	more = m.whenDue(func() { m.countUnsent(in, err) })
-	if !more || !m.o.haltCountsFailures() {
+	isWanted := m.o.haltCountsFailures() || m.AgentHas(release.Rejoining)
+	if !more || !isWanted {
 		return more
 	}
+	return m.sendUnsent(in.Index) == nil
+}
 
-	addErr := m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Kind: m.template.common.Kind}, Unsent: true})
-	return addErr == nil
+// sendUnsent tells the agent that the job lacks an input.
+func (m *mapper) sendUnsent(index uint32) error {
+	return m.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec{Kind: m.template.common.Kind}, Unsent: true})
 }
 
 // countUnsent counts an input whose task could not be sent as failed. It is not in the joblog, because

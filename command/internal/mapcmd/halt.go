@@ -37,7 +37,7 @@ func (m *mapper) haltMessage() string {
 // could have started. It does not call f if the run has halted by then.
 func (m *mapper) whenDue(f func()) (more bool) {
 	m.mu.Lock()
-	for m.o.Halt.What != "" && len(m.openJobs) >= m.o.limit() && m.feeding.Err() == nil {
+	for m.o.Halt.What != "" && !m.handsOver && len(m.openJobs) >= m.o.limit() && m.feeding.Err() == nil {
 		m.progress.Wait()
 	}
 	halted := m.haltMessage() != ""

@@ -6,7 +6,6 @@ import (
 
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/submit"
 )
 
@@ -73,11 +72,12 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 	if !m.Stop.Submitting(m.Client) {
 		return 0, cmdutil.ErrInterrupted
 	}
-	if m.batch, err = follow.OpenFeeder(ctx, m.Env, m.Client, m.request()); err != nil {
+	if m.batch, err = m.OpenFeeder(ctx, m.request()); err != nil {
 		return 0, err
 	}
 	defer m.batch.Close()
 
-	m.Stop.Submitted(m.batch.Submitted().Run)
+	m.files.Resumer = m.batch.NewResumer()
+	m.Stop.Submitted(m.batch.Run)
 	return m.run(ctx)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -62,6 +63,7 @@ type mapper struct {
 	waitingBytes   int64            // bytes of files whose tasks have not started
 	skipped        int              // inputs
 	unsent         int              // inputs that failed before they had a task
+	handsOver      bool             // the job is being detached, and needs all inputs now
 	allRead        bool             // all inputs were read
 	inputErr       error            // why the inputs could not be read or sent
 
@@ -111,6 +113,7 @@ func (m *mapper) request() api.BatchRequest {
 	r := m.o.batch()
 	r.Command = m.template.common.TypedLine()
 	r.Options.Halt = m.o.haltOfRun().Text()
+	r.Detachable = !m.o.Detach
 	r.Ordered = m.o.keep && (m.o.Detach || m.AgentHas(release.StoredOrder))
 	return r
 }
@@ -130,7 +133,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		Mu:      wakingLock{&m.progress},
 		Cancel: func(ctx context.Context) error {
 			m.stopFeeding()
-			return m.Cancel(ctx, m.batch.Submitted().Run)
+			return m.Cancel(ctx, m.batch.Run)
 		},
 	}
 
@@ -148,6 +151,9 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	endBar()
 	if err != nil {
 		return 0, err
+	}
+	if m.batch.HasRejoined() {
+		m.locked(func() { m.failed = cmp.Or(m.failed, job.GapError()) })
 	}
 	return m.close(job.Broken)
 }
@@ -173,6 +179,9 @@ func (m *mapper) locked(f func()) {
 // isFull reports whether feed has to wait: with -k until an earlier task has been printed, and otherwise until
 // tasks with files have started.
 func (m *mapper) isFull() bool {
+	if m.handsOver {
+		return false
+	}
 	if m.o.keep && m.unprinted() >= max(maxOpenOrdered, m.o.AtOnce) {
 		return true
 	}
@@ -209,6 +218,10 @@ func (m *mapper) notice(e *api.StreamEvent) {
 			m.Out.NotePreparation(progress)
 		}
 		return
+	}
+	m.handsOver = m.handsOver || e.Detach != ""
+	if e.Detach == schema.DetachDone {
+		m.Stop.Detach()
 	}
 	m.Out.Note("%s", printable.Text(e.Text))
 }
@@ -273,7 +286,7 @@ func (m *mapper) rejected(job *openJob, err error) {
 func (m *mapper) deliverFiles(ctx context.Context, e *api.StreamEvent) (notes []string, err error) {
 	job, t := m.current, e.Result
 	if len(m.o.Outputs)+len(m.o.each.results) > 0 {
-		notes, err = transfer.WriteResults(ctx, m.Client, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
+		notes, err = m.WriteResults(ctx, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
 	}
 
 	isFinished := err == nil && !outcome.Cancelled(t) // -resume must not skip an input whose files were not written
@@ -346,7 +359,9 @@ func (m *mapper) close(broken error) (int, error) {
 	}
 
 	wasStopped := m.Stop.Signalled() || m.runCancelled() || m.tasksCancelled
-	if wasStopped || broken != nil {
+	if broken != nil && m.Stop.Detached() {
+		m.Out.Note("the job goes on; to follow it: scagent attach %s", m.batch.Run.Short())
+	} else if wasStopped || broken != nil {
 		m.Out.Note("%s", m.stopped(broken == nil))
 	}
 

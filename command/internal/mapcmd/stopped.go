@@ -68,7 +68,7 @@ func (m *mapper) canRetry(cancelled int) bool {
 // hasRest says that an unknown number of others follows them.
 func (m *mapper) howToContinue(canRetry bool, unsubmitted int, hasRest bool) (text string) {
 	if canRetry {
-		text = fmt.Sprintf("; scagent retry %s runs all that are not done", m.batch.Submitted().Run)
+		text = fmt.Sprintf("; scagent retry %s runs all that are not done", m.batch.Run)
 		if hasRest {
 			text += ", except those that the agent did not get"
 		} else if unsubmitted > 0 {

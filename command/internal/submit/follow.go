@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -127,6 +128,9 @@ func (s *Sender) NewResumer(run tasks.ID) *transfer.Resumer {
 func (f *follower) inspect(e *api.StreamEvent) bool {
 	f.bar.Clear()
 	f.tty.event(e, f.Out)
+	if e.Detach == schema.DetachDone {
+		f.Stop.Detach()
+	}
 
 	if e.Type == api.StreamNotice {
 		f.notice(e)
@@ -198,7 +202,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	files.Dir = f.o.OutDir
 	files.Elsewhere = f.earlier || f.kept
 
-	notes, err = transfer.WriteResults(ctx, f.Client, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
+	notes, err = f.WriteResults(ctx, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
 	if f.earlier {
 		notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)
 	}

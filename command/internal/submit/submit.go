@@ -148,8 +148,28 @@ func (s *Sender) AgentHas(f *release.Feature) bool {
 
 // Cancel stops a run that this command has submitted.
 func (s *Sender) Cancel(ctx context.Context, run tasks.ID) error {
-	_, err := s.Client.Cancel(ctx, run, tasks.StopCancel)
+	detached, err := s.Client.CancelUnlessDetached(ctx, run, tasks.StopCancel)
+	if detached {
+		return errors.New("the job is detached")
+	}
 	return err
+}
+
+// WriteResults is transfer.WriteResults. The files of a detached job stay with the agent too.
+func (s *Sender) WriteResults(ctx context.Context, t *api.TaskStatus, write func() ([]string, error)) ([]string, error) {
+	if !s.Stop.Detached() {
+		return transfer.WriteResults(ctx, s.Client, t, write)
+	}
+
+	notes, err := write()
+	return transfer.NotesBeyondError(t, notes), err
+}
+
+// OpenFeeder begins a batch, which outlasts a restart of the agent if it can.
+func (s *Sender) OpenFeeder(ctx context.Context, r api.BatchRequest) (*follow.Feeder, error) {
+	r.Rejoinable = !r.InMemory && s.Client.Addr() != client.ThisProcess && s.AgentHas(release.Rejoining)
+	r.Detachable = r.Detachable && r.Rejoinable
+	return follow.OpenFeeder(ctx, s.Client, r, s.NewResumer)
 }
 
 // sendRequest submits the task, and follows it unless it is detached.

@@ -34,6 +34,9 @@ func ChangeText(c tasks.Change, job *api.RunSummary) string {
 		parts = append(parts, "released")
 	}
 
+	if c.Detach {
+		parts = append(parts, "detached")
+	}
 	if c.Priority != nil {
 		parts = append(parts, fmt.Sprint("priority ", *c.Priority))
 	}

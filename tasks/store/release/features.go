@@ -221,6 +221,8 @@ var (
 		UsedBy:  func(j Job) bool { return j.Target.Trusted },
 	})
 	StoredOrder = add(&Feature{Since: Six, Name: "-k with -detach", Request: []string{"ordered"}})
+	Rejoining   = add(&Feature{Since: Six, Name: "a batch that outlasts a restart", Request: []string{"rejoinable", "detachable", "rejoin"}, Local: true})
+	Detaching   = add(&Feature{Since: Six, Name: "change -detach", Request: []string{"detach", "unless_detached"}})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

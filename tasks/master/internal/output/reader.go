@@ -17,7 +17,11 @@ type Reader struct {
 	segment int
 	offset  int      // in that segment
 	streams [3]int64 // by wire.Stream: the bytes so far, with the missing ones
+	had     [3]int64 // likewise: the bytes that the caller has from elsewhere
 }
+
+// Had notes a chunk that the caller has got without r. r leaves it out.
+func (r *Reader) Had(c Chunk) { r.had[c.Stream] += c.Cut + int64(len(c.Data)) }
 
 // Next returns the next chunks of t, or else the stored segment that has them, for ReadSegment. It returns neither at the
 // end of t. ok is false if t, which may be nil, lacks the next segment; CatchUp then gives what is left.
@@ -56,6 +60,9 @@ func (r *Reader) read(frames []byte) (chunks []Chunk) {
 	for rest.Len() > 0 {
 		c := nextFrame(rest)
 		r.streams[c.Stream] += c.Cut + int64(len(c.Data))
+		if unread := r.streams[c.Stream] - r.had[c.Stream]; unread <= int64(len(c.Data)) {
+			c = c.lastBytes(max(0, unread), MaxHeadBytes)
+		}
 
 		if last := len(chunks) - 1; last >= 0 && chunks[last].canJoin(c) {
 			chunks[last].Data = append(chunks[last].Data, c.Data...)
@@ -88,7 +95,7 @@ func (r *Reader) CatchUp(t *Transcript, backlog []Chunk) (chunks []Chunk) {
 		begin := ends[c.Stream]
 		ends[c.Stream] += c.Cut + int64(len(c.Data))
 
-		had := r.streams[c.Stream]
+		had := max(r.streams[c.Stream], r.had[c.Stream])
 		unread := ends[c.Stream] - had
 		if unread <= 0 {
 			continue

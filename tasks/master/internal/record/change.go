@@ -14,6 +14,7 @@ type Change struct {
 	Released schedule.Stamp `codec:",omitempty"` // when the last hold ended
 	Priority *int           `codec:",omitempty"` // nil: as submitted
 	AtOnce   *int           `codec:",omitempty"` // nil: as submitted; 0: no limit
+	Detached bool           `codec:",omitempty"`
 }
 
 // With returns the sum of c and a further change at a time.
@@ -24,6 +25,8 @@ func (c Change) With(next tasks.Change, now time.Time) Change {
 		}
 		c.Held = *next.Hold
 	}
+
+	c.Detached = c.Detached || next.Detach
 
 	// The values are copied, because the pointers belong to the caller.
 	if next.Priority != nil {

@@ -30,6 +30,7 @@ type Run struct {
 	Limit  int  `codec:",omitempty"` // see master.Batch.Limit
 	// Complete: the client has sent all tasks. If an attended run is not complete, a restart has ended it.
 	Complete bool `codec:",omitempty"`
+	Unsent   int  `codec:",omitempty"` // inputs for which its client could not make a task
 	// Stopped: those tasks of the run were cancelled that have no result.
 	Stopped   bool `codec:",omitempty"`
 	Unfetched bool `codec:",omitempty"` // its files were not fetched yet; the totals replace it

@@ -96,6 +96,8 @@ func paceOfRetry(o *tasks.Options) *tasks.Pace {
 // options returns the options of the retry. before is the record of its newest round.
 func (p *Plan) options(before *record.Run) tasks.Options {
 	o := before.Options
+	o.Rejoinable = false
+	o.Detachable = false
 	o.Expect = 0
 	o.ExpectAll = false
 	o.Start = remainingOrder(before, p.isRound)

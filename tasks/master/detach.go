@@ -1,0 +1,170 @@
+package master
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/refusal"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// DetachStep tells the client of a job about tasks.Change.Detach.
+type DetachStep string
+
+const (
+	DetachBegun DetachStep = "begun" // the client must add the rest of its tasks, and seal the batch
+	DetachDone  DetachStep = "done"  // the client only watches from now on
+)
+
+var detachTexts = map[DetachStep]string{
+	DetachBegun: "job %s is being detached; this command hands over the rest of its list",
+	DetachDone:  "job %s is detached, and this command only watches it; to follow it later: scagent attach %[1]s",
+}
+
+func (f *Follower) noticeDetachLocked(step DetachStep) {
+	f.notices = append(f.notices, notice{text: fmt.Sprintf(detachTexts[step], f.run.id.Short()), detach: step})
+	f.changed.ring()
+}
+
+// isDetachedLocked reports whether r needs no client, since its submission or since a change.
+func (r *Run) isDetachedLocked() bool { return r.Options.Detached || r.changeLocked().Detached }
+
+// WasDetached reports whether a change has detached r.
+func (r *Run) WasDetached() bool {
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+
+	return r.changeLocked().Detached
+}
+
+// prepareDetach returns when the disk has all that r needs without its client.
+func (r *Run) prepareDetach(ctx context.Context) error {
+	inputs, err := r.awaitLastTask(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, c := range inputs {
+		defer r.m.cfg.Contents.Release(c)
+	}
+
+	if err := r.m.syncAll(inputs); err != nil {
+		return notStored{err}
+	}
+	return nil
+}
+
+// awaitLastTask asks the client of a batch for the rest of its tasks. It holds and returns the inputs that may not be on disk yet.
+func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
+	m, b := r.m, r.batch
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if why := r.needOfClientLocked(); why != "" {
+		return nil, refusal.Error(fmt.Sprintf("%s cannot be detached: %s; let it end, or submit it again with -detach", r.id.Short(), why))
+	}
+	if b == nil || r.hasEndedLocked() || r.isDetachedLocked() {
+		return nil, nil
+	}
+
+	b.handsOver++
+	defer func() { b.handsOver-- }()
+	b.pacesLimit = true
+	b.handover.hasRoom.ring()
+	if f := b.handover.consumer; f != nil && !b.sealed {
+		f.noticeDetachLocked(DetachBegun)
+	}
+
+	for !b.sealed {
+		if err := m.waitLocked(ctx, &b.taskEnded); err != nil {
+			return nil, err
+		}
+	}
+	if b.interrupted {
+		return nil, refusal.Error(fmt.Sprintf("%s was stopped before it had all its inputs; see: scagent status %[1]s", r.id.Short()))
+	}
+
+	inputs := map[string]*tasks.Content{}
+	for _, t := range r.tasksLocked() {
+		for _, c := range cmp.Or(t.extra, &taskExtra{}).contents {
+			inputs[c.Blob] = c
+		}
+	}
+
+	// A task may end during the sync.
+	held := slices.Collect(maps.Values(inputs))
+	for _, c := range held {
+		m.cfg.Contents.Hold(c)
+	}
+	return held, nil
+}
+
+// needOfClientLocked returns why r cannot run without its client, or "".
+func (r *Run) needOfClientLocked() string {
+	switch o := r.Options; {
+	case r.hasEndedLocked():
+		return ""
+	case !r.durable:
+		return "it is not stored, like each job of -pipe or of an agent without a state directory"
+	case r.batch != nil && !o.Detached && !(o.Rejoinable && o.Detachable):
+		return "its client makes the tasks and takes their results, as a program or an older scagent does"
+	}
+
+	for _, t := range r.tasks {
+		switch what, _ := wire.DecodeTask(t.Spec); { // an ended task has no spec
+		case what.Terminal != nil:
+			return "it uses the terminal of its command"
+		case what.StdinStream != "":
+			return "it reads the standard input of its command"
+		}
+	}
+	return ""
+}
+
+// detachedRecordsLocked returns the records that let a restart treat r as detached. A single submission needs none.
+func (r *Run) detachedRecordsLocked() []journal.Record {
+	b := r.batch
+	if b == nil || r.isDetachedLocked() {
+		return nil
+	}
+	b.flushLocked()
+
+	followed := b.common.Options
+	defer func() { b.common.Options = followed }()
+
+	b.common.Options.Detached = true
+	return []journal.Record{b.runRecordLocked()}
+}
+
+// detachLocked is called when the change is stored.
+func (r *Run) detachLocked() {
+	if b := r.batch; b != nil && !r.Options.Detached {
+		b.flushLocked()
+		b.common.Options.Detached = true
+		b.form.detach()
+		b.handover.consumer = nil
+		b.stored.item.Unfetched = b.stored.item.HadFiles
+		b.ledger.saveRun(r)
+		b.endAbsenceLocked()
+	}
+
+	for _, x := range r.m.transcripts.kept[r.id] {
+		x.detached = true
+		r.m.saveTranscriptLocked(x)
+	}
+
+	for f := range r.followers {
+		f.watches = r.transcribes()
+		for t := range f.cursors {
+			t.updateWindows()
+		}
+		if f.noticeTimer != nil {
+			f.noticeDetachLocked(DetachDone)
+		}
+	}
+}

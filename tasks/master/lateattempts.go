@@ -1,0 +1,102 @@
+package master
+
+import (
+	"time"
+
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// lateInterval is the least time between two writes of a rejoinable batch. A crash loses the records of this time, so
+// the tasks that began in it may run twice.
+const lateInterval = 100 * time.Millisecond
+
+// lateAttempts is the attemptLedger of a rejoinable batch. It sends an attempt at once, and records it with the next flush.
+// So an attempt that has ended by then costs no record.
+type lateAttempts struct{ b *Batch }
+
+// lateRecords has what waits for the next flush of an attended batch, besides the ends. Master.mu guards it.
+type lateRecords struct {
+	changed []*task // whose attempts differ from their record
+	acks    []lateAck
+
+	flushIsDue bool
+	flushedAt  time.Time
+}
+
+type lateAck struct {
+	link   *wire.Link
+	key    wire.Key
+	weight int
+}
+
+func (l lateAttempts) record(t *task, step schedule.Step, then func(*task)) {
+	if step == schedule.Granting { // an at-most-once task must not start before a restart would know of it
+		l.b.flushLocked()
+		recordedAttempts{}.record(t, step, then)
+		return
+	}
+
+	l.noteChange(t)
+	then(t)
+}
+
+func (l lateAttempts) closed(t *task, _ uint32) { l.noteChange(t) }
+func (l lateAttempts) stopped(t *task)          { l.noteChange(t) }
+func (l lateAttempts) restarting(t *task)       { l.noteChange(t) }
+
+func (l lateAttempts) ack(_ *task, link *wire.Link, k wire.Key, weight int) {
+	l.b.stored.acks = append(l.b.stored.acks, lateAck{link, k, weight})
+	l.b.flushSoonLocked()
+}
+
+func (l lateAttempts) noteChange(t *task) {
+	l.b.stored.changed = append(l.b.stored.changed, t)
+	l.b.flushSoonLocked()
+}
+
+// appendAttempts appends the records of the changed tasks that are still open.
+func (l *lateRecords) appendAttempts(rs []journal.Record) []journal.Record {
+	for _, t := range l.changed {
+		if t.hasEnded() {
+			continue
+		}
+
+		rec := t.attemptRecord()
+		rec.Granted = rec.Granted || t.run.Options.AtMostOnce() && t.Step >= schedule.Granted
+		rs = append(rs, t.encodeAttempts(rec))
+		if t.stopping() {
+			rs = append(rs, t.encodeStop())
+		}
+	}
+
+	l.changed = nil
+	return rs
+}
+
+func (m *Master) sendAcks(acks []lateAck) {
+	for _, a := range acks {
+		m.sendAck(a.link, a.key, a.weight)
+	}
+}
+
+// flushSoonLocked sets a timer for flushLocked, unless there is one.
+func (b *Batch) flushSoonLocked() {
+	l := &b.stored.lateRecords
+	if l.flushIsDue {
+		return
+	}
+	l.flushIsDue = true
+
+	delay := flushInterval
+	if b.resumes {
+		delay = max(time.Millisecond, time.Until(l.flushedAt.Add(lateInterval)))
+	}
+
+	b.m.after(delay, func() {
+		l.flushIsDue = false
+		l.flushedAt = time.Now()
+		b.flushLocked()
+	})
+}
