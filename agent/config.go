@@ -111,7 +111,8 @@ type Config struct {
 	// precedence over stored ones. Default: false.
 	KeepSettings bool
 	// Lease is how long a worker may be silent before its tasks also start elsewhere. With the default, a master waits
-	// longer for older attempts, unless FixedLease is set. Default: 3s.
+	// longer for older attempts, and sessions and detached at-most-once tasks outlast an outage, unless FixedLease is set.
+	// Default: 3s.
 	Lease      time.Duration
 	FixedLease bool
 	// Grace is how long the agent waits after it has asked a process to end, before it kills the
@@ -179,6 +180,8 @@ type Config struct {
 	TellsTrust bool
 }
 
+const defaultLease = 3 * time.Second
+
 // DefaultConfig returns the configuration of `scagent agent` without flags.
 func DefaultConfig() Config {
 	return Config{
@@ -189,7 +192,7 @@ func DefaultConfig() Config {
 		Profile:     membership.ProfileLAN,
 		Slots:       facts.CPUs(),
 		CacheBytes:  -1,
-		Lease:       3 * time.Second,
+		Lease:       defaultLease,
 		Grace:       5 * time.Second,
 		Retain:      24 * time.Hour,
 		RetainTasks: 100_000,
@@ -419,3 +422,6 @@ func (a *Agent) SetHooks(hooks []hook.Hook, timeout time.Duration) error {
 	}
 	return a.setHooks(hooks, timeout, a.feed.Last())
 }
+
+// hasFixedLease reports whether the user has chosen the lease.
+func (c *Config) hasFixedLease() bool { return c.FixedLease || c.Lease != defaultLease }

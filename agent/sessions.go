@@ -16,6 +16,8 @@ func (a *Agent) sessionService() *session.Service {
 		Conns:    a.conns,
 		Worker:   a.worker,
 		Entrance: &host.Entrance{Policy: &a.cfg.Policy, Network: a.cfg.Network, Logger: a.logger},
+
+		FixedLease: a.cfg.hasFixedLease(),
 	}
 }
 

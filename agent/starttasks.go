@@ -125,6 +125,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Name = a.name
 	cfg.Slots = a.cfg.Slots
 	cfg.Lease = a.cfg.Lease
+	cfg.FixedLease = a.cfg.hasFixedLease()
 	cfg.Logger = a.cfg.Logger
 	cfg.Slog = a.cfg.Slog
 	cfg.Runners = a.runners.ByKind
@@ -210,7 +211,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc := master.DefaultConfig()
 	mc.Node = a.id.ID
 	mc.Name = a.cfg.Name
-	mc.FixedLease = a.cfg.FixedLease || a.cfg.Lease != mc.Lease
+	mc.FixedLease = a.cfg.hasFixedLease()
 	mc.Lease = a.cfg.Lease
 	mc.Logger = a.cfg.Logger
 	mc.History = a.history

@@ -156,6 +156,9 @@ func (t *task) sendOffer() {
 		w.askInventory()
 	}
 
+	terms := t.terms()
+	a.leased = terms.Lease > 0
+
 	a.addOffered(spec)
 	t.run.noteOfferLocked(w)
 	w.link.SendOffer(&wire.Offer{
@@ -168,7 +171,7 @@ func (t *task) sendOffer() {
 		AtMostOnce: opt.AtMostOnce(),
 		Durable:    t.run.resumes,
 		Spec:       spec,
-		Terms:      t.terms(),
+		Terms:      terms,
 	})
 }
 

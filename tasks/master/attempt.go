@@ -26,6 +26,7 @@ type attempt struct {
 	started  bool // its worker has reported the start
 	prepared bool // its setup or image is ready
 	restored bool // an earlier start of the master has sent it
+	leased   bool // its offer had a long lease
 	unheard  bool // its worker has been silent, and has not reported it since
 }
 

@@ -45,7 +45,7 @@ type Config struct {
 	Failed func(node string) bool
 
 	// Lease is the shortest silence of a worker before its tasks get further attempts. The silence grows with the age of
-	// an attempt, unless FixedLease is set. Default: 3s.
+	// an attempt, unless FixedLease is set. FixedLease also rules out the long leases of at-most-once tasks. Default: 3s.
 	Lease      time.Duration
 	FixedLease bool
 	// Offline reports whether this host has no network. The silence of workers does not count meanwhile. It is called with

@@ -46,6 +46,7 @@ func (a *attempt) situation() patience.Attempt {
 	s.Age = a.ageAt(w.awaySince())
 	s.Silence = w.silence()
 	s.GivenUp = a.giveUpIn() <= 0
+	s.LongLease = a.hasLongLease()
 	s.AgentEnded = agentEnded(w.dialErr)
 	s.Unheard = a.unheard && a.t.run.resumes
 	s.Overrun = a.hasOverrun()

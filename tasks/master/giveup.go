@@ -70,6 +70,9 @@ func (t *task) isOverdue(w *worker) bool {
 // giveUpIn returns how much longer a stays open while its worker is away.
 func (a *attempt) giveUpIn() time.Duration {
 	t, w := a.t, a.worker()
+	if a.hasLongLease() && !a.restarting() && !w.expelled {
+		return a.stoppedIn()
+	}
 
 	isLastHope := !t.mayGetFurther()
 	for rival := range t.attempts {

@@ -53,7 +53,7 @@ func (t *task) restoredText() string {
 // outlook says what happens if the worker of a stays silent.
 func (a *attempt) outlook() string {
 	t := a.t
-	if t.run.m.contact.InDoubt() {
+	if t.run.m.contact.InDoubt() && !a.hasLongLease() {
 		return "this agent reaches no other host, so it waits"
 	}
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 	running "github.com/scagent/scagent/tasks/worker"
 	"github.com/scagent/scagent/test/memnet"
@@ -309,7 +310,8 @@ type simWorker struct {
 }
 
 func (s *simWorker) info() tasks.Worker {
-	return tasks.Worker{ID: s.id, Boot: s.boot, Name: s.name, Slots: s.w.p.slots[s.i], Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}}
+	return tasks.Worker{ID: s.id, Boot: s.boot, Name: s.name, Slots: s.w.p.slots[s.i], Available: true, Known: true,
+		Release: release.Current, Kinds: []tasks.Kind{tasks.Command}}
 }
 
 func (s *simWorker) start() {

@@ -14,6 +14,7 @@ func (t *task) terms() wire.Terms {
 		Detached: t.run.Options.Detached && t.run.resumes,
 		Batch:    t.run.FromInputs(),
 		GiveUp:   t.run.Options.GiveUp,
+		Lease:    t.offeredLease(),
 	}
 }
 

@@ -79,7 +79,8 @@
 //	20    recall      master  more u8, keys
 //	21    cancel      master  key, reason u8
 //	22    reattach    master  more u8, for each attempt: key, received, taken u64 (bytes of output)
-//	26    terms       master  flags u8 (1: forced, 2: detached, 4: batch), give-up u64 (ns; 0: the default);
+//	26    terms       master  flags u8 (1: forced, 2: detached, 4: batch, 8: lease),
+//	                          give-up u64 (ns; 0: the default), with flag 8: lease u64 (ns);
 //	                          what follows is ignored: applies to all later offers on the link
 //	32    accept      worker  key, queued u8
 //	33    reject      worker  key, code u8, text (the rest)

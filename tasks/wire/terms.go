@@ -13,6 +13,7 @@ type Terms struct {
 	Detached bool          // the attempt runs to its end without the master
 	Batch    bool          // further tasks of the run may follow, until the master withdraws the id of the run
 	GiveUp   time.Duration // how long the master waits for a silent worker; 0: the default
+	Lease    time.Duration // how long an at-most-once attempt runs without a link; 0: the lease of the worker
 }
 
 // The flags of terms. A receiver ignores others.
@@ -20,6 +21,7 @@ const (
 	flagForced   = 1 << 0
 	flagDetached = 1 << 1
 	flagBatch    = 1 << 2
+	flagLease    = 1 << 3
 )
 
 // appendChangedTermsLocked appends a terms frame if the other node has other terms. The caller holds mu.
@@ -34,8 +36,11 @@ func (l *Link) appendChangedTermsLocked(b []byte, t Terms) []byte {
 
 func appendTerms(b []byte, t Terms) []byte {
 	b, at := begin(b, typeTerms)
-	b = append(b, flagIf(t.Forced, flagForced)|flagIf(t.Detached, flagDetached)|flagIf(t.Batch, flagBatch))
+	b = append(b, flagIf(t.Forced, flagForced)|flagIf(t.Detached, flagDetached)|flagIf(t.Batch, flagBatch)|flagIf(t.Lease > 0, flagLease))
 	b = binary.BigEndian.AppendUint64(b, uint64(max(t.GiveUp, 0)))
+	if t.Lease > 0 {
+		b = binary.BigEndian.AppendUint64(b, uint64(t.Lease))
+	}
 	return end(b, at)
 }
 
@@ -49,5 +54,10 @@ func decodeTerms(b []byte, t *Terms) bool {
 	t.Detached = flags&flagDetached != 0
 	t.Batch = flags&flagBatch != 0
 	t.GiveUp = time.Duration(d.u64())
-	return !d.bad && t.GiveUp >= 0
+
+	t.Lease = 0
+	if flags&flagLease != 0 {
+		t.Lease = time.Duration(d.u64())
+	}
+	return !d.bad && t.GiveUp >= 0 && t.Lease >= 0
 }

@@ -28,6 +28,20 @@ func TestTermsAreSentOnlyWhenTheyChange(t *testing.T) {
 	}
 }
 
+func TestLeaseLastsUntilNextTerms(t *testing.T) {
+	frame := appendTerms(nil, Terms{Lease: time.Second})
+	if got, want := hex.EncodeToString(frame), "000000111a080000000000000000000000003b9aca00"; got != want {
+		t.Errorf("the frame is %s, want %s", got, want)
+	}
+
+	var got Terms
+	for _, want := range []Terms{{Stated: true, Lease: time.Second}, {Stated: true}} {
+		if ok := decodeTerms(appendTerms(nil, want)[headerBytes:], &got); !ok || got != want {
+			t.Errorf("decodeTerms = %+v, %t; want %+v", got, ok, want)
+		}
+	}
+}
+
 func TestDroppedFrameNamesOneOfTheStreams(t *testing.T) {
 	frame := appendDropped(nil, Key{N: 2}, Stderr, 5)
 	if got, want := hex.EncodeToString(frame), "0000001d2e0000000000000000000000000000000000000002020000000000000005"; got != want {

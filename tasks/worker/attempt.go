@@ -35,6 +35,8 @@ type attempt struct {
 	suspicion   suspicion              // see BeginStop
 	wantsInputs bool                   // Worker.inputs knows it
 	discards    bool                   // its output is discarded
+	keys        keysState              // of its terminal
+	fellSilent  bool                   // its last link has ended by silence
 	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
 	sawFullDisk atomic.Bool            // its standard error has reported a full disk
 	wasOrphaned atomic.Bool            // the link of its offer has ended

@@ -36,7 +36,7 @@
 // If the master does not come back, the worker gives up these attempts after Config.Lease:
 //
 //   - queued attempts,
-//   - running attempts of at-most-once tasks,
+//   - running attempts of at-most-once tasks, unless their terms have a longer lease (lease.go),
 //   - attempts whose caller waits (Task.Awaited), with their outcomes.
 //
 // Other attempts of detached jobs run to their end. Their output goes to a spool of bounded size,

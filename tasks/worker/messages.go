@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
@@ -354,6 +355,7 @@ func (w *Worker) LinkDown(l *wire.Link) (orphans int) {
 		}
 		orphans++
 		a.wasOrphaned.Store(true)
+		a.fellSilent = errors.Is(l.Err(), wire.ErrSilent)
 		a.link = nil
 		a.out.Load().detach(l)
 		w.expireLocked(a)

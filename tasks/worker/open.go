@@ -18,6 +18,9 @@ func (w *Worker) open(ctx context.Context, a *attempt, c *tasks.Content) (io.Rea
 
 	before := w.linkOf(a)
 	r, err := w.fetch(ctx, a, c)
+	if err == nil && c.Size == tasks.StreamSize && a.task.Terminal != nil {
+		return a.watchKeys(r), nil
+	}
 	if err == nil || c.Size == tasks.StreamSize { // a stream ends with its master
 		return r, err
 	}

@@ -23,11 +23,12 @@ const (
 func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
 	stopping := a.stop.hasBegun() // it ends by itself, and its master may want the files that it saves
 	runsOnLease := a.atMostOnce && a.phase != wire.Finished && !stopping
-	needsMaster := a.phase == wire.Queued || runsOnLease
 
 	switch {
-	case needsMaster, a.task.Awaited:
+	case a.phase == wire.Queued, a.task.Awaited:
 		return w.cfg.Lease, true
+	case runsOnLease:
+		return w.leaseLocked(a), true
 	case a.terms.Detached && a.phase != wire.Finished:
 		return 0, false
 	case a.waitsForDaysLocked():

@@ -74,7 +74,7 @@ func TestOrphanRunsAsLongAsItsTermsSay(t *testing.T) {
 	}
 }
 
-func TestDetachedAtMostOnceAttemptStillStopsAfterLease(t *testing.T) {
+func TestSingleAttemptOfOlderMasterStopsAfterLease(t *testing.T) {
 	inBox(t, running(untilStopped), func(t *testing.T, b *boxed) {
 		l, h := b.link("a")
 		offer(l, "a", 1, detached, atMostOnce)

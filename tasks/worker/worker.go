@@ -74,6 +74,8 @@ type Config struct {
 	// those of at-most-once tasks until they end, and those whose caller waits (Task.Awaited),
 	// with their outcomes. Default: 3s.
 	Lease time.Duration
+	// FixedLease makes the worker ignore a longer lease in the wire.Terms of an attempt.
+	FixedLease bool
 	// KeepOutcome is how long other attempts continue, and other outcomes are kept, without a
 	// link to their master, unless their wire.Terms ask for longer. Default: 11m, which outlasts
 	// tasks.DefaultGiveUp.

@@ -350,6 +350,11 @@ const presenceInterval = time.Second
 // WhilePresent returns a context that also ends when a node is no longer in the pool, or has moved to another
 // host. TCP would notice that only after many minutes.
 func (c *Connector) WhilePresent(ctx context.Context, node string) (context.Context, context.CancelFunc) {
+	return c.WhileExpected(ctx, node, 0)
+}
+
+// WhileExpected is WhilePresent, but gives a node that has failed some time to return.
+func (c *Connector) WhileExpected(ctx context.Context, node string, patience time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	first, _ := c.Pool.Member(node)
 
@@ -361,7 +366,8 @@ func (c *Connector) WhilePresent(ctx context.Context, node string) (context.Cont
 		for wake.Wait(ctx, time.After(presenceInterval)) {
 			m, _ := c.Pool.Member(node)
 			moved := first.Traits.Has(membership.Replicated) && m.Boot != first.Boot
-			if moved || !m.Status.Present() {
+			mayReturn := m.Status == membership.Failed && time.Since(m.Since) < patience
+			if moved || !m.Status.Present() && !mayReturn {
 				return
 			}
 		}

@@ -22,7 +22,7 @@ const (
 
 // relay copies between the client and the worker of a task, until either is gone.
 func (s *Service) relay(ctx context.Context, w http.ResponseWriter, req *request, task *schema.TaskStatus) error {
-	ctx, hangUp := s.Conns.WhilePresent(ctx, task.WorkerID)
+	ctx, hangUp := s.whileExpected(ctx, task.WorkerID)
 	defer hangUp()
 
 	worker, err := s.connect(ctx, req, task)

@@ -37,7 +37,7 @@ func (s *Service) ServeNode(w http.ResponseWriter, r *http.Request) error {
 		return s.serve(s.Conns.Context, w, &req, cmp.Or(s.Conns.Proven(r), r.RemoteAddr))
 	}
 
-	ctx, stop := s.Conns.WhilePresent(s.Conns.Context, sender.ID)
+	ctx, stop := s.whileExpected(s.Conns.Context, sender.ID)
 	defer stop()
 	return s.serve(ctx, w, &req, cmp.Or(sender.Name, sender.ID))
 }

@@ -24,6 +24,8 @@ type Service struct {
 	Conns    *reach.Connector
 	Worker   *worker.Worker // nil without the role
 	Entrance *host.Entrance
+
+	FixedLease bool // sessions end as soon as the other node has failed
 }
 
 // request is the body of a request to Path.

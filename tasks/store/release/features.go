@@ -225,6 +225,11 @@ var (
 	Detaching   = add(&Feature{Since: Six, Name: "change -detach", Request: []string{"detach", "unless_detached"}})
 )
 
+// Release 6.
+var (
+	LongLeases = add(&Feature{Since: Six, Name: "sessions and single attempts that outlast an outage"})
+)
+
 func hasZoneRule(when *tasks.Start) bool {
 	return when != nil && when.Every != "" && strings.Contains(when.Zone, ",")
 }

@@ -13,6 +13,10 @@ var fixedScenarios = map[string]scenario{
 		Verb: mapList, Watcher: detachedWait, Course: once, Options: []string{"-out-temp frames{#}", "-out-dir results"},
 		ResultBytes: 300,
 	},
+	"a detached task with -attempts 1 outlasts an outage": {
+		Verb: submit, Watcher: detachedWait, Course: once, Options: []string{"-attempts 1"},
+		Disturbance: longOutage, Moment: midway,
+	},
 	"map erases its bar before large output": {
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-bar"}, StderrBytes: mib,
 	},

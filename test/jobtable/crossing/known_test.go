@@ -107,14 +107,6 @@ var knownFaults = []knownFault{
 		},
 	},
 	{
-		fault: "a detached task with -attempts 1 is lost in an outage of less than a minute",
-		example: scenario{Verb: submit, Watcher: detachedWait, Course: once, Options: []string{"-attempts 1"},
-			Disturbance: longOutage, Moment: midway},
-		explains: func(w *world, f finding) bool {
-			return f.symptom == failedCommand && w.hasAny("-attempts") && w.isDetachedInOutage() && f.command.says("lost")
-		},
-	},
-	{
 		fault: "-resume skips tasks whose output -k has held back",
 		example: scenario{Verb: mapList, Watcher: followed, Course: once, Options: []string{"-k -joblog joblog -resume"},
 			StdoutBytes: 300, Disturbance: killedCommand, Moment: midway},

@@ -35,6 +35,7 @@ type Attempt struct {
 	Silent     bool
 	Silence    time.Duration // the part of the silence that counts
 	GivenUp    bool          // the silence has reached the limit of the task's options, or the worker was removed
+	LongLease  bool          // its worker continues it until it is given up, see Single
 	AgentEnded bool          // the host refuses connections
 	Unheard    bool          // it may have ended during a silence, and its worker would have stored the result
 	Overrun    bool          // its time limit is over, and so is the time for its saved files
@@ -73,7 +74,7 @@ func (t *Task) Judge(a *Attempt) Verdict {
 		return loseIf(a.GivenUp)
 	case t.Stopping:
 		return loseIf(!a.MaySave || a.AgentEnded)
-	case a.GivenUp, t.Once:
+	case a.GivenUp, t.Once && !a.LongLease:
 		return Lose
 	case t.Call && (t.Movable || a.Phase == Stalled):
 		return Lose
