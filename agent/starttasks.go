@@ -156,6 +156,8 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Open = a.contents.Fetch
 	cfg.Cache = content.Cache{Store: a.contents.Blobs, Dir: a.home.Path("blobs")}
 	cfg.Budget = a.budget
+	cfg.SpoolDir = a.home.Path("spools")
+	cfg.FreeBytes = cfg.Cache.FreeBytes
 	cfg.Keep = a.contents.Keep
 	cfg.KeepTemp = a.contents.KeepTemp
 	cfg.Label = a.contents.Blobs.SetLabel

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -169,6 +171,12 @@ func TestLogsNamesOutputThatWorkerHasDropped(t *testing.T) {
 	whole := numberedLines(0, 30_000)
 	got := followWriters(t, "logs -f", func(p *pool, started <-chan *writer) {
 		w := <-started
+
+		// A file in the place of its directory prevents a spool.
+		if err := os.WriteFile(filepath.Join(p.Agent(w.node).Info().StateDir, "spools"), nil, 0o600); err != nil {
+			p.t.Error(err)
+		}
+
 		p.isolate(submitter)
 		time.Sleep(10 * time.Second)
 

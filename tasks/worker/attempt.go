@@ -199,7 +199,11 @@ func (a *attempt) output() *output {
 
 		o := newOutput(a.key, a.link, a.discards)
 		if a.terms.Detached {
-			o.spool = &spool{}
+			o.overflow = &overflow{}
+		}
+		if a.durable && a.task.Terminal == nil && a.w.cfg.SpoolDir != "" {
+			o.spools = a.w.spools
+			o.keepsAll = true
 		}
 		a.out.CompareAndSwap(nil, o)
 	}

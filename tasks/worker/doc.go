@@ -31,7 +31,8 @@
 //
 // Attempts continue. On the next link, the master names the attempts that it still wants, and
 // the worker stops the others. It sends again the output that the master has not received, and
-// the outcomes that were not acknowledged.
+// the outcomes that were not acknowledged. If the master has the task on disk, it may restart and lack all output.
+// So the worker keeps that output until the ack, in a spool on its disk (replay.go).
 //
 // If the master does not come back, the worker gives up these attempts after Config.Lease:
 //
@@ -39,7 +40,7 @@
 //   - running attempts of at-most-once tasks, unless their terms have a longer lease (lease.go),
 //   - attempts whose caller waits (Task.Awaited), with their outcomes.
 //
-// Other attempts of detached jobs run to their end. Their output goes to a spool of bounded size,
+// Other attempts of detached jobs run to their end. Their output goes to the spool and then to a bounded overflow,
 // and their outcomes wait for Config.KeepDetached. The worker stops the remaining attempts, and
 // drops their outcomes, after Config.KeepOutcome, or later if the master waits longer (orphans.go).
 // Expel ends all attempts of a master at once.
@@ -47,8 +48,8 @@
 // # When this agent is killed
 //
 // Running attempts are lost. Outcomes survive if the master has the task on disk
-// (Offer.Durable): the worker writes them to its journal, with the output that the master has
-// not acknowledged, and keeps them until the ack or for Config.Retain. After a restart it
+// (Offer.Durable): the worker writes them to its journal, with the output that is not in
+// the spool, and keeps them until the ack or for Config.Retain. After a restart it
 // sends them on the next link from the master. That includes attempts that the master has
 // given up, since their outcomes may make another attempt unnecessary.
 //

@@ -255,6 +255,7 @@ func (w *Worker) report(a *attempt, l *wire.Link) {
 	if a.link == l && a.phase == wire.Finished && w.attempts[a.key] == a {
 		a.sendOutcomeLocked(l)
 	}
+	w.changed.Broadcast() // Drain may wait for a replay
 }
 
 // sendOutcomeLocked sends the outcome on l, after all output and checkpoints. It does so once for each link,

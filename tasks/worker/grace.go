@@ -65,7 +65,7 @@ func (w *Worker) drainedLocked() bool {
 	}
 
 	for _, a := range w.attempts {
-		if a.deliversSavedFilesLocked() {
+		if a.deliversSavedFilesLocked() || a.out.Load().isReplaying() {
 			return false
 		}
 	}

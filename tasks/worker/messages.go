@@ -252,7 +252,9 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 			a.stop.add(byCancel, r) // graceLocked depends on the cause
 		}
 		a.stopLocked(byCancel, r)
-		if r == tasks.StopSuperfluous {
+
+		endsReplay := r == tasks.StopKill && a.out.Load().isReplaying()
+		if r == tasks.StopSuperfluous || endsReplay {
 			a.discardOutput()
 		}
 		if r == tasks.StopKill {
@@ -306,7 +308,7 @@ func (w *Worker) resumeLocked(a *attempt, l *wire.Link, h wire.Held) {
 	a.stopExpiry()
 	a.sendAgeLocked(l) // before any output
 	a.resumeFeedsLocked()
-	a.out.Load().resume(l, h.Received, h.Taken)
+	a.out.Load().resume(l, h)
 	a.checkpoints.sendProblemLocked()
 	a.checkpoints.sendLocked()
 	w.replyLocked(a, l)

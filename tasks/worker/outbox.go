@@ -39,6 +39,7 @@ type outcomeRecord struct {
 	Fault   tasks.Fault
 	From    uint64 // offset at which Output begins
 	Output  []piece
+	Spool   string `codec:",omitempty"` // name of the file with the output before From
 
 	Detached bool         `codec:",omitempty"` // see wire.Terms
 	Cause    *tasks.Cause `codec:",omitempty"`
@@ -88,7 +89,7 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 
 		Detached: a.terms.Detached,
 	}
-	rec.From, rec.Output = a.out.Load().record()
+	a.out.Load().record(&rec)
 	return rec.encode()
 }
 
@@ -256,7 +257,7 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 	for i := range a.files {
 		w.cfg.Hold(&a.files[i])
 	}
-	a.out.Store(restoredOutput(a.key, rec.From, rec.Output))
+	a.out.Store(restoredOutput(a.key, rec, w.spools))
 
 	var err error
 	a.result, err = wire.NewResult(a.key, &o)

@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"slices"
+	"sort"
 	"sync"
 
 	"github.com/scagent/scagent/tasks/wire"
@@ -11,7 +12,7 @@ import (
 // maxPiece is the most output in one frame.
 const maxPiece = 32 << 10
 
-// maxUnacknowledged is the amount of unacknowledged output from which nothing more is spooled. A master reaches it only if
+// maxUnacknowledged is the amount of output in memory from which nothing more overflows. A master reaches it only if
 // it returns several times, and reads nothing.
 const maxUnacknowledged = 8 << 20
 
@@ -20,9 +21,18 @@ const maxUnacknowledged = 8 << 20
 // Unacknowledged bytes are kept. They are sent again on a new link, except those that the master
 // has received. A nil output is that of an attempt that has written nothing.
 //
-// A detached attempt does not wait for a master without a link, and writes to its spool instead.
+// A durable attempt also keeps the acknowledged bytes, for a master that restarts. The older ones are in its spool:
+//
+//	0           keptFrom     written
+//	|--- spool ---|--- kept ---|--- overflow ---|
+//
+// A detached attempt waits neither for a master without a link nor for a replay, while its spool has room. After
+// that it writes to its overflow if there is no link.
 type output struct {
-	key wire.Key // constant
+	key    wire.Key  // constant
+	spools *spoolDir // constant; nil: the output never has a spool
+
+	spilling sync.Mutex // held during spill, and locked before mu
 
 	// sending is held while pieces are sent, which keeps them in order. It is locked before
 	// mu, and held over a send that can block. So it is a channel: waiting for a mutex would stop
@@ -33,12 +43,17 @@ type output struct {
 	mu        sync.Mutex
 	changed   sync.Cond
 	link      *wire.Link // nil: there is none
-	kept      []piece    // written and not acknowledged, in order
-	spool     *spool     // follows kept, and is empty while there is a link; nil unless the attempt is detached
-	next      int        // index in kept of the first piece that was not passed to link
+	spool     *spool     // nil: the output before keptFrom is gone, or there is none
+	loaded    []piece    // the block of the spool that is being sent
+	kept      []piece    // in order
+	overflow  *overflow  // empty while there is a link; nil unless the attempt is detached
+	keepsAll  bool       // acknowledged output stays
+	replaying bool       // the link began with a backlog, which send passes to it as the window allows
 	blocked   bool       // the piece before next waits for room on link
+	keptFrom  uint64     // offset of the first byte in kept
 	taken     uint64     // bytes that the master has acknowledged
-	written   uint64     // bytes written; kept has the last written-taken of them
+	next      uint64     // offset of the first byte that was not passed to link; at least taken
+	written   uint64     // offset behind the last byte in kept
 	byStream  [3]int64   // bytes written
 	before    uint64     // value of taken at the last call of stalled
 	discarded bool       // all output is discarded; writes succeed
@@ -51,6 +66,16 @@ type piece struct {
 
 	// Dropped is not 0 if a gap precedes the piece. It is the sum of all gaps in the stream so far.
 	Dropped int64 `codec:",omitempty"`
+
+	offset uint64 // of B in the output of both streams; not set in an overflow or a record
+}
+
+func (p *piece) end() uint64 { return p.offset + uint64(len(p.B)) }
+
+// trim drops the bytes before an offset inside p.
+func (p *piece) trim(offset uint64) {
+	p.B = p.B[offset-p.offset:]
+	p.offset = offset
 }
 
 func newOutput(k wire.Key, l *wire.Link, discarded bool) *output {
@@ -59,28 +84,43 @@ func newOutput(k wire.Key, l *wire.Link, discarded bool) *output {
 	return o
 }
 
-// restoredOutput returns the output of an attempt that has ended, from an offset on.
-func restoredOutput(k wire.Key, from uint64, pieces []piece) *output {
+// restoredOutput returns the output in the record of an attempt that has ended.
+func restoredOutput(k wire.Key, rec *outcomeRecord, spools *spoolDir) *output {
 	o := newOutput(k, nil, false)
-	o.taken = from
-	o.written = from
-	o.kept = pieces
-	for _, p := range pieces {
-		o.written += uint64(len(p.B))
+	o.spools = spools
+	o.spool = spools.restore(rec.Spool)
+	o.keepsAll = true
+
+	o.keptFrom = rec.From
+	o.written = rec.From
+	for _, p := range rec.Output {
+		o.keepLocked(p)
 	}
 	return o
 }
 
-// record returns the unacknowledged output, and the offset at which it begins. The attempt has ended.
-func (o *output) record() (from uint64, pieces []piece) {
+// record adds the output to the record of an attempt that has ended.
+func (o *output) record(rec *outcomeRecord) {
 	if o == nil {
-		return 0, nil
+		return
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
 
-	o.unspoolLocked()
-	return o.taken, slices.Clone(o.kept)
+	o.mu.Lock()
+	o.keepOverflowLocked()
+	rec.From = o.keptFrom
+	rec.Output = slices.Clone(o.kept)
+	sp := o.spool
+	o.mu.Unlock()
+
+	if sp == nil {
+		return
+	}
+	rec.Spool = sp.name
+
+	// A result that can leave at once does not wait for the disk.
+	if !o.sent() {
+		sp.sync()
+	}
 }
 
 // sent reports whether all output is on its way on a link, or there is none.
@@ -91,8 +131,8 @@ func (o *output) sent() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 
-	allPassed := o.link != nil && o.next >= len(o.kept) && !o.blocked
-	return len(o.kept) == 0 || allPassed
+	allPassed := o.link != nil && o.next == o.written && !o.blocked
+	return o.taken == o.written || allPassed
 }
 
 // stalled reports whether a writer must wait and the master has acknowledged nothing since the
@@ -110,25 +150,40 @@ func (o *output) stalled() bool {
 }
 
 // mustWaitLocked reports whether a writer must wait for an acknowledgement.
-func (o *output) mustWaitLocked() bool { return o.fullLocked() && !o.maySpoolLocked() }
+func (o *output) mustWaitLocked() bool {
+	return o.fullLocked() && !o.mayRunAheadLocked() && !o.mayOverflowLocked()
+}
 
 // fullLocked reports whether the window is full.
 func (o *output) fullLocked() bool { return o.written-o.taken >= wire.Window }
 
-func (o *output) maySpoolLocked() bool {
-	return o.spool != nil && o.link == nil && o.written-o.taken < maxUnacknowledged
+// mayRunAheadLocked reports whether output beyond the window goes to the spool.
+func (o *output) mayRunAheadLocked() bool {
+	isDetached := o.overflow != nil
+	return isDetached && o.keepsAll && (o.link == nil || o.replaying)
 }
 
-// unspoolLocked moves the spool to the pieces that are sent. They exceed the window, so the attempt then waits until the
-// master has caught up. The outcome does not wait for that.
-func (o *output) unspoolLocked() {
-	if o.spool == nil {
+func (o *output) mayOverflowLocked() bool {
+	return o.overflow != nil && o.link == nil && o.keptBytesLocked() < maxUnacknowledged
+}
+
+func (o *output) keptBytesLocked() int { return int(o.written - o.keptFrom) }
+
+func (o *output) keepLocked(p piece) {
+	p.offset = o.written
+	o.kept = append(o.kept, p)
+	o.written = p.end()
+}
+
+// keepOverflowLocked moves the overflow to the pieces that are sent. They exceed the window, so the attempt then waits
+// until the master has caught up.
+func (o *output) keepOverflowLocked() {
+	if o.overflow == nil {
 		return
 	}
 
-	for _, p := range o.spool.take() {
-		o.kept = append(o.kept, p.piece)
-		o.written += uint64(len(p.B))
+	for _, p := range o.overflow.take() {
+		o.keepLocked(p.piece)
 	}
 }
 
@@ -147,12 +202,18 @@ func (o *output) write(s wire.Stream, p []byte) (int, error) {
 	for len(p) > 0 {
 		kept := o.put(s, p)
 		p = p[kept:]
-		o.send()
+		if kept == 0 {
+			o.spill()
+		}
+
+		for more := true; more && !o.isReplaying(); {
+			more = o.sendNext()
+		}
 	}
 	return n, nil
 }
 
-// put waits for room in the window, and keeps as much of p as fits.
+// put waits for room in the window, and keeps as much of p as fits. It returns 0 if the caller must spill first.
 func (o *output) put(s wire.Stream, p []byte) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -166,49 +227,100 @@ func (o *output) put(s wire.Stream, p []byte) int {
 		return len(p)
 	}
 
-	// A late acknowledgement may open the window, but nothing must overtake the spool.
-	if o.fullLocked() || o.spool != nil && !o.spool.isEmpty() {
-		n := min(len(p), maxPiece)
-		o.spool.add(s, o.byStream[s], p[:n])
-		o.byStream[s] += int64(n)
-		return n
+	n := min(len(p), maxPiece)
+	if o.keepsAll {
+		n = min(n, wire.Window-o.keptBytesLocked())
 	}
 
-	n := min(len(p), maxPiece, int(wire.Window-(o.written-o.taken)))
-	o.kept = append(o.kept, piece{Stream: s, B: bytes.Clone(p[:n])})
-	o.written += uint64(n)
+	// A late acknowledgement may open the window, but nothing must overtake the overflow.
+	overflows := o.fullLocked() || o.overflow != nil && !o.overflow.isEmpty()
+
+	switch {
+	case n == 0:
+	case o.mayRunAheadLocked():
+		o.keepLocked(piece{Stream: s, B: bytes.Clone(p[:n])})
+	case overflows:
+		o.overflow.add(s, o.byStream[s], p[:n])
+	default:
+		n = min(n, int(wire.Window-(o.written-o.taken)))
+		o.keepLocked(piece{Stream: s, B: bytes.Clone(p[:n])})
+	}
+
 	o.byStream[s] += int64(n)
 	return n
 }
 
-// send sends the pieces that were not sent yet, if there is a link.
+// send returns when all output is on its way, or there is no link.
 func (o *output) send() {
 	if o == nil {
 		return
 	}
 
+	for more := true; more; {
+		o.awaitCredit()
+		more = o.sendNext()
+	}
+}
+
+// sendNext sends at most one piece. It returns false if there was none to send, or no link.
+func (o *output) sendNext() (more bool) {
 	o.sending <- struct{}{}
 	defer func() { <-o.sending }()
 
-	for {
-		o.mu.Lock()
-		o.blocked = o.link != nil && o.next < len(o.kept)
-		if !o.blocked {
-			o.mu.Unlock()
-			return
-		}
+	o.load()
 
-		l := o.link
-		p := o.kept[o.next]
-		o.next++
+	o.mu.Lock()
+	l := o.link
+	if l == nil || o.next == o.written {
 		o.mu.Unlock()
+		return false
+	}
 
-		if p.Dropped > 0 {
-			l.SendDropped(o.key, p.Stream, p.Dropped) // after an error, the next call fails too
-		}
-		if err := l.SendOutput(o.key, p.Stream, p.B); err != nil {
-			o.detach(l) // it is down; resume sends the piece again
-		}
+	p, _ := o.nextPieceLocked() // empty if it has left the memory since load
+	if o.replaying {
+		p.B = p.B[:min(len(p.B), o.creditLocked())]
+	}
+	o.advanceLocked(o.next + uint64(len(p.B)))
+	o.blocked = true
+	o.mu.Unlock()
+
+	if p.Dropped > 0 {
+		l.SendDropped(o.key, p.Stream, p.Dropped) // after an error, the next call fails too
+	}
+	if err := l.SendOutput(o.key, p.Stream, p.B); err != nil {
+		o.detach(l) // it is down; resume sends the piece again
+	}
+
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.blocked = false
+	return true
+}
+
+// nextPieceLocked returns the piece that begins at next, if it is in memory.
+func (o *output) nextPieceLocked() (p piece, found bool) {
+	pieces := o.kept
+	if o.next < o.keptFrom {
+		pieces = o.loaded
+	}
+
+	i := sort.Search(len(pieces), func(i int) bool { return pieces[i].end() > o.next })
+	if i == len(pieces) || pieces[i].offset > o.next {
+		return piece{}, false
+	}
+
+	p = pieces[i]
+	p.trim(o.next)
+	return p, true
+}
+
+// advanceLocked sets the offset of the next byte to send. A replay ends with the last byte.
+func (o *output) advanceLocked(next uint64) {
+	o.next = next
+	if o.replaying && next == o.written {
+		o.replaying = false
+		o.loaded = nil
+		o.changed.Broadcast()
 	}
 }
 
@@ -219,26 +331,32 @@ func (o *output) grant(n int) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.advanceLocked(o.taken + uint64(n))
+	o.acknowledgeLocked(o.taken + uint64(n))
 	o.changed.Broadcast()
 }
 
-// advanceLocked drops the output before an offset, which the master has acknowledged.
-func (o *output) advanceLocked(to uint64) {
-	to = min(to, o.written)
-	for o.taken < to && len(o.kept) > 0 {
-		p := &o.kept[0]
-		n := min(uint64(len(p.B)), to-o.taken)
-		o.taken += n
-		p.B = p.B[n:]
-		if len(p.B) > 0 {
-			return
-		}
+// acknowledgeLocked records that the master has acknowledged the output before an offset.
+func (o *output) acknowledgeLocked(to uint64) {
+	o.taken = min(to, o.next)
 
+	// A spool that has stopped growing is of no use once a gap follows it.
+	if !o.keepsAll && o.taken >= o.keptFrom {
+		o.removeSpoolLocked()
+		o.dropKeptLocked(o.taken)
+	}
+}
+
+// dropKeptLocked drops the output before an offset from memory.
+func (o *output) dropKeptLocked(to uint64) {
+	for len(o.kept) > 0 && o.kept[0].end() <= to {
 		o.kept[0] = piece{}
 		o.kept = o.kept[1:]
-		o.next = max(0, o.next-1)
 	}
+
+	if len(o.kept) > 0 {
+		o.kept[0].trim(to)
+	}
+	o.keptFrom = to
 }
 
 // detach stops using l, which is down.
@@ -250,7 +368,9 @@ func (o *output) detach(l *wire.Link) {
 	defer o.mu.Unlock()
 	if o.link == l {
 		o.link = nil
-		o.changed.Broadcast() // a writer may spool now
+		o.replaying = false
+		o.loaded = nil
+		o.changed.Broadcast() // a detached attempt may continue now
 	}
 }
 
@@ -262,12 +382,20 @@ func (o *output) from(received uint64) uint64 {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return min(max(received, o.taken), o.written)
+	return o.nearestLocked(received)
 }
 
-// resume continues on l, whose master has received and acknowledged the given numbers of bytes.
+// nearestLocked returns the nearest offset from which o has all output.
+func (o *output) nearestLocked(offset uint64) uint64 {
+	if o.spool == nil {
+		offset = max(offset, o.keptFrom)
+	}
+	return min(offset, o.written)
+}
+
+// resume continues on l. h says how much output its master has, and is zero if the master has not named the attempt.
 // The caller must call send afterwards.
-func (o *output) resume(l *wire.Link, received, taken uint64) {
+func (o *output) resume(l *wire.Link, h wire.Held) {
 	if o == nil {
 		return
 	}
@@ -275,20 +403,17 @@ func (o *output) resume(l *wire.Link, received, taken uint64) {
 	defer o.mu.Unlock()
 
 	o.link = l
-	o.unspoolLocked()
-	o.advanceLocked(taken)
+	o.keepOverflowLocked()
 
-	// The pieces that the master has received are not sent again.
-	at := o.taken
-	for o.next = 0; o.next < len(o.kept) && at < received; o.next++ {
-		p := o.kept[o.next]
-		if n := received - at; n < uint64(len(p.B)) { // the master has part of this piece
-			o.kept = slices.Insert(o.kept, o.next+1, piece{Stream: p.Stream, B: p.B[n:]})
-			o.kept[o.next].B = p.B[:n]
-		}
-		at += uint64(len(o.kept[o.next].B))
+	// A master acknowledges no output of an attempt that it has not named, so a replay would never end.
+	isNamed := h.Key == o.key
+	if !isNamed {
+		h.Received = o.keptFrom
 	}
 
+	o.next = o.nearestLocked(h.Received)
+	o.acknowledgeLocked(o.nearestLocked(h.Taken))
+	o.replaying = isNamed && o.spool != nil && o.next < o.written
 	o.changed.Broadcast()
 }
 
@@ -299,10 +424,15 @@ func (o *output) discard() {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.discardLocked()
+}
+
+func (o *output) discardLocked() {
 	o.discarded = true
-	o.spool = nil
-	o.kept = nil
-	o.next = 0
-	o.taken = o.written
+	o.keepsAll = false
+	o.overflow = nil
+
+	o.advanceLocked(o.written)
+	o.acknowledgeLocked(o.written)
 	o.changed.Broadcast()
 }

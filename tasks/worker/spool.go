@@ -1,110 +1,137 @@
 package worker
 
 import (
-	"slices"
+	"crypto/rand"
+	"errors"
+	"os"
+	"path/filepath"
+	"sync"
 
-	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// A master stores the first 64 KiB and the last 960 KiB of each stream. A spool keeps at least these bytes, so the stored
-// output does not depend on whether the master was away.
-const (
-	spoolHeadBytes = 64 << 10
-	spoolTailBytes = 960 << 10
-	// spoolSlackBytes is how far a stream may exceed its tail before the spool drops the surplus.
-	spoolSlackBytes = 128 << 10
-	// maxSpoolPieces bounds the memory for streams that alternate often. Beyond it, older output loses its exact order.
-	maxSpoolPieces = 8192
+var (
+	errSpoolLimit = errors.New("the output exceeds the limit of a spool")
+	errSpoolRoom  = errors.New("the disk has too little free space")
+	errSpoolGone  = errors.New("the spool was removed")
 )
 
-// spool has the output that a detached attempt writes beyond its window while the master is away. It never blocks, and
-// drops the middle of each stream instead. The caller serializes all calls.
+// spool is a file with the output of an attempt from offset 0 on, in blocks (spoolblock.go). The first block creates the
+// file. It is open only during a call, because thousands of outcomes may wait for a master.
 type spool struct {
-	pieces    []spooled
-	droppable [3]int   // bytes in pieces after the head, by wire.Stream
-	dropped   [3]int64 // bytes that were dropped since the attempt began
+	dir  *spoolDir // constant
+	name string    // constant
+
+	// mu guards the fields below. It is held over I/O, so callers hold neither Worker.mu nor output.mu.
+	mu      sync.Mutex
+	size    int64 // of the whole blocks in the file
+	removed bool
+	cursor  blockStart // of the block that was read last
 }
 
-// spooled is a piece in a spool.
-type spooled struct {
-	piece
-	isHead bool // it is never dropped
+// blockStart is where a block begins, in the file and in the output.
+type blockStart struct {
+	position int64
+	offset   uint64
 }
 
-// canJoin reports whether next, a later piece of the same stream, may become a part of p.
-func (p *spooled) canJoin(next *spooled) bool {
-	return p.isHead == next.isHead && next.Dropped == 0 && len(p.B)+len(next.B) <= maxPiece
+func newSpool(dir *spoolDir) *spool { return &spool{dir: dir, name: rand.Text()} }
+
+func (sp *spool) path() string { return filepath.Join(sp.dir.path, sp.name) }
+
+// append adds a block. After an error the earlier blocks stay readable, and the caller must add no more.
+func (sp *spool) append(pieces []piece) error {
+	block := encodeBlock(pieces)
+	size := int64(len(block))
+	hasRoom := sp.dir.hasRoom(size)
+
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+
+	switch {
+	case sp.removed:
+		return errSpoolGone
+	case pieces[0].offset >= sp.dir.maxBytes:
+		return errSpoolLimit
+	case !hasRoom:
+		return errSpoolRoom
+	}
+
+	if err := os.MkdirAll(sp.dir.path, 0o700); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(sp.path(), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+
+	_, err = f.WriteAt(block, sp.size)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+
+	sp.size += size
+	sp.dir.usedBytes.Add(size)
+	return nil
 }
 
-func (sp *spool) isEmpty() bool { return len(sp.pieces) == 0 }
+// read returns the pieces of the block that has the byte at an offset of the output.
+func (sp *spool) read(offset uint64) ([]piece, error) {
+	if sp == nil {
+		return nil, errSpoolGone
+	}
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
 
-// add copies b, at most maxPiece bytes, which begins at an offset of its stream.
-func (sp *spool) add(s wire.Stream, offset int64, b []byte) {
-	added := spooled{piece: piece{Stream: s, B: b}, isHead: offset < spoolHeadBytes}
-	if !added.isHead {
-		sp.droppable[s] += len(b)
+	f, err := os.Open(sp.path())
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+
+	if offset < sp.cursor.offset {
+		sp.cursor = blockStart{}
 	}
 
-	last := len(sp.pieces) - 1
-	if last >= 0 && sp.pieces[last].Stream == s && sp.pieces[last].canJoin(&added) {
-		sp.pieces[last].B = append(sp.pieces[last].B, b...)
-	} else {
-		added.B = slices.Clone(b)
-		sp.pieces = append(sp.pieces, added)
-	}
-
-	if sp.droppable[s] > spoolTailBytes+spoolSlackBytes {
-		sp.dropMiddle(s)
-	}
-	if len(sp.pieces) > maxSpoolPieces {
-		sp.joinOlderHalf()
-	}
-}
-
-// dropMiddle drops the pieces between the head and the tail of a stream, and marks the first piece of the tail.
-func (sp *spool) dropMiddle(s wire.Stream) {
-	left := sp.pieces[:0]
-	inTail := false
-
-	for _, p := range sp.pieces {
-		switch {
-		case p.Stream != s || p.isHead || inTail:
-		case sp.droppable[s]-len(p.B) >= spoolTailBytes:
-			sp.droppable[s] -= len(p.B)
-			sp.dropped[s] += int64(len(p.B))
-			continue
-		default:
-			inTail = true
-			p.Dropped = sp.dropped[s]
+	for {
+		h, err := readBlockHeader(f, sp.cursor)
+		if err != nil {
+			return nil, err
 		}
-		left = append(left, p)
-	}
-
-	clear(sp.pieces[len(left):])
-	sp.pieces = left
-}
-
-// joinOlderHalf joins the older pieces of each stream, across those of the other stream.
-func (sp *spool) joinOlderHalf() {
-	half := len(sp.pieces) / 2
-	joined := make([]spooled, 0, len(sp.pieces))
-	var newest [3]*spooled // in joined, by wire.Stream
-
-	for _, p := range sp.pieces[:half] {
-		if into := newest[p.Stream]; into != nil && into.canJoin(&p) {
-			into.B = append(into.B, p.B...)
-			continue
+		if offset < h.next.offset {
+			return h.readPieces(f)
 		}
-
-		joined = append(joined, p)
-		newest[p.Stream] = &joined[len(joined)-1]
+		sp.cursor = h.next
 	}
-	sp.pieces = append(joined, sp.pieces[half:]...)
 }
 
-// take empties the spool, and returns its pieces.
-func (sp *spool) take() []spooled {
-	pieces := sp.pieces
-	*sp = spool{dropped: sp.dropped}
-	return pieces
+// sync writes the file to the disk. It ignores errors, because read detects their effects.
+func (sp *spool) sync() {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+
+	f, err := os.OpenFile(sp.path(), os.O_WRONLY, 0)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+
+	f.Sync()
+	fsutil.SyncDir(sp.dir.path)
+}
+
+// remove removes the file in the background, so the caller may hold any lock.
+func (sp *spool) remove() {
+	if sp == nil {
+		return
+	}
+
+	sp.dir.removals.Go(func() {
+		sp.mu.Lock()
+		defer sp.mu.Unlock()
+
+		sp.removed = true
+		os.Remove(sp.path()) // after an error, the next start tries again
+		sp.dir.usedBytes.Add(-sp.size)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -100,6 +101,13 @@ type Config struct {
 	// with the newest outcome in the Journal.
 	Clock *uptime.Clock
 
+	// SpoolDir is a directory for this worker alone. With it, the worker keeps all output of the tasks that their masters
+	// have on disk until the ack, up to MaxSpoolBytes for an attempt. Default: none, and 1 GiB.
+	SpoolDir      string
+	MaxSpoolBytes uint64
+	// FreeBytes returns the free space on the disk of SpoolDir. Default: unlimited.
+	FreeBytes func() int64
+
 	// Open opens content that a task names by hash, from the node that offered it.
 	Open func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
 	// Cache has the contents that Open has fetched. With it, inputs are fetched before their attempts run. Default: none.
@@ -171,16 +179,20 @@ func DefaultConfig() Config {
 
 		KeepDetached:     7 * 24 * time.Hour,
 		MaxRetainedBytes: 32 << 20,
+
+		MaxSpoolBytes: 1 << 30,
+		FreeBytes:     func() int64 { return math.MaxInt64 },
 	}
 }
 
 // Worker runs attempts. It is the wire.FromMaster of its node.
 type Worker struct {
 	cfg Config         // constant except Slots, which mu guards; see SetSlots
-	wg  sync.WaitGroup // the goroutines of runAll, and those that report on a new link
+	wg  sync.WaitGroup // the goroutines of runAll, and those that report on a new link or remove a spool
 
 	inputs *prefetch.Fetcher // nil without Config.Cache
 	failed *kept.Store
+	spools *spoolDir
 	speed  speedMeter
 
 	lastCall atomic.Pointer[sharedCall]
@@ -238,6 +250,8 @@ func New(cfg Config) (*Worker, error) {
 	w.resources.gpuEnv = cfg.GPUEnv
 	w.stats = counters{ran: map[Ending]*histogram.Times{}, rejected: map[tasks.Code]uint64{}}
 
+	w.spools = &spoolDir{path: cfg.SpoolDir, maxBytes: cfg.MaxSpoolBytes, freeBytes: cfg.FreeBytes, log: cfg.log(), removals: &w.wg}
+
 	w.started = time.AfterFunc(time.Hour, w.sendStarted)
 	w.started.Stop()
 
@@ -261,6 +275,8 @@ func New(cfg Config) (*Worker, error) {
 			return nil, err
 		}
 	}
+
+	w.sweepSpools()
 	return w, nil
 }
 
@@ -290,7 +306,7 @@ func (w *Worker) Load() wire.Load {
 }
 
 // Drain stops accepting attempts and rejects the queued ones. It returns when all attempts
-// with slots have ended and masters have fetched the files of stopped attempts, or with an error
+// with slots have ended and masters have the spooled output and the files of stopped attempts, or with an error
 // when ctx ends. It returns ErrResumed if Resume is called meanwhile.
 func (w *Worker) Drain(ctx context.Context) error {
 	w.mu.Lock()
@@ -317,7 +333,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 	case w.holders > 0:
 		return fmt.Errorf("drain: %d slots are still in use: %w", w.busy, context.Cause(ctx))
 	case !w.drainedLocked():
-		return fmt.Errorf("drain: the files of a stopped task are still being fetched: %w", context.Cause(ctx))
+		return fmt.Errorf("drain: the output of a task or the files of a stopped one are still being fetched: %w", context.Cause(ctx))
 	}
 	return nil
 }
@@ -370,6 +386,9 @@ func (w *Worker) Close(ctx context.Context) error {
 		a.stopLocked(byClose, tasks.StopKill)
 		if a.link == nil {
 			a.stopLocked(byDrop, tasks.StopKill)
+		}
+		if a.stored != nil {
+			a.out.Load().leaveSpool()
 		}
 		a.discardOutput()
 

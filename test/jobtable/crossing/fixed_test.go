@@ -17,6 +17,12 @@ var fixedScenarios = map[string]scenario{
 		Verb: submit, Watcher: detachedWait, Course: once, Options: []string{"-attempts 1"},
 		Disturbance: longOutage, Moment: midway,
 	},
+	"output outlasts a restart of the job's agent": {
+		Verb: submit, Watcher: detachedWait, Course: once, StdoutBytes: mib, Disturbance: killedAgent, Moment: midway,
+	},
+	"the worker of a detached task keeps its output during an outage": {
+		Verb: submit, Watcher: detachedLogs, Course: once, StdoutBytes: 2 * mib, Disturbance: submitterOutage, Moment: moments[0],
+	},
 	"map erases its bar before large output": {
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-bar"}, StderrBytes: mib,
 	},

@@ -70,35 +70,6 @@ var knownFaults = []knownFault{
 		},
 	},
 	{
-		fault:   "output above 192 KiB does not outlast a restart of the job's agent, or a new leader",
-		example: scenario{Verb: submit, Watcher: detachedWait, Course: once, StdoutBytes: mib, Disturbance: killedAgent, Moment: midway},
-		explains: func(w *world, f finding) bool {
-			if !w.hasReplacedOwner() || w.StdoutBytes+w.StderrBytes < 192*kib || !f.command.readsStoredOutput() {
-				return false
-			}
-
-			// A follower does not know where the rest belongs.
-			if f.command.isLive() {
-				return f.symptom == missingOutput || f.symptom == repeatedOutput
-			}
-			return f.symptom == missingOutput && f.from == 0
-		},
-	},
-	{
-		fault:   "the worker of a detached task drops output above 1 MiB during an outage",
-		example: scenario{Verb: submit, Watcher: detachedLogs, Course: once, StdoutBytes: 2 * mib, Disturbance: submitterOutage, Moment: moments[0]},
-		explains: func(w *world, f finding) bool {
-			if !w.suffered(outages...) || !f.command.readsStoredOutput() || !f.command.isLive() || f.size <= mib {
-				return false
-			}
-
-			if f.symptom == repeatedOutput {
-				return f.from == 0 && f.command.says("was not kept")
-			}
-			return f.symptom == missingOutput && f.command.says("cut out of the middle")
-		},
-	},
-	{
 		fault:   "retry and fetch forget the -out-dir of a followed submit",
 		example: scenario{Verb: submit, Watcher: followed, Course: retried, Options: []string{"-out-dir results"}, ResultBytes: 300},
 		explains: func(w *world, f finding) bool {
@@ -119,14 +90,6 @@ var knownFaults = []knownFault{
 }
 
 func (a answer) readsStoredOutput() bool { return a.has("logs") || a.has("retry") }
-
-// hasReplacedOwner reports whether the job has been restored from its records.
-func (w *world) hasReplacedOwner() bool {
-	if w.suffered(outages...) {
-		return w.victim == w.owner && w.isAtKeepers() && w.Keepers > 1
-	}
-	return w.suffered(stoppedWorker, killedWorker, lostCache, stoppedAgent, killedAgent, killedLeader) && w.victim == w.owner
-}
 
 func (w *world) knownFaultFor(f finding) string {
 	for _, k := range knownFaults {

@@ -1,0 +1,68 @@
+package worker
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+)
+
+const (
+	// All spools together take at most this fraction of the space that is free without them.
+	spoolDiskDivisor = 4
+	// No spool grows on a disk with less free space.
+	spoolReserveBytes = 64 << 20
+)
+
+// spoolDir is the directory of a worker's spools. It is safe for concurrent use.
+type spoolDir struct {
+	path      string
+	maxBytes  uint64 // of the output in one spool
+	freeBytes func() int64
+	log       *slog.Logger
+	removals  *sync.WaitGroup
+
+	usedBytes atomic.Int64
+}
+
+// hasRoom reports whether the spools may grow by n bytes.
+func (d *spoolDir) hasRoom(n int64) bool {
+	free := d.freeBytes()
+	used := d.usedBytes.Load()
+	return free-n >= spoolReserveBytes && used+n <= free/spoolDiskDivisor+used/spoolDiskDivisor
+}
+
+// restore returns a spool of an earlier start, or nil if it has no file.
+func (d *spoolDir) restore(name string) *spool {
+	if d.path == "" || name == "" {
+		return nil
+	}
+
+	sp := &spool{dir: d, name: filepath.Base(name)}
+	info, err := os.Stat(sp.path())
+	if err != nil {
+		return nil
+	}
+
+	sp.size = info.Size()
+	d.usedBytes.Add(sp.size)
+	return sp
+}
+
+// sweepSpools removes the files that belong to no restored outcome. Only New calls it.
+func (w *Worker) sweepSpools() {
+	needed := map[string]bool{}
+	for _, a := range w.attempts {
+		if o := a.out.Load(); o != nil && o.spool != nil {
+			needed[o.spool.name] = true
+		}
+	}
+
+	files, _ := os.ReadDir(w.spools.path) // the first spool creates the directory
+	for _, f := range files {
+		if !needed[f.Name()] {
+			os.Remove(filepath.Join(w.spools.path, f.Name())) // after an error, the next start tries again
+		}
+	}
+}
