@@ -68,7 +68,6 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"members x", 2, "scagent members: unexpected argument \"x\"; want none (see: scagent members -h)\n"},
 		{"available maybe", 2, "scagent available: want on or off (see: scagent available -h)\n"},
 		{"cancel", 2, "scagent cancel: want at least one id of a task or a run; scagent tasks lists the ids (see: scagent cancel -h)\n"},
-		{"status xyz", 2, "scagent status: not an id: \"xyz\"; want the 26 letters and digits that submit printed, or at least the last 4 of them; scagent tasks lists the ids (see: scagent status -h)\n"},
 		{"invite -for 0s", 2, "scagent invite: -uses is 1 and -for is 0s; want at least 1 and 1s (see: scagent invite -h)\n"},
 		{"join", 2, "scagent join: want at least one address (see: scagent join -h)\n"},
 		{"data {", 2, "scagent data: \"{\": want KEY=VALUE, JSON or @FILE (see: scagent data -h)\n"},

@@ -102,20 +102,6 @@ func TestScheduleNamesLastRunAsItIsListed(t *testing.T) {
 	}
 }
 
-func TestNameInPlaceOfIDLeadsToID(t *testing.T) {
-	t.Parallel()
-	a := newJobAgent(t)
-	a.run("status nightly", 1, `no task or run whose id ends in "nightly"`)
-
-	job := a.run("submit -detach -name nightly x", 0, "")
-	a.run("status nightly", 1, "the newest job with that name is "+job)
-
-	schedule := a.run("submit -every 1h -name nightly x", 0, "")
-	a.run("wait "+a.run("retry "+schedule, 0, ""), 0, "")
-	a.run("status nightly", 1, "the newest schedule with that name is "+schedule)
-	a.run("cancel nightly", 1, "the newest schedule with that name is "+schedule)
-}
-
 func TestNameInPlaceOfIDKeepsErrorOfAgentWithoutListOfRuns(t *testing.T) {
 	t.Parallel()
 	handler := server.NewHandler(apitest.NewDurable(t, cmdtest.HostScript), server.Options{})

@@ -40,6 +40,8 @@ type RunSummary struct {
 	// BlockedBy has the jobs that this job waited for, if it was cancelled because one of them did not succeed. Only lists
 	// with job=1 have them.
 	BlockedBy *[]tasks.ID `json:"blocked_by,omitempty"`
+	// ScheduledBy is the schedule that has started this run. Only lists with job=1 and an owner have it.
+	ScheduledBy tasks.ID `json:"scheduled_by,omitzero"`
 
 	// Count is the current number of tasks; the other fields count them by state.
 	Count     int `json:"count"`

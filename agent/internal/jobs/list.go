@@ -115,10 +115,15 @@ func (svc *Service) List(ctx context.Context, f Filter) (list List[schema.RunSum
 
 // ownRuns lists the runs or jobs of this agent. The list is never nil.
 func (svc *Service) ownRuns(lister Lister, f Filter) []schema.RunSummary {
-	if f.Rounds {
-		return append([]schema.RunSummary{}, svc.newestJobs(lister, f.limit())...)
+	if !f.Rounds {
+		return each(lister.Runs(f.limit()), summaryOf)
 	}
-	return each(lister.Runs(f.limit()), summaryOf)
+
+	list := append([]schema.RunSummary{}, svc.newestJobs(lister, f.limit())...)
+	if f.Owner != "" {
+		svc.markScheduledRuns(list)
+	}
+	return list
 }
 
 // ListTasks lists tasks without their output.

@@ -26,6 +26,16 @@ func (svc *Service) findSchedule(id tasks.ID, s *schema.RunSummary) *master.Run 
 	return run
 }
 
+// markScheduledRuns sets ScheduledBy in a list. It reads the record of each ended run.
+func (svc *Service) markScheduledRuns(list []schema.RunSummary) {
+	for i := range list {
+		run, err := svc.backend.Run(list[i].Run)
+		if err == nil && run.Options.Start != nil { // an error: it is ephemeral, or was removed meanwhile
+			list[i].ScheduledBy = run.Options.Start.Schedule
+		}
+	}
+}
+
 // describeStart adds the fields of schedules, and of other jobs that have waited, to the overview for an id.
 func (svc *Service) describeStart(id tasks.ID, o *schema.RunOverview) (err error) {
 	schedule := svc.findSchedule(id, &o.RunSummary)

@@ -71,7 +71,7 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 
 	stopped, running := 0, 0
 	var silent []string
-	status, err := eachID(ctx, e, cl, ids, func(id tasks.ID) error {
+	status, err := eachID(ctx, e, cl, ToChange, ids, func(id tasks.ID) error {
 		answer, err := cl.CancelAndReport(ctx, id, reason)
 		if answer.Stopped > 0 && e.ErrTerminal { // scripts get one line, whenever the tasks end
 			run, _ := cl.Run(ctx, id) // the tasks are cancelled all the same

@@ -59,7 +59,7 @@ func changeFlags(o *changeOptions, f *cmdflag.Set) {
 
 // runChange changes jobs.
 func runChange(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *changeOptions, ids []string) (int, error) {
-	return eachID(ctx, e, cl, ids, func(id tasks.ID) error {
+	return eachID(ctx, e, cl, ToChange, ids, func(id tasks.ID) error {
 		job, err := cl.Change(ctx, id, o.change)
 		if err != nil {
 			return err

@@ -50,7 +50,7 @@ func (o *execOptions) setOperands(operands []string) error {
 
 // runExec runs a command inside a task, and returns its exit status.
 func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOptions, operands []string) (int, error) {
-	id, err := FindID(ctx, cl, operands[0])
+	id, err := FindID(ctx, e, cl, operands[0])
 	if err != nil {
 		return 0, err
 	}

@@ -49,7 +49,7 @@ func fetchFlags(o *FetchOptions, f *cmdflag.Set) {
 
 // runFetch brings back the files that the tasks of a run or a task have made.
 func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, operands []string) (int, error) {
-	id, err := FindID(ctx, cl, operands[0])
+	id, err := FindID(ctx, e, cl, operands[0])
 	if err == nil {
 		id, err = lastRunOf(ctx, e, cl, id)
 	}

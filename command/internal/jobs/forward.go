@@ -88,7 +88,7 @@ func runForward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwa
 }
 
 func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardOptions, operand string) error {
-	id, err := FindID(ctx, cl, operand)
+	id, err := FindID(ctx, e, cl, operand)
 	if err != nil {
 		return err
 	}

@@ -4,65 +4,138 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 )
 
-// CheckIDs returns an error unless there is at least one operand and each is an id or the end of one.
+// Purpose decides which job a name means if several have it.
+type Purpose int
+
+const (
+	ToRead   Purpose = iota // the newest
+	ToChange                // the open one, or else the newest; several open ones are an error
+)
+
+// CheckIDs returns an error unless there is at least one operand, and each can be an id or a name.
 func CheckIDs(operands []string) error {
 	if len(operands) == 0 {
 		return errors.New("want at least one id of a task or a run; scagent tasks lists the ids")
 	}
 
-	if err := cmdflag.ParseAll(operands, tasks.ParseEnding); err != nil {
-		return fmt.Errorf("%w; scagent tasks lists the ids", err)
+	for _, word := range operands {
+		if word == "" || word != tasks.Line(word) {
+			return fmt.Errorf("%w: %.40q; scagent tasks lists the ids", tasks.ErrBadID, word)
+		}
 	}
 	return nil
 }
 
-// FindID returns the id for an operand, which is a whole id or the end of one.
-func FindID(ctx context.Context, cl *client.Client, s string) (tasks.ID, error) {
-	if id, err := tasks.ParseID(s); err == nil {
-		return id, nil
-	}
-
-	id, err := cl.FindID(ctx, s)
-	if cmdutil.HasCode(err, api.CodeUnknownTask) {
-		err = explainName(ctx, cl, s, err)
-	}
-	return id, err
+// FindID returns the id for an operand of a command that reads a job. In the order of precedence, the operand is a
+// whole id, the end of one, "last", or the name of one of the caller's jobs.
+func FindID(ctx context.Context, e *cmdutil.Env, cl *client.Client, word string) (tasks.ID, error) {
+	f := finder{e: e, cl: cl, purpose: ToRead}
+	return f.find(ctx, word)
 }
 
-// FindIDs is FindID for several operands. It returns each id once.
-func FindIDs(ctx context.Context, cl *client.Client, operands []string) (ids []tasks.ID, err error) {
-	_, err = eachID(ctx, nil, cl, operands, func(id tasks.ID) error {
-		ids = append(ids, id)
-		return nil
-	})
+// FindIDs is FindID for several operands and any purpose. It returns each id once.
+func FindIDs(ctx context.Context, e *cmdutil.Env, cl *client.Client, purpose Purpose, operands []string) ([]tasks.ID, error) {
+	f := finder{e: e, cl: cl, purpose: purpose}
+	ids, rejected, err := f.findAll(ctx, operands)
+	if len(rejected) > 0 {
+		return nil, rejected[0]
+	}
 	return ids, err
 }
 
-// eachID calls do once for each id. It prints errors of the API and continues with the next
-// id; if e is nil, it returns the first error.
-func eachID(ctx context.Context, e *cmdutil.Env, cl *client.Client, operands []string, do func(tasks.ID) error) (status int, err error) {
-	seen := map[tasks.ID]bool{}
-	for _, s := range operands {
-		id, err := FindID(ctx, cl, s)
-		if err == nil && !seen[id] {
-			seen[id] = true
-			err = do(id)
-		}
+// eachID calls do once for each id. It prints errors of the API and continues with the next id. It finds all ids
+// first, so a line with a usage error has no effect.
+func eachID(ctx context.Context, e *cmdutil.Env, cl *client.Client, purpose Purpose, operands []string, do func(tasks.ID) error) (status int, err error) {
+	f := finder{e: e, cl: cl, purpose: purpose}
+	ids, rejected, err := f.findAll(ctx, operands)
+	if err != nil {
+		return 0, err
+	}
+	for _, err := range rejected {
+		status = e.Fail(err)
+	}
 
-		switch {
-		case e != nil && errors.As(err, new(*api.Error)):
+	for _, id := range ids {
+		switch err := do(id); {
+		case errors.As(err, new(*api.Error)):
 			status = e.Fail(err)
 		case err != nil:
 			return 0, err
 		}
 	}
 	return status, nil
+}
+
+// finder finds the ids for the operands of one command.
+type finder struct {
+	e       *cmdutil.Env
+	cl      *client.Client
+	purpose Purpose
+
+	recent    []api.RunSummary // for noteHiddenName
+	hasListed bool
+}
+
+// findAll returns each id once, and the errors of the API for the other operands. Any other error ends the search.
+func (f *finder) findAll(ctx context.Context, operands []string) (ids []tasks.ID, rejected []error, err error) {
+	for _, word := range operands {
+		switch id, err := f.find(ctx, word); {
+		case errors.As(err, new(*api.Error)):
+			rejected = append(rejected, err)
+		case err != nil:
+			return nil, nil, err
+		case !slices.Contains(ids, id):
+			ids = append(ids, id)
+		}
+	}
+	return ids, rejected, nil
+}
+
+func (f *finder) find(ctx context.Context, word string) (tasks.ID, error) {
+	if id, err := tasks.ParseID(word); err == nil {
+		return id, nil
+	}
+	if err := CheckIDs([]string{word}); err != nil {
+		return tasks.ID{}, err
+	}
+
+	// The end of an id wins over a name.
+	_, notID := tasks.ParseEnding(word)
+	canBeID := notID == nil
+	if canBeID {
+		id, err := f.cl.FindID(ctx, word)
+		if err == nil {
+			f.noteHiddenName(ctx, word, id)
+		}
+		if !cmdutil.HasCode(err, api.CodeUnknownTask) {
+			return id, err
+		}
+		notID = err
+	}
+
+	id, err := f.findName(ctx, word)
+	switch {
+	case cannotListByOwner(err) && word == lastJob:
+		return id, cmdutil.OldAgentError{What: `the id "last"`}
+	case cannotListByOwner(err):
+	case err != nil || !id.IsZero():
+		return id, err
+	case word == lastJob:
+		return id, errors.New("there is no last job, because this agent lists none of yours")
+	default:
+		notID = fmt.Errorf("%w; none of your jobs has that name", notID)
+	}
+
+	if canBeID {
+		return id, notID
+	}
+	return id, cmdutil.UsageError{Err: fmt.Errorf("%w; scagent tasks lists the ids", notID)}
 }

@@ -56,7 +56,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	id, err := FindID(ctx, cl, operands[0])
+	id, err := FindID(ctx, e, cl, operands[0])
 	if err != nil {
 		return 0, err
 	}

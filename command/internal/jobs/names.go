@@ -2,49 +2,119 @@ package jobs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/tasks"
 )
 
-// The search for a name only improves an error, so it is short.
+// lastJob stands for the caller's newest job. No id ends in this word.
+const lastJob = "last"
+
+// searchLimits are the lengths of the lists in which a name is searched. Most names are those of recent jobs.
+var searchLimits = []int{20, 500, maxListed}
+
+// The search for a name that an id hides only gives a notice, so it is short.
 const (
-	maxSearchedRuns   = 1000
-	nameSearchTimeout = 3 * time.Second
+	maxRunsForNotice = 1000
+	noticeTimeout    = 3 * time.Second
 )
 
-// explainName returns the error for an operand that ends no id. If a job has the operand as its name, the error has the
-// id of that job. Otherwise it is unknown, the error of the agent.
-func explainName(ctx context.Context, cl *client.Client, name string, unknown error) error {
-	ctx, cancel := context.WithTimeout(ctx, nameSearchTimeout)
-	defer cancel()
+// findName returns the id of the caller's job that a word names, or zero.
+func (f *finder) findName(ctx context.Context, word string) (tasks.ID, error) {
+	named, err := f.jobsNamed(ctx, word)
+	if err != nil || len(named) == 0 {
+		return tasks.ID{}, err
+	}
 
-	runs, err := cl.Runs(ctx, maxSearchedRuns)
+	newest := ListedID(&named[len(named)-1])
+	if f.purpose == ToRead || word == lastJob {
+		return newest, nil
+	}
+
+	open := slices.DeleteFunc(named, func(r api.RunSummary) bool { return r.FinishedAt != nil })
+	switch len(open) {
+	case 0:
+		return newest, nil
+	case 1:
+		return ListedID(&open[0]), nil
+	}
+
+	choices := lists.Map(open, func(r api.RunSummary) string { return ListedID(&r).String() })
+	return tasks.ID{}, &api.Error{
+		Code:    api.CodeSeveralIDs,
+		Status:  http.StatusConflict,
+		Message: fmt.Sprintf("several open jobs are named %q; give one of their ids, here the newest last: %s", word, strings.Join(choices, ", ")),
+	}
+}
+
+// jobsNamed returns the caller's jobs that a word can mean, the oldest first: at least the newest, and all open ones.
+// A schedule stands for its runs.
+func (f *finder) jobsNamed(ctx context.Context, word string) (named []api.RunSummary, err error) {
+	mine, err := onlyMine(ctx, f.cl)
 	if err != nil {
-		return unknown
-	}
-	runs = slices.DeleteFunc(runs, func(r api.RunSummary) bool { return r.Name != name })
-	if len(runs) == 0 {
-		return unknown
+		return nil, err
 	}
 
-	// The runs of a schedule have its name too.
-	slices.Reverse(runs)
-	what, job := "job", &runs[0]
-	for i := range runs {
-		if IsListedSchedule(&runs[i]) {
-			what, job = "schedule", &runs[i]
+	incomplete := false
+	mine = mine.ByJob().OnIncomplete(func() { incomplete = true })
+
+	for _, limit := range searchLimits {
+		runs, err := mine.Runs(ctx, limit)
+		if err != nil {
+			return nil, err
+		}
+		if incomplete {
+			return nil, fmt.Errorf("cannot tell which job %q is: the keepers have not answered this host; give its id, or see: scagent keep", word)
+		}
+
+		// Lists prefer open and retried jobs. So they can lack only jobs that are older than the first other one.
+		named = nil
+		noneMissing := false
+		hasNewest := false
+		for _, r := range runs {
+			if r.FinishedAt != nil && r.Retries == nil {
+				noneMissing = true
+			}
+			if r.ScheduledBy.IsZero() && (word == lastJob || r.Name == word) {
+				named = append(named, r)
+				hasNewest = noneMissing
+			}
+		}
+
+		if hasNewest || len(runs) < limit {
 			break
 		}
 	}
+	return named, nil
+}
 
-	return &api.Error{
-		Code:    api.CodeUnknownTask,
-		Status:  http.StatusNotFound,
-		Message: fmt.Sprintf("%q is a name, not an id; the newest %s with that name is %s", name, what, ListedID(job)),
+// cannotListByOwner reports whether an error of findName comes from an agent that is too old for names.
+func cannotListByOwner(err error) bool {
+	return errors.As(err, new(cmdutil.OldAgentError)) || cmdutil.HasCode(err, api.CodeNotFound)
+}
+
+// noteHiddenName prints a notice if a word that is the end of id also names one of the caller's jobs.
+func (f *finder) noteHiddenName(ctx context.Context, word string, id tasks.ID) {
+	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
+	defer cancel()
+
+	if !f.hasListed {
+		f.recent, _ = f.cl.Runs(ctx, maxRunsForNotice) // the id applies in any case
+		f.hasListed = true
+	}
+	if !slices.ContainsFunc(f.recent, func(r api.RunSummary) bool { return r.Name == word }) {
+		return
+	}
+
+	if named, _ := f.jobsNamed(ctx, word); len(named) > 0 {
+		f.e.Note("%q means the id %s; for your job with that name, give its id %s", word, id, ListedID(&named[len(named)-1]))
 	}
 }

@@ -24,7 +24,7 @@ var StatusCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(CheckIDs), runStatus)
 // runStatus shows tasks and runs.
 func runStatus(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, ids []string) (int, error) {
 	separator := ""
-	return eachID(ctx, e, cl, ids, func(id tasks.ID) error {
+	return eachID(ctx, e, cl, ToRead, ids, func(id tasks.ID) error {
 		if o.JSON {
 			return printStatusJSON(ctx, e, cl, id)
 		}

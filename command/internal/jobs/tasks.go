@@ -87,7 +87,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	}
 
 	if err == nil && !known {
-		list, err = o.selectTasks(ctx, cl)
+		list, err = o.selectTasks(ctx, e, cl)
 	}
 	if len(list) > o.limit {
 		last := o.limit // with -after, the first tasks are listed
@@ -170,12 +170,12 @@ func (o *tasksOptions) runs(ctx context.Context, cl *client.Client) (list []api.
 }
 
 // selectTasks returns the tasks to list, in the order of their submission.
-func (o *tasksOptions) selectTasks(ctx context.Context, cl *client.Client) ([]api.TaskStatus, error) {
+func (o *tasksOptions) selectTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client) ([]api.TaskStatus, error) {
 	if len(o.states) > 0 || o.after != "" {
 		f := client.Filter{States: lists.Convert[tasks.State](o.states), Limit: o.request(), Newest: o.after == ""}
 		if !f.Newest {
 			var err error
-			if f.After, err = FindID(ctx, cl, o.after); err != nil {
+			if f.After, err = FindID(ctx, e, cl, o.after); err != nil {
 				return nil, err
 			}
 		}

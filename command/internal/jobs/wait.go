@@ -40,7 +40,7 @@ func waitFlags(o *waitOptions, f *cmdflag.Set) {
 
 // runWait waits for tasks.
 func runWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *waitOptions, operands []string) (int, error) {
-	ids, err := FindIDs(ctx, cl, operands)
+	ids, err := FindIDs(ctx, e, cl, ToRead, operands)
 	if err != nil {
 		return 0, err
 	}

@@ -140,7 +140,10 @@ type retried struct {
 // retryAll starts a round of each job, and prints the ids in the order of the operands. It begins with the oldest job,
 // because younger ones may wait for it. After an error it prints the ids of the rounds that it has started.
 func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (rounds []retried, err error) {
-	ids, err := jobs.FindIDs(ctx, cl, operands)
+	ids, err := jobs.FindIDs(ctx, e, cl, jobs.ToChange, operands)
+	if errors.As(err, new(cmdutil.UsageError)) && len(operands) > 1 {
+		return nil, cmdutil.UsageError{Err: fmt.Errorf("%w; a new command follows --", err)}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -229,7 +229,7 @@ func (o *Options) HowFlags(f *cmdflag.Set) {
 	f.Int(&o.RunOptions.Priority, "priority", "start tasks with a larger `N` first")
 	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "use `N|all` slots of the worker; with 0 the task starts at once, even if all slots are busy (default: 1)")
 	f.Add(cmdflag.ResourcesValue{To: &o.need}, "need", "wait for `NAME=N` of a worker's resources and hold them, such as gpu=1 or memory=8GB (repeatable)")
-	f.Text(&o.RunOptions.Name, "name", "show `NAME` in lists instead of the command")
+	f.Text(&o.RunOptions.Name, "name", "show `NAME` in lists instead of the command; your commands also accept it as the id of the job")
 }
 
 // KindOf returns which of the flags was given, with its dash; empty for a command. want lists the

@@ -48,7 +48,7 @@ func (o *Options) LastingFlag() string {
 // StartFlags defines the flags of startOptions.
 func (o *Options) StartFlags(f *cmdflag.Set) {
 	f.StartGroup("When")
-	f.Words(&o.after, "after", "start when the tasks or runs `ID,…` have ended with 0; if one has not, this job is cancelled. -in ID:GLOB gives it their files (repeatable)")
+	f.Words(&o.after, "after", "start when the tasks or runs `ID,…` have ended with 0; if one has not, this job is cancelled. An ID may be last, or the -name of a job. -in ID:GLOB gives it their files (repeatable)")
 	f.Words(&o.afterAny, "after-any", "start when the tasks or runs `ID,…` have ended in any way (repeatable)")
 	f.Text(&o.at, "at", "start at `TIME|+DURATION`, such as 22:00, 2026-12-24T06:00 or +2h, in the time zone of this host. Implies -detach")
 	f.Text(&o.every, "every", "repeat the job at `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A run is skipped if the previous one has not ended. Implies -detach")
@@ -99,11 +99,11 @@ func (o *Options) waitsFor(job string) bool {
 	return o.awaited[job]
 }
 
-// findJobs completes the ids of -after and -after-any.
-func (o *Options) findJobs(ctx context.Context, c *client.Client) (err error) {
+// findJobs finds the ids of -after and -after-any.
+func (o *Options) findJobs(ctx context.Context, e *cmdutil.Env, c *client.Client) (err error) {
 	o.jobs = map[string]tasks.ID{}
 	for _, text := range slices.Concat(o.after, o.afterAny) {
-		if o.jobs[text], err = jobs.FindID(ctx, c, text); err != nil {
+		if o.jobs[text], err = jobs.FindID(ctx, e, c, text); err != nil {
 			return err
 		}
 	}

@@ -112,7 +112,7 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 
 		c = c.WithSources(o.fileSources()).WithPacking(o.packingText())
 		c.Notify() // sends nothing: later streams include notices for the user
-		if err := o.findJobs(ctx, c); err != nil {
+		if err := o.findJobs(ctx, e, c); err != nil {
 			return 0, err
 		}
 
