@@ -21,7 +21,7 @@ const detachedResultTime = 7 * 24 * time.Hour
 // giveUpAfter returns how long t waits for w while that is away. isLastHope says that no further attempt can end t.
 func (t *task) giveUpAfter(w *worker, isLastHope bool) time.Duration {
 	o := t.run.Options
-	isFollowed := len(t.run.followers) > 0 && !o.Detached
+	isFollowed := len(t.run.followers) > 0 && !t.run.isDetachedLocked()
 
 	giveUp := o.GiveUp
 	switch {
@@ -34,7 +34,7 @@ func (t *task) giveUpAfter(w *worker, isLastHope bool) time.Duration {
 		giveUp = tasks.DefaultGiveUp
 	}
 
-	if (t.StartedAt != 0 || o.Detached) && !t.run.isCall {
+	if (t.StartedAt != 0 || t.run.isDetachedLocked()) && !t.run.isCall {
 		return giveUp
 	}
 	return min(o.WaitWorkers, giveUp)
@@ -50,7 +50,7 @@ func (t *task) countedWait(w *worker) time.Duration {
 	o, waited := t.run.Options, t.waited(w)
 
 	// The worker of an attached task stops it by itself. A limit that a user has set also applies if all workers may be gone.
-	isStopped := !o.Detached && waited >= max(o.GiveUp, tasks.DefaultGiveUp)
+	isStopped := !t.run.isDetachedLocked() && waited >= max(o.GiveUp, tasks.DefaultGiveUp)
 	isAsked := o.GiveUp != 0 && w.m.contact.Reach() != patience.Offline && w.m.contact.InDoubt()
 	if w.link != nil || o.Ephemeral || isStopped || isAsked {
 		return waited
@@ -61,7 +61,7 @@ func (t *task) countedWait(w *worker) time.Duration {
 // isOverdue reports whether t, which has no attempt and is bound to w, has waited long enough for it.
 func (t *task) isOverdue(w *worker) bool {
 	waited := t.waited(w) // a client wants to learn of it, whatever the cause
-	if t.run.Options.Detached {
+	if t.run.isDetachedLocked() {
 		waited = t.countedWait(w)
 	}
 	return waited >= t.giveUpAfter(w, true)
@@ -90,7 +90,7 @@ func (a *attempt) giveUpIn() time.Duration {
 // is away. The master then gives up only while another worker shows that it is connected.
 func (a *attempt) outlastsMaster() bool {
 	o, w := a.t.run.Options, a.worker()
-	isKept := o.Detached && !o.AtMostOnce() && time.Since(w.awaySince()) < detachedResultTime
+	isKept := a.t.run.isDetachedLocked() && !o.AtMostOnce() && time.Since(w.awaySince()) < detachedResultTime
 	return isKept && o.GiveUp == 0 && !w.stopped && !agentEnded(w.dialErr)
 }
 

@@ -16,7 +16,7 @@ import (
 // single describes t, which runs at most once, to package patience.
 func (t *task) single() patience.Single {
 	o := t.run.Options
-	s := patience.Single{Detached: o.Detached && !o.Ephemeral, GiveUp: o.GiveUp, Grace: cmp.Or(o.Grace, usualGrace)}
+	s := patience.Single{Detached: t.run.isDetachedLocked() && !o.Ephemeral, GiveUp: o.GiveUp, Grace: cmp.Or(o.Grace, usualGrace)}
 
 	if !s.Detached && !t.run.isCall {
 		what, err := wire.DecodeTask(t.Spec)

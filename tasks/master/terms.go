@@ -11,7 +11,7 @@ func (t *task) terms() wire.Terms {
 	return wire.Terms{
 		Stated:   true,
 		Forced:   t.Class.Forced(),
-		Detached: t.run.Options.Detached && t.run.resumes,
+		Detached: t.run.isDetachedLocked() && t.run.resumes,
 		Batch:    t.run.FromInputs(),
 		GiveUp:   t.run.Options.GiveUp,
 		Lease:    t.offeredLease(),

@@ -38,7 +38,7 @@ func (s *session) stopCancelled(ctx context.Context) {
 // findCancelled looks up the tasks to stop, because the events of a batch name a task only at its end. After an error
 // it returns those found so far.
 func (s *session) findCancelled(ctx context.Context) map[tasks.State][]api.TaskStatus {
-	run := s.batch.Submitted().Run
+	run := s.batch.Run
 	filter := client.Filter{States: []tasks.State{tasks.StateQueued, tasks.StateRunning}, After: run, Limit: pageTasks}
 
 	found := map[tasks.State][]api.TaskStatus{}

@@ -91,7 +91,7 @@ func (s *session) watchSlots(ctx context.Context, probe api.SubmitRequest, known
 
 // abortUnlessRunning spares running calls. A worker that drains completes them, and the agent gives up on a silent one.
 func (s *session) abortUnlessRunning(ctx context.Context, cause error) {
-	run, err := s.client.Run(ctx, s.batch.Submitted().Run)
+	run, err := s.client.Run(ctx, s.batch.Run)
 	if err == nil && run.Running == 0 {
 		s.abort(failureOf(cause, api.CodeNoMatch))
 	}

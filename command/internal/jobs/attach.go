@@ -69,7 +69,7 @@ type attachment struct {
 
 // runAttach follows a job from its beginning. It never stops the job.
 func runAttach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *attachOptions, operands []string) (int, error) {
-	id, err := FindID(ctx, cl, operands[0])
+	id, err := FindID(ctx, e, cl, operands[0])
 	if err == nil {
 		id, err = lastRunOf(ctx, e, cl, id)
 	}

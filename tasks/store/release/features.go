@@ -220,14 +220,14 @@ var (
 		Request: []string{"trusted"},
 		UsedBy:  func(j Job) bool { return j.Target.Trusted },
 	})
-	StoredOrder = add(&Feature{Since: Six, Name: "-k with -detach", Request: []string{"ordered"}})
-	Rejoining   = add(&Feature{Since: Six, Name: "a batch that outlasts a restart", Request: []string{"rejoinable", "detachable", "rejoin"}, Local: true})
-	Detaching   = add(&Feature{Since: Six, Name: "change -detach", Request: []string{"detach", "unless_detached"}})
 )
 
 // Release 6.
 var (
-	LongLeases = add(&Feature{Since: Six, Name: "sessions and single attempts that outlast an outage"})
+	StoredOrder = add(&Feature{Since: Six, Name: "-k with -detach", Request: []string{"ordered"}})
+	Rejoining   = add(&Feature{Since: Six, Name: "a batch that outlasts a restart", Request: []string{"rejoinable", "detachable", "rejoin"}, Local: true})
+	Detaching   = add(&Feature{Since: Six, Name: "change -detach", Request: []string{"detach", "unless_detached"}})
+	LongLeases  = add(&Feature{Since: Six, Name: "sessions and single attempts that outlast an outage"})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

@@ -23,6 +23,16 @@ var fixedScenarios = map[string]scenario{
 	"the worker of a detached task keeps its output during an outage": {
 		Verb: submit, Watcher: detachedLogs, Course: once, StdoutBytes: 2 * mib, Disturbance: submitterOutage, Moment: moments[0],
 	},
+	"stored output is whole": {
+		Verb: submit, Watcher: detachedWait, Course: once, StdoutBytes: 2 * mib,
+	},
+	"a followed job outlasts a restart of its agent": {
+		Verb: mapList, Watcher: followed, Course: once, Disturbance: killedAgent, Moment: midway,
+	},
+	"-resume repeats tasks whose output -k had not printed": {
+		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-k -joblog joblog -resume"},
+		StdoutBytes: 300, Disturbance: killedCommand, Moment: midway,
+	},
 	"map erases its bar before large output": {
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-bar"}, StderrBytes: mib,
 	},

@@ -3,7 +3,6 @@
 package crossing
 
 import (
-	"slices"
 	"strings"
 )
 
@@ -15,13 +14,6 @@ type knownFault struct {
 }
 
 var knownFaults = []knownFault{
-	{
-		fault:   "stored output loses its middle above 1 MiB",
-		example: scenario{Verb: submit, Watcher: detachedWait, Course: once, StdoutBytes: 2 * mib},
-		explains: func(_ *world, f finding) bool {
-			return f.isBeyondStoredSize() && f.command.readsStoredOutput()
-		},
-	},
 	{
 		fault: "a follower that returns to an earlier attempt gets only the stored parts of its output",
 		example: scenario{Verb: mapList, Watcher: followed, Course: after, Keepers: 1, Options: []string{"-json-stream", "-checkpoint state"},
@@ -47,19 +39,6 @@ var knownFaults = []knownFault{
 		explains: (*world).isJumpToCheckpoint,
 	},
 	{
-		fault:   "a followed job does not outlast a restart of its agent",
-		example: scenario{Verb: mapList, Watcher: followed, Course: once, Disturbance: killedAgent, Moment: midway},
-		explains: func(w *world, f finding) bool {
-			submits := f.command.has("submit") || f.command.has("map")
-			if f.symptom != failedCommand || !submits || w.Watcher != followed {
-				return false
-			}
-
-			hasLostLeader := w.isAtKeepers() && w.victim == w.owner && f.command.says("may go on")
-			return w.hasEndedWithAgent(f.command) || hasLostLeader
-		},
-	},
-	{
 		fault:   "temporary files lose their empty directories",
 		example: scenario{Verb: submit, Watcher: followed, Course: afterTemp},
 		explains: func(w *world, f finding) bool {
@@ -75,16 +54,6 @@ var knownFaults = []knownFault{
 		explains: func(w *world, f finding) bool {
 			comesLater := w.Course == retried || w.leavesFrames && strings.Contains(f.path, "frames")
 			return f.symptom == misplacedFile && w.Verb == submit && w.Watcher == followed && comesLater
-		},
-	},
-	{
-		fault: "-resume skips tasks whose output -k has held back",
-		example: scenario{Verb: mapList, Watcher: followed, Course: once, Options: []string{"-k -joblog joblog -resume"},
-			StdoutBytes: 300, Disturbance: killedCommand, Moment: midway},
-		explains: func(w *world, f finding) bool {
-			isAllMissing := f.symptom == missingOutput && f.from == 0 && f.to == f.size
-			wasHeldBack := w.Verb == mapList && w.hasAny("-k") && slices.Contains(w.logged, f.task)
-			return isAllMissing && wasHeldBack && w.suffered(killedCommand)
 		},
 	},
 }
