@@ -87,7 +87,7 @@ func allOptions(t *testing.T) tasks.Options {
 	}
 
 	setByAgents := []string{"Detached", "Durable", "From", "Owner", "Round"}
-	inHeaders := []string{"ClientHalt", "Command", "Packing", "Sources", "Unmatched"}
+	inHeaders := []string{"ClientHalt", "Ordered", "Rejoinable", "Detachable", "Command", "Packing", "Sources", "Unmatched"}
 	fill(t, &o, slices.Concat(setByAgents, inHeaders)...)
 	fill(t, o.Start, "ExactZone", "Schedule", "Releases")
 	fill(t, o.Pace)

@@ -33,6 +33,17 @@ var fixedScenarios = map[string]scenario{
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-k -joblog joblog -resume"},
 		StdoutBytes: 300, Disturbance: killedCommand, Moment: midway,
 	},
+	"retry knows the -out-dir of a followed submit": {
+		Verb: submit, Watcher: followed, Course: retried, Options: []string{"-out-dir results"}, ResultBytes: 300,
+	},
+	"attach prints in the stored order": {
+		Verb: mapList, Watcher: attached, Course: once, Options: []string{"-k"}, StdoutBytes: 2 * mib, ResultBytes: 300,
+		Disturbance: killedAgent, Moment: midway,
+	},
+	"a job that is detached later outlasts its command": {
+		Verb: mapList, Watcher: followed, DetachesLater: true, Course: once, Options: []string{"-k"}, StdoutBytes: mib, ResultBytes: mib,
+		Disturbance: killedCommand, Moment: midway,
+	},
 	"map erases its bar before large output": {
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-bar"}, StderrBytes: mib,
 	},

@@ -58,6 +58,8 @@ func (a answer) isLive() bool {
 	switch a.args[0] {
 	case "submit":
 		return !slices.ContainsFunc([]string{"-group", "-fold", "-json", "-json-stream"}, a.has)
+	case "attach":
+		return a.isOfSubmit
 	case "retry":
 		return true
 	}
@@ -66,6 +68,8 @@ func (a answer) isLive() bool {
 
 func (w *world) isInOrder(a answer, order []string) bool {
 	switch {
+	case a.has("attach") && w.hasAny("-k"):
+		return slices.IsSorted(order)
 	case a.isLive() || w.hasResumedFailures():
 		return true
 	case a.has("-k"):

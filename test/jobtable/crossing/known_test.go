@@ -48,17 +48,7 @@ var knownFaults = []knownFault{
 			return w.leavesFrames && strings.HasSuffix(f.path, "/empty") && f.got == entry{}
 		},
 	},
-	{
-		fault:   "retry and fetch forget the -out-dir of a followed submit",
-		example: scenario{Verb: submit, Watcher: followed, Course: retried, Options: []string{"-out-dir results"}, ResultBytes: 300},
-		explains: func(w *world, f finding) bool {
-			comesLater := w.Course == retried || w.leavesFrames && strings.Contains(f.path, "frames")
-			return f.symptom == misplacedFile && w.Verb == submit && w.Watcher == followed && comesLater
-		},
-	},
 }
-
-func (a answer) readsStoredOutput() bool { return a.has("logs") || a.has("retry") }
 
 func (w *world) knownFaultFor(f finding) string {
 	for _, k := range knownFaults {

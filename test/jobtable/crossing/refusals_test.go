@@ -19,7 +19,7 @@ type refusal struct {
 }
 
 var refusals = []refusal{
-	{word: "-detach", others: "-k -lb -joblog -json-stream", when: isMap, reason: "a detached map prints only an id"},
+	{word: "-detach", others: "-lb -joblog -json-stream", when: isMap, reason: "a detached map prints only an id"},
 	{word: "-pipe", others: "-detach -key -out-temp", reason: "blocks are not stored"},
 	{word: "-pipe", others: "-stdin", reason: "the block is the standard input"},
 	{word: "-py", others: "-pipe -stdin -checkpoint -dir", reason: "calls share a process, with its standard input and directory"},

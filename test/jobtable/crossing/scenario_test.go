@@ -27,9 +27,10 @@ const (
 	followed     watcher = "followed"
 	detachedWait watcher = "detached, with wait"
 	detachedLogs watcher = "detached, with logs -f"
+	attached     watcher = "detached, with attach"
 )
 
-var watchers = []watcher{followed, followed, detachedWait, detachedLogs}
+var watchers = []watcher{followed, followed, detachedWait, detachedLogs, attached}
 
 // course is the sequence of runs. Each course but once has two stages.
 type course string
@@ -87,11 +88,12 @@ const midway = slowStep * 5 / 2
 
 // scenario is all that a seed decides.
 type scenario struct {
-	Verb    verb
-	Watcher watcher
-	Course  course
-	Keepers int
-	Options []string // the flags of rows of options
+	Verb          verb
+	Watcher       watcher
+	DetachesLater bool // change -detach comes while the job is followed
+	Course        course
+	Keepers       int
+	Options       []string // the flags of rows of options
 
 	StdoutBytes int
 	StderrBytes int
@@ -116,6 +118,8 @@ func drawScenario(seed int) scenario {
 			Watcher: pick(random, watchers),
 			Course:  pick(random, courses),
 			Keepers: pick(random, keeperCounts),
+
+			DetachesLater: random.IntN(3) == 0,
 
 			StdoutBytes: drawSize(random, outputThresholds),
 			StderrBytes: pick(random, []int{300, drawSize(random, outputThresholds)}),

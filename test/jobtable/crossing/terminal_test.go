@@ -34,6 +34,8 @@ type answer struct {
 	stderr string
 
 	behindBar bool // as of screen
+
+	isOfSubmit bool // attach has followed a job of submit
 }
 
 func (a answer) ending() string {

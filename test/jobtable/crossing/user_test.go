@@ -83,7 +83,15 @@ func (w *world) follow(line []string) *answer {
 		line[i] = "-resume-failed"
 	}
 
+	awaitDetach := w.detachLater()
 	a := w.await(w.userStdin(), line...)
+	if id := awaitDetach(); id != "" && (a.status == 0 || a.status == wasKilled) {
+		if a.status == 0 {
+			w.checkOutput(a, w.want.tasks)
+		}
+		return w.attach(id)
+	}
+
 	if a.status != w.firstStatus() {
 		return &a
 	}
@@ -103,6 +111,48 @@ func (w *world) follow(line []string) *answer {
 	if failed := w.retry(id); failed != nil {
 		return failed
 	}
+	return w.fetchTemporary(id)
+}
+
+// detachLater detaches the followed job in another terminal, once a task has started. wait returns its id after a success.
+func (w *world) detachLater() (wait func() string) {
+	if !w.DetachesLater || w.Course == retried || w.begunAgain {
+		return func() string { return "" }
+	}
+
+	ended := make(chan struct{})
+	detached := make(chan string, 1)
+	go func() {
+		defer close(detached)
+		for !w.ledger.has(func(s start) bool { return s.task == firstTask }) {
+			select {
+			case <-ended:
+				return
+			case <-time.After(100 * time.Millisecond):
+			}
+		}
+
+		id := w.ledger.lastRunOf(firstTask)
+		if a := w.scagent("", "change", "-detach", id); a.status == 0 {
+			detached <- id
+		}
+	}()
+
+	return func() string {
+		close(ended)
+		return <-detached
+	}
+}
+
+// attach gets the output and the files of a job.
+func (w *world) attach(id string) *answer {
+	a := w.awaitAgainIfKilled("attach", id)
+	if a.status != 0 {
+		return &a
+	}
+
+	a.isOfSubmit = w.Verb == submit
+	w.checkOutput(a, w.want.tasks)
 	return w.fetchTemporary(id)
 }
 
@@ -132,6 +182,9 @@ func (w *world) detach(line []string) *answer {
 		}
 	}
 
+	if w.Watcher == attached && !w.needsRetry() {
+		return w.attach(run)
+	}
 	if failed := w.watch(run); failed != nil {
 		return failed
 	}
@@ -139,6 +192,9 @@ func (w *world) detach(line []string) *answer {
 		if failed := w.retry(id); failed != nil {
 			return failed
 		}
+	}
+	if w.Watcher == attached {
+		return w.attach(id)
 	}
 	return w.collect(id)
 }

@@ -1,0 +1,83 @@
+package command_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/command"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+)
+
+// terminal is a command that runs in the background.
+type terminal struct {
+	*cmdtest.Console
+	signals chan os.Signal
+	status  chan int
+}
+
+// open starts a command on the submitter.
+func (p *savingPool) open(line string) *terminal {
+	c := &terminal{Console: p.console(submitter, ""), signals: make(chan os.Signal, 1), status: make(chan int, 1)}
+	c.Env.Signals = func(bool) (<-chan os.Signal, func()) { return c.signals, func() {} }
+
+	go func() { c.status <- command.Run(&c.Env, strings.Fields(line)) }()
+	return c
+}
+
+func TestSignalLeavesDetachedJobRunning(t *testing.T) {
+	for line, count := range map[string]int{"submit train": 1, "map -j 1 train ::: a b c": 3} {
+		t.Run(line, func(t *testing.T) {
+			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+				c := p.open(line)
+				first := p.next("")
+				p.wantSaid(0, "change -detach last", "detached")
+
+				c.signals <- syscall.SIGHUP
+				if status := <-c.status; status != 130 {
+					t.Errorf("status = %d, %q; want 130", status, c.Err.String())
+				}
+
+				time.Sleep(time.Minute)
+				if n := len(p.started); n > 0 {
+					t.Errorf("%d more tasks have started, want the limit to stay", n)
+				}
+
+				first.exit <- 0
+				for range count - 1 {
+					p.next("").exit <- 0
+				}
+				p.run(0, "attach last")
+			})
+		})
+	}
+}
+
+func TestListWithUnsentInputHasNotSucceeded(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		p.must(os.WriteFile("here", nil, 0o600))
+		c := p.open("map -in {} train ::: here missing")
+		p.next("").exit <- 0
+		<-c.status
+
+		p.wantSaid(125, "wait last", "run map for the rest")
+		p.wantSaid(125, "attach last", "run map for the rest")
+	})
+}
+
+func TestAttachWritesJoblogAndGivesStatus(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		p.run(0, "map -detach -j 1 -array 5-9:4 train {}")
+		p.next("").exit <- 0
+		p.next("").exit <- 3
+		p.run(1, "attach -k -joblog log last")
+
+		log, _ := os.ReadFile("log")
+		if want := `\n1\t.*\t0\t0\ttrain 5\n2\t.*\t3\t0\ttrain 9\n$`; !regexp.MustCompile(want).Match(log) {
+			t.Errorf("the joblog is %q, want %q", log, want)
+		}
+	})
+}
