@@ -70,7 +70,7 @@ func inExecPool(t *testing.T, keepers []string, test func(*testing.T, *execPool)
 }
 
 // console returns a console on the host of an agent.
-func (p *execPool) console(node int, stdin string) *cmdtest.Console {
+func (p *savingPool) console(node int, stdin string) *cmdtest.Console {
 	c := cmdtest.NewConsole(stdin)
 	api := p.Agent(node).APIHandler()
 	untilKilled := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

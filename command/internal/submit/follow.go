@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -111,16 +112,22 @@ func (f *follower) events(stream *client.Stream) *transfer.Events {
 	events.Live = true
 
 	events.Resumer = nil
-	if f.rejoins {
-		events.Resumer = f.NewResumer(run)
-		f.files.Resumer = f.NewResumer(run)
+	if !f.rejoins {
+		return events
 	}
+
+	patience := follow.SubmitterPatience
+	if f.kept { // the keepers may be out of reach for longer than a restart takes
+		patience = follow.RestartPatience
+	}
+	events.Resumer = f.newResumer(run, patience)
+	f.files.Resumer = f.newResumer(run, patience)
 	return events
 }
 
-// NewResumer returns what waits for the agent of a run that this command has submitted. A signal ends the wait.
-func (s *Sender) NewResumer(run tasks.ID) *transfer.Resumer {
-	r := follow.NewResumer(s.Env, run, follow.SubmitterPatience)
+// newResumer returns what waits for the agent of a run that this command has submitted. A signal ends the wait.
+func (s *Sender) newResumer(run tasks.ID, patience time.Duration) *transfer.Resumer {
+	r := follow.NewResumer(s.Env, run, patience)
 	r.GivesUp = s.Stop.Signalled
 	return r
 }

@@ -167,9 +167,9 @@ func (s *Sender) WriteResults(ctx context.Context, t *api.TaskStatus, write func
 
 // OpenFeeder begins a batch, which outlasts a restart of the agent if it can.
 func (s *Sender) OpenFeeder(ctx context.Context, r api.BatchRequest) (*follow.Feeder, error) {
-	r.Rejoinable = !r.InMemory && s.Client.Addr() != client.ThisProcess && s.AgentHas(release.Rejoining)
+	r.Rejoinable = !r.InMemory && s.AgentHas(release.Rejoining)
 	r.Detachable = r.Detachable && r.Rejoinable
-	return follow.OpenFeeder(ctx, s.Client, r, s.NewResumer)
+	return follow.OpenFeeder(ctx, s.Client, r, func(run tasks.ID) *transfer.Resumer { return s.newResumer(run, follow.SubmitterPatience) })
 }
 
 // sendRequest submits the task, and follows it unless it is detached.

@@ -15,6 +15,14 @@ type knownFault struct {
 
 var knownFaults = []knownFault{
 	{
+		fault:   "attach misses the packed directories and large values that a command has fetched before",
+		example: scenario{Verb: submit, Watcher: followed, DetachesLater: true, Course: after, ResultBytes: 40 * kib},
+		explains: func(w *world, f finding) bool {
+			isGone := f.command.says("neither here nor with the agent") || f.command.says("no longer has the results")
+			return f.symptom == failedCommand && f.command.has("attach") && w.Watcher == followed && isGone
+		},
+	},
+	{
 		fault: "a follower that returns to an earlier attempt gets only the stored parts of its output",
 		example: scenario{Verb: mapList, Watcher: followed, Course: after, Keepers: 1, Options: []string{"-json-stream", "-checkpoint state"},
 			StdoutBytes: 2 * mib, Disturbance: shortOutage, Moment: slowRunTime + linkDelay/2, SecondStage: true},
