@@ -56,18 +56,6 @@ func TestSignalLeavesDetachedJobRunning(t *testing.T) {
 	}
 }
 
-func TestListWithUnsentInputHasNotSucceeded(t *testing.T) {
-	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
-		p.must(os.WriteFile("here", nil, 0o600))
-		c := p.open("map -in {} train ::: here missing")
-		p.next("").exit <- 0
-		<-c.status
-
-		p.wantSaid(125, "wait last", "run map for the rest")
-		p.wantSaid(125, "attach last", "run map for the rest")
-	})
-}
-
 func TestAttachWritesJoblogAndGivesStatus(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 		p.run(0, "map -detach -j 1 -array 5-9:4 train {}")

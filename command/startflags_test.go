@@ -87,15 +87,15 @@ func TestInvalidStartFlagError(t *testing.T) {
 	t.Parallel()
 	a := newJobAgent(t)
 	for line, want := range map[string]string{
-		"submit -at 2020-01-01T06:00 x": "is in the past",
-		"submit -every often x":         "want a duration such as 15m",
-		"submit -after 1 x":             "not an id",
-		"submit -at= x":                 "-at is empty",
-		"submit -key= x":                "-key is empty",
-		"map -key k x ::: 1":            "-key needs -detach",
-		"map -at +1h -lb x ::: 1":       "-at and -lb exclude each other",
-		"map -on {} -on w1 x ::: w2":    "leave out the other names",
-		"map -detach -on {} x ::: w9":   `no worker is named "w9"`,
+		"submit -at 2020-01-01T06:00 x":  "is in the past",
+		"submit -every often x":          "want a duration such as 15m",
+		"submit -after 1 x":              "not an id",
+		"submit -at= x":                  "-at is empty",
+		"submit -key= x":                 "-key is empty",
+		"map -key k -joblog l -resume x": "-key and -resume exclude",
+		"map -at +1h -lb x ::: 1":        "-at and -lb exclude each other",
+		"map -on {} -on w1 x ::: w2":     "leave out the other names",
+		"map -detach -on {} x ::: w9":    `no worker is named "w9"`,
 
 		"map -wait-workers 0 -on {} x ::: w9": `no worker is named "w9"`,
 	} {

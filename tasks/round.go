@@ -9,6 +9,8 @@ type Round struct {
 	// Positions has, in ascending order, the position in the job of each task that the round repeats. A position is the
 	// number of tasks that were submitted to the first run before the task.
 	Positions []uint32
+	// FirstNew is the position of its first task that repeats none, if it has the rest of a list.
+	FirstNew int `codec:",omitempty"`
 
 	// Failed, Cancelled and Lost count the results that the round replaces.
 	Failed, Cancelled, Lost int

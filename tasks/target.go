@@ -158,6 +158,10 @@ type Options struct {
 	Rejoinable bool `codec:",omitempty"`
 	// Detachable says that the client of a rejoinable batch sends the rest of its tasks on request, see Change.Detach.
 	Detachable bool `codec:",omitempty"`
+	// Joblog is a name that the batches with one joblog share. With Resumes, tasks continue from the checkpoints of equal tasks
+	// in those batches. Without it, the joblog begins anew.
+	Joblog  string `codec:",omitempty"`
+	Resumes bool   `codec:",omitempty"`
 }
 
 // MaxPackingBytes limits Options.Packing.
@@ -269,6 +273,9 @@ type Submission struct {
 
 // Validate checks the task, the target and the options.
 func (s *Submission) Validate() error {
+	if s.Task.Draft != nil {
+		return fmt.Errorf("%w: only a batch takes a draft; send the task with its files", ErrBadTask)
+	}
 	if err := s.checkTerminal(); err != nil {
 		return err
 	}

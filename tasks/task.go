@@ -144,6 +144,8 @@ type Task struct {
 	InputText string `json:"input_text,omitempty"`
 	// Origin is for the commands that fetch the results, or run the task again. Workers ignore it.
 	Origin *Origin `json:"origin,omitempty"`
+	// Draft is nil for a task that can run.
+	Draft *Draft `json:"draft,omitempty"`
 	// By is the user on the submitting node's host who submitted the task, if the node knows
 	// the user. The worker logs it. One line of at most MaxLineBytes.
 	By string `json:"-"`

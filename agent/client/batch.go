@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
 )
 
 // Batch is a run to which tasks can be added, with the stream of its events. Call Add and Seal in
@@ -155,4 +156,9 @@ func (l *lines) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	return l.buf.Read(p) // io.EOF if it is empty
+}
+
+// SetList stores the whole list of an open batch.
+func (c *Client) SetList(ctx context.Context, run tasks.ID, list schema.ListRequest) error {
+	return c.call(ctx, http.MethodPost, "/v1/runs/"+run.String()+"/list", list)
 }

@@ -144,7 +144,7 @@ func (b *Batch) findClassLocked(t *tasks.Task, a *addition) (p *pause, err error
 	}
 
 	if a.notice == nil {
-		if a.class.Matched() {
+		if a.class.Matched() || t.Draft != nil {
 			return nil, nil
 		}
 		a.notice = b.explainSearchLater(s)

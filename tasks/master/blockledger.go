@@ -48,9 +48,11 @@ func (l blockRecords) retain(r *Run) {
 	b.flushLocked()
 	b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // it may have no tasks
 
+	b.retainListLocked()
+
 	e := b.stored.item
 	e.EndedAt = m.clockTime()
-	e.HasFailed = b.counts.Done < int(b.count)
+	e.HasFailed = b.counts.Done < int(b.count)+b.missingLocked()
 	e.Unfetched = e.Unfetched || m.checkpoints.awaitFetch(r)
 	e.Bytes += int64(b.blocks) * blockBytes
 
@@ -125,6 +127,7 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Limit:     b.limit,
 		Complete:  b.sealed && !b.interrupted,
 		Unsent:    b.unsentLocked(),
+		List:      b.list.record,
 		Stopped:   b.stored.stopped || b.stored.isCancelled,
 		Why:       b.stored.item.Why,
 		Cause:     b.stored.item.Cause,

@@ -25,11 +25,19 @@ type checkpoints struct {
 	byTask map[tasks.ID]*checkpoint     // by each of record.Checkpoint.Tasks
 	byJob  map[tasks.ID]*jobCheckpoints // by the first run
 
-	unplaced int // the last position, below zero, of a task outside the journal
+	resumable resumables
+	unplaced  int // the last position, below zero, of a task outside the journal
 }
 
 func newCheckpoints(cfg *Config, s *store, r *retention.Store) checkpoints {
-	return checkpoints{cfg: cfg, store: s, retention: r, byTask: map[tasks.ID]*checkpoint{}, byJob: map[tasks.ID]*jobCheckpoints{}}
+	return checkpoints{
+		cfg:       cfg,
+		store:     s,
+		retention: r,
+		byTask:    map[tasks.ID]*checkpoint{},
+		byJob:     map[tasks.ID]*jobCheckpoints{},
+		resumable: resumables{},
+	}
 }
 
 // jobCheckpoints has the checkpoints of a job.
@@ -67,7 +75,9 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 		c.Position = t.positionInJob()
 	}
 
-	if what, err := wire.DecodeTask(t.Spec); err == nil && what.Origin != nil {
+	what, _ := wire.DecodeTask(t.Spec) // it was decoded before
+	c.Resumable = resumableOf(t, &what)
+	if what.Origin != nil {
 		c.Place = cmp.Or(what.Origin.Places[tasks.CheckpointPlace], what.Origin.Places[""])
 	}
 
@@ -89,11 +99,11 @@ func (t *task) numberInRun() (n int) {
 
 // positionInJob returns the position of t, which belongs to a round. A task that repeats none follows the others.
 func (t *task) positionInJob() int {
-	n := t.numberInRun()
-	if repeats := t.run.Options.Round.Positions; n < len(repeats) {
-		return int(repeats[n])
+	n, round := t.numberInRun(), t.run.Options.Round
+	if n < len(round.Positions) {
+		return int(round.Positions[n])
 	}
-	return n
+	return max(n, round.FirstNew+n-len(round.Positions))
 }
 
 // add adds a checkpoint whose copies are held.
@@ -105,6 +115,7 @@ func (cs *checkpoints) add(c *checkpoint) {
 	}
 
 	job.byPosition[c.Position] = c
+	cs.resumable.add(c)
 	for _, id := range c.Tasks {
 		cs.byTask[id] = c
 	}
@@ -156,7 +167,7 @@ func (job *jobCheckpoints) expectsLateCopies() bool {
 }
 
 // inherit gives t, which enters the memory, the checkpoint of the task that it repeats.
-func (cs *checkpoints) inherit(t *task) {
+func (cs *checkpoints) inherit(t *task, what *tasks.Task) {
 	round := t.run.Options.Round
 	if round == nil || !t.run.durable || cs.byJob[round.Job] == nil {
 		return
@@ -165,6 +176,10 @@ func (cs *checkpoints) inherit(t *task) {
 	c := cs.byJob[round.Job].byPosition[t.positionInJob()]
 	if c == nil || cs.byTask[t.ID] == c {
 		return
+	}
+
+	if c.Resumable != nil { // the retry may have another command
+		c.Resumable.Digest = workDigest(what)
 	}
 
 	c.Tasks = append(c.Tasks, t.ID)
@@ -218,6 +233,7 @@ func (cs *checkpoints) remove(c *checkpoint) {
 
 	job := cs.byJob[c.Job]
 	cs.charge(job, -c.bytes())
+	cs.resumable.remove(c)
 	delete(job.byPosition, c.Position)
 	if len(job.byPosition) == 0 {
 		delete(cs.byJob, c.Job)

@@ -187,7 +187,7 @@ func (cn *conditions) checkRetryCanStart(ctx context.Context, o *tasks.Options) 
 		_, s, _, _ := cn.watchCondition(ctx, id)
 		switch err := s.checkSuccess(id); {
 		case err == nil:
-		case s.Unsuccessful() == 0: // no retry can add the missing inputs
+		case s.Unsuccessful()+s.Unsent == 0: // no retry can add the missing inputs
 			return fmt.Errorf("%w: it waits for %w; run map for the rest of its inputs, and submit this job again", ErrBlocked, err)
 		default:
 			return fmt.Errorf("%w: it waits for %w; repeat both: scagent retry %s %s", ErrBlocked, err, id, o.Round.Job)

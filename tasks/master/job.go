@@ -130,7 +130,7 @@ func (j *Job) Summary() (Summary, error) {
 	if s.Open() {
 		s.FinishedAt = time.Time{}
 	}
-	if s.allRead { // the counts say whether the cancelled tasks were made up for
+	if s.allRead && s.Unsent == 0 { // the counts say whether the cancelled tasks were made up for
 		s.Interrupted = false
 	}
 	s.setSearch(j.runs[0].Options)
@@ -161,6 +161,9 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 		s.Settings.Held = held
 		s.Stopping = next.Stopping && (s.Stopping || !s.Open())
 	}
+
+	added := max(0, next.Tasks()-len(round.Positions))
+	s.Unsent = max(0, s.Unsent-added)
 
 	if round.Done > 0 { // a remake takes no success back
 		next.Counts = Counts{Queued: next.Queued, Running: next.Running, Done: round.Done - next.Queued - next.Running}

@@ -133,20 +133,27 @@ func (r *Run) StoredTask(id tasks.ID) (t tasks.Task, position int, found bool) {
 		return t, 0, false
 	}
 
-	t, _, position, err := m.archive.BlockTask(id)
+	t, _, _, err := m.archive.BlockTask(id)
 	if err != nil { // its block may not be written yet
 		m.syncBlocks(r.id)
-		t, _, position, err = m.archive.BlockTask(id)
+		t, _, _, err = m.archive.BlockTask(id)
+	}
+	if err != nil {
+		return t, 0, false
 	}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	for _, block := range r.batch.stored.item.Blocks {
-		if block.Compare(id) == 0 {
-			return t, position, err == nil
+	// The tasks that r has never got are the last ones of a round.
+	for _, run := range append([]tasks.ID{r.id}, m.retention.RunsOf(r.id)[1:]...) {
+		before, all, found := m.retention.Item(run).Locate(id)
+		switch {
+		case found && run == r.id:
+			return t, before, true
+		case found:
+			return t, int(r.count) + r.batch.missingLocked() - (all - before), true
 		}
-		position += block.Len
 	}
 	return t, 0, false
 }

@@ -54,11 +54,14 @@ func (r *Run) pacedLocked() bool {
 
 // start queues a task that has had no attempt, or leaves that to advanceLocked.
 func (t *task) start() {
-	if t.run.pacedLocked() {
+	switch {
+	case t.extra != nil && t.extra.draft != nil:
+		t.failDraft()
+	case t.run.pacedLocked():
 		t.block(t.run.pacingLocked())
-		return
+	default:
+		t.enqueue(false)
 	}
-	t.enqueue(false)
 }
 
 // resume queues a task that has had its turn. The task of a changed run must pass the pacing once more.
@@ -158,7 +161,7 @@ func (r *Run) haltIfReachedLocked() {
 	})
 }
 
-// CountUnsent counts a task that the client could not make as a failurefor the Halt of the batch, which is then
+// CountUnsent counts a task that the client could not make as a failure for the Halt of the batch, which is then
 // listed as interrupted.
 func (b *Batch) CountUnsent() error {
 	if b.durable && b.Options.Detached {

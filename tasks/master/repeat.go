@@ -72,6 +72,8 @@ type Repetition struct {
 	tasks.Submission // the target and the options
 	Limit            int
 	Tasks            iter.Seq2[uint32, tasks.Task] // with their indexes
+	// Rest is nil unless the job lacks tasks of its list. Those from Options.Round.FirstNew on must follow Tasks.
+	Rest *List
 	// Err says why Tasks has ended early, such as the removal of the run. A damaged record does not end Tasks:
 	// that task is omitted and logged.
 	Err error
@@ -95,6 +97,15 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	if err != nil {
 		return nil, err
 	}
+	if rest := j.unfinishedList(); rest != nil && id == j.First().id {
+		p.AddRest()
+		again, err := m.repetition(p)
+		if err == nil {
+			again.Rest = rest
+		}
+		return again, err
+	}
+
 	runsAgain := only != nil && !j.Retried() // a single task may run again while it is open
 	if len(p.Tasks()) == 0 || p.IsEarly() && !runsAgain {
 		return nil, errNothingFailed(id)

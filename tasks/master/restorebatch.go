@@ -104,11 +104,13 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	for _, r := range blocks {
 		rs.addBlock(b, r)
 	}
+	b.holdListLocked(rec.List)
 	s.known = s.ends
 	m.need = m.need.Max(s.need)
 
 	if hasEnded {
 		rs.addRecovered(b, true)
+		b.retainListLocked()
 		s.item.KeepInputs()
 		s.item.ApplyTotals(totals)
 		s.item.EachFile(func(c *tasks.Content) { s.item.Bytes += c.Size })

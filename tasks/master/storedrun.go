@@ -74,6 +74,7 @@ func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	b.stored.known = b.count
 	b.interrupted = totals.Interrupted
 	b.allRead = totals.AllRead
+	b.list.record = rec.List
 	return b.Run, nil
 }
 
@@ -152,6 +153,7 @@ func (m *Master) storedSummary(id tasks.ID) (Summary, error) {
 		Line:        m.lineOfTotals(id, rec),
 		Several:     rec.Several,
 		Interrupted: rec.Interrupted,
+		Unsent:      rec.Unsent,
 		Counts:      countsOf(rec),
 		Search:      rec.Found,
 		Found:       rec.Found,

@@ -64,6 +64,7 @@ type Summary struct {
 	// Interrupted: the client was gone before the end, or the run was stopped before its last input. So tasks were never
 	// sent or were cancelled.
 	Interrupted bool
+	Unsent      int  // tasks of its List that the client has not added; Counts omits them
 	Stopping    bool // all tasks that have not ended were cancelled
 	Search      bool // it halts after a number of successes, see tasks.Halt
 	Found       bool // it is a search that has had these successes
@@ -294,6 +295,7 @@ func (s Summary) record(e *retention.Item) journal.Record {
 		Unfetched:   e.Unfetched,
 		Found:       s.Found,
 		AllRead:     s.allRead,
+		Unsent:      s.Unsent,
 		Verbatim:    true,
 	}
 

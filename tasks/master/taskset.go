@@ -104,8 +104,11 @@ func (g growingSet) describe(_ *Run, s *Summary) {
 	s.Line = b.line
 	s.StartedAt = b.firstStart.Time()
 	s.FinishedAt = b.lastEnd.Time()
-	s.Interrupted = b.interrupted || b.unsentLocked() > 0
-	s.allRead = b.allRead && b.unsentLocked() == 0
+	s.Unsent = b.missingLocked()
+
+	endsEarly := b.sealed && s.Unsent > 0
+	s.Interrupted = b.interrupted || endsEarly || b.unsentLocked() > 0
+	s.allRead = (b.allRead || endsEarly) && b.unsentLocked() == 0
 }
 
 func (growingSet) overview(r *Run, all bool) []tasks.Result {

@@ -141,6 +141,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full.Mounts = []tasks.Mount{{Dir: "/srv/data", Path: "/data"}}
 	full.SecretEnv = map[string]string{"TOKEN": "t"}
 	full.Terminal = &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80}
+	full.Draft = &tasks.Draft{Reason: "r", Stdin: "s", Place: "p", By: "b", Files: []tasks.DraftFile{{Path: "a", Name: "b", Pattern: "c"}}}
 	full.KeepFailed = time.Hour
 	everyFieldSet(t, full)
 

@@ -60,6 +60,7 @@ const (
 	fieldSecretEnv    = 35
 	fieldKeepFailed   = 36 // nanoseconds
 	fieldTerminal     = 37
+	fieldDraft        = 38 // only in journals
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -152,6 +153,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 		b = appendBytes(append(b, fieldKeepFailed), appendNonNegative(nil, int64(t.KeepFailed)))
 	}
 	b = terminalField(b, t.Terminal)
+	b = draftField(b, t.Draft)
 
 	return appendOptionalFields(b, t)
 }
@@ -337,6 +339,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.SecretEnv = d.env()
 	case fieldTerminal:
 		t.Terminal = d.terminal()
+	case fieldDraft:
+		t.Draft = d.draft()
 	case fieldImageConfig:
 		d.imageConfig(t.Image)
 	case fieldHolders:

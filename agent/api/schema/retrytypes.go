@@ -19,6 +19,8 @@ type RetryRequest struct {
 	// Files are for all tasks, and TaskFiles for those of a batch by their index.
 	Files     *RetryFiles            `json:"files,omitempty"`
 	TaskFiles map[uint32]*RetryFiles `json:"task_files,omitempty"`
+	// Drafts completes the tasks of RetryPreview.Drafts.
+	Drafts map[uint32]DraftFiles `json:"drafts,omitempty"`
 
 	// Setup is a new line for the setup. SetupFiles replace files of the setup, or are added to them. A setup that
 	// has seen the inputs of its task then sees only these, and no setup sees the commit of a repository any more.
@@ -53,6 +55,8 @@ type RetryPreview struct {
 	Files []SentFile `json:"files"`
 	// Inputs has the inputs of the tasks of a batch, if the query has inputs=1.
 	Inputs []RetryInput `json:"inputs,omitempty"`
+	// Drafts has the first 100,000 tasks that lack files of the caller, by their index.
+	Drafts map[uint32]tasks.Draft `json:"drafts,omitempty"`
 	// Packing is the newest text of PackingHeader that the job has.
 	Packing string `json:"packing,omitempty"`
 	// Checkpoint has the paths of the checkpoints of these tasks, up to about 10,000.

@@ -87,7 +87,7 @@ func allOptions(t *testing.T) tasks.Options {
 	}
 
 	setByAgents := []string{"Detached", "Durable", "From", "Owner", "Round"}
-	inHeaders := []string{"ClientHalt", "Ordered", "Rejoinable", "Detachable", "Command", "Packing", "Sources", "Unmatched"}
+	inHeaders := []string{"ClientHalt", "Ordered", "Rejoinable", "Detachable", "Joblog", "Resumes", "Command", "Packing", "Sources", "Unmatched"}
 	fill(t, &o, slices.Concat(setByAgents, inHeaders)...)
 	fill(t, o.Start, "ExactZone", "Schedule", "Releases")
 	fill(t, o.Pace)
@@ -146,6 +146,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 		Mounts:     []tasks.Mount{{Dir: "/srv/data", Path: "/data"}},
 		Checkpoint: &tasks.Checkpoint{},
 		Origin:     &tasks.Origin{},
+		Draft:      &tasks.Draft{Stdin: "s"},
 		Callee:     &tasks.Callee{},
 		Terminal:   &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80},
 	}

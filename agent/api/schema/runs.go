@@ -51,6 +51,8 @@ type RunSummary struct {
 	Failed    int `json:"failed"`
 	Cancelled int `json:"cancelled"`
 	Lost      int `json:"lost"`
+	// Unsent counts the tasks of a stored list that the client has not sent. Count omits them, and a retry runs them.
+	Unsent int `json:"unsent,omitempty"`
 
 	Waits      string      `json:"waits,omitempty"`     // why a task of the run waits, as in TaskStatus
 	Wait       *tasks.Wait `json:"wait,omitempty"`      // Waits as a code with fields

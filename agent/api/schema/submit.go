@@ -49,6 +49,9 @@ type BatchRequest struct {
 	Detachable bool `json:"detachable,omitempty"`
 	// Rejoin continues a rejoinable batch. Of the other fields, only Target and Kept count then.
 	Rejoin *Rejoin `json:"rejoin,omitempty"`
+	// Joblog and Resumes are those of tasks.Options.
+	Joblog  string `json:"joblog,omitempty"`
+	Resumes bool   `json:"resumes,omitempty"`
 	// Ordered asks the clients that follow the batch to show its outputs in the order of its tasks.
 	Ordered bool `json:"ordered,omitempty"`
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/tasks"
 )
 
 // batchHead is the first line of a batch, or a whole batch as one JSON value.
@@ -96,4 +97,17 @@ func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head 
 		return &schema.Error{Code: schema.CodeBadType, Message: message, Status: http.StatusUnsupportedMediaType}
 	}
 	return schema.Unmarshal(body, head, "need", "tasks")
+}
+
+func (h *handler) setList(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	body, err := h.readJSON(w, r, maxTaskBody)
+	if err != nil {
+		return err
+	}
+
+	var req schema.ListRequest
+	if err := schema.Unmarshal(body, &req, "common"); err != nil {
+		return err
+	}
+	return answer(w, struct{}{}, h.jobs.SetList(r.Context(), id, req))
 }

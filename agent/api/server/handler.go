@@ -137,6 +137,7 @@ func (h *handler) routes() []route {
 		{"GET", "/v1/cache", h.cache, []string{"on", "all"}},
 		{"DELETE", "/v1/cache", h.cache, []string{"on", "all"}},
 		{"GET", "/v1/doctor", h.doctor, nil},
+		{"POST", "/v1/runs/{id}/list", h.withID(h.setList), nil},
 		{"GET", "/v1/openapi.json", h.openAPI, nil},
 		{"GET", "/metrics", h.metrics, nil},
 		{"GET", healthz, h.healthz, nil},

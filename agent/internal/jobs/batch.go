@@ -50,6 +50,8 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 	options.Ordered = r.Ordered
 	options.Rejoinable = r.Rejoinable && !r.Detached
 	options.Detachable = r.Detachable
+	options.Joblog = tasks.Line(r.Joblog)
+	options.Resumes = r.Resumes
 	options.Unmatched = r.Detached
 	r.addTo(&options)
 	return options, nil
@@ -148,7 +150,7 @@ func (svc *Service) newBatch(req *BatchRequest, run schema.Batch, f *master.Foll
 		f.Notify()
 	}
 
-	b := &Batch{svc: svc, run: run, target: req.Target}
+	b := &Batch{svc: svc, run: run, target: req.Target, handsOver: req.HandsOver()}
 	b.Submitted = submittedBatch(run, options)
 	if own, ok := run.(rejoinableBatch); ok {
 		b.Submitted.Rejoinable = own.Rejoinable()
@@ -193,6 +195,8 @@ type Batch struct {
 	target tasks.Target
 	index  uint32 // of the next task
 	events *batchEvents
+
+	handsOver bool
 }
 
 // Add adds tasks until the end of the lines, or until one is rejected. It waits while the batch is full.
@@ -232,6 +236,9 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 			return err
 		}
 		t.By = schema.UserOf(ctx)
+		if err := b.signDraft(&t); err != nil {
+			return err
+		}
 
 		if held == nil {
 			b.run.Hold(&t) // the other tasks mostly use the same contents

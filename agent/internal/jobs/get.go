@@ -154,6 +154,7 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		Several:     s.Several,
 		Growing:     s.Growing,
 		Interrupted: s.Interrupted,
+		Unsent:      s.Unsent,
 		Stopping:    s.Stopping,
 		Count:       s.Tasks(),
 		Queued:      s.Queued,

@@ -156,6 +156,7 @@ func withFirstTask(s tasks.Submission, batch *master.Repetition, c *retryChanges
 	for i, t := range batch.Tasks {
 		replaceCommand(&t, i, c.Argv)
 		s.Task = t
+		s.Task.Draft = nil
 		break
 	}
 
@@ -183,7 +184,7 @@ func (svc *Service) checkNamedWorkers(ctx context.Context, s tasks.Submission, b
 
 // nextRound returns the changed submission of a retry. For a batch, it returns the unchanged tasks too.
 func (svc *Service) nextRound(ctx context.Context, id tasks.ID, c *retryChanges) (s tasks.Submission, batch *master.Repetition, err error) {
-	batch, err = svc.backend.Unfinished(id)
+	batch, err = svc.unfinished(id)
 	switch {
 	case errors.Is(err, master.ErrNoSubmission):
 		s, err = svc.nextRun(ctx, id, c)

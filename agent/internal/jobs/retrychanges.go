@@ -136,6 +136,10 @@ func retryOwner(ctx context.Context, job *tasks.Options) string {
 
 // changeTask applies the changes of a retry to a task of a batch.
 func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
+	if err := svc.completeDraft(ctx, t, index, c); err != nil {
+		return err
+	}
+
 	replaceCommand(t, index, c.Argv)
 	if err := c.changeImage(t); err != nil {
 		return err

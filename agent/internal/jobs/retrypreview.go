@@ -29,7 +29,7 @@ func (svc *Service) PreviewRetry(ctx context.Context, id tasks.ID, withInputs bo
 		return schema.RetryPreview{}, err
 	}
 	if keepers == nil {
-		return svc.previewRetry(id, withInputs)
+		return svc.previewRetry(schema.UserOf(ctx), id, withInputs)
 	}
 
 	c := call{route: "GET /v1/tasks/{id}/retry", ref: Ref{ID: id}, query: url.Values{"inputs": {strconv.FormatBool(withInputs)}}}
@@ -37,8 +37,8 @@ func (svc *Service) PreviewRetry(ctx context.Context, id tasks.ID, withInputs bo
 	return preview.Value, err
 }
 
-func (svc *Service) previewRetry(id tasks.ID, withInputs bool) (none schema.RetryPreview, _ error) {
-	again, err := svc.backend.Unfinished(id)
+func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (none schema.RetryPreview, _ error) {
+	again, err := svc.unfinished(id)
 	if errors.Is(err, master.ErrNoSubmission) {
 		return svc.previewRun(id)
 	}
@@ -51,7 +51,7 @@ func (svc *Service) previewRetry(id tasks.ID, withInputs bool) (none schema.Retr
 		return none, svc.unknown(id, err)
 	}
 
-	preview := schema.RetryPreview{Packing: again.Options.Packing}
+	preview := schema.RetryPreview{Packing: again.Options.Packing, Drafts: map[uint32]tasks.Draft{}}
 	sent := newSentFiles(svc.backend, again.Options.Sources)
 	for index, t := range again.Tasks {
 		if err := sent.addTask(&t); err != nil {
@@ -59,6 +59,9 @@ func (svc *Service) previewRetry(id tasks.ID, withInputs bool) (none schema.Retr
 		}
 		preview.Checkpoint = appendCheckpointPaths(preview.Checkpoint, &t)
 		preview.UsesImageConfig = preview.UsesImageConfig || t.HasOwnHome()
+		if t.Draft.LacksFiles() && t.Draft.By == user && len(preview.Drafts) < maxDrafts {
+			preview.Drafts[index] = *t.Draft
+		}
 		if withInputs {
 			preview.Inputs = append(preview.Inputs, retryInputOf(&t, index))
 		}

@@ -62,6 +62,9 @@ func OpenFeeder(ctx context.Context, c *client.Client, r api.BatchRequest, newRe
 	return f, nil
 }
 
+// IsStored reports whether the batch outlasts a restart of the agent.
+func (f *Feeder) IsStored() bool { return f.newResumer != nil }
+
 // NewResumer returns what waits for a restart of the agent, or nil if the batch would not outlast that.
 func (f *Feeder) NewResumer() *transfer.Resumer {
 	if f.newResumer == nil {

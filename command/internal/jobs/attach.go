@@ -23,21 +23,23 @@ import (
 // AttachCommand is "scagent attach".
 var AttachCommand = cmdutil.WithAgent(attachFlags, runAttach)
 
-// attachOptions are the parsed arguments of attach.
-type attachOptions struct {
+// AttachOptions are the parsed arguments of attach.
+type AttachOptions struct {
 	FetchOptions
-	keep   bool
-	lines  bool
-	bar    bool
-	joblog string
+	Keep   bool
+	Lines  bool
+	Bar    bool
+	Joblog string
+
+	JSONStream bool // only map sets it
 }
 
-func attachFlags(o *attachOptions, f *cmdflag.Set) {
+func attachFlags(o *AttachOptions, f *cmdflag.Set) {
 	o.OutDir = "."
-	f.Bool(&o.keep, "k", "print outputs in the order of the tasks (default: if the job had -k)")
-	f.Bool(&o.lines, "lb", "print each line of a list when it is written, not the whole output when a task ends")
-	f.Bool(&o.bar, "bar", "show the progress (default: for a list, on a terminal)")
-	f.Text(&o.joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
+	f.Bool(&o.Keep, "k", "print outputs in the order of the tasks (default: if the job had -k)")
+	f.Bool(&o.Lines, "lb", "print each line of a list when it is written, not the whole output when a task ends")
+	f.Bool(&o.Bar, "bar", "show the progress (default: for a list, on a terminal)")
+	f.Text(&o.Joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
 	f.Text(&o.OutDir, "out-dir", "write the files below `DIR`")
 	o.Common.Define(f)
 
@@ -45,7 +47,7 @@ func attachFlags(o *attachOptions, f *cmdflag.Set) {
 		switch {
 		case len(operands) != 1:
 			return errors.New("want one id of a task or a run; scagent tasks lists the ids")
-		case o.lines && (o.keep || o.JSON):
+		case o.Lines && (o.Keep || o.JSON):
 			return errors.New("-lb excludes -k and -json, which print whole tasks")
 		}
 		return CheckIDs(operands)
@@ -57,7 +59,7 @@ type attachment struct {
 	*Watch
 	env    *cmdutil.Env
 	client *client.Client
-	o      *attachOptions
+	o      *AttachOptions
 	id     tasks.ID
 
 	// mu guards the fields below, and the output.
@@ -68,7 +70,7 @@ type attachment struct {
 }
 
 // runAttach follows a job from its beginning. It never stops the job.
-func runAttach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *attachOptions, operands []string) (int, error) {
+func runAttach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *AttachOptions, operands []string) (int, error) {
 	id, err := FindID(ctx, e, cl, operands[0])
 	if err == nil {
 		id, err = lastRunOf(ctx, e, cl, id)
@@ -80,13 +82,18 @@ func runAttach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *attach
 	ctx, stop := e.Interruptible(ctx)
 	defer stop()
 
-	a := &attachment{env: e, client: cl, o: o, id: id, log: follow.NewJoblog(io.Discard)}
-	status, err := a.follow(ctx)
+	status, err := Attach(ctx, e, cl, o, id)
 	if errors.Is(context.Cause(ctx), cmdutil.ErrInterrupted) {
 		e.Inform("the job goes on; to stop it: scagent cancel %s", id.Short())
 		return cmdutil.ExitCancelled, nil
 	}
 	return status, err
+}
+
+// Attach follows a job from its beginning, and returns its exit status.
+func Attach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *AttachOptions, id tasks.ID) (int, error) {
+	a := &attachment{env: e, client: cl, o: o, id: id, log: follow.NewJoblog(io.Discard)}
+	return a.follow(ctx)
 }
 
 func (a *attachment) follow(ctx context.Context) (_ int, err error) {
@@ -95,8 +102,8 @@ func (a *attachment) follow(ctx context.Context) (_ int, err error) {
 	}
 	defer a.Source.Close()
 
-	if a.o.joblog != "" {
-		file, err := os.Create(a.o.joblog)
+	if a.o.Joblog != "" {
+		file, err := os.Create(a.o.Joblog)
 		if err != nil {
 			return 0, fmt.Errorf("-joblog: %w", err)
 		}
@@ -150,10 +157,13 @@ func (a *attachment) connect() {
 
 func (a *attachment) newPrinter() follow.Printer {
 	o, log := a.o, a.log
-	keep := o.keep || a.Submitted.Ordered && !o.Flags.IsSet("k")
+	keep := o.Keep || a.Submitted.Ordered && !o.Flags.IsSet("k")
 
 	switch {
-	case a.IsList && o.lines:
+	case o.JSONStream:
+		log.Printer = follow.NewPrinter(follow.Format{JSONStream: true}, a.Out)
+		return log
+	case a.IsList && o.Lines:
 		format := follow.Format{Advice: "without -lb, attach prints only the attempt that counts"}
 		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(a.Out, false, false), a.Out, format)
 		return log
@@ -198,7 +208,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 	case run.Found:
 		return cmdutil.ExitOK, nil
 	case run.Interrupted && run.Done == run.Count:
-		return 0, fmt.Errorf("%s was interrupted before its last input; run map for the rest", a.id.Short())
+		return 0, interruptedError(a.id, &run.RunSummary)
 	}
 	return a.endings.ExitStatus(), nil
 }

@@ -22,7 +22,7 @@ func (a *attachment) showProgress(ctx context.Context) (end func()) {
 	e, o := a.env, a.o
 	hasTerminal := e.ErrTerminal && e.Getenv("TERM") != "dumb"
 	showsByDefault := a.IsList && hasTerminal && !o.Quiet && !o.Flags.IsSet("bar")
-	if !o.bar && !showsByDefault {
+	if !o.Bar && !showsByDefault {
 		return cmdutil.Background(ctx, func(ctx context.Context) { ExplainWait(ctx, e, a.client, a.id) })
 	}
 
@@ -62,8 +62,8 @@ func (a *attachment) draw(ctx context.Context) {
 		Ended:     run.Count - run.Queued - run.Running,
 		Failed:    run.Failed + run.Lost,
 		Cancelled: run.Cancelled,
-		Total:     run.Count,
-		Known:     !run.Growing,
+		Total:     run.Count + run.Unsent,
+		Known:     !run.Growing || run.Unsent > 0,
 	}
 	a.Out.Bar.Draw(counts, render.If(run.Running == 0, printable.Text(run.Waits)), a.env.Width)
 }

@@ -123,7 +123,7 @@ func timeLimit(k *api.TaskStatus) string {
 
 // taskTotals returns how many tasks of a run are in which state, and an estimate of the time left.
 func taskTotals(r *api.RunSummary, now time.Time) string {
-	parts := []string{fmt.Sprintf("%d/%d%s done", r.Done, r.Count, render.If(r.Growing, "+"))}
+	parts := []string{fmt.Sprintf("%d/%d%s done", r.Done, r.Count+r.Unsent, render.If(r.Growing && r.Unsent == 0, "+"))}
 	for _, p := range []struct {
 		n    int
 		word string
@@ -133,6 +133,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 		}
 	}
 
+	parts = append(parts, render.If(r.Unsent > 0 && !r.Growing, fmt.Sprint(r.Unsent, " not sent")))
 	parts = append(parts, render.If(r.Interrupted && !r.Found, "interrupted"), render.If(r.Stopping, "stopping"), render.If(r.Found, "found"))
 	parts = append(parts, render.If(r.Held && r.Running > 0, "held")) // otherwise Waits says it
 	if r.Retries != nil {

@@ -173,10 +173,18 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 
 	if err == nil && len(s.Tasks) == 0 { // a run of map; an agent that is gone by now has sent all results
 		if run, _ := w.client.Run(ctx, ids[i]); run.Interrupted && run.Done == run.Count {
-			return fmt.Errorf("%s was interrupted before its last input; run map for the rest", ids[i].Short())
+			return interruptedError(ids[i], &run.RunSummary)
 		}
 	}
 	return err
+}
+
+// interruptedError returns the error for a job that lacks inputs.
+func interruptedError(id tasks.ID, job *api.RunSummary) error {
+	if job.Unsent > 0 {
+		return fmt.Errorf("%s was interrupted before its last input; for the rest: scagent retry %[1]s", id.Short())
+	}
+	return fmt.Errorf("%s was interrupted before its last input; run map for the rest", id.Short())
 }
 
 func (w *waiter) hasFound(id tasks.ID) bool {

@@ -8,18 +8,44 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
 )
 
-// handOver submits a detached run with a task for each input, and prints its id.
-func (m *mapper) handOver(ctx context.Context) error {
+// runDetached submits all tasks at once. Then it prints the id of the job, or follows it.
+func (m *mapper) runDetached(ctx context.Context) (int, error) {
+	o := m.o
+	run, err := m.handOver(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if !o.attaches {
+		return cmdutil.ExitOK, submit.PrintSubmitted(ctx, m.Env, m.Client, &o.Common, &run, o.Flags.IsSet("checkpoint"))
+	}
+
+	view := &jobs.AttachOptions{Keep: o.keep, Lines: o.lines, Bar: o.bar, Joblog: o.joblog, JSONStream: o.JSONStream}
+	view.Common = o.Common
+	view.OutDir = "." // the job has its places
+
+	status, err := jobs.Attach(ctx, m.Env, m.Client, view, run.Run)
+	if m.Stop.Signalled() && !run.Duplicate {
+		_, err = m.Client.Cancel(context.WithoutCancel(ctx), run.Run, tasks.StopCancel)
+		return cmdutil.ExitCancelled, err
+	}
+	return status, err
+}
+
+// handOver submits a detached run with a task for each input.
+func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	e := m.Env
 	o := m.o
 	sent := 0
 	said := time.Now()
 	req := m.request()
 	if err := m.CheckDays(&req.Options); err != nil {
-		return err
+		return none, err
 	}
 	submit.WarnOfUnknownZone(e, &req.Options)
 
@@ -55,7 +81,7 @@ func (m *mapper) handOver(ctx context.Context) error {
 	}
 	switch {
 	case err != nil:
-		return err
+		return none, err
 	case sent == 0 && !o.noEmpty:
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
@@ -65,5 +91,5 @@ func (m *mapper) handOver(ctx context.Context) error {
 	if first != nil {
 		m.sayEarlyHint(first)
 	}
-	return submit.PrintSubmitted(ctx, e, m.Client, &o.Common, &run, o.Flags.IsSet("checkpoint"))
+	return run, nil
 }

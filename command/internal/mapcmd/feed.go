@@ -1,15 +1,11 @@
 package mapcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"io"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -117,95 +113,30 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 	return addErr == nil, nil
 }
 
-// inputTask returns the task of an input. Files that do not travel inside it are uploaded. After a flagError, all other
-// inputs have the same error.
+// inputTask returns the complete task of an input.
 func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, error) {
-	in := &job.Input
-	if m.template.name != "" && !utf8.ValidString(in.Text) {
-		return nil, flagError{fmt.Errorf("%q is not UTF-8, as the arguments of functions are", tasks.Shorten(in.Text, 80))}
-	}
-
-	m.conversions.check(m.template, in, m.noteAtOnce)
-
-	t := m.template.task(in)
-	if err := m.o.each.addCheckpoints(t, in); err != nil {
+	t, err := m.bareTask(job)
+	if err != nil {
 		return nil, err
 	}
+	m.conversions.check(m.template, &job.Input, m.noteAtOnce)
 
-	job.places = m.o.each.resultPlaces(in, m.o.OutDir)
 	job.sent = m.o.Sent
 	if m.o.packsEach() {
 		if err := m.packInput(ctx, t, job); err != nil {
 			return nil, err
 		}
 	}
-	if len(m.o.each.on) > 0 && m.o.each.on.Fill(in, asIs) == "" {
-		return nil, errors.New("-on names no worker for an empty input")
-	}
 
 	job.outputs = outputs.Of(t)
-	t.JobInputs = m.o.taskJobInputs(in)
-	m.o.markOwnJobInputs(t)
-	m.describeInput(t, job)
 	m.FitToAgent(t) // this command has the places in memory, or the agent rejects -detach
 	return t, nil
 }
 
-// describeInput sets what lists show of an input, and what fetch and retry need to know.
-func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
-	in := &job.Input
-	t.InputText = tasks.Line(in.Text)
-
-	origin := &tasks.Origin{
-		Places:   map[string]string{},
-		Names:    m.o.table.names,
-		Separate: !m.o.appends(),
-		On:       m.o.each.on.Fill(in, asIs),
-	}
-	if in.Values != nil || t.InputText != in.Text {
-		origin.Values = allValues(in)
-	}
-	if in.Seq != int(in.Index)+1 {
-		origin.Seq = in.Seq
-	}
-
-	// Files whose names differ between inputs share the output directory.
-	hasOutDir := m.o.OutDir != "."
-	if hasOutDir && slices.ContainsFunc(m.o.each.results, inputPath.isPattern) {
-		origin.Places[""] = m.o.OutDir
-	}
-	if hasOutDir && len(m.o.each.temp) > 0 {
-		origin.Places[transfer.TempPlace] = m.o.OutDir
-	}
-
-	ownDir := filepath.Join(m.o.OutDir, strconv.Itoa(in.Seq))
-	othersMove := len(m.o.Outputs) > 0
-	if othersMove {
-		origin.Places[""] = ownDir
-	}
-	if len(m.o.Temp) > 0 {
-		origin.Places[transfer.TempPlace] = ownDir
-	}
-	if t.Checkpoint != nil {
-		origin.Places[tasks.CheckpointPlace] = ownDir
-	}
-	for _, p := range job.places {
-		if othersMove || p.Here != filepath.FromSlash(p.Name) {
-			origin.Places[p.Name] = p.Here
-		}
-	}
-
-	isEmpty := origin.Values == nil && len(origin.Places) == 0 && !origin.Separate && origin.Seq == 0 && origin.On == ""
-	if !isEmpty {
-		t.Origin = origin
-	}
-}
-
-// packInput sets the part of a task that differs between inputs, and uploads the files that do not travel
-// inside the task.
+// packInput adds the files of an input to its task, and uploads those that do not travel inside it.
 func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) error {
 	p := &transfer.Packer{InlineLeft: m.Packer.InlineLeft, Note: m.noteAtOnce}
-	err := m.o.each.fillTask(t, &job.Input, m.o, p)
+	err := m.o.each.packFiles(t, &job.Input, m.o, p)
 	if err == nil && m.o.pipe.on {
 		err = m.packBlock(t, p)
 	}
@@ -234,18 +165,6 @@ func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) err
 	return transfer.MarkOwnInputs(t, m.o.AddOutputDirs(t))
 }
 
-// firstResult rejects an input whose result would replace the result of an earlier input.
-func (m *mapper) firstResult(job *openJob) error {
-	for _, p := range job.places {
-		hash := maphash.String(m.seed, p.Here)
-		if first, twice := m.results[hash]; twice && int(first) != job.Seq {
-			return fmt.Errorf("its result %s is also the result of input %d", tasks.Shorten(printable.Text(p.Here), 200), first)
-		}
-		m.results[hash] = int32(job.Seq)
-	}
-	return nil
-}
-
 // noteAtOnce prints a message about the inputs at once, and not in order with the output of tasks.
 func (m *mapper) noteAtOnce(text string) {
 	if m.o.Quiet {
@@ -260,11 +179,22 @@ func (m *mapper) noteAtOnce(text string) {
 // reportUnsent handles an input whose task could not be made, and reports whether more inputs are needed.
 func (m *mapper) reportUnsent(in *replacement.Input, err error) (more bool) {
 	more = m.whenDue(func() { m.countUnsent(in, err) })
-	isWanted := m.o.haltCountsFailures() || m.AgentHas(release.Rejoining)
-	if !more || !isWanted {
-		return more
+
+	switch {
+	case more && m.AgentHas(release.Drafts):
+		return m.sendDraft(in, err) == nil
+	case more && m.o.haltCountsFailures():
+		return m.sendUnsent(in.Index) == nil
 	}
-	return m.sendUnsent(in.Index) == nil
+	return more
+}
+
+// sendDraft gives the job a failed task for an input. This command has counted it, and ignores its events.
+func (m *mapper) sendDraft(in *replacement.Input, reason error) error {
+	t, _ := m.draft(in)
+	t.Draft = cmp.Or(t.Draft, &tasks.Draft{})
+	t.Draft.Reason = printable.Text(reason.Error())
+	return m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: *t}})
 }
 
 // sendUnsent tells the agent that the job lacks an input.

@@ -301,8 +301,8 @@ func (p *perInput) outsideError(flag, path string) error {
 		flag, tasks.Shorten(printable.Text(path), 200), strings.Join(flags, " "))}
 }
 
-// fillTask sets the part of a task that differs between inputs.
-func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions, to *transfer.Packer) error {
+// fillTask sets the part of a task that differs between inputs, apart from its files.
+func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input) error {
 	if len(p.env) > 0 {
 		t.Env = submit.WithEnv(t.Env, nil)
 		for k, v := range p.env {
@@ -314,16 +314,6 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 		t.Dir = p.dir.Fill(in, asIs)
 		if !filename.IsAbsSomewhere(t.Dir) {
 			return fmt.Errorf("-dir is %q; want an absolute path on the worker", t.Dir)
-		}
-	}
-
-	if len(p.stdin) > 0 {
-		t.Stdin = &tasks.Content{}
-		if _, err := to.PackFile(p.stdin.Fill(in, asIs), t.Stdin); err != nil {
-			if n := len(p.stdin.Split(in)); n > 1 {
-				return flagError{fmt.Errorf("-stdin takes one file, and the task has %d values; name one, as in -stdin {1}, or send all with -in {}", n)}
-			}
-			return fmt.Errorf("-stdin: %w", err)
 		}
 	}
 
@@ -345,10 +335,25 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 	}
 	outputs.Add(t, own)
 
-	if err := p.fillTemp(t, in); err != nil {
-		return err
+	return p.fillTemp(t, in)
+}
+
+// packStdin packs the file of -stdin for an input.
+func (p *perInput) packStdin(t *tasks.Task, in *replacement.Input, to *transfer.Packer) error {
+	if len(p.stdin) == 0 {
+		return nil
 	}
-	return p.packFiles(t, in, o, to)
+
+	t.Stdin = &tasks.Content{}
+	_, err := to.PackFile(p.stdin.Fill(in, asIs), t.Stdin)
+	if err == nil {
+		return nil
+	}
+
+	if n := len(p.stdin.Split(in)); n > 1 {
+		return flagError{fmt.Errorf("-stdin takes one file, and the task has %d values; name one, as in -stdin {1}, or send all with -in {}", n)}
+	}
+	return fmt.Errorf("-stdin: %w", err)
 }
 
 // addCheckpoints adds the paths of -checkpoint that differ between inputs to a task.
@@ -371,17 +376,12 @@ func (p *perInput) addCheckpoints(t *tasks.Task, in *replacement.Input) error {
 	return nil
 }
 
-// packFiles packs the files of -in for an input.
-func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions, to *transfer.Packer) error {
-	if len(p.files) == 0 {
-		return nil
-	}
-
-	var files []transfer.InputFile
+// filesOf returns the files of -in for an input.
+func (p *perInput) filesOf(in *replacement.Input) (files []transfer.InputFile, _ error) {
 	for f, in := range eachFile(p.files, in) {
 		file := transfer.InputFile{Path: f.From.Fill(in, asIs)}
 		file.Name = file.Path
-		if _, err := os.Lstat(file.Path); err != nil && f.isPattern() {
+		if f.isPattern() && !exists(file.Path) {
 			file.Pattern = filepath.ToSlash(f.From.Fill(in, submit.PatternQuoter.Replace))
 			dir, _ := submit.SplitPattern(file.Pattern)
 			file.Name = cmp.Or(dir, ".")
@@ -392,10 +392,10 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 		}
 
 		if file.Path == "" {
-			return errors.New("-in: the name of the file is empty")
+			return nil, errors.New("-in: the name of the file is empty")
 		}
 		if !submit.StaysInside(file.Name) {
-			return p.outsideError("in", file.Name)
+			return nil, p.outsideError("in", file.Name)
 		}
 
 		if file.Pattern == "" {
@@ -404,7 +404,26 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 		files = append(files, file)
 	}
 
-	files, err := o.Expand(files, to.Note)
+	return files, nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// packFiles packs the files of -stdin and -in for an input.
+func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions, to *transfer.Packer) error {
+	if err := p.packStdin(t, in, to); err != nil || len(p.files) == 0 {
+		return err
+	}
+
+	files, err := p.filesOf(in)
+	if err != nil {
+		return err
+	}
+
+	files, err = o.Expand(files, to.Note)
 	if err != nil {
 		return fmt.Errorf("-in: %w", err)
 	}

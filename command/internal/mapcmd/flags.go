@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
@@ -38,9 +39,11 @@ type mapOptions struct {
 	resume       bool
 	resumeFailed bool
 
-	stdinFile string
-	raw       []rawFlag
-	each      perInput
+	attaches   bool // the job of -key is stored as with -detach, and then followed
+	stdinFile  string
+	stdinAgain io.Reader // see secondReader
+	raw        []rawFlag
+	each       perInput
 }
 
 // parallelFlags are flags of GNU parallel that have another name here, for error messages.
@@ -52,7 +55,7 @@ var parallelFlags = map[string]string{
 }
 
 // notOfMap are the flags of submit that map rejects.
-var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "file", "task"}
+var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "task"}
 
 func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.Options.Defaults()
@@ -63,6 +66,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell; inputs in it are quoted")
+	o.FileFlag(f)
 	o.GitFlags(f)
 	o.CalleeFlags(f)
 	f.Text(&o.JS, "js", "call the JavaScript function `SOURCE|@FILE`. An input that is JSON is passed as that value, any other input as a string. Whole numbers too large for JavaScript, such as 9007199254740993, are passed as strings too")
@@ -156,14 +160,21 @@ func (o *mapOptions) check(operands []string) (err error) {
 			return err
 		}
 	}
-	return o.CheckRest()
+
+	if err := o.CheckRest(); err != nil {
+		return err
+	}
+
+	o.attaches = o.RunOptions.Key != "" && !o.Detach && !o.DryRun
+	o.Detach = o.Detach || o.attaches
+	return nil
 }
 
 // checkTask checks that there is exactly one thing to run.
 func (o *mapOptions) checkTask() error {
-	kind, err := o.KindOf("-shell, -git, -py, -node, -js or -func", "shell", "git", "py", "node", "js", "func")
+	kind, err := o.KindOf("-shell, -file, -git, -py, -node, -js or -func", "shell", "file", "git", "py", "node", "js", "func")
 	switch {
-	case err != nil || kind == "" || kind == "-git":
+	case err != nil || kind == "" || kind == "-git" || kind == "-file":
 		return err
 	case kind == "-shell" && len(o.Operands) > 0:
 		return fmt.Errorf("unexpected argument %q after -shell; write ::: before the inputs", tasks.Shorten(o.Operands[0], 80))
@@ -203,8 +214,8 @@ func (o *mapOptions) checkInputs() error {
 		return errors.New("-lb and -json exclude each other")
 	case o.Detach && len(o.Flags.Given(followingFlags...)) > 0:
 		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run; scagent attach follows it", o.LastingFlag(), o.Flags.Given(followingFlags...)[0])
-	case o.RunOptions.Key != "" && !o.Detach:
-		return errors.New("-key needs -detach, because a run that this command follows ends with it")
+	case o.RunOptions.Key != "" && (o.resume || o.resumeFailed):
+		return errors.New("-key and -resume exclude each other: a key stands for the whole list; scagent retry runs what is left")
 	case o.DryRun && (o.JSON || o.JSONStream):
 		return errors.New("-dry-run and -json exclude each other")
 	}

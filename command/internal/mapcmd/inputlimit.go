@@ -3,7 +3,7 @@ package mapcmd
 import "fmt"
 
 // maxDetachedTasks is the most tasks that a range or a product of sources may give a detached run. The agent stores all
-// of them before the first starts, each with about 200 bytes. A run that map follows stores no inputs, and has no limit.
+// of them before the first starts, each with about 200 bytes. A run that map follows has no limit, and stores no longer list.
 const maxDetachedTasks = 10_000_000
 
 // checkDetachedSize rejects a range or product with more than maxDetachedTasks tasks, before any task is sent.

@@ -4,15 +4,19 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -181,4 +185,25 @@ func parseJob(line string) (seq int, ok bool, command string, err error) {
 		}
 	}
 	return 0, false, "", fmt.Errorf("is %q; want the columns of a joblog, as map writes it", tasks.Shorten(strings.TrimSpace(line), 40))
+}
+
+// nameJoblog tells the agent which checkpoints belong to the joblog. It must be called before that file is made.
+func (m *mapper) nameJoblog(r *api.BatchRequest) {
+	o := m.o
+	if o.joblog == "" || m.template.common.Checkpoint == nil {
+		return
+	}
+
+	resumes := (o.resume || o.resumeFailed) && isRegular(o.joblog)
+	if o.pipe.on || !m.AgentHas(release.Resuming) {
+		if resumes {
+			m.noteAtOnce("tasks start without their checkpoints, because -resume finds none with -pipe or an older agent")
+		}
+		return
+	}
+
+	host, _ := os.Hostname()
+	path, _ := filepath.Abs(o.joblog)
+	r.Joblog = fmt.Sprintf("%x", sha256.Sum256([]byte(host+"\n"+path)))
+	r.Resumes = resumes
 }

@@ -20,6 +20,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		p.Note("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
 	}
 
+	o.stdinAgain = secondReader(e.Stdin)
 	err := o.openSources(e.Stdin, p.Note)
 	defer o.table.closeUnread()
 	if err != nil {
@@ -55,7 +56,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 			return 0, err
 		}
 		if o.Detach {
-			return cmdutil.ExitOK, m.handOver(ctx)
+			return m.runDetached(ctx)
 		}
 		return m.sendInputs(ctx)
 	})
@@ -63,6 +64,12 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 // sendInputs runs a task for each input, and follows the run.
 func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
+	request := m.request()
+	m.nameJoblog(&request)
+
+	list := m.openLister()
+	defer list.close()
+
 	if m.log, err = openJoblog(m.o, m.template); err != nil {
 		return 0, err
 	}
@@ -72,12 +79,19 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 	if !m.Stop.Submitting(m.Client) {
 		return 0, cmdutil.ErrInterrupted
 	}
-	if m.batch, err = m.OpenFeeder(ctx, m.request()); err != nil {
+	if m.batch, err = m.OpenFeeder(ctx, request); err != nil {
 		return 0, err
 	}
 	defer m.batch.Close()
 
 	m.files.Resumer = m.batch.NewResumer()
 	m.Stop.Submitted(m.batch.Run)
+	if request.Resumes && !m.batch.IsStored() {
+		m.noteAtOnce("tasks start without their checkpoints; only an agent with a state directory keeps them for -resume")
+	}
+
+	stopLister := m.startLister(ctx, list)
+	defer stopLister()
+
 	return m.run(ctx)
 }

@@ -75,7 +75,7 @@ func printLines(e *cmdutil.Env, o *mapOptions, template *taskTemplate) (int, err
 // oneLine returns the command of an input's task for a POSIX shell, without line breaks.
 func oneLine(template *taskTemplate, in *replacement.Input) string {
 	line := template.quoted(in, quoteOneLine)
-	if template.common.Name != "" { // the joblog has the name of a function without quotes
+	if template.name != "" && template.common.Name != "" { // the joblog has the name of a function without quotes
 		line = "-func " + quoteOneLine(template.common.Name) + strings.TrimPrefix(line, template.name)
 	}
 

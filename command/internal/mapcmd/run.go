@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"io"
 	"sync"
 	"time"
@@ -31,15 +30,14 @@ import (
 // another one handles all events and prints (run), and a third one draws the bar.
 type mapper struct {
 	*submit.Sender
-	o        *mapOptions
-	batch    *follow.Feeder
-	template *taskTemplate
-	log      *joblog
-	labels   *label.Workers
-	printer  follow.Printer
-	prefix   *prefixPrinter // inside printer; nil unless printsPrefix
-	bar      *follow.Bar
-	files    transfer.ResultWriter
+	taskMaker // only feed calls its methods
+	batch     *follow.Feeder
+	log       *joblog
+	labels    *label.Workers
+	printer   follow.Printer
+	prefix    *prefixPrinter // inside printer; nil unless printsPrefix
+	bar       *follow.Bar
+	files     transfer.ResultWriter
 
 	feeding     context.Context // ends when no more inputs are needed
 	stopFeeding context.CancelFunc
@@ -64,13 +62,9 @@ type mapper struct {
 	skipped        int              // inputs
 	unsent         int              // inputs that failed before they had a task
 	handsOver      bool             // the job is being detached, and needs all inputs now
+	listed         int              // tasks in the stored list; 0: the agent has none
 	allRead        bool             // all inputs were read
 	inputErr       error            // why the inputs could not be read or sent
-
-	// results has the hash of each result's path, of which there may be millions, and the number
-	// of its input. Only feed uses it.
-	results map[uint64]int32
-	seed    maphash.Seed
 
 	slots       slotCount       // only feed uses it
 	conversions conversionWatch // only inputTask uses it
@@ -90,15 +84,12 @@ type openJob struct {
 
 func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper {
 	m := &mapper{
-		Sender:   s,
-		o:        o,
-		template: template,
-		labels:   label.NewWorkers(&api.Submitted{}),
-		bar:      newBar(s.Env, o),
-		files:    transfer.ResultWriter{Client: s.Client, Dir: o.OutDir},
-		openJobs: map[int]*openJob{},
-		results:  map[uint64]int32{},
-		seed:     maphash.MakeSeed(),
+		Sender:    s,
+		taskMaker: newTaskMaker(o, template),
+		labels:    label.NewWorkers(&api.Submitted{}),
+		bar:       newBar(s.Env, o),
+		files:     transfer.ResultWriter{Client: s.Client, Dir: o.OutDir},
+		openJobs:  map[int]*openJob{},
 	}
 
 	m.Out.Bar = m.bar

@@ -44,12 +44,19 @@ func (m *mapper) stopped(complete bool) string {
 	if total >= 0 {
 		unsubmitted += total - m.skipped - m.sent - m.unsent
 	}
-	hasRest := total < 0 && !m.allRead
+	if m.listed > 0 && total < 0 {
+		unsubmitted += max(0, m.listed-m.sent-m.unsent)
+	}
+	hasRest := total < 0 && m.listed == 0 && !m.allRead
 
 	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.Bad, m.tally.Bad-m.tally.Cancelled,
 		cancelled, m.neverStarted+unsubmitted, render.If(hasRest, ", the rest was not read"))
 	if m.cancelledElsewhere() {
 		text = "cancelled" + render.Prefixed(" by ", m.cancelledBy) + ": " + text
+	}
+
+	if m.listed > 0 {
+		return text + m.howToContinue(m.canRetry(cancelled+m.neverStarted+m.unsent+unsubmitted), 0, false)
 	}
 
 	canRetry := m.canRetry(cancelled + m.neverStarted)

@@ -43,7 +43,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 		p.name = "-js"
 	case t.Callee != nil:
 		p.name = o.CalleeFlag() + " " + tasks.QuoteWord(t.Line())
-	case t.Name != "":
+	case t.Name != "" && t.Kind != tasks.File:
 		p.name = "-func " + t.Name
 	}
 
@@ -91,13 +91,21 @@ func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {
 		t.SetShell(shellParts(p.words[0], in))
 	case p.name != "":
 		t.Args = p.args(in)
+	case t.Kind == tasks.File:
+		t.Args = lists.Map(p.arguments(in), tasks.JSONWord)
 	default:
-		t.Argv = make([]string, 0, len(p.words))
-		for _, w := range p.words {
-			t.Argv = append(t.Argv, w.Arguments(in)...)
-		}
+		t.Argv = p.arguments(in)
 	}
 	return &t
+}
+
+// arguments returns the words of a command, or the arguments of a file.
+func (p *taskTemplate) arguments(in *replacement.Input) []string {
+	all := make([]string, 0, len(p.words))
+	for _, w := range p.words {
+		all = append(all, w.Arguments(in)...)
+	}
+	return all
 }
 
 // shellParts returns the line of -shell for an input. The number of the slot is no value, so that it has no quotes
@@ -193,6 +201,9 @@ func (p *taskTemplate) quoted(in *replacement.Input, quote func(string) string) 
 	t := p.task(in)
 	if t.Shell != "" {
 		return t.Shell
+	}
+	if t.Kind == tasks.File {
+		return strings.Join(lists.Map(append([]string{"./" + t.Name}, p.arguments(in)...), quote), " ")
 	}
 	if t.Entrypoint && len(t.Argv) == 0 {
 		return "-image " + quote(p.image)

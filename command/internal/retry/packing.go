@@ -51,8 +51,11 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 	}
 	shared := r.sent
 
+	var err error
+	if request.Drafts, err = r.packDrafts(ctx, preview.Drafts); err != nil {
+		return nil, err
+	}
 	if len(r.o.perInputs) > 0 {
-		var err error
 		if request.TaskFiles, err = r.packPerInput(ctx, preview.Inputs); err != nil {
 			return nil, err
 		}

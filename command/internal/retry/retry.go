@@ -256,7 +256,7 @@ func (r *retrier) close() {
 
 // retry starts the next round of a job, unless there is nothing to repeat.
 func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err error) {
-	if j.job.Interrupted && !j.job.Found {
+	if j.job.Interrupted && !j.job.Found && j.job.Unsent == 0 {
 		r.env.Note("%s was interrupted; inputs that it had not read by then are not repeated", j.id.Short())
 	}
 	if j.job.Stopping {
@@ -336,7 +336,7 @@ func whyNotRepeated(j *retried) string {
 		return ""
 	case job.Found:
 		return j.id.Short() + " has found what it searched for"
-	case unsuccessful(job) > 0:
+	case unsuccessful(job) > 0, job.Unsent > 0 && !job.Growing:
 		return ""
 	case job.Retries != nil && job.FinishedAt == nil:
 		return "the tasks of " + j.id.Short() + " that did not succeed are being repeated"

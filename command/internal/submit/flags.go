@@ -109,7 +109,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell")
-	f.Text(&o.file, "file", "send the file `PATH` and run it, by its #! line or its extension")
+	o.FileFlag(f)
 	o.CalleeFlags(f)
 	o.GitFlags(f)
 	f.Text(&o.JS, "js", "run the JavaScript function `SOURCE|@FILE`; arguments are JSON")
@@ -492,4 +492,9 @@ func (o *Options) expect(s string) error {
 	}
 	o.RunOptions.Expect = n
 	return nil
+}
+
+// FileFlag defines -file.
+func (o *Options) FileFlag(f *cmdflag.Set) {
+	f.Text(&o.file, "file", "send the file `PATH` and run it, by its #! line or its extension")
 }

@@ -13,6 +13,13 @@ func (o *Options) filter() *omit.Filter {
 	return o.omit
 }
 
+// Clone returns a copy for another goroutine.
+func (o *Options) Clone() Options {
+	own := *o
+	own.omit = nil // it has caches
+	return own
+}
+
 // PackLike makes a retry name and pack its files as the job did. Its own -exclude adds patterns.
 func (o *Options) PackLike(job omit.Record) error {
 	o.omit = omit.New(o.Exclude, job)

@@ -39,7 +39,7 @@ type JobInput struct {
 // LastingFlag returns a flag with which the job needs an agent beyond the command, or "". Flags that detach come first.
 func (o *Options) LastingFlag() string {
 	flags := o.Flags.Given("at", "every")
-	if o.Detach {
+	if isImplied := o.Flags.IsSet("key") && !o.Flags.IsSet("detach"); o.Detach && !isImplied {
 		flags = append(flags, "-detach")
 	}
 	return cmp.Or(append(flags, o.Flags.Given("after", "after-any", "key", "out-temp", "keep-failed")...)...)

@@ -228,6 +228,16 @@ var (
 	Rejoining   = add(&Feature{Since: Six, Name: "a batch that outlasts a restart", Request: []string{"rejoinable", "detachable", "rejoin"}, Local: true})
 	Detaching   = add(&Feature{Since: Six, Name: "change -detach", Request: []string{"detach", "unless_detached"}})
 	LongLeases  = add(&Feature{Since: Six, Name: "sessions and single attempts that outlast an outage"})
+	Resuming    = add(&Feature{Since: Six, Name: "-resume with -checkpoint", Request: []string{"joblog", "resumes"}, Local: true})
+
+	Drafts = add(&Feature{
+		Since:     Six,
+		Name:      "an input whose files were not sent",
+		Request:   []string{"draft", "drafts"},
+		Local:     true,
+		UsedBy:    func(j Job) bool { return j.Task.Draft != nil },
+		SpecField: 38,
+	})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

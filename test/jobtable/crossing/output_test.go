@@ -57,7 +57,7 @@ func (a answer) read(prefixed bool) reading {
 	}
 	r.order = slices.Compact(r.order)
 
-	for line := range strings.Lines(stderr) {
+	for line := range strings.Lines(noticeInLine.ReplaceAllString(stderr, "$1")) {
 		if from, text, found := attribute(line, prefixed); found && from.stream == "stderr" {
 			r.output.add(from, text)
 		}
@@ -68,6 +68,9 @@ func (a answer) read(prefixed bool) reading {
 	}
 	return r
 }
+
+// noticeInLine matches a notice that has come between two writes of one line.
+var noticeInLine = regexp.MustCompile(`scagent: n\d: starts again.*\n([.>])`)
 
 var foldHeading = regexp.MustCompile(`^n[23]:\n$`)
 

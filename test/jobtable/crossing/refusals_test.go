@@ -27,12 +27,10 @@ var refusals = []refusal{
 	{word: "-fold", others: "-json -json-stream", reason: "output has one form"},
 	{word: "-attempts", others: "-hedge -out-temp", reason: "these may start a task twice"},
 	{word: "-dir", others: "-checkpoint -setup", reason: "these belong to the work directory"},
-	{word: "-key", others: "map", when: isFollowed, reason: "a followed map ends with its command"},
+	{word: "-key", others: "-resume -resume-failed", reason: "a key stands for the whole list"},
 }
 
 func isMap(j *job) bool { return j.Verb != submit }
-
-func isFollowed(j *job) bool { return j.Watcher == followed }
 
 func (r refusal) appliesTo(j *job) bool {
 	if r.when != nil && !r.when(j) {

@@ -19,6 +19,17 @@ type Checkpoint struct {
 
 	// LateWorkers are the node ids of the workers whose attempts were closed without a result. They may still bring copies.
 	LateWorkers []string
+
+	// Resumable is nil unless a later batch with the same joblog may continue from it.
+	Resumable *Resumable `codec:",omitempty"`
+}
+
+// Resumable says which task may continue from a checkpoint.
+type Resumable struct {
+	Joblog string // see tasks.Options
+	Input  string
+	Index  uint32
+	Digest string // of the command, the variables and the files
 }
 
 // CheckpointCopy is a tasks.CheckpointCopy, with its origin.

@@ -31,12 +31,21 @@ type Run struct {
 	// Complete: the client has sent all tasks. If an attended run is not complete, a restart has ended it.
 	Complete bool `codec:",omitempty"`
 	Unsent   int  `codec:",omitempty"` // inputs for which its client could not make a task
+	// List is nil if the client has stored none, or has sent all its tasks.
+	List *List `codec:",omitempty"`
 	// Stopped: those tasks of the run were cancelled that have no result.
 	Stopped   bool `codec:",omitempty"`
 	Unfetched bool `codec:",omitempty"` // its files were not fetched yet; the totals replace it
 	Recipe    bool `codec:",omitempty"` // its tasks make temporary files
 
 	CancelledBy string `codec:",omitempty"` // the user who has cancelled the tasks that have no result
+}
+
+// List is a master.List.
+type List struct {
+	Count  int
+	Lines  File
+	Common []byte // a spec
 }
 
 // Task is one task of a run. Its position in Run.Tasks is its index.
@@ -97,6 +106,7 @@ type Totals struct {
 	Stored                          bool          `codec:",omitempty"` // see Run
 	Unfetched                       bool          `codec:",omitempty"` // its files were not fetched yet
 	AllRead                         bool          `codec:",omitempty"` // see master.Batch
+	Unsent                          int           `codec:",omitempty"` // see master.Summary
 	Found                           bool          `codec:",omitempty"` // see master.Summary
 	Verbatim                        bool          `codec:",omitempty"` // Line is no guess from the first input
 	Owner                           string        `codec:",omitempty"`

@@ -122,7 +122,7 @@ func (e *Item) ApplyTotals(t *record.Totals) {
 	e.EndedAt = t.Clock
 	e.Bytes = t.Bytes
 	e.Unfetched = t.Unfetched
-	e.HasFailed = t.Failed+t.Cancelled+t.Lost > 0
+	e.HasFailed = t.Failed+t.Cancelled+t.Lost+t.Unsent > 0
 }
 
 // protection returns until when an item is protected, by Config.Clock, if its last client had the results at a time.
@@ -172,4 +172,19 @@ func (e *Item) isAmong(ids map[tasks.ID]int) bool {
 // forgotten returns the tasks of an item for the history.
 func (e *Item) forgotten() []tasks.ID {
 	return slices.AppendSeq(slices.Clone(e.Tasks), EachID(e.Blocks))
+}
+
+// Locate returns how many tasks the blocks have before one with an id, and in all. e may be nil.
+func (e *Item) Locate(id tasks.ID) (before, all int, found bool) {
+	if e == nil {
+		return 0, 0, false
+	}
+
+	for _, block := range e.Blocks {
+		if n, has := block.Position(id); has {
+			before, found = all+n, true
+		}
+		all += block.Len
+	}
+	return before, all, found
 }

@@ -24,7 +24,8 @@ type Plan struct {
 	// isRound says that the tasks have ended without success, or have lost their temporary files.
 	// Otherwise all selected tasks run again, as a new job.
 	isRound bool
-	open    int // selected tasks that have not ended
+	open    int  // selected tasks that have not ended
+	hasRest bool // see AddRest
 }
 
 // plannedTask is the newest task at a position of a job.
@@ -69,8 +70,21 @@ func (p *Plan) add(t plannedTask) {
 	}
 }
 
+// AddRest makes the plan a round that also gets the tasks which the job lacks.
+func (p *Plan) AddRest() {
+	if !p.isRound {
+		p.tasks = nil
+	}
+	p.isRound = true
+	p.hasRest = true
+}
+
 // newestRound returns the newest run that has one of the tasks. The retry has its options.
 func (p *Plan) newestRound() *round {
+	if len(p.tasks) == 0 {
+		return p.job.rounds[0]
+	}
+
 	newest := slices.MaxFunc(p.tasks, func(a, b plannedTask) int { return a.id.Compare(b.id) })
 	in, _, _ := p.job.find(newest.id)
 	return in
@@ -98,6 +112,7 @@ func (p *Plan) options(before *record.Run) tasks.Options {
 	o := before.Options
 	o.Rejoinable = false
 	o.Detachable = false
+	o.Resumes = false
 	o.Expect = 0
 	o.ExpectAll = false
 	o.Start = remainingOrder(before, p.isRound)
@@ -110,6 +125,9 @@ func (p *Plan) options(before *record.Run) tasks.Options {
 
 	first := p.job.rounds[0]
 	o.Round = &tasks.Round{Job: first.ID, Number: len(p.job.rounds), Several: first.Several}
+	if p.hasRest {
+		o.Round.FirstNew = p.job.size
+	}
 	if when := first.Options.Start; when != nil {
 		o.Round.Schedule = when.Schedule
 	}

@@ -1,0 +1,179 @@
+package mapcmd
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// listHeadStart is how long the first task waits for the list. A short list is then stored before the job can end.
+const listHeadStart = 20 * time.Millisecond
+
+var errLongList = errors.New("the list is too long to be stored")
+
+// lister reads the inputs a second time, ahead of the tasks, and stores them with the job.
+type lister struct {
+	taskMaker
+	done *doneJobs
+}
+
+// secondReader returns another reader for the rest of a regular file, or else nil.
+func secondReader(r io.Reader) io.Reader {
+	f, isFile := r.(*os.File)
+	if !isFile {
+		return nil
+	}
+
+	st, statErr := f.Stat()
+	offset, seekErr := f.Seek(0, io.SeekCurrent)
+	if statErr != nil || seekErr != nil || !st.Mode().IsRegular() || runtime.GOOS == "windows" { // ReadAt moves the offset there
+		return nil
+	}
+	return io.NewSectionReader(f, offset, st.Size()-offset)
+}
+
+// hasFiniteList reports whether all sources can be read twice.
+func (o *mapOptions) hasFiniteList() bool {
+	isStream := func(s source) bool {
+		if s.isStdin() {
+			return o.stdinAgain == nil
+		}
+		return s.file != "" && !isRegular(s.file)
+	}
+	return !o.pipe.on && (o.array != nil || !slices.ContainsFunc(o.sources, isStream))
+}
+
+// isRegular is false for /dev/stdin and the like, because two readers of these may share their offset.
+func isRegular(name string) bool {
+	st, err := os.Stat(name)
+	return err == nil && st.Mode().IsRegular() && name != "/dev/stdin" && !strings.HasPrefix(name, "/dev/fd/")
+}
+
+// openLister returns nil if the job cannot have a list. It must be called before the joblog changes.
+func (m *mapper) openLister() *lister {
+	if !m.o.hasFiniteList() || m.o.table.total > maxDetachedTasks || !m.AgentHas(release.Drafts) {
+		return nil
+	}
+
+	own := *m.o
+	own.Options = m.o.Options.Clone()
+	own.DryRun = true // the joblog is only read
+	if !isRegular(own.joblog) {
+		own.joblog = ""
+	}
+
+	// The reader of the tasks prints all notes and errors.
+	var tableErr error
+	own.table, tableErr = newTable(&own, own.stdinAgain, func(string) {})
+	log, logErr := openJoblog(&own, m.template)
+	if logErr == nil {
+		log.file.Close()
+	}
+	if tableErr != nil || logErr != nil {
+		own.table.closeUnread()
+		return nil
+	}
+	return &lister{newTaskMaker(&own, m.template), log.done}
+}
+
+// close may be called for nil.
+func (l *lister) close() {
+	if l != nil {
+		l.o.table.closeUnread()
+	}
+}
+
+// startLister stores the list of l, which may be nil, until stop is called. A job runs without its list too, so only
+// the message of a stopped job mentions the failure.
+func (m *mapper) startLister(ctx context.Context, l *lister) (stop func()) {
+	if l == nil || !m.batch.IsStored() {
+		return func() {}
+	}
+
+	ended := make(chan struct{})
+	stop = cmdutil.Background(ctx, func(ctx context.Context) {
+		defer close(ended)
+
+		if count, err := m.storeList(ctx, l); err == nil {
+			m.locked(func() { m.listed = count })
+		}
+	})
+
+	select {
+	case <-ended:
+	case <-time.After(listHeadStart):
+	}
+	return stop
+}
+
+func (m *mapper) storeList(ctx context.Context, l *lister) (count int, err error) {
+	var list schema.ListRequest
+	if list.Common, err = json.Marshal(api.TaskSpec{Task: m.template.common}); err != nil {
+		return 0, err
+	}
+
+	var lines bytes.Buffer // about 10 bytes for a task
+	if list.Count, err = l.write(ctx, &lines); err != nil || list.Count == 0 {
+		return 0, err
+	}
+
+	return list.Count, m.batch.Persist(ctx, func() (err error) {
+		if list.Blob, _, err = m.Client.PutBlob(ctx, bytes.NewReader(lines.Bytes())); err != nil {
+			return err
+		}
+		defer transfer.DropBlobs(m.Client, []string{list.Blob})
+
+		return m.Client.SetList(ctx, m.batch.Run, list)
+	})
+}
+
+// write writes the blob of a schema.ListRequest.
+func (l *lister) write(ctx context.Context, w io.Writer) (count int, _ error) {
+	packed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
+
+	for in, err := range l.o.table.inputs {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return 0, err
+		}
+		if skip, _ := l.done.skipOrNumber(&in); skip {
+			continue
+		}
+		if count == maxDetachedTasks {
+			return 0, errLongList
+		}
+
+		line, err := l.line(&in)
+		if err != nil {
+			return 0, err
+		}
+		packed.Write(append(line, '\n')) // Close repeats an error
+		count++
+	}
+	return count, packed.Close()
+}
+
+func (l *lister) line(in *replacement.Input) ([]byte, error) {
+	t, err := l.draft(in)
+	if errors.As(err, new(flagError)) {
+		return nil, err
+	}
+
+	own := schema.WithoutCommon(t, &l.template.common)
+	return api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: own}}.MarshalJSON()
+}

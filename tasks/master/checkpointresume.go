@@ -1,0 +1,131 @@
+package master
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// A batch that resumes a joblog is a new job, so positions do not lead to its checkpoints. It finds them by their inputs.
+
+// resumables has the checkpoints from which another batch may continue.
+type resumables map[loggedInput][]*checkpoint
+
+type loggedInput struct{ joblog, input string }
+
+func (rs resumables) add(c *checkpoint) {
+	if r := c.Resumable; r != nil {
+		key := loggedInput{r.Joblog, r.Input}
+		rs[key] = append(rs[key], c)
+	}
+}
+
+func (rs resumables) remove(c *checkpoint) {
+	if c.Resumable == nil {
+		return
+	}
+
+	key := loggedInput{c.Resumable.Joblog, c.Resumable.Input}
+	c.Resumable = nil
+
+	rs[key] = slices.DeleteFunc(rs[key], func(other *checkpoint) bool { return other == c })
+	if len(rs[key]) == 0 {
+		delete(rs, key)
+	}
+}
+
+// resumableOf returns nil for a task without a joblog.
+func resumableOf(t *task, what *tasks.Task) *record.Resumable {
+	if t.run.Options.Joblog == "" || !t.run.durable {
+		return nil
+	}
+	return &record.Resumable{Joblog: t.run.Options.Joblog, Input: what.InputText, Index: t.index, Digest: workDigest(what)}
+}
+
+// workDigest returns a hash of a task and its user, without the parts that do not affect what it computes.
+func workDigest(what *tasks.Task) string {
+	t := *what
+	t.Origin = nil
+	t.Draft = nil
+	t.RunName = ""
+	t.Need = ""
+	t.Grace = 0
+	t.KeepFailed = 0
+	t.Awaited = false
+
+	if t.Checkpoint != nil {
+		t.Checkpoint = &tasks.Checkpoint{Paths: t.Checkpoint.Paths}
+	}
+
+	t.Inputs = slices.Clone(t.Inputs)
+	for i := range t.Inputs {
+		t.Inputs[i].ModTime = time.Time{}
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(wire.AppendTask(nil, &t)))
+}
+
+// beginJoblog is called for a new batch. Unless that resumes its joblog, earlier checkpoints no longer belong to the joblog.
+func (cs *checkpoints) beginJoblog(o *tasks.Options) {
+	if o.Joblog == "" || o.Resumes {
+		return
+	}
+
+	for key, all := range cs.resumable {
+		if key.joblog == o.Joblog {
+			cs.withdraw(slices.Clone(all)...)
+		}
+	}
+}
+
+// withdraw leaves checkpoints to the retries of their own jobs.
+func (cs *checkpoints) withdraw(all ...*checkpoint) {
+	for _, c := range all {
+		cs.resumable.remove(c)
+		cs.write(c, func(error) {})
+	}
+}
+
+// resume gives t, which enters the memory, the copies that an equal task has saved under its joblog.
+func (cs *checkpoints) resume(t *task, what *tasks.Task) {
+	r := t.run
+	if !r.Options.Resumes || what.Checkpoint == nil || what.Draft != nil || cs.byTask[t.ID] != nil {
+		return
+	}
+
+	earlier, othersExist := cs.findEqual(t, what)
+	if earlier == nil {
+		if othersExist {
+			r.noticeLocked("resume", fmt.Sprintf("tasks whose command, variables or files have changed start without their checkpoints, such as that of %q", what.InputText))
+		}
+		return
+	}
+
+	c := cs.of(t)
+	c.Copies = cs.usable(earlier)
+	for _, saved := range c.Copies {
+		cs.cfg.Contents.Hold(saved.Content())
+	}
+	cs.charge(cs.byJob[c.Job], c.bytes())
+
+	cs.write(c, func(error) {})
+	cs.withdraw(earlier)
+}
+
+// findEqual returns the checkpoint of an equal task in another job, or nil. Among equal inputs it prefers that with the index of t.
+func (cs *checkpoints) findEqual(t *task, what *tasks.Task) (equal *checkpoint, othersExist bool) {
+	for _, c := range cs.resumable[loggedInput{t.run.Options.Joblog, what.InputText}] {
+		switch {
+		case c.Job == t.run.id || len(c.Copies) == 0:
+		case c.Resumable.Digest != workDigest(what):
+			othersExist = true
+		case equal == nil || c.Resumable.Index == t.index:
+			equal = c
+		}
+	}
+	return equal, othersExist
+}

@@ -1,0 +1,138 @@
+package master
+
+import (
+	"cmp"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/refusal"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// The client of a batch sends tasks only as the batch has room for them. So that a retry can finish a batch whose client is
+// gone, the client stores its whole list ahead. A task whose files it could not send is a draft.
+
+// List describes all tasks of a batch, in the order in which the client adds them. The master only keeps it.
+type List struct {
+	Count  int
+	Lines  tasks.Content // a blob with the tasks
+	Common tasks.Task    // the parts that the lines omit
+}
+
+func (l *List) contents() []*tasks.Content { return append(contents(&l.Common), &l.Lines) }
+
+// decodeList returns nil if a run has no list that can be read.
+func decodeList(rec *record.List) *List {
+	if rec == nil {
+		return nil
+	}
+
+	common, err := wire.DecodeTask(rec.Common)
+	if err != nil {
+		return nil
+	}
+	return &List{Count: rec.Count, Lines: *rec.Lines.Content(), Common: common}
+}
+
+// keptList is the list of a batch. Master.mu guards it.
+type keptList struct {
+	record *record.List // nil: there is none
+	held   []*tasks.Content
+}
+
+// SetList stores the list of a batch. It does nothing if the batch has that many tasks. The error is ErrSealed if the batch
+// has ended with fewer.
+func (r *Run) SetList(l List) error {
+	common, err := specOf(&l.Common)
+	if err != nil {
+		return err
+	}
+
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+
+	b := r.batch
+	switch {
+	case b == nil || !r.durable || r.Options.Detached:
+		return refusal.Error(r.id.Short() + " takes no list; only a stored batch with a client does")
+	case l.Count <= int(r.count):
+		return nil
+	case r.hasEndedLocked():
+		return tasks.ErrSealed
+	case b.list.record != nil && b.list.record.Lines.Blob == l.Lines.Blob:
+		return nil
+	case b.list.record != nil:
+		return refusal.Error(r.id.Short() + " has another list; submit a new batch")
+	}
+
+	b.holdListLocked(&record.List{Count: l.Count, Lines: record.File{Blob: l.Lines.Blob, Size: l.Lines.Size}, Common: common})
+	b.ledger.saveRun(r)
+	return nil
+}
+
+// holdListLocked gives b a list, unless rec is nil.
+func (b *Batch) holdListLocked(rec *record.List) {
+	l := decodeList(rec)
+	if l == nil {
+		return
+	}
+
+	b.list.record = rec
+	for _, c := range l.contents() {
+		if !b.m.cfg.Contents.Gone(*c) {
+			b.m.cfg.Contents.Hold(c)
+			b.list.held = append(b.list.held, c)
+		}
+	}
+}
+
+// retainListLocked is called when b has ended. Its list stays only if tasks are missing.
+func (b *Batch) retainListLocked() {
+	if b.missingLocked() > 0 {
+		b.stored.item.AddInputs(b.id, b.list.held...)
+		return
+	}
+
+	if l := b.list.record; l != nil && l.Count == int(b.count) { // the client may be gone before its Seal
+		b.allRead = b.interrupted
+	}
+
+	for _, c := range b.list.held {
+		if c.Blob == b.list.record.Lines.Blob {
+			b.m.cfg.Contents.Discard(c)
+		} else {
+			b.m.cfg.Contents.Release(c)
+		}
+	}
+	b.list = keptList{}
+}
+
+// missingLocked returns how many tasks of its list b lacks.
+func (b *Batch) missingLocked() int {
+	if b.list.record == nil {
+		return 0
+	}
+	return max(0, b.list.record.Count-int(b.count))
+}
+
+// unfinishedList returns the list of j if its client is gone, and no round has the rest. Otherwise it returns nil.
+func (j *Job) unfinishedList() *List {
+	first := j.First()
+
+	first.m.mu.Lock()
+	rec := first.batch.list.record
+	isFinal := first.sealed && j.view.Size() == int(first.count)
+	first.m.mu.Unlock()
+
+	l := decodeList(rec)
+	if l == nil || !isFinal || l.Count <= j.view.Size() || first.m.cfg.Contents.Gone(l.Lines) {
+		return nil
+	}
+	return l
+}
+
+// failDraft ends a task that lacks its files.
+func (t *task) failDraft() {
+	t.run.allocExtraLocked() // for its halt
+	t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.BadInput, Text: cmp.Or(t.extra.draft.Reason, "its files were not sent")})
+}
