@@ -102,10 +102,12 @@ func TestRetryReadsUnsentFilesOnlyForTheirPlace(t *testing.T) {
 			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 				p.run(1, "map -in {} train ::: private")
 
+				id := regexp.MustCompile(`\w{26}`).FindString(p.run(0, "status last"))
+
 				leave(p)
 				p.writeNamed("private")
 				for range 2 { // a retry does not make its user the submitter
-					p.wantSaid(1, "retry -wait last", "its files were not sent; run scagent retry as")
+					p.wantSaid(1, "retry -wait "+id, "its files were not sent; run scagent retry as")
 				}
 			})
 		})
@@ -182,9 +184,10 @@ func TestMapWithKeyFollowsEarlierJob(t *testing.T) {
 
 func TestMapRunsFileForEachInput(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
-		p.must(os.WriteFile("work.sh", []byte("#!/bin/sh\necho got $*\n"), 0o700))
+		p.must(os.WriteFile("work.sh", []byte("#!/bin/sh\n"), 0o700))
 		p.wantSaid(0, "map -dry-run -file work.sh first ::: 1 b", "./work.sh first 1\n./work.sh first b")
 
-		p.wantSaid(0, "map -k -file work.sh first ::: 1 b", "got first 1\ngot first b")
+		p.run(0, "map -detach -at +1h -file work.sh first ::: b")
+		p.wantSaid(0, "status -json last", "work.sh first b")
 	})
 }

@@ -44,12 +44,12 @@ func resumableOf(t *task, what *tasks.Task) *record.Resumable {
 	if t.run.Options.Joblog == "" || !t.run.durable {
 		return nil
 	}
-	return &record.Resumable{Joblog: t.run.Options.Joblog, Input: what.InputText, Index: t.index, Digest: workDigest(what)}
+	return &record.Resumable{Joblog: t.run.Options.Joblog, Input: what.InputText, Index: t.index, Digest: workDigest(t.Spec)}
 }
 
 // workDigest returns a hash of a task and its user, without the parts that do not affect what it computes.
-func workDigest(what *tasks.Task) string {
-	t := *what
+func workDigest(spec []byte) string {
+	t, _ := wire.DecodeTask(spec) // it was decoded before
 	t.Origin = nil
 	t.Draft = nil
 	t.RunName = ""
@@ -62,7 +62,6 @@ func workDigest(what *tasks.Task) string {
 		t.Checkpoint = &tasks.Checkpoint{Paths: t.Checkpoint.Paths}
 	}
 
-	t.Inputs = slices.Clone(t.Inputs)
 	for i := range t.Inputs {
 		t.Inputs[i].ModTime = time.Time{}
 	}
@@ -121,7 +120,7 @@ func (cs *checkpoints) findEqual(t *task, what *tasks.Task) (equal *checkpoint, 
 	for _, c := range cs.resumable[loggedInput{t.run.Options.Joblog, what.InputText}] {
 		switch {
 		case c.Job == t.run.id || len(c.Copies) == 0:
-		case c.Resumable.Digest != workDigest(what):
+		case c.Resumable.Digest != workDigest(t.Spec):
 			othersExist = true
 		case equal == nil || c.Resumable.Index == t.index:
 			equal = c

@@ -167,7 +167,7 @@ func (job *jobCheckpoints) expectsLateCopies() bool {
 }
 
 // inherit gives t, which enters the memory, the checkpoint of the task that it repeats.
-func (cs *checkpoints) inherit(t *task, what *tasks.Task) {
+func (cs *checkpoints) inherit(t *task) {
 	round := t.run.Options.Round
 	if round == nil || !t.run.durable || cs.byJob[round.Job] == nil {
 		return
@@ -179,7 +179,7 @@ func (cs *checkpoints) inherit(t *task, what *tasks.Task) {
 	}
 
 	if c.Resumable != nil { // the retry may have another command
-		c.Resumable.Digest = workDigest(what)
+		c.Resumable.Digest = workDigest(t.Spec)
 	}
 
 	c.Tasks = append(c.Tasks, t.ID)

@@ -1,6 +1,7 @@
 // Package mapcmd has the command map, which runs one command for each input.
 //
 // flags.go adds its flags to those of submit. sources.go and inputtable.go read the inputs, and
-// template.go makes a task from each. feed.go sends the tasks, and run.go handles their events.
+// taskmaker.go makes a task from each, by template.go. feed.go sends the tasks, and run.go handles their events.
+// wholelist.go stores the list ahead of them.
 // joblog.go and resume.go implement -joblog and -resume.
 package mapcmd

@@ -4,6 +4,7 @@ package crossing
 
 import (
 	"strings"
+	"time"
 )
 
 // knownFault is a fault of scagent that is not mended yet. The change that mends it moves its example to fixedScenarios.
@@ -15,8 +16,9 @@ type knownFault struct {
 
 var knownFaults = []knownFault{
 	{
-		fault:   "attach misses the packed directories and large values that a command has fetched before",
-		example: scenario{Verb: submit, Watcher: followed, DetachesLater: true, Course: after, ResultBytes: 40 * kib},
+		fault: "attach misses the packed directories and large values that a command has fetched before",
+		example: scenario{Verb: mapList, Watcher: followed, DetachesLater: true, Course: afterAny, Options: []string{"-py f.py:work -interpreter fake"},
+			ResultBytes: 2 * mib, Disturbance: movedTask, Moment: 3500 * time.Millisecond},
 		explains: func(w *world, f finding) bool {
 			isGone := f.command.says("neither here nor with the agent") || f.command.says("no longer has the results")
 			return f.symptom == failedCommand && f.command.has("attach") && w.Watcher == followed && isGone
