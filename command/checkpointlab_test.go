@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,6 +35,7 @@ type trainer struct {
 	node   int
 	index  int
 	dir    string
+	stdout io.Writer
 	onStop chan func() // gets what the program does when it is stopped
 	exit   chan int
 }
@@ -86,7 +88,7 @@ type trainingHost struct {
 }
 
 func (h trainingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
-	r := &trainer{t: h.pool.t, node: h.node, index: a.Index, dir: spec.Dir, onStop: make(chan func(), 1), exit: make(chan int, 1)}
+	r := &trainer{t: h.pool.t, node: h.node, index: a.Index, dir: spec.Dir, stdout: a.Stdout, onStop: make(chan func(), 1), exit: make(chan int, 1)}
 	h.pool.started <- r
 
 	select {

@@ -51,6 +51,7 @@ func TestSignalLeavesDetachedJobRunning(t *testing.T) {
 					p.next("").exit <- 0
 				}
 				p.run(0, "attach last")
+				p.wantSaid(0, "change -detach last", "has ended")
 			})
 		})
 	}
@@ -68,4 +69,29 @@ func TestAttachWritesJoblogAndGivesStatus(t *testing.T) {
 			t.Errorf("the joblog is %q, want %q", log, want)
 		}
 	})
+}
+
+func TestRunningAttemptBecomesDetached(t *testing.T) {
+	for line, away := range map[string]time.Duration{
+		"submit -attempts 1 train":    time.Minute,
+		"map -attempts 1 train ::: a": time.Minute,
+		"submit train":                time.Hour,
+	} {
+		t.Run(line, func(t *testing.T) {
+			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+				c := p.open(line)
+				first := p.next("")
+				p.run(0, "change -detach last")
+				c.hangUp()
+				time.Sleep(time.Second)
+
+				p.unplug(submitter)
+				time.Sleep(away)
+				first.exit <- 0
+				p.Net.HealAll()
+
+				p.run(0, "wait -timeout 5m last")
+			})
+		})
+	}
 }

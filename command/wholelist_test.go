@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
 )
@@ -189,5 +191,25 @@ func TestMapRunsFileForEachInput(t *testing.T) {
 
 		p.run(0, "map -detach -at +1h -file work.sh first ::: b")
 		p.wantSaid(0, "status -json last", "work.sh first b")
+	})
+}
+
+func TestRetryKeepsOrderOfItsJob(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		p.run(2, "map -k -in {} train ::: a b")
+		p.writeNamed("a", "b")
+
+		c := p.open("retry -wait last")
+		both := []*trainer{p.next(""), p.next("")}
+		slices.SortFunc(both, func(a, b *trainer) int { return b.index - a.index })
+		for _, r := range both {
+			fmt.Fprintln(r.stdout, r.index)
+			r.exit <- 0
+			time.Sleep(time.Second)
+		}
+
+		if status := <-c.status; status != 0 || c.Out.String() != "0\n1\n" {
+			t.Errorf("retry = %d, %q; want the outputs in order", status, &c.Out)
+		}
 	})
 }

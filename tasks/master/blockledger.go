@@ -125,7 +125,7 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Recipe:    b.isRecipeLocked(),
 		Stored:    true,
 		Limit:     b.limit,
-		Complete:  b.sealed && !b.interrupted,
+		Complete:  b.sealed && !b.interrupted && b.missingLocked() == 0,
 		Unsent:    b.unsentLocked(),
 		List:      b.list.record,
 		Stopped:   b.stored.stopped || b.stored.isCancelled,

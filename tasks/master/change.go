@@ -205,6 +205,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 	wasHeld := r.onHoldLocked()
 	if c.Detached && !r.changeLocked().Detached {
 		r.detachLocked()
+		defer r.sendDetachLocked() // the terms follow from the new sum
 	}
 
 	var unsent []*task

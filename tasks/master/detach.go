@@ -168,3 +168,23 @@ func (r *Run) detachLocked() {
 		}
 	}
 }
+
+func (r *Run) sendDetachLocked() {
+	for _, t := range r.tasksLocked() {
+		for a := range t.attempts {
+			a.sendDetach()
+		}
+	}
+}
+
+// sendDetach tells the worker of a if a change has detached its job. A worker without a link learns that from its next one.
+func (a *attempt) sendDetach() {
+	l := a.worker().link
+	if l == nil || !a.t.run.changeLocked().Detached || a.t.hasEnded() {
+		return
+	}
+
+	lease := a.t.offeredLease()
+	a.leased = a.leased || lease > 0
+	l.SendDetach(a.key(), lease)
+}

@@ -294,7 +294,7 @@ func (s Summary) record(e *retention.Item) journal.Record {
 		Stored:      e.Blocks != nil,
 		Unfetched:   e.Unfetched,
 		Found:       s.Found,
-		AllRead:     s.allRead,
+		AllRead:     s.allRead && s.Unsent == 0, // releases up to 5 know no lists
 		Unsent:      s.Unsent,
 		Verbatim:    true,
 	}

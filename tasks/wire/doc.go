@@ -82,6 +82,7 @@
 //	26    terms       master  flags u8 (1: forced, 2: detached, 4: batch, 8: lease),
 //	                          give-up u64 (ns; 0: the default), with flag 8: lease u64 (ns);
 //	                          what follows is ignored: applies to all later offers on the link
+//	28    detach      master  key, lease u64 (ns): the attempt is detached from now on
 //	32    accept      worker  key, queued u8
 //	33    reject      worker  key, code u8, text (the rest)
 //	34    started     worker  key

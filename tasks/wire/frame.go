@@ -69,6 +69,7 @@ const (
 	typeCancel   frameType = 21
 	typeReattach frameType = 22
 	typeTerms    frameType = 26
+	typeDetach   frameType = 28
 	typeAnnounce frameType = 42
 
 	// From a worker.

@@ -150,6 +150,10 @@ func (l *Link) handleFromMaster(t frameType, b []byte, to FromMaster) bool {
 		to.Offer(l, &l.offer)
 	case typeTerms:
 		return decodeTerms(b, &l.offer.Terms)
+	case typeDetach:
+		if h, ok := to.(DetachHandler); ok {
+			h.Detach(l, d.key(), time.Duration(d.u64()))
+		}
 	case typeGrant:
 		to.Grant(l, d.key())
 	case typeWindow:

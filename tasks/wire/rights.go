@@ -44,6 +44,7 @@ var frameTypes = [256]struct {
 	typeCancel:   {Submit, keyBytes + 1},
 	typeReattach: {right: Submit},
 	typeTerms:    {right: Submit},
+	typeDetach:   {Submit, keyBytes + 8},
 	typeAnnounce: {right: Submit},
 
 	typeAccept:    {Work, keyBytes + 1},

@@ -61,3 +61,16 @@ func decodeTerms(b []byte, t *Terms) bool {
 	}
 	return !d.bad && t.GiveUp >= 0 && t.Lease >= 0
 }
+
+// DetachHandler is implemented by a FromMaster whose attempts can become detached. For others, the link skips these frames.
+type DetachHandler interface {
+	// Detach sets Terms.Detached and Terms.Lease of an attempt.
+	Detach(l *Link, k Key, lease time.Duration)
+}
+
+// SendDetach says that the job of an attempt was detached after its offer. It does not block. Older nodes ignore it.
+func (l *Link) SendDetach(k Key, lease time.Duration) error {
+	return l.send(func(b []byte) []byte {
+		return appendKeyed(b, typeDetach, k, binary.BigEndian.AppendUint64(nil, uint64(lease))...)
+	})
+}

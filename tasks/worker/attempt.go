@@ -39,6 +39,7 @@ type attempt struct {
 	fellSilent  bool                   // its last link has ended by silence
 	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
 	sawFullDisk atomic.Bool            // its standard error has reported a full disk
+	wasDetached atomic.Bool            // after its offer
 	wasOrphaned atomic.Bool            // the link of its offer has ended
 	link        *wire.Link             // nil while the master is not connected
 	sentOn      *wire.Link             // the last link on which the outcome was sent
@@ -198,7 +199,7 @@ func (a *attempt) output() *output {
 		defer a.w.mu.Unlock()
 
 		o := newOutput(a.key, a.link, a.discards)
-		if a.terms.Detached {
+		if a.isDetached() {
 			o.overflow = &overflow{}
 		}
 		if a.durable && a.task.Terminal == nil && a.w.cfg.SpoolDir != "" {

@@ -64,7 +64,7 @@ func (c *checkpoints) record() {
 		return
 	}
 
-	packed, _ := tasks.Pack(&checkpointRecord{a.key.Task, a.key.N, a.master, a.terms.Detached, newest}) // plain fields cannot fail
+	packed, _ := tasks.Pack(&checkpointRecord{a.key.Task, a.key.N, a.master, a.isDetached(), newest}) // plain fields cannot fail
 	value := append([]byte{outcomeVersion}, packed...)
 	w.cfg.Journal.Try(c.logUnrecorded, journal.Record{Kind: kindCheckpoint, ID: checkpointRecordID(a.key), Value: value})
 	c.recorded = newest.Blob

@@ -31,7 +31,7 @@ func (w *Worker) leaseLocked(a *attempt) time.Duration {
 // master's agent.
 func (a *attempt) masterMayReturnLocked() bool {
 	switch {
-	case a.terms.Detached:
+	case a.isDetached():
 		return true
 	case a.keys == keysUnused:
 		return a.fellSilent

@@ -29,7 +29,7 @@ func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
 		return w.cfg.Lease, true
 	case runsOnLease:
 		return w.leaseLocked(a), true
-	case a.terms.Detached && a.phase != wire.Finished:
+	case a.isDetached() && a.phase != wire.Finished:
 		return 0, false
 	case a.waitsForDaysLocked():
 		return w.cfg.KeepDetached - w.storedFor(a), true
@@ -46,7 +46,7 @@ func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
 // waitsForDaysLocked reports whether the orphan a is detached, or has left a checkpoint that a retry can use.
 func (a *attempt) waitsForDaysLocked() bool {
 	hasLeftCopy := a.phase == wire.Finished && a.checkpoints.waitsLocked()
-	return a.terms.Detached || a.durable && hasLeftCopy
+	return a.isDetached() || a.durable && hasLeftCopy
 }
 
 // storedFor returns how long the outcome of a has been in the outbox, through all restarts.

@@ -70,7 +70,7 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 	if w.cfg.Journal == nil || !a.durable {
 		return nil
 	}
-	if a.terms.Batch && !a.terms.Detached { // a client waits, and a write for each task would delay it
+	if a.terms.Batch && !a.isDetached() { // a client waits, and a write for each task would delay it
 		return nil
 	}
 	if len(files) > 0 && w.cfg.Sync == nil {
@@ -87,7 +87,7 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 		Fault:   o.Fault,
 		Cause:   o.Cause,
 
-		Detached: a.terms.Detached,
+		Detached: a.isDetached(),
 	}
 	a.out.Load().record(&rec)
 	return rec.encode()
@@ -110,7 +110,7 @@ func (w *Worker) storeLocked(a *attempt, record []byte) {
 		old := b.attempts[b.oldest]
 
 		// An outcome with a link is being sent. A master without one sends no further attempts, so it has few detached ones.
-		staysInMemory := old.link != nil || old.terms.Detached
+		staysInMemory := old.link != nil || old.isDetached()
 		if staysInMemory {
 			w.unstoreLocked(old)
 			continue

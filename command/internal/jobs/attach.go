@@ -97,7 +97,7 @@ func Attach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *AttachOpt
 }
 
 func (a *attachment) follow(ctx context.Context) (_ int, err error) {
-	if a.Watch, err = NewWatch(ctx, a.env, a.client.WithView(schema.ViewInputs), &a.o.FetchOptions, a.id); err != nil {
+	if a.Watch, err = NewWatch(ctx, a.env, a.client, &a.o.FetchOptions, a.id); err != nil {
 		return 0, err
 	}
 	defer a.Source.Close()
@@ -177,9 +177,11 @@ func (a *attachment) newPrinter() follow.Printer {
 		return log
 	}
 	whole := follow.NewWholePrinter(log, keep)
-	whole.Order = func(e *api.StreamEvent) int { return inputOf(e).Position }
+	whole.Order = positionOf
 	return whole
 }
+
+func positionOf(e *api.StreamEvent) int { return inputOf(e).Position }
 
 // inputOf returns the input of a result. Tasks outside lists, and those of older agents, have only an index.
 func inputOf(e *api.StreamEvent) *schema.StreamInput {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -23,6 +24,7 @@ type Watch struct {
 
 // NewWatch opens the events of a run or a task. The caller must call Run.
 func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, id tasks.ID) (*Watch, error) {
+	cl = cl.WithView(schema.ViewInputs)
 	stream, err := cl.FollowRun(ctx, id)
 	if err != nil {
 		return nil, err
@@ -51,7 +53,9 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 	w.Printer = follow.NewPrinter(follow.Format{JSON: o.JSON, Several: w.Several, Color: e.Color()}, w.Out)
 	if w.IsList && !o.JSON {
-		w.Printer = follow.NewWholePrinter(follow.NewRawPrinter(w.Out), false)
+		whole := follow.NewWholePrinter(follow.NewRawPrinter(w.Out), s.Ordered)
+		whole.Order = positionOf
+		w.Printer = whole
 	}
 	return w, nil
 }

@@ -34,7 +34,10 @@ func ChangeText(c tasks.Change, job *api.RunSummary) string {
 		parts = append(parts, "released")
 	}
 
-	if c.Detach {
+	switch {
+	case c.Detach && job.FinishedAt != nil:
+		parts = append(parts, "has ended, and needs no command")
+	case c.Detach:
 		parts = append(parts, "detached")
 	}
 	if c.Priority != nil {
