@@ -1,6 +1,8 @@
 package command_test
 
 import (
+	"context"
+	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/tasks"
 )
 
 // terminal is a command that runs in the background.
@@ -94,4 +97,32 @@ func TestRunningAttemptBecomesDetached(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestChangeThatEndsEarlyLeavesJobFollowed(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		inputs, more := io.Pipe()
+		defer more.Close()
+
+		c := p.console(submitter, "")
+		c.Stdin = inputs
+		status := make(chan int, 1)
+		go func() { status <- command.Run(&c.Env, []string{"map", "train"}) }()
+		io.WriteString(more, "first\n")
+		first := p.next("")
+
+		id, _ := tasks.ParseID(regexp.MustCompile(`\w{26}`).FindString(p.run(0, "status last")))
+		run, err := p.Agent(submitter).Run(id)
+		p.must(err)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		run.Change(ctx, tasks.Change{Detach: true})
+
+		more.Close()
+		first.exit <- 0
+		if got := <-status; got != 0 || !strings.Contains(c.Err.String(), "is not detached") {
+			t.Errorf("map = %d, %q; want 0 and a notice", got, &c.Err)
+		}
+	})
 }

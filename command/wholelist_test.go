@@ -66,6 +66,9 @@ func TestRetryFinishesListOfClosedTerminal(t *testing.T) {
 
 				p.restartSubmitter()
 				p.wantSaid(0, "status last", "1/4 done, 1 cancelled, 2 not sent")
+				if got := p.scagent("attach", "last"); got.status == 0 || !strings.Contains(got.stderr, "2 more inputs were never sent") {
+					t.Errorf("attach = %+v, want a failure that names the rest", got)
+				}
 
 				p.writeNamed("shared")
 				p.run(0, "retry last")

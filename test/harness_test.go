@@ -235,10 +235,21 @@ func (r *result) String() string {
 // await waits for the end of the process.
 func (p *process) await() *result {
 	p.t.Helper()
+	return p.awaitFor(patience)
+}
+
+// awaitWithoutAgent is await for a command that first waits 30 s for the return of its agent.
+func (p *process) awaitWithoutAgent() *result {
+	p.t.Helper()
+	return p.awaitFor(30*time.Second + patience)
+}
+
+func (p *process) awaitFor(limit time.Duration) *result {
+	p.t.Helper()
 	select {
 	case <-p.done:
-	case <-time.After(patience):
-		p.t.Fatalf("%q has not ended after %s\nstdout: %s\nstderr: %s", p.cmd.Args, patience, p.out, p.err)
+	case <-time.After(limit):
+		p.t.Fatalf("%q has not ended after %s\nstdout: %s\nstderr: %s", p.cmd.Args, limit, p.out, p.err)
 	}
 	r := &result{args: p.cmd.Args, stdout: p.out.String(), stderr: p.err.String(), took: p.ended.Sub(p.started)}
 	r.status = p.cmd.ProcessState.ExitCode()

@@ -45,7 +45,7 @@ func TestPythonExampleReportsKilledAgent(t *testing.T) {
 	p.out.await(t, "25 primes below 100")
 	a.kill()
 
-	if r := p.await(); r.status != 1 || !strings.Contains(r.stderr, "primes: ") {
+	if r := p.awaitWithoutAgent(); r.status != 1 || !strings.Contains(r.stderr, "primes: ") {
 		t.Errorf("primes.py after the end of its agent: %s; want status 1 and a message", r)
 	}
 }

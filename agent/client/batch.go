@@ -38,7 +38,10 @@ func (c *Client) OpenBatch(ctx context.Context, r schema.BatchRequest) (*Batch, 
 	stop := context.AfterFunc(ctx, func() { in.Close() })
 	defer stop()
 
-	s, err := c.stream(ctx, http.MethodPost, "/v1/batches", nil, in)
+	watched, unwatch := whenDisconnected(ctx, func() { in.Close() })
+	defer unwatch()
+
+	s, err := c.stream(watched, http.MethodPost, "/v1/batches", nil, in)
 	if err != nil {
 		in.Close() // ends that read
 		return nil, err

@@ -193,6 +193,10 @@ func (b *Batch) startLocked(t *tasks.Task, a *addition) {
 		b.beginLocked()
 	}
 	b.advanceLocked()
+
+	if b.handsOver > 0 { // the change counts the tasks
+		b.taskEnded.ring()
+	}
 }
 
 // submissionOf returns a task with the target and the options of the batch.

@@ -19,15 +19,25 @@ type DetachStep string
 const (
 	DetachBegun DetachStep = "begun" // the client must add the rest of its tasks, and seal the batch
 	DetachDone  DetachStep = "done"  // the client only watches from now on
+	DetachOff   DetachStep = "off"   // no hand-over is under way, so the job still needs its client
 )
 
-var detachTexts = map[DetachStep]string{
-	DetachBegun: "job %s is being detached; this command hands over the rest of its list",
-	DetachDone:  "job %s is detached, and this command only watches it; to follow it later: scagent attach %[1]s",
+// maxUnlistedHandOver is how many tasks a client without a List may hand over. Its inputs may be endless.
+const maxUnlistedHandOver = 100_000
+
+// text returns the notice for the job with an id.
+func (s DetachStep) text(id string) string {
+	switch s {
+	case DetachBegun:
+		return "job " + id + " is being detached; this command hands over the rest of its list"
+	case DetachDone:
+		return "job " + id + " is detached, and this command only watches it; to follow it later: scagent attach " + id
+	}
+	return "job " + id + " is not detached, and still ends with this command"
 }
 
 func (f *Follower) noticeDetachLocked(step DetachStep) {
-	f.notices = append(f.notices, notice{text: fmt.Sprintf(detachTexts[step], f.run.id.Short()), detach: step})
+	f.notices = append(f.notices, notice{text: step.text(f.run.id.Short()), detach: step})
 	f.changed.ring()
 }
 
@@ -73,14 +83,18 @@ func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
 	}
 
 	b.handsOver++
-	defer func() { b.handsOver-- }()
+	defer b.endHandOverLocked()
 	b.pacesLimit = true
 	b.handover.hasRoom.ring()
 	if f := b.handover.consumer; f != nil && !b.sealed {
 		f.noticeDetachLocked(DetachBegun)
 	}
 
-	for !b.sealed {
+	for before := b.count; !b.sealed; {
+		if b.list.record == nil && b.count-before >= maxUnlistedHandOver {
+			return nil, refusal.Error(fmt.Sprintf("%s cannot be detached: its inputs come as a stream, and more than %d are left; submit them from a file",
+				r.id.Short(), maxUnlistedHandOver))
+		}
 		if err := m.waitLocked(ctx, &b.taskEnded); err != nil {
 			return nil, err
 		}
@@ -102,6 +116,14 @@ func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
 		m.cfg.Contents.Hold(c)
 	}
 	return held, nil
+}
+
+// endHandOverLocked is called when a change no longer waits for tasks.
+func (b *Batch) endHandOverLocked() {
+	b.handsOver--
+	if f := b.handover.consumer; f != nil && b.handsOver == 0 && !b.sealed {
+		f.noticeDetachLocked(DetachOff)
+	}
 }
 
 // needOfClientLocked returns why r cannot run without its client, or "".

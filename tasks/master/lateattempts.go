@@ -14,6 +14,9 @@ const lateInterval = 100 * time.Millisecond
 
 // lateAttempts is the attemptLedger of a rejoinable batch. It sends an attempt at once, and records it with the next flush.
 // So an attempt that has ended by then costs no record.
+//
+// No two attempts may have one number, because a worker would take them for the same. So only first attempts are late,
+// and only until a restart. After a crash, a task without a record continues with number 2.
 type lateAttempts struct{ b *Batch }
 
 // lateRecords has what waits for the next flush of an attended batch, besides the ends. Master.mu guards it.
@@ -23,6 +26,23 @@ type lateRecords struct {
 
 	flushIsDue bool
 	flushedAt  time.Time
+
+	writesAhead bool // no more attempts are late
+	allRecorded bool // see record.Run
+}
+
+// endLateAttemptsLocked is called at an orderly stop, after the last flush.
+func (b *Batch) endLateAttemptsLocked() {
+	if s := b.stored; b.Options.Rejoinable && b.phase.IsOpen() && !s.writesAhead {
+		s.writesAhead = true
+		s.allRecorded = true
+		b.ledger.saveRun(b.Run)
+	}
+}
+
+// mayLackAttempts reports whether a crash may have lost the records of first attempts of a restored run.
+func (r *Run) mayLackAttempts() bool {
+	return r.batch != nil && r.batch.absence != nil && !r.batch.stored.allRecorded
 }
 
 type lateAck struct {
@@ -32,7 +52,8 @@ type lateAck struct {
 }
 
 func (l lateAttempts) record(t *task, step schedule.Step, then func(*task)) {
-	if step == schedule.Granting { // an at-most-once task must not start before a restart would know of it
+	// An at-most-once task must not start before a restart would know of it.
+	if step == schedule.Granting || t.attempt > 1 || l.b.stored.writesAhead {
 		l.b.flushLocked()
 		recordedAttempts{}.record(t, step, then)
 		return

@@ -110,6 +110,8 @@ func (r *Run) Rejoin(had int) (_ *Batch, _ *Follower, count int, _ error) {
 	}
 	if b.handsOver > 0 {
 		f.noticeDetachLocked(DetachBegun)
+	} else if r.Options.Detachable && !r.isDetachedLocked() { // the restart may have ended a hand-over
+		f.noticeDetachLocked(DetachOff)
 	}
 
 	b.endAbsenceLocked()

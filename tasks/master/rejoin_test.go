@@ -3,6 +3,7 @@ package master
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -69,4 +70,62 @@ func TestJobThatNeedsItsClientIsNotDetached(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestEndlessListIsNotHandedOver(t *testing.T) {
+	withJournals(t, 1, new(startCounter).run(time.Second), func(t *testing.T, b *cluster) {
+		o := durableOptions(false)
+		o.Rejoinable = true
+		o.Detachable = true
+		batch := openNumbers(t, b.m, o, 0)
+
+		changed := make(chan error)
+		go func() { changed <- batch.Change(t.Context(), tasks.Change{Detach: true}) }()
+		synctest.Wait()
+
+		for range maxUnlistedHandOver {
+			add(t, batch, "x")
+		}
+		if err := <-changed; err == nil || !strings.Contains(err.Error(), "come as a stream") {
+			t.Errorf("Change = %v, want a refusal", err)
+		}
+	})
+}
+
+func TestOnlyCrashSkipsNumberOfUnrecordedAttempt(t *testing.T) {
+	for crashes, want := range map[bool]uint32{false: 1, true: 2} {
+		withJournals(t, 1, new(startCounter).run(time.Second), func(t *testing.T, b *cluster) {
+			o := durableOptions(false)
+			o.Rejoinable = true
+			batch, err := b.m.OpenBatch(tasks.Any(), o, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			for range 20 {
+				add(t, batch, "x")
+			}
+			batch.Seal()
+			time.Sleep(time.Second / 2)
+
+			if crashes {
+				b.journal.Close()
+				b.journal = nil
+			}
+			for range 2 {
+				b.killMaster()
+				b.restartMaster()
+			}
+
+			batch, f, _, err := b.runByID(batch.id).Rejoin(0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			readAll(f)
+
+			if last := batch.Tasks()[19]; last.State != tasks.StateDone || last.Attempt != want {
+				t.Errorf("crash %t: the last task is %s by attempt %d, want it done by attempt %d", crashes, last.State, last.Attempt, want)
+			}
+		})
+	}
 }

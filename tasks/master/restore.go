@@ -296,6 +296,8 @@ func (rs *restore) restoreTask(t *task) {
 	if sent {
 		rs.restoreAttempt(t, &a)
 		rs.restorePastOutputs(t)
+	} else if t.run.mayLackAttempts() {
+		t.attempt = 1
 	}
 
 	switch {

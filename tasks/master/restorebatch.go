@@ -122,6 +122,8 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	isRejoinable := b.resumes && !b.storesFirst
 	isAttended := !b.resumes || isRejoinable && rec.Stopped
 	if isRejoinable && !isAttended {
+		s.writesAhead = true
+		s.allRecorded = rec.AllRecorded
 		b.sealed = rec.Complete
 		b.absence = &clientAbsence{newSortedTasks()}
 	}

@@ -31,7 +31,7 @@ func (o *output) allowOverflow() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 
-	if o.overflow == nil {
+	if o.overflow == nil && !o.discarded {
 		o.overflow = &overflow{}
 	}
 }

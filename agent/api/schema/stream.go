@@ -38,6 +38,7 @@ type Rejoin struct {
 // Values of StreamEvent.Detach.
 const (
 	DetachBegun = "begun" // the client of a batch must add the rest of its tasks
+	DetachOff   = "off"   // no hand-over is under way
 	DetachDone  = "done"  // the job no longer ends with its client
 )
 

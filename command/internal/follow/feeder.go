@@ -2,6 +2,8 @@ package follow
 
 import (
 	"context"
+	"errors"
+	"io"
 	"maps"
 	"slices"
 	"sync"
@@ -232,6 +234,8 @@ func (s fedStream) Next() (api.StreamEvent, error) {
 		mayRejoin := s.f.newResumer != nil
 
 		switch {
+		case errors.Is(err, tasks.ErrSealed) && s.f.isComplete(): // the batch had ended before the rejoin
+			return api.StreamEvent{}, io.EOF
 		case e.Error != nil && !(mayRejoin && transfer.Restarting(err)):
 			s.f.end()
 			return e, nil
@@ -239,6 +243,14 @@ func (s fedStream) Next() (api.StreamEvent, error) {
 			return e, err
 		}
 	}
+}
+
+// isComplete reports whether a batch that was rejoined has had all its tasks and results.
+func (f *Feeder) isComplete() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	return f.rejoins > 0 && f.isSealed && !f.isOver && len(f.open) == 0
 }
 
 // accept reports whether the task of an event is open, and closes it at its result.

@@ -196,6 +196,10 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 	}
 
 	run, err := a.client.Run(ctx, a.id)
+	if run.Unsent > 0 && run.Done < run.Count && !run.Found {
+		a.env.Inform("%d more %s never sent; to run all that is left: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
+	}
+
 	switch {
 	case cmdutil.HasCode(a.Unwritten, api.CodeUnknownBlob):
 		return 0, errors.New("files of the job are neither here nor with the agent, which removes them when they were fetched; attach where they are")

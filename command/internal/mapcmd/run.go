@@ -210,9 +210,17 @@ func (m *mapper) notice(e *api.StreamEvent) {
 		}
 		return
 	}
-	m.handsOver = m.handsOver || e.Detach != ""
-	if e.Detach == schema.DetachDone {
+	switch e.Detach {
+	case schema.DetachBegun:
+		m.handsOver = true
+	case schema.DetachDone:
+		m.handsOver = true
 		m.Stop.Detach()
+	case schema.DetachOff:
+		if !m.handsOver {
+			return
+		}
+		m.handsOver = false
 	}
 	m.Out.Note("%s", printable.Text(e.Text))
 }

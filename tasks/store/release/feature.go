@@ -33,11 +33,14 @@ type Job struct {
 	Options *tasks.Options
 }
 
+// roomForRows saves allocations at the start of each command. The table may grow beyond it.
+const roomForRows = 96
+
 // The table, and its indexes. Only add changes them.
 var (
-	features    []*Feature
-	ofMasters   []*Feature
-	ofWorkers   []*Feature
+	features    = make([]*Feature, 0, roomForRows)
+	ofMasters   = make([]*Feature, 0, roomForRows)
+	ofWorkers   = make([]*Feature, 0, roomForRows)
 	bySpecField [256]*Feature
 )
 

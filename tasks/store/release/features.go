@@ -224,7 +224,7 @@ var (
 
 // Release 6.
 var (
-	StoredOrder = add(&Feature{Since: Six, Name: "-k with -detach", Request: []string{"ordered"}})
+	StoredOrder = add(&Feature{Since: Six, Name: "-k with -detach or -key", Request: []string{"ordered"}})
 	Rejoining   = add(&Feature{Since: Six, Name: "a batch that outlasts a restart", Request: []string{"rejoinable", "detachable", "rejoin"}, Local: true})
 	Detaching   = add(&Feature{Since: Six, Name: "change -detach", Request: []string{"detach", "unless_detached"}})
 	LongLeases  = add(&Feature{Since: Six, Name: "sessions and single attempts that outlast an outage"})
