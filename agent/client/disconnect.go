@@ -5,8 +5,6 @@ import (
 	"net"
 	"net/http/httptrace"
 	"time"
-
-	"github.com/scagent/scagent/membership/wake"
 )
 
 // probeEvery is how often a request without an answer checks its connection.
@@ -18,12 +16,14 @@ func whenDisconnected(ctx context.Context, broken func()) (_ context.Context, st
 	watching, stop := context.WithCancel(ctx)
 
 	watch := func(conn net.Conn) {
-		for wake.Wait(watching, time.After(probeEvery)) {
-			if isClosed := conn.SetWriteDeadline(time.Time{}) != nil; isClosed {
-				broken()
+		for conn.SetWriteDeadline(time.Time{}) == nil { // it fails on a closed connection
+			select {
+			case <-watching.Done():
 				return
+			case <-time.After(probeEvery):
 			}
 		}
+		broken()
 	}
 
 	trace := &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) { go watch(got.Conn) }}
