@@ -3,6 +3,7 @@
 package openapi
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -222,6 +224,15 @@ func (r *tour) batches() {
 	run := ask[schema.Submitted](r, "POST /v1/batches", `{"detached":true,"options":{"wait_workers_seconds":1}}`+"\n"+lines).Run.String()
 	r.ok("GET /v1/runs/"+run+"/events?output=0", "")
 	r.ok("GET /v1/tasks/"+run+"/retry?inputs=1", "")
+
+	var first schema.StreamEvent
+	events := r.ok("POST /v1/batches", "{}\n"+`{"kind":"command","argv":["cat"],"draft":{"files":[{"path":"a","name":"a"}]}}`)
+	json.NewDecoder(bytes.NewReader(events)).Decode(&first) // ok has checked it
+	run = first.Submitted.Run.String()
+
+	list := ask[schema.Blob](r, "PUT /v1/blobs", "lines").Blob
+	r.ok("POST /v1/runs/"+run+"/list", `{"count":1,"blob":"`+list+`","common":{"kind":"command"}}`)
+	r.ok("GET /v1/tasks/"+run+"/retry", "")
 }
 
 func (r *tour) files() {

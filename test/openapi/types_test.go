@@ -56,6 +56,7 @@ var bodies = map[string]any{
 	"Removal":           schema.Removal{},
 	"RemoveRequest":     schema.RemoveRequest{},
 	"RetryPreview":      schema.RetryPreview{},
+	"ListRequest":       schema.ListRequest{},
 	"RetryRequest":      schema.RetryRequest{},
 	"RunOverview":       schema.RunOverview{},
 	"RunStatus":         schema.RunStatus{},
