@@ -73,13 +73,17 @@ func (s *spooling) reattach(offset uint64) {
 func (s *spooling) read() (all string) {
 	for {
 		synctest.Wait()
+
+		s.h.mu.Lock()
 		part := s.h.output[s.key]
+		delete(s.h.output, s.key)
+		s.h.mu.Unlock()
+
 		if part == "" {
 			return all
 		}
 
 		all += part
-		delete(s.h.output, s.key)
 		s.l.SendWindow(s.key, uint32(len(part)))
 	}
 }

@@ -12,6 +12,7 @@ func (h *host) backUp() (restore func()) {
 	stateDir := filepath.Dir(h.dir)
 	backup := h.c.t.TempDir()
 
+	time.Sleep(time.Second) // a write waits only for a majority, which h may not be part of
 	h.kill()
 	h.c.must(os.CopyFS(backup, os.DirFS(stateDir)))
 	h.start()
