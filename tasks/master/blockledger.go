@@ -77,6 +77,7 @@ func (l lateBlockRecords) recordEnd(t *task, r *tasks.Result) {
 		}
 	}
 
+	l.b.noteRunTimeLocked(r)
 	l.b.recordLaterLocked(t, r, l.b.endRecordsLocked(t, stored))
 	t.publishEnd(r)
 }
@@ -128,7 +129,7 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Complete:    b.sealed && !b.interrupted && b.missingLocked() == 0,
 		Unsent:      b.unsentLocked(),
 		List:        b.list.record,
-		AllRecorded: b.stored.allRecorded,
+		AllRecorded: b.Options.Rejoinable && !b.stored.mayLack,
 		Stopped:     b.stored.stopped || b.stored.isCancelled,
 		Why:         b.stored.item.Why,
 		Cause:       b.stored.item.Cause,

@@ -92,9 +92,13 @@ func TestEndlessListIsNotHandedOver(t *testing.T) {
 	})
 }
 
-func TestOnlyCrashSkipsNumberOfUnrecordedAttempt(t *testing.T) {
-	for crashes, want := range map[bool]uint32{false: 1, true: 2} {
-		withJournals(t, 1, new(startCounter).run(time.Second), func(t *testing.T, b *cluster) {
+func TestOnlyCrashAmongTinyTasksSkipsAttemptNumber(t *testing.T) {
+	for _, c := range []struct {
+		crashes bool
+		runTime time.Duration
+		want    uint32
+	}{{false, tinyRunTime / 2, 1}, {true, tinyRunTime / 2, 2}, {true, time.Second, 1}} {
+		withJournals(t, 1, new(startCounter).run(c.runTime), func(t *testing.T, b *cluster) {
 			o := durableOptions(false)
 			o.Rejoinable = true
 			batch, err := b.m.OpenBatch(tasks.Any(), o, 0)
@@ -102,13 +106,13 @@ func TestOnlyCrashSkipsNumberOfUnrecordedAttempt(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			for range 20 {
+			for range 300 {
 				add(t, batch, "x")
 			}
 			batch.Seal()
 			time.Sleep(time.Second / 2)
 
-			if crashes {
+			if c.crashes {
 				b.journal.Close()
 				b.journal = nil
 			}
@@ -123,9 +127,43 @@ func TestOnlyCrashSkipsNumberOfUnrecordedAttempt(t *testing.T) {
 			}
 			readAll(f)
 
-			if last := batch.Tasks()[19]; last.State != tasks.StateDone || last.Attempt != want {
-				t.Errorf("crash %t: the last task is %s by attempt %d, want it done by attempt %d", crashes, last.State, last.Attempt, want)
+			if last := batch.Tasks()[299]; last.State != tasks.StateDone || last.Attempt != c.want {
+				t.Errorf("%+v: the last task is %s by attempt %d", c, last.State, last.Attempt)
 			}
 		})
 	}
+}
+
+func TestCrashRepeatsNoTaskThatHasJustStarted(t *testing.T) {
+	var c startCounter
+	withJournals(t, 1, c.run(time.Second), func(t *testing.T, b *cluster) {
+		o := durableOptions(false)
+		o.Rejoinable = true
+		batch, err := b.m.OpenBatch(tasks.Any(), o, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for range 2 {
+			add(t, batch, "x")
+			time.Sleep(lateInterval / 3)
+		}
+		b.journal.Close()
+		b.journal = nil
+		b.killMaster()
+		b.restartMaster()
+
+		batch, f, count, err := b.runByID(batch.id).Rejoin(0)
+		if count != 2 || err != nil {
+			t.Fatalf("Rejoin = %d tasks, %v; want 2", count, err)
+		}
+		batch.Seal()
+		readAll(f)
+
+		for _, r := range batch.Tasks() {
+			if r.State != tasks.StateDone || c.of(r.ID) != 1 {
+				t.Errorf("task %d is %s after %d starts, want it done after one", r.Index, r.State, c.of(r.ID))
+			}
+		}
+	})
 }

@@ -123,7 +123,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	isAttended := !b.resumes || isRejoinable && rec.Stopped
 	if isRejoinable && !isAttended {
 		s.writesAhead = true
-		s.allRecorded = rec.AllRecorded
+		s.mayLack = !rec.AllRecorded
 		b.sealed = rec.Complete
 		b.absence = &clientAbsence{newSortedTasks()}
 	}

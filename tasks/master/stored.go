@@ -31,11 +31,13 @@ const (
 
 // storedTasks has the tasks of a durable batch. Master.mu guards it.
 type storedTasks struct {
-	item    *retention.Item  // of the run, with the blocks
-	last    record.Block     // the last block
-	bytes   int              // of its specs
-	blobs   map[string]bool  // of its inputs
-	written int              // how many of its tasks are in the journal
+	item         *retention.Item // of the run, with the blocks
+	last         record.Block    // the last block
+	bytes        int             // of its specs
+	blobs        map[string]bool // of its inputs
+	written      int             // how many of its tasks are in the journal
+	writtenBytes int64           // the size of that record
+
 	ends    uint32           // how many ends were recorded
 	later   []journal.Record // ends of an attended batch that flush writes together
 	inputs  []*tasks.Content // of their tasks, held until then: after a restart, a task without an end may be repeated
@@ -70,6 +72,7 @@ func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []st
 		s.bytes = 0
 		s.blobs = map[string]bool{}
 		s.written = 0
+		s.writtenBytes = 0
 		s.item.Blocks = append(s.item.Blocks, retention.Block{Span: record.Span{First: b.m.ids.Take(blockTasks)}, Loaded: !b.Options.Detached})
 	}
 	if !b.Options.Detached {
@@ -110,7 +113,9 @@ func (s *storedTasks) unwritten() []journal.Record {
 
 	s.written = len(s.last.Specs)
 	value := s.last.Encode()
-	s.item.Bytes += int64(recordBlocks(len(value))) * blockBytes
+	size := int64(recordBlocks(len(value))) * blockBytes
+	s.item.Bytes += size - s.writtenBytes
+	s.writtenBytes = size
 	return []journal.Record{{Kind: record.KindBlock, ID: s.lastBlock().First, Value: value}}
 }
 

@@ -31,7 +31,7 @@ type Run struct {
 	// Complete: the client has sent all tasks. If an attended run is not complete, a restart has ended it.
 	Complete bool `codec:",omitempty"`
 	Unsent   int  `codec:",omitempty"` // inputs for which its client could not make a task
-	// AllRecorded: each attempt of a rejoinable batch has a record, because its first master has stopped in an orderly way.
+	// AllRecorded: each attempt of a rejoinable batch has a record.
 	AllRecorded bool `codec:",omitempty"`
 	// List is nil if the client has stored none, or has sent all its tasks.
 	List *List `codec:",omitempty"`
