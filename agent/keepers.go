@@ -205,6 +205,10 @@ func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
 	t.Started(p.master)
 	a.parts.PoolMaster.Store(p.master)
 	defer a.parts.PoolMaster.Store(nil)
+
+	removeSurplus := a.budget.AddSurplus(p.master.Delivered())
+	defer removeSurplus()
+
 	a.logger.Info("agent: this host runs the member pool", "addr", p.port.Addr())
 
 	<-ctx.Done()

@@ -204,6 +204,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 
 	if a.term == nil {
 		a.contents.Blobs.SetRoom(a.master.MakeRoom)
+		a.budget.AddSurplus(a.master.Delivered())
 	}
 	a.master.SetRetain(mc.Retain, mc.MaxRetained, retainBytes(a.cfg.RetainBytes, a.master, a.home))
 	return nil

@@ -303,16 +303,21 @@ func TestFetchBringsFilesThatAreLeft(t *testing.T) {
 	if err := l.DropFiles(l.done(2)[0].ID); err != nil {
 		t.Fatal(err)
 	}
-	l.call(1, "files of 1 task; it removes them when they were fetched\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
+	l.call(1, "files of 1 task; they were fetched before, and have been removed since\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
 }
 
-func TestSecondFetchSaysOnceThatFilesAreGone(t *testing.T) {
+func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {
 	l := newFetchLab(t)
 	l.release()
 	l.done(2)
 	l.call(0, "", "fetch", l.run)
+	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
+
+	if err := l.DropFiles(l.done(2)[0].Run); err != nil {
+		t.Fatal(err)
+	}
 	cmdtest.NewConsole("").Want(t, []string{"fetch", "-addr", l.addr, l.run}, 1, "",
-		"scagent: the agent no longer has the files of 2 tasks; it removes them when they were fetched\n")
+		"scagent: the agent no longer has the files of 2 tasks; they were fetched before, and have been removed since\n")
 }
 
 // Each request waits half a second for the worker.

@@ -39,6 +39,11 @@ func TestFetchSaysThatNoFilesWereMade(t *testing.T) {
 func TestSecondSubmitWithKeySaysThatFilesWereFetched(t *testing.T) {
 	l := newDurableLab(t, leaveBig)
 	l.call(0, "", "submit", "-key", "k", "-out", "f", "f")
+	l.call(0, "has the same -key\n", "submit", "-key", "k", "-out", "f", "f")
+
+	if err := l.DropFiles(l.done(1)[0].ID); err != nil {
+		t.Fatal(err)
+	}
 	l.call(cmdutil.ExitOwn, "were fetched before, and the agent has removed them; to make them again, give another -key\n", "submit", "-key", "k", "-out", "f", "f")
 }
 

@@ -57,9 +57,10 @@ type task struct {
 	label string
 	state tasks.State
 
-	content string // of its file and its output; empty: its program has not ended
-	large   bool   // the file does not fit into the result, so a fetch removes it
-	removed bool
+	content   string // of its file and its output; empty: its program has not ended
+	large     bool   // the file does not fit into the result, so it can be removed
+	delivered bool
+	removed   bool
 }
 
 // schedule starts a job at each of its times.
@@ -204,7 +205,7 @@ func (m *model) cancel(j *job) {
 	m.advance()
 }
 
-// fetch returns the files that a fetch brings, by path. Without a pattern, it removes the large files of a job that
+// fetch returns the files that a fetch brings, by path. Without a pattern, it delivers the large files of a job that
 // no retry can need.
 func (m *model) fetch(j *job, withPattern bool) map[string]string {
 	files := map[string]string{}
@@ -218,9 +219,18 @@ func (m *model) fetch(j *job, withPattern bool) map[string]string {
 			path = t.label + "/" + path
 		}
 		files[path] = t.content
-		t.removed = t.large && !m.needsFiles(j) && !withPattern
+		t.delivered = t.delivered || t.large && !m.needsFiles(j) && !withPattern
 	}
 	return files
+}
+
+// clearCaches removes the delivered files.
+func (m *model) clearCaches() {
+	for _, j := range m.jobs {
+		for _, t := range j.withFiles() {
+			t.removed = t.delivered
+		}
+	}
 }
 
 // needsFiles reports whether j, or a job that takes its files, has not succeeded.

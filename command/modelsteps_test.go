@@ -278,6 +278,10 @@ func (x *trial) fetch() bool {
 	}
 
 	x.checkFetch(j, j.id)
+	if x.oneIn(2) {
+		x.wantStatus(x.scagent("cache", "-clear", "-all"), 0)
+		x.model.clearCaches()
+	}
 	return true
 }
 

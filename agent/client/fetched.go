@@ -21,3 +21,15 @@ func (c *Client) DropFetched(ctx context.Context, id tasks.ID, orDrop bool) (kep
 	}
 	return kept.For, err
 }
+
+// SendReceipt says that the caller has all files of an ended task or run. They stay until their room is needed, unless
+// the job keptFor still needs them.
+//
+// An agent of release 5 or earlier gets DropFetched instead, because its disk would fill up.
+func (c *Client) SendReceipt(ctx context.Context, id tasks.ID, r schema.Receipt, orDrop bool) (keptFor tasks.ID, err error) {
+	kept, err := askAboutJob[schema.KeptFiles](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/receipt", nil, r)
+	if err != nil && schema.ErrorOf(err).Status == http.StatusNotFound {
+		return c.DropFetched(ctx, id, orDrop)
+	}
+	return kept.For, err
+}

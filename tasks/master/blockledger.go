@@ -18,7 +18,9 @@ type blockRecords struct{ b *Batch }
 
 func (l blockRecords) flush()            { l.b.flushLocked() }
 func (l blockRecords) wantsExtras() bool { return true }
-func (l blockRecords) dropFiles(t *task) { l.b.m.retention.RemoveFiles(l.b.id, t.ID) }
+func (l blockRecords) releaseFiles(t *task, fate retention.Fate) {
+	l.b.m.retention.ReleaseFiles(l.b.id, t.ID, fate)
+}
 
 func (l blockRecords) saveRun(r *Run) {
 	if r.phase != life.RunAccepting { // otherwise Commit writes it

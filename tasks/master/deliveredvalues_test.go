@@ -74,7 +74,7 @@ func TestDeliveredValuesDoNotFillDisk(t *testing.T) {
 		want           int32
 	}{
 		"they stay while there is room": {room: 100, retained: 100, reads: true, want: 20},
-		"the retention bounds them":     {room: 100, retained: 10, reads: true, want: 5},
+		"the retention bounds them":     {room: 100, retained: 10, reads: true, want: 9},
 		"a full disk removes them":      {room: 8, retained: 100, reads: true, want: 4},
 		"unread ones stay":              {room: 100, retained: 10, want: 20},
 	} {

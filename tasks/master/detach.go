@@ -176,7 +176,7 @@ func (r *Run) detachLocked() {
 	}
 
 	for _, x := range r.m.transcripts.kept[r.id] {
-		x.detached = true
+		x.isUnread = true
 		r.m.saveTranscriptLocked(x)
 	}
 

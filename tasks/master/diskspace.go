@@ -40,7 +40,7 @@ type room struct {
 	pendingEnds []*task   // tasks whose ends were not yet written at the last check
 }
 
-// MakeRoom frees space for n bytes of files: first it removes unneeded contents and delivered values, then the oldest ended
+// MakeRoom frees space for n bytes of files: first it removes unneeded contents and delivered results, then the oldest ended
 // tasks. It removes no task if the files do not fit even then. It reports whether it freed any space.
 func (m *Master) MakeRoom(n int64) bool { return m.room.free(demand{fileBytes: n}) }
 
@@ -62,7 +62,7 @@ func (rm *room) free(d demand) bool {
 	made := m.cfg.Contents.Reclaim(min(max(s.Bytes, minRoom), maxReclaim)) > 0
 	if !made {
 		m.mu.Lock()
-		made = m.retention.TrimDeliveredValues(0)
+		made = rm.dropDeliveredLocked(s)
 		if !made {
 			made = rm.dropOutputLocked(s)
 		}

@@ -8,19 +8,30 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 )
 
-// DropFiles removes the files that an ended task or all tasks of an ended run made, after a client has fetched them.
+// DropFiles removes the files that an ended task or all tasks of an ended run made.
 // The rest of the results stays. It may be called again.
-func (m *Master) DropFiles(id tasks.ID) error {
-	err := m.dropFiles(id)
+func (m *Master) DropFiles(id tasks.ID) error { return m.disposeOfFiles(id, retention.Removed) }
+
+// FilesDelivered is like DropFiles for r or another run or task of its job, but the files stay until their room is needed.
+func (r *Run) FilesDelivered(id tasks.ID, toOwner bool) error {
+	if toOwner {
+		return r.m.disposeOfFiles(id, retention.DeliveredToOwner)
+	}
+	return r.m.disposeOfFiles(id, retention.DeliveredToOther)
+}
+
+func (m *Master) disposeOfFiles(id tasks.ID, fate retention.Fate) error {
+	err := m.releaseFiles(id, fate)
 	if errors.Is(err, tasks.ErrUnknown) { // the retention does not index a run without files
 		_, err = m.Run(id)
 	}
 	return err
 }
 
-func (m *Master) dropFiles(id tasks.ID) error {
+func (m *Master) releaseFiles(id tasks.ID, fate retention.Fate) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -30,20 +41,22 @@ func (m *Master) dropFiles(id tasks.ID) error {
 		return filesInUse("run", id)
 	case r.form == memoryForm: // the retention has an item for each task
 		for _, t := range r.tasks {
-			m.retention.RemoveFiles(t.ID, t.ID)
+			m.retention.ReleaseFiles(t.ID, t.ID, fate)
 		}
 		return nil
 	}
 
+	m.retention.DisposeAgain(id, fate)
+
 	switch e := m.retention.Item(id); {
 	case e == nil:
 	case !e.Durable: // a task outside the journal, which may have left memory
-		m.retention.RemoveFiles(id, id)
+		m.retention.ReleaseFiles(id, id, fate)
 		return nil
 	case e.EndedAt == 0:
 		return filesInUse("run", id)
 	default:
-		m.retention.Fetched(e)
+		m.retention.Fetched(e, fate)
 		return nil
 	}
 
@@ -58,7 +71,7 @@ func (m *Master) dropFiles(id tasks.ID) error {
 
 		run := m.store.run(r.Run)
 		if run == nil || r.Index >= len(run.tasks) {
-			m.retention.RemoveFiles(r.Run, id)
+			m.retention.ReleaseFiles(r.Run, id, fate)
 			return nil
 		}
 		t = run.tasks[r.Index]
@@ -67,7 +80,7 @@ func (m *Master) dropFiles(id tasks.ID) error {
 	if !t.state().Final() {
 		return filesInUse("task", id)
 	}
-	t.run.ledger.dropFiles(t)
+	t.run.ledger.releaseFiles(t, fate)
 	return nil
 }
 
@@ -76,7 +89,7 @@ func filesInUse(noun string, id tasks.ID) error {
 	return fmt.Errorf("%w: %s %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, noun, id)
 }
 
-// filesGone reports whether the files that t made were fetched and removed.
+// filesGone reports whether the files that t made were delivered or removed.
 func (t *task) filesGone() bool { return t.extra != nil && t.extra.filesFetched }
 
 // setValueLoader sets r.Load if the value of a function arrived as a file.

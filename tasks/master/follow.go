@@ -406,6 +406,9 @@ func (f *Follower) takeResultLocked(c *cursor) *tasks.Result {
 	t := c.t
 	c.done = true
 	f.left--
+	if !f.muted && !f.abridges {
+		t.outputWasRead()
+	}
 
 	if r := c.loaded; r != nil {
 		c.loaded = nil

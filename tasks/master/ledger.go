@@ -27,9 +27,9 @@ type ledger interface {
 	wantsExtras() bool
 
 	// keepFiles keeps the files that an ended task has made, and those that it needs when it is run again.
-	// dropFiles removes the former.
+	// releaseFiles gives the former up.
 	keepFiles(*task)
-	dropFiles(*task)
+	releaseFiles(*task, retention.Fate)
 
 	// retain hands an ended run to the retention.
 	retain(*Run)
@@ -42,8 +42,10 @@ func (noLedger) saveRun(*Run)                       {}
 func (noLedger) recordEnd(t *task, r *tasks.Result) { t.publishEnd(r) }
 func (noLedger) flush()                             {}
 func (noLedger) wantsExtras() bool                  { return false }
-func (noLedger) dropFiles(t *task)                  { t.run.m.retention.RemoveFiles(t.ID, t.ID) }
-func (noLedger) retain(*Run)                        {}
+func (noLedger) releaseFiles(t *task, fate retention.Fate) {
+	t.run.m.retention.ReleaseFiles(t.ID, t.ID, fate)
+}
+func (noLedger) retain(*Run) {}
 
 func (noLedger) keepFiles(t *task) {
 	r := t.run
@@ -84,14 +86,17 @@ func (singleRecords) keepFiles(t *task) {
 	}
 }
 
-func (singleRecords) dropFiles(t *task) {
+func (singleRecords) releaseFiles(t *task, fate retention.Fate) {
 	m := t.run.m
 
 	switch {
 	case t.run.hasEndedLocked():
-		m.retention.RemoveFiles(t.run.id, t.ID)
+		m.retention.ReleaseFiles(t.run.id, t.ID, fate)
 	case !t.filesGone() && hasFiles(&t.result.Outcome): // the retention does not have the run yet
-		eachFile(t.result.Outputs, m.cfg.Contents.Discard)
+		var made retention.Item
+		made.AddOutputs(t.ID, t.result.Outputs)
+		m.retention.Dispose(t.run.id, t.ID, made.Files[t.ID], fate)
+
 		t.allocExtra().filesFetched = true
 		m.retention.RecordFetched(t.ID, 0)
 	}

@@ -58,6 +58,7 @@ func (m *Master) restoreLocked() error {
 	rs.readChanges()
 	rs.readCheckpoints()
 	rs.readTranscripts()
+	deliveredRuns := rs.readDeliveries()
 	rs.readConsumers()
 	rs.noteLaterKinds()
 	for id := range rs.AllIDs(record.KindFetched, tasks.ID{}) {
@@ -70,6 +71,7 @@ func (m *Master) restoreLocked() error {
 		return fmt.Errorf("journal: %w", err)
 	}
 	rs.restoreSetupLogs()
+	rs.removeOrphanedDeliveries(deliveredRuns)
 
 	if len(rs.unreadable) == 0 {
 		rs.removeOrphans()

@@ -35,6 +35,12 @@ func (m *itemOwner) Removing(e *retention.Item) {
 	m.consumers.forgetLocked(e.ID)
 }
 
+func (m *itemOwner) OutputBytes() int64 { return m.transcripts.bytes }
+
+func (m *itemOwner) RemoveOutput(run, task tasks.ID) {
+	(*Master)(m).dropTranscriptLocked(m.transcripts.kept[run][task])
+}
+
 func (m *itemOwner) Go(f func(context.Context)) {
 	if !m.closed {
 		m.wg.Go(func() { f(m.ctx) })

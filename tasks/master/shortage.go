@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -116,23 +117,37 @@ func (rm *room) dropSpareLocked(short journal.Shortage) bool {
 	return true
 }
 
-// dropOutputLocked removes transcripts, and reports whether it did. Those that no client has had go only if that can end the shortage.
+// dropDeliveredLocked removes delivered results, and reports whether it did.
+func (rm *room) dropDeliveredLocked(s journal.Shortage) bool {
+	if !rm.mayRemoveLocked(s) {
+		return false
+	}
+
+	wanted := max(s.Bytes, 1)
+	if s.Delay == 0 { // an upload of unknown size asks for its limit, and asks again
+		wanted = min(wanted, maxReclaim)
+	}
+
+	if freed := rm.m.retention.GiveWay(wanted, retention.AllParts()...); freed == 0 {
+		return rm.m.retention.TrimDeliveredValues(0, retention.Removed)
+	}
+
+	rm.removedAt = time.Now()
+	return true
+}
+
+// dropOutputLocked removes unread transcripts if that can end a shortage, and reports whether it did.
 func (rm *room) dropOutputLocked(s journal.Shortage) bool {
 	m := rm.m
 	if m.transcripts.bytes == 0 || !rm.mayRemoveLocked(s) {
 		return false
 	}
-
-	wanted := max(s.Bytes, minRoom)
-	freed := m.dropTranscriptsLocked(wanted, (*transcript).wasDelivered)
-	if freed == 0 && m.transcripts.bytes+m.retention.RemovableBytes(s.MinValueBytes) >= s.Bytes {
-		freed = m.dropTranscriptsLocked(wanted, func(*transcript) bool { return true })
-	}
-	if freed == 0 {
+	if m.transcripts.bytes+m.retention.RemovableBytes(s.MinValueBytes) < s.Bytes {
 		return false
 	}
 
+	freed := m.dropTranscriptsLocked(max(s.Bytes, minRoom), func(*transcript) bool { return true })
 	rm.removedAt = time.Now()
 	m.cfg.log().Warn("tasks: removed the middle of long outputs, because the disk is full", "bytes", freed)
-	return true
+	return freed > 0
 }

@@ -10,15 +10,16 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // The result of a task has the head and the tail of its output. If that leaves bytes out, a durable task also keeps a
-// transcript, in blobs. Transcripts have their own share of the disk, and give way before any other part of a result.
+// transcript, in blobs. Transcripts have a share of the disk and of the retention. Unlike files, they never make a task wait.
 
 // minFreeForOutput is the free space that transcripts leave on a disk. They also leave as much as they take.
-const minFreeForOutput = 64 << 20
+const minFreeForOutput = 16 << 20
 
 // outputContents is a Contents that can store transcripts.
 type outputContents interface {
@@ -31,7 +32,7 @@ type outputContents interface {
 type transcript struct {
 	output.Transcript
 	task, run tasks.ID
-	detached  bool
+	isUnread  bool // no client has had it
 
 	isKept  bool // its task has ended with this output
 	writing bool // a goroutine stores its segments
@@ -126,23 +127,38 @@ func (a *attempt) writeTranscript(x *transcript) {
 
 var errNoRoomForOutput = errors.New("stored output has used its share of the disk or of the retention")
 
-// storeSegment stores a compressed segment of x. The output that clients have followed gives way to it.
+// storeSegment stores a compressed segment of x.
 func (m *Master) storeSegment(x *transcript, segment []byte) (tasks.Content, error) {
 	store := m.cfg.Contents.(outputContents)
-	free := store.FreeBytes() - minFreeForOutput
+	free := store.FreeBytes()
+	if j, isReplicated := m.cfg.Journal.(replicatedJournal); isReplicated {
+		free = min(free, j.FreeBytesOfMajority())
+	}
 
 	m.mu.Lock()
-	limit := min(m.retention.Limits().Bytes/2, free/2+m.transcripts.bytes/2)
-	missing := m.transcripts.bytes + int64(len(segment)) - limit
-	if missing > 0 {
-		missing -= m.dropTranscriptsLocked(missing, func(other *transcript) bool { return other.wasDelivered() && other != x })
-	}
+	fits := m.makeRoomForOutputLocked(x, int64(len(segment)), free)
 	m.mu.Unlock()
 
-	if missing > 0 || free < 0 {
+	if !fits {
 		return tasks.Content{}, errNoRoomForOutput
 	}
 	return store.Keep(m.ctx, segment)
+}
+
+// makeRoomForOutputLocked reports whether x may grow by n bytes, with some free bytes on the disk. Cut and delivered transcripts give
+// way to x until it has half of the share. So an endless output cannot remove all others.
+func (m *Master) makeRoomForOutputLocked(x *transcript, n, free int64) bool {
+	kept := m.retention
+	ofLimit := max(kept.Limits().Bytes/2, kept.UnusedBytes())
+	ofDisk := (free-minFreeForOutput)/2 + (m.transcripts.bytes+kept.DeliveredBytes(retention.OwnersFiles))/2
+	share := min(ofLimit, ofDisk)
+
+	missing := m.transcripts.bytes + n - share
+	if missing > 0 && x.Bytes()+n <= share/2 {
+		missing -= m.dropTranscriptsLocked(missing, func(other *transcript) bool { return other.IsCut && other != x })
+		missing -= kept.GiveWay(missing, retention.Output)
+	}
+	return missing <= 0
 }
 
 func (m *Master) addSegmentLocked(x *transcript, c tasks.Content, err error) {
@@ -198,7 +214,7 @@ func (t *task) keepTranscript() {
 	}
 
 	x := a.transcript()
-	x.detached = t.run.isDetachedLocked()
+	x.isUnread = t.run.isDetachedLocked()
 	t.run.m.transcripts.keep(x)
 	x.EndSegment()
 	a.storeSegments()
@@ -211,7 +227,9 @@ func (m *Master) saveTranscriptLocked(x *transcript) {
 		return
 	}
 
-	rec := record.Transcript{Run: x.run, IsCut: x.IsCut, HasGaps: x.HasGaps, Detached: x.detached}
+	m.noteIfDeliveredLocked(x)
+
+	rec := record.Transcript{Run: x.run, IsCut: x.IsCut, HasGaps: x.HasGaps, Detached: x.isUnread}
 	for _, c := range x.Stored {
 		rec.Segments = append(rec.Segments, record.File{Blob: c.Blob, Size: c.Size})
 	}
@@ -220,7 +238,21 @@ func (m *Master) saveTranscriptLocked(x *transcript) {
 	m.cfg.Journal.Try(func(error) {}, journal.Record{Kind: record.KindTranscript, ID: x.task, Value: record.Encode(&rec)})
 }
 
-func (x *transcript) wasDelivered() bool { return x.isKept && !x.detached }
+func (m *Master) noteIfDeliveredLocked(x *transcript) {
+	if x.isUnread { // its job may have been detached since
+		m.retention.ForgetOutput(x.task)
+	} else {
+		m.retention.OutputDelivered(x.run, x.task, x.Bytes())
+	}
+}
+
+// outputWasRead is called when a follower has had all stored output of t, which has ended.
+func (t *task) outputWasRead() {
+	if x := t.run.m.transcripts.kept[t.run.id][t.ID]; x != nil && x.isUnread {
+		x.isUnread = false
+		t.run.m.saveTranscriptLocked(x)
+	}
+}
 
 // dropTranscriptsLocked removes transcripts that may go, the largest first, until it has freed n bytes. It returns how many.
 func (m *Master) dropTranscriptsLocked(n int64, mayGo func(*transcript) bool) (freed int64) {
@@ -254,6 +286,7 @@ func (m *Master) dropTranscriptLocked(x *transcript) {
 
 	if x.isKept {
 		x.isKept = false
+		m.retention.ForgetOutput(x.task)
 		delete(ts.kept[x.run], x.task)
 		m.write(journal.Record{Kind: record.KindTranscript, ID: x.task})
 	}
@@ -285,7 +318,9 @@ func (rs *restore) readTranscripts() {
 		}
 
 		stored := output.StoredTranscript(segments, rec.IsCut, rec.HasGaps)
-		m.transcripts.keep(&transcript{Transcript: *stored, task: id, run: rec.Run, detached: rec.Detached})
+		x := &transcript{Transcript: *stored, task: id, run: rec.Run, isUnread: rec.Detached}
+		m.transcripts.keep(x)
+		m.noteIfDeliveredLocked(x)
 	}
 
 	for x := range m.transcripts.all {

@@ -202,3 +202,22 @@ func TestFullDiskTakesOutputBeforeJobs(t *testing.T) {
 		wantAbridged(t, b.watch(detached.id), io.EOF)
 	})
 }
+
+func TestLongOutputDisplacesNoOtherBeyondHalfOfShare(t *testing.T) {
+	withLongOutput(t, func(t *testing.T, b *cluster, disk *outputDisk) {
+		first := b.submit(cmd("x", tasks.Any(), withoutClient))
+		wantWhole(t, "alone", b.watch(first.id))
+
+		// The share is half of the limit, because the results take the rest.
+		size := int64(disk.bytes())
+		b.m.SetRetain(time.Hour, 100, 4*size-1000)
+		second := b.submit(cmd("x", tasks.Any(), withoutClient))
+		b.m.mu.Lock()
+		b.m.retention.Pin(first.id)
+		b.m.mu.Unlock()
+		b.wait(second)
+
+		wantAbridged(t, b.watch(second.id), io.EOF)
+		wantWhole(t, "beside a long output", b.watch(first.id))
+	})
+}

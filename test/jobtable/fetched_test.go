@@ -41,9 +41,22 @@ func (c *column) restartBoth() {
 	c.user = commandUser{c.pool.Agent(1).APIHandler()}
 }
 
-// wantLastFetch checks that a fetch brings the files of a job, and removes them.
+// fetchAndClear fetches a job as its owner, and then removes what is no longer needed.
+func (c *column) fetchAndClear(id tasks.ID) {
+	owner := commandUser{c.pool.Agent(1).APIHandler()}
+	if c.place == anotherAgent {
+		owner = commandUser{c.pool.Agent(2).APIHandler()}
+	}
+
+	value(owner.run("fetch", "-out-dir", c.t.TempDir(), id.String()))
+	value(owner.run("cache", "-clear", "-all"))
+}
+
+// wantLastFetch checks that the files of a job outlast fetches and a restart, but are no longer needed.
 func (c *column) wantLastFetch(id tasks.ID) {
 	c.fetch(id, c.t.TempDir())
+	c.restartBoth()
+	c.fetchAndClear(id)
 
 	_, err := c.user.(commandUser).run("fetch", "-out-dir", c.t.TempDir(), id.String())
 	wantText(err, "no longer has the files")
@@ -58,9 +71,9 @@ func TestFetchKeepsFilesUntilTheirConsumerSucceeds(t *testing.T) {
 		consumer := c.submit(request{command: "cat fix", option: takes})
 		c.wantEnd(consumer, "failed")
 
-		c.fetch(producer, c.t.TempDir())
+		c.fetchAndClear(producer)
 		c.restartBoth()
-		c.fetch(producer, c.t.TempDir())
+		c.fetchAndClear(producer)
 
 		must(c.retry(consumer, request{dir: c.directory(files{"fix": "x"})}))
 		c.wantEnd(consumer, "done")
@@ -75,7 +88,7 @@ func TestFetchKeepsFilesUntilTheirJobSucceeds(t *testing.T) {
 		want("success", c.wait(job), false)
 
 		for range 2 {
-			c.fetch(job, c.t.TempDir())
+			c.fetchAndClear(job)
 		}
 
 		c.repeat(job, request{dir: c.directory(files{"two/a": largeText(101 << 10)})})

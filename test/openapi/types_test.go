@@ -51,6 +51,7 @@ var bodies = map[string]any{
 	"OpenInvitation":    schema.OpenInvitation{},
 	"Platforms":         schema.Platforms{},
 	"PlatformsRequest":  schema.PlatformsRequest{},
+	"Receipt":           schema.Receipt{},
 	"RemakeRequest":     schema.RemakeRequest{},
 	"Remaking":          schema.Remaking{},
 	"Removal":           schema.Removal{},

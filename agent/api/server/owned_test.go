@@ -127,6 +127,9 @@ func TestTaskHandlerRoutes(t *testing.T) {
 	served["POST/v1/tasks/ID/change"] = true
 	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/remake", `{"blobs":["x"]}`).refused(http.StatusBadRequest, "bad_request")
 	served["POST/v1/tasks/ID/remake"] = true
+
+	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/receipt", `{"other_user":1}`).refused(http.StatusBadRequest, "bad_request")
+	served["POST/v1/tasks/ID/receipt"] = true
 	for path, methods := range paths() {
 		for _, method := range methods {
 			if served[method+strings.Replace(path, tasks.ID{1}.String(), "ID", 1)] {

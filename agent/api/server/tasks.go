@@ -128,3 +128,13 @@ func (h *handler) dropFiles(w http.ResponseWriter, r *http.Request, id tasks.ID)
 	}
 	return answer(w, struct{}{}, h.jobs.DropFiles(r.Context(), refOf(r, id)))
 }
+
+func (h *handler) receipt(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	var receipt schema.Receipt
+	if err := h.decode(w, r, maxTaskBody, &receipt); err != nil {
+		return err
+	}
+
+	kept, err := h.jobs.Receipt(r.Context(), refOf(r, id), receipt)
+	return answer(w, kept, err)
+}

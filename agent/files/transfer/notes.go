@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -17,8 +18,8 @@ func failedNote(file string) string {
 	return "its result, which may be incomplete, is in " + file
 }
 
-// WriteResults writes the files of a task with write, and has the agent remove them when all are complete.
-// If the agent does not remove them now, it does so when it forgets the task. The notes say which
+// WriteResults writes the files of a task with write, and sends the agent a receipt when all are complete.
+// Without that, the agent keeps them as long as the task. The notes say which
 // files did not come back. They leave out what the notice of the task says, which the caller prints.
 func WriteResults(ctx context.Context, c *client.Client, t *api.TaskStatus, write func() ([]string, error)) ([]string, error) {
 	stored := slices.ContainsFunc(t.Outputs, func(f api.OutputStatus) bool { return f.Blob != "" })
@@ -26,7 +27,7 @@ func WriteResults(ctx context.Context, c *client.Client, t *api.TaskStatus, writ
 	if err == nil && stored && len(t.Temp) == 0 { // a later job that takes files of -out-temp needs the others too
 		ctx, cancel := context.WithTimeout(ctx, dropTimeout)
 		defer cancel()
-		c.DropFetched(ctx, t.ID, true)
+		c.SendReceipt(ctx, t.ID, schema.Receipt{}, true)
 	}
 
 	notes = slices.DeleteFunc(notes, func(note string) bool { return strings.Contains(t.Notice, note) })

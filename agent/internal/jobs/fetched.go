@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"errors"
 	"net/url"
 
 	"github.com/scagent/scagent/agent/api/schema"
@@ -29,5 +30,24 @@ func (svc *Service) DropFetched(ctx context.Context, ref Ref) (schema.KeptFiles,
 			return kept, err
 		}
 		return kept, svc.dropFiles(ref)
+	})
+}
+
+// Receipt is DropFetched, except that the files stay until their room is needed.
+func (svc *Service) Receipt(ctx context.Context, ref Ref, receipt schema.Receipt) (schema.KeptFiles, error) {
+	c := call{route: "POST /v1/tasks/{id}/receipt", ref: ref, body: receipt}
+	return atOwner(ctx, svc, c, func() (kept schema.KeptFiles, err error) {
+		run, err := svc.runOf(ref.ID)
+		if errors.Is(err, tasks.ErrUnknown) { // files can outlast a task outside the journal
+			return kept, svc.dropFiles(ref)
+		} else if err != nil {
+			return kept, err
+		}
+
+		kept.For, err = run.KeepFetched(ctx, ref.ID)
+		if err != nil || !kept.For.IsZero() {
+			return kept, err
+		}
+		return kept, svc.eachPart(ref, func(id tasks.ID) error { return run.FilesDelivered(id, !receipt.OtherUser) })
 	})
 }

@@ -82,21 +82,24 @@ func (svc *Service) makerOf(task tasks.ID, hash string) (*tasks.Result, error) {
 	return nil, nil
 }
 
-// DropFiles removes the output files of a task, a job or a run, for all clients. A client calls it when it has fetched them.
+// DropFiles removes the output files of a task, a job or a run, for all clients.
 func (svc *Service) DropFiles(ctx context.Context, ref Ref) error {
 	c := call{route: "DELETE /v1/tasks/{id}/outputs", ref: ref}
 	_, err := atOwner(ctx, svc, c, func() (struct{}, error) { return struct{}{}, svc.dropFiles(ref) })
 	return err
 }
 
-func (svc *Service) dropFiles(ref Ref) error {
+func (svc *Service) dropFiles(ref Ref) error { return svc.eachPart(ref, svc.backend.DropFiles) }
+
+// eachPart calls do with a task or a run, and with its retries if ref includes them.
+func (svc *Service) eachPart(ref Ref, do func(tasks.ID) error) error {
 	parts, err := svc.partsOf(ref)
 	if err != nil {
 		return err
 	}
 
 	for _, part := range slices.Backward(parts) { // the newest part fails first if it has not ended
-		if err := svc.backend.DropFiles(part); err != nil {
+		if err := do(part); err != nil {
 			return svc.unknown(part, err)
 		}
 	}

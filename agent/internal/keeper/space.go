@@ -32,7 +32,7 @@ func (k *Keeper) freeBytes() int64 {
 
 // keepRoomForLog removes unused entries of the caches in advance, because a write to the log does not ask for room.
 func (k *Keeper) keepRoomForLog() {
-	if k.cfg.Caches.UnusedBytes() == 0 {
+	if k.cfg.Caches.SpareBytes() == 0 {
 		return
 	}
 	if missing := minFreeBytes - k.cfg.FreeBytes(filepath.Dir(k.cfg.Dir)); missing > 0 {
@@ -56,26 +56,42 @@ func (t *Term) MaxRetainedBytes() int64 {
 	return cmp.Or(t.space.maxRetained.Load(), journal.MaxRetainedBytes())
 }
 
-// Shortage is journal.Journal.Shortage for a majority of the keepers. A keeper that does not answer counts as one with
-// room, so that the disk of one host never removes jobs that three keep.
-func (t *Term) Shortage(rs []journal.Record, fileBytes int64) journal.Shortage {
+// freeOfVoters returns the free bytes of the keepers in ascending order. It has at least one. own is that of this host.
+func (t *Term) freeOfVoters(own int64) (free []int64) {
 	v := t.space.view.Load()
 	if v == nil || len(v.Conf.Voters) == 0 {
-		return journal.Shortage{Exempt: true}
+		return []int64{math.MaxInt64}
 	}
 
-	var free []int64
 	for _, id := range v.Conf.Voters {
 		switch s := v.statuses[v.member(id).Node]; {
 		case id == t.r.ID:
-			free = append(free, t.r.freeBytes())
+			free = append(free, own)
 		case s.err != nil:
 			free = append(free, math.MaxInt64)
 		default:
 			free = append(free, s.FreeBytes)
 		}
 	}
+
 	slices.Sort(free)
+	return free
+}
+
+// LeastFreeBytes returns the least free space that another keeper has reported, without what it needs to accept jobs.
+func (t *Term) LeastFreeBytes() int64 { return t.freeOfVoters(math.MaxInt64)[0] - minFreeBytes }
+
+// FreeBytesOfMajority is like LeastFreeBytes for a majority that includes this host.
+func (t *Term) FreeBytesOfMajority() int64 {
+	own := t.r.freeBytes()
+	free := t.freeOfVoters(own)
+	return min(own, free[(len(free)-1)/2]) - minFreeBytes
+}
+
+// Shortage is journal.Journal.Shortage for a majority of the keepers. A keeper that does not answer counts as one with
+// room, so that the disk of one host never removes jobs that three keep.
+func (t *Term) Shortage(rs []journal.Record, fileBytes int64) journal.Shortage {
+	free := t.freeOfVoters(t.r.freeBytes())
 	ofMajority := free[(len(free)-1)/2]
 
 	// Try does not count the size of records, see checkSpace.

@@ -202,7 +202,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 
 	switch {
 	case cmdutil.HasCode(a.Unwritten, api.CodeUnknownBlob):
-		return 0, errors.New("files of the job are neither here nor with the agent, which removes them when they were fetched; attach where they are")
+		return 0, errors.New("files of the job are neither here nor with the agent, which has removed them since they were fetched; attach where they are")
 	case a.Unwritten != nil:
 		return 0, a.Unwritten
 	case a.Gaps > 0:
@@ -211,6 +211,13 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 		return 0, fmt.Errorf("the agent no longer has the results of %d %s", a.lostValues, tasks.Plural(a.lostValues, "function", "functions"))
 	case err != nil && a.IsList: // inputs may be missing
 		return 0, err
+	}
+
+	if a.Fetcher.To.Moved > 0 && run.Done == run.Count {
+		a.Fetcher.sendReceipt(ctx, a.id, &a.Submitted, &run.RunSummary)
+	}
+
+	switch {
 	case run.Found:
 		return cmdutil.ExitOK, nil
 	case run.Interrupted && run.Done == run.Count:

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -82,10 +83,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 	status := cmdutil.ExitOK
 	gone := 0
-	hasLargeValue := false
 	job := &follow.Job{Source: results, Out: follow.NewStreams(e)}
 	job.Files = func(ctx context.Context, event *api.StreamEvent) ([]string, error) {
-		hasLargeValue = hasLargeValue || len(event.Result.Result) > tasks.MaxValueBytes
 		err := f.Fetch(ctx, e, event)
 		if err := remaker.Recover(ctx, event.Result, err); cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
@@ -98,7 +97,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	job.Run(ctx) // it prints nothing
 	err = job.Broken
 
-	if gone > 0 && f.To.Moved > 0 && before.Retries != nil { // a fetch between two rounds has removed them
+	if gone > 0 && f.To.Moved > 0 && before.Retries != nil { // they have given way since a fetch between two rounds
 		e.Inform("the files of %d %s were fetched before", gone, tasks.Plural(gone, "task", "tasks"))
 		gone = 0
 	}
@@ -107,23 +106,18 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		status = max(status, f.fetchCheckpoints(ctx, e, id, before.Tasks))
 	}
 
-	var keptFor tasks.ID
-	isWholeRun := len(f.To.Only) == 0 && (id == s.Run || !s.Several)
 	switch {
 	case err != nil:
 		return 0, err
 	case gone > 0:
-		status = e.Fail(fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, tasks.Plural(gone, "task", "tasks")))
+		status = e.Fail(fmt.Errorf("the agent no longer has the files of %d %s; they were fetched before, and have been removed since", gone, tasks.Plural(gone, "task", "tasks")))
 	case f.To.Moved+f.To.Kept == 0 && status == cmdutil.ExitOK:
 		if f.leftTemp {
 			return 0, errors.New(transfer.TempNote(id))
 		}
 		return 0, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made)
-	case hasLargeValue: // the agent would remove it with the files
-	case f.leftTemp: // a later job that takes these files needs the others too
-	case status == cmdutil.ExitOK && isWholeRun && before.FinishedAt != nil:
-		succeeded := before.Found || before.Done == before.Count
-		keptFor, _ = cl.DropFetched(ctx, s.Run, succeeded) // after an error, the files stay
+	case status == cmdutil.ExitOK:
+		f.sendReceipt(ctx, id, &s, &before.RunSummary)
 	}
 
 	if f.To.Moved > 0 {
@@ -131,11 +125,6 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 	if f.leftTemp {
 		e.Inform("%s", transfer.TempNote(id))
-	}
-	if keptFor == s.Run {
-		e.Inform("the agent keeps the files, because the job has not succeeded")
-	} else if !keptFor.IsZero() {
-		e.Inform("the agent keeps the files for job %s, which has not succeeded yet", keptFor.Short())
 	}
 	if before.FinishedAt == nil {
 		e.Note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)
@@ -154,7 +143,21 @@ type Fetcher struct {
 	tasks map[tasks.ID]bool // with files
 	made  tree.NameList     // all files of the tasks, also those that no pattern selects
 
-	leftTemp bool // files of -out-temp have stayed on their workers, for lack of a pattern
+	leftTemp      bool // files of -out-temp have stayed on their workers, for lack of a pattern
+	hasLargeValue bool // the agent treats it as a file, but it is not written
+	isOthers      bool // the job belongs to another user
+}
+
+// sendReceipt tells the agent that the files were written, if these are all that an ended run has made.
+func (f *Fetcher) sendReceipt(ctx context.Context, id tasks.ID, s *api.Submitted, run *api.RunSummary) {
+	isWholeRun := len(f.To.Only) == 0 && (id == s.Run || !s.Several)
+	switch {
+	case !isWholeRun, run.FinishedAt == nil, f.hasLargeValue:
+	case f.leftTemp: // a later job that takes these files needs the others too
+	default:
+		succeeded := run.Found || run.Done == run.Count
+		f.client.SendReceipt(ctx, s.Run, schema.Receipt{OtherUser: f.isOthers}, succeeded) // after an error, the files stay longer
+	}
 }
 
 // NewFetcher returns the fetcher for a task or run. only has patterns of the wanted files; none: all.
@@ -177,6 +180,9 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 
 func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEvent) error {
 	t := event.Result
+	f.hasLargeValue = f.hasLargeValue || len(t.Result) > tasks.MaxValueBytes
+	f.isOthers = t.Owner != "" && t.Owner != f.To.Owner
+
 	if dropped := outcome.DroppedFiles(t); dropped != "" {
 		return fmt.Errorf("task %s was cancelled, and %s", t.ID.Short(), dropped)
 	}

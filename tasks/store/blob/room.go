@@ -44,7 +44,7 @@ func (s *Store) makeFile(size int64, create func() error) error {
 // Settle waits until their space is free.
 func (s *Store) Shrink(n int64) (freed int64) {
 	freed = s.TrimBases(0)
-	freed += s.budget.MakeRoom(n)
+	freed += s.budget.Shrink(n)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -34,14 +34,15 @@ type Budget struct {
 	freed    atomic.Int64 // bytes since New
 
 	// mu guards the fields below. It is not held over a call of a cache.
-	mu       sync.Mutex
-	caches   []Cache
-	endIdle  func() // see SetIdleProcesses
-	runs     map[RunID]*run
-	running  int       // attempts
-	watching bool      // the goroutine of watch exists
-	tightAt  time.Time // when watch last saw less than tightBytes
-	closed   bool
+	mu        sync.Mutex
+	caches    []Cache
+	surpluses []Surplus
+	endIdle   func() // see SetIdleProcesses
+	runs      map[RunID]*run
+	running   int       // attempts
+	watching  bool      // the goroutine of watch exists
+	tightAt   time.Time // when watch last saw less than tightBytes
+	closed    bool
 
 	trimTimer *time.Timer // see planTrim; nil: no call is planned
 	trimAt    time.Time
@@ -107,6 +108,10 @@ func (b *Budget) Entries() (entries []Entry) {
 	for _, it := range b.items() {
 		it.InUse = it.InUse && !it.Brief // Clear removes it
 		entries = append(entries, it.Entry)
+	}
+
+	for _, r := range b.allSurpluses() {
+		entries = append(entries, r.Entries()...)
 	}
 	return entries
 }

@@ -40,3 +40,9 @@ type Cache interface {
 	// UnusedBytes returns the size of the entries that are not in use. It does no I/O.
 	UnusedBytes() int64
 }
+
+// blockBytes is the unit in which common file systems store data.
+const blockBytes = 4 << 10
+
+// OnDisk returns the space that a file of a size occupies.
+func OnDisk(size int64) int64 { return (size + blockBytes - 1) / blockBytes * blockBytes }

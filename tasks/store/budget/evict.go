@@ -60,9 +60,15 @@ func (b *Budget) trimOnce() (removed bool) {
 	return removed
 }
 
-// MakeRoom removes unused entries until it has freed the given bytes, or none is left. It returns the bytes that were
-// freed during the call, by other calls too. If there is no unused entry, those that only runs hold give way.
+// MakeRoom is Shrink, but surpluses give way for the bytes that are still missing.
 func (b *Budget) MakeRoom(bytes int64) (freed int64) {
+	freed = b.Shrink(bytes)
+	return freed + b.freeSurpluses(bytes-freed)
+}
+
+// Shrink removes unused entries until it has freed the given bytes, or none is left. It returns the bytes that were
+// freed during the call, by other calls too. If there is no unused entry, those that only runs hold give way.
+func (b *Budget) Shrink(bytes int64) (freed int64) {
 	if b == nil {
 		return 0
 	}
@@ -84,7 +90,10 @@ func (b *Budget) Clear() (removed []Entry) {
 
 	b.endIdleProcesses()
 	b.brief.releaseAll()
-	return b.evict(math.MaxInt64)
+	for _, r := range b.allSurpluses() {
+		removed = append(removed, r.Clear()...)
+	}
+	return append(removed, b.evict(math.MaxInt64)...)
 }
 
 func (b *Budget) evict(bytes int64) (removed []Entry) {

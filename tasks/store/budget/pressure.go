@@ -79,8 +79,9 @@ func (b *Budget) check() time.Duration {
 	}
 
 	reserve := min(d.TotalBytes/reserveDivisor, maxReserveBytes)
-	if d.hasLess(reserve) && b.UnusedBytes() > 0 {
+	if d.hasLess(reserve) && b.SpareBytes() > 0 {
 		b.evict(reserve - d.FreeBytes)
+		b.freeSurpluses(reserve - b.disk().FreeBytes)
 	}
 	b.Trim() // the default limit falls with the free space
 
@@ -121,5 +122,6 @@ func (a *Attempt) LackedSpace(complained bool) bool {
 func (a *Attempt) MakeRoom() bool {
 	a.b.releaseRuns()
 	a.b.evict(math.MaxInt64)
+	a.b.freeSurpluses(math.MaxInt64)
 	return a.b.freed.Load() > a.freedBefore
 }

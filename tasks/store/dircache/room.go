@@ -21,7 +21,7 @@ func IsFull(err error) bool { return errors.Is(err, ErrFull) || fsutil.NoSpace(e
 // removed, because the need is unknown and each try may take long.
 func (c *Cache) WithRoom(ctx context.Context, write func() error) error {
 	for try := 1; ; try++ {
-		hadUnused := c.cfg.Budget.UnusedBytes() > 0 // another writer may remove them first
+		hadUnused := c.cfg.Budget.SpareBytes() > 0 // another writer may remove them first
 		err := write()
 		if !IsFull(err) || ctx.Err() != nil || try == maxTries {
 			return err

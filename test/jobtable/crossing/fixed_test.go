@@ -2,10 +2,17 @@
 
 package crossing
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // fixedScenarios are combinations that few seeds draw, and that each run plays.
 var fixedScenarios = map[string]scenario{
+	"attach gets the large values that a command has fetched before": {
+		Verb: mapList, Watcher: followed, DetachesLater: true, Course: afterAny, Options: []string{"-py f.py:work -interpreter fake"},
+		ResultBytes: 2 * mib, Disturbance: movedTask, Moment: 3500 * time.Millisecond,
+	},
 	"-in ID:DIR has empty directories": {
 		Verb: submit, Watcher: followed, Course: after,
 	},

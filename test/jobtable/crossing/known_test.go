@@ -4,7 +4,6 @@ package crossing
 
 import (
 	"strings"
-	"time"
 )
 
 // knownFault is a fault of scagent that is not mended yet. The change that mends it moves its example to fixedScenarios.
@@ -15,15 +14,6 @@ type knownFault struct {
 }
 
 var knownFaults = []knownFault{
-	{
-		fault: "attach misses the packed directories and large values that a command has fetched before",
-		example: scenario{Verb: mapList, Watcher: followed, DetachesLater: true, Course: afterAny, Options: []string{"-py f.py:work -interpreter fake"},
-			ResultBytes: 2 * mib, Disturbance: movedTask, Moment: 3500 * time.Millisecond},
-		explains: func(w *world, f finding) bool {
-			isGone := f.command.says("neither here nor with the agent") || f.command.says("no longer has the results")
-			return f.symptom == failedCommand && f.command.has("attach") && w.Watcher == followed && isGone
-		},
-	},
 	{
 		fault: "a follower that returns to an earlier attempt gets only the stored parts of its output",
 		example: scenario{Verb: mapList, Watcher: followed, Course: after, Keepers: 1, Options: []string{"-json-stream", "-checkpoint state"},

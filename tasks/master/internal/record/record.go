@@ -10,6 +10,7 @@
 //   - pastoutput.go: the output of attempts that did not count
 //   - end.go: results
 //   - transcript.go: the whole output of a task whose result has only a part
+//   - delivery.go: the files that a client has received
 //   - checkpoint.go: the saved copies of the checkpoint of a task
 //   - version.go: the release that a run needs, and the version of its record
 //   - index.go: the index of the tasks that ended without success
@@ -44,7 +45,7 @@ const (
 
 	KindTotals  journal.Kind = 8  // by ended run: see Totals
 	KindIndexed journal.Kind = 9  // by the zero ID: the journal has kinds 5 to 7 for all ended tasks
-	KindFetched journal.Kind = 10 // by task or run: the files that it made were fetched and removed
+	KindFetched journal.Kind = 10 // by task or run: its other records no longer hold the files that it made
 
 	KindBlock journal.Kind = 11 // by its first task: see Block
 	KindFiles journal.Kind = 12 // by task of a block: the files that are kept for it, see File
@@ -57,9 +58,10 @@ const (
 	KindConsumers  journal.Kind = 20 // by first run of a job: the ids of the jobs of other nodes that take its files
 	KindSetupLogs  journal.Kind = 21 // by run: a list of tasks.SetupLog
 	KindTranscript journal.Kind = 22 // by task: see Transcript
+	KindDelivery   journal.Kind = 23 // by task or run: see Delivery
 
 	// Later releases may use these kinds. A new kind takes the first of them.
-	FirstFreeKind journal.Kind = 23
+	FirstFreeKind journal.Kind = 24
 	LastFreeKind  journal.Kind = 31
 )
 

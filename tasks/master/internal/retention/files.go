@@ -10,35 +10,54 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// RemoveFiles removes the files that one task of an item made. It does nothing if there are none.
-func (s *Store) RemoveFiles(item, id tasks.ID) {
+// Fate says what happens to files that their item no longer needs.
+type Fate uint8
+
+const (
+	Removed Fate = iota
+	DeliveredToOwner
+	DeliveredToOther
+)
+
+// Dispose takes over the held files of a task in the journal.
+func (s *Store) Dispose(run, task tasks.ID, files []record.File, fate Fate) {
+	if fate == Removed {
+		s.discard(files)
+		return
+	}
+	s.addDelivery(task, &record.Delivery{Run: run, Files: files, ByOther: fate == DeliveredToOther})
+}
+
+// DisposeAgain applies a fate to the files of a task or a run that were delivered before.
+func (s *Store) DisposeAgain(id tasks.ID, fate Fate) {
+	for _, d := range s.delivered.filesOf(id) {
+		switch {
+		case fate == DeliveredToOther, s.delivered.byTask[d.deliveryKey] != d:
+		case fate == Removed, len(d.files) == 0:
+			s.removeDelivery(d)
+		case d.part == OthersFiles:
+			s.delivered.forget(d)
+			s.Dispose(d.run, d.task, d.files, fate)
+		}
+	}
+}
+
+// ReleaseFiles takes the files that one task made out of an item. It does nothing if there are none.
+func (s *Store) ReleaseFiles(item, id tasks.ID, fate Fate) {
 	e := s.byID[item]
 	if e == nil {
 		return
 	}
 
-	inputs := slices.DeleteFunc(e.Files[id], func(f record.File) bool {
-		if f.Input {
-			return false
-		}
-
-		s.cfg.Contents.Discard(f.Content())
-		e.Bytes -= f.Size
-		if e.EndedAt > 0 { // otherwise no total has the item
-			s.size.Bytes -= f.Size
-			s.queueOf(e).Bytes -= f.Size
-		}
-		return true
-	})
-
-	if len(inputs) == len(e.Files[id]) {
+	made := s.takeOutputs(e, id)
+	if len(made) == 0 {
 		return
 	}
 
-	e.Files[id] = inputs
-	if len(inputs) == 0 {
-		delete(e.Files, id)
+	if !e.Durable { // no command can ask for them again
+		fate = Removed
 	}
+	s.Dispose(item, id, made, fate)
 
 	e.Unfetched = e.Unfetched && len(e.Tasks) != 1
 	needsProtection := len(e.Files) > 0 || e.Unfetched || e.protectedUntil == forever
@@ -55,9 +74,34 @@ func (s *Store) RemoveFiles(item, id tasks.ID) {
 	}
 }
 
-// Fetched removes the files that the tasks of an ended run made, because a client has them all. The age of a run that
+// takeOutputs leaves an item only the inputs of a task, and returns its other files.
+func (s *Store) takeOutputs(e *Item, id tasks.ID) (made []record.File) {
+	var inputs []record.File
+	for _, f := range e.Files[id] {
+		if f.Input {
+			inputs = append(inputs, f)
+			continue
+		}
+
+		made = append(made, f)
+		if s.open[e] {
+			e.Bytes -= f.Size
+		} else {
+			s.Charge(e, -f.Size)
+		}
+	}
+
+	delete(e.Files, id)
+	if len(inputs) > 0 {
+		e.Files[id] = inputs
+	}
+	return made
+}
+
+// Fetched is ReleaseFiles for all tasks of an ended run. The age of a run that
 // waited for this counts from now, so that there is time to repeat its failures.
-func (s *Store) Fetched(e *Item) {
+func (s *Store) Fetched(e *Item, fate Fate) {
+	awaitsOwner := e.Unfetched && fate == DeliveredToOther
 	if e.Unfetched {
 		e.Unfetched = false
 		e.EndedAt = max(1, s.cfg.Clock.Now())
@@ -67,7 +111,10 @@ func (s *Store) Fetched(e *Item) {
 	}
 
 	for _, id := range slices.SortedFunc(maps.Keys(e.Files), tasks.ID.Compare) { // the journal is fastest in this order
-		s.RemoveFiles(e.ID, id)
+		s.ReleaseFiles(e.ID, id, fate)
+	}
+	if awaitsOwner {
+		s.Dispose(e.ID, e.ID, nil, fate)
 	}
 
 	if e.protectedUntil != forever {
@@ -76,7 +123,7 @@ func (s *Store) Fetched(e *Item) {
 	s.RecordFetched(e.ID, e.EndedAt)
 }
 
-// RecordFetched writes to the journal that the files of a task or a run were removed, so that the next start
+// RecordFetched writes to the journal that the files of a task or a run have left their item, so that the next start
 // does not look for them. For a run, from is the time of Config.Clock from which its age counts.
 func (s *Store) RecordFetched(id tasks.ID, from time.Duration) {
 	s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindFetched, ID: id, Value: record.Encode(from)})

@@ -14,6 +14,8 @@ import (
 // Expire removes items that are too old, and others while they are too many or too large: the oldest without failures first,
 // unless those with failures take more than half of the room. The newest item stays.
 func (s *Store) Expire() {
+	defer s.trimDelivered()
+
 	now := s.cfg.Clock.Now()
 	tooOld := func(e *Item) bool { return now-e.EndedAt > s.limits.Age }
 	for _, q := range []*queue{&s.good, &s.failed} {
@@ -43,7 +45,7 @@ func (s *Store) Expire() {
 
 // removeOldest removes the oldest item of a queue that is not protected, if it may go. It reports whether it did.
 func (s *Store) removeOldest(q *queue, now time.Duration, mayGo func(*Item) bool) bool {
-	i := slices.IndexFunc(q.items, func(e *Item) bool { return s.mayRemove(e, now) })
+	i := slices.IndexFunc(q.items, func(e *Item) bool { return s.mayRemove(e, now) && !s.awaitsOwner(e, now) })
 	if i < 0 || !mayGo(q.items[i]) {
 		return false
 	}
@@ -60,6 +62,7 @@ func (s *Store) removeOldest(q *queue, now time.Duration, mayGo func(*Item) bool
 func (s *Store) remove(e *Item) {
 	s.cfg.Owner.Removing(e)
 	s.ForgetRecipe(e.ID)
+	s.DisposeAgain(e.ID, Removed)
 	s.queueOf(e).add(e, -1)
 	s.size.add(e, -1)
 	delete(s.byID, e.ID)

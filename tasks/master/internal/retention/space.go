@@ -88,7 +88,7 @@ func (s *Store) DropSpare(n int64, minValueBytes int) (ids []tasks.ID, bytes int
 
 	for _, e := range spare {
 		e.Spare = false
-		s.Fetched(e)
+		s.Fetched(e, Removed)
 		ids = append(ids, e.ID)
 	}
 	return ids, bytes

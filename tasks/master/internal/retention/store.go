@@ -20,6 +20,10 @@ type Owner interface {
 	Retained(*Item)
 	Removing(*Item)
 
+	// OutputBytes returns the size of all transcripts. RemoveOutput removes that of a task.
+	OutputBytes() int64
+	RemoveOutput(run, task tasks.ID)
+
 	// Go runs a function in the background, unless the owner is closed. The context ends with the owner.
 	Go(func(context.Context))
 }
@@ -64,12 +68,21 @@ type Store struct {
 
 	retried map[tasks.ID]*retriedJob // by the id of each of its runs
 	recipes
+	open            map[*Item]bool // see Open
+	delivered       deliveries
 	deliveredValues deliveredValues
 }
 
 // New returns a Store without items.
 func New(cfg Config, limits Limits) *Store {
-	return &Store{cfg: cfg, limits: limits, byID: map[tasks.ID]*Item{}, retried: map[tasks.ID]*retriedJob{}, recipes: newRecipes()}
+	return &Store{
+		cfg:     cfg,
+		limits:  limits,
+		byID:    map[tasks.ID]*Item{},
+		retried: map[tasks.ID]*retriedJob{},
+		recipes: newRecipes(),
+		open:    map[*Item]bool{},
+	}
 }
 
 // Limits returns the present limits.
@@ -96,11 +109,13 @@ func (s *Store) Ended() []*Item { return slices.Concat(s.good.items, s.failed.it
 // Open returns the item of a batch that has not ended. It does not count against the limits before Add.
 func (s *Store) Open(run tasks.ID) *Item {
 	s.byID[run] = &Item{ID: run, Blocks: []Block{}, Durable: true, protectedUntil: forever}
+	s.open[s.byID[run]] = true
 	return s.byID[run]
 }
 
 // Discard undoes Open for a batch of which no task has run.
 func (s *Store) Discard(e *Item) {
+	delete(s.open, e)
 	e.KeepInputs()
 	e.EachFile(s.cfg.Contents.Release)
 
@@ -174,6 +189,7 @@ func (s *Store) queueOf(e *Item) *queue {
 
 // insert adds an item without enforcing the bounds.
 func (s *Store) insert(e *Item) {
+	delete(s.open, e)
 	e.recordBytes = e.Bytes
 	e.EachFile(func(c *tasks.Content) { e.recordBytes -= c.Size })
 

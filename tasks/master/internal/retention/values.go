@@ -3,7 +3,7 @@ package retention
 import "github.com/scagent/scagent/tasks"
 
 // deliveredValues lists the large values of functions that the clients of attended batches have read, the oldest first.
-// They stay only for later questions about their tasks, so they need not wait for the end of their batch to be removed.
+// The newest ones stay in their items, as small values do.
 type deliveredValues struct {
 	values []deliveredValue
 	bytes  int64
@@ -21,11 +21,11 @@ func (s *Store) ValueDelivered(run, task tasks.ID, bytes int64) {
 	list.values = append(list.values, v)
 	list.bytes += v.bytes
 
-	s.TrimDeliveredValues(s.limits.Bytes / 2)
+	s.TrimDeliveredValues(s.limits.Bytes/2, DeliveredToOwner)
 }
 
-// TrimDeliveredValues removes the oldest values until at most maxBytes are left. It reports whether it removed any.
-func (s *Store) TrimDeliveredValues(maxBytes int64) (removed bool) {
+// TrimDeliveredValues releases the oldest values until at most maxBytes are left. It reports whether it released any.
+func (s *Store) TrimDeliveredValues(maxBytes int64, fate Fate) (removed bool) {
 	list := &s.deliveredValues
 	for len(list.values) > 0 && list.bytes > maxBytes {
 		oldest := list.values[0]
@@ -33,7 +33,7 @@ func (s *Store) TrimDeliveredValues(maxBytes int64) (removed bool) {
 		list.bytes -= oldest.bytes
 
 		if item := s.byID[oldest.run]; item != nil && len(item.Files[oldest.task]) > 0 {
-			s.RemoveFiles(oldest.run, oldest.task)
+			s.ReleaseFiles(oldest.run, oldest.task, fate)
 			removed = true
 		}
 	}

@@ -1,0 +1,6 @@
+package schema
+
+// Receipt is the body of POST /v1/tasks/{id}/receipt.
+type Receipt struct {
+	OtherUser bool `json:"other_user,omitempty"` // the receiver is not the owner of the job
+}
