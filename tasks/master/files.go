@@ -17,7 +17,10 @@ func (m *Master) DropFiles(id tasks.ID) error { return m.disposeOfFiles(id, rete
 
 // FilesDelivered is like DropFiles for r or another run or task of its job, but the files stay until their room is needed.
 func (r *Run) FilesDelivered(id tasks.ID, toOwner bool) error {
-	if toOwner {
+	switch {
+	case r.m.cfg.Journal == noJournal{}: // a temporary agent has no second reader
+		return r.m.DropFiles(id)
+	case toOwner:
 		return r.m.disposeOfFiles(id, retention.DeliveredToOwner)
 	}
 	return r.m.disposeOfFiles(id, retention.DeliveredToOther)
@@ -41,6 +44,7 @@ func (m *Master) releaseFiles(id tasks.ID, fate retention.Fate) error {
 		return filesInUse("run", id)
 	case r.form == memoryForm: // the retention has an item for each task
 		for _, t := range r.tasks {
+			m.retention.DisposeAgain(t.ID, fate)
 			m.retention.ReleaseFiles(t.ID, t.ID, fate)
 		}
 		return nil

@@ -9,6 +9,10 @@ import (
 
 // fixedScenarios are combinations that few seeds draw, and that each run plays.
 var fixedScenarios = map[string]scenario{
+	"attach gets the files of -pipe": {
+		Verb: mapPipe, Watcher: followed, DetachesLater: true, Course: once, InputBytes: 300, ResultBytes: 100 * kib,
+		Disturbance: longOutage, Moment: midway,
+	},
 	"attach gets the large values that a command has fetched before": {
 		Verb: mapList, Watcher: followed, DetachesLater: true, Course: afterAny, Options: []string{"-py f.py:work -interpreter fake"},
 		ResultBytes: 2 * mib, Disturbance: movedTask, Moment: 3500 * time.Millisecond,

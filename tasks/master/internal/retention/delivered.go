@@ -110,7 +110,7 @@ func (s *Store) addDelivery(task tasks.ID, rec *record.Delivery) {
 	}
 
 	s.RestoreDelivery(task, rec)
-	s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindDelivery, ID: task, Value: record.Encode(rec)})
+	s.writeDelivery(s.delivered.byTask[deliveryKey{task: task}], record.Encode(rec))
 	s.trimDelivered()
 }
 
@@ -135,7 +135,13 @@ func (s *Store) removeDelivery(d *delivery) {
 	}
 
 	s.discard(d.files)
-	s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindDelivery, ID: d.task})
+	s.writeDelivery(d, nil)
+}
+
+func (s *Store) writeDelivery(d *delivery, value []byte) {
+	if isOutsideJournal := d.task == d.run && len(d.files) > 0; !isOutsideJournal {
+		s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindDelivery, ID: d.task, Value: value})
+	}
 }
 
 func (s *Store) discard(files []record.File) {
@@ -198,7 +204,7 @@ func (s *Store) trimDelivered() {
 // awaitsOwner reports whether only other users have fetched the job of an item, and its owner still has time.
 // A delivery with the id of a run marks that.
 func (s *Store) awaitsOwner(e *Item, now time.Duration) bool {
-	if s.delivered.queues[OthersFiles].Len() == 0 || now >= e.EndedAt+UnfetchedAge {
+	if !e.Durable || s.delivered.queues[OthersFiles].Len() == 0 || now >= e.EndedAt+UnfetchedAge {
 		return false
 	}
 

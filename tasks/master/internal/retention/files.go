@@ -19,7 +19,7 @@ const (
 	DeliveredToOther
 )
 
-// Dispose takes over the held files of a task in the journal.
+// Dispose takes over the held files of a task. For one outside the journal, run is the task.
 func (s *Store) Dispose(run, task tasks.ID, files []record.File, fate Fate) {
 	if fate == Removed {
 		s.discard(files)
@@ -54,9 +54,6 @@ func (s *Store) ReleaseFiles(item, id tasks.ID, fate Fate) {
 		return
 	}
 
-	if !e.Durable { // no command can ask for them again
-		fate = Removed
-	}
 	s.Dispose(item, id, made, fate)
 
 	e.Unfetched = e.Unfetched && len(e.Tasks) != 1
