@@ -41,6 +41,9 @@ type Cause struct {
 	FilesDroppedOn string `json:"files_dropped_on,omitempty"`
 	// SetupWarning says that the setup may not give the task the intended files. It is the last part of Text.
 	SetupWarning string `json:"setup_warning,omitempty"`
+
+	// Omission says what the result of a successful task lacks of its earlier attempts. It is the first part of Text.
+	Omission string `json:"omission,omitempty"`
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

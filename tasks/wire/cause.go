@@ -24,16 +24,19 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 		b = appendBytes(b, c.Blob)
 	}
 
-	isAboutKeeping := c.KeptSeconds > 0 || c.NotKept != ""
+	hasLaterFields := c.KeptSeconds > 0 || c.NotKept != "" || c.Omission != ""
 	switch {
 	case c.WithoutEntrypoint:
 		b = append(b, 1)
-	case isAboutKeeping:
+	case hasLaterFields:
 		b = append(b, 0)
 	}
-	if isAboutKeeping {
+	if hasLaterFields {
 		b = appendNonNegative(b, c.KeptSeconds)
 		b = appendBytes(b, string(c.NotKept))
+	}
+	if c.Omission != "" {
+		b = appendBytes(b, tasks.Cut(c.Omission, MaxTextBytes))
 	}
 	return end(b, at)
 }
@@ -59,6 +62,9 @@ func (l *Link) handleCause(b []byte) bool {
 	if len(d.b) > 0 {
 		l.cause.facts.KeptSeconds = d.nonNegative()
 		l.cause.facts.NotKept = tasks.NotKept(field())
+	}
+	if len(d.b) > 0 {
+		l.cause.facts.Omission = field()
 	}
 	return !d.bad
 }

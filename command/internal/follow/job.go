@@ -181,6 +181,9 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 		j.Printer.Event(end.Label, e)
 	}
 
+	if e.Result != nil {
+		j.Out.noteOmission(e.Result)
+	}
 	if e.Result != nil && j.Endings != nil {
 		j.Endings.Add(e.Index, end.Label, e.Result, end.Err)
 	}

@@ -7,10 +7,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// noticeWithoutWarning returns the notice of a task without its last part, if warnOfSetup writes that.
+// noticeWithoutWarning returns the notice of a task without the parts that warnOfSetup and noteOmission write.
 func noticeWithoutWarning(t *api.TaskStatus) string {
 	rest := strings.TrimSuffix(t.Notice, t.Cause.OrZero().SetupWarning)
-	return strings.TrimSuffix(rest, "; ")
+	rest = strings.TrimPrefix(rest, t.Cause.OrZero().Omission)
+	return strings.Trim(rest, "; ")
 }
 
 // warnOfSetup writes the first warning of a run about its setup.

@@ -132,3 +132,10 @@ func (s *Streams) noteCut(label string, e *api.StreamEvent) {
 		s.Say("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
 	}
 }
+
+// noteOmission says what a result lacks of earlier attempts, if anything, even with -q.
+func (s *Streams) noteOmission(t *api.TaskStatus) {
+	if text := t.Cause.OrZero().Omission; text != "" {
+		s.Say("task %s: %s", t.ID.Short(), printable.Text(text))
+	}
+}
