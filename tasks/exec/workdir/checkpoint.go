@@ -1,7 +1,6 @@
 package workdir
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -235,20 +234,10 @@ func (c *checkpointer) isNew(now snapshot) bool {
 func (c *checkpointer) copy(ctx context.Context, now snapshot, last bool) error {
 	ran := c.ranBefore + time.Since(c.began)
 
-	r, w := io.Pipe()
-	var packing sync.WaitGroup
-	packing.Go(func() {
-		buffered := bufio.NewWriterSize(w, 256<<10)
-		err := c.files.pack(ctx, buffered, now)
-		if err == nil {
-			err = buffered.Flush()
-		}
-		w.CloseWithError(err)
-	})
+	pack := func(w io.Writer) error { return c.files.pack(w, now) }
+	save := func(r io.Reader) error { return c.saver.Save(ctx, r, now.size(), ran, last) }
 
-	err := c.saver.Save(ctx, r, now.size(), ran, last)
-	r.CloseWithError(os.ErrClosed)
-	packing.Wait()
+	err := piped(pack, save)
 
 	if err != nil {
 		return err

@@ -67,10 +67,9 @@ func (p *savingProgram) wantSaved(want string) {
 func large(beginning string) string { return beginning + strings.Repeat(" ", 1<<20) }
 
 func TestCopyThatChangesWhileItIsReadIsDropped(t *testing.T) {
-	for name, c := range map[string]struct{ path, changed, advice string }{
-		"file":                    {"state/a", "state/a", "write a new file"},
-		"new file in a directory": {"state", "state/0", "write a new file"},
-		"further whole files":     {"state", "state/N", "save less often"},
+	for name, c := range map[string]struct{ path, changed, padding, advice string }{
+		"file":                      {"state/a", "state/a", large(""), "write a new file"},
+		"file that was read before": {"state", "state/0", "", "save less often"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runSaving(t, &checkpointtest.Saver{}, tasks.Task{}, c.path, func(p *savingProgram) {
@@ -80,8 +79,9 @@ func TestCopyThatChangesWhileItIsReadIsDropped(t *testing.T) {
 				writes := ""
 				p.saver.OnRead = func() {
 					writes += "x"
-					p.write(strings.ReplaceAll(c.changed, "N", writes), large("torn"+writes))
+					p.write(c.changed, "torn"+writes+c.padding)
 				}
+				p.write("state/0", "first")
 				p.write("state/a", large("torn"))
 				p.wantSaved("state/a=good")
 				p.wantSaved("state/a=good")
@@ -206,4 +206,24 @@ func TestOnlyDoubtedSuccessGetsLastCopy(t *testing.T) {
 			t.Errorf("with doubts = %t, the checkpoint has %q, want %q", doubts, got, want)
 		}
 	}
+}
+
+func TestAppendedAndAddedFilesPreventNoCopy(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux tells how a file was opened")
+	}
+
+	runSaving(t, &checkpointtest.Saver{}, tasks.Task{}, "run", func(p *savingProgram) {
+		p.write("run/state", large("good"))
+		log, err := os.OpenFile(filepath.Join(p.dir, "run/train.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+		p.must(err)
+		defer log.Close()
+
+		log.WriteString("1")
+		p.saver.OnRead = func() {
+			log.WriteString("2")
+			p.write("run/added-"+time.Now().Format("0405"), "")
+		}
+		p.wantSaved("run/state=good run/train.log=1")
+	})
 }

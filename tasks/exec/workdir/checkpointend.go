@@ -34,6 +34,7 @@ func (e *ending) note(why process.SignalCause, files snapshot, err error) {
 // mayHaveTorn reports whether the program may have been killed in the middle of writing. saved are its files at
 // the last copy, and now those that it has left.
 func (e *ending) mayHaveTorn(out *tasks.Outcome, saved, now snapshot) bool {
+	now = now.withoutLogs(saved, e.atAsk)
 	outOfMemory := out.Cause.Is(tasks.CauseOutOfMemory)
 	byOwnSignal := e.asked && (out.Signal == "SIGTERM" || out.Signal == "SIGINT")
 
@@ -44,7 +45,7 @@ func (e *ending) mayHaveTorn(out *tasks.Outcome, saved, now snapshot) bool {
 		return false
 	case !byOwnSignal, e.wasOpen:
 		return true
-	case !now.equal(e.atAsk): // a process that outlived the signal has saved, such as the child of a shell
+	case !now.equal(e.atAsk.withoutLogs(saved, e.atAsk)): // a process that outlived the signal has saved, such as the child of a shell
 		return false
 	}
 

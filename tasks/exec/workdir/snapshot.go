@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -77,6 +76,7 @@ type fileState struct {
 	born   time.Time // tells two files apart that had one inode; zero: unknown
 	target string    // of a link
 	isOpen bool      // a process has it open for writing, and has written lately
+	isLog  bool      // instead of isOpen: it only appends, so the bytes so far are final
 }
 
 // isSameFile reports whether both are states of one file, and not of two that had one name.
@@ -90,6 +90,25 @@ func (f fileState) equal(other fileState) bool {
 		return false
 	}
 	return f.info.IsDir() || f.info.Size() == other.info.Size() && f.info.ModTime().Equal(other.info.ModTime())
+}
+
+// isBeginningOf reports whether a later state of a file still has the bytes of f.
+func (f fileState) isBeginningOf(later fileState) bool {
+	hasGrown := f.isSameFile(later) && later.info.Size() >= f.info.Size()
+	return f.equal(later) || f.isLog && hasGrown
+}
+
+// withoutLogs returns s without the files that are logs in one of some snapshots.
+func (s snapshot) withoutLogs(in ...snapshot) snapshot {
+	isLog := map[string]bool{}
+	for _, other := range in {
+		for _, f := range other.files {
+			isLog[f.name] = isLog[f.name] || f.isLog
+		}
+	}
+
+	s.files = slices.DeleteFunc(slices.Clone(s.files), func(f fileState) bool { return isLog[f.name] })
+	return s
 }
 
 func (s snapshot) equal(other snapshot) bool {
@@ -146,7 +165,7 @@ func (s snapshot) isSettled() bool {
 
 // isQuiet reports whether the program is probably not between two files of one state.
 func (s snapshot) isQuiet() bool {
-	isFresh := func(f fileState) bool { return s.at.Sub(f.info.ModTime()).Abs() < quietTime }
+	isFresh := func(f fileState) bool { return !f.isLog && s.at.Sub(f.info.ModTime()).Abs() < quietTime }
 	return len(s.files) == 1 || !slices.ContainsFunc(s.files, isFresh)
 }
 
@@ -183,10 +202,7 @@ func (c checkpointFiles) scan(ctx context.Context) (snapshot, error) {
 
 	s := snapshot{at: time.Now()}
 	for _, name := range outermost(tops) {
-		info, err := c.root.Lstat(filepath.FromSlash(name))
-		if err == nil {
-			err = c.add(ctx, &s, name, info)
-		}
+		err := c.add(ctx, &s, name)
 		if errors.Is(err, fs.ErrNotExist) {
 			err = &beingWrittenError{name}
 		}
@@ -205,20 +221,57 @@ func (c checkpointFiles) scan(ctx context.Context) (snapshot, error) {
 	return s, nil
 }
 
-// add adds a file, a link, or a directory with everything in it. It leaves out pipes, sockets and devices.
-func (c checkpointFiles) add(ctx context.Context, s *snapshot, name string, info fs.FileInfo) (err error) {
+// add adds a file, a link, or a directory with everything in it.
+func (c checkpointFiles) add(ctx context.Context, s *snapshot, name string) error {
+	return c.walk(ctx, name, func(f fileState, err error) error {
+		s.files = append(s.files, f)
+		return err
+	})
+}
+
+// walk calls visit with a name and everything below it, until that returns an error. It leaves out pipes, sockets and devices.
+// With an error, visit gets only the name.
+func (c checkpointFiles) walk(ctx context.Context, name string, visit func(fileState, error) error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if err := tasks.CheckPath(name); err != nil {
+
+	var entries []fs.DirEntry
+	state, err := c.state(name)
+	if err == nil && state.info.IsDir() {
+		entries, err = readDir(c.root, name+"/.") // opening a pipe fails then, and does not block
+	}
+
+	if err != nil {
+		return visit(fileState{name: name}, err)
+	}
+	if state.info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 {
+		return nil
+	}
+	if err := visit(state, nil); err != nil {
 		return err
 	}
 
-	state := fileState{name: name, info: info}
-	switch info.Mode().Type() {
-	case fs.ModeDir:
-		s.files = append(s.files, state)
-		return c.addEntries(ctx, s, name)
+	for _, e := range entries {
+		if err := c.walk(ctx, path.Join(name, e.Name()), visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// state returns the state of a name. It follows no link.
+func (c checkpointFiles) state(name string) (state fileState, err error) {
+	if err := tasks.CheckPath(name); err != nil {
+		return state, err
+	}
+
+	state.name = name
+	if state.info, err = c.root.Lstat(filepath.FromSlash(name)); err != nil {
+		return state, err
+	}
+
+	switch state.info.Mode().Type() {
 	case fs.ModeSymlink:
 		state.target, err = c.readLink(name)
 	case 0:
@@ -226,31 +279,8 @@ func (c checkpointFiles) add(ctx context.Context, s *snapshot, name string, info
 		if f, state, err = c.open(name); err == nil {
 			f.Close()
 		}
-	default:
-		return nil
 	}
-
-	s.files = append(s.files, state)
-	return err
-}
-
-func (c checkpointFiles) addEntries(ctx context.Context, s *snapshot, dir string) error {
-	entries, err := readDir(c.root, dir+"/.") // opening a pipe fails then, and does not block
-	if err != nil {
-		return err
-	}
-
-	for _, e := range entries {
-		name := path.Join(dir, e.Name())
-		info, err := c.root.Lstat(filepath.FromSlash(name))
-		if err != nil {
-			return err
-		}
-		if err := c.add(ctx, s, name, info); err != nil {
-			return err
-		}
-	}
-	return nil
+	return state, err
 }
 
 // open opens a regular file of the task's user, and returns its state.
@@ -283,76 +313,9 @@ func stateOf(f *os.File, name string) (fileState, error) {
 	}
 
 	state := fileState{name: name, info: info, born: birthTime(f)}
-	if time.Since(info.ModTime()) < idleWriterTime {
-		state.isOpen = hasWriter(f)
+	if time.Since(info.ModTime()) < idleWriterTime && hasWriter(f) {
+		state.isLog = isOnlyAppended(info)
+		state.isOpen = !state.isLog
 	}
 	return state, nil
-}
-
-// pack writes the files of a snapshot as a tree. It returns a *beingWrittenError if they have changed by the end.
-// A single file may be replaced meanwhile, because the open one is still whole.
-func (c checkpointFiles) pack(ctx context.Context, to io.Writer, s snapshot) error {
-	w := tree.NewWriter(to)
-	links := tree.Links{}
-
-	for _, f := range s.files {
-		e := &tree.Entry{Name: f.name, Mode: f.info.Mode() & (fs.ModeType | fs.ModePerm), ModTime: f.info.ModTime(), Target: filepath.ToSlash(f.target)}
-		if e.Mode.IsRegular() {
-			e.Size = f.info.Size()
-			e.Same = links.First(f.info, f.name)
-		}
-
-		var err error
-		if e.Mode.IsRegular() && e.Same == "" {
-			err = c.packFile(w, e, f)
-		} else {
-			err = w.Add(e)
-		}
-		if err != nil {
-			return err
-		}
-	}
-
-	if len(s.files) > 1 {
-		after, err := c.scan(ctx)
-		if err != nil {
-			return err
-		}
-		if !after.equal(s) {
-			return &beingWrittenError{}
-		}
-	}
-	return w.Close()
-}
-
-// packFile adds a regular file, which must be as it was scanned before and after that.
-func (c checkpointFiles) packFile(w *tree.Writer, e *tree.Entry, scanned fileState) error {
-	torn := &beingWrittenError{e.Name}
-
-	f, before, err := c.open(e.Name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return torn
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-
-	if !before.equal(scanned) {
-		return torn
-	}
-
-	isShorter, err := w.File(e, f)
-	if err != nil {
-		return err
-	}
-
-	after, err := stateOf(f, e.Name)
-	if err != nil {
-		return err
-	}
-	if isShorter || after.isOpen || !after.equal(scanned) {
-		return torn
-	}
-	return nil
 }

@@ -1,0 +1,50 @@
+package workdir
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// isOnlyAppended reports whether all visible writers of a file have opened it for appending, and there is one.
+func isOnlyAppended(file fs.FileInfo) (found bool) {
+	descriptors, _ := filepath.Glob("/proc/[0-9]*/fd/*") // the pattern is valid
+	for _, link := range descriptors {
+		if !leadsTo(link, file) {
+			continue
+		}
+
+		flags := openFlags(link)
+		if flags&unix.O_ACCMODE == unix.O_RDONLY {
+			continue
+		}
+		if flags&unix.O_APPEND == 0 {
+			return false
+		}
+		found = true
+	}
+	return found
+}
+
+// leadsTo compares the name first, because a stat on a foreign file system may hang. It ignores the device, which an overlay changes.
+func leadsTo(link string, file fs.FileInfo) bool {
+	if target, err := os.Readlink(link); err != nil || filepath.Base(target) != file.Name() {
+		return false
+	}
+
+	opened, err := os.Stat(link)
+	return err == nil && opened.Sys().(*syscall.Stat_t).Ino == file.Sys().(*syscall.Stat_t).Ino
+}
+
+// openFlags returns the flags of a descriptor in /proc, or 0 if it was closed.
+func openFlags(link string) (flags int) {
+	info, _ := os.ReadFile(strings.Replace(link, "/fd/", "/fdinfo/", 1))
+	_, rest, _ := strings.Cut(string(info), "flags:")
+	fmt.Sscanf(rest, "%o", &flags)
+	return flags
+}

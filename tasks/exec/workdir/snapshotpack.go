@@ -1,0 +1,100 @@
+package workdir
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// pack writes the files of a snapshot as a tree. It returns a *beingWrittenError if they have changed by the end. Files may
+// be added meanwhile, and a single file may be replaced, because the open one is still whole.
+func (c checkpointFiles) pack(to io.Writer, s snapshot) error {
+	w := tree.NewWriter(to)
+	links := tree.Links{}
+	for _, f := range s.files {
+		if err := c.packEntry(w, links, f); err != nil {
+			return err
+		}
+	}
+
+	if len(s.files) > 1 && slices.ContainsFunc(s.files, c.hasChanged) {
+		return &beingWrittenError{}
+	}
+	return w.Close()
+}
+
+func (c checkpointFiles) hasChanged(scanned fileState) bool {
+	now, err := c.state(scanned.name)
+	return err != nil || !scanned.isBeginningOf(now)
+}
+
+func (c checkpointFiles) packEntry(w *tree.Writer, links tree.Links, f fileState) error {
+	e := &tree.Entry{Name: f.name, Mode: f.info.Mode() & (fs.ModeType | fs.ModePerm), ModTime: f.info.ModTime(), Target: filepath.ToSlash(f.target)}
+	if e.Mode.IsRegular() {
+		e.Size = f.info.Size()
+		e.Same = links.First(f.info, f.name)
+	}
+
+	if e.Mode.IsRegular() && e.Same == "" {
+		return c.packFile(w, e, f)
+	}
+	return w.Add(e)
+}
+
+// packFile adds a regular file, which must be as it was scanned before and after that.
+func (c checkpointFiles) packFile(w *tree.Writer, e *tree.Entry, scanned fileState) error {
+	torn := &beingWrittenError{e.Name}
+
+	f, before, err := c.open(e.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return torn
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	if !scanned.isBeginningOf(before) {
+		return torn
+	}
+
+	isShorter, err := w.File(e, f)
+	if err != nil {
+		return err
+	}
+
+	after, err := stateOf(f, e.Name)
+	if err != nil {
+		return err
+	}
+	if isShorter || after.isOpen || !scanned.isBeginningOf(after) {
+		return torn
+	}
+	return nil
+}
+
+// piped calls read with the bytes that write produces. An error of write reaches read.
+func piped(write func(io.Writer) error, read func(io.Reader) error) error {
+	var writing sync.WaitGroup
+	defer writing.Wait()
+
+	r, w := io.Pipe()
+	defer r.CloseWithError(os.ErrClosed)
+
+	writing.Go(func() {
+		buffered := bufio.NewWriterSize(w, 256<<10)
+		err := write(buffered)
+		if err == nil {
+			err = buffered.Flush()
+		}
+		w.CloseWithError(err)
+	})
+	return read(r)
+}
