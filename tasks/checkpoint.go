@@ -30,12 +30,18 @@ type Checkpoint struct {
 
 	// From has the copies from which an attempt can continue, the best one first. The master sets it.
 	From []CheckpointCopy
+
+	// Work is a digest of the command and the inputs. The master sets it if it keeps CheckpointResults.
+	Work string
 }
 
 // CheckpointCopy is a saved state of a task.
 type CheckpointCopy struct {
 	Content               // a blob with the files, see package tasks/tree
 	Ran     time.Duration // the running time behind it, of all attempts that have led to it
+
+	// Results is nil if it is unknown what the task had made, as for a copy of release 5.
+	Results *CheckpointResults `codec:",omitempty" json:"-"`
 }
 
 // SavedCheckpoint describes the checkpoint that a master has for a task.

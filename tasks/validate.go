@@ -39,8 +39,8 @@ func (t *Task) Validate() error {
 			return bad("job_inputs: %v", err)
 		}
 	}
-	if t.Checkpoint != nil && len(t.Checkpoint.From) > 0 {
-		return bad("Checkpoint.From is for the master; leave it empty")
+	if t.Checkpoint != nil && (len(t.Checkpoint.From) > 0 || t.Checkpoint.Work != "") {
+		return bad("Checkpoint.From is for the master, like Work; leave it empty")
 	}
 	if !isOwner(t.Owner) {
 		return bad("the owner is %.80q; want one line of at most %d bytes", t.Owner, MaxLineBytes)

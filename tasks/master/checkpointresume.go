@@ -48,8 +48,12 @@ func resumableOf(t *task, what *tasks.Task) *record.Resumable {
 }
 
 // workDigest returns a hash of a task and its user, without the parts that do not affect what it computes.
-func workDigest(spec []byte) string {
+func workDigest(spec []byte, edits ...func(*tasks.Task)) string {
 	t, _ := wire.DecodeTask(spec) // it was decoded before
+	for _, edit := range edits {
+		edit(&t)
+	}
+
 	t.Origin = nil
 	t.Draft = nil
 	t.RunName = ""
@@ -64,8 +68,15 @@ func workDigest(spec []byte) string {
 
 	for i := range t.Inputs {
 		t.Inputs[i].ModTime = time.Time{}
+		t.Inputs[i].Holder = ""
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(wire.AppendTask(nil, &t)))
+}
+
+// anyUser lets a colleague's retry have the same digest.
+func anyUser(t *tasks.Task) {
+	t.By = ""
+	t.Owner = ""
 }
 
 // beginJoblog is called for a new batch. Unless that resumes its joblog, earlier checkpoints no longer belong to the joblog.
@@ -107,7 +118,7 @@ func (cs *checkpoints) resume(t *task, what *tasks.Task) {
 	c := cs.of(t)
 	c.Copies = cs.usable(earlier)
 	for _, saved := range c.Copies {
-		cs.cfg.Contents.Hold(saved.Content())
+		saved.EachBlob(cs.cfg.Contents.Hold)
 	}
 	cs.charge(cs.byJob[c.Job], c.bytes())
 

@@ -124,8 +124,13 @@ func (cs *checkpoints) add(c *checkpoint) {
 
 // bytes returns the size of the copies.
 func (c *checkpoint) bytes() (n int64) {
+	sizes := map[string]int64{} // they share layers
 	for _, saved := range c.Copies {
-		n += saved.Size
+		saved.EachBlob(func(blob *tasks.Content) { sizes[blob.Blob] = blob.Size })
+	}
+
+	for _, size := range sizes {
+		n += size
 	}
 	return n
 }
@@ -243,7 +248,7 @@ func (cs *checkpoints) remove(c *checkpoint) {
 		delete(cs.byTask, id)
 	}
 	for _, saved := range c.Copies {
-		cs.cfg.Contents.Discard(saved.Content())
+		saved.EachBlob(cs.cfg.Contents.Discard)
 	}
 
 	if c.durable { // after an error the next start removes it
@@ -263,7 +268,7 @@ func (rs *restore) readCheckpoints() {
 		}
 
 		for _, saved := range c.Copies {
-			m.cfg.Contents.Hold(saved.Content())
+			saved.EachBlob(m.cfg.Contents.Hold)
 		}
 		m.checkpoints.add(c)
 	}
@@ -283,28 +288,6 @@ func (rs *restore) removeOrphanedCheckpoints() {
 func (cs *checkpoints) usable(c *checkpoint) []record.CheckpointCopy {
 	isGone := func(saved record.CheckpointCopy) bool { return cs.cfg.Contents.Gone(*saved.Content()) }
 	return slices.DeleteFunc(slices.Clone(c.Copies), isGone)
-}
-
-// withCheckpoint returns the spec for an attempt of t, with the copies from which it continues.
-func (t *task) withCheckpoint(spec []byte) ([]byte, error) {
-	cs := &t.run.m.checkpoints
-	c := cs.byTask[t.ID]
-	if c == nil || len(c.Copies) == 0 {
-		return spec, nil
-	}
-
-	what, err := wire.DecodeTask(spec)
-	if err != nil || what.Checkpoint == nil {
-		return spec, err
-	}
-
-	for _, saved := range cs.usable(c) {
-		what.Checkpoint.From = append(what.Checkpoint.From, saved.Plain())
-	}
-	if len(what.Checkpoint.From) == 0 {
-		t.noteCheckpointProblem("its copies are gone from the disk of " + t.run.m.hostName() + ", so the task has started from the beginning")
-	}
-	return specOf(&what)
 }
 
 // isFreeAttempt reports whether an attempt of t does not count against Options.Attempts, because it has saved a new

@@ -1,6 +1,10 @@
 package master
 
 import (
+	"context"
+	"io"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,6 +29,42 @@ func TestOnlyNewCopyWithEnoughRunningTimeIsWanted(t *testing.T) {
 		got := cs.wants(c, tasks.CheckpointCopy{Content: tasks.Content{Blob: reported.blob}, Ran: reported.ran})
 		if got != reported.want {
 			t.Errorf("%s: wants = %v, want %v", name, got, reported.want)
+		}
+	}
+}
+
+// heldBlobs is a Contents that lists its holds.
+type heldBlobs struct {
+	NoContents
+	names []string
+}
+
+func (h *heldBlobs) Discard(c *tasks.Content) {
+	h.names = slices.DeleteFunc(h.names, func(name string) bool { return name == c.Blob })
+}
+
+func TestCopyNeedsItsFilesButNotItsOutput(t *testing.T) {
+	results := &tasks.CheckpointResults{Layers: []tasks.Content{{Blob: "a"}, {Blob: "b"}}}
+	results.Output.Bytes = &tasks.Content{Blob: "output"}
+
+	for tooLarge, want := range map[string]string{"none": "state a b output", "output": "state a b", "b": ""} {
+		held := &heldBlobs{}
+		x := &checkpointTransfer{m: &Master{}, copy: tasks.CheckpointCopy{Content: tasks.Content{Blob: "state"}, Results: results}}
+		x.m.cfg.Contents = held
+		x.m.cfg.FetchVersion = func(_ context.Context, _ string, c *tasks.Content, _ []string) error {
+			if c.Blob == tooLarge {
+				return io.ErrShortWrite
+			}
+			held.names = append(held.names, c.Blob)
+			return nil
+		}
+
+		fetched, err := x.fetch(t.Context(), nil, false)
+		if got := strings.Join(held.names, " "); got != want || (err != nil) != (want == "") {
+			t.Errorf("without room for %s, fetch holds %q and returns %v; want %q", tooLarge, got, err, want)
+		}
+		if hasGap := fetched.Results.Output.HasGap; hasGap != (tooLarge == "output") {
+			t.Errorf("without room for %s, HasGap is %t", tooLarge, hasGap)
 		}
 	}
 }

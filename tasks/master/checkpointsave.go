@@ -2,6 +2,7 @@ package master
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/taskerr"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -69,18 +71,24 @@ func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointC
 	}
 
 	c := m.checkpoints.reportedBy(l, k)
+	if c != nil && isFirst(reported, m.checkpoints.usable(c)) { // the answer was lost
+		l.SendCheckpointAnswer(k, reported.Blob, wire.CheckpointKept)
+		return
+	}
 	if c == nil || !m.checkpoints.wants(c, reported) {
 		l.SendCheckpointAnswer(k, reported.Blob, wire.CheckpointUnwanted)
 		return
 	}
 
 	if running := c.transfers[k]; running != nil {
-		if running.copy.Blob == reported.Blob {
+		if running.copy.Blob == reported.Blob && running.copy.Ran == reported.Ran {
 			running.link = l
 			return
 		}
 		running.cancel()
 	}
+
+	m.checkpoints.forgetGone(c)
 
 	ctx, cancel := context.WithCancel(m.ctx)
 	x := &checkpointTransfer{m: m, key: k, worker: l.Peer(), copy: reported, cancel: cancel, link: l}
@@ -98,7 +106,16 @@ func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointC
 // wants reports whether a copy is to replace the best one: it differs, and has at least as much running time behind it.
 func (cs *checkpoints) wants(c *checkpoint, reported tasks.CheckpointCopy) bool {
 	copies := cs.usable(c)
-	return len(copies) == 0 || reported.Blob != copies[0].Blob && reported.Ran >= copies[0].Ran
+	if len(copies) == 0 {
+		return true
+	}
+
+	mayDiffer := reported.Blob != copies[0].Blob || reported.Results != nil
+	return mayDiffer && reported.Ran >= copies[0].Ran
+}
+
+func isFirst(reported tasks.CheckpointCopy, copies []record.CheckpointCopy) bool {
+	return len(copies) > 0 && copies[0].Blob == reported.Blob && copies[0].Ran == reported.Ran
 }
 
 // run fetches the copy, and answers. It starts again if the worker has reported the copy on a new link meanwhile,
@@ -116,21 +133,73 @@ func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
 		}
 
 		m.mu.Unlock()
-		err := x.fetch(ctx, earlier, c.durable)
+		fetched, err := x.fetch(ctx, earlier, c.durable)
 		m.mu.Lock()
 
 		if err == nil || x.link == link || ctx.Err() != nil {
-			x.finishLocked(c, err)
+			x.finishLocked(c, fetched, err)
 			return
 		}
 	}
 }
 
-// fetch fetches and holds the copy. It also has the disks store a durable one.
-func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durable bool) error {
-	cfg := &x.m.cfg
-	content := x.copy.Content
+// forgetGone removes the copies that have lost a blob. Otherwise their release would end the hold of that blob when it arrives again.
+// A copy that has lost only results stays without them.
+func (cs *checkpoints) forgetGone(c *checkpoint) {
+	store := cs.cfg.Contents
+	before := c.bytes()
+	for i, saved := range c.Copies {
+		parts := saved.Results.Parts()
+		if !store.Gone(*saved.Content()) && !slices.ContainsFunc(parts, store.Gone) {
+			continue
+		}
 
+		for _, part := range parts {
+			store.Discard(&part)
+		}
+		c.Copies[i].Results = nil
+	}
+
+	c.Copies = cs.usable(c)
+	cs.charge(cs.byJob[c.Job], c.bytes()-before)
+}
+
+// errLayerGone means that the worker has relied on a layer that the master no longer has. Its next copy has all layers.
+var errLayerGone = errors.New("a layer of results is gone")
+
+// fetch fetches and holds the copy with its files, all or none. Output that cannot be stored is left out.
+func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durable bool) (record.CheckpointCopy, error) {
+	held := record.CheckpointCopy{Blob: x.copy.Blob, Size: x.copy.Size, Ran: x.copy.Ran}
+	results := x.copy.Results
+	if err := x.fetchBlob(ctx, x.copy.Content, earlier, durable); err != nil || results == nil {
+		return held, err
+	}
+
+	for i, layer := range results.Layers {
+		err := x.fetchBlob(ctx, layer, nil, durable)
+		if errors.Is(err, taskerr.ErrBlobNotFound) {
+			err = errLayerGone
+		}
+
+		if err != nil {
+			held.Results = &tasks.CheckpointResults{Layers: results.Layers[:i]}
+			held.EachBlob(x.m.cfg.Contents.Discard)
+			return held, err
+		}
+	}
+
+	held.Results = results
+	if output := results.Output.Bytes; output != nil {
+		if err := x.fetchBlob(ctx, *output, nil, durable); err != nil {
+			held.Results = results.WithoutOutput()
+		}
+	}
+	return held, nil
+}
+
+// fetchBlob fetches and holds a blob. It also has the disks store a durable one.
+func (x *checkpointTransfer) fetchBlob(ctx context.Context, content tasks.Content, earlier []string, durable bool) error {
+	cfg := &x.m.cfg
 	if err := cfg.FetchVersion(ctx, x.worker.Node, &content, earlier); err != nil || !durable {
 		return err
 	}
@@ -143,7 +212,7 @@ func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durabl
 }
 
 // finishLocked makes the copy the best one, unless that is no longer wanted. err is the error of the transfer.
-func (x *checkpointTransfer) finishLocked(c *checkpoint, err error) {
+func (x *checkpointTransfer) finishLocked(c *checkpoint, fetched record.CheckpointCopy, err error) {
 	m := x.m
 	isCurrent := c.transfers[x.key] == x
 	if isCurrent {
@@ -153,15 +222,15 @@ func (x *checkpointTransfer) finishLocked(c *checkpoint, err error) {
 	if err == nil {
 		isAwaited := isCurrent && !m.closed
 		if isAwaited && m.checkpoints.wants(c, x.copy) {
-			x.keepLocked(c)
+			x.keepLocked(c, fetched)
 			return
 		}
-		m.cfg.Contents.Discard(&x.copy.Content)
+		fetched.EachBlob(m.cfg.Contents.Discard)
 	}
 
 	switch {
 	case m.closed: // the worker reports it again to the next start
-	case err == nil || !isCurrent:
+	case err == nil || !isCurrent || errors.Is(err, errLayerGone):
 		x.link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointUnwanted)
 	case x.link.Err() == nil: // otherwise the worker reports it again on the next link
 		m.checkpoints.noteProblem(c, x.key.Task, fmt.Sprintf("%s could not store it: %v", m.hostName(), err))
@@ -170,28 +239,23 @@ func (x *checkpointTransfer) finishLocked(c *checkpoint, err error) {
 }
 
 // keepLocked makes the fetched copy the best one. It keeps the one that it replaces.
-func (x *checkpointTransfer) keepLocked(c *checkpoint) {
+func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointCopy) {
 	m := x.m
 	cs := &m.checkpoints
 
-	usable := cs.usable(c)
-	kept := slices.Clone(usable[:min(len(usable), 1)])
-	dropped := usable[len(kept):]
-	newest := record.CheckpointCopy{
-		Blob:    x.copy.Blob,
-		Size:    x.copy.Size,
-		Ran:     x.copy.Ran,
-		SavedAt: schedule.StampOf(time.Now()),
-		Attempt: x.key.N,
-		Worker:  x.worker.Name,
-	}
+	isProgress := len(c.Copies) == 0 || newest.Blob != c.Copies[0].Blob
+	kept, dropped := cs.chooseFallback(c, newest.Blob)
+
+	newest.SavedAt = schedule.StampOf(time.Now())
+	newest.Attempt = x.key.N
+	newest.Worker = x.worker.Name
 
 	before := c.bytes()
 	c.Copies = slices.Insert(kept, 0, newest)
 	cs.charge(cs.byJob[c.Job], c.bytes()-before)
 
 	c.problem = ""
-	if isOpen := m.store.attempt(x.link, x.key) != nil; isOpen {
+	if isOpen := m.store.attempt(x.link, x.key) != nil; isOpen && isProgress {
 		c.addSaver(x.key.N)
 		m.cfg.History.Add(history.Event{Name: history.Saved, Task: x.key.Task, N: x.key.N})
 	}
@@ -204,10 +268,22 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint) {
 		}
 
 		for _, old := range dropped {
-			m.cfg.Contents.Discard(old.Content())
+			old.EachBlob(m.cfg.Contents.Discard)
 		}
 		link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointKept)
 	})
+}
+
+// chooseFallback divides the copies of c into the best usable one whose state differs from a new copy, and the others.
+func (cs *checkpoints) chooseFallback(c *checkpoint, newBlob string) (kept, dropped []record.CheckpointCopy) {
+	for _, saved := range c.Copies {
+		if len(kept) == 0 && saved.Blob != newBlob && !cs.cfg.Contents.Gone(*saved.Content()) {
+			kept = append(kept, saved)
+		} else {
+			dropped = append(dropped, saved)
+		}
+	}
+	return kept, dropped
 }
 
 // addSaver notes that an open attempt has saved a copy.

@@ -191,6 +191,9 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 		}
 
 		made := m.room.free(demand{fileBytes: filesSize(files), hasRun: true})
+		if !made {
+			made = f.checkpointGivesWay()
+		}
 		if !made && !waits {
 			waits = true
 			m.mu.Lock()

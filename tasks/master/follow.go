@@ -382,7 +382,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 		return e.withOutput(p), true
 	}
 
-	wantsOutput := f.takesChunks() && !f.closed
+	wantsOutput := f.takesChunks() && !f.closed && !c.rereads
 	if o := t.output; wantsOutput && o != nil && c.offset < o.Received {
 		if p := o.After(c.offset); p.Data != nil {
 			c.offset = p.End()
@@ -435,11 +435,20 @@ func (c *cursor) enterShown(wantsOutput bool) {
 	c.watching = watching{}
 	c.previous = nil
 
-	if o := c.t.output; o != nil && wantsOutput {
-		c.backlog, c.offset = o.Rewind(c.loaded)
-		for _, p := range c.backlog {
-			c.reader.Had(p)
-		}
+	if c.t.output == nil || !wantsOutput {
+		return
+	}
+
+	backlog, offset := c.t.output.Rewind(c.loaded)
+	if hasCut(backlog) && c.t.hasWholeTranscript() {
+		c.rereads = true
+		return
+	}
+
+	c.backlog = backlog
+	c.offset = offset
+	for _, p := range backlog {
+		c.reader.Had(p)
 	}
 }
 
@@ -452,7 +461,7 @@ func (c *cursor) nextOfPrevious(takesChunks bool) output.Chunk {
 		return p
 	}
 
-	if c.previous == nil || !takesChunks {
+	if c.previous == nil || !takesChunks || c.rereads {
 		return output.Chunk{}
 	}
 

@@ -11,6 +11,8 @@ import (
 
 // handleOutcome handles the outcome of a, whose files have arrived. It keeps no reference to o.
 func (a *attempt) handleOutcome(o *tasks.Outcome) {
+	a.noteOmissionOfOlderWorker(o)
+
 	v := life.AfterOutcome(o, a.factsOf(o))
 
 	if v.Reason == life.Interrupted {

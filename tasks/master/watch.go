@@ -21,6 +21,7 @@ type watching struct {
 	hadEnded   bool   // the task had ended by then
 	caughtUpAt uint64 // its offset at the last call of catchUpLocked
 	skips      bool   // the next read uses head and tail
+	rereads    bool   // the follower is no watcher, but has turned to an attempt whose beginning only the transcript has
 }
 
 // takesChunks reports whether attempts keep their output in memory until f has read it.
@@ -29,8 +30,11 @@ func (f *Follower) takesChunks() bool { return !f.muted && !f.watches }
 // refillLocked gives the cursor of a watcher its next output. If that is on disk, it returns the function that reads it.
 func (f *Follower) refillLocked(c *cursor) (load func()) {
 	t := c.t
-	if !f.watches || f.muted || c.done || len(c.backlog) > 0 {
+	if f.muted || c.done || len(c.backlog) > 0 {
 		return nil
+	}
+	if !f.watches {
+		return f.rereadLocked(c)
 	}
 
 	if c.attempt != t.shown {
@@ -45,6 +49,34 @@ func (f *Follower) refillLocked(c *cursor) (load func()) {
 		return nil
 	}
 	return f.readLocked(c, t.output)
+}
+
+// rereadLocked is refillLocked for other followers. They return to the chunks in memory at the end of the transcript.
+func (f *Follower) rereadLocked(c *cursor) (load func()) {
+	if !c.rereads || c.attempt != c.t.shown {
+		return nil
+	}
+
+	load = f.readLocked(c, c.t.output)
+	if load == nil && len(c.backlog) == 0 {
+		c.rereads = false
+		c.t.updateWindows()
+	}
+	return load
+}
+
+// hasWholeTranscript reports whether the shown output of t has a transcript that lacks nothing.
+func (t *task) hasWholeTranscript() bool {
+	if t.output == nil {
+		return false
+	}
+
+	x := t.transcriptOf(t.output)
+	return x != nil && !x.IsCut && !x.HasGaps && !slices.ContainsFunc(x.Stored, t.run.m.cfg.Contents.Gone)
+}
+
+func hasCut(chunks []output.Chunk) bool {
+	return slices.ContainsFunc(chunks, func(p output.Chunk) bool { return p.Cut > 0 })
 }
 
 // readLocked is refillLocked for the output of one attempt, which may be nil.
@@ -112,7 +144,7 @@ func (f *Follower) catchUpLocked(c *cursor, o *output.Attempt) {
 	c.setBacklog(c.reader.CatchUp(c.t.transcriptOf(o), backlog))
 	c.offset = max(c.offset, o.Received)
 
-	if wasLive && slices.ContainsFunc(c.backlog, func(p output.Chunk) bool { return p.Cut > 0 }) {
+	if wasLive && hasCut(c.backlog) {
 		f.lagged = true
 	}
 }
@@ -141,12 +173,7 @@ func (f *Follower) HasTranscripts() bool {
 	defer f.run.m.mu.Unlock()
 
 	for t := range f.cursors {
-		if t.output == nil {
-			return false
-		}
-
-		x := t.transcriptOf(t.output)
-		if x == nil || x.IsCut || x.HasGaps || slices.ContainsFunc(x.Stored, f.run.m.cfg.Contents.Gone) {
+		if !t.hasWholeTranscript() {
 			return false
 		}
 	}

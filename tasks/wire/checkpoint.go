@@ -34,7 +34,12 @@ type CheckpointAnswerHandler interface {
 
 // SendCheckpoint reports a copy of the attempt's checkpoint.
 func (l *Link) SendCheckpoint(k Key, c tasks.CheckpointCopy) error {
-	return l.send(func(b []byte) []byte { return appendKeyed(b, typeCheckpoint, k, appendCheckpointCopy(nil, c)...) })
+	return l.send(func(b []byte) []byte {
+		if c.Results != nil {
+			b = appendKeyed(b, typeCheckpointResults, k, appendCheckpointResults(nil, c.Results)...)
+		}
+		return appendKeyed(b, typeCheckpoint, k, appendCheckpointCopy(nil, c)...)
+	})
 }
 
 // SendCheckpointProblem reports why the attempt's checkpoint was not copied.
@@ -56,6 +61,9 @@ func (l *Link) handleCheckpoint(b []byte, to FromWorker) bool {
 	d := decoder{b: b}
 	k := d.key()
 	c := d.checkpointCopy()
+	c.Results = l.saved
+	l.saved = nil
+
 	if !d.done() {
 		return false
 	}
@@ -97,18 +105,13 @@ func (l *Link) handleCheckpointAnswer(b []byte, to FromMaster) bool {
 }
 
 func appendCheckpointCopy(b []byte, c tasks.CheckpointCopy) []byte {
-	b = appendBytes(b, c.Blob)
-	b = appendNonNegative(b, c.Size)
+	b = appendSavedPart(b, c.Content)
 	return appendNonNegative(b, int64(c.Ran))
 }
 
 func (d *decoder) checkpointCopy() (c tasks.CheckpointCopy) {
-	c.Blob = d.text()
-	c.Size = d.nonNegative()
+	c.Content = d.savedPart()
 	c.Ran = time.Duration(d.nonNegative())
-	if !tasks.IsHash(c.Blob) {
-		d.fail()
-	}
 	return c
 }
 
@@ -132,4 +135,17 @@ func (d *decoder) checkpoint() *tasks.Checkpoint {
 	c.Every = time.Duration(d.nonNegative())
 	c.From = list(d, minCopyBytes, d.checkpointCopy)
 	return c
+}
+
+// HasCheckpoint reports whether the task of a spec has a checkpoint. It allocates nothing.
+func HasCheckpoint(spec []byte) bool {
+	d := decoder{b: spec}
+	d.u8() // the version
+	for len(d.b) > 0 && !d.bad {
+		if field := d.u8(); field == fieldCheckpoint {
+			return true
+		}
+		d.bytes()
+	}
+	return false
 }

@@ -103,7 +103,7 @@
 //	                          temp_unreachable a hash text; optionally u8, 1: the program
 //	                          ran without its image's ENTRYPOINT; then optionally the seconds
 //	                          for which its directory is kept (uvarint), and why it is not
-//	                          (text); what follows is ignored:
+//	                          (text); then optionally an omission (text); what follows is ignored:
 //	                          the facts behind the text of the next result
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
@@ -123,6 +123,7 @@
 //	58    hashed      master  name text, hash text: the worker may cache this output file
 //	47    checkpoint  worker  key, hash text, size, running time (ns) uvarint: the worker has this
 //	                          copy of the attempt's checkpoint
+//	54    results     worker  key, saved results: those of the next checkpoint
 //	27    saved       master  key, answer u8 (1 kept, 2 unwanted, 3 failed), hash (the rest)
 //	49    not saved   worker  key, text (the rest): why the checkpoint was not copied
 //

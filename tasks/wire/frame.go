@@ -96,6 +96,7 @@ const (
 	typeCheckpointAnswer  frameType = 27
 	typeCheckpoint        frameType = 47
 	typeCheckpointProblem frameType = 49
+	typeCheckpointResults frameType = 54
 
 	// About moves: the request from a master, the others from a worker.
 	typePhase frameType = 56

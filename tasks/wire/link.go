@@ -52,13 +52,14 @@ type Link struct {
 	offer    Offer
 	outcome  tasks.Outcome
 	burst    Burst
-	fault    fault          // for the next result
-	cause    keyedCause     // for the next result
-	prospect keyedProspect  // for the next step of a preparation
-	listType frameType      // type of a list of which frames are missing; 0: there is none
-	keys     []Key          // the elements of this list so far, if they are keys
-	states   []AttemptState // likewise
-	held     []Held         // likewise
+	fault    fault                    // for the next result
+	cause    keyedCause               // for the next result
+	saved    *tasks.CheckpointResults // for the next copy of a checkpoint
+	prospect keyedProspect            // for the next step of a preparation
+	listType frameType                // type of a list of which frames are missing; 0: there is none
+	keys     []Key                    // the elements of this list so far, if they are keys
+	states   []AttemptState           // likewise
+	held     []Held                   // likewise
 
 	// mu guards the fields below. It is held while a frame is copied, but never during I/O or a
 	// callback. work wakes the writer, and room wakes the callers of SendOutput.

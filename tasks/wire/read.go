@@ -242,6 +242,8 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		return l.handleCheckpoint(b, to)
 	case typeCheckpointProblem:
 		return l.handleCheckpointProblem(b, to)
+	case typeCheckpointResults:
+		return l.handleCheckpointResults(b)
 	case typeStarted:
 		to.Started(l, d.key())
 	case typeAccept:

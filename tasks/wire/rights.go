@@ -68,6 +68,7 @@ var frameTypes = [256]struct {
 	typeCheckpointAnswer:  {right: Submit},
 	typeCheckpoint:        {right: Work},
 	typeCheckpointProblem: {right: Work},
+	typeCheckpointResults: {right: Work},
 
 	typePhase: {right: Work},
 	typeMove:  {Submit, keyBytes},

@@ -88,7 +88,8 @@ const (
 	fieldHolders = 80
 	// fieldImageConfig has the ENTRYPOINT, CMD, WORKDIR and USER of each variant of fieldImage. Workers that do not know it
 	// reject the tasks that need it, for fieldOwnHome or fieldEntrypoint.
-	fieldImageConfig = 81
+	fieldImageConfig  = 81
+	fieldSavedResults = 82
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -195,7 +196,8 @@ func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 	b = textField(b, fieldOwner, t.Owner)
 	b = textField(b, fieldRunName, t.RunName)
 	b = holdersField(b, t)
-	return imageConfigField(b, t.Image)
+	b = imageConfigField(b, t.Image)
+	return savedResultsField(b, t.Checkpoint)
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -339,6 +341,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.SecretEnv = d.env()
 	case fieldTerminal:
 		t.Terminal = d.terminal()
+	case fieldSavedResults:
+		d.savedResults(t.Checkpoint)
 	case fieldDraft:
 		t.Draft = d.draft()
 	case fieldImageConfig:

@@ -202,7 +202,7 @@ func (a *attempt) output() *output {
 		if a.isDetached() {
 			o.overflow = &overflow{}
 		}
-		if a.durable && a.task.Terminal == nil && a.w.cfg.SpoolDir != "" {
+		if (a.durable || a.checkpoints != nil) && a.task.Terminal == nil && a.w.cfg.SpoolDir != "" {
 			o.spools = a.w.spools
 			o.keepsAll = true
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"reflect"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -38,6 +39,8 @@ type checkpoints struct {
 	recorded   string      // hash of the copy that has a record in the journal, see checkpointrecord.go
 	problem    string      // of Report, since the newest copy
 	succeeded  bool        // the attempt has an outcome that needs no checkpoint
+
+	parts savedParts
 }
 
 // newCheckpoints returns the checkpoints of a, or nil if its task has none.
@@ -50,25 +53,43 @@ func newCheckpoints(a *attempt) *checkpoints {
 	c := &checkpoints{a: a}
 	if len(spec.From) > 0 {
 		c.latest = spec.From[0].Blob
+		c.parts.latest = spec.From[0].Results
+		c.parts.atMaster = c.parts.latest.Parts()
 	}
 	return c
 }
 
 // Save implements tasks.CheckpointSaver.
 func (c *checkpoints) Save(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool) error {
-	w := c.a.w
-	if !last && !w.hasRoomForCopy(size) {
-		return fmt.Errorf("the disk of the worker has no room for a copy of %d bytes; free some space there", size)
-	}
+	return c.SaveWithResults(ctx, r, size, ran, last, func() (*tasks.CheckpointResults, error) { return nil, nil })
+}
 
-	content, err := w.cfg.Checkpoints.Take(ctx, r, size)
-	if err != nil {
+// SaveWithResults implements workdir.ResultSaver.
+func (c *checkpoints) SaveWithResults(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool, results func() (*tasks.CheckpointResults, error)) (err error) {
+	c.setSaving(true)
+	defer c.setSaving(false)
+
+	taken := tasks.CheckpointCopy{Ran: ran}
+	if taken.Content, err = c.take(ctx, r, size, last); err != nil {
 		return err
 	}
 
-	c.add(tasks.CheckpointCopy{Content: content, Ran: ran}, last)
+	if taken.Results, err = results(); err != nil {
+		c.a.w.cfg.Checkpoints.Discard(&taken.Content)
+		return err
+	}
+
+	c.add(taken, last)
 	c.record()
 	return nil
+}
+
+func (c *checkpoints) take(ctx context.Context, r io.Reader, size int64, last bool) (tasks.Content, error) {
+	w := c.a.w
+	if !last && !w.hasRoomForCopy(size) {
+		return tasks.Content{}, fmt.Errorf("the disk of the worker has no room for a copy of %d bytes; free some space there", size)
+	}
+	return w.cfg.Checkpoints.Take(ctx, r, size)
 }
 
 // add makes a copy that the store has taken the newest one.
@@ -78,8 +99,9 @@ func (c *checkpoints) add(taken tasks.CheckpointCopy, last bool) {
 	defer w.mu.Unlock()
 
 	c.problem = ""
+	isRepeated := taken.Blob == c.latest && reflect.DeepEqual(taken.Results, c.parts.latest)
 	isUnwanted := c.a.stop.isDropped() || c.a.stop.killed
-	if taken.Blob == c.latest || isUnwanted {
+	if isRepeated || isUnwanted {
 		w.cfg.Checkpoints.Discard(&taken.Content)
 		return
 	}
@@ -91,6 +113,7 @@ func (c *checkpoints) add(taken tasks.CheckpointCopy, last bool) {
 	c.keepFirstLocked(inTransit)
 
 	c.latest = taken.Blob
+	c.parts.latest = taken.Results
 	c.waiting = append(c.waiting, taken)
 	if !last { // the outcome decides whether the last one is needed, see endLocked
 		c.sendLocked()
@@ -153,6 +176,7 @@ func (c *checkpoints) keepFirstLocked(n int) {
 		c.discardLocked(&c.waiting[n+i].Content)
 	}
 	c.waiting = c.waiting[:n]
+	c.sweepPartsLocked()
 
 	if n == 0 {
 		c.reportedOn = nil
@@ -215,8 +239,12 @@ func (w *Worker) CheckpointAnswered(l *wire.Link, k wire.Key, hash string, answe
 	c := a.checkpoints
 	c.reportedOn = nil
 
-	if answer == wire.CheckpointKept {
+	switch answer {
+	case wire.CheckpointKept:
+		c.parts.atMaster = c.waiting[0].Results.Parts()
 		c.sendProblemLocked()
+	case wire.CheckpointUnwanted:
+		c.parts.atMaster = nil
 	}
 
 	isNewest := len(c.waiting) == 1
@@ -227,6 +255,7 @@ func (w *Worker) CheckpointAnswered(l *wire.Link, k wire.Key, hash string, answe
 
 	c.discardLocked(&c.waiting[0].Content)
 	c.waiting = c.waiting[1:]
+	c.sweepPartsLocked()
 	c.continueLocked()
 }
 

@@ -2,6 +2,8 @@ package worker
 
 import (
 	"encoding/binary"
+	"errors"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -21,6 +23,7 @@ type checkpointRecord struct {
 	Master   string // node id
 	Detached bool   // see wire.Terms
 	Copy     tasks.CheckpointCopy
+	Parts    []tasks.Content `codec:",omitempty"` // those of its results that the worker has
 }
 
 // checkpointRecordID returns the journal's id for the copy of an attempt.
@@ -52,8 +55,13 @@ func (c *checkpoints) record() {
 	}
 	newest := c.waiting[len(c.waiting)-1]
 
+	parts := slices.DeleteFunc(slices.Clone(newest.Results.Parts()), func(part tasks.Content) bool { return !hasBlob(c.parts.held, part) })
+
 	w.mu.Unlock()
 	err := w.cfg.Sync(&newest.Content)
+	for _, part := range parts {
+		err = errors.Join(err, w.cfg.Sync(&part))
+	}
 	w.mu.Lock()
 
 	if !c.needsRecordLocked() || c.latest != newest.Blob {
@@ -64,7 +72,7 @@ func (c *checkpoints) record() {
 		return
 	}
 
-	packed, _ := tasks.Pack(&checkpointRecord{a.key.Task, a.key.N, a.master, a.isDetached(), newest}) // plain fields cannot fail
+	packed, _ := tasks.Pack(&checkpointRecord{a.key.Task, a.key.N, a.master, a.isDetached(), newest, parts}) // plain fields cannot fail
 	value := append([]byte{outcomeVersion}, packed...)
 	w.cfg.Journal.Try(c.logUnrecorded, journal.Record{Kind: kindCheckpoint, ID: checkpointRecordID(a.key), Value: value})
 	c.recorded = newest.Blob
@@ -113,6 +121,11 @@ func (w *Worker) restoreCheckpointsLocked() error {
 
 		w.cfg.Hold(&rec.Copy.Content)
 		a.checkpoints = &checkpoints{a: a, waiting: []tasks.CheckpointCopy{rec.Copy}, latest: rec.Copy.Blob, recorded: rec.Copy.Blob}
+
+		a.checkpoints.parts.held = rec.Parts
+		for _, part := range rec.Parts {
+			w.cfg.Hold(&part)
+		}
 		return nil
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"time"
 
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -55,6 +56,7 @@ type output struct {
 	next      uint64     // offset of the first byte that was not passed to link; at least taken
 	written   uint64     // offset behind the last byte in kept
 	byStream  [3]int64   // bytes written
+	writtenAt time.Time  // of the last write; zero after the replay of a checkpoint
 	before    uint64     // value of taken at the last call of stalled
 	discarded bool       // all output is discarded; writes succeed
 }
@@ -198,6 +200,8 @@ func (o *output) totals() (stdout, stderr int64) {
 
 // write returns when all of p is on its way. It never fails.
 func (o *output) write(s wire.Stream, p []byte) (int, error) {
+	o.setWrittenAt(time.Now())
+
 	n := len(p)
 	for len(p) > 0 {
 		kept := o.put(s, p)

@@ -55,16 +55,15 @@ func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
 	switch {
 	case e.Type == api.StreamOutput:
 		p.output(label, e)
+	case e.Type == api.StreamAgain && p.continues(e) && e.Failed: // after a time limit, the output is carried over
+		p.settle(label, e)
+		p.expectRepeat(label, e)
 	case e.Type == api.StreamAgain && !e.Failed:
 		p.expectRepeat(label, e)
 	case e.Type == api.StreamAgain:
 		p.settle(label, e)
 		p.forget(e.Index)
-		if p.continues(e) {
-			p.noteCheckpoint(label, e)
-		} else {
-			p.s.noteTurn(label, p.newest.turnText(e))
-		}
+		p.s.noteTurn(label, p.newest.turnText(e))
 		p.inner.Event(label, e)
 	case e.Type == api.StreamResult:
 		if wasCutShort := e.Result.State == tasks.StateCancelled || e.Result.State == tasks.StateLost; !wasCutShort {

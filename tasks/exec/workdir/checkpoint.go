@@ -20,6 +20,9 @@ var copyPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: 15 * time.Sec
 // maxQuietWait is how long a copy of several files waits for a moment at which none of them is new, see snapshot.isQuiet.
 const maxQuietWait = 5 * time.Second
 
+// outputLag is how long after a save a line may arrive that belongs to the same step.
+const outputLag = 100 * time.Millisecond
+
 // RunAndCollect calls do, which runs programs with copies of s, and adds the task's outputs to its outcome. If the task
 // has a checkpoint, it first puts the saved one into d. It copies the checkpoint at intervals, and once more unless the
 // attempt succeeds.
@@ -46,12 +49,18 @@ func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Sp
 		every: cmp.Or(spec.Every, tasks.DefaultCheckpointEvery),
 		saver: a.Checkpoints,
 	}
+	c.results = newCarrier(a)
+	d.carrier = c.results
+	defer c.results.close()
+
 	if c.ranBefore, err = d.restore(ctx, a, c.files); err != nil {
 		return unready(ctx, err)
 	}
 
 	c.files.user = d.user
 	c.saved, _ = c.files.scan(ctx) // after an error, the first copy reports it
+	c.restored = c.saved
+	c.results.begin(ctx, c.files)
 	c.began = time.Now()
 
 	s.BeforeSignal = c.noteSignal
@@ -86,6 +95,8 @@ type checkpointer struct {
 	files     checkpointFiles
 	every     time.Duration
 	saver     tasks.CheckpointSaver
+	results   *carrier
+	restored  snapshot      // the files at the start
 	ranBefore time.Duration // behind the restored copy
 	began     time.Time
 
@@ -164,31 +175,50 @@ func (c *checkpointer) copyRunning(ctx context.Context, wantsQuiet bool) error {
 	case wantsQuiet && !now.isQuiet():
 		return &beingWrittenError{}
 	}
-	return c.copy(ctx, now, false)
+	return c.copy(ctx, now, whileRunning)
 }
+
+// occasion says when a copy is made.
+type occasion int
+
+const (
+	whileRunning    occasion = iota
+	afterFailure             // the output may end with a complaint
+	afterStop                // the output belongs to the saved state
+	afterCollection          // the output files have left the directory
+)
 
 // finish calls collect, which may turn out into a failure, and makes the last copy unless the attempt succeeds.
 func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func()) {
+	when := afterFailure
+	if ctx.Err() != nil || out.Code == tasks.OK {
+		when = afterStop
+	}
+
 	ctx, cancel := untilKilled(ctx, a)
 	defer cancel()
 
+	c.results.end(ctx, out)
 	left, err := c.files.scan(ctx)
 	copyOnce := sync.OnceValue(func() error {
 		if err != nil {
 			return err
 		}
-		return c.copyLast(ctx, left, out)
+		return c.copyLast(ctx, left, out, when)
 	})
 
 	// Outputs move out of the directory, so their copy cannot wait for the outcome. The worker drops it after a success.
-	if left.hasOutputs(a.Task) {
+	isNeeded := c.needsLastCopy(out, left)
+	if isNeeded || left.hasOutputs(a.Task) || c.results.lacksOutputs() {
 		copyOnce()
 	}
 
 	collect()
-	if needed := c.needsLastCopy(out, left); needed {
+	when = afterCollection
+	if isNeeded || out.Code != tasks.OK {
 		c.report(ctx, copyOnce())
 	}
+	c.results.addOmission(out)
 }
 
 // doubtingSaver is a saver whose worker may run a program again although it has exited with 0.
@@ -211,12 +241,13 @@ func (c *checkpointer) needsLastCopy(out *tasks.Outcome, left snapshot) bool {
 }
 
 // copyLast copies the files that a program has left, unless it was killed while it may have been writing them.
-func (c *checkpointer) copyLast(ctx context.Context, left snapshot, out *tasks.Outcome) error {
+func (c *checkpointer) copyLast(ctx context.Context, left snapshot, out *tasks.Outcome, when occasion) error {
+	hasLaterResults := when == afterStop && left.hasFiles && c.results.saves && !left.equal(c.restored)
 	switch {
-	case !c.isNew(left):
+	case !c.isNew(left) && !hasLaterResults:
 		return left.missingPath()
 	case !c.ending.mayHaveTorn(out, c.saved, left):
-		return c.copy(ctx, left, true)
+		return c.copy(ctx, left, when)
 	case !left.equal(c.saved):
 		return errors.New("its program was killed, and may have been writing it")
 	}
@@ -231,21 +262,49 @@ func (c *checkpointer) isNew(now snapshot) bool {
 
 // copy hands the files to the worker, which keeps nothing if they differ from the snapshot by the end. The error
 // says why a path is not saved.
-func (c *checkpointer) copy(ctx context.Context, now snapshot, last bool) error {
+func (c *checkpointer) copy(ctx context.Context, now snapshot, when occasion) error {
+	last := when != whileRunning
 	ran := c.ranBefore + time.Since(c.began)
 
 	pack := func(w io.Writer) error { return c.files.pack(w, now) }
 	save := func(r io.Reader) error { return c.saver.Save(ctx, r, now.size(), ran, last) }
 
-	err := piped(pack, save)
+	if c.results.saves && when != afterCollection {
+		results := c.results.prepare(ctx, when, c.stateTime(now))
+		save = func(r io.Reader) error {
+			return c.results.saver.SaveWithResults(ctx, r, now.size(), ran, last, results)
+		}
+	}
 
-	if err != nil {
+	if err := piped(pack, save); err != nil {
 		return err
 	}
 
 	c.saved = now
 	c.reported = ""
 	return now.missingPath()
+}
+
+// stateTime returns up to when the program's output belongs to the saved state, or zero if it has saved nothing.
+func (c *checkpointer) stateTime(now snapshot) (at time.Time) {
+	if now.equal(c.restored) {
+		return at
+	}
+
+	state := now.withoutLogs(now, c.ending.atAsk)
+	if c.ending.asked && !state.equal(c.ending.atAsk.withoutLogs(c.ending.atAsk)) { // it has saved on request
+		return time.Now()
+	}
+	if state.size() == 0 {
+		state = now
+	}
+
+	for _, f := range state.files {
+		if !f.info.IsDir() && f.info.ModTime().After(at) {
+			at = f.info.ModTime()
+		}
+	}
+	return at.Add(outputLag)
 }
 
 // report tells the master of a new problem. err may be nil.
@@ -267,4 +326,5 @@ func (c *checkpointer) noteSignal(why process.SignalCause) {
 
 	now, err := c.files.scan(context.Background())
 	c.ending.note(why, now, err)
+	c.results.noteSignal()
 }

@@ -1,6 +1,7 @@
 package workdir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,6 +93,10 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 	root, err := d.open()
 	if err != nil {
 		return Collected{}, err
+	}
+
+	if err := d.addEarlierFiles(ctx, root); err != nil {
+		return Collected{}, cmp.Or(context.Cause(ctx), internal("collect the outputs of earlier attempts", err))
 	}
 
 	c := &collector{

@@ -19,15 +19,9 @@ import (
 // restore puts the best copy of the checkpoint that can be read into the directory, and returns the running time behind it.
 func (d *Dir) restore(ctx context.Context, a *tasks.Attempt, files checkpointFiles) (ran time.Duration, err error) {
 	for _, saved := range a.Task.Checkpoint.From {
-		var r io.ReadCloser
-		r, err = a.Open(ctx, &saved.Content)
+		err = d.restoreCopy(ctx, a, files, saved)
 		if errors.Is(err, taskerr.ErrBlobNotFound) || errors.Is(err, taskerr.ErrBlobCorrupt) || errors.Is(err, taskerr.ErrBlobDamaged) {
 			continue
-		}
-
-		if err == nil {
-			err = d.unpackCheckpoint(ctx, r, files)
-			r.Close()
 		}
 		if err != nil {
 			return 0, cmp.Or(context.Cause(ctx), internal("restore the checkpoint", err))
@@ -39,6 +33,27 @@ func (d *Dir) restore(ctx context.Context, a *tasks.Attempt, files checkpointFil
 		return 0, &process.Error{Code: tasks.Busy, Fault: tasks.FaultStart, Text: "restore the checkpoint: " + err.Error()}
 	}
 	return 0, nil
+}
+
+// restoreCopy changes nothing unless it can open all blobs of the copy.
+func (d *Dir) restoreCopy(ctx context.Context, a *tasks.Attempt, files checkpointFiles, saved tasks.CheckpointCopy) error {
+	results := d.carrier.inheritable(saved.Results)
+
+	var blobs []io.Reader
+	for _, content := range append([]tasks.Content{saved.Content}, results.Parts()...) {
+		r, err := a.Open(ctx, &content)
+		if err != nil {
+			return err
+		}
+		defer r.Close()
+
+		blobs = append(blobs, r)
+	}
+
+	if err := d.unpackCheckpoint(ctx, blobs[0], files); err != nil {
+		return err
+	}
+	return d.inherit(ctx, results, blobs[1:])
 }
 
 // unpackCheckpoint unpacks a copy. Each path in it replaces what the inputs, the repository or the setup have there.

@@ -27,9 +27,10 @@ type Dir struct {
 	cfg  *Config       // of Run
 	link string        // of Shortcut to base; empty: none
 
-	placed placedInputs // by Place
-	view   *view        // of RunIn, or nil
-	ofCall bool         // it receives the own inputs of a call, while a process runs in it; see Resident
+	carrier *carrier     // of a task with a checkpoint, or nil
+	placed  placedInputs // by Place
+	view    *view        // of RunIn, or nil
+	ofCall  bool         // it receives the own inputs of a call, while a process runs in it; see Resident
 
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called

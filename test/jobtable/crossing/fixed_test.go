@@ -9,6 +9,18 @@ import (
 
 // fixedScenarios are combinations that few seeds draw, and that each run plays.
 var fixedScenarios = map[string]scenario{
+	"a follower that returns to an earlier attempt gets all its output": {
+		Verb: mapList, Watcher: followed, Course: after, Keepers: 1, Options: []string{"-json-stream", "-checkpoint state"},
+		StdoutBytes: 2 * mib, Disturbance: shortOutage, Moment: slowRunTime + linkDelay/2, SecondStage: true,
+	},
+	"a task that continues from a checkpoint keeps its earlier output": {
+		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
+		StdoutBytes: 300, Disturbance: movedTask, Moment: midway,
+	},
+	"a task that continues from a checkpoint keeps its earlier files": {
+		Verb: submit, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
+		ResultBytes: 300, Disturbance: movedTask, Moment: midway,
+	},
 	"attach gets the files of -pipe": {
 		Verb: mapPipe, Watcher: followed, DetachesLater: true, Course: once, InputBytes: 300, ResultBytes: 100 * kib,
 		Disturbance: longOutage, Moment: midway,

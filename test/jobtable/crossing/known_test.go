@@ -15,30 +15,6 @@ type knownFault struct {
 
 var knownFaults = []knownFault{
 	{
-		fault: "a follower that returns to an earlier attempt gets only the stored parts of its output",
-		example: scenario{Verb: mapList, Watcher: followed, Course: after, Keepers: 1, Options: []string{"-json-stream", "-checkpoint state"},
-			StdoutBytes: 2 * mib, Disturbance: shortOutage, Moment: slowRunTime + linkDelay/2, SecondStage: true},
-		explains: func(w *world, f finding) bool {
-			followsStoredHead := f.symptom == missingOutput && f.from > 64*kib-lineBytes && f.from <= 64*kib && f.size > mib
-			hadRival := w.ledger.has(func(s start) bool { return s.task == f.task && s.err != nil })
-			return followsStoredHead && hadRival && w.suffered(outages...) && f.command.says("cut out of the middle")
-		},
-	},
-	{
-		fault: "a task that continues from a checkpoint loses its earlier files",
-		example: scenario{Verb: submit, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
-			ResultBytes: 300, Disturbance: movedTask, Moment: midway},
-		explains: func(w *world, f finding) bool {
-			return f.symptom == wrongFile && f.got == entry{} && w.isFrameBeforeCheckpoint(f.path)
-		},
-	},
-	{
-		fault: "a task that continues from a checkpoint loses or repeats its earlier output",
-		example: scenario{Verb: mapList, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
-			StdoutBytes: 300, Disturbance: movedTask, Moment: midway},
-		explains: (*world).isJumpToCheckpoint,
-	},
-	{
 		fault:   "temporary files lose their empty directories",
 		example: scenario{Verb: submit, Watcher: followed, Course: afterTemp},
 		explains: func(w *world, f finding) bool {
@@ -57,15 +33,4 @@ func (w *world) knownFaultFor(f finding) string {
 		}
 	}
 	return ""
-}
-
-func (w *world) isFrameBeforeCheckpoint(path string) bool {
-	for _, task := range w.want.tasks {
-		for step := 1; w.ledger.resumedAfter(task, step); step++ {
-			if strings.HasSuffix(path, frameName(task, step)) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -109,8 +109,3 @@ func (l *ledger) lastRunOf(task string) (id string) {
 func (l *ledger) has(matches func(start) bool) bool {
 	return slices.ContainsFunc(l.allStarts(), matches)
 }
-
-// resumedAfter reports whether a task has continued from a checkpoint that covers the step.
-func (l *ledger) resumedAfter(task string, step int) bool {
-	return l.has(func(s start) bool { return s.task == task && s.savedSteps >= step })
-}

@@ -40,12 +40,22 @@ type CheckpointCopy struct {
 	SavedAt schedule.Stamp
 	Attempt uint32
 	Worker  string // name
+
+	Results *tasks.CheckpointResults `codec:",omitempty"`
 }
 
 // Content returns the blob of the copy.
 func (c CheckpointCopy) Content() *tasks.Content { return &tasks.Content{Blob: c.Blob, Size: c.Size} }
 
+// EachBlob calls do with the blob of the copy, and with those of its results.
+func (c CheckpointCopy) EachBlob(do func(*tasks.Content)) {
+	do(c.Content())
+	for _, part := range c.Results.Parts() {
+		do(&part)
+	}
+}
+
 // Plain returns the copy without its origin.
 func (c CheckpointCopy) Plain() tasks.CheckpointCopy {
-	return tasks.CheckpointCopy{Content: *c.Content(), Ran: c.Ran}
+	return tasks.CheckpointCopy{Content: *c.Content(), Ran: c.Ran, Results: c.Results}
 }

@@ -1,0 +1,270 @@
+package workdir
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// ResultSaver is a tasks.CheckpointSaver that also keeps tasks.CheckpointResults.
+type ResultSaver interface {
+	// SaveWithResults is Save. It calls results when it has read r, and only that function may call the next three.
+	SaveWithResults(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool, results func() (*tasks.CheckpointResults, error)) error
+
+	KeepPart(ctx context.Context, r io.Reader, size int64, last bool) (tasks.Content, error)
+	HasPart(tasks.Content) bool // a part of an earlier copy may be used again
+	KeepOutput(context.Context) (tasks.Content, error)
+
+	// ReplayOutput prints the content of KeepOutput. PrintedAt returns the time of the last output since, or zero.
+	ReplayOutput(context.Context, io.Reader) error
+	PrintedAt() time.Time
+}
+
+// maxNamedFiles bounds each list of names in tasks.CheckpointResults.
+const maxNamedFiles = 20
+
+// carrier carries the results of a task from one attempt to the next. The files of earlier attempts wait beside the work
+// directory, and join the outputs at the end (earlier.go). Copies have them in layers (layers.go).
+type carrier struct {
+	// constant while the program runs
+	saver     ResultSaver
+	saves     bool // the master keeps results
+	work      string
+	patterns  []string
+	files     checkpointFiles
+	inherited tasks.CheckpointResults
+	earlier   earlierFiles
+	given     madeFiles // the matches of the patterns before the program ran
+
+	layers layers // belongs to the goroutine that copies
+
+	// These belong to the goroutine that runs the program.
+	openAtSignal []string
+	final        ownFiles
+}
+
+// madeFiles has files by name.
+type madeFiles map[string]madeFile
+
+type madeFile struct {
+	fileState
+	from *checkpointFiles
+}
+
+// ownFiles has the outputs that this attempt has made or changed, outside the checkpoint.
+type ownFiles struct {
+	complete   madeFiles
+	unfinished []string
+	unmatched  []string // patterns
+}
+
+func (o *ownFiles) setUnfinished(name string) {
+	delete(o.complete, name)
+	o.unfinished = append(o.unfinished, name)
+}
+
+func newCarrier(a *tasks.Attempt) *carrier {
+	c := &carrier{work: a.Task.Checkpoint.Work, patterns: a.Task.CollectedOutputs()}
+	c.saver, _ = a.Checkpoints.(ResultSaver)
+	c.saves = c.saver != nil && c.work != ""
+	return c
+}
+
+// inheritable returns the results of a copy that belong to this task.
+func (c *carrier) inheritable(r *tasks.CheckpointResults) *tasks.CheckpointResults {
+	if r != nil && c.saves && r.Work == c.work {
+		return r
+	}
+
+	isEmpty := r != nil && len(r.Parts()) == 0 && !r.LacksFiles && !r.Output.HasGap
+	return &tasks.CheckpointResults{LacksFiles: c.saver != nil && !isEmpty}
+}
+
+// begin is called before the program starts.
+func (c *carrier) begin(ctx context.Context, files checkpointFiles) {
+	c.files = files
+	c.given = c.scan(ctx).complete
+}
+
+func (c *carrier) scan(ctx context.Context) ownFiles {
+	own := ownFiles{complete: madeFiles{}}
+	if !c.saves {
+		return own
+	}
+
+	saved := c.files.tops()
+	visit := func(f fileState, err error) error {
+		given, wasGiven := c.given[f.name]
+		isSaved := slices.ContainsFunc(saved, func(top string) bool { return strings.HasPrefix(f.name+"/", top+"/") })
+
+		switch {
+		case isSaved, errors.Is(err, fs.ErrNotExist):
+		case err == nil && wasGiven && f.equal(given.fileState):
+		case err != nil, f.isOpen:
+			own.setUnfinished(f.name)
+		default:
+			own.complete[f.name] = madeFile{f, &c.files}
+		}
+		return nil
+	}
+
+	for _, pattern := range c.patterns {
+		if found := c.files.walkMatches(ctx, pattern, visit); !found {
+			own.unmatched = append(own.unmatched, pattern)
+		}
+	}
+	return own
+}
+
+// tops returns the paths of the checkpoint, and the targets of those that are links.
+func (c checkpointFiles) tops() []string {
+	tops := slices.Clone(c.paths)
+	for _, name := range c.paths {
+		if end, _, err := c.resolve(name); err == nil {
+			tops = append(tops, end)
+		}
+	}
+	return tops
+}
+
+// walkMatches calls walk for each match of an output pattern, and reports whether there is one.
+func (c checkpointFiles) walkMatches(ctx context.Context, pattern string, visit func(fileState, error) error) (found bool) {
+	glob := tree.Glob{
+		Stat: func(name string) (fs.FileInfo, error) { return c.root.Lstat(filepath.FromSlash(name)) },
+		List: func(dir string) ([]fs.DirEntry, error) { return readDir(c.root, dir+"/.") },
+		Found: func(name string, _ fs.FileMode) error {
+			found = true
+			return c.walk(ctx, name, visit)
+		},
+	}
+
+	glob.Match(pattern) // an error: the collector reports it
+	return found
+}
+
+// noteSignal is called just before the program gets a signal.
+func (c *carrier) noteSignal() {
+	c.openAtSignal = append(c.openAtSignal, c.scan(context.Background()).unfinished...)
+}
+
+// end is called when the program has ended.
+func (c *carrier) end(ctx context.Context, out *tasks.Outcome) {
+	c.final = c.scan(ctx)
+
+	const firstSignalStatus = 128 // of a shell whose child got a signal
+	if out.Signal != "" || out.Exit > firstSignalStatus {
+		for _, name := range c.openAtSignal {
+			c.final.setUnfinished(name)
+		}
+	}
+}
+
+// lacksOutputs reports whether the collection will probably fail.
+func (c *carrier) lacksOutputs() bool {
+	return slices.ContainsFunc(c.final.unmatched, func(pattern string) bool { return !c.earlier.hasMatch(pattern) })
+}
+
+// prepare notes which files are complete, and returns the function that stores them. stateTime is that of the checkpointer.
+func (c *carrier) prepare(ctx context.Context, when occasion, stateTime time.Time) func() (*tasks.CheckpointResults, error) {
+	var own ownFiles
+	switch {
+	case stateTime.IsZero(): // the next attempt repeats all that this one has done
+	case when == whileRunning:
+		own = c.scan(ctx)
+	default:
+		own = c.final
+	}
+
+	return func() (*tasks.CheckpointResults, error) {
+		if err := c.updateLayers(ctx, &own, when != whileRunning); err != nil {
+			return nil, err
+		}
+
+		r := c.describe(own)
+		r.Layers = c.layers.contents()
+		r.Output = c.savedOutput(ctx, when, stateTime)
+		return r, context.Cause(ctx) // a cancelled scan lacks files
+	}
+}
+
+// updateLayers leaves out the files that change while they are read. So outputs never delay a copy for long.
+func (c *carrier) updateLayers(ctx context.Context, own *ownFiles, last bool) error {
+	for {
+		all := c.earlier.besides(*own)
+		maps.Copy(all, own.complete)
+
+		var busy *beingWrittenError
+		err := c.layers.update(ctx, c.saver, all, last)
+		if !errors.As(err, &busy) || own.complete[busy.name].from == nil {
+			return err
+		}
+
+		own.setUnfinished(busy.name)
+		for name, f := range own.complete {
+			if c.files.hasChanged(f.fileState) {
+				own.setUnfinished(name)
+			}
+		}
+	}
+}
+
+func (c *carrier) savedOutput(ctx context.Context, when occasion, stateTime time.Time) tasks.SavedOutput {
+	saved := c.inherited.Output
+	printedAt := c.saver.PrintedAt()
+	if printedAt.IsZero() || stateTime.IsZero() {
+		return saved
+	}
+	if when != afterStop {
+		return tasks.SavedOutput{HasGap: true}
+	}
+
+	content, err := c.saver.KeepOutput(ctx)
+	if err != nil {
+		return tasks.SavedOutput{HasGap: true}
+	}
+
+	saved.Bytes = &content
+	saved.MayRepeat = saved.MayRepeat || printedAt.After(stateTime)
+	return saved
+}
+
+// describe returns the inherited results, with the names that the files of this attempt add.
+func (c *carrier) describe(own ownFiles) *tasks.CheckpointResults {
+	r := c.inherited
+	r.Work = c.work
+
+	remade := slices.Clone(r.Remade)
+	for name, f := range own.complete {
+		wasMade := c.earlier.made[name].from != nil || slices.Contains(r.Unfinished, name)
+		if wasMade && !f.info.IsDir() {
+			remade = append(remade, name)
+		}
+	}
+
+	isComplete := func(name string) bool { return own.complete[name].from != nil }
+	r.Unfinished = firstNames(slices.DeleteFunc(slices.Concat(r.Unfinished, own.unfinished), isComplete))
+	r.Remade = firstNames(remade)
+	return &r
+}
+
+func firstNames(names []string) []string {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	return names[:min(len(names), maxNamedFiles)]
+}
+
+// addOmission says in a success how its results differ from those of an undisturbed task.
+func (c *carrier) addOmission(out *tasks.Outcome) {
+	if out.Code == tasks.OK {
+		wording.AddOmission(out, c.describe(ownFiles{complete: c.final.complete}))
+	}
+}

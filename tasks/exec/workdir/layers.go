@@ -1,0 +1,114 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// maxLayers is the number of layers from which the smaller half is packed into one.
+const maxLayers = 32
+
+// layers are the trees of tasks.CheckpointResults, the oldest first.
+type layers []layer
+
+type layer struct {
+	content tasks.Content
+	files   madeFiles
+}
+
+func (ls layers) contents() (contents []tasks.Content) {
+	for _, l := range ls {
+		contents = append(contents, l.content)
+	}
+	return contents
+}
+
+// bytes estimates the size of files in a tree.
+func (files madeFiles) bytes() (n int64) {
+	const entryBytes = 100
+	for _, f := range files {
+		n += entryBytes
+		if f.info.Mode().IsRegular() {
+			n += f.info.Size()
+		}
+	}
+	return n
+}
+
+// update makes the layers give exactly the wanted files. It keeps those that are mostly current, and adds at most one.
+func (ls *layers) update(ctx context.Context, saver ResultSaver, wanted madeFiles, last bool) error {
+	var kept layers
+	missing := maps.Clone(wanted)
+	covered := madeFiles{} // by the later layers that are kept
+
+	for _, l := range slices.Backward(ls.withoutSmallest()) {
+		current := l.current(wanted, covered)
+		if 2*current.bytes() < l.files.bytes() || !saver.HasPart(l.content) {
+			continue
+		}
+
+		kept = slices.Insert(kept, 0, l)
+		maps.Copy(covered, l.files)
+		for name := range current {
+			delete(missing, name)
+		}
+	}
+
+	if len(missing) > 0 {
+		added := layer{files: missing}
+		err := piped(missing.pack, func(r io.Reader) (err error) {
+			added.content, err = saver.KeepPart(ctx, r, missing.bytes(), last)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		kept = append(kept, added)
+	}
+
+	*ls = kept
+	return nil
+}
+
+func (ls layers) withoutSmallest() layers {
+	if len(ls) < maxLayers {
+		return ls
+	}
+
+	bySize := slices.SortedStableFunc(slices.Values(ls), func(a, b layer) int { return cmp.Compare(a.content.Size, b.content.Size) })
+	return slices.DeleteFunc(slices.Clone(ls), func(l layer) bool { return l.content.Size <= bySize[len(ls)/2].content.Size })
+}
+
+// current returns the wanted files that l gives. It returns none if l has a file that no later layer can replace.
+func (l layer) current(wanted, covered madeFiles) madeFiles {
+	current := madeFiles{}
+	for name, f := range l.files {
+		now, exists := wanted[name]
+		if !exists || now.info.Mode().Type() != f.info.Mode().Type() {
+			return nil
+		}
+
+		if _, isCovered := covered[name]; !isCovered && f.equal(now.fileState) {
+			current[name] = f
+		}
+	}
+	return current
+}
+
+func (files madeFiles) pack(to io.Writer) error {
+	w := tree.NewWriter(to)
+	links := tree.Links{}
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		f := files[name]
+		if err := f.from.packEntry(w, links, f.fileState); err != nil {
+			return err
+		}
+	}
+	return w.Close()
+}
