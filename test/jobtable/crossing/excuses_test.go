@@ -47,7 +47,8 @@ var tolerances = []struct {
 		return f.command.has("-json") && f.isBeyondStoredSize() && strings.Contains(f.command.stdout, f.stream+"_cut_bytes")
 	}},
 	{"a notice names logs -attempt where a checkpoint cuts the output at an uncertain place", func(w *world, f finding) bool {
-		isOrderly := w.suffered(movedTask, stoppedWorker) && !w.hasFailed(f.task)
+		mayHaveRival := w.hasAny("-hedge") && f.task == firstTask // that starts from a copy of a running program
+		isOrderly := w.suffered(movedTask, stoppedWorker) && !w.hasFailed(f.task) && !mayHaveRival
 		return w.isJumpToCheckpoint(f) && !isOrderly && f.command.says("logs -attempt")
 	}},
 	{"a command that has failed leaves files with the suffix .failed", func(w *world, f finding) bool {
