@@ -44,6 +44,14 @@ type Cause struct {
 
 	// Omission says what the result of a successful task lacks of its earlier attempts. It is the first part of Text.
 	Omission string `json:"omission,omitempty"`
+
+	// DiscardedFile is the first new file of a task that has succeeded without output patterns and without standard output.
+	// Text does not mention it.
+	DiscardedFile string `json:"discarded_file,omitempty"`
+	// MissingOutputDir is the directory of an output that a failed program has named, and that did not exist. Text does
+	// not mention it.
+	MissingOutputDir string `json:"missing_output_dir,omitempty"`
+
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

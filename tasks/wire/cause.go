@@ -24,7 +24,12 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 		b = appendBytes(b, c.Blob)
 	}
 
-	hasLaterFields := c.KeptSeconds > 0 || c.NotKept != "" || c.Omission != ""
+	texts := []string{c.Omission, c.DiscardedFile, c.MissingOutputDir}
+	for len(texts) > 0 && texts[len(texts)-1] == "" {
+		texts = texts[:len(texts)-1]
+	}
+
+	hasLaterFields := c.KeptSeconds > 0 || c.NotKept != "" || len(texts) > 0
 	switch {
 	case c.WithoutEntrypoint:
 		b = append(b, 1)
@@ -35,8 +40,8 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 		b = appendNonNegative(b, c.KeptSeconds)
 		b = appendBytes(b, string(c.NotKept))
 	}
-	if c.Omission != "" {
-		b = appendBytes(b, tasks.Cut(c.Omission, MaxTextBytes))
+	for _, text := range texts {
+		b = appendBytes(b, tasks.Cut(text, MaxTextBytes))
 	}
 	return end(b, at)
 }
@@ -63,8 +68,12 @@ func (l *Link) handleCause(b []byte) bool {
 		l.cause.facts.KeptSeconds = d.nonNegative()
 		l.cause.facts.NotKept = tasks.NotKept(field())
 	}
-	if len(d.b) > 0 {
-		l.cause.facts.Omission = field()
+
+	c := l.cause.facts
+	for _, text := range []*string{&c.Omission, &c.DiscardedFile, &c.MissingOutputDir} {
+		if len(d.b) > 0 {
+			*text = field()
+		}
 	}
 	return !d.bad
 }

@@ -32,6 +32,12 @@ func TestCauseComesWithItsResult(t *testing.T) {
 		t.Errorf("the cause is %+v, want %+v", got, want)
 	}
 
+	for _, want := range []tasks.Cause{{Omission: "a"}, {DiscardedFile: "b"}, {MissingOutputDir: "c"}} {
+		if got := send(6, "", &want); got.OrZero() != want {
+			t.Errorf("the cause is %+v, want %+v", got, want)
+		}
+	}
+
 	l.handleAll(appendCause(nil, testKey(3), &want))
 	if got := send(4, "any words", nil); got != nil {
 		t.Errorf("a result has got the cause of another one: %+v", got)

@@ -63,6 +63,7 @@ type Job struct {
 	Gaps      int   // tasks whose output lacks bytes
 
 	hasGap map[tasks.ID]bool
+	hinter fileHinter
 }
 
 // Ending is the result of a task with the outcome of Job.Files.
@@ -190,6 +191,7 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 	if e.Result != nil && j.Ended != nil {
 		j.Ended(end)
 	}
+	j.hinter.event(j.Out, e)
 }
 
 // countGap counts a task if the output of its last attempt lacks bytes.

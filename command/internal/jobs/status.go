@@ -93,6 +93,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, usage *api.TaskUsage, n
 
 	b.Add("Cancelled", render.Prefixed("by ", t.CancelledBy))
 	b.Add("Notice", t.Notice)
+	b.Add("Hint", outcome.FileHint(t))
 	addSettings(b, &run.RunSummary)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
@@ -191,6 +192,9 @@ func formatRun(r *api.RunOverview, saved []api.TaskStatus, usages render.Usages,
 	b.Add("Tasks", taskTotals(&r.RunSummary, now))
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return k.Notice != "" }); i >= 0 {
 		b.Add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
+	}
+	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.FileHint(&k) != "" }); i >= 0 {
+		b.Add("Hint", outcome.FileHint(&r.Tasks[i]))
 	}
 
 	addSettings(b, &r.RunSummary)

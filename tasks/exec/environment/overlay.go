@@ -4,7 +4,6 @@ import (
 	"io"
 	"os"
 	"strings"
-	"sync"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -41,13 +40,9 @@ func looksLikeOverlay(command, output string, inUserNamespace bool) bool {
 // wantsCopy reports whether a task has asked for a plain copy in place of an overlay.
 func wantsCopy(t *tasks.Task) bool { return t.Setup != nil && t.Setup.Copy }
 
-// watchedBytes is how much of the end of a task's output an OverlayWatch keeps.
-const watchedBytes = 4 << 10
-
 // OverlayWatch explains the failure of a program that has run in an overlay on the host. A nil OverlayWatch does nothing.
 type OverlayWatch struct {
-	mu  sync.Mutex // guards end
-	end []byte     // of both streams
+	end process.Tail // of both streams
 }
 
 // WatchOverlay returns a watch for one attempt with the spec s. It returns nil if a copy would change nothing.
@@ -63,18 +58,7 @@ func (w *OverlayWatch) Tee(stream io.Writer) io.Writer {
 	if w == nil || stream == nil {
 		return stream
 	}
-	return io.MultiWriter(w, stream)
-}
-
-func (w *OverlayWatch) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	w.end = append(w.end, p[max(0, len(p)-watchedBytes):]...)
-	if excess := len(w.end) - watchedBytes; excess > 0 {
-		w.end = append(w.end[:0], w.end[excess:]...)
-	}
-	return len(p), nil
+	return io.MultiWriter(&w.end, stream)
 }
 
 // Explain returns the outcome of t, with advice if it looks like an effect of the overlay.
@@ -84,12 +68,8 @@ func (w *OverlayWatch) Explain(t *tasks.Task, out tasks.Outcome) tasks.Outcome {
 		return out
 	}
 
-	w.mu.Lock()
-	output := string(w.end)
-	w.mu.Unlock()
-
 	command := t.Shell + strings.Join(t.Argv, " ")
-	if !looksLikeOverlay(command, output, os.Geteuid() != 0) {
+	if !looksLikeOverlay(command, w.end.String(), os.Geteuid() != 0) {
 		return out
 	}
 

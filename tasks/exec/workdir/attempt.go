@@ -110,7 +110,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 		s.Stdin = &in
 	}
 
-	return d.RunAndCollect(ctx, a, s, func() tasks.Outcome {
+	return d.RunAndExplain(ctx, a, s, func() tasks.Outcome {
 		out := do(d, s)
 		if err := in.broken(); err != nil && out.Code == tasks.OK {
 			out.Code = tasks.Failed

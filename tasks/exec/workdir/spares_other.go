@@ -17,3 +17,5 @@ func (s *Spares) lend() *Dir { return nil }
 func (s *Spares) done() {}
 
 func (sp *spare) giveBack() error { return nil }
+
+func (sp *spare) unchanged() bool { return false }

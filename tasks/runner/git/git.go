@@ -230,7 +230,7 @@ func (j *job) run(url string, s *process.Spec, do inClone) (out tasks.Outcome, e
 		return out, err
 	}
 
-	return tree.RunAndCollect(j.ctx, j.a, s, func() tasks.Outcome { return do(tree, s) }), nil
+	return tree.RunAndExplain(j.ctx, j.a, s, func() tasks.Outcome { return do(tree, s) }), nil
 }
 
 // place puts the inputs into the work tree. They must not replace files of the repository.

@@ -1,0 +1,128 @@
+package workdir
+
+import (
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// New files are found by their names. Times would not do: programs set them, and a short program ends in the tick of the
+// clock in which its inputs were placed. Only the top of a tree is read, so its size does not matter.
+const (
+	maxListedDirs    = 32
+	maxListedEntries = 1024
+)
+
+// listing has the names in the top of a tree. The value is true for a directory that may have further entries.
+type listing map[string]bool
+
+// listBeforeProgram returns the files that a task begins with.
+func (d *Dir) listBeforeProgram(t *tasks.Task) listing {
+	beginsEmpty := !hasInputs(t) && d.view == nil && t.URL == ""
+	if beginsEmpty {
+		return nil
+	}
+
+	before := listing{".": true}
+	for w := d.walkTop(); w.hasNext(); {
+		dir, entries, isWhole := w.next()
+		if !isWhole {
+			continue
+		}
+
+		before[dir] = false
+		for _, e := range entries {
+			name := path.Join(dir, e.Name())
+			before[name] = e.IsDir()
+			if e.IsDir() {
+				w.add(name)
+			}
+		}
+	}
+	return before
+}
+
+// firstNewFile returns the name of a file that the program of s has made, or "" if it finds none.
+func (d *Dir) firstNewFile(t *tasks.Task, s *process.Spec, before listing) string {
+	if before["."] || d.spare != nil && d.spare.unchanged() {
+		return ""
+	}
+
+	for w := d.walkTop(); w.hasNext(); {
+		dir, entries, _ := w.next()
+		for _, e := range entries {
+			name := path.Join(dir, e.Name())
+			isUnread, existed := before[name]
+
+			switch {
+			case isUnread, isCheckpointPath(t, name):
+			case e.IsDir():
+				w.add(name)
+			case !existed && e.Type().IsRegular() && !d.isInLowerLayer(s, name):
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+func isCheckpointPath(t *tasks.Task, name string) bool {
+	return t.Checkpoint != nil && slices.ContainsFunc(t.Checkpoint.Paths, func(p string) bool {
+		p = path.Clean(p)
+		return p == name || p == "."
+	})
+}
+
+// topWalk reads directories in the order in which they were added, up to the limits.
+type topWalk struct {
+	root          *os.Root
+	queue         []string
+	dirs, entries int // read so far
+}
+
+// walkTop returns a walk that begins with d. It is empty if d cannot be opened.
+func (d *Dir) walkTop() *topWalk {
+	root, err := d.open()
+	if err != nil {
+		return &topWalk{}
+	}
+	return &topWalk{root: root, queue: []string{"."}}
+}
+
+func (w *topWalk) add(dir string) { w.queue = append(w.queue, dir) }
+
+func (w *topWalk) hasNext() bool {
+	return len(w.queue) > 0 && w.dirs < maxListedDirs && w.entries < maxListedEntries
+}
+
+// next returns the sorted entries of the next directory, without byproducts.
+func (w *topWalk) next() (dir string, entries []fs.DirEntry, isWhole bool) {
+	dir = w.queue[0]
+	w.queue = w.queue[1:]
+	w.dirs++
+
+	f, err := w.root.Open(dir + "/.") // with the dot, opening a pipe fails and does not block
+	if err != nil {
+		return dir, nil, false
+	}
+	defer f.Close()
+
+	entries, err = f.ReadDir(maxListedEntries - w.entries)
+	w.entries += len(entries)
+	isWhole = err == io.EOF || err == nil && w.entries < maxListedEntries
+
+	entries = slices.DeleteFunc(entries, isByproduct)
+	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+	return dir, entries, isWhole
+}
+
+// isByproduct reports whether an entry is unlikely to be a result. Hidden names include TMPDIR and the caches in HOME.
+func isByproduct(e fs.DirEntry) bool {
+	return strings.HasPrefix(e.Name(), ".") || e.Name() == bytecodeCache
+}
