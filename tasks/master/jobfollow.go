@@ -18,6 +18,7 @@ type JobFollower struct {
 	attached int        // the number of Job.Parts that it has begun to follow
 	current  *partGroup // a pointer, because programs may compare JobFollowers
 	skipped  *skippedResults
+	earlier  *earlierOutput
 }
 
 // partGroup has the parts that a JobFollower follows together. It has several only if none of them can make Next wait.
@@ -43,6 +44,8 @@ type FollowOptions struct {
 // Follow attaches a follower to the job.
 func (j *Job) Follow(o FollowOptions) (*JobFollower, error) {
 	f := &JobFollower{job: j, options: o, skipped: &skippedResults{ids: idset.Set{}}}
+	f.earlier = &earlierOutput{heirOf: map[tasks.ID]tasks.ID{}, heirs: idset.Set{}}
+
 	if err := f.attach(j.partsToMerge(o.Past)); err != nil {
 		f.Close()
 		return nil, err
@@ -184,6 +187,8 @@ func (f *JobFollower) present(e *Event) (newest bool) {
 		return true
 	}
 
+	f.earlier.passOn(f.job, e)
+
 	r := tasks.Result{ID: e.Task, Index: e.Index}
 	if e.Result != nil {
 		r = *e.Result
@@ -231,4 +236,33 @@ func (s *skippedResults) replace(j *Job, r *tasks.Result) (replaced bool) {
 	delete(s.ids, id)
 	*r = earlier
 	return j.Present(r)
+}
+
+// earlierOutput keeps a retry that never ran from hiding output. The retry inherits it, as that of attempt 0.
+type earlierOutput struct {
+	heirOf map[tasks.ID]tasks.ID // see rounds.Job.HeirOfOutput; asked once, so that an output is whole or absent
+	heirs  idset.Set
+}
+
+// passOn gives an event with output to the heir of its task, if that has one.
+func (o *earlierOutput) passOn(j *Job, e *Event) {
+	if e.Type == EventOutput {
+		heir, known := o.heirOf[e.Task]
+		if !known {
+			heir = j.view.HeirOfOutput(e.Task)
+			o.heirOf[e.Task] = heir
+		}
+		if !heir.IsZero() {
+			e.Task = heir
+			o.heirs[heir] = true
+		}
+	}
+
+	if o.heirs[e.Task] { // a client drops the output of a task when its attempt changes
+		e.Attempt = 0
+	}
+	if e.Type == EventResult {
+		delete(o.heirOf, e.Task)
+		delete(o.heirs, e.Task)
+	}
 }

@@ -166,6 +166,7 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 		return
 	}
 	j.countGap(e)
+	j.Out.noteEarlierRound(e)
 
 	end := Ending{StreamEvent: e}
 	if j.Label != nil {

@@ -41,6 +41,8 @@ type Streams struct {
 	leftTemp bool
 	// warned reports whether the warning about the setup was written.
 	warned bool
+	// earlierRoundNoted reports whether the note about the output of an earlier round was written.
+	earlierRoundNoted bool
 	// preparingSince is when the present preparation was first reported; zero: there is no preparation.
 	preparingSince time.Time
 	// preparationNoted reports whether the message about a long preparation was written.
@@ -124,6 +126,15 @@ func (s *Streams) Remark(label string, t *api.TaskStatus) {
 // noteTurn reports another attempt at a task whose earlier output was printed. turn is a turnText.
 func (s *Streams) noteTurn(label, turn string) {
 	s.Note("%s: %s; ignore its earlier output", label, turn)
+}
+
+// noteEarlierRound says once that output is not from the retry whose result follows.
+func (s *Streams) noteEarlierRound(e *api.StreamEvent) {
+	isInherited := e.Type == api.StreamOutput && !e.Retry.IsZero() && e.Attempt == 0
+	if isInherited && !s.earlierRoundNoted {
+		s.earlierRoundNoted = true
+		s.Note("the retry of task %s never ran, so its output is that of an earlier round", e.Task.Short())
+	}
 }
 
 // noteCut says how many bytes are missing in the output of an event, if any, even with -q.

@@ -1,0 +1,41 @@
+package rounds
+
+import (
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// HeirOfOutput returns the task that shows the output of a repeated task as its own. That is the newest at its position,
+// if all repetitions have ended without running. Otherwise it returns the zero ID.
+func (j *Job) HeirOfOutput(task tasks.ID) tasks.ID {
+	in, n, found := j.find(task)
+	if !found {
+		return tasks.ID{}
+	}
+
+	ids := j.tasksAt(in.position(n))
+	newest := j.newestAt(in.position(n))
+	for _, id := range ids[slices.Index(ids, task)+1:] {
+		if r, err := j.source.Task(id); err != nil || !neverRan(&r) {
+			break
+		}
+		if id == newest {
+			return newest
+		}
+	}
+	return tasks.ID{}
+}
+
+// neverRan reports whether a task has ended before the start of its program, and has no output.
+func neverRan(r *tasks.Result) bool {
+	hasOutput := len(r.Stdout)+len(r.Stderr) > 0 || r.StdoutCut+r.StderrCut > 0
+	if !r.State.Final() || hasOutput {
+		return false
+	}
+
+	// An attempt begins with its inputs and its setup. Functions may run without a process.
+	hadProcess := r.Signal != "" || r.MaxRSS > 0 || r.User+r.System > 0
+	wasPreparing := r.State == tasks.StateCancelled && !hadProcess && !r.Kind.ReturnsValue()
+	return r.Attempt == 0 || wasPreparing || r.Code == tasks.SetupFailed
+}
