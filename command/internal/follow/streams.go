@@ -98,7 +98,7 @@ func (s *Streams) Say(format string, a ...any) {
 	fmt.Fprintf(s.WriterOf(Stderr), "scagent: "+format+"\n", a...)
 }
 
-// Note is Say, but writes nothing with -q.
+// Note is Say, but writes nothing with -q. It is not for notices of lost data.
 func (s *Streams) Note(format string, a ...any) {
 	if !s.Quiet {
 		s.Say(format, a...)
@@ -115,12 +115,14 @@ func (s *Streams) Remark(label string, t *api.TaskStatus) {
 	}
 
 	text := noticeWithoutWarning(t)
-	killed := t.Cause.Is(tasks.CauseLeftProcesses)
-	if text == "" || killed && s.killed {
-		return
+	switch {
+	case text == "":
+	case !t.Cause.Is(tasks.CauseLeftProcesses): // it names files that were left out
+		s.Say("%s: %s", label, printable.Text(text))
+	case !s.killed:
+		s.killed = true
+		s.Note("%s: %s", label, printable.Text(text))
 	}
-	s.killed = s.killed || killed
-	s.Note("%s: %s", label, printable.Text(text))
 }
 
 // noteTurn reports another attempt at a task whose earlier output was printed. turn is a turnText.

@@ -63,10 +63,9 @@ type attachment struct {
 	id     tasks.ID
 
 	// mu guards the fields below, and the output.
-	mu         sync.Mutex
-	log        *follow.Joblog
-	endings    outcome.Endings
-	lostValues int
+	mu      sync.Mutex
+	log     *follow.Joblog
+	endings outcome.Endings
 }
 
 // runAttach follows a job from its beginning. It never stops the job.
@@ -137,14 +136,6 @@ func (a *attachment) connect() {
 	a.Printer = a.newPrinter()
 	a.Fetcher.To.AcceptsPresent = true
 
-	inspect := a.Inspect
-	a.Inspect = func(e *api.StreamEvent) bool {
-		if e.Result != nil && lacksValue(e.Result) {
-			a.lostValues++
-		}
-		return inspect(e)
-	}
-
 	a.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
 		err := a.Fetcher.Fetch(ctx, a.env, e)
 		if err == nil && !outcome.Cancelled(e.Result) {
@@ -207,8 +198,8 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 		return 0, a.Unwritten
 	case a.Gaps > 0:
 		return 0, a.GapError()
-	case a.lostValues > 0:
-		return 0, fmt.Errorf("the agent no longer has the results of %d %s", a.lostValues, tasks.Plural(a.lostValues, "function", "functions"))
+	case a.values.lostValues > 0:
+		return 0, a.values.lostValuesError()
 	case err != nil && a.IsList: // inputs may be missing
 		return 0, err
 	}

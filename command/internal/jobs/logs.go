@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -113,7 +114,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	stopSetups()
 	advice.say(o, l.out)
 	if err := setups.flush(); err != nil || job.Broken == nil {
-		return cmdutil.ExitOK, err
+		return cmdutil.ExitOK, cmp.Or(err, l.lostValuesError())
 	}
 	if o.follow {
 		return 0, follow.Explain(job.Broken, s.Run)
@@ -129,17 +130,31 @@ type logFilter struct {
 
 	inputOf func(tasks.ID) string // nil: lines are labelled with the worker
 	inputs  map[int]string        // of the open tasks, by index
+
+	lostValues int // of those that -stream selects
+}
+
+// lostValuesError returns an error if values of functions are missing in the output.
+func (l *logFilter) lostValuesError() error {
+	if l.lostValues == 0 {
+		return nil
+	}
+	return fmt.Errorf("the agent no longer has the results of %d %s", l.lostValues, tasks.Plural(l.lostValues, "function", "functions"))
 }
 
 // inspect drops the output and the values that -stream does not select.
 func (l *logFilter) inspect(e *api.StreamEvent) bool {
+	valueIsGone := e.Result != nil && lacksValue(e.Result) && l.wants(follow.Stdout)
+	if valueIsGone {
+		l.lostValues++
+	}
+
 	if e.Result == nil || l.o.JSON {
 		return e.Type != api.StreamOutput || l.wants(e.Stream)
 	}
 
-	valueIsGone := lacksValue(e.Result)
-	if valueIsGone && l.wants(follow.Stdout) {
-		l.out.Note("%s: %s", l.label(e), printable.Text(e.Result.Error))
+	if valueIsGone {
+		l.out.Say("%s: %s", l.label(e), printable.Text(e.Result.Error))
 	}
 	if valueIsGone || !l.wants(follow.Stdout) {
 		e.Result.Kind = "" // else its value is printed to standard output

@@ -179,7 +179,7 @@ func (p *setupPrinter) printLocked(log tasks.SetupLog) {
 func (p *setupPrinter) writeLinesLocked(log tasks.SetupLog, missingBytes int64) {
 	prefix := "setup on " + printable.Text(log.Worker) + ": "
 	if missingBytes > 0 {
-		p.out.Note("%s%d bytes are left out", prefix, missingBytes)
+		p.out.Say("%s%d bytes are left out", prefix, missingBytes)
 	}
 	if p.options.noPrefix {
 		prefix = ""

@@ -20,6 +20,8 @@ type Watch struct {
 	Fetcher   *Fetcher
 	IsList    bool // the job is one of map
 	Several   bool
+
+	values *logFilter
 }
 
 // NewWatch opens the events of a run or a task. The caller must call Run.
@@ -44,9 +46,9 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	w.Source = events
 	w.Out = follow.NewStreams(e)
 
-	values := &logFilter{o: &LogsOptions{Common: o.Common, Stream: "both"}, labels: label.NewWorkers(&s), out: w.Out}
-	w.Inspect = values.inspect
-	w.Label = values.label
+	w.values = &logFilter{o: &LogsOptions{Common: o.Common, Stream: "both"}, labels: label.NewWorkers(&s), out: w.Out}
+	w.Inspect = w.values.inspect
+	w.Label = w.values.label
 	w.Files = func(ctx context.Context, event *api.StreamEvent) ([]string, error) {
 		return nil, w.Fetcher.Fetch(ctx, e, event)
 	}

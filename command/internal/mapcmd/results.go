@@ -29,9 +29,9 @@ func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus
 // noteSavedFiles says where the files of a cancelled task are, or why they could not be written.
 func (m *mapper) noteSavedFiles(job *openJob, notes []string, err error) {
 	for _, n := range notes {
-		m.Out.Note("input %d: %s", job.Seq, n)
+		m.Out.Say("input %d: %s", job.Seq, n)
 	}
 	if err != nil {
-		m.Out.Note("input %d: %s", job.Seq, printable.Text(err.Error()))
+		m.Out.Say("input %d: %s", job.Seq, printable.Text(err.Error()))
 	}
 }

@@ -314,7 +314,9 @@ func (m *mapper) result(end follow.Ending) {
 	m.ended++
 	if outcome.Cancelled(t) {
 		m.noteSavedFiles(job, notes, err)
-		if why := outcome.WhyCancelled(t); why != "" && m.tally.Cancelled == 0 && !outcome.Halted(t) {
+		if dropped := outcome.DroppedFiles(t); dropped != "" {
+			m.Out.Say("input %d: %s", job.Seq, dropped)
+		} else if why := outcome.WhyCancelled(t); why != "" && m.tally.Cancelled == 0 && !outcome.Halted(t) {
 			m.Out.Note("%s", why)
 		}
 		if t.StartedAt == nil {
@@ -330,7 +332,7 @@ func (m *mapper) result(end follow.Ending) {
 	}
 	m.Out.Remark(fmt.Sprint("input ", job.Seq), t)
 	for _, n := range notes {
-		m.Out.Note("input %d: %s", job.Seq, n)
+		m.Out.Say("input %d: %s", job.Seq, n)
 	}
 
 	m.tally.Add(t)

@@ -16,6 +16,7 @@ type Endings struct {
 	Last    *api.TaskStatus // the task that ended last; nil before the first
 	label   string          // of last
 	lines   []failure       // failed tasks; the name is the last message about the task
+	losses  []string        // about files that have not arrived; with -q they replace the other messages
 	Causes  *Summary        // instead of lines, for a run of map, which can have thousands of failures
 }
 
@@ -25,6 +26,13 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	n.Last = t
 	n.label = label
 	n.Tally.Add(t)
+
+	if dropped := DroppedFiles(t); dropped != "" {
+		n.losses = append(n.losses, label+": "+dropped)
+	} else if err != nil && n.Several { // for one target, the command fails with err
+		n.losses = append(n.losses, label+": "+printable.Text(err.Error()))
+	}
+
 	switch {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
 		n.Causes.AddTask(FailedTask(t), t.Worker, CauseAndLine(t), t)
@@ -40,8 +48,14 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 }
 
 // Report prints the failed tasks and the reasons. For one target it prints only what the exit status
-// does not show.
+// does not show. Lost files are reported even with quiet.
 func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
+	if quiet {
+		for _, line := range n.losses {
+			say("%s", line)
+		}
+	}
+
 	switch {
 	case !n.Several:
 		if n.Last == nil {

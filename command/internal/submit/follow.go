@@ -227,7 +227,7 @@ func (f *follower) result(e follow.Ending) {
 		if f.endings.Several {
 			n = e.Label + ": " + n
 		}
-		f.Out.Note("%s", n)
+		f.Out.Say("%s", n)
 	}
 }
 
