@@ -14,7 +14,12 @@ func TestRetryThatNeverRanHidesNoOutput(t *testing.T) {
 
 			busy := u.run(0, "map -detach -on w1 slow ::: %s", strings.Repeat("x ", 200))
 			for range 2 {
-				u.run(0, "cancel %s", u.run(0, "retry %s", id))
+				round := u.run(0, "retry %s", id)
+				if got := u.run(0, "logs %s", id); got != want {
+					u.t.Errorf("while the retry waits, logs prints %q, want %q", got, want)
+				}
+
+				u.run(0, "cancel %s", round)
 				u.run(130, "wait %s", id)
 
 				for _, logs := range []string{"logs -f", "logs"} {

@@ -2,6 +2,9 @@ package tasks
 
 import "slices"
 
+// EarlierResultsMissingText is the Cause.Omission for CheckpointResults.LacksFiles. A master of release 5 keeps only the text.
+const EarlierResultsMissingText = "it has continued from a checkpoint that lacks files or output of earlier attempts; logs -attempt prints their output"
+
 // CheckpointResults has what the attempts behind a CheckpointCopy have made. It is constant.
 type CheckpointResults struct {
 	Work string // see Checkpoint; a task with other work gets no results
@@ -10,8 +13,8 @@ type CheckpointResults struct {
 	// file does not travel with each.
 	Layers []Content
 
-	LacksFiles bool     // an attempt has continued from a copy without results
-	Unfinished []string // some output files that were being written, or could not be read
+	LacksFiles bool     // a disk had no room for them, or an attempt has continued from a copy without results
+	Unfinished []string // some output files that were being written, are newer than the state, or could not be read
 	Remade     []string // some that several attempts have made
 
 	Output SavedOutput

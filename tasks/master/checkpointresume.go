@@ -61,6 +61,7 @@ func workDigest(spec []byte, edits ...func(*tasks.Task)) string {
 	t.Grace = 0
 	t.KeepFailed = 0
 	t.Awaited = false
+	t.Bound = false
 
 	if t.Checkpoint != nil {
 		t.Checkpoint = &tasks.Checkpoint{Paths: t.Checkpoint.Paths}

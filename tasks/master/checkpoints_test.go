@@ -3,13 +3,13 @@ package master
 import (
 	"context"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/wire"
 )
 
 func TestOnlyNewCopyWithEnoughRunningTimeIsWanted(t *testing.T) {
@@ -39,15 +39,13 @@ type heldBlobs struct {
 	names []string
 }
 
-func (h *heldBlobs) Discard(c *tasks.Content) {
-	h.names = slices.DeleteFunc(h.names, func(name string) bool { return name == c.Blob })
-}
+func (*heldBlobs) Full(error) bool { return true }
 
-func TestCopyNeedsItsFilesButNotItsOutput(t *testing.T) {
+func TestCopyIsKeptWithoutResultsThatLackRoom(t *testing.T) {
 	results := &tasks.CheckpointResults{Layers: []tasks.Content{{Blob: "a"}, {Blob: "b"}}}
 	results.Output.Bytes = &tasks.Content{Blob: "output"}
 
-	for tooLarge, want := range map[string]string{"none": "state a b output", "output": "state a b", "b": ""} {
+	for tooLarge, want := range map[string]string{"none": "state a b output", "output": "state a b", "b": "state a"} {
 		held := &heldBlobs{}
 		x := &checkpointTransfer{m: &Master{}, copy: tasks.CheckpointCopy{Content: tasks.Content{Blob: "state"}, Results: results}}
 		x.m.cfg.Contents = held
@@ -60,11 +58,20 @@ func TestCopyNeedsItsFilesButNotItsOutput(t *testing.T) {
 		}
 
 		fetched, err := x.fetch(t.Context(), nil, false)
-		if got := strings.Join(held.names, " "); got != want || (err != nil) != (want == "") {
+		if got := strings.Join(held.names, " "); got != want || err != nil {
 			t.Errorf("without room for %s, fetch holds %q and returns %v; want %q", tooLarge, got, err, want)
 		}
-		if hasGap := fetched.Results.Output.HasGap; hasGap != (tooLarge == "output") {
-			t.Errorf("without room for %s, HasGap is %t", tooLarge, hasGap)
+		if r := fetched.Results; r.Output.HasGap == (tooLarge == "none") || r.LacksFiles != (tooLarge == "b") {
+			t.Errorf("without room for %s, the results are %+v", tooLarge, r)
 		}
+	}
+}
+
+func TestRetryOnOneWorkerDoesSameWork(t *testing.T) {
+	digest := func(t tasks.Task) string { return workDigest(wire.AppendTask(nil, &t), anyUser) }
+
+	first := digest(tasks.Task{Shell: "a"})
+	if digest(tasks.Task{Shell: "a", Bound: true, By: "root"}) != first || digest(tasks.Task{Shell: "b"}) == first {
+		t.Error("want a digest that depends on the command, and not on the worker or the user")
 	}
 }

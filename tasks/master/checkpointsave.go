@@ -72,7 +72,7 @@ func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointC
 
 	c := m.checkpoints.reportedBy(l, k)
 	if c != nil && isFirst(reported, m.checkpoints.usable(c)) { // the answer was lost
-		l.SendCheckpointAnswer(k, reported.Blob, wire.CheckpointKept)
+		l.SendCheckpointAnswer(k, reported.Blob, answerTo(reported, c.Copies[0]))
 		return
 	}
 	if c == nil || !m.checkpoints.wants(c, reported) {
@@ -164,10 +164,8 @@ func (cs *checkpoints) forgetGone(c *checkpoint) {
 	cs.charge(cs.byJob[c.Job], c.bytes()-before)
 }
 
-// errLayerGone means that the worker has relied on a layer that the master no longer has. Its next copy has all layers.
-var errLayerGone = errors.New("a layer of results is gone")
-
-// fetch fetches and holds the copy with its files, all or none. Output that cannot be stored is left out.
+// fetch fetches and holds the copy with its results. It leaves out those that have no room, or that the worker wrongly
+// expects here, because the state matters more.
 func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durable bool) (record.CheckpointCopy, error) {
 	held := record.CheckpointCopy{Blob: x.copy.Blob, Size: x.copy.Size, Ran: x.copy.Ran}
 	results := x.copy.Results
@@ -177,15 +175,19 @@ func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durabl
 
 	for i, layer := range results.Layers {
 		err := x.fetchBlob(ctx, layer, nil, durable)
-		if errors.Is(err, taskerr.ErrBlobNotFound) {
-			err = errLayerGone
+		if err == nil {
+			continue
 		}
 
-		if err != nil {
-			held.Results = &tasks.CheckpointResults{Layers: results.Layers[:i]}
-			held.EachBlob(x.m.cfg.Contents.Discard)
-			return held, err
+		held.Results = results.WithoutOutput()
+		held.Results.Layers = results.Layers[:i]
+		held.Results.LacksFiles = true
+		if errors.Is(err, taskerr.ErrBlobNotFound) || x.m.cfg.Contents.Full(err) {
+			return held, nil
 		}
+
+		held.EachBlob(x.m.cfg.Contents.Discard)
+		return held, err
 	}
 
 	held.Results = results
@@ -230,7 +232,7 @@ func (x *checkpointTransfer) finishLocked(c *checkpoint, fetched record.Checkpoi
 
 	switch {
 	case m.closed: // the worker reports it again to the next start
-	case err == nil || !isCurrent || errors.Is(err, errLayerGone):
+	case err == nil || !isCurrent:
 		x.link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointUnwanted)
 	case x.link.Err() == nil: // otherwise the worker reports it again on the next link
 		m.checkpoints.noteProblem(c, x.key.Task, fmt.Sprintf("%s could not store it: %v", m.hostName(), err))
@@ -261,6 +263,11 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointC
 	}
 	m.cfg.log().Debug("tasks: checkpoint saved", "task", x.key.Task, "attempt", x.key.N, "bytes", x.copy.Size, "ran", x.copy.Ran)
 
+	answer := answerTo(x.copy, newest)
+	if answer != wire.CheckpointKept {
+		cs.noteProblem(c, x.key.Task, m.hostName()+" has its state, but could not store all results so far")
+	}
+
 	link := x.link
 	cs.write(c, func(err error) {
 		if err != nil { // the journal has ended, and the worker reports the copy again to the next start
@@ -270,8 +277,16 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointC
 		for _, old := range dropped {
 			old.EachBlob(m.cfg.Contents.Discard)
 		}
-		link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointKept)
+		link.SendCheckpointAnswer(x.key, x.copy.Blob, answer)
 	})
+}
+
+// answerTo returns the answer for a copy that was kept. After CheckpointUnwanted, the worker sends all its results again.
+func answerTo(reported tasks.CheckpointCopy, kept record.CheckpointCopy) wire.CheckpointAnswer {
+	if len(kept.Results.Parts()) < len(reported.Results.Parts()) {
+		return wire.CheckpointUnwanted
+	}
+	return wire.CheckpointKept
 }
 
 // chooseFallback divides the copies of c into the best usable one whose state differs from a new copy, and the others.

@@ -56,6 +56,22 @@ type replicatedJournal interface {
 	FreeBytesOfMajority() int64
 }
 
+// keepRoomForJobs is called after a delivery. Delivered results give way before the journal has to refuse a job.
+func (m *Master) keepRoomForJobs() {
+	if j, isMeasured := m.cfg.Journal.(measuredJournal); isMeasured && m.Delivered().Bytes() > 0 {
+		if missing := j.Shortage(nil, minRoom).Bytes; missing > 0 {
+			m.Delivered().Free(missing)
+		}
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if !m.closed {
+		m.keepRoomOnReplicasLocked()
+	}
+}
+
 // keepRoomOnReplicasLocked leaves each replica as much free space as delivered results take. Replicas remove files too
 // late for a write that needs the room.
 func (m *Master) keepRoomOnReplicasLocked() {

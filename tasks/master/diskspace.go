@@ -103,7 +103,11 @@ func (e notKept) Unwrap() []error { return []error{tasks.ErrNotKept, e.cause} }
 // insist removes ended tasks and offers records again, while the journal is full. err is its last answer.
 func (rm *room) insist(rs []journal.Record, err error) error {
 	for errors.Is(err, journal.ErrFull) {
-		made := rm.free(demand{records: rs, cause: err})
+		d := demand{records: rs, cause: err}
+		made := rm.free(d)
+		if !made && rm.shortage(d).Bytes == 0 { // the journal has not noticed an earlier removal yet
+			return rm.storeAgain(rs)
+		}
 		if !made {
 			break
 		}

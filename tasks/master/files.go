@@ -27,6 +27,8 @@ func (r *Run) FilesDelivered(id tasks.ID, toOwner bool) error {
 }
 
 func (m *Master) disposeOfFiles(id tasks.ID, fate retention.Fate) error {
+	defer m.keepRoomForJobs()
+
 	err := m.releaseFiles(id, fate)
 	if errors.Is(err, tasks.ErrUnknown) { // the retention does not index a run without files
 		_, err = m.Run(id)

@@ -44,7 +44,7 @@ type FollowOptions struct {
 // Follow attaches a follower to the job.
 func (j *Job) Follow(o FollowOptions) (*JobFollower, error) {
 	f := &JobFollower{job: j, options: o, skipped: &skippedResults{ids: idset.Set{}}}
-	f.earlier = &earlierOutput{heirOf: map[tasks.ID]tasks.ID{}, heirs: idset.Set{}}
+	f.earlier = &earlierOutput{heirOf: map[tasks.ID]tasks.ID{}, heirs: idset.Set{}, soFar: o.Past}
 
 	if err := f.attach(j.partsToMerge(o.Past)); err != nil {
 		f.Close()
@@ -242,6 +242,7 @@ func (s *skippedResults) replace(j *Job, r *tasks.Result) (replaced bool) {
 type earlierOutput struct {
 	heirOf map[tasks.ID]tasks.ID // see rounds.Job.HeirOfOutput; asked once, so that an output is whole or absent
 	heirs  idset.Set
+	soFar  bool // the follower ends before a waiting retry can print
 }
 
 // passOn gives an event with output to the heir of its task, if that has one.
@@ -249,7 +250,7 @@ func (o *earlierOutput) passOn(j *Job, e *Event) {
 	if e.Type == EventOutput {
 		heir, known := o.heirOf[e.Task]
 		if !known {
-			heir = j.view.HeirOfOutput(e.Task)
+			heir = j.view.HeirOfOutput(e.Task, o.soFar)
 			o.heirOf[e.Task] = heir
 		}
 		if !heir.IsZero() {

@@ -103,7 +103,8 @@
 //	                          temp_unreachable a hash text; optionally u8, 1: the program
 //	                          ran without its image's ENTRYPOINT; then optionally the seconds
 //	                          for which its directory is kept (uvarint), and why it is not
-//	                          (text); then optionally an omission (text); what follows is ignored:
+//	                          (text); then optionally an omission, a discarded file and a
+//	                          missing directory (up to three texts); what follows is ignored:
 //	                          the facts behind the text of the next result
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended

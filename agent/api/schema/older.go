@@ -3,7 +3,9 @@ package schema
 import (
 	"cmp"
 	"encoding/json"
+	"strings"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
@@ -40,6 +42,11 @@ func (t *TaskStatus) fillOlder() {
 	}
 	if t.Cause == nil {
 		t.Cause = oldtext.ResultCause(t.State, t.Reason, cmp.Or(t.Error, t.Notice))
+	}
+	if strings.HasPrefix(t.Notice, tasks.EarlierResultsMissingText) {
+		cause := t.Cause.OrZero()
+		cause.Omission = tasks.EarlierResultsMissingText
+		t.Cause = &cause
 	}
 	fillEach(t.Attempts)
 }

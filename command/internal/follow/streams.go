@@ -135,7 +135,7 @@ func (s *Streams) noteEarlierRound(e *api.StreamEvent) {
 	isInherited := e.Type == api.StreamOutput && !e.Retry.IsZero() && e.Attempt == 0
 	if isInherited && !s.earlierRoundNoted {
 		s.earlierRoundNoted = true
-		s.Note("the retry of task %s never ran, so its output is that of an earlier round", e.Task.Short())
+		s.Note("the retry of task %s has not run, so its output is that of an earlier round", e.Task.Short())
 	}
 }
 

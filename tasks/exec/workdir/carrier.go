@@ -30,6 +30,9 @@ type ResultSaver interface {
 	PrintedAt() time.Time
 }
 
+// outputLag is how long after a save a line may arrive that belongs to the same step.
+const outputLag = 100 * time.Millisecond
+
 // maxNamedFiles bounds each list of names in tasks.CheckpointResults.
 const maxNamedFiles = 20
 
@@ -46,10 +49,13 @@ type carrier struct {
 	earlier   earlierFiles
 	given     madeFiles // the matches of the patterns before the program ran
 
-	layers layers // belongs to the goroutine that copies
+	// These belong to the goroutine that copies.
+	layers  layers
+	unsaved error // why the last copy lacks files
 
 	// These belong to the goroutine that runs the program.
 	openAtSignal []string
+	logsAtSignal []string
 	final        ownFiles
 }
 
@@ -65,6 +71,7 @@ type madeFile struct {
 type ownFiles struct {
 	complete   madeFiles
 	unfinished []string
+	growing    []string // the logs in complete
 	unmatched  []string // patterns
 }
 
@@ -114,6 +121,9 @@ func (c *carrier) scan(ctx context.Context) ownFiles {
 			own.setUnfinished(f.name)
 		default:
 			own.complete[f.name] = madeFile{f, &c.files}
+			if f.isLog {
+				own.growing = append(own.growing, f.name)
+			}
 		}
 		return nil
 	}
@@ -154,7 +164,9 @@ func (c checkpointFiles) walkMatches(ctx context.Context, pattern string, visit 
 
 // noteSignal is called just before the program gets a signal.
 func (c *carrier) noteSignal() {
-	c.openAtSignal = append(c.openAtSignal, c.scan(context.Background()).unfinished...)
+	own := c.scan(context.Background())
+	c.openAtSignal = append(c.openAtSignal, own.unfinished...)
+	c.logsAtSignal = append(c.logsAtSignal, own.growing...)
 }
 
 // end is called when the program has ended.
@@ -163,6 +175,7 @@ func (c *carrier) end(ctx context.Context, out *tasks.Outcome) {
 
 	const firstSignalStatus = 128 // of a shell whose child got a signal
 	if out.Signal != "" || out.Exit > firstSignalStatus {
+		c.final.growing = c.logsAtSignal
 		for _, name := range c.openAtSignal {
 			c.final.setUnfinished(name)
 		}
@@ -186,15 +199,36 @@ func (c *carrier) prepare(ctx context.Context, when occasion, stateTime time.Tim
 	}
 
 	return func() (*tasks.CheckpointResults, error) {
-		if err := c.updateLayers(ctx, &own, when != whileRunning); err != nil {
-			return nil, err
-		}
+		c.unsaved = c.updateLayers(ctx, &own, when != whileRunning)
 
 		r := c.describe(own)
+		r.LacksFiles = r.LacksFiles || c.unsaved != nil
+		r.Unfinished = firstNames(slices.Concat(r.Unfinished, c.doubtful(own, stateTime)))
 		r.Layers = c.layers.contents()
 		r.Output = c.savedOutput(ctx, when, stateTime)
 		return r, context.Cause(ctx) // a cancelled scan lacks files
 	}
+}
+
+// doubtful returns the files that may not belong to the saved state, and the inputs that the next attempt gets back.
+func (c *carrier) doubtful(own ownFiles, stateTime time.Time) []string {
+	if stateTime.IsZero() {
+		return nil
+	}
+
+	names := slices.Clone(own.growing)
+	for name, f := range own.complete {
+		if at := f.info.ModTime(); !f.info.IsDir() && at.After(stateTime) && !at.After(time.Now()) {
+			names = append(names, name)
+		}
+	}
+
+	for name := range c.given {
+		if _, err := c.files.root.Lstat(filepath.FromSlash(name)); err != nil {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // updateLayers leaves out the files that change while they are read. So outputs never delay a copy for long.
@@ -224,7 +258,7 @@ func (c *carrier) savedOutput(ctx context.Context, when occasion, stateTime time
 	if printedAt.IsZero() || stateTime.IsZero() {
 		return saved
 	}
-	if when != afterStop {
+	if when != afterEnd {
 		return tasks.SavedOutput{HasGap: true}
 	}
 
@@ -234,7 +268,7 @@ func (c *carrier) savedOutput(ctx context.Context, when occasion, stateTime time
 	}
 
 	saved.Bytes = &content
-	saved.MayRepeat = saved.MayRepeat || printedAt.After(stateTime)
+	saved.MayRepeat = saved.MayRepeat || printedAt.After(stateTime.Add(outputLag))
 	return saved
 }
 

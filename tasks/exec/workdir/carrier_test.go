@@ -35,6 +35,7 @@ type relay struct {
 	blobs     map[string][]byte
 	from      []tasks.CheckpointCopy
 	sentBytes int
+	maxBytes  int64 // of a part; 0: no limit
 }
 
 func inRelay(t *testing.T, test func(*relay)) {
@@ -46,7 +47,11 @@ func inRelay(t *testing.T, test func(*relay)) {
 func (r *relay) PrintedAt() time.Time         { return time.Time{} }
 func (r *relay) HasPart(c tasks.Content) bool { return r.blobs[c.Blob] != nil }
 
-func (r *relay) KeepPart(_ context.Context, from io.Reader, _ int64, _ bool) (tasks.Content, error) {
+func (r *relay) KeepPart(_ context.Context, from io.Reader, size int64, _ bool) (tasks.Content, error) {
+	if r.maxBytes > 0 && size > r.maxBytes {
+		return tasks.Content{}, io.ErrShortWrite
+	}
+
 	b, err := io.ReadAll(from)
 	name := fmt.Sprintf("%x", sha256.Sum256(b))
 	r.blobs[name] = b
@@ -86,7 +91,7 @@ func (r *relay) attempt(end tasks.Outcome, do func(*savingProgram)) tasks.Outcom
 		return end
 	})
 
-	if left, _ := os.ReadDir(root); len(left) > 0 || len(r.Problems()) > 0 {
+	if left, _ := os.ReadDir(root); len(left) > 0 || (len(r.Problems()) > 0) != (r.maxBytes > 0) {
 		r.t.Errorf("the attempt has left %v, and reported %q", left, r.Problems())
 	}
 	return out
@@ -162,7 +167,7 @@ func TestOtherWorkGetsNoEarlierFiles(t *testing.T) {
 		})
 
 		r.work = "second"
-		r.finish(map[string]string{"out/2": "new"}, "without the files", func(p *savingProgram) { p.write("out/2", "new") })
+		r.finish(map[string]string{"out/2": "new"}, "lacks files", func(p *savingProgram) { p.write("out/2", "new") })
 	})
 }
 
@@ -180,7 +185,7 @@ func TestOpenOutputIsNamedAndDelaysNoCopy(t *testing.T) {
 
 			p.save()
 		})
-		r.finish(map[string]string{"out/1": "whole"}, `lack "out/2"`, func(*savingProgram) {})
+		r.finish(map[string]string{"out/1": "whole"}, `changing "out/2"`, func(*savingProgram) {})
 	})
 }
 
@@ -226,4 +231,28 @@ func TestLastAttemptThatHasMadeFileWins(t *testing.T) {
 			r.finish(want, "add it to -checkpoint", func(*savingProgram) {})
 		})
 	}
+}
+
+func TestFileThatIsNewerThanStateGetsNotice(t *testing.T) {
+	inRelay(t, func(r *relay) {
+		r.attempt(tasks.Outcome{Code: tasks.Exit, Exit: 1}, func(p *savingProgram) {
+			for _, name := range []string{"out/1", "state", "out/2"} {
+				p.write(name, "x")
+				p.must(os.Chtimes(filepath.Join(p.dir, name), time.Now(), time.Now()))
+				time.Sleep(time.Second)
+			}
+		})
+		r.finish(map[string]string{"out/1": "x", "out/2": "x"}, `changing "out/2",`, func(*savingProgram) {})
+	})
+}
+
+func TestStateIsSavedAlthoughResultsLackRoom(t *testing.T) {
+	inRelay(t, func(r *relay) {
+		r.maxBytes = 1000
+		r.crash(func(p *savingProgram) {
+			p.write("out/1", large(""))
+			p.save()
+		})
+		r.finish(map[string]string{"out/2": "x"}, "lacks files", func(p *savingProgram) { p.write("out/2", "x") })
+	})
 }

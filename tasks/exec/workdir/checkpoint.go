@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"sync"
@@ -19,9 +20,6 @@ var copyPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: 15 * time.Sec
 
 // maxQuietWait is how long a copy of several files waits for a moment at which none of them is new, see snapshot.isQuiet.
 const maxQuietWait = 5 * time.Second
-
-// outputLag is how long after a save a line may arrive that belongs to the same step.
-const outputLag = 100 * time.Millisecond
 
 // RunAndCollect calls do, which runs programs with copies of s, and adds the task's outputs to its outcome. If the task
 // has a checkpoint, it first puts the saved one into d. It copies the checkpoint at intervals, and once more unless the
@@ -182,18 +180,14 @@ func (c *checkpointer) copyRunning(ctx context.Context, wantsQuiet bool) error {
 type occasion int
 
 const (
-	whileRunning    occasion = iota
-	afterFailure             // the output may end with a complaint
-	afterStop                // the output belongs to the saved state
-	afterCollection          // the output files have left the directory
+	whileRunning occasion = iota
+	afterEnd
+	afterCollection // the output files have left the directory
 )
 
 // finish calls collect, which may turn out into a failure, and makes the last copy unless the attempt succeeds.
 func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func()) {
-	when := afterFailure
-	if ctx.Err() != nil || out.Code == tasks.OK {
-		when = afterStop
-	}
+	when := afterEnd
 
 	ctx, cancel := untilKilled(ctx, a)
 	defer cancel()
@@ -242,7 +236,7 @@ func (c *checkpointer) needsLastCopy(out *tasks.Outcome, left snapshot) bool {
 
 // copyLast copies the files that a program has left, unless it was killed while it may have been writing them.
 func (c *checkpointer) copyLast(ctx context.Context, left snapshot, out *tasks.Outcome, when occasion) error {
-	hasLaterResults := when == afterStop && left.hasFiles && c.results.saves && !left.equal(c.restored)
+	hasLaterResults := when == afterEnd && left.hasFiles && c.results.saves && !left.equal(c.restored)
 	switch {
 	case !c.isNew(left) && !hasLaterResults:
 		return left.missingPath()
@@ -282,10 +276,13 @@ func (c *checkpointer) copy(ctx context.Context, now snapshot, when occasion) er
 
 	c.saved = now
 	c.reported = ""
+	if c.results.unsaved != nil {
+		return fmt.Errorf("it has the state, but not all results so far: %w", c.results.unsaved)
+	}
 	return now.missingPath()
 }
 
-// stateTime returns up to when the program's output belongs to the saved state, or zero if it has saved nothing.
+// stateTime returns when the program has saved its state, or zero if it has saved nothing.
 func (c *checkpointer) stateTime(now snapshot) (at time.Time) {
 	if now.equal(c.restored) {
 		return at
@@ -304,7 +301,7 @@ func (c *checkpointer) stateTime(now snapshot) (at time.Time) {
 			at = f.info.ModTime()
 		}
 	}
-	return at.Add(outputLag)
+	return at
 }
 
 // report tells the master of a new problem. err may be nil.

@@ -23,7 +23,7 @@ func AddOmission(o *tasks.Outcome, r *tasks.CheckpointResults) {
 
 func omission(r *tasks.CheckpointResults) string {
 	if r == nil || r.LacksFiles {
-		return "it has continued from a checkpoint without the files and the output of earlier attempts; logs -attempt prints their output"
+		return tasks.EarlierResultsMissingText
 	}
 
 	var parts []string
@@ -31,7 +31,7 @@ func omission(r *tasks.CheckpointResults) string {
 		parts = append(parts, "several attempts have made "+firstOf(r.Remade)+", and the last one counts; to continue a file, add it to -checkpoint")
 	}
 	if len(r.Unfinished) > 0 {
-		parts = append(parts, "the results lack "+firstOf(r.Unfinished)+", which an earlier attempt had not finished; to continue a file, add it to -checkpoint")
+		parts = append(parts, "an earlier attempt was still changing "+firstOf(r.Unfinished)+", which may be missing, incomplete or superfluous; to continue a file, add it to -checkpoint")
 	}
 
 	switch {

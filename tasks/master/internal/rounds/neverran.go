@@ -7,8 +7,8 @@ import (
 )
 
 // HeirOfOutput returns the task that shows the output of a repeated task as its own. That is the newest at its position,
-// if all repetitions have ended without running. Otherwise it returns the zero ID.
-func (j *Job) HeirOfOutput(task tasks.ID) tasks.ID {
+// if all repetitions have ended without running, or with soFar have not begun. Otherwise it returns the zero ID.
+func (j *Job) HeirOfOutput(task tasks.ID, soFar bool) tasks.ID {
 	in, n, found := j.find(task)
 	if !found {
 		return tasks.ID{}
@@ -17,7 +17,9 @@ func (j *Job) HeirOfOutput(task tasks.ID) tasks.ID {
 	ids := j.tasksAt(in.position(n))
 	newest := j.newestAt(in.position(n))
 	for _, id := range ids[slices.Index(ids, task)+1:] {
-		if r, err := j.source.Task(id); err != nil || !neverRan(&r) {
+		r, err := j.source.Task(id)
+		waits := soFar && r.State == tasks.StateQueued && len(r.Past) == 0
+		if err != nil || !waits && !neverRan(&r) {
 			break
 		}
 		if id == newest {
