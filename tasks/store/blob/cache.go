@@ -37,7 +37,7 @@ func (s *Store) uncacheLocked(e *entry) {
 func (s *Store) unlistLocked(e *entry) {
 	if e.unused != nil {
 		s.unused.Remove(e.unused)
-		s.unusedBytes -= e.size
+		s.unusedBytes -= e.diskBytes()
 		e.unused = nil
 	}
 }

@@ -59,14 +59,14 @@ func mustFetch(t *testing.T, s *Store, url string, b []byte) *Held {
 func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	from, dir := mustOpen(t, t.TempDir()), t.TempDir()
 	url, gets := counted(t, from)
-	to, err := Open(dir, 3500)
+	to, err := Open(dir, 14336)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer to.Close()
 	all := make([][]byte, 5)
 	for i := range all {
-		all[i] = bytes.Repeat([]byte{byte(i)}, 1000)
+		all[i] = bytes.Repeat([]byte{byte(i)}, 4096)
 		mustPut(t, from, all[i])
 	}
 	// use fetches a blob and reports whether that was a download.
@@ -90,8 +90,8 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 		if got := use(c.content); got != c.download {
 			t.Fatalf("step %d: content %d was downloaded: %v, want %v", i, c.content, got, c.download)
 		}
-		if st := to.Stats(); st.Bytes > 3500 || files(t, to) != st.Blobs {
-			t.Fatalf("step %d: %+v and %d files, want at most 3500 bytes", i, st, files(t, to))
+		if st := to.Stats(); st.Bytes > 14336 || files(t, to) != st.Blobs {
+			t.Fatalf("step %d: %+v and %d files, want at most 14336 bytes", i, st, files(t, to))
 		}
 	}
 
@@ -100,14 +100,14 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	for i := range all {
 		held = append(held, mustFetch(t, to, url, all[i]))
 	}
-	if st := to.Stats(); st.Bytes != 5000 || st.Held != 5 {
+	if st := to.Stats(); st.Bytes != 5*4096 || st.Held != 5 {
 		t.Errorf("%+v, want all five held", st)
 	}
 	for _, h := range held {
 		h.Close()
 	}
 	to.Settle()
-	if st := to.Stats(); st.Bytes != 3000 || st.Held != 0 {
+	if st := to.Stats(); st.Bytes != 3*4096 || st.Held != 0 {
 		t.Errorf("%+v, want the three used last", st)
 	}
 
@@ -119,12 +119,12 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 		}
 	}
 	to.Close()
-	if to, err = Open(dir, 2000); err != nil {
+	if to, err = Open(dir, 2*4096); err != nil {
 		t.Fatal(err)
 	}
 	defer to.Close()
-	if st := to.Stats(); st.Bytes != 2000 {
-		t.Errorf("%+v after a restart with a smaller cache, want 2000 bytes", st)
+	if st := to.Stats(); st.Bytes != 2*4096 {
+		t.Errorf("%+v after a restart with a smaller cache, want 2*4096 bytes", st)
 	}
 	for _, i := range []int{2, 4} {
 		if use(i) {

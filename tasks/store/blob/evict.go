@@ -31,12 +31,20 @@ func (c evictable) Entries() (entries []budget.Entry) {
 	return entries
 }
 
+// diskBytes returns the space that a blob occupies, with its marker. It must not change while the blob is unused.
+func (e *entry) diskBytes() int64 {
+	if e.kind == budget.Temp {
+		return budget.OnDisk(e.size) + budget.OnDisk(1)
+	}
+	return budget.OnDisk(e.size)
+}
+
 func (e *entry) describeLocked(hash string) budget.Entry {
 	return budget.Entry{
 		Kind:    cmp.Or(e.kind, budget.Input),
 		Key:     hash,
 		Label:   e.label,
-		Bytes:   e.size,
+		Bytes:   e.diskBytes(),
 		LastUse: e.lastUse,
 		InUse:   e.holds > 0,
 		Brief:   e.holds > 0 && e.holds == e.freshHolds,
@@ -59,7 +67,7 @@ func (c evictable) Remove(hash string) (freed int64) {
 	if e.kind == budget.Temp {
 		s.remove(s.tempMarkerOf(hash))
 	}
-	return e.size
+	return e.diskBytes()
 }
 
 func (c evictable) UnusedBytes() int64 {

@@ -24,7 +24,7 @@ func (s *Store) holdLocked(hash string, e *entry, n int) {
 		s.unlistLocked(e)
 	case e.cached && e.unused == nil && e.holds == 0:
 		e.unused = s.unused.PushBack(hash)
-		s.unusedBytes += e.size
+		s.unusedBytes += e.diskBytes()
 		s.trimLaterLocked()
 	}
 }

@@ -46,7 +46,7 @@ func (h *Held) move(path string, hasRoom bool) (bool, error) {
 	}
 
 	// Beside a slow download a copy is cheap, and the cache then keeps the blob even if the caller changes its file.
-	staysCached := hasRoom && (budget.RunKeeps(h.attempt) || e.size <= s.budget.Limit())
+	staysCached := hasRoom && (budget.RunKeeps(h.attempt) || e.diskBytes() <= s.budget.Limit())
 	if staysCached && s.senders.isSlow(e.source) {
 		return false, nil
 	}

@@ -64,7 +64,7 @@ func TestDiscardRemovesABlobUnlessOthersNeedIt(t *testing.T) {
 
 func TestShrinkRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	s := mustOpen(t, t.TempDir())
-	all := [][]byte{noise(100), noise(200), noise(300)}
+	all := [][]byte{noise(4096), noise(8192), noise(12288)}
 	for _, b := range all {
 		in, err := s.begin("")
 		if err == nil {
@@ -80,15 +80,15 @@ func TestShrinkRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	if err := s.Hold(sum(all[0])); err != nil {
 		t.Fatal(err)
 	}
-	if freed := s.Shrink(1); freed != 200 {
-		t.Errorf("Shrink(1) = %d, want the 200 bytes of the oldest that nobody holds", freed)
+	if freed := s.Shrink(1); freed != 8192 {
+		t.Errorf("Shrink(1) = %d, want the 8192 bytes of the oldest that nobody holds", freed)
 	}
 	s.Settle()
 	if n := files(t, s); n != 2 {
 		t.Errorf("%d files are left, want 2", n)
 	}
-	if freed := s.Shrink(1 << 30); freed != 300 {
-		t.Errorf("Shrink of all = %d, want 300", freed)
+	if freed := s.Shrink(1 << 30); freed != 12288 {
+		t.Errorf("Shrink of all = %d, want 12288", freed)
 	}
 	mustHave(t, s, all[0])
 }

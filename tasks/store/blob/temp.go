@@ -89,8 +89,8 @@ func (s *Store) tempMarkerOf(hash string) string { return filepath.Join(s.dir, t
 
 // markTempLocked makes e a blob of KeepTemp, and holds it for FreshTime.
 func (s *Store) markTempLocked(hash string, e *entry) {
+	s.holdLocked(hash, e, 1) // first, because the kind changes diskBytes
 	e.kind = budget.Temp
-	s.holdLocked(hash, e, 1)
 	e.freshHolds++
 
 	s.budget.ReleaseAfter(FreshTime, func() {

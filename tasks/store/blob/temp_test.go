@@ -58,3 +58,17 @@ func TestFreshTempBlobGivesWayToAFullDiskUnlessItIsHeld(t *testing.T) {
 		}
 	})
 }
+
+func TestTempBlobCountsItsBlockAndItsMarker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, hash := storeWithTemp(t)
+		s.SetLabel(hash, "part")
+		time.Sleep(2 * FreshTime)
+
+		cache := evictable{s}
+		got := [...]int64{cache.Entries()[0].Bytes, cache.UnusedBytes(), cache.Remove(hash), cache.UnusedBytes()}
+		if want := [...]int64{8192, 8192, 8192, 0}; got != want {
+			t.Errorf("the listed, unused, freed and remaining bytes are %v, want %v", got, want)
+		}
+	})
+}
