@@ -43,9 +43,10 @@ type jobFiles struct {
 
 // taskFiles has the files of one task.
 type taskFiles struct {
-	index  int
-	worker string
-	byPath map[string]tasks.Input // by the path that the task gave; Name is that of tree.ArrivalName
+	index   int
+	worker  string
+	version *master.JobFileVersion
+	byPath  map[string]tasks.Input // by the path that the task gave; Name is that of tree.ArrivalName
 }
 
 // named returns all files. A file is in the directory of its task if another task has made the same path.
@@ -70,7 +71,7 @@ func (f *jobFiles) named() []master.JobFile {
 				in.Name = dir + "/" + in.Name
 			}
 
-			file := master.JobFile{Input: in}
+			file := master.JobFile{Input: in, Version: t.version}
 			if in.Name != path {
 				file.Given = path
 			}

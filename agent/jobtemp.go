@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -30,8 +31,13 @@ func tempInput(t *api.TaskStatus, f *api.OutputStatus) tasks.Input {
 
 // addTemp adds the files that a task has left on its worker, and holds them there.
 func (f *jobFiles) addTemp(made *taskFiles, t *api.TaskStatus) {
+	var inputs []tasks.Input
 	for i := range t.Temp {
-		in := tempInput(t, &t.Temp[i])
+		inputs = append(inputs, tempInput(t, &t.Temp[i]))
+	}
+	made.version = master.VersionOfTemp(t.ID, inputs)
+
+	for _, in := range inputs {
 		if _, isTaken := made.byPath[in.Name]; isTaken {
 			continue
 		}

@@ -65,6 +65,7 @@ type pipeStep struct {
 	only    string    // the one file that it takes; empty: all
 	returns bool      // its files are ordinary outputs
 	reports bool      // each task also returns the file "report"
+	saves   bool      // each task has a checkpoint
 	options tasks.Options
 	target  tasks.Target
 
@@ -165,6 +166,12 @@ func (h *pipeHost) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *proce
 		run.saw[name] = p.versionOf(filepath.Join(spec.Dir, name))
 	}
 
+	if step.saves {
+		if err := os.WriteFile(filepath.Join(spec.Dir, "state"), []byte(file), 0o644); err != nil {
+			p.t.Error(err)
+		}
+	}
+
 	select {
 	case <-time.After(step.lasts):
 	case <-ctx.Done():
@@ -232,6 +239,9 @@ func (p *pipePool) submit(s *pipeStep) *pipeStep {
 		spec.Task.OutputsTemp = []string{s.name + "?"}
 	}
 
+	if s.saves {
+		spec.Task.Checkpoint = &tasks.Checkpoint{Paths: []string{"state"}}
+	}
 	if s.reports {
 		spec.Task.Outputs = append(spec.Task.Outputs, "report")
 	}

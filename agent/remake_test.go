@@ -356,3 +356,44 @@ func TestTaskRunsAgainIfItsResultIsDeletedOnWorker(t *testing.T) {
 		p.wantRuns(2, "a0")
 	})
 }
+
+func TestReturnOfHolderEndsRemake(t *testing.T) {
+	for name, workers := range map[string]int{"queued": 1, "running": 2} {
+		t.Run(name, func(t *testing.T) {
+			inPipePool(t, pipeShape{masters: 1, workers: workers}, func(t *testing.T, p *pipePool) {
+				// A queued repetition would end as soon as the holder is back.
+				a := p.run(&pipeStep{name: "a", lasts: time.Duration(workers-1) * 5 * time.Minute})
+				holder := p.lastRun("a0").worker
+				p.Kill(holder)
+
+				fetched := make(chan error, 1)
+				go func() {
+					_, err := p.jobsOf(a).FetchMatching(t.Context(), a.id, t.TempDir(), "a0")
+					fetched <- err
+				}()
+				time.Sleep(2 * time.Minute)
+
+				p.Restart(t, holder)
+				p.must(<-fetched)
+				if job, _ := p.wait(a); job.Retries == nil || job.Done != 1 {
+					t.Errorf("want a success with a round:\n%s", p.describe(a))
+				}
+				p.wantRuns(1, "a0")
+			})
+		})
+	}
+}
+
+func TestReturnOfHolderEndsRestoredRemake(t *testing.T) {
+	forRunAndBatch(t, func(t *testing.T, p *pipePool, width int) {
+		a := p.run(&pipeStep{name: "a", width: width, lasts: 4 * time.Minute})
+		heal := p.silence(p.lastRun("a0").worker)
+		b := p.submit(&pipeStep{name: "b", from: a, target: p.awayFrom("a0")})
+		p.awaitReason(b, tasks.WaitRemake)
+
+		p.restartOwner()
+		heal()
+		p.finish(b)
+		p.wantRuns(1, a.files()...)
+	})
+}

@@ -35,6 +35,9 @@ func livePipeWorld(t *testing.T, seed uint64) {
 	for _, name := range []string{"a", "b", "c"} {
 		repair := func() {}
 		if last != nil && random.IntN(2) == 0 {
+			if w.failsForVersions(last) {
+				return
+			}
 			w.finish(last)
 			w.awaitEviction()
 			repair = w.strikeHolder(last)
@@ -48,8 +51,34 @@ func livePipeWorld(t *testing.T, seed uint64) {
 		w.strike(last.from)
 	}
 
+	if w.failsForVersions(last) {
+		return
+	}
 	w.finish(last)
 	w.check(last)
+}
+
+// failsForVersions waits for a step, and reports whether it or an earlier one has refused to mix two versions of a file.
+func (w *pipeWorld) failsForVersions(last *pipeStep) bool {
+	for s := last; s != nil && !w.sameBytes; s = s.from {
+		job, _ := w.wait(s) // the caller reports other failures
+
+		results := job.Tasks
+		if job.Retries != nil {
+			for _, id := range *job.Retries {
+				round, err := w.jobsOf(s).Get(w.t.Context(), id)
+				w.must(err)
+				results = append(results, round.Tasks...)
+			}
+		}
+
+		for _, t := range results {
+			if t.Cause.Is(tasks.CauseTempChanged) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func drawPipeShape(random *rand.Rand) pipeShape {

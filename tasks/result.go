@@ -60,6 +60,9 @@ type Outcome struct {
 	// Temp are the files and symbolic links that match Task.OutputsTemp. Their blobs stay on the worker. Only an attempt
 	// that has succeeded has any.
 	Temp []OutputFile `json:",omitempty"`
+	// TempUsed identifies the temporary files of earlier jobs on which this result, or the checkpoint of its task, rests.
+	// It is only for the master.
+	TempUsed string `json:"-"`
 
 	Started, Finished time.Time     // by the worker's clock
 	User, System      time.Duration // CPU time of its processes

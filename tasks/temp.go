@@ -2,6 +2,9 @@ package tasks
 
 import "fmt"
 
+// CauseTempChanged says that an input was made again with other bytes, after the job had used its earlier version.
+const CauseTempChanged CauseCode = "temp_changed"
+
 // CollectedOutputs returns the patterns of all files that outlast the work directory: AllOutputs, and then OutputsTemp.
 func (t *Task) CollectedOutputs() []string {
 	return append(t.AllOutputs(), t.OutputsTemp...)

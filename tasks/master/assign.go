@@ -122,6 +122,11 @@ func (t *task) sendOffer() {
 		return
 	}
 
+	if failure := t.checkVersions(t.attempt); failure != nil {
+		t.failEntry(tasks.StateFailed, failure)
+		return
+	}
+
 	spec, err := t.offeredSpec()
 	if err == nil {
 		spec, err = t.withCheckpoint(spec)

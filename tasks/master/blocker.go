@@ -8,7 +8,7 @@ import (
 // blocker is a reason why tasks wait outside the scheduler. It must end each wait, mostly by task.requeue. A task may
 // leave it earlier, such as by a cancellation. The journal has no blockers: a restored task meets its reason again.
 //
-// The blockers are pacing, retryDelay, recovery and clientAbsence. Master.mu guards them.
+// The blockers are pacing, retryDelay, recovery, holderWatch and clientAbsence. Master.mu guards them.
 type blocker interface {
 	// add and remove are called by task.move, and must not move the task.
 	add(*task)
@@ -28,6 +28,9 @@ func (t *task) blockerBeforeOffer() blocker {
 	}
 	if rc := t.blockingRecovery(); rc != nil {
 		return rc
+	}
+	if hw := t.blockingWatch(); hw != nil {
+		return hw
 	}
 	return nil
 }

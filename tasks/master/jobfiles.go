@@ -60,6 +60,7 @@ func (st *start) setFilesLocked(taken jobfiles.Set) {
 		return
 	}
 
+	st.noteOpenUsesLocked()
 	jobfiles.EachContent(st.Files[i:i+1], st.run.m.cfg.Contents.Release)
 	st.Files[i] = taken
 }

@@ -11,6 +11,7 @@ import (
 
 // handleOutcome handles the outcome of a, whose files have arrived. It keeps no reference to o.
 func (a *attempt) handleOutcome(o *tasks.Outcome) {
+	a.commitVersions(o)
 	a.noteOmissionOfOlderWorker(o)
 
 	v := life.AfterOutcome(o, a.factsOf(o))

@@ -99,6 +99,7 @@ func (r *Run) endStartLocked() {
 		}
 		jobfiles.EachContent(st.Files, r.m.cfg.Contents.Release)
 		st.Files = nil
+		st.Usage = jobfiles.Usage{}
 	}
 }
 
@@ -114,6 +115,7 @@ func (st *start) saveLocked() {
 func (r *Run) beginLocked() {
 	if !r.hasEndedLocked() {
 		r.m.retention.ProtectGivers(r.id, r.Options.Start)
+		r.watchHoldersLocked()
 	}
 	if r.Options.Pace != nil {
 		r.allocExtraLocked() // a restored run may have no paced tasks, and must still halt
@@ -175,6 +177,11 @@ func (st *start) awaitConditions(ctx context.Context) error {
 
 	if err := st.awaitJobs(ctx, slices.Concat(when.After, when.AfterAny)); err != nil {
 		return err
+	}
+	if st.run.Options.Round != nil {
+		if err := st.loadUses(); err != nil {
+			return err
+		}
 	}
 	if when.Every != "" {
 		return st.keepTimes(ctx, when)

@@ -351,6 +351,9 @@ func (rc *recovery) takeFiles(ctx context.Context, from tasks.ID) error {
 	if err := rc.awaitEnd(ctx, from); err != nil {
 		return err
 	}
+	if err := st.loadUses(); err != nil {
+		return err
+	}
 
 	return st.takeFiles(ctx, rc.job, from, func() {
 

@@ -22,6 +22,8 @@ type File struct {
 	// Given is the path that its task gave it. It is empty if that equals Name. They differ for a file in the directory of
 	// its task, and for a file of a failed task.
 	Given string `codec:",omitempty"`
+	// Version is nil unless its task has left temporary files.
+	Version *Version `codec:",omitempty"`
 }
 
 func (f *File) givenName() string { return cmp.Or(f.Given, f.Name) }
@@ -31,7 +33,8 @@ type Set struct {
 	Job   tasks.ID
 	Files []File
 
-	byGiven []*File // Files in the order of their given names; nil until a task needs it
+	byGiven []*File           // Files in the order of their given names; nil until a task needs it
+	digests map[uint64]uint64 // by Version.Maker; nil until it is needed
 }
 
 // EachContent calls do with each content that the files of jobs name by hash.

@@ -35,6 +35,7 @@ type endRecord struct {
 	Environment *tasks.Environment `codec:",omitempty"`
 	Cause       *tasks.Cause       `codec:",omitempty"`
 	Temp        []tasks.OutputFile `codec:",omitempty"`
+	TempUsed    []byte             `codec:",omitempty"`
 
 	Owner, CancelledBy string `codec:",omitempty"`
 	TrustedWorker      bool   `codec:",omitempty"`
@@ -60,6 +61,7 @@ type storedEnd struct {
 	Cause                *tasks.Cause       // as CancelledBy
 	Temp                 []tasks.OutputFile // as CancelledBy
 	TrustedWorker        bool               // as CancelledBy
+	TempUsed             []byte             // as CancelledBy
 }
 
 // FinalStates has the states in which a task ends. New ones are appended.
@@ -108,6 +110,7 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		FinishedAt: schedule.StampOf(r.FinishedAt),
 		Outcome:    encodeOutcome(r.Outcome),
 		Temp:       r.Temp,
+		TempUsed:   []byte(r.TempUsed),
 		Fault:      r.Fault,
 		Cause:      r.Cause,
 		Stdout:     r.Stdout,
@@ -140,6 +143,7 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 		FinishedAt: schedule.StampOf(r.FinishedAt),
 		Outcome:    encodeOutcome(r.Outcome),
 		Temp:       r.Temp,
+		TempUsed:   []byte(r.TempUsed),
 		Fault:      r.Fault,
 		Cause:      r.Cause,
 		Stdout:     r.Stdout,
@@ -181,6 +185,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.CancelledBy = e.CancelledBy
 	r.Past = PastAttempts(e.Past)
 	r.Temp = e.Temp
+	r.TempUsed = string(e.TempUsed)
 	r.TrustedWorker = e.TrustedWorker
 	return r, e.Number, nil
 }
@@ -224,6 +229,7 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	}
 	r.Cause = cmp.Or(e.Cause, oldtext.ResultCause(r.State, r.Code, r.Text))
 	r.Temp = e.Temp
+	r.TempUsed = string(e.TempUsed)
 	r.TrustedWorker = e.TrustedWorker
 	return r, e.Clock, nil
 }

@@ -73,6 +73,8 @@ type Start struct {
 	Met      []tasks.ID     // the jobs for which it no longer waits
 	Files    []jobfiles.Set // held until the run has ended, or until a Recipe is removed
 
+	Usage jobfiles.Usage `codec:",omitempty"` // of Files, until the run has ended
+
 	// Only runs with a Start whose tasks are bound have these three fields.
 	Selected       schedule.Stamp        `codec:",omitempty"` // when its workers were selected
 	Missing        []Missing             `codec:",omitempty"` // at that time

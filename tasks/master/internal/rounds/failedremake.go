@@ -29,16 +29,16 @@ func (j *Job) roundOf(id tasks.ID) int {
 	return in.Options.Round.Number
 }
 
-// checkRemade returns an error if the awaited round, or a later one, has failed to repeat one of the makers.
-func (j *Job) checkRemade(makers []maker, awaited int) error {
+// checkRemade returns an error if the awaited round, or a later one, has failed to repeat a task whose files are lost.
+func (j *Job) checkRemade(lost []plannedTask, awaited int) error {
 	if awaited <= 0 {
 		return nil
 	}
 
-	for _, t := range makers {
+	for _, t := range lost {
 		ids := j.tasksAt(t.position)
 		last := ids[len(ids)-1]
-		if last != t.id && j.roundOf(last) >= awaited {
+		if last != t.id && j.roundOf(last) >= awaited && !j.isWithdrawn(last) {
 			return fmt.Errorf("%w, and %s did not succeed in making them again; try again after a look at: scagent status %s",
 				ErrCannotRemake, j.id.Short(), last)
 		}

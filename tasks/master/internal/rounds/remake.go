@@ -35,9 +35,6 @@ func (rm *Remaker) remake(ctx context.Context, j *Job, blobs []string, awaited i
 	if i := slices.IndexFunc(makers, func(t maker) bool { return t.state != tasks.StateDone }); i >= 0 {
 		return Progress{Wait: remaking, Round: j.roundOf(makers[i].id)}, nil
 	}
-	if err := j.checkRemade(makers, awaited); err != nil {
-		return Progress{}, err
-	}
 
 	lost, silent := rm.findLost(ctx, makers)
 	switch {
@@ -47,6 +44,10 @@ func (rm *Remaker) remake(ctx context.Context, j *Job, blobs []string, awaited i
 		return Progress{Wait: &tasks.Wait{Code: tasks.WaitHolder, Job: j.id, Worker: silent}}, nil
 	case len(lost) == 0:
 		return Progress{}, nil
+	}
+
+	if err := j.checkRemade(lost, awaited); err != nil {
+		return Progress{}, err
 	}
 
 	plan := &Plan{job: j, tasks: lost, isRound: true}

@@ -1,0 +1,90 @@
+package jobfiles
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Version identifies the temporary files that one run of a task has made.
+type Version struct {
+	Maker  uint64 // stands for the task, in all rounds of its job
+	Digest uint64 // of the names and contents
+}
+
+// versionBytes is the length of an encoded Version.
+const versionBytes = 16
+
+// VersionOf returns the version of the temporary files of a task, or nil if it has none.
+func VersionOf(task tasks.ID, temp []tasks.Input) *Version {
+	if len(temp) == 0 {
+		return nil
+	}
+
+	digest := sha256.New()
+	byName := func(a, b tasks.Input) int { return strings.Compare(a.Name, b.Name) }
+	for _, f := range slices.SortedFunc(slices.Values(temp), byName) {
+		fmt.Fprintf(digest, "%s\x00%s\x00%s\x00", f.Name, f.Blob, f.Inline)
+	}
+
+	maker := sha256.Sum256(task[:])
+	return &Version{Maker: binary.BigEndian.Uint64(maker[:]), Digest: binary.BigEndian.Uint64(digest.Sum(nil))}
+}
+
+// EncodeVersions returns the value of tasks.Outcome.TempUsed.
+func EncodeVersions(versions []Version) string {
+	var b []byte
+	for _, v := range versions {
+		b = binary.BigEndian.AppendUint64(b, v.Maker)
+		b = binary.BigEndian.AppendUint64(b, v.Digest)
+	}
+	return string(b)
+}
+
+// DecodeVersions is the reverse of EncodeVersions.
+func DecodeVersions(encoded string) (versions []Version) {
+	for b := []byte(encoded); len(b) >= versionBytes; b = b[versionBytes:] {
+		versions = append(versions, Version{Maker: binary.BigEndian.Uint64(b), Digest: binary.BigEndian.Uint64(b[8:])})
+	}
+	return versions
+}
+
+// SelectedVersions returns the versions of the files that inputs select, each once.
+func SelectedVersions(inputs []tasks.JobInput, jobs []Set) (versions []Version) {
+	seen := map[Version]bool{}
+	for _, f := range Selected(inputs, jobs) {
+		if f.Version != nil && !seen[*f.Version] {
+			seen[*f.Version] = true
+			versions = append(versions, *f.Version)
+		}
+	}
+	return versions
+}
+
+// HaveVersions reports whether one of the jobs has left temporary files.
+func HaveVersions(jobs []Set) bool {
+	for i := range jobs {
+		if len(jobs[i].digestsByMaker()) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (j *Set) digestsByMaker() map[uint64]uint64 {
+	if j.digests != nil {
+		return j.digests
+	}
+
+	j.digests = map[uint64]uint64{}
+	for i := range j.Files {
+		if v := j.Files[i].Version; v != nil {
+			j.digests[v.Maker] = v.Digest
+		}
+	}
+	return j.digests
+}
