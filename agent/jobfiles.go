@@ -180,7 +180,7 @@ func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
 			return err
 		}
 
-		if e.Result == nil || len(e.Result.Outputs)+len(e.Result.Temp) == 0 {
+		if e.Result == nil || len(e.Result.Outputs)+len(e.Result.Temp)+len(e.Result.TempDirs) == 0 {
 			continue
 		}
 		if err := f.addTask(ctx, e.Index, e.Result); err != nil {

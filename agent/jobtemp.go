@@ -16,7 +16,11 @@ import (
 
 // tempInput returns a file that a task has left on its worker, as an input of a later task.
 func tempInput(t *api.TaskStatus, f *api.OutputStatus) tasks.Input {
-	in := tasks.Input{Name: f.FullName(), Mode: f.Mode}
+	in := tasks.Input{Name: f.FullName(), Mode: f.Mode, ModTime: f.ModTime}
+	if f.Type == api.TypeDir {
+		in.Mode |= uint32(fs.ModeDir)
+		return in
+	}
 	if f.Type == api.TypeSymlink {
 		in.Mode = uint32(fs.ModeSymlink)
 		in.Inline = f.ContentBase64
@@ -36,6 +40,10 @@ func (f *jobFiles) addTemp(made *taskFiles, t *api.TaskStatus) {
 		inputs = append(inputs, tempInput(t, &t.Temp[i]))
 	}
 	made.version = master.VersionOfTemp(t.ID, inputs)
+
+	for i := range t.TempDirs { // the version omits them, because older workers report none
+		inputs = append(inputs, tempInput(t, &t.TempDirs[i]))
+	}
 
 	for _, in := range inputs {
 		if _, isTaken := made.byPath[in.Name]; isTaken {
@@ -88,7 +96,7 @@ func (j otherJobs) followTemp(ctx context.Context, id tasks.ID, held map[heldTem
 		if t == nil || t.State != tasks.StateDone {
 			continue
 		}
-		if len(t.Temp)+len(held) == 0 {
+		if len(t.Temp)+len(t.TempDirs)+len(held) == 0 {
 			return false
 		}
 
@@ -105,4 +113,14 @@ func (j otherJobs) followTemp(ctx context.Context, id tasks.ID, held map[heldTem
 // OpenTemp implements jobs.TempOpener.
 func (b backend) OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error) {
 	return b.contents.OpenTemp(ctx, c)
+}
+
+// OpenTempTree implements jobs.TempOpener.
+func (b backend) OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error) {
+	return b.contents.OpenTempTree(ctx, holder, hashes)
+}
+
+// GetTempTree implements transfer.TreeSource.
+func (c jobContents) GetTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error) {
+	return c.a.service.OpenTempTree(ctx, task, hashes)
 }

@@ -34,7 +34,8 @@ const (
 )
 
 // tempHost simulates programs. The word sum of a shell line prints the checksum of the file part, fail ends the program,
-// hollow makes a sparse part, holes checks that it is sparse, and any other word makes a random file.
+// hollow makes a sparse part, holes checks that it is sparse, many and compare make and check a directory,
+// and any other word makes a random file.
 type tempHost struct{ port.Network }
 
 func (tempHost) RunProgram(_ context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
@@ -51,6 +52,10 @@ func (tempHost) RunProgram(_ context.Context, a *tasks.Attempt, spec *process.Sp
 			if st, _ := os.Stat(filepath.Join(spec.Dir, "part")); st == nil || !tree.HasHoles(st) {
 				err = errors.New("no holes")
 			}
+		case "many":
+			err = writeManyParts(spec.Dir)
+		case "compare":
+			err = compareManyParts(spec.Dir)
 		case "sum":
 			data, err = os.ReadFile(filepath.Join(spec.Dir, "part"))
 			fmt.Fprint(spec.Stdout, crc32.ChecksumIEEE(data))

@@ -160,6 +160,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.FreeBytes = cfg.Cache.FreeBytes
 	cfg.Keep = a.contents.Keep
 	cfg.KeepTemp = a.contents.KeepTemp
+	cfg.GatherTemp = a.contents.GatherTemp
 	cfg.Label = a.contents.Blobs.SetLabel
 	cfg.Holdings = a.contents.Blobs
 	cfg.Store = a.contents.KeepValue

@@ -60,6 +60,8 @@ type Outcome struct {
 	// Temp are the files and symbolic links that match Task.OutputsTemp. Their blobs stay on the worker. Only an attempt
 	// that has succeeded has any.
 	Temp []OutputFile `json:",omitempty"`
+	// TempDirs are the directories that match. Workers up to release 5 report none.
+	TempDirs []OutputFile `json:",omitempty"`
 	// TempUsed identifies the temporary files of earlier jobs on which this result, or the checkpoint of its task, rests.
 	// It is only for the master.
 	TempUsed string `json:"-"`
@@ -90,7 +92,7 @@ const ReplacedText = "-in replaces "
 type OutputFile struct {
 	Name string // slash-separated, relative to the work directory
 	Mode uint32 // as Input.Mode, or TreeMode
-	// ModTime is as Input.ModTime. Results do not carry it. With Task.PackOutputs the
+	// ModTime is as Input.ModTime. Only temporary files have it. With Task.PackOutputs the
 	// tree has the times of the files.
 	ModTime time.Time
 	Content

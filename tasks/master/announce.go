@@ -15,7 +15,7 @@ func (t *task) announce(w *worker) {
 		return
 	}
 
-	spec, err := t.offeredSpec()
+	spec, err := t.offeredSpec(w)
 	if err != nil {
 		return
 	}
@@ -26,7 +26,7 @@ func (t *task) announce(w *worker) {
 
 	dropInlineContents(&what)
 	what.SecretEnv = nil // w may never get the task
-	w.link.SendAnnounce(t.ID, wire.AppendTask(nil, &what))
+	w.link.SendAnnounce(t.ID, wire.AppendOffered(nil, &what))
 }
 
 // withdraw tells w that it will not get t, or that t has left it.

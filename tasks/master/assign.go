@@ -127,7 +127,7 @@ func (t *task) sendOffer() {
 		return
 	}
 
-	spec, err := t.offeredSpec()
+	spec, err := t.offeredSpec(w)
 	if err == nil {
 		spec, err = t.withCheckpoint(spec)
 	}

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -66,7 +68,7 @@ func (st *start) setFilesLocked(taken jobfiles.Set) {
 }
 
 // offeredSpec returns the spec of t for its worker: with the files of earlier jobs as inputs.
-func (t *task) offeredSpec() ([]byte, error) {
+func (t *task) offeredSpec(w *worker) ([]byte, error) {
 	rec := t.run.startRecordLocked()
 	if rec == nil || len(rec.Files) == 0 {
 		return t.Spec, nil
@@ -82,5 +84,25 @@ func (t *task) offeredSpec() ([]byte, error) {
 	if err := what.Validate(); err != nil {
 		return nil, err
 	}
+
+	if w.Release() < release.Six {
+		shortenForOlderWorker(&what)
+	}
 	return specOf(&what)
+}
+
+// shortenForOlderWorker drops the times of the inputs if a task with temporary files would otherwise need compression.
+func shortenForOlderWorker(t *tasks.Task) {
+	if !hasTempInputs(t) || len(wire.AppendTask(nil, t)) <= tasks.MaxSpecBytes {
+		return
+	}
+	for i := range t.Inputs {
+		t.Inputs[i].ModTime = time.Time{}
+	}
+}
+
+// hasTempInputs reports whether a task has inputs with a holder. Only offers have them, and no journal.
+func hasTempInputs(t *tasks.Task) bool {
+	hasHolder := func(in tasks.Input) bool { return in.Holder != "" }
+	return slices.ContainsFunc(t.Inputs, hasHolder) || t.Setup != nil && slices.ContainsFunc(t.Setup.Inputs, hasHolder)
 }

@@ -87,6 +87,7 @@ func (a *attempt) commitVersions(o *tasks.Outcome) {
 		o.Text = failure.Text
 		o.Cause = failure.Cause
 		o.Temp = nil
+		o.TempDirs = nil
 		return
 	}
 	t.run.useVersionsLocked(t.versionsOf(a.number))

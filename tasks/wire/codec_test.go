@@ -231,7 +231,9 @@ func TestOutcomeSurvivesEncoding(t *testing.T) {
 	withCause := testOutcome
 	withCause.Cause = &tasks.Cause{Code: tasks.CauseVacated} // it has a frame of its own, see TestCauseComesWithItsResult
 	withCause.Temp = testOutcome.Outputs                     // see TestTempFilesSurviveEncoding
+	withCause.TempDirs = testOutcome.Outputs                 // see TestTempDetailsSurviveEncoding
 	withCause.TrustedWorker = true                           // only the master sets it
+	withCause.TempUsed = "v"                                 // likewise
 	everyFieldSet(t, withCause)
 
 	for name, o := range map[string]tasks.Outcome{"every field": testOutcome, "empty": {}, "value": {Value: []byte("v"), Encoding: tasks.Msgpack}} {
@@ -239,6 +241,7 @@ func TestOutcomeSurvivesEncoding(t *testing.T) {
 		var k Key
 		got := withCause // as after an earlier frame
 		got.TrustedWorker = false
+		got.TempUsed = ""
 		got.Fault = o.Fault // it has a frame of its own, see TestFaultComesWithItsResult
 		if !decodeResult(b[headerBytes:], &k, &got) || k != testKey(9) || !reflect.DeepEqual(got, o) {
 			t.Errorf("%s: came back as %v\n%+v, want\n%+v", name, k, got, o)

@@ -106,6 +106,8 @@
 //	                          (text); then optionally an omission, a discarded file and a
 //	                          missing directory (up to three texts); what follows is ignored:
 //	                          the facts behind the text of the next result
+//	55    temp        worker  key, a list with the time of each temporary file of the next result, and
+//	                          one of directories: name, mode, time; what follows is ignored
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
 //	53    setup log   worker  key, id of the setup u32, state u8 (0 running, 1 done, 2 failed,

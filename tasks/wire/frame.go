@@ -102,6 +102,9 @@ const (
 	typePhase frameType = 56
 	typeMove  frameType = 57
 	typeSpeed frameType = 59
+
+	// From a worker, before a result with temporary files.
+	typeTempDetails frameType = 55
 )
 
 // Key names an attempt: the task, and the number of the attempt from 1.

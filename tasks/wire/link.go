@@ -54,6 +54,7 @@ type Link struct {
 	burst    Burst
 	fault    fault                    // for the next result
 	cause    keyedCause               // for the next result
+	temp     keyedDetails             // for the next result
 	saved    *tasks.CheckpointResults // for the next copy of a checkpoint
 	prospect keyedProspect            // for the next step of a preparation
 	listType frameType                // type of a list of which frames are missing; 0: there is none

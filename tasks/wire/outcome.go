@@ -82,6 +82,7 @@ func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
 		return tasks.Step{Stage: d.text(), Command: d.text(), Exit: int(d.signed()), Signal: d.text()}
 	})
 	o.Temp = d.temp()
+	o.TempDirs = nil
 	return d.done()
 }
 

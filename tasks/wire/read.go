@@ -205,7 +205,12 @@ func (l *Link) readResult(b []byte) (k Key, ok bool) {
 	}
 	l.cause = keyedCause{}
 
-	return k, true
+	temp := l.temp
+	l.temp = keyedDetails{}
+	if temp.key != k {
+		return k, true
+	}
+	return k, DecodeTempDetails(temp.details, &l.outcome)
 }
 
 // handleFromWorker is handleFromMaster for the frames of a worker.
@@ -222,6 +227,8 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		l.fault = fault{key: d.key(), cause: tasks.Fault(d.u8())}
 	case typeCause:
 		return l.handleCause(b)
+	case typeTempDetails:
+		l.temp = keyedDetails{key: d.key(), details: d.restBytes()}
 	case typePhase:
 		return l.handlePhase(b)
 	case typeSpeed:

@@ -64,6 +64,7 @@ var frameTypes = [256]struct {
 	typeAskInventory: {Submit, 4},
 	typeInventory:    {right: Work},
 	typeHashed:       {right: Submit},
+	typeTempDetails:  {right: Work},
 
 	typeCheckpointAnswer:  {right: Submit},
 	typeCheckpoint:        {right: Work},

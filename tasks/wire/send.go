@@ -213,6 +213,11 @@ func NewResult(k Key, o *tasks.Outcome) (Result, error) {
 		frame = appendCause(frame, k, o.Cause)
 	}
 
+	frame, err := appendTempFrame(frame, k, o)
+	if err != nil {
+		return Result{}, err
+	}
+
 	at := len(frame) + headerBytes
 	frame = appendResult(frame, k, o)
 	if n := len(frame) - at; n > MaxFrameBytes {

@@ -62,6 +62,8 @@ const (
 	fieldTerminal     = 37
 	fieldDraft        = 38 // only in journals
 
+	fieldCompressedInputs = 40 // only in offers, see AppendOffered
+
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
 	fieldInputTimes   = 64 // one for each input: Unix nanoseconds, 0 for none
@@ -102,6 +104,11 @@ const (
 // AppendTask appends the spec of t to b: its encoding for links and journals. Equal tasks have equal
 // specs. AppendTask checks nothing. DecodeTask rejects a spec longer than tasks.MaxSpecBytes.
 func AppendTask(b []byte, t *tasks.Task) []byte {
+	return appendOptionalFields(appendRequiredFields(b, t), t)
+}
+
+// appendRequiredFields appends the version, and the fields below fieldCompressedInputs.
+func appendRequiredFields(b []byte, t *tasks.Task) []byte {
 	b = append(b, specVersion)
 
 	b = textField(b, fieldKind, string(t.Kind))
@@ -156,7 +163,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = terminalField(b, t.Terminal)
 	b = draftField(b, t.Draft)
 
-	return appendOptionalFields(b, t)
+	return b
 }
 
 // appendOptionalFields appends the fields from fieldOptional on, in the order of their numbers.
@@ -347,6 +354,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Draft = d.draft()
 	case fieldImageConfig:
 		d.imageConfig(t.Image)
+	case fieldCompressedInputs:
+		d.compressedInputs(t)
 	case fieldHolders:
 		d.inputHolders(t)
 	case fieldMetadata:

@@ -1,6 +1,9 @@
 package wire
 
 import (
+	"encoding/binary"
+	"fmt"
+	"io/fs"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
@@ -62,4 +65,57 @@ func (d *decoder) temp() []tasks.OutputFile {
 		d.fail()
 	}
 	return files
+}
+
+// keyedDetails is the body of a frame of typeTempDetails.
+type keyedDetails struct {
+	key     Key
+	details []byte
+}
+
+// appendTempFrame appends the frame with the details of the temporary files, if there are any. Older masters skip it.
+func appendTempFrame(b []byte, k Key, o *tasks.Outcome) ([]byte, error) {
+	details := AppendTempDetails(nil, o)
+	if len(details) == 0 {
+		return b, nil
+	}
+	if n := keyBytes + len(details); n > MaxFrameBytes {
+		return nil, fmt.Errorf("%w: temporary directories of %d bytes, at most %d", ErrFrameTooLarge, n, MaxFrameBytes)
+	}
+	return appendKeyed(b, typeTempDetails, k, details...), nil
+}
+
+// AppendTempDetails appends what AppendOutcome omits of temporary files: their times, and their directories.
+func AppendTempDetails(b []byte, o *tasks.Outcome) []byte {
+	if len(o.Temp)+len(o.TempDirs) == 0 {
+		return b
+	}
+
+	b = appendCounted(b, o.Temp, func(b []byte, f tasks.OutputFile) []byte { return appendTime(b, f.ModTime) })
+	return appendCounted(b, o.TempDirs, func(b []byte, dir tasks.OutputFile) []byte {
+		b = appendBytes(b, dir.Name)
+		b = binary.AppendUvarint(b, uint64(dir.Mode))
+		return appendTime(b, dir.ModTime)
+	})
+}
+
+// DecodeTempDetails adds the details to a decoded outcome, and reports whether b is valid. It ignores further data.
+func DecodeTempDetails(b []byte, o *tasks.Outcome) bool {
+	if len(b) == 0 {
+		return true
+	}
+
+	const timeBytes = 8
+	d := decoder{b: b}
+	if d.count(timeBytes) != len(o.Temp) {
+		return false
+	}
+	for i := range o.Temp {
+		o.Temp[i].ModTime = d.time()
+	}
+
+	o.TempDirs = list(&d, 2+timeBytes, func() tasks.OutputFile {
+		return tasks.OutputFile{Name: d.text(), Mode: d.mode()&uint32(fs.ModePerm) | uint32(fs.ModeDir), ModTime: d.time()}
+	})
+	return !d.bad
 }

@@ -46,6 +46,7 @@ type attempt struct {
 	out         atomic.Pointer[output] // nil until it writes; most functions never do
 
 	missingTemp atomic.Pointer[tasks.TempError] // for an input that its holder has not supplied
+	gathered    atomic.Bool                     // see Worker.gatherTemp
 
 	began       time.Time       // when it started; for registered functions, sendStarted sets it
 	kill        chan struct{}   // closed once; see tasks.Attempt; nil for registered functions

@@ -35,7 +35,7 @@ func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
 		return
 	}
 	if err := w.cfg.Check(&t); err == nil {
-		w.inputs.Want(k, prefetch.Announced, inputsOf(&t))
+		w.inputs.Want(k, prefetch.Announced, singleInputsOf(&t))
 	}
 }
 
@@ -65,7 +65,7 @@ func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
 		return
 	}
 
-	if cs := inputsOf(a.task); len(cs) > 0 {
+	if cs := singleInputsOf(a.task); len(cs) > 0 {
 		a.wantsInputs = true
 		w.inputs.Want(a.inputsKey(), u, cs)
 	}

@@ -43,6 +43,8 @@ type outcomeRecord struct {
 
 	Detached bool         `codec:",omitempty"` // see wire.Terms
 	Cause    *tasks.Cause `codec:",omitempty"`
+
+	TempDetails []byte `codec:",omitempty"` // in their wire format
 }
 
 var errRecord = errors.New("not a record of this version of scagent")
@@ -87,7 +89,8 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 		Fault:   o.Fault,
 		Cause:   o.Cause,
 
-		Detached: a.isDetached(),
+		Detached:    a.isDetached(),
+		TempDetails: wire.AppendTempDetails(nil, o),
 	}
 	a.out.Load().record(&rec)
 	return rec.encode()
@@ -236,6 +239,9 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 
 	var o tasks.Outcome
 	if ok := wire.DecodeOutcome(rec.Outcome, &o); !ok {
+		return nil, errRecord
+	}
+	if ok := wire.DecodeTempDetails(rec.TempDetails, &o); !ok {
 		return nil, errRecord
 	}
 	o.Cause = cmp.Or(rec.Cause, o.Cause)

@@ -53,6 +53,7 @@ func (w *Worker) fetch(ctx context.Context, a *attempt, c *tasks.Content) (io.Re
 	}
 
 	r := p.beginWait(c)
+	w.gatherTemp(ctx, a, c)
 	content, err := w.cfg.Open(ctx, a.master, c)
 	p.endWait(r, c)
 

@@ -260,6 +260,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 
 	w.makeRoom(ctx, a, at)
 	o = runMasked(ctx, w.cfg.Runners[a.task.Kind], at)
+	separateTempDirs(&o)
 	w.label(a, o.Outputs)
 	w.label(a, o.Temp)
 	return o

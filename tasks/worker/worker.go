@@ -124,6 +124,8 @@ type Config struct {
 	Label func(blob, name string)
 	// KeepTemp takes over a file that stays on this worker, see tasks.Task.OutputsTemp.
 	KeepTemp func(ctx context.Context, path string) (tasks.Content, error)
+	// GatherTemp fetches many small inputs with holders at once, so that Open finds them. It may be nil.
+	GatherTemp func(ctx context.Context, master string, files []tasks.Content)
 	// Sync writes such a file to the disk, and Hold keeps it again after a restart. Without Sync, outcomes
 	// with files are not stored.
 	Sync func(c *tasks.Content) error

@@ -201,6 +201,7 @@ func (r *tour) jobs() {
 	r.ok("GET /v1/runs/"+run+"/events", "")
 
 	r.ok("POST /v1/tasks/"+run+"/remake", `{"blobs":[]}`)
+	r.ok("POST /v1/tasks/"+run+"/temp", `{"blobs":[]}`)
 	r.ok("POST /v1/tasks/"+run+"/receipt", `{"other_user":true}`)
 	r.ok("GET /v1/tasks/"+run+"/retry", "")
 	r.ok("POST /v1/tasks/"+run+"/retry?dry_run=1", "")

@@ -53,6 +53,7 @@ var bodies = map[string]any{
 	"PlatformsRequest":  schema.PlatformsRequest{},
 	"Receipt":           schema.Receipt{},
 	"RemakeRequest":     schema.RemakeRequest{},
+	"TempTreeRequest":   schema.TempTreeRequest{},
 	"Remaking":          schema.Remaking{},
 	"Removal":           schema.Removal{},
 	"RemoveRequest":     schema.RemoveRequest{},

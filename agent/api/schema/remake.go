@@ -19,3 +19,8 @@ type Remaking struct {
 	// Round is the number of the awaited round. A request with it gets an error if that round has failed.
 	Round int `json:"round,omitempty"`
 }
+
+// TempTreeRequest is the body of POST /v1/tasks/{id}/temp.
+type TempTreeRequest struct {
+	Blobs []string `json:"blobs"` // hashes from the TaskStatus.Temp of one result
+}

@@ -42,6 +42,9 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	for i := range r.Temp {
 		s.Temp = append(s.Temp, outputStatusOf(&r.Temp[i]))
 	}
+	for i := range r.TempDirs {
+		s.TempDirs = append(s.TempDirs, outputStatusOf(&r.TempDirs[i]))
+	}
 
 	s.Origin = r.Origin
 	s.TrustedWorker = r.TrustedWorker
@@ -59,6 +62,7 @@ func outputStatusOf(o *tasks.OutputFile) OutputStatus {
 		Size:          o.Len(),
 		ContentBase64: o.Inline,
 		Blob:          o.Blob,
+		ModTime:       o.ModTime.UTC(),
 	}
 	out.SetName(o.Name)
 	return out

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"encoding/json"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -42,6 +43,7 @@ type TaskStatus struct {
 	MaxRSSBytes    int64           `json:"max_rss_bytes"`
 	Outputs        []OutputStatus  `json:"outputs,omitempty"`
 	Temp           []OutputStatus  `json:"temp,omitempty"` // the files that stay on the worker
+	TempDirs       []OutputStatus  `json:"temp_dirs,omitempty"`
 	// Origin says where the files belong on the host of the submitter.
 	Origin *tasks.Origin `json:"origin,omitempty"`
 	Steps  []StepStatus  `json:"steps,omitempty"` // of a git task
@@ -106,4 +108,6 @@ type OutputStatus struct {
 	Size          int64  `json:"size"`
 	ContentBase64 []byte `json:"content_base64,omitempty"`
 	Blob          string `json:"blob,omitempty"`
+
+	ModTime time.Time `json:"mod_time,omitzero"` // only of temporary files
 }

@@ -127,6 +127,8 @@ func TestTaskHandlerRoutes(t *testing.T) {
 	served["POST/v1/tasks/ID/change"] = true
 	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/remake", `{"blobs":["x"]}`).refused(http.StatusBadRequest, "bad_request")
 	served["POST/v1/tasks/ID/remake"] = true
+	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/temp", `{"blobs":["x"]}`).refused(http.StatusBadRequest, "bad_request")
+	served["POST/v1/tasks/ID/temp"] = true
 
 	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/receipt", `{"other_user":1}`).refused(http.StatusBadRequest, "bad_request")
 	served["POST/v1/tasks/ID/receipt"] = true

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"io"
 	"net/http"
+	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
@@ -16,4 +18,23 @@ func (h *handler) remake(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 
 	state, err := h.jobs.Remake(r.Context(), id, req.Blobs, req.Round)
 	return answer(w, state, err)
+}
+
+// tempTree serves POST /v1/tasks/{id}/temp.
+func (h *handler) tempTree(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	var req schema.TempTreeRequest
+	if err := h.decode(w, r, maxTaskBody, &req); err != nil {
+		return err
+	}
+
+	packed, err := h.jobs.OpenOwnTempTree(r.Context(), id, req.Blobs)
+	if err != nil {
+		return err
+	}
+	defer packed.Close()
+
+	w.Header().Set("Content-Type", "application/octet-stream")
+	http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the holder may be slow
+	io.Copy(w, packed)                                          // after an error, the tree lacks its end
+	return nil
 }

@@ -28,6 +28,13 @@ func (d *delivery) receive(ctx context.Context) error {
 		outputs = slices.Delete(slices.Clone(outputs), i, i+1)
 	}
 
+	if d.plan.isTemp {
+		var err error
+		if outputs, err = d.receiveSmallTemp(ctx, outputs); err != nil {
+			return err
+		}
+	}
+
 	for i := range outputs {
 		if err := d.receiveSingle(ctx, &outputs[i]); err != nil {
 			return writeError{fmt.Errorf("%s: %w", tasks.Shorten(outputs[i].FullName(), 200), err)}
@@ -108,7 +115,7 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 	}
 	defer content.Close()
 
-	if d.plan.verifies {
+	if d.plan.isTemp {
 		content = newVerifiedFile(content, out)
 	}
 	return d.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, content, out.Size) })
@@ -131,7 +138,7 @@ func hasContent(file string, out *api.OutputStatus) bool {
 }
 
 func entryOf(out *api.OutputStatus) tree.Entry {
-	e := tree.Entry{Name: out.FullName(), Mode: fs.FileMode(out.Mode).Perm()}
+	e := tree.Entry{Name: out.FullName(), Mode: fs.FileMode(out.Mode).Perm(), ModTime: out.ModTime}
 	switch out.Type {
 	case api.TypeDir:
 		e.Mode |= fs.ModeDir

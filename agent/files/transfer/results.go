@@ -61,7 +61,7 @@ type Plan struct {
 	// Confined says that other files follow no link out of the output directory, even if a pattern names it.
 	Confined bool
 
-	verifies bool // see verifiedFile
+	isTemp bool // the files are those of -out-temp
 }
 
 // Place is the path of a result in the work directory, and its path here.

@@ -9,6 +9,7 @@ import (
 	"hash"
 	"io"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -26,7 +27,7 @@ func TempNote(id tasks.ID) string {
 func (w *ResultWriter) writeTemp(ctx context.Context, l *Layout, e *api.StreamEvent) (notes []string, err error) {
 	selected := *e.Result
 	selected.Outputs = nil
-	for _, f := range selected.Temp {
+	for _, f := range slices.Concat(selected.TempDirs, selected.Temp) {
 		if len(w.Only) > 0 && w.wants(f.FullName()) {
 			selected.Outputs = append(selected.Outputs, f)
 		}
@@ -44,7 +45,7 @@ func (w *ResultWriter) writeTemp(ctx context.Context, l *Layout, e *api.StreamEv
 	}
 
 	selected.Origin = &tasks.Origin{Outputs: origin.OutputsTemp}
-	return w.Write(ctx, &selected, Plan{Sub: filepath.Join(sub, l.Directory(e)), Own: w.owns(&selected), verifies: true})
+	return w.Write(ctx, &selected, Plan{Sub: filepath.Join(sub, l.Directory(e)), Own: w.owns(&selected), isTemp: true})
 }
 
 // verifiedFile compares a file with its hash before it returns the last bytes. The master only passes the files of -out-temp

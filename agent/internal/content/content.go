@@ -27,6 +27,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
@@ -67,6 +68,8 @@ type Store struct {
 	wanted   wanted
 	pins     pins
 	borrowed bool // Blobs was set before Open, and stays open
+
+	gathering sync.Map // by holder: a channel with one token while a tree arrives
 }
 
 // Open opens the stores of a state directory, except Blobs if that is set.

@@ -3,6 +3,7 @@ package content
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -16,6 +17,10 @@ const maxTempChecks = 8
 // Missing returns the hashes of the temporary files of which their holder has no intact copy. An error means that a holder
 // did not answer. Copies on other workers do not count, because the caller has not found them.
 func (s *Store) Missing(ctx context.Context, files []tasks.Content) (missing []string, _ error) {
+	if len(files) > maxTempChecks {
+		files = s.withoutListed(ctx, files)
+	}
+
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxTempChecks)
@@ -34,6 +39,20 @@ func (s *Store) Missing(ctx context.Context, files []tasks.Content) (missing []s
 
 	err := g.Wait()
 	return missing, err
+}
+
+// withoutListed returns the files that their holders do not list in a tree.
+func (s *Store) withoutListed(ctx context.Context, files []tasks.Content) []tasks.Content {
+	files = slices.Clone(files)
+	for holder, hashes := range smallByHolder(files) {
+		listed := map[string]bool{}
+		s.readTree(ctx, holder, treeRequest{Blobs: hashes, OnlyNames: true}, func(hash string, _ []byte) error {
+			listed[hash] = true
+			return nil
+		})
+		files = slices.DeleteFunc(files, func(c tasks.Content) bool { return c.Holder == holder && listed[c.Blob] })
+	}
+	return files
 }
 
 func (s *Store) isLost(ctx context.Context, c *tasks.Content) (bool, error) {

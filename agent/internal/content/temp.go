@@ -132,6 +132,11 @@ func (s *Store) passTemp(w http.ResponseWriter, r *http.Request, c *tasks.Conten
 
 // serveTemp handles the requests that concern holders, and reports whether it has answered.
 func (s *Store) serveTemp(w http.ResponseWriter, r *http.Request, hash string) (answered bool) {
+	if hash == treeName && r.Method == http.MethodPost {
+		s.serveTree(w, r)
+		return true
+	}
+
 	if r.URL.RawQuery == intactParameter {
 		if f, _, err := s.Blobs.Get(hash); err == nil { // it removes a damaged blob
 			f.Close()

@@ -1,20 +1,25 @@
 package jobs
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // TempOpener is implemented by a Backend that reaches the files which stay on workers.
 type TempOpener interface {
 	// OpenTemp opens a content at its holder. The error is a *tasks.TempError.
 	OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error)
+	// OpenTempTree returns a tree of blobs with the small contents that a holder has.
+	OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error)
 }
 
 // tempOf returns the content with a hash that a task has left on its worker, or nil.
@@ -47,4 +52,61 @@ func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) 
 
 	text := fmt.Sprintf("%s keeps this file of -out-temp, and does not answer; try again when it is back", t.Worker)
 	return nil, &schema.Error{Code: schema.CodeTempUnreachable, Message: text, Status: http.StatusBadGateway}
+}
+
+// OpenTempTree returns small temporary files of one result of a task, as a tree of blobs. The tree may lack any of them.
+func (svc *Service) OpenTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error) {
+	owner, err := svc.cfg.Locate(ctx, task)
+	if err != nil {
+		return nil, err
+	}
+	if owner == nil {
+		return svc.OpenOwnTempTree(ctx, task, hashes)
+	}
+
+	res, err := owner.do(ctx, call{route: "POST /v1/tasks/{id}/temp", ref: Ref{ID: task}, body: schema.TempTreeRequest{Blobs: hashes}})
+	if err != nil {
+		return nil, err
+	}
+	return res.Body, nil
+}
+
+// OpenOwnTempTree is OpenTempTree for a task of this agent.
+func (svc *Service) OpenOwnTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error) {
+	for _, hash := range hashes {
+		if !tasks.IsHash(hash) {
+			return nil, BadHash(hash)
+		}
+	}
+
+	opener, ok := svc.backend.(TempOpener)
+	if !ok || len(hashes) == 0 {
+		return emptyTree(), nil
+	}
+
+	maker, err := svc.makerOf(task, hashes[0])
+	if err != nil {
+		return nil, svc.unknown(task, err)
+	}
+	if maker == nil {
+		return emptyTree(), nil
+	}
+
+	made := map[string]bool{}
+	for _, f := range maker.Temp {
+		made[f.Blob] = true
+	}
+	hashes = slices.DeleteFunc(slices.Clone(hashes), func(hash string) bool { return !made[hash] })
+
+	packed, err := opener.OpenTempTree(ctx, maker.WorkerID, hashes)
+	if err != nil { // a request for one file gets the reason, or a copy
+		return emptyTree(), nil
+	}
+	return packed, nil
+}
+
+func emptyTree() io.ReadCloser {
+	var b bytes.Buffer
+	tree.NewWriter(&b).Close() // a buffer does not fail
+	return io.NopCloser(&b)
 }

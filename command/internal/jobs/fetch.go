@@ -186,11 +186,11 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 	if dropped := outcome.DroppedFiles(t); dropped != "" {
 		return fmt.Errorf("task %s was cancelled, and %s", t.ID.Short(), dropped)
 	}
-	if len(t.Outputs)+len(t.Temp) == 0 {
+	if len(t.Outputs)+len(t.Temp)+len(t.TempDirs) == 0 {
 		return nil
 	}
 
-	if len(t.Temp) > 0 && len(f.To.Only) == 0 {
+	if len(t.Temp)+len(t.TempDirs) > 0 && len(f.To.Only) == 0 {
 		f.leftTemp = true
 	}
 

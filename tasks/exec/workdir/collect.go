@@ -32,7 +32,7 @@ const (
 // Collected is the result of Collect.
 type Collected struct {
 	Files []tasks.OutputFile
-	// Temp are the files that stay on the worker.
+	// Temp are the files that stay on the worker, with their directories.
 	Temp []tasks.OutputFile
 	// Missing are the patterns that match no file.
 	Missing []string

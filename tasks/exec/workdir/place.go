@@ -90,7 +90,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 			}
 			err = d.putFile(ctx, a, root, name, in)
 		case fs.ModeDir:
-			u.Later(tree.Entry{Name: name, Mode: fs.ModeDir | cmp.Or(mode.Perm(), tree.ParentMode)})
+			u.Later(tree.Entry{Name: name, Mode: fs.ModeDir | cmp.Or(mode.Perm(), tree.ParentMode), ModTime: in.ModTime})
 			err = putDir(root, name, in)
 		case fs.ModeSymlink:
 			links = append(links, in)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -53,10 +54,13 @@ func (c *collector) keepTemp() error {
 		out := tasks.OutputFile{Name: it.name, Mode: uint32(tree.ModeToSend(it.mode))}
 		switch it.mode.Type() {
 		case fs.ModeDir:
-			continue
+			out.ModTime = it.time
 		case fs.ModeSymlink:
 			out.Inline = []byte(it.target)
 		default:
+			if st, err := c.root.Lstat(filepath.FromSlash(it.name)); err == nil { // otherwise keepFile fails
+				out.ModTime = st.ModTime()
+			}
 			if err := c.keepFile(&out, len(c.items)+i, c.a.KeepTemp); err != nil {
 				return cmp.Or(context.Cause(c.ctx), internal(fmt.Sprintf("output %q", tasks.Shorten(it.name, 80)), err))
 			}

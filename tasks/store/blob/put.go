@@ -39,6 +39,11 @@ func (s *Store) Take(ctx context.Context, r io.Reader, limit int64) (hash string
 	return s.put(ctx, r, limit, &entry{verified: true, holds: 1})
 }
 
+// TakeCached is Take for a copy of another node's blob. After its release, it is a part of the cache.
+func (s *Store) TakeCached(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
+	return s.put(ctx, r, limit, &entry{verified: true, cached: true, holds: 1})
+}
+
 func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (hash string, size int64, err error) {
 	in, err := s.begin("")
 	if err != nil {

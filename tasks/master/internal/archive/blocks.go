@@ -87,7 +87,7 @@ func (ar *Archive) cachedSpan(id tasks.ID) record.Span {
 
 // OriginOf returns the Origin of a result, or nil if the task made no files.
 func OriginOf(spec []byte, o *tasks.Outcome) *tasks.Origin {
-	if len(o.Outputs)+len(o.Temp) == 0 {
+	if len(o.Outputs)+len(o.Temp)+len(o.TempDirs) == 0 {
 		return nil
 	}
 

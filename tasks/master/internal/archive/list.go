@@ -117,6 +117,8 @@ func Trim(r *tasks.Result) *tasks.Result {
 	r.Load = nil
 	r.Outputs = nil
 	r.Temp = nil
+	r.TempDirs = nil
+	r.TempUsed = ""
 	r.Steps = nil
 	r.Past = nil
 	r.Origin = nil

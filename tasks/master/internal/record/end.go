@@ -36,6 +36,7 @@ type endRecord struct {
 	Cause       *tasks.Cause       `codec:",omitempty"`
 	Temp        []tasks.OutputFile `codec:",omitempty"`
 	TempUsed    []byte             `codec:",omitempty"`
+	TempDirs    []tasks.OutputFile `codec:",omitempty"`
 
 	Owner, CancelledBy string `codec:",omitempty"`
 	TrustedWorker      bool   `codec:",omitempty"`
@@ -62,6 +63,7 @@ type storedEnd struct {
 	Temp                 []tasks.OutputFile // as CancelledBy
 	TrustedWorker        bool               // as CancelledBy
 	TempUsed             []byte             // as CancelledBy
+	TempDirs             []tasks.OutputFile // as CancelledBy
 }
 
 // FinalStates has the states in which a task ends. New ones are appended.
@@ -110,6 +112,7 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		FinishedAt: schedule.StampOf(r.FinishedAt),
 		Outcome:    encodeOutcome(r.Outcome),
 		Temp:       r.Temp,
+		TempDirs:   r.TempDirs,
 		TempUsed:   []byte(r.TempUsed),
 		Fault:      r.Fault,
 		Cause:      r.Cause,
@@ -143,6 +146,7 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 		FinishedAt: schedule.StampOf(r.FinishedAt),
 		Outcome:    encodeOutcome(r.Outcome),
 		Temp:       r.Temp,
+		TempDirs:   r.TempDirs,
 		TempUsed:   []byte(r.TempUsed),
 		Fault:      r.Fault,
 		Cause:      r.Cause,
@@ -185,6 +189,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.CancelledBy = e.CancelledBy
 	r.Past = PastAttempts(e.Past)
 	r.Temp = e.Temp
+	r.TempDirs = e.TempDirs
 	r.TempUsed = string(e.TempUsed)
 	r.TrustedWorker = e.TrustedWorker
 	return r, e.Number, nil
@@ -229,6 +234,7 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	}
 	r.Cause = cmp.Or(e.Cause, oldtext.ResultCause(r.State, r.Code, r.Text))
 	r.Temp = e.Temp
+	r.TempDirs = e.TempDirs
 	r.TempUsed = string(e.TempUsed)
 	r.TrustedWorker = e.TrustedWorker
 	return r, e.Clock, nil

@@ -1,0 +1,73 @@
+package content
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// maxGathering is how many requests GatherTemp has open.
+const maxGathering = 16
+
+// GatherTemp brings small temporary files into the cache, where they stay until the attempt of ctx ends. It stops at an
+// error, which Fetch then meets again.
+func (s *Store) GatherTemp(ctx context.Context, master string, files []tasks.Content) {
+	var trees errgroup.Group
+	trees.SetLimit(maxGathering)
+	for holder, hashes := range smallByHolder(files) {
+		trees.Go(func() error { return s.gatherTree(ctx, holder, hashes) })
+	}
+	if err := trees.Wait(); err != nil {
+		return
+	}
+
+	singles, ctx := errgroup.WithContext(ctx)
+	singles.SetLimit(maxGathering)
+	for _, c := range files {
+		if ctx.Err() == nil && !s.Blobs.Has(c.Blob) {
+			singles.Go(func() error { return s.gatherSingle(ctx, master, &c) })
+		}
+	}
+	singles.Wait()
+}
+
+// gatherTree stores the missing blobs of one holder. Attempts take turns, because they often need the same. The error is
+// that of ctx.
+func (s *Store) gatherTree(ctx context.Context, holder string, hashes []string) error {
+	stored, _ := s.gathering.LoadOrStore(holder, make(chan struct{}, 1))
+	turn := stored.(chan struct{})
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	hashes = slices.DeleteFunc(hashes, s.Blobs.Has)
+	if len(hashes) == 0 {
+		return nil
+	}
+
+	s.readTree(ctx, holder, treeRequest{Blobs: hashes}, func(_ string, data []byte) error {
+		hash, _, err := s.Blobs.TakeCached(ctx, bytes.NewReader(data), tree.MaxBlobBytes)
+		if err == nil {
+			budget.ReleaseAtEnd(ctx, func() { s.Blobs.Release(hash) })
+		}
+		return err
+	})
+	return ctx.Err()
+}
+
+func (s *Store) gatherSingle(ctx context.Context, master string, c *tasks.Content) error {
+	f, err := s.fetchTemp(ctx, master, c)
+	if err != nil {
+		return err
+	}
+	return f.Close() // it stays for the run
+}

@@ -1,0 +1,176 @@
+package content
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Small temporary files travel together, as a tree of blobs that their holder packs on request. A receiver asks singly
+// for each file that the tree lacks. That explains all failures, and serves holders up to release 5.
+
+// treeName follows Path in the route of serveTree.
+const treeName = "tree"
+
+// maxTreeRequestBytes is enough for the hashes of all files that a job takes.
+const maxTreeRequestBytes = 8 << 20
+
+type treeRequest struct {
+	Blobs     []string `json:"blobs"`
+	OnlyNames bool     `json:"only_names,omitempty"`
+}
+
+func (s *Store) serveTree(w http.ResponseWriter, r *http.Request) {
+	var req treeRequest
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxTreeRequestBytes)).Decode(&req); err != nil {
+		http.Error(w, "want a list of blobs in JSON", http.StatusBadRequest)
+		return
+	}
+
+	packed := s.packTree(req)
+	defer packed.Close()
+
+	w.Header().Set("Content-Type", "application/octet-stream")
+	Copy(w, packed)
+}
+
+// packTree returns a tree with the requested blobs that are small, here and intact. Its goroutine ends with Close.
+func (s *Store) packTree(req treeRequest) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() { w.CloseWithError(s.writeTree(w, req)) }()
+	return r
+}
+
+func (s *Store) writeTree(to io.Writer, req treeRequest) error {
+	buffered := bufio.NewWriterSize(to, 64<<10)
+	w := tree.NewWriter(buffered)
+	for _, hash := range req.Blobs {
+		if err := s.addToTree(w, hash, req.OnlyNames); err != nil {
+			return err
+		}
+	}
+
+	if err := w.Close(); err != nil {
+		return err
+	}
+	return buffered.Flush()
+}
+
+func (s *Store) addToTree(w *tree.Writer, hash string, onlyName bool) error {
+	if !tasks.IsHash(hash) {
+		return nil
+	}
+	f, size, err := s.Blobs.Get(hash)
+	if err != nil {
+		return nil // a request for this blob gets the reason
+	}
+	defer f.Close()
+
+	e := &tree.Entry{Name: hash, Mode: 0o600, Size: size, Apart: onlyName}
+	switch {
+	case size > tree.MaxBlobBytes:
+		return nil
+	case onlyName:
+		return w.Add(e)
+	}
+	_, err = w.File(e, f) // the receiver notices a change
+	return err
+}
+
+// OpenTempTree returns a tree of blobs from their holder. It is readable until ctx ends.
+func (s *Store) OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error) {
+	return s.openTree(ctx, holder, treeRequest{Blobs: hashes})
+}
+
+func (s *Store) openTree(ctx context.Context, holder string, what treeRequest) (io.ReadCloser, error) {
+	if holder == s.Node {
+		return s.packTree(what), nil
+	}
+
+	body, _ := json.Marshal(what) // it has only texts
+	req, err := http.NewRequest(http.MethodPost, "http://"+holder+Path+treeName, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := s.WhilePresent(ctx, holder)
+	idle := time.AfterFunc(holderIdle, cancel)
+	defer idle.Stop()
+
+	res, err := s.Client.Transport.RoundTrip(req.WithContext(ctx)) // it follows no redirect
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+
+	packed := &remoteTree{body: res.Body, cancel: cancel}
+	if res.StatusCode != http.StatusOK {
+		packed.Close()
+		return nil, fmt.Errorf("node %s answers %s", holder, res.Status)
+	}
+	return packed, nil
+}
+
+// readTree calls each with the blobs that a holder sends, until the first error.
+func (s *Store) readTree(ctx context.Context, holder string, what treeRequest, each func(hash string, data []byte) error) {
+	packed, err := s.openTree(ctx, holder, what)
+	if err != nil {
+		return
+	}
+	defer packed.Close()
+
+	asked := map[string]bool{}
+	for _, hash := range what.Blobs {
+		asked[hash] = true
+	}
+
+	tree.ReadBlobs(packed, func(hash string, data []byte) error {
+		if !asked[hash] {
+			return tree.ErrBad
+		}
+		delete(asked, hash)
+		return each(hash, data)
+	})
+}
+
+// remoteTree is the answer of a holder. It fails if the holder is silent.
+type remoteTree struct {
+	body   io.ReadCloser
+	cancel context.CancelFunc
+}
+
+func (t *remoteTree) Read(p []byte) (int, error) {
+	idle := time.AfterFunc(holderIdle, t.cancel)
+	defer idle.Stop()
+	return t.body.Read(p)
+}
+
+func (t *remoteTree) Close() error {
+	defer t.cancel()
+	return t.body.Close()
+}
+
+// smallByHolder returns the hashes of the files that fit into a tree, each once for a holder.
+func smallByHolder(files []tasks.Content) map[string][]string {
+	byHolder := map[string][]string{}
+	for _, c := range files {
+		if c.Size <= tree.MaxBlobBytes {
+			byHolder[c.Holder] = append(byHolder[c.Holder], c.Blob)
+		}
+	}
+
+	for holder, hashes := range byHolder {
+		slices.Sort(hashes)
+		byHolder[holder] = slices.Compact(hashes)
+	}
+	return byHolder
+}
