@@ -67,6 +67,9 @@ var fixedScenarios = map[string]scenario{
 		Verb: mapList, Watcher: followed, DetachesLater: true, Course: once, Options: []string{"-k"}, StdoutBytes: mib, ResultBytes: mib,
 		Disturbance: killedCommand, Moment: midway,
 	},
+	"temporary files keep their empty directories": {
+		Verb: submit, Watcher: followed, Course: afterTemp,
+	},
 	"map erases its bar before large output": {
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-bar"}, StderrBytes: mib,
 	},

@@ -2,10 +2,6 @@
 
 package crossing
 
-import (
-	"strings"
-)
-
 // knownFault is a fault of scagent that is not mended yet. The change that mends it moves its example to fixedScenarios.
 type knownFault struct {
 	fault    string
@@ -13,18 +9,7 @@ type knownFault struct {
 	explains func(*world, finding) bool
 }
 
-var knownFaults = []knownFault{
-	{
-		fault:   "temporary files lose their empty directories",
-		example: scenario{Verb: submit, Watcher: followed, Course: afterTemp},
-		explains: func(w *world, f finding) bool {
-			if f.symptom == wrongInput {
-				return f.path == "frames0/empty" && w.Course == afterTemp
-			}
-			return w.leavesFrames && strings.HasSuffix(f.path, "/empty") && f.got == entry{}
-		},
-	},
-}
+var knownFaults = []knownFault{}
 
 func (w *world) knownFaultFor(f finding) string {
 	for _, k := range knownFaults {
