@@ -46,6 +46,7 @@ type taskFiles struct {
 	index   int
 	worker  string
 	version *master.JobFileVersion
+	basis   string
 	byPath  map[string]tasks.Input // by the path that the task gave; Name is that of tree.ArrivalName
 }
 
@@ -71,7 +72,7 @@ func (f *jobFiles) named() []master.JobFile {
 				in.Name = dir + "/" + in.Name
 			}
 
-			file := master.JobFile{Input: in, Version: t.version}
+			file := master.JobFile{Input: in, Version: t.version, Basis: t.basis}
 			if in.Name != path {
 				file.Given = path
 			}

@@ -39,6 +39,7 @@ func (f *jobFiles) addTemp(made *taskFiles, t *api.TaskStatus) {
 	for i := range t.Temp {
 		inputs = append(inputs, tempInput(t, &t.Temp[i]))
 	}
+	made.basis = master.BasisOfFiles(t.TempUsed)
 	made.version = master.VersionOfTemp(t.ID, inputs)
 
 	for i := range t.TempDirs { // the version omits them, because older workers report none

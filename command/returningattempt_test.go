@@ -151,18 +151,16 @@ func TestOlderAttemptWinsWithAllOfItsLongOutput(t *testing.T) {
 	}
 }
 
-func TestOlderAttemptThatIsPrintedAgainNamesItsCut(t *testing.T) {
+func TestOlderAttemptThatIsPrintedAgainIsWhole(t *testing.T) {
 	before := numberedLines(0, 15_000)
-	stored := before[:64<<10] + before[len(before)-960<<10:]
-	note := fmt.Sprint(len(before)-len(stored), " bytes of stdout were cut out")
 
 	for _, c := range []struct{ name, second, printed string }{
 		{"the newer one differs", numberedLines(1, 1000), numberedLines(1, 1000)},
 		{"the newer one continues otherwise", numberedLines(0, 16_000), numberedLines(15_000, 16_000)},
 	} {
 		got := followWriters(t, "submit write", olderWins(before, c.second, "end\n"))
-		if want := before + c.printed + stored + "end\n"; got.stdout != want || strings.Count(got.stderr, note) != 1 {
-			t.Errorf("%s: %d bytes, and the messages %q; want %d, and %q", c.name, len(got.stdout), got.stderr, len(want), note)
+		if want := before + c.printed + before + "end\n"; got.stdout != want || strings.Contains(got.stderr, "cut out") {
+			t.Errorf("%s: %d bytes, and the messages %q; want %d without a cut", c.name, len(got.stdout), got.stderr, len(want))
 		}
 	}
 }

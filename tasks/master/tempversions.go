@@ -24,6 +24,9 @@ func VersionOfTemp(task tasks.ID, temp []tasks.Input) *JobFileVersion {
 	return jobfiles.VersionOf(task, temp)
 }
 
+// BasisOfFiles returns the JobFile.Basis for a result with a tasks.Outcome.TempUsed.
+func BasisOfFiles(used []byte) string { return jobfiles.BasisOf(used) }
+
 // takesTempLocked reports whether r has files of a job with temporary files.
 func (r *Run) takesTempLocked() bool {
 	rec := r.startRecordLocked()
@@ -52,7 +55,7 @@ func (t *task) checkVersions(attempt uint32) *tasks.Outcome {
 
 	st := t.run.extra.start
 	versions := t.versionsOf(attempt)
-	i := slices.IndexFunc(versions, st.Usage.Excludes)
+	i := st.Usage.IndexOfConflict(versions)
 	if i < 0 {
 		return nil
 	}
@@ -69,7 +72,7 @@ func (t *task) checkVersions(attempt uint32) *tasks.Outcome {
 		Code:  tasks.BadInput,
 		Fault: tasks.FaultTask,
 		Text: input + " is from a task that has made its lost temporary files again with other bytes, " +
-			"and this job has used the other version; submit this job again",
+			"and this job or one of its inputs has used the other version; submit the jobs after that task again",
 		Cause: &tasks.Cause{Code: tasks.CauseTempChanged},
 	}
 }

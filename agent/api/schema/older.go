@@ -3,7 +3,6 @@ package schema
 import (
 	"cmp"
 	"encoding/json"
-	"strings"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
@@ -43,7 +42,7 @@ func (t *TaskStatus) fillOlder() {
 	if t.Cause == nil {
 		t.Cause = oldtext.ResultCause(t.State, t.Reason, cmp.Or(t.Error, t.Notice))
 	}
-	if strings.HasPrefix(t.Notice, tasks.EarlierResultsMissingText) {
+	if oldtext.LacksEarlierResults(t.Notice) {
 		cause := t.Cause.OrZero()
 		cause.Omission = tasks.EarlierResultsMissingText
 		t.Cause = &cause

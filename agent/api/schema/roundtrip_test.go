@@ -157,7 +157,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 	fill(t, &want, slices.Concat(onlyInGo, fromOptions, setByAgents)...)
 	fill(t, want.Setup)
 	fill(t, want.Callee)
-	fill(t, want.Checkpoint, "From")
+	fill(t, want.Checkpoint, "From", "Work")
 
 	got := sent(t, schema.SubmitRequest{Task: schema.TaskSpec{Task: want}})
 	wantSameFields(t, got.Task.Task, want)

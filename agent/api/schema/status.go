@@ -42,6 +42,7 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	for i := range r.Temp {
 		s.Temp = append(s.Temp, outputStatusOf(&r.Temp[i]))
 	}
+	s.TempUsed = append(s.TempUsed, r.TempUsed...)
 	for i := range r.TempDirs {
 		s.TempDirs = append(s.TempDirs, outputStatusOf(&r.TempDirs[i]))
 	}

@@ -44,6 +44,7 @@ type TaskStatus struct {
 	Outputs        []OutputStatus  `json:"outputs,omitempty"`
 	Temp           []OutputStatus  `json:"temp,omitempty"` // the files that stay on the worker
 	TempDirs       []OutputStatus  `json:"temp_dirs,omitempty"`
+	TempUsed       []byte          `json:"temp_used,omitempty"` // see tasks.Outcome
 	// Origin says where the files belong on the host of the submitter.
 	Origin *tasks.Origin `json:"origin,omitempty"`
 	Steps  []StepStatus  `json:"steps,omitempty"` // of a git task

@@ -157,3 +157,8 @@ func between(text, start, end string) string {
 	part, _, _ := strings.Cut(rest, end)
 	return part
 }
+
+// LacksEarlierResults reports whether the notice of a task begins with tasks.EarlierResultsMissingText.
+func LacksEarlierResults(notice string) bool {
+	return strings.HasPrefix(notice, "it has continued from a checkpoint that lacks files")
+}

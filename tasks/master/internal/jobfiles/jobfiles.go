@@ -24,6 +24,9 @@ type File struct {
 	Given string `codec:",omitempty"`
 	// Version is nil unless its task has left temporary files.
 	Version *Version `codec:",omitempty"`
+
+	// Basis has the encoded versions that its task has used.
+	Basis string `codec:",omitempty"`
 }
 
 func (f *File) givenName() string { return cmp.Or(f.Given, f.Name) }

@@ -53,13 +53,41 @@ func DecodeVersions(encoded string) (versions []Version) {
 	return versions
 }
 
+// maxBasis bounds the versions that a file passes on, because the record of a run has them for each file.
+const maxBasis = 16
+
+// BasisOf returns the Basis for the files of a result.
+func BasisOf(used []byte) string { return string(used[:min(len(used), maxBasis*versionBytes)]) }
+
+// Versions returns the version of f, and those on which it rests.
+func (f *File) Versions() (versions []Version) {
+	if f.Version != nil {
+		versions = append(versions, *f.Version)
+	}
+	return append(versions, DecodeVersions(f.Basis)...)
+}
+
+// IndexOfConflict returns the first version that u or an earlier one excludes, or -1.
+func (u *Usage) IndexOfConflict(versions []Version) int {
+	earlier := Usage{Used: map[uint64]uint64{}}
+	for i, v := range versions {
+		if u.Excludes(v) || earlier.Excludes(v) {
+			return i
+		}
+		earlier.Used[v.Maker] = v.Digest
+	}
+	return -1
+}
+
 // SelectedVersions returns the versions of the files that inputs select, each once.
 func SelectedVersions(inputs []tasks.JobInput, jobs []Set) (versions []Version) {
 	seen := map[Version]bool{}
 	for _, f := range Selected(inputs, jobs) {
-		if f.Version != nil && !seen[*f.Version] {
-			seen[*f.Version] = true
-			versions = append(versions, *f.Version)
+		for _, v := range f.Versions() {
+			if !seen[v] {
+				seen[v] = true
+				versions = append(versions, v)
+			}
 		}
 	}
 	return versions
@@ -82,7 +110,7 @@ func (j *Set) digestsByMaker() map[uint64]uint64 {
 
 	j.digests = map[uint64]uint64{}
 	for i := range j.Files {
-		if v := j.Files[i].Version; v != nil {
+		for _, v := range j.Files[i].Versions() {
 			j.digests[v.Maker] = v.Digest
 		}
 	}
