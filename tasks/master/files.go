@@ -52,6 +52,7 @@ func (m *Master) releaseFiles(id tasks.ID, fate retention.Fate) error {
 		return nil
 	}
 
+	m.releaseResultLocked(id)
 	m.retention.DisposeAgain(id, fate)
 
 	switch e := m.retention.Item(id); {

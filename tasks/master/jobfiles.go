@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -70,7 +71,8 @@ func (st *start) setFilesLocked(taken jobfiles.Set) {
 // offeredSpec returns the spec of t for its worker: with the files of earlier jobs as inputs.
 func (t *task) offeredSpec(w *worker) ([]byte, error) {
 	rec := t.run.startRecordLocked()
-	if rec == nil || len(rec.Files) == 0 {
+	hasJobFiles := rec != nil && len(rec.Files) > 0
+	if !hasJobFiles && !t.hasHeldInputs() {
 		return t.Spec, nil
 	}
 
@@ -78,8 +80,13 @@ func (t *task) offeredSpec(w *worker) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := jobfiles.AddTo(&what, rec.Files); err != nil {
+	if err := opaque.AddHeld(&what); err != nil {
 		return nil, err
+	}
+	if hasJobFiles {
+		if err := jobfiles.AddTo(&what, rec.Files); err != nil {
+			return nil, err
+		}
 	}
 	if err := what.Validate(); err != nil {
 		return nil, err

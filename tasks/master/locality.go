@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/hints"
 	"github.com/scagent/scagent/tasks/wire"
@@ -20,10 +21,16 @@ const maxPlacingFiles = 8
 type placing struct {
 	schedule.Files
 	lacksJobFiles bool // the files of earlier jobs are not among them yet
+	hasHeld       bool // see opaque.AddHeld
 }
 
 // describeFiles notes the inputs of t, if their holders matter.
 func (t *task) describeFiles(what *tasks.Task) {
+	if opaque.HasHeld(what) {
+		t.describeHeld()
+		return
+	}
+
 	files := placingFiles(what)
 	if hasJobFiles := len(what.JobInputs) > 0; hasJobFiles || len(files) > 0 {
 		t.allocExtra().placing = &placing{Files: schedule.Files{List: files}, lacksJobFiles: hasJobFiles}
@@ -88,7 +95,12 @@ func (t *task) addJobFiles(p *placing) {
 		return
 	}
 
-	p.List = placingFiles(&what)
+	t.placeNear(&what, p)
+}
+
+// placeNear sets the files of t, and notes their holders.
+func (t *task) placeNear(what *tasks.Task, p *placing) {
+	p.List = placingFiles(what)
 	for _, in := range what.Inputs {
 		if in.Holder != "" {
 			t.run.m.cfg.Hints.Note(hints.KeyOf(in.Blob), in.Holder)

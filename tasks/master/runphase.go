@@ -14,6 +14,7 @@ func (r *Run) moveLocked(to life.RunPhase) {
 
 	if to == life.RunEnded {
 		r.endStartLocked()
+		r.releaseResultsLocked()
 		r.m.sched.Ended(&r.Group)
 		r.withdrawLocked()
 		r.saveSetupLogsLocked()

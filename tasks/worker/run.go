@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -229,7 +230,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		}
 	}
 
-	if len(a.task.OutputsTemp) > 0 {
+	if len(a.task.OutputsTemp) > 0 || opaque.ModeOf(a.task) == opaque.Hold {
 		at.KeepTemp = func(path string) (tasks.Content, error) { return w.cfg.KeepTemp(ctx, path) }
 	}
 

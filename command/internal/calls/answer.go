@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks"
 )
 
 // answerOf returns the answer for a task that has ended, without the id.
@@ -19,6 +20,8 @@ func answerOf(t *api.TaskStatus) *reply {
 	switch {
 	case outcome.Cancelled(t):
 		answer.Error = newFailure(reasonCancelled, "%s", outcome.FailureText(t))
+	case t.Cause.Is(tasks.CauseTempLost), t.Cause.Is(tasks.CauseTempUnreachable):
+		answer.Error = newFailure(reasonHeldLost, "%s", t.Error)
 	case outcome.ExitStatus(t) != cmdutil.ExitOK:
 		answer.Error = newFailure(t.Reason.String(), "%s", outcome.FailureText(t))
 	case t.Error != "": // the agent could not read a large value

@@ -17,7 +17,8 @@ import (
 // options are the parsed arguments of calls.
 type options struct {
 	submit.Options
-	version string // of the interpreter
+	version    string // of the interpreter
+	resultsDir string
 }
 
 // borrowedFlags are the flags that calls shares with submit, apart from whole groups.
@@ -29,6 +30,7 @@ func defineFlags(o *options, f *cmdflag.Set) {
 
 	o.CalleeFlags(f)
 	f.Text(&o.version, "interpreter-version", "use only interpreters of `VERSION`, such as 3.12")
+	f.Text(&o.resultsDir, "results", "let functions return bytes, and write these to files in `DIR`")
 	o.borrowFlags(f)
 	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name, id or pattern (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")

@@ -142,12 +142,15 @@ func (l *ledger) markSent(r *request) (index uint32, ok bool) {
 }
 
 // reject answers a call that cannot be sent.
-func (l *ledger) reject(r *request, f *failure) {
+func (l *ledger) reject(r *request, f *failure) { l.answer(r, &reply{Error: f}) }
+
+// answer answers a request without a task.
+func (l *ledger) answer(r *request, answer *reply) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	if c := l.callOfLocked(r); c != nil {
-		l.answerLocked(c, &reply{Error: f})
+		l.answerLocked(c, answer)
 	}
 }
 

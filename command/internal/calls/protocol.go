@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -16,12 +17,16 @@ const protocolVersion = 1
 
 // request is a line of standard input. It is a call, or has exactly one of the later fields.
 type request struct {
-	ID    *uint64           `json:"id,omitzero"`
-	Args  []json.RawMessage `json:"args,omitzero"`
-	Files map[string]string `json:"files,omitzero"` // local paths, by their names in the work directory
+	ID    *uint64                `json:"id,omitzero"`
+	Args  []json.RawMessage      `json:"args,omitzero"`
+	Files map[string]string      `json:"files,omitzero"` // local paths, by their names in the work directory
+	Held  map[string]opaque.Held `json:"held,omitzero"`  // likewise
+	Lazy  bool                   `json:"lazy,omitzero"`
+	Fetch *opaque.Held           `json:"fetch,omitzero"` // in place of a call
 
 	Inputs []string `json:"inputs,omitzero"`
 	Forget string   `json:"forget,omitzero"`
+	Drop   tasks.ID `json:"drop,omitzero"`
 	Cancel *uint64  `json:"cancel,omitzero"`
 	End    bool     `json:"end,omitzero"`
 }
@@ -43,7 +48,7 @@ func parseRequest(line []byte) (*request, error) {
 	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:
 		return nil, errors.New("text follows the object")
 	case r.purposes() != 1:
-		return nil, errors.New("want exactly one of id, inputs, forget, cancel and end")
+		return nil, errors.New("want exactly one of id, inputs, forget, drop, cancel and end")
 	case r.ID == nil && (r.Args != nil || r.Files != nil):
 		return nil, errors.New("args and files need an id")
 	}
@@ -52,7 +57,7 @@ func parseRequest(line []byte) (*request, error) {
 
 // purposes counts the fields that exclude each other.
 func (r *request) purposes() (n int) {
-	for _, given := range []bool{r.ID != nil, r.Inputs != nil, r.Forget != "", r.Cancel != nil, r.End} {
+	for _, given := range []bool{r.ID != nil, r.Inputs != nil, r.Forget != "", !r.Drop.IsZero(), r.Cancel != nil, r.End} {
 		if given {
 			n++
 		}
@@ -69,6 +74,8 @@ type reply struct {
 	ID     *uint64         `json:"id,omitempty"`
 	Worker string          `json:"worker,omitempty"`
 	Result json.RawMessage `json:"result,omitempty"`
+	File   string          `json:"file,omitempty"`
+	Held   *opaque.Held    `json:"held,omitempty"`
 	Error  *failure        `json:"error,omitempty"`
 	Stdout string          `json:"stdout,omitempty"`
 	Stderr string          `json:"stderr,omitempty"`
@@ -95,6 +102,7 @@ const (
 	reasonNoAgent   = "no_agent"
 	reasonTooOld    = "too_old"
 	reasonLost      = "lost"
+	reasonHeldLost  = "held_lost"
 	reasonCancelled = "cancelled"
 )
 

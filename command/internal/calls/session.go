@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // session is the side of the command that faces the agent.
@@ -21,6 +24,9 @@ type session struct {
 	client *client.Client
 	files  *files
 	batch  *follow.Feeder
+
+	holdsResults      bool           // the agent knows opaque.Hold
+	returned, fetched errgroup.Group // downloads for the events, and for the requests
 }
 
 // serve opens the batch, and returns after its last event.
@@ -40,6 +46,10 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	if s.batch, err = s.sender.OpenFeeder(ctx, s.options.batchRequest(s.files.common)); err != nil {
 		return err
 	}
+
+	s.holdsResults = s.sender.AgentHas(release.Rejoining)
+	s.returned.SetLimit(maxDownloads)
+	s.fetched.SetLimit(maxDownloads)
 
 	run := s.batch.Run
 	stop.Submitted(run)
@@ -64,6 +74,10 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 func (s *session) feed(ctx context.Context) {
 	for r := s.ledger.next(); r != nil; r = s.ledger.next() {
 		switch {
+		case r.ID != nil && r.Fetch != nil:
+			s.fetch(ctx, r)
+		case !r.Drop.IsZero():
+			s.client.DropOutputs(ctx, r.Drop) // after an error, the end of the run does it
 		case r.ID != nil:
 			s.send(ctx, r)
 		case r.Forget != "":
@@ -76,6 +90,7 @@ func (s *session) feed(ctx context.Context) {
 		}
 	}
 
+	s.fetched.Wait()
 	if !s.ledger.hasFailed() {
 		s.batch.Seal()
 	}
@@ -93,6 +108,7 @@ func (s *session) send(ctx context.Context, r *request) {
 		return
 	}
 
+	s.askForBytes(t, r)
 	if index, ok := s.ledger.markSent(r); ok {
 		s.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec{Task: *t}}) // the events explain an error
 	}
@@ -106,11 +122,13 @@ func (s *session) receive(ctx context.Context) {
 		if warning := e.Result.Cause.OrZero().SetupWarning; warning != "" {
 			warned.Do(func() { s.out.notice(warning) })
 		}
-		s.ledger.finish(e.Index, answerOf(e.Result))
+		s.finish(ctx, e.Index, e.Result)
 		s.out.awaitRoom()
 	}
 
 	job.Run(ctx) // it prints nothing
+	s.returned.Wait()
+
 	if job.Broken != nil {
 		s.ledger.fail(failureOf(job.Broken, reasonNoAgent))
 	}

@@ -18,6 +18,8 @@ type area struct {
 	lower  []string // the other layers of an overlay
 
 	storedRoot, seenRoot *os.Root
+
+	parts partCopies // which the Resident manages
 }
 
 // knownDir is a directory with the entries that all calls share.
@@ -107,7 +109,10 @@ func (dir *knownDir) list() ([]fs.FileInfo, error) {
 	defer f.Close()
 
 	files, err := f.Readdir(-1)
-	return slices.DeleteFunc(files, func(st fs.FileInfo) bool { return st.Name() == bytecodeCache }), err
+	return slices.DeleteFunc(files, func(st fs.FileInfo) bool {
+		_, isPart := dir.area.parts[st.Name()]
+		return isPart || st.Name() == bytecodeCache
+	}), err
 }
 
 // restore removes the files that are not in the baseline. It fails if another file has changed.

@@ -3,7 +3,6 @@ package workdir
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"maps"
 	"os"
@@ -51,11 +50,13 @@ type Resident struct {
 
 	baseline *baseline
 	placed   placedInputs // of the current call
+	parts    partCopies
+	linked   []io.Closer // the cached files to which the current call has links
 }
 
 // Settle records the files that all calls share. A process with the spec s runs in d. The caller closes the result.
 func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
-	home := &area{stored: d.base, seen: d.base, lower: lowerLayers(s)}
+	home := &area{stored: d.base, seen: d.base, lower: lowerLayers(s), parts: partCopies{}}
 	if home.lower != nil {
 		home.seen = s.Box.Merged()
 	}
@@ -79,11 +80,12 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 		b.close()
 		return nil, internal("work directory", err)
 	}
-	return &Resident{dir: d, spec: s, work: work, baseline: b}, nil
+	return &Resident{dir: d, spec: s, work: work, baseline: b, parts: home.parts}, nil
 }
 
 // Close closes the files that r has open. It removes nothing.
 func (r *Resident) Close() {
+	r.releaseLinked()
 	r.work.Close()
 	r.baseline.close()
 }
@@ -92,6 +94,8 @@ func (r *Resident) Close() {
 // has some of them.
 func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
 	r.placed = nil
+	r.removeOtherParts(a.Task)
+
 	callee := a.Task.Callee
 	if len(callee.OwnInputs) == 0 {
 		return nil
@@ -103,6 +107,12 @@ func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 		t.Tree = nil
 	}
 
+	present, err := r.placeParts(ctx, a, t.Inputs)
+	if err != nil {
+		return err
+	}
+	t.Inputs = slices.DeleteFunc(t.Inputs, func(in tasks.Input) bool { return present[in.Name] })
+
 	own := *a
 	own.Task = &t
 	if r.spec.User != nil {
@@ -110,13 +120,18 @@ func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 	}
 
 	d := &Dir{root: r.work, cfg: &Config{}, ofCall: true}
-	err := asUser(r.spec.User, func() error {
+	err = asUser(r.spec.User, func() error {
 		for _, name := range callee.OwnInputs {
-			r.work.Remove(filepath.FromSlash(name)) // the file is usually absent
+			if !present[name] {
+				r.work.Remove(filepath.FromSlash(name)) // the file is usually absent
+			}
 		}
 		return d.Place(ctx, &own)
 	})
 	r.placed = d.placed
+	if err == nil {
+		r.noteCopies(t.Inputs)
+	}
 	return err
 }
 
@@ -146,6 +161,9 @@ func openAsAgent(open opener) opener {
 // CollectInto is Dir.CollectInto for a call. It collects copies, because the process may still have the files open, and
 // later calls need those that are shared.
 func (r *Resident) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+	if out.Code == tasks.OK {
+		a = r.withResultFile(a)
+	}
 	collectInto(ctx, a, out, r.collect)
 }
 
@@ -187,11 +205,14 @@ func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) erro
 		}
 	}
 
-	never := func(string) error { return errors.ErrUnsupported }
-	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.CollectedOutputs(), move: never}
+	move := func(name string) error { return r.moveResultFile(name, to) }
+	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.CollectedOutputs(), move: move}
 	return asUser(user, func() error { return c.copyRoot(r.work) })
 }
 
 // Reset removes the files of a call. It returns an error if the call has changed a shared file, or left one that cannot be
 // removed. The directory must not serve another call then.
-func (r *Resident) Reset() error { return r.baseline.restore() }
+func (r *Resident) Reset() error {
+	defer r.releaseLinked()
+	return r.baseline.restore()
+}

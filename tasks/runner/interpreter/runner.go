@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/kept"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
@@ -119,6 +120,10 @@ func encodeCall(a *tasks.Attempt) ([]byte, error) {
 	env, err := workdir.CallEnv(a)
 	if err != nil {
 		return nil, err
+	}
+
+	if opaque.ModeOf(a.Task) != "" {
+		env = append(env, opaque.Variable+"="+opaque.ResultName)
 	}
 
 	input := []byte(a.Task.Name + separator + "[")

@@ -78,6 +78,15 @@ func (h *Held) SetLabel(label string) {
 	}
 }
 
+// SharedPath returns the path of the file, for a program that maps it. No task gets that file for itself afterwards.
+func (h *Held) SharedPath() string {
+	h.s.mu.Lock()
+	defer h.s.mu.Unlock()
+
+	h.e.passed = true
+	return h.e.path
+}
+
 // Close closes the file and releases the blob.
 func (h *Held) Close() error {
 	err := h.File.Close()

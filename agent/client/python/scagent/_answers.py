@@ -13,14 +13,16 @@ from ._pickling import Codec
 from ._worker import BROKEN, RETURNED
 
 
-def settle(future: Future[Any], answer: Message, codec: Codec) -> None:
-    """Completes the future, or raises BrokenPool if the initializer failed."""
+def print_output(answer: Message) -> None:
     for stream in ("stdout", "stderr"):
         if stream in answer:
             # A closed or missing stream must not cost the result.
             with contextlib.suppress(OSError, ValueError, AttributeError):
                 getattr(sys, stream).write(answer[stream])
 
+
+def settle(future: Future[Any], answer: Message, codec: Codec) -> None:
+    """Completes the future, or raises BrokenPool if the initializer failed."""
     worker = answer.get("worker", "")
     if "error" in answer:
         failure = answer["error"]
@@ -31,7 +33,7 @@ def settle(future: Future[Any], answer: Message, codec: Codec) -> None:
 
     _, outcome, pickled, *details = answer["result"]
     if outcome == RETURNED:
-        _set_result(future, pickled, codec)
+        _set_result(future, answer, codec)
         return
 
     traceback, summary = details
@@ -51,9 +53,12 @@ def settle(future: Future[Any], answer: Message, codec: Codec) -> None:
     future.set_exception(error)
 
 
-def _set_result(future: Future[Any], pickled: str, codec: Codec) -> None:
+def _set_result(future: Future[Any], answer: Message, codec: Codec) -> None:
     try:
-        result = codec.decode(pickled)
+        if "file" in answer:
+            result = codec.decode_file(answer["file"])
+        else:
+            result = codec.decode(answer["result"][2])
     except Exception as error:
         future.set_exception(error)
     else:

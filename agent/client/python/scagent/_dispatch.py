@@ -12,10 +12,10 @@ from collections.abc import Container
 from concurrent.futures import Future
 from typing import Any
 
-from ._answers import settle
+from ._answers import print_output, settle
 from ._bridge import Bridge, Message
 from ._errors import BrokenPool
-from ._pickling import Codec
+from ._pickling import Codec, ResultInput
 from ._spool import File, Spool
 from ._window import Window
 from ._worker import MODULES
@@ -26,9 +26,24 @@ _live: set[Dispatcher] = set()
 class Call(Future[Any]):
     """A future that stops the calls of its executor when ^C interrupts it."""
 
+    # If another call waits for this one, it gets the file of a large result,
+    # which a worker still has in its cache.
+    is_awaited = False
+    stored: ResultInput | None = None
+
     def __init__(self, dispatcher: Dispatcher) -> None:
         super().__init__()
-        self._dispatcher = dispatcher
+        self.dispatcher = dispatcher
+
+    def receive(self, answer: Message) -> None:
+        path = answer.get("file")
+        if path and self.is_awaited:
+            file = self.dispatcher.spool.adopt(path)
+            self.stored = ResultInput(file, answer["result"][2])
+
+        settle(self, answer, self.dispatcher.codec)
+        if path and not self.stored:
+            self.dispatcher.spool.remove(path)
 
     def result(self, timeout: float | None = None) -> Any:
         try:
@@ -36,7 +51,7 @@ class Call(Future[Any]):
         except KeyboardInterrupt as interrupt:
             is_remote = interrupt.__cause__ is not None
             if not is_remote:
-                self._dispatcher.stop()
+                self.dispatcher.stop()
             raise
 
 
@@ -51,8 +66,8 @@ class Dispatcher:
     ) -> None:
         self.broken: BrokenPool | None = None
         self._bridge = bridge
-        self._spool = spool
-        self._codec = codec
+        self.spool = spool
+        self.codec = codec
         self._ids = itertools.count()
         self._ended = threading.Event()
         self._disowned = False
@@ -62,8 +77,10 @@ class Dispatcher:
         self._changed = threading.Condition(self._lock)
         self._closing = False
         self._running: dict[int, tuple[Call, Message]] = {}
-        self._shared: list[File] = []
-        self._cancels: list[Message] = []
+        self._shared: set[File] = set()
+        self._expected: set[Future[Any]] = set()
+        self._pending_shares = 0
+        self._requests: list[Message] = []
         self._pending: collections.deque[tuple[Call | None, Message]]
         self._pending = collections.deque()
         self.window = Window(bridge.slots, limit)
@@ -84,30 +101,68 @@ class Dispatcher:
 
     def submit(self, segments: list[str], files: set[File]) -> Call:
         call = Call(self)
-        message: Message = {"id": next(self._ids), "args": segments}
-        if files:
-            message["files"] = {file: file.path for file in files}
-
         with self._lock:
             self.check_open()
-            sources = self._codec.modules.take_update()
-            if sources:
-                self.share(self._spool.store([sources]), MODULES)
+            self.enqueue(call, {"args": segments}, files, urgent=False)
+        return call
 
-            self._pending.append((call, message))
+    def expect(self, future: Future[Any]) -> None:
+        """Delays the end for a future whose calls are enqueued later."""
+        with self._lock:
+            self.check_open()
+            self._expected.add(future)
+        future.add_done_callback(self._forget)
+
+    def _forget(self, future: Future[Any]) -> None:
+        with self._lock:
+            self._expected.discard(future)
+            self._changed.notify()
+
+    def enqueue(
+        self, call: Call, message: Message, files: set[File], urgent: bool
+    ) -> None:
+        message["id"] = next(self._ids)
+
+        with self._lock:
+            if self.broken:
+                raise _copy(self.broken)
+            if own := files - self._shared:
+                message["files"] = {file: file.path for file in own}
+
+            sources = self.codec.modules.take_update()
+            if sources:
+                self.share(self.spool.store([sources]), MODULES)
+
+            if urgent and not self._pending_shares:
+                self._pending.appendleft((call, message))
+            else:
+                self._pending.append((call, message))
+
             if len(self._running) < self.window.size():
                 self._changed.notify()
-        return call
+
+    def request(self, message: Message, call: Call | None = None) -> None:
+        """Sends a message that needs no slot. The call gets its answer."""
+        with self._lock:
+            if call and self.broken:
+                raise _copy(self.broken)
+            if call:
+                message["id"] = next(self._ids)
+                self._running[message["id"]] = call, message
+
+            self._requests.append(message)
+            self._changed.notify()
 
     def share(self, file: File, name: str) -> None:
         """Gives all later calls a file of the spool, under a name."""
         with self._lock:
-            self._shared.append(file)
+            self._shared.add(file)
+            self._pending_shares += 1
             self._pending.append((None, {"inputs": [f"{file.path}:{name}"]}))
 
     def cancel_pending(self, only: Container[object] | None = None) -> None:
         with self._lock:
-            calls = [call for call, _ in self._pending if call]
+            calls = [*self._expected, *(c for c, _ in self._pending if c)]
 
         for call in calls:
             if only is None or call in only:
@@ -119,7 +174,7 @@ class Dispatcher:
         with self._lock:
             for number, (call, _) in self._running.items():
                 if only is None or call in only:
-                    self._cancels.append({"cancel": number})
+                    self._requests.append({"cancel": number})
             self._changed.notify()
 
     def close(self) -> None:
@@ -131,8 +186,14 @@ class Dispatcher:
             self._closing = True
             self._changed.notify()
 
+    def is_closing(self) -> bool:
+        return self._closing
+
+    def is_receiving_thread(self) -> bool:
+        return threading.current_thread() is self._receiver
+
     def wait(self) -> None:
-        if self._disowned or threading.current_thread() is self._receiver:
+        if self._disowned or self.is_receiving_thread():
             return
 
         try:
@@ -146,11 +207,12 @@ class Dispatcher:
         self._bridge.disown()
 
     def _is_drained(self) -> bool:
-        return self._closing and not self._pending and not self._running
+        is_busy = self._pending or self._running or self._expected
+        return self._closing and not is_busy
 
     def _send(self) -> None:
         while messages := self._await_messages():
-            for path in self._spool.remove_unused():
+            for path in self.spool.remove_unused():
                 messages.append({"forget": path})
             self._bridge.send(messages)
         self._bridge.send([{"end": True}])
@@ -159,8 +221,8 @@ class Dispatcher:
         """Returns the next messages for the bridge, or none at the end."""
         with self._lock:
             while True:
-                messages = self._cancels + self._fill_window()
-                self._cancels.clear()
+                messages = self._requests + self._fill_window()
+                self._requests.clear()
                 if messages or self._is_drained():
                     return messages
                 self._changed.wait()
@@ -171,6 +233,7 @@ class Dispatcher:
         while self._pending and len(self._running) < window:
             call, message = self._pending.popleft()
             if not call:
+                self._pending_shares -= 1
                 messages.append(message)
             elif call.set_running_or_notify_cancel():
                 self._running[message["id"]] = call, message
@@ -194,7 +257,7 @@ class Dispatcher:
         finally:
             self._sender.join()
             self._bridge.close()
-            self._spool.close()
+            self.spool.close()
             _live.discard(self)
             self._ended.set()
 
@@ -216,9 +279,10 @@ class Dispatcher:
 
         try:
             if "files" in message and "result" in answer:
-                for path in message["files"].values():
-                    self._spool.remove(path)
-            settle(call, answer, self._codec)
+                for file in message["files"]:
+                    self.spool.note_upload(file)
+            print_output(answer)
+            call.receive(answer)
         except BaseException:
             # The call fails with all others, once the executor is broken.
             with self._lock:

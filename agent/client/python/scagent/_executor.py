@@ -2,33 +2,31 @@
 
 from __future__ import annotations
 
-import concurrent.futures
-import contextlib
-import itertools
+import functools
 import os
 import pickle
 import sys
 import weakref
-from collections.abc import Iterable, Iterator, Mapping
-from concurrent.futures import Future
+from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import Any, Callable, TypeVar, Union
+from typing import Any, Callable, Union
 
 from ._bridge import Bridge
 from ._dispatch import Dispatcher
+from ._graph import Graph
 from ._modules import Modules
 from ._pickling import Codec
 from ._spool import File, Spool
-from ._worker import SETTINGS, run_chunk
+from ._submitter import Submitter
+from ._worker import SETTINGS
 
 ENTRY = Path(__file__).with_name("_scagent_entry.py")
 
-T = TypeVar("T")
 Paths = Union[str, os.PathLike[str], Iterable[Union[str, os.PathLike[str]]]]
 Pairs = Union[Mapping[str, object], Iterable[str], None]
 
 
-class Executor(concurrent.futures.Executor):
+class Executor(Submitter):
     """Makes calls on the workers of a pool, in processes that stay warm.
 
     The methods and futures behave as those of ProcessPoolExecutor. The
@@ -104,20 +102,21 @@ class Executor(concurrent.futures.Executor):
         }
 
         spool = Spool()
+        options["results"] = spool.dir
         try:
-            self._codec = Codec(spool, Modules())
+            codec = Codec(spool, Modules())
             segments: list[str] = []
             files: set[File] = set()
             if initializer is not None:
-                segments, files = self._codec.encode(
-                    initializer, tuple(initargs), {}
-                )
+                pickled = codec.encode(initializer, tuple(initargs), {})
+                segments, files = pickled.segments, pickled.files
             bridge = Bridge(_flags(options), _environment(local))
         except BaseException:
             spool.close()
             raise
 
-        self._dispatcher = Dispatcher(bridge, spool, self._codec, max_workers)
+        dispatcher = Dispatcher(bridge, spool, codec, max_workers)
+        super().__init__(Graph(dispatcher), lazy=False)
         weakref.finalize(self, self._dispatcher.close)
 
         # The id keeps the processes of this executor apart from all others.
@@ -130,56 +129,33 @@ class Executor(concurrent.futures.Executor):
         self._dispatcher.share(stored, SETTINGS)
         for file in files:
             self._dispatcher.share(file, file)
-        self._shared_files = files
 
     @property
     def _max_workers(self) -> int:
         """How many calls can run at once. Dask reads this name."""
         return self._dispatcher.window.workers()
 
-    def submit(
-        self, fn: Callable[..., T], /, *args: Any, **kwargs: Any
-    ) -> Future[T]:
-        """Schedules fn(*args, **kwargs), with the values they have now."""
+    def put(self, value: object) -> Any:
+        """Pickles a value once. As an argument, the result stands for it."""
         self._dispatcher.check_open()
-        try:
-            segments, files = self._codec.encode(fn, args, kwargs)
-        except Exception as error:
-            failed: Future[T] = Future()
-            failed.set_exception(error)
-            return failed
+        return self._dispatcher.codec.pickle(value)
 
-        return self._dispatcher.submit(segments, files - self._shared_files)
+    def options(self, *, lazy: bool = False) -> Submitter:
+        """Returns an object with submit and map, whose calls have options.
 
-    def map(
-        self,
-        fn: Callable[..., T],
-        *iterables: Iterable[Any],
-        timeout: float | None = None,
-        chunksize: int = 1,
-        **options: Any,
-    ) -> Iterator[T]:
-        """Schedules fn for all items, and yields the results in order.
-
-        One task makes chunksize calls. The timeout counts from now. Further
-        options are those of the base class, such as buffersize in Python 3.14.
+        Args:
+            lazy: a large result stays on its worker until result() asks for
+                it, or the future is dropped.
         """
-        if chunksize < 1:
-            raise ValueError("chunksize must be >= 1.")
+        return _View(self, lazy)
 
-        # If fn cannot be pickled, its futures report that.
-        with contextlib.suppress(Exception):
-            fn = self._codec.freeze(fn)
+    @property
+    def get(self) -> Callable[..., Any]:
+        """A scheduler for Dask, whose intermediate results stay on workers."""
+        from . import _dask
 
-        options["timeout"] = timeout
-        if chunksize == 1:
-            return super().map(fn, *iterables, **options)
-
-        rows = zip(*iterables)
-        chunks = iter(lambda: list(itertools.islice(rows, chunksize)), [])
-        functions = itertools.repeat(fn)
-        results = super().map(run_chunk, functions, chunks, **options)
-        return (result for chunk in results for result in chunk)
+        _dask.prefer_task_shuffle()  # Dask decides before it calls get
+        return functools.partial(_dask.get, self.options(lazy=True))
 
     def shutdown(
         self, wait: bool = True, *, cancel_futures: bool = False
@@ -188,13 +164,21 @@ class Executor(concurrent.futures.Executor):
         self._dispatcher.close()
         if cancel_futures:
             self._dispatcher.cancel_pending()
-        if wait:
+        if wait and not self._graph.is_own_thread():
             self._dispatcher.wait()
 
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
         if isinstance(error, KeyboardInterrupt):
             self._dispatcher.stop()
         self.shutdown()
+
+
+class _View(Submitter):
+    """Submits with options, and keeps its executor open."""
+
+    def __init__(self, executor: Executor, lazy: bool) -> None:
+        super().__init__(executor._graph, lazy)
+        self._executor = executor
 
 
 def _job_name() -> str:

@@ -10,11 +10,14 @@ import pickle
 import sys
 import types
 from collections.abc import Iterable
-from typing import Any
+from concurrent.futures import Future
+from typing import IO, Any
 
 from . import _state
+from ._files import read_buffers
 from ._modules import Modules
-from ._segments import LARGE_BYTES, Cutter, Sink
+from ._segments import LARGE_BYTES, Cutter
+from ._sink import Sink
 from ._spool import File, Spool
 from ._versions import (
     DEFINITION_TYPES,
@@ -38,6 +41,29 @@ class Definition:
     segments: list[str]
 
 
+@dataclasses.dataclass(eq=False, repr=False)
+class Pickled:
+    """A value for workers. Among the arguments of a call, it stands for it."""
+
+    codec: Codec
+    segments: list[str]
+    files: set[File]
+    futures: dict[int, Future[Any]]  # by the number for _state.argument
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        raise pickle.PicklingError(
+            "pass the result of put as an argument, to the same executor"
+        )
+
+
+@dataclasses.dataclass
+class ResultInput:
+    """Unpickles as the result in an input."""
+
+    name: str
+    tokens: list[int]
+
+
 class Codec:
     """The pickles of one executor. Any thread may use it."""
 
@@ -52,18 +78,25 @@ class Codec:
 
     def encode(
         self, function: object, args: object, kwargs: object
-    ) -> tuple[list[str], set[File]]:
-        """Returns the segments of a call, and the files that it needs."""
-        files: set[File] = set()
-        new_pickler = functools.partial(_CallPickler, self, Versions(), files)
-        call = self.freeze(function), args, kwargs
+    ) -> Pickled:
+        return self.pickle((self.freeze(function), args, kwargs))
 
-        segments = self._call_cutter.cut(call, new_pickler)
-        files.update(_files(segments))
-        return segments, files
+    def pickle(self, value: object) -> Pickled:
+        pickled = Pickled(self, [], set(), {})
+        new_pickler = functools.partial(_CallPickler, Versions(), pickled)
+        pickled.segments = self._call_cutter.cut(value, new_pickler)
+        pickled.files.update(_files(pickled.segments))
+        return pickled
 
     def decode(self, text: str) -> Any:
-        unpickler = _ResultUnpickler(io.BytesIO(binascii.a2b_base64(text)))
+        return self._load(io.BytesIO(binascii.a2b_base64(text)), [])
+
+    def decode_file(self, path: str) -> Any:
+        with open(path, "rb") as file:
+            return self._load(file, read_buffers(file))
+
+    def _load(self, file: IO[bytes], buffers: list[bytearray]) -> Any:
+        unpickler = _state.ResultUnpickler(file, buffers=buffers)
         unpickler.originals = self.originals
         return unpickler.load()
 
@@ -120,7 +153,7 @@ class _Pickler(BasePickler):
     """Adds versions to the globals and classes that cloudpickle sends."""
 
     def __init__(self, codec: Codec, versions: Versions, sink: Sink) -> None:
-        super().__init__(sink)
+        super().__init__(sink, buffer_callback=sink.offer)
         self._codec = codec
         self._versions = versions
 
@@ -170,14 +203,29 @@ class _CallPickler(_Pickler):
     """Replaces the functions and classes in a call with definitions."""
 
     def __init__(
-        self, codec: Codec, versions: Versions, files: set[File], sink: Sink
+        self, versions: Versions, into: Pickled, sink: Sink
     ) -> None:
-        super().__init__(codec, versions, sink)
-        self._files = files
+        super().__init__(into.codec, versions, sink)
+        self._files = into.files
+        self._futures = into.futures
 
     def reducer_override(self, obj: Any) -> Any:
         if obj is _state.definition:
             return NotImplemented
+
+        if issubclass(type(obj), Future):
+            self._futures[id(obj)] = obj
+            return _state.argument, (id(obj),)
+
+        if type(obj) is Pickled and obj.codec is self._codec:
+            self._files.update(obj.files)
+            self._futures.update(obj.futures)
+            return _state.load, (obj.segments,)
+
+        if type(obj) is ResultInput:
+            originals = {t: self._codec.originals[t] for t in obj.tokens}
+            self._files.update(_files([obj.name]))
+            return _state.load_result, (obj.name, originals)
 
         # A closure may share objects with the arguments around it.
         if _is_definition(obj) and not getattr(obj, "__closure__", None):
@@ -187,13 +235,3 @@ class _CallPickler(_Pickler):
             self._files.update(_files(obj.segments))
             return _state.definition, (obj.key, obj.segments)
         return super().reducer_override(obj)
-
-
-class _ResultUnpickler(pickle.Unpickler):
-    originals: dict[int, object]
-
-    def find_class(self, module: str, name: str) -> Any:
-        found = super().find_class(module, name)
-        if found is _state.original:
-            return self.originals.__getitem__
-        return found

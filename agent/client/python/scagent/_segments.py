@@ -17,7 +17,10 @@ import types
 from collections.abc import Iterable
 from typing import Any, Callable
 
-from ._spool import Chunk, Spool
+from ._files import Chunk
+from ._sink import Overflow, Sink
+from ._spool import Spool
+from ._state import BUFFERS
 from ._versions import closure_of, globals_of
 from ._worker import SCALARS
 
@@ -26,27 +29,6 @@ FRAME_BYTES = 64 << 10  # the pickler does not buffer contents of this size
 MAX_SEGMENTS = 32  # of one pickle
 MAX_LARGE_VALUES = 32  # of one call
 MAX_CHILDREN = 16  # of one container
-
-
-class _Overflow(Exception):
-    """A pickle has exceeded the limit of its sink."""
-
-
-class Sink:
-    """A file that collects the chunks of a pickler without copying them."""
-
-    def __init__(self, limit_bytes: float = float("inf")) -> None:
-        self.chunks: list[Chunk] = []
-        self._free_bytes = limit_bytes
-
-    def write(self, chunk: Any) -> None:
-        if isinstance(chunk, pickle.PickleBuffer):
-            chunk = chunk.raw()
-
-        self._free_bytes -= len(chunk)
-        if self._free_bytes < 0:
-            raise _Overflow
-        self.chunks.append(chunk)
 
 
 NewPickler = Callable[[Sink], Any]
@@ -65,8 +47,15 @@ class Cutter:
 
     def cut(self, value: object, new_pickler: NewPickler) -> list[str]:
         whole = _pickle_if_small(value, new_pickler)
-        groups = [whole] if whole else self._cut_large(value, new_pickler)
+        if whole:
+            return self._store([whole])
 
+        sink = Sink(max_buffers=MAX_SEGMENTS)
+        segments = self._store(self._cut_large(value, new_pickler, sink))
+        buffers = [self._spool.store([buffer]) for buffer in sink.buffers]
+        return [*segments, BUFFERS, *buffers] if buffers else segments
+
+    def _store(self, groups: list[list[Chunk]]) -> list[str]:
         segments: list[str] = []
         free_bytes = self._inline_bytes
         for chunks in groups:
@@ -81,7 +70,7 @@ class Cutter:
         return segments
 
     def _cut_large(
-        self, value: object, new_pickler: NewPickler
+        self, value: object, new_pickler: NewPickler, sink: Sink
     ) -> list[list[Chunk]]:
         # The bytes of a value depend on the values before it, so those that
         # most calls share go first.
@@ -91,7 +80,6 @@ class Cutter:
         large.sort(key=lambda v: -streaks[id(v)])
 
         groups = []
-        sink = Sink()
         pickler = new_pickler(sink)
         for part in (*large, value):
             pickler.dump(part)
@@ -104,7 +92,7 @@ def _pickle_if_small(value: object, new_pickler: NewPickler) -> list[Chunk]:
     sink = Sink(LARGE_BYTES)
     try:
         new_pickler(sink).dump(value)
-    except _Overflow:
+    except Overflow:
         return []
     return sink.chunks
 

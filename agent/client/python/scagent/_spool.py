@@ -11,20 +11,26 @@ import shutil
 import tempfile
 import threading
 import weakref
-from typing import Any, Union
+from typing import Any
 
+from ._files import Chunk
 from ._state import FILE_PREFIX
 
 # This many files outlive their calls, since the next calls may need them.
 RECENT_FILES = 32
+RECENT_BYTES = 1 << 30  # unless they are among the last few
+MIN_RECENT_FILES = 4
 
-Chunk = Union[bytes, bytearray, memoryview]
+# From this size on a file stays, because comparing is faster than hashing.
+MIN_COMPARED_BYTES = 1 << 20
+BLOCK_BYTES = 256 << 10
 
 
 class File(str):
     """The name of an input. The agent keeps it while this object lives."""
 
     path: str
+    size_bytes: int
 
     def __reduce__(self) -> tuple[Any, ...]:
         return str, (str(self),)
@@ -34,7 +40,7 @@ class Spool:
     """Any thread may store files."""
 
     def __init__(self) -> None:
-        self._dir = tempfile.mkdtemp(prefix="scagent-")
+        self.dir = tempfile.mkdtemp(prefix="scagent-")
         self._numbers = itertools.count()
         self._unused: collections.deque[str] = collections.deque()
 
@@ -42,29 +48,68 @@ class Spool:
         self._lock = threading.Lock()
         self._files: weakref.WeakValueDictionary[str, File]
         self._files = weakref.WeakValueDictionary()
+        self._by_sample: weakref.WeakValueDictionary[bytes, File]
+        self._by_sample = weakref.WeakValueDictionary()
         self._recent: collections.deque[File]
         self._recent = collections.deque(maxlen=RECENT_FILES)
 
     def store(self, chunks: list[Chunk]) -> File:
+        sample = _sample(chunks)
+        with self._lock:
+            file = self._by_sample.get(sample)
+
+        if not file or not _has_contents(file, chunks):
+            file = self._store_by_hash(chunks)
+
+        with self._lock:
+            if sample:
+                self._by_sample[sample] = file
+            self._note_use(file)
+        return file
+
+    def _note_use(self, file: File) -> None:
+        recent = self._recent
+        if file in recent:
+            recent.remove(file)
+        recent.append(file)
+
+        total = sum(file.size_bytes for file in recent)
+        while total > RECENT_BYTES and len(recent) > MIN_RECENT_FILES:
+            total -= recent.popleft().size_bytes
+
+    def _store_by_hash(self, chunks: list[Chunk]) -> File:
         digest = hashlib.sha256()
         for chunk in chunks:
             digest.update(chunk)
         name = FILE_PREFIX + digest.hexdigest()[:32]
 
         with self._lock:
-            file = self._files.get(name) or self._write(name, chunks)
-            self._recent.append(file)
-        return file
+            return self._files.get(name) or self._write(name, chunks)
 
     def _write(self, name: str, chunks: list[Chunk]) -> File:
-        file = File(name)
-        file.path = os.path.join(self._dir, str(next(self._numbers)))
-        weakref.finalize(file, self._unused.append, file.path).atexit = False
-
-        with open(file.path, "wb") as output:
+        path = os.path.join(self.dir, str(next(self._numbers)))
+        file = self._new_file(name, path, sum(map(len, chunks)))
+        with open(path, "wb") as output:
             output.writelines(chunks)
+
         self._files[name] = file
         return file
+
+    def adopt(self, path: str) -> File:
+        """Takes over the file of a result, for calls that need it."""
+        name = FILE_PREFIX + os.path.basename(path)
+        return self._new_file(name, path, os.path.getsize(path))
+
+    def _new_file(self, name: str, path: str, size_bytes: int) -> File:
+        file = File(name)
+        file.path = path
+        file.size_bytes = size_bytes
+        weakref.finalize(file, self._unused.append, path).atexit = False
+        return file
+
+    def note_upload(self, file: File) -> None:
+        if file.size_bytes < MIN_COMPARED_BYTES:
+            self.remove(file.path)
 
     def remove(self, path: str) -> None:
         """Removes a file. After its upload, the bridge still accepts it."""
@@ -79,4 +124,31 @@ class Spool:
         return paths
 
     def close(self) -> None:
-        shutil.rmtree(self._dir, ignore_errors=True)
+        shutil.rmtree(self.dir, ignore_errors=True)
+
+
+def _sample(chunks: list[Chunk]) -> bytes:
+    """Returns a few bytes that tell most large values apart, or none."""
+    size = sum(map(len, chunks))
+    if size < MIN_COMPARED_BYTES:
+        return b""
+
+    longest = memoryview(max(chunks, key=len))
+    step = len(longest) // 256 | 1
+    return b"%d " % size + longest[::step].tobytes()
+
+
+def _has_contents(file: File, chunks: list[Chunk]) -> bool:
+    block: Any = bytearray()
+    with contextlib.suppress(OSError), open(file.path, "rb") as stored:
+        for chunk in map(memoryview, chunks):
+            for start in range(0, len(chunk), BLOCK_BYTES):
+                wanted = chunk[start:][:BLOCK_BYTES]
+                if len(block) != len(wanted):
+                    block = bytearray(len(wanted))
+
+                # Unlike a memoryview, a bytearray compares with memcmp.
+                if stored.readinto(block) != len(block) or block != wanted:
+                    return False
+        return True
+    return False

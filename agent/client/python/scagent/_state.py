@@ -11,15 +11,19 @@ from __future__ import annotations
 import binascii
 import collections
 import functools
-import io
 import os
 import pickle
 import types
-from collections.abc import Iterable
+from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
+
+from . import _files
 
 # A segment of a pickle is base64, or the name of an input with this prefix.
 FILE_PREFIX = ".scagent-part-"
+
+# The segments after this one are the buffers of the pickle.
+BUFFERS = "|"
 MAX_DEFINITIONS = 256
 MAX_CACHE_BYTES = 256 << 20
 
@@ -36,6 +40,9 @@ class _Loaded(NamedTuple):
 # The tokens by which the caller knows its classes and sentinels, by their id.
 tokens: dict[int, int] = {}
 
+# The values of the futures in the present call, by their number.
+arguments: dict[int, object] = {}
+
 _classes: dict[int, tuple[bytes, type]] = {}
 _versions: dict[tuple[str, str], bytes] = {}
 _pinned: set[tuple[str, str]] = set()
@@ -44,42 +51,73 @@ _definitions = collections.OrderedDict()
 _recordings: list[list[Assignment]] = []
 
 
-def load(segments: Iterable[str]) -> Any:
-    return _unpickle(b"".join(map(_read, segments)))
-
-
-def _unpickle(data: bytes) -> Any:
+def load(segments: Sequence[str]) -> Any:
     """Returns the last object of a series of pickles with a common memo."""
-    file = io.BytesIO(data)
-    unpickler = pickle.Unpickler(file)
+    if len(segments) == 1 and not segments[0].startswith(FILE_PREFIX):
+        return pickle.loads(binascii.a2b_base64(segments[0]))
+
+    end = segments.index(BUFFERS) if BUFFERS in segments else len(segments)
+    file = _files.joined(map(_read, segments[:end]))
+    unpickler = pickle.Unpickler(file, buffers=map(_read, segments[end:][1:]))
+
     while True:
         value = unpickler.load()
-        if file.tell() == len(data):
+        if not file.peek(1):
             return value
 
 
-def _read(segment: str) -> bytes:
-    if not segment.startswith(FILE_PREFIX):
-        return binascii.a2b_base64(segment)
+def _read(segment: str) -> _files.Chunk:
+    if segment.startswith(FILE_PREFIX):
+        return _files.private_view(path_of(segment))
+    return binascii.a2b_base64(segment)
 
-    # The initializer may have changed the current directory.
-    path = os.path.join(os.environ["SCAGENT_WORKDIR"], segment)
-    with open(path, "rb") as file:
-        return file.read()
+
+def _size(segment: str) -> int:
+    if segment.startswith(FILE_PREFIX):
+        return os.path.getsize(path_of(segment))
+    return len(segment)
+
+
+def path_of(name: str) -> str:
+    # The function may have changed the current directory.
+    return os.path.join(os.environ["SCAGENT_WORKDIR"], name)
+
+
+def argument(number: int) -> object:
+    """Stands for a future among the arguments."""
+    return arguments[number]
+
+
+class ResultUnpickler(pickle.Unpickler):
+    originals: dict[int, object]
+
+    def find_class(self, module: str, name: str) -> Any:
+        found = super().find_class(module, name)
+        if found is original:
+            return self.originals.__getitem__
+        return found
+
+
+def load_result(name: str, originals: dict[int, object]) -> Any:
+    """Returns the result of another call, which is an input."""
+    pickled, *buffers = _files.map_result(path_of(name))
+    unpickler = ResultUnpickler(_files.joined([pickled]), buffers=buffers)
+    unpickler.originals = originals
+    return unpickler.load()
 
 
 def definition(key: bytes, segments: list[str]) -> Any:
     """Returns a function or class, which is unpickled only once."""
     if key not in _definitions:
-        data = b"".join(map(_read, segments))
-        _make_room(len(data))
+        size_bytes = sum(map(_size, segments))
+        _make_room(size_bytes)
 
         _recordings.append([])
         try:
-            value = _unpickle(data)
+            value = load(segments)
         finally:
             assignments = _recordings.pop()
-        _definitions[key] = _Loaded(value, assignments, len(data))
+        _definitions[key] = _Loaded(value, assignments, size_bytes)
 
     _definitions.move_to_end(key)
     loaded = _definitions[key]

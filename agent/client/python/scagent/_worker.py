@@ -2,14 +2,14 @@
 
 An answer is [microseconds, RETURNED, pickle] or [microseconds, RAISED or
 BROKEN, pickle, traceback, summary]. The pickle is base64, and empty if the
-exception cannot be pickled.
+exception cannot be pickled. A large result is in a file, and the answer has
+the tokens that it refers to in place of the pickle.
 """
 
 from __future__ import annotations
 
 import binascii
 import contextlib
-import io
 import os
 import pickle
 import sys
@@ -20,7 +20,8 @@ from typing import Any, Callable
 
 import cloudpickle
 
-from . import _state
+from . import _files, _state
+from ._sink import MIN_BUFFER_BYTES, Sink
 
 # The names of the shared inputs in the work directory.
 MODULES = ".scagent-modules"
@@ -29,6 +30,9 @@ SETTINGS = ".scagent-settings"
 RETURNED = "returned"
 RAISED = "raised"
 BROKEN = "broken"  # the initializer raised
+
+# The variable with which a worker allows a result in a file.
+RESULT_FILE = "SCAGENT_RESULT_FILE"
 
 # In base64 and with the rest of the answer, this fits a task's 256 MiB.
 MAX_RESULT_BYTES = 190 << 20
@@ -59,23 +63,38 @@ class Worker:
         except BaseException as error:
             self._broken = _describe(BROKEN, error)
 
-    def call(self, *segments: str) -> list[object]:
+    def call(self, *segments: Any) -> list[object]:
         start = time.perf_counter_ns()
         outcome = self._run(segments)
         return [(time.perf_counter_ns() - start) // 1000, *outcome]
 
-    def _run(self, segments: tuple[str, ...]) -> list[str]:
+    def _run(self, segments: tuple[Any, ...]) -> list[Any]:
         if self._broken:
             return self._broken
 
         try:
-            function, args, kwargs = _state.load(segments)
-            return [RETURNED, _encode(function(*args, **kwargs))]
+            name = os.environ.get(RESULT_FILE)
+            path = name and _state.path_of(name)
+
+            function, args, kwargs = _load_call(segments)
+            return [RETURNED, _encode(function(*args, **kwargs), path)]
         except BaseException as error:
             # The agent repeats only a failed task, which has no result.
             if int(os.environ.get("SCAGENT_ATTEMPT", 1)) <= self._retry:
                 raise
             return _describe(RAISED, error)
+
+
+def _load_call(segments: tuple[Any, ...]) -> Any:
+    """The last segment may be a list: a pickle with the values of futures."""
+    if isinstance(segments[-1], str):
+        return _state.load(segments)
+
+    try:
+        _state.arguments.update(_state.load(segments[-1]))
+        return _state.load(segments[:-1])
+    finally:
+        _state.arguments.clear()
 
 
 def run_chunk(function: Callable[..., Any], rows: list[Any]) -> list[Any]:
@@ -90,6 +109,15 @@ def run_batch(calls: list[Call]) -> list[Any]:
 
     with context:
         return [function(*args, **kwargs) for function, args, kwargs in calls]
+
+
+def run_dask_task(task: Any, values: dict[Any, Any]) -> Any:
+    if callable(task) and hasattr(task, "dependencies"):
+        return task(values)
+
+    import dask.core
+
+    return dask.core._execute_task(task, values)
 
 
 def _initialize(function: Any, args: Any, kwargs: Any) -> None:
@@ -132,31 +160,44 @@ class _Simplified:
 
 def _try_encode(value: object) -> str:
     try:
-        return _encode(value)
+        return str(_encode(value, None))
     except Exception:
         return ""
 
 
-def _encode(value: object) -> str:
+def _encode(value: object, path: str | None) -> str | list[int]:
     if type(value) in SCALARS:
-        data = pickle.dumps(value)
-    else:
-        file = io.BytesIO()
-        _ResultPickler(file).dump(value)
-        data = file.getvalue()
+        return _base64(pickle.dumps(value))
 
-    if len(data) > MAX_RESULT_BYTES:
+    sink = Sink(max_buffers=sys.maxsize if path else 0)
+    pickler = _ResultPickler(sink, buffer_callback=sink.offer)
+    pickler.tokens = set()
+    pickler.dump(value)
+
+    size = sum(map(len, sink.chunks + sink.buffers))
+    if path and size >= MIN_BUFFER_BYTES:
+        _files.write_result(path, sink.chunks, sink.buffers)
+        return list(pickler.tokens)
+
+    if size > MAX_RESULT_BYTES:
         raise ValueError(
             f"the result exceeds {MAX_RESULT_BYTES >> 20} MiB; "
-            "split the work into more calls"
+            f"upgrade scagent on {os.environ.get('SCAGENT_NODE')}"
         )
+    return _base64(b"".join(sink.chunks))
+
+
+def _base64(data: bytes) -> str:
     return binascii.b2a_base64(data, newline=False).decode()
 
 
 class _ResultPickler(cloudpickle.CloudPickler):  # type: ignore[misc]
+    tokens: set[int]  # those in the pickle
+
     def reducer_override(self, obj: Any) -> Any:
         # A class that returned by value would overwrite the caller's methods.
         if id(obj) in _state.tokens:
+            self.tokens.add(_state.tokens[id(obj)])
             return _state.original, (_state.tokens[id(obj)],)
 
         if isinstance(obj, BaseException) and self._has_default_pickle(obj):

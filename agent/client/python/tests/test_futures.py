@@ -99,9 +99,9 @@ class FuturesTest(Case):
         with self.assertRaisesRegex(ValueError, "busy.*lock"):
             self.pool.submit(raise_with_lock).result()
 
-    def test_oversized_result_names_the_limit(self) -> None:
-        with self.assertRaisesRegex(ValueError, "exceeds 190 MiB"):
-            self.pool.submit(bytes, 190 << 20).result()
+    def test_result_may_exceed_limit_of_json(self) -> None:
+        size = 200 << 20
+        self.assertEqual(len(self.pool.submit(bytes, size).result()), size)
 
     def test_crash_costs_one_call(self) -> None:
         self.assertRaises(

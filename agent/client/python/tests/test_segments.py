@@ -43,7 +43,8 @@ class SegmentsTest(unittest.TestCase):
             inline_bytes = 0
             paths: set[str] = set()
             for i in range(1, 5):
-                segments, files = self.codec.encode(*make_call(i))
+                pickled = self.codec.encode(*make_call(i))
+                segments, files = pickled.segments, pickled.files
                 inline_bytes += sum(map(len, segments))
                 paths.update(file.path for file in files)
 
@@ -52,7 +53,8 @@ class SegmentsTest(unittest.TestCase):
                 self.assertLess(sent_bytes, 1.2 * len(BLOB))
 
     def test_arguments_keep_their_common_objects(self) -> None:
-        segments, files = self.codec.encode(id, (TABLE[7], TABLE), {})
+        pickled = self.codec.encode(id, (TABLE[7], TABLE), {})
+        segments, files = pickled.segments, pickled.files
         for file in files:
             work = os.path.dirname(file.path)
             os.rename(file.path, os.path.join(work, file))

@@ -1,0 +1,114 @@
+"""Reads and writes the files in which large values travel.
+
+The file of a result has a pickle and its buffers: their number and their
+lengths, as integers of 8 bytes, and then each of them at a multiple of 64.
+"""
+
+from __future__ import annotations
+
+import io
+import mmap
+import os
+import struct
+import sys
+import weakref
+from collections.abc import Iterable
+from typing import Any, Union
+
+ALIGNMENT = 64
+MIN_MAPPED_BYTES = 1 << 20
+MAX_MAPPINGS = 100  # each keeps a descriptor open
+
+Chunk = Union[bytes, bytearray, memoryview]
+
+_mappings: weakref.WeakSet[mmap.mmap] = weakref.WeakSet()
+
+
+def private_view(path: str) -> memoryview:
+    """Returns the contents of a file. A change affects only this view."""
+    with open(path, "rb") as file:
+        size = os.fstat(file.fileno()).st_size
+
+        # Windows cannot remove a file that is mapped.
+        may_map = sys.platform != "win32" and len(_mappings) < MAX_MAPPINGS
+        if size < MIN_MAPPED_BYTES or not may_map:
+            return memoryview(_read(file, size))
+
+        mapping = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY)
+        _mappings.add(mapping)
+        return memoryview(mapping)
+
+
+def _read(file: io.BufferedReader, size: int) -> bytearray:
+    data = bytearray(size)
+    if file.readinto(data) != size:
+        raise EOFError(f"{file.name} is too short")
+    return data
+
+
+class _Joined(io.RawIOBase):
+    def __init__(self, chunks: Iterable[Chunk]) -> None:
+        self._left = [memoryview(chunk) for chunk in chunks if chunk][::-1]
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, into: Any) -> int:
+        if not self._left:
+            return 0
+
+        chunk = self._left.pop()
+        size = min(len(into), len(chunk))
+        into[:size] = chunk[:size]
+        if size < len(chunk):
+            self._left.append(chunk[size:])
+        return size
+
+
+def joined(chunks: Iterable[Chunk]) -> io.BufferedReader:
+    """Returns a file of several chunks, without copying them first."""
+    return io.BufferedReader(_Joined(chunks))
+
+
+def write_result(
+    path: str, pickled: list[Chunk], buffers: list[Chunk]
+) -> None:
+    parts = [pickled, *([buffer] for buffer in buffers)]
+    sizes = [sum(map(len, part)) for part in parts]
+
+    with open(path, "wb") as file:
+        file.write(struct.pack(f">{len(sizes) + 1}Q", len(sizes), *sizes))
+        for part in parts:
+            file.write(bytes(-file.tell() % ALIGNMENT))
+            file.writelines(part)
+
+
+def _locate_parts(file: io.BufferedReader) -> list[slice]:
+    (count,) = struct.unpack(">Q", file.read(8))
+    end = 8 + 8 * count
+
+    places = []
+    for size in struct.unpack(f">{count}Q", file.read(8 * count)):
+        start = end + -end % ALIGNMENT
+        end = start + size
+        places.append(slice(start, end))
+    return places
+
+
+def read_buffers(file: io.BufferedReader) -> list[bytearray]:
+    """Returns the buffers of a result, and leaves the file at its pickle."""
+    pickled, *places = _locate_parts(file)
+
+    buffers = []
+    for place in places:
+        file.seek(place.start)
+        buffers.append(_read(file, place.stop - place.start))
+
+    file.seek(pickled.start)
+    return buffers
+
+
+def map_result(path: str) -> list[memoryview]:
+    """Returns private views of the pickle of a result, and of its buffers."""
+    view = private_view(path)
+    return [view[place] for place in _locate_parts(joined([view]))]

@@ -1,0 +1,378 @@
+"""Makes the calls that take futures, or leave their results on workers.
+
+Each such call is a node, which is sent when its parents have their results.
+It remembers its parents, so it can run again if its worker loses its result.
+Only the thread of the graph changes nodes, one step after another.
+"""
+
+from __future__ import annotations
+
+import functools
+import queue
+import threading
+import weakref
+from concurrent.futures import CancelledError, Future
+from typing import Any, Callable
+
+from ._bridge import Message
+from ._dispatch import Call, Dispatcher
+from ._errors import TaskError
+from ._pickling import Pickled, ResultInput
+from ._state import FILE_PREFIX
+
+HELD_LOST = "held_lost"
+
+# How often the result of one call is made again.
+MAX_REMAKES = 5
+
+
+class Graph:
+    """The thread of the nodes of one executor."""
+
+    def __init__(self, dispatcher: Dispatcher) -> None:
+        self.dispatcher = dispatcher
+        self._steps: queue.SimpleQueue[Callable[[], object] | None]
+        self._steps = queue.SimpleQueue()
+
+        self._thread = threading.Thread(
+            target=_serve, args=(self._steps,), daemon=True
+        )
+        self._thread.start()
+        weakref.finalize(self, self._steps.put, None).atexit = False
+
+    def later(self, step: Callable[..., object], *args: object) -> None:
+        """Queues a step. Any thread may call it, and so may a finalizer."""
+        self._steps.put(functools.partial(step, *args))
+
+    def after(self, future: Future[Any], step: Callable[[], object]) -> None:
+        steps = [step]  # a future keeps its callbacks
+        future.add_done_callback(lambda _: self.later(steps.pop()))
+
+    def is_own_thread(self) -> bool:
+        return threading.current_thread() is self._thread
+
+    def wait(self, future: Future[Any], timeout: float | None) -> Any:
+        """Returns the result of a future, even within a step."""
+        while self.is_own_thread() and not future.done():
+            if step := self._steps.get():
+                step()
+        return future.result(timeout)
+
+    def submit(self, pickled: Pickled, lazy: bool) -> Future[Any]:
+        future = LazyCall(self.dispatcher) if lazy else Call(self.dispatcher)
+        node = Node(self, pickled, future)
+        self.dispatcher.expect(future)
+
+        if isinstance(future, LazyCall):
+            future.node = node
+            node.users = 1
+            weakref.finalize(future, self.later, node.release).atexit = False
+
+        self.later(node.begin)
+        self.after(future, node.end_if_cancelled)
+        return future
+
+
+def _serve(steps: queue.SimpleQueue[Callable[[], object] | None]) -> None:
+    while step := steps.get():
+        step()
+        del step  # it may keep a result in use
+
+
+class LazyCall(Call):
+    """A future whose large result stays on a worker until it is asked for."""
+
+    node: Node
+    _fetching: Call | None = None
+    _fetch_lock = threading.Lock()
+
+    def result(self, timeout: float | None = None) -> Any:
+        value = super().result(timeout)
+        if value is not _ON_WORKER:
+            return value
+
+        if self.dispatcher.is_receiving_thread():
+            raise RuntimeError(
+                "the callback of a plain future cannot fetch a lazy result"
+            )
+
+        with self._fetch_lock:
+            if not self._fetching:
+                self._fetching = self._begin_fetch()
+        return self.node.graph.wait(self._fetching, timeout)
+
+    def _begin_fetch(self) -> Call:
+        if self.dispatcher.is_closing() and not self.dispatcher.broken:
+            raise RuntimeError(
+                "this lazy result was not fetched before the shutdown; "
+                "call result() earlier"
+            )
+
+        fetching = Call(self.dispatcher)
+        fetching.set_running_or_notify_cancel()
+        self.dispatcher.expect(fetching)
+
+        self.node.graph.later(self.node.fetch, fetching)
+        return fetching
+
+
+_ON_WORKER = object()
+
+
+class _Exchange(Call):
+    """A message to the bridge. Its result is the answer."""
+
+    def __init__(self, node: Node) -> None:
+        super().__init__(node.graph.dispatcher)
+        self._node = node
+
+    def set_running_or_notify_cancel(self) -> bool:
+        is_wanted = super().set_running_or_notify_cancel()
+        return is_wanted and self._node.mark_running()
+
+    def receive(self, answer: Message) -> None:
+        self.set_result(answer)
+
+
+class Node:
+    def __init__(self, graph: Graph, pickled: Pickled, future: Call) -> None:
+        self.graph = graph
+        self._segments = pickled.segments
+        self._files = pickled.files
+        self._lazy = isinstance(future, LazyCall)
+        self._parents = {
+            number: self._parent_for(parent)
+            for number, parent in pickled.futures.items()
+        }
+
+        # The future of the user, until it is done.
+        self._future: Call | None = future
+        self._marked = threading.Lock()
+
+        # The outcome of the latest round, and the answer with a held result.
+        self.made = Call(graph.dispatcher)
+        self._answer: Message = {}
+        self._remakes = 0
+
+        # The result stays in use for the future, and for unfinished children.
+        self.users = 0
+
+        # The results that rest on the held one. These forbid other bytes.
+        self._uses = 0
+        self._used: list[Node] = []
+
+    def _parent_for(self, future: Future[Any]) -> Node | Call:
+        dispatcher = self.graph.dispatcher
+        if not isinstance(future, Call) or future.dispatcher is not dispatcher:
+            raise TypeError(
+                "only a future of the same executor can be an argument; "
+                "pass its result()"
+            )
+
+        future.is_awaited = True
+        return future.node if isinstance(future, LazyCall) else future
+
+    def _lazy_parents(self) -> list[Node]:
+        return [p for p in self._parents.values() if isinstance(p, Node)]
+
+    def _input_name(self) -> str:
+        return f"{FILE_PREFIX}{self._answer['held']['blob']}"
+
+    def mark_running(self) -> bool:
+        """Reports whether the call is wanted. The sender calls it too."""
+        future = self._future
+        if future and self._marked.acquire(blocking=False):
+            return future.set_running_or_notify_cancel()
+        return not self.made.done() and not (future and future.cancelled())
+
+    def begin(self) -> None:
+        for parent in self._lazy_parents():
+            parent.users += 1
+        self._await_parents(list(self._parents.values()))
+
+    def release(self) -> None:
+        self.users -= 1
+        self._drop_if_unused()
+
+    def _drop_if_unused(self) -> None:
+        if not self.users and self._answer:
+            task = self._answer["held"]["task"]
+            self.graph.dispatcher.request({"drop": task})
+
+    def _await_parents(self, left: list[Node | Call]) -> None:
+        while left and not self.made.done():
+            made = _outcome_of(left.pop())
+            if not made.done():
+                left.append(made)
+                self.graph.after(made, lambda: self._await_parents(left))
+                return
+
+            if (error := _error_of(made)) is not None:
+                self._fail(error)
+
+        try:
+            if not self.made.done():
+                self._send()
+        except Exception as failure:
+            self._fail(failure)
+
+    def _send(self) -> None:
+        dispatcher = self.graph.dispatcher
+        held = {p: p._answer for p in self._lazy_parents() if p._answer}
+        values = {n: _value_of(p) for n, p in self._parents.items()}
+        pickled = dispatcher.codec.pickle(values)
+
+        message = {
+            "args": [*self._segments, pickled.segments],
+            "held": {p._input_name(): p._answer["held"] for p in held},
+            "lazy": self._lazy,
+        }
+        exchange = _Exchange(self)
+        files = self._files | pickled.files
+
+        # Children go first, so that few results are held at a time.
+        dispatcher.enqueue(exchange, message, files, bool(self._parents))
+        self.graph.after(exchange, lambda: self._receive(exchange, held))
+
+    def _receive(self, exchange: Call, held: dict[Node, Message]) -> None:
+        if self.made.done():  # it was cancelled
+            return
+
+        try:
+            answer = exchange.result()
+            is_outdated = any(p._differs_from(a) for p, a in held.items())
+            if held and _is_loss(answer):
+                self._remake_parents(held, answer["error"]["message"])
+            elif is_outdated:
+                self._await_parents(list(self._parents.values()))
+            else:
+                self._accept(answer, list(held))
+        except BaseException as error:
+            self._fail(error)
+
+    def _differs_from(self, answer: Message) -> bool:
+        blob = answer.get("held", {}).get("blob")
+        return bool(self._answer.get("held", {}).get("blob") != blob)
+
+    def _remake_parents(self, held: dict[Node, Message], why: str) -> None:
+        named = [p for p, a in held.items() if a["held"]["blob"] in why]
+        for parent in named or held:
+            parent._remake(held[parent], why)
+        self._await_parents(list(self._parents.values()))
+
+    def _remake(self, lost: Message, why: str) -> None:
+        """Begins a round, unless another user has noticed the loss first."""
+        if self._answer is not lost or not self.made.done():
+            return
+
+        self._remakes += 1
+        if self._remakes > MAX_REMAKES:
+            raise TaskError(why, "lost", lost["worker"])
+
+        while self._used and not self._uses:
+            self._used.pop()._uses -= 1
+
+        self.graph.dispatcher.request({"drop": lost["held"]["task"]})
+        self.made = Call(self.graph.dispatcher)
+        self.graph.later(self.begin)
+
+    def _accept(self, answer: Message, used: list[Node]) -> None:
+        if "held" in answer and self._uses and self._differs_from(answer):
+            raise TaskError(
+                "a lost result was made again with other bytes, after a call "
+                "had used it; seed the function, or do not make it lazy",
+                "temp_changed",
+                answer["worker"],
+            )
+
+        self._used += used
+        for parent in used:
+            parent._uses += 1
+
+        if "held" in answer:
+            self._answer = answer
+            self.made.set_result(_ON_WORKER)
+            self._drop_if_unused()
+        else:
+            self._answer = {}
+            self.made.is_awaited = self._future is not None
+            self.made.receive(answer)
+        self._end()
+
+    def end_if_cancelled(self) -> None:
+        if self._future and self._future.cancelled():
+            self._fail(CancelledError())
+
+    def _fail(self, error: BaseException) -> None:
+        if self._future and isinstance(error, CancelledError):
+            self._future.cancel()
+
+        self.made.set_exception(error)
+        self._end()
+
+    def _end(self) -> None:
+        for parent in self._lazy_parents():
+            parent.release()
+
+        self.mark_running()
+        future, self._future = self._future, None
+        if future and not future.cancelled():
+            _copy_outcome(self.made, future)
+
+    def fetch(self, into: Call) -> None:
+        """Gives a future the result that a worker holds."""
+        held = self._answer
+        if not self.made.done():
+            self.graph.after(self.made, lambda: self.fetch(into))
+            return
+        if not held or _error_of(self.made) is not None:
+            _copy_outcome(self.made, into)
+            return
+
+        exchange = _Exchange(self)
+        self.graph.after(exchange, lambda: self._fetched(exchange, held, into))
+        try:
+            self.graph.dispatcher.request({"fetch": held["held"]}, exchange)
+        except Exception as error:
+            exchange.set_exception(error)
+
+    def _fetched(self, exchange: Call, held: Message, into: Call) -> None:
+        try:
+            answer = exchange.result()
+            if _is_loss(answer):
+                self._remake(held, answer["error"]["message"])
+                self.fetch(into)
+            else:
+                self._uses += 1
+                into.receive({**held, **answer})
+        except BaseException as error:
+            into.set_exception(error)
+
+
+def _outcome_of(parent: Node | Call) -> Call:
+    return parent.made if isinstance(parent, Node) else parent
+
+
+def _value_of(parent: Node | Call) -> object:
+    if isinstance(parent, Node) and parent._answer:
+        return ResultInput(parent._input_name(), parent._answer["result"][2])
+
+    made = _outcome_of(parent)
+    return made.stored or made.result(0)
+
+
+def _error_of(done: Future[Any]) -> BaseException | None:
+    return CancelledError() if done.cancelled() else done.exception()
+
+
+def _is_loss(answer: Message) -> bool:
+    return bool(answer.get("error", {}).get("reason") == HELD_LOST)
+
+
+def _copy_outcome(done: Call, to: Call) -> None:
+    if (error := _error_of(done)) is not None:
+        to.set_exception(error)
+        return
+
+    to.stored = done.stored if to.is_awaited else None
+    to.set_result(done.result())

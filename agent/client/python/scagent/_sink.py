@@ -1,0 +1,45 @@
+"""Collects the output of a pickler without copying it."""
+
+from __future__ import annotations
+
+import pickle
+from typing import Any
+
+from ._files import Chunk
+
+MIN_BUFFER_BYTES = 128 << 10
+
+
+class Overflow(Exception):
+    """A pickle has exceeded the limit of its sink."""
+
+
+class Sink:
+    """A file for a pickler. It keeps up to max_buffers large buffers apart."""
+
+    def __init__(
+        self, limit_bytes: float = float("inf"), max_buffers: int = 0
+    ) -> None:
+        self.chunks: list[Chunk] = []
+        self.buffers: list[Chunk] = []
+        self._free_bytes = limit_bytes
+        self._max_buffers = max_buffers
+
+    def write(self, chunk: Any) -> None:
+        if isinstance(chunk, pickle.PickleBuffer):
+            chunk = chunk.raw()
+
+        self._free_bytes -= len(chunk)
+        if self._free_bytes < 0:
+            raise Overflow
+        self.chunks.append(chunk)
+
+    def offer(self, buffer: pickle.PickleBuffer) -> bool:
+        """The buffer_callback of the pickler. True leaves it in the pickle."""
+        raw = buffer.raw()
+        is_full = len(self.buffers) == self._max_buffers
+        if is_full or len(raw) < MIN_BUFFER_BYTES:
+            return True
+
+        self.buffers.append(raw)
+        return False

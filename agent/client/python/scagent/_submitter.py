@@ -1,0 +1,73 @@
+"""The methods that make calls."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+import itertools
+from collections.abc import Iterable, Iterator
+from concurrent.futures import Future
+from typing import Any, Callable, TypeVar
+
+from ._dispatch import Call
+from ._graph import Graph
+from ._worker import run_chunk
+
+T = TypeVar("T")
+
+
+class Submitter(concurrent.futures.Executor):
+    def __init__(self, graph: Graph, lazy: bool) -> None:
+        self._graph = graph
+        self._dispatcher = graph.dispatcher
+        self._codec = graph.dispatcher.codec
+        self._lazy = lazy
+
+    def submit(
+        self, fn: Callable[..., T], /, *args: Any, **kwargs: Any
+    ) -> Future[T]:
+        """Schedules fn(*args, **kwargs), with the values they have now.
+
+        A future of this executor among the arguments stands for its value.
+        """
+        self._dispatcher.check_open()
+        try:
+            pickled = self._codec.encode(fn, args, kwargs)
+        except Exception as error:
+            failed = Call(self._dispatcher)
+            failed.set_exception(error)
+            return failed
+
+        if self._lazy or pickled.futures:
+            return self._graph.submit(pickled, self._lazy)
+        return self._dispatcher.submit(pickled.segments, pickled.files)
+
+    def map(
+        self,
+        fn: Callable[..., T],
+        *iterables: Iterable[Any],
+        timeout: float | None = None,
+        chunksize: int = 1,
+        **options: Any,
+    ) -> Iterator[T]:
+        """Schedules fn for all items, and yields the results in order.
+
+        One task makes chunksize calls. The timeout counts from now. Further
+        options are those of the base class, such as buffersize in Python 3.14.
+        """
+        if chunksize < 1:
+            raise ValueError("chunksize must be >= 1.")
+
+        # If fn cannot be pickled, its futures report that.
+        with contextlib.suppress(Exception):
+            fn = self._codec.freeze(fn)
+
+        options["timeout"] = timeout
+        if chunksize == 1:
+            return super().map(fn, *iterables, **options)
+
+        rows = zip(*iterables)
+        chunks = iter(lambda: list(itertools.islice(rows, chunksize)), [])
+        functions = itertools.repeat(fn)
+        results = super().map(run_chunk, functions, chunks, **options)
+        return (result for chunk in results for result in chunk)

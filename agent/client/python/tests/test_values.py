@@ -1,0 +1,115 @@
+"""Large values, futures as arguments, and results that stay on workers."""
+
+from __future__ import annotations
+
+from .support import Case
+
+# Each result has a file in the state directory of the private agent.
+LOSE = """
+            import glob
+            def lose():
+                for path in glob.glob("**/blobs/*-cached", recursive=True):
+                    os.remove(path)
+"""
+
+
+class Values(Case):
+    def test_each_call_has_own_copy_and_sees_mutation(self) -> None:
+        self.check(
+            """
+            import pickle
+            def bump(buffer):
+                buffer[12345] += 1
+                return buffer[12345], type(buffer.obj).__name__
+            data = bytearray(3 << 20)
+            buffer = pickle.PickleBuffer(data)
+            with scagent.Executor(local=True, max_workers=1) as pool:
+                before = pool.put(buffer)
+                print(*pool.map(bump, [buffer] * 2))
+                data[12345] = 5
+                print(*pool.map(bump, [buffer, before]))
+            """,
+            "(1, 'mmap') (1, 'mmap')\n(6, 'mmap') (1, 'mmap')\n",
+        )
+
+    def test_future_stands_for_its_value(self) -> None:
+        self.check(
+            """
+            class Box:
+                def __init__(self, size): self.data = bytes(size)
+            def measure(boxes): return [len(b.data) for b in boxes]
+            with scagent.Executor(local=True, max_workers=1) as pool:
+                lazy = pool.options(lazy=True)
+                boxes = [p.submit(Box, n)
+                         for p in (pool, lazy) for n in (1, 300000)]
+                sizes = pool.submit(measure, boxes=boxes)
+                assert all(type(box.result()) is Box for box in boxes)
+            print(sizes.result())
+            """,
+            "[1, 300000, 1, 300000]\n",
+        )
+
+    def test_exception_and_cancellation_pass_along_chain(self) -> None:
+        self.check(
+            """
+            from concurrent.futures import wait
+            def fail(path):
+                while not os.path.exists(path): time.sleep(0.01)
+                raise KeyError(7)
+            with scagent.Executor(local=True) as pool:
+                chain = [pool.submit(fail, os.path.abspath("go"))]
+                for _ in range(3000):
+                    chain.append(pool.submit(abs, chain[-1]))
+                assert chain[-2].cancel()
+                open("go", "w").close()
+                wait(chain)
+            print(repr(chain[-3].exception()), chain[-1].cancelled())
+            """,
+            "KeyError(7) True\n",
+        )
+
+    def test_lost_results_are_made_again(self) -> None:
+        self.check(
+            LOSE
+            + """
+            def grow(data):
+                print("made")
+                return data + bytes(200000)
+            with scagent.Executor(local=True) as pool:
+                lazy = pool.options(lazy=True)
+                last = lazy.submit(grow, lazy.submit(grow, b""))
+                last.exception()
+                lose()
+                print(pool.submit(len, last).result())
+                lose()
+                print(len(last.result()))
+            """,
+            "made\nmade\n" + "made\nmade\n400000\n" * 2,
+        )
+
+    def test_versions_of_lost_result_are_not_mixed(self) -> None:
+        self.check(
+            LOSE
+            + """
+            with scagent.Executor(local=True) as pool:
+                lazy = pool.options(lazy=True)
+                used, unused = (lazy.submit(os.urandom, 200000) for _ in "ab")
+                pool.submit(len, used).result(), unused.exception()
+                lose()
+                print(pool.submit(len, used).exception().reason)
+                print(pool.submit(len, unused).result())
+            """,
+            "temp_changed\n200000\n",
+        )
+
+    def test_dask_graph_gives_local_result(self) -> None:
+        self.check(
+            """
+            from dask import delayed
+            parts = [delayed(bytes)(200000 + n) for n in range(4)]
+            size = delayed(len)(delayed(b"".join)(parts))
+            with scagent.Executor(local=True) as pool:
+                print(size.compute(scheduler=pool.get))
+            """,
+            "800006\n",
+        )

@@ -1,0 +1,136 @@
+package calls
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
+)
+
+// maxDownloads is how many results come from the agent at once.
+const maxDownloads = 4
+
+// askForBytes lets the function of a call return a file.
+func (s *session) askForBytes(t *tasks.Task, r *request) {
+	switch {
+	case s.options.resultsDir == "":
+	case r.Lazy && s.holdsResults:
+		opaque.Ask(t, opaque.Hold, r.Held)
+	default:
+		opaque.Ask(t, opaque.Return, r.Held)
+	}
+}
+
+func isResultFile(f api.OutputStatus) bool { return f.Name == opaque.ResultName }
+
+// finish answers the call of a task, as soon as the file of its result is here.
+func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
+	answer := answerOf(t)
+	if i := slices.IndexFunc(t.Temp, isResultFile); i >= 0 {
+		answer.Held = &opaque.Held{Task: t.ID, Blob: t.Temp[i].Blob, Size: t.Temp[i].Size, Holder: t.WorkerID}
+	}
+
+	i := slices.IndexFunc(t.Outputs, isResultFile)
+	if i < 0 || answer.Error != nil {
+		s.ledger.finish(index, answer)
+		return
+	}
+
+	s.returned.Go(func() (err error) {
+		answer.File, err = s.save(ctx, func(to io.Writer) error { return s.copyReturned(ctx, to, &t.Outputs[i]) })
+		if err != nil {
+			answer.Result = nil
+			answer.Error = newFailure(reasonLost, "receive the result: %v", err)
+		}
+
+		s.ledger.finish(index, answer)
+		s.client.DropOutputs(ctx, t.ID) // only this caller can read it; after an error, it goes with the job
+		return nil
+	})
+}
+
+func (s *session) copyReturned(ctx context.Context, to io.Writer, f *api.OutputStatus) error {
+	if f.Blob == "" {
+		_, err := to.Write(f.ContentBase64)
+		return err
+	}
+
+	from, err := s.client.GetBlob(ctx, f.Blob)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+
+	return copyAll(to, from, f.Size)
+}
+
+// fetch answers a request for a result that has stayed on its worker.
+func (s *session) fetch(ctx context.Context, r *request) {
+	s.fetched.Go(func() error {
+		path, err := s.save(ctx, func(to io.Writer) error { return s.copyHeld(ctx, to, r.Fetch) })
+		switch {
+		case errors.As(err, new(*fs.PathError)):
+			s.ledger.reject(r, newFailure(reasonLost, "receive the result: %v", err))
+		case err != nil:
+			s.ledger.reject(r, newFailure(reasonHeldLost, "%v", err))
+		default:
+			s.ledger.answer(r, &reply{File: path})
+		}
+		return nil
+	})
+}
+
+// copyHeld compares the hash, because the agent only passes the bytes on.
+func (s *session) copyHeld(ctx context.Context, to io.Writer, held *opaque.Held) error {
+	from, err := s.client.GetFile(ctx, held.Task, held.Blob)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+
+	sum := sha256.New()
+	if err := copyAll(io.MultiWriter(to, sum), from, held.Size); err != nil {
+		return err
+	}
+
+	if hex.EncodeToString(sum.Sum(nil)) != held.Blob {
+		return errors.New("its worker has sent other bytes than the call has made")
+	}
+	return nil
+}
+
+func copyAll(to io.Writer, from io.Reader, size int64) error {
+	n, err := io.CopyBuffer(struct{ io.Writer }{to}, io.LimitReader(from, size), make([]byte, 256<<10))
+	if err == nil && n < size {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// save writes a new file for the caller, who removes it. It begins again after a restart of the agent.
+func (s *session) save(ctx context.Context, write func(io.Writer) error) (path string, err error) {
+	path = filepath.Join(s.options.resultsDir, "result-"+rand.Text())
+	err = s.batch.Persist(ctx, func() error {
+		f, err := os.Create(path)
+		if err != nil {
+			return err
+		}
+		return errors.Join(write(f), f.Close())
+	})
+
+	if err != nil {
+		os.Remove(path)
+		return "", err
+	}
+	return path, nil
+}

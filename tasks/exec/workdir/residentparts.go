@@ -1,0 +1,137 @@
+package workdir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
+)
+
+// A part is a large argument that calls only read, see package opaque. A process that may read the cache gets a link to the
+// cached file. Any other gets a copy, which stays as long as the next call has the same part.
+
+// partCopies has such copies by name.
+type partCopies map[string]partCopy
+
+type partCopy struct {
+	blob  string
+	state entryState
+}
+
+func isPart(in *tasks.Input) bool {
+	return in.Blob != "" && strings.HasPrefix(in.Name, opaque.PartPrefix) && !strings.Contains(in.Name, "/")
+}
+
+// removeOtherParts removes the copies that t does not have, or that a call has changed.
+func (r *Resident) removeOtherParts(t *tasks.Task) {
+	for name, kept := range r.parts {
+		isNeeded := slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return in.Name == name && in.Blob == kept.blob })
+		if st, err := r.work.Lstat(name); isNeeded && err == nil && entryStateOf(st) == kept.state {
+			continue
+		}
+
+		r.work.RemoveAll(name) // after an error, Reset finds the file
+		delete(r.parts, name)
+	}
+}
+
+// placeParts returns the names of the inputs that need no new copy.
+func (r *Resident) placeParts(ctx context.Context, a *tasks.Attempt, inputs []tasks.Input) (present map[string]bool, err error) {
+	present = map[string]bool{}
+	for i := range inputs {
+		in := &inputs[i]
+		_, present[in.Name] = r.parts[in.Name]
+		if present[in.Name] || !isPart(in) || !r.readsCache() {
+			continue
+		}
+
+		if present[in.Name], err = r.link(ctx, a, in); err != nil {
+			return nil, err
+		}
+	}
+	return present, nil
+}
+
+func (r *Resident) readsCache() bool {
+	isInImage := r.spec.Box != nil && r.spec.Box.Image != nil
+	return r.spec.User == nil && !isInImage && runtime.GOOS != "windows"
+}
+
+// sharedFile is content in the cache, see blob.Held.
+type sharedFile interface{ SharedPath() string }
+
+// link makes a symbolic link to the cached file of an input, and reports whether it could.
+func (r *Resident) link(ctx context.Context, a *tasks.Attempt, in *tasks.Input) (bool, error) {
+	content, err := openContent(ctx, a, &in.Content, fmt.Sprintf("input %q", in.Name))
+	if err != nil {
+		return false, err
+	}
+	r.linked = append(r.linked, content)
+
+	file, isCached := content.(sharedFile)
+	if !isCached {
+		return false, nil
+	}
+
+	target, err := filepath.Abs(file.SharedPath())
+	if err == nil {
+		err = r.work.Symlink(target, in.Name)
+	}
+	return err == nil, nil
+}
+
+func (r *Resident) releaseLinked() {
+	for _, content := range r.linked {
+		content.Close()
+	}
+	r.linked = nil
+}
+
+func (r *Resident) noteCopies(placed []tasks.Input) {
+	for _, in := range placed {
+		if !isPart(&in) {
+			continue
+		}
+		if st, err := r.work.Lstat(in.Name); err == nil {
+			r.parts[in.Name] = partCopy{in.Blob, entryStateOf(st)}
+		}
+	}
+}
+
+// withResultFile returns a with the file of an opaque result among its outputs, if its call has written one.
+func (r *Resident) withResultFile(a *tasks.Attempt) *tasks.Attempt {
+	mode := opaque.ModeOf(a.Task)
+	if mode == "" {
+		return a
+	}
+	if _, err := r.work.Lstat(opaque.ResultName); err != nil {
+		return a
+	}
+
+	t := *a.Task
+	t.PackOutputs = t.PackOutputs && len(t.AllOutputs()) > 0
+	if mode == opaque.Hold {
+		t.OutputsTemp = append(slices.Clip(t.OutputsTemp), opaque.ResultName)
+	} else {
+		t.Outputs = append(slices.Clip(t.Outputs), opaque.ResultName)
+	}
+
+	extended := *a
+	extended.Task = &t
+	return &extended
+}
+
+// moveResultFile saves the copy of an opaque result, unless the process could then write to a file that it must not change.
+func (r *Resident) moveResultFile(name string, to *Dir) error {
+	if name != opaque.ResultName || r.spec.User != nil || r.spec.Box != nil {
+		return errors.ErrUnsupported
+	}
+	return os.Rename(filepath.Join(r.dir.path, name), filepath.Join(to.path, name))
+}
