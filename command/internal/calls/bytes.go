@@ -24,6 +24,9 @@ const maxDownloads = 4
 func (s *session) askForBytes(t *tasks.Task, r *request) {
 	switch {
 	case s.options.resultsDir == "":
+	case r.Group:
+		opaque.Ask(t, opaque.Return, nil)
+		opaque.MarkGroup(t)
 	case r.Lazy && s.holdsResults:
 		opaque.Ask(t, opaque.Hold, r.Held)
 	default:

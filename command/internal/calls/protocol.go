@@ -22,6 +22,7 @@ type request struct {
 	Files map[string]string      `json:"files,omitzero"` // local paths, by their names in the work directory
 	Held  map[string]opaque.Held `json:"held,omitzero"`  // likewise
 	Lazy  bool                   `json:"lazy,omitzero"`
+	Group bool                   `json:"group,omitzero"`
 	Fetch *opaque.Held           `json:"fetch,omitzero"` // in place of a call
 
 	Inputs []string `json:"inputs,omitzero"`

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/opaque"
 )
 
 // IsOwnInput reports whether the input called name belongs to one call alone.
@@ -50,6 +51,7 @@ type Resident struct {
 
 	baseline *baseline
 	placed   placedInputs // of the current call
+	spoiled  error        // see CleanForNextCall
 	parts    partCopies
 	linked   []io.Closer // the cached files to which the current call has links
 }
@@ -214,5 +216,20 @@ func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) erro
 // removed. The directory must not serve another call then.
 func (r *Resident) Reset() error {
 	defer r.releaseLinked()
+
+	if r.spoiled != nil {
+		return r.spoiled
+	}
 	return r.baseline.restore()
+}
+
+// CleanForNextCall is Reset within a group of calls without own inputs. It returns false if the group must end, as for
+// the file of a result.
+func (r *Resident) CleanForNextCall() bool {
+	if _, err := r.work.Lstat(opaque.ResultName); err == nil {
+		return false
+	}
+
+	r.spoiled = r.Reset()
+	return r.spoiled == nil
 }

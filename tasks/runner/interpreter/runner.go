@@ -55,7 +55,13 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) 
 		return process.Failure(ctx, ctx.Err())
 	}
 
-	out = h.dir.WithWarnings(h.call(ctx, w, a, input))
+	if opaque.IsGroup(a.Task) {
+		out = h.callGroup(ctx, w, a)
+	} else {
+		out = h.call(ctx, w, a, input)
+	}
+
+	out = h.dir.WithWarnings(out)
 	h.files.CollectInto(ctx, a, &out)
 	if out.Code != tasks.OK {
 		out.Value = nil
@@ -115,8 +121,8 @@ func addUsage(to, from *tasks.Outcome) {
 // separator stands between the fields of a call.
 const separator = "\x00"
 
-// encodeCall returns the input of a call for the loop.
-func encodeCall(a *tasks.Attempt) ([]byte, error) {
+// encodeEnv returns the end of the input of a call.
+func encodeEnv(a *tasks.Attempt) ([]byte, error) {
 	env, err := workdir.CallEnv(a)
 	if err != nil {
 		return nil, err
@@ -124,6 +130,16 @@ func encodeCall(a *tasks.Attempt) ([]byte, error) {
 
 	if opaque.ModeOf(a.Task) != "" {
 		env = append(env, opaque.Variable+"="+opaque.ResultName)
+	}
+
+	return []byte(separator + strings.Join(env, separator)), nil
+}
+
+// encodeCall returns the input of a call for the loop.
+func encodeCall(a *tasks.Attempt) ([]byte, error) {
+	env, err := encodeEnv(a)
+	if err != nil {
+		return nil, err
 	}
 
 	input := []byte(a.Task.Name + separator + "[")
@@ -134,8 +150,7 @@ func encodeCall(a *tasks.Attempt) ([]byte, error) {
 		input = append(input, arg...)
 	}
 
-	input = append(input, "]"+separator...)
-	return append(input, strings.Join(env, separator)...), nil
+	return append(append(input, ']'), env...), nil
 }
 
 // AllowIdle decides whether processes are kept after their calls, see children.Pool.AllowIdle.

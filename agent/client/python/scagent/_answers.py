@@ -5,12 +5,15 @@ from __future__ import annotations
 import contextlib
 import sys
 from concurrent.futures import Future
-from typing import Any
+from typing import Any, Union
 
 from ._bridge import Message
 from ._errors import BrokenPool, RemoteTraceback, TaskError
 from ._pickling import Codec
+from ._sweep import Item
 from ._worker import BROKEN, RETURNED
+
+Target = Union[Future[Any], Item]
 
 
 def print_output(answer: Message) -> None:
@@ -21,7 +24,7 @@ def print_output(answer: Message) -> None:
                 getattr(sys, stream).write(answer[stream])
 
 
-def settle(future: Future[Any], answer: Message, codec: Codec) -> None:
+def settle(future: Target, answer: Message, codec: Codec) -> None:
     """Completes the future, or raises BrokenPool if the initializer failed."""
     worker = answer.get("worker", "")
     if "error" in answer:
@@ -53,7 +56,7 @@ def settle(future: Future[Any], answer: Message, codec: Codec) -> None:
     future.set_exception(error)
 
 
-def _set_result(future: Future[Any], answer: Message, codec: Codec) -> None:
+def _set_result(future: Target, answer: Message, codec: Codec) -> None:
     try:
         if "file" in answer:
             result = codec.decode_file(answer["file"])

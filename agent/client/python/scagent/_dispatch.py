@@ -17,9 +17,13 @@ from ._bridge import Bridge, Message
 from ._errors import BrokenPool
 from ._pickling import Codec, ResultInput
 from ._spool import File, Spool
+from ._sweep import Item
 from ._window import Window
 from ._worker import MODULES
 
+MAX_GROUP_BYTES = 256 << 10
+
+_IN_GROUP: Message = {}
 _live: set[Dispatcher] = set()
 
 
@@ -31,9 +35,17 @@ class Call(Future[Any]):
     is_awaited = False
     stored: ResultInput | None = None
 
+    is_stopped = False
+
     def __init__(self, dispatcher: Dispatcher) -> None:
         super().__init__()
         self.dispatcher = dispatcher
+
+    def seconds(self, answer: Message) -> float:
+        return float(answer["result"][0] / 1e6)
+
+    def take_unstarted(self, answer: Message) -> list[Item]:
+        return []
 
     def receive(self, answer: Message) -> None:
         path = answer.get("file")
@@ -53,6 +65,46 @@ class Call(Future[Any]):
             if not is_remote:
                 self.dispatcher.stop()
             raise
+
+
+class Group(Call):
+    """Calls of one map in one task, see tasks/opaque/group.go."""
+
+    def __init__(self, dispatcher: Dispatcher, items: list[Item]) -> None:
+        super().__init__(dispatcher)
+        self._items = items
+
+    def seconds(self, answer: Message) -> float:
+        parts = [part for part in answer["result"] if isinstance(part, list)]
+        return float(sum(part[0] for part in parts) / 1e6)
+
+    def take_unstarted(self, answer: Message) -> list[Item]:
+        items = self._items
+        if "result" in answer:
+            ended = len(answer["result"])
+            items[0].sweep.record(len(items), ended, self.seconds(answer))
+        else:
+            is_cancelled = answer["error"]["reason"] == "cancelled"
+            ended = len(items) if is_cancelled else 1
+
+        self._items = items[:ended]
+        return items[ended:]
+
+    def receive(self, answer: Message) -> None:
+        parts = answer.get("result") or itertools.repeat(answer["error"])
+        for item, part in zip(self._items, parts):
+            kind = "result" if isinstance(part, list) else "error"
+            own = {"worker": answer.get("worker", ""), kind: part}
+            if "file" in answer and item is self._items[-1]:
+                own["file"] = answer["file"]
+            settle(item, own, self.dispatcher.codec)
+
+        if "file" in answer:
+            self.dispatcher.spool.remove(answer["file"])
+
+    def set_exception(self, error: BaseException | None) -> None:
+        for item in self._items:
+            item.set_exception(error)
 
 
 class Dispatcher:
@@ -81,7 +133,7 @@ class Dispatcher:
         self._expected: set[Future[Any]] = set()
         self._pending_shares = 0
         self._requests: list[Message] = []
-        self._pending: collections.deque[tuple[Call | None, Message]]
+        self._pending: collections.deque[tuple[Call | Item | None, Message]]
         self._pending = collections.deque()
         self.window = Window(bridge.slots, limit)
 
@@ -106,6 +158,19 @@ class Dispatcher:
             self.enqueue(call, {"args": segments}, files, urgent=False)
         return call
 
+    def submit_item(self, item: Item) -> None:
+        with self._lock:
+            self.check_open()
+            self._share_new_modules()
+
+            self._pending.append((item, _IN_GROUP))
+            if len(self._running) < self.window.size():
+                self._changed.notify()
+
+    def _share_new_modules(self) -> None:
+        if sources := self.codec.modules.take_update():
+            self.share(self.spool.store([sources]), MODULES)
+
     def expect(self, future: Future[Any]) -> None:
         """Delays the end for a future whose calls are enqueued later."""
         with self._lock:
@@ -129,10 +194,7 @@ class Dispatcher:
             if own := files - self._shared:
                 message["files"] = {file: file.path for file in own}
 
-            sources = self.codec.modules.take_update()
-            if sources:
-                self.share(self.spool.store([sources]), MODULES)
-
+            self._share_new_modules()
             if urgent and not self._pending_shares:
                 self._pending.appendleft((call, message))
             else:
@@ -162,6 +224,7 @@ class Dispatcher:
 
     def cancel_pending(self, only: Container[object] | None = None) -> None:
         with self._lock:
+            calls: list[Future[Any] | Item]
             calls = [*self._expected, *(c for c, _ in self._pending if c)]
 
         for call in calls:
@@ -174,6 +237,7 @@ class Dispatcher:
         with self._lock:
             for number, (call, _) in self._running.items():
                 if only is None or call in only:
+                    call.is_stopped = True
                     self._requests.append({"cancel": number})
             self._changed.notify()
 
@@ -235,10 +299,36 @@ class Dispatcher:
             if not call:
                 self._pending_shares -= 1
                 messages.append(message)
+            elif isinstance(call, Item):
+                if not call.done():
+                    messages.append(self._start_group(call))
             elif call.set_running_or_notify_cancel():
                 self._running[message["id"]] = call, message
                 messages.append(message)
         return messages
+
+    def _start_group(self, first: Item) -> Message:
+        # The next calls may be long, so all slots must get some.
+        share = len(self._pending) // (2 * self.window.workers()) + 1
+        items = [first]
+        size = 0
+
+        for _ in range(min(first.sweep.group_calls, share) - 1):
+            item = self._pending[0][0]
+            if not isinstance(item, Item) or item.sweep is not first.sweep:
+                break
+
+            size += sum(map(len, item.segments))
+            if size > MAX_GROUP_BYTES or item.done():
+                break
+
+            self._pending.popleft()
+            items.append(item)
+
+        message: Message = {"id": next(self._ids), "group": True}
+        message["args"] = [item.segments for item in items]
+        self._running[message["id"]] = Group(self, items), message
+        return message
 
     def _receive(self) -> None:
         try:
@@ -269,10 +359,15 @@ class Dispatcher:
     def _finish(self, answer: Message) -> None:
         with self._lock:
             call, message = self._running.pop(answer["id"])
+            for item in reversed(call.take_unstarted(answer)):
+                self._pending.appendleft((item, _IN_GROUP))
+                if call.is_stopped:
+                    item.cancel()
+
             if not self._pending and not self._running:
                 self.window.reset()  # the next calls may be long ones
             elif "result" in answer:
-                self.window.record(answer["result"][0] / 1e6)
+                self.window.record(call.seconds(answer))
 
             if self._pending or self._closing:
                 self._changed.notify()
@@ -292,6 +387,7 @@ class Dispatcher:
     def _fail_all(self, error: BrokenPool) -> None:
         with self._lock:
             self.broken = error
+            calls: list[Call | Item]
             calls = [call for call, _ in self._running.values()]
             for pending, _ in self._pending:
                 if pending and pending.set_running_or_notify_cancel():

@@ -117,6 +117,7 @@ class Executor(Submitter):
 
         dispatcher = Dispatcher(bridge, spool, codec, max_workers)
         super().__init__(Graph(dispatcher), lazy=False)
+        self._may_group = not retry and timeout is None
         weakref.finalize(self, self._dispatcher.close)
 
         # The id keeps the processes of this executor apart from all others.

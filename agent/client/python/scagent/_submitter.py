@@ -5,18 +5,23 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import itertools
+import time
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
 from typing import Any, Callable, TypeVar
 
 from ._dispatch import Call
 from ._graph import Graph
+from ._sweep import Item, Sweep
 from ._worker import run_chunk
 
 T = TypeVar("T")
 
 
 class Submitter(concurrent.futures.Executor):
+    # The agent applies retries and time limits to whole tasks.
+    _may_group = False
+
     def __init__(self, graph: Graph, lazy: bool) -> None:
         self._graph = graph
         self._dispatcher = graph.dispatcher
@@ -30,6 +35,12 @@ class Submitter(concurrent.futures.Executor):
 
         A future of this executor among the arguments stands for its value.
         """
+        future: Future[T] = self._submit(fn, args, kwargs, None)
+        return future
+
+    def _submit(
+        self, fn: object, args: object, kwargs: object, sweep: Sweep | None
+    ) -> Any:
         self._dispatcher.check_open()
         try:
             pickled = self._codec.encode(fn, args, kwargs)
@@ -40,7 +51,20 @@ class Submitter(concurrent.futures.Executor):
 
         if self._lazy or pickled.futures:
             return self._graph.submit(pickled, self._lazy)
-        return self._dispatcher.submit(pickled.segments, pickled.files)
+        if not sweep or pickled.files:
+            return self._dispatcher.submit(pickled.segments, pickled.files)
+
+        item = Item(sweep, pickled.segments)
+        self._dispatcher.submit_item(item)
+        return item
+
+    def _sweep(
+        self, fn: object, rows: Iterable[object], timeout: float | None
+    ) -> Iterator[Any]:
+        deadline = None if timeout is None else time.monotonic() + timeout
+        sweep = Sweep(self._dispatcher.stop)
+        sweep.calls.extend(self._submit(fn, row, {}, sweep) for row in rows)
+        return sweep.results(deadline)
 
     def map(
         self,
@@ -61,6 +85,9 @@ class Submitter(concurrent.futures.Executor):
         # If fn cannot be pickled, its futures report that.
         with contextlib.suppress(Exception):
             fn = self._codec.freeze(fn)
+
+        if self._may_group and chunksize == 1 and not options:
+            return self._sweep(fn, zip(*iterables), timeout)
 
         options["timeout"] = timeout
         if chunksize == 1:

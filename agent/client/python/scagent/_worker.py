@@ -64,6 +64,9 @@ class Worker:
             self._broken = _describe(BROKEN, error)
 
     def call(self, *segments: Any) -> list[object]:
+        if isinstance(segments[0], list):  # an older worker knows no groups
+            return [self.call(*segments[0])]
+
         start = time.perf_counter_ns()
         outcome = self._run(segments)
         return [(time.perf_counter_ns() - start) // 1000, *outcome]

@@ -1,0 +1,90 @@
+"""The calls of one map. They need no futures, and short ones share a task."""
+
+from __future__ import annotations
+
+import collections
+import concurrent.futures
+import threading
+import time
+from collections.abc import Iterator
+from typing import Any, Callable
+
+GROUP_SECONDS = 0.01
+MAX_GROUP_CALLS = 256
+
+_PENDING, _RETURNED, _RAISED = range(3)
+
+
+class Sweep:
+    def __init__(self, interrupted: Callable[[], None]) -> None:
+        self.changed = threading.Condition()
+        self.group_calls = 1
+        self.calls: collections.deque[Any] = collections.deque()  # or futures
+        self._interrupted = interrupted
+
+    def record(self, sent: int, finished: int, seconds: float) -> None:
+        """Fits the size of groups to the answer for one."""
+        limit = 4 * self.group_calls if finished == sent else finished
+        fitting = int(GROUP_SECONDS * finished / max(seconds, 1e-6))
+        self.group_calls = max(1, min(limit, fitting, MAX_GROUP_CALLS))
+
+    def wait(self, item: Item, timeout: float | None) -> None:
+        try:
+            with self.changed:
+                if not self.changed.wait_for(item.done, timeout):
+                    raise concurrent.futures.TimeoutError
+        except KeyboardInterrupt:
+            self._interrupted()
+            raise
+
+    def results(self, deadline: float | None) -> Iterator[Any]:
+        try:
+            while self.calls:
+                timeout = deadline and deadline - time.monotonic()
+                yield self.calls[0].result(timeout)
+                self.calls.popleft()
+        finally:
+            while self.calls:
+                self.calls.pop().cancel()
+
+
+class Item:
+    """A call with the methods of a future, at a tenth of its size."""
+
+    __slots__ = "sweep", "segments", "_state", "_outcome"
+
+    def __init__(self, sweep: Sweep, segments: list[str]) -> None:
+        self.sweep = sweep
+        self.segments = tuple(segments)
+        self._state = _PENDING
+        self._outcome: Any = None
+
+    def done(self) -> bool:
+        return self._state >= _RETURNED
+
+    def result(self, timeout: float | None) -> Any:
+        if not self.done():
+            self.sweep.wait(self, timeout)
+        if self._state == _RAISED:
+            raise self._outcome
+        return self._outcome
+
+    def cancel(self) -> None:
+        """A call that was sent may still run, but it is not sent again."""
+        self.set_exception(concurrent.futures.CancelledError())
+
+    def set_running_or_notify_cancel(self) -> bool:
+        return not self.done()
+
+    def set_result(self, result: object) -> None:
+        self._end(_RETURNED, result)
+
+    def set_exception(self, error: BaseException | None) -> None:
+        self._end(_RAISED, error)
+
+    def _end(self, state: int, outcome: object) -> None:
+        with self.sweep.changed:
+            if not self.done():
+                self._outcome = outcome
+                self._state = state
+                self.sweep.changed.notify_all()

@@ -1,0 +1,61 @@
+package interpreter
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/opaque"
+)
+
+// No further call of a group starts beyond these limits.
+const (
+	maxGroupTime  = 50 * time.Millisecond
+	maxGroupBytes = 256 << 10 // of values and output
+)
+
+// callGroup makes the calls of a group, see package opaque. Each finds a clean directory.
+func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt) tasks.Outcome {
+	env, err := encodeEnv(a)
+	if err != nil {
+		return process.Failure(ctx, err)
+	}
+
+	began := time.Now()
+	group := tasks.Outcome{Encoding: tasks.JSON, Value: []byte("[")}
+	for i, args := range a.Task.Args {
+		out := h.call(ctx, w, a, slices.Concat([]byte(a.Task.Name+separator), []byte(args), env))
+		if out.Code != tasks.OK && (i == 0 || ctx.Err() != nil) {
+			return out
+		}
+
+		addUsage(&group, &out)
+		group.MaxRSS = max(group.MaxRSS, out.MaxRSS)
+		group.Value = append(append(group.Value, elementOf(&out)...), ',')
+
+		size := int64(len(group.Value)) + group.StdoutBytes + group.StderrBytes
+		isFull := size > maxGroupBytes || time.Since(began) > maxGroupTime
+		if out.Code != tasks.OK || isFull || !w.Alive() {
+			break
+		}
+		if isClean := h.files.CleanForNextCall(); !isClean {
+			break
+		}
+	}
+
+	group.Value[len(group.Value)-1] = ']'
+	return group
+}
+
+func elementOf(out *tasks.Outcome) []byte {
+	if out.Code == tasks.OK {
+		return out.Value
+	}
+
+	failure, _ := json.Marshal(opaque.Failure{Reason: out.Code.String(), Message: out.Text}) // texts cannot fail
+	return failure
+}
