@@ -95,7 +95,7 @@ export interface RepositoryTask {
   git_base?: string;
   cmds: { pre?: Command[]; cmd: Command; post?: Command[] };
 }
-/** Only the source of a function travels. Its arguments and its value are JSON. */
+/** Only the source of a function travels. Its arguments and its value are JSON, and may contain Buffers, ArrayBuffers and their views. */
 export type TaskFunction = (...args: any[]) => unknown;
 export interface FunctionTask {
   type: 'function';

@@ -4,6 +4,7 @@
 const fs = require('node:fs');
 const http = require('node:http');
 const { json } = require('node:stream/consumers');
+const { pipeline } = require('node:stream/promises');
 
 const { ScagentError } = require('./errors');
 const { linesOf } = require('./lines');
@@ -43,6 +44,19 @@ class Api {
    */
   async request(method, route, body) {
     return json(await this.#open(method, route, body));
+  }
+
+  /**
+   * Moves the only output of a task from the agent to a file.
+   * @param {string} id
+   * @param {string} file
+   */
+  async moveOutput(id, file) {
+    const { outputs: [output] } = await this.request('GET', `/v1/tasks/${id}`);
+    if (output.blob) await pipeline(await this.#open('GET', `/v1/blobs/${output.blob}`), fs.createWriteStream(file));
+    else fs.writeFileSync(file, output.content_base64, 'base64');
+
+    await this.request('DELETE', `/v1/tasks/${id}/outputs`).catch(() => {}); // after an error, it expires with the job
   }
 
   /**

@@ -1,12 +1,35 @@
 // Travels to the workers, where it calls functions by their source. It can require no other file of this package.
 'use strict';
 
+const { randomUUID } = require('node:crypto');
 const fs = require('node:fs');
+const path = require('node:path');
+const { isArrayBuffer } = require('node:util/types');
+
+/**
+ * @typedef {object} Binary Describes the binary values of a call or a result. In the JSON, each is `{[mark]: index}`.
+ * @property {string} mark is random, so the user's data cannot collide with it
+ * @property {{type: string, size: number, base64?: string}[]} parts without base64, they follow one another in a file
+ */
 
 /** Precedes an exception as JSON in standard error. The task itself must fail, so that it is retried and listed as failed. */
 const EXCEPTION_MARK = 'scagent-exception: ';
 /** Contains a call that is too large for the arguments of a task. */
 const CALL_FILE = 'scagent-call.json';
+/** Contains the bytes of large arguments. The prefix tells the worker that the call only reads it. */
+const BYTES_FILE = '.scagent-part-arguments';
+
+/** Up to this size, base64 saves the round trips of a file. */
+const MAX_INLINE_BINARY_BYTES = 16 << 10;
+/** A worker without result files accepts 256 MiB of JSON. */
+const MAX_OLD_WORKER_BYTES = 190 << 20;
+/** Node.js rejects a read or a write of 2 GiB. */
+const MAX_IO_BYTES = 1 << 30;
+
+const VIEW_TYPES = /^(DataView|Uint8ClampedArray|(Big)?(Int|Uint|Float)\d+Array)$/;
+
+/** @param {unknown} value */
+const typeOf = (value) => Object.prototype.toString.call(value).slice('[object '.length, -1);
 
 /**
  * Names a value that JSON would lose silently.
@@ -17,17 +40,19 @@ function lossyPart(value) {
   if (typeof value === 'number' && !Number.isFinite(value)) return String(value);
   if (typeof value !== 'object' || value === null) return undefined;
 
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  const type = typeOf(value);
   return type === 'Object' || type === 'Array' ? undefined : `an object of the type ${type}`;
 }
 
 /**
  * @param {unknown} value
  * @param {string} subject names the value in an error
+ * @param {(part: any) => unknown} replace
  */
-function toJSON(value, subject) {
+function toJSON(value, subject, replace = (part) => part) {
   try {
-    return JSON.stringify(value, function (key, part) {
+    return JSON.stringify(value, function (key, original) {
+      const part = replace(original);
       const lossy = Buffer.isBuffer(this[key]) ? 'a Buffer' : lossyPart(part); // toJSON has already converted part
       if (lossy) throw new TypeError(`found ${lossy}`);
       return part;
@@ -36,6 +61,144 @@ function toJSON(value, subject) {
     const reason = /** @type {Error} */ (cause).message.split('\n')[0];
     throw new TypeError(`${subject} cannot travel as JSON: ${reason}`, { cause });
   }
+}
+
+/**
+ * Splits a message into JSON and the bytes of its binary values. The chunks share memory with these values.
+ * @param {object} message
+ * @param {string} subject names the message in an error
+ */
+function split(message, subject) {
+  /** @type {Binary} */
+  const binary = { mark: randomUUID(), parts: [] };
+  /** @type {Buffer[]} */
+  const chunks = [];
+  /** @type {Map<object, object>} one copy of each object, so that JSON.stringify still detects a cycle */
+  const copies = new Map();
+
+  // The toJSON of a Buffer would build an array of all its bytes before the replacer sees it.
+  const shield = (/** @type {unknown} */ value) => (Buffer.isBuffer(value) ? { toJSON: () => value } : value);
+
+  const json = toJSON(message, subject, (part) => {
+    if (typeof part !== 'object' || part === null) return part;
+
+    if (ArrayBuffer.isView(part) || isArrayBuffer(part)) {
+      chunks.push(ArrayBuffer.isView(part) ? Buffer.from(part.buffer, part.byteOffset, part.byteLength) : Buffer.from(part));
+      binary.parts.push({ type: Buffer.isBuffer(part) ? 'Buffer' : typeOf(part), size: part.byteLength });
+      return { [binary.mark]: chunks.length - 1 };
+    }
+
+    const children = Array.isArray(part) ? part : Object.values(part);
+    if (!children.some(Buffer.isBuffer) || lossyPart(part)) return part;
+
+    if (!copies.has(part)) {
+      const copy = Array.isArray(part) ? part.map(shield) : Object.fromEntries(Object.entries(part).map(([k, v]) => [k, shield(v)]));
+      copies.set(part, copy);
+    }
+    return copies.get(part);
+  });
+  return { json, binary, chunks };
+}
+
+/**
+ * Encodes a message. It returns chunks only if they exceed inlineBytes, and so belong in a file.
+ * @param {object} message
+ * @param {string} subject names the message in an error
+ * @returns {{json: string, hasBinary?: boolean, chunks?: Buffer[]}}
+ */
+function pack(message, subject, inlineBytes = MAX_INLINE_BINARY_BYTES) {
+  const { json, binary, chunks } = split(message, subject);
+  if (chunks.length === 0) return { json };
+
+  const isInline = chunks.reduce((sum, chunk) => sum + chunk.length, 0) <= inlineBytes;
+  if (isInline) {
+    for (const [i, part] of binary.parts.entries()) part.base64 = chunks[i].toString('base64');
+  }
+  return { json: JSON.stringify({ json, binary }), hasBinary: true, chunks: isInline ? undefined : chunks };
+}
+
+/**
+ * Reverses pack. Each binary value gets memory of its own.
+ * @param {any} message parsed from the JSON of pack
+ * @param {string} [file] with the chunks
+ */
+function unpack(message, file) {
+  if (!message?.binary) return message;
+
+  const { mark, parts } = /** @type {Binary} */ (message.binary);
+  const fd = file && parts[0].base64 === undefined ? fs.openSync(file, 'r') : undefined;
+  try {
+    const values = parts.map(({ type, size, base64 }) => {
+      const bytes = Buffer.alloc(size);
+      if (base64 !== undefined) bytes.write(base64, 'base64');
+      else if (fd !== undefined) transferAll(fs.readSync, fd, bytes);
+      else throw new Error('the file with the bytes is missing');
+
+      return viewOf(type, bytes);
+    });
+    return JSON.parse(message.json, (_key, part) => (part?.[mark] === undefined ? part : values[part[mark]]));
+  } finally {
+    if (fd !== undefined) fs.closeSync(fd);
+  }
+}
+
+/**
+ * @param {string} type
+ * @param {Buffer} bytes fill their ArrayBuffer
+ * @returns {unknown}
+ */
+function viewOf(type, bytes) {
+  if (type === 'Buffer') return bytes;
+  if (type === 'ArrayBuffer') return bytes.buffer;
+
+  const View = VIEW_TYPES.test(type) && Reflect.get(globalThis, type);
+  if (!View) throw new TypeError(`Node.js ${process.version} has no binary type ${type}`);
+  return new View(bytes.buffer);
+}
+
+/**
+ * @param {(fd: number, bytes: Buffer) => number} readOrWrite
+ * @param {number} fd
+ * @param {Buffer} bytes
+ */
+function transferAll(readOrWrite, fd, bytes) {
+  for (let done = 0; done < bytes.length; ) {
+    const count = readOrWrite(fd, bytes.subarray(done, done + MAX_IO_BYTES));
+    if (count === 0) throw new Error('the file with the bytes is truncated');
+    done += count;
+  }
+}
+
+/**
+ * @param {string} file
+ * @param {Buffer[]} chunks
+ */
+function writeChunks(file, chunks) {
+  const fd = fs.openSync(file, 'w');
+  try {
+    for (const chunk of chunks) transferAll(fs.writeSync, fd, chunk);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+/**
+ * @param {unknown} value
+ * @param {string} [file] for large binary values; an old worker offers none
+ * @returns {object}
+ */
+function packResult(value, file) {
+  const { json, hasBinary, chunks } = pack({ value }, 'the result', file ? MAX_INLINE_BINARY_BYTES : MAX_OLD_WORKER_BYTES);
+  if (!hasBinary) return { value };
+
+  if (chunks) {
+    if (!file) {
+      const message = `the worker ${process.env.SCAGENT_NODE} is too old to return more than 190 MiB of bytes; upgrade it`;
+      throw Object.assign(new Error(message), { code: 'too_old' });
+    }
+    writeChunks(file, chunks);
+  }
+  return JSON.parse(json);
 }
 
 /**
@@ -61,22 +224,30 @@ function describe(thrown) {
 
 /**
  * Returns the value in an object, which keeps undefined apart from null.
- * @param {{source: string, args: {value?: unknown}[]}} request
+ * @param {object} packed
  */
-async function call(request = JSON.parse(fs.readFileSync(CALL_FILE, 'utf8'))) {
+async function call(packed = JSON.parse(fs.readFileSync(CALL_FILE, 'utf8'))) {
+  const resultName = process.env.SCAGENT_RESULT_FILE;
+  const resultFile = resultName && path.resolve(resultName); // before the function can change the directory
+
   try {
+    /** @type {{source: string, args: {value?: unknown}[]}} */
+    const request = unpack(packed, BYTES_FILE);
     const f = compile(request.source)(require, __dirname);
     const value = await f(...request.args.map((arg) => arg.value));
-    toJSON(value, 'the result');
-    return { value };
+    return packResult(value, resultFile);
   } catch (thrown) {
     process.stderr.write(`${EXCEPTION_MARK}${JSON.stringify(describe(thrown))}\n`);
     throw thrown;
   }
 }
 
+exports.BYTES_FILE = BYTES_FILE;
 exports.CALL_FILE = CALL_FILE;
 exports.EXCEPTION_MARK = EXCEPTION_MARK;
 exports.call = call;
 exports.compile = compile;
+exports.pack = pack;
 exports.toJSON = toJSON;
+exports.unpack = unpack;
+exports.writeChunks = writeChunks;

@@ -23,6 +23,10 @@ class Cleanup {
     this.#watcher.stdin.on('error', () => {});
   }
 
+  get dir() {
+    return this.#dir;
+  }
+
   /** Returns an unused path in the directory. */
   newPath() {
     return path.join(this.#dir, String(this.#files++));

@@ -4,7 +4,7 @@
 const fs = require('node:fs');
 
 const { Bridge } = require('./bridge');
-const { CALL_FILE } = require('./call.cjs');
+const { BYTES_FILE, CALL_FILE, writeChunks } = require('./call.cjs');
 const { ScagentError } = require('./errors');
 const { Child, flags } = require('./program');
 const { projectSetup } = require('./project');
@@ -16,6 +16,9 @@ const { commandForSentScript } = require('./task');
 const CALL_MODULE = require.resolve('./call.cjs');
 // Functions require from the top of the work directory, even if another input contains this package.
 const CALL_INPUT = `${CALL_MODULE}:call.cjs`;
+
+// Lets a call return a file, as `scagent calls -results` does. See tasks/opaque.
+const RESULT_FILE_METADATA = { 'scagent-result-file': 'return' };
 
 const MAX_INLINE_BYTES = 32 << 10;
 
@@ -74,7 +77,7 @@ class Submitter {
   /**
    * @param {ApiTarget} target
    * @param {EncodedTask} task
-   * @returns {AsyncGenerator<Answer>}
+   * @returns {AsyncGenerator<Answer>} the file of an answer is removed when the generator resumes
    */
   async *run(target, task) {
     if (task.type !== 'function') {
@@ -83,14 +86,27 @@ class Submitter {
       return;
     }
 
-    const file = Buffer.byteLength(task.json) > MAX_INLINE_BYTES ? this.#cleanup.write(task.json) : undefined;
-    const args = file ? [] : [JSON.parse(task.json)];
+    /** @type {Record<string, string>} */
+    const files = {};
     try {
+      if (Buffer.byteLength(task.json) > MAX_INLINE_BYTES) files[CALL_FILE] = this.#cleanup.write(task.json);
+      if (task.chunks) {
+        files[BYTES_FILE] = this.#cleanup.newPath();
+        writeChunks(files[BYTES_FILE], task.chunks.splice(0)); // frees the copies while the call waits
+      }
+
+      const args = files[CALL_FILE] ? [] : [JSON.parse(task.json)];
       const bridge = this.#bridgeFor(target);
-      if (bridge) yield await bridge.call({ args, files: file ? { [CALL_FILE]: file } : undefined });
-      else yield* this.#submitCall(target, args, file);
+      const answers = bridge ? [await bridge.call({ args, files })] : this.#submitCall(target, args, files);
+      for await (const answer of answers) {
+        try {
+          yield answer;
+        } finally {
+          if (answer.file) fs.rmSync(answer.file, { force: true });
+        }
+      }
     } finally {
-      if (file) fs.rmSync(file, { force: true });
+      for (const file of Object.values(files)) fs.rmSync(file, { force: true });
     }
   }
 
@@ -153,7 +169,8 @@ class Submitter {
     const [worker] = on;
     const mayStart = !worker || this.#bridges.size < MAX_BRIDGES;
     if (!this.#bridges.has(worker) && mayStart) {
-      const child = this.#start(['calls', ...flags({ node: `${CALL_MODULE}:call`, in: CALL_INPUT, on }), ...this.#flags('function')]);
+      const own = flags({ node: `${CALL_MODULE}:call`, in: CALL_INPUT, on, results: this.#cleanup.dir });
+      const child = this.#start(['calls', ...own, ...this.#flags('function')]);
       this.#bridges.set(worker, new Bridge(child, this.#onNotice));
     }
     return this.#bridges.get(worker);
@@ -162,15 +179,31 @@ class Submitter {
   /**
    * @param {ApiTarget} target
    * @param {unknown[]} args
-   * @param {string} [file] with the call, in place of args
+   * @param {Record<string, string>} files paths by their names in the work directory
    */
-  #submitCall(target, args, file) {
-    const callee = { file: 'call.cjs', own_inputs: file && [CALL_FILE] };
+  #submitCall(target, args, files) {
+    const callee = { file: 'call.cjs', own_inputs: Object.keys(files) };
     const inputs = [CALL_INPUT];
-    if (file) inputs.push(`${file}:${CALL_FILE}`);
+    for (const [name, file] of Object.entries(files)) inputs.push(`${file}:${name}`);
 
-    const task = { kind: 'node', name: 'call', callee, args };
+    const task = { kind: 'node', name: 'call', callee, args, metadata: RESULT_FILE_METADATA };
     return this.#submit([...flags({ ...target, in: inputs }), ...this.#flags('function')], JSON.stringify({ task }));
+  }
+
+  /**
+   * Returns the answer of a task, with the file of its result if it has one.
+   * @param {any} status a line of `scagent submit -json`
+   * @returns {Promise<Answer>}
+   */
+  async #receive(status) {
+    const answer = answerOf(status);
+    if (answer.error || status.kind !== 'node' || !status.outputs?.length) return answer;
+
+    answer.file = this.#cleanup.newPath();
+    await this.#api.moveOutput(status.id, answer.file).catch((error) => {
+      answer.error = { reason: 'lost', message: `receive the result: ${error.message}` };
+    });
+    return answer;
   }
 
   /**
@@ -188,7 +221,7 @@ class Submitter {
       const statuses = [];
       for await (const status of child.values()) {
         statuses.push(status);
-        yield answerOf(status);
+        yield await this.#receive(status);
       }
 
       if ((await child.ended) === 0) {

@@ -3,11 +3,11 @@
 
 const path = require('node:path');
 
-const { EXCEPTION_MARK, compile, toJSON } = require('./call.cjs');
+const { EXCEPTION_MARK, compile, pack, toJSON, unpack } = require('./call.cjs');
 const { ScagentError } = require('./errors');
 
 /** @import { Result, Task, TaskError } from '..' */
-/** @typedef {{type: 'function' | 'file' | 'github', json: string}} EncodedTask */
+/** @typedef {{type: 'function' | 'file' | 'github', json: string, chunks?: Buffer[]}} EncodedTask */
 /**
  * @typedef {object} Answer The end of a task, in the form of `scagent calls`.
  * @property {string} [worker]
@@ -15,7 +15,8 @@ const { ScagentError } = require('./errors');
  * @property {string} [stdout]
  * @property {string} [stderr]
  * @property {number} [code]
- * @property {{value?: unknown}} [result]
+ * @property {object} [result]
+ * @property {string} [file] with the bytes of the result
  * @property {{reason: string, message: string}} [error]
  */
 
@@ -55,7 +56,9 @@ function encodeCall(f, args = []) {
   } catch (cause) {
     throw new TypeError('the function cannot travel: it is bound or built in, or its source is not valid in CommonJS', { cause });
   }
-  return { type: 'function', json: toJSON({ source, args: Array.from(args, (value) => ({ value })) }, 'an argument') };
+
+  const { json, chunks } = pack({ source, args: Array.from(args, (value) => ({ value })) }, 'an argument');
+  return { type: 'function', json, chunks: chunks?.map((chunk) => Buffer.from(chunk)) }; // the caller may change the originals
 }
 
 /**
@@ -97,10 +100,10 @@ function decodeException(line, worker) {
  * @param {Answer} answer
  * @returns {Result}
  */
-function decodeResult(task, { worker = '', stdout = '', stderr = '', code, result, error }) {
+function decodeResult(task, { worker = '', stdout = '', stderr = '', code, result, file, error }) {
   const output = { worker, stdout, stderr };
   if (task.type !== 'function' && (!error || error.reason === 'exit')) return { ...output, code };
-  if (!error) return { ...output, result: result?.value };
+  if (!error) return { ...output, result: unpack(result, file)?.value };
 
   const mark = stderr.lastIndexOf(EXCEPTION_MARK);
   const exception = mark >= 0 && decodeException(stderr.slice(mark + EXCEPTION_MARK.length).split('\n')[0], worker);

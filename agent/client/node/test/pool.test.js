@@ -68,7 +68,6 @@ test('a pool', async (t) => {
   await t.test('a value that JSON would lose is an error', async () => {
     await assert.rejects(master.sendTaskTo(undefined, (a) => a, [{ f() {} }]), /an argument cannot travel as JSON: found a function/);
     await assert.rejects(master.sendTaskTo(undefined, () => new Map()), /the result cannot travel as JSON: .* Map/);
-    await assert.rejects(master.sendTaskTo(undefined, () => Buffer.from('a')), /found a Buffer/);
   });
 
   await t.test('a crash costs one call', async () => {
