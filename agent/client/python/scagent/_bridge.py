@@ -19,6 +19,7 @@ FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
 
 # The program's messages name flags, and the caller knows only options.
 TERMS = {
+    "unknown flag -results": "the program scagent is too old; upgrade it",
     "too old for -py": "too old for Python functions",
     "use -interpreter or -image": "use setup= or image=",
     "only a worker token": "only a worker token (see allow_token_workers=)",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import collections
+import contextlib
 import itertools
 import os
 import sys
@@ -15,7 +16,7 @@ from typing import Any
 from ._answers import print_output, settle
 from ._bridge import Bridge, Message
 from ._errors import BrokenPool
-from ._pickling import Codec, ResultInput
+from ._pickling import Codec, Pickled, ResultInput
 from ._spool import File, Spool
 from ._sweep import Item
 from ._window import Window
@@ -30,16 +31,25 @@ _live: set[Dispatcher] = set()
 class Call(Future[Any]):
     """A future that stops the calls of its executor when ^C interrupts it."""
 
-    # If another call waits for this one, it gets the file of a large result,
-    # which a worker still has in its cache.
+    # The result as it has arrived, if another call waits for it. A worker
+    # still has the file of a large one in its cache.
     is_awaited = False
-    stored: ResultInput | None = None
+    stored: ResultInput | Pickled | None = None
 
     is_stopped = False
 
     def __init__(self, dispatcher: Dispatcher) -> None:
         super().__init__()
         self.dispatcher = dispatcher
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        raise TypeError("a future can only be an argument, not a variable")
+
+    def set_result(self, result: Any) -> None:
+        if self.is_awaited and not self.stored:
+            with contextlib.suppress(Exception):  # the other call reports it
+                self.stored = self.dispatcher.codec.pickle(result)
+        super().set_result(result)
 
     def seconds(self, answer: Message) -> float:
         return float(answer["result"][0] / 1e6)
@@ -276,7 +286,7 @@ class Dispatcher:
 
     def _send(self) -> None:
         while messages := self._await_messages():
-            for path in self.spool.remove_unused():
+            for path in self.spool.take_unused():
                 messages.append({"forget": path})
             self._bridge.send(messages)
         self._bridge.send([{"end": True}])

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import functools
 import queue
+import sys
 import threading
 import weakref
 from concurrent.futures import CancelledError, Future
@@ -97,9 +98,22 @@ class LazyCall(Call):
             )
 
         with self._fetch_lock:
-            if not self._fetching:
-                self._fetching = self._begin_fetch()
-        return self.node.graph.wait(self._fetching, timeout)
+            last = self._fetching
+            if not last or last.done() and last.exception() is not None:
+                last = self._fetching = self._begin_fetch()
+        return self.node.graph.wait(last, timeout)
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        error = super().exception(timeout)
+
+        # wrap_future never ends if result() raises what this has not named.
+        asyncio = sys.modules.get("asyncio")
+        if error is None and asyncio and _is_called_by(asyncio.futures):
+            try:
+                self.result(timeout)
+            except Exception as failure:
+                return failure
+        return error
 
     def _begin_fetch(self) -> Call:
         if self.dispatcher.is_closing() and not self.dispatcher.broken:
@@ -117,6 +131,10 @@ class LazyCall(Call):
 
 
 _ON_WORKER = object()
+
+
+def _is_called_by(module: object) -> bool:
+    return sys._getframe(2).f_globals is vars(module)
 
 
 class _Exchange(Call):
@@ -169,8 +187,18 @@ class Node:
                 "pass its result()"
             )
 
+        if isinstance(future, LazyCall):
+            return future.node
+
         future.is_awaited = True
-        return future.node if isinstance(future, LazyCall) else future
+        if not future.done():
+            return future
+
+        # The caller may change the result before this call is sent.
+        snapshot = Call(dispatcher)
+        snapshot.is_awaited = True
+        _copy_outcome(future, snapshot)
+        return snapshot
 
     def _lazy_parents(self) -> list[Node]:
         return [p for p in self._parents.values() if isinstance(p, Node)]
@@ -295,7 +323,7 @@ class Node:
             self._drop_if_unused()
         else:
             self._answer = {}
-            self.made.is_awaited = self._future is not None
+            self.made.is_awaited = self._lazy or "file" in answer
             self.made.receive(answer)
         self._end()
 

@@ -18,7 +18,7 @@ from ._state import FILE_PREFIX
 
 # This many files outlive their calls, since the next calls may need them.
 RECENT_FILES = 32
-RECENT_BYTES = 1 << 30  # unless they are among the last few
+RECENT_BYTES = 256 << 20  # unless they are among the last few
 MIN_RECENT_FILES = 4
 
 # From this size on a file stays, because comparing is faster than hashing.
@@ -41,6 +41,7 @@ class Spool:
 
     def __init__(self) -> None:
         self.dir = tempfile.mkdtemp(prefix="scagent-")
+        self._pid = os.getpid()
         self._numbers = itertools.count()
         self._unused: collections.deque[str] = collections.deque()
 
@@ -84,7 +85,11 @@ class Spool:
         name = FILE_PREFIX + digest.hexdigest()[:32]
 
         with self._lock:
-            return self._files.get(name) or self._write(name, chunks)
+            with contextlib.suppress(OSError):
+                return self._files.get(name) or self._write(name, chunks)
+
+            self._recent.clear()  # the disk may be full
+            return self._write(name, chunks)
 
     def _write(self, name: str, chunks: list[Chunk]) -> File:
         path = os.path.join(self.dir, str(next(self._numbers)))
@@ -104,8 +109,13 @@ class Spool:
         file = File(name)
         file.path = path
         file.size_bytes = size_bytes
-        weakref.finalize(file, self._unused.append, path).atexit = False
+        weakref.finalize(file, self._forget, path).atexit = False
         return file
+
+    def _forget(self, path: str) -> None:
+        if os.getpid() == self._pid:  # a fork drops its copy of the file
+            self.remove(path)
+            self._unused.append(path)
 
     def note_upload(self, file: File) -> None:
         if file.size_bytes < MIN_COMPARED_BYTES:
@@ -116,12 +126,9 @@ class Spool:
         with contextlib.suppress(OSError):
             os.remove(path)
 
-    def remove_unused(self) -> list[str]:
+    def take_unused(self) -> list[str]:
         """Returns the paths that no call will name again."""
-        paths = [self._unused.popleft() for _ in range(len(self._unused))]
-        for path in paths:
-            self.remove(path)
-        return paths
+        return [self._unused.popleft() for _ in range(len(self._unused))]
 
     def close(self) -> None:
         shutil.rmtree(self.dir, ignore_errors=True)

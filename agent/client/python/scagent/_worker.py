@@ -42,6 +42,10 @@ SCALARS = frozenset({int, float, bool, type(None)})
 Call = tuple[Callable[..., Any], tuple[Any, ...], dict[str, Any]]
 
 
+class _Unwritten(Exception):
+    """Fails the task. It is no exception of the function."""
+
+
 class Worker:
     def __init__(self) -> None:
         with open(SETTINGS, "rb") as file:
@@ -81,6 +85,8 @@ class Worker:
 
             function, args, kwargs = _load_call(segments)
             return [RETURNED, _encode(function(*args, **kwargs), path)]
+        except _Unwritten:
+            raise
         except BaseException as error:
             # The agent repeats only a failed task, which has no result.
             if int(os.environ.get("SCAGENT_ATTEMPT", 1)) <= self._retry:
@@ -179,8 +185,17 @@ def _encode(value: object, path: str | None) -> str | list[int]:
 
     size = sum(map(len, sink.chunks + sink.buffers))
     if path and size >= MIN_BUFFER_BYTES:
-        _files.write_result(path, sink.chunks, sink.buffers)
-        return list(pickler.tokens)
+        try:
+            _files.write_result(path, sink.chunks, sink.buffers)
+            return list(pickler.tokens)
+        except OSError as error:
+            with contextlib.suppress(OSError):
+                os.remove(path)
+
+            # For a value in JSON, the agent makes room or moves the task.
+            if size <= MAX_RESULT_BYTES:
+                return _encode(value, None)
+            raise _Unwritten(f"cannot store the result: {error}") from None
 
     if size > MAX_RESULT_BYTES:
         raise ValueError(

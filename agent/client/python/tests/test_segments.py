@@ -70,5 +70,5 @@ class SegmentsTest(unittest.TestCase):
         for size in range(RECENT_FILES):
             self.spool.store([bytes(size)])
 
-        self.assertEqual(self.spool.remove_unused(), [dropped])
+        self.assertEqual(self.spool.take_unused(), [dropped])
         self.assertIs(self.spool.store([b"held"]), held)

@@ -49,6 +49,38 @@ class Values(Case):
             "[1, 300000, 1, 300000]\n",
         )
 
+    def test_later_change_of_result_reaches_no_call(self) -> None:
+        self.check(
+            """
+            def gate(path):
+                while not os.path.exists(path): time.sleep(0.01)
+            with scagent.Executor(local=True, max_workers=2) as pool:
+                slow = pool.submit(gate, os.path.abspath("go"))
+                done = pool.submit(list)
+                done.result()
+                fresh = pool.submit(list)
+                both = pool.submit(repr, (done, fresh, slow))
+                done.result().append(1), fresh.result().append(1)
+                open("go", "w").close()
+            print(both.result())
+            """,
+            "([], [], None)\n",
+        )
+
+    def test_asyncio_gets_failure_of_fetch(self) -> None:
+        self.check(
+            """
+            import asyncio
+            with scagent.Executor(local=True) as pool:
+                late = pool.options(lazy=True).submit(bytes, 200000)
+            async def main():
+                try: await asyncio.wrap_future(late)
+                except RuntimeError as error: print("shutdown" in str(error))
+            asyncio.run(main())
+            """,
+            "True\n",
+        )
+
     def test_exception_and_cancellation_pass_along_chain(self) -> None:
         self.check(
             """
