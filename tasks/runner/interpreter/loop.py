@@ -107,6 +107,7 @@ class Callee:
         self.module: ModuleType | None = None
         self.event_loop: Any = None
         self.variables: dict[str, str] = {}  # of the last call
+        self.environment: object = None  # as that call has found it
 
     def load(self, fields: list[bytes]) -> None:
         path, self.file, wanted = map(os.fsdecode, fields)
@@ -132,6 +133,11 @@ class Callee:
         return result
 
     def set_variables(self, text: bytes) -> None:
+        # The calls of a group have the same variables.
+        raw = getattr(os.environ, "_data", os.environ)
+        if (text, raw) == self.environment:
+            return
+
         entries = os.fsdecode(text).split("\0")
         variables = dict(entry.split("=", 1) for entry in entries)
         for name in self.variables.keys() - variables.keys():
@@ -141,6 +147,7 @@ class Callee:
             if os.environ.get(name) != value:  # that is faster than a write
                 os.environ[name] = value
         self.variables = variables
+        self.environment = text, dict(raw)
 
     def find(self, name: str) -> Any:
         found: Any = self.module

@@ -18,7 +18,7 @@ from ._bridge import Bridge, Message
 from ._errors import BrokenPool
 from ._pickling import Codec, Pickled, ResultInput
 from ._spool import File, Spool
-from ._sweep import Item
+from ._sweep import GROUP_SECONDS, Item
 from ._window import Window
 from ._worker import MODULES
 
@@ -85,6 +85,10 @@ class Group(Call):
         self._items = items
 
     def seconds(self, answer: Message) -> float:
+        """In a wider window, no calls would wait to form groups."""
+        return max(self._run_seconds(answer), GROUP_SECONDS)
+
+    def _run_seconds(self, answer: Message) -> float:
         parts = [part for part in answer["result"] if isinstance(part, list)]
         return float(sum(part[0] for part in parts) / 1e6)
 
@@ -92,7 +96,7 @@ class Group(Call):
         items = self._items
         if "result" in answer:
             ended = len(answer["result"])
-            items[0].sweep.record(len(items), ended, self.seconds(answer))
+            items[0].sweep.record(len(items), ended, self._run_seconds(answer))
         else:
             is_cancelled = answer["error"]["reason"] == "cancelled"
             ended = len(items) if is_cancelled else 1
@@ -337,6 +341,7 @@ class Dispatcher:
 
         message: Message = {"id": next(self._ids), "group": True}
         message["args"] = [item.segments for item in items]
+        message["args"][0] += first.sweep.preamble
         self._running[message["id"]] = Group(self, items), message
         return message
 

@@ -13,6 +13,8 @@ from collections.abc import Iterable
 from concurrent.futures import Future
 from typing import IO, Any
 
+import cloudpickle
+
 from . import _state
 from ._files import read_buffers
 from ._modules import Modules
@@ -32,6 +34,8 @@ from ._versions import (
 INLINE_DEFINITION_BYTES = 4 << 10
 MAX_DEFINITIONS = 256
 
+PLAIN_TYPES = frozenset({int, float, bool, str, bytes, type(None)})
+
 
 @dataclasses.dataclass
 class Definition:
@@ -39,6 +43,9 @@ class Definition:
 
     key: bytes
     segments: list[str]
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _state.definition, (self.key, self.segments)
 
 
 @dataclasses.dataclass(eq=False, repr=False)
@@ -80,6 +87,39 @@ class Codec:
         self, function: object, args: object, kwargs: object
     ) -> Pickled:
         return self.pickle((self.freeze(function), args, kwargs))
+
+    def encode_row(
+        self, function: object, row: tuple[Any, ...]
+    ) -> list[str] | None:
+        """Returns the segments of a call that needs no cloudpickle, or None.
+
+        The function is the result of freeze. Its preamble must precede.
+        """
+        if not all(type(arg) in PLAIN_TYPES for arg in row):
+            return None
+        if sum(map(sys.getsizeof, row)) > INLINE_DEFINITION_BYTES:
+            return None
+
+        if type(function) is Definition:
+            if _files(function.segments):
+                return None
+            function = Definition(function.key, [])
+        elif not isinstance(function, types.FunctionType):
+            return None
+        elif not is_importable(function) or _has_modules_by_value():
+            return None
+
+        data = pickle.dumps((function, row, {}))
+        return [binascii.b2a_base64(data, newline=False).decode()]
+
+    def preamble(self, function: object) -> tuple[list[str], ...]:
+        """Returns further segments for the first call of each group.
+
+        They define the function, in the place of the values of futures.
+        """
+        if type(function) is not Definition or _files(function.segments):
+            return ()
+        return (self.pickle({0: function}).segments,)
 
     def pickle(self, value: object) -> Pickled:
         pickled = Pickled(self, [], set(), {})
@@ -124,6 +164,12 @@ class Codec:
             self._definitions.clear()
         self._definitions[key] = definition
         return definition
+
+
+def _has_modules_by_value() -> bool:
+    """Reports whether register_pickle_by_value of cloudpickle was used."""
+    module = cloudpickle.cloudpickle
+    return bool(getattr(module, "list_registry_pickle_by_value", set)())
 
 
 def _is_definition(value: object) -> bool:
@@ -233,5 +279,5 @@ class _CallPickler(_Pickler):
 
         if type(obj) is Definition:
             self._files.update(_files(obj.segments))
-            return _state.definition, (obj.key, obj.segments)
+            return obj.__reduce__()
         return super().reducer_override(obj)

@@ -54,16 +54,24 @@ class Submitter(concurrent.futures.Executor):
         if not sweep or pickled.files:
             return self._dispatcher.submit(pickled.segments, pickled.files)
 
-        item = Item(sweep, pickled.segments)
+        return self._submit_item(Item(sweep, pickled.segments))
+
+    def _submit_item(self, item: Item) -> Item:
         self._dispatcher.submit_item(item)
         return item
 
     def _sweep(
-        self, fn: object, rows: Iterable[object], timeout: float | None
+        self, fn: object, rows: Iterable[Any], timeout: float | None
     ) -> Iterator[Any]:
         deadline = None if timeout is None else time.monotonic() + timeout
         sweep = Sweep(self._dispatcher.stop)
-        sweep.calls.extend(self._submit(fn, row, {}, sweep) for row in rows)
+        sweep.preamble = self._codec.preamble(fn)
+
+        for row in rows:
+            if segments := self._codec.encode_row(fn, row):
+                sweep.calls.append(self._submit_item(Item(sweep, segments)))
+            else:
+                sweep.calls.append(self._submit(fn, row, {}, sweep))
         return sweep.results(deadline)
 
     def map(

@@ -52,6 +52,7 @@ class Worker:
             settings = pickle.load(file)
         initializer = settings["initializer"]
         self._retry = settings["retry"]
+        self._directory = _state.path_of("")
         self._broken: list[str] = []
 
         # Libraries look up the caller's classes in this module.
@@ -81,7 +82,7 @@ class Worker:
 
         try:
             name = os.environ.get(RESULT_FILE)
-            path = name and _state.path_of(name)
+            path = name and self._directory + name
 
             function, args, kwargs = _load_call(segments)
             return [RETURNED, _encode(function(*args, **kwargs), path)]
