@@ -25,7 +25,10 @@ import (
 // serve makes every address lead to the registry, on a network in memory. A nil config means plain HTTP.
 func (r *testRegistry) serve(config *tls.Config) *http.Transport {
 	const addr = "10.0.0.1:5000"
-	host := memnet.New().Host("10.0.0.1")
+	network := memnet.New()
+	network.SetDelay(time.Microsecond) // so a client has sent its request before the server can close the connection
+	host, client := network.Host("10.0.0.1"), network.Host("10.0.0.2")
+
 	listener, _, err := host.Listen(r.t.Context(), addr)
 	if err != nil {
 		r.t.Fatal(err)
@@ -39,10 +42,11 @@ func (r *testRegistry) serve(config *tls.Config) *http.Transport {
 	r.t.Cleanup(func() {
 		server.Close()
 		host.Kill()
+		client.Kill()
 		time.Sleep(time.Minute) // net/http lingers after a bad request
 	})
 
-	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return host.Dial(ctx, addr) }}
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return client.Dial(ctx, addr) }}
 	http.DefaultTransport = transport
 	return transport
 }
