@@ -208,9 +208,10 @@ func TestLongOutputDisplacesNoOtherBeyondHalfOfShare(t *testing.T) {
 		first := b.submit(cmd("x", tasks.Any(), withoutClient))
 		wantWhole(t, "alone", b.watch(first.id))
 
-		// The share is half of the limit, because the results take the rest.
+		// The share is half of the limit, because the results take the rest. It lacks a tenth of the second output, which is
+		// less than its last segment, and more than the sizes of frames change.
 		size := int64(disk.bytes())
-		b.m.SetRetain(time.Hour, 100, 4*size-1000)
+		b.m.SetRetain(time.Hour, 100, 4*size-size/5)
 		second := b.submit(cmd("x", tasks.Any(), withoutClient))
 		b.m.mu.Lock()
 		b.m.retention.Pin(first.id)
