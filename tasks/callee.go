@@ -1,6 +1,9 @@
 package tasks
 
-import "github.com/scagent/scagent/tasks/syntax/text"
+import (
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
 
 // MaxCalleeValueBytes limits the result of a Python or Node task, as JSON.
 const MaxCalleeValueBytes = 256 << 20
@@ -70,6 +73,8 @@ func (t *Task) calleeName() string {
 	switch {
 	case t.Callee == nil:
 		return t.Name
+	case t.Metadata[taskmeta.Function] != "":
+		return Line(t.Metadata[taskmeta.Function])
 	case t.Name == "":
 		return t.Callee.File
 	}

@@ -45,7 +45,7 @@ type Outcome struct {
 	Text   string // one line: what went wrong, or a remark about a task that succeeded
 	Fault  Fault  // what caused the failure
 
-	// TrustedWorker says that the files come from a host with more than a worker token. The master sets it.
+	// TrustedWorker says that the files, and a value of Python, come from a host with more than a worker token. The master sets it.
 	TrustedWorker bool `json:",omitempty"`
 
 	// Cause has the facts behind Text. It is nil if Code says all.

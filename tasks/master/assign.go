@@ -51,7 +51,7 @@ func (m *Master) scheduleLocked() {
 			taskOf(a.Task).withdraw(w)
 		case schedule.Refuse:
 			text := fmt.Sprintf("worker %q is now %s", w.Info.Name, cmp.Or(a.Task.Class.LacksEnvironment(a.Worker), a.Task.Class.TooLarge(a.Worker)))
-			if slots := a.Task.Group.Options.Slots; slots > w.Info.Slots {
+			if slots := taskOf(a.Task).options().Slots; slots > w.Info.Slots {
 				text = fmt.Sprintf("worker %q has only %d slots now, the task takes %d", w.Info.Name, w.Info.Slots, slots)
 			}
 			taskOf(a.Task).failUnscheduled(tasks.Refused, text)
@@ -112,7 +112,7 @@ func (t *task) offer() {
 
 // sendOffer sends the newest attempt of t to its worker, where Worker.Offer of package worker receives it.
 func (t *task) sendOffer() {
-	w, opt := ownerOf(t.Worker), t.run.Options
+	w, opt := ownerOf(t.Worker), t.options()
 	if w.link == nil { // it broke meanwhile, and the worker is dialled again
 		t.run.m.sched.Advance(&t.Task, schedule.Assigned)
 		return
@@ -172,7 +172,7 @@ func (t *task) sendOffer() {
 		Index:      t.index,
 		Slots:      uint32(opt.Slots),
 		Priority:   int16(opt.Priority),
-		Timeout:    t.run.timeoutLocked(),
+		Timeout:    t.timeout(),
 		AtMostOnce: opt.AtMostOnce(),
 		Durable:    t.run.resumes,
 		Spec:       spec,
@@ -201,9 +201,10 @@ func (a *attempt) addOffered(spec []byte) {
 	h.Add(e)
 }
 
-// timeoutLocked returns how long an attempt that is sent now may run; 0 is without limit.
-func (r *Run) timeoutLocked() time.Duration {
-	d := r.Options.Timeout
+// timeout returns how long an attempt that is sent now may run; 0 is without limit.
+func (t *task) timeout() time.Duration {
+	r := t.run
+	d := t.options().Timeout
 	if r.extra != nil && !r.extra.deadline.IsZero() {
 		left := max(time.Until(r.extra.deadline), 1)
 		if d == 0 || left < d {

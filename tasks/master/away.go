@@ -109,7 +109,7 @@ func (a *attempt) timeOut() {
 	w.noteUnconfirmedStop()
 	a.expectLateCopies()
 
-	text := fmt.Sprintf("timed out after %v while its worker %q was not reachable", a.t.run.Options.Timeout, w.Info.Name)
+	text := fmt.Sprintf("timed out after %v while its worker %q was not reachable", a.t.options().Timeout, w.Info.Name)
 	a.finish(life.Abandon(&tasks.Outcome{Code: tasks.Timeout, Text: text}, a.facts()))
 }
 

@@ -2,6 +2,7 @@ package master
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -50,7 +51,12 @@ func (b *Batch) check(t *tasks.Task) error {
 	if err := t.CheckTemp(b.Options); err != nil {
 		return err
 	}
-	if err := t.CheckNeed(b.Options.Need); err != nil {
+
+	options, err := opaque.OptionsOf(t, b.Options)
+	if err != nil {
+		return err
+	}
+	if err := t.CheckNeed(options.Need); err != nil {
 		return err
 	}
 	return checkJobInputs(b.Options.Start, t)
@@ -59,6 +65,12 @@ func (b *Batch) check(t *tasks.Task) error {
 // specOf returns the spec of t with the options that workers need.
 func (b *Batch) specOf(t *tasks.Task) ([]byte, error) {
 	own := *t
-	passOptions(&own, b.Options)
+	passOptions(&own, b.optionsOf(t))
 	return specOf(&own)
+}
+
+// optionsOf returns the options of a task that check has accepted.
+func (b *Batch) optionsOf(t *tasks.Task) *tasks.Options {
+	options, _ := opaque.OptionsOf(t, b.Options)
+	return options
 }

@@ -13,7 +13,7 @@ import (
 func (a *attempt) facts() life.Facts {
 	t := a.t
 	f := life.Facts{
-		Options:  t.run.Options,
+		Options:  t.options(),
 		Stopping: t.Stop != 0,
 		Bound:    t.Bound != nil,
 

@@ -96,7 +96,7 @@ func (a *attempt) outlastsMaster() bool {
 
 // hasOverrun reports whether the worker of a has stopped it by now, and the time for its saved files is over.
 func (a *attempt) hasOverrun() bool {
-	limit := a.t.run.Options.Timeout
+	limit := a.t.options().Timeout
 	if limit == 0 || !a.started || !a.timeoutRuns() {
 		return false
 	}

@@ -113,9 +113,9 @@ func (r *Run) hedgeLocked() {
 // isUntried reports whether w has no link because no task has needed one.
 func (w *worker) isUntried() bool { return w.isIdle() && w.dialErr == nil }
 
-// isAtEndLocked reports whether all tasks of r have been given to workers.
+// isAtEndLocked reports whether all tasks of r so far have been given to workers. Its client may wait for them before it adds more.
 func (r *Run) isAtEndLocked() bool {
-	if !r.sealed || r.extra.pacing.len() > 0 || r.m.sched.First(r.id) != nil {
+	if r.extra.pacing.len() > 0 || r.m.sched.First(r.id) != nil {
 		return false
 	}
 	return r.set.unloaded() == 0

@@ -73,7 +73,7 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]*tasks.Wait) []
 			specs[i] = t.Spec
 			setWait(&r, t.waitReason(waits))
 			r.Phase = t.preparationPhase()
-			all[i].Timeout = t.run.Options.Timeout
+			all[i].Timeout = t.options().Timeout
 			all[i].Stopping = t.stopping()
 			if t.stopping() {
 				all[i].CancelledBy = t.cancelledBy()

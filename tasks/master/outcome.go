@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -37,6 +38,11 @@ func (a *attempt) rateWorker(o *tasks.Outcome) {
 		r.noteSuccessLocked(o)
 	case r.FromInputs() && lacksProgram(o):
 		sched.Suspect(a.seat)
+	case o.Cause.Is(opaque.CauseNoModule):
+		a.noteMissingModule(o)
+		return
+	case o.Cause.Is(opaque.CauseRaised): // an exception is an answer of the function
+		return
 	}
 
 	counts := o.Code != tasks.Busy && o.Code != tasks.Lost

@@ -239,3 +239,14 @@ func joinFirst(names []string) string {
 	}
 	return text
 }
+
+// noteMissingModule keeps further calls of the function from the worker of a.
+func (a *attempt) noteMissingModule(o *tasks.Outcome) {
+	t, w := a.t, a.worker()
+	t.run.m.sched.Lacks(a.seat)
+
+	if a.hasOtherWorker(schedule.Unable) {
+		text := fmt.Sprintf("%s gets no more calls of %s: %s", w.Info.Name, *t.Program, tasks.Line(o.Text))
+		t.run.noticeLocked("module "+w.ID+o.Text, text)
+	}
+}

@@ -78,10 +78,10 @@ func (t *task) noticeSecrets(spec []byte) {
 type trustedSenderKey struct{}
 
 // withTrust returns the context for the fetch of a file, see NeedsTrustedSender. A trusted target needs that for all files.
-// Outcome.TrustedWorker needs it for a tree, which has the names of files.
+// Outcome.TrustedWorker needs it for a tree, which has the names of files, and for a possible pickle.
 func (f *outputFetch) withTrust(ctx context.Context, file *tasks.OutputFile) context.Context {
-	hasTrustedNames := f.outcome.TrustedWorker && file.Mode == tasks.TreeMode
-	if hasTrustedNames || f.t.Class.Trusted() {
+	isInterpreted := file.Mode == tasks.TreeMode || f.t.Class.Kind() == tasks.Python
+	if isInterpreted && f.outcome.TrustedWorker || f.t.Class.Trusted() {
 		return context.WithValue(ctx, trustedSenderKey{}, true)
 	}
 	return ctx

@@ -112,7 +112,7 @@ func (t *task) workerReason() *tasks.Wait {
 	}
 
 	holders := t.run.m.sched.SlotHolders(&t.Task)
-	return &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: t.run.Options.Need, Holders: holders}
+	return &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: t.options().Need, Holders: holders}
 }
 
 // diskReasonLocked returns a reason if the tasks of r wait because the files of another one have no room, or else nil.

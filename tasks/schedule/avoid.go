@@ -50,7 +50,7 @@ func (s *Scheduler) differs(t *Task) bool {
 	if s.barsOf(t) != nil && t.Class.key.group.IsZero() {
 		return true
 	}
-	hasOwnLimits := len(t.avoided) > 0 || s.copiesOf(t) != nil
+	hasOwnLimits := len(t.avoided)+len(s.lacking(t)) > 0 || s.copiesOf(t) != nil
 	return hasOwnLimits || s.isSuspended(t) || t.Group.Apart != nil || s.limitOf(t) != nil
 }
 
@@ -60,7 +60,7 @@ func (s *Scheduler) Avoids(t *Task, w *Worker) bool {
 		return false
 	}
 
-	a := t.avoided[w.ID]
+	a := s.aversion(t, w)
 	switch {
 	case t.Elsewhere(w.ID), s.hasCopyOn(t, w), a == Refused, s.isBarred(t, w):
 		return true
@@ -106,7 +106,7 @@ func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 			continue
 		}
 
-		a := t.avoided[w.ID]
+		a := s.aversion(t, w)
 		avoided := a != 0 && a >= why
 		limited := why == Failed && (suspected || b.limits(w))
 		if !avoided && !limited {

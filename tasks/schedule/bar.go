@@ -87,6 +87,7 @@ func (s *Scheduler) Succeeded(t *Task) {
 	c := t.Class
 	if c.process != 0 {
 		t.Worker.processes.add(c.process)
+		delete(s.lacking(t), t.Worker.ID)
 	}
 
 	if c.key.group.IsZero() || !c.runsPrograms() || s.HasSucceeded(t) {
@@ -143,7 +144,8 @@ func (s *Scheduler) Unbar(g *Group) {
 
 // Ended forgets a run that has ended.
 func (s *Scheduler) Ended(g *Group) {
-	if len(s.bars)+len(s.succeeded) > 0 {
+	if len(s.bars)+len(s.succeeded)+len(s.lacks) > 0 {
+		delete(s.lacks, g)
 		delete(s.bars, g)
 		delete(s.succeeded, g)
 	}

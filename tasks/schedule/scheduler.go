@@ -39,6 +39,7 @@ type Scheduler struct {
 	ownerTurn uint64            // the highest share.turn
 
 	bars      map[*Group]*bars           // see Bar
+	lacks     map[*Group]lacks           // see Lacks
 	succeeded map[*Group]map[string]bool // ids of the workers on which tasks of a run have succeeded
 
 	suspended map[*Group]struct{}  // see Suspend
@@ -61,6 +62,7 @@ func New() *Scheduler {
 		shares:    map[string]*share{},
 		breakers:  map[string]*breaker{},
 		bars:      map[*Group]*bars{},
+		lacks:     map[*Group]lacks{},
 		succeeded: map[*Group]map[string]bool{},
 		suspended: map[*Group]struct{}{},
 		crowded:   map[*Worker]struct{}{},

@@ -49,7 +49,7 @@ type TaskStatus struct {
 	Origin *tasks.Origin `json:"origin,omitempty"`
 	Steps  []StepStatus  `json:"steps,omitempty"` // of a git task
 
-	// TrustedWorker says that the files come from a host with more than a worker token. Releases up to 5 do not set it.
+	// TrustedWorker says that the files, and a value of Python, come from a host with more than a worker token. Releases up to 5 do not set it.
 	TrustedWorker bool `json:"trusted_worker,omitempty"`
 
 	Name     string          `json:"name,omitempty"`      // of the submission

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -155,7 +156,9 @@ func (d *delivery) add(e tree.Entry) *arrival {
 	f := &arrival{Entry: e, isWanted: d.w.wants(e.Name)}
 	f.to, f.isPartial = d.destinationOf(e.Name, e.Mode.IsDir())
 
-	if !d.wasAskedFor(e.Name) {
+	if d.task.Kind.HasCallee() && e.Name == opaque.ResultName { // it is a value, and no file for the user
+		f.isWanted = d.w.ValueFile != ""
+	} else if !d.wasAskedFor(e.Name) {
 		d.fail(f, fmt.Errorf("%.200q: the worker %s has sent this file, but no output of the job matches it", e.Name, d.task.Worker))
 		return f
 	}

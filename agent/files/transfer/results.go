@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -34,6 +35,9 @@ type ResultWriter struct {
 	AcceptsPresent bool
 	// Owner is the user for whose jobs WriteResult sets Plan.Own; empty: nobody.
 	Owner string
+
+	// ValueFile is the path for the value of a call that has travelled as a file. Empty: it is not written.
+	ValueFile string
 
 	Only  []string // patterns of the wanted files; none: all
 	Moved int      // number of files that were written
@@ -78,6 +82,10 @@ func (w *ResultWriter) Write(ctx context.Context, t *api.TaskStatus, p Plan) (no
 	}
 
 	w.Dir = resolveDetours(w.Dir)
+	if w.ValueFile != "" {
+		p.Places = append(slices.Clip(p.Places), Place{Name: opaque.ResultName, Here: w.ValueFile})
+	}
+
 	d := newDelivery(w, t, p)
 	defer d.finish()
 

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/scagent/scagent/agent/api"
@@ -22,6 +23,8 @@ func answerOf(t *api.TaskStatus) *reply {
 		answer.Error = newFailure(reasonCancelled, "%s", outcome.FailureText(t))
 	case t.Cause.Is(tasks.CauseTempLost), t.Cause.Is(tasks.CauseTempUnreachable):
 		answer.Error = newFailure(reasonHeldLost, "%s", t.Error)
+	case t.Reason == tasks.Failed && t.Kind == tasks.Python && bytes.HasPrefix(t.Result, []byte("[")): // it describes the exception
+		answer.Result = t.Result
 	case outcome.ExitStatus(t) != cmdutil.ExitOK:
 		answer.Error = newFailure(t.Reason.String(), "%s", outcome.FailureText(t))
 	case t.Error != "": // the agent could not read a large value

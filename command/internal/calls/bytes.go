@@ -23,11 +23,10 @@ const maxDownloads = 4
 // askForBytes lets the function of a call return a file.
 func (s *session) askForBytes(t *tasks.Task, r *request) {
 	switch {
-	case s.options.resultsDir == "":
 	case r.Group:
 		opaque.Ask(t, opaque.Return, nil)
 		opaque.MarkGroup(t)
-	case r.Lazy && s.holdsResults:
+	case r.Lazy && s.agentIsCurrent:
 		opaque.Ask(t, opaque.Hold, r.Held)
 	default:
 		opaque.Ask(t, opaque.Return, r.Held)
@@ -36,11 +35,21 @@ func (s *session) askForBytes(t *tasks.Task, r *request) {
 
 func isResultFile(f api.OutputStatus) bool { return f.Name == opaque.ResultName }
 
+func isOwnFile(f api.OutputStatus) bool { return !isResultFile(f) }
+
 // finish answers the call of a task, as soon as the file of its result is here.
 func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 	answer := answerOf(t)
+	s.noticeWarnings(t)
+
 	if i := slices.IndexFunc(t.Temp, isResultFile); i >= 0 {
 		answer.Held = &opaque.Held{Task: t.ID, Blob: t.Temp[i].Blob, Size: t.Temp[i].Size, Holder: t.WorkerID}
+	}
+
+	if slices.ContainsFunc(t.Outputs, isOwnFile) {
+		s.sender.WriteResults(ctx, t, func() ([]string, error) { return nil, s.results.write(ctx, t, answer) })
+		s.ledger.finish(index, answer)
+		return
 	}
 
 	i := slices.IndexFunc(t.Outputs, isResultFile)

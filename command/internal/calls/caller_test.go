@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -64,6 +65,11 @@ func (c *caller) function(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	case `"fail"`:
 		io.WriteString(a.Stderr, "traceback\n")
 		return tasks.Outcome{Code: tasks.Failed, Text: "ValueError"}
+	case `"raise on w1"`:
+		time.Sleep(time.Second)
+		if a.Node == "w1" {
+			return tasks.Outcome{Code: tasks.Failed, Value: []byte(`["raised"]`), Encoding: tasks.JSON, Cause: &tasks.Cause{Code: opaque.CauseRaised}}
+		}
 	case `"warn"`:
 		return tasks.Outcome{Value: task.Args[0], Encoding: tasks.JSON, Text: "stale", Cause: &tasks.Cause{SetupWarning: "stale"}}
 	case `"damaged"`:

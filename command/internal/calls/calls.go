@@ -130,6 +130,10 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 	}
 
 	_, err = submit.WithSender(&e, &b.options.Options, packer, func(ctx context.Context, sender *submit.Sender) (int, error) {
+		if b.options.job != "" {
+			return 0, b.readJob(ctx, sender)
+		}
+
 		s := &session{bridge: b, sender: sender, client: sender.Client, files: newFiles(sender, &b.options.Options, common)}
 		return 0, s.serve(ctx, sender.Stop)
 	})
@@ -140,9 +144,12 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 
 // failureOf describes an error for the caller. reason applies unless the error has one of its own.
 func failureOf(err error, reason string) *failure {
+	var own *failure
 	var rejected *api.Error
 	var absent *client.NoAnswerError
 	switch {
+	case errors.As(err, &own):
+		return own
 	case errors.As(err, &absent): // without the name of an upload, which the user may not know
 		return newFailure(reasonNoAgent, "%v", absent)
 	case cmdutil.UnknownField(err) != "" || errors.As(err, new(cmdutil.OldAgentError)):

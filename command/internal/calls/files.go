@@ -60,7 +60,7 @@ func newFiles(s *submit.Sender, o *submit.Options, common *tasks.Task) *files {
 	return f
 }
 
-// taskOf returns the task of a call. It checks the task, because the agent ends a batch at the first invalid one.
+// taskOf returns a task with the arguments and the files of a call.
 func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 	size := 0
 	for _, arg := range r.Args {
@@ -85,7 +85,7 @@ func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 		}
 		t.Inputs = append(t.Inputs, tasks.Input{Name: name, Content: content})
 	}
-	return &t, t.Validate()
+	return &t, nil
 }
 
 // upload sends the file of a call to the agent, unless an earlier call has named its path.

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
@@ -19,10 +20,16 @@ type options struct {
 	submit.Options
 	version    string // of the interpreter
 	resultsDir string
+	streams    bool
+	job        string
 }
 
 // borrowedFlags are the flags that calls shares with submit, apart from whole groups.
-var borrowedFlags = []string{"git", "ref", "in", "exclude", "gitignore", "links", "env", "image", "setup", "setup-in", "prefer", "except", "trusted", "wait-workers"}
+var borrowedFlags = []string{
+	"git", "ref", "in", "exclude", "gitignore", "links", "env", "image", "setup", "setup-in", "prefer", "except", "trusted", "wait-workers",
+	"relative", "secret-env", "own-home", "entrypoint", "mount", "setup-timeout", "setup-copy", "force", "out", "out-always", "out-dir",
+	"halt", "pause", "after", "after-any", "at", "key", "keep",
+}
 
 func defineFlags(o *options, f *cmdflag.Set) {
 	o.Defaults()
@@ -31,6 +38,8 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	o.CalleeFlags(f)
 	f.Text(&o.version, "interpreter-version", "use only interpreters of `VERSION`, such as 3.12")
 	f.Text(&o.resultsDir, "results", "let functions return bytes, and write these to files in `DIR`")
+	f.Bool(&o.streams, "stream", "pass on what calls print while they run")
+	f.Text(&o.job, "job", "make no calls, and give the answers of the detached job `ID`")
 	o.borrowFlags(f)
 	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name, id or pattern (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
@@ -39,6 +48,7 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	f.StartGroup("Limits and retries")
 	f.Int(&o.AtOnce, "j", "run at most `N` calls at once; with -local, the agent has N slots")
 	o.HowFlags(f)
+	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle, start slow calls a second time, as scagent map does")
 
 	o.DefineAddr(f)
 	o.Local.Define(f)
@@ -50,6 +60,9 @@ func (o *options) borrowFlags(f *cmdflag.Set) {
 		o.GitFlags(all)
 		o.WithFlags(all, "")
 		o.ChooseFlags(all)
+		o.PaceFlags(all, "calls")
+		o.StartFlags(all)
+		o.DetachFlag(all)
 	}, o)
 
 	for _, name := range borrowedFlags {
@@ -60,6 +73,10 @@ func (o *options) borrowFlags(f *cmdflag.Set) {
 
 // check rejects contradictions, and sets the options that follow from the flags.
 func (o *options) check(operands []string) error {
+	if o.job != "" {
+		return jobs.CheckIDs([]string{o.job})
+	}
+
 	if !o.HasCallee() || len(o.Flags.Given("py", "node")) > 1 {
 		return errors.New("want one of -py and -node")
 	}
@@ -83,6 +100,10 @@ func (o *options) patience() time.Duration {
 // commonTask returns the part of the tasks that the flags describe.
 func (o *options) commonTask(p *transfer.Packer) (*tasks.Task, error) {
 	t := &tasks.Task{}
+	if o.job != "" {
+		return t, nil
+	}
+
 	if err := o.SetProgram(t, p); err != nil {
 		return nil, err
 	}
@@ -96,7 +117,16 @@ func (o *options) commonTask(p *transfer.Packer) (*tasks.Task, error) {
 
 // batchRequest returns the request that opens the run. The agent applies -j, so a free place is taken without delay.
 func (o *options) batchRequest(common *tasks.Task) api.BatchRequest {
-	r := api.BatchRequest{Target: o.Target, Limit: master.MaxBatchLimit, Kept: true, Command: common.TypedLine()}
-	o.SetOptions(&r.Options)
+	r := api.BatchRequest{Target: o.Target, Limit: master.MaxBatchLimit, Kept: !o.streams, Command: common.TypedLine()}
+	r.Options = o.followedOptions()
 	return r
+}
+
+// followedOptions returns the options without those that apply only to a detached sweep.
+func (o *options) followedOptions() (s api.OptionsSpec) {
+	o.SetOptions(&s)
+	s.At = ""
+	s.Key = ""
+	s.Keep = ""
+	return s
 }

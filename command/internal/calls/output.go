@@ -19,6 +19,8 @@ type output struct {
 	lines   []byte
 	started bool // the first line is known
 	closed  bool
+
+	said sync.Map // the topics of noticeOnce
 }
 
 func newOutput() *output {
@@ -50,6 +52,13 @@ func (o *output) put(r *reply) {
 func (o *output) notice(text string) {
 	if text != "" {
 		o.put(&reply{Notice: printable.Text(text)})
+	}
+}
+
+// noticeOnce is notice for the first text on a topic.
+func (o *output) noticeOnce(topic, text string) {
+	if _, said := o.said.LoadOrStore(topic, true); !said {
+		o.notice(text)
 	}
 }
 

@@ -24,6 +24,12 @@ type request struct {
 	Lazy  bool                   `json:"lazy,omitzero"`
 	Group bool                   `json:"group,omitzero"`
 	Fetch *opaque.Held           `json:"fetch,omitzero"` // in place of a call
+	Sweep *sweep                 `json:"sweep,omitzero"` // likewise
+
+	Function string            `json:"function,omitzero"` // its name for people
+	Options  *opaque.Options   `json:"options,omitzero"`
+	Outputs  []string          `json:"outputs,omitzero"` // in place of those of -out
+	Env      map[string]string `json:"env,omitzero"`     // for its process, unless -env has them
 
 	Inputs []string `json:"inputs,omitzero"`
 	Forget string   `json:"forget,omitzero"`
@@ -68,15 +74,17 @@ func (r *request) purposes() (n int) {
 
 // reply is a line of standard output. An error without an id is fatal.
 type reply struct {
-	Ready  *ready `json:"ready,omitempty"`
-	Slots  int    `json:"slots,omitempty"`
-	Notice string `json:"notice,omitempty"`
+	Ready    *ready `json:"ready,omitempty"`
+	Slots    int    `json:"slots,omitempty"`
+	Notice   string `json:"notice,omitempty"`
+	Progress string `json:"progress,omitempty"`
 
 	ID     *uint64         `json:"id,omitempty"`
 	Worker string          `json:"worker,omitempty"`
 	Result json.RawMessage `json:"result,omitempty"`
 	File   string          `json:"file,omitempty"`
 	Held   *opaque.Held    `json:"held,omitempty"`
+	Job    tasks.ID        `json:"job,omitzero"`
 	Error  *failure        `json:"error,omitempty"`
 	Stdout string          `json:"stdout,omitempty"`
 	Stderr string          `json:"stderr,omitempty"`
@@ -87,6 +95,7 @@ type ready struct {
 	Protocol int      `json:"protocol"`
 	Run      tasks.ID `json:"run"`
 	Slots    int      `json:"slots"`
+	Calls    int      `json:"calls,omitempty"` // with -job
 }
 
 // failure is the error of a call, or of the whole command.
@@ -103,6 +112,8 @@ const (
 	reasonNoAgent   = "no_agent"
 	reasonTooOld    = "too_old"
 	reasonLost      = "lost"
+	reasonNoWorker  = "no_worker"
+	reasonUntrusted = "untrusted"
 	reasonHeldLost  = "held_lost"
 	reasonCancelled = "cancelled"
 )

@@ -10,23 +10,28 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // session is the side of the command that faces the agent.
 type session struct {
 	*bridge
-	sender *submit.Sender
-	client *client.Client
-	files  *files
-	batch  *follow.Feeder
+	sender  *submit.Sender
+	client  *client.Client
+	files   *files
+	batch   *follow.Feeder
+	results *resultFiles
+	prints  *prints
 
-	holdsResults      bool           // the agent knows opaque.Hold
-	returned, fetched errgroup.Group // downloads for the events, and for the requests
+	agentIsCurrent    bool              // it knows opaque.Hold and opaque.Options
+	searches          map[demand]search // only feed uses it
+	returned, fetched errgroup.Group    // downloads for the events, and for the requests
 }
 
 // serve opens the batch, and returns after its last event.
@@ -47,7 +52,11 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 		return err
 	}
 
-	s.holdsResults = s.sender.AgentHas(release.Rejoining)
+	s.agentIsCurrent = s.sender.AgentHas(release.Rejoining)
+	s.searches = map[demand]search{}
+	s.prints = newPrints(s.out)
+	s.results = s.newResultFiles(&transfer.ResultWriter{Client: s.client, Dir: s.options.OutDir, Resumer: s.batch.NewResumer()})
+	s.results.plan = transfer.Plan{Own: true, Sent: s.options.Sent}
 	s.returned.SetLimit(maxDownloads)
 	s.fetched.SetLimit(maxDownloads)
 
@@ -76,6 +85,8 @@ func (s *session) feed(ctx context.Context) {
 		switch {
 		case r.ID != nil && r.Fetch != nil:
 			s.fetch(ctx, r)
+		case r.ID != nil && r.Sweep != nil:
+			s.detach(ctx, r)
 		case !r.Drop.IsZero():
 			s.client.DropOutputs(ctx, r.Drop) // after an error, the end of the run does it
 		case r.ID != nil:
@@ -98,9 +109,14 @@ func (s *session) feed(ctx context.Context) {
 
 // send adds the task of a call to the batch.
 func (s *session) send(ctx context.Context, r *request) {
+	if given := s.options.Flags.Given("at", "key"); len(given) > 0 {
+		s.ledger.reject(r, newFailure(reasonUsage, "%s is only for a detached sweep", given[0]))
+		return
+	}
+
 	var t *tasks.Task
 	err := s.batch.Persist(ctx, func() (err error) {
-		t, err = s.files.taskOf(ctx, r)
+		t, err = s.taskOf(ctx, r)
 		return err
 	})
 	if err != nil {
@@ -108,7 +124,6 @@ func (s *session) send(ctx context.Context, r *request) {
 		return
 	}
 
-	s.askForBytes(t, r)
 	if index, ok := s.ledger.markSent(r); ok {
 		s.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec{Task: *t}}) // the events explain an error
 	}
@@ -116,12 +131,9 @@ func (s *session) send(ctx context.Context, r *request) {
 
 // receive handles the events of the batch until they end.
 func (s *session) receive(ctx context.Context) {
-	var warned sync.Once // all calls have the same setup
 	job := &follow.Job{Source: s.batch, Out: s.sender.Out, Inspect: s.inspect}
 	job.Ended = func(e follow.Ending) {
-		if warning := e.Result.Cause.OrZero().SetupWarning; warning != "" {
-			warned.Do(func() { s.out.notice(warning) })
-		}
+		s.prints.end(e.Index)
 		s.finish(ctx, e.Index, e.Result)
 		s.out.awaitRoom()
 	}
@@ -140,6 +152,14 @@ func (s *session) inspect(e *api.StreamEvent) bool {
 		s.ledger.fail(failureOf(e.Error, reasonLost))
 	case e.Type == api.StreamNotice && e.Progress == nil:
 		s.out.notice(e.Text)
+	case !s.options.streams:
+	case e.Progress.Is(tasks.ProgressPreparation):
+		s.out.put(&reply{Progress: printable.Text(e.Progress.Detail)})
+	case e.Type == api.StreamOutput:
+		s.prints.add(e)
+		s.out.awaitRoom()
+	case e.Type == api.StreamAgain:
+		s.prints.end(e.Index)
 	}
 	return e.Result != nil
 }

@@ -45,6 +45,22 @@ func (f *files) share(ctx context.Context, values []string) error {
 	return nil
 }
 
+// branch lets share change the common task until restore is called.
+func (f *files) branch() (restore func()) {
+	before := *f.common
+	f.common.Inputs = slices.Clone(before.Inputs)
+	if before.Tree != nil {
+		f.keep(before.Tree.Blob)
+	}
+
+	return func() {
+		if f.common.Tree != nil {
+			f.release(f.common.Tree.Blob)
+		}
+		*f.common = before
+	}
+}
+
 // uploadTree sends the tree of writeTree to the agent.
 func (f *files) uploadTree(ctx context.Context, added []transfer.InputFile) (*tasks.Content, error) {
 	r, w := io.Pipe()

@@ -27,7 +27,7 @@ func (s *session) newProbe() api.SubmitRequest {
 
 	probe := api.SubmitRequest{Task: api.TaskSpec{Task: t}, Target: s.options.Target}
 	probe.Target.On = nil // a dry run would wait for each named worker, and a batch needs only one
-	s.options.SetOptions(&probe.Options)
+	probe.Options = s.options.followedOptions()
 	return probe
 }
 

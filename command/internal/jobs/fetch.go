@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -201,7 +202,9 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 	}
 
 	for _, out := range slices.Concat(t.Outputs, t.Temp) { // the files of a tree have replaced it by now
-		if out.Type != api.TypeDir {
+		if out.Name == opaque.ResultName {
+			f.hasLargeValue = true
+		} else if out.Type != api.TypeDir {
 			f.made.Add(out.FullName())
 		}
 	}

@@ -20,6 +20,8 @@ type area struct {
 	storedRoot, seenRoot *os.Root
 
 	parts partCopies // which the Resident manages
+
+	discard func(name string) // learns of each new or changed file; may be nil
 }
 
 // knownDir is a directory with the entries that all calls share.
@@ -101,6 +103,12 @@ func (b *baseline) add(a *area, name string) *knownDir {
 	return dir
 }
 
+func (dir *knownDir) discard(st fs.FileInfo) {
+	if dir.area.discard != nil {
+		dir.area.discard(filepath.Join(dir.name, st.Name()))
+	}
+}
+
 func (dir *knownDir) list() ([]fs.FileInfo, error) {
 	f, err := dir.area.storedRoot.Open(dir.name + "/.") // with the dot, opening a pipe fails and does not block
 	if err != nil {
@@ -146,6 +154,7 @@ func (b *baseline) restoreDir(dir *knownDir) error {
 		case !shared:
 			err = b.removeNew(dir, st)
 		case before != entryStateOf(st):
+			dir.discard(st)
 			err = sharedFileChanged(filepath.Join(dir.name, st.Name()))
 		default:
 			missing--
@@ -169,8 +178,10 @@ func (b *baseline) removeNew(dir *knownDir, st fs.FileInfo) error {
 	below := statInLayers(a.lower, name)
 	switch {
 	case below == nil:
+		dir.discard(st)
 		return a.seenRoot.RemoveAll(name)
 	case !st.IsDir() || st.Mode() != below.Mode() || a.hidesLower(name):
+		dir.discard(st)
 		return sharedFileChanged(name)
 	}
 

@@ -54,6 +54,9 @@ type Resident struct {
 	spoiled  error        // see CleanForNextCall
 	parts    partCopies
 	linked   []io.Closer // the cached files to which the current call has links
+
+	call      *tasks.Task // the current one
+	discarded string      // its first file that is no output
 }
 
 // Settle records the files that all calls share. A process with the spec s runs in d. The caller closes the result.
@@ -82,7 +85,10 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 		b.close()
 		return nil, internal("work directory", err)
 	}
-	return &Resident{dir: d, spec: s, work: work, baseline: b, parts: home.parts}, nil
+
+	r := &Resident{dir: d, spec: s, work: work, baseline: b, parts: home.parts}
+	home.discard = r.discard
+	return r, nil
 }
 
 // Close closes the files that r has open. It removes nothing.
@@ -96,6 +102,7 @@ func (r *Resident) Close() {
 // has some of them.
 func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
 	r.placed = nil
+	r.call = a.Task
 	r.removeOtherParts(a.Task)
 
 	callee := a.Task.Callee
@@ -190,7 +197,12 @@ func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, er
 	copies.placed = placedInputs{}
 	maps.Copy(copies.placed, r.dir.placed)
 	maps.Copy(copies.placed, r.placed)
-	return copies.Collect(ctx, a)
+
+	got, err := copies.Collect(ctx, a)
+	if opaque.ModeOf(a.Task) != "" { // the patterns of an executor apply to all its functions
+		got.Missing = nil
+	}
+	return got, err
 }
 
 // copyOutputs copies the files that match the outputs of a task to an empty directory.

@@ -18,5 +18,6 @@
 //	the first call  the path of the file, its name for messages, the version that the interpreter must have
 //	later calls     the name of the function, its arguments as a JSON array, NAME=value for each variable of the call
 //
-// The code of a result is OK, Failed, or SetupFailed for a wrong version.
+// The code of a result is OK, Failed, or SetupFailed for a wrong version. A failure of the package for Python has a value too,
+// and the code NotFound if its function could not be loaded (raised.go).
 package interpreter

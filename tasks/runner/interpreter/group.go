@@ -29,8 +29,14 @@ func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt
 	group := tasks.Outcome{Encoding: tasks.JSON, Value: []byte("[")}
 	for i, args := range a.Task.Args {
 		out := h.call(ctx, w, a, slices.Concat([]byte(a.Task.Name+separator), []byte(args), env))
-		if out.Code != tasks.OK && (i == 0 || ctx.Err() != nil) {
+		if !hasValue(&out) && (i == 0 || ctx.Err() != nil) {
 			return out
+		}
+		if i > 0 && out.Cause.Is(opaque.CauseNoModule) { // it moves to another worker as the first call of a group
+			break
+		}
+		if out.Code != tasks.OK {
+			failGroup(&group, &out)
 		}
 
 		addUsage(&group, &out)
@@ -51,8 +57,20 @@ func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt
 	return group
 }
 
+// failGroup gives a group the failure of its last call. The values of the others stay.
+func failGroup(group, last *tasks.Outcome) {
+	group.Code = tasks.Failed
+	group.Text = last.Text
+	group.Cause = &tasks.Cause{Code: opaque.CauseRaised}
+
+	if hasValue(last) {
+		group.Fault = last.Fault
+		group.Cause = last.Cause
+	}
+}
+
 func elementOf(out *tasks.Outcome) []byte {
-	if out.Code == tasks.OK {
+	if hasValue(out) {
 		return out.Value
 	}
 

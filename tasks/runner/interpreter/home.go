@@ -77,13 +77,13 @@ func (h *home) call(ctx context.Context, w *children.Warm, a *tasks.Attempt, inp
 
 	watch := environment.WatchOverlay(h.spec)
 	if watch == nil {
-		return w.Call(ctx, a, input)
+		return withException(w.Call(ctx, a, input))
 	}
 
 	watched := *a
 	watched.Stdout = watch.Tee(a.Stdout)
 	watched.Stderr = watch.Tee(a.Stderr)
-	return watch.Explain(a.Task, w.Call(ctx, &watched, input))
+	return withException(watch.Explain(a.Task, w.Call(ctx, &watched, input)))
 }
 
 // workFor shows the load of the process as that of a.

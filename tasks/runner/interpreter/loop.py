@@ -23,10 +23,12 @@ HEAD = struct.Struct(">BI")
 USAGE = struct.Struct(">qqq")
 RESULT_FRAME = 5
 USAGE_FRAME = 6
-SPENT_OFFSET = 3  # in a result
+ENCODING_OFFSET = 1  # in a result
+SPENT_OFFSET = 3
 
 # Values of tasks.Code and tasks.Encoding, and tasks.MaxCalleeValueBytes.
 OK = 0
+NOT_FOUND = 5
 FAILED = 7
 SETUP_FAILED = 20
 JSON = 1
@@ -192,11 +194,22 @@ def failure(code: int, line: str) -> bytearray:
     return bytearray([code, 0, 0, 0, *length]) + text
 
 
+def head_for(value: Any) -> bytearray:
+    """A value of the package scagent may describe an exception."""
+    if not hasattr(type(value), "scagent_failure"):
+        return bytearray([OK, JSON, 0, 0, 0])
+
+    text, has_started = value.scagent_failure
+    head = failure(FAILED if has_started else NOT_FOUND, text)
+    head[ENCODING_OFFSET] = JSON
+    return head
+
+
 def answer(step: Callable[[list[bytes]], Any], request: bytes) -> bytearray:
     """Returns the body of the result frame."""
     try:
-        value = encode(step(request.split(b"\0", 2)))
-        return bytearray([OK, JSON, 0, 0, 0]) + value
+        value = step(request.split(b"\0", 2))
+        return head_for(value) + encode(value)
     except Failure as error:
         return failure(error.code, str(error))
     except (SystemExit, KeyboardInterrupt):

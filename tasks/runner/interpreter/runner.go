@@ -45,7 +45,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) 
 	if w == nil {
 		return load
 	}
-	defer func() { release(ctx, w, a, out.Code) }()
+	defer func() { release(ctx, w, a, &out) }()
 
 	h := w.Home.(*home)
 	if err := h.files.Place(ctx, a, ownInTree); err != nil {
@@ -63,7 +63,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) 
 
 	out = h.dir.WithWarnings(out)
 	h.files.CollectInto(ctx, a, &out)
-	if out.Code != tasks.OK {
+	if !hasValue(&out) {
 		out.Value = nil
 		out.Encoding = tasks.NoValue
 	}
@@ -87,8 +87,8 @@ func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*ch
 }
 
 // release keeps a process for later calls if the call of a has left no trace in its directory.
-func release(ctx context.Context, w *children.Warm, a *tasks.Attempt, code tasks.Code) {
-	if kept.IsFailure(code) && kept.Of(ctx, a) != nil {
+func release(ctx context.Context, w *children.Warm, a *tasks.Attempt, out *tasks.Outcome) {
+	if kept.IsFailure(out.Code) && kept.Of(ctx, a) != nil {
 		h := w.Home.(*home)
 		w.Home = nil // it outlasts the process
 		w.End()
@@ -101,7 +101,11 @@ func release(ctx context.Context, w *children.Warm, a *tasks.Attempt, code tasks
 		return
 	}
 
-	if err := w.Home.(*home).files.Reset(); err != nil {
+	files := w.Home.(*home).files
+	err := files.Reset()
+	files.NoteDiscarded(out)
+
+	if err != nil {
 		if a.Logger != nil {
 			a.Logger.Debug("worker: a process is not used again", "task", a.ID, "err", err)
 		}

@@ -114,9 +114,9 @@ func checkResults() func(*children.Result) error {
 		loaded = true
 
 		switch {
-		case isFailure:
+		case isFailure && r.Encoding == tasks.NoValue:
 			return nil
-		case r.Code != tasks.OK:
+		case r.Code != tasks.OK && r.Code != tasks.Failed && r.Code != tasks.NotFound:
 			return fmt.Errorf("a result of code %s", r.Code)
 		case r.Encoding != tasks.JSON || !json.Valid(r.Value):
 			return errors.New("a result whose value is not JSON")

@@ -12,18 +12,20 @@ call with the state in _state.
 import importlib
 from typing import TYPE_CHECKING, Any
 
-__all__ = ["BrokenPool", "Executor", "TaskError", "register_joblib"]
+__all__ = ["BrokenPool", "Executor", "Job", "TaskError", "register_joblib"]
 
 if TYPE_CHECKING:
     from ._errors import BrokenPool, TaskError
     from ._executor import Executor
+    from ._job import Job
 else:
     # Each worker process imports this package, and needs none of these names.
     def __getattr__(name):
         if name not in __all__:
             raise AttributeError(f"module 'scagent' has no attribute {name!r}")
 
-        module = "._executor" if name == "Executor" else "._errors"
+        modules = {"Executor": "._executor", "Job": "._job"}
+        module = modules.get(name, "._errors")
         return getattr(importlib.import_module(module, __name__), name)
 
     def __dir__():

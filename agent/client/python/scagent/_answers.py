@@ -9,7 +9,7 @@ from typing import Any, Union
 
 from ._bridge import Message
 from ._errors import BrokenPool, RemoteTraceback, TaskError
-from ._pickling import Codec
+from ._pickling import Decoder
 from ._sweep import Item
 from ._worker import BROKEN, RETURNED
 
@@ -24,7 +24,12 @@ def print_output(answer: Message) -> None:
                 getattr(sys, stream).write(answer[stream])
 
 
-def settle(future: Target, answer: Message, codec: Codec) -> None:
+def read_report(answer: Message, codec: Decoder) -> None:
+    for report in answer["result"][3:]:
+        codec.notices.read_report(report, answer.get("worker", ""))
+
+
+def settle(future: Target, answer: Message, codec: Decoder) -> None:
     """Completes the future, or raises BrokenPool if the initializer failed."""
     worker = answer.get("worker", "")
     if "error" in answer:
@@ -36,6 +41,7 @@ def settle(future: Target, answer: Message, codec: Codec) -> None:
 
     _, outcome, pickled, *details = answer["result"]
     if outcome == RETURNED:
+        read_report(answer, codec)
         _set_result(future, answer, codec)
         return
 
@@ -56,7 +62,7 @@ def settle(future: Target, answer: Message, codec: Codec) -> None:
     future.set_exception(error)
 
 
-def _set_result(future: Target, answer: Message, codec: Codec) -> None:
+def _set_result(future: Target, answer: Message, codec: Decoder) -> None:
     try:
         if "file" in answer:
             result = codec.decode_file(answer["file"])

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import json
-import logging
 import os
 import shutil
 import subprocess
 from typing import IO, Any, cast
 
 from ._errors import BrokenPool
+from ._notices import warn
 
 PROTOCOL = 1
 
@@ -19,15 +19,13 @@ FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
 
 # The program's messages name flags, and the caller knows only options.
 TERMS = {
-    "unknown flag -results": "the program scagent is too old; upgrade it",
+    "unknown flag -stream": "the program scagent is too old; upgrade it",
     "too old for -py": "too old for Python functions",
-    "use -interpreter or -image": "use setup= or image=",
+    "use -interpreter or -image": "use environment=, setup= or image=",
     "only a worker token": "only a worker token (see allow_token_workers=)",
 }
 
 Message = dict[str, Any]
-
-_log = logging.getLogger("scagent")
 
 
 def find_program() -> str:
@@ -61,7 +59,7 @@ class Bridge:
         self._program = find_program()
         try:
             self._process = subprocess.Popen(
-                [self._program, "calls", *flags],
+                [self._program, "calls", "-stream", *flags],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 env=env,
@@ -75,12 +73,12 @@ class Bridge:
         self._stdin = cast(IO[bytes], self._process.stdin)
         self._stdout = cast(IO[bytes], self._process.stdout)
         try:
-            self.slots = self._await_ready()
+            self.ready = self._await_ready()
         except BaseException:
             self.close()
             raise
 
-    def _await_ready(self) -> int:
+    def _await_ready(self) -> Message:
         try:
             ready = (self.receive() or {}).get("ready", {})
         except ValueError:
@@ -91,7 +89,7 @@ class Bridge:
                 f"{self._program} does not work with this package; "
                 "install both from the same release"
             )
-        return int(ready.get("slots", 0))
+        return dict(ready)
 
     def send(self, messages: list[Message]) -> None:
         lines = "\n".join(map(json.dumps, messages)) + "\n"
@@ -106,7 +104,7 @@ class Bridge:
         while (line := self._stdout.readline()).endswith(b"\n"):
             message: Message = json.loads(line.decode())
             if "notice" in message:
-                _log.warning("scagent: %s", _reword(message["notice"]))
+                warn(_reword(message["notice"]))
                 continue
 
             if error := message.get("error"):
@@ -116,10 +114,14 @@ class Bridge:
             return message
         return None
 
-    def close(self) -> None:
-        """Stops the open calls, and waits for the end of the child."""
+    def hang_up(self) -> None:
+        """Makes the child end. Any thread may call it."""
         with contextlib.suppress(OSError):
             self._stdin.close()
+
+    def close(self) -> None:
+        """Stops the open calls, and waits for the end of the child."""
+        self.hang_up()
         with self._stdout:
             self._stdout.read()
         self._process.wait()

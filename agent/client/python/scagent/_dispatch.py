@@ -16,6 +16,7 @@ from typing import Any
 from ._answers import print_output, settle
 from ._bridge import Bridge, Message
 from ._errors import BrokenPool
+from ._lanes import Lanes
 from ._pickling import Codec, Pickled, ResultInput
 from ._spool import File, Spool
 from ._sweep import GROUP_SECONDS, Item
@@ -144,12 +145,14 @@ class Dispatcher:
         self._closing = False
         self._running: dict[int, tuple[Call, Message]] = {}
         self._shared: set[File] = set()
+        self._inputs: dict[str, File] = {}  # the newest of these, by name
         self._expected: set[Future[Any]] = set()
         self._pending_shares = 0
         self._requests: list[Message] = []
         self._pending: collections.deque[tuple[Call | Item | None, Message]]
         self._pending = collections.deque()
-        self.window = Window(bridge.slots, limit)
+        self._lanes: Lanes[Call] = Lanes()
+        self.window = Window(bridge.ready.get("slots", 0), limit)
 
         _live.add(self)
         self._sender = threading.Thread(target=self._send, daemon=True)
@@ -165,11 +168,12 @@ class Dispatcher:
         if self._closing:
             raise RuntimeError("cannot schedule new futures after shutdown")
 
-    def submit(self, segments: list[str], files: set[File]) -> Call:
+    def submit(self, pickled: Pickled) -> Call:
         call = Call(self)
+        message = {**pickled.about, "args": pickled.segments}
         with self._lock:
             self.check_open()
-            self.enqueue(call, {"args": segments}, files, urgent=False)
+            self.enqueue(call, message, pickled.files, urgent=False)
         return call
 
     def submit_item(self, item: Item) -> None:
@@ -178,7 +182,7 @@ class Dispatcher:
             self._share_new_modules()
 
             self._pending.append((item, _IN_GROUP))
-            if len(self._running) < self.window.size():
+            if self._has_room():
                 self._changed.notify()
 
     def _share_new_modules(self) -> None:
@@ -214,7 +218,7 @@ class Dispatcher:
             else:
                 self._pending.append((call, message))
 
-            if len(self._running) < self.window.size():
+            if self._has_room():
                 self._changed.notify()
 
     def request(self, message: Message, call: Call | None = None) -> None:
@@ -233,13 +237,21 @@ class Dispatcher:
         """Gives all later calls a file of the spool, under a name."""
         with self._lock:
             self._shared.add(file)
+            self._inputs[name] = file
             self._pending_shares += 1
             self._pending.append((None, {"inputs": [f"{file.path}:{name}"]}))
+
+    def shared_inputs(self) -> dict[str, File]:
+        """Returns the files that the next call would get, by name."""
+        with self._lock:
+            self._share_new_modules()
+            return dict(self._inputs)
 
     def cancel_pending(self, only: Container[object] | None = None) -> None:
         with self._lock:
             calls: list[Future[Any] | Item]
             calls = [*self._expected, *(c for c, _ in self._pending if c)]
+            calls += self._lanes.waiting()
 
         for call in calls:
             if only is None or call in only:
@@ -286,7 +298,7 @@ class Dispatcher:
 
     def _is_drained(self) -> bool:
         is_busy = self._pending or self._running or self._expected
-        return self._closing and not is_busy
+        return self._closing and not is_busy and self._lanes.is_empty()
 
     def _send(self) -> None:
         while messages := self._await_messages():
@@ -305,10 +317,15 @@ class Dispatcher:
                     return messages
                 self._changed.wait()
 
+    def _has_room(self) -> bool:
+        return len(self._running) - len(self._lanes.sent) < self.window.size()
+
     def _fill_window(self) -> list[Message]:
-        messages = []
-        window = self.window.size()
-        while self._pending and len(self._running) < window:
+        messages = self._fill_lanes()
+        while self._pending and self._has_room():
+            if not self._pending[0][0] and not self._lanes.is_empty():
+                break  # those calls need the earlier files
+
             call, message = self._pending.popleft()
             if not call:
                 self._pending_shares -= 1
@@ -316,10 +333,20 @@ class Dispatcher:
             elif isinstance(call, Item):
                 if not call.done():
                     messages.append(self._start_group(call))
-            elif call.set_running_or_notify_cancel():
-                self._running[message["id"]] = call, message
+            elif self._lanes.accept(call, message):
+                messages += self._fill_lanes()
+            elif self._start(call, message):
                 messages.append(message)
         return messages
+
+    def _fill_lanes(self) -> list[Message]:
+        return self._lanes.fill(self.window.size(), self._start)
+
+    def _start(self, call: Call, message: Message) -> bool:
+        is_wanted = call.set_running_or_notify_cancel()
+        if is_wanted:
+            self._running[message["id"]] = call, message
+        return is_wanted
 
     def _start_group(self, first: Item) -> Message:
         # The next calls may be long, so all slots must get some.
@@ -340,6 +367,7 @@ class Dispatcher:
             items.append(item)
 
         message: Message = {"id": next(self._ids), "group": True}
+        message.update(first.sweep.about)
         message["args"] = [item.segments for item in items]
         message["args"][0] += first.sweep.preamble
         self._running[message["id"]] = Group(self, items), message
@@ -352,6 +380,10 @@ class Dispatcher:
                     self._finish(message)
                 elif "slots" in message:
                     self._resize(message["slots"])
+                elif "progress" in message:
+                    self.codec.notices.progress(message["progress"])
+                else:
+                    print_output(message)
 
             if not self._is_drained():
                 raise BrokenPool("the program scagent ended unexpectedly")
@@ -384,14 +416,14 @@ class Dispatcher:
             elif "result" in answer:
                 self.window.record(call.seconds(answer))
 
-            if self._pending or self._closing:
+            was_in_lane = self._lanes.finish(answer["id"])
+            if self._pending or self._closing or was_in_lane:
                 self._changed.notify()
 
         try:
             if "files" in message and "result" in answer:
                 for file in message["files"]:
                     self.spool.note_upload(file)
-            print_output(answer)
             call.receive(answer)
         except BaseException:
             # The call fails with all others, once the executor is broken.
@@ -404,12 +436,14 @@ class Dispatcher:
             self.broken = error
             calls: list[Call | Item]
             calls = [call for call, _ in self._running.values()]
-            for pending, _ in self._pending:
+            unsent = [call for call, _ in self._pending]
+            for pending in [*unsent, *self._lanes.waiting()]:
                 if pending and pending.set_running_or_notify_cancel():
                     calls.append(pending)
 
             self._running.clear()
             self._pending.clear()
+            self._lanes = Lanes()
             self.close()
 
         for call in calls:

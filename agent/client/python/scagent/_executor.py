@@ -7,23 +7,32 @@ import os
 import pickle
 import sys
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Any, Callable, Union
+from typing import Any, Callable
 
-from ._bridge import Bridge
+from ._bridge import Bridge, Message
 from ._dispatch import Dispatcher
 from ._graph import Graph
+from ._job import Job, hand_over
 from ._modules import Modules
+from ._options import (
+    Pairs,
+    Paths,
+    call_options,
+    check_count,
+    check_limits,
+    flags_of,
+    split_flags,
+    thread_limit,
+    words_of,
+)
 from ._pickling import Codec
 from ._spool import File, Spool
 from ._submitter import Submitter
 from ._worker import SETTINGS
 
 ENTRY = Path(__file__).with_name("_scagent_entry.py")
-
-Paths = Union[str, os.PathLike[str], Iterable[Union[str, os.PathLike[str]]]]
-Pairs = Union[Mapping[str, object], Iterable[str], None]
 
 
 class Executor(Submitter):
@@ -33,6 +42,13 @@ class Executor(Submitter):
     constructor raises BrokenPool if it finds no agent or no fitting worker.
 
     Args:
+        max_workers: how many calls may run at once. Default: all slots.
+        mp_context: is ignored.
+        initializer: runs in each process before its first call.
+        initargs: the arguments of the initializer.
+        max_tasks_per_child: the calls after which a process is replaced.
+        interpreter: the Python on workers, such as "env/bin/python".
+        outputs: globs of the files that calls bring back.
         inputs: files, directories and globs for the work directory.
         setup: a shell line that each worker runs once. Its .venv is used.
         setup_inputs: the files that the setup sees. Default: the inputs.
@@ -42,9 +58,8 @@ class Executor(Submitter):
         env: environment variables of the calls.
         retry: how often a call is repeated if it raises, crashes or times out.
         timeout: the seconds after which a running call is stopped.
-        max_workers: how many calls may run at once. Default: all slots.
-        initializer: runs in each process before its first call.
-        initargs: the arguments of the initializer.
+        slots: the slots that each call holds, and the threads that it uses.
+        flags: further options of scagent map, such as ["-hedge"].
         addr: the address of the agent's API.
         join: addresses of the pool, if no agent runs on this host.
         local: use a private agent on this host instead of a pool.
@@ -54,7 +69,14 @@ class Executor(Submitter):
 
     def __init__(
         self,
+        max_workers: int | None = None,
+        mp_context: object = None,
+        initializer: Callable[..., object] | None = None,
+        initargs: Iterable[Any] = (),
         *,
+        max_tasks_per_child: int | None = None,
+        interpreter: str | None = None,
+        outputs: Paths = (),
         inputs: Paths = (),
         setup: str | None = None,
         setup_inputs: Paths = (),
@@ -64,9 +86,8 @@ class Executor(Submitter):
         env: Pairs = None,
         retry: int = 0,
         timeout: float | None = None,
-        max_workers: int | None = None,
-        initializer: Callable[..., object] | None = None,
-        initargs: Iterable[Any] = (),
+        slots: int | None = None,
+        flags: Iterable[object] = (),
         addr: str | None = None,
         join: Iterable[str] = (),
         local: bool = False,
@@ -74,18 +95,20 @@ class Executor(Submitter):
     ) -> None:
         if max_workers is not None and max_workers <= 0:
             raise ValueError("max_workers must be greater than 0")
-        if timeout is not None and timeout <= 0:
-            raise ValueError("timeout must be greater than 0")
-        if retry < 0:
-            raise ValueError("retry must not be negative")
         if initializer is not None and not callable(initializer):
             raise TypeError("initializer must be a callable")
+        check_count("max_tasks_per_child", max_tasks_per_child)
+        check_limits(slots, timeout, retry)
+        further = split_flags(flags)
 
         options = {
             "py": f"{ENTRY}:call",
             "interpreter-version": "%d.%d" % sys.version_info[:2],
             "name": _job_name(),
             "in": inputs,
+            "out": outputs,
+            "interpreter": interpreter,
+            "slots": slots,
             "setup": setup,
             "setup-in": setup_inputs,
             "image": image,
@@ -110,23 +133,32 @@ class Executor(Submitter):
             if initializer is not None:
                 pickled = codec.encode(initializer, tuple(initargs), {})
                 segments, files = pickled.segments, pickled.files
-            bridge = Bridge(_flags(options), _environment(local))
+            bridge = Bridge(flags_of(options) + further, _environment(local))
         except BaseException:
             spool.close()
             raise
 
         dispatcher = Dispatcher(bridge, spool, codec, max_workers)
-        super().__init__(Graph(dispatcher), lazy=False)
-        self._may_group = not retry and timeout is None
+        super().__init__(Graph(dispatcher), False, thread_limit(slots))
+        self._may_group = not (retry or timeout or outputs or further)
+        self._place: dict[str, Any] = {
+            "addr": addr,
+            "join": join,
+            "allow_token_workers": allow_token_workers,
+        }
         weakref.finalize(self, self._dispatcher.close)
 
         # The id keeps the processes of this executor apart from all others.
-        settings = {
+        self._settings = {
             "id": os.urandom(16),
             "initializer": segments,
             "retry": retry,
+            "calls": max_tasks_per_child,
+            "activates": bool(interpreter),
+            "expects_own_python": bool(setup and not interpreter),
+            "detached": False,
         }
-        stored = spool.store([pickle.dumps(settings)])
+        stored = spool.store([pickle.dumps(self._settings)])
         self._dispatcher.share(stored, SETTINGS)
         for file in files:
             self._dispatcher.share(file, file)
@@ -141,14 +173,40 @@ class Executor(Submitter):
         self._dispatcher.check_open()
         return self._dispatcher.codec.pickle(value)
 
-    def options(self, *, lazy: bool = False) -> Submitter:
+    def options(
+        self,
+        *,
+        need: Pairs = None,
+        slots: int | None = None,
+        timeout: float | None = None,
+        retry: int | None = None,
+        outputs: Paths | None = None,
+        lazy: bool = False,
+    ) -> Submitter:
         """Returns an object with submit and map, whose calls have options.
 
-        Args:
-            lazy: a large result stays on its worker until result() asks for
-                it, or the future is dropped.
+        They replace those of the executor. With lazy, a large result stays on
+        its worker until result() asks for it, or the future is dropped.
         """
-        return _View(self, lazy)
+        about = call_options(need, slots, timeout, retry)
+        if outputs is not None:
+            about["outputs"] = words_of(outputs)
+        return _View(self, lazy, about)
+
+    def detach(self, fn: Callable[..., Any], *iterables: Iterable[Any]) -> Job:
+        """Is like map, but the calls need this process no more."""
+        self._dispatcher.check_open()
+        frozen = self._codec.freeze(fn)
+        calls = [self._codec.encode(frozen, r, {}) for r in zip(*iterables)]
+
+        settings = pickle.dumps({**self._settings, "detached": True})
+        inputs = self._dispatcher.shared_inputs()
+        inputs[SETTINGS] = self._dispatcher.spool.store([settings])
+
+        run = hand_over(self._dispatcher, self._describe(fn), inputs, calls)
+        job = Job(run, **self._place)
+        job._decoder.originals.update(self._codec.originals)
+        return job
 
     @property
     def get(self) -> Callable[..., Any]:
@@ -177,8 +235,8 @@ class Executor(Submitter):
 class _View(Submitter):
     """Submits with options, and keeps its executor open."""
 
-    def __init__(self, executor: Executor, lazy: bool) -> None:
-        super().__init__(executor._graph, lazy)
+    def __init__(self, executor: Executor, lazy: bool, about: Message) -> None:
+        super().__init__(executor._graph, lazy, {**executor._about, **about})
         self._executor = executor
 
 
@@ -194,18 +252,3 @@ def _environment(local: bool) -> dict[str, str]:
         directories = os.path.dirname(sys.executable), *os.get_exec_path()
         environment["PATH"] = os.pathsep.join(directories)
     return environment
-
-
-def _flags(options: Mapping[str, Any]) -> list[str]:
-    flags = []
-    for name, value in options.items():
-        if not value:
-            continue
-
-        if isinstance(value, Mapping):
-            flags += [f"-{name}={key}={item}" for key, item in value.items()]
-        elif isinstance(value, Iterable) and not isinstance(value, str):
-            flags += [f"-{name}={os.fspath(item)}" for item in value]
-        else:
-            flags.append(f"-{name}" if value is True else f"-{name}={value}")
-    return flags

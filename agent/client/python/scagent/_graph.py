@@ -15,6 +15,7 @@ import weakref
 from concurrent.futures import CancelledError, Future
 from typing import Any, Callable
 
+from ._answers import read_report
 from ._bridge import Message
 from ._dispatch import Call, Dispatcher
 from ._errors import TaskError
@@ -157,6 +158,7 @@ class Node:
         self.graph = graph
         self._segments = pickled.segments
         self._files = pickled.files
+        self._about = pickled.about
         self._lazy = isinstance(future, LazyCall)
         self._parents = {
             number: self._parent_for(parent)
@@ -251,6 +253,7 @@ class Node:
         pickled = dispatcher.codec.pickle(values)
 
         message = {
+            **self._about,
             "args": [*self._segments, pickled.segments],
             "held": {p._input_name(): p._answer["held"] for p in held},
             "lazy": self._lazy,
@@ -318,6 +321,7 @@ class Node:
             parent._uses += 1
 
         if "held" in answer:
+            read_report(answer, self.graph.dispatcher.codec)
             self._answer = answer
             self.made.set_result(_ON_WORKER)
             self._drop_if_unused()

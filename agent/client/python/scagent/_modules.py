@@ -17,6 +17,8 @@ from collections.abc import Iterator
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
 from pathlib import Path
 
+from ._edits import Edits
+
 # These travel although they are installed, so that workers need only Python.
 RUNTIME = ("scagent", "cloudpickle")
 
@@ -30,7 +32,7 @@ class Modules:
     """The sources that travel. Any thread may use it.
 
     A source is read when it is first needed, and again when the caller
-    imports or reloads it.
+    imports it, reloads it, or gets its edited functions in another way.
     """
 
     def __init__(self) -> None:
@@ -38,6 +40,7 @@ class Modules:
         self._sources: dict[str, bytes] = {}  # by slash-separated path
         self._changed = False
         self._visited: set[str] = set()
+        self._edits = Edits()
 
         # The state of sys.modules at the last scan.
         self._count = 0
@@ -54,6 +57,9 @@ class Modules:
         with self._lock:
             if self._is_outdated():
                 self._scan()
+            for name, file in self._edits.find():
+                self._add_file(name, file)
+
             if not self._changed:
                 return None
 
@@ -101,6 +107,7 @@ class Modules:
 
     def _add_file(self, name: str, file: Path) -> None:
         self._visited.add(name)
+        self._edits.watch(name, file)
         try:
             source = file.read_bytes()
         except OSError:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import binascii
+import contextlib
 import dataclasses
 import functools
 import io
@@ -18,6 +19,7 @@ import cloudpickle
 from . import _state
 from ._files import read_buffers
 from ._modules import Modules
+from ._notices import Notices
 from ._segments import LARGE_BYTES, Cutter
 from ._sink import Sink
 from ._spool import File, Spool
@@ -43,6 +45,7 @@ class Definition:
 
     key: bytes
     segments: list[str]
+    name: str = ""
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _state.definition, (self.key, self.segments)
@@ -56,6 +59,9 @@ class Pickled:
     segments: list[str]
     files: set[File]
     futures: dict[int, Future[Any]]  # by the number for _state.argument
+
+    # Further fields for the message of a call.
+    about: dict[str, Any] = dataclasses.field(default_factory=dict)
 
     def __reduce__(self) -> tuple[Any, ...]:
         raise pickle.PicklingError(
@@ -71,13 +77,33 @@ class ResultInput:
     tokens: list[int]
 
 
-class Codec:
+class Decoder:
+    """Unpickles the results of one executor or job."""
+
+    def __init__(self) -> None:
+        self.notices = Notices()
+        # The classes and sentinels that results may refer to, by their token.
+        self.originals: dict[int, object] = {}
+
+    def decode(self, text: str) -> Any:
+        return self._load(io.BytesIO(binascii.a2b_base64(text)), [])
+
+    def decode_file(self, path: str) -> Any:
+        with open(path, "rb") as file:
+            return self._load(file, read_buffers(file))
+
+    def _load(self, file: IO[bytes], buffers: list[bytearray]) -> Any:
+        unpickler = _state.ResultUnpickler(file, buffers=buffers)
+        unpickler.originals = self.originals
+        return unpickler.load()
+
+
+class Codec(Decoder):
     """The pickles of one executor. Any thread may use it."""
 
     def __init__(self, spool: Spool, modules: Modules) -> None:
+        super().__init__()
         self.modules = modules
-        # The classes and sentinels that results may refer to, by their token.
-        self.originals: dict[int, object] = {}
 
         self._call_cutter = Cutter(spool, LARGE_BYTES)
         self._definition_cutter = Cutter(spool, INLINE_DEFINITION_BYTES)
@@ -128,18 +154,6 @@ class Codec:
         pickled.files.update(_files(pickled.segments))
         return pickled
 
-    def decode(self, text: str) -> Any:
-        return self._load(io.BytesIO(binascii.a2b_base64(text)), [])
-
-    def decode_file(self, path: str) -> Any:
-        with open(path, "rb") as file:
-            return self._load(file, read_buffers(file))
-
-    def _load(self, file: IO[bytes], buffers: list[bytearray]) -> Any:
-        unpickler = _state.ResultUnpickler(file, buffers=buffers)
-        unpickler.originals = self.originals
-        return unpickler.load()
-
     def freeze(self, function: object) -> Any:
         """Pickles a function now, for any number of calls.
 
@@ -158,12 +172,33 @@ class Codec:
 
         new_pickler = functools.partial(_Pickler, self, versions)
         segments = self._definition_cutter.cut(value, new_pickler)
-        definition = Definition(key, segments)
+        definition = Definition(key, segments, name_of(value))
 
         if len(self._definitions) >= MAX_DEFINITIONS:
             self._definitions.clear()
         self._definitions[key] = definition
         return definition
+
+
+def name_of(function: Any) -> str:
+    """Returns the name under which lists show the calls of a function."""
+    if type(function) is Definition:
+        return function.name
+    if isinstance(function, functools.partial):
+        return name_of(function.func)
+
+    name = type(function).__name__
+    with contextlib.suppress(Exception):
+        name = str(function.__name__)
+        if name == "<lambda>":
+            name = f"lambda in line {function.__code__.co_firstlineno}"
+    return name
+
+
+def _is_shared_memmap(value: Any) -> bool:
+    if type(value).__name__ != "memmap":
+        return False
+    return getattr(value, "mode", "") in ("r+", "w+") and value.flags.writeable
 
 
 def _has_modules_by_value() -> bool:
@@ -206,6 +241,13 @@ class _Pickler(BasePickler):
     def reducer_override(self, obj: Any) -> Any:
         if type(obj) is object:
             return _state.sentinel, (self._token(obj),)
+
+        if _is_shared_memmap(obj):
+            self._codec.notices.once(
+                "memmap",
+                f"calls get a copy of the memmap {obj.filename}, and their "
+                'writes are lost; return the values, or open it with mode="r"',
+            )
 
         reduced = super().reducer_override(obj)
         if not is_by_value(reduced):

@@ -13,6 +13,7 @@ import collections
 import functools
 import os
 import pickle
+import sys
 import types
 from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
@@ -29,6 +30,7 @@ MAX_CACHE_BYTES = 256 << 20
 
 Setter = Callable[[Any, Any], object]
 Assignment = Callable[[], None]
+Portable = tuple[str, str, bytes]  # a module, a qualified name and a pickle
 
 
 class _Loaded(NamedTuple):
@@ -94,8 +96,31 @@ class ResultUnpickler(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
         found = super().find_class(module, name)
         if found is original:
-            return self.originals.__getitem__
+            return functools.partial(_find_original, self.originals)
         return found
+
+
+def _find_original(
+    originals: dict[int, object], token: int, portable: Portable | None = None
+) -> object:
+    if portable and token not in originals:
+        originals[token] = _substitute(*portable)
+    return originals[token]
+
+
+def _substitute(module_name: str, qualname: str, pickled: bytes) -> object:
+    """Prefers the class that this process has under the same name."""
+    found: object = sys.modules.get(module_name)
+    for name in qualname.split("."):
+        found = getattr(found, name, None)
+
+    if isinstance(found, type):
+        return found
+    if not pickled:
+        raise pickle.UnpicklingError(
+            f"the result needs the class {qualname}; define or import it here"
+        )
+    return pickle.loads(pickled)
 
 
 def load_result(name: str, originals: dict[int, object]) -> Any:
@@ -155,7 +180,7 @@ def sentinel(token: int) -> object:
     return value
 
 
-def original(token: int) -> Any:
+def original(token: int, portable: Portable | None = None) -> Any:
     """Stands for an object of the caller, which replaces this function."""
     raise pickle.UnpicklingError("only the caller can load this result")
 

@@ -10,10 +10,12 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
 from typing import Any, Callable, TypeVar
 
+from ._bridge import Message
 from ._dispatch import Call
 from ._graph import Graph
+from ._pickling import name_of
 from ._sweep import Item, Sweep
-from ._worker import run_chunk
+from ._worker import run_batch, run_chunk
 
 T = TypeVar("T")
 
@@ -22,11 +24,19 @@ class Submitter(concurrent.futures.Executor):
     # The agent applies retries and time limits to whole tasks.
     _may_group = False
 
-    def __init__(self, graph: Graph, lazy: bool) -> None:
+    def __init__(self, graph: Graph, lazy: bool, about: Message) -> None:
         self._graph = graph
         self._dispatcher = graph.dispatcher
         self._codec = graph.dispatcher.codec
         self._lazy = lazy
+        self._about = about  # further fields for the message of each call
+
+    def _describe(self, fn: object, args: Any = ()) -> Message:
+        if fn is run_chunk:
+            fn = args[0]
+        elif fn is run_batch:
+            fn = args[0][0][0]
+        return {**self._about, "function": name_of(fn)}
 
     def submit(
         self, fn: Callable[..., T], /, *args: Any, **kwargs: Any
@@ -49,10 +59,11 @@ class Submitter(concurrent.futures.Executor):
             failed.set_exception(error)
             return failed
 
+        pickled.about = self._describe(fn, args)
         if self._lazy or pickled.futures:
             return self._graph.submit(pickled, self._lazy)
         if not sweep or pickled.files:
-            return self._dispatcher.submit(pickled.segments, pickled.files)
+            return self._dispatcher.submit(pickled)
 
         return self._submit_item(Item(sweep, pickled.segments))
 
@@ -66,6 +77,7 @@ class Submitter(concurrent.futures.Executor):
         deadline = None if timeout is None else time.monotonic() + timeout
         sweep = Sweep(self._dispatcher.stop)
         sweep.preamble = self._codec.preamble(fn)
+        sweep.about = self._describe(fn)
 
         for row in rows:
             if segments := self._codec.encode_row(fn, row):

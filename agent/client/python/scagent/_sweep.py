@@ -19,6 +19,7 @@ class Sweep:
     def __init__(self, interrupted: Callable[[], None]) -> None:
         self.changed = threading.Condition()
         self.group_calls = 1
+        self.about: dict[str, Any] = {}
         self.preamble: tuple[list[str], ...] = ()
         self.calls: collections.deque[Any] = collections.deque()  # or futures
         self._interrupted = interrupted

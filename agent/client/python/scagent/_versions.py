@@ -14,6 +14,7 @@ from typing import Any
 import cloudpickle
 
 from . import _state
+from ._hints import Hints
 
 CachedFunction = type(functools.cache(len))
 DEFINITION_TYPES = (types.FunctionType, type, CachedFunction)
@@ -56,7 +57,11 @@ def closure_of(function: types.FunctionType) -> list[object]:
 
 
 class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
-    """Adds the caches of functools to cloudpickle. They arrive empty."""
+    """Adds type hints and the caches of functools. These arrive empty."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self._hints = Hints(is_importable)
 
     def reducer_override(self, obj: Any) -> Any:
         cls = type(obj)
@@ -64,7 +69,14 @@ class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             return _state.cached, (obj.__wrapped__, obj.cache_parameters())
         if cls is functools.cached_property:
             return cls, (obj.func,), {"attrname": obj.attrname}
-        return super().reducer_override(obj)
+
+        if issubclass(cls, types.FunctionType) and not is_importable(obj):
+            obj = self._hints.guard_function(obj)
+
+        reduced = self._hints.reduce(obj) or super().reducer_override(obj)
+        if issubclass(cls, type) and is_by_value(reduced):
+            self._hints.guard_class(obj, reduced[2][0])
+        return reduced
 
 
 class Versions:

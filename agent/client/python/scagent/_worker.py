@@ -3,13 +3,16 @@
 An answer is [microseconds, RETURNED, pickle] or [microseconds, RAISED or
 BROKEN, pickle, traceback, summary]. The pickle is base64, and empty if the
 exception cannot be pickled. A large result is in a file, and the answer has
-the tokens that it refers to in place of the pickle.
+the tokens that it refers to in place of the pickle. A report of _inventory
+may follow a result.
 """
 
 from __future__ import annotations
 
 import binascii
 import contextlib
+import functools
+import io
 import os
 import pickle
 import sys
@@ -21,6 +24,7 @@ from typing import Any, Callable
 import cloudpickle
 
 from . import _files, _state
+from ._inventory import Inventory
 from ._sink import MIN_BUFFER_BYTES, Sink
 
 # The names of the shared inputs in the work directory.
@@ -37,6 +41,12 @@ RESULT_FILE = "SCAGENT_RESULT_FILE"
 # In base64 and with the rest of the answer, this fits a task's 256 MiB.
 MAX_RESULT_BYTES = 190 << 20
 
+# It precedes a traceback on standard error, as in tasks/opaque/call.go.
+TRACEBACK_HEAD = "scagent: the call has raised an exception\n"
+
+# A larger class does not travel with each result of a detached sweep.
+MAX_CLASS_BYTES = 256 << 10
+
 SCALARS = frozenset({int, float, bool, type(None)})
 
 Call = tuple[Callable[..., Any], tuple[Any, ...], dict[str, Any]]
@@ -46,6 +56,12 @@ class _Unwritten(Exception):
     """Fails the task. It is no exception of the function."""
 
 
+class _Failure(list[Any]):
+    """An answer that fails its task. Older workers see only the list."""
+
+    scagent_failure = "", True  # one line; the function has started
+
+
 class Worker:
     def __init__(self) -> None:
         with open(SETTINGS, "rb") as file:
@@ -53,7 +69,14 @@ class Worker:
         initializer = settings["initializer"]
         self._retry = settings["retry"]
         self._directory = _state.path_of("")
-        self._broken: list[str] = []
+        self._calls_left = settings["calls"] or sys.maxsize
+        self._broken: tuple[BaseException, bool] | None = None
+        self._inventory = Inventory(settings["expects_own_python"])
+        _ResultPickler.is_detached = settings["detached"]
+
+        if settings["activates"]:
+            directories = os.path.dirname(sys.executable), *os.get_exec_path()
+            os.environ["PATH"] = os.pathsep.join(directories)
 
         # Libraries look up the caller's classes in this module.
         self._agent_main = sys.modules["__main__"]
@@ -62,37 +85,73 @@ class Worker:
         # Without a spec, a spawned child would run the caller's script.
         sys.modules["__main__"].__spec__ = ModuleSpec("__main__", None)
 
+        call = None
         try:
             if initializer:
-                _initialize(*_state.load(initializer))
+                call = _state.load(initializer)
+                _initialize(*call)
         except BaseException as error:
-            self._broken = _describe(BROKEN, error)
+            self._broken = error, call is not None
 
     def call(self, *segments: Any) -> list[object]:
         if isinstance(segments[0], list):  # an older worker knows no groups
             return [self.call(*segments[0])]
 
         start = time.perf_counter_ns()
-        outcome = self._run(segments)
-        return [(time.perf_counter_ns() - start) // 1000, *outcome]
+        answer = self._run(segments)
+        answer.insert(0, (time.perf_counter_ns() - start) // 1000)
+
+        if answer[1] == RETURNED and (report := self._inventory.take_report()):
+            answer.append(report)
+
+        self._calls_left -= 1
+        if not self._calls_left:
+            _retire()
+        return answer
 
     def _run(self, segments: tuple[Any, ...]) -> list[Any]:
         if self._broken:
-            return self._broken
+            return _fail(BROKEN, *self._broken)
 
+        is_loaded = False
         try:
             name = os.environ.get(RESULT_FILE)
             path = name and self._directory + name
 
             function, args, kwargs = _load_call(segments)
+            is_loaded = True
             return [RETURNED, _encode(function(*args, **kwargs), path)]
         except _Unwritten:
             raise
         except BaseException as error:
-            # The agent repeats only a failed task, which has no result.
-            if int(os.environ.get("SCAGENT_ATTEMPT", 1)) <= self._retry:
+            # An older worker fails a task only without a result.
+            attempt = int(os.environ.get("SCAGENT_ATTEMPT", 1))
+            if not name and attempt <= self._retry:
                 raise
-            return _describe(RAISED, error)
+            return _fail(RAISED, error, is_loaded)
+
+
+def _retire() -> None:
+    """Workers of all releases end a process that can print no more."""
+    with contextlib.suppress(Exception):
+        sys.stdout.flush()
+
+    sys.stdout = io.TextIOWrapper(io.BytesIO())
+    sys.stdout.close()
+
+
+def _fail(outcome: str, error: BaseException, is_loaded: bool) -> _Failure:
+    failure = _Failure(_describe(outcome, error))
+    *_, trace, summary = failure
+
+    has_started = is_loaded or not isinstance(error, ImportError)
+    failure.scagent_failure = " ".join(summary.split()), has_started
+
+    with contextlib.suppress(Exception):  # the function may have closed it
+        sys.stderr.flush()
+        with open(2, "wb", closefd=False) as stderr:
+            stderr.write((TRACEBACK_HEAD + trace).encode(errors="replace"))
+    return failure
 
 
 def _load_call(segments: tuple[Any, ...]) -> Any:
@@ -212,8 +271,12 @@ def _base64(data: bytes) -> str:
 
 class _ResultPickler(cloudpickle.CloudPickler):  # type: ignore[misc]
     tokens: set[int]  # those in the pickle
+    is_detached = False
 
     def reducer_override(self, obj: Any) -> Any:
+        if id(obj) in _state.tokens and self.is_detached:
+            return _state.original, (_state.tokens[id(obj)], _portable(obj))
+
         # A class that returned by value would overwrite the caller's methods.
         if id(obj) in _state.tokens:
             self.tokens.add(_state.tokens[id(obj)])
@@ -232,6 +295,20 @@ class _ResultPickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             cls.__reduce__ is BaseException.__reduce__
             and cls.__reduce_ex__ is BaseException.__reduce_ex__
         )
+
+
+@functools.cache
+def _portable(obj: object) -> _state.Portable:
+    """Describes a class or sentinel for a process other than the caller."""
+    pickled = b""
+    with contextlib.suppress(Exception):
+        pickled = cloudpickle.dumps(obj)
+    if len(pickled) > MAX_CLASS_BYTES:
+        pickled = b""
+
+    if isinstance(obj, type):
+        return obj.__module__, obj.__qualname__, pickled
+    return "", "", pickled
 
 
 def make_exception(cls: Any, args: tuple[Any, ...]) -> Any:

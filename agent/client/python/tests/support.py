@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
@@ -11,6 +12,8 @@ import time
 import unittest
 from pathlib import Path
 from typing import Callable
+
+from scagent._bridge import find_program
 
 PACKAGE = Path(__file__).resolve().parent.parent
 
@@ -26,6 +29,8 @@ class Case(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.dir = Path(directory.name)
         self.dir.chmod(0o777)  # tasks may run as another user
+        self.env = {**os.environ, "TMPDIR": str(self.dir)}
+        self.members: list[str] = []
 
     def write(self, name: str, text: str) -> Path:
         path = self.dir / name
@@ -42,7 +47,7 @@ class Case(unittest.TestCase):
         process = subprocess.Popen(
             [sys.executable, "-B", main],
             cwd=self.dir,
-            env={**os.environ, "TMPDIR": str(self.dir)},
+            env=self.env,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -50,9 +55,48 @@ class Case(unittest.TestCase):
         self.addCleanup(process.kill)
         return process
 
-    def check(self, script: str, want: str = "") -> None:
-        """Runs a script as __main__, which must print want and succeed."""
+    def output(self, script: str) -> str:
+        """Runs a script as __main__, which must succeed."""
         process = self.start(script)
         output, _ = process.communicate()
         self.assertEqual(process.returncode, 0, output)
-        self.assertEqual(output, want)
+        return output
+
+    def check(self, script: str, want: str = "") -> None:
+        self.assertEqual(self.output(script), want)
+
+    def scagent(self, *args: str) -> str:
+        command = [find_program(), *args]
+        done = subprocess.run(command, env=self.env, capture_output=True)
+        return (done.stdout + done.stderr).decode()
+
+    def agent(self, name: str, *flags: str, path: str = "") -> None:
+        """Adds an agent to a pool on loopback. Scripts use the first one."""
+        state = self.dir / name
+        command = [find_program(), "agent", "-child", "-name", name, *flags]
+        command += ["-bind", "127.0.0.1:0", "-no-multicast"]
+        command += ["-state-dir", str(state)]
+        command += [f"-join={addr}" for addr in self.members]
+
+        path = path or os.path.dirname(sys.executable) + ":" + os.defpath
+        process = subprocess.Popen(
+            command,
+            env={"HOME": str(state), "PATH": path},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+        )
+        self.addCleanup(process.communicate)  # the agent ends with its input
+
+        assert process.stdout
+        info = json.loads(process.stdout.readline())
+        if not self.members:
+            self.env["SCAGENT_ADDR"] = info["http"]
+            self.env["SCAGENT_TOKEN_FILE"] = info["token_file"]
+        self.members.append(info["addr"])
+
+        def takes_tasks() -> bool:
+            rows = self.scagent("submit", "-dry-run", "true").splitlines()
+            return any(row.split()[:2] == [name, "yes"] for row in rows)
+
+        until(takes_tasks)

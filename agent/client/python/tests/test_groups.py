@@ -10,7 +10,7 @@ class Groups(Case):
         self.check(
             """
             def work(n):
-                open("mine", "x").close()
+                open(".mine", "x").close()
                 large = bytes(200000 * (n % 700 == 0))
                 return n, large, os.environ["SCAGENT_TASK_ID"]
             with scagent.Executor(local=True, max_workers=1) as pool:

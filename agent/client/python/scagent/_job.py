@@ -1,0 +1,180 @@
+"""Detached sweeps: their hand-over, and their results in any process."""
+
+from __future__ import annotations
+
+import collections
+import os
+import subprocess
+import threading
+import weakref
+from collections.abc import Iterable, Iterator
+from concurrent.futures import Future
+from typing import Any
+
+from ._answers import settle
+from ._bridge import Bridge, Message, find_program
+from ._dispatch import Call, Dispatcher
+from ._errors import BrokenPool, TaskError
+from ._options import flags_of
+from ._pickling import Decoder, Pickled
+from ._spool import File, Spool
+
+
+class _HandOver(Call):
+    def receive(self, answer: Message) -> None:
+        if error := answer.get("error"):
+            self.set_exception(TaskError(error["message"], error["reason"]))
+        else:
+            self.set_result(answer["job"])
+
+
+def hand_over(
+    dispatcher: Dispatcher,
+    about: Message,
+    inputs: dict[str, File],
+    calls: list[Pickled],
+) -> str:
+    """Returns the id of the job, when the agent or the keepers have it."""
+    if dispatcher.is_receiving_thread():
+        raise RuntimeError("the callback of a future cannot detach a sweep")
+
+    sweep = {
+        "inputs": [f"{file.path}:{name}" for name, file in inputs.items()],
+        "calls": [_message_of(call, inputs) for call in calls],
+    }
+
+    answer = _HandOver(dispatcher)
+    dispatcher.request({**about, "sweep": sweep}, answer)
+    return str(answer.result())
+
+
+def _message_of(call: Pickled, inputs: dict[str, File]) -> Message:
+    args: list[object] = [*call.segments]
+    if call.futures:
+        values = {n: future.result() for n, future in call.futures.items()}
+        pickled = call.codec.pickle(values)
+        args.append(pickled.segments)
+        call.files |= pickled.files
+
+    own = {file: file.path for file in call.files if file not in inputs}
+    return {"args": args, "files": own}
+
+
+class Job:
+    """A sweep of Executor.detach.
+
+    Args:
+        id: the id of the job, its end, or the name of the job.
+        addr, join, allow_token_workers: as for Executor.
+    """
+
+    def __init__(
+        self,
+        id: str,
+        *,
+        addr: str | None = None,
+        join: Iterable[str] = (),
+        allow_token_workers: bool = False,
+    ) -> None:
+        if not isinstance(id, str) or not id.strip():
+            raise ValueError(f"the id is {id!r}; want the text of job.id")
+
+        self.id = id.strip()
+        self._decoder = Decoder()
+        self._options = {
+            "job": self.id,
+            "addr": addr,
+            "join": join,
+            "trusted": not allow_token_workers,
+        }
+
+    def __repr__(self) -> str:
+        return f"scagent.Job({self.id!r})"
+
+    def futures(self) -> list[Future[Any]]:
+        """Returns a future for each call, in order."""
+        return list(_Reader(self._options, self._decoder).start())
+
+    def results(self) -> Iterator[Any]:
+        """Yields the results in order, and raises the first exception."""
+        reader = _Reader(self._options, self._decoder)
+        futures = collections.deque(reader.start())
+        try:
+            while futures:
+                yield futures.popleft().result()
+        finally:
+            reader.stop()
+
+    def cancel(self) -> None:
+        """Stops all calls. The results of finished ones stay."""
+        flags = flags_of({"addr": self._options["addr"]})
+        command = [find_program(), "cancel", *flags, self.id]
+
+        done = subprocess.run(command, capture_output=True, text=True)
+        if done.returncode:
+            raise BrokenPool(done.stderr.strip().removeprefix("scagent: "))
+
+
+class _StoredCall(Future[Any]):
+    def cancel(self) -> bool:
+        """Only Job.cancel stops calls."""
+        return self.cancelled()
+
+    def mark_cancelled(self) -> None:
+        super().cancel()
+        self.set_running_or_notify_cancel()
+
+
+class _Reader:
+    """Reads the answers of a job once, in a thread."""
+
+    def __init__(self, options: dict[str, Any], decoder: Decoder) -> None:
+        self._decoder = decoder
+        self._spool = Spool()
+        self._clean_up = weakref.finalize(self, self._spool.close)
+
+        flags = flags_of({**options, "results": self._spool.dir})
+        self._bridge = Bridge(flags, dict(os.environ))
+
+        count = self._bridge.ready.get("calls", 0)
+        self._open = {position: _StoredCall() for position in range(count)}
+        self._thread = threading.Thread(target=self._run, daemon=True)
+
+    def start(self) -> list[_StoredCall]:
+        calls = list(self._open.values())
+        self._thread.start()
+        return calls
+
+    def stop(self) -> None:
+        self._bridge.hang_up()
+
+    def _run(self) -> None:
+        why = "the job has no result of this call"
+        try:
+            while (answer := self._bridge.receive()) is not None:
+                if call := self._open.pop(answer["id"], None):
+                    self._settle(call, answer)
+        except Exception as error:
+            why = str(error)
+        finally:
+            self._bridge.close()
+            self._clean_up()
+
+            for call in self._open.values():
+                call.set_exception(BrokenPool(why))
+
+    def _settle(self, call: _StoredCall, answer: Message) -> None:
+        reason = answer.get("error", {}).get("reason")
+        if reason == "cancelled" and "worker" not in answer:
+            call.mark_cancelled()
+            return
+
+        try:
+            settle(call, answer, self._decoder)
+        except BrokenPool as error:
+            call.set_exception(error)
+        except (KeyError, TypeError, ValueError):
+            call.set_exception(TaskError("the job is no sweep of detach"))
+
+        if "file" in answer:
+            self._spool.remove(answer["file"])

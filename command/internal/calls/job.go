@@ -1,0 +1,69 @@
+package calls
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
+)
+
+// readJob gives an answer for each call of a detached sweep. Its id is the position of the call.
+func (b *bridge) readJob(ctx context.Context, sender *submit.Sender) error {
+	c := sender.Client
+	id, err := jobs.FindID(ctx, sender.Env, c, b.options.job)
+	if err != nil {
+		return err
+	}
+
+	run, err := c.Run(ctx, id)
+	if err == nil && (id != run.Run || !run.RetryOf.IsZero()) {
+		run, err = c.Run(ctx, cmp.Or(run.RetryOf, run.Run))
+	}
+	if err != nil {
+		return err
+	}
+
+	watch, err := jobs.NewWatch(ctx, sender.Env, c, &jobs.FetchOptions{Common: b.options.Common, OutDir: b.options.OutDir}, run.Run)
+	if err != nil {
+		return err
+	}
+
+	b.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Run: run.Run, Calls: run.Count}})
+	b.ledger.accept(&request{End: true})
+
+	watch.Fetcher.To.AcceptsPresent = true
+	files := b.newResultFiles(&watch.Fetcher.To)
+
+	watch.Printer = nil
+	watch.Inspect = nil
+	watch.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
+		position := uint64(e.Index)
+		answer := files.storedAnswer(ctx, e.Result)
+		answer.ID = &position
+
+		b.out.put(answer)
+		b.out.awaitRoom()
+		return nil, nil
+	}
+	return watch.Run(ctx)
+}
+
+// storedAnswer returns the answer for a task of a sweep. With -trusted, it passes on no value of another worker.
+func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *reply {
+	answer := answerOf(t)
+	switch {
+	case t.Kind != tasks.Python && answer.Error == nil:
+		return &reply{Error: newFailure(reasonUsage, "the job is no sweep of the package; use: scagent attach %s", t.Run.Short())}
+	case f.options.Target.Trusted && !t.TrustedWorker && answer.Error == nil:
+		const text = "the result was not read: %s has only a worker token, or the host that keeps the job is too old to say"
+		return &reply{Worker: t.Worker, Error: newFailure(reasonUntrusted, text, t.Worker)}
+	}
+
+	f.noticeWarnings(t)
+	f.plan.Own = t.Owner == f.to.Owner
+	f.write(ctx, t, answer) // the answer has an error
+	return answer
+}

@@ -1,0 +1,73 @@
+package calls
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// resultFiles writes the files of calls. Only one goroutine may use it.
+type resultFiles struct {
+	*bridge
+	to      *transfer.ResultWriter
+	plan    transfer.Plan
+	written map[string]bool // by earlier calls
+}
+
+func (b *bridge) newResultFiles(to *transfer.ResultWriter) *resultFiles {
+	return &resultFiles{bridge: b, to: to, written: map[string]bool{}}
+}
+
+// write writes the files of a task, including that of its value. After an error, the answer has that in place of a result.
+func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *reply) error {
+	f.to.ValueFile = filepath.Join(f.options.resultsDir, "result-"+rand.Text())
+	notes, err := f.to.Write(ctx, t, f.plan)
+
+	if t.State != tasks.StateDone && len(t.Outputs) == 0 { // its failure explains why files are missing
+		notes = nil
+	}
+	for _, note := range notes {
+		f.out.noticeOnce(note, note)
+	}
+
+	if err != nil {
+		os.Remove(f.to.ValueFile)
+		answer.Result = nil
+		answer.Error = cmp.Or(answer.Error, newFailure(reasonLost, "receive the files: %v", err))
+		return err
+	}
+
+	for _, file := range t.Outputs {
+		if isResultFile(file) {
+			answer.File = f.to.ValueFile
+		} else if file.Type != api.TypeDir && t.State == tasks.StateDone {
+			f.noteWritten(file.FullName())
+		}
+	}
+	return nil
+}
+
+func (f *resultFiles) noteWritten(name string) {
+	if f.written[name] {
+		f.out.noticeOnce("replaced", fmt.Sprintf("several calls have returned %s, and the last one stays; give each file its own name", name))
+	}
+	f.written[name] = true
+}
+
+// noticeWarnings passes on the first warning of each kind.
+func (b *bridge) noticeWarnings(t *api.TaskStatus) {
+	cause := t.Cause.OrZero()
+	if cause.SetupWarning != "" {
+		b.out.noticeOnce("setup", cause.SetupWarning)
+	}
+	if name := cause.DiscardedFile; name != "" {
+		b.out.noticeOnce("discarded", fmt.Sprintf("%s wrote %s, which was discarded; outputs=[%[2]q] brings it back", cmp.Or(t.Input, "a call"), name))
+	}
+}

@@ -1,0 +1,112 @@
+package calls
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
+)
+
+// taskOf returns the task of a call. It checks the task, because the agent ends a batch at the first invalid one.
+func (s *session) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
+	t, err := s.files.taskOf(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+
+	addDefaults(t, r.Env)
+	if r.Outputs != nil {
+		t.Outputs = r.Outputs
+		t.PackOutputs = true
+	}
+
+	if s.options.resultsDir != "" {
+		s.askForBytes(t, r)
+		opaque.SetFunction(t, r.Function)
+
+		if err := s.setOptions(ctx, t, r.Options); err != nil {
+			return nil, err
+		}
+	}
+	return t, t.Validate()
+}
+
+// addDefaults adds the variables that t lacks. They need no new setup.
+func addDefaults(t *tasks.Task, env map[string]string) {
+	if len(env) == 0 {
+		return
+	}
+
+	if t.Setup != nil {
+		isGiven := func(name string) bool {
+			_, given := t.Env[name]
+			return given
+		}
+
+		setup := *t.Setup
+		setup.TaskEnv = slices.DeleteFunc(slices.Sorted(maps.Keys(env)), isGiven)
+		t.Setup = &setup
+	}
+	t.Env = submit.WithEnv(env, t.Env)
+}
+
+// setOptions gives t options of its own, if a worker can meet them.
+func (s *session) setOptions(ctx context.Context, t *tasks.Task, own *opaque.Options) error {
+	if own == nil {
+		return nil
+	}
+	if !s.agentIsCurrent {
+		return newFailure(reasonUsage, "%v", cmdutil.OldAgentError{What: "options of single calls"})
+	}
+
+	opaque.SetOptions(t, own)
+
+	probe := s.newProbe()
+	ofRun, err := probe.Options.Apply(tasks.DefaultOptions())
+	if err != nil {
+		return err
+	}
+	all, err := opaque.OptionsOf(t, &ofRun)
+	if err != nil {
+		return err
+	}
+
+	spec := schema.OptionsSpecOf(*all)
+	probe.Options.Need = spec.Need
+	probe.Options.Slots = spec.Slots
+	return s.findWorker(ctx, demand{all.Need, all.Slots}, probe)
+}
+
+// demand is what a call asks of a worker beyond the flags.
+type demand struct {
+	need  string
+	slots int
+}
+
+// search is the outcome of a search for a worker. It holds for countEvery.
+type search struct {
+	at  time.Time
+	err error
+}
+
+func (s *session) findWorker(ctx context.Context, d demand, probe api.SubmitRequest) error {
+	if last := s.searches[d]; time.Since(last.at) < countEvery {
+		return last.err
+	}
+
+	_, err := s.matchingSlots(ctx, probe)
+	if errors.Is(err, tasks.ErrNoMatch) {
+		err = newFailure(reasonNoWorker, "%v", err)
+	}
+
+	s.searches[d] = search{time.Now(), err}
+	return err
+}

@@ -1,0 +1,34 @@
+package schedule
+
+// lacks has the workers that cannot load a function of one run: by the function, and by the id of the worker, its boot.
+type lacks map[string]map[string]string
+
+// Lacks makes the tasks of t's run with the program of t avoid its worker, as if it had been Unable to start each of them.
+// A success of the program there ends that, and so does a restart of the worker.
+func (s *Scheduler) Lacks(t *Task) {
+	if s.lacks[t.Group] == nil {
+		s.lacks[t.Group] = lacks{}
+	}
+	if s.lacking(t) == nil {
+		s.lacks[t.Group][*t.Program] = map[string]string{}
+	}
+
+	s.lacking(t)[t.Worker.ID] = t.Worker.Info.Boot
+	s.wakeClasses() // other such workers may be the best now
+}
+
+// lacking returns the workers that lack the program of t.
+func (s *Scheduler) lacking(t *Task) map[string]string {
+	if len(s.lacks) == 0 || t.Program == nil {
+		return nil
+	}
+	return s.lacks[t.Group][*t.Program]
+}
+
+// aversion returns why t should not go to w, or 0.
+func (s *Scheduler) aversion(t *Task, w *Worker) Aversion {
+	if boot, lacks := s.lacking(t)[w.ID]; lacks && boot == w.Info.Boot {
+		return max(t.avoided[w.ID], Unable)
+	}
+	return t.avoided[w.ID]
+}
