@@ -205,9 +205,7 @@ func (b *Batch) submissionOf(t *tasks.Task, needs []string) tasks.Submission {
 	s.Task = *t
 
 	s.Needs = needs
-	if own := b.optionsOf(t); own != b.Options {
-		s.Options = *own
-	}
+	s.Options = *b.optionsOf(t)
 	if t.Origin != nil && t.Origin.On != "" {
 		s.Target.On = []string{t.Origin.On}
 	}

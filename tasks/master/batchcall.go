@@ -71,6 +71,6 @@ func (b *Batch) specOf(t *tasks.Task) ([]byte, error) {
 
 // optionsOf returns the options of a task that check has accepted.
 func (b *Batch) optionsOf(t *tasks.Task) *tasks.Options {
-	options, _ := opaque.OptionsOf(t, b.Options)
+	options, _ := opaque.OptionsOf(t, &b.common.Options)
 	return options
 }
