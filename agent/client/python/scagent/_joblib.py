@@ -4,40 +4,81 @@ from __future__ import annotations
 
 import inspect
 import multiprocessing
+import os
 import threading
+from collections.abc import Iterable
 from concurrent import futures
 from typing import Any, Callable
 
 import joblib
-from joblib.parallel import AutoBatchingMixin, ParallelBackendBase
+from joblib.parallel import (
+    AutoBatchingMixin,
+    FallbackToBackend,
+    ParallelBackendBase,
+    SequentialBackend,
+)
 
 from ._errors import BrokenPool
-from ._executor import Executor
-from ._worker import run_batch
+from ._executor import Executor, _View
+from ._options import THREAD_VARIABLES
+from ._versions import Versions
+from ._worker import Call, run_batch, run_initializers
+
+Initializer = Callable[..., object]
 
 
 def register(options: dict[str, Any]) -> None:
     inspect.signature(Executor).bind(**options)  # rejects unknown options now
 
     class ScagentBackend(Backend):
-        shared = SharedExecutor(options)
+        shared = SharedExecutors(options)
 
     joblib.register_parallel_backend("scagent", ScagentBackend)
 
 
-class SharedExecutor:
-    """Keeps processes warm between loops, and replaces a broken executor."""
+class SharedExecutors:
+    """Keeps processes warm between loops, and replaces a broken executor.
+
+    One executor serves the loops without an initializer, and one those with
+    the latest initializer. An earlier one ends when its last loop drops it.
+    """
 
     def __init__(self, options: dict[str, Any]) -> None:
+        self.slots: int = options.get("slots") or 1
         self._options = options
-        self._lock = threading.Lock()
-        self._executor: Executor | None = None
 
-    def get(self) -> Executor:
+        self._lock = threading.Lock()  # guards the fields below
+        self._plain: Executor | None = None
+        self._initialized: Executor | None = None
+        self._version = b""  # of the initializer and its arguments
+
+    def plain(self) -> Executor:
         with self._lock:
-            if not self._executor or self._executor._dispatcher.broken:
-                self._executor = Executor(**self._options)
-            return self._executor
+            if not self._plain or _is_unusable(self._plain):
+                self._plain = Executor(**self._options)
+            return self._plain
+
+    def initialized_by(self, call: Call) -> Executor:
+        version = Versions().with_globals(call)
+        with self._lock:
+            executor = self._initialized if version == self._version else None
+            if not executor or _is_unusable(executor):
+                executor = self._start_with(call)
+
+            self._initialized = executor
+            self._version = version
+            return executor
+
+    def _start_with(self, call: Call) -> Executor:
+        """The initializer of register_joblib runs before that of the loop."""
+        options = dict(self._options)
+        first = options.pop("initializer", None)
+        args = tuple(options.pop("initargs", ()))
+
+        calls = [(first, args, {}), call] if first else [call]
+        return Executor(
+            initializer=run_initializers, initargs=[calls], **options
+        )
 
 
 class Job:
@@ -63,35 +104,65 @@ Callback = Callable[[Job], object]
 
 
 class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
-    shared: SharedExecutor
+    shared: SharedExecutors
 
     default_n_jobs = -1
+    supports_inner_max_num_threads = True
     supports_retrieve_callback = True
     supports_timeout = True
 
-    def __init__(self, nesting_level: int | None = None) -> None:
-        super().__init__(nesting_level=nesting_level)
+    def __init__(
+        self,
+        nesting_level: int | None = None,
+        inner_max_num_threads: int | None = None,
+        initializer: Initializer | None = None,
+        initargs: Iterable[Any] = (),
+    ) -> None:
+        super().__init__(
+            nesting_level=nesting_level,
+            inner_max_num_threads=inner_max_num_threads,
+        )
+        self._defaults = {"initializer": initializer, "initargs": [*initargs]}
         self._open: set[futures.Future[Any]] = set()
 
     def configure(
-        self, n_jobs: int | None = 1, parallel: object = None, **_: object
+        self, n_jobs: int | None = 1, parallel: object = None, **options: Any
     ) -> int:
+        if n_jobs == 1:
+            sequential = SequentialBackend(nesting_level=self.nesting_level)
+            raise FallbackToBackend(sequential)
+
         self.parallel = parallel
-        self._executor = self.shared.get()
-        return self.effective_n_jobs(n_jobs)
+        executor = self._executor_for({**self._defaults, **options})
+        self._view = _View(executor, False, {"env": self._thread_limits()})
+        return _count_jobs(n_jobs, lambda: executor)
+
+    def _executor_for(self, options: dict[str, Any]) -> Executor:
+        initializer = options["initializer"]
+        if initializer is None:
+            return self.shared.plain()
+        if not callable(initializer):
+            raise TypeError("initializer must be a callable")
+
+        args = tuple(options["initargs"])
+        return self.shared.initialized_by((initializer, args, {}))
+
+    def _thread_limits(self) -> dict[str, str]:
+        """Chooses as loky does, with slots in place of a share of cores."""
+        if self.inner_max_num_threads is not None:
+            threads = str(self.inner_max_num_threads)
+            return dict.fromkeys(THREAD_VARIABLES, threads)
+
+        slots = str(self.shared.slots)
+        return {name: os.getenv(name) or slots for name in THREAD_VARIABLES}
 
     def effective_n_jobs(self, n_jobs: int | None) -> int:
-        if n_jobs == 0:
-            raise ValueError("n_jobs is 0; use -1 for all slots")
-        if n_jobs is not None and n_jobs > 0:
-            return n_jobs
-
-        # With 1, joblib would make the calls in this process.
-        return max(self.shared.get()._max_workers + 1 + (n_jobs or -1), 2)
+        return _count_jobs(n_jobs, self.shared.plain)
 
     def submit(self, func: Any, callback: Callback) -> Job:
+        level = (self.nesting_level or 0) + 1
         try:
-            future = self._executor.submit(run_batch, func.items)
+            future = self._view.submit(run_batch, func.items, level)
         except BrokenPool as error:
             # joblib also submits from callbacks, where an error would be lost.
             future = futures.Future()
@@ -115,7 +186,23 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         return out.get()
 
     def abort_everything(self, ensure_ready: bool = True) -> None:
-        self._executor._dispatcher.stop(self._open.copy())
+        self._view._dispatcher.stop(self._open.copy())
 
     def terminate(self) -> None:
         self.reset_batch_stats()
+
+
+def _is_unusable(executor: Executor) -> bool:
+    """A forked child cannot use the executor of its parent."""
+    dispatcher = executor._dispatcher
+    return bool(dispatcher.broken) or dispatcher._disowned
+
+
+def _count_jobs(n_jobs: int | None, executor: Callable[[], Executor]) -> int:
+    if n_jobs == 0:
+        raise ValueError("n_jobs is 0; use -1 for all slots")
+    if n_jobs is not None and n_jobs > 0:
+        return n_jobs
+
+    # With 1, joblib would make the calls in this process.
+    return max(executor()._max_workers + 1 + (n_jobs or -1), 2)

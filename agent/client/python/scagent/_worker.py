@@ -170,11 +170,17 @@ def run_chunk(function: Callable[..., Any], rows: list[Any]) -> list[Any]:
     return [function(*row) for row in rows]
 
 
-def run_batch(calls: list[Call]) -> list[Any]:
-    """Runs a batch of joblib. A nested loop stays within the task's slot."""
+def run_batch(calls: list[Call], nesting_level: int) -> list[Any]:
+    """Runs a batch of joblib. Nested loops get the same backends as in loky.
+
+    The caller's backend does not travel, because a worker may lack joblib.
+    """
     context = contextlib.nullcontext()
-    if "joblib" in sys.modules:
-        context = sys.modules["joblib"].parallel_backend("sequential", 1)
+    if joblib := sys.modules.get("joblib"):
+        name = "threading" if nesting_level == 1 else "sequential"
+        context = joblib.parallel_backend(
+            name, n_jobs=None, nesting_level=nesting_level
+        )
 
     with context:
         return [function(*args, **kwargs) for function, args, kwargs in calls]
@@ -187,6 +193,11 @@ def run_dask_task(task: Any, values: dict[Any, Any]) -> Any:
     import dask.core
 
     return dask.core._execute_task(task, values)
+
+
+def run_initializers(calls: list[Call]) -> None:
+    for call in calls:
+        _initialize(*call)
 
 
 def _initialize(function: Any, args: Any, kwargs: Any) -> None:
