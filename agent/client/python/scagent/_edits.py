@@ -8,7 +8,7 @@ import time
 import types
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from ._versions import closure_of
 
@@ -16,11 +16,32 @@ from ._versions import closure_of
 PAUSE_FACTOR = 20
 MAX_PAUSE_SECONDS = 0.05
 
+AUTORELOAD = "IPython.extensions.autoreload"
 
-class _Watched(NamedTuple):
-    file: Path
-    stamp: object
-    code: list[object]
+# Python itself adds these to a module or class while the program runs.
+SPECIAL = {"__annotations_cache__", "__slotnames__", "__warningregistry__"}
+
+
+class _Watched:
+    def __init__(self, name: str, file: Path) -> None:
+        self.file = file
+        self._name = name
+        self._stamp = _stamp(file)
+        self._code = _code_of(name)
+        self._values = _values_of(name)
+
+    def poll(self) -> bool:
+        """Reports whether the file and the loaded module have both changed."""
+        values = _values_of(self._name)
+        if _stamp(self.file) == self._stamp:
+            self._values = values  # the program's assignments are not edits
+            return False
+
+        return (
+            self._name not in sys.modules
+            or not _are_same(self._code, _code_of(self._name))
+            or not _are_same(self._values, values)
+        )
 
 
 class Edits:
@@ -30,7 +51,7 @@ class Edits:
 
     def watch(self, name: str, file: Path) -> None:
         """Call it before the file is read."""
-        self._watched[name] = _Watched(file, _stamp(file), _code_of(name))
+        self._watched[name] = _Watched(name, file)
 
     def find(self) -> list[tuple[str, Path]]:
         """Returns the edited modules whose old code the caller lacks."""
@@ -39,9 +60,9 @@ class Edits:
             return []
 
         edited = [
-            (name, was.file)
-            for name, was in self._watched.items()
-            if _stamp(was.file) != was.stamp and not _still_has(name, was.code)
+            (name, watched.file)
+            for name, watched in self._watched.items()
+            if watched.poll()
         ]
 
         end = time.perf_counter()
@@ -58,19 +79,47 @@ def _stamp(file: Path) -> object:
     return status.st_mtime_ns, status.st_ctime_ns, status.st_size
 
 
-def _still_has(name: str, code: list[object]) -> bool:
-    is_same = list(map(id, _code_of(name))) == list(map(id, code))
-    return is_same and name in sys.modules
+def _are_same(old: list[object], new: list[object]) -> bool:
+    return list(map(id, old)) == list(map(id, new))
 
 
-def _code_of(name: str) -> list[object]:
+def _globals_of(name: str) -> list[Any]:
     module = sys.modules.get(name)
     if not issubclass(type(module), types.ModuleType):
         return []
 
     # vars would load a lazy module.
     variables = object.__getattribute__(module, "__dict__")
-    return list(_code_in(list(variables.values()), name))
+    return _without_special(variables.copy())
+
+
+def _without_special(variables: dict[str, Any]) -> list[Any]:
+    return [v for name, v in variables.items() if name not in SPECIAL]
+
+
+def _values_of(name: str) -> list[object]:
+    """Returns the variables of a module and its classes, under %autoreload.
+
+    IPython 9 assigns an edited constant, and leaves all code as it is.
+    """
+    if AUTORELOAD not in sys.modules:
+        return []
+
+    values = _globals_of(name)
+    seen = set()
+    for value in values:  # it grows, for nested classes
+        if _is_class_of(value, name) and id(value) not in seen:
+            seen.add(id(value))
+            values += _without_special(vars(value).copy())
+    return values
+
+
+def _is_class_of(value: object, module: str) -> bool:
+    return issubclass(type(value), type) and value.__module__ == module
+
+
+def _code_of(name: str) -> list[object]:
+    return list(_code_in(_globals_of(name), name))
 
 
 def _code_in(left: list[Any], module: str) -> Iterator[object]:
@@ -89,7 +138,7 @@ def _code_in(left: list[Any], module: str) -> Iterator[object]:
             left.append(value.__func__)
         elif cls is property:
             left += [value.fget, value.fset]
-        elif issubclass(cls, type) and value.__module__ == module:
+        elif _is_class_of(value, module):
             left += vars(value).values()
         elif callable(value):
             yield value
