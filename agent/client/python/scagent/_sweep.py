@@ -43,11 +43,16 @@ class Sweep:
         try:
             while self.calls:
                 timeout = deadline and deadline - time.monotonic()
-                yield self.calls[0].result(timeout)
-                self.calls.popleft()
+                yield self._take_next(timeout)
         finally:
             while self.calls:
                 self.calls.pop().cancel()
+
+    def _take_next(self, timeout: float | None) -> Any:
+        """Keeps no reference to the result, so that the caller can free it."""
+        result = self.calls[0].result(timeout)
+        self.calls.popleft()
+        return result
 
 
 class Item:
@@ -65,11 +70,16 @@ class Item:
         return self._state >= _RETURNED
 
     def result(self, timeout: float | None) -> Any:
+        """Unlike a future, an item gives its result only once."""
         if not self.done():
             self.sweep.wait(self, timeout)
         if self._state == _RAISED:
             raise self._outcome
-        return self._outcome
+
+        # The group of this call may outlive the use of the result.
+        result = self._outcome
+        self._outcome = None
+        return result
 
     def cancel(self) -> None:
         """A call that was sent may still run, but it is not sent again."""

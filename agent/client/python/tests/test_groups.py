@@ -38,3 +38,11 @@ class Groups(Case):
             """,
             "776 True\n",
         )
+
+    def test_map_keeps_no_result_that_it_has_yielded(self) -> None:
+        self.check("""
+            import weakref
+            with scagent.Executor(local=True) as pool:
+                results = pool.map(lambda i: {i}, range(3))
+            assert weakref.ref(next(results))() is None
+        """)
