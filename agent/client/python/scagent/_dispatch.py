@@ -247,7 +247,14 @@ class Dispatcher:
             self._share_new_modules()
             return dict(self._inputs)
 
-    def cancel_pending(self, only: Container[object] | None = None) -> None:
+    def cancel_pending(self) -> None:
+        """Cancels the calls beyond the window, even if the sender lags."""
+        with self._lock:
+            self._requests += self._fill_window()
+            self._changed.notify()
+        self._cancel_unsent(None)
+
+    def _cancel_unsent(self, only: Container[object] | None) -> None:
         with self._lock:
             calls: list[Future[Any] | Item]
             calls = [*self._expected, *(c for c, _ in self._pending if c)]
@@ -259,7 +266,7 @@ class Dispatcher:
 
     def stop(self, only: Container[object] | None = None) -> None:
         """Cancels pending calls, and stops running ones."""
-        self.cancel_pending(only)
+        self._cancel_unsent(only)
         with self._lock:
             for number, (call, _) in self._running.items():
                 if only is None or call in only:

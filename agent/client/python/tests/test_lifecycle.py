@@ -83,7 +83,6 @@ class EndTest(Case):
         gate = self.dir / "gate"
         with scagent.Executor(local=True, max_workers=1) as pool:
             futures = [pool.submit(until, gate.exists) for _ in range(5)]
-            until(futures[0].running)
             pool.shutdown(wait=False, cancel_futures=True)
             gate.touch()
 
