@@ -54,6 +54,11 @@ export interface MasterConfig extends NodeConfig {
   timeout?: number;
   /** How long a task waits for a matching worker to join. Default: 10,000. */
   waitWorkers?: number;
+  /**
+   * Further options of `scagent map`, such as `['-priority', '5']`; `scagent calls -h` lists them.
+   * Some, such as `-hedge`, suit only functions for one worker or for any. Other tasks then fail with a TypeError.
+   */
+  flags?: string[];
 }
 
 export interface Member {

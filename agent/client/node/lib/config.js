@@ -1,6 +1,8 @@
 // Checks the options of a node. The program checks their values.
 'use strict';
 
+const { checkFlags } = require('./flags');
+
 /** @typedef {import('..').MasterConfig & import('..').WorkerConfig} Config */
 /** @typedef {'master' | 'worker' | 'tracker'} Role */
 
@@ -33,6 +35,7 @@ const OPTIONS = {
     retry: 'number',
     timeout: 'number',
     waitWorkers: 'number',
+    flags: 'array',
   },
 };
 
@@ -72,6 +75,7 @@ function agentOptions(config) {
  */
 function checkConfig(role, config) {
   checkTypes(config, OPTIONS[role]);
+  checkFlags(config.flags);
 
   if (config.tracker) {
     checkTypes(config.tracker, { addr: 'string', port: 'number', bindTo: 'string' });

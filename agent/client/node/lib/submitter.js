@@ -6,6 +6,7 @@ const fs = require('node:fs');
 const { Bridge } = require('./bridge');
 const { BYTES_FILE, CALL_FILE, writeChunks } = require('./call.cjs');
 const { ScagentError } = require('./errors');
+const { checkSubmitFlags } = require('./flags');
 const { Child, flags } = require('./program');
 const { projectSetup } = require('./project');
 const { commandForSentScript } = require('./task');
@@ -48,6 +49,7 @@ class Submitter {
   #cleanup;
   #onNotice;
   #project;
+  #furtherFlags;
 
   /** @type {Set<Child>} */
   #children = new Set();
@@ -69,6 +71,7 @@ class Submitter {
     this.#api = api;
     this.#cleanup = cleanup;
     this.#onNotice = onNotice;
+    this.#furtherFlags = config.flags ?? [];
 
     const { setup = true } = config;
     this.#project = setup === true ? projectSetup(cleanup) : { line: setup || undefined, inputs: [] };
@@ -170,7 +173,7 @@ class Submitter {
     const mayStart = !worker || this.#bridges.size < MAX_BRIDGES;
     if (!this.#bridges.has(worker) && mayStart) {
       const own = flags({ node: `${CALL_MODULE}:call`, in: CALL_INPUT, on, results: this.#cleanup.dir });
-      const child = this.#start(['calls', ...own, ...this.#flags('function')]);
+      const child = this.#start(['calls', ...own, ...this.#flags('function'), ...this.#furtherFlags]);
       this.#bridges.set(worker, new Bridge(child, this.#onNotice));
     }
     return this.#bridges.get(worker);
@@ -211,10 +214,11 @@ class Submitter {
    * @param {string} json the task object
    */
   async *#submit(args, json) {
+    checkSubmitFlags(this.#furtherFlags);
     if (this.#submissions++ >= MAX_SUBMISSIONS) await new Promise((resolve) => this.#waiting.push(resolve));
 
     try {
-      const child = this.#start(['submit', '-json', '-task=-', ...args]);
+      const child = this.#start(['submit', '-json', '-task=-', ...args, ...this.#furtherFlags]);
       this.#cleanup.watch(child.process);
       child.process.stdin.end(json);
 
