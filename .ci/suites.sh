@@ -34,6 +34,26 @@ suite_service() { install_tools mmdebstrap systemd-container && install_from_con
 suite_platforms() { install_tools qemu-user wine wine64 binutils && GOGC=400 test/platforms.sh; }
 suite_release() { install_tools unzip && install_client_tools && install_from_conda goreleaser && GOGC=400 test/release.sh; }
 
+# The oldest and the newest versions that the packages support.
+suite_versions() {
+  local status=0
+  clients_with python=3.9 nodejs=20 joblib=1.2 cloudpickle=2.2 || status=1
+  clients_with python=3.14 nodejs=24 joblib cloudpickle ipython=9 || status=1
+  return $status
+}
+
+# clients_with PACKAGE... runs the tests of both packages in an environment from conda-forge.
+# It is not in the cache, because tasks may run as a user who cannot read the home directory.
+clients_with() (
+  step "$*"
+  dir=$(mktemp -d) || exit
+  trap 'rm -rf "$dir"' EXIT
+  chmod 755 "$dir"
+
+  micromamba create -q -y -p "$dir/conda" -c conda-forge "$@" dask-core numpy || exit
+  test/clients.sh "$dir/conda"
+)
+
 suite_workflows() {
   install_from_conda actionlint
   if command -v actionlint >/dev/null; then

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Runs the tests of the packages for Python and Node.js, and then installs both as a release has them.
 # It builds the program unless SCAGENT_PROGRAM names one. install_client_tools in .ci/tools.sh lists what it needs.
+#
+#   test/clients.sh PREFIX    runs only the tests, with the Python and the Node.js in PREFIX/bin
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -13,10 +15,14 @@ if [ -z "${SCAGENT_PROGRAM-}" ]; then
   go build -o "$SCAGENT_PROGRAM" .
 fi
 
+prefix=${1-}
+[ -z "$prefix" ] || PATH=$prefix/bin:$PATH
+
 # The limits end a test that hangs.
 status=0
-(cd agent/client/python && timeout 20m /usr/bin/python3 -B -m unittest) || status=1
+(cd agent/client/python && timeout 20m "${prefix:-/usr}/bin/python3" -B -m unittest) || status=1
 (cd agent/client/node && timeout 20m node --test) || status=1
+[ -z "$prefix" ] || exit $status
 
 docs/deploy/libraries.py "$SCAGENT_PROGRAM" "linux_$(go env GOHOSTARCH)" 0.0.0 "$work/dist"
 timeout 20m test/libraries.sh "$work/dist" || status=1

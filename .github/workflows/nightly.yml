@@ -39,6 +39,10 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.suite == 'versions'
+        with:
+          init-shell: none
       - run: chown -R root:root .
       - run: .ci/full "$SUITE"
         env:
