@@ -46,6 +46,15 @@ test('a pool', async (t) => {
     assert.ok((await new Promise((done) => master.sendTaskToAll(Math.random, done))) instanceof TypeError);
   });
 
+  await t.test('a large argument causes no warning', async (t) => {
+    const onNotice = t.mock.fn();
+    master.on('notice', onNotice);
+    t.after(() => master.off('notice', onNotice));
+
+    await master.sendTaskToAll((text) => text.length, ['x'.repeat(1 << 20)]);
+    assert.equal(onNotice.mock.callCount(), 0);
+  });
+
   await t.test('large arguments and results travel', async () => {
     const large = 'é'.repeat(1 << 20);
     assert.ok((await master.sendTaskTo(undefined, (a) => a, [large])) === large);
