@@ -47,6 +47,8 @@ class Executor(Submitter):
         initializer: runs in each process before its first call.
         initargs: the arguments of the initializer.
         max_tasks_per_child: the calls after which a process is replaced.
+        environment: "mine" sends the installed packages of this process,
+            and its Python if that can be moved.
         interpreter: the Python on workers, such as "env/bin/python".
         outputs: globs of the files that calls bring back.
         inputs: files, directories and globs for the work directory.
@@ -75,6 +77,7 @@ class Executor(Submitter):
         initargs: Iterable[Any] = (),
         *,
         max_tasks_per_child: int | None = None,
+        environment: str | None = None,
         interpreter: str | None = None,
         outputs: Paths = (),
         inputs: Paths = (),
@@ -133,7 +136,17 @@ class Executor(Submitter):
             if initializer is not None:
                 pickled = codec.encode(initializer, tuple(initargs), {})
                 segments, files = pickled.segments, pickled.files
-            bridge = Bridge(flags_of(options) + further, _environment(local))
+
+            if environment is not None:
+                # A late import keeps the start of worker processes short.
+                from ._environment import add_environment
+
+                size_bytes = add_environment(
+                    environment, options, further, spool.dir
+                )
+                codec.notices.expect_environment(size_bytes)
+
+            bridge = Bridge(flags_of(options) + further, _variables(local))
         except BaseException:
             spool.close()
             raise
@@ -203,7 +216,10 @@ class Executor(Submitter):
         inputs = self._dispatcher.shared_inputs()
         inputs[SETTINGS] = self._dispatcher.spool.store([settings])
 
-        run = hand_over(self._dispatcher, self._describe(fn), inputs, calls)
+        about = self._describe(fn)
+        with self._codec.notices.waiting("handing over the job"):
+            run = hand_over(self._dispatcher, about, inputs, calls)
+
         job = Job(run, **self._place)
         job._decoder.originals.update(self._codec.originals)
         return job
@@ -245,7 +261,7 @@ def _job_name() -> str:
     return f"python {Path(script).name}".strip()
 
 
-def _environment(local: bool) -> dict[str, str]:
+def _variables(local: bool) -> dict[str, str]:
     """Lets a private agent find the caller's Python, with its packages."""
     environment = dict(os.environ)
     if local:

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import threading
 import time
+from collections.abc import Iterator
 from typing import Any
 
 PROGRESS_SECONDS = 5
+QUIET_SECONDS = 2  # a cached environment is ready sooner
 
 
 def warn(text: str) -> None:
@@ -20,7 +23,8 @@ class Notices:
     def __init__(self) -> None:
         self.shows_progress = False
         self._topics: set[object] = set()
-        self._next_progress = 0.0
+        self._next_progress: float | None = None
+        self._subject = ""
 
     def _is_new(self, topic: object) -> bool:
         is_new = topic not in self._topics
@@ -31,10 +35,37 @@ class Notices:
         if self._is_new(topic):
             warn(text)
 
+    def expect_environment(self, size_bytes: int) -> None:
+        self.shows_progress = True
+        self._subject = f"your environment ({size_bytes / 1e6:.0f} MB): "
+
     def progress(self, text: str) -> None:
-        if self.shows_progress and time.monotonic() >= self._next_progress:
-            self._next_progress = time.monotonic() + PROGRESS_SECONDS
-            warn(text)
+        if not self.shows_progress:
+            return
+
+        now = time.monotonic()
+        if self._next_progress is None:
+            self._next_progress = now + QUIET_SECONDS
+        elif now >= self._next_progress:
+            self._next_progress = now + PROGRESS_SECONDS
+            warn(self._subject + text)
+
+    @contextlib.contextmanager
+    def waiting(self, step: str) -> Iterator[None]:
+        """Shows the duration of a step that reports no progress itself."""
+        start = time.monotonic()
+        ended = threading.Event()
+
+        def report() -> None:
+            while not ended.wait(1):
+                self.progress(f"{step}, {time.monotonic() - start:.0f} s")
+
+        if self.shows_progress:
+            threading.Thread(target=report, daemon=True).start()
+        try:
+            yield
+        finally:
+            ended.set()
 
     def read_report(self, report: dict[str, Any], worker: str) -> None:
         """Compares a report of _inventory with this process."""

@@ -1,0 +1,202 @@
+"""Turns environment="mine" into a setup and its inputs.
+
+_layout finds the directories, _stage makes one tree of them, and _relocate
+adapts that tree on each worker. _platform selects the workers.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import sys
+from pathlib import Path
+from typing import Any
+
+from . import _platform
+from ._errors import BrokenPool
+from ._layout import Layout, python_version
+from ._options import flags_of, words_of
+from ._stage import Stage
+
+VENV = ".venv"  # a worker uses the Python in this directory of a setup
+SETUP_LINE = f". {VENV}/.scagent/setup.sh"
+
+# The default is the timeout of a call, which may be far too short.
+SETUP_TIMEOUT = "1h"
+
+REJECTED_FLAGS = {
+    "exclude": "it would remove files of packages too; use -gitignore",
+    "image": "both supply the Python of the calls",
+    "interpreter": "both supply the Python of the calls",
+    "setup": "use setup=",
+    "where": "use where=",
+}
+
+# The flags by which a command finds its pool.
+POOL_SWITCHES = "insecure", "no-multicast"
+POOL_FLAGS = "addr advertise bind cluster iface join secret-file".split()
+
+SETUP_SCRIPT = """\
+fail() {
+  echo "your environment $1" >&2
+  exit 1
+}
+%(system_check)s
+%(libc_check)s
+%(find_python)s
+echo 'all files have arrived' >&2
+"$python" -I -S -B .venv/.scagent/relocate.py move || exit
+export VIRTUAL_ENV="$PWD/.venv" PATH="$PWD/.venv/bin:$PATH"
+python -I -B -W ignore .venv/.scagent/relocate.py complete || exit
+. .venv/.scagent/variables.sh
+echo 'your environment is ready' >&2
+"""
+
+FIND_PYTHON = """\
+for python in python%(version)s python3 python ''; do
+  [ "$python" ] || fail 'needs Python %(version)s in the PATH of this host'
+  "$python" -I -S -c 'import sys
+sys.exit(sys.implementation.cache_tag + sys.abiflags != "%(abi)s")
+' 2>/dev/null && break
+done
+"""
+
+
+def _check(value: object, options: dict[str, Any], flags: list[str]) -> None:
+    """Rejects an invalid environment=, and the options that contradict it."""
+    if value != "mine":
+        raise ValueError(f'environment is {value!r}; want "mine" or None')
+    if os.name == "nt":
+        raise ValueError('environment="mine" fails on Windows; use setup=')
+
+    for name in "image", "interpreter":
+        if options[name]:
+            raise _conflict(f"{name}=", REJECTED_FLAGS[name])
+
+    for name in map(_flag_name, flags):
+        if name in REJECTED_FLAGS:
+            raise _conflict(f"the flag -{name}", REJECTED_FLAGS[name])
+
+
+def add_environment(
+    value: object, options: dict[str, Any], flags: list[str], scratch: str
+) -> int:
+    """Adds the environment to the options of a bridge, and returns its bytes.
+
+    The directory scratch must last as long as the bridge.
+    """
+    _check(value, options, flags)
+    _arrange_inputs(options)
+    given = set(map(_flag_name, flags))
+
+    try:
+        stage = _make_stage(os.path.join(scratch, "environment"))
+    except OSError as error:
+        raise BrokenPool(f"cannot pack your environment: {error}") from None
+
+    options["setup-in"].append(f"{stage.dir}:{VENV}")
+    for place, path in stage.direct.items():
+        options["setup-in"].append(f"{path}:{VENV}/{place}")
+
+    options["setup"] = "; ".join(filter(None, [SETUP_LINE, options["setup"]]))
+    if options["timeout"] and "setup-timeout" not in given:
+        options["setup-timeout"] = SETUP_TIMEOUT
+
+    # -on excludes a query, so only the setup checks the platform of its hosts.
+    if not options["local"] and given.isdisjoint({"local", "on"}):
+        _select_workers(options, flags)
+    return stage.size_bytes
+
+
+def _conflict(other: str, reason: str) -> ValueError:
+    return ValueError(f'environment="mine" excludes {other}: {reason}')
+
+
+def _flag_name(word: str) -> str:
+    return word.lstrip("-").partition("=")[0] if word.startswith("-") else ""
+
+
+def _arrange_inputs(options: dict[str, Any]) -> None:
+    inputs = words_of(options["in"] or ())
+    of_setup = words_of(options["setup-in"] or ())
+
+    for word in inputs + of_setup:
+        path, _, name = word.partition(":")
+        arrival = Path(name or Path(path).name)
+        if arrival == Path(VENV):
+            raise _conflict(f"the input {word}", f"both arrive as {VENV}")
+        if arrival == Path() and Path(path, VENV).exists():
+            options["exclude"] = f"/{VENV}"
+
+    # By default, the user's own setup sees the inputs.
+    if options["setup"] and not of_setup:
+        inputs, of_setup = [], inputs
+
+    options["in"] = inputs
+    options["setup-in"] = of_setup
+
+
+def _select_workers(options: dict[str, Any], flags: list[str]) -> None:
+    options["join"] = words_of(options["join"] or ())  # it is read twice
+    pool_flags = flags_of({name: options[name] for name in ("addr", "join")})
+
+    for word, following in zip(flags, [*flags[1:], ""]):
+        name = _flag_name(word)
+        if name in POOL_FLAGS and "=" not in word:
+            pool_flags += [word, following]
+        elif name in POOL_FLAGS or name in POOL_SWITCHES:
+            pool_flags.append(word)
+
+    _platform.warn_of_other_platforms(options["where"], pool_flags)
+    options["where"] = _platform.restrict(options["where"])
+
+
+def _make_stage(directory: str) -> Stage:
+    layout = Layout()
+    stage = Stage(directory, layout)
+    plan = {
+        "conda": layout.conda(),
+        "prefixes": layout.prefixes(),
+        "sites": layout.sites,
+        "version": python_version(),
+    }
+
+    relocate = Path(__file__).with_name("_relocate.py")
+    stage.write(".scagent/relocate.py", relocate.read_bytes())
+    stage.write(".scagent/plan.json", json.dumps(plan).encode())
+    stage.write(".scagent/setup.sh", _setup_script(layout, stage).encode())
+    if certificates := _root_certificates():
+        stage.write(".scagent/certificates.pem", certificates)
+
+    stage.finish()
+    return stage
+
+
+def _setup_script(layout: Layout, stage: Stage) -> str:
+    binaries = list(stage.libraries)
+    if layout.python:
+        binaries.append(sys.executable)
+        find_python = f"python={VENV}/{os.path.normpath(layout.python)}"
+    else:
+        find_python = FIND_PYTHON % {
+            "version": python_version(),
+            "abi": sys.implementation.cache_tag + sys.abiflags,
+        }
+
+    return SETUP_SCRIPT % {
+        "system_check": _platform.system_check(),
+        "libc_check": _platform.libc_check(binaries),
+        "find_python": find_python,
+    }
+
+
+def _root_certificates() -> bytes | None:
+    """Returns the caller's certificates, for workers that have none."""
+    with contextlib.suppress(ImportError, OSError):
+        import ssl  # a build may lack it
+
+        paths = ssl.get_default_verify_paths()
+        bundle = paths.cafile or f"{paths.openssl_capath}/ca-certificates.crt"
+        return Path(bundle).read_bytes()
+    return None
