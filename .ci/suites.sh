@@ -25,6 +25,7 @@ suite_chaos() { install_scikit_learn && long ./test/chaos/...; }
 suite_compat() { long ./test/compat; }
 suite_page() { install_programs chromium firefox-esr && test/page.sh; }
 suite_python() { install_python_libraries && test/python/run.sh; }
+suite_environments() { test/python/environments.sh; }
 suite_images() { install_tools podman runc python3-pip python3-venv && test/images.sh; }
 suite_snakemake() { install_tools snakemake procps && test/snakemake.sh; }
 suite_slurm() { install_tools slurmctld slurmd slurm-client munge && test/slurm.sh; }

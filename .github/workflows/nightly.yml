@@ -40,7 +40,7 @@ jobs:
         with:
           node-version: 22
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.suite == 'versions'
+        if: matrix.suite == 'versions' || matrix.suite == 'environments'
         with:
           init-shell: none
       - run: chown -R root:root .

@@ -68,6 +68,14 @@ func (b *bridge) noticeWarnings(t *api.TaskStatus) {
 		b.out.noticeOnce("setup", cause.SetupWarning)
 	}
 	if name := cause.DiscardedFile; name != "" {
-		b.out.noticeOnce("discarded", fmt.Sprintf("%s wrote %s, which was discarded; outputs=[%[2]q] brings it back", cmp.Or(t.Input, "a call"), name))
+		b.out.noticeOnce("discarded", fmt.Sprintf("%s wrote %s, which was discarded; %s brings it back", cmp.Or(t.Input, "a call"), name, b.outputOption(name)))
 	}
+}
+
+// outputOption returns the option of the caller's package that brings a file back.
+func (b *bridge) outputOption(name string) string {
+	if len(b.options.Flags.Given("node")) > 0 {
+		return fmt.Sprintf(`flags: ["-out", %q]`, name)
+	}
+	return fmt.Sprintf("outputs=[%q]", name)
 }

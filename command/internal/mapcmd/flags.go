@@ -118,7 +118,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.StartGroup("Limits, retries and detaching")
 	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "limit the tasks that run at once, on all workers together, to `N|N%`, a number or a share of the slots that these workers have at the start. 100% or more means no limit")
 	o.HowFlags(f)
-	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle at the end of the list, start a task a second time on another host if it has taken three times the median, or if its worker is silent. The first success counts")
+	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle and no task waits, start a task a second time on another host if it has taken three times the median, or if its worker is silent. The first success counts")
 	o.DetachFlag(f)
 	o.StartFlags(f)
 

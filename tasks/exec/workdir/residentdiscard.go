@@ -32,7 +32,7 @@ func (r *Resident) discard(inBase string) {
 			return fs.SkipAll
 		case isByproduct(e) && e.IsDir():
 			return fs.SkipDir
-		case isByproduct(e), e.IsDir(), slices.ContainsFunc(r.call.AllOutputs(), selects):
+		case isByproduct(e), e.IsDir(), IsOwnInput(r.call.Callee, name), slices.ContainsFunc(r.call.AllOutputs(), selects):
 			return nil
 		}
 

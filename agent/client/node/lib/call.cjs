@@ -14,8 +14,8 @@ const { isArrayBuffer } = require('node:util/types');
 
 /** Precedes an exception as JSON in standard error. The task itself must fail, so that it is retried and listed as failed. */
 const EXCEPTION_MARK = 'scagent-exception: ';
-/** Contains a call that is too large for the arguments of a task. A hidden file gets no warning when it is discarded. */
-const CALL_FILE = '.scagent-part-call';
+/** Contains a call that is too large for the arguments of a task. */
+const CALL_FILE = 'scagent-call.json';
 /** Contains the bytes of large arguments. The prefix tells the worker that the call only reads it. */
 const BYTES_FILE = '.scagent-part-arguments';
 

@@ -35,6 +35,14 @@ test('a task outside the shared job rejects a flag for that job', async (t) => {
   assert.equal(await master.sendTaskTo(undefined, () => 1), 1);
 });
 
+test('the notice of a discarded file names the flag that keeps it', async (t) => {
+  const master = masterWith(t, []);
+  const notice = new Promise((resolve) => master.once('notice', resolve));
+
+  await master.sendTaskTo(undefined, () => require('node:fs').writeFileSync('a.txt', ''));
+  assert.match(await notice, /flags: \["-out", "a.txt"\] brings it back/);
+});
+
 test('an invalid flag is named', async (t) => {
   assert.throws(() => masterWith(t, ['--on=w1']), /cannot have -on/);
   await assert.rejects(masterWith(t, ['-bogus']).sendTaskTo(undefined, seed), /unknown flag -bogus/);
