@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/keeper"
@@ -51,4 +52,9 @@ func (m masterContents) FreeBytes() int64 { return m.Blobs.FreeDiskBytes() }
 func (m masterContents) Keep(ctx context.Context, b []byte) (tasks.Content, error) {
 	hash, size, err := m.Blobs.Take(ctx, bytes.NewReader(b), int64(len(b)))
 	return tasks.Content{Blob: hash, Size: size}, err
+}
+
+func (m masterContents) OpenBlob(hash string) (io.ReadCloser, error) {
+	f, _, err := m.Blobs.Get(hash)
+	return f, err
 }

@@ -369,6 +369,16 @@ func (q *queue) DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice
 	return q.master.DryRun(ctx, s)
 }
 
+// APIReusable is for the HTTP API, see master.Master.HasReusable.
+func (q *queue) APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error) {
+	done, err := q.prepare(ctx, &s)
+	if err != nil {
+		return false, err
+	}
+	defer done()
+	return q.master.HasReusable(ctx, s, promise)
+}
+
 // lookUp asks the master about a task or run that was submitted here.
 func lookUp[T any](q *queue, id tasks.ID, ask func(*master.Master, tasks.ID) (T, error)) (found T, err error) {
 	if err := q.running(); err != nil {

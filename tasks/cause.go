@@ -52,6 +52,9 @@ type Cause struct {
 	// not mention it.
 	MissingOutputDir string `json:"missing_output_dir,omitempty"`
 
+	// NotReusable says why Options.Reuse does not keep this success. Text does not mention it.
+	NotReusable string `json:"not_reusable,omitempty"`
+
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

@@ -48,6 +48,9 @@ type Outcome struct {
 	// TrustedWorker says that the files, and a value of Python, come from a host with more than a worker token. The master sets it.
 	TrustedWorker bool `json:",omitempty"`
 
+	// Reused says that the task has not run, and has the result of an earlier one. The master sets it.
+	Reused bool `json:",omitempty"`
+
 	// Cause has the facts behind Text. It is nil if Code says all.
 	Cause *Cause `json:",omitempty"`
 

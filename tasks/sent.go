@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
@@ -24,7 +25,7 @@ type Source struct {
 
 // sentKey is the key of Task.Metadata that has a Sent in JSON. Agents of older versions reject
 // unknown fields of a task, but keep its metadata.
-const sentKey = "scagent-sent"
+const sentKey = taskmeta.Sent
 
 // SetSent records where the inputs of t come from. It does not change other copies of t.
 func (t *Task) SetSent(s *Sent) {

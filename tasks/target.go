@@ -152,6 +152,10 @@ type Options struct {
 	// Hedge uses the slots that are idle at the end of a batch. A task that has taken three times the median, or whose
 	// worker is silent, gets a second attempt on another worker, and the first success counts. Attempts must be above 1.
 	Hedge bool `codec:",omitempty"`
+
+	// Reuse gives a task the result of an equal one that has succeeded with this option, as long as the agent has room for it.
+	// Tasks are equal if they get the same command, variables and contents; see docs/reference/reuse.md.
+	Reuse bool `codec:",omitempty"`
 	// Ordered asks clients to show the outputs of a batch in the order of its tasks. It does not affect the tasks.
 	Ordered bool `codec:",omitempty"`
 	// Rejoinable lets a durable batch that is not detached continue after a restart of the agent, if its client returns.

@@ -165,3 +165,8 @@ func (l *lines) Read(p []byte) (int, error) {
 func (c *Client) SetList(ctx context.Context, run tasks.ID, list schema.ListRequest) error {
 	return c.call(ctx, http.MethodPost, "/v1/runs/"+run.String()+"/list", list)
 }
+
+// Reusable asks which tasks would get an earlier result, see tasks.Options.Reuse.
+func (c *Client) Reusable(ctx context.Context, r schema.ReusableRequest) (schema.Reusable, error) {
+	return ask[schema.Reusable](ctx, c, http.MethodPost, "/v1/reusable", nil, r)
+}

@@ -39,7 +39,13 @@ type addition struct {
 	id     tasks.ID
 }
 
-func (b *Batch) add(ctx context.Context, index int64, t *tasks.Task, needs []string) (tasks.ID, error) {
+func (b *Batch) add(ctx context.Context, index int64, t *tasks.Task, needs []string) (_ tasks.ID, err error) {
+	if b.Options.Reuse {
+		if t, err = b.withReuseKey(ctx, t); err != nil {
+			return tasks.ID{}, err
+		}
+	}
+
 	spec, c, err := b.encode(t)
 	if err != nil {
 		return tasks.ID{}, err

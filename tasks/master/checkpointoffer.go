@@ -22,6 +22,9 @@ func (t *task) withCheckpoint(spec []byte) ([]byte, error) {
 
 	what.Checkpoint.From = t.offeredCopies()
 	what.Checkpoint.Work = workDigest(spec, anyUser)
+	if t.reuse() != nil {
+		what.Checkpoint.Work = t.wholeReuseKey().String()
+	}
 	return specOf(&what)
 }
 

@@ -104,7 +104,7 @@ func (cs *checkpoints) withdraw(all ...*checkpoint) {
 // resume gives t, which enters the memory, the copies that an equal task has saved under its joblog.
 func (cs *checkpoints) resume(t *task, what *tasks.Task) {
 	r := t.run
-	if !r.Options.Resumes || what.Checkpoint == nil || what.Draft != nil || cs.byTask[t.ID] != nil {
+	if !r.Options.Resumes || r.Options.Reuse || what.Checkpoint == nil || what.Draft != nil || cs.byTask[t.ID] != nil {
 		return
 	}
 
@@ -116,6 +116,30 @@ func (cs *checkpoints) resume(t *task, what *tasks.Task) {
 		return
 	}
 
+	cs.takeOver(t, earlier)
+}
+
+// resumeByKey gives t, which is about to run, the copies of an interrupted task with its key. Those have no joblog.
+func (cs *checkpoints) resumeByKey(t *task) {
+	key := t.reuse().key.String()
+	if own := cs.byTask[t.ID]; own != nil {
+		if own.Key != key { // a retry has changed the task
+			own.Key = ""
+			cs.withdraw(own)
+		}
+		return
+	}
+
+	for _, earlier := range slices.Backward(cs.resumable[loggedInput{input: key}]) {
+		if len(cs.usable(earlier)) > 0 {
+			cs.takeOver(t, earlier)
+			return
+		}
+	}
+}
+
+// takeOver gives t the copies of a task of another job.
+func (cs *checkpoints) takeOver(t *task, earlier *checkpoint) {
 	c := cs.of(t)
 	c.Copies = cs.usable(earlier)
 	for _, saved := range c.Copies {

@@ -77,6 +77,10 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 
 	what, _ := wire.DecodeTask(t.Spec) // it was decoded before
 	c.Resumable = resumableOf(t, &what)
+	if t.reuse() != nil {
+		c.Key = t.wholeReuseKey().String()
+		c.Resumable = &record.Resumable{Input: c.Key}
+	}
 	if what.Origin != nil {
 		c.Place = cmp.Or(what.Origin.Places[tasks.CheckpointPlace], what.Origin.Places[""])
 	}

@@ -22,18 +22,23 @@ func (d deliveredResults) Bytes() int64       { return d.m.retention.DeliveredBy
 func (d deliveredResults) Free(n int64) int64 { return d.remove(n, retention.AllParts()...) }
 
 func (d deliveredResults) Entries() []budget.Entry {
-	return deliveredEntries(d.m.retention.DeliveredBytes(retention.OwnersFiles))
+	return deliveredEntries(func(part retention.Part) int64 { return d.m.retention.DeliveredBytes(part) })
 }
 func (d deliveredResults) Clear() []budget.Entry {
-	return deliveredEntries(d.remove(math.MaxInt64, retention.OwnersFiles))
+	return deliveredEntries(func(part retention.Part) int64 { return d.remove(math.MaxInt64, part) })
 }
 
 // deliveredEntries names no job, because an id gives access to its job.
-func deliveredEntries(bytes int64) []budget.Entry {
-	if bytes == 0 {
-		return nil
+func deliveredEntries(bytesOf func(retention.Part) int64) (entries []budget.Entry) {
+	add := func(part retention.Part, label string) {
+		if bytes := bytesOf(part); bytes > 0 {
+			entries = append(entries, budget.Entry{Kind: budget.Result, Label: label, Bytes: bytes, LastUse: time.Now()})
+		}
 	}
-	return []budget.Entry{{Kind: budget.Result, Label: "delivered results", Bytes: bytes, LastUse: time.Now()}}
+
+	add(retention.OwnersFiles, "delivered results")
+	add(retention.Reusable, "results for -reuse")
+	return entries
 }
 
 func (d deliveredResults) remove(n int64, parts ...retention.Part) (freed int64) {

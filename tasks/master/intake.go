@@ -85,6 +85,12 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 		return err
 	}
 
+	if n.Options.Reuse {
+		if err := m.setReuseKey(ctx, n.Submission, nil); err != nil {
+			return err
+		}
+	}
+
 	n.Task.Bound = schedule.BindsTasks(n.Target)
 	passOptions(&n.Task, &n.Options)
 	if n.Target.N > 1 {

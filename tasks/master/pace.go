@@ -57,7 +57,7 @@ func (t *task) start() {
 	switch {
 	case t.extra != nil && t.extra.draft != nil:
 		t.failDraft()
-	case t.run.pacedLocked():
+	case t.run.pacedLocked() && !t.needsLookup():
 		t.block(t.run.pacingLocked())
 	default:
 		t.enqueue(false)
@@ -125,7 +125,7 @@ func (r *Run) atOnceLocked() int {
 
 // restLocked keeps the place of a task that has ended free for the pause of its run.
 func (r *Run) restLocked(t *task) {
-	if pace := r.Options.Pace; pace != nil && pace.Pause > 0 && t.attempt > 0 {
+	if pace := r.Options.Pace; pace != nil && pace.Pause > 0 && t.attempt > 0 && !t.result.Reused {
 		r.allocExtraLocked().resting++
 		r.m.after(pace.Pause, func() {
 			r.extra.resting--

@@ -59,6 +59,7 @@ func (m *Master) restoreLocked() error {
 	rs.readCheckpoints()
 	rs.readTranscripts()
 	deliveredRuns := rs.readDeliveries()
+	rs.readReusables()
 	rs.readConsumers()
 	rs.noteLaterKinds()
 	for id := range rs.AllIDs(record.KindFetched, tasks.ID{}) {

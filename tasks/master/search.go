@@ -39,6 +39,13 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 	}
 
 	sel, provisional, err := ro.resolveLocked(s, c, search.answers)
+	if err != nil && !isEarly {
+		if reused, ok := ro.selectionForReuseLocked(s); ok {
+			search.selection = reused
+			return nil, nil
+		}
+	}
+
 	if isEarly {
 		err = fmt.Errorf("%w yet: the agent first looks for another host with its state directory", tasks.ErrNoMatch)
 	} else if later, accepted := unmatchedSelection(s); accepted && err != nil && !sel.allDeclined {

@@ -221,6 +221,25 @@ func (t *task) keepTranscript() {
 	t.run.m.saveTranscriptLocked(x)
 }
 
+// adoptTranscript gives t, which is about to end, the held segments of another task.
+func (t *task) adoptTranscript(held []record.File) {
+	if len(held) == 0 {
+		return
+	}
+
+	m := t.run.m
+	var segments []tasks.Content
+	for _, f := range held {
+		segments = append(segments, *f.Content())
+		m.transcripts.bytes += f.Size
+	}
+
+	// It counts as unread, because a follower has no other source.
+	x := &transcript{Transcript: *output.StoredTranscript(segments, false, false), task: t.ID, run: t.run.id, isUnread: true}
+	m.transcripts.keep(x)
+	m.saveTranscriptLocked(x)
+}
+
 // saveTranscriptLocked writes the record of x, if x is kept and stored.
 func (m *Master) saveTranscriptLocked(x *transcript) {
 	if !x.isKept || x.writing || m.closed {

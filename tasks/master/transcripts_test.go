@@ -23,6 +23,7 @@ type outputDisk struct {
 
 	mu    sync.Mutex
 	blobs map[string][]byte
+	holds map[string]int // beyond the first
 	count int
 }
 
@@ -53,7 +54,28 @@ func (d *outputDisk) Discard(c *tasks.Content) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	delete(d.blobs, c.Blob)
+	if d.holds[c.Blob]--; d.holds[c.Blob] < 0 {
+		delete(d.blobs, c.Blob)
+	}
+}
+
+func (d *outputDisk) Hold(c *tasks.Content) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	d.holds[c.Blob]++
+}
+
+// reopen drops all holds, as a restart does.
+func (d *outputDisk) reopen() *outputDisk {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	d.holds = map[string]int{}
+	for name := range d.blobs {
+		d.holds[name] = -1
+	}
+	return d
 }
 
 func (d *outputDisk) bytes() (n int) {
@@ -92,7 +114,7 @@ func withLongOutput(t *testing.T, test func(*testing.T, *cluster, *outputDisk)) 
 	withJournals(t, 1, run, func(t *testing.T, b *cluster) {
 		disk := &outputDisk{blobs: map[string][]byte{}}
 		disk.free.Store(1 << 40)
-		b.change = func(c *Config) { c.Contents = disk }
+		b.change = func(c *Config) { c.Contents = disk.reopen() }
 		b.stopMaster()
 		b.restartMaster()
 		test(t, b, disk)

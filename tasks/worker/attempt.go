@@ -59,6 +59,7 @@ type attempt struct {
 	checkpoints *checkpoints    // nil unless its task has a checkpoint; constant
 	ctx         runContext
 
+	entered  atomic.Bool   // by Exec
 	door     process.Door  // for Exec; it has its own lock
 	finished chan struct{} // closed when it no longer runs; nil until watchRunning
 

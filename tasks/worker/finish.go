@@ -131,6 +131,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 		w.cfg.Unable()
 	}
 
+	a.noteVisit(o)
 	if len(o.Value) > tasks.MaxValueBytes {
 		w.fileValue(o, a.task.Kind)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -43,6 +44,8 @@ func (w *Worker) visitRunning(ctx context.Context, task tasks.ID, v *process.Vis
 	if !hasDoor(a.task.Kind) {
 		return tasks.Outcome{}, ErrNoProcess
 	}
+
+	a.entered.Store(true)
 
 	tooLate := time.After(programWait)
 	for {
@@ -107,4 +110,13 @@ func (w *Worker) watchRunning(task tasks.ID) (newest *attempt) {
 		newest.finished = make(chan struct{})
 	}
 	return newest
+}
+
+// noteVisit prevents the reuse of an outcome that a further command may have changed.
+func (a *attempt) noteVisit(o *tasks.Outcome) {
+	if a.entered.Load() && a.task.Metadata[taskmeta.ReuseKey] != "" {
+		cause := o.Cause.OrZero()
+		cause.NotReusable = "scagent exec has entered it"
+		o.Cause = &cause
+	}
 }

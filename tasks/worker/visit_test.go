@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -94,5 +95,19 @@ func TestExecWithASlowReaderDoesNotDelayTheTask(t *testing.T) {
 		if got, _ := io.ReadAll(output); string(got) != "abc" {
 			t.Errorf("the output is %q", got)
 		}
+	})
+}
+
+func TestExecPreventsReuse(t *testing.T) {
+	idle := func(context.Context, *process.Visit) (process.Exit, error) { return process.Exit{}, nil }
+	inRig(t, 1, hosting(idle), func(t *testing.T, r *rig) {
+		task := &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}, Metadata: map[string]string{taskmeta.ReuseKey: "key"}}
+		id, ended := r.startTask(func(o *wire.Offer) { o.Spec = wire.AppendTask(nil, task) })
+
+		time.Sleep(time.Minute)
+		r.w.Exec(t.Context(), id, &process.Visit{})
+
+		<-ended
+		expect(t, r.heard["m"], "result 1 scagent exec has entered it")
 	})
 }

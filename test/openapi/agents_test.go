@@ -221,6 +221,7 @@ func (r *tour) jobs() {
 func (r *tour) batches() {
 	lines := napFor(20) + "\n" + `{"index":7,"kind":"function","name":"absent","input_text":"7"}` + "\n"
 	r.ok("POST /v1/batches", `{"limit":1,"kept":true}`+"\n"+lines+`{"kind":"command"}`, schema.CommandHeader, "nap%20{}")
+	r.ok("POST /v1/reusable", `{"detached":true,"promise":true,"tasks":[{"kind":"command","argv":["true"]}]}`)
 	r.ok("POST /v1/batches", `{"detached":true,"tasks":[`+napFor(1)+`]}`, "Content-Type", "application/json")
 
 	run := ask[schema.Submitted](r, "POST /v1/batches", `{"detached":true,"options":{"wait_workers_seconds":1}}`+"\n"+lines).Run.String()

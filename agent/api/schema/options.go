@@ -49,6 +49,7 @@ type OptionsSpec struct {
 	KeepFailedSeconds *float64 `json:"keep_failed_seconds,omitempty"`
 
 	Hedge bool `json:"hedge,omitempty"` // for batches, see tasks.Options
+	Reuse bool `json:"reuse,omitempty"`
 }
 
 // OptionsSpecOf returns valid options as clients send them. It reverses OptionsSpec.Options, and leaves out the fields that
@@ -76,6 +77,7 @@ func OptionsSpecOf(o tasks.Options) OptionsSpec {
 		GraceSeconds:       secondsUnlessZero(o.Grace),
 		KeepFailedSeconds:  secondsUnlessZero(o.KeepFailed),
 		Hedge:              o.Hedge,
+		Reuse:              o.Reuse,
 	}
 
 	if start := o.Start; start != nil {
@@ -129,6 +131,7 @@ func (s *OptionsSpec) Apply(o tasks.Options) (tasks.Options, error) {
 	o.ExpectAll = s.ExpectAll || o.ExpectAll
 	o.Ephemeral = s.Ephemeral || o.Ephemeral
 	o.Hedge = s.Hedge || o.Hedge
+	o.Reuse = s.Reuse || o.Reuse
 	o.Attempts = *cmp.Or(s.Attempts, &o.Attempts)
 
 	o.Slots = *cmp.Or(s.Slots, &o.Slots)

@@ -130,6 +130,7 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		StderrCutBytes: r.StderrCut,
 		Error:          text,
 		Notice:         notice,
+		Reused:         r.Reused,
 		Cause:          r.Cause,
 		Attempt:        r.Attempt,
 		Waits:          r.Waits,

@@ -49,6 +49,9 @@ type TaskStatus struct {
 	Origin *tasks.Origin `json:"origin,omitempty"`
 	Steps  []StepStatus  `json:"steps,omitempty"` // of a git task
 
+	// Reused says that the task has not run, and has the result of an earlier one.
+	Reused bool `json:"reused,omitempty"`
+
 	// TrustedWorker says that the files, and a value of Python, come from a host with more than a worker token. Releases up to 5 do not set it.
 	TrustedWorker bool `json:"trusted_worker,omitempty"`
 

@@ -155,6 +155,7 @@ func (h *handler) jobRoutes() []route {
 		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
 		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
 		{"POST", "/v1/batches", h.batch, nil},
+		{"POST", "/v1/reusable", h.reusable, nil},
 		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter, schema.OwnerParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
 	}

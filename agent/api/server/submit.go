@@ -58,3 +58,18 @@ func (h *handler) readSubmission(w http.ResponseWriter, r *http.Request) (s jobs
 func provenanceOf(r *http.Request) jobs.Provenance {
 	return jobs.Provenance{Sources: r.Header.Get(schema.SourcesHeader), Packing: r.Header.Get(schema.PackingHeader)}
 }
+
+func (h *handler) reusable(w http.ResponseWriter, r *http.Request) error {
+	body, err := h.readJSON(w, r, maxTaskBody)
+	if err != nil {
+		return err
+	}
+
+	var req schema.ReusableRequest
+	if err := schema.Unmarshal(body, &req, "need", "tasks"); err != nil {
+		return err
+	}
+
+	found, err := h.jobs.Reusable(r.Context(), req)
+	return answer(w, found, err)
+}

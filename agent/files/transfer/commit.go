@@ -88,6 +88,11 @@ func (d *delivery) move(f *arrival) error {
 	if f.staged == "" {
 		return fmt.Errorf("%s: the worker has not sent its content", to)
 	}
+	if d.isPresent(f) {
+		d.countWritten(f)
+		return nil
+	}
+
 	dir, err := d.paths.make(f.to.parent())
 	if err != nil {
 		return err
@@ -109,14 +114,18 @@ func (d *delivery) move(f *arrival) error {
 		return fmt.Errorf("%s: %w", to, tree.WithoutTemporary(err))
 	}
 
+	d.countWritten(f)
+	return nil
+}
+
+func (d *delivery) countWritten(f *arrival) {
 	d.w.Moved++
 	if d.w.Written != nil {
-		d.w.Written[to] = true
+		d.w.Written[f.to.path] = true
 	}
 	if f.isPartial {
-		d.partial = to
+		d.partial = f.to.path
 	}
-	return nil
 }
 
 // wouldChangeFile reports whether the destination exists, and differs from the staged file.
@@ -165,7 +174,7 @@ func (d *delivery) finishDirectory(f *arrival) {
 	}
 
 	os.Chmod(at, mode)
-	if isNew || d.committed && f.isWanted {
+	if isNew || d.committed && f.isWanted && !d.task.Reused {
 		os.Chtimes(at, f.ModTime, f.ModTime)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -34,6 +35,11 @@ type Packer struct {
 	Size       int64        // their total size
 	Stdin      *LiveInput   // nil: no input is sent while the task runs
 	Note       func(string) // receives messages about changed content
+
+	// With Describe, the task gets placeholders for files and directories, until SendDescribed.
+	Describe SumOfFile
+	deferred []deferredUpload
+	sent     int // of Uploads
 }
 
 func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInlineTotal, Note: note} }
@@ -89,7 +95,9 @@ func (p *Packer) PackFile(path string, c *tasks.Content) (fs.FileInfo, error) {
 	case !st.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
-	return st, p.pack(upload{what: path, Open: openFile(path), To: c, sent: func() {}})
+
+	u := upload{what: path, Open: openFile(path), To: c, sent: func() {}}
+	return st, p.packOrDescribe(u, func() (digest.Sum, error) { return p.Describe(path) })
 }
 
 // PackReader packs the content of r into c. If that is too large for the task, PackReader reads only the
@@ -118,8 +126,8 @@ type Store interface {
 
 // SendUploads uploads the contents that do not travel inside the task.
 func (p *Packer) SendUploads(ctx context.Context, c Store) error {
-	for i := 0; i < len(p.Uploads); i++ { // the upload of a tree may add files
-		u := p.Uploads[i]
+	for ; p.sent < len(p.Uploads); p.sent++ { // the upload of a tree may add files
+		u := p.Uploads[p.sent]
 		r, err := u.Open()
 		if err != nil {
 			return err
@@ -175,6 +183,12 @@ var forUnix = text.MustCompile(`^#![ \t]*(\S*/)?(env[ \t]+((-\S*|\S*=\S*)[ \t]+)
 // PackScript packs the file of -file. A script for a shell or Python that was saved on Windows is converted as
 // dos2unix does it; other files are not changed.
 func (p *Packer) PackScript(file string, c *tasks.Content) error {
+	if describe := p.Describe; describe != nil { // the agent reads the first line, so there is no placeholder
+		describe(file) // the next step meets an error too
+		p.Describe = nil
+		defer func() { p.Describe = describe }()
+	}
+
 	text, removed, err := fromWindows(file, p.Note)
 	switch {
 	case err != nil:

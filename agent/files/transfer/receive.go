@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -90,6 +91,9 @@ func (d *delivery) receiveEntry(r *tree.Reader, e tree.Entry) error {
 	if !hasContent {
 		return nil
 	}
+	if e.Size <= maxComparedBytes && d.mayBePresent(f, e.Size) {
+		return d.receiveUnlessPresent(r, f)
+	}
 	return d.stageFile(f, func(to *os.File) error { return tree.CopyContent(to, r, &e) })
 }
 
@@ -104,6 +108,10 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 		f = d.add(entryOf(out))
 	}
 	if !f.Mode.IsRegular() {
+		return nil
+	}
+
+	if d.mayBePresent(f, out.Size) && d.keepIfPresent(f, digest.OfContent(&tasks.Content{Inline: out.ContentBase64, Blob: out.Blob})) {
 		return nil
 	}
 

@@ -36,6 +36,9 @@ type ResultWriter struct {
 	// Owner is the user for whose jobs WriteResult sets Plan.Own; empty: nobody.
 	Owner string
 
+	// SumOf saves the reading of files that a reused result may find in its place. It may be nil.
+	SumOf SumOfFile
+
 	// ValueFile is the path for the value of a call that has travelled as a file. Empty: it is not written.
 	ValueFile string
 

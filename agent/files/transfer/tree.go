@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -46,14 +47,15 @@ func (p *Packer) PackTree(into Files, add func(*tree.Packer) error) error {
 		return r, nil
 	}
 
-	return p.pack(upload{what: "the directories of -in", Open: open, To: *into.Tree, sent: func() {
+	u := upload{what: "the directories of -in", Open: open, To: *into.Tree, sent: func() {
 		for _, n := range last.notes {
 			p.Note(n)
 		}
 		for _, f := range last.apart {
 			p.Uploads = append(p.Uploads, upload{what: f.path, Open: openFile(f.path), To: &f.Content, sent: func() { *into.Inputs = append(*into.Inputs, f.Input) }})
 		}
-	}})
+	}}
+	return p.packOrDescribe(u, func() (digest.Sum, error) { return p.describeTree(add) })
 }
 
 func (k *packedTree) write(w io.Writer, into Files, add func(*tree.Packer) error) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/reuse"
 )
 
 // BatchRequest is a request for a batch. Its tasks come from a reader, each a schema.BatchTask as a line of JSON, because
@@ -214,6 +215,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 	lines.Buffer(nil, MaxTaskBytes)
 
 	var held map[string]int64 // nil before the first task
+	lackedFiles := false
 	for lines.Scan() {
 		parsed, err := schema.ParseBatchTask(lines.Bytes())
 		if parsed.Index != nil {
@@ -240,7 +242,8 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 			return err
 		}
 
-		if held == nil {
+		if held == nil || lackedFiles && !reuse.LacksFiles(&t) {
+			lackedFiles = reuse.LacksFiles(&t)
 			b.run.Hold(&t) // the other tasks mostly use the same contents
 			held = inputSizes(&t)
 		}

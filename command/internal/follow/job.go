@@ -47,6 +47,7 @@ type Job struct {
 	Printer Printer
 	Endings *outcome.Endings
 	Ended   func(Ending)
+	Reuses  bool // the job is known to have -reuse
 
 	// Flushed is called when the printed output has been written.
 	Flushed func() error
@@ -64,6 +65,7 @@ type Job struct {
 
 	hasGap map[tasks.ID]bool
 	hinter fileHinter
+	reuse  reuseCount
 }
 
 // Ending is the result of a task with the outcome of Job.Files.
@@ -153,6 +155,7 @@ func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error
 
 	j.Mu.Lock()
 	j.Printer.End()
+	j.reuse.report(j.Out, j.Reuses)
 	j.Mu.Unlock()
 
 	return j.flush()
@@ -185,6 +188,7 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 
 	if e.Result != nil {
 		j.Out.noteOmission(e.Result)
+		j.reuse.add(e.Result)
 	}
 	if e.Result != nil && j.Endings != nil {
 		j.Endings.Add(e.Index, end.Label, e.Result, end.Err)

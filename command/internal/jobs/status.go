@@ -117,6 +117,12 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, usage *api.TaskUsage, n
 		b.Add("Memory", fmt.Sprintf("%.1f MB at its peak", float64(t.MaxRSSBytes)/1e6))
 	}
 
+	if t.Reused {
+		b.Add("Reused", "the result of an earlier task; this one has not run")
+	}
+	if why := t.Cause.OrZero().NotReusable; why != "" {
+		b.Add("Reuse", "not kept, because "+why)
+	}
 	if len(t.Result) > 0 && string(t.Result) != "null" {
 		b.Add("Result", tasks.Shorten(string(t.Result), 1000))
 	}

@@ -51,7 +51,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 
 	var first *openJob
 	run, err := m.Client.HandOver(ctx, req, func(send func(any) error) error {
-		for in, err := range o.table.inputs {
+		for in, err := range m.inputs(ctx) {
 			if err != nil {
 				return err
 			}

@@ -27,7 +27,7 @@ func (m *mapper) feed(ctx context.Context) {
 	defer m.log.noteSkipped()
 
 	found := false // an input
-	for in, err := range m.o.table.inputs {
+	for in, err := range m.inputs(ctx) {
 		found = true
 		more := false
 		if err == nil {
@@ -113,8 +113,8 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 	return addErr == nil, nil
 }
 
-// inputTask returns the complete task of an input.
-func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, error) {
+// taskWithFiles returns the complete task of an input.
+func (m *mapper) taskWithFiles(ctx context.Context, job *openJob) (*tasks.Task, error) {
 	t, err := m.bareTask(job)
 	if err != nil {
 		return nil, err
@@ -157,6 +157,11 @@ func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) err
 	}
 	job.blobs = p.Uploaded
 
+	return m.noteSources(t, job, p)
+}
+
+// noteSources completes a task whose files p has sent or described.
+func (m *mapper) noteSources(t *tasks.Task, job *openJob, p *transfer.Packer) error {
 	job.sent = transfer.SentFrom(m.o.Sent.At, p.Inputs)
 	job.sent.Sources = append(job.sent.Sources, m.o.Sent.Sources...)
 	m.o.RecordSent(t, job.sent)

@@ -93,6 +93,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.Bool(&o.DryRun, "dry-run", "print the command line of each task, in order, and run nothing")
 
 	f.StartGroup("Resuming and halting")
+	o.ReuseFlag(f)
 	f.Text(&o.joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
 	f.Bool(&o.resume, "resume", "skip inputs that are in the -joblog")
 	f.Bool(&o.resumeFailed, "resume-failed", "skip only inputs whose task ended with 0 according to the -joblog. The command may be corrected or replaced in between: if the log shows the same inputs, tasks are matched by number, and results go to the same paths")
@@ -130,7 +131,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 }
 
 // followingFlags are flags of map for a command that follows its run.
-var followingFlags = []string{"lb", "json-stream", "joblog", "resume", "resume-failed", "dry-run"}
+var followingFlags = []string{"lb", "json-stream", "joblog", "resume", "resume-failed"}
 
 // check separates the command from its inputs, and rejects contradictions.
 func (o *mapOptions) check(operands []string) (err error) {
@@ -195,6 +196,11 @@ func (o *mapOptions) checkArgs() error {
 }
 
 func (o *mapOptions) checkInputs() error {
+	following := o.Flags.Given(followingFlags...)
+	if o.DryRun && !o.RunOptions.Reuse {
+		following = append(following, "-dry-run")
+	}
+
 	mark := o.sources[0].mark
 	files := o.array == nil && slices.ContainsFunc(o.sources, func(s source) bool { return s.file != "" })
 	switch {
@@ -212,8 +218,8 @@ func (o *mapOptions) checkInputs() error {
 		return errors.New("-k excludes -lb and -json-stream, which print as things happen")
 	case o.lines && (o.JSON || o.JSONStream):
 		return errors.New("-lb and -json exclude each other")
-	case o.Detach && len(o.Flags.Given(followingFlags...)) > 0:
-		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run; scagent attach follows it", o.LastingFlag(), o.Flags.Given(followingFlags...)[0])
+	case o.Detach && len(following) > 0:
+		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run; scagent attach follows it", o.LastingFlag(), following[0])
 	case o.RunOptions.Key != "" && (o.resume || o.resumeFailed):
 		return errors.New("-key and -resume exclude each other: a key stands for the whole list; scagent retry runs what is left")
 	case o.DryRun && (o.JSON || o.JSONStream):

@@ -27,6 +27,8 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		return 0, err
 	}
 
+	defer o.BeginReuse(e, p)()
+
 	common, err := o.commonTask(p)
 	if err != nil {
 		return 0, err
@@ -36,10 +38,14 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	if template.unappended {
 		p.Note(unappendedText)
 	}
-	if o.DryRun {
-		return printLines(e, o, template)
+	if o.DryRun && o.Reuser == nil {
+		return printLines(e, o, template, o.table.inputs, func() bool { return false })
 	}
 	if err := o.PinCommit(common, p.Note); err != nil {
+		return 0, err
+	}
+
+	if err := o.checkReuse(*common); err != nil {
 		return 0, err
 	}
 
@@ -49,6 +55,15 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		}
 
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
+		if o.Reuser != nil {
+			if err := m.prepareReuse(common); err != nil {
+				return 0, err
+			}
+		}
+		if o.DryRun {
+			return m.printChanged(ctx)
+		}
+
 		sample := m.template.task(sampleInput(o.width(), 1, 1))
 		s.FitToAgent(sample)
 		s.WarnOfTokenHosts(ctx, sample, o.Target)

@@ -2,6 +2,7 @@ package mapcmd
 
 import (
 	"cmp"
+	"iter"
 	"strings"
 	"time"
 
@@ -48,7 +49,7 @@ func newBar(e *cmdutil.Env, o *mapOptions) *follow.Bar {
 }
 
 // printLines prints the command line of each task, for -dry-run.
-func printLines(e *cmdutil.Env, o *mapOptions, template *taskTemplate) (int, error) {
+func printLines(e *cmdutil.Env, o *mapOptions, template *taskTemplate, inputs iter.Seq2[replacement.Input, error], isReused func() bool) (int, error) {
 	log, err := openJoblog(o, template)
 	if err != nil {
 		return 0, err
@@ -57,12 +58,12 @@ func printLines(e *cmdutil.Env, o *mapOptions, template *taskTemplate) (int, err
 	defer log.noteSkipped()
 
 	out := follow.NewStreams(e)
-	for in, readErr := range o.table.inputs {
+	for in, readErr := range inputs {
 		err = readErr
 		if err != nil {
 			break
 		}
-		if skip, _ := log.done.skipOrNumber(&in); skip {
+		if skip, _ := log.done.skipOrNumber(&in); skip || isReused() {
 			continue
 		}
 		if _, err := out.Out.WriteString(oneLine(template, &in) + "\n"); err != nil {

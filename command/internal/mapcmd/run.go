@@ -30,7 +30,9 @@ import (
 // another one handles all events and prints (run), and a third one draws the bar.
 type mapper struct {
 	*submit.Sender
-	taskMaker // only feed calls its methods
+	taskMaker               // only feed calls its methods
+	template  *taskTemplate // constant; with -reuse, only that of the taskMaker gets the shared files
+	reuse     *reuser       // nil without -reuse
 	batch     *follow.Feeder
 	log       *joblog
 	labels    *label.Workers
@@ -67,7 +69,7 @@ type mapper struct {
 	inputErr       error            // why the inputs could not be read or sent
 
 	slots       slotCount       // only feed uses it
-	conversions conversionWatch // only inputTask uses it
+	conversions conversionWatch // only taskWithFiles uses it
 }
 
 // openJob is an input whose task has not ended.
@@ -85,6 +87,7 @@ type openJob struct {
 func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper {
 	m := &mapper{
 		Sender:    s,
+		template:  template,
 		taskMaker: newTaskMaker(o, template),
 		labels:    label.NewWorkers(&api.Submitted{}),
 		bar:       newBar(s.Env, o),
@@ -120,6 +123,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		Files:   m.deliverFiles,
 		Printer: m.printer,
 		Ended:   m.result,
+		Reuses:  m.reuse != nil,
 		Flushed: m.log.out.Flush,
 		Mu:      wakingLock{&m.progress},
 		Cancel: func(ctx context.Context) error {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -76,6 +77,10 @@ func (m *taskMaker) bareTask(job *openJob) (*tasks.Task, error) {
 	t.JobInputs = m.o.taskJobInputs(in)
 	m.o.markOwnJobInputs(t)
 	m.describeInput(t, job)
+
+	if m.o.RunOptions.Reuse && m.o.array != nil {
+		reuse.SetIndex(t, in.Index)
+	}
 	return t, nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -106,25 +107,40 @@ func (m *mapper) startLister(ctx context.Context, l *lister) (stop func()) {
 		return func() {}
 	}
 
+	ready := make(chan struct{})
 	ended := make(chan struct{})
 	stop = cmdutil.Background(ctx, func(ctx context.Context) {
 		defer close(ended)
+		if !wake.Wait(ctx, ready) {
+			return
+		}
 
 		if count, err := m.storeList(ctx, l); err == nil {
 			m.locked(func() { m.listed = count })
 		}
 	})
 
-	select {
-	case <-ended:
-	case <-time.After(listHeadStart):
+	begin := func() {
+		l.template = m.taskMaker.template
+		close(ready)
+
+		select {
+		case <-ended:
+		case <-time.After(listHeadStart):
+		}
+	}
+
+	if m.reuse != nil { // the list needs the shared files
+		m.reuse.afterShared = begin
+	} else {
+		begin()
 	}
 	return stop
 }
 
 func (m *mapper) storeList(ctx context.Context, l *lister) (count int, err error) {
 	var list schema.ListRequest
-	if list.Common, err = json.Marshal(api.TaskSpec{Task: m.template.common}); err != nil {
+	if list.Common, err = json.Marshal(api.TaskSpec{Task: l.template.common}); err != nil {
 		return 0, err
 	}
 

@@ -85,7 +85,8 @@ type Options struct {
 	fold       bool
 	noPrefix   bool
 
-	Local agentcmd.LocalOptions
+	Local  agentcmd.LocalOptions
+	Reuser *Reuser // nil without -reuse; BeginReuse sets it
 
 	inputNames  map[listedName]bool // see addInputTo
 	typedInputs []typedInput
@@ -137,6 +138,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 
 	f.StartGroup("Limits, retries and detaching")
 	o.HowFlags(f)
+	o.ReuseFlag(f)
 	o.DetachFlag(f)
 
 	f.StartGroup("Host by host, with several targets")
@@ -321,7 +323,9 @@ func (o *Options) CheckRest() error {
 		return errOutDirAlone
 	case o.Flags.IsSet("out-temp") && o.RunOptions.AtMostOnce():
 		return errors.New("-out-temp and -attempts 1 exclude each other, because a task runs again if its files are lost; use -out")
-	case o.Detach && o.DryRun:
+	case o.RunOptions.Reuse && o.tty:
+		return errors.New("-reuse cannot see the keys of -tty; leave one of them out")
+	case o.Detach && o.DryRun && !o.RunOptions.Reuse:
 		return errors.New("-detach and -dry-run exclude each other")
 	case o.fold && (o.JSON || o.JSONStream):
 		return errors.New("-fold and -json exclude each other")

@@ -63,6 +63,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		Printer: f.printer,
 		Endings: &f.endings,
 		Ended:   f.result,
+		Reuses:  f.o.RunOptions.Reuse,
 		Cancel: func(ctx context.Context) error {
 			if !mayGrow && f.ended >= len(s.Tasks) {
 				return nil
@@ -207,6 +208,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	files := &f.files
 	files.Client = f.Client
 	files.Dir = f.o.OutDir
+	files.SumOf = f.o.Reuser.SumOf()
 	files.Elsewhere = f.earlier || f.kept
 
 	notes, err = f.WriteResults(ctx, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })

@@ -42,6 +42,9 @@ func (o *Options) LastingFlag() string {
 	if isImplied := o.Flags.IsSet("key") && !o.Flags.IsSet("detach"); o.Detach && !isImplied {
 		flags = append(flags, "-detach")
 	}
+	if o.RunOptions.Reuse {
+		flags = append(flags, "-reuse")
+	}
 	return cmp.Or(append(flags, o.Flags.Given("after", "after-any", "key", "out-temp", "keep-failed")...)...)
 }
 

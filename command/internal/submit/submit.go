@@ -33,7 +33,12 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	}
 
 	p := transfer.NewPacker(e.InformOf)
+	defer o.BeginReuse(e, p)()
+
 	req, err := o.request(e.Stdin, p)
+	if err == nil && o.Reuser != nil {
+		err = cmp.Or(o.PinCommit(&req.Task.Task, func(string) {}), o.Reuser.Check(&req.Task.Task, req.Target))
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -53,13 +58,19 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 
 		WarnOfUnknownZone(e, &req.Options)
 		s.WarnOfTokenHosts(ctx, &req.Task.Task, req.Target)
-		if o.DryRun {
+		if o.DryRun && o.Reuser == nil {
 			s.FitToAgent(&req.Task.Task)
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
 		}
 
 		t := &req.Task.Task
 		t.JobInputs = append(t.JobInputs, o.JobInputsOf(nil)...)
+		if o.Reuser != nil {
+			if err := s.prepareReuse(ctx, o, req); err != nil || o.DryRun {
+				return cmdutil.ExitOK, err
+			}
+		}
+
 		needsFetch := o.Detach || len(t.OutputsTemp) > 0
 		if needsFetch && o.OutDir != "." {
 			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}}
@@ -121,7 +132,7 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 		}
 
 		defer p.DropUploads(c)
-		if !o.DryRun {
+		if !o.DryRun || o.Reuser != nil {
 			if err := p.SendUploads(ctx, c); err != nil {
 				return 0, err
 			}

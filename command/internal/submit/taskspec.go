@@ -121,7 +121,7 @@ func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) 
 	o.RecordSent(t, o.Sent)
 
 	if o.stdin {
-		if f, ok := stdin.(*os.File); ok && !o.Detach {
+		if f, ok := stdin.(*os.File); ok && !o.Detach && !o.RunOptions.Reuse {
 			return p.PackStdin(f, t)
 		}
 		t.Stdin = &tasks.Content{} // read to its end: a detached command cannot send the rest later

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/account"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
 // ownPrefix begins the variables that only scagent sets.
@@ -126,7 +127,9 @@ func CallEnv(a *tasks.Attempt) ([]string, error) {
 func setAttemptVariables(a *tasks.Attempt, set func(name, value string)) {
 	set("SCAGENT_RUN_ID", a.Run.String())
 	set("SCAGENT_NODE", a.Node)
-	set("SCAGENT_INDEX", strconv.Itoa(a.Index))
+	if m := a.Task.Metadata; m[taskmeta.ReuseKey] == "" || m[taskmeta.ArrayIndex] != "" { // a key omits the position in a list
+		set("SCAGENT_INDEX", strconv.Itoa(a.Index))
+	}
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
 	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
 

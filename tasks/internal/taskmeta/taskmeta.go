@@ -1,5 +1,18 @@
-// Package taskmeta has keys of tasks.Task.Metadata that package tasks reads, and that are not part of its API.
+// Package taskmeta has keys of tasks.Task.Metadata that several packages read, and that are not part of the API.
 package taskmeta
 
 // Function is the name under which lists show a call.
 const Function = "scagent-function"
+
+// Sent has the sources of the inputs, and GitRefs a digest of the refs of the repository.
+const (
+	Sent    = "scagent-sent"
+	GitRefs = "scagent-git-refs"
+)
+
+// These belong to tasks.Options.Reuse.
+const (
+	ReuseKey   = "scagent-reuse-key"  // the master sets it
+	Occurrence = "scagent-occurrence" // the number of equal tasks before this one in its list
+	ArrayIndex = "scagent-array-index"
+)

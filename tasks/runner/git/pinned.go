@@ -7,12 +7,13 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // PinnedKey is a key of the metadata of a task. It says that the submitter has replaced a branch or tag by its commit, so
 // the task expects current refs although its commit needs no fetch. The value is a digest of the refs that the submitter saw.
-const PinnedKey = "scagent-git-refs"
+const PinnedKey = taskmeta.GitRefs
 
 // runUpdates remembers the runs for which a mirror was updated.
 type runUpdates struct {

@@ -230,6 +230,12 @@ var (
 	LongLeases  = add(&Feature{Since: Six, Name: "sessions and single attempts that outlast an outage"})
 	Resuming    = add(&Feature{Since: Six, Name: "-resume with -checkpoint", Request: []string{"joblog", "resumes"}, Local: true})
 
+	Reuse = add(&Feature{
+		Since:   Six,
+		Name:    "-reuse",
+		Request: []string{"reuse"},
+		UsedBy:  func(j Job) bool { return j.Options.Reuse },
+	})
 	Drafts = add(&Feature{
 		Since:     Six,
 		Name:      "an input whose files were not sent",

@@ -21,6 +21,7 @@ const (
 	misplacedFile  symptom = "file outside of -out-dir"
 	garbledBar     symptom = "garbled bar"
 	wrongJoblog    symptom = "wrong joblog"
+	needlessRun    symptom = "needless run"
 	wrongWorker    symptom = "wrong worker"
 )
 

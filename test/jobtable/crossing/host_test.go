@@ -35,6 +35,9 @@ type host struct {
 
 func (h host) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
 	words := wordsOf(a, spec)
+	if words[0] == "convert" {
+		return h.convert(ctx, spec)
+	}
 	if words[0] == "prepare" {
 		return outcomeOf(ctx, &process.Exit{}, prepare(spec.Dir))
 	}

@@ -27,6 +27,7 @@ var refusals = []refusal{
 	{word: "-fold", others: "-json -json-stream", reason: "output has one form"},
 	{word: "-attempts", others: "-hedge -out-temp", reason: "these may start a task twice"},
 	{word: "-dir", others: "-checkpoint -setup", reason: "these belong to the work directory"},
+	{word: "-reuse", others: "-dir -every -all -n", reason: "a key stands for one result of known contents"},
 	{word: "-key", others: "-resume -resume-failed", reason: "a key stands for the whole list"},
 }
 

@@ -321,3 +321,25 @@ func (w *world) awaitAgainIfKilled(args ...string) answer {
 	}
 	return w.await("", args...)
 }
+
+// repeat deletes the results of a job with -reuse, and types its lines again.
+func (w *world) repeat() *answer {
+	w.checkFiles()
+	w.userFiles().restore(w.dir)
+	w.begunAgain = true
+	w.resumed = nil
+
+	before := len(w.ledger.allStarts())
+	failed := w.use()
+
+	// These results are not whole, or their inputs are not certain.
+	isCut := w.Verb == mapPipe && max(w.StdoutBytes, w.StderrBytes) > mib
+	mayRun := isCut || w.program.savesState || w.Course == afterTemp && w.suffered(stoppedAgent, killedAgent, killedLeader)
+
+	for _, s := range w.ledger.allStarts()[before:] {
+		if s.task != earlierTask && !mayRun {
+			w.findings = append(w.findings, finding{symptom: needlessRun, source: source{task: s.task}})
+		}
+	}
+	return failed
+}

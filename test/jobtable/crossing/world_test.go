@@ -65,6 +65,10 @@ func play(t *testing.T, s scenario) verdict {
 	cancel()
 	<-w.calm
 
+	if failed == nil && w.hasAny("-reuse") {
+		failed = w.repeat()
+	}
+
 	if failed != nil {
 		narrate("%s", indented(w.scagent("", "tasks").stdout))
 	}

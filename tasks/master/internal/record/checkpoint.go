@@ -22,6 +22,9 @@ type Checkpoint struct {
 
 	// Resumable is nil unless a later batch with the same joblog may continue from it.
 	Resumable *Resumable `codec:",omitempty"`
+
+	// Key is that of tasks.Options.Reuse, if all tasks that have used it had the same.
+	Key string `codec:",omitempty"`
 }
 
 // Resumable says which task may continue from a checkpoint.

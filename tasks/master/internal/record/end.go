@@ -40,6 +40,7 @@ type endRecord struct {
 
 	Owner, CancelledBy string `codec:",omitempty"`
 	TrustedWorker      bool   `codec:",omitempty"`
+	Reused             bool   `codec:",omitempty"`
 }
 
 // storedEnd is the result of a task in a block. It lacks what the block says, and the names of its fields, because there
@@ -64,6 +65,7 @@ type storedEnd struct {
 	TrustedWorker        bool               // as CancelledBy
 	TempUsed             []byte             // as CancelledBy
 	TempDirs             []tasks.OutputFile // as CancelledBy
+	Reused               bool               // as CancelledBy
 }
 
 // FinalStates has the states in which a task ends. New ones are appended.
@@ -132,6 +134,7 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		Owner:         r.Owner,
 		CancelledBy:   r.CancelledBy,
 		TrustedWorker: r.TrustedWorker,
+		Reused:        r.Reused,
 	})
 }
 
@@ -159,6 +162,7 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 
 		CancelledBy:   r.CancelledBy,
 		TrustedWorker: r.TrustedWorker,
+		Reused:        r.Reused,
 	})
 }
 
@@ -192,6 +196,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.TempDirs = e.TempDirs
 	r.TempUsed = string(e.TempUsed)
 	r.TrustedWorker = e.TrustedWorker
+	r.Reused = e.Reused
 	return r, e.Number, nil
 }
 
@@ -237,5 +242,6 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	r.TempDirs = e.TempDirs
 	r.TempUsed = string(e.TempUsed)
 	r.TrustedWorker = e.TrustedWorker
+	r.Reused = e.Reused
 	return r, e.Clock, nil
 }

@@ -11,6 +11,7 @@
 //   - end.go: results
 //   - transcript.go: the whole output of a task whose result has only a part
 //   - delivery.go: the files that a client has received
+//   - reusable.go: a result for later tasks with the same key
 //   - checkpoint.go: the saved copies of the checkpoint of a task
 //   - version.go: the release that a run needs, and the version of its record
 //   - index.go: the index of the tasks that ended without success
@@ -60,8 +61,11 @@ const (
 	KindTranscript journal.Kind = 22 // by task: see Transcript
 	KindDelivery   journal.Kind = 23 // by task or run: see Delivery
 
+	KindReusable  journal.Kind = 24 // by key: see Reusable
+	KindReusedEnd journal.Kind = 25 // by key: the result, as in KindEnd; by the zero ID: the secret of all keys
+
 	// Later releases may use these kinds. A new kind takes the first of them.
-	FirstFreeKind journal.Kind = 24
+	FirstFreeKind journal.Kind = 26
 	LastFreeKind  journal.Kind = 31
 )
 

@@ -22,8 +22,12 @@ const (
 	// Output is the transcript of a task. The Owner stores it.
 	Output
 
+	// Reusable are whole results for later tasks with the same key. They outlive their jobs (reusable.go).
+	Reusable
 	// OthersFiles are files that only another user has. The limits do not apply, because the owner may still come for them.
 	OthersFiles
+	// Promised are reusable results for which a client has not sent its files. The limits do not apply.
+	Promised
 
 	partCount
 )
@@ -36,6 +40,8 @@ type delivery struct {
 	files   []record.File // held; nil for Output
 	bytes   int64         // on disk
 	element *list.Element
+
+	reusable *reusable // nil for other parts
 }
 
 type deliveryKey struct {
@@ -48,6 +54,7 @@ type deliveries struct {
 	bytes  [partCount]atomic.Int64
 	byTask map[deliveryKey]*delivery
 	byRun  map[tasks.ID]map[*delivery]bool
+	byKey  map[tasks.ID]*delivery // the reusable ones, which the other maps lack
 }
 
 func (ds *deliveries) add(d *delivery) {
@@ -59,15 +66,23 @@ func (ds *deliveries) add(d *delivery) {
 		ds.byRun[d.run] = map[*delivery]bool{}
 	}
 
-	d.element = ds.queues[d.part].PushBack(d)
-	ds.bytes[d.part].Add(d.bytes)
+	ds.enqueue(d)
 	ds.byTask[d.deliveryKey] = d
 	ds.byRun[d.run][d] = true
 }
 
-func (ds *deliveries) forget(d *delivery) {
+func (ds *deliveries) enqueue(d *delivery) {
+	d.element = ds.queues[d.part].PushBack(d)
+	ds.bytes[d.part].Add(d.bytes)
+}
+
+func (ds *deliveries) dequeue(d *delivery) {
 	ds.queues[d.part].Remove(d.element)
 	ds.bytes[d.part].Add(-d.bytes)
+}
+
+func (ds *deliveries) forget(d *delivery) {
+	ds.dequeue(d)
 	delete(ds.byTask, d.deliveryKey)
 
 	delete(ds.byRun[d.run], d)
@@ -128,6 +143,11 @@ func (s *Store) ForgetOutput(task tasks.ID) {
 }
 
 func (s *Store) removeDelivery(d *delivery) {
+	if d.reusable != nil {
+		s.RemoveReusable(d.task)
+		return
+	}
+
 	s.delivered.forget(d)
 	if d.isOutput {
 		s.cfg.Owner.RemoveOutput(d.run, d.task)
@@ -159,7 +179,7 @@ func (s *Store) DeliveredBytes(parts ...Part) (n int64) {
 }
 
 // AllParts returns the parts in their order.
-func AllParts() []Part { return []Part{OwnersFiles, Output, OthersFiles} }
+func AllParts() []Part { return []Part{OwnersFiles, Output, Reusable, OthersFiles, Promised} }
 
 // GiveWay removes delivered data of some parts, the oldest first, until it has freed n bytes. It returns how many.
 func (s *Store) GiveWay(n int64, parts ...Part) (freed int64) {
@@ -190,7 +210,7 @@ func (s *Store) trimDelivered() {
 	}
 
 	// Files that cannot stay must not displace the others first.
-	room := s.UnusedBytes() - s.cfg.Owner.OutputBytes()
+	room := s.UnusedBytes() - s.cfg.Owner.OutputBytes() - s.DeliveredBytes(Reusable, Promised)
 	if newest := q.Back().Value.(*delivery); newest.bytes > room {
 		s.removeDelivery(newest)
 	}

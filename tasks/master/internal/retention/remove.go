@@ -15,6 +15,7 @@ import (
 // unless those with failures take more than half of the room. The newest item stays.
 func (s *Store) Expire() {
 	defer s.trimDelivered()
+	defer s.trimReusable()
 
 	now := s.cfg.Clock.Now()
 	tooOld := func(e *Item) bool { return now-e.EndedAt > s.limits.Age }

@@ -1,0 +1,29 @@
+package sums
+
+import (
+	"crypto/sha256"
+	"os"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Store writes a value with a checksum, unless the name is empty. The file only saves work, so errors are ignored.
+func Store(file string, v any) {
+	b, err := tasks.Pack(v)
+	if err != nil || file == "" {
+		return
+	}
+
+	check := sha256.Sum256(b)
+	os.MkdirAll(filepath.Dir(file), 0o700)
+	os.WriteFile(file, append(check[:], b...), 0o600)
+}
+
+// Load reads the value of Store. It leaves v alone if the file is missing or damaged, as by two writers at once.
+func Load(file string, v any) {
+	b, _ := os.ReadFile(file)
+	if len(b) > sha256.Size && sha256.Sum256(b[sha256.Size:]) == [sha256.Size]byte(b) {
+		tasks.Unpack(b[sha256.Size:], v)
+	}
+}

@@ -1,0 +1,133 @@
+// Package sums remembers the sums of files on this host, so that an unchanged file is not read again.
+// It is not part of the stable API.
+//
+// A file counts as unchanged if it has the same size, identity, modification time and change time. No program can set
+// the last one. A write may fall into the same tick of the clock as the one before, so a sum is remembered only for a
+// file that was older than a tick when it was read.
+package sums
+
+import (
+	"crypto/sha256"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/scagent/scagent/tasks/reuse/digest"
+)
+
+const (
+	fineTick   = 20 * time.Millisecond
+	coarseTick = 2 * time.Second // of file systems that store whole seconds
+
+	// maxUnusedDays is how long a sum is remembered without a use.
+	maxUnusedDays = 30
+)
+
+// stamp changes whenever a file is written or replaced.
+type stamp struct {
+	Size, Modified, Changed int64
+	Device, Inode           uint64
+}
+
+// isSettled reports whether a write from now on would change the stamp.
+func (s stamp) isSettled(now time.Time) bool {
+	tick := fineTick
+	if s.Changed%int64(time.Second) == 0 {
+		tick = coarseTick
+	}
+	return now.Sub(time.Unix(0, s.Changed)) > tick
+}
+
+type entry struct {
+	Stamp stamp
+	Sum   []byte
+	Day   int64 // of its last use
+}
+
+// Index has sums by path. Any goroutine may use it.
+type Index struct {
+	file  string
+	today int64
+
+	mu      sync.Mutex
+	entries map[string]entry
+	changed bool
+}
+
+// Open returns the index in a file. It is empty if that is missing or damaged.
+func Open(file string) *Index {
+	x := &Index{file: file, today: time.Now().Unix() / (24 * 60 * 60), entries: map[string]entry{}}
+	Load(file, &x.entries)
+	return x
+}
+
+// Of returns the sum of a regular file.
+func (x *Index) Of(path string) (none digest.Sum, _ error) {
+	now := time.Now()
+	before, err := stampOf(path)
+	if err != nil {
+		return none, &fs.PathError{Op: "open", Path: path, Err: err}
+	}
+	if sum, known := x.lookUp(path, before); known {
+		return sum, nil
+	}
+
+	sum, err := read(path)
+	if err != nil {
+		return none, err
+	}
+
+	// Files below /proc have no size, and change without a write.
+	if after, _ := stampOf(path); after == before && before.isSettled(now) && before.Size > 0 {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+
+		x.entries[path] = entry{before, sum[:], x.today}
+		x.changed = true
+	}
+	return sum, nil
+}
+
+func (x *Index) lookUp(path string, now stamp) (_ digest.Sum, known bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	e, found := x.entries[path]
+	if !found || e.Stamp != now || len(e.Sum) != sha256.Size {
+		return digest.Sum{}, false
+	}
+
+	if e.Day != x.today {
+		e.Day = x.today
+		x.entries[path] = e
+		x.changed = true
+	}
+	return digest.Sum(e.Sum), true
+}
+
+func read(path string) (none digest.Sum, _ error) {
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	if err != nil {
+		return none, err
+	}
+	defer f.Close()
+
+	h := sha256.New()
+	_, err = io.Copy(h, f)
+	return digest.Sum(h.Sum(nil)), err
+}
+
+// Save writes the index if it has changed.
+func (x *Index) Save() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	if x.changed {
+		maps.DeleteFunc(x.entries, func(_ string, e entry) bool { return x.today-e.Day > maxUnusedDays })
+		Store(x.file, x.entries)
+	}
+}

@@ -1,0 +1,77 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io/fs"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// SumOfFile returns the sum of a regular file on this host.
+type SumOfFile func(path string) (digest.Sum, error)
+
+// deferredUpload is content for which the task has a placeholder.
+type deferredUpload struct {
+	upload
+	mayBeInline bool
+}
+
+// packOrDescribe is pack, unless p has Describe.
+func (p *Packer) packOrDescribe(u upload, describe func() (digest.Sum, error)) error {
+	if p.Describe == nil {
+		return p.pack(u)
+	}
+
+	sum, err := describe()
+	*u.To = digest.Placeholder(sum)
+	p.deferred = append(p.deferred, deferredUpload{u, p.InlineLeft > 0})
+	return err
+}
+
+// describeTree returns the sum of the tree that add would fill.
+func (p *Packer) describeTree(add func(*tree.Packer) error) (none digest.Sum, _ error) {
+	var listing bytes.Buffer
+	var unread error
+	sums := map[string]digest.Sum{}
+
+	w := tree.NewWriter(&listing)
+	to := tree.NewPacker(w)
+	to.Note = func(string) {}
+	to.Apart = func(path, name string, _ fs.FileInfo) bool {
+		if unread == nil {
+			sums[name], unread = p.Describe(path)
+		}
+		return unread == nil // otherwise the packer meets the error itself, and explains it
+	}
+
+	if err := cmp.Or(add(to), w.Close()); err != nil {
+		return none, err
+	}
+
+	described, err := digest.ReadTree(context.Background(), &listing, sums)
+	if err != nil {
+		return none, err
+	}
+
+	sum, _ := described.Sum(nil)
+	return sum, nil
+}
+
+// SendDescribed replaces the placeholders by their contents, and uploads the large ones. It may be called again after an error.
+func (p *Packer) SendDescribed(ctx context.Context, c Store) error {
+	for ; len(p.deferred) > 0; p.deferred = p.deferred[1:] {
+		u := p.deferred[0]
+		*u.To = tasks.Content{}
+
+		if !u.mayBeInline {
+			p.Uploads = append(p.Uploads, u.upload)
+		} else if err := p.pack(u.upload); err != nil {
+			return err
+		}
+	}
+	return p.SendUploads(ctx, c)
+}

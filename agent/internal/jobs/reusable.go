@@ -1,0 +1,55 @@
+package jobs
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// reusingBackend is a Backend with master.Master.HasReusable.
+type reusingBackend interface {
+	APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error)
+}
+
+// Reusable reports which tasks would get an earlier result. It needs none of their files.
+func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (none Answer[schema.Reusable], _ error) {
+	options, err := parseOptions(ctx, &req.Options)
+	if err != nil {
+		return none, err
+	}
+
+	owners := svc.cfg.Owners()
+	if req.Detached {
+		pool, err := owners.poolFor(ctx, &req.Options)
+		if err != nil {
+			return none, err
+		}
+		if pool != "" {
+			c := call{route: "POST /v1/reusable"}
+			return decodeAnswer[schema.Reusable](successOf(owners.ask(ctx, owners.Pool.Transport, pool, c.request(), jsonBody(req))))
+		}
+	}
+
+	backend, canReuse := svc.backend.(reusingBackend)
+	if !canReuse {
+		return none, schema.BadRequest("this agent cannot look for earlier results; submit the tasks")
+	}
+
+	s := tasks.Submission{Target: req.Target, Options: options}
+	s.Target.N = 1 // as in a batch
+
+	found := make([]bool, len(req.Tasks))
+	for i, text := range req.Tasks {
+		parsed, err := schema.ParseBatchTask(text)
+		if err != nil {
+			return none, err
+		}
+
+		s.Task = parsed.Task
+		if found[i], err = backend.APIReusable(ctx, s, req.Promise); err != nil {
+			return none, err
+		}
+	}
+	return ownAnswer(schema.Reusable{Found: found}, nil)
+}

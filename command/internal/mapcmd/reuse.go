@@ -1,0 +1,248 @@
+package mapcmd
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/reuse"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// One question to the agent has at most this many tasks, or about this many files.
+const (
+	maxAsked      = 256
+	maxAskedFiles = 10_000
+)
+
+// reuser finds the inputs whose tasks need no files, a little ahead of the feed. Only the goroutine of the feed uses it.
+type reuser struct {
+	describer taskMaker // its tasks have placeholders
+	seen      reuse.Occurrences
+	current   describedInput // the last that mapper.inputs has yielded
+	why       string         // for the first task that must run
+
+	common      *tasks.Task // gets the shared files when that task comes
+	isSent      bool
+	afterShared func() // may be nil
+}
+
+// describedInput is an input with its task, unless that cannot be made.
+type describedInput struct {
+	job        openJob
+	task       *tasks.Task
+	occurrence uint32
+	found      bool
+}
+
+// prepareReuse gives m a template with placeholders.
+func (m *mapper) prepareReuse(common *tasks.Task) error {
+	described, err := wire.DecodeTask(wire.AppendTask(nil, common)) // a deep copy
+	if err != nil {
+		return err
+	}
+
+	m.template = newTemplate(m.o, &described)
+	m.taskMaker.template = m.template
+	m.files.SumOf = m.o.Reuser.SumOf()
+
+	outputs := common.CollectedOutputs()
+	for _, r := range slices.Concat(m.o.each.results, m.o.each.temp) {
+		outputs = append(outputs, r.flag)
+	}
+
+	m.reuse = &reuser{describer: newTaskMaker(m.o, m.template), seen: reuse.Occurrences{}, common: common}
+	m.reuse.why = m.o.Reuser.WhyRun(common, outputs)
+	return nil
+}
+
+// checkReuse rejects a list that -reuse cannot know by its contents.
+func (o *mapOptions) checkReuse(common tasks.Task) error {
+	if o.Reuser == nil {
+		return nil
+	}
+
+	common.Dir += o.each.dir.Fill(sampleInput(o.width(), 1, 1), asIs)
+	return o.Reuser.Check(&common, tasks.Target{})
+}
+
+// inputs yields the inputs of the list. With -reuse, it sets reuser.current for each.
+func (m *mapper) inputs(ctx context.Context) iter.Seq2[replacement.Input, error] {
+	if m.reuse == nil || m.o.pipe.on { // a block is read in any case
+		return m.o.table.inputs
+	}
+
+	return func(yield func(replacement.Input, error) bool) {
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+
+		read, readErr := m.readAhead(ctx)
+		for first := range read {
+			group, err := m.describeGroup(ctx, first, read)
+			if err != nil {
+				yield(first, err)
+				return
+			}
+
+			for _, m.reuse.current = range group {
+				if !yield(m.reuse.current.job.Input, nil) {
+					return
+				}
+			}
+		}
+
+		if *readErr != nil {
+			yield(replacement.Input{}, *readErr)
+		}
+	}
+}
+
+// readAhead reads the inputs in a goroutine, which may stay blocked on standard input. The error is set before the channel is closed.
+func (m *mapper) readAhead(ctx context.Context) (<-chan replacement.Input, *error) {
+	read := make(chan replacement.Input, maxAsked)
+	failed := new(error)
+
+	go func() {
+		defer close(read)
+		for in, err := range m.o.table.inputs {
+			if *failed = err; err != nil {
+				return
+			}
+
+			select {
+			case read <- in:
+			case <-ctx.Done():
+				*failed = context.Cause(ctx)
+				return
+			}
+		}
+	}()
+	return read, failed
+}
+
+// describeGroup asks for an input, and for those that have arrived with it.
+func (m *mapper) describeGroup(ctx context.Context, in replacement.Input, more <-chan replacement.Input) ([]describedInput, error) {
+	const maxDelay = 100 * time.Millisecond // new files are read, and workers may be idle meanwhile
+
+	var group []describedInput
+	var asked []*tasks.Task
+	began := time.Now()
+
+	for files := 0; ; in = <-more {
+		d := m.describe(in)
+		group = append(group, d)
+		if d.task != nil {
+			asked = append(asked, d.task)
+			files += len(d.task.Inputs)
+		}
+
+		if len(more) == 0 || len(group) == maxAsked || files > maxAskedFiles || time.Since(began) > maxDelay {
+			break
+		}
+	}
+
+	batch := m.o.batch()
+	found, err := m.o.Reuser.Find(ctx, m.Sender, schema.ReusableRequest{Target: batch.Target, Options: batch.Options}, asked...)
+	for i := range group {
+		if group[i].task != nil {
+			group[i].found, found = found[0], found[1:]
+		}
+	}
+	return group, err
+}
+
+// describe makes the task of an input with placeholders. inputTask meets an error again, and reports it.
+func (m *mapper) describe(in replacement.Input) describedInput {
+	d := describedInput{job: openJob{Input: in, sent: m.o.Sent}}
+	t, err := m.reuse.describer.bareTask(&d.job)
+
+	if err == nil && m.o.packsEach() {
+		p := &transfer.Packer{Note: func(string) {}, Describe: m.o.Reuser.SumOf()}
+		err = cmp.Or(m.o.each.packFiles(t, &in, m.o, p), m.noteSources(t, &d.job, p))
+	}
+	if err != nil {
+		return d
+	}
+
+	sum, err := reuse.Sum(&tasks.Submission{Task: *t}, nil) // its trees are placeholders
+	if err == nil {
+		d.task = t
+		d.job.outputs = outputs.Of(t)
+		d.occurrence = m.reuse.seen.Next(sum)
+		reuse.SetOccurrence(t, d.occurrence)
+	}
+	return d
+}
+
+// inputTask returns the task of the current input. It has files only if it may run.
+func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, error) {
+	if m.reuse == nil {
+		return m.taskWithFiles(ctx, job)
+	}
+
+	d := &m.reuse.current
+	if d.found && d.job.Seq == job.Seq { // -resume may give it another number
+		*job = d.job
+		return d.task, m.firstResult(job)
+	}
+
+	if err := m.sendShared(ctx); err != nil {
+		return nil, err
+	}
+
+	t, err := m.taskWithFiles(ctx, job)
+	if err == nil && d.task != nil {
+		reuse.SetOccurrence(t, d.occurrence)
+	}
+	return t, err
+}
+
+// sendShared sends the files that all tasks share, once.
+func (m *mapper) sendShared(ctx context.Context) error {
+	r := m.reuse
+	if r.isSent {
+		return nil
+	}
+
+	m.sayWhy()
+	if err := m.Packer.SendDescribed(ctx, m.Client); transfer.IsAgentAway(err) {
+		return err
+	} else if err != nil {
+		return flagError{err}
+	}
+
+	r.isSent = true
+	m.taskMaker.template = newTemplate(m.o, r.common)
+	if r.afterShared != nil {
+		r.afterShared()
+	}
+	return nil
+}
+
+func (m *mapper) sayWhy() {
+	if m.reuse.why != "" {
+		m.noteAtOnce(m.reuse.why)
+		m.reuse.why = ""
+	}
+}
+
+// printChanged is the dry run with -reuse.
+func (m *mapper) printChanged(ctx context.Context) (int, error) {
+	if len(m.o.JobInputs) > 0 || m.o.pipe.on {
+		m.noteAtOnce("all tasks are listed, because a dry run knows neither the files of other jobs nor blocks")
+	}
+
+	return printLines(m.Env, m.o, m.template, m.inputs(ctx), func() bool {
+		if !m.reuse.current.found {
+			m.sayWhy()
+		}
+		return m.reuse.current.found
+	})
+}

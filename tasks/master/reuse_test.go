@@ -1,0 +1,78 @@
+package master
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
+)
+
+func reusing(o *tasks.Options) { o.Reuse = true }
+
+func TestReusableResultOutlivesItsJobUntilItsRoomIsNeeded(t *testing.T) {
+	withLongOutput(t, func(t *testing.T, b *cluster, disk *outputDisk) {
+		b.announceRelease()
+		run := func(when string, wantReused bool) {
+			t.Helper()
+			began := time.Now()
+			wantWhole(t, when, b.watch(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)).id))
+
+			if reused := time.Since(began) < 10*time.Second; reused != wantReused {
+				t.Errorf("%s: reused is %t", when, reused)
+			}
+			time.Sleep(time.Second)
+		}
+
+		run("at first", false)
+		run("again", true)
+
+		b.m.SetRetain(0, 100, 1<<30)
+		run("without the job", true)
+
+		b.m.HasReusable(t.Context(), cmd("x", tasks.Any()), true)
+		b.m.SetRetain(0, 0, 0)
+		run("after a promise", true)
+
+		b.m.SetRetain(0, 0, 0)
+		if n := disk.bytes(); n > 0 {
+			t.Errorf("%d bytes stay without room", n)
+		}
+
+		b.m.SetRetain(time.Hour, 100, 1<<30)
+		run("after its removal", false)
+	})
+}
+
+func TestCutResultIsNotReused(t *testing.T) {
+	withLongOutput(t, func(t *testing.T, b *cluster, disk *outputDisk) {
+		b.announceRelease()
+		disk.free.Store(0)
+		b.wait(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)))
+
+		if found, err := b.m.HasReusable(t.Context(), cmd("x", tasks.Any()), false); found || err != nil {
+			t.Errorf("found is %t, with the error %v", found, err)
+		}
+	})
+}
+
+// announceRelease lets the workers count as current ones.
+func (b *cluster) announceRelease() {
+	for _, w := range b.workers {
+		info := w.info()
+		info.Release = release.Current
+		b.m.Update(info)
+	}
+}
+
+func TestResultOfOlderWorkerSaysWhyItIsNotKept(t *testing.T) {
+	withLongOutput(t, func(t *testing.T, b *cluster, _ *outputDisk) {
+		for range 2 {
+			r := b.wait(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)))[0]
+			if r.Reused || !strings.Contains(r.Cause.OrZero().NotReusable, "too old") {
+				t.Errorf("reused is %t, with the cause %+v", r.Reused, r.Cause)
+			}
+		}
+	})
+}

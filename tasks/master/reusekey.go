@@ -1,0 +1,140 @@
+package master
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/reuse"
+	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// With Options.Reuse, a task gets a key when it is submitted. The key leads to an earlier result (reusable.go), which the task
+// looks up before it is queued (reuse.go).
+
+// maxKnownTrees is how many descriptions of trees are remembered. All are forgotten when there are more.
+const maxKnownTrees = 64
+
+// readableContents is a Contents that streams a blob, after it has compared it with its hash.
+type readableContents interface {
+	OpenBlob(hash string) (io.ReadCloser, error)
+}
+
+// reuseKeys computes keys, without Master.mu.
+type reuseKeys struct {
+	secret     []byte // constant after the restore
+	saveSecret sync.Once
+
+	mu    sync.Mutex // guards trees, and the occurrences of all batches
+	trees map[string]*digest.Tree
+}
+
+// setReuseKey gives the task of s its key. seen is that of its batch, or nil.
+func (m *Master) setReuseKey(ctx context.Context, s *tasks.Submission, seen reuse.Occurrences) error {
+	if !m.isDurable(&s.Options) {
+		return fmt.Errorf("%w: -reuse needs an agent with a state directory, and a task that is not ephemeral", tasks.ErrBadOptions)
+	}
+	if err := reuse.Check(s); err != nil {
+		return err
+	}
+
+	sum, err := reuse.Sum(s, func(c *tasks.Content) (*digest.Tree, error) { return m.describeTree(ctx, c) })
+	if err != nil {
+		return err
+	}
+
+	keys := &m.reuseKeys
+	if seen != nil && s.Task.Metadata[taskmeta.Occurrence] == "" {
+		keys.mu.Lock()
+		reuse.SetOccurrence(&s.Task, seen.Next(sum))
+		keys.mu.Unlock()
+	}
+
+	keys.saveSecret.Do(func() { // after an error, the results are not found after a restart
+		m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindReusedEnd, Value: record.Encode(keys.secret)})
+	})
+
+	reuse.SetKey(&s.Task, keys.hash(sum, cmp.Or(s.Task.Metadata[taskmeta.Occurrence], "0")))
+	return nil
+}
+
+func (keys *reuseKeys) hash(sum digest.Sum, more string) tasks.ID {
+	h := hmac.New(sha256.New, keys.secret)
+	h.Write(append(sum[:], more...))
+	return tasks.ID(h.Sum(nil))
+}
+
+// withReuseKey returns a copy of t with its key.
+func (b *Batch) withReuseKey(ctx context.Context, t *tasks.Task) (*tasks.Task, error) {
+	if err := b.check(t); err != nil {
+		return nil, err
+	}
+
+	s := b.submissionOf(t, nil)
+	return &s.Task, b.m.setReuseKey(ctx, &s, b.occurrences)
+}
+
+// wholeReuseKey adds the files of earlier jobs to the key of t. It returns zero if these are missing.
+func (t *task) wholeReuseKey() tasks.ID {
+	r := t.reuse()
+	if !r.takesJobFiles {
+		return r.ownKey
+	}
+
+	start := t.run.startRecordLocked()
+	files := tasks.Task{JobInputs: t.jobInputs()}
+	if start == nil || len(start.Files) == 0 || jobfiles.AddTo(&files, start.Files) != nil {
+		return tasks.ID{}
+	}
+	return t.run.m.reuseKeys.hash(reuse.SumOfFiles(files.Inputs), r.ownKey.String())
+}
+
+func (m *Master) describeTree(ctx context.Context, c *tasks.Content) (*digest.Tree, error) {
+	if c.Blob == "" {
+		return digest.ReadTree(ctx, bytes.NewReader(c.Inline), nil)
+	}
+
+	keys := &m.reuseKeys
+	keys.mu.Lock()
+	known := keys.trees[c.Blob]
+	keys.mu.Unlock()
+	if known != nil {
+		return known, nil
+	}
+
+	packed, err := m.openBlob(c)
+	if err != nil {
+		return nil, err
+	}
+	defer packed.Close()
+
+	described, err := digest.ReadTree(ctx, bufio.NewReaderSize(packed, 256<<10), nil)
+
+	keys.mu.Lock()
+	defer keys.mu.Unlock()
+	if keys.trees == nil || len(keys.trees) >= maxKnownTrees {
+		keys.trees = map[string]*digest.Tree{}
+	}
+	keys.trees[c.Blob] = described
+	return described, err
+}
+
+func (m *Master) openBlob(c *tasks.Content) (io.ReadCloser, error) {
+	if store, streams := m.cfg.Contents.(readableContents); streams {
+		return store.OpenBlob(c.Blob)
+	}
+
+	b, err := m.cfg.Contents.Load(c)
+	return io.NopCloser(bytes.NewReader(b)), err
+}

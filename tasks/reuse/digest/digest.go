@@ -1,0 +1,52 @@
+// Package digest describes the files of a task by their contents, however they travel. It is not part of the stable API.
+package digest
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"io"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Sum is a SHA-256.
+type Sum [sha256.Size]byte
+
+// placeholderMark precedes the sum in a placeholder.
+const placeholderMark = "\x00scagent: not sent\x00"
+
+// Placeholder stands for a file or tree that was not sent. A task that has one can be reused, but cannot run.
+func Placeholder(sum Sum) tasks.Content {
+	return tasks.Content{Inline: append([]byte(placeholderMark), sum[:]...)}
+}
+
+// IsPlaceholder reports whether c, which may be nil, is the result of Placeholder.
+func IsPlaceholder(c *tasks.Content) bool {
+	return c != nil && len(c.Inline) == len(placeholderMark)+sha256.Size && bytes.HasPrefix(c.Inline, []byte(placeholderMark))
+}
+
+// OfContent returns the sum of the bytes for which c stands.
+func OfContent(c *tasks.Content) Sum {
+	if IsPlaceholder(c) {
+		return Sum(c.Inline[len(placeholderMark):])
+	}
+	if sum, _ := hex.DecodeString(c.Blob); len(sum) == sha256.Size {
+		return Sum(sum)
+	}
+	return sha256.Sum256(c.Inline)
+}
+
+// OfReader returns the sum of the next n bytes of r. They may be the holes of a file, so it obeys ctx.
+func OfReader(ctx context.Context, r io.Reader, n int64) (Sum, error) {
+	const pieceBytes = 1 << 20
+
+	h := sha256.New()
+	for ; n > 0 && ctx.Err() == nil; n -= pieceBytes {
+		if _, err := io.CopyN(h, r, min(n, pieceBytes)); err != nil {
+			return Sum{}, err
+		}
+	}
+	return Sum(h.Sum(nil)), ctx.Err()
+}

@@ -1,0 +1,134 @@
+// Package reuse decides which tasks are equal for tasks.Options.Reuse. It is not part of the stable API.
+package reuse
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// ReadTree describes a tree that is no placeholder.
+type ReadTree func(*tasks.Content) (*digest.Tree, error)
+
+// Sum returns the sum of all that a task gets, without its occurrence and the contents of the files of earlier jobs.
+// It covers secrets, so only a keyed hash of it may be stored or sent.
+func Sum(s *tasks.Submission, read ReadTree) (none digest.Sum, err error) {
+	t := withoutIncidentals(s.Task)
+	t.Content = bySum(t.Content)
+	t.Stdin = bySum(t.Stdin)
+
+	if t.Inputs, t.Tree, err = filesBySum(t.Inputs, t.Tree, read); err != nil {
+		return none, err
+	}
+	if t.Setup != nil {
+		if t.Setup.Inputs, t.Setup.Tree, err = filesBySum(t.Setup.Inputs, t.Setup.Tree, read); err != nil {
+			return none, err
+		}
+	}
+
+	on := s.Target.On
+	if origin := s.Task.Origin; origin != nil && origin.On != "" {
+		on = []string{origin.On}
+	}
+
+	text := fmt.Appendf(nil, "%q %q %q %t ", sorted(on), sorted(s.Target.Except), s.Target.Where, s.Target.Trusted)
+	text = fmt.Appendf(text, "%q %q %d\n", s.Options.Owner, s.Options.Need, s.Options.Slots)
+	return sha256.Sum256(wire.AppendTask(text, &t)), nil
+}
+
+// SumOfFiles returns the sum of the names, modes and contents of files.
+func SumOfFiles(files []tasks.Input) digest.Sum {
+	files, _, _ = filesBySum(files, nil, nil) // only a tree can fail
+	return sha256.Sum256(wire.AppendTask(nil, &tasks.Task{Inputs: files}))
+}
+
+func sorted(texts []string) []string { return slices.Sorted(slices.Values(texts)) }
+
+// withoutIncidentals removes what only names, schedules or delivers a task. So a new field is part of the key by default.
+func withoutIncidentals(t tasks.Task) tasks.Task {
+	t.InputText = ""
+	t.Origin = nil
+	t.Draft = nil
+	t.By = ""
+	t.RunName = ""
+	t.Grace = 0
+	t.KeepFailed = 0
+	t.FileValue = false
+	t.Awaited = false
+	t.Bound = false
+
+	// The options have these two.
+	t.Owner = ""
+	t.Need = ""
+
+	t.Metadata = maps.Clone(t.Metadata)
+	for _, key := range []string{tasks.TraceParent, tasks.TraceState, taskmeta.Sent, taskmeta.GitRefs, taskmeta.ReuseKey, taskmeta.Occurrence} {
+		delete(t.Metadata, key)
+	}
+
+	t.JobInputs = slices.Clone(t.JobInputs)
+	for i := range t.JobInputs {
+		t.JobInputs[i].Job = tasks.ID{}
+	}
+
+	if t.Callee != nil {
+		callee := *t.Callee
+		callee.OwnInputs = nil
+		callee.OwnEnv = nil
+		t.Callee = &callee
+	}
+	if t.Setup != nil {
+		setup := *t.Setup
+		setup.Timeout = 0
+		t.Setup = &setup
+	}
+	if t.Checkpoint != nil {
+		t.Checkpoint = &tasks.Checkpoint{Paths: t.Checkpoint.Paths}
+	}
+	if t.Image != nil && t.Image.Digest != "" { // its variants follow the platforms of the pool
+		t.Image = &tasks.Image{Digest: t.Image.Digest}
+	}
+	return t
+}
+
+func bySum(c *tasks.Content) *tasks.Content {
+	if c == nil {
+		return nil
+	}
+
+	placeholder := digest.Placeholder(digest.OfContent(c))
+	return &placeholder
+}
+
+// filesBySum returns files and a tree with placeholders, and without times.
+func filesBySum(files []tasks.Input, packed *tasks.Content, read ReadTree) ([]tasks.Input, *tasks.Content, error) {
+	if packed != nil && !digest.IsPlaceholder(packed) {
+		described, err := read(packed)
+		if err != nil {
+			return nil, nil, fmt.Errorf("%w: its tree: %w", tasks.ErrBadTask, err)
+		}
+
+		var sum digest.Sum
+		sum, files = described.Sum(files)
+
+		placeholder := digest.Placeholder(sum)
+		packed = &placeholder
+	}
+
+	files = slices.Clone(files)
+	for i := range files {
+		files[i].ModTime = time.Time{}
+		files[i].Content = *bySum(&files[i].Content)
+	}
+
+	slices.SortStableFunc(files, func(a, b tasks.Input) int { return strings.Compare(a.Name, b.Name) })
+	return files, packed, nil
+}

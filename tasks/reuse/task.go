@@ -1,0 +1,89 @@
+package reuse
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/reuse/digest"
+)
+
+// Check returns an error if the contents of a submission do not say what its task gets.
+func Check(s *tasks.Submission) error {
+	t, o := &s.Task, &s.Options
+
+	var why string
+	switch {
+	case t.Dir != "":
+		why = "cannot see the files of -dir; send them with -in"
+	case len(t.Mounts) > 0:
+		why = "cannot see the files of -mount; send them with -in"
+	case t.Terminal != nil:
+		why = "cannot see the keys of -tty; leave one of them out"
+	case t.StdinStream != "":
+		why = "cannot see a stream; send the whole standard input with the task"
+	case t.Kind == tasks.Function && t.Ship == "":
+		why = "cannot see the code of a registered function; ship it, or run a command"
+	case t.URL != "" && !isCommit(t.Ref):
+		why = fmt.Sprintf("cannot resolve %.80q of the repository; give -ref a full commit id", cmp.Or(t.Ref, "HEAD"))
+	case o.Start != nil && o.Start.Every != "":
+		why = "would let -every run only once; leave one of them out"
+	case s.Target.N != 1 && s.Target.Several():
+		why = "is for one target; add -one, or name one worker"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: -reuse %s", tasks.ErrBadOptions, why)
+}
+
+func isCommit(ref string) bool {
+	id, err := hex.DecodeString(ref)
+	return err == nil && (len(id) == 20 || len(id) == 32)
+}
+
+// LacksFiles reports whether t has a placeholder.
+func LacksFiles(t *tasks.Task) bool {
+	lacks := func(files []tasks.Input, others ...*tasks.Content) bool {
+		isPlaceholder := func(in tasks.Input) bool { return digest.IsPlaceholder(&in.Content) }
+		return slices.ContainsFunc(files, isPlaceholder) || slices.ContainsFunc(others, digest.IsPlaceholder)
+	}
+	return lacks(t.Inputs, t.Tree, t.Stdin, t.Content) || t.Setup != nil && lacks(t.Setup.Inputs, t.Setup.Tree)
+}
+
+// Occurrences counts the equal tasks of a list.
+type Occurrences map[[16]byte]uint32
+
+// Next returns how many tasks with this sum have come before.
+func (o Occurrences) Next(sum digest.Sum) uint32 {
+	short := [16]byte(sum[:])
+	o[short]++
+	return o[short] - 1
+}
+
+// SetOccurrence tells t apart from the n equal tasks before it.
+func SetOccurrence(t *tasks.Task, n uint32) { set(t, taskmeta.Occurrence, fmt.Sprint(n)) }
+
+// SetIndex makes the index of t a part of its key. Only then does the task get SCAGENT_INDEX.
+func SetIndex(t *tasks.Task, index uint32) { set(t, taskmeta.ArrayIndex, fmt.Sprint(index)) }
+
+// SetKey stores the key of t.
+func SetKey(t *tasks.Task, key tasks.ID) { set(t, taskmeta.ReuseKey, hex.EncodeToString(key[:])) }
+
+// KeyOf returns the key of SetKey, or zero.
+func KeyOf(t *tasks.Task) (key tasks.ID) {
+	stored, _ := hex.DecodeString(t.Metadata[taskmeta.ReuseKey])
+	copy(key[:], stored)
+	return key
+}
+
+// set changes a copy of the metadata, which other tasks may share.
+func set(t *tasks.Task, key, value string) {
+	metadata := map[string]string{}
+	maps.Copy(metadata, t.Metadata)
+	metadata[key] = value
+	t.Metadata = metadata
+}
