@@ -71,7 +71,7 @@ func (m *mapper) whenNotFull(f func()) (more bool) {
 // sendInput sends the task of an input, unless the joblog has it. It reports whether more inputs are
 // needed. An error ends the reading of inputs.
 func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool, err error) {
-	if skip, line := m.log.done.skipOrNumber(&in); skip {
+	if skip, line := m.log.skipOrNumber(&in); skip {
 		return m.whenNotFull(func() {
 			m.skipped++
 			m.log.out.WriteString(line)

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -29,6 +30,7 @@ type joblog struct {
 	note func(string) // prints a message about the file
 
 	blocks *blockReader // nil without -pipe
+	stale  *staleCheck  // nil without a file
 }
 
 // openJoblog opens the file of -joblog. Without -resume the file is emptied, except with -dry-run, which
@@ -57,6 +59,7 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	}
 
 	l := &joblog{file: f, out: follow.NewJoblog(f), done: newDoneJobs(t, !o.resumeFailed)}
+	l.stale = newStaleCheck(o, l.done.id)
 	if o.pipe.on {
 		l.blocks = o.table.blocks
 	}
@@ -75,8 +78,22 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	return l, nil
 }
 
-// noteSkipped prints how many inputs were skipped because another command has run them. It is called after the last input.
+// skipOrNumber is doneJobs.skipOrNumber, and also checks the files of a skipped input for noteSkipped.
+func (l *joblog) skipOrNumber(in *replacement.Input) (skip bool, line string) {
+	skip, line = l.done.skipOrNumber(in)
+	if skip {
+		l.stale.addSkipped(in)
+	}
+	return skip, line
+}
+
+// noteSkipped prints which files of skipped inputs have changed, and how many inputs were skipped because another command
+// has run them. It is called after the last input.
 func (l *joblog) noteSkipped() {
+	if l.stale != nil {
+		l.stale.report(l.note)
+	}
+
 	n := l.done.otherSkipped
 	if n == 0 {
 		return
@@ -89,6 +106,7 @@ func (l *joblog) noteSkipped() {
 // read reads which inputs are done. Unless DryRun is set, it prepares the file for more lines.
 func (l *joblog) read(dryRun bool) error {
 	defer l.done.finish()
+	defer l.stale.times.finish()
 
 	st, err := l.file.Stat()
 	if err != nil || !st.Mode().IsRegular() {
@@ -147,11 +165,13 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 			switch {
 			case err == io.EOF && bad == nil:
 				l.done.addCut(text, command, ok)
+				l.stale.times.add(text, seq, command)
 			case err == io.EOF && (n > 1 || strings.HasPrefix(follow.JoblogHead, text)):
 			case bad != nil:
 				return 0, fmt.Errorf("line %d %w", n, bad)
 			default:
 				l.done.add(seq, ok, command)
+				l.stale.times.add(text, seq, command)
 				if l.blocks != nil {
 					l.blocks.addLogged(seq, command)
 				}
@@ -165,9 +185,11 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 	}
 }
 
-// The columns of follow.JoblogHead that parseJob reads.
+// The columns of follow.JoblogHead that -resume reads.
 const (
 	seqColumn     = 0
+	startColumn   = 2
+	runtimeColumn = 3
 	exitColumn    = 6
 	signalColumn  = 7
 	commandColumn = 8 // the last one

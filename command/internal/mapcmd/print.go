@@ -63,7 +63,7 @@ func printLines(e *cmdutil.Env, o *mapOptions, template *taskTemplate, inputs it
 		if err != nil {
 			break
 		}
-		if skip, _ := log.done.skipOrNumber(&in); skip || isReused() {
+		if skip, _ := log.skipOrNumber(&in); skip || isReused() {
 			continue
 		}
 		if _, err := out.Out.WriteString(oneLine(template, &in) + "\n"); err != nil {

@@ -1,0 +1,157 @@
+package mapcmd
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// maxNamedFiles is how many changed files a message names.
+const maxNamedFiles = 5
+
+// staleCheck finds the files of skipped inputs that have changed since their tasks started. A joblog has no hashes,
+// so the times of the files decide.
+type staleCheck struct {
+	o      *mapOptions
+	finder submit.Options // a clone, so that skipped files cause no hints about -exclude
+	times  *loggedTimes
+	begun  time.Time // of this command
+
+	firstStart int64 // of the skipped inputs, see loggedTimes; 0: none was skipped
+	own        changedFiles
+}
+
+func newStaleCheck(o *mapOptions, id *identity) *staleCheck {
+	return &staleCheck{o: o, finder: o.Clone(), times: newLoggedTimes(id), begun: time.Now(), own: changedFiles{}}
+}
+
+// addSkipped checks the own files of a skipped input.
+func (s *staleCheck) addSkipped(in *replacement.Input) {
+	start, known := s.times.startOf(in)
+	if !known {
+		return
+	}
+	if s.firstStart == 0 || start < s.firstStart {
+		s.firstStart = start
+	}
+
+	sent, _ := s.o.each.filesOf(in) // the input stays skipped even if they could not be sent
+	for _, file := range s.find(sent, s.o.each.stdin.Fill(in, asIs)) {
+		if s.isNewer(file, start) && !s.mayBeOwnResult(file, in) {
+			s.own.add(file)
+		}
+	}
+}
+
+// changedShared checks the files that all tasks get.
+func (s *staleCheck) changedShared() changedFiles {
+	changed := changedFiles{}
+	for _, file := range s.find(s.o.SentFiles(), s.o.ProgramFile(), s.o.stdinFile) {
+		isResult := file.InDirectory && s.mayBeResult(file)
+		if s.isNewer(file, s.firstStart) && !isResult {
+			changed.add(file)
+		}
+	}
+	return changed
+}
+
+// find returns the files for values of -in, and for further paths, which may be empty.
+func (s *staleCheck) find(sent []transfer.InputFile, paths ...string) (files []submit.DatedFile) {
+	for _, path := range paths {
+		if path != "" {
+			sent = append(sent, transfer.InputFile{Path: path})
+		}
+	}
+
+	for _, in := range sent {
+		files = append(files, s.finder.DatedFiles(in)...)
+	}
+	return slices.DeleteFunc(files, s.isJoblog)
+}
+
+// isJoblog recognizes the log in a directory of -in.
+func (s *staleCheck) isJoblog(file submit.DatedFile) bool {
+	if filepath.Base(file.Path) != filepath.Base(s.o.joblog) {
+		return false
+	}
+
+	found, foundErr := os.Stat(file.Path)
+	log, logErr := os.Stat(s.o.joblog)
+	return foundErr == nil && logErr == nil && os.SameFile(found, log)
+}
+
+// isNewer reports whether a file was written between start and this command. A later time is that of a new result,
+// or of a wrong clock.
+func (s *staleCheck) isNewer(file submit.DatedFile, start int64) bool {
+	return file.ModTime.UnixMilli() > start && !file.ModTime.After(s.begun)
+}
+
+// mayBeResult reports whether a logged task may have written a file. A result has the time of its worker.
+func (s *staleCheck) mayBeResult(file submit.DatedFile) bool {
+	hasResults := len(s.o.Outputs)+len(s.o.each.results) > 0
+	return hasResults && s.times.ranAt(file.ModTime)
+}
+
+// mayBeOwnResult is mayBeResult for a file of one input, as with -in {} -out {}.
+func (s *staleCheck) mayBeOwnResult(file submit.DatedFile, in *replacement.Input) bool {
+	if !s.mayBeResult(file) {
+		return false
+	}
+	if file.InDirectory || slices.ContainsFunc(s.o.each.results, inputPath.isPattern) {
+		return true
+	}
+
+	isItsPlace := func(p transfer.Place) bool { return filepath.Clean(p.Here) == filepath.Clean(file.Path) }
+	return slices.ContainsFunc(s.o.each.resultPlaces(in, s.o.OutDir), isItsPlace)
+}
+
+// report passes a message about the changed files to note, if there are any. It is called after the last input.
+func (s *staleCheck) report(note func(string)) {
+	if s.firstStart == 0 {
+		return
+	}
+
+	var parts []string
+	if shared := s.changedShared(); len(shared) > 0 {
+		parts = append(parts, shared.String()+" (for all inputs)")
+	}
+	if len(s.own) > 0 {
+		parts = append(parts, s.own.String())
+	}
+	if len(parts) == 0 {
+		return
+	}
+
+	flag := "-resume"
+	if s.o.resumeFailed {
+		flag = "-resume-failed"
+	}
+	note(fmt.Sprintf("inputs are skipped although their files have changed since they ran: %s; to run what has changed, use -reuse instead of %s",
+		strings.Join(parts, ", "), flag))
+}
+
+// changedFiles is a set of paths.
+type changedFiles map[string]bool
+
+func (c changedFiles) add(file submit.DatedFile) { c[filepath.Clean(file.Path)] = true }
+
+// String names the first files, and counts the others.
+func (c changedFiles) String() string {
+	var names []string
+	for _, path := range slices.Sorted(maps.Keys(c)) {
+		if len(names) == maxNamedFiles {
+			return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(c)-maxNamedFiles)
+		}
+		names = append(names, tasks.Shorten(path, 200))
+	}
+	return strings.Join(names, ", ")
+}
