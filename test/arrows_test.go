@@ -70,6 +70,7 @@ var rules = []struct {
 	{in: "command", no: []string{"github.com/hashicorp/memberlist", module + "tasks/wire", module + "tasks/worker"}, because: "commands go through agent/client"},
 	{in: "command", except: []string{"command/internal/agentcmd", "command/internal/demo"}, no: []string{module + "agent!"}, because: "only agentcmd and demo start an agent"},
 	{in: "command/internal/cmdflag", no: commandPackages, because: "a shared package knows no command"},
+	{in: "command/internal/flagfile", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/cmdutil", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/outcome", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/follow", no: commandPackages, because: "a shared package knows no command"},

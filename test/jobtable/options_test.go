@@ -39,6 +39,7 @@ var plainEnv = option{"-env A=1", `"task":{"env":{"A":"1"}}`, func(s *spec) { s.
 var options = []option{
 	{"-name x", `"options":{"name":"x"}`, func(s *spec) { s.Options.Name = "x" }, func(e *effect) bool { return e.job.Name == "x" }},
 	{"-priority 7", `"options":{"priority":7}`, func(s *spec) { s.Options.Priority = 7 }, func(e *effect) bool { return e.early.Priority == 7 }},
+	{"-options testdata/options.json", `"options":{"priority":7}`, func(s *spec) { s.Options.Priority = 7 }, func(e *effect) bool { return e.early.Priority == 7 }},
 	{"-timeout 500ms", `"options":{"timeout_seconds":0.5}`, func(s *spec) { s.Options.Timeout = second / 2 }, func(e *effect) bool { return e.job.Tasks[0].Reason.String() == "timeout" }},
 	{"-grace 3s", `"options":{"grace_seconds":3}`, func(s *spec) { s.Options.Grace = 3 * second }, func(e *effect) bool { return e.task.Grace == 3*second }},
 	{"-keep-failed 1h", `"options":{"keep_failed_seconds":3600}`, func(s *spec) { s.Options.KeepFailed = time.Hour }, func(e *effect) bool { return e.job.Tasks[0].Cause.OrZero().KeptSeconds == 3600 }},

@@ -1,9 +1,7 @@
 package agentcmd
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,7 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/command/internal/flagfile"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -27,19 +25,8 @@ import (
 // ConfigCommand is "scagent config".
 var ConfigCommand = cmdutil.WithOwnParser(cmdutil.NoFlags, runConfig)
 
-// maxConfigBytes bounds a configuration file.
-const maxConfigBytes = 1 << 20
-
-// setting is a key of a configuration file.
-type setting struct {
-	file, key string // file is "FILE:LINE"
-	value     json.RawMessage
-}
-
-func (s setting) position() string { return s.file + ": " + s.key }
-
 // settings are the keys of configuration files, by the names of their flags.
-type settings map[string]setting
+type settings map[string]flagfile.Setting
 
 // settingError is an error in the setting of a flag.
 type settingError struct{ flag, text string }
@@ -98,8 +85,8 @@ func (all settings) options(args []string, getenv func(string) string) (*Options
 		if o.from[name] != "" {
 			continue
 		}
-		o.from[name] = "file " + all[name].file
-		if err := setJSON(o.flags, name, all[name]); err != nil {
+		o.from[name] = "file " + all[name].Place
+		if err := setJSON(o.flags, all[name]); err != nil {
 			return nil, &settingError{name, err.Error()}
 		}
 	}
@@ -121,9 +108,9 @@ func (all settings) explained(try func(settings) (*Options, error)) (*Options, e
 			continue
 		}
 
-		where := all[name].position()
+		where := all[name].Position()
 		if text := strings.TrimPrefix(err.Error(), "-"); strings.HasPrefix(text, name+" ") || strings.HasPrefix(text, name+":") {
-			where = all[name].file
+			where = all[name].Place
 		}
 		return nil, &settingError{name, where + ": " + err.Error()}
 	}
@@ -163,7 +150,7 @@ func readSettings(paths, names []string) (settings, error) {
 			return nil, err
 		}
 		for _, file := range files {
-			b, err := text.ReadFile(file, maxConfigBytes)
+			b, err := text.ReadFile(file, flagfile.MaxBytes)
 			if err == nil {
 				err = all.read(file, b, names)
 			}
@@ -192,87 +179,46 @@ func configFiles(path string) ([]string, error) {
 	return files, err
 }
 
-// read adds the keys of one file. A key is the name of a flag, with - or _ between words. Keys
-// that begin with _ are comments, and the unchanged defaults of config show are skipped.
+// read adds the keys of one file. It skips the unchanged defaults of config show.
 func (all settings) read(file string, b []byte, names []string) error {
-	dec := json.NewDecoder(bytes.NewReader(b))
-	at := func() string { return fmt.Sprintf("%s:%d", file, text.Line(b, int(dec.InputOffset()))) }
-	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
-		return fmt.Errorf("%s: want a JSON object", at())
-	}
-
-	// The decoder does not know the position of a syntax error.
-	objectErr := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
-	if line, err := text.JSONSyntax(b); err != nil {
-		if objectErr == nil {
-			err = errors.New("there is something after the object")
-		}
-		return fmt.Errorf("%s:%d: %w", file, line, err)
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "config" })
+	found, err := flagfile.Parse(file, b, names)
+	if err != nil {
+		return err
 	}
 
 	defaults := readShownDefaults(b)
-	seen := map[string]bool{}
-	for dec.More() {
-		t, err := dec.Token()
-		if err != nil {
-			return fmt.Errorf("%s: %w", at(), err)
-		}
-
-		key := t.(string) // the decoder accepts only strings as keys
-		where := at()
-		name := strings.ReplaceAll(key, "_", "-")
-		var value json.RawMessage
-		comment := strings.HasPrefix(key, "_")
-
-		switch {
-		case comment:
-		case name == "config" || !slices.Contains(names, name):
-			hint := ""
-			if near := text.Nearest(name, names); near != "" && near != "config" {
-				hint = fmt.Sprintf("; did you mean %q?", near)
-			}
-			return fmt.Errorf("%s: unknown key %q%s", where, tasks.Shorten(key, 40), hint)
-		case seen[name]:
-			return fmt.Errorf("%s: the key %q occurs twice", where, key)
-		}
-
-		if err := dec.Decode(&value); err != nil {
-			return fmt.Errorf("%s: %s: %w", where, key, err)
-		}
-
-		seen[name] = true
-		if !comment && !defaults.has(name, value) {
-			all[name] = setting{where, key, value}
+	for _, s := range found {
+		if !defaults.has(s.Flag, s.Value) {
+			all[s.Flag] = s
 		}
 	}
 	return nil
 }
 
-// setJSON sets a flag to a JSON value: a string as on the command line, a number, true or
-// false, or for flags that can be repeated a list of those.
-func setJSON(f *cmdflag.Set, name string, s setting) error {
-	text := string(s.value)
-	value := f.Std.Lookup(name).Value
-	_, isData := value.(*DataValue)
-	_, isList := value.(*cmdflag.ListValue)
-	_, isResources := value.(cmdflag.ResourcesValue)
-	switch first := text[0]; { // settings.read has checked that the value is JSON
-	case first == '"':
-		json.Unmarshal(s.value, &text)
-	case isData: // any JSON
-	case first == '[' && (isList || isResources):
-		var list []json.RawMessage
-		json.Unmarshal(s.value, &list)
-		for _, v := range list {
-			if err := setJSON(f, name, setting{s.file, s.key, v}); err != nil {
-				return err
-			}
+// setJSON sets a flag to the value of its setting.
+func setJSON(f *cmdflag.Set, s flagfile.Setting) error {
+	repeatable := false
+	switch f.Std.Lookup(s.Flag).Value.(type) {
+	case *cmdflag.ListValue, cmdflag.ResourcesValue:
+		repeatable = true
+	case *DataValue:
+		if s.Value[0] != '"' { // any JSON
+			return f.SetValue(s.Position(), s.Flag, string(s.Value))
 		}
-		return nil
-	case strings.ContainsRune("[{n", rune(first)): // a list, an object or null
-		return fmt.Errorf("%s is %s; want one value", s.position(), tasks.Shorten(text, 80))
 	}
-	return f.SetValue(s.position(), name, text)
+
+	values, err := s.Texts(repeatable)
+	if err != nil {
+		return err
+	}
+
+	for _, value := range values {
+		if err := f.SetValue(s.Position(), s.Flag, value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // runConfig checks or shows the configuration of an agent.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/flagfile"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/policy"
@@ -107,7 +108,7 @@ func TestAgentRejectsInvalidConfiguration(t *testing.T) {
 		{"cut", file(`{"name": "x"`), "", "c.json:1: "},
 		{"no JSON", file(`{"name" "x"}`), "", "c.json:1: "},
 		{"two objects", file(`{} {}`), "", "c.json:1: there is something after the object"},
-		{"large", file(strings.Repeat(" ", maxConfigBytes+1)), "", "has more than 1048576 bytes"},
+		{"large", file(strings.Repeat(" ", flagfile.MaxBytes+1)), "", "has more than 1048576 bytes"},
 		{"data", []string{"-data", "x"}, "", `-data is "x"; want KEY=VALUE, JSON or @FILE`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -25,6 +25,8 @@ type Set struct {
 	// Mixed allows flags after operands. It is false where the operands are the
 	// command line of another program.
 	Mixed bool
+	// Preset, if not nil, gets the arguments before Parse reads them, and sets flags from another source.
+	Preset func(args []string) error
 	// Finish checks the operands and the values after all flags were parsed. By default it accepts no operands.
 	Finish func(operands []string) error
 	// Rest gets the arguments after "--". If it is nil, they are operands.
@@ -97,6 +99,9 @@ func (f *Set) Choice(p *string, name, usage string) {
 // IsSet reports whether the flag was given.
 func (f *Set) IsSet(name string) bool { return f.seen[name] }
 
+// Forget makes a flag count as not given. Its value stays.
+func (f *Set) Forget(name string) { delete(f.seen, name) }
+
 // Given returns which of names were given, with their dashes.
 func (f *Set) Given(names ...string) []string {
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !f.IsSet(n) })
@@ -112,6 +117,12 @@ func (f *Set) Names() []string {
 
 // Parse parses args and returns the operands. The text of an error has one line. The error is ErrHelp if the arguments ask for help.
 func (f *Set) Parse(args []string) (operands []string, err error) {
+	if f.Preset != nil {
+		if err := f.Preset(args); err != nil {
+			return nil, err
+		}
+	}
+
 	operands, err = f.Scan(args, func(fl *flag.Flag, value string) error {
 		if fl == nil {
 			return f.unknown(value)

@@ -26,7 +26,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
-// Options are the parsed arguments of submit. Parsing opens no file and asks no agent.
+// Options are the parsed arguments of submit. Parsing opens only the file of -options, and asks no agent.
 type Options struct {
 	cmdutil.Common
 
@@ -153,6 +153,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Bool(&o.noPrefix, "no-prefix", "with several targets, print no names before lines")
 
 	o.Common.Define(f)
+	OptionsFlag(f)
 	o.Local.Define(f)
 
 	f.Finish = func(operands []string) error {

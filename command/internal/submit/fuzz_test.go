@@ -28,7 +28,7 @@ func FuzzSubmitFlags(f *testing.F) {
 	for _, s := range seeds {
 		f.Add(s)
 	}
-	fileFlag := regexp.MustCompile(`-(in|js|file|task|python|node)`)
+	fileFlag := regexp.MustCompile(`-(in|js|file|task|python|node|options)`)
 	f.Chdir(f.TempDir())
 	f.Fuzz(func(t *testing.T, args string) {
 		bounds.Input(t, args)

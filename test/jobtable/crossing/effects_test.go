@@ -19,6 +19,11 @@ func setsVariable(name, value string) func(*job) {
 	return func(j *job) { j.variables[name] = value }
 }
 
+func setsVariableInFile(j *job) {
+	j.home["options.json"] = file(`{"env": ["COLOUR=red"]}`)
+	j.variables["COLOUR"] = "red"
+}
+
 func setsUp(j *job) { j.hasSetup = true }
 
 func setsUpFromRecipe(j *job) {

@@ -84,6 +84,7 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-out-always report{#}", effect: func(j *job) { j.program.writesReport = true }},
 	{flags: "-env COLOUR=red", effect: setsVariable("COLOUR", "red")},
 	{flags: "-secret-env TOKEN", effect: setsVariable("TOKEN", token)},
+	{flags: "-options options.json", effect: setsVariableInFile},
 	{flags: "-dir /", effect: func(j *job) { j.directory = "/" }},
 	{flags: "-own-home"},
 	{flags: "-setup prepare -setup-in recipe -setup-timeout 1m -setup-copy", effect: setsUpFromRecipe},
