@@ -132,3 +132,6 @@ func filesBySum(files []tasks.Input, packed *tasks.Content, read ReadTree) ([]ta
 	slices.SortStableFunc(files, func(a, b tasks.Input) int { return strings.Compare(a.Name, b.Name) })
 	return files, packed, nil
 }
+
+// Copy returns a deep copy of t, which keeps its placeholders when t gets its files.
+func Copy(t *tasks.Task) (tasks.Task, error) { return wire.DecodeTask(wire.AppendTask(nil, t)) }

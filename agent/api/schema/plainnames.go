@@ -8,12 +8,18 @@ import (
 // maxPlainNames bounds the names that hasPlainNames compares with each other.
 const maxPlainNames = 64
 
-// hasPlainNames reports whether all fields in valid JSON are in lower case, and unique in their objects. If it returns
-// false, the walker decides, which takes longer than the decoding itself.
-func hasPlainNames(body []byte) bool {
+// openObject is an object whose end hasPlainNames has not reached.
+type openObject struct {
+	firstName int  // the position among the names of all open objects
+	isFree    bool // see Unmarshal
+}
+
+// hasPlainNames reports whether all fields in valid JSON are unique in their objects, and in lower case unless they are
+// free. If it returns false, the walker decides, which takes longer than the decoding itself.
+func hasPlainNames(body []byte, free []string) bool {
 	names := make([][]byte, 0, maxPlainNames) // of the open objects
-	starts := make([]int, 0, 8)               // of each open object in names
-	var last []byte                           // the latest string
+	open := make([]openObject, 0, 8)
+	var last []byte // the latest string
 
 	for i := 0; i < len(body); i++ {
 		switch body[i] {
@@ -21,20 +27,32 @@ func hasPlainNames(body []byte) bool {
 			last = stringAt(body[i+1:])
 			i += len(last) + 1
 		case '{':
-			starts = append(starts, len(names))
+			isFree := len(open) > 0 && (open[len(open)-1].isFree || slices.Contains(free, string(names[len(names)-1])))
+			open = append(open, openObject{len(names), isFree})
 		case '}':
-			names = names[:starts[len(starts)-1]]
-			starts = starts[:len(starts)-1]
+			names = names[:open[len(open)-1].firstName]
+			open = open[:len(open)-1]
 		case ':':
-			siblings := names[starts[len(starts)-1]:]
-			isRepeated := slices.ContainsFunc(siblings, func(name []byte) bool { return bytes.Equal(name, last) })
-			if isRepeated || !isFieldName(last) || len(names) == maxPlainNames {
+			if !open[len(open)-1].admits(last, names) {
 				return false
 			}
 			names = append(names, last)
 		}
 	}
 	return true
+}
+
+// admits reports whether a further name is certainly valid. One with an escape may equal another.
+func (o openObject) admits(name []byte, names [][]byte) bool {
+	isRepeated := slices.ContainsFunc(names[o.firstName:], func(other []byte) bool { return bytes.Equal(other, name) })
+	if isRepeated || len(names) == maxPlainNames {
+		return false
+	}
+
+	if o.isFree {
+		return !slices.Contains(name, '\\')
+	}
+	return isFieldName(name)
 }
 
 // stringAt returns the bytes up to the quote that ends a JSON string.

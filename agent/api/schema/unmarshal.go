@@ -35,7 +35,7 @@ func Unmarshal(body []byte, v any, free ...string) error {
 		return BadRequest("the body goes on after its JSON value; want one value")
 	}
 
-	if hasPlainNames(body) {
+	if hasPlainNames(body, free) {
 		return nil
 	}
 	return walker{free: free}.walk(body)

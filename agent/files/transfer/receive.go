@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -54,7 +53,7 @@ func (d *delivery) receiveTree(ctx context.Context, packed *api.OutputStatus) er
 	}
 	defer content.Close()
 
-	for r := tree.NewReader(bufio.NewReaderSize(content, 256<<10)); ctx.Err() == nil; {
+	for r := tree.NewReaderOfSize(content, packed.Size); ctx.Err() == nil; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:

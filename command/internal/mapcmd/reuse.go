@@ -13,7 +13,6 @@ import (
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // One question to the agent has at most this many tasks, or about this many files.
@@ -44,7 +43,7 @@ type describedInput struct {
 
 // prepareReuse gives m a template with placeholders.
 func (m *mapper) prepareReuse(common *tasks.Task) error {
-	described, err := wire.DecodeTask(wire.AppendTask(nil, common)) // a deep copy
+	described, err := reuse.Copy(common)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,11 @@ import (
 // ErrBad is the error for input that is malformed or truncated.
 var ErrBad = errors.New("not a tree")
 
+const (
+	readAheadBytes = 256 << 10
+	minBufBytes    = 512
+)
+
 // Reader reads a tree.
 type Reader struct {
 	r     *bufio.Reader
@@ -25,8 +30,12 @@ type Reader struct {
 }
 
 // NewReader returns a Reader of the tree in r. It buffers r.
-func NewReader(r io.Reader) *Reader {
-	return &Reader{r: bufio.NewReaderSize(r, 256<<10), buf: make([]byte, bufBytes)}
+func NewReader(r io.Reader) *Reader { return NewReaderOfSize(r, readAheadBytes) }
+
+// NewReaderOfSize is NewReader for a tree of a known size. A small one needs no large buffers.
+func NewReaderOfSize(r io.Reader, size int64) *Reader {
+	n := int(min(max(size, minBufBytes), readAheadBytes))
+	return &Reader{r: bufio.NewReaderSize(r, n), buf: make([]byte, min(n, bufBytes))}
 }
 
 // Read reads the content of the entry that Next returned last.
