@@ -63,6 +63,8 @@ type RetryPreview struct {
 	Checkpoint []string `json:"checkpoint,omitempty"`
 	// UsesImageConfig says that a new image needs its configuration, because a task may have entrypoint or own_home.
 	UsesImageConfig bool `json:"uses_image_config,omitempty"`
+	// PickledCode says that the tasks are calls of the package for Python, whose function and modules no file replaces.
+	PickledCode bool `json:"pickled_code,omitempty"`
 }
 
 // Fit returns a new image, which may be nil, without the parts that the tasks do not use and older agents reject.

@@ -55,5 +55,8 @@ func errorImplies(t *api.TaskStatus, note string) bool {
 	if t.Origin != nil && slices.ContainsFunc(t.Origin.OutputsAlways, namesPattern) {
 		return false
 	}
-	return strings.HasSuffix(note, " was not made")
+	return IsAboutMissingOutput(note)
 }
+
+// IsAboutMissingOutput reports whether a note says that a pattern has matched no file.
+func IsAboutMissingOutput(note string) bool { return strings.HasSuffix(note, " was not made") }

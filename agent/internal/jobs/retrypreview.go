@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -59,6 +60,7 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 		}
 		preview.Checkpoint = appendCheckpointPaths(preview.Checkpoint, &t)
 		preview.UsesImageConfig = preview.UsesImageConfig || t.HasOwnHome()
+		preview.PickledCode = t.Kind == tasks.Python && opaque.ModeOf(&t) != ""
 		if t.Draft.LacksFiles() && t.Draft.By == user && len(preview.Drafts) < maxDrafts {
 			preview.Drafts[index] = *t.Draft
 		}
@@ -182,7 +184,7 @@ func (s *sentFiles) markInTree(name string) {
 
 func (s *sentFiles) add(name string, size int64, hash string) {
 	path := s.sources.PathOf(name)
-	if _, listed := s.index[name]; listed || path == "" || len(s.list) == maxSentFiles {
+	if _, listed := s.index[name]; listed || path == "" || opaque.IsPackageFile(name) || len(s.list) == maxSentFiles {
 		return
 	}
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
@@ -68,6 +69,41 @@ func TestExceptionsLimitNoWorker(t *testing.T) {
 		}
 		if raised < calls/3 {
 			c.Errorf("w1 has got %d of %d calls, want about half", raised, calls)
+		}
+	})
+}
+
+func TestExceptionOnOlderWorkerFailsItsTask(t *testing.T) {
+	inBubble(t, func(c *caller) {
+		c.start()
+		c.write(`{"id":0,"args":["raise as release 5"]}`)
+		if answer := c.read(); !strings.Contains(string(answer.Result), "KeyError") {
+			c.Errorf("the answer is %+v, want the exception", answer)
+		}
+
+		if run, err := c.client.Run(c.Context(), c.ready.Run); run.Failed != 1 {
+			c.Errorf("%d tasks have failed (%v), want 1", run.Failed, err)
+		}
+	})
+}
+
+func TestJobSaysWhyItWaits(t *testing.T) {
+	inBubble(t, func(c *caller) {
+		c.client = client.ForHandler(c.handler)
+		later := api.BatchRequest{Options: api.OptionsSpec{At: time.Now().Add(time.Hour).Format(time.RFC3339)}}
+		job, err := c.client.HandOver(c.Context(), later, func(send func(any) error) error {
+			return send(map[string]any{"kind": "command", "argv": []string{"x"}})
+		})
+		if err != nil {
+			c.Fatal(err)
+		}
+
+		c.launch("-job", job.Run.String())
+		c.read() // ready
+
+		var next reply
+		if err := c.stdout.Decode(&next); !strings.HasPrefix(next.Notice, "the job waits: ") {
+			c.Errorf("the next line is %+v (%v), want the reason", next, err)
 		}
 	})
 }

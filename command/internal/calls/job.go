@@ -3,10 +3,16 @@ package calls
 import (
 	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -48,7 +54,24 @@ func (b *bridge) readJob(ctx context.Context, sender *submit.Sender) error {
 		b.out.awaitRoom()
 		return nil, nil
 	}
+
+	defer cmdutil.Background(ctx, func(ctx context.Context) { b.explainWaits(ctx, c, run.Run) })()
 	return watch.Run(ctx)
+}
+
+// explainEvery is the time between two questions why a sweep waits.
+const explainEvery = 10 * time.Second
+
+// explainWaits names each reason for which a sweep makes no progress, until ctx ends.
+func (b *bridge) explainWaits(ctx context.Context, c *client.Client, id tasks.ID) {
+	for wake.Wait(ctx, time.After(explainEvery)) {
+		run, _ := c.Run(ctx, id) // the watch reports an error
+
+		works := func(t api.TaskStatus) bool { return t.State == tasks.StateRunning && t.Wait == nil }
+		if run.Wait != nil && !slices.ContainsFunc(run.Tasks, works) {
+			b.out.noticeOnce(string(run.Wait.Code), "the job waits: "+run.Waits)
+		}
+	}
 }
 
 // storedAnswer returns the answer for a task of a sweep. With -trusted, it passes on no value of another worker.
@@ -58,8 +81,12 @@ func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *repl
 	case t.Kind != tasks.Python && answer.Error == nil:
 		return &reply{Error: newFailure(reasonUsage, "the job is no sweep of the package; use: scagent attach %s", t.Run.Short())}
 	case f.options.Target.Trusted && !t.TrustedWorker && answer.Error == nil:
-		const text = "the result was not read: %s has only a worker token, or the host that keeps the job is too old to say"
+		const text = "the result was not read: either %s has only a worker token, or the agent that keeps the job is too old to say"
 		return &reply{Worker: t.Worker, Error: newFailure(reasonUntrusted, text, t.Worker)}
+	}
+
+	if outcome.Cancelled(t) && t.CancelledBy == "" && t.Error != "" { // a cancelled future has no message
+		f.out.noticeOnce(reasonCancelled, answer.Error.Message)
 	}
 
 	f.noticeWarnings(t)

@@ -27,6 +27,7 @@ type request struct {
 	Sweep *sweep                 `json:"sweep,omitzero"` // likewise
 
 	Function string            `json:"function,omitzero"` // its name for people
+	Label    string            `json:"label,omitzero"`    // of a call in a sweep, with its arguments
 	Options  *opaque.Options   `json:"options,omitzero"`
 	Outputs  []string          `json:"outputs,omitzero"` // in place of those of -out
 	Env      map[string]string `json:"env,omitzero"`     // for its process, unless -env has them

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -33,8 +34,8 @@ func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *repl
 	if t.State != tasks.StateDone && len(t.Outputs) == 0 { // its failure explains why files are missing
 		notes = nil
 	}
-	for _, note := range notes {
-		f.out.noticeOnce(note, note)
+	for _, note := range slices.DeleteFunc(notes, transfer.IsAboutMissingOutput) { // a call need not make any
+		f.out.noticeOnce(note, cmp.Or(t.Input, "a call")+": "+note)
 	}
 
 	if err != nil {

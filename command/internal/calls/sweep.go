@@ -1,12 +1,14 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/tasks"
 )
 
 // sweep is a list of calls that becomes a detached job.
@@ -58,6 +60,7 @@ func (s *session) handOver(ctx context.Context, r *request) (none api.Submitted,
 
 			t, err := s.taskOf(ctx, &call)
 			if err == nil {
+				t.InputText = cmp.Or(tasks.Line(call.Label), t.InputText)
 				detached.RecordSent(t, detached.Sent)
 				err = send(&api.BatchTask{TaskSpec: api.TaskSpec{Task: *t}})
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -84,7 +85,7 @@ func NewLinePrinter(s *Streams, prefix, color bool) *LinePrinter {
 
 // returnedValue returns the result of a function as a line; nil for tasks of other kinds.
 func returnedValue(t *api.TaskStatus) []byte {
-	if t.State != tasks.StateDone || !t.Kind.ReturnsValue() {
+	if t.State != tasks.StateDone || !t.Kind.ReturnsValue() || opaque.IsAnswer(t.Kind, t.Result) {
 		return nil
 	}
 	if len(t.Result) == 0 {

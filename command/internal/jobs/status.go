@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 )
 
 // StatusCommand is "scagent status".
@@ -123,7 +124,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, usage *api.TaskUsage, n
 	if why := t.Cause.OrZero().NotReusable; why != "" {
 		b.Add("Reuse", "not kept, because "+why)
 	}
-	if len(t.Result) > 0 && string(t.Result) != "null" {
+	if len(t.Result) > 0 && string(t.Result) != "null" && !opaque.IsAnswer(t.Kind, t.Result) {
 		b.Add("Result", tasks.Shorten(string(t.Result), 1000))
 	}
 	addFiles(b, t)

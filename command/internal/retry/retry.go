@@ -307,6 +307,9 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	if jobs.IsActiveSchedule(&j.job) && r.o.replaces {
 		r.env.Note("the changes hold for this run only; to change the schedule %s, cancel it and submit it again", j.id.Short())
 	}
+	if preview.PickledCode {
+		r.env.Note("%s runs its function and your modules as they were submitted, even with -in; to run edited code, detach the calls again", j.id.Short())
+	}
 	if r.submittedHere(ctx, &j.round) {
 		r.warnOfChangedFiles(j, preview.Files)
 	}

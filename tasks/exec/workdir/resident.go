@@ -221,6 +221,9 @@ func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) erro
 
 	move := func(name string) error { return r.moveResultFile(name, to) }
 	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.CollectedOutputs(), move: move}
+	if opaque.IsPackageFile(t.Callee.File) {
+		c.omitted = t.Callee.File
+	}
 	return asUser(user, func() error { return c.copyRoot(r.work) })
 }
 

@@ -27,6 +27,8 @@ type underlay struct {
 	patterns []string                // only the files that match are copied
 	move     func(name string) error // is tried before a copy
 
+	omitted string // a file that no pattern selects
+
 	matched, above map[string]bool // the names that match, and the directories above them
 	links          tree.Links
 }
@@ -72,6 +74,10 @@ func (c *underlay) match(from *os.Root) {
 		Stat: func(name string) (fs.FileInfo, error) { return from.Lstat(filepath.FromSlash(name)) },
 		List: func(dir string) ([]fs.DirEntry, error) { return readDir(from, dir) },
 		Found: func(name string, _ fs.FileMode) error {
+			if name == c.omitted {
+				return nil
+			}
+
 			c.matched[name] = true
 			for dir := path.Dir(name); dir != "." && !c.above[dir]; dir = path.Dir(dir) {
 				c.above[dir] = true

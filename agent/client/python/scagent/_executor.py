@@ -14,7 +14,7 @@ from typing import Any, Callable
 from ._bridge import Bridge, Message
 from ._dispatch import Dispatcher
 from ._graph import Graph
-from ._job import Job, hand_over
+from ._job import Job, hand_over, label_of
 from ._modules import Modules
 from ._options import (
     Pairs,
@@ -210,13 +210,16 @@ class Executor(Submitter):
         """Is like map, but the calls need this process no more."""
         self._dispatcher.check_open()
         frozen = self._codec.freeze(fn)
-        calls = [self._codec.encode(frozen, r, {}) for r in zip(*iterables)]
+        about = self._describe(fn)
+        calls = [
+            (label_of(about["function"], r), self._codec.encode(frozen, r, {}))
+            for r in zip(*iterables)
+        ]
 
         settings = pickle.dumps({**self._settings, "detached": True})
         inputs = self._dispatcher.shared_inputs()
         inputs[SETTINGS] = self._dispatcher.spool.store([settings])
 
-        about = self._describe(fn)
         with self._codec.notices.waiting("handing over the job"):
             run = hand_over(self._dispatcher, about, inputs, calls)
 

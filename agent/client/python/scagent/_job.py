@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import collections
+import numbers
 import os
+import reprlib
 import subprocess
 import threading
 import weakref
@@ -28,11 +30,28 @@ class _HandOver(Call):
             self.set_result(answer["job"])
 
 
+class _Brief(reprlib.Repr):
+    """Calls no __repr__ of the user, which may be slow or fail."""
+
+    def repr_instance(self, x: Any, level: int) -> str:
+        if x is None or isinstance(x, (numbers.Number, os.PathLike)):
+            return str(x)
+        return f"<{type(x).__name__}>"
+
+
+def label_of(function: str, args: Iterable[Any]) -> str:
+    """Returns the text by which status shows a call."""
+    try:
+        return f"{function}({', '.join(map(_Brief().repr, args))})"
+    except Exception:  # such as for an int of many digits
+        return function
+
+
 def hand_over(
     dispatcher: Dispatcher,
     about: Message,
     inputs: dict[str, File],
-    calls: list[Pickled],
+    calls: list[tuple[str, Pickled]],
 ) -> str:
     """Returns the id of the job, when the agent or the keepers have it."""
     if dispatcher.is_receiving_thread():
@@ -40,7 +59,10 @@ def hand_over(
 
     sweep = {
         "inputs": [f"{file.path}:{name}" for name, file in inputs.items()],
-        "calls": [_message_of(call, inputs) for call in calls],
+        "calls": [
+            {"label": label, **_message_of(call, inputs)}
+            for label, call in calls
+        ],
     }
 
     answer = _HandOver(dispatcher)

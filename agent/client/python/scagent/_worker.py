@@ -31,9 +31,10 @@ from ._sink import MIN_BUFFER_BYTES, Sink
 MODULES = ".scagent-modules"
 SETTINGS = ".scagent-settings"
 
-RETURNED = "returned"
-RAISED = "raised"
-BROKEN = "broken"  # the initializer raised
+# tasks/opaque/answer.go recognizes an answer by these words.
+RETURNED = "scagent-returned"
+RAISED = "scagent-raised"
+BROKEN = "scagent-broken"  # the initializer raised
 
 # The variable with which a worker allows a result in a file.
 RESULT_FILE = "SCAGENT_RESULT_FILE"

@@ -65,6 +65,29 @@ class JobTest(Case):
         self.scagent("retry", "last")
         self.check("\nprint(*scagent.Job('last').results())", "0 1 2 3\n")
 
+    def test_commands_show_a_sweep_without_its_machinery(self) -> None:
+        self.agent("one")
+        self.write("data", "old")
+        self.output("""
+            import concurrent.futures
+            def fit(n, model):
+                print("epoch")
+                return 1 / n
+
+            pool = scagent.Executor(inputs=["data"], outputs=["*"])
+            job = pool.detach(fit, [1, 0], [object()] * 2)
+            concurrent.futures.wait(job.futures())
+            assert not os.path.exists("_scagent_entry.py")
+        """)
+
+        said = self.output("""
+            for command in "logs", "status", "retry":
+                os.system(f"$SCAGENT_PROGRAM {command} last 2>&1")
+        """)
+        self.assertIn("fit(1, <object>): epoch", said)
+        self.assertIn("as they were submitted", said)
+        self.assertNotRegex(said, "scagent-returned|changed here")
+
     def test_private_agent_and_other_jobs_are_refused(self) -> None:
         self.agent("one")
         self.scagent("submit", "true")
