@@ -122,6 +122,14 @@ func TestJournalIsWrittenFirst(t *testing.T) {
 type fullJournal struct {
 	Journal
 	full atomic.Bool
+
+	stalls atomic.Bool // no write ends
+}
+
+func (j *fullJournal) Write(done func(error), rs ...journal.Record) {
+	if !j.stalls.Load() {
+		j.Journal.Write(done, rs...)
+	}
 }
 
 func (j *fullJournal) Try(done func(error), rs ...journal.Record) {
@@ -144,6 +152,24 @@ func (b *cluster) fillJournal() (j *fullJournal) {
 	b.restartMaster()
 	j.full.Store(true)
 	return j
+}
+
+func TestAttemptThatCannotBeRecordedSaysWhy(t *testing.T) {
+	var c startCounter
+	withJournals(t, 1, c.run(time.Second), func(t *testing.T, b *cluster) {
+		j := b.fillJournal()
+		j.full.Store(false)
+		j.stalls.Store(true)
+		defer j.stalls.Store(false)
+
+		run := b.submit(cmd("x", tasks.Any()))
+		j.full.Store(true)
+		time.Sleep(10 * time.Second)
+
+		if got := run.Tasks()[0].Waits; got != journal.ErrFull.Error() {
+			t.Errorf("the task waits with %q, want %q", got, journal.ErrFull)
+		}
+	})
 }
 
 func TestSubmitFailsIfJournalRefuses(t *testing.T) {

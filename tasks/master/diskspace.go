@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -37,6 +38,7 @@ type room struct {
 	// guarded by Master.mu
 	removedAt   time.Time // when ended tasks were last removed
 	watching    bool      // check runs or will run
+	refusal     error     // of the journal at the last check, if no room could be made
 	pendingEnds []*task   // tasks whose ends were not yet written at the last check
 }
 
@@ -174,11 +176,32 @@ func (rm *room) check() {
 		}
 	}
 
+	rm.refusal = nil
+	if errors.Is(err, journal.ErrFull) && !made {
+		rm.refusal = err
+		rm.noticeUnrecordedLocked()
+	}
+
 	rm.pendingEnds = stillEndingLocked(pending)
 	rm.watching = false
 	if full || len(rm.pendingEnds) > 0 {
 		rm.watchLocked()
 	}
+}
+
+// noticeUnrecordedLocked tells followers why their attempts are not sent.
+func (rm *room) noticeUnrecordedLocked() {
+	for _, w := range rm.m.roster.workers {
+		for t := range tasksOf(w.Tasks()) {
+			if t.lacksRoomForAttempt() {
+				t.run.noticeLocked("unrecorded", "waiting: "+t.waitText())
+			}
+		}
+	}
+}
+
+func (t *task) lacksRoomForAttempt() bool {
+	return t.run.m.room.refusal != nil && (t.Step == schedule.Recording || t.Step == schedule.Granting)
 }
 
 // stillEndingLocked returns the tasks in ts whose ends are not in the journal yet.

@@ -32,6 +32,8 @@ func (m *Master) isDurable(o *tasks.Options) bool {
 // While the disk is full, the records wait.
 func (t *task) writeThen(number uint32, what history.What, then func(), rs ...journal.Record) {
 	m := t.run.m
+	m.room.watchLocked()
+
 	m.cfg.Journal.Write(func(err error) {
 		m.mu.Lock()
 		defer m.scheduleAndUnlock()

@@ -83,8 +83,6 @@ func (t *task) arrive(to destination) {
 		t.joinBlocker(to.blocker)
 	case life.Queued:
 		m.sched.Queue(&t.Task, to.again)
-	case life.Ending:
-		m.room.watchLocked()
 	case life.Ended:
 		t.settle()
 	}

@@ -38,7 +38,7 @@ func (t *task) keepForReuse(r *tasks.Result) {
 	case t.worker() == nil || t.worker().Release() < release.Reuse.Since:
 		cause.NotReusable = r.Worker + " is too old for -reuse"
 	case !isWhole || cause.Omission != "" || r.Fault != 0:
-		cause.NotReusable = "a part of it is missing"
+		cause.NotReusable = "a part of it is missing, such as output for which the agent had no room"
 	case saved != nil && saved.Key != key.String():
 		cause.NotReusable = "it has continued from the checkpoint of another task"
 	case key.IsZero() || t.run.takesTempLocked() && key != t.reuse().key:

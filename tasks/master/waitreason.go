@@ -106,6 +106,10 @@ func (t *task) attemptReason() *tasks.Wait {
 
 // workerReason returns the reason why t has not started on the worker that it has.
 func (t *task) workerReason() *tasks.Wait {
+	if t.lacksRoomForAttempt() {
+		return &tasks.Wait{Code: tasks.WaitAgent, Detail: t.run.m.room.refusal.Error()}
+	}
+
 	w := t.worker()
 	if w.link == nil {
 		return &tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: w.Info.Name, Detail: t.restoredText()}

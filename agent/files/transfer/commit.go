@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -108,6 +109,10 @@ func (d *delivery) move(f *arrival) error {
 	}
 	if d.w.Taken[to] {
 		return fmt.Errorf("%s: another of these jobs has a result of that name; get this one by: scagent fetch -out-dir DIR ID", to)
+	}
+
+	if d.task.Reused && f.Mode.IsRegular() { // with its old time, make would miss the change
+		os.Chtimes(f.staged, time.Now(), time.Now()) // the rename reports a missing file
 	}
 
 	if err := f.rename(); err != nil {

@@ -18,6 +18,9 @@ type SumOfFile func(path string) (digest.Sum, error)
 type deferredUpload struct {
 	upload
 	mayBeInline bool
+
+	sum      digest.Sum
+	describe func() (digest.Sum, error)
 }
 
 // packOrDescribe is pack, unless p has Describe.
@@ -28,7 +31,7 @@ func (p *Packer) packOrDescribe(u upload, describe func() (digest.Sum, error)) e
 
 	sum, err := describe()
 	*u.To = digest.Placeholder(sum)
-	p.deferred = append(p.deferred, deferredUpload{u, p.InlineLeft > 0})
+	p.deferred = append(p.deferred, deferredUpload{u, p.InlineLeft > 0, sum, describe})
 	return err
 }
 
@@ -63,8 +66,8 @@ func (p *Packer) describeTree(add func(*tree.Packer) error) (none digest.Sum, _ 
 
 // SendDescribed replaces the placeholders by their contents, and uploads the large ones. It may be called again after an error.
 func (p *Packer) SendDescribed(ctx context.Context, c Store) error {
-	for ; len(p.deferred) > 0; p.deferred = p.deferred[1:] {
-		u := p.deferred[0]
+	for ; p.undeferred < len(p.deferred); p.undeferred++ {
+		u := p.deferred[p.undeferred]
 		*u.To = tasks.Content{}
 
 		if !u.mayBeInline {
@@ -74,4 +77,14 @@ func (p *Packer) SendDescribed(ctx context.Context, c Store) error {
 		}
 	}
 	return p.SendUploads(ctx, c)
+}
+
+// Outdated names the first content that no longer has the sum of its placeholder, or returns "".
+func (p *Packer) Outdated() string {
+	for _, u := range p.deferred {
+		if sum, err := u.describe(); err != nil || sum != u.sum {
+			return u.what
+		}
+	}
+	return ""
 }

@@ -37,9 +37,10 @@ type Packer struct {
 	Note       func(string) // receives messages about changed content
 
 	// With Describe, the task gets placeholders for files and directories, until SendDescribed.
-	Describe SumOfFile
-	deferred []deferredUpload
-	sent     int // of Uploads
+	Describe   SumOfFile
+	deferred   []deferredUpload
+	undeferred int // of deferred
+	sent       int // of Uploads
 }
 
 func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInlineTotal, Note: note} }

@@ -11,7 +11,7 @@ import (
 
 func TestMapReadsOptionsFile(t *testing.T) {
 	cmdtest.EnterDir(t)
-	cmdtest.WriteText(t, "o", `{"shell": "x {}", "in": ["{}"], "env": ["A={}"], "k": true, "bar": false, "j": "50%", "joblog": "log", "resume-failed": true}`)
+	cmdtest.WriteText(t, "o", `{"shell": "x {}", "in": ["{}"], "env": ["A={}"], "a": "list", "k": true, "bar": false, "j": "50%", "joblog": "log", "resume-failed": true}`)
 
 	o, err := cmdtest.Parsed(mapFlags, strings.Fields("-j4 -lb -options o -env A=1 -resume ::: a"))
 	if err != nil {
@@ -19,6 +19,7 @@ func TestMapReadsOptionsFile(t *testing.T) {
 	}
 
 	for want, holds := range map[string]bool{
+		"::: replaces -a":                 len(o.sources) == 1,
 		"-shell stays":                    o.Shell == "x {}",
 		"-in has a replacement string":    len(o.each.files) == 1,
 		"-bar is off on a terminal too":   o.Flags.IsSet("bar") && !o.bar,

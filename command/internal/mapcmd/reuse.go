@@ -3,6 +3,7 @@ package mapcmd
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/reuse"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -31,6 +33,9 @@ type reuser struct {
 	common      *tasks.Task // gets the shared files when that task comes
 	isSent      bool
 	afterShared func() // may be nil
+
+	sentPlaceholders bool // in any task
+	isOutdated       bool // the shared files differ from their placeholders
 }
 
 // describedInput is an input with its task, unless that cannot be made.
@@ -187,7 +192,8 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	}
 
 	d := &m.reuse.current
-	if d.found && d.job.Seq == job.Seq { // -resume may give it another number
+	if d.found && !m.reuse.isOutdated && d.job.Seq == job.Seq { // -resume may give it another number
+		m.reuse.sentPlaceholders = true
 		*job = d.job
 		return d.task, m.firstResult(job)
 	}
@@ -217,6 +223,12 @@ func (m *mapper) sendShared(ctx context.Context) error {
 		return flagError{err}
 	}
 
+	edited := m.Packer.Outdated()
+	if edited != "" && r.sentPlaceholders {
+		return flagError{fmt.Errorf("%s changed while this command ran, so its results would mix two versions; run the same line again", printable.Text(edited))}
+	}
+
+	r.isOutdated = edited != ""
 	r.isSent = true
 	m.taskMaker.template = newTemplate(m.o, r.common)
 	if r.afterShared != nil {

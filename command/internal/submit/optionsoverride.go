@@ -42,6 +42,7 @@ type typedLine struct {
 	values     map[string][]string // by flag
 	chosen     map[string]bool     // the same flags, without switches that are false
 	hasCommand bool
+	hasInputs  bool // after ::: or ::::
 }
 
 // scanLine reads args without setting a flag. A line that asks for help is not valid.
@@ -62,7 +63,9 @@ func scanLine(f *cmdflag.Set, args []string) (line typedLine, isValid bool) {
 		return nil
 	})
 
-	line.hasCommand = len(operands) > 0 && !strings.HasPrefix(operands[0], ":::")
+	beginsInputs := func(word string) bool { return strings.HasPrefix(word, ":::") }
+	line.hasCommand = len(operands) > 0 && !beginsInputs(operands[0])
+	line.hasInputs = slices.ContainsFunc(operands, beginsInputs)
 	return line, err == nil && !hasUnknown
 }
 
@@ -87,7 +90,8 @@ func (l typedLine) overrides(name, value string) bool {
 
 func (l typedLine) hasAlternativeTo(name string) bool {
 	takesNoOperands := name == "shell" || name == "task"
-	if takesNoOperands && l.hasCommand {
+	isSource := name == "a" || name == "array"
+	if takesNoOperands && l.hasCommand || isSource && l.hasInputs {
 		return true
 	}
 

@@ -246,7 +246,7 @@ func TestReuseNeedsNoWorkerUntilCacheIsCleared(t *testing.T) {
 			time.Sleep(settlingTime)
 
 			for _, line := range lines {
-				if a := w.wantRuns("", "%s", line); !a.says("1 reused, 0 ran") {
+				if a := w.wantRuns("", "%s", line); !a.says("1 reused, 0 ran") || a.says("waiting") {
 					t.Errorf("%s says %q", line, a.stderr)
 				}
 			}
@@ -302,5 +302,49 @@ func TestReuseContinuesOnlyFromCheckpointOfItsKey(t *testing.T) {
 
 		wantSaved(2, "retry -wait -env A=3 "+interrupt("-env A=2 "))
 		wantSaved(0, "submit -env A=3 "+line)
+	})
+}
+
+func TestRestoredFileGetsPresentTime(t *testing.T) {
+	withUser(t, 0, func(t *testing.T, w *world) {
+		const line = "submit -reuse -out b convert a b"
+		w.wantRuns("a", line)
+		must(os.Remove("b"))
+		time.Sleep(time.Minute)
+
+		w.wantRuns("", line)
+		if age := time.Since(value(os.Stat("b")).ModTime()); age.Abs() > 10*time.Second {
+			t.Errorf("the file is %v old, want it new", age)
+		}
+	})
+}
+
+// readerFunc is an empty input that calls a function when it is read.
+type readerFunc func()
+
+func (f readerFunc) Read([]byte) (int, error) {
+	f()
+	return 0, io.EOF
+}
+
+func TestMapMixesNoVersionsOfSharedFile(t *testing.T) {
+	withUser(t, 0, func(t *testing.T, w *world) {
+		const line = "map -reuse -in lib convert {} x"
+		editBetween := func(before, after string) answer {
+			must(file("old").write("lib/script"))
+			edit := func() {
+				time.Sleep(time.Second)
+				must(file("new").write("lib/script"))
+			}
+			return w.runCommand(io.MultiReader(strings.NewReader(before), readerFunc(edit), strings.NewReader(after)), strings.Fields(line))
+		}
+
+		editBetween("known\n", "")
+		if a := editBetween("known\n", "other\n"); a.status == 0 || !a.says("two versions") {
+			t.Errorf("after a reused task, map %s: %s", a.ending(), a.stderr)
+		}
+		if a := editBetween("", "other\nknown\n"); a.status != 0 || !a.says("0 reused, 2 ran") {
+			t.Errorf("before any task, map %s: %s", a.ending(), a.stderr)
+		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"strings"
@@ -51,7 +52,7 @@ func (a answer) ending() string {
 // scagent runs a command that does not wait for the job.
 func (w *world) scagent(stdin string, args ...string) answer {
 	w.pauseBeforeCommand()
-	return w.runCommand(stdin, args)
+	return w.runCommand(strings.NewReader(stdin), args)
 }
 
 // await runs a command that ends with the job.
@@ -60,7 +61,7 @@ func (w *world) await(stdin string, args ...string) answer {
 
 	w.waiting.Store(true)
 	defer w.waiting.Store(false)
-	return w.runCommand(stdin, args)
+	return w.runCommand(strings.NewReader(stdin), args)
 }
 
 // pauseBeforeCommand keeps the first request of a command out of the disturbance.
@@ -71,7 +72,7 @@ func (w *world) pauseBeforeCommand() {
 	}
 }
 
-func (w *world) runCommand(stdin string, args []string) answer {
+func (w *world) runCommand(stdin io.Reader, args []string) answer {
 	narrate("$ %s", forShell(args))
 
 	alive, disconnect := context.WithCancel(context.Background())
@@ -80,7 +81,7 @@ func (w *world) runCommand(stdin string, args []string) answer {
 	var stdout, stderr screen
 	signals := make(chan os.Signal, 2)
 	env := &command.Env{
-		Stdin:     strings.NewReader(stdin),
+		Stdin:     stdin,
 		Stdout:    &stdout,
 		Stderr:    &stderr,
 		Getenv:    func(name string) string { return map[string]string{"TOKEN": token}[name] },
