@@ -136,6 +136,7 @@ func (s *slowStarts) storeJobs() {
 		"no slot":     func(j *agent.JobSpec) { j.Options.Slots = tasks.NoSlot },
 		"keep failed": func(j *agent.JobSpec) { j.Options.KeepFailed = time.Hour },
 		"hedge":       func(j *agent.JobSpec) { j.Options.Hedge = true },
+		"reuse":       func(j *agent.JobSpec) { j.Options.Reuse = true },
 		"trusted":     func(j *agent.JobSpec) { j.Target.Trusted = true },
 	})
 	waiting := s.submitEach(s.waiting, s.jobsThatWait())

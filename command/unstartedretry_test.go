@@ -3,6 +3,7 @@ package command
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestRetryThatNeverRanHidesNoOutput(t *testing.T) {
@@ -13,6 +14,8 @@ func TestRetryThatNeverRanHidesNoOutput(t *testing.T) {
 			want := u.run(0, "logs %s", id)
 
 			busy := u.run(0, "map -detach -on w1 slow ::: %s", strings.Repeat("x ", 200))
+			time.Sleep(time.Second) // it fills the worker
+
 			for range 2 {
 				round := u.run(0, "retry %s", id)
 				if got := u.run(0, "logs %s", id); got != want {
