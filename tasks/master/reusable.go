@@ -86,26 +86,29 @@ func (m *Master) storeReusableLocked(key tasks.ID, r *tasks.Result, segments []r
 	return true
 }
 
-// findReusableLocked returns the result of a key, or nil. It removes a damaged one. It releases the lock while it reads.
-func (m *Master) findReusableLocked(key tasks.ID) *keptResult {
-	rec := m.retention.Reusable(key)
-	if rec == nil || m.closed {
-		return nil
-	}
+// reusableRead is the last read of a search, which takes several steps.
+type reusableRead struct {
+	keptResult
+	err error
+}
 
-	m.mu.Unlock()
-	r, err := m.readReusable(key, rec)
-	m.mu.Lock()
-
-	switch {
-	case m.closed || m.retention.Reusable(key) != rec:
-		return m.findReusableLocked(key)
-	case err != nil:
-		m.cfg.log().Warn("tasks: a result cannot be reused", logs.Quoted("cause", err))
+// findReusableLocked returns the result of a key, or nil, or a pause that reads it. It removes a damaged one.
+func (m *Master) findReusableLocked(key tasks.ID, last *reusableRead) (*keptResult, *pause) {
+	switch rec := m.retention.Reusable(key); {
+	case rec == nil || m.closed:
+		return nil, nil
+	case rec != last.rec:
+		last.rec = rec
+		return nil, &pause{wait: func(context.Context) error {
+			last.Result, last.err = m.readReusable(key, rec)
+			return nil
+		}}
+	case last.err != nil:
+		m.cfg.log().Warn("tasks: a result cannot be reused", logs.Quoted("cause", last.err))
 		m.retention.RemoveReusable(key)
-		return nil
+		return nil, nil
 	}
-	return &keptResult{r, rec}
+	return &last.keptResult, nil
 }
 
 func (m *Master) readReusable(key tasks.ID, rec *record.Reusable) (r *tasks.Result, err error) {
@@ -135,15 +138,17 @@ func (m *Master) HasReusable(ctx context.Context, s tasks.Submission, promise bo
 		return false, err
 	}
 
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
 	key := reuse.KeyOf(&s.Task)
-	found := m.findReusableLocked(key) != nil
-	if found && promise {
-		m.retention.Promise(key)
-	}
-	return found, nil
+	var last reusableRead
+	var kept *keptResult
+
+	err := m.stepwise(ctx, func() (read *pause, _ error) {
+		if kept, read = m.findReusableLocked(key, &last); kept != nil && promise {
+			m.retention.Promise(key)
+		}
+		return read, nil
+	})
+	return kept != nil, err
 }
 
 // readReusables restores the results, the oldest first, and the secret of their keys.

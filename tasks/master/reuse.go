@@ -69,34 +69,41 @@ func (*lookups) reason(*task) *tasks.Wait { return &tasks.Wait{Code: tasks.WaitT
 func (l *lookups) has(t *task) bool { return t.phase == life.Blocked && t.blocker() == l }
 
 // next looks up the first task, and reports whether there was one.
-func (l *lookups) next(m *Master) bool {
-	m.mu.Lock()
-	defer m.scheduleAndUnlock()
+func (l *lookups) next(m *Master) (hadTask bool) {
+	var last reusableRead
+	m.stepwise(m.ctx, func() (*pause, error) { // no step fails
+		if hadTask = len(l.queue) > 0 && !m.closed; !hadTask {
+			*l = lookups{}
+			return nil, nil
+		}
 
-	if len(l.queue) == 0 || m.closed {
-		*l = lookups{}
-		return false
-	}
+		if t := l.queue[0]; l.has(t) {
+			if read := t.lookUp(&last); read != nil {
+				return read, nil
+			}
+		}
 
-	t := l.queue[0]
-	l.queue = l.queue[1:]
-	if !l.has(t) {
-		return true
-	}
+		l.queue = l.queue[1:]
+		return nil, nil
+	})
+	return hadTask
+}
 
+// lookUp ends t or lets it run, unless a result must be read first.
+func (t *task) lookUp(last *reusableRead) (read *pause) {
 	r := t.reuse()
 	r.key = t.wholeReuseKey()
 
 	var kept *keptResult
 	if t.run.Options.Round == nil || r.lacksFiles { // a retry asks for a run, as for lost temporary files
-		kept = m.findReusableLocked(r.key)
+		kept, read = t.run.m.findReusableLocked(r.key, last)
 	}
 
-	if l.has(t) && !m.closed {
+	if read == nil {
 		r.isLookedUp = true
 		t.continueAfterLookup(kept)
 	}
-	return true
+	return read
 }
 
 func (t *task) continueAfterLookup(kept *keptResult) {

@@ -234,6 +234,7 @@ func TestOutcomeSurvivesEncoding(t *testing.T) {
 	withCause.TempDirs = testOutcome.Outputs                 // see TestTempDetailsSurviveEncoding
 	withCause.TrustedWorker = true                           // only the master sets it
 	withCause.TempUsed = "v"                                 // likewise
+	withCause.Reused = true                                  // likewise
 	everyFieldSet(t, withCause)
 
 	for name, o := range map[string]tasks.Outcome{"every field": testOutcome, "empty": {}, "value": {Value: []byte("v"), Encoding: tasks.Msgpack}} {
