@@ -55,6 +55,7 @@ func (a *Agent) apiOptions() server.Options {
 		AwaitFigures:  a.awaitFigures,
 		FollowFigures: a.figures.follow,
 		Usage:         a.usageOfJob,
+		PoolJobs:      a.jobsOfPool,
 
 		Layers:       a.layerCache,
 		ResolveImage: a.cfg.ResolveImage,

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/mounts"
+	"github.com/scagent/scagent/agent/internal/pooljobs"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/internal/removal"
 	"github.com/scagent/scagent/agent/internal/rotation"
@@ -55,6 +56,9 @@ func (a *Agent) publicServer() *http.Server {
 
 	// The processor time and memory of running tasks.
 	s.Handle("POST "+usage.Path, reach.Submitters, a.usageService().ServeHTTP)
+
+	// Who holds the slots.
+	s.Handle("GET "+pooljobs.Path, reach.Submitters, a.poolJobsService().ServeHTTP)
 
 	// The cache.
 	s.Handle("GET "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)

@@ -72,6 +72,7 @@ type Outcome struct {
 	Started, Finished time.Time     // by the worker's clock
 	User, System      time.Duration // CPU time of its processes
 	MaxRSS            int64         // peak memory of its largest process, bytes
+	Cost              *Cost         `json:",omitempty"`
 
 	StdoutBytes, StderrBytes int64 // bytes written in all
 }

@@ -105,6 +105,17 @@ type ScheduleState struct {
 	LeftOut    int  `json:"left_out,omitempty"`    // how many times came while a run went on
 	Missed     int  `json:"missed,omitempty"`      // how many times came while the agent was off
 	MissedMore bool `json:"missed_more,omitempty"` // the count has stopped at Missed
+
+	Failed      int       `json:"failed,omitempty"` // how many of its runs have failed
+	LastFailure time.Time `json:"last_failure,omitzero"`
+}
+
+// FailedRun is a run of a schedule that has ended without success.
+type FailedRun struct {
+	Run    ID        `json:"run"`
+	At     time.Time `json:"at"`
+	Reason string    `json:"reason"` // of its first such task
+	Host   string    `json:"host,omitempty"`
 }
 
 // RunResult says how the run of a schedule has ended.

@@ -93,6 +93,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	paths := map[string]string{
 		"session.Path":     "/scagent/v1/session",
 		"content.PinsPath": "/scagent/v1/pins",
+		"pooljobs.Path":    "/scagent/v1/open-jobs",
 		"usage.Path":       "/scagent/v1/usage",
 		"content.Path":     blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
 		"server.OwnedTasks": server.OwnedTasks, "server.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",

@@ -13,3 +13,13 @@ import (
 func (c *Client) Usage(ctx context.Context, id tasks.ID) ([]schema.TaskUsage, error) {
 	return ask[[]schema.TaskUsage](ctx, c, http.MethodGet, "/v1/runs/"+id.String()+"/usage", nil, nil)
 }
+
+// Report tells the times and the memory of the ended tasks of a job, or the recent failures of a schedule.
+func (c *Client) Report(ctx context.Context, id tasks.ID) (schema.Report, error) {
+	return ask[schema.Report](ctx, c, http.MethodGet, "/v1/runs/"+id.String()+"/report", nil, nil)
+}
+
+// PoolJobs lists the open jobs of all agents. It takes some seconds if one does not answer.
+func (c *Client) PoolJobs(ctx context.Context) (schema.PoolJobs, error) {
+	return ask[schema.PoolJobs](ctx, c, http.MethodGet, "/v1/pool/jobs", nil, nil)
+}

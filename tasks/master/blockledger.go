@@ -107,6 +107,10 @@ func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
 	b.stored.ends++
 	b.blocks += recordBlocks(len(rs[0].Value))
 
+	if changed := b.stored.extremes.Add(r); changed {
+		rs = append(rs, journal.Record{Kind: record.KindExtremes, ID: b.id, Value: record.Encode(&b.stored.extremes)})
+	}
+
 	var kept retention.Item
 	kept.AddOutputs(t.ID, r.Outputs)
 	if t.extra != nil && t.mayRunAgain(r.State) {

@@ -3,6 +3,7 @@ package master
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -73,14 +74,18 @@ func (h scheduleHost) Watch(ctx context.Context, run tasks.ID) timetable.RunStat
 		state.Result = record.ResultDone
 	default:
 		state.Result = record.ResultFailed
-		state.Report = func() { h.reportFailure(s) }
+
+		first, lastLine := h.st.run.m.firstFailure(run, h.st.sub.Target)
+		reason := strings.TrimSuffix(first.Reason+": "+lastLine, ": ")
+		state.Failure = tasks.FailedRun{Run: run, At: s.FinishedAt.UTC(), Reason: tasks.Line(reason), Host: first.Host}
+		state.Report = func() { h.reportFailure(s, first) }
 	}
 	return state
 }
 
-func (h scheduleHost) reportFailure(run Summary) {
+func (h scheduleHost) reportFailure(run Summary, first Failure) {
 	if m := h.st.run.m; m.cfg.Jobs != nil {
-		m.cfg.Jobs.ScheduleFailed(h.st.run.id, run, m.firstFailure(run.Run, h.st.sub.Target))
+		m.cfg.Jobs.ScheduleFailed(h.st.run.id, run, first)
 	}
 }
 

@@ -32,6 +32,16 @@ func (r *Run) Job(id tasks.ID) (*Job, error) {
 	return j, nil
 }
 
+// Alone returns a round as if it were a job. id is that of r, or of one of its tasks.
+func (r *Run) Alone(id tasks.ID) *Job {
+	options := *r.Options
+	options.Round = nil
+
+	only := r.asRound()
+	only.Options = &options
+	return &Job{runs: []*Run{r}, view: rounds.New((*roundSource)(r.m), []rounds.Run{only}).At(id)}
+}
+
 // FirstRun returns the first run of the job that r belongs to.
 func (r *Run) FirstRun() (*Run, error) {
 	if first := r.m.retryOf(r.id); !first.IsZero() {

@@ -72,6 +72,7 @@ func (m *Master) restoreLocked() error {
 		return fmt.Errorf("journal: %w", err)
 	}
 	rs.restoreSetupLogs()
+	rs.removeStrayExtremes()
 	rs.removeOrphanedDeliveries(deliveredRuns)
 
 	if len(rs.unreadable) == 0 {

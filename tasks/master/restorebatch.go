@@ -119,6 +119,8 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		return nil
 	}
 
+	s.extremes = *readExtremes(rs.Reader, id)
+
 	isRejoinable := b.resumes && !b.storesFirst
 	isAttended := !b.resumes || isRejoinable && rec.Stopped
 	if isRejoinable && !isAttended {

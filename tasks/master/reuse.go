@@ -147,6 +147,7 @@ func (t *task) endWithReused(kept *keptResult) {
 	o.Finished = o.Started
 	o.User = 0
 	o.System = 0
+	o.Cost = nil
 	t.end(tasks.StateDone, &o)
 }
 

@@ -50,6 +50,12 @@ func (r *Run) LastRun() (tasks.ID, error) {
 	return rec.LastRun, err
 }
 
+// FailedRuns returns the last failed runs of a schedule, the newest first.
+func (r *Run) FailedRuns() ([]tasks.FailedRun, error) {
+	rec, err := r.loadStartRecord()
+	return rec.Failures, err
+}
+
 // RunNow starts a run of a schedule outside its times, and returns that run. It counts as the last run of the schedule,
 // whose next time stays. Besides the errors of Submit, RunNow returns ErrNoSchedule and ErrNotNow.
 func (r *Run) RunNow(ctx context.Context, changes Changes) (*Run, error) {

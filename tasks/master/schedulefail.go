@@ -47,17 +47,17 @@ func (m *Master) graceLeftLocked(id tasks.ID) time.Duration {
 }
 
 // firstFailure describes the first task of a run that has ended without success. target is that of the run.
-func (m *Master) firstFailure(run tasks.ID, target tasks.Target) Failure {
+func (m *Master) firstFailure(run tasks.ID, target tasks.Target) (_ Failure, lastLine string) {
 	_, results, _ := m.Overview(run) // a run that was removed meanwhile has no results
 	i := slices.IndexFunc(results, func(r tasks.Result) bool { return r.State != tasks.StateDone })
 	if i < 0 {
-		return Failure{}
+		return Failure{}, ""
 	}
 
 	first := &results[i]
 	failure := Failure{Reason: cmp.Or(first.Text, string(first.State)), Host: first.Worker}
 	if failure.Host != "" {
-		return failure
+		return failure, first.LastLine
 	}
 
 	names := target.On
@@ -66,5 +66,5 @@ func (m *Master) firstFailure(run tasks.ID, target tasks.Target) Failure {
 		names = []string{what.Origin.On}
 	}
 	failure.Host = strings.Join(m.roster.unusable(names), ",")
-	return failure
+	return failure, first.LastLine
 }

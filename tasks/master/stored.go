@@ -32,6 +32,7 @@ const (
 // storedTasks has the tasks of a durable batch. Master.mu guards it.
 type storedTasks struct {
 	item         *retention.Item // of the run, with the blocks
+	extremes     record.Extremes
 	last         record.Block    // the last block
 	bytes        int             // of its specs
 	blobs        map[string]bool // of its inputs

@@ -145,6 +145,17 @@ func (s *Scheduler) Changed(w *Worker) {
 // Tasks ranges over the tasks that w has, in the order of their assignment. The loop may take the current one away.
 func (w *Worker) Tasks() iter.Seq[*Task] { return w.tasks.each() }
 
+// Running yields those of its tasks that have started, with their slots.
+func (w *Worker) Running() iter.Seq2[*Task, int] {
+	return func(yield func(*Task, int) bool) {
+		for t := range w.Tasks() {
+			if t.Step == Started && !yield(t, t.Class.slotsOn(w)) {
+				return
+			}
+		}
+	}
+}
+
 // Queue ranges over the queued tasks that only w may run. The loop may remove the current one.
 func (w *Worker) Queue() iter.Seq[*Task] { return w.queue.each() }
 

@@ -86,6 +86,7 @@ const (
 	typeHolders   frameType = 48
 	typeCause     frameType = 50
 	typeSetupLog  frameType = 53
+	typeCost      frameType = 60
 
 	// About the cache of a worker: the inventory from a worker, the others from a master.
 	typeAskInventory frameType = 51

@@ -54,6 +54,7 @@ type Link struct {
 	burst    Burst
 	fault    fault                    // for the next result
 	cause    keyedCause               // for the next result
+	cost     keyedCost                // likewise
 	temp     keyedDetails             // for the next result
 	saved    *tasks.CheckpointResults // for the next copy of a checkpoint
 	prospect keyedProspect            // for the next step of a preparation

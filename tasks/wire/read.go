@@ -205,6 +205,12 @@ func (l *Link) readResult(b []byte) (k Key, ok bool) {
 	}
 	l.cause = keyedCause{}
 
+	l.outcome.Cost = nil
+	if l.cost.key == k {
+		l.outcome.Cost = l.cost.figures
+	}
+	l.cost = keyedCost{}
+
 	temp := l.temp
 	l.temp = keyedDetails{}
 	if temp.key != k {
@@ -225,6 +231,8 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		to.Result(l, k, &l.outcome)
 	case typeFault:
 		l.fault = fault{key: d.key(), cause: tasks.Fault(d.u8())}
+	case typeCost:
+		return l.handleCost(b)
 	case typeCause:
 		return l.handleCause(b)
 	case typeTempDetails:

@@ -60,6 +60,7 @@ var frameTypes = [256]struct {
 	typeDropped:   {Work, droppedBytes},
 	typeHolders:   {right: Work},
 	typeCause:     {right: Work},
+	typeCost:      {right: Work},
 
 	typeAskInventory: {Submit, 4},
 	typeInventory:    {right: Work},

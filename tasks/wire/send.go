@@ -212,6 +212,9 @@ func NewResult(k Key, o *tasks.Outcome) (Result, error) {
 	if o.Cause != nil {
 		frame = appendCause(frame, k, o.Cause)
 	}
+	if o.Cost != nil {
+		frame = appendCost(frame, k, o.Cost)
+	}
 
 	frame, err := appendTempFrame(frame, k, o)
 	if err != nil {

@@ -43,6 +43,7 @@ type outcomeRecord struct {
 
 	Detached bool         `codec:",omitempty"` // see wire.Terms
 	Cause    *tasks.Cause `codec:",omitempty"`
+	Cost     *tasks.Cost  `codec:",omitempty"`
 
 	TempDetails []byte `codec:",omitempty"` // in their wire format
 }
@@ -88,6 +89,7 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 		Outcome: wire.AppendOutcome(nil, o),
 		Fault:   o.Fault,
 		Cause:   o.Cause,
+		Cost:    o.Cost,
 
 		Detached:    a.isDetached(),
 		TempDetails: wire.AppendTempDetails(nil, o),
@@ -245,6 +247,7 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 		return nil, errRecord
 	}
 	o.Cause = cmp.Or(rec.Cause, o.Cause)
+	o.Cost = rec.Cost
 	o.Fault = rec.Fault
 	if o.Fault == tasks.FaultRestart {
 		o.Fault = tasks.FaultUnknown // this agent is back

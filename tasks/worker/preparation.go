@@ -21,6 +21,9 @@ type preparation struct {
 	since   time.Time   // when the steps began or, without a step, when the preparation ended; zero: it has not begun
 	timer   *time.Timer // stops the attempt after the timeout; nil while the clock is halted
 
+	entered   time.Time     // when the phase began
+	setupTime time.Duration // constant after the runner has returned
+
 	feeds       []*setupFeed    // of the setups for which it has waited
 	hasReported bool            // the runner has called report
 	finished    bool            // the runner has returned
@@ -107,6 +110,7 @@ func (p *preparation) enter(phase tasks.Phase) {
 	p.a.w.mu.Lock()
 	defer p.a.w.mu.Unlock()
 	p.phase = phase
+	p.entered = time.Now()
 }
 
 // report is tasks.Attempt.Preparing.
@@ -123,6 +127,10 @@ func (p *preparation) report(step string) {
 	if step == "" || p.step == "" {
 		p.since = time.Now()
 	}
+	if step == "" && p.phase == tasks.PhaseSetup {
+		p.setupTime = time.Since(p.entered)
+	}
+
 	p.step = step
 	p.hasReported = true
 	p.dropReceiptLocked()

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -146,7 +145,7 @@ func (w *Worker) run(a *attempt, forRunner *runnerView) *attempt {
 	started := time.Now()
 	if a.mayNeedPreparation() {
 		o := w.runPrepared(a, forRunner, timeout)
-		o.Started = cmp.Or(o.Started, started)
+		noteStart(&o, started, a.preparation.setupTime)
 		return w.finish(a, &o)
 	}
 
@@ -158,7 +157,7 @@ func (w *Worker) run(a *attempt, forRunner *runnerView) *attempt {
 	}
 
 	o := w.callKeeping(&a.ctx, a, forRunner, timeout)
-	o.Started = cmp.Or(o.Started, started)
+	noteStart(&o, started, 0)
 	return w.finish(a, &o)
 }
 

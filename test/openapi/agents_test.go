@@ -195,6 +195,7 @@ func (r *tour) jobs() {
 	run := r.submit(`{"task":` + napFor(3600) + `,"target":{"on":["n1"]},"options":{"name":"long","key":"k","timeout_seconds":7200}}`)
 	r.await("GET /v1/here", "long")
 	r.ok("GET /v1/runs/"+run+"/usage", "")
+	r.ok("GET /v1/pool/jobs", "")
 	r.ok("POST /v1/tasks/"+run+"/change", `{"hold":true,"priority":5,"at_once":2}`)
 	r.ok("GET /v1/runs/"+run+"/events?follow=0", "")
 	r.ok("POST /v1/tasks/"+run+"/cancel", `{"reason":"kill"}`)
@@ -268,6 +269,7 @@ func (r *tour) files() {
 	prepared := r.submit(`{"task":{"kind":"command","argv":["true"],"setup":"echo ready"}}`)
 	r.ok("GET /v1/runs/"+prepared+"/events", "")
 	r.ok("GET /v1/runs/"+prepared+"/setups", "")
+	r.ok("GET /v1/runs/"+prepared+"/report", "")
 
 	r.ok("PUT /v1/streams/"+strings.Repeat("a", 64), "input")
 

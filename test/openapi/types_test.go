@@ -53,6 +53,13 @@ var bodies = map[string]any{
 	"PlatformsRequest":  schema.PlatformsRequest{},
 	"Receipt":           schema.Receipt{},
 	"RemakeRequest":     schema.RemakeRequest{},
+	"Report":            schema.Report{},
+	"TimeSpent":         schema.TimeSpent{},
+	"HostReport":        schema.HostReport{},
+	"TaskReport":        schema.TaskReport{},
+	"PoolJobs":          schema.PoolJobs{},
+	"PoolJob":           schema.PoolJob{},
+	"FailedRun":         tasks.FailedRun{},
 	"TempTreeRequest":   schema.TempTreeRequest{},
 
 	"ReusableRequest": schema.ReusableRequest{},

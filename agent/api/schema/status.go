@@ -154,7 +154,18 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		SystemSeconds:  r.System.Seconds(),
 		MaxRSSBytes:    r.MaxRSS,
 		Checkpoint:     checkpointStatusOf(r.Checkpoint),
+
+		PeakMemoryBytes: peakOfSeveral(&r.Outcome),
+		FetchingSeconds: r.Cost.OrZero().Fetching.Seconds(),
+		SetupSeconds:    r.Cost.OrZero().Setup.Seconds(),
 	}
+}
+
+func peakOfSeveral(o *tasks.Outcome) int64 {
+	if o.Cost.OrZero().MemoryBytes == 0 {
+		return 0
+	}
+	return o.PeakMemoryBytes()
 }
 
 // attemptsOf returns the attempts at a task, or nil if it had only one.

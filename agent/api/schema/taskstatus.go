@@ -49,6 +49,11 @@ type TaskStatus struct {
 	Origin *tasks.Origin `json:"origin,omitempty"`
 	Steps  []StepStatus  `json:"steps,omitempty"` // of a git task
 
+	// PeakMemoryBytes is that of all its processes together, if it had several.
+	PeakMemoryBytes int64   `json:"peak_memory_bytes,omitempty"`
+	FetchingSeconds float64 `json:"fetching_seconds,omitempty"` // this and the next are as in tasks.Cost
+	SetupSeconds    float64 `json:"setup_seconds,omitempty"`
+
 	// Reused says that the task has not run, and has the result of an earlier one.
 	Reused bool `json:"reused,omitempty"`
 

@@ -59,6 +59,8 @@ type Options struct {
 	FollowFigures func() (stop func())
 	// Usage serves /v1/runs/{id}/usage. Default: the route is not found.
 	Usage func(context.Context, tasks.ID) ([]schema.TaskUsage, error)
+	// PoolJobs serves /v1/pool/jobs. Default: the route is not found.
+	PoolJobs func(context.Context) (schema.PoolJobs, error)
 	// Metrics serves /metrics. Default: no metrics.
 	Metrics http.Handler
 	// Page serves the files of the web page, which need no token. Default: no page.
@@ -112,6 +114,7 @@ func (h *handler) routes() []route {
 		{"POST", "/v1/events", h.sendEvent, nil},
 		{"GET", "/v1/here", h.here, nil},
 		{"GET", "/v1/runs/{id}/usage", h.withID(h.usage), nil},
+		{"GET", "/v1/pool/jobs", h.poolJobs, nil},
 		{"PUT", "/v1/available", withBody(h, h.setAvailable), nil},
 		{"PUT", "/v1/data", h.setData, nil},
 		{"POST", "/v1/drain", h.drain, nil},
@@ -188,6 +191,7 @@ func (h *handler) owned() []route {
 		{"GET", "/v1/runs/{id}", owner(h.run), []string{schema.JobParameter}},
 		{"GET", "/v1/runs/{id}/checkpoints", owner(h.checkpoints), nil},
 		{"GET", "/v1/runs/{id}/setups", owner(h.setupLogs), nil},
+		{"GET", "/v1/runs/{id}/report", owner(h.report), nil},
 		{"GET", "/v1/runs/{id}/events", owner(h.runEvents), []string{"follow", "output", schema.AttemptParameter, schema.JobParameter}},
 	}
 }

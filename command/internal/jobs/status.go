@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
@@ -59,20 +60,21 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 	}
 
 	usages := measure(ctx, cl, id, &run)
+	report := reportOf(ctx, cl, id, &run)
 	last := describeLastRun(ctx, cl, &run)
 	if run.Count != 1 || run.Several || len(run.Tasks) != 1 {
 		run.Waits = withListedID(run.Waits, &last)
 		saved, _ := cl.Checkpoints(ctx, id) // an older agent has none
-		return formatRun(&run, saved, usages, time.Now(), width), nil
+		return formatRun(&run, &report, saved, usages, time.Now(), width), nil
 	}
 
 	t, err := cl.Task(ctx, run.Tasks[0].ID)
 	t.Waits = withListedID(t.Waits, &last)
-	return formatTask(&t, &run, usages[t.ID], time.Now(), width), err
+	return formatTask(&t, &run, &report, usages[t.ID], time.Now(), width), err
 }
 
 // formatTask returns all fields of a task except its output. usage may be nil.
-func formatTask(t *api.TaskStatus, run *api.RunOverview, usage *api.TaskUsage, now time.Time, width int) string {
+func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, usage *api.TaskUsage, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add("Task", t.ID.String())
 	b.Add("Run", t.Run.String())
@@ -115,8 +117,9 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, usage *api.TaskUsage, n
 	}
 	if t.MaxRSSBytes > 0 {
 		b.Add("CPU", fmt.Sprintf("%.3fs user, %.3fs system", t.UserSeconds, t.SystemSeconds))
-		b.Add("Memory", fmt.Sprintf("%.1f MB at its peak", float64(t.MaxRSSBytes)/1e6))
+		b.Add("Memory", fmt.Sprintf("%.1f MB at its peak", float64(t.MaxRSSBytes)/1e6)+render.If(t.PeakMemoryBytes > t.MaxRSSBytes, ", in its largest process"))
 	}
+	addReport(b, report, false)
 
 	if t.Reused {
 		b.Add("Reused", "the result of an earlier task; this one has not run")
@@ -181,7 +184,7 @@ const maxShown = 20
 
 // formatRun returns the progress of a run with several tasks, the reasons of failures, and the tasks. saved has
 // the tasks with checkpoints.
-func formatRun(r *api.RunOverview, saved []api.TaskStatus, usages render.Usages, now time.Time, width int) string {
+func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus, usages render.Usages, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add("Run", r.Run.String())
 	b.Add("Retry of", render.If(!r.RetryOf.IsZero(), r.RetryOf.String()))
@@ -222,6 +225,7 @@ func formatRun(r *api.RunOverview, saved []api.TaskStatus, usages render.Usages,
 	if r.StartedAt != nil && r.FinishedAt != nil {
 		b.Add("Took", durationText(r.FinishedAt.Sub(r.StartedAt.Time)))
 	}
+	addReport(b, report, true)
 	text := b.String()
 
 	failed := outcome.Summary{Of: "task", More: r.Failed + r.Lost}

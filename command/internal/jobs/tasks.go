@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,6 +31,8 @@ type tasksOptions struct {
 	limit  int
 	mine   bool
 	here   bool
+	pool   bool
+	filter listFilter
 	after  string // an id, or the end of one; empty: list the newest tasks
 }
 
@@ -37,20 +40,28 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 	o.limit = 50
 	f.Words(&o.states, "state", "list only tasks in one of the states `STATE,…`: queued, running, done, failed, cancelled, lost", lists.Convert[string](states)...)
 	f.Bool(&o.mine, "mine", "list only the jobs that this user has submitted on this host")
+	o.filter.define(f)
 	f.Int(&o.limit, "limit", "list at most `N` tasks or runs: the newest, or with -after the first")
 	f.Add(cmdflag.FuncValue(func(s string) error {
 		o.after = s
 		return CheckIDs([]string{s})
 	}), "after", "list only tasks that were submitted after the task `ID`")
 	f.Bool(&o.here, "here", "list the tasks that run on this host instead, for any user, with their CPU and memory usage")
+	f.Bool(&o.pool, "pool", "list the open jobs of all users and hosts instead, with the slots that they hold")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {
 		if o.limit < 1 || o.limit > maxListed {
 			return fmt.Errorf("-limit is %d; want 1 to %d", o.limit, maxListed)
 		}
-		if others := f.Given("state", "after", "mine"); o.here && len(others) > 0 {
+		if others := f.Given("state", "after", "mine", "owner", "since", "pool"); o.here && len(others) > 0 {
 			return fmt.Errorf("-here lists all tasks that run on this host; want it without %s", others[0])
+		}
+		if others := f.Given("state", "after", "mine", "since"); o.pool && len(others) > 0 {
+			return fmt.Errorf("-pool lists the open jobs of all hosts; want it without %s", others[0])
+		}
+		if o.mine && o.filter.owner != "" {
+			return errors.New("-mine and -owner exclude each other; leave one out")
 		}
 		return cmdflag.NoOperands(operands)
 	}
@@ -68,6 +79,13 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		return cmdutil.ExitOK, listHere(ctx, e, cl, o)
 	}
 
+	if o.pool {
+		return cmdutil.ExitOK, listPool(ctx, e, cl, o)
+	}
+
+	if strings.Contains(o.filter.owner, "@") {
+		cl = cl.OwnedBy(o.filter.owner)
+	}
 	if o.mine {
 		var err error
 		if cl, err = onlyMine(ctx, cl); err != nil {
@@ -80,23 +98,13 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 
 	var list []api.TaskStatus
 	runs, known, err := o.runs(ctx, cl)
-	if len(runs) > o.limit {
-		ended := slices.IndexFunc(runs, func(r api.RunSummary) bool { return r.FinishedAt != nil })
-		runs = slices.Delete(runs, max(0, ended), max(0, ended)+1)
-		e.Inform(listCut, o.limit, tasks.Plural(o.limit, "run", "runs"))
-	}
 
 	if err == nil && !known {
 		list, err = o.selectTasks(ctx, e, cl)
 	}
-	if len(list) > o.limit {
-		last := o.limit // with -after, the first tasks are listed
-		if o.after == "" {
-			last = max(0, slices.IndexFunc(list, func(t api.TaskStatus) bool { return t.State.Final() }))
-		}
-		list = slices.Delete(list, last, last+1)
-		e.Inform(listCut, o.limit, tasks.Plural(o.limit, "task", "tasks"))
-	}
+
+	runs = narrow(e, o, "run", runs, listedRun)
+	list = narrow(e, o, "task", list, listedTask)
 
 	if err == nil && incomplete {
 		e.Note("the list omits the jobs of the keepers, which have not answered this host")
@@ -136,7 +144,12 @@ func noteKeepersOfList(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
 }
 
 // request returns how many tasks or runs the agent is asked for. One more than the limit shows that the list is cut.
-func (o *tasksOptions) request() int { return min(o.limit+1, maxListed) }
+func (o *tasksOptions) request() int {
+	if o.filter.isSet() {
+		return maxListed
+	}
+	return min(o.limit+1, maxListed)
+}
 
 // explainTasks prints messages: that the list is empty, and that the agent has queued tasks on disk that it
 // does not run, and thus does not list.
@@ -147,8 +160,11 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 	}
 
 	if empty && len(info.QueuesAside) == 0 {
-		e.Note("agent %q has no tasks%s%s", info.Name, render.If(o.mine, " of "+info.Owner), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
+		e.Note("agent %q has no tasks%s%s", info.Name, render.If(o.mine, " of "+info.Owner)+o.filter.String(), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
 		pointToHere(e, &info, o.states)
+		if len(o.states) == 0 {
+			pointToPool(ctx, e, cl)
+		}
 	}
 	for _, text := range info.QueuesAside {
 		e.Note("%s", printable.Text(text))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -21,12 +22,12 @@ func TestStatusShowsUsageOfRunningTasks(t *testing.T) {
 		{api.TaskUsage{MemoryBytes: 1 << 20}, "1.0 MiB now", "CPU 0.0s (0%), 1.0 MiB"},
 		{api.TaskUsage{Unmeasured: api.UnmeasuredOldWorker}, "too old", "too old"},
 	} {
-		if got := formatTask(&run.Tasks[0], run, &c.usage, time.Now(), 0); !strings.Contains(got, c.ofTask) {
+		if got := formatTask(&run.Tasks[0], run, &schema.Report{}, &c.usage, time.Now(), 0); !strings.Contains(got, c.ofTask) {
 			t.Errorf("the status of the task lacks %q:\n%s", c.ofTask, got)
 		}
 
 		usages := render.UsagesOf([]api.TaskUsage{c.usage})
-		if got := formatRun(run, nil, usages, time.Now(), 0); !strings.Contains(got, c.ofRun) {
+		if got := formatRun(run, &schema.Report{}, nil, usages, time.Now(), 0); !strings.Contains(got, c.ofRun) {
 			t.Errorf("the status of the run lacks %q:\n%s", c.ofRun, got)
 		}
 	}

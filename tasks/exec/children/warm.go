@@ -90,6 +90,7 @@ func (w *Warm) Call(ctx context.Context, a *tasks.Attempt, input []byte) tasks.O
 	w.stdout.attach(a.Stdout)
 	w.stderr.attach(a.Stderr)
 
+	peak := process.WatchPeak(w.proc.program.Spec.Marks)
 	r, err := w.proc.call(ctx, &Call{Attempt: a, Input: input})
 
 	out := w.outcome(ctx, r, err)
@@ -98,6 +99,7 @@ func (w *Warm) Call(ctx context.Context, a *tasks.Attempt, input []byte) tasks.O
 	out.User = time.Duration(w.usage[userMicroseconds]-before[userMicroseconds]) * time.Microsecond
 	out.System = time.Duration(w.usage[systemMicroseconds]-before[systemMicroseconds]) * time.Microsecond
 	out.MaxRSS = w.PeakMemoryBytes()
+	out.Cost = process.CostOfPeak(peak.Stop())
 
 	if limit := w.stdout.limit; limit > 0 && max(out.StdoutBytes, out.StderrBytes) > limit {
 		process.NoteCutOutput(&out)

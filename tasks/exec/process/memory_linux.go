@@ -39,6 +39,8 @@ type memory struct {
 	largest     int64 // in KiB
 	sampleTimer *time.Timer
 	interval    time.Duration
+
+	ofAll *Peak // nil unless the program is measured
 }
 
 // begin starts the timer when the program has started.

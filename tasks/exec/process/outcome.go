@@ -22,6 +22,7 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 		User:        ex.User,
 		System:      ex.System,
 		MaxRSS:      ex.MaxRSS,
+		Cost:        CostOfPeak(ex.PeakBytes),
 		StdoutBytes: ex.StdoutBytes,
 		StderrBytes: ex.StderrBytes,
 	}

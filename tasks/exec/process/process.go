@@ -179,6 +179,9 @@ type Exit struct {
 	// process ran. 0: not known, for example of a program that ended within milliseconds.
 	MaxRSS int64
 
+	// PeakBytes is the result of Peak.Stop.
+	PeakBytes int64
+
 	StdoutBytes, StderrBytes int64 // written by the program
 }
 

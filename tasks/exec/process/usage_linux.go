@@ -49,20 +49,33 @@ func (p *proc) beginMeasuring() {
 	measured.mu.Lock()
 	defer measured.mu.Unlock()
 	measured.programs[p] = m
+
+	if !p.s.Resident { // its caller knows when it is idle
+		p.memory.ofAll = WatchPeak(p.s.Marks)
+	}
 }
 
 // endMeasuring must be called before the program's process id and cgroup are used again.
 func (p *proc) endMeasuring() {
+	if p.memory.ofAll != nil {
+		p.ex.PeakBytes = p.memory.ofAll.Stop()
+	}
+
 	measured.mu.Lock()
 	defer measured.mu.Unlock()
 	delete(measured.programs, p)
 }
 
+func measuredPrograms() []measuredProgram {
+	measured.mu.Lock()
+	defer measured.mu.Unlock()
+
+	return slices.Collect(maps.Values(measured.programs))
+}
+
 // readUsages returns the processor time and the memory of all measured programs.
 func readUsages() Usages {
-	measured.mu.Lock()
-	programs := slices.Collect(maps.Values(measured.programs))
-	measured.mu.Unlock()
+	programs := measuredPrograms()
 	if len(programs) == 0 {
 		return nil
 	}

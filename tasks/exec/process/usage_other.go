@@ -4,3 +4,5 @@ package process
 
 // readUsages finds nothing: only linux has /proc.
 func readUsages() Usages { return nil }
+
+func memoryAbove(int64, []string) int64 { return 0 }

@@ -125,6 +125,10 @@ func earlierRuns(s *tasks.ScheduleState) string {
 	case s.Missed > 0:
 		line += fmt.Sprintf("; %d missed", s.Missed)
 	}
+
+	if isOnlyLast := s.Failed == 1 && s.LastResult == tasks.RunFailed; s.Failed > 0 && !isOnlyLast {
+		line += fmt.Sprintf("; %d failed, the latest at %s", s.Failed, calendar.Format(s.LastFailure))
+	}
 	return line
 }
 

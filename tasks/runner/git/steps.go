@@ -73,6 +73,7 @@ func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []str
 	sum.User += ex.User
 	sum.System += ex.System
 	sum.MaxRSS = max(sum.MaxRSS, ex.MaxRSS)
+	sum.Cost = process.CostOfPeak(max(sum.Cost.OrZero().MemoryBytes, ex.PeakBytes))
 	sum.StdoutBytes += ex.StdoutBytes
 	sum.StderrBytes += ex.StderrBytes
 

@@ -41,6 +41,7 @@ func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt
 
 		addUsage(&group, &out)
 		group.MaxRSS = max(group.MaxRSS, out.MaxRSS)
+		group.Cost = out.Cost // a call that is sampled is the last one
 		group.Value = append(append(group.Value, elementOf(&out)...), ',')
 
 		size := int64(len(group.Value)) + group.StdoutBytes + group.StderrBytes

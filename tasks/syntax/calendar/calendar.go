@@ -12,6 +12,17 @@ import (
 	cron "github.com/netresearch/go-cron"
 )
 
+// parseDate reads a date, with or without a time and a zone.
+func parseDate(text string, zone *time.Location) (_ time.Time, ok bool) {
+	text = strings.Replace(text, " ", "T", 1)
+	if t, err := time.ParseInLocation(time.RFC3339, text, zone); err == nil {
+		return t, true
+	}
+
+	clock, ok := parseClock(text, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02")
+	return timeOf(clock, zone), ok
+}
+
 // ParseTime reads a time of day, a date with a time, or +DURATION.
 func ParseTime(text, zone string, now time.Time) (time.Time, error) {
 	now, err := In(now, zone)
@@ -23,20 +34,15 @@ func ParseTime(text, zone string, now time.Time) (time.Time, error) {
 		return now.Add(d), nil
 	}
 
-	normal := strings.Replace(text, " ", "T", 1)
-	if clock, ok := parseClock(normal, "15:04", "15:04:05"); ok {
+	if clock, ok := parseClock(text, "15:04", "15:04:05"); ok {
 		daily, _ := Parse(clock.Format("4 15 * * *"), zone, now) // these fields are valid
 		seconds := time.Duration(clock.Second()) * time.Second
 		return daily.Next(now.Add(-seconds)).Add(seconds), nil
 	}
 
-	t, err := time.ParseInLocation(time.RFC3339, normal, now.Location())
-	if err != nil {
-		clock, ok := parseClock(normal, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02")
-		if !ok {
-			return time.Time{}, errors.New("want a time such as 22:00, 2026-12-24T06:00 or +2h")
-		}
-		t = timeOf(clock, now.Location())
+	t, ok := parseDate(text, now.Location())
+	if !ok {
+		return time.Time{}, errors.New("want a time such as 22:00, 2026-12-24T06:00 or +2h")
 	}
 
 	if t.Before(now) {

@@ -41,6 +41,8 @@ type endRecord struct {
 	Owner, CancelledBy string `codec:",omitempty"`
 	TrustedWorker      bool   `codec:",omitempty"`
 	Reused             bool   `codec:",omitempty"`
+
+	Cost *tasks.Cost `codec:",omitempty"`
 }
 
 // storedEnd is the result of a task in a block. It lacks what the block says, and the names of its fields, because there
@@ -66,6 +68,7 @@ type storedEnd struct {
 	TempUsed             []byte             // as CancelledBy
 	TempDirs             []tasks.OutputFile // as CancelledBy
 	Reused               bool               // as CancelledBy
+	Cost                 *tasks.Cost        // as CancelledBy
 }
 
 // FinalStates has the states in which a task ends. New ones are appended.
@@ -135,6 +138,7 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		CancelledBy:   r.CancelledBy,
 		TrustedWorker: r.TrustedWorker,
 		Reused:        r.Reused,
+		Cost:          r.Cost,
 	})
 }
 
@@ -163,6 +167,7 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 		CancelledBy:   r.CancelledBy,
 		TrustedWorker: r.TrustedWorker,
 		Reused:        r.Reused,
+		Cost:          r.Cost,
 	})
 }
 
@@ -197,6 +202,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.TempUsed = string(e.TempUsed)
 	r.TrustedWorker = e.TrustedWorker
 	r.Reused = e.Reused
+	r.Cost = e.Cost
 	return r, e.Number, nil
 }
 
@@ -243,5 +249,6 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	r.TempUsed = string(e.TempUsed)
 	r.TrustedWorker = e.TrustedWorker
 	r.Reused = e.Reused
+	r.Cost = e.Cost
 	return r, e.Clock, nil
 }

@@ -9,6 +9,7 @@
 //   - attempt.go: the newest attempt of a task, with the attempts before it
 //   - pastoutput.go: the output of attempts that did not count
 //   - end.go: results
+//   - extremes.go: the slowest and the largest tasks of a batch
 //   - transcript.go: the whole output of a task whose result has only a part
 //   - delivery.go: the files that a client has received
 //   - reusable.go: a result for later tasks with the same key
@@ -64,8 +65,10 @@ const (
 	KindReusable  journal.Kind = 24 // by key: see Reusable
 	KindReusedEnd journal.Kind = 25 // by key: the result, as in KindEnd; by the zero ID: the secret of all keys
 
+	KindExtremes journal.Kind = 26 // by batch: see Extremes
+
 	// Later releases may use these kinds. A new kind takes the first of them.
-	FirstFreeKind journal.Kind = 26
+	FirstFreeKind journal.Kind = 27
 	LastFreeKind  journal.Kind = 31
 )
 

@@ -87,6 +87,9 @@ type Start struct {
 	LastResult string // ResultDone, ResultFailed or ResultRemoved; empty until that run has ended
 	LeftOut    int
 	Missed     int `codec:",omitempty"` // times that passed while the schedule could not start a run
+
+	Failed   int               `codec:",omitempty"` // runs
+	Failures []tasks.FailedRun `codec:",omitempty"` // the last of them, the newest first
 }
 
 // Missing is a worker that had failed or left when a run selected its workers.

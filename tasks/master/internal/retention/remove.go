@@ -86,6 +86,7 @@ func (s *Store) remove(e *Item) {
 		{Kind: record.KindFetched, ID: e.ID},
 		{Kind: record.KindChange, ID: e.ID},
 		{Kind: record.KindSetupLogs, ID: e.ID},
+		{Kind: record.KindExtremes, ID: e.ID},
 	}
 	for _, id := range e.Tasks {
 		gone = record.AppendEndRemoval(gone, id)

@@ -2,6 +2,8 @@ package rounds
 
 import (
 	"iter"
+	"math/rand/v2"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -80,9 +82,27 @@ func (j *Job) Present(r *tasks.Result) (newest bool) {
 }
 
 // Each implements the method of master.Job.
-func (j *Job) Each() iter.Seq[tasks.Result] {
+func (j *Job) Each() iter.Seq[tasks.Result] { return j.resultsAt(j.positions()) }
+
+// Spread is Each for at most n tasks, one from each of n equal parts. It always yields the same ones.
+func (j *Job) Spread(n int) iter.Seq[tasks.Result] {
+	if j.OneTask() || j.size <= n {
+		return j.Each()
+	}
+
+	random := rand.New(rand.NewPCG(1, 1)) // equal steps could match a period of the inputs
+	start := func(part int) int { return int(int64(part) * int64(j.size) / int64(n)) }
+
+	positions := make([]int, n)
+	for part := range positions {
+		positions[part] = start(part) + random.IntN(start(part+1)-start(part))
+	}
+	return j.resultsAt(slices.Values(positions))
+}
+
+func (j *Job) resultsAt(positions iter.Seq[int]) iter.Seq[tasks.Result] {
 	return func(yield func(tasks.Result) bool) {
-		for p := range j.positions() {
+		for p := range positions {
 			r, err := j.newestResultAt(p)
 			if err != nil { // as in Run.Each
 				continue

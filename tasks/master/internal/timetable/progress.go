@@ -22,6 +22,14 @@ func NoteRun(p *record.Start, run tasks.ID, at time.Time) {
 	}
 }
 
+// maxFailures is how many failed runs a schedule remembers.
+const maxFailures = 5
+
+func noteFailure(p *record.Start, f tasks.FailedRun) {
+	p.Failed++
+	p.Failures = append([]tasks.FailedRun{f}, p.Failures[:min(len(p.Failures), maxFailures-1)]...)
+}
+
 // maxMissed limits the count of missed times, because each takes a step through the calendar.
 const maxMissed = 1000
 
@@ -82,6 +90,10 @@ func (s *Schedule) reasonForLocked(next time.Time) *tasks.Wait {
 		LeftOut:    s.Progress.LeftOut,
 		Missed:     s.Progress.Missed,
 		MissedMore: s.Progress.Missed >= maxMissed,
+		Failed:     s.Progress.Failed,
+	}
+	if recent := s.Progress.Failures; len(recent) > 0 {
+		wait.Schedule.LastFailure = recent[0].At.In(next.Location())
 	}
 	return wait
 }

@@ -51,6 +51,7 @@ type Host interface {
 type RunState struct {
 	Result   string // see record.Start.LastResult; empty while the run is open
 	Finished time.Time
+	Failure  tasks.FailedRun // with record.ResultFailed
 	Changed  <-chan struct{} // is closed when an open run may have ended; may be nil
 	Report   func()          // tells users of a failure, without the lock; may be nil
 }
@@ -197,6 +198,9 @@ func (s *Schedule) checkLastRun(ctx context.Context, now time.Time) <-chan struc
 		p.LeftOut++
 	}
 	p.LastResult = state.Result
+	if state.Result == record.ResultFailed {
+		noteFailure(p, state.Failure)
+	}
 	s.Mu.Unlock()
 
 	if state.Result == "" {

@@ -1,0 +1,139 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+)
+
+const (
+	maxSampled = 1000
+
+	// maxRanked is how many of the slowest tasks and hosts a report names.
+	maxRanked = 5
+)
+
+// Report tells the times and the memory of a job, a round or a task.
+func (svc *Service) Report(ctx context.Context, id tasks.ID) (schema.Report, error) {
+	c := call{route: "GET /v1/runs/{id}/report", ref: Ref{ID: id}}
+	return atOwner(ctx, svc, c, func() (schema.Report, error) {
+		report, err := svc.report(id)
+		return report, svc.unknown(id, err)
+	})
+}
+
+func (svc *Service) report(id tasks.ID) (report schema.Report, err error) {
+	run, err := svc.runOf(id)
+	if err != nil {
+		return report, err
+	}
+
+	if run.Every() != "" {
+		report.Failures, err = run.FailedRuns()
+		return report, err
+	}
+
+	job, err := run.Job(id)
+	if err != nil {
+		return report, err
+	}
+	if job == nil {
+		job = run.Alone(id)
+	}
+	return reportOf(job.Sample(maxSampled)), nil
+}
+
+func reportOf(s master.Sample) schema.Report {
+	need, _ := tasks.ParseResources(s.Need) // the submission has checked it
+	report := schema.Report{Sampled: s.IsPartial, NeedMemoryBytes: need[tasks.Memory]}
+
+	var measured []tasks.Result
+	for _, r := range s.Spread {
+		if _, hasRun := r.RunTime(); hasRun {
+			measured = append(measured, r)
+		} else if r.Reused {
+			report.Reused++
+		}
+	}
+
+	spread := each(measured, taskReportOf)
+	report.Measured = len(measured)
+	report.MedianSeconds = medianSeconds(spread)
+	report.Mean = meanTimeSpent(measured)
+	report.Hosts = slowestHosts(spread)
+
+	all := slices.Concat(spread, each(s.Extremes, taskReportOf))
+	report.Largest = largest(all)
+	report.Slowest = slowest(all)
+	return report
+}
+
+func taskReportOf(r tasks.Result) schema.TaskReport {
+	took, _ := r.RunTime()
+	return schema.TaskReport{ID: r.ID, Input: r.Input, Worker: r.Worker, Seconds: took.Seconds(), PeakMemoryBytes: r.PeakMemoryBytes()}
+}
+
+func medianSeconds(list []schema.TaskReport) float64 {
+	n := len(list)
+	if n == 0 {
+		return 0
+	}
+
+	seconds := each(list, func(t schema.TaskReport) float64 { return t.Seconds })
+	slices.Sort(seconds)
+	return (seconds[(n-1)/2] + seconds[n/2]) / 2
+}
+
+// meanTimeSpent subtracts no times of different hosts, because their clocks may differ.
+func meanTimeSpent(measured []tasks.Result) (mean schema.TimeSpent) {
+	n := float64(len(measured))
+	for _, r := range measured {
+		cost := r.Cost.OrZero()
+		running, _ := r.RunTime()
+		waiting := max(0, r.FinishedAt.Sub(r.QueuedAt)-cost.Fetching-cost.Setup-running)
+
+		mean.WaitingSeconds += waiting.Seconds() / n
+		mean.FetchingSeconds += cost.Fetching.Seconds() / n
+		mean.SetupSeconds += cost.Setup.Seconds() / n
+		mean.RunningSeconds += running.Seconds() / n
+	}
+	return mean
+}
+
+func slowestHosts(list []schema.TaskReport) (hosts []schema.HostReport) {
+	byWorker := map[string][]schema.TaskReport{}
+	for _, t := range list {
+		byWorker[t.Worker] = append(byWorker[t.Worker], t)
+	}
+
+	for worker, own := range byWorker {
+		hosts = append(hosts, schema.HostReport{Worker: worker, Tasks: len(own), MedianSeconds: medianSeconds(own)})
+	}
+
+	slices.SortFunc(hosts, func(a, b schema.HostReport) int {
+		return cmp.Or(cmp.Compare(b.MedianSeconds, a.MedianSeconds), cmp.Compare(a.Worker, b.Worker))
+	})
+	return hosts[:min(len(hosts), maxRanked)]
+}
+
+func slowest(list []schema.TaskReport) []schema.TaskReport {
+	slices.SortFunc(list, func(a, b schema.TaskReport) int { return cmp.Or(cmp.Compare(b.Seconds, a.Seconds), a.ID.Compare(b.ID)) })
+	list = slices.Compact(list)
+	return list[:min(len(list), maxRanked)]
+}
+
+// largest returns nil if the memory of no task is known.
+func largest(list []schema.TaskReport) (found *schema.TaskReport) {
+	var most int64
+	for _, t := range list {
+		if t.PeakMemoryBytes > most {
+			most = t.PeakMemoryBytes
+			found = &t
+		}
+	}
+	return found
+}

@@ -1,0 +1,114 @@
+package pooljobs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/membership"
+)
+
+const (
+	agentsAtOnce   = 64
+	answerTimeout  = 3 * time.Second
+	maxAnswerBytes = 16 << 20
+)
+
+var (
+	errSilent = errors.New("the agent does not answer")
+	errOld    = errors.New("the agent lacks the route")
+)
+
+// OfPool asks each agent that can have jobs. A failed one counts as silent, because its tasks may still hold slots.
+func (s *Service) OfPool(ctx context.Context) (schema.PoolJobs, error) {
+	all := schema.PoolJobs{Jobs: []schema.PoolJob{}}
+	if !s.Submits {
+		return all, schema.ErrWorkerToken
+	}
+
+	var mu sync.Mutex // guards all
+	var requests errgroup.Group
+	requests.SetLimit(agentsAtOnce)
+
+	for _, m := range s.Conns.Pool.Members() {
+		if !m.Has(membership.RoleMaster) || m.Status == membership.Left {
+			continue
+		}
+
+		requests.Go(func() error {
+			jobs, err := s.ofAgent(ctx, m)
+
+			mu.Lock()
+			defer mu.Unlock()
+			addAnswer(&all, m.Name, jobs, err)
+			return ctx.Err()
+		})
+	}
+	err := requests.Wait()
+
+	slices.Sort(all.Silent)
+	slices.Sort(all.TooOld)
+	all.Jobs = largest(all.Jobs)
+	return all, err
+}
+
+func addAnswer(all *schema.PoolJobs, agent string, jobs []schema.PoolJob, err error) {
+	switch {
+	case errors.Is(err, errOld):
+		all.TooOld = append(all.TooOld, agent)
+	case err != nil:
+		all.Silent = append(all.Silent, agent)
+	}
+
+	for _, j := range jobs {
+		j.Agent = agent
+		all.Jobs = append(all.Jobs, j)
+	}
+	if len(all.Jobs) > 2*maxJobs {
+		all.Jobs = largest(all.Jobs)
+	}
+}
+
+func (s *Service) ofAgent(ctx context.Context, m membership.Member) ([]schema.PoolJob, error) {
+	switch {
+	case m.Self:
+		return s.local(true), nil
+	case m.Status == membership.Failed:
+		return nil, errSilent
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	return s.request(ctx, m.ID)
+}
+
+func (s *Service) request(ctx context.Context, node string) (jobs []schema.PoolJob, _ error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+node+Path, nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Close = true // an idle connection would occupy a place at a relay
+
+	res, err := s.Conns.Client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+
+	switch res.StatusCode {
+	case http.StatusOK:
+		err = json.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&jobs)
+		return jobs, err
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		return nil, errOld
+	}
+	return nil, errSilent
+}

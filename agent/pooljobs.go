@@ -1,0 +1,20 @@
+package agent
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/pooljobs"
+)
+
+func (a *Agent) poolJobsService() *pooljobs.Service {
+	return &pooljobs.Service{Master: a.master, Conns: a.conns, Submits: a.access.Submits(), IsPool: a.term != nil}
+}
+
+// jobsOfPool serves /v1/pool/jobs.
+func (a *Agent) jobsOfPool(ctx context.Context) (schema.PoolJobs, error) {
+	if err := a.running(); err != nil {
+		return schema.PoolJobs{}, err
+	}
+	return a.poolJobsService().OfPool(ctx)
+}

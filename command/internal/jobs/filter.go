@@ -1,0 +1,98 @@
+package jobs
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
+)
+
+// listFilter has -owner and -since. The command applies them, so they work with agents and keepers of any release.
+type listFilter struct {
+	owner string    // USER or USER@HOST; empty: all
+	since time.Time // zero: all
+}
+
+func (l *listFilter) define(f *cmdflag.Set) {
+	f.Add(cmdflag.FuncValue(l.setOwner), "owner", "list only the jobs of `USER[@HOST]`")
+	f.Add(cmdflag.FuncValue(l.setSince), "since", "leave out what has ended before `TIME|DURATION`, such as 18:00, 2026-12-24 or 12h")
+}
+
+func (l *listFilter) setOwner(s string) error {
+	if s == "" || strings.HasPrefix(s, "@") || strings.HasSuffix(s, "@") {
+		return errors.New("want USER or USER@HOST")
+	}
+
+	l.owner = s
+	return nil
+}
+
+func (l *listFilter) setSince(s string) (err error) {
+	l.since, err = calendar.ParsePast(s, calendar.LocalZone(), time.Now())
+	return err
+}
+
+func (l *listFilter) isSet() bool { return *l != listFilter{} }
+
+func (l *listFilter) hasOwner(owner string) bool {
+	return l.owner == "" || owner == l.owner || strings.HasPrefix(owner, l.owner+"@")
+}
+
+// String returns the filter as the end of a sentence.
+func (l *listFilter) String() string {
+	return render.Prefixed(" of ", l.owner) + render.If(!l.since.IsZero(), " since "+calendar.Format(l.since))
+}
+
+// listed is what a filter sees of a task or a run.
+type listed struct {
+	owner string
+	ended *api.Time // nil: it is open
+}
+
+func listedRun(r api.RunSummary) listed { return listed{r.Owner, r.FinishedAt} }
+
+func listedTask(t api.TaskStatus) listed {
+	if !t.State.Final() {
+		return listed{owner: t.Owner}
+	}
+	return listed{t.Owner, cmp.Or(t.FinishedAt, &api.Time{})}
+}
+
+// narrow returns the tasks or runs to print. noun is "task" or "run".
+func narrow[T any](e *cmdutil.Env, o *tasksOptions, noun string, list []T, describe func(T) listed) []T {
+	mayLackSome := o.filter.isSet() && len(list) == maxListed
+	list = slices.DeleteFunc(list, func(item T) bool {
+		d := describe(item)
+		return !o.filter.hasOwner(d.owner) || d.ended != nil && d.ended.Before(o.filter.since)
+	})
+
+	excess := len(list) - o.limit
+	if excess <= 0 {
+		if mayLackSome {
+			e.Note("only %d %ss were searched; -state and -owner USER@HOST reach further", maxListed, noun)
+		}
+		return list
+	}
+
+	e.Inform(listCut, o.limit, tasks.Plural(o.limit, noun, noun+"s"))
+	if o.after != "" {
+		return list[:o.limit]
+	}
+
+	list = slices.DeleteFunc(list, func(item T) bool { // ended ones make room first
+		goes := excess > 0 && describe(item).ended != nil
+		if goes {
+			excess--
+		}
+		return goes
+	})
+	return list[excess:]
+}

@@ -1,0 +1,66 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// listPool lists the open jobs of all agents.
+func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions) error {
+	all, err := cl.PoolJobs(ctx)
+	if cmdutil.HasCode(err, api.CodeNotFound) {
+		return cmdutil.OldAgentError{What: "-pool"}
+	}
+	if err != nil {
+		return err
+	}
+
+	list := slices.DeleteFunc(all.Jobs, func(j schema.PoolJob) bool { return !o.filter.hasOwner(j.Owner) })
+	if len(list) > o.limit {
+		e.Inform(listCut+"; in all, %s", o.limit, tasks.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
+		list = list[:o.limit]
+	}
+
+	for _, line := range render.UnlistedAgents(&all) {
+		e.Note("%s", line)
+	}
+
+	if o.JSON {
+		return e.WriteJSON(list)
+	}
+	return e.Write(poolTable(list, &TaskTable{Now: time.Now(), Width: e.Columns()}).Within(e.Columns()))
+}
+
+func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
+	table := render.Table{{"OWNER", "NAME", "SLOTS", "RUNNING", "WAITING", "AGE", "ID"}}
+	for _, j := range list {
+		table = append(table, []string{
+			render.PoolJobOwner(&j),
+			cmp.Or(j.Name, j.Command, "-"),
+			fmt.Sprint(j.Slots),
+			fmt.Sprint(j.Running),
+			fmt.Sprint(j.Waiting),
+			ageText(like.Now.Sub(j.QueuedAt.Time)),
+			cmp.Or(render.If(!j.ID.IsZero(), like.idText(j.ID)), "-"),
+		})
+	}
+	return table
+}
+
+// pointToPool mentions -pool below an empty list, if other hosts are busy.
+func pointToPool(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
+	members, _ := cl.Members(ctx) // the list is complete without the hint
+	if slices.ContainsFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" && m.Busy > 0 }) {
+		e.Note("slots of other hosts are busy; to see for whom: scagent tasks -pool")
+	}
+}

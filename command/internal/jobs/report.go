@@ -1,0 +1,89 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// reportOf returns the report of an ended job or a schedule, whose overview is run. It is zero for others.
+func reportOf(ctx context.Context, cl *client.Client, id tasks.ID, run *schema.RunOverview) (report schema.Report) {
+	if run.FinishedAt != nil || run.Schedule != nil {
+		report, _ = cl.Report(ctx, id) // an older agent lacks the route, and the status is useful without it
+	}
+	return report
+}
+
+// addReport explains the times and the memory of a job.
+func addReport(b *render.Fields, r *schema.Report, several bool) {
+	for _, f := range r.Failures {
+		b.Add("Failed run", fmt.Sprintf("%s at %s%s: %s", f.Run.Short(), render.Time(schema.TimeOf(f.At)), render.Prefixed(" on ", f.Host), f.Reason))
+	}
+
+	ofSample := render.If(r.Sampled, " (in a sample)")
+	if several && r.Reused > 0 {
+		b.Add("Reused", fmt.Sprint(r.Reused, ofSample))
+	}
+	if several {
+		addSlowest(b, r, ofSample)
+	}
+
+	if r.Measured > 0 {
+		b.Add("Time spent", timeSpentText(r.Mean)+render.If(several, ", on average"+ofSample))
+	}
+	if t := r.Largest; t != nil {
+		peak := humanize.IBytes(uint64(t.PeakMemoryBytes)) + " in all processes" + render.If(several, " of "+taskText(t))
+		b.Add("Peak", peak+"; "+needText(t.PeakMemoryBytes, r.NeedMemoryBytes))
+	}
+}
+
+// maxSlowestShown is how many of the slowest tasks and hosts status names.
+const maxSlowestShown = 3
+
+func addSlowest(b *render.Fields, r *schema.Report, ofSample string) {
+	if r.Measured > 1 && len(r.Slowest) > 0 {
+		b.Add("Task time", fmt.Sprintf("median %s%s, longest %s", runTimeText(r.MedianSeconds), ofSample, runTimeText(r.Slowest[0].Seconds)))
+	}
+
+	for _, t := range r.Slowest[:min(len(r.Slowest), maxSlowestShown)] {
+		b.Add("Slowest", runTimeText(t.Seconds)+" for "+taskText(&t))
+	}
+
+	var hosts []string
+	for _, h := range r.Hosts[:min(len(r.Hosts), maxSlowestShown)] {
+		hosts = append(hosts, fmt.Sprintf("%s %s (%d %s)", h.Worker, runTimeText(h.MedianSeconds), h.Tasks, tasks.Plural(h.Tasks, "task", "tasks")))
+	}
+	if len(hosts) > 1 {
+		b.Add("By host", "medians of the slowest"+ofSample+": "+strings.Join(hosts, ", "))
+	}
+}
+
+func taskText(t *schema.TaskReport) string {
+	return cmp.Or(t.Input, "task "+t.ID.Short()) + " on " + t.Worker
+}
+
+func timeSpentText(s schema.TimeSpent) string {
+	return fmt.Sprintf("waiting %s, fetching %s, setup %s, running %s",
+		runTimeText(s.WaitingSeconds), runTimeText(s.FetchingSeconds), runTimeText(s.SetupSeconds), runTimeText(s.RunningSeconds))
+}
+
+func runTimeText(seconds float64) string {
+	return durationText(time.Duration(seconds * float64(time.Second)))
+}
+
+// needText compares a peak with the memory of -need, which may be 0.
+func needText(peak, need int64) string {
+	if need == 0 {
+		return "it has no -need memory"
+	}
+	return fmt.Sprintf("%.0f%% of -need %s", 100*float64(peak)/float64(need), tasks.Resources{tasks.Memory: need})
+}

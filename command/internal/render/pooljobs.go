@@ -1,0 +1,46 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// PoolJobOwner returns the owner of a job. A job of an older release has only its host.
+func PoolJobOwner(j *schema.PoolJob) string { return cmp.Or(j.Owner, "?@"+j.Agent) }
+
+// SlotsByOwner says how many slots the owners hold, the largest first.
+func SlotsByOwner(jobs []schema.PoolJob) string {
+	slots := map[string]int{}
+	for _, j := range jobs {
+		slots[PoolJobOwner(&j)] += j.Slots
+	}
+
+	owners := slices.SortedFunc(maps.Keys(slots), func(a, b string) int { return cmp.Or(slots[b]-slots[a], cmp.Compare(a, b)) })
+	for i, owner := range owners {
+		owners[i] = fmt.Sprintf("%s holds %d", owner, slots[owner])
+	}
+	return firstNames(owners)
+}
+
+// UnlistedAgents returns a line for each reason for which a list lacks the jobs of agents.
+func UnlistedAgents(all *schema.PoolJobs) (lines []string) {
+	if len(all.Silent) > 0 {
+		lines = append(lines, "the list omits the jobs of agents that have not answered: "+firstNames(all.Silent))
+	}
+	if len(all.TooOld) > 0 {
+		lines = append(lines, "the list omits the jobs of agents that need an upgrade: "+firstNames(all.TooOld))
+	}
+	return lines
+}
+
+func firstNames(names []string) string {
+	const named = 20
+	text := strings.Join(names[:min(len(names), named)], ", ")
+	return printable.Text(text) + If(len(names) > named, fmt.Sprintf(" and %d more", len(names)-named))
+}

@@ -1,0 +1,56 @@
+package process
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+)
+
+// memoryAbove returns the memory of the programs with some marks. A page that their processes share counts once.
+// It returns 0 for a single process, whose peak the kernel knows, and if the sum is certainly at most known.
+func memoryAbove(known int64, marks []string) (bytes int64) {
+	pids := processesWith(marks)
+	if len(pids) < 2 {
+		return 0
+	}
+
+	resident := make([]int64, len(pids))
+	var upperBound int64
+	for i, pid := range pids {
+		resident[i] = statusNumber(pid, "VmRSS:") << 10
+		upperBound += resident[i]
+	}
+	if upperBound <= known {
+		return 0
+	}
+
+	for i, pid := range pids {
+		bytes += cmp.Or(proportionalBytes(pid), min(resident[i], statusNumber(pid, "VmRSS:")<<10)) // it may have ended
+	}
+	return bytes
+}
+
+// proportionalBytes returns a process's share of its pages, or 0. The kernel visits each page for that.
+func proportionalBytes(pid int) int64 {
+	f := fieldsOf(pid, "smaps_rollup", "Pss:")
+	if len(f) == 0 {
+		return 0
+	}
+
+	kib, _ := strconv.ParseInt(f[0], 10, 64)
+	return kib << 10
+}
+
+// processesWith returns the processes of the measured programs with some marks.
+func processesWith(marks []string) []int {
+	programs := slices.DeleteFunc(measuredPrograms(), func(m measuredProgram) bool { return !slices.Equal(m.marks, marks) })
+
+	var candidates []int
+	if slices.ContainsFunc(programs, func(m measuredProgram) bool { return m.cgroup == "" }) {
+		candidates = processes()
+	}
+
+	pids := slices.Concat(findKnown(programs, candidates)...)
+	slices.Sort(pids)
+	return slices.Compact(pids)
+}
