@@ -24,51 +24,78 @@ type subcommand struct {
 	env      *cmdutil.Env // set by function Run
 }
 
+// commandGroup is a section of the overview.
+type commandGroup struct {
+	title    string
+	commands []subcommand
+}
+
+// commandGroups returns the commands by purpose, the most used ones first.
+func commandGroups() []commandGroup {
+	return []commandGroup{
+		{title: "Daily work", commands: []subcommand{
+			{name: "submit", synopsis: "run a task on one, some or all workers, and wait for it", action: submit.Command},
+			{name: "map", synopsis: "run one command per input over all workers", action: mapcmd.Command},
+			{name: "tasks", synopsis: "list the tasks of this agent (alias: ps)", action: jobs.TasksCommand},
+			{name: "status", synopsis: "show one task or run", action: jobs.StatusCommand},
+			{name: "logs", synopsis: "print the output of a task or run; -f follows it", action: jobs.LogsCommand},
+			{name: "cancel", synopsis: "stop running tasks, and drop queued ones", action: jobs.CancelCommand},
+			{name: "members", synopsis: "list the members of the pool", action: admin.MembersCommand},
+			{name: "top", synopsis: "show the pool live in the terminal", action: admin.TopCommand},
+		}},
+		{title: "More on jobs", commands: []subcommand{
+			{name: "attach", synopsis: "follow a job from its beginning: output, files and exit status", action: jobs.AttachCommand},
+			{name: "wait", synopsis: "wait for tasks, and exit as submit would", action: jobs.WaitCommand},
+			{name: "fetch", synopsis: "bring back the files that a detached run has made", action: jobs.FetchCommand},
+			{name: "retry", synopsis: "repeat the tasks of a job that did not succeed", action: retry.Command},
+			{name: "change", synopsis: "hold or release a job, or change its priority or its limit", action: jobs.ChangeCommand},
+			{name: "exec", synopsis: "run a command or a shell inside a task", action: jobs.ExecCommand},
+			{name: "forward", synopsis: "forward a port of a running task to this host", action: jobs.ForwardCommand},
+		}},
+		{title: "Setting up a pool", commands: []subcommand{
+			{name: "demo", synopsis: "run a task of every kind on a small cluster inside this process", action: demo.Command(Run)},
+			{name: "agent", synopsis: "run an agent in the foreground", action: agentcmd.AgentCommand},
+			{name: "invite", synopsis: "print the line that adds another host to the pool", action: admin.InviteCommand},
+			{name: "join", synopsis: "join a pool by an invitation, or at an address", action: admin.JoinCommand},
+			{name: "install", synopsis: "install and start agents over ssh", action: install.Command},
+			{name: "config", synopsis: "check or show the configuration of an agent", action: agentcmd.ConfigCommand},
+			{name: "secret", synopsis: "create, show or replace the cluster's secret", action: admin.SecretCommand},
+			{name: "keep", synopsis: "name the hosts that keep detached jobs, or list them", action: admin.KeepCommand},
+		}},
+		{title: "Watching a pool", commands: []subcommand{
+			{name: "ui", synopsis: "print and open the address of the web page", action: admin.UICommand},
+			{name: "info", synopsis: "show this agent: version, addresses, access, limits, counters", action: admin.InfoCommand},
+			{name: "doctor", synopsis: "find out why nodes do not see each other or get no work", action: admin.DoctorCommand},
+			{name: "monitor", synopsis: "print events, member changes and task changes as they happen", action: admin.MonitorCommand},
+			{name: "bench", synopsis: "measure the speed of the pool", action: admin.BenchCommand},
+		}},
+		{title: "Managing hosts", commands: []subcommand{
+			{name: "available", synopsis: "make this node's worker unavailable, or available again", action: admin.AvailableCommand},
+			{name: "drain", synopsis: "reject new tasks, and wait for running ones", action: admin.DrainCommand},
+			{name: "data", synopsis: "print, set or replace this node's data", action: admin.DataCommand},
+			{name: "cache", synopsis: "list or clear the caches of hosts", action: admin.CacheCommand},
+			{name: "event", synopsis: "send an event on the bus, or ask for replies", action: admin.EventCommand},
+			{name: "journal", synopsis: "check or repair an agent's tasks on disk", action: admin.JournalCommand},
+			{name: "leave", synopsis: "make the agent leave the pool and exit", action: admin.LeaveCommand},
+			{name: "force-leave", synopsis: "remove a member that has failed permanently", action: admin.ForceLeaveCommand},
+			{name: "remove", synopsis: "exclude hosts permanently from a pool with a secret", action: admin.RemoveCommand},
+		}},
+		{title: "About scagent", commands: []subcommand{
+			{name: "help", synopsis: "print help on a command or a topic", action: cmdutil.WithOptions(cmdutil.NoFlags, runHelp)},
+			{name: "man", synopsis: "print the manual page, or the same as Markdown", action: cmdutil.WithOptions(cmdutil.OnlySwitch("markdown", "print Markdown instead"), runMan)},
+			{name: "completion", synopsis: "print the completion script of a shell", action: cmdutil.WithOwnParser(cmdutil.NoFlags, runCompletion)},
+			{name: "version", synopsis: "print the version", action: cmdutil.WithOptions(cmdutil.OnlySwitch("json", "print JSON"), runVersion)},
+		}},
+	}
+}
+
 // commands returns all commands, in the order in which help lists them.
 func commands() []subcommand {
-	return []subcommand{
-		{name: "agent", synopsis: "run an agent in the foreground", action: agentcmd.AgentCommand},
-		{name: "submit", synopsis: "run a task on one, some or all workers, and wait for it", action: submit.Command},
-		{name: "map", synopsis: "run one command per input over all workers", action: mapcmd.Command},
-		{name: "members", synopsis: "list the members of the pool", action: admin.MembersCommand},
-		{name: "tasks", synopsis: "list the tasks of this agent (alias: ps)", action: jobs.TasksCommand},
-		{name: "status", synopsis: "show one task or run", action: jobs.StatusCommand},
-		{name: "logs", synopsis: "print the output of a task or run; -f follows it", action: jobs.LogsCommand},
-		{name: "exec", synopsis: "run a command or a shell inside a task", action: jobs.ExecCommand},
-		{name: "attach", synopsis: "follow a job from its beginning: output, files and exit status", action: jobs.AttachCommand},
-		{name: "wait", synopsis: "wait for tasks, and exit as submit would", action: jobs.WaitCommand},
-		{name: "fetch", synopsis: "bring back the files that a detached run has made", action: jobs.FetchCommand},
-		{name: "forward", synopsis: "forward a port of a running task to this host", action: jobs.ForwardCommand},
-		{name: "cancel", synopsis: "stop running tasks, and drop queued ones", action: jobs.CancelCommand},
-		{name: "change", synopsis: "hold or release a job, or change its priority or its limit", action: jobs.ChangeCommand},
-		{name: "retry", synopsis: "repeat the tasks of a job that did not succeed", action: retry.Command},
-		{name: "keep", synopsis: "name the hosts that keep detached jobs, or list them", action: admin.KeepCommand},
-		{name: "event", synopsis: "send an event on the bus, or ask for replies", action: admin.EventCommand},
-		{name: "monitor", synopsis: "print events, member changes and task changes as they happen", action: admin.MonitorCommand},
-		{name: "top", synopsis: "show the pool live in the terminal", action: admin.TopCommand},
-		{name: "ui", synopsis: "print and open the address of the web page", action: admin.UICommand},
-		{name: "available", synopsis: "make this node's worker unavailable, or available again", action: admin.AvailableCommand},
-		{name: "drain", synopsis: "reject new tasks, and wait for running ones", action: admin.DrainCommand},
-		{name: "cache", synopsis: "list or clear the caches of hosts", action: admin.CacheCommand},
-		{name: "data", synopsis: "print, set or replace this node's data", action: admin.DataCommand},
-		{name: "invite", synopsis: "print the line that adds another host to the pool", action: admin.InviteCommand},
-		{name: "join", synopsis: "join a pool by an invitation, or at an address", action: admin.JoinCommand},
-		{name: "leave", synopsis: "make the agent leave the pool and exit", action: admin.LeaveCommand},
-		{name: "force-leave", synopsis: "remove a member that has failed permanently", action: admin.ForceLeaveCommand},
-		{name: "remove", synopsis: "exclude hosts permanently from a pool with a secret", action: admin.RemoveCommand},
-		{name: "secret", synopsis: "create, show or replace the cluster's secret", action: admin.SecretCommand},
-		{name: "info", synopsis: "show this agent: version, addresses, access, limits, counters", action: admin.InfoCommand},
-		{name: "doctor", synopsis: "find out why nodes do not see each other or get no work", action: admin.DoctorCommand},
-		{name: "install", synopsis: "install and start agents over ssh", action: install.Command},
-		{name: "config", synopsis: "check or show the configuration of an agent", action: agentcmd.ConfigCommand},
-		{name: "bench", synopsis: "measure the speed of the pool", action: admin.BenchCommand},
-		{name: "journal", synopsis: "check or repair an agent's tasks on disk", action: admin.JournalCommand},
-		{name: "demo", synopsis: "run a task of every kind on a small cluster inside this process", action: demo.Command(Run)},
-		{name: "completion", synopsis: "print the completion script of a shell", action: cmdutil.WithOwnParser(cmdutil.NoFlags, runCompletion)},
-		{name: "man", synopsis: "print the manual page, or the same as Markdown", action: cmdutil.WithOptions(cmdutil.OnlySwitch("markdown", "print Markdown instead"), runMan)},
-		{name: "version", synopsis: "print the version", action: cmdutil.WithOptions(cmdutil.OnlySwitch("json", "print JSON"), runVersion)},
-		{name: "help", synopsis: "print help on a command or a topic", action: cmdutil.WithOptions(cmdutil.NoFlags, runHelp)},
+	var all []subcommand
+	for _, g := range commandGroups() {
+		all = append(all, g.commands...)
 	}
+	return all
 }
 
 // unlistedCommands returns the commands that only programs start. The overview, the manual and the completion omit them.

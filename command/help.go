@@ -21,6 +21,7 @@ import (
 type manual struct {
 	Name, Synopsis string
 	Usage          string // the forms of the command line, one a line
+	MostUsed       string // a table of the options that most users need; empty in a short help
 	About          string // its purpose and behaviour
 	Flags          *cmdflag.Set
 	Exits          string // exit statuses
@@ -30,10 +31,12 @@ type manual struct {
 //go:embed help/*.txt
 var helpFiles embed.FS
 
-// manual returns the help of the command. Its file has the text of -h without the options.
+// manual returns the help of the command. Its file has the text of -h without the list of all options,
+// and with the examples at the end.
 func (c *subcommand) manual() manual {
 	text, _ := helpFiles.ReadFile("help/" + c.name + ".txt") // a test reads all
 	usage, rest, _ := strings.Cut(strings.TrimPrefix(string(text), "Usage: "), "\n\n")
+	mostUsed, rest := cutMostUsed(rest)
 	about, rest, _ := strings.Cut(rest, "\n\nExit status: ")
 	exits, example, _ := strings.Cut(strings.TrimSpace(rest), "\n\nExample:\n  ")
 
@@ -41,6 +44,7 @@ func (c *subcommand) manual() manual {
 		Name:     c.name,
 		Synopsis: c.synopsis,
 		Usage:    strings.ReplaceAll(usage, "\n       ", "\n"),
+		MostUsed: mostUsed,
 		About:    about,
 		Flags:    c.action.Flags(),
 		Exits:    exits,
@@ -48,10 +52,31 @@ func (c *subcommand) manual() manual {
 	}
 }
 
+// mostUsedHeading precedes manual.MostUsed. Its lines are indented by four spaces, because scripts read
+// those with two as the list of all options.
+const mostUsedHeading = "Most used options:\n"
+
+// cutMostUsed splits off the table of the most used options, if text begins with it.
+func cutMostUsed(text string) (table, rest string) {
+	text, found := strings.CutPrefix(text, mostUsedHeading)
+	if !found {
+		return "", text
+	}
+
+	table, rest, _ = strings.Cut(text, "\n\n")
+	return table, rest
+}
+
 // String is the text of -h.
 func (m manual) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Usage: %s\n\n%s\n", strings.ReplaceAll(m.Usage, "\n", "\n       "), m.About)
+	fmt.Fprintf(&b, "Usage: %s\n", strings.ReplaceAll(m.Usage, "\n", "\n       "))
+	fmt.Fprintf(&b, "\nExample:\n  %s\n", strings.ReplaceAll(m.Example, "\n", "\n  "))
+	if m.MostUsed != "" {
+		fmt.Fprintf(&b, "\n%s%s\n", mostUsedHeading, m.MostUsed)
+	}
+
+	fmt.Fprintf(&b, "\n%s\n", m.About)
 
 	for _, g := range m.Flags.Groups {
 		fmt.Fprintf(&b, "\n%s:\n", g.Title)
@@ -60,7 +85,7 @@ func (m manual) String() string {
 		}
 	}
 
-	fmt.Fprintf(&b, "\nExit status: %s\n\nExample:\n  %s\n", m.Exits, strings.ReplaceAll(m.Example, "\n", "\n  "))
+	fmt.Fprintf(&b, "\nExit status: %s\n", m.Exits)
 	return b.String()
 }
 
@@ -137,25 +162,6 @@ func wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
-// overview is the help of scagent itself.
-func overview() string {
-	var b strings.Builder
-	b.WriteString(`Usage: scagent COMMAND [ARG…]
-
-scagent spreads work over the machines you have. Start "scagent agent" on each; they find each
-other, and from any of them "scagent submit" runs work on one, some or all.
-
-Commands:
-`)
-
-	for _, c := range commands() {
-		fmt.Fprintf(&b, "  %-11s %s\n", c.name, c.synopsis)
-	}
-
-	fmt.Fprintf(&b, "\n\"scagent COMMAND -h\" and \"scagent help TOPIC\" say more. Topics: %s.\n", strings.Join(topicNames(), ", "))
-	return b.String()
-}
-
 // runHelp prints help on a command or a topic.
 func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) {
 	switch {
@@ -175,6 +181,9 @@ func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) 
 	hint := "topics are " + strings.Join(topicNames(), ", ")
 	if near := text.Nearest(words[0], append(commandNames(), topicNames()...)); near != "" {
 		hint = "did you mean " + near + "?"
+	}
+	if known := hintForWord(words[0]); known != "" {
+		hint = known
 	}
 	return 0, cmdutil.UsageError{Err: fmt.Errorf("no help on %q; %s", tasks.Shorten(words[0], 40), hint)}
 }

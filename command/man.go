@@ -27,16 +27,12 @@ func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
 	}
 
 	t := template.New(name).Funcs(manFuncs(escape))
-
-	// The introduction is the part of the overview between its first paragraph and the list of commands.
-	_, intro, _ := strings.Cut(overview(), "\n\n")
-	intro, _, _ = strings.Cut(intro, "\nCommands:\n")
 	manuals := lists.Map(commands(), func(c subcommand) manual { return c.manual() })
 
 	var b strings.Builder
 	err := template.Must(t.ParseFS(manFiles, "man/"+name)).Execute(&b, map[string]any{
 		"Version":  agentcmd.Version(),
-		"Intro":    intro,
+		"Intro":    introduction,
 		"Commands": manuals,
 		"Topics":   topics(),
 	})

@@ -13,9 +13,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // taskCommands are the commands whose exit status is that of tasks. For errors of scagent itself they
@@ -99,19 +97,4 @@ func Run(env *Env, args []string) int {
 		return env.Fail(err)
 	}
 	return status
-}
-
-func unknownCommand(name string) string {
-	short := tasks.Shorten(name, 40)
-	if strings.HasPrefix(name, "-") {
-		return fmt.Sprintf("unknown flag %s; flags come after a command's name, see: scagent help", printable.Text(short))
-	}
-
-	if name == "jobs" { // the nearest names, join and logs, would mislead
-		return `unknown command "jobs"; to list the jobs: scagent tasks`
-	}
-	if near := text.Nearest(name, commandNames()); near != "" {
-		return fmt.Sprintf("unknown command %q; did you mean %s?", short, near)
-	}
-	return fmt.Sprintf("unknown command %q; see: scagent help, and to run a program elsewhere: scagent submit %s", short, printable.Text(tasks.QuoteWord(short)))
 }
