@@ -22,6 +22,7 @@ import (
 // host would otherwise keep jobs itself, and run a used key again. It forgets them when
 //
 //   - the member pool leaves, or is forced to leave,
+//   - it was one of them, and learns that it has missed their end,
 //   - all of them answer that they are no keepers any more, or
 //   - it has another cluster name, or the secret of another pool.
 

@@ -47,6 +47,8 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 		Announce:     func(keeps bool) { a.pool.SetTrait(membership.Keeper, keeps) },
 		Announced:    a.knownKeepers,
 		Remembered:   a.keeperMemory.hosts,
+		Forget:       a.forgetKeepers,
+		Candidates:   a.keeperCandidates,
 		Cluster:      a.cfg.Cluster,
 		Lead:         a.runPool,
 		Release:      release.Current,
@@ -81,6 +83,31 @@ func (a *Agent) knownKeepers() (hosts []keeper.Host) {
 		return hosts
 	}
 	return withHosts(hosts, a.keeperMemory.hosts())
+}
+
+// keeperCandidates returns the other members that are alive, and may have been keepers.
+func (a *Agent) keeperCandidates() (hosts []keeper.Host) {
+	for _, m := range a.pool.Others() {
+		mayKeep := jobs.ReleaseOf(m).Has(release.Keepers) && !m.Traits.Has(membership.Replicated)
+		if mayKeep && m.Status == membership.Alive {
+			hosts = append(hosts, keeper.Host{Node: m.ID, Name: m.Name})
+		}
+	}
+	return hosts
+}
+
+// forgetKeepers drops keepers that have ended, by the id and the last boot of their member pool.
+func (a *Agent) forgetKeepers(pool, boot string) {
+	m, listed := a.pool.Member(pool)
+	if listed && membership.OlderBoot(boot, m.Boot) { // they were restored from a backup since
+		return
+	}
+
+	// A host that was cut off has not seen that member leave.
+	if listed && m.Status == membership.Failed {
+		_, _ = a.pool.ForceLeave(pool) // an error means that it has returned or gone meanwhile
+	}
+	a.keeperMemory.forget(pool)
 }
 
 // Keepers describes the hosts that keep the detached jobs of the pool. It asks them, which takes some seconds if one

@@ -185,6 +185,15 @@ func (h *host) newProcess() *process {
 			}
 			return hosts
 		},
+		Candidates: func() (hosts []Host) {
+			for _, other := range h.c.hosts {
+				if other != h {
+					hosts = append(hosts, other.Host)
+				}
+			}
+			return hosts
+		},
+		Forget:    func(_, _ string) {},
 		Lead:      func(ctx context.Context, t *Term) error { return h.c.lead(ctx, h, t) },
 		FreeBytes: func(string) int64 { return h.free.Load() },
 		Caches:    budget.New(budget.Config{}),

@@ -31,7 +31,7 @@
 // A replica that may have the only copy of a job is never deleted, but set aside (aside.go). So is a damaged one, when a
 // leader replaces it (fault.go), and a salvaged one (salvaged.go). A keeper that starts without its replica stays a
 // keeper (nocopy.go). Two sets of keepers that meet both go on, and reports name them (sets.go). A former keeper
-// that was off during the end of the keepers learns of it from the last ones (ended.go).
+// that was off during the end of the keepers learns of it from the last ones (ended.go, witnesses.go).
 //
 // The leader accepts only the jobs that the release of each keeper can run (release.go). After a rollback, a leader that
 // cannot read all records yields the lead to a newer keeper (yield.go).

@@ -3,6 +3,7 @@ package keeper
 import (
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
@@ -11,6 +12,7 @@ import (
 
 // A keeper that was replaced while it was off still has its copy. If the user has ended the keepers meanwhile, no leader
 // remains to dismiss it. The last keepers therefore record the end, and a replica without a leader asks for that record.
+// It asks all members in turn, because the last keepers may have been named after its time.
 // A copy that the user has restored from a backup looks the same, so such a replica is set aside.
 
 const (
@@ -26,9 +28,19 @@ const (
 type endedSet struct {
 	Pool  string `json:"pool"` // the node id of the member pool
 	Epoch uint64 `json:"epoch"`
+	Boot  int64  `json:"boot,omitempty"` // see Settings; 0 in the records of older releases
 }
 
-func (r *replica) asEndedSet() endedSet { return endedSet{Pool: r.pool, Epoch: r.Epoch} }
+func (r *replica) asEndedSet() endedSet {
+	return endedSet{Pool: r.pool, Epoch: r.Epoch, Boot: r.current().Boot}
+}
+
+// isCoveredBy reports whether a recorded end applies to s. It does not if s has had a leader since, as a single keeper
+// has after a restore from a backup. Such keepers may have new jobs.
+func (s endedSet) isCoveredBy(end endedSet) bool {
+	ledSince := end.Boot != 0 && s.Boot > end.Boot
+	return s.Pool == end.Pool && s.Epoch == end.Epoch && !ledSince
+}
 
 func (k *Keeper) endedPath() string { return filepath.Join(filepath.Dir(k.cfg.Dir), endedFile) }
 
@@ -58,24 +70,38 @@ func (k *Keeper) removeEnded() error {
 	return k.remove()
 }
 
-// watchForMissedEnd sets r aside if it has no leader, and another of its keepers has recorded their end.
+// watchForMissedEnd sets r aside if it has no leader, and another host has recorded the end of its keepers.
 func (k *Keeper) watchForMissedEnd(r *replica) {
 	// This host has seen the end itself, so the user has put the copy back on purpose.
-	if slices.Contains(k.endedSets(), r.asEndedSet()) {
+	if slices.ContainsFunc(k.endedSets(), r.asEndedSet().isCoveredBy) {
 		return
 	}
 
+	asked := witnesses{}
 	for wake.Wait(r.ctx, time.After(endQuestionInterval)) {
-		if r.leader.Load() != 0 {
+		st := r.current()
+		awaitsFirstCopy := st.Index == 0
+		if r.leader.Load() != 0 || awaitsFirstCopy {
 			continue
 		}
 
-		st := r.current()
-		for _, s := range k.collectStatuses(r.ctx, view{}, st.hosts()).statuses {
-			if slices.Contains(s.Ended, r.asEndedSet()) {
-				k.retireEnded(r, 0, func() error { return k.setAside(reasonMissedEnd) })
+		hosts := uniqueHosts(st.hosts(), asked.next(k.cfg.Candidates(), time.Now()))
+		for _, s := range k.collectStatuses(r.ctx, view{}, hosts).statuses {
+			if i := slices.IndexFunc(s.Ended, r.asEndedSet().isCoveredBy); i >= 0 {
+				k.retireEnded(r, 0, func() error { return k.setAsideEnded(r, s.Ended[i]) })
 				return
 			}
 		}
 	}
+}
+
+// setAsideEnded sets aside a replica that has missed the end. The caller holds k.changing.
+func (k *Keeper) setAsideEnded(r *replica, end endedSet) error {
+	lastBoot := max(end.Boot, r.current().Boot)
+	if err := k.setAside(reasonMissedEnd); err != nil {
+		return err
+	}
+
+	k.cfg.Forget(r.pool, strconv.FormatInt(lastBoot, 36))
+	return nil
 }

@@ -2,6 +2,7 @@ package keeper
 
 import (
 	"os"
+	"strconv"
 	"testing"
 	"time"
 )
@@ -80,4 +81,44 @@ func TestCopyRestoredAfterTheEndStays(t *testing.T) {
 			t.Error("the restored copy was removed")
 		}
 	})
+}
+
+func TestEndCoversOnlyCopiesFromBeforeIt(t *testing.T) {
+	replica := endedSet{Pool: "a", Boot: 5}
+	for name, c := range map[string]struct {
+		end  endedSet
+		want bool
+	}{
+		"later leader":               {endedSet{Pool: "a", Boot: 6}, true},
+		"same leader":                {endedSet{Pool: "a", Boot: 5}, true},
+		"record of an older release": {endedSet{Pool: "a"}, true},
+		"restored and used since":    {endedSet{Pool: "a", Boot: 4}, false},
+		"recovered separately":       {endedSet{Pool: "a", Epoch: 1, Boot: 6}, false},
+		"other keepers":              {endedSet{Pool: "b", Boot: 6}, false},
+	} {
+		if got := replica.isCoveredBy(c.end); got != c.want {
+			t.Errorf("%s: isCoveredBy = %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestAllMembersOfLargePoolAreAskedForEnd(t *testing.T) {
+	const rounds = 50
+	var members []Host
+	for i := range rounds * maxWitnesses {
+		members = append(members, Host{Node: strconv.Itoa(i)})
+	}
+
+	asked := witnesses{}
+	now := time.Now()
+	for range rounds {
+		if n := len(asked.next(members, now)); n != maxWitnesses {
+			t.Fatalf("%d members are asked at once, want %d", n, maxWitnesses)
+		}
+		now = now.Add(endQuestionInterval)
+	}
+
+	if len(asked) != len(members) {
+		t.Errorf("%d members were asked, want %d", len(asked), len(members))
+	}
 }

@@ -55,6 +55,11 @@ type Config struct {
 	Announced func() []Host
 	// Remembered returns the keepers that this host has seen last.
 	Remembered func() []Host
+	// Forget makes this host stop waiting for keepers whose end it has missed. It gets the node id and the last
+	// boot of their member pool.
+	Forget func(pool, boot string)
+	// Candidates returns the other members that are alive, and may have been keepers.
+	Candidates func() []Host
 
 	// Lead runs the member pool until ctx ends. It is called again if it returns while this host still leads.
 	Lead func(ctx context.Context, t *Term) error
