@@ -23,6 +23,7 @@ cd "$work/python"
 .venv/bin/scagent version
 .venv/bin/python - <<'END'
 import scagent
+import snakemake_executor_plugin_scagent._submission
 
 with scagent.Executor(local=True) as pool:
     assert list(pool.map(lambda n: n * n, [1, 2, 3])) == [1, 4, 9]

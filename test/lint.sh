@@ -26,7 +26,7 @@ shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
 
 flake8 agent/client/python "${python[@]}" || status=1
 mypy --strict --config-file agent/client/python/pyproject.toml --cache-dir /dev/null \
-  agent/client/python/{scagent,tests} "${python[@]}" || status=1
+  agent/client/python/{scagent,snakemake_executor_plugin_scagent,tests} "${python[@]}" || status=1
 
 cd "$work"
 ../node_modules/.bin/eslint --max-warnings 0 agent docs tasks || status=1

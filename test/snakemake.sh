@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs the profile in docs/examples/snakemake with a worker that cannot see the project.
-# It needs root, Linux and Snakemake 7. SCAGENT=FILE tests that program instead of a new build.
+# Runs the workflow in docs/examples/snakemake with a worker that cannot see the project.
+# It tests the snakemake in PATH: with the plugin from version 8 on, and otherwise with the profile.
+# It needs root and Linux. SCAGENT=FILE tests that program instead of a new build.
 set -Eeuo pipefail
 cd "$(dirname "$0")/.."
 
@@ -22,7 +23,7 @@ fi
 work=$1
 trap 'tail -n 60 "$work/log"; echo "snakemake: line $LINENO failed"' ERR
 # With CI=true, Snakemake looks for ended jobs every second.
-export PATH=$work:/usr/bin:$PATH HOME=$work/home CI=true
+export PATH=$work:$PATH HOME=$work/home CI=true
 unset SCAGENT_ADDR
 ip link set lo up
 mount -t tmpfs tmpfs /run
@@ -30,8 +31,18 @@ mkdir "$HOME"
 cp -r docs/examples/snakemake "$HOME/local"
 cp -r docs/examples/snakemake "$HOME/my project"
 
+version=$(snakemake --version)
+has_plugins() { [ "${version%%.*}" -ge 8 ]; }
+if has_plugins; then
+  # The worker does not get this variable, and so has no plugin.
+  export PYTHONPATH=$PWD/agent/client/python PYTHONDONTWRITEBYTECODE=1
+  on_pool=(--cores 4 --executor scagent --jobs 32)
+else
+  on_pool=(--cores 4 --profile profile)
+fi
+
 await() { timeout 300 sh -c "until $1; do sleep 0.2; done" >/dev/null 2>&1; }
-pool() { snakemake --cores 4 --profile profile "$@" >"$work/log" 2>&1; }
+pool() { snakemake "${on_pool[@]}" "$@" >"$work/log" 2>&1; }
 fails() { ! "$@"; }
 
 scagent agent -name m -role master -no-multicast -bind 127.0.0.1:7001 -state-dir "$HOME/state" 2>"$work/master" &
@@ -153,7 +164,7 @@ test ! -e out/starred
 grep -q 'outside cannot travel' "$work/log"
 
 echo "^C stops the task, and the next call continues"
-setsid env --default-signal=INT snakemake --cores 4 --profile profile slow --config seconds=9999 >"$work/log" 2>&1 &
+setsid env --default-signal=INT snakemake "${on_pool[@]}" slow --config seconds=9999 >"$work/log" 2>&1 &
 await "pgrep -xf 'sleep 9999'"
 kill -INT -- -$!
 fails wait $!
@@ -167,4 +178,61 @@ echo "--keep-incomplete keeps the output with a suffix"
 fails pool --keep-incomplete undeclared
 test -e out/undeclared.failed
 
-echo "snakemake $(snakemake --version): ok"
+if ! has_plugins; then
+  echo "snakemake $version with the profile: ok"
+  exit
+fi
+
+mkdir config
+echo source >config/source
+cat >>Snakefile <<'END'
+
+rule plain:
+    input: workflow.source_path("config/source")
+    output: protected("out/plain"), temp("out/unused")
+    run: shell("echo $(cat {input:q}) ${{SCAGENT_RESOURCE_MEMORY-unlimited}} | tee {output}")
+
+rule after_plain:
+    input: "out/plain"
+
+rule updated:
+    output: update("out/updated")
+    shell: "echo more >>{output}"
+
+rule grouped:
+    output: "out/grouped{n}"
+    group: "pair"
+    shell: "touch {output}"
+END
+
+echo "a rule without memory has no limit, and the flags of its outputs apply"
+touch out/needs/stale
+pool after_plain needs --force --precommand 'echo early'
+grep -qx 'source unlimited' out/plain
+test -z "$(find out/plain -perm /222)"
+test ! -e out/unused
+
+echo "--precommand runs, except in Snakemake 8, which ignores the option"
+[[ $version = 8.* ]] || grep -qx early "$work/log"
+
+echo "a directory replaces the earlier one"
+test ! -e out/needs/stale
+
+echo "a file that a rule would update survives the refusal"
+echo kept >out/updated
+fails pool updated --force
+grep -q 'cannot be updated' "$work/log"
+grep -qx kept out/updated
+
+echo "a group is refused"
+fails pool out/grouped{1,2} --group-components pair=2
+grep -q 'a group or a pipe cannot' "$work/log"
+
+echo "SIGINT for Snakemake alone stops the task"
+env --default-signal=INT snakemake "${on_pool[@]}" slow --force --config seconds=9999 >"$work/log" 2>&1 &
+await "pgrep -xf 'sleep 9999'"
+kill -INT $!
+fails wait $!
+await "! pgrep -xf 'sleep 9999'"
+
+echo "snakemake $version with the plugin: ok"

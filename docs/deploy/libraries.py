@@ -23,6 +23,7 @@ from typing import NamedTuple
 HERE = Path(__file__).resolve().parent
 CLIENTS = HERE.parent.parent / "agent" / "client"
 HOMEPAGE = "https://github.com/scagent/scagent"
+PYTHON_PACKAGES = ["scagent", "snakemake_executor_plugin_scagent"]
 
 Files = dict[str, bytes]
 
@@ -95,7 +96,7 @@ def wheel(program: Files, tags: str, version: str) -> Files:
     settings = tomllib.loads((source / "pyproject.toml").read_text("utf-8"))
     project = settings["project"]
 
-    files = read_files(source, ["scagent"])
+    files = read_files(source, PYTHON_PACKAGES)
     files |= {f"scagent/{name}": content for name, content in program.items()}
     files["_scagent_command.py"] = (HERE / "wheel_command.py").read_bytes()
 

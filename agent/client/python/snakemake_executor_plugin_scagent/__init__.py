@@ -1,0 +1,16 @@
+"""The plugin of `snakemake --executor scagent`. It needs no shared files.
+
+_executor receives the jobs. _task describes one as a `scagent submit`, and
+_submission runs that. On the worker, _command starts Snakemake again, with
+_guard as its executor.
+"""
+
+import importlib
+from typing import Any
+
+
+def __getattr__(name: str) -> Any:
+    """Imports Snakemake late, so that the other modules work without it."""
+    if name not in ("Executor", "common_settings"):
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(importlib.import_module("._executor", __name__), name)

@@ -1,0 +1,14 @@
+"""The executor plugin on the worker, which checks a job and then runs it.
+
+This package travels with each task, so it must not import its parent.
+"""
+
+import importlib
+from typing import Any
+
+
+def __getattr__(name: str) -> Any:
+    """Imports Snakemake late, so that the other modules work without it."""
+    if name not in ("Executor", "common_settings"):
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(importlib.import_module(".executor", __name__), name)

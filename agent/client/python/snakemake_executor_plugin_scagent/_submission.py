@@ -1,0 +1,81 @@
+"""Runs the `scagent submit` of one task."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Collection
+from pathlib import Path
+from typing import Callable
+
+from scagent._bridge import find_program
+
+from ._task import Task
+
+# A terminal sends ^C to the commands too, and a second signal kills a task.
+# So they get this long to end by themselves.
+INTERRUPT_DELAY_SECONDS = 2
+
+
+class Submission:
+    """The running command. It prints to the streams of Snakemake."""
+
+    def __init__(
+        self, task: Task, command: list[str], keep_incomplete: bool
+    ) -> None:
+        # A file with this suffix that exists already may be the user's own.
+        failed = {Path(f"{path}.failed") for path in task.outputs}
+        new = {path for path in failed if not path.exists()}
+        self._unwanted = set() if keep_incomplete else new - set(task.logs)
+
+        # The dot hides it from the placeholders if TMPDIR is in the project.
+        self._stage = tempfile.TemporaryDirectory(prefix=".scagent-")
+        task.stage(Path(self._stage.name))
+
+        flags = [*task.flags, f"-in={self._stage.name}:."]
+        self._process = subprocess.Popen(
+            [find_program(), "submit", *flags, "--", *command],
+            stdin=subprocess.DEVNULL,
+            env={**os.environ, **task.project.envvars},
+        )
+        self._ended = threading.Event()
+
+    def watch(self, on_end: Callable[[int], None]) -> None:
+        """Calls on_end with the exit status, from another thread."""
+        threading.Thread(target=self._finish, args=[on_end]).start()
+
+    def wait(self, seconds: float | None = None) -> bool:
+        """Reports whether a watched command has ended in time."""
+        return self._ended.wait(seconds)
+
+    def interrupt(self) -> None:
+        self._process.send_signal(signal.SIGINT)
+
+    def _finish(self, on_end: Callable[[int], None]) -> None:
+        status = self._process.wait()
+        try:
+            self._stage.cleanup()
+            if status != 0:
+                self._remove_incomplete_outputs()
+        finally:
+            self._ended.set()
+            on_end(status)
+
+    def _remove_incomplete_outputs(self) -> None:
+        for path in filter(Path.is_file, self._unwanted):
+            path.unlink()
+
+
+def stop(submissions: Collection[Submission]) -> None:
+    """Stops the tasks on their workers, and waits for them."""
+    deadline = time.monotonic() + INTERRUPT_DELAY_SECONDS
+    for submission in submissions:
+        if not submission.wait(deadline - time.monotonic()):
+            submission.interrupt()
+
+    for submission in submissions:
+        submission.wait()
