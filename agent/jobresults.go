@@ -266,3 +266,8 @@ func (c jobContents) GetFileFrom(ctx context.Context, task tasks.ID, hash string
 	}
 	return f, nil
 }
+
+// GetSelection serves a fetch with patterns.
+func (c jobContents) GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error) {
+	return c.a.service.OpenSelection(ctx, task, r)
+}

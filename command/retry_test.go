@@ -256,14 +256,35 @@ func TestRetryLeavesTaskOfExcludedHostFailed(t *testing.T) {
 
 func TestRetryRejectsExceptionOfAllNamedWorkers(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
-		id := u.failedJob(1, "map -detach fail ::: a")
-		u.run(1, "retry -wait -on w1 %s", id)
-
+		id := u.failedJob(1, "map -detach -on w1 fail ::: a")
 		u.run(cmdutil.ExitFailed, "retry -except w1 %s", id)
 		u.wantMessage("the job runs only on w1")
 
 		u.run(0, "retry -wait -on w1,w2 -except w1 %s -- good", id)
 	})
+}
+
+func TestExceptAfterOnReturnsToTargetOfJob(t *testing.T) {
+	for line, status := range map[string]int{"map -detach fail ::: a": 1, "submit -detach fail": 3, "submit -detach -on w2 fail": 3} {
+		asRetryUser(t, func(u *retryUser) {
+			id := u.failedJob(status, line)
+			u.run(status, "retry -wait -on w1 %s", id)
+			u.wantText("the worker", u.run(0, "retry -wait -except w1 %s -- good", id)[:2], "w2")
+		})
+	}
+}
+
+func TestRetryWithTimeoutZeroHasNoLimit(t *testing.T) {
+	for _, line := range []string{"map -detach -timeout 1s slow ::: a", "submit -detach -timeout 1s slow"} {
+		asRetryUser(t, func(u *retryUser) {
+			id := u.run(0, "%s", line)
+			time.Sleep(time.Minute)
+
+			began := time.Now()
+			u.run(0, "retry -wait -timeout 0 %s", id)
+			u.wantText("its time", time.Since(began).Round(time.Minute).String(), "1m0s")
+		})
+	}
 }
 
 func TestRetrySaysHowToGetFilesOfOtherTasks(t *testing.T) {

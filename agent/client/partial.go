@@ -63,3 +63,12 @@ func (c *Client) requestFile(ctx context.Context, task tasks.ID, hash string, pa
 	}
 	return resp, nil
 }
+
+// GetSelection returns a tree that a task has made, with the contents of only some files. Agents up to release 5 reject the request.
+func (c *Client) GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error) {
+	resp, err := c.do(ctx, http.MethodPost, "/v1/tasks/"+task.String()+"/selection", nil, r)
+	if err != nil {
+		return nil, err
+	}
+	return &body{resp.Body, c, ctx}, nil
+}

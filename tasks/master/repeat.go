@@ -69,7 +69,8 @@ func (r *Run) planRetry(id tasks.ID) (*Job, *rounds.Plan, error) {
 
 // Repetition is what is needed to run tasks of a durable batch once more.
 type Repetition struct {
-	tasks.Submission // the target and the options
+	tasks.Submission              // the target and the options
+	FirstTarget      tasks.Target // that of the job before any retry
 	Limit            int
 	Tasks            iter.Seq2[uint32, tasks.Task] // with their indexes
 	// Rest is nil unless the job lacks tasks of its list. Those from Options.Round.FirstNew on must follow Tasks.
@@ -130,7 +131,12 @@ func (m *Master) repetition(p *rounds.Plan) (*Repetition, error) {
 		return nil, err
 	}
 
-	again := &Repetition{Submission: s, Limit: limit}
+	first, err := p.FirstRun()
+	if err != nil {
+		return nil, err
+	}
+
+	again := &Repetition{Submission: s, FirstTarget: first.Target, Limit: limit}
 	again.Tasks = func(yield func(uint32, tasks.Task) bool) {
 		for _, id := range p.Tasks() {
 			t, block, n, err := m.archive.BlockTask(id)

@@ -62,6 +62,7 @@ type retarget struct {
 }
 
 func (c retarget) NamesWorkers() bool { return len(c.On) > 0 }
+func (c retarget) OnlyExcludes() bool { return !c.selects() }
 
 // Allowed returns the ids of the workers that a changed target allows. If the change only excludes workers,
 // these are the present workers of the job without the excluded ones.

@@ -60,6 +60,7 @@ var bodies = map[string]any{
 	"PoolJobs":          schema.PoolJobs{},
 	"PoolJob":           schema.PoolJob{},
 	"FailedRun":         tasks.FailedRun{},
+	"SelectionRequest":  schema.SelectionRequest{},
 	"TempTreeRequest":   schema.TempTreeRequest{},
 
 	"ReusableRequest": schema.ReusableRequest{},

@@ -24,3 +24,10 @@ type Remaking struct {
 type TempTreeRequest struct {
 	Blobs []string `json:"blobs"` // hashes from the TaskStatus.Temp of one result
 }
+
+// SelectionRequest is the body of POST /v1/tasks/{id}/selection.
+type SelectionRequest struct {
+	Blob     string   `json:"blob"`             // of an output of the type tree
+	Patterns []string `json:"patterns"`         // as for scagent fetch
+	Offset   int64    `json:"offset,omitempty"` // in the answer
+}

@@ -30,10 +30,21 @@ type RetryRequest struct {
 	// SetupTimeoutSeconds is a new time limit for the setup.
 	SetupTimeoutSeconds float64 `json:"setup_timeout_seconds,omitempty"`
 
+	// Clear names the values that become 0, such as ClearTimeout. A zero in their own fields keeps the value of the job.
+	Clear []string `json:"clear,omitempty"`
+
 	// RoundOnly makes it the error CodeNothingToRepeat if no task needs a retry, in place of running all as a new job. It
 	// travels as JobParameter.
 	RoundOnly bool `json:"-"`
 }
+
+// The names for RetryRequest.Clear.
+const (
+	ClearTimeout      = "timeout_seconds"
+	ClearSetupTimeout = "setup_timeout_seconds"
+	ClearRetry        = "retry"
+	ClearPriority     = "priority"
+)
 
 // RetryFiles are inputs that replace those of a task with the same names. The task keeps its other inputs.
 type RetryFiles struct {

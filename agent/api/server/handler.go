@@ -184,6 +184,7 @@ func (h *handler) owned() []route {
 		{"POST", "/v1/tasks/{id}/change", owner(h.change), nil},
 		{"POST", "/v1/tasks/{id}/remake", owner(h.remake), nil},
 		{"POST", "/v1/tasks/{id}/temp", owner(h.tempTree), nil},
+		{"POST", "/v1/tasks/{id}/selection", owner(h.selection), nil},
 		{"POST", "/v1/tasks/{id}/receipt", owner(h.receipt), []string{schema.JobParameter}},
 		{"GET", "/v1/tasks/{id}/files/{hash}", owner(h.file), nil},
 		{"GET", "/v1/tasks/{id}/outputs", owner(h.archive), []string{schema.JobParameter}},

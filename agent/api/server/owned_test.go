@@ -130,6 +130,9 @@ func TestTaskHandlerRoutes(t *testing.T) {
 	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/temp", `{"blobs":["x"]}`).refused(http.StatusBadRequest, "bad_request")
 	served["POST/v1/tasks/ID/temp"] = true
 
+	ask(t, h, "POST", "/v1/tasks/"+s.Tasks[0].ID.String()+"/selection", `{"blob":"x"}`).refused(http.StatusBadRequest, "bad_request")
+	served["POST/v1/tasks/ID/selection"] = true
+
 	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/receipt", `{"other_user":1}`).refused(http.StatusBadRequest, "bad_request")
 	served["POST/v1/tasks/ID/receipt"] = true
 	for path, methods := range paths() {

@@ -31,10 +31,28 @@ func (h *handler) tempTree(w http.ResponseWriter, r *http.Request, id tasks.ID) 
 	if err != nil {
 		return err
 	}
+	return serveTree(w, packed)
+}
+
+// selection serves a tree without the files that a fetch does not want.
+func (h *handler) selection(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	var req schema.SelectionRequest
+	if err := h.decode(w, r, maxTaskBody, &req); err != nil {
+		return err
+	}
+
+	packed, err := h.jobs.OpenSelection(r.Context(), id, req)
+	if err != nil {
+		return err
+	}
+	return serveTree(w, packed)
+}
+
+func serveTree(w http.ResponseWriter, packed io.ReadCloser) error {
 	defer packed.Close()
 
 	w.Header().Set("Content-Type", "application/octet-stream")
-	http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the holder may be slow
+	http.NewResponseController(w).SetWriteDeadline(time.Time{}) // its source may be slow
 	io.Copy(w, packed)                                          // after an error, the tree lacks its end
 	return nil
 }

@@ -47,7 +47,7 @@ func (d *delivery) receive(ctx context.Context) error {
 // receiveTree reads a tree, and lists its entries as the outputs of the task.
 func (d *delivery) receiveTree(ctx context.Context, packed *api.OutputStatus) error {
 	d.task.Outputs = nil
-	content, err := d.w.openContent(ctx, d.task.ID, packed)
+	content, err := d.w.openTree(ctx, d.task.ID, packed)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 	if f == nil || !f.Apart {
 		f = d.add(entryOf(out))
 	}
-	if !f.Mode.IsRegular() {
+	if !f.Mode.IsRegular() || !f.isWanted { // no hard link leads to such a file
 		return nil
 	}
 

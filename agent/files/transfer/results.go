@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"path"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
@@ -199,20 +198,4 @@ func (d *delivery) report() (notes []string, err error) {
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.
-func (w *ResultWriter) wants(name string) bool {
-	return len(w.Only) == 0 || slices.ContainsFunc(w.Only, func(pattern string) bool {
-		whole, _ := path.Match(pattern, name) // fetchFlags has checked the pattern
-		last, _ := path.Match(pattern, path.Base(name))
-		return whole || last || pattern == name || matchesParent(pattern, name)
-	})
-}
-
-// matchesParent reports whether a pattern matches a directory above a file.
-func matchesParent(pattern, name string) bool {
-	for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
-		if matches, _ := path.Match(path.Clean(pattern), dir); matches || path.Clean(pattern) == dir {
-			return true
-		}
-	}
-	return false
-}
+func (w *ResultWriter) wants(name string) bool { return tree.Selection(w.Only).Has(name) }

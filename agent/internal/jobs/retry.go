@@ -196,7 +196,7 @@ func (svc *Service) nextRound(ctx context.Context, id tasks.ID, c *retryChanges)
 	}
 
 	s = batch.Submission
-	if err := c.changeTarget(&s.Target); err != nil {
+	if s.Target, err = c.targetOfRound(batch); err != nil {
 		return s, nil, err
 	}
 

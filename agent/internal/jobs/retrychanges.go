@@ -40,6 +40,17 @@ func (c *retryChanges) changeTarget(t *tasks.Target) error {
 		tasks.ErrNoMatch, tasks.Shorten(strings.Join(t.On, ","), 200))
 }
 
+// targetOfRound returns the changed target of a batch. If -except excludes the workers that an earlier retry has named, the
+// tasks return to the target of the job.
+func (c *retryChanges) targetOfRound(batch *master.Repetition) (t tasks.Target, err error) {
+	for _, t = range []tasks.Target{batch.Target, batch.FirstTarget} {
+		if err = c.changeTarget(&t); err == nil {
+			break
+		}
+	}
+	return t, err
+}
+
 // isExcepted reports whether except certainly covers all workers of a name or pattern.
 func isExcepted(name string, except []string) bool {
 	if tasks.IsNamePattern(name) {
@@ -114,8 +125,7 @@ func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c
 	s.Options.Detached = true
 	s.Options.Owner = retryOwner(ctx, &s.Options)
 	c.addTo(&s.Options)
-	s.Options, err = c.Options.Apply(s.Options)
-	return err
+	return c.changeOptions(&s.Options)
 }
 
 // changeBatchOptions applies the changes of a retry to the options of a batch.
@@ -125,6 +135,25 @@ func (c *retryChanges) changeBatchOptions(ctx context.Context, o *tasks.Options)
 	if c.Argv != nil {
 		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: rawtext.UnescapeAll(c.Argv)}).TypedLine()
 	}
+	return c.changeOptions(o)
+}
+
+// changeOptions clears values, and then sets the given ones.
+func (c *retryChanges) changeOptions(o *tasks.Options) (err error) {
+	for _, name := range c.Clear {
+		switch name {
+		case schema.ClearTimeout:
+			o.Timeout = 0
+		case schema.ClearRetry:
+			o.Retry = 0
+		case schema.ClearPriority:
+			o.Priority = 0
+		case schema.ClearSetupTimeout: // see changeSetupTimeout
+		default:
+			return schema.BadRequest("clear has %.80q; want timeout_seconds, setup_timeout_seconds, retry or priority", name)
+		}
+	}
+
 	*o, err = c.Options.Apply(*o)
 	return err
 }

@@ -37,6 +37,10 @@ func (c *retryChanges) applyShared(t *tasks.Task) error {
 
 // changeSetupTimeout gives the setup of a task the new time limit, if there is one.
 func (c *retryChanges) changeSetupTimeout(t *tasks.Task) error {
+	if t.Setup != nil && slices.Contains(c.Clear, schema.ClearSetupTimeout) {
+		t.Setup.Timeout = 0
+	}
+
 	timeout, err := c.SetupTimeout()
 	if err != nil || timeout == 0 {
 		return err

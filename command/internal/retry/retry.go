@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -67,9 +68,6 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 			o.Target.On = nil
 		}
 
-		if err := o.checkZeros(); err != nil {
-			return err
-		}
 		if err := jobs.CheckIDs(ids); err != nil {
 			return fmt.Errorf("%w%s", err, render.If(len(ids) > 1, "; a new command follows --"))
 		}
@@ -77,20 +75,19 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	}
 }
 
-// checkZeros rejects values that the API reads as "not given".
-func (o *retryOptions) checkZeros() error {
-	isZero := map[string]bool{
-		"timeout":       o.RunOptions.Timeout == 0,
-		"setup-timeout": o.Setup.Timeout == 0,
-		"retry":         o.RunOptions.Retry == 0,
-		"priority":      o.RunOptions.Priority == 0,
-	}
-	for name, zero := range isZero {
-		if zero && o.Flags.IsSet(name) {
-			return fmt.Errorf("-%s 0 cannot replace the value of the run; give another value, or submit the tasks again", name)
+// cleared returns the names of the values that were given as 0.
+func (o *retryOptions) cleared() (names []string) {
+	add := func(flag, name string, isZero bool) {
+		if isZero && o.Flags.IsSet(flag) {
+			names = append(names, name)
 		}
 	}
-	return nil
+
+	add("timeout", schema.ClearTimeout, o.RunOptions.Timeout == 0)
+	add("setup-timeout", schema.ClearSetupTimeout, o.Setup.Timeout == 0)
+	add("retry", schema.ClearRetry, o.RunOptions.Retry == 0)
+	add("priority", schema.ClearPriority, o.RunOptions.Priority == 0)
+	return names
 }
 
 func (o *retryOptions) checkRetry(ids []string) error {
@@ -222,6 +219,7 @@ func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retry
 		Where:     o.Target.Where,
 		Except:    o.Target.Except,
 		Setup:     o.Setup.Line,
+		Clear:     o.cleared(),
 		RoundOnly: true,
 	}
 	r.request.SetupTimeoutSeconds = o.Setup.Timeout.Seconds()
@@ -288,6 +286,9 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	r.warnOfTokenHosts(ctx, j.id)
 
 	j.round, err = sender.Retry(ctx, j.id, request)
+	if cmdutil.UnknownField(err) == "clear" {
+		return false, cmdutil.OldAgentError{What: "a value of 0 in retry", Forwarded: true}
+	}
 	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {
 		r.env.Note("%s", printable.Text(err.Error()))
 		return false, nil

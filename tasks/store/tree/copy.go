@@ -21,17 +21,23 @@ func CopyEntries(w *Writer, r *Reader, keep func(name string) bool) error {
 			return fmt.Errorf("%s is a hard link to %s, which is replaced; replace both", e.Name, e.Same)
 		}
 
-		h := e.head()
-		h.Holes = r.spans != nil
-		for _, s := range r.spans {
-			h.Data = append(h.Data, s.at, s.n)
-		}
-
-		if err := w.head(h); err != nil {
-			return err
-		}
-		if _, err := io.CopyBuffer(writeOnly{w.w}, r, w.buf); err != nil {
+		if err := copyEntry(w, r, &e); err != nil {
 			return err
 		}
 	}
+}
+
+// copyEntry adds the current entry of r, with its content.
+func copyEntry(w *Writer, r *Reader, e *Entry) error {
+	h := e.head()
+	h.Holes = r.spans != nil
+	for _, s := range r.spans {
+		h.Data = append(h.Data, s.at, s.n)
+	}
+
+	if err := w.head(h); err != nil {
+		return err
+	}
+	_, err := io.CopyBuffer(writeOnly{w.w}, r, w.buf)
+	return err
 }

@@ -222,3 +222,6 @@ func (p *Plan) Tasks() (ids []tasks.ID) {
 
 // IsEarly reports whether no selected task has failed, and some have not ended.
 func (p *Plan) IsEarly() bool { return !p.isRound && p.open > 0 }
+
+// FirstRun returns the record of the first run of the job.
+func (p *Plan) FirstRun() (*record.Run, error) { return p.job.source.Submission(p.job.rounds[0].ID) }

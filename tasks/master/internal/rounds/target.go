@@ -1,6 +1,7 @@
 package rounds
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -13,6 +14,7 @@ type TargetChange interface {
 	fmt.Stringer
 	Apply(tasks.Target) tasks.Target
 	NamesWorkers() bool
+	OnlyExcludes() bool
 
 	// Allowed returns the ids of the workers that may get the tasks of s. present has those of the job's tasks.
 	Allowed(s tasks.Submission, present []string) ([]string, error)
@@ -26,6 +28,33 @@ func (p *Plan) target(s *tasks.Submission, change TargetChange) (tasks.Target, e
 		return tasks.Target{}, err
 	}
 
+	target, err := p.targetAmong(workers, s, change)
+	if errors.Is(err, tasks.ErrNoMatch) && change.OnlyExcludes() {
+		return p.targetOfFirstRun(workers, *s, change)
+	}
+	return target, err
+}
+
+// targetOfFirstRun is targetAmong as if no earlier retry had moved the tasks.
+func (p *Plan) targetOfFirstRun(workers []taskWorker, s tasks.Submission, change TargetChange) (tasks.Target, error) {
+	first, err := p.FirstRun()
+	if err != nil {
+		return tasks.Target{}, err
+	}
+
+	for _, t := range p.tasks {
+		if t.position < len(first.Tasks) {
+			id := first.Tasks[t.position].Worker
+			workers[t.position] = taskWorker{id: id, bound: id != ""}
+		}
+	}
+
+	s.Target = first.Target
+	return p.targetAmong(workers, &s, change)
+}
+
+// targetAmong is target, given the worker at each position. It fails only because of a change.
+func (p *Plan) targetAmong(workers []taskWorker, s *tasks.Submission, change TargetChange) (_ tasks.Target, err error) {
 	changed := s.Target
 	if change != nil {
 		changed = change.Apply(changed)

@@ -1,0 +1,52 @@
+package jobs
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"io"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
+)
+
+// OpenSelection opens a tree that a task has made, without the contents of the files that no pattern selects.
+func (svc *Service) OpenSelection(ctx context.Context, task tasks.ID, req schema.SelectionRequest) (io.ReadCloser, error) {
+	owner, err := svc.cfg.Locate(ctx, task)
+	if err != nil {
+		return nil, err
+	}
+	if owner == nil {
+		return svc.openOwnSelection(ctx, task, req)
+	}
+
+	res, err := owner.do(ctx, call{route: "POST /v1/tasks/{id}/selection", ref: Ref{ID: task}, body: req})
+	if err != nil {
+		return nil, err
+	}
+	return res.Body, nil
+}
+
+func (svc *Service) openOwnSelection(ctx context.Context, task tasks.ID, req schema.SelectionRequest) (io.ReadCloser, error) {
+	whole, err := svc.OpenOwnFile(ctx, task, req.Blob)
+	if err != nil {
+		return nil, err
+	}
+
+	selected, to := io.Pipe()
+	go func() {
+		defer whole.Close()
+
+		buffered := bufio.NewWriter(to)
+		err := tree.Selection(rawtext.UnescapeAll(req.Patterns)).Copy(buffered, whole)
+		to.CloseWithError(cmp.Or(err, buffered.Flush()))
+	}()
+
+	if _, err := io.CopyN(io.Discard, selected, req.Offset); err != nil {
+		selected.Close()
+		return nil, schema.BadRequest("the selection ends before the offset %d: %v", req.Offset, err)
+	}
+	return selected, nil
+}
