@@ -15,6 +15,34 @@ if [ $# -lt 2 ]; then
   exit 2
 fi
 
+# is_for_tasks NAME succeeds if tasks should get a variable. A module can set any name, so this lists the exceptions.
+is_for_tasks() {
+  case ${1^^} in
+    # The agent sets these for each task.
+    HOME | PATH | TMPDIR | USER | LOGNAME | SCAGENT_*) return 1 ;;
+    # These describe the login session.
+    _ | PWD | OLDPWD | SHLVL | TERM | TMP | TEMP | HOSTNAME | DISPLAY | SSH_* | XDG_RUNTIME_DIR | DBUS_* | KRB5CCNAME) return 1 ;;
+    # These describe the whole allocation, of which a task has only a part.
+    SLURM* | *_NUM_THREADS | *_VISIBLE_DEVICES | GPU_DEVICE_ORDINAL | ZE_AFFINITY_MASK) return 1 ;;
+    # These look like credentials.
+    *TOKEN | *TOKEN_* | *KEY | *_KEY_* | *SECRET* | *PASS* | *_PWD | *_PAT | *AUTH* | *CREDENTIAL*) return 1 ;;
+    # The agent gives these to setups itself.
+    *_PROXY) return 1 ;;
+  esac
+
+  [[ ${!1} != *://*@* ]] # a URL with a login
+}
+
+options=(-no-multicast -idle-exit 5m -drain-timeout 0s)
+
+# Tasks get the variables of loaded modules, unless the agent's configuration has a list: flags would replace that.
+list_source=$(scagent config show "${@:3}" 2>/dev/null | grep '"task-env": "')
+if [[ -z $list_source || $list_source = *'"flag '* ]]; then
+  for name in $(compgen -e); do
+    is_for_tasks "$name" && options+=(-task-env "$name")
+  done
+fi
+
 # The state and the socket belong on this node. The inherited directories are shared, or exist only on the login node.
 dir=$(mktemp -d -t scagent.XXXXXX) || exit
 sockets=
@@ -28,7 +56,7 @@ export XDG_RUNTIME_DIR=$sockets
 cp -- "$2" "$dir/token" || exit
 
 scagent agent -role worker -name "$SLURMD_NODENAME-$SLURM_JOB_ID" -state-dir "$dir/state" \
-  -join "$1" -secret-file "$dir/token" -no-multicast -idle-exit 5m -drain-timeout 0s "${@:3}" &
+  -join "$1" -secret-file "$dir/token" "${options[@]}" "${@:3}" &
 agent=$!
 
 # Slurm signals either this script or all its processes, and a second SIGTERM would end the agent before its tasks

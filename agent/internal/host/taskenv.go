@@ -8,6 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
+// libraryPath is not inherited by tasks, but the programs in the inherited PATH may need it.
+const libraryPath = "LD_LIBRARY_PATH"
+
 var variableName = text.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // CheckTaskEnv checks the entries of Config.TaskEnv. Its errors omit the values, which may be credentials.
@@ -40,6 +43,10 @@ func taskEnv(cfg *Config) map[string]string {
 			continue
 		}
 		env[name] = value
+	}
+
+	if _, isPassed := env[libraryPath]; !isPassed && os.Getenv(libraryPath) != "" {
+		cfg.Logger.Info("agent: tasks do not get a variable that programs may need; -task-env passes it on", "name", libraryPath)
 	}
 	return env
 }

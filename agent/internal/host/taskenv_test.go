@@ -23,3 +23,16 @@ func TestTaskEnvWithoutValueHasThatOfAgent(t *testing.T) {
 		t.Errorf("the log is %q, want a warning about NEVER_SET", &log)
 	}
 }
+
+func TestTaskEnvLogsOmittedLibraryPath(t *testing.T) {
+	t.Setenv(libraryPath, "/opt/lib")
+
+	for entry, want := range map[string]bool{"A=b": true, libraryPath: false} {
+		var log strings.Builder
+		taskEnv(&Config{TaskEnv: []string{entry}, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+
+		if got := strings.Contains(log.String(), libraryPath); got != want {
+			t.Errorf("with -task-env %s, the log names %s: %v; want %v", entry, libraryPath, got, want)
+		}
+	}
+}
