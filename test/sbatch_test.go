@@ -6,13 +6,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
 
 // sbatchStubs stand for the programs that worker.sbatch calls. test/slurm.sh has the real ones.
 var sbatchStubs = map[string]string{
-	"scagent": `if [ "$1" = config ]; then echo "$CONFIG"; else printf '%s\n' "$@"; env; fi`,
+	"scagent":  `if [ "$1" = config ]; then echo "$CONFIG"; else printf '%s\n' "$@"; env; fi`,
+	"scontrol": `echo "JobId=1 $JOB Features=(null)"`,
+	"sleep":    `true`, // it would keep the output open
 }
 
 // runSbatch runs worker.sbatch, and returns the arguments and the variables of its agent, one a line.
@@ -64,5 +67,21 @@ func TestSbatchPassesVariablesOfModules(t *testing.T) {
 func TestSbatchKeepsConfiguredTaskEnv(t *testing.T) {
 	if got := runSbatch(t, `CONFIG="task-env": "environment SCAGENT_TASK_ENV"`); strings.Contains(got, "-task-env\n") {
 		t.Errorf("the agent got:\n%s\nwant no -task-env, which would replace the configured list", got)
+	}
+}
+
+func TestSbatchDropsInheritedMemory(t *testing.T) {
+	variable := regexp.MustCompile(`SLURM_MEM_\w+`)
+
+	for job, want := range map[string]string{
+		"MinMemoryNode=300M":                      "SLURM_MEM_PER_NODE",
+		"MinMemoryCPU=200M":                       "SLURM_MEM_PER_CPU",
+		"MinMemoryNode=0 MemPerTres=gres:gpu:100": "SLURM_MEM_PER_GPU",
+		"MinMemoryNode=0":                         "",
+	} {
+		out := runSbatch(t, "JOB="+job, "SLURM_MEM_PER_NODE=1", "SLURM_MEM_PER_CPU=1", "SLURM_MEM_PER_GPU=1")
+		if got := strings.Join(variable.FindAllString(out, -1), " "); got != want {
+			t.Errorf("with %s, the agent has %q; want %q", job, got, want)
+		}
 	}
 }

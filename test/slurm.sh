@@ -108,8 +108,9 @@ work_off() {
     -env "STATUS=${STATUS:-1}" -env "SAVE_SECONDS=${SAVE_SECONDS:-0}" -- sh -c "$task" >results.out &
   map=$!
 
-  first=$(allocate --mem 300M)
-  second=$(allocate --mem-per-cpu 200M)
+  # The variables stand for an enclosing allocation.
+  first=$(SLURM_MEM_PER_CPU=77 allocate --mem 300M)
+  second=$(SLURM_MEM_PER_NODE=77 allocate --mem-per-cpu 200M)
   await test -e "$marks/node-$first"
   await test -e "$marks/node-$second"
   expect "slots and memory with --mem" "$(offer_of "$first")" "1 $((300 << 20))"

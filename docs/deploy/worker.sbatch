@@ -33,6 +33,14 @@ is_for_tasks() {
   [[ ${!1} != *://*@* ]] # a URL with a login
 }
 
+# sbatch also passes on the SLURM_MEM_ variables of an enclosing allocation. Only the controller knows which one is ours.
+case $(scontrol --oneliner show job "$SLURM_JOB_ID" 2>/dev/null) in
+  *" MemPerTres="*) [ -z "${SLURM_MEM_PER_GPU-}" ] || unset SLURM_MEM_PER_NODE SLURM_MEM_PER_CPU ;;
+  *" MinMemoryCPU="*) unset SLURM_MEM_PER_NODE SLURM_MEM_PER_GPU ;;
+  *" MinMemoryNode=0 "*) unset SLURM_MEM_PER_NODE SLURM_MEM_PER_CPU SLURM_MEM_PER_GPU ;; # the whole node
+  *" MinMemoryNode="*) unset SLURM_MEM_PER_CPU SLURM_MEM_PER_GPU ;;
+esac
+
 options=(-no-multicast -idle-exit 5m -drain-timeout 0s)
 
 # Tasks get the variables of loaded modules, unless the agent's configuration has a list: flags would replace that.

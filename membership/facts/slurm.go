@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"cmp"
 	"math"
 	"os"
 	"strconv"
@@ -33,11 +32,11 @@ func slurmLimits(getenv func(string) string) limits {
 		return limits{}
 	}
 
-	mebibytes := cmp.Or(
-		number("SLURM_MEM_PER_NODE"),
-		number("SLURM_MEM_PER_CPU")*cpus,
-		number("SLURM_MEM_PER_GPU")*number("SLURM_GPUS_ON_NODE"),
-	)
+	// Slurm sets one of these, and any other is inherited from an enclosing allocation. The variables do not say
+	// which, but the lowest cannot exceed this allocation.
+	mebibytes := number("SLURM_MEM_PER_NODE")
+	mebibytes = lower(mebibytes, number("SLURM_MEM_PER_CPU")*cpus)
+	mebibytes = lower(mebibytes, number("SLURM_MEM_PER_GPU")*number("SLURM_GPUS_ON_NODE"))
 	if mebibytes > math.MaxUint64>>20 { // more than any host has
 		mebibytes = 0
 	}

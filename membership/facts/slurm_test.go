@@ -23,6 +23,9 @@ func TestSlurmLimitsFollowEachMemoryOption(t *testing.T) {
 		"--mem-per-gpu": {env{slurmCPUs: "4", "SLURM_MEM_PER_GPU": "100", "SLURM_GPUS_ON_NODE": "2"}, limits{4, 200 << 20}},
 		"login node":    {env{"SLURM_JOB_ID": "7", "SLURM_MEM_PER_NODE": "100"}, limits{}},
 		"invalid count": {env{slurmCPUs: "-4"}, limits{}},
+
+		"inherited --mem":         {env{slurmCPUs: "4", "SLURM_MEM_PER_NODE": "900", "SLURM_MEM_PER_CPU": "100"}, limits{4, 400 << 20}},
+		"inherited --mem-per-cpu": {env{slurmCPUs: "4", "SLURM_MEM_PER_NODE": "100", "SLURM_MEM_PER_CPU": "900"}, limits{4, 100 << 20}},
 	} {
 		if got := slurmLimits(func(name string) string { return c.env[name] }); got != c.want {
 			t.Errorf("%s: %+v; want %+v", name, got, c.want)
