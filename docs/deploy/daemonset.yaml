@@ -12,7 +12,8 @@
 # The pods need nothing of their nodes, and satisfy the pod security level "restricted". Therefore
 # tasks see neither files, devices nor processes of the node, and cannot become root, not even with
 # sudo. They have no cgroups of their own, so a memory limit of the pod is for the agent and all its
-# tasks together.
+# tasks together. Above it, Kubernetes 1.28 and later kill them all; docs/operate/borrowed-hosts.md
+# says what to do.
 apiVersion: v1
 kind: Service
 metadata:

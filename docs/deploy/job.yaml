@@ -41,6 +41,8 @@ spec:
           args: [-role, worker, -join, head.example.org, -secret-file, /secret/token, -no-multicast, -idle-exit, 5m]
           resources:
             # The agent offers these limits. For a GPU, add nvidia.com/gpu: 1
+            # Above the memory, Kubernetes 1.28 and later kill the agent with all its tasks. Submit with
+            # -need memory=SIZE, or add -slots, "1" to the args so that a pod runs one task at a time.
             limits: {cpu: "4", memory: 8Gi}
           securityContext: *restricted
           volumeMounts:
