@@ -232,6 +232,10 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 	if a.removals.HasRemoved() {
 		d.RemovedAt = a.removals.RemovedAt
 	}
+	if a.removals.HasAdopted() {
+		d.FindSplit = a.removals.FindSplit
+	}
+
 	out, err := d.Diagnose(ctx, addrs)
 	if err == nil && a.cfg.onRealNetwork() {
 		a.diagnoseMounts(&out)

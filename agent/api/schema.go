@@ -113,6 +113,7 @@ const (
 	CausePortTaken        = schema.CausePortTaken
 	CauseSecret           = schema.CauseSecret
 	CauseSecretFile       = schema.CauseSecretFile
+	CauseSplit            = schema.CauseSplit
 	CauseSecretHere       = schema.CauseSecretHere
 	CauseSecretThere      = schema.CauseSecretThere
 	CauseStateGone        = schema.CauseStateGone

@@ -51,6 +51,8 @@ type Doctor struct {
 	StaleSecretFile *api.StaleSecretFile // nil: the file is in order
 	// RemovedAt returns the name of the removed host at an address. It is nil if no host was removed.
 	RemovedAt func(context.Context, netip.AddrPort) (name string, ok bool)
+	// FindSplit reports whether two removals have split the pool. It is nil if this node has adopted none.
+	FindSplit func(context.Context) (f api.Finding, found bool)
 }
 
 // Diagnose finds out why nodes do not see each other or get no work. It connects to the nodes at the
@@ -76,6 +78,8 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	for i := range peers {
 		wg.Go(func() { d.examine(ctx, &peers[i]) })
 	}
+	var split []api.Finding
+	wg.Go(func() { split = d.findSplit(ctx) })
 	keepers := d.Keepers(ctx)
 	wg.Wait()
 
@@ -105,6 +109,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 
 	unresolved = append(unresolved, d.staleSecretFile()...)
 	out.Findings = append(out.Findings, Sort(append(unresolved, Judge(here, peers)...))...)
+	out.Findings = withSplit(out.Findings, split)
 	d.warnOfRemoved(out.Findings)
 	out.Checked = append(d.checked(here, peers), out.Checked...)
 	return out, nil

@@ -76,7 +76,7 @@ func (p *Peer) String() string {
 // order has the most important cause first.
 var order = []api.Cause{
 	api.CauseNoAgent, api.CausePortTaken, api.CauseLoopback, api.CauseNoNetwork, api.CauseName, api.CauseFarAway, api.CauseCertificate, api.CauseSecretHere,
-	api.CauseSecretThere, api.CauseSecret, api.CauseVersion, api.CauseUDP, api.CauseTCP, api.CauseMTU, api.CauseClock, api.CauseNotRunning, api.CauseNoHost,
+	api.CauseSecretThere, api.CauseSplit, api.CauseSecret, api.CauseVersion, api.CauseUDP, api.CauseTCP, api.CauseMTU, api.CauseClock, api.CauseNotRunning, api.CauseNoHost,
 	api.CauseStranger, api.CauseCluster, api.CauseMulticast, api.CauseAlone, api.CauseStateGone, fitness.DiskFull, fitness.InodesFull, fitness.NoExec,
 	fitness.NotWritable, fitness.NoProcesses, fitness.NoLimits, api.CauseDraining, api.CauseUnavailable, api.CauseKeepers, api.CauseSecretFile,
 	api.CauseNoImages,

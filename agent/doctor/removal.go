@@ -21,6 +21,28 @@ func (d *Doctor) staleSecretFile() []api.Finding {
 		"%s still has the secret from before scagent remove, and the new one is only in the state directory: %s", f.Path, f.Cause)}
 }
 
+// findSplit returns the finding for a pool that two removals have split, if there is one.
+func (d *Doctor) findSplit(ctx context.Context) []api.Finding {
+	if d.FindSplit == nil {
+		return nil
+	}
+
+	if f, found := d.FindSplit(ctx); found {
+		return []api.Finding{f}
+	}
+	return nil
+}
+
+// withSplit puts a split in place of the findings about different secrets. Their remedy would let a removed host in again.
+func withSplit(findings, split []api.Finding) []api.Finding {
+	if len(split) == 0 {
+		return findings
+	}
+
+	findings = slices.DeleteFunc(findings, func(f api.Finding) bool { return f.Cause == api.CauseSecret })
+	return Sort(append(findings, split...))
+}
+
 // withoutRemoved drops the hosts that scagent remove has shut out, because they are no fault. It returns a line
 // for each.
 func (d *Doctor) withoutRemoved(ctx context.Context, peers []Peer) (others []Peer, lines []string) {

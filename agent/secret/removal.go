@@ -99,6 +99,25 @@ func (r *Removal) SignedBy(c Chain) bool {
 	return false
 }
 
+// SignedByBaseOf reports whether a secret that a trusted removal replaces has signed r too. It needs only the public
+// keys, so it works after the node has forgotten that secret.
+func (r *Removal) SignedByBaseOf(trusted *Removal) bool {
+	if len(r.Signatures) != len(r.Bases) || len(r.Bases) > maxLines {
+		return false
+	}
+
+	text := r.signedText()
+	for i, b := range r.Bases {
+		for _, known := range trusted.Bases {
+			hasKey := known.Cluster == b.Cluster && len(known.Master) == ed25519.PublicKeySize
+			if hasKey && ed25519.Verify(known.Master, text, r.Signatures[i]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Replaces reports whether the holders of s can still claim the new secret.
 func (r *Removal) Replaces(s *Secret, now time.Time) bool {
 	return slices.ContainsFunc(r.Bases, func(b Base) bool { return b.Cluster == s.Cluster() && !b.expired(now) })

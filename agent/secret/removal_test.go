@@ -29,6 +29,32 @@ func TestRemovalNeedsSignatureOfWholeSecret(t *testing.T) {
 	}
 }
 
+func TestRemovalsOfOneSecretVerifyEachOther(t *testing.T) {
+	remove := func(c Chain) *Removal {
+		r, _, err := c.Remove("maker", []string{"laptop"}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	old := Chain{{Secret: New()}}
+	own := remove(old)
+
+	rival := remove(old)
+	if !rival.SignedByBaseOf(own) {
+		t.Error("a removal of the same secret is rejected")
+	}
+
+	rival.Removed = []string{"nas"}
+	if rival.SignedByBaseOf(own) {
+		t.Error("a changed removal is accepted")
+	}
+
+	if remove(Chain{{Secret: New()}}).SignedByBaseOf(own) {
+		t.Error("a removal of another secret is accepted")
+	}
+}
+
 func TestShareFollowsListAndClaims(t *testing.T) {
 	now := time.Now()
 	current := Chain{{Secret: New()}}

@@ -32,6 +32,7 @@ const (
 	CauseDraining    Cause = "draining"       // the worker rejects new tasks since scagent drain
 	CauseUnavailable Cause = "unavailable"    // the worker was set unavailable
 	CauseKeepers     Cause = "keepers"        // the keepers have no majority, or one is away or lacks something
+	CauseSplit       Cause = "pool-split"     // members have adopted different removals of one secret
 	CauseSecretFile  Cause = "secret-file"    // the secret file still has the secret from before a removal
 	CauseNoImages    Cause = "no-images"      // the policy requires images, and this host cannot run any
 )

@@ -3,10 +3,8 @@ package removal
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/secret"
 )
 
 func (m knownMember) host(id string) api.KnownHost {
@@ -96,12 +94,14 @@ func (r *Remover) recordAnswer(h *api.KnownHost, answer exchange, err error) {
 		return
 	}
 
-	h.Updated = slices.ContainsFunc(r.conns.Keys.History(), func(e secret.Entry) bool {
-		_, claimed := answer.Claims[e.Secret.Cluster()]
-		return claimed
-	})
+	h.Updated = r.sharesSecret(answer.Claims)
 	if h.Updated {
 		h.FileProblem = answer.FileProblem
+		return
+	}
+
+	if len(r.rivalRemovals(answer)) > 0 {
+		h.Problem = "it has adopted another removal, so the pool is split; for the remedy, run: scagent doctor"
 		return
 	}
 	h.Problem = "it answers, but does not have the new secret: " + cmp.Or(answer.Refusal, "see the log of its agent")

@@ -10,5 +10,5 @@
 //
 // remove.go plans and makes a removal, and ask.go collects the answers of the members. remover.go watches for the
 // removals of others and adopts them. known.go remembers the keys of members, and removed.go identifies the hosts
-// that are shut out. state.go has the stored form of both.
+// that are shut out. state.go has the stored form of both. split.go detects that two removals have split the pool.
 package removal

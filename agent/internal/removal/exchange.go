@@ -40,6 +40,9 @@ type exchange struct {
 	Known       []api.KnownHost `json:"known,omitempty"`        // the members whose keys the sender knows
 	Refusal     string          `json:"refusal,omitempty"`      // why the sender has not adopted the grant of the request
 	FileProblem string          `json:"file_problem,omitempty"` // see api.KnownHost
+
+	// Removals has the newest removals of the sender, if the two have no common secret. See split.go.
+	Removals []secret.Removal `json:"removals,omitempty"`
 }
 
 // message returns what this node sends to a node with some claims.
@@ -81,6 +84,9 @@ func (r *Remover) Serve(w http.ResponseWriter, req *http.Request) {
 	}
 	if in.WantKnown {
 		out.Known = r.lastingHosts()
+	}
+	if len(in.Claims) > 0 && out.Grant == nil && !r.sharesSecret(in.Claims) {
+		out.Removals = r.shownRemovals()
 	}
 
 	w.Header().Set("Content-Type", "application/json")
@@ -161,8 +167,12 @@ func (r *Remover) send(ctx context.Context, node string, out exchange) (in excha
 	if res.StatusCode != http.StatusOK {
 		return in, fmt.Errorf("node %s answers %s", node, res.Status)
 	}
-	err = json.NewDecoder(io.LimitReader(res.Body, maxExchangeBytes)).Decode(&in)
-	return in, err
+	if err := json.NewDecoder(io.LimitReader(res.Body, maxExchangeBytes)).Decode(&in); err != nil {
+		return in, err
+	}
+
+	r.logSplit(node, in)
+	return in, nil
 }
 
 // dial connects to the last addresses of a known member. It uses no relay, because relays need a common secret.

@@ -51,6 +51,7 @@ type Remover struct {
 
 	making     sync.Mutex     // serializes the removals that this node makes
 	notAdopted rate.Sometimes // limits a log line that each check would repeat
+	splitLog   rate.Sometimes // likewise
 
 	// mu guards the fields below. It is held while the state is written. Lock order: that of the rotation, then mu.
 	mu      sync.Mutex
@@ -62,7 +63,12 @@ type Remover struct {
 
 // New returns a Remover that knows no members and no removals.
 func New(agent Agent, rot *rotation.Rotation) *Remover {
-	return &Remover{agent: agent, rotation: rot, notAdopted: rate.Sometimes{Interval: time.Minute}}
+	return &Remover{
+		agent:      agent,
+		rotation:   rot,
+		notAdopted: rate.Sometimes{Interval: time.Minute},
+		splitLog:   rate.Sometimes{Interval: 10 * time.Minute},
+	}
 }
 
 // Load reads the state from the state directory. A node that cannot adopt removals does not call it.
