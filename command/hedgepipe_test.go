@@ -1,7 +1,6 @@
 package command_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -9,7 +8,7 @@ import (
 
 func TestHedgeRepeatsBlockThatStallsOrderedPipe(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
-		p.must(os.WriteFile("lines", []byte(strings.Repeat("x\n", 200)), 0o644))
+		p.stdin = strings.Repeat("x\n", 200)
 
 		next := time.Hour // only for the first attempt
 		p.serve(func(*trainer) (time.Duration, int) {
@@ -19,7 +18,7 @@ func TestHedgeRepeatsBlockThatStallsOrderedPipe(t *testing.T) {
 		})
 
 		began := time.Now()
-		p.run(0, "map -hedge -pipe -k -N 1 -a lines work")
+		p.run(0, "map -hedge -pipe -k -N 1  work")
 		if took := time.Since(began); took > 10*time.Minute {
 			t.Errorf("the list has taken %v, want no wait for the slow block", took)
 		}

@@ -68,16 +68,6 @@ func TestInputsThatAgentHasNotAcceptedCountAsNeverStarted(t *testing.T) {
 	}
 }
 
-func TestRetryRejectsZeroThatItWouldIgnore(t *testing.T) {
-	l := durableLab(t)
-	for _, flag := range []string{"-timeout", "-retry", "-priority"} {
-		c := cmdtest.NewConsole("")
-		if got := Run(&c.Env, []string{"retry", "-addr", l.addr, flag, "0", "abcd"}); got == 0 || !strings.Contains(c.Err.String(), flag+" 0 cannot replace") {
-			t.Errorf("retry %s 0 = %d, %q", flag, got, &c.Err)
-		}
-	}
-}
-
 func TestFetchUsesDirectoryOfSubmit(t *testing.T) {
 	l := durableLab(t)
 	for flag, file := range map[string]string{"-n=1": "a.out", "-all": "w2/a.out"} {

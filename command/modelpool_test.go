@@ -37,6 +37,7 @@ const submitter = 1
 type pool struct {
 	*agenttest.Cluster
 	t       *testing.T
+	stdin   string // of each command
 	keepers []string
 	api     http.Handler // of the submitter
 
@@ -149,7 +150,7 @@ type answer struct {
 func (p *pool) scagent(args ...string) answer {
 	var stdout, stderr bytes.Buffer
 	env := &command.Env{
-		Stdin:   strings.NewReader(""),
+		Stdin:   strings.NewReader(p.stdin),
 		Stdout:  &stdout,
 		Stderr:  &stderr,
 		Getenv:  func(string) string { return "" },

@@ -148,7 +148,7 @@ func TestScheduleShowsFailuresAfterSuccessAndRestart(t *testing.T) {
 		p.typeOn(submitter)
 		time.Sleep(time.Second)
 
-		p.wantLines("tasks", `done; 2 failed, the latest at `)
+		p.wantLines("tasks", `; 2 failed, the latest at .*; last \w+ done$`)
 		p.wantLines("status "+id, `Failed run: .* on n\d: exit status 4\nFailed run: .*: exit status 3$`)
 	})
 }

@@ -265,6 +265,7 @@ func (r *tour) files() {
 	r.ok("GET /v1/runs/"+saving+"/events", "")
 	saved := ask[[]schema.TaskStatus](r, "GET /v1/runs/"+saving+"/checkpoints", "")[0]
 	r.ok("GET /v1/tasks/"+saved.ID.String()+"/files/"+saved.Checkpoint.Blob, "")
+	r.ok("POST /v1/tasks/"+saved.ID.String()+"/selection", `{"blob":"`+saved.Checkpoint.Blob+`","patterns":["x"]}`)
 
 	prepared := r.submit(`{"task":{"kind":"command","argv":["true"],"setup":"echo ready"}}`)
 	r.ok("GET /v1/runs/"+prepared+"/events", "")

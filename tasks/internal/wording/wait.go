@@ -112,6 +112,9 @@ var runResults = map[tasks.RunResult]string{
 // earlierRuns returns the end of the line of a schedule.
 func earlierRuns(s *tasks.ScheduleState) string {
 	line := ""
+	if s.Failed > 0 && s.LastResult != tasks.RunFailed { // the last run would hide them
+		line += fmt.Sprintf("; %d failed, the latest at %s", s.Failed, calendar.Format(s.LastFailure))
+	}
 	if !s.LastRun.IsZero() {
 		line += fmt.Sprintf("; last %s %s", s.LastRun.Short(), runResults[s.LastResult])
 	}
@@ -126,9 +129,6 @@ func earlierRuns(s *tasks.ScheduleState) string {
 		line += fmt.Sprintf("; %d missed", s.Missed)
 	}
 
-	if isOnlyLast := s.Failed == 1 && s.LastResult == tasks.RunFailed; s.Failed > 0 && !isOnlyLast {
-		line += fmt.Sprintf("; %d failed, the latest at %s", s.Failed, calendar.Format(s.LastFailure))
-	}
 	return line
 }
 
