@@ -29,7 +29,7 @@ func (w *watcher) requestHere(ctx context.Context, c *client.Client) {
 		m.here = nil
 		return
 	}
-	if m.help || m.output != nil || time.Now().Before(w.hereDue) {
+	if !m.showsPanes() || time.Now().Before(w.hereDue) {
 		return
 	}
 
@@ -61,18 +61,11 @@ func (m *model) drawHere(g *canvas, now time.Time, y int) int {
 	columns := []column{{"OWNER", g.width / 4, false}, {"TIME", 6, true}, {"CPU", 6, true}, {"MEMORY", 8, true}, {"NAME", 0, false}}
 	fitColumns(columns, rows)
 
-	titles := make([]string, len(columns))
-	for i, c := range columns {
-		titles[i] = c.title
-	}
-	g.fill(y, styleTitle)
-	drawCells(g, y, columns, titles, func(int) tcell.Style { return styleTitle })
-
 	title := fmt.Sprintf("%d %s on this host", len(m.here), tasks.Plural(len(m.here), "task", "tasks"))
 	if len(shown) < len(m.here) {
 		title = fmt.Sprintf("%d of %s", len(shown), title)
 	}
-	g.put(g.width-textWidth(title)-1, y, g.width, title, styleTitle)
+	drawTitles(g, y, columns, title, styleTitle)
 
 	for i, cells := range rows {
 		drawCells(g, y+1+i, columns, cells, func(int) tcell.Style { return stylePlain })

@@ -44,6 +44,11 @@ func (m *model) handleKey(k string, now time.Time) {
 		m.help = false
 	case k == "?":
 		m.help = true
+	case m.pool.open:
+		m.pressPoolJobs(k, now)
+	case k == "o":
+		m.output = nil
+		m.pool.open = true
 	case k == "c":
 		m.askCancel()
 	case k == "r":
@@ -129,7 +134,7 @@ func (m *model) pressOutput(k string) {
 }
 
 func (m *model) typeFilter(k string, now time.Time) {
-	f := &m.lists[m.focus].filter
+	f := &m.focusedList().filter
 	switch {
 	case k == "Enter":
 		m.typing = false
@@ -145,7 +150,7 @@ func (m *model) typeFilter(k string, now time.Time) {
 		*f += k
 	default:
 		m.typing = false
-		m.pressPane(k, now)
+		m.handleKey(k, now)
 	}
 
 	if m.focus == paneRuns {

@@ -25,6 +25,7 @@ type model struct {
 	keepers api.Keepers // their last answer
 
 	here []api.HostTask // that run on the agent's host
+	pool poolJobs
 
 	lists    [numPanes]list
 	answered [numPanes]lastAnswer
@@ -36,7 +37,7 @@ type model struct {
 	overview *api.RunOverview // of that run; nil: not received yet, or forgotten
 	usages   render.Usages    // of its running tasks
 
-	output *output // nil: the panes are visible
+	output *output // nil: no output is visible
 	help   bool
 	typing bool // the filter of the focused pane
 	ask    *wish
@@ -140,6 +141,17 @@ func (m *model) noAnswer(err error, now time.Time) {
 	m.known = false // another agent may answer next
 }
 
+// showsPanes reports whether no other view replaces the panes.
+func (m *model) showsPanes() bool { return !m.help && m.output == nil && !m.pool.open }
+
+// focusedList returns the list that gets the keys.
+func (m *model) focusedList() *list {
+	if m.pool.open {
+		return &m.pool.list
+	}
+	return &m.lists[m.focus]
+}
+
 // run returns the selected run, or nil.
 func (m *model) run() *run {
 	r, _ := m.lists[paneRuns].current().(*run)
@@ -155,6 +167,7 @@ func (m *model) task() *task {
 // applyFilters applies the filters. Until the user chooses a run, the selected one stays selected until
 // it has ended.
 func (m *model) applyFilters(now time.Time) {
+	m.pool.applyFilter()
 	m.lists[paneMembers].applyFilter()
 	runs := &m.lists[paneRuns]
 	runs.applyFilter()
@@ -225,6 +238,11 @@ func (m *model) nextRequest(now time.Time) request {
 	}
 
 	req.members = m.output == nil && due(paneMembers)
+	if m.pool.open { // only the first line needs the members
+		req.info = req.members && !m.known
+		return req
+	}
+
 	if runs := &m.lists[paneRuns]; due(paneRuns) {
 		req.runs = min(max(leastRuns, runs.top+2*runs.visible), filteredRuns)
 		if runs.filter != "" {

@@ -141,6 +141,18 @@ func drawCells(g *canvas, y int, columns []column, cells []string, style func(co
 	}
 }
 
+// drawTitles draws the titles of columns in row y, and at its end the title of their list.
+func drawTitles(g *canvas, y int, columns []column, title string, style tcell.Style) {
+	titles := make([]string, len(columns))
+	for i, c := range columns {
+		titles[i] = c.title
+	}
+
+	g.fill(y, style)
+	drawCells(g, y, columns, titles, func(int) tcell.Style { return style })
+	g.put(g.width-textWidth(title)-1, y, g.width, title, style)
+}
+
 // drawPane draws the titles of a pane and its columns in row y, and below it the rows that
 // fit into height.
 func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
@@ -158,16 +170,8 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 	if m.focus == p {
 		style = styleFocus
 	}
-	g.fill(y, style)
+	drawTitles(g, y, columns, m.title(p), style)
 
-	titles := make([]string, len(columns))
-	for i, c := range columns {
-		titles[i] = c.title
-	}
-	drawCells(g, y, columns, titles, func(int) tcell.Style { return style })
-
-	title := m.title(p)
-	g.put(g.width-textWidth(title)-1, y, g.width, title, style)
 	if len(rows) == 0 && height > 0 {
 		g.put(1, y+1, g.width-1, m.emptyText(p), styleFaint)
 	}

@@ -111,7 +111,11 @@ func (r *run) label() string { return cmp.Or(r.Name, r.Command) }
 func (r *run) id() string { return r.Run.String() }
 
 func (r *run) texts() []string {
-	return []string{r.Name, r.Command, string(r.state), r.why, r.id()}
+	texts := []string{r.Name, r.Command, string(r.state), r.why, r.id()}
+	if t := r.singleTask(); t != nil { // lists name such a job by its task
+		texts = append(texts, t.ID.String())
+	}
+	return texts
 }
 
 // badShare makes a run red: at least one of this many ended tasks has failed.

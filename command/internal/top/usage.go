@@ -25,7 +25,7 @@ func (w *watcher) requestUsage(ctx context.Context, c *client.Client) {
 		m.usages = nil
 		return
 	}
-	if m.help || m.output != nil || time.Now().Before(w.usageDue) {
+	if !m.showsPanes() || time.Now().Before(w.usageDue) {
 		return
 	}
 

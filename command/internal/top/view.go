@@ -50,6 +50,8 @@ func (m *model) draw(screen tcell.Screen, now time.Time) {
 				g.put(0, i+1, width, line, stylePlain)
 			}
 		}
+	case m.pool.open:
+		m.pool.draw(g, now)
 	case m.output != nil:
 		m.output.draw(g, now, m.task(), 1, height-3)
 	default:
@@ -75,6 +77,9 @@ func (m *model) drawHead(g *canvas, now time.Time) {
 		busy, all, without := m.slots()
 		text = fmt.Sprintf("%s in %s: %d/%d slots busy", m.info.Name, m.info.Cluster, busy, all)
 		style = stylePlain
+		if busy > 0 && m.showsPanes() {
+			text += " (o: for whom)"
+		}
 		if without > 0 {
 			text += fmt.Sprintf(", %d %s no work", without, tasks.Plural(without, "worker gets", "workers get"))
 		}
@@ -144,7 +149,7 @@ func (m *model) drawFoot(g *canvas, now time.Time) {
 		g.ShowCursor(x, y)
 		g.put(x+2, y, g.width, "enter: change  esc: no", styleFaint)
 	case m.typing:
-		x := g.put(0, y, g.width-30, "/"+m.lists[m.focus].filter, styleStrong)
+		x := g.put(0, y, g.width-30, "/"+m.focusedList().filter, styleStrong)
 		g.ShowCursor(x, y)
 		g.put(x+2, y, g.width, "enter: keep  esc: show all", styleFaint)
 	case m.notice != "" && now.Sub(m.noticeAt) < noticeFor:
@@ -161,6 +166,8 @@ func (m *model) keyLine(width int) string {
 	switch {
 	case m.help:
 		keys = []string{"any key: back"}
+	case m.pool.open:
+		keys = m.pool.keys()
 	case m.output != nil:
 		keys = []string{"esc: back", "arrows: scroll", "end: follow", "c: cancel"}
 	case m.focus == paneMembers:

@@ -156,6 +156,7 @@ func (w *watcher) startRequests(ctx context.Context) {
 
 	w.requestHere(ctx, c)
 	w.requestUsage(ctx, c)
+	w.requestPoolJobs(ctx, c)
 
 	for _, k := range w.model.wishes {
 		w.start(ctx, func() func() {

@@ -1,0 +1,132 @@
+package top
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/render"
+)
+
+// A request for the jobs of the pool reaches every master, so a large pool gets a longer pause. The page has the same rule.
+const (
+	poolJobsEvery     = 10 * time.Second
+	poolJobsPerMember = 100 * time.Millisecond
+
+	// poolJobsTimeout lets the agent wait for many silent masters.
+	poolJobsTimeout = time.Minute
+)
+
+// poolJobs is the view of the open jobs of all agents. It replaces the panes while it is open.
+type poolJobs struct {
+	list
+	open bool
+
+	asking     bool      // a request is under way
+	answeredAt time.Time // zero: no request has ended yet
+
+	holders  string   // the slots of each owner
+	warnings []string // why jobs are missing
+}
+
+// poolJobsDue reports whether the view needs a new answer.
+func (m *model) poolJobsDue(now time.Time) bool {
+	if !m.pool.open || m.help || m.pool.asking {
+		return false
+	}
+
+	members := len(m.lists[paneMembers].unfiltered)
+	pause := max(poolJobsEvery, time.Duration(members)*poolJobsPerMember)
+	return now.Sub(m.pool.answeredAt) >= pause
+}
+
+// requestPoolJobs requests the jobs of the pool if that is due. The request is separate, because a silent master delays it.
+func (w *watcher) requestPoolJobs(ctx context.Context, c *client.Client) {
+	m := w.model
+	if !m.poolJobsDue(time.Now()) {
+		return
+	}
+
+	m.pool.asking = true
+	w.start(ctx, func() func() {
+		ctx, cancel := context.WithTimeout(ctx, poolJobsTimeout)
+		defer cancel()
+		all, err := c.PoolJobs(ctx)
+		return func() { m.pool.store(&all, err, time.Now()) }
+	})
+}
+
+// store stores the outcome of a request.
+func (p *poolJobs) store(all *schema.PoolJobs, err error, now time.Time) {
+	p.asking = false
+	p.answeredAt = now
+
+	p.holders = render.SlotsByOwner(all.Jobs)
+	p.warnings = render.UnlistedAgents(all)
+	if err != nil {
+		p.warnings = []string{poolJobsErrorText(err)}
+	}
+
+	p.unfiltered = poolJobsOf(all.Jobs)
+	p.applyFilter()
+}
+
+func poolJobsErrorText(err error) string {
+	var refusal *schema.Error
+	if errors.As(err, &refusal) {
+		switch refusal.Code {
+		case schema.CodeNotFound:
+			return "this agent needs an upgrade to list the jobs of the pool"
+		case schema.CodeWorkerToken:
+			return "this host has only a worker token; list the jobs of the pool on a host that may submit"
+		}
+	}
+	return "the jobs of the pool are unknown: " + err.Error()
+}
+
+// pressPoolJobs handles a key while the view is open.
+func (m *model) pressPoolJobs(k string, now time.Time) {
+	p := &m.pool
+
+	switch k {
+	case "o":
+		p.open = false
+	case "Esc":
+		p.open = p.filter != "" // as in the panes, the filter goes first
+		p.filter = ""
+		p.applyFilter()
+	case "/":
+		m.typing = true
+	case "Enter":
+		m.showPoolJob(now)
+	case "c", "r", "h", "p", "j":
+		m.notice = "open the job with enter first"
+	default:
+		if by := rowsMoved(k, p.visible); by != 0 {
+			p.moved = true
+			p.choose(p.at + by)
+		}
+	}
+}
+
+// showPoolJob shows the selected job in the panes. It uses the filter, which also finds a job that is not among the newest.
+func (m *model) showPoolJob(now time.Time) {
+	j, isSelected := m.pool.current().(*poolJob)
+	if !isSelected {
+		return
+	}
+	if j.ID.IsZero() {
+		m.notice = "this job cannot be opened here: the agent " + j.Agent + " does not list its id"
+		return
+	}
+
+	m.pool.open = false
+	m.focus = paneRuns
+	m.notice = "esc shows all runs again"
+
+	m.lists[paneRuns].filter = j.ID.Short()
+	m.answered[paneRuns] = lastAnswer{}
+	m.applyFilters(now)
+}
