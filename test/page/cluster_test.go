@@ -20,6 +20,7 @@ type cluster struct {
 	dir     string
 	program string
 	join    string // address of the first agent
+	asked   string // name of the agent that commands use
 	http    string // address of its API
 	agents  map[string]*exec.Cmd
 	args    map[string][]string
@@ -42,7 +43,7 @@ func newCluster(t *testing.T) *cluster {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	os.Chmod(dir, 0o755) // tasks of root's agents run as nobody
-	c := &cluster{t: t, dir: dir, program: filepath.Join(dir, "scagent"), join: freePort(t), http: freePort(t), agents: map[string]*exec.Cmd{}, args: map[string][]string{}}
+	c := &cluster{t: t, dir: dir, program: filepath.Join(dir, "scagent"), join: freePort(t), asked: "m", http: freePort(t), agents: map[string]*exec.Cmd{}, args: map[string][]string{}}
 	build := exec.Command("go", "build", "-C", "../..", "-o", c.program, ".")
 	if built := os.Getenv("SCAGENT_PROGRAM"); built != "" {
 		build = exec.Command("cp", built, c.program)
@@ -112,11 +113,19 @@ func (c *cluster) kill(name string) {
 	cmd.Wait()
 }
 
-// command returns a scagent command for the agent m.
+// at returns the same cluster, with commands for another agent than m.
+func (c *cluster) at(name, http string) *cluster {
+	other := *c
+	other.asked = name
+	other.http = http
+	return &other
+}
+
+// command returns a scagent command for the asked agent.
 func (c *cluster) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(c.program, args...)
 	cmd.Dir = c.dir
-	cmd.Env = slices.Concat(os.Environ(), homeIn(c.dir), []string{"SCAGENT_ADDR=http://" + c.http, "SCAGENT_TOKEN_FILE=" + filepath.Join(c.dir, "m", "api-token")})
+	cmd.Env = slices.Concat(os.Environ(), homeIn(c.dir), []string{"SCAGENT_ADDR=http://" + c.http, "SCAGENT_TOKEN_FILE=" + filepath.Join(c.dir, c.asked, "api-token")})
 	return cmd
 }
 

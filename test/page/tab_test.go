@@ -196,3 +196,12 @@ func medians(costs []cost) string {
 	slices.Sort(all)
 	return fmt.Sprintf("CPU time on median: %.0f ms of the main thread without layout and style, %.0f ms with them", script[len(costs)/2], all[len(costs)/2])
 }
+
+// fitsPhone checks that the view needs no horizontal scrolling in a narrow window.
+func (p *tab) fitsPhone() {
+	p.t.Helper()
+	p.must(p.b.Look(360, 660, "dark"))
+	p.must(p.b.Wait(`[...document.querySelectorAll('html, section, .whole, .one, .list')].every((e) => e.scrollWidth <= e.clientWidth + 1)`))
+	p.shoot("phone")
+	p.must(p.b.Look(1366, 660, "light"))
+}

@@ -36,9 +36,9 @@ export async function request(method, path, body, signal, headers = {}) {
 
 export const call = async (method, path, body, signal) => (await request(method, path, body, signal)).json();
 
-// get reads JSON that the agent answers at once, and fails after 20 seconds.
-export function get(path, signal) {
-	const late = AbortSignal.timeout(20000);
+// get reads JSON that the agent answers at once, and fails after a timeout in milliseconds.
+export function get(path, signal, timeout = 20000) {
+	const late = AbortSignal.timeout(timeout);
 	return call('GET', path, undefined, signal ? AbortSignal.any([signal, late]) : late);
 }
 

@@ -7,7 +7,7 @@ import { byName, clock, count } from './format.js';
 import { hereCard } from './here.js';
 import { openMember } from './member.js';
 import { progress, runLink, runWords, timeLeft, timeLimit } from './parts.js';
-import { causes, hasProblems, health, isOnTime, waitText } from './rules.js';
+import { causes, hasProblems, health, isOnTime, takesTasks, waitText } from './rules.js';
 import { changed, members, now, runs } from './store.js';
 
 const day = 86400e3;
@@ -53,6 +53,13 @@ function failedRun(r) {
 const openRun = (r) => [el('p.title', runLink(r)), r.count > 1 && progress(r), el('p.note', runWords(r)),
 	el('p', r.task && r.running ? timeLimit(r.task) : timeLeft(r)), (r.preparing > 0 || !r.running && r.queued > 0) && el(isOnTime(r) ? 'p.note' : 'p.warn', waitText(r))];
 
+// fullPool leads to the jobs of the pool if no worker has a free slot.
+function fullPool() {
+	const workers = [...members.values()].filter(takesTasks);
+	const isFull = workers.length > 0 && workers.every((m) => m.busy >= m.slots);
+	return isFull && el('p', { key: 'full' }, 'All slots are busy. ', el('a', { href: '#/queue' }, 'See who holds them'));
+}
+
 export function drawHome(box) {
 	const ill = [...members.values()].map((m) => ({ id: m.id, name: m.name, ...health(m) })).filter((m) => m.rank === 0);
 	ill.sort((a, b) => byName(a.level, b.level) || byName(a.name, b.name));
@@ -65,7 +72,7 @@ export function drawHome(box) {
 	fill(box,
 		card('wrong', 'Needs attention', 'No host has a problem, and no run has failed in the last day.',
 			problem && el('p.bad', { role: 'alert' }, `Keepers: ${problem}`), items('ill', ill, illHost), items('failed', failed, failedRun)),
-		card('now', 'Running and waiting', 'Nothing that was submitted to this node runs or waits.', items('open', open, openRun)),
+		card('now', 'Running and waiting', 'Nothing that was submitted to this node runs or waits.', fullPool(), items('open', open, openRun)),
 		hereCard(),
 		card('lately', 'Ended lately', 'No other run has ended.', items('ended', ended, (r) => endedRun(r))));
 }

@@ -10,7 +10,12 @@ import * as store from './store.js';
 import { openSubmit } from './submit.js';
 
 // The other views are loaded later, so that the first one appears sooner.
-const views = { pool: () => pool, tasks: () => import('./runs.js'), events: () => import('./events.js') };
+const views = {
+	pool: () => pool,
+	tasks: () => import('./runs.js'),
+	queue: () => import('./pooljobs.js'),
+	events: () => import('./events.js'),
+};
 const made = {};
 const focused = new Map(); // the element that had the focus last, by address
 let address; // that is shown
@@ -22,7 +27,7 @@ async function show(place) {
 	const view = await views[name]?.();
 	for (const s of document.querySelectorAll('main > section')) s.hidden = s.id !== name;
 	for (const a of document.querySelectorAll('nav a')) a.ariaCurrent = a.dataset.view === name ? 'page' : null;
-	setTitle({ pool: 'Pool', tasks: 'Tasks', events: 'Events' }[name] ?? 'No such page');
+	setTitle({ pool: 'Pool', tasks: 'Tasks', queue: 'Queue', events: 'Events' }[name] ?? 'No such page');
 	if (view && !made[name]) view.make(byId(name));
 	if (view) made[name] = view;
 	for (const other of Object.values(made)) if (other !== view) other.hide?.();
@@ -64,7 +69,7 @@ function linked() {
 function named() {
 	const { info } = store.now;
 	const alive = [...store.members.values()].filter((m) => m.status === 'alive').length;
-	if (!byId('node').firstChild) setTimeout(() => [views.tasks, views.events].forEach((f) => f()), 500);
+	if (!byId('node').firstChild) setTimeout(() => [views.tasks, views.queue, views.events].forEach((f) => f()), 500);
 	fill(byId('node'), `${info.name} · ${plural(alive, 'member')}`);
 	byId('node').title = visible(`${info.cluster}: ${info.trust}`);
 }

@@ -3,7 +3,7 @@
 import { el } from './dom.js';
 import { clock, plural, seconds, took } from './format.js';
 import { runAddress } from './route.js';
-import { failures, isOpen, label, retries, runLevel, runState, secondsLeft, totals } from './rules.js';
+import { failedRuns, failures, isOpen, label, retries, runLevel, runState, secondsLeft, totals } from './rules.js';
 import { stopping } from './store.js';
 
 export const taskWord = (t) => (isOpen(t) && (t.stopping || stopping.has(t.id) || stopping.has(t.run)) ? 'stopping' : t.phase ?? t.state);
@@ -15,6 +15,7 @@ export const runLink = (r) => el('a.line', { href: runAddress(r.run), title: r.c
 export const runWords = (r) => [
 	el('span', { className: runLevel(r) }, runWord(r)),
 	r.count > 1 || r.growing ? ` · ${totals(r)}` : r.task?.worker && ` ${r.queued ? 'for' : 'on'} ${r.task.worker}`,
+	failedRuns(r) > 0 && [' · ', el('span.bad', plural(failedRuns(r), 'failed run'))],
 	r.retries && ` · ${plural(retries(r), 'retry', 'retries')}`,
 	r.started_at && ` · ${took(seconds(r.started_at, r.finished_at))}`,
 ];

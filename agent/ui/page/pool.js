@@ -1,7 +1,7 @@
 // The first view: the answers of home.js, beside the members with their state and tasks.
 
 import { debounce, el, fill } from './dom.js';
-import { byName, count, json, plural } from './format.js';
+import { byName, bytes, count, json, plural } from './format.js';
 import { drawHome } from './home.js';
 import { List } from './list.js';
 import { openMember } from './member.js';
@@ -23,7 +23,7 @@ export function make(view) {
 	keepers = el('p.figures', { id: 'keepers', hidden: true });
 	const box = el('div.members');
 	view.append(home, el('div.hosts', el('h2.unseen', 'Hosts'), summary, keepers, el('div.bar', search, action, explanation), box));
-	const columns = [['pick', el('span.unseen', 'Chosen')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['work', 'Tasks'], ['data', 'Data and roles']];
+	const columns = [['pick', el('span.unseen', 'Chosen')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['memory', 'Memory used'], ['work', 'Tasks'], ['data', 'Data and roles']];
 	list = new List(box, { render, key: (m) => m.id, open: (m) => openMember(m.id), toggle, label: 'Hosts', columns });
 	for (const what of ['members', 'tasks', 'runs', 'keepers']) on(what, draw);
 	on('second', () => home.checkVisibility() && drawHome(home));
@@ -58,8 +58,10 @@ function drawFigures(all) {
 	const sum = (field) => usable.reduce((n, m) => n + m[field], 0);
 	const without = all.filter((m) => isWorker(m) && m.rank < 3).length - usable.length;
 	const figure = (n, text, level) => el('span', { className: level }, el('b', count(n)), ' ', text);
+	const forWhom = sum('busy') > 0 && [': ', el('a', { href: '#/queue' }, 'for whom?')];
 	fill(summary, figure(usable.length, usable.length === 1 ? 'worker takes tasks' : 'workers take tasks'),
-		figure(sum('busy'), `of ${plural(sum('slots'), 'slot')} busy`), without > 0 && figure(without, without === 1 ? 'gets no work' : 'get no work', 'warn'));
+		figure(sum('busy'), [`of ${plural(sum('slots'), 'slot')} busy`, forWhom]),
+		without > 0 && figure(without, without === 1 ? 'gets no work' : 'get no work', 'warn'));
 	const kept = now.keepers?.keepers;
 	keepers.hidden = !kept?.length;
 	fill(keepers, 'Keepers:', kept?.map((k) => el(k.lacks ? 'span.warn' : 'span', `${k.name} ${k.state}, ${k.lacks ? `lacks ${k.lacks}` : 'up to date'}`)));
@@ -69,6 +71,18 @@ function drawFigures(all) {
 function work(m) {
 	const own = [...Map.groupBy(m.tasks, (t) => t.run)].map(([id, tasks]) => `${tasks.length > 1 ? `${tasks.length} × ` : ''}${jobOf(id) ? label(jobOf(id)) : 'a task'}`);
 	return own.join(', ') || (m.busy && m.status === 'alive' ? 'of other nodes' : '');
+}
+
+// memory shows how much memory all programs of a host use. A free memory of 0 is unknown.
+function memory(m) {
+	const { memory: total, free_memory: free } = m.facts ?? {};
+	const isKnown = m.status === 'alive' && total > 0 && free > 0;
+	if (!isKnown) return el('span.memory');
+
+	const percent = Math.round(100 * Math.max(0, total - free) / total);
+	return el('span.memory', { title: `about ${bytes(free)} free` },
+		el('small', `${percent} % of ${bytes(total)}`),
+		progress({ running: percent, free: 100 - percent }));
 }
 
 function render(m) {
@@ -81,6 +95,7 @@ function render(m) {
 		m.match === undefined ? text(`why.${m.level || 'note'}`, m.note) : text(m.match ? 'why.good' : 'why.note', `${m.match ? '✓' : '–'} ${m.why}`),
 		el('span.slots', isWorker(m) && m.status === 'alive' && [progress({ running: m.busy, free: m.slots - m.busy }), el('small', `${m.busy}/${m.slots}`)]),
 		text('load', load >= 0 && m.status === 'alive' ? `${loadText(load)} / ${cpus} CPU` : ''),
+		memory(m),
 		text('work', work(m)),
 		text('data', [json(m.data), ...resources, m.roles.join(', ')].filter(Boolean).join(' · ')),
 	];

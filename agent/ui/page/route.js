@@ -35,7 +35,7 @@ export function setTitle(text) {
 export async function resolve(address) {
 	const [view, first, second] = address.split('/').slice(1);
 	if (!view) return { view: 'pool' };
-	if (view === 'events') return { view };
+	if (view === 'events' || view === 'queue') return { view };
 	if (view === 'tasks') return { view, open: Boolean(first), host: new URLSearchParams(`h=${second ?? ''}`).get('h') };
 	const run = view === 'run' && (ids.get(`#/run/${first}`) ?? await findRun(Number(first)));
 	const task = run && second ? ids.get(address) ?? await findTask(run, second - 1) : undefined;

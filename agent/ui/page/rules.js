@@ -35,6 +35,9 @@ export function withTasks(member, tasks = []) {
 	return Object.assign(m, health(m));
 }
 
+// poolJobsPause returns the milliseconds between two requests for the jobs of a pool. Each reaches every master.
+export const poolJobsPause = (members) => Math.max(10000, 100 * members);
+
 export const ended = (r) => r.count - r.queued - r.running;
 export const failures = (r) => r.failed + r.lost;
 export const hasProblems = (r) => failures(r) > 0 && !r.found; // a search may succeed in spite of failures
@@ -49,6 +52,9 @@ export function runState(r) {
 
 // isOnTime reports whether a job of -at or -every waits only for its time, which is no warning.
 export const isOnTime = (x) => ['time', 'schedule'].includes(waitOf(x).code);
+
+// failedRuns returns how many runs of a schedule have failed. It is 0 for other jobs.
+export const failedRuns = (x) => x.wait?.schedule?.failed ?? 0;
 
 // waitText returns why a run waits, as a line of its own.
 export function waitText(r) {

@@ -7,6 +7,7 @@ import { el, fill, say, throttle } from './dom.js';
 import { count, plural, seconds, shortID } from './format.js';
 import { Files } from './files.js';
 import { progress, runWords, timeLeft } from './parts.js';
+import { Report } from './report.js';
 import { go, runAddress, setTitle, taskAddress } from './route.js';
 import { causes, ended, failures, isOnTime, label, retries, runState, totals, waitText } from './rules.js';
 import { mayBeRetried, now, on, rounds, running } from './store.js';
@@ -20,12 +21,13 @@ const maxKnown = 20000; // tasks of a run that the page loads for the timeline
 export class Detail {
 	constructor(box) {
 		const open = (t) => go(taskAddress(t));
-		for (const part of ['about', 'find', 'causes', 'files', 'timeline', 'tasktable', 'one']) this[part] = el(`div.${part}`);
-		this.all = el('div.whole', this.about, this.find, this.causes, this.files, this.timeline, this.tasktable);
+		for (const part of ['about', 'find', 'causes', 'report', 'files', 'timeline', 'tasktable', 'one']) this[part] = el(`div.${part}`);
+		this.all = el('div.whole', this.about, this.find, this.causes, this.report, this.files, this.timeline, this.tasktable);
 		box.append(this.all, this.one);
 		this.chart = new Timeline(this.timeline, open);
 		this.tasks = new TaskTable(this.tasktable, this.find, open, () => this.draw());
 		this.made = new Files(this.files);
+		this.reported = new Report(this.report, true);
 		this.task = new TaskView(this.one);
 		this.refresh = throttle(() => this.read(), 1000);
 		on('task', (t) => this.took(inJob(t)));
@@ -175,6 +177,8 @@ export class Detail {
 			!this.run && !list.length && el('p.note', 'Tasks appear here when they are submitted to this node: with “Run…”, with scagent submit or map, or by a program.'));
 		this.drawCauses(searching ? list.filter((t) => this.tasks.matches(t)) : list, searching);
 		this.find.hidden = this.tasktable.hidden = !list.length && !r?.count && !searching;
+		this.reported.show(this.run, r);
+		this.report.hidden = searching;
 		this.files.hidden = searching;
 		this.timeline.hidden = searching || !list.some((t) => t.started_at);
 		if (!this.timeline.hidden) this.chart.draw(list, r ? ended(r) : 0);

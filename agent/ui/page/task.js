@@ -8,16 +8,19 @@ import { Files } from './files.js';
 import { bytes, clock, plural, seconds, shortID, took } from './format.js';
 import { Output } from './output.js';
 import { fields, taskWord, timeLimit } from './parts.js';
+import { Report } from './report.js';
 import { setTitle } from './route.js';
 import { cause, details, hasFailed, isOnTime, isOpen, label, retries } from './rules.js';
 import { jobOf, mayBeRetried, on } from './store.js';
-import { measure, usageText } from './usage.js';
+import { measure, samplesOf, usageText } from './usage.js';
+import { usageCharts } from './usagecharts.js';
 
 export class TaskView {
 	constructor(box) {
 		const [files, output] = [el('div.files'), el('div.written')];
 		this.about = el('div.about');
-		box.append(this.about, files, output);
+		this.report = new Report(el('div.report'), false);
+		box.append(this.about, this.report.box, files, output);
 		this.files = new Files(files);
 		this.out = new Output(output);
 		on('task', (t) => [this.id, this.task?.retry].includes(t.id) && this.load());
@@ -115,7 +118,8 @@ export class TaskView {
 		const title = `Task ${shortID(this.id)}${name}`;
 		const job = t && isOpen(t) && jobOf(t.run);
 		setTitle(`Task${name}`);
-		if (t?.state === 'running') measure(t.id);
+		if (t?.state === 'running') measure(t.id, t.started_at);
+		this.report.show(this.id, t);
 		fill(this.about,
 			el('div.title', el('a.back.always', { href: this.back[0] }, `← ${this.back[1]}`), el('h2.line', { tabIndex: -1, title: t?.command }, title),
 				job && job.count === 1 && changeButtons(job), t && (isOpen(t) ? cancelButton(asRun(t)) : this.whyNot === '' && retryButton(asRun(t)))),
@@ -126,6 +130,7 @@ export class TaskView {
 function about(t, job) {
 	const open = isOpen(t);
 	const ran = t.started_at && t.state !== 'queued' && !t.phase && took(seconds(t.started_at, open ? null : t.finished_at));
+	const ofLargest = t.peak_memory_bytes > t.max_rss_bytes && ' in its largest process';
 	return [
 		fields([
 			['State', el(hasFailed(t) ? 'span.bad' : 'span', el(`i.dot.${t.state}`), taskWord(t), !open && details(t) && `: ${details(t)}`)],
@@ -134,10 +139,11 @@ function about(t, job) {
 			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)], ['Retries', t.retry && `${retries(t)}`],
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
 			['Uses', usageText(t)],
-			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`]],
+			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`, ofLargest]],
 			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', t.notice],
 			['Owner', t.owner], ['Cancelled by', t.cancelled_by],
 		]),
+		usageCharts(samplesOf(t)),
 		t.attempts && [el('h3', plural(t.attempts.length, 'attempt')), el('ol.attempts', t.attempts.map((a) => el('li', { value: a.attempt }, `on ${a.worker}`,
 			a.started_at && a.finished_at && `, ${took(seconds(a.started_at, a.finished_at))}`, ': ', a.finished_at ? a.reason ? el('span.bad', cause(a)) : 'done' : 'under way')))],
 	];

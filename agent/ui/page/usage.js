@@ -5,19 +5,34 @@ import { bytes, took } from './format.js';
 import { changed } from './store.js';
 
 const reasons = { no_answer: 'no answer from the worker', old_worker: "the worker's scagent is too old", platform: 'the worker does not run Linux' };
+const maxAge = 30 * 60000; // of a sample
 let shown = { list: [] }; // the run or task of the view
 
 // measure reads the usage of a run or a task, at most every 2 s. An older agent lacks the route.
-export async function measure(id) {
-	if (id !== shown.id) shown = { id, list: [], due: 0 };
+// started is the start of a task's attempt, because each attempt has its own samples.
+export async function measure(id, started) {
+	if (id !== shown.id || started !== shown.started) shown = { id, started, list: [], samples: [], due: 0 };
 	const mine = shown;
 	if (Date.now() < mine.due || document.hidden) return;
 
 	mine.due = Infinity;
 	mine.list = await get(`v1/runs/${id}/usage`).catch(() => []);
 	mine.due = Date.now() + 2000;
+	addSample(mine);
 	changed('second');
 }
+
+function addSample(view) {
+	const usage = view.list.find((u) => u.id === view.id);
+	if (!usage || usage.unmeasured) return;
+
+	const at = Date.now();
+	view.samples = view.samples.filter((s) => at - s.at < maxAge);
+	view.samples.push({ ...usage, at });
+}
+
+// samplesOf returns the usage of a task since its view was opened. The samples stay when the task ends.
+export const samplesOf = (t) => (t.id === shown.id ? shown.samples : []);
 
 // usageText returns the figures of a running task, or why it has none.
 export function usageText(t) {

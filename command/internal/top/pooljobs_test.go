@@ -27,7 +27,7 @@ func sharedPool(own tasks.ID) *model {
 	m.pool.store(&schema.PoolJobs{
 		Jobs: []schema.PoolJob{
 			{Agent: "n2", Owner: "ann@n2", Name: "train\x1b", Slots: 6, Running: 3, Waiting: 120, QueuedAt: *ago(time.Hour)},
-			{ID: own, Agent: "n1", Owner: "bob@n1", Command: "backup /data", Waiting: 1, QueuedAt: *ago(time.Minute)},
+			{ID: own, Agent: "n1", Owner: "bob@n1", Command: "backup /data", Waiting: 1, Wait: tasks.WaitHeld, QueuedAt: *ago(time.Minute)},
 		},
 		Silent: []string{"n7"},
 		TooOld: []string{"n8"},
@@ -59,7 +59,7 @@ func TestPoolJobsNameOwnersAndMissingAgents(t *testing.T) {
 		"have not answered: n7",
 		"need an upgrade: n8",
 		`>ann@n2      6      120  1h00m  train\x1b`,
-		" bob@n1      0        1  1m00s  backup /data",
+		" bob@n1      0        1  1m00s  backup /data (held)",
 	)
 }
 

@@ -18,6 +18,13 @@ type poolJob struct {
 	key string
 }
 
+// waitNotes mark jobs that do not wait for slots.
+var waitNotes = map[tasks.WaitCode]string{
+	tasks.WaitSchedule: " (schedule)",
+	tasks.WaitTime:     " (starts later)",
+	tasks.WaitHeld:     " (held)",
+}
+
 // poolJobsOf returns the rows of jobs. Jobs without an id may look alike, so their keys are numbered.
 func poolJobsOf(jobs []schema.PoolJob) (rows []row) {
 	seen := map[string]int{}
@@ -41,7 +48,7 @@ func (j *poolJob) cells(now time.Time) []string {
 		fmt.Sprint(j.Slots),
 		fmt.Sprint(j.Waiting),
 		durationText(max(0, now.Sub(j.QueuedAt.Time))),
-		cmp.Or(j.Name, j.Command, "-"),
+		cmp.Or(j.Name, j.Command, "-") + waitNotes[j.Wait],
 	}
 }
 
