@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The suites of .ci/full. Each runs in a subshell of its own.
 
-# Tests of ./test with very long lists. Their time depends on how fast the disk syncs.
+# Tests of ./test/endtoend with very long lists. Their time depends on how fast the disk syncs.
 long_lists='TestMillion|TestFetchBringsAllFilesAfterKilledAgent|TestJobsSurviveLossOfEveryKeeper'
 
 long() { SCAGENT_TEST_LONG=1 again go test -vet=off -count 1 -timeout 60m "$@"; }
@@ -19,21 +19,21 @@ simulate() {
   GOGC=400 go test -vet=off -count 1 -timeout 3h "$@"
 }
 
-suite_hosts() { install_client_tools && install_from_conda uv && install_jupyter && long -skip "$long_lists" ./test; }
-suite_packages() { with_packages_except '/test$|/test/chaos|/test/compat' long; }
+suite_hosts() { install_client_tools && install_from_conda uv && install_jupyter && long -skip "$long_lists" ./test/endtoend; }
+suite_packages() { with_packages_except '/test/endtoend|/test/chaos|/test/compat' long; }
 suite_chaos() { install_scikit_learn && long ./test/chaos/...; }
 suite_compat() { long ./test/compat; }
-suite_page() { install_programs chromium firefox-esr && test/page.sh; }
-suite_python() { install_python_libraries && test/python/run.sh; }
-suite_environments() { test/python/environments.sh; }
-suite_images() { install_tools podman runc python3-pip python3-venv && test/images.sh; }
-suite_snakemake() { install_tools snakemake procps && test/snakemake.sh; }
-suite_slurm() { install_tools slurmctld slurmd slurm-client munge && test/slurm.sh; }
-suite_pipe() { install_tools parallel time && test/pipe.sh; }
-suite_users() { test/userbuild.sh; }
-suite_service() { install_tools mmdebstrap systemd-container && install_from_conda goreleaser && test/service.sh; }
-suite_platforms() { install_tools qemu-user wine wine64 binutils && GOGC=400 test/platforms.sh; }
-suite_release() { install_tools unzip && install_client_tools && install_from_conda goreleaser && GOGC=400 test/release.sh; }
+suite_page() { install_programs chromium firefox-esr && test/suites/page.sh; }
+suite_python() { install_python_libraries && test/suites/python/run.sh; }
+suite_environments() { test/suites/python/environments.sh; }
+suite_images() { install_tools podman runc python3-pip python3-venv && test/suites/images.sh; }
+suite_snakemake() { install_tools snakemake procps && test/suites/snakemake.sh; }
+suite_slurm() { install_tools slurmctld slurmd slurm-client munge && test/suites/slurm.sh; }
+suite_pipe() { install_tools parallel time && test/suites/pipe.sh; }
+suite_users() { test/suites/userbuild.sh; }
+suite_service() { install_tools mmdebstrap systemd-container && install_from_conda goreleaser && test/suites/service.sh; }
+suite_platforms() { install_tools qemu-user wine wine64 binutils && GOGC=400 test/suites/platforms.sh; }
+suite_release() { install_tools unzip && install_client_tools && install_from_conda goreleaser && GOGC=400 test/suites/release.sh; }
 
 # The oldest and the newest versions that the packages support.
 suite_versions() {
@@ -52,7 +52,7 @@ clients_with() (
   chmod 755 "$dir"
 
   micromamba create -q -y -p "$dir/conda" -c conda-forge "$@" dask-core numpy || exit
-  test/clients.sh "$dir/conda"
+  test/suites/clients.sh "$dir/conda"
 )
 
 suite_workflows() {
@@ -91,27 +91,27 @@ suite_tracing() { cd docs/examples/tracing && go test ./... && go run .; }
 suite_api() {
   local commit
   for commit in $(tail -n +2 test/releases.txt); do
-    RELEASE=$commit test/apicheck.sh || return
+    RELEASE=$commit test/lint/apicheck.sh || return
   done
 }
 
 suite_vet() {
   local os module
   export GOGC=400
-  check_format && test/lint.sh && go tool staticcheck ./... && go vet -tags scagent_small ./agent || return
+  check_format && test/lint/lint.sh && go tool staticcheck ./... && go vet -tags scagent_small ./agent || return
   go vet ./... || return
 
   # With -trimpath, these share their compiled packages with the suite release.
   for os in darwin windows; do
     GOOS=$os go build -trimpath -o /dev/null . && GOOS=$os go vet -trimpath ./... || return
   done
-  for module in test/tools/apicheck test/bench test/page docs/examples/tracing; do
+  for module in test/tools/apicheck test/measure/bench test/page docs/examples/tracing; do
     (cd "$module" && go mod tidy -diff && go vet ./...) || return
   done
 }
 
-suite_fuzz() { test/fuzz.sh -j $((4 * $(nproc))) 1m; }
-suite_million() { long -v -timeout 4h -run "$long_lists" ./test; }
+suite_fuzz() { test/suites/fuzz.sh -j $((4 * $(nproc))) 1m; }
+suite_million() { long -v -timeout 4h -run "$long_lists" ./test/endtoend; }
 
 # With 1,000 hosts, the phases after this one are too slow for two cores.
 suite_thousand() { scale 100,1000 -scale.last busy; }

@@ -151,7 +151,7 @@ install_programs() {
   install_tools "${absent[@]}"
 }
 
-# install_client_tools installs what test/clients.sh and test/libraries.sh need.
+# install_client_tools installs what test/suites/clients.sh and test/suites/libraries.sh need.
 install_client_tools() {
   if ! /usr/bin/python3 -c 'import cloudpickle, dask, ensurepip, joblib' 2>/dev/null; then
     install_tools python3-cloudpickle python3-dask python3-joblib python3-venv
@@ -159,4 +159,4 @@ install_client_tools() {
 }
 
 # lint_scripts checks the code that is not Go.
-lint_scripts() { install_programs flake8 mypy shellcheck && test/lint.sh; }
+lint_scripts() { install_programs flake8 mypy shellcheck && test/lint/lint.sh; }

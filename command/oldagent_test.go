@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The agent of these tests imitates the oldest release. TestOldAndNewAgentsFormPool in package test runs the real one.
+// The agent of these tests imitates the oldest release. TestOldAndNewAgentsFormPool in test/endtoend runs the real one.
 
 // oldRejection returns the error of the oldest agents for a request, or nil. It does not check the lines of a batch.
 func oldRejection(r *http.Request) *api.Error {

@@ -27,7 +27,7 @@ jobs:
           go-version: "1.26"
           cache: false
       - run: sudo apt-get update && sudo apt-get install -y python3-venv python3-cloudpickle
-      - run: test/release.sh
+      - run: test/suites/release.sh
       - run: docs/deploy/goreleaser.sh release --clean
         env:
           GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ func TestLargeFilesTakeLittleMemory(t *testing.T) {
 	suite.Long(t)
 	const mib = 1024
 	program := filepath.Join(t.TempDir(), "payload")
-	build := exec.Command("go", "build", "-o", program, "./payload")
+	build := exec.Command("go", "build", "-o", program, "../measure/payload")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
@@ -50,7 +50,7 @@ func TestLargeFilesTakeLittleMemory(t *testing.T) {
 	}
 }
 
-// figure is a line that test/payload prints with -memory.
+// figure is a line that test/measure/payload prints with -memory.
 type figure struct {
 	Metric string
 	Value  int

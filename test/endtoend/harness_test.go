@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"bytes"
@@ -65,7 +65,7 @@ func buildProgram() {
 	if program.dir, program.err = os.MkdirTemp("", "scagent-test-"); program.err != nil {
 		return
 	}
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program.dir+"/scagent", "..")
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program.dir+"/scagent", "../..")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		program.err = fmt.Errorf("go build: %w\n%s", err, out)

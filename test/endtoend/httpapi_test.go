@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"encoding/json"
@@ -24,7 +24,7 @@ func newAPIUser(t *testing.T) apiUser { return apiUser{host: newLab(t).host(), t
 func (u apiUser) begin(script string) *process {
 	u.t.Helper()
 
-	examples, err := filepath.Abs("../docs/examples")
+	examples, err := filepath.Abs("../../docs/examples")
 	if err != nil {
 		u.t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestExamplesOfHTTPAPIPrintWhatThePageSays(t *testing.T) {
 	need(t, "curl", "jq")
 	t.Parallel()
 
-	page, err := os.ReadFile("../docs/reference/http-api.md")
+	page, err := os.ReadFile("../../docs/reference/http-api.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"os"
@@ -34,7 +34,7 @@ func TestWithLastRelease(t *testing.T) {
 }
 
 func lastRelease(t *testing.T) string {
-	list, err := os.ReadFile("releases.txt")
+	list, err := os.ReadFile("../releases.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

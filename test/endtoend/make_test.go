@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"regexp"
@@ -17,7 +17,7 @@ func TestManualMakefileGivesTheFilesOfLocalBuild(t *testing.T) {
 	pool := newExamplePool(t, nil)
 
 	p := newProject(pool.n1.host)
-	p.write("Makefile", makeBlock.FindStringSubmatch(readManualPage(t, "../docs/guide/workflows.md"))[1])
+	p.write("Makefile", makeBlock.FindStringSubmatch(readManualPage(t, "../../docs/guide/workflows.md"))[1])
 	p.write("include/app.h", "int a(void), b(void);\n")
 	p.write("src/a/util.c", "int a(void) { return 40; }\n")
 	p.write("src/b/util.c", "int b(void) { return 2; }\n")

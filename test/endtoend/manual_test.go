@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"os"
@@ -70,14 +70,14 @@ func readManualPage(t *testing.T, path string) string {
 // Each page gets a new pool, and each of its blocks a new directory.
 func TestManualExamplesOnPagesWorkAsTyped(t *testing.T) {
 	suite.Long(t)
-	guides, err := filepath.Glob("../docs/guide/*.md")
+	guides, err := filepath.Glob("../../docs/guide/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	var withNeeds []string
 	total := 0
-	for _, path := range append(guides, "../README.md", "../docs/operate/keepers.md") {
+	for _, path := range append(guides, "../../README.md", "../../docs/operate/keepers.md") {
 		if slices.Contains(pagesWithOwnTests, filepath.Base(path)) {
 			continue
 		}
@@ -139,7 +139,7 @@ func TestManualFirstJobPrintsWhatTheReadmeShows(t *testing.T) {
 	need(t, "node", "npm")
 
 	// The block has commands after "$ ", and their output.
-	match := consoleBlock.FindStringSubmatch(readManualPage(t, "../README.md"))
+	match := consoleBlock.FindStringSubmatch(readManualPage(t, "../../README.md"))
 	if match == nil {
 		t.Fatal("the README has no block of the kind console")
 	}
@@ -157,7 +157,7 @@ func TestManualFirstJobPrintsWhatTheReadmeShows(t *testing.T) {
 	pool := newExamplePool(t, nil)
 	clone := openDir(t)
 	dir := filepath.Join(clone, "docs/examples/site")
-	if err := os.CopyFS(dir, os.DirFS("../docs/examples/site")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("../../docs/examples/site")); err != nil {
 		t.Fatal(err)
 	}
 	pool.provideNpmPackages(dir)

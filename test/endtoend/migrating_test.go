@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"fmt"
@@ -22,7 +22,7 @@ var examples = regexp.MustCompile("(?s)```sh\n(.*?)```\n\n```text\n(.*?)```\n")
 // The test runs each example of docs/guide/migrating.md, and compares its output with the page.
 func TestExamplesInMigratingPrintWhatThePageSays(t *testing.T) {
 	need(t, "node", "git")
-	doc, err := os.ReadFile("../docs/guide/migrating.md")
+	doc, err := os.ReadFile("../../docs/guide/migrating.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"bytes"
@@ -240,7 +240,7 @@ func (h *host) listen() (stop func() []byte) {
 // are used there.
 func TestCommandsForDistantMachinesInDocsWork(t *testing.T) {
 	suite.Long(t)
-	manual, err := os.ReadFile("../docs/operate/networks.md")
+	manual, err := os.ReadFile("../../docs/operate/networks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"os"
@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// sbatchStubs stand for the programs that worker.sbatch calls. test/slurm.sh has the real ones.
+// sbatchStubs stand for the programs that worker.sbatch calls. test/suites/slurm.sh has the real ones.
 var sbatchStubs = map[string]string{
 	"scagent":  `if [ "$1" = config ]; then echo "$CONFIG"; else printf '%s\n' "$@"; env; fi`,
 	"scontrol": `echo "JobId=1 $JOB Features=(null)"`,
@@ -29,7 +29,7 @@ func runSbatch(t *testing.T, env ...string) string {
 		}
 	}
 
-	cmd := exec.Command("bash", "../docs/deploy/worker.sbatch", "127.0.0.1", os.DevNull)
+	cmd := exec.Command("bash", "../../docs/deploy/worker.sbatch", "127.0.0.1", os.DevNull)
 	cmd.Env = append(env, "PATH="+dir+":"+os.Getenv("PATH"), "SLURMD_NODENAME=node", "SLURM_JOB_ID=1")
 	out, err := cmd.CombinedOutput()
 	if err != nil {

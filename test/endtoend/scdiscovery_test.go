@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"path/filepath"
@@ -17,7 +17,7 @@ func TestClientOfSCDiscoverySeesAgents(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	hosts := l.hosts(2)
-	script, err := filepath.Abs("scdiscovery/client.js")
+	script, err := filepath.Abs("../scdiscovery/client.js")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"fmt"
@@ -122,7 +122,7 @@ func checkSetups(t *testing.T, tools toolchain, mounts bool) {
 // recipe returns the command line that follows a bold title in the guide.
 func recipe(t *testing.T, title string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/guide/environments.md")
+	page, err := os.ReadFile("../../docs/guide/environments.md")
 	if err != nil {
 		t.Fatal(err)
 	}

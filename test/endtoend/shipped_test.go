@@ -1,6 +1,6 @@
 //go:build linux
 
-package test
+package endtoend
 
 import (
 	"crypto/rand"
@@ -51,7 +51,7 @@ func (p *uninstalledPool) start(t *testing.T, args ...string) *process {
 func TestMillionShippedCallsSurviveKilledAgent(t *testing.T) {
 	suite.Long(t)
 	const calls = 1_000_000
-	pool := newUninstalledPool(t, "./measure/million")
+	pool := newUninstalledPool(t, "../measure/million")
 	p := pool.start(t, "-calls", fmt.Sprint(calls), "-state-dir", t.TempDir())
 	const hung = 30 * time.Minute // a busy machine needs more than patience
 	eventually(t, hung, "the program prints a line", func() (bool, any) {
@@ -77,7 +77,7 @@ func TestMillionShippedCallsSurviveKilledAgent(t *testing.T) {
 func TestRenderOnPlainAgents(t *testing.T) {
 	suite.Long(t)
 	file := filepath.Join(t.TempDir(), "set.png")
-	r := newUninstalledPool(t, "../docs/examples/render").start(t, "-size", "1200", "-steps", "2000", "-o", file).await()
+	r := newUninstalledPool(t, "../../docs/examples/render").start(t, "-size", "1200", "-steps", "2000", "-o", file).await()
 	rows := 0
 	for line := range strings.Lines(r.ok(t)) {
 		var worker, n int

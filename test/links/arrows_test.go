@@ -1,4 +1,4 @@
-package test
+package links
 
 import (
 	"go/parser"
@@ -80,11 +80,11 @@ var rules = []struct {
 // TestArrows checks the directions of imports that docs/internals/architecture.md shows.
 func TestArrows(t *testing.T) {
 	onlyMembership := "github.com/hashicorp/memberlist"
-	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
-		rel := filepath.ToSlash(strings.TrimPrefix(path, "../"))
+		rel := filepath.ToSlash(strings.TrimPrefix(path, "../../"))
 		dir := filepath.ToSlash(filepath.Dir(rel))
 		for _, imp := range imports(t, path) {
 			if slices.Contains(commonPackages, imp) {
@@ -126,7 +126,7 @@ func TestTopLevelHasOnlyItsDirectories(t *testing.T) {
 	allowed := []string{"agent", "command", "docs", "membership", "tasks", "test"}
 
 	for _, pattern := range []string{"*/*.go", "*/*/*.go"} {
-		files, _ := fs.Glob(os.DirFS(".."), pattern) // the patterns are valid
+		files, _ := fs.Glob(os.DirFS("../.."), pattern) // the patterns are valid
 		for _, file := range files {
 			dir, _, _ := strings.Cut(file, "/")
 			if !slices.Contains(allowed, dir) && dir[0] != '.' {
@@ -177,7 +177,7 @@ func checkLinks(t *testing.T, root string, forbidden []string, because string) {
 // packageImports returns the imports of the package in a directory of the module, without those of its tests.
 func packageImports(t *testing.T, dir string) []string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
+	files, err := filepath.Glob(filepath.Join("../..", dir, "*.go"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no Go files in %s: %v", dir, err)
 	}

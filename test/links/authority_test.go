@@ -1,4 +1,4 @@
-package test
+package links
 
 import (
 	"cmp"
@@ -22,7 +22,7 @@ import (
 // docs/internals/security.md lists who may send which message. The test compares this table with the code:
 // the types of frames and of gossip messages, and the routes of HTTP.
 func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
-	doc, err := os.ReadFile("../docs/internals/security.md")
+	doc, err := os.ReadFile("../../docs/internals/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	// Frames: tasks/wire has a table of its own.
 	rights := map[string]string{"Member": "member", "Submit": "submit", "Work": "work"}
 	senders := map[string]string{}
-	inspect(t, "../tasks/wire/rights.go", func(n ast.Node) {
+	inspect(t, "../../tasks/wire/rights.go", func(n ast.Node) {
 		kv, ok := n.(*ast.KeyValueExpr)
 		if !ok {
 			return
@@ -85,8 +85,8 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 			}
 		})
 	}
-	constants("../membership/message.go", func(_, of string) bool { return of == "mailType" })
-	constants("../agent/internal/reach/message.go", func(name, _ string) bool { return strings.HasPrefix(name, "Message") })
+	constants("../../membership/message.go", func(_, of string) bool { return of == "mailType" })
+	constants("../../agent/internal/reach/message.go", func(name, _ string) bool { return strings.HasPrefix(name, "Message") })
 
 	// HTTP: a route for each call of Handle.
 	routes := 0
@@ -102,7 +102,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		"jobs.UploadPath": "/scagent/v1/upload/", "mounts.Path": "/scagent/v1/mounts",
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}
-	inspect(t, "../agent/routes.go", func(n ast.Node) {
+	inspect(t, "../../agent/routes.go", func(n ast.Node) {
 		call, ok := n.(*ast.CallExpr)
 		if !ok || len(call.Args) != 3 || !strings.HasSuffix(types.ExprString(call.Fun), ".Handle") {
 			return
@@ -131,7 +131,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	if len(senders) < 17 || routes < 6 || !slices.Contains(messages, "mailLeave") || !slices.Contains(messages, "MessageRotated") {
 		t.Fatalf("the test does not find all messages in the code: %d frames, %d routes, %v", len(senders), routes, messages)
 	}
-	inspect(t, "../agent/api/server/handler.go", func(n ast.Node) {
+	inspect(t, "../../agent/api/server/handler.go", func(n ast.Node) {
 		if l, ok := n.(*ast.BasicLit); ok && strings.HasPrefix(l.Value, `"/`) && l.Value != `"/"` {
 			path := strings.Trim(l.Value, "\"")
 			if strings.HasPrefix(path, "/v1/") {

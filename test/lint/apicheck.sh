@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Fails if the stable Go API differs incompatibly from that of the last release; see test/tools/apicheck.
-# `test/apicheck.sh -v` also prints each incompatible change of the inner packages.
+# `test/lint/apicheck.sh -v` also prints each incompatible change of the inner packages.
 # RELEASE=COMMIT compares with another release.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 release=${RELEASE:-$(tail -n 1 test/releases.txt)}
 
 if ! git cat-file -e "$release^{commit}" 2>/dev/null; then

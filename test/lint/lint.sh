@@ -2,7 +2,7 @@
 # Lints the code in Python and for Node.js and the scripts of the gate, and checks their types.
 # It needs flake8, mypy, npm and shellcheck.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 # The packages of npm stay outside the checkout, where the tools of Go would read them. Only the first run installs them.
 packages=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/lint-$(git hash-object test/lint/package-lock.json)
@@ -18,11 +18,12 @@ trap 'rm -rf "$work"' EXIT
 cp test/lint/{eslint.config.mjs,tsconfig.json} "$work"
 cp -r --parents agent/client/node docs/examples/node tasks/runner/interpreter/*.cjs "$work"
 
-python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/interpreter test/*/*.py)
+python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/interpreter test/{compat,endtoend/testdata,suites/python}/*.py)
 
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
-  .ci/* test/compat/*.sh test/{clients,images,libraries,lint,snakemake,pipe,slurm}.sh docs/deploy/worker.sbatch || status=1
+  .ci/* test/compat/*.sh test/lint/*.sh test/suites/{clients,images,libraries,snakemake,pipe,slurm}.sh \
+  docs/deploy/worker.sbatch || status=1
 
 flake8 agent/client/python "${python[@]}" || status=1
 mypy --strict --config-file agent/client/python/pyproject.toml --cache-dir /dev/null \

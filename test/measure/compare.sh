@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compares the commands of scagent with Nomad, GNU parallel and xargs on one machine. Linux only, as root.
 #
-#   test/compare.sh [PROGRAM]    PROGRAM is a build of scagent; the default is the working tree
+#   test/measure/compare.sh [PROGRAM]    PROGRAM is a build of scagent; the default is the working tree
 #
 # Each figure is the time from the start of a command until all results are known. The tools of a row run in turns, ROUNDS
 # times (default 5). The table has the median, and the smallest and the largest round. ROWS chooses among the rows:
@@ -31,7 +31,7 @@ if [[ -z ${COMPARE_DIR-} ]]; then
 	if (($# > 0)); then
 		cp "$1" "$tmp/scagent"
 	else
-		CGO_ENABLED=0 go build -C "$(dirname "$0")/.." -buildvcs=false -o "$tmp/scagent" .
+		CGO_ENABLED=0 go build -C "$(dirname "$0")/../.." -buildvcs=false -o "$tmp/scagent" .
 	fi
 
 	COMPARE_DIR=$tmp unshare --net --pid --mount-proc --kill-child bash "$0"

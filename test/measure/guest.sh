@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures how much an agent with all slots busy slows a program that uses all processors. Linux only.
 #
-#   test/guest.sh [PROGRAM]    PROGRAM is a build of scagent; the default is the working tree
+#   test/measure/guest.sh [PROGRAM]    PROGRAM is a build of scagent; the default is the working tree
 #
 # The program counts in a loop on each processor, in a session of its own, as a program in another terminal does. It runs
 # alone and beside the tasks in turns, ROUNDS times (default 3) for MS milliseconds each (default 1500). The table has medians:
@@ -13,7 +13,7 @@
 # The first agent is no guest, for comparison. If root runs this script, a further guest runs as the user nobody.
 # The script takes about 35 s. Its exit status is 1 if the speed beside a guest is below 90 %.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 rounds=${ROUNDS:-3}
 ms=${MS:-1500}
 cpus=$(nproc)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compares the start and the memory of an idle agent without keepers. Linux only.
 #
-#   test/idle.sh OLD [NEW...]    each is a commit or a program; NEW defaults to the working tree
+#   test/measure/idle.sh OLD [NEW...]    each is a commit or a program; NEW defaults to the working tree
 #
 # The agents start in turns, ROUNDS times each (default 9), and the table has the medians:
 #
@@ -14,8 +14,8 @@
 #
 # If root runs this script, the agents run as the user nobody.
 set -euo pipefail
-cd "$(dirname "$0")/.."
-(($# > 0)) || { echo "usage: test/idle.sh OLD [NEW...]" >&2; exit 2; }
+cd "$(dirname "$0")/../.."
+(($# > 0)) || { echo "usage: test/measure/idle.sh OLD [NEW...]" >&2; exit 2; }
 (($# > 1)) || set -- "$1" .
 tmp=$(mktemp -d)
 agent=

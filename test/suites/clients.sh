@@ -2,9 +2,9 @@
 # Runs the tests of the packages for Python and Node.js, and then installs both as a release has them.
 # It builds the program unless SCAGENT_PROGRAM names one. install_client_tools in .ci/tools.sh lists what it needs.
 #
-#   test/clients.sh PREFIX    runs only the tests, with the Python and the Node.js in PREFIX/bin
+#   test/suites/clients.sh PREFIX    runs only the tests, with the Python and the Node.js in PREFIX/bin
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -25,5 +25,5 @@ status=0
 [ -z "$prefix" ] || exit $status
 
 docs/deploy/libraries.py "$SCAGENT_PROGRAM" "linux_$(go env GOHOSTARCH)" 0.0.0 "$work/dist"
-timeout 20m test/libraries.sh "$work/dist" || status=1
+timeout 20m test/suites/libraries.sh "$work/dist" || status=1
 exit $status

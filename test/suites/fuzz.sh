@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs every fuzz test of the repository, each for the given time.
 #
-#   test/fuzz.sh [-l] [-j N] [TIME [PARALLEL [PATTERN]]]
+#   test/suites/fuzz.sh [-l] [-j N] [TIME [PARALLEL [PATTERN]]]
 #
 # -j N runs N fuzz tests at once; default 1. TIME is a duration or a number of executions for
 # each test, such as 10m or 5000x; default 30s. PARALLEL is the number of processes that try
@@ -13,7 +13,7 @@
 # writes the input that failed to testdata/fuzz of the package, and plain go test then runs it
 # again. At the end the script names the tests that failed, and exits with 1.
 set -u
-cd "$(dirname "$0")/.." || exit 2
+cd "$(dirname "$0")/../.." || exit 2
 
 list=false jobs=1
 while [ "${1-}" = -l ] || [ "${1-}" = -j ]; do

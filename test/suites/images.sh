@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Builds the Dockerfiles in test/testdata/images with podman. Each image must print the same under `scagent submit -image`
+# Builds the Dockerfiles in test/suites/testdata/images with podman. Each image must print the same under `scagent submit -image`
 # as under `podman run`, without a command and with one.
 #
 # It needs root, podman, runc, micromamba, and Debian's python3-venv and python3-pip. The base images are made of this
 # host's files, so it needs no registry. SCAGENT names a binary to test in place of a new build.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 work=$(mktemp -d)
 chmod 755 "$work"
@@ -50,9 +50,9 @@ make_bases() {
 }
 
 make_context() {
-  cp -r test/testdata/images "$context"
+  cp -r test/suites/testdata/images "$context"
   cp -rL /usr/share/python-wheels "$context/wheels"
-  CGO_ENABLED=0 go build -o "$context/static" test/testdata/images/static.go
+  CGO_ENABLED=0 go build -o "$context/static" test/suites/testdata/images/static.go
 }
 
 # add_conda adds micromamba and packages to the context, and its libraries to the base.

@@ -2,7 +2,7 @@
 # Installs the wheel and the npm packages for this machine outside the checkout, without a network, and calls a function
 # through each.
 #
-#   test/libraries.sh DIR     DIR has the files of docs/deploy/libraries.py
+#   test/suites/libraries.sh DIR     DIR has the files of docs/deploy/libraries.py
 #
 # It needs Linux, npm, and Debian's python3-venv and python3-cloudpickle.
 set -euo pipefail

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Compares scagent map -pipe -k with parallel --pipe -k, on a submitting agent and two workers on loopback. Linux only.
 #
-#   test/pipe.sh [MEGABYTES...]    default: 100
+#   test/suites/pipe.sh [MEGABYTES...]    default: 100
 #
 # It compares the bytes for small streams. Then it sends a stream of each size through cat, with new agents, and prints both times,
 # the peak memory of each process, and the largest sum of the state directories that it has seen.
 # It needs GNU parallel and GNU time. SCAGENT names the program; by default the script builds the working tree.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 (($# > 0)) || set -- 100
 
 tmp=$(mktemp -d)

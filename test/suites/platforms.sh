@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Runs scagent on the other platforms that an amd64 host can execute.
 #
-#   test/platforms.sh [PART...]     only these; default: all
+#   test/suites/platforms.sh [PART...]     only these; default: all
 #
 #   386       the demo, and the tests of numbers and system calls, natively
 #   arm       a pool of this host and ARMv7 under qemu-user, with tasks in both directions and a shipped program
-#   windows   test/wine.sh
+#   windows   test/suites/wine.sh
 #
-# It needs root and Debian's packages qemu-user and iproute2, and what test/wine.sh needs. The part arm needs Linux 6.7,
+# It needs root and Debian's packages qemu-user and iproute2, and what test/suites/wine.sh needs. The part arm needs Linux 6.7,
 # because it registers the emulator in a user namespace, and not for the whole host.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 export CGO_ENABLED=0
 
 step() { printf '\n== %s (%ss)\n' "$*" "$SECONDS"; }
@@ -58,7 +58,7 @@ part_arm() {
   GOARCH=arm GOARM=7 go build -trimpath -o "$work/render" ./docs/examples/render
 
   # The end of the namespace of processes also ends the agents.
-  unshare --map-root-user --mount --net --pid --fork --kill-child --mount-proc "$PWD/test/platforms.sh" --arm-pool "$work"
+  unshare --map-root-user --mount --net --pid --fork --kill-child --mount-proc "$PWD/test/suites/platforms.sh" --arm-pool "$work"
 }
 
 # on HOST ARGUMENT... runs the program of a host there. The hosts are named after their architectures.
@@ -118,8 +118,8 @@ trap 'rm -rf "$work"' EXIT
 for part; do
   case $part in
     386 | arm) "part_$part" ;;
-    windows) test/wine.sh ;;
-    *) fail "usage: test/platforms.sh [386|arm|windows]..." ;;
+    windows) test/suites/wine.sh ;;
+    *) fail "usage: test/suites/platforms.sh [386|arm|windows]..." ;;
   esac
 done
 step "platforms: ok"

@@ -2,13 +2,13 @@
 # Checks the files of a release. The archive and the deb for this machine are unpacked outside the
 # checkout, and run the demo.
 #
-#   test/release.sh [DIR]     DIR has the files; default: a snapshot is built from a clone of HEAD
+#   test/suites/release.sh [DIR]     DIR has the files; default: a snapshot is built from a clone of HEAD
 #
-# It needs Linux, dpkg, unzip and the tools of test/libraries.sh, and no root.
-# test/service.sh installs the deb on a system with systemd.
+# It needs Linux, dpkg, unzip and the tools of test/suites/libraries.sh, and no root.
+# test/suites/service.sh installs the deb on a system with systemd.
 set -euo pipefail
 dist=${1:+$(realpath "$1")}
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -97,7 +97,7 @@ for name in {linux*_{x86_64,aarch64,armv7l,armv6l},macosx_*_{x86_64,arm64},win_a
   package=$(one "scagent-*$name")
   basename "$package"
 done
-test/libraries.sh "$dist"
+test/suites/libraries.sh "$dist"
 
 step 'the deb for armv7 rejects armv6'
 dpkg-deb --control "$(one 'scagent_*_armv7.deb')" "$work/control"

@@ -4,14 +4,14 @@
 # page promises of restarts, the watchdog, upgrades and removal. Then it tests the service of
 # "scagent install".
 #
-#   test/service.sh [DIR]     DIR has scagent_1.0.0_ARCH.deb and scagent_1.0.1_ARCH.deb;
+#   test/suites/service.sh [DIR]     DIR has scagent_1.0.0_ARCH.deb and scagent_1.0.1_ARCH.deb;
 #                             default: both are built
 #
 # It needs root and Debian's packages mmdebstrap, systemd-container and iproute2. With
 # SERVICE_ROOT_NEW=FILE, it saves the fresh root directory in a tar file. With SERVICE_ROOT=FILE, a
 # later run uses that file instead of mmdebstrap.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 work=$(mktemp -d)
 a=sca$$ b=scb$$ # network namespaces: the host with the service, and another one

@@ -7,7 +7,7 @@ set -euo pipefail
 
 # The daemons get namespaces of their own, and end with them.
 if [ $$ != 1 ]; then
-  cd "$(dirname "$0")/.."
+  cd "$(dirname "$0")/../.."
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   chmod 755 "$work"
@@ -19,7 +19,7 @@ if [ $$ != 1 ]; then
     go build -o "$work/scagent" .
   fi
 
-  env -i "PATH=$work:/usr/sbin:/usr/bin:/sbin:/bin" unshare --net --uts --pid --mount-proc --kill-child test/slurm.sh "$work"
+  env -i "PATH=$work:/usr/sbin:/usr/bin:/sbin:/bin" unshare --net --uts --pid --mount-proc --kill-child test/suites/slurm.sh "$work"
   exit
 fi
 

@@ -3,7 +3,7 @@
 # It tests the snakemake in PATH: with the plugin from version 8 on, and otherwise with the profile.
 # It needs root and Linux. SCAGENT=FILE tests that program instead of a new build.
 set -Eeuo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 if [ $# -eq 0 ]; then
   work=$(mktemp -d)
@@ -16,7 +16,7 @@ if [ $# -eq 0 ]; then
   fi
 
   # All processes end with the namespace.
-  unshare --net --pid --kill-child --mount-proc test/snakemake.sh "$work"
+  unshare --net --pid --kill-child --mount-proc test/suites/snakemake.sh "$work"
   exit
 fi
 

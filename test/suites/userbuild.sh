@@ -2,19 +2,19 @@
 # Builds and runs scagent as users do: without root, and with the version stamps that the Go
 # command writes by default.
 #
-#   test/userbuild.sh           both of these
-#   test/userbuild.sh docs      a clone of HEAD, and what docs/getting-started.md says:
+#   test/suites/userbuild.sh           both of these
+#   test/suites/userbuild.sh docs      a clone of HEAD, and what docs/getting-started.md says:
 #                               each block marked "sh run", in order. A block marked
 #                               "sh run until up" goes on until the end, in a terminal
 #                               of its own; the next one starts when its agent is up.
-#   test/userbuild.sh install   `go install ...@main` from a git URL, then from a module
+#   test/suites/userbuild.sh install   `go install ...@main` from a git URL, then from a module
 #                               zip of a file:// proxy. Each installed program runs the
 #                               demo, an agent and a task.
 #
 # If root runs this script, it does everything as the user nobody. The clone does not contain
 # changes that are not committed.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 module=github.com/scagent/scagent
 commit=$(git rev-parse --short=12 HEAD)
 
@@ -128,6 +128,6 @@ case ${1-} in
     docs
     install ;;
   docs | install) "$1" ;;
-  *) fail "usage: test/userbuild.sh [docs|install]" ;;
+  *) fail "usage: test/suites/userbuild.sh [docs|install]" ;;
 esac
 echo "userbuild: ok"

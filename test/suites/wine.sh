@@ -2,13 +2,13 @@
 # Runs a pool of a Linux agent and a Windows agent under wine, and sends tasks in both directions.
 # Then it runs the demo under wine. Each agent has a network namespace of its own.
 #
-#   test/wine.sh [PROGRAM PROGRAM.exe]     builds of scagent for linux and for windows/amd64;
+#   test/suites/wine.sh [PROGRAM PROGRAM.exe]     builds of scagent for linux and for windows/amd64;
 #                                          default: both are built
 #
 # It needs root, an amd64 host, and Debian's packages wine, wine64, binutils and iproute2.
 set -euo pipefail
 linux=${1:+$(realpath "$1")} windows=${2:+$(realpath "$2")}
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 work=$(mktemp -d)
 lin=sclin$$ win=scwin$$ # network namespaces

@@ -319,7 +319,7 @@ case $stdin in
 esac
 `
 
-// TestInstallReportsEachHost uses fakeSSH. test/install_test.go uses real hosts.
+// TestInstallReportsEachHost uses fakeSSH. test/endtoend/install_test.go uses real hosts.
 func TestInstallReportsEachHost(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("SKIPPED: the program that stands for ssh is a shell script")

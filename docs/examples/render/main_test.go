@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The workers of this test have the function. TestRenderOnPlainAgents in package test ships the program.
+// The workers of this test have the function. TestRenderOnPlainAgents in test/endtoend ships the program.
 func TestRowsOfAllWorkersFormThePicture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := agenttest.New(t, 3, func(i int, a *agent.Agent) {

@@ -1,4 +1,4 @@
-module github.com/scagent/scagent/test/bench
+module github.com/scagent/scagent/test/measure/bench
 
 go 1.26.0
 
@@ -67,4 +67,4 @@ require (
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 
-replace github.com/scagent/scagent => ../..
+replace github.com/scagent/scagent => ../../..

@@ -1,9 +1,9 @@
 // Payload measures large inputs and outputs of tasks. Two agents on this host, each in its own
 // process, transfer them. In the same run, it measures the limits of the machine:
 //
-//	go run ./test/payload -mib 256 -rounds 7
-//	go run ./test/payload -mib 256 -rounds 7 -secured
-//	go run ./test/payload -mib 1024 -memory
+//	go run ./test/measure/payload -mib 256 -rounds 7
+//	go run ./test/measure/payload -mib 256 -rounds 7 -secured
+//	go run ./test/measure/payload -mib 1024 -memory
 //
 // It prints a line of JSON for each value. The first two commands alternately send a file over a
 // loopback connection into another file, and run a task that has such a file as input or output.

@@ -5,7 +5,7 @@
 #   SCAGENT_PROGRAM       the program (default: built from the checkout)
 #   SCAGENT_OLD_PROGRAM   the program of the second worker (default: the same)
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 
 checkout=$PWD
 work=$(mktemp -d)
@@ -140,7 +140,7 @@ step() {
 }
 
 check_conda() {
-  local stamps inspect=("$conda/bin/python" "$checkout/test/python/environment.py" sklearn.svm)
+  local stamps inspect=("$conda/bin/python" "$checkout/test/suites/python/environment.py" sklearn.svm)
   step "conda, first run" 600000 "${inspect[@]}"
   grep 'your environment' "$work/caller.log" || fail "the first run shows no progress"
   stamps=$(cat "$work/out")
@@ -165,7 +165,7 @@ check_uv() {
   } >"$mine/sweep/main.py"
 
   step "uv, the README's lines" 300000 uv run -q --directory sweep main.py
-  step "uv, on each worker" 300000 uv run -q --directory sweep "$checkout/test/python/environment.py" greeting
+  step "uv, on each worker" 300000 uv run -q --directory sweep "$checkout/test/suites/python/environment.py" greeting
 }
 
 # Host 2 keeps the job. The calls start after the caller's agent has gone.

@@ -5,7 +5,7 @@
 #   SCAGENT_TEST_PYTHON   a Python with scikit-learn, Dask and cloudpickle, outside the checkout (default: python3)
 #   SCAGENT_PROGRAM       the program (default: built from the checkout)
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 
 python=$("${SCAGENT_TEST_PYTHON:-python3}" -c 'import sys; print(sys.executable)')
 checkout=$PWD
@@ -81,7 +81,7 @@ check() {
     await on 1 scagent submit -on "n$i" -- true
   done
 
-  on 1 env PYTHONPATH="$checkout/agent/client/python" timeout 600 "$python" -B "$checkout/test/python/programs.py" "$1" &
+  on 1 env PYTHONPATH="$checkout/agent/client/python" timeout 600 "$python" -B "$checkout/test/suites/python/programs.py" "$1" &
   caller=$!
   await test -e "$work/4/in-call" -o ! -e "/proc/$caller"
   kill_host 4

@@ -3,7 +3,7 @@
 //
 //	apicheck [-v] OLD NEW
 //
-// test/apicheck.sh runs it against the last release.
+// test/lint/apicheck.sh runs it against the last release.
 package main
 
 import (

@@ -1,4 +1,4 @@
-"""environment="mine". test/python/environments.sh has conda and uv."""
+"""environment="mine". test/suites/python/environments.sh has conda and uv."""
 
 from __future__ import annotations
 

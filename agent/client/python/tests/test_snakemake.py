@@ -1,6 +1,6 @@
 """The plugin for Snakemake, with stand-ins for its jobs.
 
-test/snakemake.sh runs the plugin with Snakemake itself.
+test/suites/snakemake.sh runs the plugin with Snakemake itself.
 """
 
 from __future__ import annotations
