@@ -5,7 +5,7 @@
 # "scagent install".
 #
 #   test/suites/service.sh [DIR]     DIR has scagent_1.0.0_ARCH.deb and scagent_1.0.1_ARCH.deb;
-#                             default: both are built
+#                                    default: both are built
 #
 # It needs root and Debian's packages mmdebstrap, systemd-container and iproute2. With
 # SERVICE_ROOT_NEW=FILE, it saves the fresh root directory in a tar file. With SERVICE_ROOT=FILE, a

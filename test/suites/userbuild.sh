@@ -4,12 +4,12 @@
 #
 #   test/suites/userbuild.sh           both of these
 #   test/suites/userbuild.sh docs      a clone of HEAD, and what docs/getting-started.md says:
-#                               each block marked "sh run", in order. A block marked
-#                               "sh run until up" goes on until the end, in a terminal
-#                               of its own; the next one starts when its agent is up.
+#                                      each block marked "sh run", in order. A block marked
+#                                      "sh run until up" goes on until the end, in a terminal
+#                                      of its own; the next one starts when its agent is up.
 #   test/suites/userbuild.sh install   `go install ...@main` from a git URL, then from a module
-#                               zip of a file:// proxy. Each installed program runs the
-#                               demo, an agent and a task.
+#                                      zip of a file:// proxy. Each installed program runs the
+#                                      demo, an agent and a task.
 #
 # If root runs this script, it does everything as the user nobody. The clone does not contain
 # changes that are not committed.

@@ -3,7 +3,7 @@
 # Then it runs the demo under wine. Each agent has a network namespace of its own.
 #
 #   test/suites/wine.sh [PROGRAM PROGRAM.exe]     builds of scagent for linux and for windows/amd64;
-#                                          default: both are built
+#                                                 default: both are built
 #
 # It needs root, an amd64 host, and Debian's packages wine, wine64, binutils and iproute2.
 set -euo pipefail
