@@ -23,11 +23,12 @@ python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/inter
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
   .ci/* test/compat/*.sh test/lint/*.sh test/suites/{clients,images,libraries,snakemake,pipe,slurm}.sh \
-  docs/deploy/worker.sbatch || status=1
+  test/measure/{hosts,many-hosts}.sh test/measure/peers/*.sh docs/deploy/worker.sbatch || status=1
 
-flake8 agent/client/python "${python[@]}" || status=1
+flake8 agent/client/python test/measure/peers "${python[@]}" || status=1
 mypy --strict --config-file agent/client/python/pyproject.toml --cache-dir /dev/null \
   agent/client/python/{scagent,snakemake_executor_plugin_scagent,tests} "${python[@]}" || status=1
+mypy --strict --config-file test/lint/peers.ini --cache-dir /dev/null test/measure/peers || status=1
 
 cd "$work"
 ../node_modules/.bin/eslint --max-warnings 0 agent docs tasks || status=1

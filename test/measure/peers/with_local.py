@@ -1,0 +1,34 @@
+"""One host without a pool: three executors, each with a process for each core.
+
+The first call imports and starts one.
+"""
+
+from concurrent.futures import Executor, ProcessPoolExecutor
+from functools import cache
+
+import work
+
+
+@cache
+def executor(name: str) -> Executor:
+    if name == "scagent":
+        import scagent
+
+        return scagent.Executor(local=True)
+    if name == "loky":
+        from joblib.externals import loky
+
+        reusable: Executor = loky.get_reusable_executor()
+        return reusable
+    return ProcessPoolExecutor()
+
+
+class Tool:
+    def scagent(self, inputs: range) -> list[int]:
+        return list(executor("scagent").map(work.double, inputs))
+
+    def loky(self, inputs: range) -> list[int]:
+        return list(executor("loky").map(work.double, inputs))
+
+    def processes(self, inputs: range) -> list[int]:
+        return list(executor("processes").map(work.double, inputs))
