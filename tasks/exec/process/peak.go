@@ -1,6 +1,7 @@
 package process
 
 import (
+	"runtime"
 	"sync"
 	"time"
 
@@ -12,7 +13,7 @@ const (
 	minPeakInterval = 500 * time.Millisecond
 	maxPeakInterval = 30 * time.Second
 
-	// peakPauseFactor makes the pause after a sample this many times as long as the sample.
+	// peakPauseFactor makes the pause after a sample this many times as long as its processor time.
 	peakPauseFactor = 200
 )
 
@@ -37,9 +38,8 @@ func WatchPeak(marks []string) *Peak {
 
 // sample never runs twice at once, and only it changes p.bytes.
 func (p *Peak) sample() {
-	began := time.Now()
-	bytes := memoryAbove(p.bytes, p.marks)
-	pause := min(max(minPeakInterval, peakPauseFactor*time.Since(began)), maxPeakInterval)
+	var bytes int64
+	pause := pauseAfter(func() { bytes = memoryAbove(p.bytes, p.marks) })
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,6 +48,18 @@ func (p *Peak) sample() {
 	if p.timer != nil {
 		p.timer.Reset(pause)
 	}
+}
+
+// pauseAfter takes a sample, and returns the pause before the next. A wait for a busy processor does not prolong it.
+func pauseAfter(sample func()) time.Duration {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+
+	before := threadCPUTime()
+	sample()
+	used := threadCPUTime() - before
+
+	return min(max(minPeakInterval, peakPauseFactor*used), maxPeakInterval)
 }
 
 // Stop returns the largest sample, or 0 if none had several processes.

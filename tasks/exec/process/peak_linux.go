@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // memoryAbove returns the memory of the programs with some marks. A page that their processes share counts once.
@@ -53,4 +56,10 @@ func processesWith(marks []string) []int {
 	pids := slices.Concat(findKnown(programs, candidates)...)
 	slices.Sort(pids)
 	return slices.Compact(pids)
+}
+
+func threadCPUTime() time.Duration {
+	var t unix.Timespec
+	unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t) // each kernel has this clock
+	return time.Duration(t.Nano())
 }

@@ -58,3 +58,9 @@ func TestPeakAddsProcessesAndCountsSharedPagesOnce(t *testing.T) {
 		t.Errorf("the peak is %d bytes (%v), want about 160 MB", got, err)
 	}
 }
+
+func TestDelayedSampleDoesNotProlongThePause(t *testing.T) {
+	if got := pauseAfter(func() { time.Sleep(maxPeakInterval / peakPauseFactor) }); got == maxPeakInterval {
+		t.Errorf("the pause is %v after a sample that only waited", got)
+	}
+}
