@@ -224,10 +224,15 @@ func checkDownloads(c *cluster, p *tab) {
 	}
 	c.run("fetch", id)
 	p.reload()
+	p.sees(".files button", "report.html")
+
+	c.run("cache", "-clear")
+	p.reload()
 	p.sees(".files li", "delivered to the directory")
 	p.lacks(".files button", "report.html")
 
 	c.run("map", "-name", "placed", "-out", "{}.bin", "-out-dir", "results", "-shell", "head -c 200000 /dev/zero >{}.bin", ":::", "a", "b")
+	c.run("cache", "-clear")
 	p.click(".runs .row", "placed")
 	p.sees(".whole .files li", "delivered to results/b.bin")
 	p.shoot("delivered")
