@@ -38,6 +38,7 @@ type trainer struct {
 	stdout io.Writer
 	onStop chan func() // gets what the program does when it is stopped
 	exit   chan int
+	maxRSS int64 // is read after exit
 }
 
 // inSavingPool runs a test in a bubble, in a new current directory.
@@ -93,7 +94,7 @@ func (h trainingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *pr
 
 	select {
 	case status := <-r.exit:
-		return (&process.Exit{Status: status}).Outcome(ctx)
+		return (&process.Exit{Status: status, MaxRSS: r.maxRSS}).Outcome(ctx)
 	case <-ctx.Done():
 	}
 

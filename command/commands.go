@@ -36,7 +36,7 @@ func commandGroups() []commandGroup {
 		{title: "Daily work", commands: []subcommand{
 			{name: "submit", synopsis: "run a task on one, some or all workers, and wait for it", action: submit.Command},
 			{name: "map", synopsis: "run one command per input over all workers", action: mapcmd.Command},
-			{name: "tasks", synopsis: "list the tasks of this agent (alias: ps)", action: jobs.TasksCommand},
+			{name: "tasks", synopsis: "list the tasks of this agent, or with -pool who holds the slots (alias: ps)", action: jobs.TasksCommand},
 			{name: "status", synopsis: "show one task or run", action: jobs.StatusCommand},
 			{name: "logs", synopsis: "print the output of a task or run; -f follows it", action: jobs.LogsCommand},
 			{name: "cancel", synopsis: "stop running tasks, and drop queued ones", action: jobs.CancelCommand},

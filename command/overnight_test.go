@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/tasks"
 )
 
 // wantLines checks that the output of a line matches each pattern, and returns it.
@@ -57,6 +58,7 @@ func TestPoolListShowsOthersJobsWithoutGivingAccess(t *testing.T) {
 			t.Errorf("another host sees the id or the command:\n%s", seen)
 		}
 
+		p.wantLines("tasks -pool -mine -json", `^\[\]$`)
 		p.wantLines("tasks -pool -limit 1", `@n1 holds 8`)
 		p.wantLines("tasks -pool -json -owner other", `^\[\]$`)
 
@@ -112,12 +114,12 @@ func TestStatusExplainsTimesOfJobAndOfRound(t *testing.T) {
 
 		id := p.run(0, "map -q -detach train ::: a b c")
 		p.run(1, "wait %s", id)
-		p.wantLines("status "+id, `median 3s, longest 1m$`, `Slowest: +1m for b on n`, `By host: .* n\d .* n\d`, `running 21.333s, on average`)
+		p.wantLines("status "+id, `median 3s, longest 1m$`, `Slowest: +1m for input b on n`, `By host: .* n\d .* n\d`, `running 21.333s, on average`)
 
 		round := p.run(0, "retry -q %s", id)
 		p.run(0, "wait %s", id)
 		p.wantLines("status "+id, `median 2s, longest 3s$`)
-		p.wantLines("status "+round, `Slowest: +2s for b`)
+		p.wantLines("status "+round, `Slowest: +2s for input b`)
 	})
 }
 
@@ -132,6 +134,45 @@ func TestStatusSeparatesFetchingFromSetup(t *testing.T) {
 
 		p.run(0, "submit -setup install -setup-copy train")
 		p.wantLines("status last", `fetching 0s, setup 7s, running 7s$`)
+	})
+}
+
+func TestPeakIsComparedWithTheNeedOfItsOwnRound(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		sizes := []int64{2 << 20, 1 << 20, 1 << 20, 8 << 20}
+		p.serve(func(r *trainer) (time.Duration, int) {
+			r.maxRSS, sizes = sizes[0], sizes[1:]
+			return time.Second, r.index
+		})
+
+		id := p.run(0, "map -q -detach -j 1 -need memory=4MiB train ::: a b")
+		p.run(1, "wait %s", id)
+
+		p.run(1, "retry -wait -need memory=16MiB %s", id)
+		p.wantLines("status "+id, `2.0 MiB in the largest process of input a .* 50% of its -need of 4.0 MiB`)
+
+		p.run(1, "retry -wait -need memory=32MiB %s", id)
+		p.wantLines("status "+id, `of input b .* 25% of its -need of 32 MiB`)
+	}, func(_ int, cfg *agent.Config) { cfg.Resources = tasks.Resources{tasks.Memory: 1 << 30} })
+}
+
+func TestFailedSetupDoesNotCountAsRunning(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		p.serve(func(*trainer) (time.Duration, int) { return 7 * time.Second, 1 })
+
+		p.run(0, "submit -detach -on n2 -setup install -setup-copy train")
+		time.Sleep(time.Minute)
+		p.wantLines("status last", `setup 7s, running 0s$`)
+	})
+}
+
+func TestStatusNamesTheSlowBlockOfAStream(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		p.serve(func(r *trainer) (time.Duration, int) { return time.Duration(r.index+1) * time.Second, 0 })
+		p.stdin = "a\nb\nc\n"
+
+		p.run(0, "map -pipe -N 1 train")
+		p.wantLines("status last", `median 2s, longest 3s$`, `Slowest: +3s for .*3`)
 	})
 }
 

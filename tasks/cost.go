@@ -9,6 +9,9 @@ type Cost struct {
 
 	// MemoryBytes is the largest sample of the memory of all its processes together. It is 0 if it had only one.
 	MemoryBytes int64
+
+	// OnlyPrepared: the attempt ended during its preparation, which Outcome.Started and Finished then span.
+	OnlyPrepared bool
 }
 
 // OrZero returns a copy of c, or the zero value if c is nil.
@@ -26,6 +29,9 @@ func (o *Outcome) PeakMemoryBytes() int64 { return max(o.MaxRSS, o.Cost.OrZero()
 func (o *Outcome) RunTime() (_ time.Duration, known bool) {
 	if o.Reused || o.Started.IsZero() || o.Finished.IsZero() {
 		return 0, false
+	}
+	if o.Cost.OrZero().OnlyPrepared {
+		return 0, true
 	}
 	return max(0, o.Finished.Sub(o.Started)), true
 }

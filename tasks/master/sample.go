@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -15,16 +16,19 @@ type Sample struct {
 	Spread    []tasks.Result // from all parts of the job
 	IsPartial bool           // Spread lacks some tasks
 	Extremes  []tasks.Result // with IsPartial: the slowest and the largest of all; they may repeat
-	Need      string         // of the newest round
+	IsTail    bool           // the job is not stored, and Spread has only its last tasks
 }
 
 // Sample returns up to n of the newest results, in the form that lists have. Of a job that is no batch, it returns all.
 func (j *Job) Sample(n int) Sample {
+	if j.view.Size() == 0 {
+		return j.First().sampleFromMemory()
+	}
 	if !j.First().FromInputs() {
 		n = j.view.Size()
 	}
 
-	s := Sample{IsPartial: !j.OneTask() && j.view.Size() > n, Need: j.runs[len(j.runs)-1].Options.Need}
+	s := Sample{IsPartial: !j.OneTask() && j.view.Size() > n}
 	for r := range j.view.Spread(n) {
 		s.Spread = append(s.Spread, *archive.Trim(&r))
 	}
@@ -33,6 +37,29 @@ func (j *Job) Sample(n int) Sample {
 		s.Extremes = j.extremes()
 	}
 	return s
+}
+
+// sampleFromMemory is for a batch that is not stored, such as a stream. Config.MaxKept bounds it.
+func (r *Run) sampleFromMemory() (s Sample) {
+	for result := range r.eachInMemory() {
+		s.Spread = append(s.Spread, *archive.Trim(&result))
+	}
+
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+
+	s.IsTail = len(s.Spread) < int(r.count)
+	return s
+}
+
+// NeedOf returns the resources that a task of the job has asked for in its newest round.
+func (j *Job) NeedOf(task tasks.ID) string {
+	for r := range j.view.At(task).Each() {
+		if run, _, err := j.First().m.runOf(cmp.Or(r.Retry, r.ID)); err == nil {
+			return run.Options.Need
+		}
+	}
+	return j.First().Options.Need
 }
 
 func (j *Job) extremes() (list []tasks.Result) {

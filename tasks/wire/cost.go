@@ -18,6 +18,7 @@ func appendCost(b []byte, k Key, c *tasks.Cost) []byte {
 	b = appendNonNegative(b, int64(c.Fetching))
 	b = appendNonNegative(b, int64(c.Setup))
 	b = appendNonNegative(b, c.MemoryBytes)
+	b = append(b, boolByte(c.OnlyPrepared))
 	return end(b, at)
 }
 
@@ -26,9 +27,10 @@ func (l *Link) handleCost(b []byte) bool {
 	d := decoder{b: b}
 	l.cost.key = d.key()
 	l.cost.figures = &tasks.Cost{
-		Fetching:    time.Duration(d.nonNegative()),
-		Setup:       time.Duration(d.nonNegative()),
-		MemoryBytes: d.nonNegative(),
+		Fetching:     time.Duration(d.nonNegative()),
+		Setup:        time.Duration(d.nonNegative()),
+		MemoryBytes:  d.nonNegative(),
+		OnlyPrepared: d.flag(),
 	}
 	return !d.bad
 }

@@ -26,3 +26,11 @@ func noteStart(o *tasks.Outcome, called time.Time, setup time.Duration) {
 	cost.Fetching = delay - cost.Setup
 	o.Cost = &cost
 }
+
+// noteStart is the function noteStart for an attempt that may have ended during its preparation.
+func (p *preparation) noteStart(o *tasks.Outcome, called time.Time) {
+	noteStart(o, called, p.setupTime)
+	if p.isUnfinished {
+		o.Cost = &tasks.Cost{Fetching: max(0, time.Since(called)-p.setupTime), Setup: p.setupTime, OnlyPrepared: true}
+	}
+}

@@ -145,7 +145,7 @@ func (w *Worker) run(a *attempt, forRunner *runnerView) *attempt {
 	started := time.Now()
 	if a.mayNeedPreparation() {
 		o := w.runPrepared(a, forRunner, timeout)
-		noteStart(&o, started, a.preparation.setupTime)
+		a.preparation.noteStart(&o, started)
 		return w.finish(a, &o)
 	}
 

@@ -9,6 +9,9 @@ type Report struct {
 	Sampled  bool `json:"sampled,omitempty"`
 	Reused   int  `json:"reused,omitempty"` // likewise of the sample; these are not measured
 
+	// OnlyLast: the job is not stored, and all figures are those of its last tasks.
+	OnlyLast bool `json:"only_last,omitempty"`
+
 	MedianSeconds float64      `json:"median_seconds"`
 	Mean          TimeSpent    `json:"mean"`
 	Hosts         []HostReport `json:"hosts,omitempty"` // the slowest first
@@ -17,7 +20,7 @@ type Report struct {
 	Slowest []TaskReport `json:"slowest,omitempty"`
 	Largest *TaskReport  `json:"largest,omitempty"`
 
-	NeedMemoryBytes int64 `json:"need_memory_bytes,omitempty"`
+	NeedMemoryBytes int64 `json:"need_memory_bytes,omitempty"` // of Largest
 
 	// Failures has the last failed runs of a schedule, the newest first.
 	Failures []tasks.FailedRun `json:"failures,omitempty"`
@@ -45,4 +48,5 @@ type TaskReport struct {
 	Worker          string   `json:"worker"`
 	Seconds         float64  `json:"seconds"`
 	PeakMemoryBytes int64    `json:"peak_memory_bytes"`
+	PeakIsSum       bool     `json:"peak_is_sum,omitempty"` // otherwise it is that of the largest process
 }

@@ -44,12 +44,17 @@ func (svc *Service) report(id tasks.ID) (report schema.Report, err error) {
 	if job == nil {
 		job = run.Alone(id)
 	}
-	return reportOf(job.Sample(maxSampled)), nil
+
+	report = reportOf(job.Sample(maxSampled))
+	if t := report.Largest; t != nil {
+		need, _ := tasks.ParseResources(job.NeedOf(t.ID)) // the submission has checked it
+		report.NeedMemoryBytes = need[tasks.Memory]
+	}
+	return report, nil
 }
 
 func reportOf(s master.Sample) schema.Report {
-	need, _ := tasks.ParseResources(s.Need) // the submission has checked it
-	report := schema.Report{Sampled: s.IsPartial, NeedMemoryBytes: need[tasks.Memory]}
+	report := schema.Report{Sampled: s.IsPartial, OnlyLast: s.IsTail}
 
 	var measured []tasks.Result
 	for _, r := range s.Spread {
@@ -74,7 +79,14 @@ func reportOf(s master.Sample) schema.Report {
 
 func taskReportOf(r tasks.Result) schema.TaskReport {
 	took, _ := r.RunTime()
-	return schema.TaskReport{ID: r.ID, Input: r.Input, Worker: r.Worker, Seconds: took.Seconds(), PeakMemoryBytes: r.PeakMemoryBytes()}
+	return schema.TaskReport{
+		ID:              r.ID,
+		Input:           r.Input,
+		Worker:          r.Worker,
+		Seconds:         took.Seconds(),
+		PeakMemoryBytes: r.PeakMemoryBytes(),
+		PeakIsSum:       r.Cost.OrZero().MemoryBytes > 0,
+	}
 }
 
 func medianSeconds(list []schema.TaskReport) float64 {

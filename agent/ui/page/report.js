@@ -65,6 +65,7 @@ function jobRows(r, addresses) {
 	const host = (h) => `${h.worker} ${time(h.median_seconds)} (${plural(h.tasks, 'task')})`;
 
 	return [
+		['Measured', r.only_last && `the last ${plural(r.measured, 'task')}`],
 		['Reused', r.reused > 0 && count(r.reused) + ofSample],
 		['Task time', r.measured > 1 && `median ${time(r.median_seconds)}${ofSample}, longest ${time(longest.seconds)}`],
 		['Slowest', longest && slowest(r.slowest).map((t) => el('p', `${time(t.seconds)} for `, task(t)))],
@@ -80,7 +81,8 @@ function peak(r, ofTask) {
 	const used = r.largest.peak_memory_bytes;
 	const need = r.need_memory_bytes;
 	const share = need ? `${Math.round(100 * used / need)} % of its need of ${bytes(need)}` : 'it has no -need memory';
-	return [`${bytes(used)} in all processes`, ofTask, '; ', el(used > need ? 'span.warn' : 'span', share)];
+	const processes = r.largest.peak_is_sum ? 'all processes' : 'the largest process';
+	return [`${bytes(used)} in ${processes}`, ofTask, '; ', el(used > need ? 'span.warn' : 'span', share)];
 }
 
 const failure = (f) => el('li', { key: f.run },

@@ -25,6 +25,14 @@ func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		return err
 	}
 
+	if o.mine {
+		info, err := cl.Info(ctx)
+		if err != nil {
+			return err
+		}
+		o.filter.owner = info.Owner
+	}
+
 	list := slices.DeleteFunc(all.Jobs, func(j schema.PoolJob) bool { return !o.filter.hasOwner(j.Owner) })
 	if len(list) > o.limit {
 		e.Inform(listCut+"; in all, %s", o.limit, tasks.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
@@ -46,7 +54,7 @@ func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
 	for _, j := range list {
 		table = append(table, []string{
 			render.PoolJobOwner(&j),
-			cmp.Or(j.Name, j.Command, "-"),
+			render.PoolJobName(&j),
 			fmt.Sprint(j.Slots),
 			fmt.Sprint(j.Running),
 			fmt.Sprint(j.Waiting),
@@ -61,6 +69,6 @@ func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
 func pointToPool(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	members, _ := cl.Members(ctx) // the list is complete without the hint
 	if slices.ContainsFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" && m.Busy > 0 }) {
-		e.Note("slots of other hosts are busy; to see for whom: scagent tasks -pool")
+		e.Note("slots of other hosts are busy; to see for whom, on a host that may submit: scagent tasks -pool")
 	}
 }

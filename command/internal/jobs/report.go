@@ -29,6 +29,10 @@ func addReport(b *render.Fields, r *schema.Report, several bool) {
 		b.Add("Failed run", fmt.Sprintf("%s at %s%s: %s", f.Run.Short(), render.Time(schema.TimeOf(f.At)), render.Prefixed(" on ", f.Host), f.Reason))
 	}
 
+	if r.OnlyLast {
+		b.Add("Measured", fmt.Sprintf("the last %d tasks; -joblog has the times of all", r.Measured))
+	}
+
 	ofSample := render.If(r.Sampled, " (in a sample)")
 	if several && r.Reused > 0 {
 		b.Add("Reused", fmt.Sprint(r.Reused, ofSample))
@@ -41,7 +45,7 @@ func addReport(b *render.Fields, r *schema.Report, several bool) {
 		b.Add("Time spent", timeSpentText(r.Mean)+render.If(several, ", on average"+ofSample))
 	}
 	if t := r.Largest; t != nil {
-		peak := humanize.IBytes(uint64(t.PeakMemoryBytes)) + " in all processes" + render.If(several, " of "+taskText(t))
+		peak := peakText(t) + render.If(several, " of "+taskText(t))
 		b.Add("Peak", peak+"; "+needText(t.PeakMemoryBytes, r.NeedMemoryBytes))
 	}
 }
@@ -67,8 +71,16 @@ func addSlowest(b *render.Fields, r *schema.Report, ofSample string) {
 	}
 }
 
+func peakText(t *schema.TaskReport) string {
+	size := humanize.IBytes(uint64(t.PeakMemoryBytes))
+	if t.PeakIsSum {
+		return size + " in all processes"
+	}
+	return size + " in the largest process"
+}
+
 func taskText(t *schema.TaskReport) string {
-	return cmp.Or(t.Input, "task "+t.ID.Short()) + " on " + t.Worker
+	return cmp.Or(render.Prefixed("input ", t.Input), "task "+t.ID.Short()) + " on " + t.Worker
 }
 
 func timeSpentText(s schema.TimeSpent) string {
@@ -85,5 +97,5 @@ func needText(peak, need int64) string {
 	if need == 0 {
 		return "it has no -need memory"
 	}
-	return fmt.Sprintf("%.0f%% of -need %s", 100*float64(peak)/float64(need), tasks.Resources{tasks.Memory: need})
+	return fmt.Sprintf("%.0f%% of its -need of %s", 100*float64(peak)/float64(need), humanize.IBytes(uint64(need)))
 }

@@ -57,7 +57,7 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 		if others := f.Given("state", "after", "mine", "owner", "since", "pool"); o.here && len(others) > 0 {
 			return fmt.Errorf("-here lists all tasks that run on this host; want it without %s", others[0])
 		}
-		if others := f.Given("state", "after", "mine", "since"); o.pool && len(others) > 0 {
+		if others := f.Given("state", "after", "since"); o.pool && len(others) > 0 {
 			return fmt.Errorf("-pool lists the open jobs of all hosts; want it without %s", others[0])
 		}
 		if o.mine && o.filter.owner != "" {

@@ -8,11 +8,22 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // PoolJobOwner returns the owner of a job. A job of an older release has only its host.
 func PoolJobOwner(j *schema.PoolJob) string { return cmp.Or(j.Owner, "?@"+j.Agent) }
+
+// waitNotes mark jobs that do not wait for slots.
+var waitNotes = map[tasks.WaitCode]string{
+	tasks.WaitSchedule: " (schedule)",
+	tasks.WaitTime:     " (starts later)",
+	tasks.WaitHeld:     " (held)",
+}
+
+// PoolJobName returns the name of a job, with a note if it does not wait for slots.
+func PoolJobName(j *schema.PoolJob) string { return cmp.Or(j.Name, j.Command, "-") + waitNotes[j.Wait] }
 
 // SlotsByOwner says how many slots the owners hold, the largest first.
 func SlotsByOwner(jobs []schema.PoolJob) string {

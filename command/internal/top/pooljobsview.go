@@ -1,7 +1,6 @@
 package top
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -16,13 +15,6 @@ import (
 type poolJob struct {
 	*schema.PoolJob
 	key string
-}
-
-// waitNotes mark jobs that do not wait for slots.
-var waitNotes = map[tasks.WaitCode]string{
-	tasks.WaitSchedule: " (schedule)",
-	tasks.WaitTime:     " (starts later)",
-	tasks.WaitHeld:     " (held)",
 }
 
 // poolJobsOf returns the rows of jobs. Jobs without an id may look alike, so their keys are numbered.
@@ -48,7 +40,7 @@ func (j *poolJob) cells(now time.Time) []string {
 		fmt.Sprint(j.Slots),
 		fmt.Sprint(j.Waiting),
 		durationText(max(0, now.Sub(j.QueuedAt.Time))),
-		cmp.Or(j.Name, j.Command, "-") + waitNotes[j.Wait],
+		render.PoolJobName(j.PoolJob),
 	}
 }
 

@@ -204,6 +204,14 @@ func TestRefsAreCheckedOut(t *testing.T) {
 	}
 }
 
+func TestRunTimeBeginsAfterTheClone(t *testing.T) {
+	t.Parallel()
+	r := newRepo(t)
+	if got := newWorker(t, nil).shell(r.dir, "", "true"); got.Started.IsZero() {
+		t.Error("the outcome has no start, so the worker counts the clone as run time")
+	}
+}
+
 func TestPathAsURL(t *testing.T) {
 	t.Parallel()
 	r := newRepo(t)

@@ -5,6 +5,7 @@ import (
 	"path"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -24,7 +25,7 @@ func (j *job) commands(s *process.Spec) tasks.Outcome {
 		s.Env = append(s.Env, "GIT_TERMINAL_PROMPT=0") // nobody can answer
 	}
 
-	var sum tasks.Outcome
+	sum := tasks.Outcome{Started: time.Now()} // the clone counts as fetching
 	for _, argv := range t.Pre {
 		if out := j.step(&sum, s, stagePre, argv); out.Code != tasks.OK {
 			return merge(out, &sum)
