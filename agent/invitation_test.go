@@ -74,6 +74,12 @@ func TestOpenPoolBecomesSecuredAfterItsTasks(t *testing.T) {
 		}
 		runs = append(runs, r)
 	}
+	await(t, "the start of all tasks", func() bool {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return g.begun == len(runs)
+	})
+
 	ids := []string{c.Agent(1).Self().ID, c.Agent(2).Self().ID}
 	if err := joinInvited(t, c.Agent(2), newInvitation(t, c.Agent(1), 1)); err != nil {
 		t.Fatal(err)
