@@ -30,7 +30,7 @@ func TestTasksTableColumns(t *testing.T) {
 		t.Fatalf("tasks prints\n%s", list)
 	}
 	status := run("status", match[1])
-	for _, want := range []string{"Name:      letters", "Command:   {} 4", "2/5 done, 3 failed", "3 failed: exit 4, on ", `, "exit"; `, "INPUT"} {
+	for _, want := range []string{"Name:        letters", "Command:     {} 4", "2/5 done, 3 failed", "3 failed: exit 4, on ", `, "exit"; `, "INPUT"} {
 		if !strings.Contains(status, want) {
 			t.Errorf("status of the run lacks %q:\n%s", want, status)
 		}

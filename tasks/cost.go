@@ -10,8 +10,10 @@ type Cost struct {
 	// MemoryBytes is the largest sample of the memory of all its processes together. It is 0 if it had only one.
 	MemoryBytes int64
 
-	// OnlyPrepared: the attempt ended during its preparation, which Outcome.Started and Finished then span.
-	OnlyPrepared bool
+	// StartsEarly says that Outcome.Started may lie before the end of the preparation, as for a clone or a failed setup.
+	// Running is then the time of the program, or 0 if it has not started.
+	StartsEarly bool
+	Running     time.Duration
 }
 
 // OrZero returns a copy of c, or the zero value if c is nil.
@@ -30,8 +32,8 @@ func (o *Outcome) RunTime() (_ time.Duration, known bool) {
 	if o.Reused || o.Started.IsZero() || o.Finished.IsZero() {
 		return 0, false
 	}
-	if o.Cost.OrZero().OnlyPrepared {
-		return 0, true
+	if cost := o.Cost.OrZero(); cost.StartsEarly {
+		return cost.Running, true
 	}
 	return max(0, o.Finished.Sub(o.Started)), true
 }

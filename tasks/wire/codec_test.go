@@ -229,13 +229,13 @@ func TestDamagedSpecsAreErrors(t *testing.T) {
 
 func TestOutcomeSurvivesEncoding(t *testing.T) {
 	withCause := testOutcome
-	withCause.Cause = &tasks.Cause{Code: tasks.CauseVacated}                                // it has a frame of its own, see TestCauseComesWithItsResult
-	withCause.Temp = testOutcome.Outputs                                                    // see TestTempFilesSurviveEncoding
-	withCause.TempDirs = testOutcome.Outputs                                                // see TestTempDetailsSurviveEncoding
-	withCause.TrustedWorker = true                                                          // only the master sets it
-	withCause.TempUsed = "v"                                                                // likewise
-	withCause.Reused = true                                                                 // likewise
-	withCause.Cost = &tasks.Cost{Fetching: 1, Setup: 2, MemoryBytes: 3, OnlyPrepared: true} // it has a frame of its own
+	withCause.Cause = &tasks.Cause{Code: tasks.CauseVacated}                                           // it has a frame of its own, see TestCauseComesWithItsResult
+	withCause.Temp = testOutcome.Outputs                                                               // see TestTempFilesSurviveEncoding
+	withCause.TempDirs = testOutcome.Outputs                                                           // see TestTempDetailsSurviveEncoding
+	withCause.TrustedWorker = true                                                                     // only the master sets it
+	withCause.TempUsed = "v"                                                                           // likewise
+	withCause.Reused = true                                                                            // likewise
+	withCause.Cost = &tasks.Cost{Fetching: 1, Setup: 2, MemoryBytes: 3, StartsEarly: true, Running: 4} // it has a frame of its own
 	everyFieldSet(t, withCause)
 
 	for name, o := range map[string]tasks.Outcome{"every field": testOutcome, "empty": {}, "value": {Value: []byte("v"), Encoding: tasks.Msgpack}} {

@@ -18,7 +18,8 @@ func appendCost(b []byte, k Key, c *tasks.Cost) []byte {
 	b = appendNonNegative(b, int64(c.Fetching))
 	b = appendNonNegative(b, int64(c.Setup))
 	b = appendNonNegative(b, c.MemoryBytes)
-	b = append(b, boolByte(c.OnlyPrepared))
+	b = append(b, boolByte(c.StartsEarly))
+	b = appendNonNegative(b, int64(c.Running))
 	return end(b, at)
 }
 
@@ -27,10 +28,11 @@ func (l *Link) handleCost(b []byte) bool {
 	d := decoder{b: b}
 	l.cost.key = d.key()
 	l.cost.figures = &tasks.Cost{
-		Fetching:     time.Duration(d.nonNegative()),
-		Setup:        time.Duration(d.nonNegative()),
-		MemoryBytes:  d.nonNegative(),
-		OnlyPrepared: d.flag(),
+		Fetching:    time.Duration(d.nonNegative()),
+		Setup:       time.Duration(d.nonNegative()),
+		MemoryBytes: d.nonNegative(),
+		StartsEarly: d.flag(),
+		Running:     time.Duration(d.nonNegative()),
 	}
 	return !d.bad
 }

@@ -111,7 +111,8 @@
 //	                          one of directories: name, mode, time; what follows is ignored
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
-//	60    cost        worker  key, ns of fetching and of the setup, bytes of memory, only prepared: of the next result
+//	60    cost        worker  key, ns of fetching and of the setup, bytes of memory, u8 (1: the run time
+//	                          that follows counts), ns of running: of the next result
 //	53    setup log   worker  key, id of the setup u32, state u8 (0 running, 1 done, 2 failed,
 //	                          3 stopped), offset u64, at most 64 KiB of output (the rest)
 //	56    phase       worker  key, movable u8, arrived and total bytes u64, time left u64 (ns), phase

@@ -13,24 +13,20 @@ const minReportedDelay = 20 * time.Millisecond
 func noteStart(o *tasks.Outcome, called time.Time, setup time.Duration) {
 	if o.Started.IsZero() {
 		o.Started = called
-		return
 	}
 
+	cost := o.Cost.OrZero()
 	delay := o.Started.Sub(called)
+	if cost.StartsEarly {
+		delay = time.Since(called) - cost.Running
+	}
 	if delay < minReportedDelay {
 		return
 	}
 
-	cost := o.Cost.OrZero()
 	cost.Setup = min(setup, delay)
 	cost.Fetching = delay - cost.Setup
-	o.Cost = &cost
-}
 
-// noteStart is the function noteStart for an attempt that may have ended during its preparation.
-func (p *preparation) noteStart(o *tasks.Outcome, called time.Time) {
-	noteStart(o, called, p.setupTime)
-	if p.isUnfinished {
-		o.Cost = &tasks.Cost{Fetching: max(0, time.Since(called)-p.setupTime), Setup: p.setupTime, OnlyPrepared: true}
-	}
+	complete := cost // only this copy is allocated, so small tasks allocate none
+	o.Cost = &complete
 }

@@ -21,9 +21,8 @@ type preparation struct {
 	since   time.Time   // when the steps began or, without a step, when the preparation ended; zero: it has not begun
 	timer   *time.Timer // stops the attempt after the timeout; nil while the clock is halted
 
-	entered      time.Time     // when the phase began
-	setupTime    time.Duration // constant after the runner has returned
-	isUnfinished bool          // likewise: it has returned during a step
+	entered   time.Time     // when the phase began
+	setupTime time.Duration // constant after the runner has returned
 
 	feeds       []*setupFeed    // of the setups for which it has waited
 	hasReported bool            // the runner has called report
@@ -98,9 +97,11 @@ func (p *preparation) finish(o *tasks.Outcome) {
 	p.haltClockLocked()
 	a.w.speed.send(a.link)
 
-	p.isUnfinished = p.step != "" && o.Started.IsZero()
-	if p.isUnfinished && p.phase == tasks.PhaseSetup {
-		p.setupTime = time.Since(p.entered)
+	if isUnfinished := p.step != "" && o.Started.IsZero(); isUnfinished {
+		o.Cost = &tasks.Cost{StartsEarly: true}
+		if p.phase == tasks.PhaseSetup {
+			p.setupTime = time.Since(p.entered)
+		}
 	}
 	if p.step == "" && o.Started.Before(p.since) {
 		o.Started = p.since

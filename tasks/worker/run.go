@@ -145,7 +145,7 @@ func (w *Worker) run(a *attempt, forRunner *runnerView) *attempt {
 	started := time.Now()
 	if a.mayNeedPreparation() {
 		o := w.runPrepared(a, forRunner, timeout)
-		a.preparation.noteStart(&o, started)
+		noteStart(&o, started, a.preparation.setupTime)
 		return w.finish(a, &o)
 	}
 

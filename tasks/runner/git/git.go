@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
@@ -67,7 +68,19 @@ func New(cfg Config) *Runner {
 
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
-	return r.Enter(ctx, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome { return r.newJob(ctx, a, d).commands(s) })
+	var cloned time.Time
+	out := r.Enter(ctx, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		cloned = time.Now()
+		return r.newJob(ctx, a, d).commands(s)
+	})
+
+	cost := out.Cost.OrZero()
+	cost.StartsEarly = true
+	if !cloned.IsZero() {
+		cost.Running = time.Since(cloned)
+	}
+	out.Cost = &cost
+	return out
 }
 
 // inClone is called in the work tree of an attempt.

@@ -207,8 +207,11 @@ func TestRefsAreCheckedOut(t *testing.T) {
 func TestRunTimeBeginsAfterTheClone(t *testing.T) {
 	t.Parallel()
 	r := newRepo(t)
-	if got := newWorker(t, nil).shell(r.dir, "", "true"); got.Started.IsZero() {
-		t.Error("the outcome has no start, so the worker counts the clone as run time")
+	w := newWorker(t, nil)
+	for ref, runs := range map[string]bool{"main": true, "missing": false} {
+		if got := w.shell(r.dir, ref, "true").Cost.OrZero(); !got.StartsEarly || (got.Running > 0) != runs {
+			t.Errorf("the cost for the ref %q is %+v, want a run time only after a clone", ref, got)
+		}
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"path"
 	"runtime"
 	"strings"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -25,7 +24,7 @@ func (j *job) commands(s *process.Spec) tasks.Outcome {
 		s.Env = append(s.Env, "GIT_TERMINAL_PROMPT=0") // nobody can answer
 	}
 
-	sum := tasks.Outcome{Started: time.Now()} // the clone counts as fetching
+	var sum tasks.Outcome
 	for _, argv := range t.Pre {
 		if out := j.step(&sum, s, stagePre, argv); out.Code != tasks.OK {
 			return merge(out, &sum)
