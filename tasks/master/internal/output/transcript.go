@@ -119,7 +119,11 @@ func (t *Transcript) segment(i int) (frames []byte, found bool) {
 
 // An idle agent must not keep the tables of an encoder.
 var encoders = sync.Pool{New: func() any {
-	e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1)) // the options are valid
+	e, _ := zstd.NewWriter(nil, // the options are valid
+		zstd.WithEncoderLevel(zstd.SpeedFastest),
+		zstd.WithEncoderConcurrency(1),
+		zstd.WithWindowSize(segmentBytes/4), // the default takes 8 MiB
+	)
 	return e
 }}
 
