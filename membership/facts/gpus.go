@@ -125,7 +125,7 @@ func (g *GPU) check(root fs.FS) {
 	}
 
 	description, err := fs.ReadFile(root, g.path)
-	lostUUID := g.Variable == CUDADevices && !isNumber(g.Value) && !nvidiaUUID.Match(description)
+	lostUUID := g.Variable == CUDADevices && !isNumber(g.Value) && !nvidiaUUID().Match(description)
 	g.failed = err != nil || lostUUID
 }
 

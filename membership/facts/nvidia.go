@@ -5,12 +5,13 @@ import (
 	"path"
 	"regexp"
 	"strconv"
+	"sync"
 )
 
 var (
-	nvidiaUUID     = regexp.MustCompile(`(?m)^GPU UUID:\s+(GPU-[0-9a-f-]+)\s*$`)
-	nvidiaMinor    = regexp.MustCompile(`(?m)^Device Minor:\s+(\d+)`)
-	nvidiaExcluded = regexp.MustCompile(`(?m)^GPU Excluded:\s+Yes`)
+	nvidiaUUID     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^GPU UUID:\s+(GPU-[0-9a-f-]+)\s*$`) })
+	nvidiaMinor    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^Device Minor:\s+(\d+)`) })
+	nvidiaExcluded = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^GPU Excluded:\s+Yes`) })
 )
 
 // nvidiaGPUs returns the GPUs of NVIDIA that have a device, in the order of the bus.
@@ -19,11 +20,11 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 
 	for _, name := range names {
 		description, err := fs.ReadFile(root, name)
-		if err != nil || nvidiaExcluded.Match(description) {
+		if err != nil || nvidiaExcluded().Match(description) {
 			continue
 		}
 
-		minor := nvidiaMinor.FindSubmatch(description)
+		minor := nvidiaMinor().FindSubmatch(description)
 		if minor != nil && !mayUseDevice(root, "dev/nvidia"+string(minor[1])) {
 			continue
 		}
@@ -35,7 +36,7 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 			path:     name,
 			power:    path.Join("sys/bus/pci/devices", busAddress, "power/runtime_status"),
 		}
-		if uuid := nvidiaUUID.FindSubmatch(description); uuid != nil { // the driver knows it from the first use on
+		if uuid := nvidiaUUID().FindSubmatch(description); uuid != nil { // the driver knows it from the first use on
 			g.Value = string(uuid[1])
 		}
 		gpus = append(gpus, g)

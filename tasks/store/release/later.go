@@ -6,6 +6,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -23,10 +24,10 @@ func FilesIn(record []byte) (files []tasks.Content) {
 	inflater := flate.NewReader(bytes.NewReader(record[1:]))
 	inflated, _ := io.ReadAll(io.LimitReader(inflater, maxInflatedBytes)) // a plain record gives an error
 
-	for _, name := range slices.Concat(blobName.FindAll(record, -1), blobName.FindAll(inflated, -1)) {
+	for _, name := range slices.Concat(blobName().FindAll(record, -1), blobName().FindAll(inflated, -1)) {
 		files = append(files, tasks.Content{Blob: string(name)})
 	}
 	return files
 }
 
-var blobName = regexp.MustCompile(`[0-9a-f]{64}`)
+var blobName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9a-f]{64}`) })
