@@ -136,8 +136,8 @@ func (x *trial) checkLogs(j *job, id string) {
 	x.wantStatus(a, 0)
 
 	var want []string
-	for _, t := range j.withFiles() {
-		want = append(want, t.content)
+	for _, t := range j.tasks() {
+		want = append(want, strings.Fields(t.output())...)
 	}
 	if got := slices.Sorted(strings.FieldsSeq(a.stdout)); !slices.Equal(got, want) {
 		x.t.Fatalf("logs of %s prints %q, want %q", j.name, got, want)

@@ -186,7 +186,7 @@ func (h workerHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *proc
 
 	select {
 	case <-ctx.Done():
-		return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)
+		return (&process.Exit{Signal: "SIGTERM", Stopped: process.Reason(ctx)}).Outcome(ctx)
 	case end := <-prog.end:
 		if err := os.WriteFile(filepath.Join(spec.Dir, file), end.file(), 0o644); err != nil {
 			return process.Failure(ctx, err)

@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -61,6 +62,8 @@ type task struct {
 	large     bool   // the file does not fit into the result, so it can be removed
 	delivered bool
 	removed   bool
+
+	earlierOutput string // of the last round that ran, until the program of this task starts
 }
 
 // schedule starts a job at each of its times.
@@ -84,6 +87,8 @@ type model struct {
 }
 
 func (t *task) name() string { return t.job.name + "/" + t.label }
+
+func (t *task) output() string { return cmp.Or(t.content, t.earlierOutput) }
 
 func (t *task) unsuccessful() bool { return t.state.Final() && t.state != tasks.StateDone }
 
@@ -179,6 +184,9 @@ func (m *model) addRound(j *job, id string, labels []string) {
 	r := &round{id: id, waits: slices.Concat(j.after, j.afterAny)}
 	for _, label := range labels {
 		t := &task{job: j, round: r, label: label, state: tasks.StateQueued}
+		if repeated := j.newest[label]; repeated != nil {
+			t.earlierOutput = repeated.output()
+		}
 		r.tasks = append(r.tasks, t)
 		j.newest[label] = t
 	}
@@ -286,11 +294,14 @@ func (j *job) advance(r *round) {
 	}
 
 	j.started = true
-	for _, t := range r.tasks {
-		t.state = tasks.StateRunning
-	}
 	if r.lacks {
 		r.end(tasks.StateFailed)
+		return
+	}
+
+	for _, t := range r.tasks {
+		t.state = tasks.StateRunning
+		t.earlierOutput = ""
 	}
 }
 

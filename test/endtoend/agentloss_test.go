@@ -129,9 +129,9 @@ func TestSubmitReportsThatItsAgentWasKilled(t *testing.T) {
 	p.out.await(t, "started")
 	killed := time.Now()
 	m.signal(syscall.SIGKILL)
-	r := p.await()
-	if r.status != 125 || !strings.HasPrefix(r.stderr, "scagent: ") || strings.Count(r.stderr, "\n") != 1 {
-		t.Errorf("%s\nwant status 125 and one line", r)
+	r := p.awaitWithoutAgent()
+	if r.status != 125 || !strings.HasPrefix(r.stderr, "scagent: ") || strings.Count(r.stderr, "\n") != 2 {
+		t.Errorf("%s\nwant status 125, a line about the wait, and one with the error", r)
 	}
 	t.Logf("the submitter says so after %s", p.ended.Sub(killed).Round(time.Millisecond)) // before the task ends
 	took := eventually(t, patience, "the others know", func() (bool, any) {

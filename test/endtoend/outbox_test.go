@@ -28,6 +28,7 @@ func TestResultSurvivesKillOfBothAgents(t *testing.T) {
 	l.starts(t, 1)
 	m.signal(syscall.SIGKILL)
 	m.await()
+	p.signal(syscall.SIGKILL) // it would wait for its agent
 	p.await()
 
 	contents := func() string {

@@ -4,6 +4,7 @@ package endtoend
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,7 +81,7 @@ func TestMemoryForReadingJournalIsReleased(t *testing.T) {
 	h := l.host()
 	args := []string{"-name", "m", "-state-dir", l.dir + "/state-m"}
 	a := h.agent(args...)
-	fresh, _ := memory(t, a.pid())
+	fresh := anonymousMemory(t, a.pid())
 	long := strings.Repeat("x", 50_000)
 	for range 200 {
 		a.call("submit", "-q", "-detach", "--", "true", long).ok(t)
@@ -88,9 +89,25 @@ func TestMemoryForReadingJournalIsReleased(t *testing.T) {
 	a.signal(syscall.SIGKILL)
 	<-a.done
 	a = h.agent(args...)
-	again, _ := memory(t, a.pid())
+	again := anonymousMemory(t, a.pid())
 	t.Logf("%d KiB at first, %d KiB with a journal of 10 MB", fresh>>10, again>>10)
-	if again > fresh+6<<20 {
+	if again > fresh+4<<20 {
 		t.Errorf("an agent takes %d KiB when it has started with a journal of 10 MB, and took %d when it had none", again>>10, fresh>>10)
 	}
+}
+
+// anonymousMemory leaves out the mapped pages of files, whose number depends on the page cache.
+func anonymousMemory(t *testing.T, pid int) (bytes int64) {
+	t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var kib int64
+	_, rest, _ := strings.Cut(string(status), "RssAnon:")
+	if _, err := fmt.Sscan(rest, &kib); err != nil {
+		t.Fatal(err)
+	}
+	return kib << 10
 }

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -53,11 +54,10 @@ func TestSmallDiskServesTenTimesItsSize(t *testing.T) {
 		return newProject(worker).sh("cd " + smallState + " && " + command + " blobs env images git || true")
 	}
 
-	run := func(line string) {
+	// Setups, images and repositories stay for a minute, whatever the budget.
+	awaitBudget := func() {
 		t.Helper()
-		p.sh(line)
-
-		eventually(t, patience, "the caches are within the budget", func() (bool, any) {
+		eventually(t, time.Minute+patience, "the caches are within the budget", func() (bool, any) {
 			usage := strings.TrimSpace(inCaches("du -smc"))
 			var total int
 			_, err := fmt.Sscan(usage[strings.LastIndex(usage, "\n")+1:], &total)
@@ -75,24 +75,26 @@ func TestSmallDiskServesTenTimesItsSize(t *testing.T) {
 	for round := range rounds {
 		// With one attempt, the room must be there before the program starts.
 		p.sh(newData)
-		run("scagent map -attempts 1 -in data -array 1-2 -- sh -c 'test -s data'")
-		run(fmt.Sprintf("scagent submit -attempts 1 -setup '%s # %d' -- test -s data", newData, round))
+		p.sh("scagent map -attempts 1 -in data -array 1-2 -- sh -c 'test -s data'")
+		p.sh(fmt.Sprintf("scagent submit -attempts 1 -setup '%s # %d' -- test -s data", newData, round))
 
 		packImage(p)
-		run("scagent submit -attempts 1 -image ./image.tar -- /bin/sh -c 'test -s /data'")
+		p.sh("scagent submit -attempts 1 -image ./image.tar -- /bin/sh -c 'test -s /data'")
 
 		repo := fmt.Sprint(p.dir, "/repo", round)
 		p.sh(fmt.Sprintf("git init -q -b main %s && mv data %[1]s && cd %[1]s && git -c core.compression=0 add . && "+
 			"git -c user.name=t -c user.email=t@localhost commit -q -m one", repo))
-		run(fmt.Sprintf("scagent submit -attempts 1 -git file://%s -- test -s data && rm -rf %[1]s", repo))
+		p.sh(fmt.Sprintf("scagent submit -attempts 1 -git file://%s -- test -s data && rm -rf %[1]s", repo))
 
 		switch round % 8 {
 		case 1: // it leaves no file
-			run(`scagent submit -shell 'head -c 50M /dev/zero >f || { rm f; exit 1; }'`)
+			p.sh(`scagent submit -shell 'head -c 50M /dev/zero >f || { rm f; exit 1; }'`)
 		case 3: // it leaves no message
-			run(`scagent submit -shell 'head -c 50M /dev/zero >f 2>/dev/null'`)
+			p.sh(`scagent submit -shell 'head -c 50M /dev/zero >f 2>/dev/null'`)
 		case 5:
 			inCaches("rm -rf")
+		case 7:
+			awaitBudget()
 		}
 	}
 }
