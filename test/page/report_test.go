@@ -31,7 +31,7 @@ func TestReportExplainsAnEndedJob(t *testing.T) {
 
 func TestReportFollowsARetry(t *testing.T) {
 	c := startCluster(t)
-	id := c.run("map", "-detach", "-name", "naps", "-on", "w1", "-shell", "[ {}$SCAGENT_NODE != secondw1 ]", ":::", "first", "second")
+	id := c.run("map", "-detach", "-name", "naps", "-on", "w1", "-shell", "sleep 1; [ {}$SCAGENT_NODE != secondw1 ]", ":::", "first", "second")
 
 	p := c.open()
 	p.click("#wrong a", "naps")
