@@ -13,6 +13,9 @@ var fixedScenarios = map[string]scenario{
 		Verb: mapList, Watcher: attached, Course: once, Keepers: 1, Options: []string{"-a list", "-out-temp frames{#}"},
 		StdoutBytes: 196609, StderrBytes: 300, InputBytes: 35840, ResultBytes: 300, Disturbance: killedAgent, Moment: slowRunTime + 7*linkDelay/2,
 	},
+	"a reused job has the temporary files of all rounds": {
+		Verb: mapList, Watcher: followed, Course: retried, Options: []string{"-reuse", "-out-temp frames{#}"}, StdoutBytes: 300, ResultBytes: 300,
+	},
 	"the options of a file reach the tasks": {
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-options options.json", "-reuse"}, StdoutBytes: 300,
 	},

@@ -97,6 +97,10 @@ func (w *world) follow(line []string) *answer {
 	}
 
 	id := w.ledger.lastRunOf(firstTask)
+	if w.begunAgain && w.hasAny("-reuse") { // the ledger knows no job whose task was reused
+		id = "last"
+	}
+
 	if !w.needsRetry() {
 		w.checkOutput(w.withResumedOutput(a), w.want.tasks)
 		w.checkJoblog()
