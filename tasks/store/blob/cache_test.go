@@ -137,7 +137,7 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 func TestFetchedBlobThatIsPutStays(t *testing.T) {
 	from := mustOpen(t, t.TempDir())
 	url, _ := counted(t, from)
-	to, err := Open(t.TempDir(), 1000)
+	to, err := Open(t.TempDir(), 5000) // for one block
 	if err != nil {
 		t.Fatal(err)
 	}
