@@ -54,7 +54,7 @@ type memory struct{}
 
 func (memory) begin()                  {}
 func (memory) timer() <-chan time.Time { return nil }
-func (memory) sample(int)              {}
+func (memory) sample(int, []string)    {}
 func (memory) peak(reported int64) int64 {
 	if runtime.GOOS == "darwin" {
 		return reported

@@ -40,7 +40,7 @@ type memory struct {
 	sampleTimer *time.Timer
 	interval    time.Duration
 
-	ofAll *Peak // nil unless the program is measured
+	ofAll *Peak // nil for a short program, and for one without marks
 }
 
 // begin starts the timer when the program has started.
@@ -63,11 +63,16 @@ func (m *memory) timer() <-chan time.Time {
 }
 
 // sample reads the memory of the program, and sets the timer for the next call.
-func (m *memory) sample(pid int) {
+func (m *memory) sample(pid int, marks []string) {
 	m.largest = max(m.largest, statusNumber(pid, "VmHWM:"))
 
 	m.interval = nextSampleInterval(m.interval)
 	m.sampleTimer.Reset(m.interval)
+
+	isShort := m.interval < youngSampleInterval
+	if !isShort && m.ofAll == nil && len(marks) > 0 {
+		m.ofAll = WatchPeak(marks)
+	}
 }
 
 // peak returns the peak in bytes, given the value that the kernel reports in KiB; 0 if it is

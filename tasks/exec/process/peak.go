@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// minPeakInterval is the age of a program at its first sample, and the least time between two.
+	// minPeakInterval is the time until the first sample, and the least time between two.
 	minPeakInterval = 500 * time.Millisecond
 	maxPeakInterval = 30 * time.Second
 

@@ -279,7 +279,7 @@ func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
 		case <-exited:
 			return
 		case <-p.memory.timer():
-			p.memory.sample(p.program())
+			p.memory.sample(p.program(), p.s.Marks)
 			continue
 		case <-next:
 		case <-done:

@@ -49,10 +49,6 @@ func (p *proc) beginMeasuring() {
 	measured.mu.Lock()
 	defer measured.mu.Unlock()
 	measured.programs[p] = m
-
-	if !p.s.Resident { // its caller knows when it is idle
-		p.memory.ofAll = WatchPeak(p.s.Marks)
-	}
 }
 
 // endMeasuring must be called before the program's process id and cgroup are used again.

@@ -14,6 +14,7 @@ import (
 )
 
 // The cheapest of many runs counts, because the runner also examines the processes that other programs start meanwhile.
+// The limits include the log of opened files that `go test` keeps without -count.
 func TestCommandStaysWithinItsAllocations(t *testing.T) {
 	const maxAllocations, maxBytes = 130, 7700
 
