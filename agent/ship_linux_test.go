@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	if !suite.HasBenchmarks() {
 		master.EnableChecks()
 	}
-	suite.Run(m)
+	suite.RunInMemory(m)
 }
 
 // shipHeader makes agents ship a file that has only the headers of a program, with one segment of this type.

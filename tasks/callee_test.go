@@ -1,9 +1,11 @@
-package tasks
+package tasks_test
 
 import (
 	"errors"
 	"strings"
 	"testing"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestCallRejectsWhatWarmProcessCannotDo(t *testing.T) {

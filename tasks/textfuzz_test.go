@@ -1,10 +1,12 @@
-package tasks
+package tasks_test
 
 import (
 	"maps"
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 // FuzzShellParts checks that the parts of a line give the line again, also with ranges that SetShell has not written.
@@ -16,12 +18,13 @@ func FuzzShellParts(f *testing.F) {
 		var task, again Task
 		task.SetShell([]ShellPart{{Text: code}, {Text: value, IsValue: true}})
 		parts, err := task.ShellParts()
-		isKept := isPlainInAllShells(value) || slices.Contains(parts, ShellPart{Text: value, IsValue: true})
+		isPlain := QuoteWord(value) == value && !strings.ContainsAny(value, "%=,")
+		isKept := isPlain || slices.Contains(parts, ShellPart{Text: value, IsValue: true})
 		if err != nil || !isKept {
 			t.Fatalf("the parts of %q = %v, %v; want the value %q", task.Shell, parts, err, value)
 		}
 
-		task.Metadata = map[string]string{valuesKey: ranges}
+		task.Metadata = map[string]string{"scagent-shell-values": ranges}
 		parts, err = task.ShellParts()
 		again.SetShell(parts)
 		if err == nil && again.Shell != task.Shell {
@@ -44,8 +47,13 @@ func FuzzTexts(f *testing.F) {
 		if names := SplitNames(s); strings.Join(names, ",") != s {
 			t.Errorf("SplitNames(%q) = %q", s, names)
 		}
-		if line := string(causeLine([]byte(s))); !strings.Contains(s, line) || strings.Contains(line, "\n") {
-			t.Errorf("causeLine(%q) = %q", s, line)
+
+		failed := Result{State: StateFailed, Outcome: Outcome{Code: Exit}, Stderr: []byte(s)}
+		said := failed.Said()
+		isUnedited := len(s) <= MaxLineBytes/2 && !strings.Contains(s, "\x1b")
+		isLine := slices.ContainsFunc(strings.Split(s, "\n"), func(l string) bool { return Line(l) == said })
+		if strings.Contains(said, "\n") || isUnedited && !isLine {
+			t.Errorf("Said of %q = %q", s, said)
 		}
 	})
 }

@@ -182,7 +182,13 @@ func TestProgramInReadmeCompiles(t *testing.T) {
 	if err := os.WriteFile(file, []byte("package main\n"+program), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("go", "vet", file).CombinedOutput(); err != nil {
+
+	// With an empty cache, vet first analyses each imported package. The compiler finds them built.
+	check := exec.Command("go", "list", "-export", file)
+	if suite.All() {
+		check = exec.Command("go", "vet", file)
+	}
+	if out, err := check.CombinedOutput(); err != nil {
 		t.Errorf("the program in the README: %v\n%s", err, out)
 	}
 }

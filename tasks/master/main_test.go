@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 	if !suite.HasBenchmarks() {
 		EnableChecks()
 	}
-	status := suite.Run(m)
+	status := suite.RunInMemory(m)
 
 	unused := slices.Concat(life.Phases.Unused(), life.RunPhases.Unused(), schedule.Steps.Unused())
 	if status == 0 && ranAllTests() && len(unused) > 0 {

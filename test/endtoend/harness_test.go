@@ -66,7 +66,9 @@ func buildProgram() {
 		return
 	}
 	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program.dir+"/scagent", "../..")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if suite.All() { // the fast tests need no static program, and use the packages that go test has compiled
+		build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	}
 	if out, err := build.CombinedOutput(); err != nil {
 		program.err = fmt.Errorf("go build: %w\n%s", err, out)
 	}

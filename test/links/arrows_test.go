@@ -1,6 +1,7 @@
 package links
 
 import (
+	"go/build"
 	"go/parser"
 	"go/token"
 	"io/fs"
@@ -133,6 +134,17 @@ func TestTopLevelHasOnlyItsDirectories(t *testing.T) {
 				t.Errorf("%s is in a new top-level directory; want it below one of %v", file, allowed)
 			}
 		}
+	}
+}
+
+// The examples of package tasks import agent. So with one test inside tasks, Go compiles most of the module twice.
+func TestTestsOfTasksAreOutsideThePackage(t *testing.T) {
+	pkg, err := build.ImportDir("../../tasks", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(pkg.TestGoFiles) > 0 {
+		t.Errorf("%v are in package tasks; want tasks_test", pkg.TestGoFiles)
 	}
 }
 

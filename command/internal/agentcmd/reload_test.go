@@ -81,10 +81,12 @@ func TestConfigTopicListsReloadableKeys(t *testing.T) {
 		keys = append(keys, t.keys...)
 	}
 	slices.Sort(keys)
-	con := cmdtest.NewConsole("")
-	cmdtest.Run(&con.Env, []string{"help", "config"})
-	text := con.Out.String()
-	if want := "\n  " + strings.Join(keys, ", ") + "\n"; !strings.Contains(text, want) {
+
+	text, err := os.ReadFile("../../topics/config.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := "\n  " + strings.Join(keys, ", ") + "\n"; !strings.Contains(string(text), want) {
 		t.Errorf("the topic config lacks the line%s", want)
 	}
 }

@@ -30,8 +30,9 @@ func Run(m *testing.M) int {
 		return m.Run()
 	}
 
-	// m.Run parses the command line afterwards. The flag exists, and the value is valid.
+	// The flag exists, and the value is valid. The command line overrides it, even if TestMain has parsed that before.
 	flag.Set("test.parallel", strconv.Itoa(max(minParallel, runtime.GOMAXPROCS(0))))
+	flag.Parse()
 
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)

@@ -1,4 +1,4 @@
-package follow
+package mapcmd
 
 import (
 	"os"
@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
-func TestMap(t *testing.T) {
+func TestCommandLinesGiveTheirOutputAndStatus(t *testing.T) {
 	_, addr := cmdtest.NewAgent(t, cmdtest.MapScript)
 	file := filepath.Join(t.TempDir(), "inputs")
 	if err := os.WriteFile(file, []byte("x\x00y\nz"), 0o600); err != nil {
@@ -54,7 +54,7 @@ func TestMap(t *testing.T) {
 			status := cmdtest.Run(&con.Env, append([]string{"map", "-addr", addr}, c.args...))
 			errors := con.Err.String()
 			if c.name == "bar" {
-				if !strings.Contains(errors, strings.Repeat("#", barWidth)+"] 1/1") || !strings.HasSuffix(errors, "\n") {
+				if !strings.Contains(errors, "["+strings.Repeat("#", 30)+"] 1/1") || !strings.HasSuffix(errors, "\n") {
 					t.Errorf("stderr = %q, want a bar that is full", errors)
 				}
 				errors = ""

@@ -1,0 +1,9 @@
+package night
+
+import (
+	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
+)
+
+func TestMain(m *testing.M) { suite.RunInMemory(m) }
