@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -40,7 +41,7 @@ type memory struct {
 	sampleTimer *time.Timer
 	interval    time.Duration
 
-	ofAll *Peak // nil for a short program, and for one without marks
+	ofAll atomic.Pointer[Peak] // nil for a short program, and for one without marks
 }
 
 // begin starts the timer when the program has started.
@@ -70,8 +71,8 @@ func (m *memory) sample(pid int, marks []string) {
 	m.sampleTimer.Reset(m.interval)
 
 	isShort := m.interval < youngSampleInterval
-	if !isShort && m.ofAll == nil && len(marks) > 0 {
-		m.ofAll = WatchPeak(marks)
+	if !isShort && m.ofAll.Load() == nil && len(marks) > 0 {
+		m.ofAll.Store(WatchPeak(marks))
 	}
 }
 

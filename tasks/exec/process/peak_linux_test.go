@@ -26,7 +26,7 @@ func sampledPeak(s *Spec) int64 {
 	defer measured.mu.Unlock()
 
 	for p := range measured.programs {
-		if peak := p.memory.ofAll; p.s.Marks[0] == s.Marks[0] {
+		if peak := p.memory.ofAll.Load(); peak != nil && p.s.Marks[0] == s.Marks[0] {
 			peak.mu.Lock()
 			defer peak.mu.Unlock()
 			return peak.bytes

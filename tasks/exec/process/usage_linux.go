@@ -53,8 +53,8 @@ func (p *proc) beginMeasuring() {
 
 // endMeasuring must be called before the program's process id and cgroup are used again.
 func (p *proc) endMeasuring() {
-	if p.memory.ofAll != nil {
-		p.ex.PeakBytes = p.memory.ofAll.Stop()
+	if peak := p.memory.ofAll.Load(); peak != nil {
+		p.ex.PeakBytes = peak.Stop()
 	}
 
 	measured.mu.Lock()
