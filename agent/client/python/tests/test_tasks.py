@@ -56,7 +56,7 @@ class TaskTest(Case):
 
             assert pool.submit(int).result() == 0
             assert not Path(".scagent-result").exists()
-        """, 'scagent: output "*.pt" was not made\n')
+        """)
 
     def test_lost_writes_get_one_warning_each(self) -> None:
         output = self.output("""
