@@ -153,8 +153,8 @@ install_programs() {
 
 # install_client_tools installs what test/suites/clients.sh and test/suites/libraries.sh need.
 install_client_tools() {
-  if ! /usr/bin/python3 -c 'import cloudpickle, dask, ensurepip, joblib' 2>/dev/null; then
-    install_tools python3-cloudpickle python3-dask python3-joblib python3-venv
+  if ! /usr/bin/python3 -c 'import cloudpickle, dask, ensurepip, joblib, numpy' 2>/dev/null; then
+    install_tools python3-cloudpickle python3-dask python3-joblib python3-numpy python3-venv
   fi
 }
 
