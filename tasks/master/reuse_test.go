@@ -45,6 +45,33 @@ func TestReusableResultOutlivesItsJobUntilItsRoomIsNeeded(t *testing.T) {
 	})
 }
 
+func TestReusedTaskLacksNoWorkerWhileItsEndIsWritten(t *testing.T) {
+	var c startCounter
+	withJournals(t, 1, c.run(time.Second), func(t *testing.T, b *cluster) {
+		var j *fullJournal
+		b.change = func(cfg *Config) {
+			j = &fullJournal{Journal: cfg.Journal}
+			cfg.Journal = j
+		}
+		b.stopMaster()
+		b.restartMaster()
+
+		b.announceRelease()
+		b.wait(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)))
+		b.m.Expel(b.workers["w1"].id)
+		time.Sleep(time.Second)
+
+		j.stalls.Store(true)
+		r := b.submit(cmd("x", tasks.Any(), withoutClient, reusing))
+		time.Sleep(time.Second)
+		j.stalls.Store(false)
+
+		if why := r.Unmatched(); why != "" {
+			t.Errorf("the reused task waits: %s", why)
+		}
+	})
+}
+
 func TestCutResultIsNotReused(t *testing.T) {
 	withLongOutput(t, func(t *testing.T, b *cluster, disk *outputDisk) {
 		b.announceRelease()
