@@ -75,6 +75,20 @@ func TestBreakerLimitsFailingWorker(t *testing.T) {
 	}
 }
 
+func TestLostInputDoesNotLimitTheWorkerThatMissesIt(t *testing.T) {
+	for _, cause := range []tasks.CauseCode{tasks.CauseTempLost, tasks.CauseTempUnreachable} {
+		inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
+			missing := &faulty{outcome: tasks.Outcome{Code: tasks.BadInput, Fault: tasks.FaultStart, Cause: &tasks.Cause{Code: cause}}}
+			b.add("w1", slowly(missing, 5*time.Millisecond))
+			b.add("w2", succeedAfter(20*time.Millisecond))
+
+			if _, notices := b.runBatch(200, "encode"); len(notices) > 0 {
+				t.Errorf("after %s, the follower was told %q", cause, notices)
+			}
+		})
+	}
+}
+
 func TestTaskMovesToLimitedWorkerIfNoOtherCanStartIt(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		var mended atomic.Bool

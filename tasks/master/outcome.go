@@ -43,6 +43,8 @@ func (a *attempt) rateWorker(o *tasks.Outcome) {
 		return
 	case o.Cause.Is(opaque.CauseRaised): // an exception is an answer of the function
 		return
+	case missesTemp(o): // that is the fault of the file's holder
+		return
 	}
 
 	counts := o.Code != tasks.Busy && o.Code != tasks.Lost
