@@ -74,6 +74,7 @@ func TestWorldsThatFailed(t *testing.T) {
 		{23848, "a late result counted though another task of its run was at its worker", false},
 		{705720, "a worker was never told to forget the result of an attempt when an earlier one had counted", false},
 		{544, "a late result was acknowledged while its task had a worker that could not be reached, and a restart would have looked for it", true},
+		{3531, "a worker without Config.Reconnect kept a slot for an offer that its master had given up", true},
 		{7721, "a worker kept its slots free for ever for a task that had failed there and may not come back", true},
 	} {
 		t.Run(fmt.Sprint("seed=", c.seed), func(t *testing.T) {

@@ -336,13 +336,18 @@ func (s *simWorker) start() {
 			return nil
 		}
 	}
+
+	var hub *wire.Hub // of this start
+	cfg.Reconnect = func(ctx context.Context, master string) { hub.Connect(ctx, master) }
+
 	worker, err := running.New(cfg)
 	if err != nil {
 		panic(err)
 	}
 	worker.Start()
 	s.worker, s.life, s.history = worker, l, h
-	s.hub = w.newHub(s.id, s.name, s.ip, s.boot, wire.Config{Worker: worker, Load: worker.Load})
+	hub = w.newHub(s.id, s.name, s.ip, s.boot, wire.Config{Worker: worker, Load: worker.Load})
+	s.hub = hub
 	s.hub.Start()
 	for i, sm := range w.masters {
 		w.after(time.Duration(i)*30*time.Millisecond, func() {
