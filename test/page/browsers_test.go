@@ -64,6 +64,33 @@ func onScreen(element string) string {
 	return `((e, box) => e.top >= box.top && e.bottom <= box.bottom)(` + element + `.getBoundingClientRect(), document.querySelector('.output').getBoundingClientRect())`
 }
 
+// checkFollowOutlastsResize resizes the box, as the details of a task do when it ends. The browser then scrolls by itself.
+func checkFollowOutlastsResize(p *tab) {
+	follows := p.text(`(async () => {
+		const box = document.querySelector('.output');
+		const frame = () => new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
+		const follow = document.querySelector('#follow');
+		const resize = (by) => { box.style.minHeight = box.style.maxHeight = box.offsetHeight + by + 'px'; };
+
+		resize(200);
+		resize(-100);
+		await frame();
+
+		resize(-100);
+		await frame();
+		box.scrollTop -= 1;
+		await frame();
+
+		const follows = follow.checked;
+		box.style.minHeight = box.style.maxHeight = '';
+		await frame();
+		return String(follows);
+	})()`)
+	if follows != "true" {
+		p.t.Error("a change of the box's size has turned Follow off")
+	}
+}
+
 func checkOutput(c *cluster, p *tab) {
 	openGated(c, p, "talker")()
 	p.must(p.b.Wait("((e) => e.scrollTop + e.clientHeight > e.scrollHeight - 20)(document.querySelector('.output'))"))
@@ -71,6 +98,8 @@ func checkOutput(c *cluster, p *tab) {
 		p.t.Errorf("%.0f characters are drawn, want only those near the screen", n)
 	}
 	p.sees("#said", "talker has ended: done")
+	checkFollowOutlastsResize(p)
+
 	p.write("#search", "l0012345")
 	p.sees("#matches", "1 of 10")
 	p.press("\r")
@@ -84,12 +113,12 @@ func checkOutput(c *cluster, p *tab) {
 	p.click("#follow", "")
 	p.sees(".output", "L00300000")
 
-	// The agent has kept the first 64 KiB, which end inside line 6554, and the last 960 KiB.
+	// The agent sends the first 64 KiB, which end inside line 6554, and the last 960 KiB.
 	p.reload()
 	p.sees(".output", "L00300000")
-	p.write("#search", "not kept")
-	p.must(p.b.Wait(onScreen(Find(".output .said", "1.9 MiB of stdout were not kept"))))
-	p.sees(".output", "L00006553\nL00006— 1.9 MiB of stdout were not kept —\nL00201697\n")
+	p.write("#search", "not shown")
+	p.must(p.b.Wait(onScreen(Find(".output .said", "1.9 MiB of stdout are not shown"))))
+	p.sees(".output", "L00006553\nL00006— 1.9 MiB of stdout are not shown; see scagent logs —\nL00201697\n")
 	p.shoot("gap")
 	p.text("document.querySelector('.output').scrollTop = 0")
 	p.sees(".output", "line 0000")

@@ -10,7 +10,7 @@ const guessedHigh = 600; // of a block that was never drawn
 const maxLineChars = 20000; // longer lines are broken
 const floodChars = 32 << 10; // in a tenth of a second
 const maxBytes = 16 << 20; // the page drops older output
-const headBytes = 64 << 10; // the agent keeps this much of a stream before a gap, see tasks/master/output.go
+const headBytes = 64 << 10; // the agent sends this much of a stream before a gap
 
 const plain = (text) => text.replace(/\x1b\[[0-?]*[ -/]*[@-~]/g, '');
 
@@ -25,7 +25,7 @@ export class Output {
 		view.append(el('div.bar.filters', el('h3', 'Output'), this.search, step(-1, 'Previous match', '↑'), step(1, 'Next match', '↓'), this.status,
 			el('label', this.follow, ' Follow'), el('button', { id: 'save', onclick: () => save(this.name, [this.dropped ? this.droppedText() : '', ...this.raw]) }, 'Save')), this.empty, this.box);
 		this.clear();
-		new ResizeObserver(() => this.soon()).observe(this.box);
+		new ResizeObserver(() => this.resized()).observe(this.box);
 	}
 
 	clear() {
@@ -50,7 +50,7 @@ export class Output {
 			const before = headBytes - s.written;
 			const at = before <= data.length ? Math.max(0, before) : 0;
 			this.write(kind, data.subarray(0, at));
-			this.note(`${bytes(cut)} of ${kind} were not kept`);
+			this.note(`${bytes(cut)} of ${kind} are not shown; see scagent logs`);
 			return this.write(kind, data.subarray(at));
 		}
 		s.written += data.length;
@@ -128,11 +128,20 @@ export class Output {
 		}, this.drawn?.size ? 100 : 0);
 	}
 
-	// scrolled turns Follow on at the end of the output, and off elsewhere.
+	// resized notes where the browser has scrolled to, so that Follow stays as it is.
+	resized() {
+		this.high = this.box.clientHeight;
+		this.top = this.box.scrollTop;
+		this.soon();
+	}
+
+	// scrolled turns Follow on at the end of the output, and off after a move up.
 	scrolled() {
 		const { box } = this;
 		if (box.scrollTop === this.top) return; // draw has scrolled
-		this.follow.checked = box.scrollHeight - box.scrollTop - box.clientHeight < 20;
+		if (box.clientHeight !== this.high) return; // resized follows
+		const stays = this.follow.checked && box.scrollTop > this.top - 20;
+		this.follow.checked = stays || box.scrollHeight - box.scrollTop - box.clientHeight < 20;
 		this.draw();
 	}
 
