@@ -126,11 +126,12 @@ func (tr *training) model(id string) []byte {
 	return model
 }
 
-// firstEpoch returns the epoch at which an attempt has started.
+// firstEpoch returns the epoch at which an attempt has started. After a move, its output begins with that of the earlier ones.
 func (tr *training) firstEpoch(id string, attempt int) (epoch int) {
 	tr.t.Helper()
 	out := tr.scagent("logs", "-stream", "stdout", "-attempt", fmt.Sprint(attempt), id)
-	if _, err := fmt.Sscanf(out, "starting at epoch %d", &epoch); err != nil {
+	own := out[max(0, strings.LastIndex(out, "starting at")):]
+	if _, err := fmt.Sscanf(own, "starting at epoch %d", &epoch); err != nil {
 		tr.t.Fatalf("attempt %d has printed %q: %v", attempt, out, err)
 	}
 	return epoch
