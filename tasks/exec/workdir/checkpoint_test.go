@@ -77,10 +77,10 @@ func TestCopyThatChangesWhileItIsReadIsDropped(t *testing.T) {
 				p.wantSaved("state/a=good")
 
 				writes := ""
-				p.saver.OnRead = func() {
+				p.saver.SetOnRead(func() {
 					writes += "x"
 					p.write(c.changed, "torn"+writes+c.padding)
-				}
+				})
 				p.write("state/0", "first")
 				p.write("state/a", large("torn"))
 				p.wantSaved("state/a=good")
@@ -102,10 +102,10 @@ func TestFileThatIsRenamedOverWhileItIsReadIsSaved(t *testing.T) {
 
 	saver := &checkpointtest.Saver{}
 	runSaving(t, saver, tasks.Task{}, "state", func(p *savingProgram) {
-		saver.OnRead = func() {
+		saver.SetOnRead(func() {
 			p.write("next", large("second"))
 			p.must(os.Rename(filepath.Join(p.dir, "next"), filepath.Join(p.dir, "state")))
-		}
+		})
 		p.write("state", large("first"))
 		p.wantSaved("state=first")
 	})
@@ -220,10 +220,10 @@ func TestAppendedAndAddedFilesPreventNoCopy(t *testing.T) {
 		defer log.Close()
 
 		log.WriteString("1")
-		p.saver.OnRead = func() {
+		p.saver.SetOnRead(func() {
 			log.WriteString("2")
 			p.write("run/added-"+time.Now().Format("0405"), "")
-		}
+		})
 		p.wantSaved("run/state=good run/train.log=1")
 	})
 }

@@ -18,13 +18,20 @@ import (
 
 // Saver is a tasks.CheckpointSaver that keeps the last copy in memory.
 type Saver struct {
-	// OnRead, if not nil, is called after the first byte of each copy.
+	// OnRead, if not nil, is called after the first byte of each copy. While a task runs, use SetOnRead.
 	OnRead func()
 
 	mu       sync.Mutex
 	last     []byte
 	ran      time.Duration
 	problems []string
+}
+
+// SetOnRead sets OnRead.
+func (s *Saver) SetOnRead(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.OnRead = f
 }
 
 // Attach makes s the saver of an attempt, which then continues from the last copy.
@@ -58,9 +65,14 @@ func (s *Saver) Save(_ context.Context, r io.Reader, _ int64, ran time.Duration,
 	if _, err := io.CopyN(&packed, r, 1); err != nil {
 		return err
 	}
-	if s.OnRead != nil {
-		s.OnRead()
+
+	s.mu.Lock()
+	onRead := s.OnRead
+	s.mu.Unlock()
+	if onRead != nil {
+		onRead()
 	}
+
 	if _, err := packed.ReadFrom(r); err != nil {
 		return err
 	}
