@@ -106,17 +106,17 @@ install_scikit_learn() {
   [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn
 }
 
-# install_python_libraries does the same for a Python that also has Dask and cloudpickle.
+# install_python_libraries does the same for a Python that also has Dask, pandas and cloudpickle.
 install_python_libraries() {
-  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/python-libraries
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/python-dataframes
   if ! command -v micromamba >/dev/null; then
     export SCAGENT_TEST_PYTHON=/usr/bin/python3
-    install_tools python3-sklearn python3-dask python3-cloudpickle
+    install_tools python3-sklearn python3-dask python3-pandas python3-cloudpickle
     return
   fi
 
   export SCAGENT_TEST_PYTHON=$dir/bin/python
-  [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn dask-core cloudpickle
+  [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn dask-core pandas pyarrow cloudpickle
 }
 
 # install_jupyter names a Python with a Jupyter server in SCAGENT_TEST_JUPYTER, from the same sources.

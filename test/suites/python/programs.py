@@ -3,6 +3,7 @@
 import asyncio
 import sys
 from concurrent.futures import Executor, ThreadPoolExecutor
+from typing import Any
 
 import project
 import scagent
@@ -43,6 +44,38 @@ def task_graph(on_pool: bool) -> object:
 
     with executor(on_pool) as pool:
         return dask.compute((roots - roots.T).std(), scheduler=pool)
+
+
+def array_product(on_pool: bool) -> object:
+    import dask.array
+
+    numbers = dask.array.arange(1_440_000.0).reshape(1200, 1200).rechunk(300)
+    held = numbers.map_blocks(project.intermediate, dtype=float)
+
+    # All blocks exist before the first root, which kills a worker.
+    roots = (held - held.min()).map_blocks(project.root, dtype=float).round()
+    return compute_lazily(roots @ held, on_pool).sum(axis=0).tolist()
+
+
+def group_by(on_pool: bool) -> object:
+    import dask.array
+    import dask.dataframe
+
+    numbers = dask.array.arange(1_200_000.0, chunks=100_000)
+    table = dask.dataframe.from_dask_array(numbers, columns=["x"])
+    held = table.map_partitions(project.intermediate)
+
+    roots = (held.x - held.x.min()).map_partitions(project.root).round()
+    sums = held.assign(root=roots).groupby("root").x.sum(split_out=3)
+    return compute_lazily(sums, on_pool).to_dict()
+
+
+def compute_lazily(collection: Any, on_pool: bool) -> Any:
+    if not on_pool:
+        return collection.compute(scheduler="threads")
+
+    with scagent.Executor() as pool:
+        return collection.compute(scheduler=pool.get)
 
 
 def executor(on_pool: bool) -> Executor:

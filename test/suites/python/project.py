@@ -6,6 +6,14 @@ from pathlib import Path
 from typing import Any
 
 
+def intermediate(x: Any) -> Any:
+    if socket.gethostname() == "n4":
+        Path("/run/has-intermediate").touch()
+
+    time.sleep(0.3)
+    return x + 1
+
+
 def root(x: Any) -> Any:
     # run.sh kills this host when it sees the file.
     if socket.gethostname() == "n4":

@@ -2,7 +2,7 @@
 # Runs programs that use scikit-learn, asyncio and Dask on three workers, and compares their results with a local run.
 # The workers cannot see the project or the package, and one is killed during each program. It needs root.
 #
-#   SCAGENT_TEST_PYTHON   a Python with scikit-learn, Dask and cloudpickle, outside the checkout (default: python3)
+#   SCAGENT_TEST_PYTHON   a Python with scikit-learn, Dask, pandas, pyarrow and cloudpickle, outside the checkout (default: python3)
 #   SCAGENT_PROGRAM       the program (default: built from the checkout)
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
@@ -90,6 +90,21 @@ check() {
   rm "$work/4/in-call" # fails if host 4 had no call
 }
 
+nothing_is_in_use() {
+  local i entries
+  for i in 1 2 3; do
+    entries=$(on "$i" scagent cache 2>&1) || return
+    [[ $entries != *"in use"* ]] || return
+  done
+}
+
+# check_lazy PROGRAM is check for a program whose intermediate values stay on the workers.
+check_lazy() {
+  check "$1"
+  rm "$work/4/has-intermediate" # fails if host 4 had none
+  await nothing_is_in_use
+}
+
 if [ -n "${SCAGENT_PROGRAM-}" ]; then
   cp "$SCAGENT_PROGRAM" "$work/scagent"
 else
@@ -106,3 +121,5 @@ start_agent 3 -slots 1 -join 10.77.0.1
 check grid_search
 check event_loop
 check task_graph
+check_lazy array_product
+check_lazy group_by
