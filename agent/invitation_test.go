@@ -84,7 +84,11 @@ func TestOpenPoolBecomesSecuredAfterItsTasks(t *testing.T) {
 	if err := joinInvited(t, c.Agent(2), newInvitation(t, c.Agent(1), 1)); err != nil {
 		t.Fatal(err)
 	}
-	later, err := c.Agent(2).Submit(t.Context(), submission(tasks.Task{Kind: tasks.Function, Name: "gate"}, tasks.On("n1")))
+
+	// n2 may or may not know yet that n1 takes no more tasks.
+	onFirst := submission(tasks.Task{Kind: tasks.Function, Name: "gate"}, tasks.Where(`name == "n1"`))
+	onFirst.Options.Unmatched = true
+	later, err := c.Agent(2).Submit(t.Context(), onFirst)
 	if err != nil {
 		t.Fatal(err)
 	}
