@@ -52,7 +52,10 @@ type recovery struct {
 
 	why     *tasks.Wait    // guarded by Master.mu
 	blocked map[*task]bool // guarded by Master.mu
-	round   int            // see Remaking.Round; only the goroutine of the recovery uses it
+
+	// Only the goroutine of the recovery uses these.
+	round  int      // see Remaking.Round
+	newest tasks.ID // see Remaking.Job
 }
 
 func (rc *recovery) add(t *task)              { rc.blocked[t] = true }
@@ -241,8 +244,8 @@ func (t *task) failForTemp(why error) {
 	})
 }
 
-// run is the goroutine of a recovery. At its end it queues the blocked tasks. After an error, those that have missed a
-// file of the job fail at once. The others may not need a lost one.
+// run is the goroutine of a recovery. At its end it queues the blocked tasks. After an error, those that surely need a
+// lost file fail at once. The others fail if they miss a file of the job again.
 func (rc *recovery) run() {
 	m, rs := rc.st.run.m, rc.st.recoveries
 
@@ -251,6 +254,7 @@ func (rc *recovery) run() {
 	m.protectTemp(ctx, rc.job) // the first files of a long round must last until its end
 
 	err := rc.replaceFiles(ctx)
+	isPartlyRemade := err != nil && rc.round > 0 && rc.takeFiles(ctx, rc.newest) == nil
 
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -265,7 +269,9 @@ func (rc *recovery) run() {
 	}
 
 	for _, t := range slices.SortedFunc(maps.Keys(rc.blocked), compareTasks) {
-		if last := rs.misses[t.ID]; err != nil && last.job == rc.job {
+		last := rs.misses[t.ID]
+		mayHaveFiles := last.job != rc.job || isPartlyRemade && !rc.needsAllFiles(t)
+		if err != nil && !mayHaveFiles {
 			t.failForTemp(err)
 		} else {
 			t.requeueAfter(life.Backoff(max(last.count-1, 0)))
@@ -280,12 +286,22 @@ func (rc *recovery) run() {
 	}
 }
 
+// needsAllFiles reports whether t takes each file that the recovery was to replace.
+func (rc *recovery) needsAllFiles(t *task) bool {
+	taken := map[string]bool{}
+	for _, file := range t.tempInputs {
+		taken[file.blob] = true
+	}
+	return !slices.ContainsFunc(rc.blobs, func(hash string) bool { return !taken[hash] })
+}
+
 // replaceFiles returns when the run has available files of the job, or has ended.
 func (rc *recovery) replaceFiles(ctx context.Context) error {
 	r := rc.st.run
 	for !r.hasEnded() {
 		state, err := r.m.cfg.TempFiles.Remake(ctx, rc.job, rc.blobs, rc.round)
 		rc.round = cmp.Or(rc.round, state.Round)
+		rc.newest = cmp.Or(state.Job, rc.newest)
 		if state.Wait != nil && state.Wait.Detail == "" { // a check that goes on says nothing new
 			rc.explain(state.Wait)
 		}

@@ -87,7 +87,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	}
 
 	o.ReportOmitted(m.noteAtOnce, sent > 0)
-	submit.NoteAccepted(m.Env, &run)
+	submit.NoteAccepted(m.Env, &run, o.RunOptions.Reuse)
 	if first != nil {
 		m.sayEarlyHint(first)
 	}

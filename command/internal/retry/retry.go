@@ -373,7 +373,7 @@ func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) 
 	var named []string
 	for _, j := range inOrder {
 		named = append(named, j.next.String())
-		submit.NoteAccepted(r.env, &j.round)
+		submit.NoteAccepted(r.env, &j.round, false)
 		if r.o.wait {
 			r.env.Inform("%s runs again as %s", j.id.Short(), submit.IDOf(&j.round))
 		} else if err := submit.PrintSubmitted(ctx, r.env, r.client, &r.o.Common, &j.round, j.savesCheckpoints); err != nil {

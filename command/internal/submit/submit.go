@@ -227,7 +227,7 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 	for _, w := range run.Missing { // they would be targets if they had not failed or left
 		s.Env.InformOf(w.Text)
 	}
-	NoteAccepted(s.Env, &run)
+	NoteAccepted(s.Env, &run, o.RunOptions.Reuse)
 
 	if o.Detach {
 		s.sayEarlyHint(o)
@@ -290,13 +290,19 @@ func (s *Sender) submitWhenMatched(req *api.SubmitRequest, submit func(api.Submi
 }
 
 // NoteAccepted says if workers are left out of a job, if no worker matches it, or if an earlier job stands for it.
-func NoteAccepted(e *cmdutil.Env, s *api.Submitted) {
+func NoteAccepted(e *cmdutil.Env, s *api.Submitted, mayBeReused bool) {
 	if s.LeftOut != "" {
 		e.Inform("left out: %s", printable.Text(s.LeftOut))
 	}
-	if s.Unmatched != "" {
-		e.Inform("waiting: %s; the job is accepted, and waits for a worker; to drop it: scagent cancel %s", printable.Text(s.Unmatched), IDOf(s).Short())
+
+	switch why := printable.Text(s.Unmatched); {
+	case why == "":
+	case mayBeReused:
+		e.Inform("%s; the job is accepted, and needs a worker unless it is reused", why)
+	default:
+		e.Inform("waiting: %s; the job is accepted, and waits for a worker; to drop it: scagent cancel %s", why, IDOf(s).Short())
 	}
+
 	if s.Duplicate {
 		e.Inform("nothing was submitted: %s has the same -key", IDOf(s).Short())
 	}

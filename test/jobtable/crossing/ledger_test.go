@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -22,6 +23,8 @@ type start struct {
 
 // ledger records the programs of a scenario, and decides which of them fail.
 type ledger struct {
+	unconvertible atomic.Value // the name of a file for which convert fails
+
 	stages chan start // the first start of the slow task in each of the first two runs
 
 	// mu guards the fields below, and the starts.

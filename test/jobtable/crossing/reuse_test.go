@@ -24,6 +24,9 @@ import (
 func (h host) convert(ctx context.Context, spec *process.Spec) tasks.Outcome {
 	from, to := spec.Argv[1], spec.Argv[2]
 	h.ledger.begin(&start{task: from})
+	if from == h.ledger.unconvertible.Load() {
+		return outcomeOf(ctx, &process.Exit{}, errPlanned)
+	}
 
 	made := converted(value(readTree(spec.Dir)), from)
 	io.WriteString(spec.Stdout, made.String()+"\n")
@@ -230,6 +233,15 @@ func TestEqualResultOfFirstStepRunsNoLaterStep(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLaterJobThatMayBeReusedDoesNotClaimToWaitForWorker(t *testing.T) {
+	withUser(t, 0, func(t *testing.T, w *world) {
+		a := w.scagent("", strings.Fields(`submit -reuse -at +1h -one -where name=="n9" convert a x`)...)
+		if !strings.Contains(a.stderr, "needs a worker unless it is reused") || strings.Contains(a.stderr, "waiting") {
+			t.Errorf("submit %s: %s", a.ending(), a.stderr)
+		}
+	})
 }
 
 func TestReuseNeedsNoWorkerUntilCacheIsCleared(t *testing.T) {
