@@ -342,6 +342,9 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	if c.done {
 		return Event{}, false
 	}
+	if t.isReused() && !t.state().Final() { // it starts and ends in one step
+		return Event{}, false
+	}
 
 	e := Event{Task: t.ID, Index: int(t.index), Attempt: t.shown}
 	switch {

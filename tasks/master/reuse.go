@@ -46,6 +46,9 @@ func (t *task) needsLookup() bool {
 	return r != nil && !r.isLookedUp && t.open == nil && t.run.phase != life.RunPending
 }
 
+// isReused reports whether t has taken an earlier result.
+func (t *task) isReused() bool { return t.reuse() != nil && t.reuse().found != nil }
+
 // lookups is the blocker of the tasks whose earlier results a goroutine reads. Master.mu guards it.
 type lookups struct {
 	queue   []*task // it may have tasks that have left

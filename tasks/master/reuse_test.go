@@ -1,6 +1,7 @@
 package master
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -68,6 +69,27 @@ func TestReusedTaskLacksNoWorkerWhileItsEndIsWritten(t *testing.T) {
 
 		if why := r.Unmatched(); why != "" {
 			t.Errorf("the reused task waits: %s", why)
+		}
+	})
+}
+
+func TestReusedTaskHasNoOutputBeforeItsStart(t *testing.T) {
+	withLongOutput(t, func(t *testing.T, b *cluster, _ *outputDisk) {
+		j := b.fillJournal()
+		j.full.Store(false)
+
+		b.announceRelease()
+		b.wait(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)))
+		time.Sleep(time.Second)
+
+		j.stalls.Store(true)
+		defer j.stalls.Store(false)
+		f := b.watch(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)).id)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if e, _ := f.Next(ctx); e.Type == EventOutput {
+			t.Error("the first event is output")
 		}
 	})
 }
