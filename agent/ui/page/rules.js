@@ -47,7 +47,7 @@ export const label = (r) => r.name || r.command || '(no tasks yet)';
 export function runState(r) {
 	if (!r.finished_at) return r.running || r.queued < r.count ? 'running' : 'queued';
 	if (r.found) return 'done';
-	return failures(r) ? 'failed' : r.cancelled ? 'cancelled' : 'done';
+	return failures(r) ? 'failed' : r.cancelled || r.interrupted ? 'cancelled' : 'done';
 }
 
 // isOnTime reports whether a job of -at or -every waits only for its time, which is no warning.
@@ -96,7 +96,7 @@ function failureText(t) {
 	const words = reasons[reason] ?? reason;
 	if (code === 'no_program') return `"${program}" not found`;
 	if (['out_of_memory', 'moved', 'overlay'].includes(code)) return error;
-	if (reason === 'exit') return `exit ${status}`;
+	if (reason === 'exit') return `exit ${status}${['disk_full', 'room_made'].includes(code) ? ' with a full disk' : ''}`;
 	if (reason === 'signal') return `signal ${signal}`;
 	return (error.startsWith(words) ? error : [words, error].filter(Boolean).join(': ')).replace(/^(timeout: )?(failed: )?/, '');
 }

@@ -96,7 +96,7 @@ func needsMessage(t *api.TaskStatus, quiet bool) bool {
 
 	status := ExitStatus(t)
 	fitsStatus := 0 <= t.ExitCode && t.ExitCode <= 255
-	hasHiddenCause := t.Cause.Is(tasks.CauseOutOfMemory) || t.Cause.Is(tasks.CauseOverlay)
+	hasHiddenCause := t.Cause.Is(tasks.CauseOutOfMemory) || t.Cause.Is(tasks.CauseOverlay) || lackedSpace(t)
 	isPlainExit := t.Reason == tasks.Exit && fitsStatus && !hasHiddenCause
 	if isPlainExit || status == cmdutil.ExitOK {
 		return false

@@ -133,7 +133,7 @@ func FailureText(t *api.TaskStatus) string {
 	case t.Reason == tasks.Internal && lackedSpace(t):
 		return "no space on the worker: " + printable.Text(t.Error)
 	case t.Reason == tasks.Exit:
-		return "exit " + strconv.Itoa(t.ExitCode)
+		return "exit " + strconv.Itoa(t.ExitCode) + render.If(lackedSpace(t), " with a full disk")
 	case t.Reason == tasks.Signalled:
 		return "signal " + printable.Text(t.Signal)
 	case strings.HasPrefix(t.Error, words):

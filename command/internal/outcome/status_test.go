@@ -16,6 +16,7 @@ func TestExitStatusOfOneTarget(t *testing.T) {
 	}{
 		{"done", api.TaskStatus{State: tasks.StateDone}, 0, ""},
 		{"own status", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 3, Error: "exit status 3"}, 3, "exit 3"},
+		{"full disk", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 1, Cause: &tasks.Cause{Code: tasks.CauseDiskFull}}, 1, "exit 1 with a full disk"},
 		{"own status 130", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 130}, 130, "exit 130"},
 		{"status of windows", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 256}, 255, "exit 256"},
 		{"killed", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Signalled, Signal: "SIGKILL"}, 137, "signal SIGKILL"},

@@ -74,7 +74,7 @@ func StateOf(r *api.RunSummary) tasks.State {
 		return tasks.StateDone
 	case r.Failed+r.Lost > 0:
 		return tasks.StateFailed
-	case r.Cancelled > 0:
+	case r.Cancelled > 0, r.Interrupted:
 		return tasks.StateCancelled
 	}
 	return tasks.StateDone

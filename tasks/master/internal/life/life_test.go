@@ -31,6 +31,7 @@ func TestVerdictFollowsFromEventAndFacts(t *testing.T) {
 	busy := &tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart}
 	stopped := &tasks.Outcome{Code: tasks.Lost, Fault: tasks.FaultStopped}
 	full := &tasks.Outcome{Code: tasks.Internal, Cause: &tasks.Cause{Code: tasks.CauseDiskFull}}
+	failedForSpace := &tasks.Outcome{Code: tasks.Exit, Exit: 1, Cause: full.Cause}
 	emptied := &tasks.Outcome{Code: tasks.Exit, Cause: &tasks.Cause{Code: tasks.CauseRoomMade}}
 	gone := errors.New("gone")
 
@@ -86,6 +87,14 @@ func TestVerdictFollowsFromEventAndFacts(t *testing.T) {
 		"a full disk moves the task, and counts": {
 			AfterOutcome(full, running()),
 			Verdict{Reason: DiskFull, Avoid: schedule.Unable},
+		},
+		"a program that has failed for space moves too": {
+			AfterOutcome(failedForSpace, running()),
+			Verdict{Reason: DiskFull, Avoid: schedule.Unable},
+		},
+		"such a program does not move if it may run only once": {
+			AfterOutcome(failedForSpace, running(atMostOnce)),
+			Verdict{Reason: Concluded, Next: End},
 		},
 		"emptied caches allow the same worker": {
 			AfterOutcome(emptied, running()),

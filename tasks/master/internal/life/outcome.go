@@ -30,7 +30,7 @@ func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 	case roomWasMade(o) && mayRepeatWithRoom(o, f):
 		return Verdict{Reason: RoomMade, Outcome: o, Uncounted: !hasRun(o)}
 
-	case couldNotStoreResult(o) && mayRepeatWithRoom(o, f):
+	case ranOutOfSpace(o) && mayRepeatWithRoom(o, f):
 		return elsewhere(DiskFull, o, f)
 
 	case f.LacksRepository:
@@ -104,10 +104,10 @@ func couldNotStart(o *tasks.Outcome, f Facts) bool {
 
 func roomWasMade(o *tasks.Outcome) bool { return o.Cause.Is(tasks.CauseRoomMade) && o.Code != tasks.OK }
 
-// couldNotStoreResult reports whether a program has run, and its worker had no room for the result.
-func couldNotStoreResult(o *tasks.Outcome) bool {
+// ranOutOfSpace reports whether a program has run, and its worker had no room for its files or its result.
+func ranOutOfSpace(o *tasks.Outcome) bool {
 	mayRepeat := hasRun(o) && o.Fault != tasks.FaultFinal
-	return mayRepeat && o.Code == tasks.Internal && o.Cause.Is(tasks.CauseDiskFull)
+	return mayRepeat && o.Code != tasks.OK && o.Cause.Is(tasks.CauseDiskFull)
 }
 
 func mayRepeatWithRoom(o *tasks.Outcome, f Facts) bool {

@@ -41,7 +41,7 @@ const (
 	Rivalled    // it has failed, and another attempt may succeed
 	Replaced    // the outcome of another attempt is the result
 	RoomMade    // the disk was full, and the worker has emptied its caches
-	DiskFull    // the worker had no room for the result
+	DiskFull    // the worker had no room for the files or the result
 	Interrupted // its worker's agent was stopped
 	Lost        // it will have no result
 	Abandoned   // the master no longer waits for it
