@@ -149,24 +149,28 @@ type query struct {
 }
 
 // find returns what the next search finds for f. It may omit processes that started before since.
-// The first waiting call that gets its turn runs that search.
 func (s *searchQueue) find(f *filter, since time.Time) []int {
 	q := &query{filter: f, since: since}
+	s.answer(q)
+	return q.found
+}
+
+// answer adds queries to the next search, and waits for it. The first waiting call that gets its turn runs that search.
+func (s *searchQueue) answer(own ...*query) {
 	s.mu.Lock()
-	s.waiting = append(s.waiting, q)
+	s.waiting = append(s.waiting, own...)
 	s.mu.Unlock()
 
 	s.turn.Lock()
 	defer s.turn.Unlock()
 
-	if !q.done {
+	if len(own) > 0 && !own[0].done {
 		s.mu.Lock()
 		queries := s.waiting
 		s.waiting = nil
 		s.mu.Unlock()
 		search(queries).run(s.list)
 	}
-	return q.found
 }
 
 // list returns all processes. The caller has the turn.

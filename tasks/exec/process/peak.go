@@ -46,7 +46,7 @@ func (p *Peak) sample() {
 
 	p.bytes = max(p.bytes, bytes)
 	if p.timer != nil {
-		p.timer.Reset(pause)
+		p.timer.Reset(max(pause, minPeakInterval))
 	}
 }
 
@@ -59,7 +59,7 @@ func pauseAfter(sample func()) time.Duration {
 	sample()
 	used := threadCPUTime() - before
 
-	return min(max(minPeakInterval, peakPauseFactor*used), maxPeakInterval)
+	return min(peakPauseFactor*used, maxPeakInterval)
 }
 
 // Stop returns the largest sample, or 0 if none had several processes.

@@ -46,16 +46,23 @@ func proportionalBytes(pid int) int64 {
 
 // processesWith returns the processes of the measured programs with some marks.
 func processesWith(marks []string) []int {
-	programs := slices.DeleteFunc(measuredPrograms(), func(m measuredProgram) bool { return !slices.Equal(m.marks, marks) })
-
-	var candidates []int
-	if slices.ContainsFunc(programs, func(m measuredProgram) bool { return m.cgroup == "" }) {
-		candidates = processes()
+	var pids []int
+	for _, m := range measuredPrograms() {
+		if slices.Equal(m.marks, marks) {
+			pids = append(pids, m.processes()...)
+		}
 	}
 
-	pids := slices.Concat(findKnown(programs, candidates)...)
 	slices.Sort(pids)
 	return slices.Compact(pids)
+}
+
+// processes returns those of the program.
+func (m measuredProgram) processes() []int {
+	if m.cgroup != "" {
+		return append(m.inCgroup(), m.pid)
+	}
+	return append(sampleSearch.processesOf(m), m.pid)
 }
 
 func threadCPUTime() time.Duration {

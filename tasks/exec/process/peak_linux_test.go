@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -57,6 +58,58 @@ func TestPeakAddsProcessesAndCountsSharedPagesOnce(t *testing.T) {
 	if got := out.PeakMemoryBytes(); err != nil || got < 150e6 || got > 300e6 { // their resident sizes add up to more
 		t.Errorf("the peak is %d bytes (%v), want about 160 MB", got, err)
 	}
+}
+
+func TestSampleSkipsProcessesThatAreOlderThanTheProgram(t *testing.T) {
+	marks := []string{"PEAK=" + t.TempDir()}
+	env := append(os.Environ(), marks...)
+
+	// A sample that looks at this process takes it for a part of the program.
+	older := exec.CommandContext(t.Context(), "sleep", "1000")
+	older.Env = env
+	if err := older.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { older.Wait() })
+	findAll(newFilter(marks, brand{}))
+
+	var pids []int
+	stdin, release := io.Pipe()
+	go func() {
+		defer release.Close()
+		for len(pids) == 0 && t.Context().Err() == nil {
+			time.Sleep(10 * time.Millisecond)
+			pids = processesWith(marks)
+		}
+	}()
+
+	if _, err := Run(t.Context(), &Spec{Argv: []string{"cat"}, Env: env, Marks: marks, Stdin: stdin}); err != nil {
+		t.Fatal(err)
+	}
+	if len(pids) != 1 {
+		t.Errorf("the sample has the processes %v; %d is older than the program", pids, older.Process.Pid)
+	}
+}
+
+func TestSamplesOfAllProgramsShareOneSearch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		count := 0
+		s := sharedSearch{search: func(...*query) {
+			count++
+			for began := threadCPUTime(); threadCPUTime()-began < time.Millisecond; {
+			}
+		}}
+
+		for want := 1; want <= 2; want++ {
+			for pid := range 100 {
+				s.processesOf(measuredProgram{pid: pid})
+			}
+			if count != want {
+				t.Fatalf("%d searches after %d rounds of samples", count, want)
+			}
+			time.Sleep(maxPeakInterval)
+		}
+	})
 }
 
 func TestDelayedSampleDoesNotProlongThePause(t *testing.T) {

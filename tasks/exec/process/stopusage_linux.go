@@ -18,7 +18,7 @@ func (p *proc) measureBeforeStop() {
 	slices.Sort(pids) // parents come first, so a child that is reaped meanwhile does not count twice
 
 	for _, pid := range slices.Compact(pids) {
-		if isThread := statusNumber(pid, "Tgid:") != int64(pid); isThread {
+		if isThread(pid) {
 			continue
 		}
 
@@ -28,6 +28,9 @@ func (p *proc) measureBeforeStop() {
 		p.ex.MaxRSS = max(p.ex.MaxRSS, statusNumber(pid, "VmHWM:")<<10)
 	}
 }
+
+// isThread reports whether an id is that of a further thread of a process, or has ended.
+func isThread(id int) bool { return statusNumber(id, "Tgid:") != int64(id) }
 
 // timesOf returns the processor time in a result of statOf, with that of the children that the process has waited for.
 func timesOf(stat [statFields]string) (user, system time.Duration) {

@@ -28,11 +28,18 @@ var measured = struct {
 
 // measuredProgram has the means to find the processes of a program.
 type measuredProgram struct {
-	marks  []string
-	as     func() []string // Spec.MeasuredAs
-	pid    int
-	cgroup string // its path; empty: none
-	brand  brand
+	marks   []string
+	as      func() []string // Spec.MeasuredAs
+	pid     int
+	started time.Time
+	cgroup  string // its path; empty: none
+	brand   brand
+}
+
+// inCgroup returns the processes in the program's cgroup.
+func (m measuredProgram) inCgroup() []int {
+	b, _ := os.ReadFile(m.cgroup + "/cgroup.procs") // an error: the program has just ended
+	return parsePIDs(strings.Fields(string(b)))
 }
 
 // beginMeasuring shows the program to Measure.
@@ -41,7 +48,7 @@ func (p *proc) beginMeasuring() {
 		return
 	}
 
-	m := measuredProgram{marks: p.s.Marks, as: p.s.MeasuredAs, pid: p.pid, brand: p.tracking.brand}
+	m := measuredProgram{marks: p.s.Marks, as: p.s.MeasuredAs, pid: p.pid, started: p.ex.Started, brand: p.tracking.brand}
 	if g := p.tracking.cgroup; g != nil {
 		m.cgroup = g.path
 	}
@@ -106,8 +113,7 @@ func findKnown(programs []measuredProgram, pids []int) [][]int {
 			continue
 		}
 
-		b, _ := os.ReadFile(m.cgroup + "/cgroup.procs") // an error: the program has just ended
-		found[i] = append(found[i], parsePIDs(strings.Fields(string(b)))...)
+		found[i] = append(found[i], m.inCgroup()...)
 	}
 
 	for _, pid := range pids {
