@@ -20,8 +20,10 @@ slots=4
 pids=()
 
 # start_agent I FLAG...
+# Each host has its own table of processes. Otherwise a worker would search those of all hosts after each task.
 start_agent() {
-  exec_on "$1" "$scagent" agent -name "n$1" -state-dir "$tmp/state$1/s" -secret-file "$tmp/secret" \
+  exec_on "$1" unshare --pid --fork --mount-proc \
+    "$scagent" agent -name "n$1" -state-dir "$tmp/state$1/s" -secret-file "$tmp/secret" \
     "${@:2}" "${flags[@]}" >"$tmp/agent$1.log" 2>&1 &
   pids+=($!)
 }
@@ -36,8 +38,8 @@ median() { sort -n | awk '{ values[NR] = $1 } END { print values[int((NR + 1) / 
 
 # of_agents FILE prints a file below /proc for each agent.
 of_agents() {
-  local pid
-  for pid in "${pids[@]}"; do
+  local pid parents="${pids[*]}"
+  for pid in $(pgrep -P "${parents// /,}"); do
     cat "/proc/$pid/$1"
   done
 }
