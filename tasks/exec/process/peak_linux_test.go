@@ -73,6 +73,11 @@ func TestSampleSkipsProcessesThatAreOlderThanTheProgram(t *testing.T) {
 	t.Cleanup(func() { older.Wait() })
 	findAll(newFilter(marks, brand{}))
 
+	// The search of an earlier test would not know the program.
+	sampleSearch.mu.Lock()
+	sampleSearch.expires = time.Time{}
+	sampleSearch.mu.Unlock()
+
 	var pids []int
 	stdin, release := io.Pipe()
 	go func() {
