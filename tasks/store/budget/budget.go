@@ -42,6 +42,7 @@ type Budget struct {
 	running   int       // attempts
 	watching  bool      // the goroutine of watch exists
 	tightAt   time.Time // when watch last saw less than tightBytes
+	relief    relief
 	closed    bool
 
 	trimTimer *time.Timer // see planTrim; nil: no call is planned

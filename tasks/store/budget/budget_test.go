@@ -241,6 +241,26 @@ func TestSilentFailureLackedSpaceOnlyOnAFullDisk(t *testing.T) {
 	})
 }
 
+func TestFailureLackedSpaceIfEntriesHaveJustGivenWay(t *testing.T) {
+	for delay, want := range map[time.Duration]bool{time.Second: true, time.Minute: false} {
+		inRig(t, 100, func(r *rig) {
+			r.dirs.use("a", 30)
+			ctx, a := r.Begin(context.Background(), RunID{})
+			defer a.End()
+
+			time.Sleep(time.Second)
+			r.otherBytes.Store(70 * mib)
+			time.Sleep(delay)
+			r.want("")
+
+			NoteFailure(ctx)
+			if got := a.LackedSpace(false); got != want {
+				r.t.Errorf("LackedSpace %v after the disk was full = %v, want %v", delay, got, want)
+			}
+		})
+	}
+}
+
 // Write takes space on the disk.
 func (r *rig) Write(p []byte) (int, error) {
 	n := min(len(p), int(r.disk().FreeBytes))

@@ -20,7 +20,21 @@ const (
 	bytesPerMillisecond = 4 << 20
 	minCheckInterval    = 50 * time.Millisecond
 	maxCheckInterval    = 5 * time.Second
+
+	// A program whose write has failed may take this long to end.
+	exitTime = 2 * time.Second
 )
+
+// relief says when the watch has last restored the reserve. That hides a full disk from a program's failure.
+type relief struct {
+	isUnderWay bool
+	endedAt    time.Time
+}
+
+// mayHideFullDisk reports whether the disk may have been full when the program of an attempt failed a moment ago.
+func (r relief) mayHideFullDisk(a *Attempt) bool {
+	return r.isUnderWay || r.endedAt.After(a.began) && time.Since(r.endedAt) < exitTime
+}
 
 // hasLess reports whether the disk is known to have fewer free bytes.
 func (d Disk) hasLess(bytes int64) bool { return d.TotalBytes > 0 && d.FreeBytes < bytes }
@@ -80,13 +94,31 @@ func (b *Budget) check() time.Duration {
 
 	reserve := min(d.TotalBytes/reserveDivisor, maxReserveBytes)
 	if d.hasLess(reserve) && b.SpareBytes() > 0 {
-		b.evict(reserve - d.FreeBytes)
-		b.freeSurpluses(reserve - b.disk().FreeBytes)
+		b.restoreReserve(reserve, d)
 	}
 	b.Trim() // the default limit falls with the free space
 
 	untilFull := time.Duration(d.FreeBytes/bytesPerMillisecond) * time.Millisecond
 	return min(max(untilFull, minCheckInterval), maxCheckInterval)
+}
+
+// restoreReserve removes unused entries from d, which has less free space than the reserve.
+func (b *Budget) restoreReserve(reserve int64, d Disk) {
+	b.mu.Lock()
+	b.relief.isUnderWay = true
+	b.mu.Unlock()
+
+	before := b.freed.Load()
+	b.evict(reserve - d.FreeBytes)
+	b.freeSurpluses(reserve - b.disk().FreeBytes)
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.relief.isUnderWay = false
+	if b.freed.Load() > before {
+		b.relief.endedAt = time.Now()
+	}
 }
 
 // NoteFailure measures the disk for the attempt of ctx, whose program has failed. The caller has not yet removed the
@@ -100,7 +132,7 @@ func NoteFailure(ctx context.Context) {
 
 	a.b.mu.Lock()
 	defer a.b.mu.Unlock()
-	a.sawFull = d.hasLess(fullBytes)
+	a.sawFull = d.hasLess(fullBytes) || a.b.relief.mayHideFullDisk(a)
 }
 
 // LackedSpace reports whether an attempt has probably failed because the disk of the caches was full. complained says
