@@ -99,7 +99,7 @@ func (w *Warm) Call(ctx context.Context, a *tasks.Attempt, input []byte) tasks.O
 	out.User = time.Duration(w.usage[userMicroseconds]-before[userMicroseconds]) * time.Microsecond
 	out.System = time.Duration(w.usage[systemMicroseconds]-before[systemMicroseconds]) * time.Microsecond
 	out.MaxRSS = w.PeakMemoryBytes()
-	out.Cost = process.CostOfPeak(peak.Stop())
+	out.Cost = process.CostOfPeak(peak.Stop().Sum)
 
 	if limit := w.stdout.limit; limit > 0 && max(out.StdoutBytes, out.StderrBytes) > limit {
 		process.NoteCutOutput(&out)

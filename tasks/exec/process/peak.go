@@ -23,7 +23,13 @@ type Peak struct {
 
 	mu    sync.Mutex  // guards the fields below; it is not held during a sample
 	timer *time.Timer // nil after Stop
-	bytes int64
+	peaks Peaks
+}
+
+// Peaks are the largest samples of a program. Both are 0 if no sample had several processes.
+type Peaks struct {
+	Sum     int64 // of all processes
+	Process int64 // of the largest process
 }
 
 // WatchPeak begins to sample the programs with the given Spec.Marks. The caller calls Stop.
@@ -36,15 +42,16 @@ func WatchPeak(marks []string) *Peak {
 	return p
 }
 
-// sample never runs twice at once, and only it changes p.bytes.
+// sample never runs twice at once, and only it changes p.peaks.
 func (p *Peak) sample() {
-	var bytes int64
-	pause := pauseAfter(func() { bytes = memoryAbove(p.bytes, p.marks) })
+	var now Peaks
+	pause := pauseAfter(func() { now = memoryAbove(p.peaks.Sum, p.marks) })
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	p.bytes = max(p.bytes, bytes)
+	p.peaks.Sum = max(p.peaks.Sum, now.Sum)
+	p.peaks.Process = max(p.peaks.Process, now.Process)
 	if p.timer != nil {
 		p.timer.Reset(max(pause, minPeakInterval))
 	}
@@ -62,17 +69,17 @@ func pauseAfter(sample func()) time.Duration {
 	return min(peakPauseFactor*used, maxPeakInterval)
 }
 
-// Stop returns the largest sample, or 0 if none had several processes.
-func (p *Peak) Stop() (bytes int64) {
+// Stop ends the sampling.
+func (p *Peak) Stop() Peaks {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	p.timer.Stop()
 	p.timer = nil
-	return p.bytes
+	return p.peaks
 }
 
-// CostOfPeak returns the Cost of an outcome for a result of Peak.Stop.
+// CostOfPeak returns the Cost of an outcome for Peaks.Sum.
 func CostOfPeak(bytes int64) *tasks.Cost {
 	if bytes == 0 {
 		return nil

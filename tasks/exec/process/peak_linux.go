@@ -10,11 +10,11 @@ import (
 )
 
 // memoryAbove returns the memory of the programs with some marks. A page that their processes share counts once.
-// It returns 0 for a single process, whose peak the kernel knows, and if the sum is certainly at most known.
-func memoryAbove(known int64, marks []string) (bytes int64) {
+// It measures nothing for a single process, whose peak the kernel knows, and no sum that is certainly at most known.
+func memoryAbove(known int64, marks []string) (now Peaks) {
 	pids := processesWith(marks)
 	if len(pids) < 2 {
-		return 0
+		return now
 	}
 
 	resident := make([]int64, len(pids))
@@ -22,15 +22,16 @@ func memoryAbove(known int64, marks []string) (bytes int64) {
 	for i, pid := range pids {
 		resident[i] = statusNumber(pid, "VmRSS:") << 10
 		upperBound += resident[i]
+		now.Process = max(now.Process, statusNumber(pid, "VmHWM:")<<10)
 	}
 	if upperBound <= known {
-		return 0
+		return now
 	}
 
 	for i, pid := range pids {
-		bytes += cmp.Or(proportionalBytes(pid), min(resident[i], statusNumber(pid, "VmRSS:")<<10)) // it may have ended
+		now.Sum += cmp.Or(proportionalBytes(pid), min(resident[i], statusNumber(pid, "VmRSS:")<<10)) // it may have ended
 	}
-	return bytes
+	return now
 }
 
 // proportionalBytes returns a process's share of its pages, or 0. The kernel visits each page for that.

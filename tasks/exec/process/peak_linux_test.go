@@ -1,9 +1,11 @@
 package process
 
 import (
+	"bytes"
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,8 +23,8 @@ for _ in range(3):
 for _ in range(3): os.wait()
 `
 
-// sampledPeak returns the largest sample so far of the program with a Spec.
-func sampledPeak(s *Spec) int64 {
+// sampledPeak returns the largest samples so far of the program with a Spec.
+func sampledPeak(s *Spec) Peaks {
 	measured.mu.Lock()
 	defer measured.mu.Unlock()
 
@@ -30,10 +32,10 @@ func sampledPeak(s *Spec) int64 {
 		if peak := p.memory.ofAll.Load(); peak != nil && p.s.Marks[0] == s.Marks[0] {
 			peak.mu.Lock()
 			defer peak.mu.Unlock()
-			return peak.bytes
+			return peak.peaks
 		}
 	}
-	return 0
+	return Peaks{}
 }
 
 func TestPeakAddsProcessesAndCountsSharedPagesOnce(t *testing.T) {
@@ -48,7 +50,7 @@ func TestPeakAddsProcessesAndCountsSharedPagesOnce(t *testing.T) {
 
 	go func() {
 		defer release.Close()
-		for sampledPeak(s) < 150e6 && t.Context().Err() == nil {
+		for sampledPeak(s).Sum < 150e6 && t.Context().Err() == nil {
 			time.Sleep(50 * time.Millisecond)
 		}
 	}()
@@ -57,6 +59,32 @@ func TestPeakAddsProcessesAndCountsSharedPagesOnce(t *testing.T) {
 	out := ex.Outcome(t.Context())
 	if got := out.PeakMemoryBytes(); err != nil || got < 150e6 || got > 300e6 { // their resident sizes add up to more
 		t.Errorf("the peak is %d bytes (%v), want about 160 MB", got, err)
+	}
+}
+
+func TestLargestProcessIsFoundBelowThePeakOfTheAgent(t *testing.T) {
+	python, err := exec.LookPath("python3")
+	if err != nil {
+		t.Skip("needs python3")
+	}
+
+	// The kernel reports at least this much for each program that the test starts.
+	runtime.KeepAlive(bytes.Repeat([]byte{1}, 100e6))
+
+	stdin, release := io.Pipe()
+	mark := "PEAK=" + t.TempDir()
+	line := python + ` -c 'import os; b = b"x" * 20_000_000; os.read(0, 1)'; true`
+	s := &Spec{Argv: []string{"sh", "-c", line}, Env: append(os.Environ(), mark), Marks: []string{mark}, Stdin: stdin}
+
+	go func() {
+		defer release.Close()
+		for sampledPeak(s).Sum < 20e6 && t.Context().Err() == nil {
+			time.Sleep(50 * time.Millisecond)
+		}
+	}()
+
+	if ex, err := Run(t.Context(), s); err != nil || ex.MaxRSS < 15e6 || ex.MaxRSS > 60e6 {
+		t.Errorf("the largest process has %d bytes (%v), want about 28 MB", ex.MaxRSS, err)
 	}
 }
 

@@ -175,11 +175,11 @@ type Exit struct {
 	Started, Finished time.Time
 	User, System      time.Duration // with the descendants it waited for; on linux also with those that ran at a stop
 	// MaxRSS is the peak memory of the largest process, in bytes. On linux, if that is
-	// less than the agent's own memory, it is the largest value seen while the main
-	// process ran. 0: not known, for example of a program that ended within milliseconds.
+	// less than the agent's own memory, it is the largest value that a
+	// sample has seen. 0: not known, for example of a program that ended within milliseconds.
 	MaxRSS int64
 
-	// PeakBytes is the result of Peak.Stop.
+	// PeakBytes is Peaks.Sum.
 	PeakBytes int64
 
 	StdoutBytes, StderrBytes int64 // written by the program

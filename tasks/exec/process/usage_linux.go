@@ -61,7 +61,9 @@ func (p *proc) beginMeasuring() {
 // endMeasuring must be called before the program's process id and cgroup are used again.
 func (p *proc) endMeasuring() {
 	if peak := p.memory.ofAll.Load(); peak != nil {
-		p.ex.PeakBytes = peak.Stop()
+		peaks := peak.Stop()
+		p.ex.PeakBytes = peaks.Sum
+		p.ex.MaxRSS = max(p.ex.MaxRSS, peaks.Process)
 	}
 
 	measured.mu.Lock()

@@ -7,6 +7,6 @@ import "time"
 // readUsages finds nothing: only linux has /proc.
 func readUsages() Usages { return nil }
 
-func memoryAbove(int64, []string) int64 { return 0 }
+func memoryAbove(int64, []string) Peaks { return Peaks{} }
 
 func threadCPUTime() time.Duration { return 0 }
