@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -152,6 +154,42 @@ func (b *cluster) fillJournal() (j *fullJournal) {
 	b.restartMaster()
 	j.full.Store(true)
 	return j
+}
+
+// endsWaitForRoom is a journal that stores the ends of tasks only after room is closed.
+type endsWaitForRoom struct {
+	Journal
+	room chan struct{}
+}
+
+func (j endsWaitForRoom) Write(done func(error), rs ...journal.Record) {
+	if !slices.ContainsFunc(rs, func(r journal.Record) bool { return r.Kind == record.KindEnd }) {
+		j.Journal.Write(done, rs...)
+		return
+	}
+
+	go func() {
+		<-j.room
+		j.Journal.Write(done, rs...)
+	}()
+}
+
+func TestFollowerGetsResultsWhoseRecordsHaveWaitedForRoom(t *testing.T) {
+	withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
+		room := make(chan struct{})
+		b.change = func(c *Config) { c.Journal = endsWaitForRoom{c.Journal, room} }
+		b.killMaster()
+		b.restartMaster()
+
+		batch := openNumbers(t, b.m, durableOptions(false), 2)
+		batch.Seal()
+		time.Sleep(time.Second)
+
+		time.AfterFunc(time.Minute, func() { close(room) })
+		if got := resultsOf(t, mustFollow(t, b.m, batch.ID())); len(got) != 2 {
+			t.Errorf("the follower has %d results, want 2", len(got))
+		}
+	})
 }
 
 func TestAttemptThatCannotBeRecordedSaysWhy(t *testing.T) {

@@ -71,7 +71,8 @@ type Follower struct {
 type pastTasks struct {
 	blocks []retention.Block // if loaded is set, those of the tasks that have ended; otherwise the cancelled ones
 	next   int               // the next task of the first block
-	synced bool              // the journal has all ends that count
+	synced bool              // the journal has stored all earlier records for which it has room
+	awaits uint32            // the journal has all ends that count after this many lateFlushes
 	known  uint32            // how many ends count: later ones are of tasks that the follower has a cursor for
 	err    error             // why the first missing result could not be read
 }
@@ -115,6 +116,7 @@ func (r *Run) followLocked(ts []*task, all, watches bool) *Follower {
 		b.flushLocked()
 		f.left = int(r.count)
 		f.past.known = b.stored.known
+		f.past.awaits = b.stored.flushes.begun
 		for _, block := range b.stored.item.Blocks {
 			block.Loaded = true
 			f.past.blocks = append(f.past.blocks, block)
@@ -153,14 +155,34 @@ func (f *Follower) addTaskLocked(t *task) {
 	}
 }
 
+// readPastLocked returns the next step that reads results from the journal. It returns nil if there are none, or if their
+// records wait for room on the disk.
+func (f *Follower) readPastLocked() (load func()) {
+	if len(f.past.blocks) == 0 || f.run.m.closed {
+		return nil
+	}
+	if !f.past.synced {
+		return func() {
+			f.run.m.syncJournal()
+			f.past.synced = true
+		}
+	}
+
+	flushes := f.run.batch.stored.flushes
+	if flushes.ended < f.past.awaits {
+		f.run.m.room.watchLocked()
+		return nil
+	}
+	f.past.err = cmp.Or(f.past.err, flushes.err)
+
+	block := f.past.blocks[0]
+	return func() { f.loadPast(block) }
+}
+
 // loadPast reads results of the first block from the journal.
 func (f *Follower) loadPast(block retention.Block) {
 	m := f.run.m
 	n := f.past.next
-	if !f.past.synced {
-		m.syncJournal()
-		f.past.synced = true
-	}
 
 	var read []*task
 	ended, err := record.Ended(m.cfg.Journal, block.Span)
@@ -318,9 +340,8 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 			f.queue = f.queue[1:]
 		}
 
-		if len(f.past.blocks) > 0 && !f.run.m.closed {
-			block := f.past.blocks[0]
-			return e, func() { f.loadPast(block) }, nil
+		if load := f.readPastLocked(); load != nil {
+			return e, load, nil
 		}
 
 		complete := f.left == 0 && (!f.all || f.run.sealed)

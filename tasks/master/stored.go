@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -43,13 +44,21 @@ type storedTasks struct {
 	later   []journal.Record // ends of an attended batch that flush writes together
 	inputs  []*tasks.Content // of their tasks, held until then: after a restart, a task without an end may be repeated
 	known   uint32           // how many of the ends clients may see
-	waiting int              // tasks that have not been in memory
-	need    release.Need     // of its tasks
+	flushes lateFlushes
+	waiting int          // tasks that have not been in memory
+	need    release.Need // of its tasks
 	lateRecords
 	isCancelled bool // it was stopped, and must not wait for its client after a restart
 	loading     bool
 	aside       bool // see setAsideLocked
 	stopped     bool // the waiting tasks were cancelled
+}
+
+// lateFlushes counts the writes of ends that the client has seen already. On a full disk they wait for room.
+type lateFlushes struct {
+	begun uint32
+	ended uint32
+	err   error // why the journal has lost one
 }
 
 // lastBlock returns the block to which tasks are added.
@@ -127,6 +136,11 @@ func (b *Batch) flushLocked() {
 	acks := b.stored.acks
 	b.stored.acks = nil
 
+	hasEnds := len(b.stored.later) > 0
+	if hasEnds {
+		b.stored.flushes.begun++
+	}
+
 	inputs := b.stored.inputs
 	b.stored.later = nil
 	b.stored.inputs = nil
@@ -139,7 +153,24 @@ func (b *Batch) flushLocked() {
 			for _, c := range inputs {
 				b.m.cfg.Contents.Release(c)
 			}
+			if hasEnds {
+				b.lateFlushEnded(err)
+			}
 		}, rs...)
+	}
+}
+
+// lateFlushEnded wakes the followers that wait to read the ends from the journal.
+func (b *Batch) lateFlushEnded(err error) {
+	b.m.mu.Lock()
+	defer b.m.mu.Unlock()
+
+	flushes := &b.stored.flushes
+	flushes.ended++
+	flushes.err = cmp.Or(flushes.err, err)
+
+	for f := range b.followers {
+		f.changed.ring()
 	}
 }
 
