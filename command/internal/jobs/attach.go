@@ -206,7 +206,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 
 	switch {
 	case cmdutil.HasCode(a.Unwritten, api.CodeUnknownBlob):
-		return 0, errors.New("files of the job are neither here nor with the agent, which has removed them since they were fetched; attach where they are")
+		return 0, errors.New("the agent has removed files of the job since they were delivered, and attach cannot confirm that they are here; use the delivered files, or run the job again")
 	case a.Unwritten != nil:
 		return 0, a.Unwritten
 	case a.Gaps > 0:
