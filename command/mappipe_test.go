@@ -28,8 +28,11 @@ type filterHost struct {
 	filter func(context.Context, *tasks.Attempt, io.Reader)
 }
 
+// workDirKey names the work directory in the context of a filter.
+type workDirKey struct{}
+
 func (h filterHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
-	h.filter(ctx, a, spec.Stdin)
+	h.filter(context.WithValue(ctx, workDirKey{}, spec.Dir), a, spec.Stdin)
 	if ctx.Err() != nil {
 		return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)
 	}

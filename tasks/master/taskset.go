@@ -125,6 +125,7 @@ func (growingSet) overview(r *Run, all bool) []tasks.Result {
 }
 
 func (g growingSet) stop() int {
+	g.b.interrupted = g.b.interrupted || !g.b.sealed
 	g.b.sealLocked()
 	return 0
 }

@@ -23,7 +23,7 @@ const maxWaitingFiles = 1 << 30
 
 // feed sends a task for each input, until all inputs were read or no more are needed.
 func (m *mapper) feed(ctx context.Context) {
-	defer m.batch.Seal()
+	defer m.endInput()
 	defer m.log.noteSkipped()
 
 	found := false // an input
@@ -35,7 +35,8 @@ func (m *mapper) feed(ctx context.Context) {
 		}
 		if !more {
 			isDue := m.whenDue(func() { m.inputErr = err })
-			if isDue && err != nil && m.AgentHas(release.Rejoining) {
+			givesUp := isDue && err != nil || m.brokeOff.Load()
+			if givesUp && m.AgentHas(release.Rejoining) {
 				m.sendUnsent(in.Index) // the events explain an error
 			}
 			return
@@ -49,6 +50,19 @@ func (m *mapper) feed(ctx context.Context) {
 	mayBeEmpty := m.o.noEmpty || m.o.pipe.on
 	if !found && !mayBeEmpty && namesSources {
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
+	}
+}
+
+// endInput seals the batch, unless the command cancels it. A seal that arrived before the cancellation would tell the agent
+// that the job has all its inputs.
+func (m *mapper) endInput() {
+	m.mu.Lock()
+	allRead := m.allRead
+	m.mu.Unlock()
+
+	isCancelled := m.Stop.Signalled() || m.outputFailed.Load()
+	if allRead || !isCancelled {
+		m.batch.Seal()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -43,6 +44,9 @@ type mapper struct {
 
 	feeding     context.Context // ends when no more inputs are needed
 	stopFeeding context.CancelFunc
+
+	outputFailed atomic.Bool // the output cannot be written, so the command cancels the run
+	brokeOff     atomic.Bool // the files of a block cannot be written, so the command sends no further blocks
 
 	// mu guards the fields below, and what run writes. The goroutine of run holds it while it handles an event.
 	mu             sync.Mutex
@@ -127,6 +131,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		Flushed: m.log.out.Flush,
 		Mu:      wakingLock{&m.progress},
 		Cancel: func(ctx context.Context) error {
+			m.outputFailed.Store(true)
 			m.stopFeeding()
 			return m.Cancel(ctx, m.batch.Run)
 		},
@@ -302,6 +307,9 @@ func (m *mapper) deliverFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	case isFinished:
 		m.prefix.finished[job.order] = true
 	default:
+		if err != nil {
+			m.brokeOff.Store(true)
+		}
 		m.stopFeeding() // no later block would be printed
 	}
 	return notes, err
