@@ -84,19 +84,27 @@ func TestReplacedKeeperSetsNothingAside(t *testing.T) {
 	})
 }
 
+// restoreOlderCopy restarts a follower from a backup that lacks a record which it has confirmed.
+func (c *cluster) restoreOlderCopy(h *host) {
+	c.t.Helper()
+	backup := h.dir + ".backup"
+	h.kill()
+	c.must(os.CopyFS(backup, os.DirFS(h.dir)))
+
+	c.write(record(1, "after the backup"))
+	c.startAll()
+	time.Sleep(time.Second) // the confirmation reaches the leader
+
+	h.kill()
+	c.must(os.RemoveAll(h.dir))
+	c.must(os.Rename(backup, h.dir))
+	c.startAll()
+}
+
 func TestRestoredCopyIsSetAside(t *testing.T) {
 	withKeepers(t, func(t *testing.T, c *cluster) {
 		h := c.followers()[0]
-		backup := h.dir + ".backup"
-		h.kill()
-		c.must(os.CopyFS(backup, os.DirFS(h.dir)))
-		c.write(record(1, "after the backup"))
-		c.startAll()
-
-		h.kill()
-		c.must(os.RemoveAll(h.dir))
-		c.must(os.Rename(backup, h.dir))
-		c.startAll()
+		c.restoreOlderCopy(h)
 		h.wantAside(reasonRestored)
 	})
 }

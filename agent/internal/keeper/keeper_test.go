@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -117,14 +116,8 @@ func TestLogInMemoryIsBounded(t *testing.T) {
 func TestRestoredKeeperRejoinsUnderNewID(t *testing.T) {
 	withKeepers(t, func(t *testing.T, c *cluster) {
 		h := c.followers()[0]
-		id, backup := h.replica().ID, h.dir+".backup"
-		h.kill()
-		c.must(os.CopyFS(backup, os.DirFS(h.dir)))
-		c.write(record(1, "after the backup"))
-		c.startAll()
-		h.kill()
-		c.must(errors.Join(os.RemoveAll(h.dir), os.Rename(backup, h.dir)))
-		c.startAll()
+		id := h.replica().ID
+		c.restoreOlderCopy(h)
 		if got := h.replica().ID; got == id || !strings.Contains(c.logged(), "restore from a backup") {
 			t.Errorf("its id is %d, and was %d; want a new one, and a line about the backup", got, id)
 		}
