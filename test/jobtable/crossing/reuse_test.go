@@ -161,6 +161,8 @@ func (e *editor) evict() {
 	case e.Keepers > 0 || e.random.IntN(2) == 0:
 		e.typeLine("cache -clear -all")
 	default:
+		synctest.Wait() // the agent may still be removing blobs
+
 		blobs := filepath.Join(e.pool.dir, submitter, "blobs")
 		for name, was := range value(readTree(blobs)) {
 			if len(was.content) > 64*kib {
