@@ -57,7 +57,7 @@ func slowMapConsole(c *agenttest.Cluster, delay time.Duration) *cmdtest.Console 
 // wantInterrupted checks that the last job does not count as a success.
 func wantInterrupted(t *testing.T, c *agenttest.Cluster) {
 	t.Helper()
-	time.Sleep(time.Hour) // the reader of standard input ends
+	time.Sleep(2 * time.Minute) // the reader of standard input ends
 
 	if _, stderr := failingPipe(t, c, "wait last", strings.NewReader("")); !strings.Contains(stderr, "was interrupted") {
 		t.Errorf("wait says %q, want that the job was interrupted", stderr)
