@@ -83,6 +83,34 @@ func TestMapThatIsInterruptedBetweenTwoInputsIsNotDone(t *testing.T) {
 	}
 }
 
+func TestRetryFailsForJobWithUnreadInputs(t *testing.T) {
+	for name, taskTime := range map[string]time.Duration{"nothing to repeat": 0, "a cancelled task": 20 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, _ := newFilterPool(t, func(ctx context.Context, _ *tasks.Attempt, _ io.Reader) {
+					select {
+					case <-time.After(taskTime):
+					case <-ctx.Done():
+					}
+				})
+				con := slowMapConsole(c, 0)
+				time.AfterFunc(2*time.Minute+10*time.Second, func() { con.SignalQueue <- os.Interrupt })
+				command.Run(&con.Env, []string{"map", "echo"})
+
+				con = slowMapConsole(c, 0)
+				status := command.Run(&con.Env, strings.Fields("retry -wait last"))
+				if status != cmdutil.ExitOwn || !strings.Contains(con.Err.String(), "run map for the rest") {
+					t.Errorf("retry -wait = %d, want %d with advice: %s", status, cmdutil.ExitOwn, &con.Err)
+				}
+				if hasRepeated := strings.Contains(con.Err.String(), "this retry: 1 done"); hasRepeated != (taskTime > 0) {
+					t.Errorf("retry -wait says %q", &con.Err)
+				}
+				wantInterrupted(t, c)
+			})
+		})
+	}
+}
+
 func TestHaltedPipeIsNotDone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newFilterPool(t, echoLine)

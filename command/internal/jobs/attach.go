@@ -221,11 +221,11 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 		a.Fetcher.sendReceipt(ctx, a.id, &a.Submitted, &run.RunSummary)
 	}
 
-	switch {
-	case run.Found:
+	if run.Found {
 		return cmdutil.ExitOK, nil
-	case run.Interrupted && run.Done == run.Count:
-		return 0, interruptedError(a.id, &run.RunSummary)
+	}
+	if err := CheckNoInputIsLeft(a.id, &run.RunSummary); err != nil {
+		return 0, err
 	}
 	return a.endings.ExitStatus(), nil
 }

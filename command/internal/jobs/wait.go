@@ -172,16 +172,18 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	}
 
 	if err == nil && len(s.Tasks) == 0 { // a run of map; an agent that is gone by now has sent all results
-		if run, _ := w.client.Run(ctx, ids[i]); run.Interrupted && run.Done == run.Count {
-			return interruptedError(ids[i], &run.RunSummary)
-		}
+		run, _ := w.client.Run(ctx, ids[i])
+		return CheckNoInputIsLeft(ids[i], &run.RunSummary)
 	}
 	return err
 }
 
-// interruptedError returns the error for a job that lacks inputs.
-func interruptedError(id tasks.ID, job *api.RunSummary) error {
-	if job.Unsent > 0 {
+// CheckNoInputIsLeft returns an error for a job that has not succeeded although all its tasks have.
+func CheckNoInputIsLeft(id tasks.ID, job *api.RunSummary) error {
+	switch {
+	case !job.Interrupted || job.Found || job.Done < job.Count:
+		return nil
+	case job.Unsent > 0:
 		return fmt.Errorf("%s was interrupted before its last input; for the rest: scagent retry %[1]s", id.Short())
 	}
 	return fmt.Errorf("%s was interrupted before its last input; run map for the rest", id.Short())

@@ -103,16 +103,21 @@ func (o *retryOptions) checkRetry(ids []string) error {
 // runRetry runs the tasks of jobs that did not succeed once more.
 func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (int, error) {
 	if !o.wait {
-		_, err := retryAll(ctx, e, cl, o, operands)
+		_, _, err := retryAll(ctx, e, cl, o, operands)
 		return cmdutil.ExitOK, err
 	}
 
 	status, err := cmdutil.Interruptibly(e, func(ctx context.Context, stop *cmdutil.Interrupter) (int, error) {
-		rounds, err := retryAll(ctx, e, cl, o, operands)
+		named, rounds, err := retryAll(ctx, e, cl, o, operands)
 		if err != nil {
 			return 0, err
 		}
-		return followRounds(ctx, e, cl, o, stop, rounds)
+
+		status, err := followRounds(ctx, e, cl, o, stop, rounds)
+		if status != cmdutil.ExitOK || err != nil {
+			return status, err
+		}
+		return cmdutil.ExitOK, checkInterruptedJobs(ctx, cl, named)
 	})
 	if err == nil || errors.As(err, new(cmdutil.UsageError)) {
 		return status, err
@@ -136,28 +141,28 @@ type retried struct {
 
 // retryAll starts a round of each job, and prints the ids in the order of the operands. It begins with the oldest job,
 // because younger ones may wait for it. After an error it prints the ids of the rounds that it has started.
-func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (rounds []retried, err error) {
+func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (named, rounds []retried, err error) {
 	ids, err := jobs.FindIDs(ctx, e, cl, jobs.ToChange, operands)
 	if errors.As(err, new(cmdutil.UsageError)) && len(operands) > 1 {
-		return nil, cmdutil.UsageError{Err: fmt.Errorf("%w; a new command follows --", err)}
+		return nil, nil, cmdutil.UsageError{Err: fmt.Errorf("%w; a new command follows --", err)}
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
-	described, err := describeJobs(ctx, cl, ids)
+	named, err = describeJobs(ctx, cl, ids)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	r, err := newRetrier(ctx, e, cl, o)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer r.close()
 
 	var failed error
-	for _, j := range described {
+	for _, j := range named {
 		var started bool
 		started, failed = r.retry(ctx, &j)
 		if failed != nil {
@@ -169,9 +174,9 @@ func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 	}
 
 	if err := r.report(ctx, ids, rounds); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return rounds, failed
+	return named, rounds, failed
 }
 
 // describeJobs returns the jobs with some ids, the oldest first, and each id once.

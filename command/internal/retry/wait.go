@@ -60,6 +60,24 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 	return f.endings.ExitStatus(), nil
 }
 
+// checkInterruptedJobs returns an error if a job still lacks inputs after its round.
+func checkInterruptedJobs(ctx context.Context, cl *client.Client, named []retried) error {
+	for _, j := range named {
+		if !j.job.Interrupted || j.job.Growing {
+			continue
+		}
+
+		now, err := cl.Run(ctx, j.id)
+		if err != nil {
+			return err
+		}
+		if err := jobs.CheckNoInputIsLeft(j.id, &now.RunSummary); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // reportCounts says how the repeated tasks of lists have ended.
 func (f *roundFollower) reportCounts() {
 	if isList := f.endings.Causes != nil; !isList {
