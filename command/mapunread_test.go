@@ -83,6 +83,32 @@ func TestMapThatIsInterruptedBetweenTwoInputsIsNotDone(t *testing.T) {
 	}
 }
 
+func TestMapWhosePipeEndsJustBeforeTheSignalIsNotDone(t *testing.T) {
+	for _, line := range []string{"map echo", "map -pipe -N 1 cat"} {
+		t.Run(line, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, _ := newFilterPool(t, echoLine)
+				con := slowMapConsole(c, 0)
+
+				pipe, writer := io.Pipe()
+				con.Env.Stdin = pipe
+				go func() {
+					io.WriteString(writer, "first\nsecond\n")
+					time.Sleep(time.Minute)
+					writer.Close()
+					time.Sleep(50 * time.Millisecond)
+					con.SignalQueue <- os.Interrupt
+				}()
+
+				if status := command.Run(&con.Env, strings.Fields(line)); status != cmdutil.ExitCancelled {
+					t.Errorf("scagent %s = %d: %s", line, status, &con.Err)
+				}
+				wantInterrupted(t, c)
+			})
+		})
+	}
+}
+
 func TestRetryFailsForJobWithUnreadInputs(t *testing.T) {
 	for name, taskTime := range map[string]time.Duration{"nothing to repeat": 0, "a cancelled task": 20 * time.Second} {
 		t.Run(name, func(t *testing.T) {

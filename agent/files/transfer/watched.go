@@ -13,13 +13,14 @@ import (
 // never counts as changed.
 type watchedFile struct {
 	file    *os.File
+	content io.Reader   // of file
 	opened  fs.FileInfo // nil: it is not a regular file
 	changed atomic.Bool
 }
 
 // watch begins to watch an open file.
 func watch(f *os.File) *watchedFile {
-	w := &watchedFile{file: f}
+	w := &watchedFile{file: f, content: WithLateEnd(f)}
 	if st, err := f.Stat(); err == nil && st.Mode().IsRegular() {
 		w.opened = st
 	}
@@ -39,7 +40,7 @@ func openFile(path string) func() (io.ReadCloser, error) {
 
 // Read checks the file after each piece, because a task need not read its standard input to the end.
 func (w *watchedFile) Read(p []byte) (int, error) {
-	n, err := w.file.Read(p)
+	n, err := w.content.Read(p)
 	if w.opened != nil && tree.WrittenSince(w.file, w.opened) {
 		w.changed.Store(true)
 	}

@@ -21,7 +21,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	}
 
 	o.stdinAgain = secondReader(e.Stdin)
-	err := o.openSources(e.Stdin, p.Note)
+	err := o.openSources(transfer.WithLateEnd(e.Stdin), p.Note)
 	defer o.table.closeUnread()
 	if err != nil {
 		return 0, err

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
@@ -135,7 +136,7 @@ func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (
 		}
 		l.name = s.file
 		l.file = f
-		all = o.readList(l.name, f, note)
+		all = o.readList(l.name, transfer.WithLateEnd(f), note)
 	}
 
 	l.pull, l.stop = iter.Pull2(all)
