@@ -109,6 +109,27 @@ func TestMapWhosePipeEndsJustBeforeTheSignalIsNotDone(t *testing.T) {
 	}
 }
 
+func TestRetryFailsWhileEarlierRoundRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newFilterPool(t, func(context.Context, *tasks.Attempt, io.Reader) { time.Sleep(20 * time.Second) })
+		con := slowMapConsole(c, 0)
+		time.AfterFunc(70*time.Second, func() { con.SignalQueue <- os.Interrupt })
+		command.Run(&con.Env, strings.Fields("map -j 1 echo ::: 1 2 3 4 5"))
+
+		con = slowMapConsole(c, 0)
+		if status := command.Run(&con.Env, strings.Fields("retry last")); status != 0 {
+			t.Fatalf("retry = %d: %s", status, &con.Err)
+		}
+
+		if _, stderr := failingPipe(t, c, "retry -wait last", strings.NewReader("")); !strings.Contains(stderr, "scagent attach") {
+			t.Errorf("retry -wait says %q, want how to follow the job", stderr)
+		}
+		if status := command.Run(&con.Env, strings.Fields("attach last")); status != 0 {
+			t.Errorf("attach = %d: %s", status, &con.Err)
+		}
+	})
+}
+
 func TestRetryFailsForJobWithUnreadInputs(t *testing.T) {
 	for name, taskTime := range map[string]time.Duration{"nothing to repeat": 0, "a cancelled task": 20 * time.Second} {
 		t.Run(name, func(t *testing.T) {

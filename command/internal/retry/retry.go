@@ -117,7 +117,7 @@ func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 		if status != cmdutil.ExitOK || err != nil {
 			return status, err
 		}
-		return cmdutil.ExitOK, checkInterruptedJobs(ctx, cl, named)
+		return cmdutil.ExitOK, checkComplete(ctx, cl, named)
 	})
 	if err == nil || errors.As(err, new(cmdutil.UsageError)) {
 		return status, err
@@ -129,13 +129,14 @@ func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 	return cmdutil.ExitOwn, nil
 }
 
-// retried is a job that retry has given a new round.
+// retried is a job that the user has named.
 type retried struct {
 	id    tasks.ID // as the user named it
 	job   api.RunOverview
 	round api.Submitted
 	next  tasks.ID // see retrier.nextID
 
+	hasRound         bool // retry has started round
 	savesCheckpoints bool
 }
 
@@ -162,14 +163,14 @@ func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 	defer r.close()
 
 	var failed error
-	for _, j := range named {
-		var started bool
-		started, failed = r.retry(ctx, &j)
+	for i := range named {
+		j := &named[i]
+		j.hasRound, failed = r.retry(ctx, j)
 		if failed != nil {
 			break
 		}
-		if started {
-			rounds = append(rounds, j)
+		if j.hasRound {
+			rounds = append(rounds, *j)
 		}
 	}
 

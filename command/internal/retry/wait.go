@@ -60,9 +60,13 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 	return f.endings.ExitStatus(), nil
 }
 
-// checkInterruptedJobs returns an error if a job still lacks inputs after its round.
-func checkInterruptedJobs(ctx context.Context, cl *client.Client, named []retried) error {
+// checkComplete returns an error if a job lacks results although no followed round has failed.
+func checkComplete(ctx context.Context, cl *client.Client, named []retried) error {
 	for _, j := range named {
+		isOpen := j.job.Growing || j.job.Queued+j.job.Running > 0
+		if isOpen && !j.hasRound && !j.job.Found {
+			return fmt.Errorf("%s has not ended; to follow it: scagent attach %[1]s", j.id.Short())
+		}
 		if !j.job.Interrupted || j.job.Growing {
 			continue
 		}
