@@ -179,19 +179,6 @@ func inputOf(e *api.StreamEvent) *schema.StreamInput {
 	return cmp.Or(e.Input, &schema.StreamInput{Position: e.Index, Seq: e.Index + 1, Command: e.Result.Command})
 }
 
-// finalOverview waits for an agent that has gone just after the last event.
-func (a *attachment) finalOverview(ctx context.Context) (api.RunOverview, error) {
-	for {
-		run, err := a.client.Run(ctx, a.id)
-		if !transfer.IsAgentAway(err) {
-			return run, err
-		}
-		if err := a.Fetcher.To.Resumer.BackOff(ctx, err); err != nil {
-			return run, err
-		}
-	}
-}
-
 // conclude prints the failures, and returns the exit status. It fails unless the user has all that the job has made.
 func (a *attachment) conclude(ctx context.Context) (int, error) {
 	a.endings.Report(a.o.Quiet, a.env.Note)
@@ -199,7 +186,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 		a.env.Inform("%s", transfer.TempNote(a.id))
 	}
 
-	run, err := a.finalOverview(ctx)
+	run, err := finalOverview(ctx, a.client, a.Fetcher.To.Resumer, a.id)
 	if run.Unsent > 0 && run.Done < run.Count && !run.Found {
 		a.env.Inform("%d more %s never sent; to run all that is left: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
 	}

@@ -164,29 +164,25 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 		w.noteMissing(ctx, ids[i], &s)
 	}
 
-	if err == nil && s.Search {
-		if run, _ := w.client.Run(ctx, ids[i]); run.Found {
-			w.setFound(ids[i])
-			return nil
-		}
+	isList := len(s.Tasks) == 0
+	if err != nil || !isList && !s.Search {
+		return err
 	}
-
-	if err == nil && len(s.Tasks) == 0 { // a run of map; an agent that is gone by now has sent all results
-		run, _ := w.client.Run(ctx, ids[i])
-		return CheckNoInputIsLeft(ids[i], &run.RunSummary)
-	}
-	return err
+	return w.checkWholeJob(ctx, ids[i])
 }
 
-// CheckNoInputIsLeft returns an error for a job that has not succeeded although all its tasks have.
-func CheckNoInputIsLeft(id tasks.ID, job *api.RunSummary) error {
+// checkWholeJob asks for what the results do not say: whether a search has succeeded, and whether a list lacks inputs.
+func (w *waiter) checkWholeJob(ctx context.Context, id tasks.ID) error {
+	run, err := finalOverview(ctx, w.client, follow.NewResumer(w.env, id, follow.RestartPatience), id)
 	switch {
-	case !job.Interrupted || job.Found || job.Done < job.Count:
+	case cmdutil.HasCode(err, api.CodeNotFound): // an older agent gives only the results
 		return nil
-	case job.Unsent > 0:
-		return fmt.Errorf("%s was interrupted before its last input; for the rest: scagent retry %[1]s", id.Short())
+	case err != nil:
+		return err
+	case run.Found:
+		w.setFound(id)
 	}
-	return fmt.Errorf("%s was interrupted before its last input; run map for the rest", id.Short())
+	return CheckNoInputIsLeft(id, &run.RunSummary)
 }
 
 func (w *waiter) hasFound(id tasks.ID) bool {

@@ -1,0 +1,40 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// finalOverview returns a job after its last event. It waits for an agent that has gone just after that event.
+func finalOverview(ctx context.Context, cl *client.Client, resumer *transfer.Resumer, id tasks.ID) (api.RunOverview, error) {
+	for {
+		run, err := cl.Run(ctx, id)
+		if !transfer.IsAgentAway(err) {
+			return run, err
+		}
+		if err := resumer.BackOff(ctx, err); err != nil {
+			return run, err
+		}
+	}
+}
+
+// CheckNoInputIsLeft returns an error for a job that has not succeeded although all its tasks have. The events of the
+// job must have ended. If it still accepts inputs, its agent was killed before it had stored that end.
+func CheckNoInputIsLeft(id tasks.ID, job *api.RunSummary) error {
+	switch {
+	case job.Found || job.Done < job.Count:
+		return nil
+	case job.Growing:
+		return fmt.Errorf("%s waits for inputs again since its agent has restarted; to follow it: scagent wait %[1]s", id.Short())
+	case !job.Interrupted:
+		return nil
+	case job.Unsent > 0:
+		return fmt.Errorf("%s was interrupted before its last input; for the rest: scagent retry %[1]s", id.Short())
+	}
+	return fmt.Errorf("%s was interrupted before its last input; run map for the rest", id.Short())
+}
