@@ -130,6 +130,25 @@ func TestRetryFailsWhileEarlierRoundRuns(t *testing.T) {
 	})
 }
 
+func TestRetrySaysThatItsStatusLeavesOutOpenTasks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newFilterPool(t, func(ctx context.Context, _ *tasks.Attempt, _ io.Reader) {
+			select {
+			case <-time.After(time.Minute):
+			case <-ctx.Done():
+			}
+		})
+		pipeThrough(t, c, "map -detach -j 1 -timeout 30s echo ::: 1 2 3 4 5", "")
+		time.Sleep(45 * time.Second)
+
+		con := slowMapConsole(c, 0)
+		status := command.Run(&con.Env, strings.Fields("retry -q -wait -timeout 1h last"))
+		if status != 0 || !strings.Contains(con.Err.String(), "scagent attach") {
+			t.Errorf("retry -wait = %d, want 0 and how to follow the other tasks: %s", status, &con.Err)
+		}
+	})
+}
+
 func TestRetryFailsForJobWithUnreadInputs(t *testing.T) {
 	for name, taskTime := range map[string]time.Duration{"nothing to repeat": 0, "a cancelled task": 20 * time.Second} {
 		t.Run(name, func(t *testing.T) {

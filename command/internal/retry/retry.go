@@ -117,7 +117,7 @@ func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 		if status != cmdutil.ExitOK || err != nil {
 			return status, err
 		}
-		return cmdutil.ExitOK, checkComplete(ctx, cl, named)
+		return cmdutil.ExitOK, checkComplete(ctx, e, cl, named)
 	})
 	if err == nil || errors.As(err, new(cmdutil.UsageError)) {
 		return status, err

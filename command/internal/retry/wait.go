@@ -60,12 +60,16 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 	return f.endings.ExitStatus(), nil
 }
 
-// checkComplete returns an error if a job lacks results although no followed round has failed.
-func checkComplete(ctx context.Context, cl *client.Client, named []retried) error {
+// checkComplete returns an error if a job lacks results although no followed round has failed. A round beside open tasks
+// has a status of its own.
+func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named []retried) error {
 	for _, j := range named {
 		isOpen := j.job.Growing || j.job.Queued+j.job.Running > 0
 		if isOpen && !j.hasRound && !j.job.Found {
 			return fmt.Errorf("%s has not ended; to follow it: scagent attach %[1]s", j.id.Short())
+		}
+		if isOpen && j.hasRound && !jobs.IsActiveSchedule(&j.job) {
+			e.Note("the exit status leaves out the tasks of %s that had not ended; to follow them: scagent attach %[1]s", j.id.Short())
 		}
 		if !j.job.Interrupted || j.job.Growing {
 			continue
