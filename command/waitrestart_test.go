@@ -1,7 +1,9 @@
 package command_test
 
 import (
+	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
 )
 
 // consoleWithFaultAfterEvents returns a console whose agent answers with a fault for some time after the last event of a job.
@@ -43,6 +46,11 @@ func consoleWithFaultAfterEvents(c *agenttest.Cluster, lasts time.Duration, faul
 func answerStarting(w http.ResponseWriter, _ *http.Request) {
 	w.WriteHeader(http.StatusServiceUnavailable)
 	json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeStarting, Message: "the agent is starting"}})
+}
+
+func answerUnknown(w http.ResponseWriter, _ *http.Request) {
+	w.WriteHeader(http.StatusNotFound)
+	json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeUnknownTask, Message: "no such run"}})
 }
 
 // answerGrowing answers as an agent that was killed before it had stored the end of a list.
@@ -83,9 +91,22 @@ func TestInterruptedMapIsNotDoneIfAgentRestartsAfterLastEvent(t *testing.T) {
 func TestWaitOutlastsRestartAfterLastEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newFilterPool(t, echoLine)
-		command.Run(&slowMapConsole(c, 0).Env, strings.Fields("map echo ::: 1 2"))
+		go command.Run(&slowMapConsole(c, 0).Env, []string{"map", "echo"})
+		time.Sleep(150 * time.Second)
 
 		con := consoleWithFaultAfterEvents(c, 10*time.Second, answerStarting)
+		if status := command.Run(&con.Env, []string{"wait", "last"}); status != 0 {
+			t.Errorf("wait = %d: %s", status, &con.Err)
+		}
+	})
+}
+
+func TestWaitSucceedsForWholeListThatAgentRemovesAtItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newFilterPool(t, func(context.Context, *tasks.Attempt, io.Reader) { time.Sleep(time.Minute) })
+		pipeThrough(t, c, "map -detach echo ::: 1 2", "")
+
+		con := consoleWithFaultAfterEvents(c, time.Hour, answerUnknown)
 		if status := command.Run(&con.Env, []string{"wait", "last"}); status != 0 {
 			t.Errorf("wait = %d: %s", status, &con.Err)
 		}

@@ -145,6 +145,9 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 		w.mu.Unlock()
 	}
 
+	isList := len(s.Tasks) == 0
+	resultsSuffice := !s.Search && (!isList || w.hasAllInputs(ctx, ids[i]))
+
 	labels := label.NewWorkers(&s)
 	job := &follow.Job{Source: follow.Resumed(w.env, stream, ids[i], w.client.AwaitRun), Out: w.out, Mu: &w.mu}
 	job.Ended = func(e follow.Ending) {
@@ -164,11 +167,16 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 		w.noteMissing(ctx, ids[i], &s)
 	}
 
-	isList := len(s.Tasks) == 0
-	if err != nil || !isList && !s.Search {
+	if err != nil || resultsSuffice {
 		return err
 	}
 	return w.checkWholeJob(ctx, ids[i])
+}
+
+// hasAllInputs reports whether a list is known to be whole. Its agent may then remove it as soon as it ends.
+func (w *waiter) hasAllInputs(ctx context.Context, id tasks.ID) bool {
+	run, err := w.client.Run(ctx, id)
+	return err == nil && !run.Growing && !run.Interrupted && run.Unsent == 0
 }
 
 // checkWholeJob asks for what the results do not say: whether a search has succeeded, and whether a list lacks inputs.
