@@ -53,9 +53,9 @@ func answerUnknown(w http.ResponseWriter, _ *http.Request) {
 	json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeUnknownTask, Message: "no such run"}})
 }
 
-// answerGrowing answers as an agent that was killed before it had stored the end of a list.
-func answerGrowing(w http.ResponseWriter, _ *http.Request) {
-	json.NewEncoder(w).Encode(api.RunSummary{Several: true, Growing: true, Count: 2, Done: 2})
+// answerWith answers with the state in which a restarted agent has found a list.
+func answerWith(list api.RunSummary) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(list) }
 }
 
 func TestInterruptedMapIsNotDoneIfAgentRestartsAfterLastEvent(t *testing.T) {
@@ -63,9 +63,11 @@ func TestInterruptedMapIsNotDoneIfAgentRestartsAfterLastEvent(t *testing.T) {
 		lasts  time.Duration
 		answer http.HandlerFunc
 	}{
-		"agent is back soon":     {10 * time.Second, answerStarting},
-		"agent stays away":       {24 * time.Hour, answerStarting},
-		"agent has lost the end": {time.Minute, answerGrowing},
+		"agent is back soon":      {10 * time.Second, answerStarting},
+		"agent stays away":        {24 * time.Hour, answerStarting},
+		"agent has lost the end":  {time.Minute, answerWith(api.RunSummary{Growing: true, Count: 2, Done: 2})},
+		"agent runs a task again": {time.Minute, answerWith(api.RunSummary{Growing: true, Count: 2, Done: 1, Queued: 1})},
+		"agent has lost a result": {time.Minute, answerWith(api.RunSummary{Interrupted: true, Count: 2, Done: 1, Cancelled: 1})},
 	}
 
 	for name, fault := range faults {

@@ -211,8 +211,8 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 	if run.Found {
 		return cmdutil.ExitOK, nil
 	}
-	if err := CheckNoInputIsLeft(a.id, &run.RunSummary); err != nil {
-		return 0, err
+	if status := a.endings.ExitStatus(); status != cmdutil.ExitOK {
+		return status, nil
 	}
-	return a.endings.ExitStatus(), nil
+	return cmdutil.ExitOK, CheckNoInputIsLeft(a.id, &run.RunSummary)
 }

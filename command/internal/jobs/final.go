@@ -23,11 +23,11 @@ func finalOverview(ctx context.Context, cl *client.Client, resumer *transfer.Res
 	}
 }
 
-// CheckNoInputIsLeft returns an error for a job that has not succeeded although all its tasks have. The events of the
-// job must have ended. If it still accepts inputs, its agent was killed before it had stored that end.
+// CheckNoInputIsLeft returns an error for a job that has not succeeded although all results that the caller has read
+// are successes. If the job still accepts inputs, its agent was killed before it had stored the end of the list.
 func CheckNoInputIsLeft(id tasks.ID, job *api.RunSummary) error {
 	switch {
-	case job.Found || job.Done < job.Count:
+	case job.Found:
 		return nil
 	case job.Growing:
 		return fmt.Errorf("%s waits for inputs again since its agent has restarted; to follow it: scagent wait %[1]s", id.Short())

@@ -148,9 +148,11 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	isList := len(s.Tasks) == 0
 	resultsSuffice := !s.Search && (!isList || w.hasAllInputs(ctx, ids[i]))
 
+	var seen outcome.Tally
 	labels := label.NewWorkers(&s)
 	job := &follow.Job{Source: follow.Resumed(w.env, stream, ids[i], w.client.AwaitRun), Out: w.out, Mu: &w.mu}
 	job.Ended = func(e follow.Ending) {
+		seen.Add(e.Result)
 		if len(ids) == 1 {
 			w.countResultLocked(labels.ForEvent(e.StreamEvent), e.Index, e.Result)
 		} else {
@@ -170,7 +172,7 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	if err != nil || resultsSuffice {
 		return err
 	}
-	return w.checkWholeJob(ctx, ids[i])
+	return w.checkWholeJob(ctx, ids[i], &seen)
 }
 
 // hasAllInputs reports whether a list is known to be whole. Its agent may then remove it as soon as it ends.
@@ -180,7 +182,7 @@ func (w *waiter) hasAllInputs(ctx context.Context, id tasks.ID) bool {
 }
 
 // checkWholeJob asks for what the results do not say: whether a search has succeeded, and whether a list lacks inputs.
-func (w *waiter) checkWholeJob(ctx context.Context, id tasks.ID) error {
+func (w *waiter) checkWholeJob(ctx context.Context, id tasks.ID, seen *outcome.Tally) error {
 	run, err := finalOverview(ctx, w.client, follow.NewResumer(w.env, id, follow.RestartPatience), id)
 	switch {
 	case cmdutil.HasCode(err, api.CodeNotFound): // an older agent gives only the results
@@ -189,6 +191,9 @@ func (w *waiter) checkWholeJob(ctx context.Context, id tasks.ID) error {
 		return err
 	case run.Found:
 		w.setFound(id)
+		return nil
+	case seen.Bad > 0: // the exit status is that of these results
+		return nil
 	}
 	return CheckNoInputIsLeft(id, &run.RunSummary)
 }

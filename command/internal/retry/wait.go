@@ -79,6 +79,9 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 		if err != nil {
 			return err
 		}
+		if now.Done < now.Count { // an older agent does not count the results of rounds
+			continue
+		}
 		if err := jobs.CheckNoInputIsLeft(j.id, &now.RunSummary); err != nil {
 			return err
 		}
