@@ -12,23 +12,36 @@ import (
 // Task returns the state of a task and, once it has ended, its result. It returns
 // ErrUnknown for an unknown id.
 func (m *Master) Task(id tasks.ID) (tasks.Result, error) {
+	loaded := m.loadedBlocks.Load()
+	r, err := m.readTask(id)
+
+	// A waiting task may have entered the memory while the journal was read. The journal then had its end too early,
+	// or lacked it, as for a cancelled task. After either answer the task no longer waits, so a second read is right.
+	if err == nil && r.State.Final() && m.loadedBlocks.Load() != loaded {
+		r, err = m.readTask(id)
+	}
+	if err != nil {
+		return tasks.Result{}, err
+	}
+
+	m.historyAnswered(r)
+	return m.addCheckpoint(*r), nil
+}
+
+// readTask returns a task from memory or, if that lacks the task or its output, from the journal.
+func (m *Master) readTask(id tasks.ID) (*tasks.Result, error) {
 	m.mu.Lock()
 	t := m.tasks[id]
 	m.mu.Unlock()
 
 	if t != nil {
-		a := m.snapshots([]*task{t}, nil)[0]
-		if !a.outputOnDisk {
-			return m.addCheckpoint(*m.resultFor(a)), nil
+		if a := m.snapshots([]*task{t}, nil)[0]; !a.outputOnDisk {
+			return a.Result, nil
 		}
 	}
 
 	r, _, err := m.archive.Task(id)
-	if err != nil {
-		return tasks.Result{}, err
-	}
-	m.historyAnswered(r)
-	return m.addCheckpoint(*r), nil
+	return r, err
 }
 
 // historyAnswered adds to the history that a client received the final result r. It is not called for

@@ -120,6 +120,7 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 	}
 
 	block.Loaded = true
+	m.loadedBlocks.Add(1)
 	for _, o := range open {
 		s.waiting--
 		m.waiting--
