@@ -16,14 +16,15 @@ const (
 	Three Number = 3 // 27af0c7
 	Four  Number = 4 // 54a17e2
 	Five  Number = 5 // 3939a02
-	Six   Number = 6
+	Six   Number = 6 // 9e6bc524
+	Seven Number = 7
 
 	// Deprecated: Use Current. The stable API exposes Number, so the values of its constants cannot change.
 	This = Five
 )
 
 // Current is the release of this program. It has no type, which keeps it out of the stable API.
-const Current = 6
+const Current = 7
 
 // Has reports whether the release has a feature.
 func (n Number) Has(f *Feature) bool { return n >= f.Since }
