@@ -18,6 +18,7 @@ const (
 	CauseDiskFull      CauseCode = "disk_full"      // the disk of its worker was full
 	CauseRoomMade      CauseCode = "room_made"      // the same, and the worker has emptied its caches since
 	CauseOverlay       CauseCode = "overlay"        // the failure looks like an effect of its overlay, see Setup.Copy
+	CauseResultsLost   CauseCode = "results_lost"   // the program has succeeded, but files of earlier attempts are gone from its checkpoint
 
 	CauseTempLost        CauseCode = "temp_lost"        // the holder of an input no longer has it, see Content.Holder
 	CauseTempUnreachable CauseCode = "temp_unreachable" // the holder of an input does not answer
@@ -42,7 +43,7 @@ type Cause struct {
 	// SetupWarning says that the setup may not give the task the intended files. It is the last part of Text.
 	SetupWarning string `json:"setup_warning,omitempty"`
 
-	// Omission says what the result of a successful task lacks of its earlier attempts. It is the first part of Text.
+	// Omission says how earlier attempts may make a success differ from an undisturbed one. It is the first part of Text.
 	Omission string `json:"omission,omitempty"`
 
 	// DiscardedFile is the first new file of a task that has succeeded without output patterns and without standard output.

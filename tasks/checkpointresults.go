@@ -7,18 +7,34 @@ const EarlierResultsMissingText = "it has continued from a checkpoint that lacks
 
 // CheckpointResults has what the attempts behind a CheckpointCopy have made. It is constant.
 type CheckpointResults struct {
-	Work string // see Checkpoint; a task with other work gets no results
+	Work string // see Checkpoint; for a task with other work, the files are Outdated
 
 	// Layers are trees with the output files. A later one replaces the files of earlier ones. Copies share layers, so a
 	// file does not travel with each.
 	Layers []Content
 
-	LacksFiles bool     // a disk had no room for them, or an attempt has continued from a copy without results
+	LacksFiles bool     // files were Lost at some time, or an attempt has continued from a copy without results
 	Unfinished []string // some output files that were being written, are newer than the state, or could not be read
 	Remade     []string // some that several attempts have made
 
 	Output SavedOutput
+
+	// LayerFiles names the files that each of Layers gives, without directories. Release 6 has not recorded them.
+	LayerFiles []FileNames `codec:",omitempty"`
+	// Lost names the files that belong to the state, and that no layer gives. The task fails unless it makes them again.
+	Lost FileNames `codec:",omitempty"`
+	// Outdated names the files that were made with another command, other variables or other inputs.
+	Outdated FileNames `codec:",omitempty"`
 }
+
+// FileNames is a list of output files whose size is bounded. It is constant.
+type FileNames struct {
+	Names []string // sorted
+	More  bool     // there are further files, whose names are not known
+}
+
+// IsEmpty reports whether f stands for no file.
+func (f FileNames) IsEmpty() bool { return len(f.Names) == 0 && !f.More }
 
 // SavedOutput is standard output and standard error up to a CheckpointCopy.
 type SavedOutput struct {

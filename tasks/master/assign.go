@@ -129,7 +129,7 @@ func (t *task) sendOffer() {
 
 	spec, err := t.offeredSpec(w)
 	if err == nil {
-		spec, err = t.withCheckpoint(spec)
+		spec, err = t.withCheckpoint(spec, w)
 	}
 	if err != nil {
 		t.failUnscheduled(tasks.BadInput, err.Error())

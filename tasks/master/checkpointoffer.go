@@ -1,16 +1,14 @@
 package master
 
 import (
-	"slices"
-
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/internal/wording"
-	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/internal/carried"
+	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// withCheckpoint returns the spec for an attempt of t, with the copies from which it continues.
-func (t *task) withCheckpoint(spec []byte) ([]byte, error) {
+// withCheckpoint returns the spec for an attempt of t on w, with the copies from which it continues.
+func (t *task) withCheckpoint(spec []byte, w *worker) ([]byte, error) {
 	if !wire.HasCheckpoint(spec) {
 		return spec, nil
 	}
@@ -25,6 +23,8 @@ func (t *task) withCheckpoint(spec []byte) ([]byte, error) {
 	if t.reuse() != nil {
 		what.Checkpoint.Work = t.wholeReuseKey().String()
 	}
+
+	t.adaptCheckpoint(what.Checkpoint, w)
 	return specOf(&what)
 }
 
@@ -36,9 +36,7 @@ func (t *task) offeredCopies() (copies []tasks.CheckpointCopy) {
 	}
 
 	for _, saved := range cs.usable(c) {
-		if slices.ContainsFunc(saved.Results.Parts(), cs.cfg.Contents.Gone) {
-			saved.Results = nil
-		}
+		saved.Results = carried.Without(saved.Results, cs.cfg.Contents.Gone)
 		copies = append(copies, saved.Plain())
 	}
 
@@ -48,15 +46,16 @@ func (t *task) offeredCopies() (copies []tasks.CheckpointCopy) {
 	return copies
 }
 
-// noteOmissionOfOlderWorker adds to a success what a newer worker would have carried over.
-func (a *attempt) noteOmissionOfOlderWorker(o *tasks.Outcome) {
-	c := a.t.run.m.checkpoints.byTask[a.t.ID]
-	if c == nil || len(c.Copies) == 0 || o.Code != tasks.OK || a.worker().Release() >= release.Six {
-		return
-	}
+// hasResults reports whether the best copy of a task has output files.
+func (cs *checkpoints) hasResults(t *schedule.Task) bool {
+	c := cs.byTask[t.ID]
+	return c != nil && len(c.Copies) > 0 && carried.HasFiles(c.Copies[0].Results)
+}
 
-	if hasPredecessor := a.number > 1 || len(c.Tasks) > 1 || a.t.run.Options.Resumes; hasPredecessor {
-		wording.AddOmission(o, nil)
+// nameRemedyForLostResults completes the advice of a worker. Only the master knows that it removes the checkpoint, see taskEnded.
+func (t *task) nameRemedyForLostResults(o *tasks.Outcome) {
+	if o.Cause.Is(tasks.CauseResultsLost) && t.run.durable {
+		o.Text += ", by: scagent retry " + t.run.m.retention.RunsOf(t.run.id)[0].Short()
 	}
 }
 

@@ -220,7 +220,9 @@ func (cs *checkpoints) taskEnded(t *task) {
 		}
 	}
 
-	if t.state() == tasks.StateDone || !c.durable {
+	// Only an attempt from the beginning makes lost results again.
+	hasFinished := t.state() == tasks.StateDone || t.result.Cause.Is(tasks.CauseResultsLost)
+	if hasFinished || !c.durable {
 		cs.remove(c)
 	}
 }

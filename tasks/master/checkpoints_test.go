@@ -45,7 +45,7 @@ func TestCopyIsKeptWithoutResultsThatLackRoom(t *testing.T) {
 	results := &tasks.CheckpointResults{Layers: []tasks.Content{{Blob: "a"}, {Blob: "b"}}}
 	results.Output.Bytes = &tasks.Content{Blob: "output"}
 
-	for tooLarge, want := range map[string]string{"none": "state a b output", "output": "state a b", "b": "state a"} {
+	for tooLarge, want := range map[string]string{"none": "state a b output", "output": "state a b", "b": "state a output"} {
 		held := &heldBlobs{}
 		x := &checkpointTransfer{m: &Master{}, copy: tasks.CheckpointCopy{Content: tasks.Content{Blob: "state"}, Results: results}}
 		x.m.cfg.Contents = held
@@ -61,7 +61,7 @@ func TestCopyIsKeptWithoutResultsThatLackRoom(t *testing.T) {
 		if got := strings.Join(held.names, " "); got != want || err != nil {
 			t.Errorf("without room for %s, fetch holds %q and returns %v; want %q", tooLarge, got, err, want)
 		}
-		if r := fetched.Results; r.Output.HasGap == (tooLarge == "none") || r.LacksFiles != (tooLarge == "b") {
+		if r := fetched.Results; r.Output.HasGap != (tooLarge == "output") || r.LacksFiles != (tooLarge == "b") {
 			t.Errorf("without room for %s, the results are %+v", tooLarge, r)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -149,15 +150,15 @@ func (cs *checkpoints) forgetGone(c *checkpoint) {
 	store := cs.cfg.Contents
 	before := c.bytes()
 	for i, saved := range c.Copies {
-		parts := saved.Results.Parts()
-		if !store.Gone(*saved.Content()) && !slices.ContainsFunc(parts, store.Gone) {
-			continue
-		}
+		lacksState := store.Gone(*saved.Content())
 
-		for _, part := range parts {
-			store.Discard(&part)
-		}
-		c.Copies[i].Results = nil
+		c.Copies[i].Results = carried.Without(saved.Results, func(part tasks.Content) bool {
+			isUseless := lacksState || store.Gone(part)
+			if isUseless {
+				store.Discard(&part)
+			}
+			return isUseless
+		})
 	}
 
 	c.Copies = cs.usable(c)
@@ -173,30 +174,23 @@ func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durabl
 		return held, err
 	}
 
-	for i, layer := range results.Layers {
-		err := x.fetchBlob(ctx, layer, nil, durable)
-		if err == nil {
-			continue
+	var broken error
+	held.Results = carried.Without(results, func(part tasks.Content) bool {
+		if broken != nil {
+			return true
 		}
 
-		held.Results = results.WithoutOutput()
-		held.Results.Layers = results.Layers[:i]
-		held.Results.LacksFiles = true
-		if errors.Is(err, taskerr.ErrBlobNotFound) || x.m.cfg.Contents.Full(err) {
-			return held, nil
+		err := x.fetchBlob(ctx, part, nil, durable)
+		if err != nil && !errors.Is(err, taskerr.ErrBlobNotFound) && !x.m.cfg.Contents.Full(err) {
+			broken = err
 		}
+		return err != nil
+	})
 
+	if broken != nil {
 		held.EachBlob(x.m.cfg.Contents.Discard)
-		return held, err
 	}
-
-	held.Results = results
-	if output := results.Output.Bytes; output != nil {
-		if err := x.fetchBlob(ctx, *output, nil, durable); err != nil {
-			held.Results = results.WithoutOutput()
-		}
-	}
-	return held, nil
+	return held, broken
 }
 
 // fetchBlob fetches and holds a blob. It also has the disks store a durable one.
@@ -251,6 +245,7 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointC
 	newest.SavedAt = schedule.StampOf(time.Now())
 	newest.Attempt = x.key.N
 	newest.Worker = x.worker.Name
+	newest.Results = c.withUntracked(newest.Results, x.worker.Node)
 
 	before := c.bytes()
 	c.Copies = slices.Insert(kept, 0, newest)

@@ -23,7 +23,8 @@ type outputFetch struct {
 	link    *wire.Link // that was up when the transfer began; Master.mu guards it
 	boot    string     // the start of the agent that has made the files
 	outcome tasks.Outcome
-	arrived func() // ends the backlog that the files make at the worker
+	lost    tasks.FileNames // earlier results that a success must have made again, see checkpointolder.go
+	arrived func()          // ends the backlog that the files make at the worker
 
 	unsynced []tasks.OutputFile // the files while they are here and held, but not yet durable
 	wasFull  bool               // a transfer has met a full disk
@@ -38,6 +39,7 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 	}
 
 	f := &outputFetch{t: t, a: a, w: a.worker(), link: l, boot: l.Peer().Boot, outcome: o}
+	f.lost = a.untrackedFiles(&o).Lost
 	f.arrived = m.sched.Returning(a.seat.Worker, t.Class, filesSize(o.Outputs))
 	m.sched.Free(a.seat)
 
@@ -62,6 +64,9 @@ func (f *outputFetch) run(ctx context.Context) {
 	}
 	eachFile(f.unsynced, f.w.m.cfg.Contents.Release)
 
+	if err == nil {
+		f.failIfFilesAreLost()
+	}
 	if err == nil && f.t.run.Options.Ephemeral {
 		err = f.loadValue()
 	}

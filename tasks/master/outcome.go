@@ -14,6 +14,7 @@ import (
 func (a *attempt) handleOutcome(o *tasks.Outcome) {
 	a.commitVersions(o)
 	a.noteOmissionOfOlderWorker(o)
+	a.t.nameRemedyForLostResults(o)
 
 	v := life.AfterOutcome(o, a.factsOf(o))
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/reuse"
@@ -37,7 +38,7 @@ func (t *task) keepForReuse(r *tasks.Result) {
 	case cause.NotReusable != "":
 	case t.worker() == nil || t.worker().Release() < release.Reuse.Since:
 		cause.NotReusable = r.Worker + " is too old for -reuse"
-	case !isWhole || cause.Omission != "" || r.Fault != 0:
+	case !isWhole || !wording.IsWhole(cause) || r.Fault != 0:
 		cause.NotReusable = "a part of it is missing, such as output for which the agent had no room"
 	case saved != nil && saved.Key != key.String():
 		cause.NotReusable = "it has continued from the checkpoint of another task"

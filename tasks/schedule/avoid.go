@@ -50,7 +50,7 @@ func (s *Scheduler) differs(t *Task) bool {
 	if s.barsOf(t) != nil && t.Class.key.group.IsZero() {
 		return true
 	}
-	hasOwnLimits := len(t.avoided)+len(s.lacking(t)) > 0 || s.copiesOf(t) != nil
+	hasOwnLimits := len(t.avoided)+len(s.lacking(t)) > 0 || s.copiesOf(t) != nil || s.hasEarlierResults(t)
 	return hasOwnLimits || s.isSuspended(t) || t.Group.Apart != nil || s.limitOf(t) != nil
 }
 

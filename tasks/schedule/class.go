@@ -68,6 +68,7 @@ type key struct {
 	slots                                 int  // as in tasks.Options
 	need, ship                            string
 
+	checkpoint  bool             // the tasks have a checkpoint
 	setup       bool             // the tasks have a setup
 	feature     *release.Feature // the newest that their worker needs; nil: none
 	platforms   string           // of their image; empty: they have none
@@ -99,6 +100,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	if isBatch := !group.IsZero() && t.N <= 1; !isBatch { // a second class would change the order of a batch
 		k.returnsFiles = len(sub.Task.Outputs)+len(sub.Task.OutputsAlways) > 0
 	}
+	k.checkpoint = sub.Task.Checkpoint != nil
 	k.setup = sub.Task.Setup != nil
 	k.feature = release.ForWorker(release.Job{Task: &sub.Task, Target: t, Options: &sub.Options})
 	k.platforms = platformsOf(sub.Task.Image)

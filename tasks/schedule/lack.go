@@ -27,7 +27,8 @@ func (s *Scheduler) lacking(t *Task) map[string]string {
 
 // aversion returns why t should not go to w, or 0.
 func (s *Scheduler) aversion(t *Task, w *Worker) Aversion {
-	if boot, lacks := s.lacking(t)[w.ID]; lacks && boot == w.Info.Boot {
+	boot, lacks := s.lacking(t)[w.ID]
+	if lacks && boot == w.Info.Boot || s.wouldDropResults(t, w) {
 		return max(t.avoided[w.ID], Unable)
 	}
 	return t.avoided[w.ID]

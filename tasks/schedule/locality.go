@@ -240,5 +240,6 @@ func (s *Scheduler) canReplace(w, picked *Worker, t *Task) bool {
 	}
 
 	isColder := c.prefersWarm() && c.warmthOf(w) < c.warmthOf(picked)
-	return !isColder && c.Score(w) >= c.Score(picked)
+	isWorseCarrier := c.carrierRank(w) < c.carrierRank(picked)
+	return !isColder && !isWorseCarrier && c.Score(w) >= c.Score(picked)
 }

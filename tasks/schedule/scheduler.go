@@ -19,6 +19,9 @@ type Scheduler struct {
 	FilesOf func(*Task) *Files
 	Hints   *hints.Table
 
+	// HasEarlierResults reports whether the checkpoint of a task has output files. It may be nil.
+	HasEarlierResults func(*Task) bool
+
 	now        time.Time // of the last call of Actions
 	actions    []Action  // that Actions has not returned yet
 	dueClasses []*Class  // with tasks that may get a worker

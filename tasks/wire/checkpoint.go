@@ -36,7 +36,11 @@ type CheckpointAnswerHandler interface {
 func (l *Link) SendCheckpoint(k Key, c tasks.CheckpointCopy) error {
 	return l.send(func(b []byte) []byte {
 		if c.Results != nil {
-			b = appendKeyed(b, typeCheckpointResults, k, appendCheckpointResults(nil, c.Results)...)
+			body := appendCheckpointResults(nil, c.Results)
+			if hasResultNames(c) {
+				body = appendResultNames(body, c.Results)
+			}
+			b = appendKeyed(b, typeCheckpointResults, k, body...)
 		}
 		return appendKeyed(b, typeCheckpoint, k, appendCheckpointCopy(nil, c)...)
 	})

@@ -83,6 +83,9 @@ func (l *Link) handleCheckpointResults(b []byte) bool {
 	d := decoder{b: b}
 	d.key()
 	l.saved = d.checkpointResults()
+	if len(d.b) > 0 {
+		d.resultNames(l.saved)
+	}
 	return !d.bad
 }
 

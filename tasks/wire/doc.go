@@ -129,7 +129,7 @@
 //	58    hashed      master  name text, hash text: the worker may cache this output file
 //	47    checkpoint  worker  key, hash text, size, running time (ns) uvarint: the worker has this
 //	                          copy of the attempt's checkpoint
-//	54    results     worker  key, saved results: those of the next checkpoint
+//	54    results     worker  key, saved results, optional saved names: those of the next checkpoint
 //	27    saved       master  key, answer u8 (1 kept, 2 unwanted, 3 failed), hash (the rest)
 //	49    not saved   worker  key, text (the rest): why the checkpoint was not copied
 //

@@ -92,6 +92,7 @@ const (
 	// reject the tasks that need it, for fieldOwnHome or fieldEntrypoint.
 	fieldImageConfig  = 81
 	fieldSavedResults = 82
+	fieldSavedNames   = 83
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -204,7 +205,8 @@ func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 	b = textField(b, fieldRunName, t.RunName)
 	b = holdersField(b, t)
 	b = imageConfigField(b, t.Image)
-	return savedResultsField(b, t.Checkpoint)
+	b = savedResultsField(b, t.Checkpoint)
+	return savedNamesField(b, t.Checkpoint)
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -350,6 +352,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Terminal = d.terminal()
 	case fieldSavedResults:
 		d.savedResults(t.Checkpoint)
+	case fieldSavedNames:
+		d.savedNames(t.Checkpoint)
 	case fieldDraft:
 		t.Draft = d.draft()
 	case fieldImageConfig:

@@ -42,7 +42,7 @@ func (t *TaskStatus) fillOlder() {
 	if t.Cause == nil {
 		t.Cause = oldtext.ResultCause(t.State, t.Reason, cmp.Or(t.Error, t.Notice))
 	}
-	if oldtext.LacksEarlierResults(t.Notice) {
+	if t.Cause.OrZero().Omission == "" && oldtext.LacksEarlierResults(t.Notice) {
 		cause := t.Cause.OrZero()
 		cause.Omission = tasks.EarlierResultsMissingText
 		t.Cause = &cause

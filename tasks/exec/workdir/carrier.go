@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -87,14 +88,12 @@ func newCarrier(a *tasks.Attempt) *carrier {
 	return c
 }
 
-// inheritable returns the results of a copy that belong to this task.
+// inheritable returns the results of a copy, or says that they are unknown.
 func (c *carrier) inheritable(r *tasks.CheckpointResults) *tasks.CheckpointResults {
-	if r != nil && c.saves && r.Work == c.work {
+	if r != nil && c.saves {
 		return r
 	}
-
-	isEmpty := r != nil && len(r.Parts()) == 0 && !r.LacksFiles && !r.Output.HasGap
-	return &tasks.CheckpointResults{LacksFiles: c.saver != nil && !isEmpty}
+	return &tasks.CheckpointResults{LacksFiles: c.saver != nil}
 }
 
 // begin is called before the program starts.
@@ -182,8 +181,14 @@ func (c *carrier) end(ctx context.Context, out *tasks.Outcome) {
 	}
 }
 
-// lacksOutputs reports whether the collection will probably fail.
-func (c *carrier) lacksOutputs() bool {
+// mayFailToCollect reports whether an output is missing or cannot be read, or whether that is unknown.
+func (c *carrier) mayFailToCollect() bool {
+	if !c.saves {
+		return len(c.patterns) > 0
+	}
+	if len(c.final.unfinished) > 0 {
+		return true
+	}
 	return slices.ContainsFunc(c.final.unmatched, func(pattern string) bool { return !c.earlier.hasMatch(pattern) })
 }
 
@@ -199,12 +204,11 @@ func (c *carrier) prepare(ctx context.Context, when occasion, stateTime time.Tim
 	}
 
 	return func() (*tasks.CheckpointResults, error) {
-		c.unsaved = c.updateLayers(ctx, &own, when != whileRunning)
+		c.unsaved = c.updateLayers(ctx, &own, when == afterEnd)
 
 		r := c.describe(own)
-		r.LacksFiles = r.LacksFiles || c.unsaved != nil
 		r.Unfinished = firstNames(slices.Concat(r.Unfinished, c.doubtful(own, stateTime)))
-		r.Layers = c.layers.contents()
+		c.layers.record(r, c.allFiles(own))
 		r.Output = c.savedOutput(ctx, when, stateTime)
 		return r, context.Cause(ctx) // a cancelled scan lacks files
 	}
@@ -231,14 +235,18 @@ func (c *carrier) doubtful(own ownFiles, stateTime time.Time) []string {
 	return names
 }
 
+// allFiles returns the complete files of all attempts.
+func (c *carrier) allFiles(own ownFiles) madeFiles {
+	all := c.earlier.besides(own)
+	maps.Copy(all, own.complete)
+	return all
+}
+
 // updateLayers leaves out the files that change while they are read. So outputs never delay a copy for long.
 func (c *carrier) updateLayers(ctx context.Context, own *ownFiles, last bool) error {
 	for {
-		all := c.earlier.besides(*own)
-		maps.Copy(all, own.complete)
-
 		var busy *beingWrittenError
-		err := c.layers.update(ctx, c.saver, all, last)
+		err := c.layers.update(ctx, c.saver, c.allFiles(*own), last)
 		if !errors.As(err, &busy) || own.complete[busy.name].from == nil {
 			return err
 		}
@@ -279,7 +287,8 @@ func (c *carrier) describe(own ownFiles) *tasks.CheckpointResults {
 
 	remade := slices.Clone(r.Remade)
 	for name, f := range own.complete {
-		wasMade := c.earlier.made[name].from != nil || slices.Contains(r.Unfinished, name)
+		_, wasLost := slices.BinarySearch(r.Lost.Names, name)
+		wasMade := wasLost || c.earlier.made[name].from != nil || slices.Contains(r.Unfinished, name)
 		if wasMade && !f.info.IsDir() {
 			remade = append(remade, name)
 		}
@@ -288,12 +297,19 @@ func (c *carrier) describe(own ownFiles) *tasks.CheckpointResults {
 	isComplete := func(name string) bool { return own.complete[name].from != nil }
 	r.Unfinished = firstNames(slices.DeleteFunc(slices.Concat(r.Unfinished, own.unfinished), isComplete))
 	r.Remade = firstNames(remade)
+	r.Lost = carried.Except(r.Lost, isComplete)
+	r.Outdated = carried.Except(r.Outdated, isComplete)
 	return &r
 }
 
 func firstNames(names []string) []string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	return names[:min(len(names), maxNamedFiles)]
+}
+
+// failIfFilesAreLost turns a success into a failure if a file of an earlier attempt is gone, and was not made again.
+func (c *carrier) failIfFilesAreLost(out *tasks.Outcome) {
+	carried.Fail(out, c.describe(c.final).Lost)
 }
 
 // addOmission says in a success how its results differ from those of an undisturbed task.

@@ -35,7 +35,8 @@ type relay struct {
 	blobs     map[string][]byte
 	from      []tasks.CheckpointCopy
 	sentBytes int
-	maxBytes  int64 // of a part; 0: no limit
+	maxBytes  int64  // of a part; 0: no limit
+	cancel    func() // of the running attempt
 }
 
 func inRelay(t *testing.T, test func(*relay)) {
@@ -84,14 +85,19 @@ func (r *relay) attempt(end tasks.Outcome, do func(*savingProgram)) tasks.Outcom
 		return tasks.Content{Inline: b}, err
 	}
 
+	ctx, cancel := context.WithCancel(r.t.Context())
+	defer cancel()
+	r.cancel = cancel
+
 	root := r.t.TempDir()
-	out := workdir.Run(r.t.Context(), &workdir.Config{Root: root}, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
+	reported := len(r.Problems())
+	out := workdir.Run(ctx, &workdir.Config{Root: root}, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
 		time.Sleep(time.Second)
 		do(&savingProgram{t: r.t, dir: s.Dir})
 		return end
 	})
 
-	if left, _ := os.ReadDir(root); len(left) > 0 || (len(r.Problems()) > 0) != (r.maxBytes > 0) {
+	if left, _ := os.ReadDir(root); len(left) > 0 || (len(r.Problems()) > reported) != (r.maxBytes > 0) {
 		r.t.Errorf("the attempt has left %v, and reported %q", left, r.Problems())
 	}
 	return out
@@ -159,7 +165,7 @@ func TestEarlierEditReplacesUnchangedInput(t *testing.T) {
 	})
 }
 
-func TestOtherWorkGetsNoEarlierFiles(t *testing.T) {
+func TestOtherWorkKeepsEarlierFilesAndNamesThem(t *testing.T) {
 	inRelay(t, func(r *relay) {
 		r.crash(func(p *savingProgram) {
 			p.write("out/1", "old")
@@ -167,7 +173,11 @@ func TestOtherWorkGetsNoEarlierFiles(t *testing.T) {
 		})
 
 		r.work = "second"
-		r.finish(map[string]string{"out/2": "new"}, "lacks files", func(p *savingProgram) { p.write("out/2", "new") })
+		r.crash(func(p *savingProgram) {
+			p.write("out/2", "new")
+			p.save()
+		})
+		r.finish(map[string]string{"out/1": "old", "out/2": "new"}, `keeps "out/1" from before`, func(*savingProgram) {})
 	})
 }
 
@@ -246,13 +256,62 @@ func TestFileThatIsNewerThanStateGetsNotice(t *testing.T) {
 	})
 }
 
-func TestStateIsSavedAlthoughResultsLackRoom(t *testing.T) {
+// loseFirstFile runs an attempt whose state has room, but not its file "out/1".
+func (r *relay) loseFirstFile() {
+	r.maxBytes = 1000
+	r.crash(func(p *savingProgram) {
+		p.write("out/1", large(""))
+		p.save()
+	})
+	r.maxBytes = 0
+}
+
+func TestTaskFailsWithItsFilesIfEarlierResultHadNoRoom(t *testing.T) {
 	inRelay(t, func(r *relay) {
-		r.maxBytes = 1000
+		r.loseFirstFile()
 		r.crash(func(p *savingProgram) {
-			p.write("out/1", large(""))
+			p.write("out/2", "x")
 			p.save()
 		})
-		r.finish(map[string]string{"out/2": "x"}, "lacks files", func(p *savingProgram) { p.write("out/2", "x") })
+
+		out := r.attempt(tasks.Outcome{}, func(p *savingProgram) { p.write("out/3", "x") })
+		if out.Code != tasks.Failed || !strings.Contains(out.Text, `lacks "out/1" of`) || len(out.Outputs) != 2 {
+			r.t.Errorf("the task ends with %v (%s) and %v, want a failure for out/1, and the two other files", out.Code, out.Text, out.Outputs)
+		}
+	})
+}
+
+func TestTaskSucceedsIfItMakesLostResultAgain(t *testing.T) {
+	inRelay(t, func(r *relay) {
+		r.loseFirstFile()
+		r.finish(map[string]string{"out/1": "x"}, `several attempts have made "out/1"`, func(p *savingProgram) { p.write("out/1", "x") })
+	})
+}
+
+func TestOlderVersionDoesNotReplaceLostResult(t *testing.T) {
+	inRelay(t, func(r *relay) {
+		r.crash(func(p *savingProgram) {
+			p.write("out/1", "draft")
+			p.save()
+		})
+		r.loseFirstFile()
+
+		if out := r.attempt(tasks.Outcome{}, func(*savingProgram) {}); !out.Cause.Is(tasks.CauseResultsLost) {
+			r.t.Errorf("the task ends with %v (%s), want a failure for out/1", out.Code, out.Text)
+		}
+	})
+}
+
+func TestCancelAtEndOfProgramLosesNoResult(t *testing.T) {
+	inRelay(t, func(r *relay) {
+		want := map[string]string{"out/1": "x"}
+		r.finish(want, "", func(p *savingProgram) {
+			p.write("out/1", "x")
+			p.write("state", "done")
+			r.cancel()
+		})
+
+		// A master that has given the attempt up gets only its copy.
+		r.finish(want, "", func(*savingProgram) {})
 	})
 }

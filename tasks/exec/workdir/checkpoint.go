@@ -61,6 +61,10 @@ func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Sp
 	c.results.begin(ctx, c.files)
 	c.began = time.Now()
 
+	if ctx.Err() != nil { // the scans may lack files, which would then count as new
+		return unready(ctx, context.Cause(ctx))
+	}
+
 	s.BeforeSignal = c.noteSignal
 	s.GraceForGroup = true // the program that saves may be the child of a shell
 
@@ -70,7 +74,7 @@ func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Sp
 		return out
 	}
 
-	c.finish(ctx, a, &out, func() { d.CollectInto(ctx, a, &out) })
+	c.finish(ctx, a, &out, func(ctx context.Context) { d.CollectInto(ctx, a, &out) })
 	return out
 }
 
@@ -182,35 +186,31 @@ type occasion int
 const (
 	whileRunning occasion = iota
 	afterEnd
-	afterCollection // the output files have left the directory
 )
 
-// finish calls collect, which may turn out into a failure, and makes the last copy unless the attempt succeeds.
-func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func()) {
-	when := afterEnd
-
-	ctx, cancel := untilKilled(ctx, a)
+// finish makes the last copy if another attempt may need it, and calls collect, which may turn out into a failure.
+func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func(context.Context)) {
+	finishing, cancel := untilKilled(ctx, a)
 	defer cancel()
 
-	c.results.end(ctx, out)
-	left, err := c.files.scan(ctx)
-	copyOnce := sync.OnceValue(func() error {
-		if err != nil {
-			return err
-		}
-		return c.copyLast(ctx, left, out, when)
-	})
+	c.results.end(finishing, out)
+	left, err := c.files.scan(finishing)
 
-	// Outputs move out of the directory, so their copy cannot wait for the outcome. The worker drops it after a success.
-	isNeeded := c.needsLastCopy(out, left)
-	if isNeeded || left.hasOutputs(a.Task) || c.results.lacksOutputs() {
-		copyOnce()
+	// Outputs move out of the directory, so a later copy would have the state without its results. The worker drops this
+	// one after a success.
+	isNeeded := ctx.Err() != nil || c.needsLastCopy(out, left)
+	if err == nil && (isNeeded || c.results.mayFailToCollect()) {
+		err = c.copyLast(finishing, left, out)
 	}
 
-	collect()
-	when = afterCollection
+	if out.Code == tasks.OK { // a cancel comes too late for this program
+		ctx = finishing
+	}
+	c.results.failIfFilesAreLost(out)
+	collect(ctx)
+
 	if isNeeded || out.Code != tasks.OK {
-		c.report(ctx, copyOnce())
+		c.report(finishing, err)
 	}
 	c.results.addOmission(out)
 }
@@ -235,13 +235,13 @@ func (c *checkpointer) needsLastCopy(out *tasks.Outcome, left snapshot) bool {
 }
 
 // copyLast copies the files that a program has left, unless it was killed while it may have been writing them.
-func (c *checkpointer) copyLast(ctx context.Context, left snapshot, out *tasks.Outcome, when occasion) error {
-	hasLaterResults := when == afterEnd && left.hasFiles && c.results.saves && !left.equal(c.restored)
+func (c *checkpointer) copyLast(ctx context.Context, left snapshot, out *tasks.Outcome) error {
+	hasLaterResults := left.hasFiles && c.results.saves && !left.equal(c.restored)
 	switch {
 	case !c.isNew(left) && !hasLaterResults:
 		return left.missingPath()
 	case !c.ending.mayHaveTorn(out, c.saved, left):
-		return c.copy(ctx, left, when)
+		return c.copy(ctx, left, afterEnd)
 	case !left.equal(c.saved):
 		return errors.New("its program was killed, and may have been writing it")
 	}
@@ -257,13 +257,13 @@ func (c *checkpointer) isNew(now snapshot) bool {
 // copy hands the files to the worker, which keeps nothing if they differ from the snapshot by the end. The error
 // says why a path is not saved.
 func (c *checkpointer) copy(ctx context.Context, now snapshot, when occasion) error {
-	last := when != whileRunning
+	last := when == afterEnd
 	ran := c.ranBefore + time.Since(c.began)
 
 	pack := func(w io.Writer) error { return c.files.pack(w, now) }
 	save := func(r io.Reader) error { return c.saver.Save(ctx, r, now.size(), ran, last) }
 
-	if c.results.saves && when != afterCollection {
+	if c.results.saves {
 		results := c.results.prepare(ctx, when, c.stateTime(now))
 		save = func(r io.Reader) error {
 			return c.results.saver.SaveWithResults(ctx, r, now.size(), ran, last, results)

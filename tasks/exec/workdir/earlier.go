@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -32,6 +33,10 @@ func (d *Dir) inherit(ctx context.Context, r *tasks.CheckpointResults, parts []i
 		if err := d.unpackLayers(ctx, r.Layers, parts); err != nil {
 			return err
 		}
+	}
+
+	if r.Work != c.work { // a retry has corrected the task
+		c.inherited.Outdated = carried.Names(c.earlier.made.names())
 	}
 
 	if r.Output.Bytes == nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -22,11 +23,45 @@ type layer struct {
 	files   madeFiles
 }
 
-func (ls layers) contents() (contents []tasks.Content) {
-	for _, l := range ls {
-		contents = append(contents, l.content)
+// record puts the layers into r, with the names of the wanted files. Those that no layer gives are lost.
+func (ls layers) record(r *tasks.CheckpointResults, wanted madeFiles) {
+	var lost []string
+	given := make([][]string, len(ls))
+
+	for _, name := range wanted.names() {
+		if i, found := ls.find(wanted[name]); found {
+			given[i] = append(given[i], name)
+		} else {
+			lost = append(lost, name)
+		}
 	}
-	return contents
+
+	r.Layers = nil
+	for _, l := range ls {
+		r.Layers = append(r.Layers, l.content)
+	}
+	r.LayerFiles = carried.NamesOfLayers(given)
+	carried.AddLost(r, carried.Names(lost))
+}
+
+// find returns the layer that gives this version of a file.
+func (ls layers) find(f madeFile) (i int, found bool) {
+	for i, l := range slices.Backward(ls) {
+		if packed, exists := l.files[f.name]; exists {
+			return i, packed.equal(f.fileState)
+		}
+	}
+	return 0, false
+}
+
+// names returns the names of the files that are not directories, in any order.
+func (files madeFiles) names() (names []string) {
+	for name, f := range files {
+		if !f.info.IsDir() {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // bytes estimates the size of files in a tree.

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 const (
@@ -128,13 +127,6 @@ func (s snapshot) missingPath() error {
 		return nil
 	}
 	return fmt.Errorf("the work directory has no file at %.200q; if the task saves elsewhere, correct -checkpoint", s.missing)
-}
-
-// hasOutputs reports whether one of the files is also an output of t.
-func (s snapshot) hasOutputs(t *tasks.Task) bool {
-	return slices.ContainsFunc(t.CollectedOutputs(), func(pattern string) bool {
-		return slices.ContainsFunc(s.files, func(f fileState) bool { return tree.Matches(pattern, f.name) })
-	})
 }
 
 // size returns the bytes of all files.

@@ -1,11 +1,17 @@
 package wording
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
 )
+
+const joinedOutputText = "its output begins with that of earlier attempts, so lines that it prints again when it resumes appear twice"
+
+// IsWhole reports whether a success with a cause has all files and all output of its attempts, each once.
+func IsWhole(c tasks.Cause) bool { return c.Omission == "" || c.Omission == joinedOutputText }
 
 // AddOmission says in a successful outcome how it differs from that of an undisturbed task. r describes all its
 // attempts, and is nil if the results of the earlier ones are unknown.
@@ -16,17 +22,23 @@ func AddOmission(o *tasks.Outcome, r *tasks.CheckpointResults) {
 	}
 
 	cause := o.Cause.OrZero()
-	cause.Omission = text
+	cause.Omission = strings.TrimSuffix(text+"; "+cause.Omission, "; ")
 	o.Cause = &cause
 	o.Text = strings.TrimSuffix(text+"; "+o.Text, "; ")
 }
 
 func omission(r *tasks.CheckpointResults) string {
-	if r == nil || r.LacksFiles {
+	if r == nil {
 		return tasks.EarlierResultsMissingText
 	}
 
 	var parts []string
+	if r.LacksFiles {
+		parts = append(parts, tasks.EarlierResultsMissingText)
+	}
+	if !r.Outdated.IsEmpty() {
+		parts = append(parts, "it keeps "+listFiles(r.Outdated)+" from before its command or inputs were changed; to make all files again, submit a new job")
+	}
 	if len(r.Remade) > 0 {
 		parts = append(parts, "several attempts have made "+firstOf(r.Remade)+", and the last one counts; to continue a file, add it to -checkpoint")
 	}
@@ -39,6 +51,8 @@ func omission(r *tasks.CheckpointResults) string {
 		parts = append(parts, "its stored output begins at a checkpoint; logs -attempt prints that of earlier attempts")
 	case r.Output.MayRepeat:
 		parts = append(parts, "its output may repeat lines from after a checkpoint; logs -attempt prints each attempt")
+	case r.Output.Bytes != nil:
+		parts = append(parts, joinedOutputText)
 	}
 	return strings.Join(parts, "; ")
 }
@@ -49,4 +63,30 @@ func firstOf(names []string) string {
 		return first + " and other files"
 	}
 	return first
+}
+
+// LostResults is the text of tasks.CauseResultsLost.
+func LostResults(lost tasks.FileNames) string {
+	return "it has continued from a checkpoint, and lacks " + listFiles(lost) + " of earlier attempts; run it again from the beginning"
+}
+
+// listFiles names the first files of a list that is not empty.
+func listFiles(files tasks.FileNames) string {
+	const most = 3
+
+	var quoted []string
+	for _, name := range files.Names[:min(len(files.Names), most)] {
+		quoted = append(quoted, strconv.Quote(tasks.Shorten(name, 80)))
+	}
+	text := strings.Join(quoted, ", ")
+
+	switch others := len(files.Names) - most; {
+	case text == "":
+		return "files"
+	case files.More:
+		return text + " and other files"
+	case others > 0:
+		return fmt.Sprintf("%s and %d other %s", text, others, tasks.Plural(others, "file", "files"))
+	}
+	return text
 }

@@ -230,6 +230,8 @@ var (
 	LongLeases  = add(&Feature{Since: Six, Name: "sessions and single attempts that outlast an outage"})
 	Resuming    = add(&Feature{Since: Six, Name: "-resume with -checkpoint", Request: []string{"joblog", "resumes"}, Local: true})
 
+	CarriedResults = add(&Feature{Since: Six, Name: "earlier results in a checkpoint"})
+
 	Reuse = add(&Feature{
 		Since:   Six,
 		Name:    "-reuse",
@@ -244,6 +246,11 @@ var (
 		UsedBy:    func(j Job) bool { return j.Task.Draft != nil },
 		SpecField: 38,
 	})
+)
+
+// Release 7.
+var (
+	NamedResults = add(&Feature{Since: Seven, Name: "the names of the earlier results in a checkpoint"})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

@@ -25,6 +25,15 @@ type Checkpoint struct {
 
 	// Key is that of tasks.Options.Reuse, if all tasks that have used it had the same.
 	Key string `codec:",omitempty"`
+
+	// Untracked has an entry for each older worker whose last attempt has continued from a copy, by its node id.
+	Untracked map[string]*UntrackedFiles `codec:",omitempty"`
+}
+
+// UntrackedFiles has the fields of tasks.CheckpointResults that an older worker does not know.
+type UntrackedFiles struct {
+	Lost     tasks.FileNames
+	Outdated tasks.FileNames
 }
 
 // Resumable says which task may continue from a checkpoint.

@@ -60,6 +60,10 @@ func eachField(v reflect.Value, path []string, visit func(path []string)) {
 		eachField(v.Index(0), path, visit)
 		return
 	case reflect.Map:
+		if element := v.Type().Elem(); element.Kind() == reflect.Pointer {
+			eachField(reflect.New(element).Elem(), path, visit)
+			return
+		}
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(reflect.Zero(v.Type().Key()), reflect.Zero(v.Type().Elem()))
 	case reflect.Struct:

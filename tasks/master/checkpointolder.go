@@ -1,0 +1,143 @@
+package master
+
+import (
+	"bytes"
+	"io"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/carried"
+	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Workers before release 7 do not know the names of the earlier results in a checkpoint. The master keeps that account for them:
+// it adds the names to their copies, and compares them with the files of a success.
+
+// adaptCheckpoint prepares the offer of a checkpoint for w, and notes the names that w cannot track.
+func (t *task) adaptCheckpoint(offered *tasks.Checkpoint, w *worker) {
+	cs := &t.run.m.checkpoints
+	c := cs.byTask[t.ID]
+	if c == nil {
+		return
+	}
+
+	isOlder := w.Info.Known && !w.Release().Has(release.NamedResults)
+	if !isOlder || len(offered.From) == 0 {
+		if c.Untracked[w.ID] != nil {
+			delete(c.Untracked, w.ID)
+			cs.write(c, func(error) {})
+		}
+		return
+	}
+
+	if c.Untracked == nil {
+		c.Untracked = map[string]*record.UntrackedFiles{}
+	}
+	c.Untracked[w.ID] = untrackedBy(w.Release(), offered)
+	cs.write(c, func(error) {})
+
+	for _, saved := range offered.From {
+		if saved.Results != nil { // release 6 would drop the results of other work
+			saved.Results.Work = offered.Work
+		}
+	}
+}
+
+// untrackedBy returns the names in the best copy of an offer, for a worker of an older release.
+func untrackedBy(older release.Number, offered *tasks.Checkpoint) *record.UntrackedFiles {
+	r := offered.From[0].Results
+	switch {
+	case r == nil:
+		return &record.UntrackedFiles{}
+	case !older.Has(release.CarriedResults):
+		return &record.UntrackedFiles{Lost: carried.Union(r.Lost, carried.Files(r))}
+	case r.Work != offered.Work:
+		return &record.UntrackedFiles{Lost: r.Lost, Outdated: carried.Files(r)}
+	}
+	return &record.UntrackedFiles{Lost: r.Lost, Outdated: r.Outdated}
+}
+
+// withUntracked returns the results that a worker has reported, which may be nil, with the names that it cannot track.
+func (c *checkpoint) withUntracked(reported *tasks.CheckpointResults, worker string) *tasks.CheckpointResults {
+	untracked := c.Untracked[worker]
+	if untracked == nil {
+		return reported
+	}
+
+	r := tasks.CheckpointResults{LacksFiles: true}
+	if reported != nil {
+		r = *reported
+	}
+
+	carried.AddLost(&r, untracked.Lost)
+	r.Outdated = untracked.Outdated
+	return &r
+}
+
+// untrackedFiles returns the names that the worker of a cannot track, if o is a success.
+func (a *attempt) untrackedFiles(o *tasks.Outcome) record.UntrackedFiles {
+	c := a.t.run.m.checkpoints.byTask[a.t.ID]
+	if c == nil || o.Code != tasks.OK || c.Untracked[a.worker().ID] == nil {
+		return record.UntrackedFiles{}
+	}
+	return *c.Untracked[a.worker().ID]
+}
+
+// noteOmissionOfOlderWorker adds to a success what a newer worker would have said or carried over.
+func (a *attempt) noteOmissionOfOlderWorker(o *tasks.Outcome) {
+	c := a.t.run.m.checkpoints.byTask[a.t.ID]
+	if c == nil || len(c.Copies) == 0 || o.Code != tasks.OK {
+		return
+	}
+
+	if a.worker().Release().Has(release.CarriedResults) {
+		wording.AddOmission(o, &tasks.CheckpointResults{Outdated: a.untrackedFiles(o).Outdated})
+		return
+	}
+
+	if hasPredecessor := a.number > 1 || len(c.Tasks) > 1 || a.t.run.Options.Resumes; hasPredecessor {
+		wording.AddOmission(o, nil)
+	}
+}
+
+// failIfFilesAreLost turns a success, whose files have arrived, into a failure unless it has all of f.lost.
+func (f *outputFetch) failIfFilesAreLost() {
+	if f.lost.IsEmpty() {
+		return
+	}
+
+	made := map[string]bool{}
+	for _, file := range slices.Concat(f.outcome.Outputs, f.outcome.Temp) {
+		made[file.Name] = true
+		if file.Mode == tasks.TreeMode {
+			f.w.m.addNamesInTree(made, &file.Content)
+		}
+	}
+
+	carried.Fail(&f.outcome, carried.Except(f.lost, func(name string) bool { return made[name] }))
+}
+
+// addNamesInTree adds the names in a tree, as far as it can be read.
+func (m *Master) addNamesInTree(names map[string]bool, c *tasks.Content) {
+	var packed io.Reader = bytes.NewReader(c.Inline)
+	if c.Blob != "" {
+		blob, err := m.openBlob(c)
+		if err != nil {
+			return
+		}
+		defer blob.Close()
+
+		packed = blob
+	}
+
+	for r := tree.NewReader(packed); ; {
+		e, _, err := r.Next()
+		if err != nil {
+			return
+		}
+		names[e.Name] = true
+	}
+}
