@@ -69,31 +69,19 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 		reason, verb = tasks.StopKill, "killed"
 	}
 
-	stopped, running := 0, 0
-	var silent []string
-	status, err := eachID(ctx, e, cl, ToChange, ids, func(id tasks.ID) error {
-		answer, err := cl.CancelAndReport(ctx, id, reason)
-		if answer.Stopped > 0 && e.ErrTerminal { // scripts get one line, whenever the tasks end
-			run, _ := cl.Run(ctx, id) // the tasks are cancelled all the same
-			running += run.Running
-		}
+	c := &cancellation{e: e, client: cl, reason: reason}
+	err := c.cancelAll(ctx, ids)
+	stopped, running := c.stopped, c.running
 
-		stopped += answer.Stopped
-		if answer.SilentWorkers != nil {
-			silent = append(silent, *answer.SilentWorkers...)
-		}
-		return err
-	})
-
-	allCancelled := status == cmdutil.ExitOK && err == nil
+	allCancelled := c.status == cmdutil.ExitOK && err == nil
 	if o.JSON || allCancelled { // -json reports the count also after an error
 		stopping := render.If(running > 0, fmt.Sprintf("; %d %s stopping, see: scagent tasks", running, tasks.Plural(running, "is", "are")))
 		reportErr := o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"), stopping)
 		err = cmp.Or(err, reportErr)
 	}
 
-	noteSilentWorkers(e, silent)
-	return status, err
+	noteSilentWorkers(e, c.silent)
+	return c.status, err
 }
 
 // noteSilentWorkers names the workers that the cancellation has not reached.
