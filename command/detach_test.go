@@ -23,8 +23,10 @@ type terminal struct {
 }
 
 // open starts a command on the submitter.
-func (p *savingPool) open(line string) *terminal {
-	c := &terminal{Console: p.console(submitter, ""), signals: make(chan os.Signal, 1), status: make(chan int, 1)}
+func (p *savingPool) open(line string) *terminal { return openOn(p.console(submitter, ""), line) }
+
+func openOn(console *cmdtest.Console, line string) *terminal {
+	c := &terminal{Console: console, signals: make(chan os.Signal, 1), status: make(chan int, 1)}
 	c.Env.Signals = func(bool) (<-chan os.Signal, func()) { return c.signals, func() {} }
 
 	go func() { c.status <- command.Run(&c.Env, strings.Fields(line)) }()

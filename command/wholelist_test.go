@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
 )
 
 // hangUp ends the terminal of a command.
@@ -214,5 +215,30 @@ func TestRetryKeepsOrderOfItsJob(t *testing.T) {
 		if status := <-c.status; status != 0 || c.Out.String() != "0\n1\n" {
 			t.Errorf("retry = %d, %q; want the outputs in order", status, &c.Out)
 		}
+	})
+}
+
+// lateAnswer delays what a handler writes.
+type lateAnswer struct{ http.ResponseWriter }
+
+func (w lateAnswer) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w lateAnswer) Write(b []byte) (int, error) {
+	time.Sleep(time.Second)
+	return w.ResponseWriter.Write(b)
+}
+
+func TestSignalCancelsMapWithKeyBeforeItsIDHasArrived(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		late := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.api.ServeHTTP(lateAnswer{w}, r) })
+		console := p.console(submitter, "")
+		console.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(late), nil }
+
+		c := openOn(console, "map -key k train ::: a")
+		p.next("")
+		c.hangUp()
+
+		time.Sleep(time.Minute)
+		p.wantSaid(0, "status last", "cancelled")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -37,6 +38,9 @@ func (m *mapper) runDetached(ctx context.Context) (int, error) {
 	return status, err
 }
 
+// idPatience is how long an interrupted map -key waits for the id of its job.
+const idPatience = 5 * time.Second
+
 // handOver submits a detached run with a task for each input.
 func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	e := m.Env
@@ -49,8 +53,23 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	}
 	submit.WarnOfUnknownZone(e, &req.Options)
 
+	// After the last input the job may run, so a signal needs the id in the answer to cancel it.
+	var awaitsID atomic.Bool
+	request, abort := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer abort(nil)
+
+	defer context.AfterFunc(ctx, func() {
+		if awaitsID.Load() {
+			select {
+			case <-time.After(idPatience):
+			case <-request.Done():
+			}
+		}
+		abort(context.Cause(ctx))
+	})()
+
 	var first *openJob
-	run, err := m.Client.HandOver(ctx, req, func(send func(any) error) error {
+	run, err := m.Client.HandOver(request, req, func(send func(any) error) error {
 		for in, err := range m.inputs(ctx) {
 			if err != nil {
 				return err
@@ -73,7 +92,9 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 				fmt.Fprintf(e.Stderr, "\r%d inputs read", sent)
 			}
 		}
-		return nil
+
+		awaitsID.Store(o.attaches)
+		return context.Cause(ctx)
 	})
 
 	if m.bar != nil {
