@@ -105,7 +105,7 @@ func (r *Run) followLocked(ts []*task, all, watches bool) *Follower {
 	f.watches = watches && r.transcribes()
 
 	b := r.batch
-	past := all && b != nil && b.durable // the journal has the tasks that have ended
+	past := all && b != nil && b.hasStoredTasksLocked() // the journal has the tasks that have ended
 	for _, t := range ts {
 		if !past || !t.state().Final() {
 			f.addTaskLocked(t)

@@ -37,17 +37,19 @@ type BatchRequest struct {
 	// Kept requests the kept part of the output in the result of each task, instead of
 	// events with all output.
 	Kept bool `json:"kept,omitempty"`
+	// Starts requests an event when an attempt starts.
+	Starts bool `json:"starts,omitempty"`
 	// Detached hands the tasks over: the answer is a Submitted, which comes when all tasks were read and are on disk. The
 	// tasks start then. If anything fails before, none of them is left.
 	Detached bool `json:"detached,omitempty"`
-	// InMemory keeps the batch out of the journal. The contents of a task are released at its end, so the batch cannot be
+	// InMemory keeps the tasks out of the journal. The contents of a task are released at its end, so the batch cannot be
 	// retried, and it ends with the agent. Unlike ephemeral tasks, its tasks are listed.
 	InMemory bool `json:"in_memory,omitempty"`
 	// Rejoinable lets the batch continue after a restart of the agent, if the client then sends a request with Rejoin.
 	Rejoinable bool `json:"rejoinable,omitempty"`
 	// Detachable says that the client of a rejoinable batch adds all its tasks after a notice with DetachBegun.
 	Detachable bool `json:"detachable,omitempty"`
-	// Rejoin continues a rejoinable batch. Of the other fields, only Target and Kept count then.
+	// Rejoin continues a rejoinable batch. Of the other fields, only Target, Kept and Starts count then.
 	Rejoin *Rejoin `json:"rejoin,omitempty"`
 	// Joblog and Resumes are those of tasks.Options.
 	Joblog  string `json:"joblog,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 	"sync/atomic"
 
 	"github.com/scagent/scagent/agent/api/schema"
@@ -157,7 +158,7 @@ func (svc *Service) newBatch(req *BatchRequest, run schema.Batch, f *master.Foll
 		b.Submitted.Rejoinable = own.Rejoinable()
 	}
 	b.Submitted.TakesInputText = true
-	b.events = &batchEvents{follower: f, kept: req.Kept}
+	b.events = &batchEvents{Follower: f, kept: req.Kept, starts: req.Starts}
 	b.source = b.events
 	return b
 }
@@ -328,22 +329,27 @@ func LineError(err error) error {
 
 // batchEvents are the events of a batch.
 type batchEvents struct {
-	follower
-	kept bool         // see schema.BatchRequest
-	open atomic.Int64 // added tasks whose results Next has not returned
-	busy bool
+	*master.Follower
+	storeEnd sync.Once
+
+	kept   bool         // see schema.BatchRequest
+	starts bool         // likewise
+	open   atomic.Int64 // added tasks whose results Next has not returned
+	busy   bool
 }
 
 func (b *batchEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
 	b.busy = false
 	for {
-		ev, err := b.follower.Next(ctx)
+		ev, err := b.Follower.Next(ctx)
+		if err == io.EOF {
+			b.storeEnd.Do(b.StoreEnd)
+		}
 		if err != nil {
 			return schema.StreamEvent{}, err
 		}
 
-		isResultOrNotice := ev.Type == master.EventResult || ev.Type == master.EventNotice
-		if ev.Type == master.EventStarted || (b.kept && !isResultOrNotice) {
+		if !b.wants(ev.Type) {
 			continue
 		}
 
@@ -357,6 +363,17 @@ func (b *batchEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
 		}
 		return out, nil
 	}
+}
+
+// wants reports whether the client has asked for events of a type.
+func (b *batchEvents) wants(t master.EventType) bool {
+	switch t {
+	case master.EventResult, master.EventNotice:
+		return true
+	case master.EventStarted:
+		return b.starts
+	}
+	return !b.kept
 }
 
 // dropOutput removes the kept output.

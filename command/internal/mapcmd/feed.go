@@ -18,8 +18,8 @@ import (
 )
 
 // maxWaitingFiles is how many bytes of files may be uploaded for tasks that have not started, apart from those of the
-// last inputs. The agent keeps them on its disk.
-const maxWaitingFiles = 1 << 30
+// last inputs. The agent keeps them on its disk. Only tests change it.
+var maxWaitingFiles int64 = 1 << 30
 
 // feed sends a task for each input, until all inputs were read or no more are needed.
 func (m *mapper) feed(ctx context.Context) {

@@ -112,6 +112,7 @@ func (m *mapper) request() api.BatchRequest {
 	r.Command = m.template.common.TypedLine()
 	r.Options.Halt = m.o.haltOfRun().Text()
 	r.Detachable = !m.o.Detach
+	r.Starts = !m.o.Detach && m.o.packsEach() && m.AgentHas(release.BatchStarts) // see isFull
 	r.Ordered = m.o.keep && (m.o.Detach || m.AgentHas(release.StoredOrder))
 	return r
 }
@@ -250,7 +251,7 @@ func (m *mapper) inspect(e *api.StreamEvent) bool {
 		m.rejected(job, e.Error)
 		return false
 	}
-	if job == nil {
+	if job == nil || e.Type == api.StreamStarted {
 		return false
 	}
 

@@ -250,7 +250,9 @@ var (
 
 // Release 7.
 var (
-	NamedResults = add(&Feature{Since: Seven, Name: "the names of the earlier results in a checkpoint"})
+	BatchStarts     = add(&Feature{Since: Seven, Name: "the starts among the events of a batch", Request: []string{"starts"}, Local: true})
+	StoredSummaries = add(&Feature{Since: Seven, Name: "the summary of a -pipe"})
+	NamedResults    = add(&Feature{Since: Seven, Name: "the names of the earlier results in a checkpoint"})
 )
 
 func hasZoneRule(when *tasks.Start) bool {
