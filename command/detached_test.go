@@ -272,7 +272,9 @@ func TestFetchKeepsFilesOfTaskThatEndsMeanwhile(t *testing.T) {
 		l.release()
 		l.done(2)
 	}
-	l.call(0, "fetched 1 file of 1 task\nscagent: 1 of its tasks had not ended; fetch their files later\n", "fetch", l.run)
+
+	missing := "1 of 2 results are missing, because tasks had not ended; to follow them: scagent attach " + l.run[len(l.run)-8:]
+	l.call(0, "fetched 1 file of 1 task\nscagent: "+missing+"\n", "fetch", l.run)
 	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
 }
 

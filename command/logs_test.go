@@ -40,8 +40,6 @@ func TestLogsOfEndedTask(t *testing.T) {
 		{"several, with names", []string{"-where", `name == "w1"`, "echo", "a\nb"}, nil, "w1: a\nw1: b\n", ""},
 		{"several, without", []string{"-where", `name == "w1"`, "echo", "a\nb"}, []string{"-no-prefix"}, "a\nb\n", ""},
 		{"all that is kept", []string{"-on", "w1", "big", fmt.Sprint(kept)}, nil, strings.Repeat("x", kept), ""},
-		{"more than is kept", []string{"-on", "w1", "big", fmt.Sprint(kept + 5)}, nil, strings.Repeat("x", kept), "scagent: w1: 5 bytes of stdout were cut out of the middle\n"},
-		{"more than is kept, quietly", []string{"-on", "w1", "big", fmt.Sprint(kept + 5)}, []string{"-q"}, strings.Repeat("x", kept), "scagent: w1: 5 bytes of stdout were cut out of the middle\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			id := submit(c.args...)
@@ -50,6 +48,21 @@ func TestLogsOfEndedTask(t *testing.T) {
 			}
 		})
 	}
+
+	t.Run("more than is kept", func(t *testing.T) {
+		const notice = "scagent: w1: 5 bytes of stdout were cut out of the middle\n"
+		const failure = notice + "scagent: the output of 1 task is not whole, because the agent has not kept all of it; to get all of it, run the job again\n"
+
+		id := submit("-on", "w1", "big", fmt.Sprint(kept+5))
+		logs := func(flag string) []string { return []string{"logs", flag, "-addr", addr, id} }
+
+		for _, flag := range []string{"-f", "-q"} {
+			cmdtest.NewConsole("").Want(t, logs(flag), 1, strings.Repeat("x", kept), failure)
+		}
+		cmdtest.NewConsole("").Want(t, logs("-attempt=1"), 0, strings.Repeat("x", kept), notice)
+		cmdtest.NewConsole("").Want(t, logs("-stream=stderr"), 0, "", "")
+	})
+
 	c := cmdtest.NewConsole("")
 	if status := Run(&c.Env, []string{"logs", "-json", "-addr", addr, submit("-on", "w1", "echo", "a")}); status != 0 {
 		t.Error(c.Err.String())
@@ -77,7 +90,7 @@ func TestLogsOfRunningTask(t *testing.T) {
 	deadline := time.After(10 * time.Second)
 	for got := ""; got != "w1: a\nw1: half\n"; {
 		c := cmdtest.NewConsole("")
-		if status := Run(&c.Env, []string{"logs", "-stream", "stdout", "-addr", addr, run}); status != 0 || c.Err.String() != "" {
+		if status := Run(&c.Env, []string{"logs", "-stream", "stdout", "-addr", addr, run}); status != 0 || !strings.Contains(c.Err.String(), "had not ended") {
 			t.Fatalf("logs = %d, %s", status, c.Err.String())
 		}
 		got = c.Out.String()

@@ -287,14 +287,6 @@ func TestRetryWithTimeoutZeroHasNoLimit(t *testing.T) {
 	}
 }
 
-func TestRetrySaysHowToGetFilesOfOtherTasks(t *testing.T) {
-	asRetryUser(t, func(u *retryUser) {
-		id := u.failedJob(1, "map -detach -out {}.txt fail-on b ::: a b")
-		u.run(0, "retry -wait %s -- good", id)
-		u.wantMessage("scagent fetch " + id)
-	})
-}
-
 func TestRetrySendsChangedFilesOnlyOnRequest(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		for _, name := range []string{"src/a", "data/b", "conf/c"} {

@@ -3,6 +3,7 @@ package command
 import (
 	"encoding/json"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -20,6 +21,11 @@ func restarted(t *testing.T, before, after []api.StreamEvent) (addr, id string) 
 	ids := []tasks.ID{run.Follow(), run.Follow().Follow()}
 	var requests atomic.Int32
 	return cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasSuffix(r.URL.Path, "/events") {
+			http.NotFound(w, r)
+			return
+		}
+
 		n := requests.Add(1)
 		switch n {
 		case 2:

@@ -107,14 +107,15 @@ func TestSetupOutputIsShownWhileItHangsAndAfterCancel(t *testing.T) {
 		sharing := p.runWords("submit -q -detach -slots 0 -setup 1h work").stdout
 		time.Sleep(5 * time.Second)
 
-		p.wantStreams("logs "+id, "", setupBegun)
+		missing := "scagent: 3 of 3 results are missing, because tasks had not ended; to follow them: scagent attach " + id[len(id)-9:]
+		p.wantStreams("logs "+id, "", setupBegun+missing)
 		p.wantStreams("logs "+sharing, "", setupBegun)
 		if got := p.runWords("status " + id).stdout; !strings.Contains(got, " s: resolving\n") {
 			t.Errorf("status prints %q, want the last line of the setup", got)
 		}
 
 		p.restartOwnerOfSetups()
-		p.wantStreams("logs "+id, "", setupBegun)
+		p.wantStreams("logs "+id, "", setupBegun+missing)
 
 		p.runWords("cancel " + id)
 		time.Sleep(time.Second)

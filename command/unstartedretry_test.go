@@ -27,7 +27,7 @@ func TestRetryThatNeverRanHidesNoOutput(t *testing.T) {
 
 				for _, logs := range []string{"logs -f", "logs"} {
 					got := u.run(0, "%s %s", logs, id)
-					if got != want || strings.Count(u.stderr, "\n") != 1 || !strings.Contains(u.stderr, "earlier round") {
+					if got != want || strings.Count(u.stderr, "earlier round") != 1 {
 						u.t.Errorf("%s of %s prints %q and %q; want %q and one notice", logs, line, got, u.stderr, want)
 					}
 				}

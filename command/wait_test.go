@@ -105,14 +105,14 @@ func TestWaitInterruptAndTimeout(t *testing.T) {
 	}
 }
 
-// hangUp answers the first request about a run with the beginning of a stream and then hangs up. It answers
-// later requests with an error.
+// hangUp answers the first request for the events of a run with the beginning of a stream and then hangs up. It answers
+// other requests with an error.
 func hangUp(t *testing.T, code string) (addr, id string) {
 	t.Helper()
 	run := tasks.ID{1, 2, 3}
 	asked := false
 	return cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked {
+		if asked || !strings.HasSuffix(r.URL.Path, "/events") {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: code, Message: "the owner is away"}})
 			return

@@ -104,6 +104,13 @@ func (d *delivery) move(f *arrival) error {
 		d.notes = append(d.notes, keptNote(to))
 		return nil
 	}
+	if d.w.KeepsNewer && d.findsNewerFile(f) {
+		if f.wouldChangeFile() {
+			d.w.Kept++
+			d.notes = append(d.notes, fmt.Sprintf("kept %s, which is newer than the result; to replace it: scagent fetch %s", to, d.task.ID.Short()))
+		}
+		return nil
+	}
 	if dir.returnedLink != "" && f.wouldChangeFile() {
 		return returnedLinkError(dir.returnedLink, "results would replace files behind it")
 	}
@@ -131,6 +138,12 @@ func (d *delivery) countWritten(f *arrival) {
 	if f.isPartial {
 		d.partial = f.to.path
 	}
+}
+
+// findsNewerFile reports whether the destination was changed after f was made. A task may give a file an old time, so its start counts too.
+func (d *delivery) findsNewerFile(f *arrival) bool {
+	here, err := os.Lstat(f.to.path)
+	return err == nil && here.ModTime().After(f.ModTime) && here.ModTime().After(d.guard.started)
 }
 
 // wouldChangeFile reports whether the destination exists, and differs from the staged file.

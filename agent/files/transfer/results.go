@@ -32,6 +32,8 @@ type ResultWriter struct {
 	Resumer *Resumer
 	// AcceptsPresent: a file that the agent has removed counts as received if its place here has the same bytes.
 	AcceptsPresent bool
+	// KeepsNewer: a result replaces no file that is newer than itself.
+	KeepsNewer bool
 	// Owner is the user for whose jobs WriteResult sets Plan.Own; empty: nobody.
 	Owner string
 

@@ -61,6 +61,7 @@ type Job struct {
 	// Run sets these fields.
 	Broken    error // why the events have ended early
 	Unwritten error // why the files of some task were not written
+	Results   int   // that it has handled
 	Gaps      int   // tasks whose output lacks bytes
 
 	hasGap map[tasks.ID]bool
@@ -187,6 +188,7 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 	}
 
 	if e.Result != nil {
+		j.Results++
 		j.Out.noteOmission(e.Result)
 		j.reuse.add(e.Result)
 	}

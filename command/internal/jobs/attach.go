@@ -204,6 +204,10 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 		return 0, err
 	}
 
+	if err := checkResultsAreKept(&run.RunSummary, a.Results); err != nil {
+		return 0, err
+	}
+
 	if a.Fetcher.To.Moved > 0 && run.Done == run.Count {
 		a.Fetcher.sendReceipt(ctx, a.id, &a.Submitted, &run.RunSummary)
 	}

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/received"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -96,7 +98,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 
 	job.Run(ctx) // it prints nothing
-	err = job.Broken
+	err = cmp.Or(job.Broken, checkResultsAreKept(&before.RunSummary, job.Results))
 
 	if gone > 0 && f.To.Moved > 0 && before.Retries != nil { // they have given way since a fetch between two rounds
 		e.Inform("the files of %d %s were fetched before", gone, tasks.Plural(gone, "task", "tasks"))
@@ -127,7 +129,9 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	if f.leftTemp {
 		e.Inform("%s", transfer.TempNote(id))
 	}
-	if before.FinishedAt == nil {
+	if missing := missingResults(id, &before.RunSummary); missing != "" {
+		e.Note("%s", missing)
+	} else if before.FinishedAt == nil {
 		e.Note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)
 	}
 	return status, nil
@@ -210,6 +214,9 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 	}
 	if f.To.Moved > before {
 		f.tasks[t.ID] = true
+	}
+	if err == nil && len(f.To.Only) == 0 {
+		received.Add(t)
 	}
 	return err
 }

@@ -66,6 +66,8 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 		return cmdutil.ExitOK, printSetups(ctx, e, cl, o, id)
 	}
 
+	before, _ := cl.Run(ctx, id) // tasks that end later may be missing in the output; the stream reports errors
+
 	open := o.opener(cl)
 	stream, id, err := openResults(ctx, e, cl, id, open)
 	if err != nil {
@@ -113,13 +115,35 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 
 	stopSetups()
 	advice.say(o, l.out)
-	if err := setups.flush(); err != nil || job.Broken == nil {
-		return cmdutil.ExitOK, cmp.Or(err, l.lostValuesError())
-	}
-	if o.follow {
+	switch err := setups.flush(); {
+	case err != nil:
+		return 0, err
+	case job.Broken != nil && o.follow:
 		return 0, follow.Explain(job.Broken, s.Run)
+	case job.Broken != nil:
+		return 0, whyCut(ctx, cl, job.Broken, s.Run)
+	case o.attempt > 0: // it prints only parts by design
+		return cmdutil.ExitOK, l.lostValuesError()
 	}
-	return 0, whyCut(ctx, cl, job.Broken, s.Run)
+
+	lost := cmp.Or(l.lostValuesError(), job.GapError())
+	if !format.Several {
+		return cmdutil.ExitOK, lost
+	}
+
+	isLastRunOfSchedule := before.Run != id
+	if !isLastRunOfSchedule {
+		lost = cmp.Or(lost, checkResultsAreKept(&before.RunSummary, job.Results))
+	}
+
+	printed := before
+	if o.follow || isLastRunOfSchedule {
+		printed, _ = cl.Run(ctx, id) // the agent may have removed a job that has ended
+	}
+	if missing := missingResults(id, &printed.RunSummary); missing != "" {
+		e.Note("%s", missing)
+	}
+	return cmdutil.ExitOK, lost
 }
 
 // logFilter selects and labels the events that logs prints.

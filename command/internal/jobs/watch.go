@@ -34,12 +34,10 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 	s := stream.Submitted()
 	w := &Watch{Submitted: s, IsList: s.Several && len(s.Tasks) == 0, Several: s.Several && id == s.Run || s.JobSeveral}
-	if w.Fetcher, err = NewFetcher(ctx, cl, o, id, &s, nil); err != nil {
+	if w.Fetcher, err = NewFollowingFetcher(ctx, e, cl, o, id, &s); err != nil {
 		stream.Close()
 		return nil, err
 	}
-	w.Fetcher.layout.AsFollowed = !o.Flags.IsSet("out-dir")
-	w.Fetcher.To.Resumer = follow.NewResumer(e, s.Run, follow.RestartPatience)
 
 	events := follow.Resumed(e, stream, id, cl.FollowRun)
 	events.Output = true
@@ -60,6 +58,18 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		w.Printer = whole
 	}
 	return w, nil
+}
+
+// NewFollowingFetcher returns a fetcher that places files as the command of the job does.
+func NewFollowingFetcher(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, id tasks.ID, s *api.Submitted) (*Fetcher, error) {
+	f, err := NewFetcher(ctx, cl, o, id, s, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	f.layout.AsFollowed = !o.Flags.IsSet("out-dir")
+	f.To.Resumer = follow.NewResumer(e, s.Run, follow.RestartPatience)
+	return f, nil
 }
 
 // Run is follow.Job.Run, and also fails if the events end early.

@@ -113,7 +113,7 @@ func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 			return 0, err
 		}
 
-		status, err := followRounds(ctx, e, cl, o, stop, rounds)
+		status, err := followRounds(ctx, e, cl, o, stop, named, rounds)
 		if status != cmdutil.ExitOK || err != nil {
 			return status, err
 		}

@@ -8,25 +8,29 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/received"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
 
 // followRounds follows rounds one after the other, and returns the exit status of wait for them. A signal stops the round
-// that is being followed, and cancels the later ones.
-func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, stop *cmdutil.Interrupter, rounds []retried) (int, error) {
+// that is being followed, and cancels the later ones. named has their jobs, and those with nothing to repeat.
+func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, stop *cmdutil.Interrupter, named, rounds []retried) (int, error) {
 	f := &roundFollower{
-		env:     e,
-		client:  cl,
-		o:       o,
-		endings: outcome.Endings{Several: len(rounds) > 1},
+		env:              e,
+		client:           cl,
+		o:                o,
+		endings:          outcome.Endings{Several: len(rounds) > 1},
+		followed:         received.Set{},
+		hasSeveralRounds: len(rounds) > 1,
 	}
-	if len(rounds) > 1 {
-		f.written = map[string]bool{}
+	if len(named) > 1 {
+		f.written = map[tasks.ID]map[string]bool{}
 	}
 	stop.Submitting(cl)
 
@@ -45,8 +49,10 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 
 	f.endings.Report(o.Quiet, e.Note)
 	f.reportCounts()
-	for _, id := range f.partlyFetched {
-		e.Inform("the files of the repeated tasks are here; if you lack the others: scagent fetch %s", id)
+
+	for i := 0; i < len(named) && !stop.Signalled(); i++ {
+		err := f.writeUnreceived(ctx, &named[i])
+		f.incomplete = cmp.Or(f.incomplete, err)
 	}
 
 	switch {
@@ -54,6 +60,8 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 		return cmdutil.ExitCancelled, nil
 	case f.unwritten != nil && !f.endings.Several:
 		return 0, f.unwritten
+	case f.incomplete != nil:
+		return 0, f.incomplete
 	case len(rounds) == 1 && hasFound(ctx, cl, &rounds[0].round):
 		return cmdutil.ExitOK, nil
 	}
@@ -113,12 +121,37 @@ type roundFollower struct {
 	client *client.Client
 	o      *retryOptions
 
-	endings   outcome.Endings
-	tally     outcome.Tally   // unlike that of endings, without files that could not be written
-	unwritten error           // why a file could not be written
-	written   map[string]bool // the files of the rounds that have ended; nil if there is only one round
+	hasSeveralRounds bool
 
-	partlyFetched []tasks.ID // jobs with files, of which only some tasks were repeated
+	endings    outcome.Endings
+	tally      outcome.Tally                // unlike that of endings, without files that could not be written
+	unwritten  error                        // why a file could not be written
+	written    map[tasks.ID]map[string]bool // the paths of the files of each job; nil if there is only one job
+	followed   received.Set                 // the tasks of the rounds
+	incomplete error                        // why output or the files of earlier successes are missing
+}
+
+func (f *roundFollower) fetchOptions() *jobs.FetchOptions {
+	return &jobs.FetchOptions{Common: f.o.Common, OutDir: f.o.OutDir}
+}
+
+// separateFromOtherJobs keeps the writer of a job from replacing the files that this command has written for another.
+func (f *roundFollower) separateFromOtherJobs(job tasks.ID, files *transfer.ResultWriter) {
+	if f.written == nil {
+		return
+	}
+
+	files.Taken = map[string]bool{}
+	for other, paths := range f.written {
+		if other != job {
+			maps.Copy(files.Taken, paths)
+		}
+	}
+
+	if f.written[job] == nil {
+		f.written[job] = map[string]bool{}
+	}
+	files.Written = f.written[job]
 }
 
 // follow follows one round to its end.
@@ -126,23 +159,20 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 	run := job.round.Run
 	defer cmdutil.Background(ctx, func(ctx context.Context) { jobs.ExplainWait(ctx, f.env, f.client, run) })()
 
-	w, err := jobs.NewWatch(ctx, f.env, f.client, &jobs.FetchOptions{Common: f.o.Common, OutDir: f.o.OutDir}, run)
+	w, err := jobs.NewWatch(ctx, f.env, f.client, f.fetchOptions(), run)
 	if err != nil {
 		return err
 	}
 
-	files := &w.Fetcher.To
-	if f.written != nil {
-		files.Taken = maps.Clone(f.written)
-		files.Written = f.written
-	}
+	f.separateFromOtherJobs(job.id, &w.Fetcher.To)
 
 	f.endings.Several = f.endings.Several || w.Several
 	if w.IsList && f.endings.Causes == nil {
 		f.endings.Causes = &outcome.Summary{Of: "task"}
 	}
 	w.Ended = func(e follow.Ending) {
-		if f.written != nil {
+		f.followed[e.Result.ID] = true
+		if f.hasSeveralRounds {
 			e.Label = job.id.Short() + " on " + e.Label
 		}
 		f.endings.Add(e.Index, e.Label, e.Result, e.Err)
@@ -154,8 +184,6 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 	}
 
 	f.unwritten = cmp.Or(w.Unwritten, f.unwritten)
-	if files.Moved > 0 && job.job.Done > 0 {
-		f.partlyFetched = append(f.partlyFetched, job.id)
-	}
+	f.incomplete = cmp.Or(f.incomplete, w.GapError())
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/received"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -167,13 +168,18 @@ func (s *Sender) Cancel(ctx context.Context, run tasks.ID) error {
 }
 
 // WriteResults is transfer.WriteResults. The files of a detached job stay with the agent too.
-func (s *Sender) WriteResults(ctx context.Context, t *api.TaskStatus, write func() ([]string, error)) ([]string, error) {
-	if !s.Stop.Detached() {
-		return transfer.WriteResults(ctx, s.Client, t, write)
+func (s *Sender) WriteResults(ctx context.Context, t *api.TaskStatus, write func() ([]string, error)) (notes []string, err error) {
+	if s.Stop.Detached() {
+		notes, err = write()
+		notes = transfer.NotesBeyondError(t, notes)
+	} else {
+		notes, err = transfer.WriteResults(ctx, s.Client, t, write)
 	}
 
-	notes, err := write()
-	return transfer.NotesBeyondError(t, notes), err
+	if err == nil {
+		received.Add(t)
+	}
+	return notes, err
 }
 
 // OpenFeeder begins a batch, which outlasts a restart of the agent if it can.

@@ -1,0 +1,38 @@
+package jobs
+
+import (
+	"fmt"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+)
+
+// missingResults says how much an unfinished job with several tasks lacks, and how to get it. It returns "" for other jobs.
+func missingResults(id tasks.ID, job *api.RunSummary) string {
+	open := job.Queued + job.Running
+	notRun := job.Cancelled + job.Lost + job.Unsent
+	total := job.Count + job.Unsent
+
+	switch {
+	case !job.Several || id != job.Run || job.Found:
+		return ""
+	case job.Growing:
+		return fmt.Sprintf("%d of %d results so far are missing, and the job still gets inputs; to follow it: scagent attach %s", open+notRun, total, id.Short())
+	case open > 0:
+		return fmt.Sprintf("%d of %d results are missing, because tasks had not ended; to follow them: scagent attach %s", open+notRun, total, id.Short())
+	case notRun > 0:
+		return fmt.Sprintf("%d of %d results are missing, because tasks were cancelled, lost or never sent; for the rest: scagent retry %s", notRun, total, id.Short())
+	case job.Interrupted:
+		return fmt.Sprintf("%s was interrupted after %d %s, so later ones are missing; run map for the rest", id.Short(), total, tasks.Plural(total, "input", "inputs"))
+	}
+	return ""
+}
+
+// checkResultsAreKept returns an error if a command has read fewer results than a list has successes. That happens with -pipe, whose
+// results are not stored.
+func checkResultsAreKept(job *api.RunSummary, read int) error {
+	if read >= job.Done {
+		return nil
+	}
+	return fmt.Errorf("the agent has not kept the results of %d of the %d successful tasks; use what their command has written, or run the job again", job.Done-read, job.Done)
+}

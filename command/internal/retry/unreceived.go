@@ -1,0 +1,67 @@
+package retry
+
+import (
+	"cmp"
+	"context"
+	"maps"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/received"
+	"github.com/scagent/scagent/tasks"
+)
+
+// writeUnreceived writes the files of the earlier successes of a job that no command has received, as after -detach. So
+// status 0 means that the user has had all its files.
+func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
+	mayHaveSuccesses := j.job.Done+j.job.Queued+j.job.Running > 0
+	if !mayHaveSuccesses || jobs.IsActiveSchedule(&j.job) {
+		return nil
+	}
+
+	stream, err := f.client.Results(ctx, j.id)
+	if err != nil {
+		return err
+	}
+
+	results := follow.Resumed(f.env, stream, j.id, f.client.Results)
+	results.Past = true
+	defer results.Close()
+
+	submitted := stream.Submitted()
+	fetcher, err := jobs.NewFollowingFetcher(ctx, f.env, f.client, f.fetchOptions(), j.id, &submitted)
+	if err != nil {
+		return err
+	}
+	fetcher.To.KeepsNewer = true
+	f.separateFromOtherJobs(j.id, &fetcher.To)
+
+	had := received.Since(firstRunOf(&j.job.RunSummary))
+	maps.Copy(had, f.followed)
+
+	gone := 0
+	job := &follow.Job{Source: results, Out: follow.NewStreams(f.env)}
+	job.Inspect = func(e *api.StreamEvent) bool {
+		t := e.Result
+		return t != nil && t.State == tasks.StateDone && !had.Has(t)
+	}
+	job.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
+		err := fetcher.Fetch(ctx, f.env, e)
+		if cmdutil.HasCode(err, api.CodeUnknownBlob) { // the agent removes only files that it has delivered
+			gone++
+			return nil, nil
+		}
+		return nil, err
+	}
+	job.Run(ctx) // it prints no output
+
+	if n := fetcher.To.Moved; n > 0 {
+		f.env.Inform("fetched %d %s of the tasks of %s that had succeeded before", n, tasks.Plural(n, "file", "files"), j.id.Short())
+	}
+	if gone > 0 {
+		f.env.Note("the agent no longer has the files of %d earlier %s of %s; they were fetched before", gone, tasks.Plural(gone, "task", "tasks"), j.id.Short())
+	}
+	return cmp.Or(job.Unwritten, follow.Explain(job.Broken, submitted.Run))
+}
