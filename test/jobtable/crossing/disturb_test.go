@@ -4,6 +4,7 @@ package crossing
 
 import (
 	"context"
+	"strings"
 	"testing/synctest"
 	"time"
 
@@ -26,12 +27,13 @@ const (
 	longOutage      disturbance = "long outage of a worker"
 	submitterOutage disturbance = "outage of the submitter"
 	lostCache       disturbance = "lost cache"
+	cancelAtEnd     disturbance = "cancel at the end of a task"
 )
 
 // Few scenarios have a leader to kill, so that is drawn more often.
 var disturbances = []disturbance{
 	movedTask, movedTask, stoppedWorker, killedWorker, stoppedAgent, killedAgent, killedLeader, killedLeader, killedLeader,
-	killedLeader, killedCommand, shortOutage, longOutage, submitterOutage, lostCache,
+	killedLeader, killedCommand, shortOutage, longOutage, submitterOutage, lostCache, cancelAtEnd, cancelAtEnd,
 }
 
 var outages = []disturbance{shortOutage, longOutage, submitterOutage}
@@ -127,6 +129,8 @@ func (w *world) strike(victim string) {
 		p.restart(victim)
 	case killedCommand:
 		w.kills <- struct{}{}
+	case cancelAtEnd:
+		w.runCommand(strings.NewReader(""), []string{"cancel", w.ledger.lastRunOf(firstTask)})
 	case shortOutage:
 		p.cutOff(victim, 5*time.Second)
 	case longOutage, submitterOutage:

@@ -32,7 +32,7 @@ var excuses = []struct {
 	}},
 }
 
-// tolerances are the differences from the local run that the manual promises.
+// tolerances are the differences from the local run that the manual promises. No notice excuses a missing file.
 var tolerances = []struct {
 	reason  string
 	applies func(*world, finding) bool
@@ -52,7 +52,7 @@ var tolerances = []struct {
 		return w.isJumpToCheckpoint(f) && !isOrderly && f.command.says("logs -attempt")
 	}},
 	{"a command that has failed leaves files with the suffix .failed", func(w *world, f finding) bool {
-		hasFailed := w.excuse != "" || w.Course == retried && w.Watcher == followed
+		hasFailed := w.excuse != "" || w.suffered(cancelAtEnd) || w.Course == retried && w.Watcher == followed
 		return f.symptom == wrongFile && strings.Contains(f.path, ".failed") && hasFailed
 	}},
 }

@@ -31,6 +31,13 @@ var fixedScenarios = map[string]scenario{
 		Verb: submit, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
 		ResultBytes: 300, Disturbance: movedTask, Moment: midway,
 	},
+	"a corrected retry keeps the earlier files": {
+		Verb: submit, Watcher: detachedWait, Course: retried, Corrects: true, Options: []string{"-checkpoint state"}, StdoutBytes: 300, ResultBytes: 300,
+	},
+	"a cancel at the end of a program does not part its state from its files": {
+		Verb: mapList, Watcher: detachedWait, Course: once, Options: []string{"-checkpoint state"}, ResultBytes: 300,
+		Disturbance: cancelAtEnd, Moment: inLastStep,
+	},
 	"attach gets the files of -pipe": {
 		Verb: mapPipe, Watcher: followed, DetachesLater: true, Course: once, InputBytes: 300, ResultBytes: 100 * kib,
 		Disturbance: longOutage, Moment: midway,

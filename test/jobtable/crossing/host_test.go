@@ -80,7 +80,10 @@ func (h host) passStep(ctx context.Context, task string, step int) error {
 	if task == firstTask || task == earlierTask {
 		length = slowStep
 	}
-	if !wake.Wait(ctx, time.After(length)) {
+
+	// The signal of that cancel finds a program that has just exited.
+	finishesAnyway := h.job.Disturbance == cancelAtEnd && task == firstTask && step == steps
+	if isOver := wake.Wait(ctx, time.After(length)); !isOver && !finishesAnyway {
 		return context.Cause(ctx)
 	}
 

@@ -79,12 +79,15 @@ var moments = []time.Duration{
 	slowStep / 6,
 	slowStep * 7 / 6,
 	midway,
-	slowStep * 7 / 2,
+	inLastStep,
 	slowRunTime + linkDelay/2,
 	slowRunTime + 7*linkDelay/2,
 }
 
-const midway = slowStep * 5 / 2
+const (
+	midway     = slowStep * 5 / 2
+	inLastStep = slowStep * 7 / 2
+)
 
 // scenario is all that a seed decides.
 type scenario struct {
@@ -92,6 +95,7 @@ type scenario struct {
 	Watcher       watcher
 	DetachesLater bool // change -detach comes while the job is followed
 	Course        course
+	Corrects      bool // a retry changes a variable of the task
 	Keepers       int
 	Options       []string // the flags of rows of options
 
@@ -120,6 +124,7 @@ func drawScenario(seed int) scenario {
 			Keepers: pick(random, keeperCounts),
 
 			DetachesLater: random.IntN(3) == 0,
+			Corrects:      random.IntN(2) == 0,
 
 			StdoutBytes: drawSize(random, outputThresholds),
 			StderrBytes: pick(random, []int{300, drawSize(random, outputThresholds)}),
@@ -137,6 +142,15 @@ func drawScenario(seed int) scenario {
 		// Few other disturbances give -resume something to do.
 		if outline(s).canResume() && random.IntN(3) == 0 {
 			s.Disturbance = killedCommand
+		}
+
+		// A retry gives a checkpoint the most to carry.
+		if outline(s).program.savesState && s.Course == once && random.IntN(2) == 0 {
+			s.Disturbance = cancelAtEnd
+		}
+
+		if s.Disturbance == cancelAtEnd {
+			s.Moment = max(s.Moment, inLastStep)
 		}
 
 		if s.isPlayable() && (mayBeRefused || outline(s).refusal() == nil) {
@@ -190,6 +204,8 @@ func (s scenario) isPlayable() bool {
 		return false
 	case s.Disturbance == killedLeader:
 		return j.isAtKeepers()
+	case s.Disturbance == cancelAtEnd: // the user answers with retry
+		return s.Course == once && s.Verb != mapPipe
 	case s.Disturbance == movedTask:
 		return s.Moment < slowRunTime
 	case s.Disturbance == killedCommand && s.Course == scheduled:
@@ -207,9 +223,15 @@ func (s scenario) hasEarlierJob() bool {
 	return s.Course == after || s.Course == afterAny || s.Course == afterTemp
 }
 
+const correctedRetry = "corrected retry"
+
 // features names the parts of a scenario, for the count of those that took part.
 func (s scenario) features() []string {
 	ways := []string{string(s.Verb), string(s.Watcher), string(s.Course), fmt.Sprint(s.Keepers, " keepers"), string(s.Disturbance)}
+	if s.Corrects && s.Course == retried {
+		ways = append(ways, correctedRetry)
+	}
+
 	sizes := []string{
 		sideOfThreshold("output", s.StdoutBytes, outputThresholds),
 		sideOfThreshold("input", s.InputBytes, fileThresholds),

@@ -86,7 +86,7 @@ func (c *tally) report(t *testing.T) {
 }
 
 func allFeatures() []string {
-	all := slices.Concat(texts(verbs), texts(watchers), texts(courses), texts(disturbances))
+	all := slices.Concat(texts(verbs), texts(watchers), texts(courses), texts(disturbances), []string{correctedRetry})
 	for _, count := range keeperCounts {
 		all = append(all, fmt.Sprint(count, " keepers"))
 	}

@@ -21,6 +21,10 @@ func (w *world) useWithRecovery() *answer {
 		return nil
 	}
 
+	if w.suffered(cancelAtEnd) && failed.status != hasHung {
+		return w.retryCancelled()
+	}
+
 	w.excuse = w.excuseFor(*failed)
 	if w.excuse == "" {
 		return failed
@@ -28,6 +32,28 @@ func (w *world) useWithRecovery() *answer {
 
 	narrate("the user begins again, because %s", w.excuse)
 	return w.beginAgain(*failed)
+}
+
+// retryCancelled runs what a cancel has left. That alone must bring all files, also those of a detached job.
+func (w *world) retryCancelled() *answer {
+	id := w.ledger.lastRunOf(firstTask)
+	w.ledger.planFailures(0)
+
+	if a := w.await("", w.retryLine(id)...); a.status != 0 {
+		return &a
+	}
+	if failed := w.checkLogs(id); failed != nil {
+		return failed
+	}
+	return w.fetchTemporary(id)
+}
+
+// retryLine returns the arguments of a retry. The program ignores the variable of a correction.
+func (w *world) retryLine(id string) []string {
+	if w.Corrects {
+		return []string{"retry", "-wait", "-env", "MENDED=1", id}
+	}
+	return []string{"retry", "-wait", id}
 }
 
 // beginAgain types the same lines once more. With -resume, the user appends to the earlier output.
@@ -264,7 +290,7 @@ func (w *world) watch(id string) *answer {
 func (w *world) retry(id string) *answer {
 	w.ledger.planFailures(0)
 
-	a := w.await("", "retry", "-wait", id)
+	a := w.await("", w.retryLine(id)...)
 	switch {
 	case a.status == wasKilled && w.Watcher != followed:
 		a = w.await("", "wait", id)
@@ -278,13 +304,20 @@ func (w *world) retry(id string) *answer {
 	return nil
 }
 
-// collect reads the stored output and files of a job that has succeeded.
-func (w *world) collect(id string) *answer {
+func (w *world) checkLogs(id string) *answer {
 	a := w.scagent("", "logs", "-no-prefix", id)
 	if a.status != 0 {
 		return &a
 	}
 	w.checkOutput(a, w.want.tasks)
+	return nil
+}
+
+// collect reads the stored output and files of a job that has succeeded.
+func (w *world) collect(id string) *answer {
+	if failed := w.checkLogs(id); failed != nil {
+		return failed
+	}
 
 	if w.ResultBytes == 0 {
 		return nil
@@ -339,9 +372,10 @@ func (w *world) repeat() *answer {
 	// These results are not whole, or their inputs are not certain.
 	isCut := w.Verb == mapPipe && max(w.StdoutBytes, w.StderrBytes) > mib
 	mayRun := isCut || w.program.savesState || w.Course == afterTemp && w.suffered(stoppedAgent, killedAgent, killedLeader)
+	hasOtherKey := w.Corrects && (w.Course == retried || w.suffered(cancelAtEnd))
 
 	for _, s := range w.ledger.allStarts()[before:] {
-		if s.task != earlierTask && !mayRun {
+		if s.task != earlierTask && !mayRun && !hasOtherKey {
 			w.findings = append(w.findings, finding{symptom: needlessRun, source: source{task: s.task}})
 		}
 	}
