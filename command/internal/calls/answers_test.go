@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-func TestPrintsKeepLinesAndCharactersWholeAndOmitTraceback(t *testing.T) {
+func TestPrintsMarkPiecesOfLinesAndOmitTraceback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := newOutput()
 		p := newPrints(out)
@@ -30,12 +30,22 @@ func TestPrintsKeepLinesAndCharactersWholeAndOmitTraceback(t *testing.T) {
 		write(1, "é"[1:]+opaque.TracebackHead[:9])
 		write(1, opaque.TracebackHead[9:]+"Traceback\n")
 		write(1, "ValueError\n")
-		p.end(1)
+		write(2, "half")
+		p.end(2, lineAbandoned)
+		time.Sleep(time.Second)
+
+		p.end(1, lineEnded)
 		out.close()
 
-		got := strings.NewReplacer(`{"stderr":"`, "", "\"}\n", "|").Replace(string(out.take()))
-		if want := `two\n|one line\n|d|é|`; got != want {
-			t.Errorf("the pieces are %s, want %s", got, want)
+		want := `{"stderr":"two\n"}
+{"stderr":"one line\n"}
+{"stderr":"d","piece":{"task":1,"stream":"stderr","state":"open"}}
+{"stderr":"half","piece":{"task":2,"stream":"stderr","state":"abandoned"}}
+{"stderr":"é","piece":{"task":1,"stream":"stderr","state":"open"}}
+{"piece":{"task":1,"stream":"stderr","state":"ended"}}
+`
+		if got := string(out.take()); got != want {
+			t.Errorf("the lines are\n%swant\n%s", got, want)
 		}
 	})
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-// The unfinished line of a call waits within these limits, so that the lines of several calls do not mix.
+// The unfinished line of a call waits within these limits. It then travels in pieces, because only the caller knows
+// whether a person watches its output.
 const (
 	maxLineDelay = 200 * time.Millisecond
 	maxLineBytes = 64 << 10
@@ -31,9 +32,10 @@ type streamKey struct {
 }
 
 type stream struct {
-	name        string
+	streamKey
 	waiting     []byte
 	timer       *time.Timer // not nil while it runs
+	inLine      bool        // the caller has the beginning of an open line
 	inTraceback bool
 }
 
@@ -46,7 +48,7 @@ func (p *prints) add(e *api.StreamEvent) {
 
 	key := streamKey{e.Index, e.Stream}
 	if p.streams[key] == nil {
-		p.streams[key] = &stream{name: e.Stream}
+		p.streams[key] = &stream{streamKey: key}
 	}
 
 	s := p.streams[key]
@@ -59,9 +61,11 @@ func (p *prints) add(e *api.StreamEvent) {
 		s.waiting, _, s.inTraceback = bytes.Cut(s.waiting, []byte(opaque.TracebackHead))
 	}
 
-	p.sendLocked(s, bytes.LastIndexByte(s.waiting, '\n')+1)
+	if last := bytes.LastIndexByte(s.waiting, '\n'); last >= 0 {
+		p.sendLocked(s, last+1, lineEnded)
+	}
 	if len(s.waiting) > maxLineBytes {
-		p.sendLocked(s, wholeRunes(s.waiting))
+		p.sendLocked(s, wholeRunes(s.waiting), lineOpen)
 	}
 	if len(s.waiting) > 0 && s.timer == nil {
 		s.timer = time.AfterFunc(maxLineDelay, func() { p.sendUnfinished(s) })
@@ -73,34 +77,45 @@ func (p *prints) sendUnfinished(s *stream) {
 	defer p.mu.Unlock()
 
 	s.timer = nil
-	p.sendLocked(s, wholeRunes(s.waiting))
+	if n := wholeRunes(s.waiting); n > 0 {
+		p.sendLocked(s, n, lineOpen)
+	}
 }
 
-// end sends the rest of an attempt.
-func (p *prints) end(index int) {
+// end sends the rest of an attempt, and gives its open lines their final state.
+func (p *prints) end(index int, state lineState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	for _, key := range []streamKey{{index, follow.Stdout}, {index, follow.Stderr}} {
-		if s := p.streams[key]; s != nil {
-			p.sendLocked(s, len(s.waiting))
-			delete(p.streams, key)
+		s := p.streams[key]
+		if s == nil {
+			continue
 		}
+
+		if s.inLine || len(s.waiting) > 0 {
+			p.sendLocked(s, len(s.waiting), state)
+		}
+		delete(p.streams, key)
 	}
 }
 
 // sendLocked sends the first n bytes that wait.
-func (p *prints) sendLocked(s *stream, n int) {
-	text := string(s.waiting[:n])
-	s.waiting = s.waiting[n:]
-
-	switch {
-	case n == 0:
-	case s.name == follow.Stdout:
-		p.out.put(&reply{Stdout: text})
-	default:
-		p.out.put(&reply{Stderr: text})
+func (p *prints) sendLocked(s *stream, n int, state lineState) {
+	r := &reply{}
+	if s.name == follow.Stdout {
+		r.Stdout = string(s.waiting[:n])
+	} else {
+		r.Stderr = string(s.waiting[:n])
 	}
+
+	if s.inLine || state != lineEnded {
+		r.Piece = &piece{Task: s.index, Stream: s.name, State: state}
+	}
+	p.out.put(r)
+
+	s.waiting = s.waiting[n:]
+	s.inLine = state == lineOpen
 }
 
 // wholeRunes returns the length of b without an unfinished character at its end.

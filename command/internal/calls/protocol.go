@@ -89,7 +89,24 @@ type reply struct {
 	Error  *failure        `json:"error,omitempty"`
 	Stdout string          `json:"stdout,omitempty"`
 	Stderr string          `json:"stderr,omitempty"`
+	Piece  *piece          `json:"piece,omitempty"`
 }
+
+// piece marks printed text that belongs to a line which is not sent as a whole.
+type piece struct {
+	Task   int       `json:"task"` // its index
+	Stream string    `json:"stream"`
+	State  lineState `json:"state"`
+}
+
+// lineState describes the last line of printed text.
+type lineState string
+
+const (
+	lineOpen      lineState = "open"
+	lineEnded     lineState = "ended"     // by a newline, or with its task
+	lineAbandoned lineState = "abandoned" // its task starts again
+)
 
 // ready describes the open batch.
 type ready struct {

@@ -133,7 +133,7 @@ func (s *session) send(ctx context.Context, r *request) {
 func (s *session) receive(ctx context.Context) {
 	job := &follow.Job{Source: s.batch, Out: s.sender.Out, Inspect: s.inspect}
 	job.Ended = func(e follow.Ending) {
-		s.prints.end(e.Index)
+		s.prints.end(e.Index, lineEnded)
 		s.finish(ctx, e.Index, e.Result)
 		s.out.awaitRoom()
 	}
@@ -159,7 +159,7 @@ func (s *session) inspect(e *api.StreamEvent) bool {
 		s.prints.add(e)
 		s.out.awaitRoom()
 	case e.Type == api.StreamAgain:
-		s.prints.end(e.Index)
+		s.prints.end(e.Index, lineAbandoned)
 	}
 	return e.Result != nil
 }

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import sys
 from concurrent.futures import Future
 from typing import Any, Union
 
@@ -14,14 +12,6 @@ from ._sweep import Item
 from ._worker import BROKEN, RETURNED
 
 Target = Union[Future[Any], Item]
-
-
-def print_output(answer: Message) -> None:
-    for stream in ("stdout", "stderr"):
-        if stream in answer:
-            # A closed or missing stream must not cost the result.
-            with contextlib.suppress(OSError, ValueError, AttributeError):
-                getattr(sys, stream).write(answer[stream])
 
 
 def read_report(answer: Message, codec: Decoder) -> None:

@@ -13,11 +13,12 @@ from collections.abc import Container
 from concurrent.futures import Future
 from typing import Any
 
-from ._answers import print_output, settle
+from ._answers import settle
 from ._bridge import Bridge, Message
 from ._errors import BrokenPool
 from ._lanes import Lanes
 from ._pickling import Codec, Pickled, ResultInput
+from ._prints import Printer
 from ._spool import File, Spool
 from ._sweep import GROUP_SECONDS, Item
 from ._window import Window
@@ -381,6 +382,7 @@ class Dispatcher:
         return message
 
     def _receive(self) -> None:
+        printer = Printer()
         try:
             while (message := self._bridge.receive()) is not None:
                 if "id" in message:
@@ -390,7 +392,7 @@ class Dispatcher:
                 elif "progress" in message:
                     self.codec.notices.progress(message["progress"])
                 else:
-                    print_output(message)
+                    printer.add(message)
 
             if not self._is_drained():
                 raise BrokenPool("the program scagent ended unexpectedly")

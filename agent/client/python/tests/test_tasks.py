@@ -1,4 +1,4 @@
-"""A call is a whole task: its failure, its prints, its files and options."""
+"""A call is a whole task: its failure, its files and options."""
 
 from .support import Case
 
@@ -22,20 +22,6 @@ class TaskTest(Case):
         self.assertIn("2 failed", self.scagent("tasks"))
         self.assertIn("train", self.scagent("status", "last"))
         self.assertIn("line 2, in train\n", self.scagent("logs", "last"))
-
-    def test_prints_arrive_while_the_call_runs(self) -> None:
-        self.check("""
-            import io
-            def talk(go):
-                print("a line\\nand dots...", end="")
-                while not os.path.exists(go): time.sleep(0.01)
-
-            sys.stdout = io.StringIO()
-            scagent.Executor(local=True).submit(talk, os.path.abspath("go"))
-            while sys.stdout.getvalue() != "a line\\nand dots...":
-                time.sleep(0.01)
-            open("go", "w").close()
-        """)
 
     def test_outputs_come_back_beside_a_large_result(self) -> None:
         self.check("""

@@ -1,0 +1,76 @@
+"""Writes what calls print to the streams of the caller.
+
+A person sees an unfinished line at once, because it may show progress. A file
+or a pipe gets whole lines, so that the rows of several calls do not mix.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import sys
+
+from ._bridge import Message
+
+# A longer line is written in parts, to bound the memory.
+MAX_LINE_CHARS = 16 << 20
+
+# The streams of these packages lead to a cell, and are not terminals.
+NOTEBOOKS = frozenset({"ipykernel", "marimo"})
+
+# A closed or missing stream must not cost the result.
+_STREAM_ERRORS = OSError, ValueError, AttributeError
+
+
+class Printer:
+    """Only one thread may use it."""
+
+    def __init__(self) -> None:
+        # The text that waits for the end of its line, by task and stream.
+        self._open_lines: dict[tuple[int, str], io.StringIO] = {}
+
+    def add(self, message: Message) -> None:
+        if piece := message.get("piece"):
+            self._add_piece(piece, message.get(piece["stream"], ""))
+            return
+
+        for name in ("stdout", "stderr"):
+            if name in message:
+                _write(name, message[name])
+
+    def _add_piece(self, piece: Message, text: str) -> None:
+        """Writes or keeps the text. Only a person sees an abandoned line."""
+        name = piece["stream"]
+        key = piece["task"], name
+        line = self._open_lines.pop(key, io.StringIO())
+        line.write(text)
+
+        if _is_terminal(name) or _is_notebook(name):
+            _write(name, line.getvalue())
+            _flush(name)
+        elif piece["state"] == "ended" or line.tell() > MAX_LINE_CHARS:
+            _write(name, line.getvalue())
+        elif piece["state"] == "open":
+            self._open_lines[key] = line
+
+
+def _is_terminal(name: str) -> bool:
+    try:
+        return bool(getattr(sys, name).isatty())
+    except _STREAM_ERRORS:
+        return False
+
+
+def _is_notebook(name: str) -> bool:
+    classes = type(getattr(sys, name, None)).__mro__
+    return any(cls.__module__.split(".")[0] in NOTEBOOKS for cls in classes)
+
+
+def _write(name: str, text: str) -> None:
+    with contextlib.suppress(*_STREAM_ERRORS):
+        getattr(sys, name).write(text)
+
+
+def _flush(name: str) -> None:
+    with contextlib.suppress(*_STREAM_ERRORS):
+        getattr(sys, name).flush()
