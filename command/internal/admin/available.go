@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 )
 
 // AvailableCommand is "scagent available".
@@ -52,7 +53,7 @@ func availableFlags(o *availableOptions, f *cmdflag.Set) {
 func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *availableOptions, _ []string) (int, error) {
 	req := api.AvailableRequest{Available: &o.on, Now: o.now, ForSeconds: o.period.Seconds()}
 	if o.now {
-		req.Spare, _ = tasks.ParseID(e.Getenv("SCAGENT_TASK_ID")) // an error: no task runs this command
+		req.Spare, _ = opaque.TaskOfCall(e.Getenv("SCAGENT_TASK_ID")) // an error: no task runs this command
 	}
 
 	answer, err := cl.ChangeAvailability(ctx, req)

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 )
 
 // Purpose decides which job a name means if several have it.
@@ -100,7 +101,7 @@ func (f *finder) findAll(ctx context.Context, operands []string) (ids []tasks.ID
 }
 
 func (f *finder) find(ctx context.Context, word string) (tasks.ID, error) {
-	if id, err := tasks.ParseID(word); err == nil {
+	if id, err := opaque.TaskOfCall(word); err == nil {
 		return id, nil
 	}
 	if err := CheckIDs([]string{word}); err != nil {

@@ -22,7 +22,7 @@ from ._prints import Printer
 from ._spool import File, Spool
 from ._sweep import GROUP_SECONDS, Item
 from ._window import Window
-from ._worker import MODULES
+from ._worker import MODULES, call_args
 
 MAX_GROUP_BYTES = 256 << 10
 
@@ -137,6 +137,7 @@ class Dispatcher:
         self.spool = spool
         self.codec = codec
         self._ids = itertools.count()
+        self._indexes = itertools.count()
         self._ended = threading.Event()
         self._disowned = False
 
@@ -169,9 +170,14 @@ class Dispatcher:
         if self._closing:
             raise RuntimeError("cannot schedule new futures after shutdown")
 
+    def next_index(self) -> int:
+        """Numbers a call at its submission, before timing forms the tasks."""
+        return next(self._indexes)
+
     def submit(self, pickled: Pickled) -> Call:
         call = Call(self)
-        message = {**pickled.about, "args": pickled.segments}
+        args = call_args(self.next_index(), pickled.segments)
+        message = {**pickled.about, "args": args}
         with self._lock:
             self.check_open()
             self.enqueue(call, message, pickled.files, urgent=False)
@@ -376,7 +382,10 @@ class Dispatcher:
 
         message: Message = {"id": next(self._ids), "group": True}
         message.update(first.sweep.about)
-        message["args"] = [item.segments for item in items]
+        message["args"] = [
+            call_args(item.index, item.segments, position)
+            for position, item in enumerate(items)
+        ]
         message["args"][0] += first.sweep.preamble
         self._running[message["id"]] = Group(self, items), message
         return message

@@ -21,6 +21,7 @@ from ._dispatch import Call, Dispatcher
 from ._errors import TaskError
 from ._pickling import Pickled, ResultInput
 from ._state import FILE_PREFIX
+from ._worker import call_args
 
 HELD_LOST = "held_lost"
 
@@ -156,7 +157,6 @@ class _Exchange(Call):
 class Node:
     def __init__(self, graph: Graph, pickled: Pickled, future: Call) -> None:
         self.graph = graph
-        self._segments = pickled.segments
         self._files = pickled.files
         self._about = pickled.about
         self._lazy = isinstance(future, LazyCall)
@@ -164,6 +164,7 @@ class Node:
             number: self._parent_for(parent)
             for number, parent in pickled.futures.items()
         }
+        self._args = call_args(graph.dispatcher.next_index(), pickled.segments)
 
         # The future of the user, until it is done.
         self._future: Call | None = future
@@ -254,7 +255,7 @@ class Node:
 
         message = {
             **self._about,
-            "args": [*self._segments, pickled.segments],
+            "args": [*self._args, pickled.segments],
             "held": {p._input_name(): p._answer["held"] for p in held},
             "lazy": self._lazy,
         }

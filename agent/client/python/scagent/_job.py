@@ -20,6 +20,7 @@ from ._errors import BrokenPool, TaskError
 from ._options import flags_of
 from ._pickling import Decoder, Pickled
 from ._spool import File, Spool
+from ._worker import call_args
 
 
 class _HandOver(Call):
@@ -60,8 +61,8 @@ def hand_over(
     sweep = {
         "inputs": [f"{file.path}:{name}" for name, file in inputs.items()],
         "calls": [
-            {"label": label, **_message_of(call, inputs)}
-            for label, call in calls
+            {"label": label, **_message_of(index, call, inputs)}
+            for index, (label, call) in enumerate(calls)
         ],
     }
 
@@ -70,8 +71,8 @@ def hand_over(
     return str(answer.result())
 
 
-def _message_of(call: Pickled, inputs: dict[str, File]) -> Message:
-    args: list[object] = [*call.segments]
+def _message_of(index: int, call: Pickled, inputs: dict[str, File]) -> Message:
+    args = call_args(index, call.segments)
     if call.futures:
         values = {n: future.result() for n, future in call.futures.items()}
         pickled = call.codec.pickle(values)

@@ -65,9 +65,10 @@ class Submitter(concurrent.futures.Executor):
         if not sweep or pickled.files:
             return self._dispatcher.submit(pickled)
 
-        return self._submit_item(Item(sweep, pickled.segments))
+        return self._submit_item(sweep, pickled.segments)
 
-    def _submit_item(self, item: Item) -> Item:
+    def _submit_item(self, sweep: Sweep, segments: list[str]) -> Item:
+        item = Item(sweep, self._dispatcher.next_index(), segments)
         self._dispatcher.submit_item(item)
         return item
 
@@ -81,7 +82,7 @@ class Submitter(concurrent.futures.Executor):
 
         for row in rows:
             if segments := self._codec.encode_row(fn, row):
-                sweep.calls.append(self._submit_item(Item(sweep, segments)))
+                sweep.calls.append(self._submit_item(sweep, segments))
             else:
                 sweep.calls.append(self._submit(fn, row, {}, sweep))
         return sweep.results(deadline)

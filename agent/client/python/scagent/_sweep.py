@@ -58,10 +58,11 @@ class Sweep:
 class Item:
     """A call with the methods of a future, at a tenth of its size."""
 
-    __slots__ = "sweep", "segments", "_state", "_outcome"
+    __slots__ = "sweep", "index", "segments", "_state", "_outcome"
 
-    def __init__(self, sweep: Sweep, segments: list[str]) -> None:
+    def __init__(self, sweep: Sweep, index: int, segments: list[str]) -> None:
         self.sweep = sweep
+        self.index = index
         self.segments = tuple(segments)
         self._state = _PENDING
         self._outcome: Any = None

@@ -1,5 +1,8 @@
 """Makes calls in a worker process.
 
+The arguments of a call are its index in the executor, its position in its
+task, and the segments of its pickle.
+
 An answer is [microseconds, RETURNED, pickle] or [microseconds, RAISED or
 BROKEN, pickle, traceback, summary]. The pickle is base64, and empty if the
 exception cannot be pickled. A large result is in a file, and the answer has
@@ -18,6 +21,7 @@ import pickle
 import sys
 import time
 import traceback
+from collections.abc import Iterable
 from importlib.machinery import ModuleSpec
 from typing import Any, Callable
 
@@ -38,6 +42,10 @@ BROKEN = "scagent-broken"  # the initializer raised
 
 # The variable with which a worker allows a result in a file.
 RESULT_FILE = "SCAGENT_RESULT_FILE"
+
+# The worker sets these for a task, which may have several calls.
+TASK_ID = "SCAGENT_TASK_ID"
+INDEX = "SCAGENT_INDEX"
 
 # In base64 and with the rest of the answer, this fits a task's 256 MiB.
 MAX_RESULT_BYTES = 190 << 20
@@ -94,12 +102,12 @@ class Worker:
         except BaseException as error:
             self._broken = error, call is not None
 
-    def call(self, *segments: Any) -> list[object]:
-        if isinstance(segments[0], list):  # an older worker knows no groups
-            return [self.call(*segments[0])]
+    def call(self, *args: Any) -> list[object]:
+        if isinstance(args[0], list):  # an older worker knows no groups
+            return [self.call(*args[0])]
 
         start = time.perf_counter_ns()
-        answer = self._run(segments)
+        answer = self._run_as(*args)
         answer.insert(0, (time.perf_counter_ns() - start) // 1000)
 
         if answer[1] == RETURNED and (report := self._inventory.take_report()):
@@ -109,6 +117,22 @@ class Worker:
         if not self._calls_left:
             _retire()
         return answer
+
+    def _run_as(self, index: int, position: int, *segments: Any) -> list[Any]:
+        """Makes a call with its own index and id, see opaque.TaskOfCall."""
+        task_id = os.environ[TASK_ID]
+        task_index = os.environ[INDEX]
+
+        os.environ[INDEX] = str(index)
+        if position:
+            os.environ[TASK_ID] = f"{task_id}-{position}"
+
+        try:
+            return self._run(segments)
+        finally:
+            # After a change, the worker's loop would set all variables again.
+            os.environ[TASK_ID] = task_id
+            os.environ[INDEX] = task_index
 
     def _run(self, segments: tuple[Any, ...]) -> list[Any]:
         if self._broken:
@@ -130,6 +154,13 @@ class Worker:
             if not name and attempt <= self._retry:
                 raise
             return _fail(RAISED, error, is_loaded)
+
+
+def call_args(
+    index: int, segments: Iterable[object], position: int = 0
+) -> list[object]:
+    """Returns the arguments for Worker.call."""
+    return [index, position, *segments]
 
 
 def _retire() -> None:

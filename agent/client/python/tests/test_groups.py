@@ -12,7 +12,7 @@ class Groups(Case):
             def work(n):
                 open(".mine", "x").close()
                 large = bytes(200000 * (n % 700 == 0))
-                return n, large, os.environ["SCAGENT_TASK_ID"]
+                return n, large, os.environ["SCAGENT_TASK_ID"].split("-")[0]
             with scagent.Executor(local=True, max_workers=1) as pool:
                 numbers, large, tasks = zip(*pool.map(work, range(2000)))
             assert list(numbers) == list(range(2000))
@@ -20,6 +20,37 @@ class Groups(Case):
             """,
             "600000 True\n",
         )
+
+    def test_index_counts_all_calls_in_the_order_of_submission(self) -> None:
+        self.check("""
+            def index(*_): return int(os.environ["SCAGENT_INDEX"])
+            def index_of_child(_):
+                return int(os.popen("echo $SCAGENT_INDEX").read())
+
+            # A large argument travels alone, and a list needs cloudpickle.
+            rows = [0] * 498 + [bytes(200000), []]
+            with scagent.Executor(2, local=True) as pool:
+                first = pool.submit(index)
+                second = pool.submit(index, first)
+                short = pool.map(index, rows * 2)
+                children = pool.map(index_of_child, range(50))
+                last = pool.submit(index)
+
+            got = [first.result(), second.result(), *short, *children]
+            assert [*got, last.result()] == list(range(1053))
+        """)
+
+    def test_each_call_has_an_id_that_names_its_task(self) -> None:
+        self.agent("one")
+        ids = self.output("""
+            with scagent.Executor() as pool:
+                print(*pool.map(os.getenv, ["SCAGENT_TASK_ID"] * 1000))
+        """).split()
+        self.assertEqual(len(set(ids)), 1000)
+
+        call = max(ids, key=len)
+        task, _ = call.split("-")
+        self.assertIn(f'"{task}"', self.scagent("status", "-json", call))
 
     def test_crash_repeats_no_call(self) -> None:
         self.check(
