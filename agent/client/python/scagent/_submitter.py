@@ -72,6 +72,10 @@ class Submitter(concurrent.futures.Executor):
         self._dispatcher.submit_item(item)
         return item
 
+    def _is_submit_replaced(self) -> bool:
+        """A sweep would bypass the submit of a subclass, or a patched one."""
+        return getattr(self.submit, "__func__", None) is not Submitter.submit
+
     def _sweep(
         self, fn: object, rows: Iterable[Any], timeout: float | None
     ) -> Iterator[Any]:
@@ -107,7 +111,8 @@ class Submitter(concurrent.futures.Executor):
         with contextlib.suppress(Exception):
             fn = self._codec.freeze(fn)
 
-        if self._may_group and chunksize == 1 and not options:
+        is_plain = chunksize == 1 and not options
+        if self._may_group and is_plain and not self._is_submit_replaced():
             return self._sweep(fn, zip(*iterables), timeout)
 
         options["timeout"] = timeout

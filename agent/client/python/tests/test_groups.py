@@ -52,6 +52,22 @@ class Groups(Case):
         task, _ = call.split("-")
         self.assertIn(f'"{task}"', self.scagent("status", "-json", call))
 
+    def test_map_calls_a_replaced_submit(self) -> None:
+        self.check(
+            """
+            from unittest import mock
+            class Doubling(scagent.Executor):
+                def submit(self, fn, n): return super().submit(fn, 2 * n)
+            with Doubling(local=True) as pool:
+                print(*pool.map(lambda n: n + 1, range(3)))
+
+            with scagent.Executor(local=True) as pool:
+                pool.submit = mock.Mock(wraps=pool.submit)
+                print(sum(pool.map(abs, range(4))), pool.submit.call_count)
+            """,
+            "1 3 5\n6 4\n",
+        )
+
     def test_crash_repeats_no_call(self) -> None:
         self.check(
             """
