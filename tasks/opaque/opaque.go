@@ -28,7 +28,22 @@ type Mode string
 const (
 	Return Mode = "return"
 	Hold   Mode = "hold" // it stays in use until the files of its task are dropped, or its run ends
+
+	// HoldBesideOutputs is Hold for a task with outputs. A worker of release 6 treats it as Return. With Hold, that
+	// worker would lose the file if a pattern matches nothing.
+	HoldBesideOutputs Mode = "hold-beside-outputs"
 )
+
+// Holds reports whether the file stays on the worker.
+func (m Mode) Holds() bool { return m == Hold || m == HoldBesideOutputs }
+
+// HoldFor returns the mode that leaves the result of t on its worker.
+func HoldFor(t *tasks.Task) Mode {
+	if len(t.AllOutputs()) > 0 {
+		return HoldBesideOutputs
+	}
+	return Hold
+}
 
 // The keys of the metadata.
 const (
@@ -46,6 +61,9 @@ type Held struct {
 
 // ModeOf returns "" for a task that returns only JSON.
 func ModeOf(t *tasks.Task) Mode { return Mode(t.Metadata[modeKey]) }
+
+// HasOptionalOutputs reports whether the patterns of t may match no file. Those of an executor apply to all its functions.
+func HasOptionalOutputs(t *tasks.Task) bool { return t.Callee != nil && ModeOf(t) != "" }
 
 // Ask gives t new metadata, with a mode and with held inputs by their names.
 func Ask(t *tasks.Task, mode Mode, held map[string]Held) {

@@ -229,7 +229,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		}
 	}
 
-	if len(a.task.OutputsTemp) > 0 || opaque.ModeOf(a.task) == opaque.Hold {
+	if len(a.task.OutputsTemp) > 0 || opaque.ModeOf(a.task).Holds() {
 		at.KeepTemp = func(path string) (tasks.Content, error) { return w.cfg.KeepTemp(ctx, path) }
 	}
 

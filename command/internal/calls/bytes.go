@@ -27,7 +27,7 @@ func (s *session) askForBytes(t *tasks.Task, r *request) {
 		opaque.Ask(t, opaque.Return, nil)
 		opaque.MarkGroup(t)
 	case r.Lazy && s.agentIsCurrent:
-		opaque.Ask(t, opaque.Hold, r.Held)
+		opaque.Ask(t, opaque.HoldFor(t), r.Held)
 	default:
 		opaque.Ask(t, opaque.Return, r.Held)
 	}

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -120,6 +121,9 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 
 	if err := c.findAll(a.Task.AllOutputs()); err != nil {
 		return c.out, err
+	}
+	if opaque.HasOptionalOutputs(a.Task) {
+		c.out.Missing = nil
 	}
 	if err := c.findTemp(); err != nil {
 		return c.out, err

@@ -198,11 +198,7 @@ func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, er
 	maps.Copy(copies.placed, r.dir.placed)
 	maps.Copy(copies.placed, r.placed)
 
-	got, err := copies.Collect(ctx, a)
-	if opaque.ModeOf(a.Task) != "" { // the patterns of an executor apply to all its functions
-		got.Missing = nil
-	}
-	return got, err
+	return copies.Collect(ctx, a)
 }
 
 // copyOutputs copies the files that match the outputs of a task to an empty directory.

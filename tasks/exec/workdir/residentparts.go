@@ -117,7 +117,7 @@ func (r *Resident) withResultFile(a *tasks.Attempt) *tasks.Attempt {
 
 	t := *a.Task
 	t.PackOutputs = t.PackOutputs && len(t.AllOutputs()) > 0
-	if mode == opaque.Hold {
+	if mode.Holds() {
 		t.OutputsTemp = append(slices.Clip(t.OutputsTemp), opaque.ResultName)
 	} else {
 		t.Outputs = append(slices.Clip(t.Outputs), opaque.ResultName)

@@ -49,6 +49,25 @@ class Values(Case):
             "[1, 300000, 1, 300000]\n",
         )
 
+    def test_lazy_result_stays_beside_pattern_without_match(self) -> None:
+        self.check(
+            """
+            def make(*names):
+                for name in names: open(name, "w").close()
+                return bytes(200000)
+            with scagent.Executor(local=True, outputs=["*.a", "*.b"]) as pool:
+                lazy = pool.options(lazy=True)
+                for part in lazy.submit(make), lazy.submit(make, "one.a"):
+                    print(pool.submit(len, part).result(), len(part.result()))
+                unfetched = lazy.submit(make)
+
+            assert os.path.exists("one.a")
+            try: unfetched.result()
+            except RuntimeError: print("held")
+            """,
+            "200000 200000\n" * 2 + "held\n",
+        )
+
     def test_later_change_of_result_reaches_no_call(self) -> None:
         self.check(
             """
