@@ -12,6 +12,7 @@ class Bridge {
   acceptsCalls = true;
 
   #child;
+  #ownFlags;
   #nextId = 0;
   /** @type {Map<number, {resolve: (answer: Answer) => void, reject: (error: unknown) => void}>} */
   #open = new Map();
@@ -19,10 +20,12 @@ class Bridge {
 
   /**
    * @param {import('./program').Child} child
+   * @param {string[]} ownFlags those of the child that come from this package, as -NAME=VALUE
    * @param {(text: string) => void} onNotice
    */
-  constructor(child, onNotice) {
+  constructor(child, ownFlags, onNotice) {
     this.#child = child;
+    this.#ownFlags = ownFlags;
     this.#read(onNotice).catch((error) => this.#fail(error));
   }
 
@@ -60,12 +63,22 @@ class Bridge {
         this.#open.delete(message.id);
         this.#idle.refresh();
       } else if (message.error) {
-        this.#fail(new ScagentError(message.error.reason, message.error.message));
+        this.#fail(this.#errorOf(message.error));
       } else if (message.notice) {
         onNotice(message.notice);
       }
     }
     this.#fail(await this.#child.failure('lost'));
+  }
+
+  /**
+   * Explains a fatal line. An unknown flag is a mistake of the user only if the user has given it.
+   * @param {{reason: string, message: string}} fatal
+   */
+  #errorOf({ reason, message }) {
+    const unknown = /^unknown flag (-[\w-]+)/.exec(message)?.[1];
+    const isOwn = this.#ownFlags.some((flag) => flag.split('=')[0] === unknown);
+    return isOwn ? this.#child.tooOld() : new ScagentError(reason, message);
   }
 
   /** @param {unknown} error */

@@ -79,21 +79,23 @@ class Child {
     clearTimeout(timer);
   }
 
+  /** Returns the error for a program that lacks a command or a flag of this package. */
+  tooOld() {
+    return new ScagentError('too_old', `the program ${this.process.spawnfile} is too old for this package; upgrade it`);
+  }
+
   /**
    * Waits for the end, and explains it.
    * @param {string} code
    */
   async failure(code) {
     const status = await this.ended;
-    const program = this.process.spawnfile;
 
     if (this.#spawnError) {
       const remedy = 'install scagent in PATH, or set SCAGENT_PROGRAM';
       return new ScagentError('no_program', `cannot start the program (${this.#spawnError.message}); ${remedy}`);
     }
-    if (/^scagent( \w+)?: unknown (flag|command)/.test(this.#stderr)) {
-      return new ScagentError('too_old', `the program ${program} is too old for this package; upgrade it`);
-    }
+    if (/^scagent( \w+)?: unknown (flag|command)/.test(this.#stderr)) return this.tooOld();
 
     const explanation = typeof status === 'number' ? this.messages().at(-1) : undefined;
     return new ScagentError(code, explanation ?? `scagent ${this.command} ended with ${status}`);

@@ -172,9 +172,10 @@ class Submitter {
     const [worker] = on;
     const mayStart = !worker || this.#bridges.size < MAX_BRIDGES;
     if (!this.#bridges.has(worker) && mayStart) {
-      const own = flags({ node: `${CALL_MODULE}:call`, in: CALL_INPUT, on, results: this.#cleanup.dir });
-      const child = this.#start(['calls', ...own, ...this.#flags('function'), ...this.#furtherFlags]);
-      this.#bridges.set(worker, new Bridge(child, this.#onNotice));
+      const callee = flags({ node: `${CALL_MODULE}:call`, in: CALL_INPUT, on, results: this.#cleanup.dir });
+      const own = [...callee, ...this.#flags('function')];
+      const child = this.#start(['calls', ...own, ...this.#furtherFlags]);
+      this.#bridges.set(worker, new Bridge(child, own, this.#onNotice));
     }
     return this.#bridges.get(worker);
   }

@@ -112,6 +112,37 @@ test('a missing or old program is an error event', async (t) => {
   assert.equal(await startScript(dir, 'main.js', { SCAGENT_PROGRAM: `${dir}/old` }).output, 'too_old\n');
 });
 
+test('a program is too old if it lacks a flag of the package, but not one of the user', async (t) => {
+  const dir = project(t, {
+    'main.js': `
+      const master = require('scagent').createMaster({ local: true, flags: ['-result'] });
+      master.sendTaskTo(undefined, () => 1, []).catch((error) => console.log(error.code)).finally(() => master.close());`,
+    old: `#!/bin/sh
+      [ "$1" = calls ] || exec "${process.env.SCAGENT_PROGRAM ?? 'scagent'}" "$@"
+      echo '{"error":{"reason":"usage","message":"unknown flag -results"}}'
+      exit 125`,
+  });
+  fs.chmodSync(`${dir}/old`, 0o755);
+
+  assert.equal(await startScript(dir, 'main.js', { SCAGENT_PROGRAM: `${dir}/old` }).output, 'too_old\n');
+  assert.equal(await startScript(dir, 'main.js').output, 'usage\n');
+});
+
+test('the printed rows of parallel calls stay whole', async (t) => {
+  const dir = project(t, {
+    'main.js': `
+      async function row() {
+        process.stdout.write('input,');
+        await new Promise((resolve) => setTimeout(resolve, 500));
+        console.log('result');
+      }
+      const master = require('scagent').createMaster({ local: true });
+      Promise.all([1, 2].map(() => master.sendTaskTo(undefined, row, []))).finally(() => master.close());`,
+  });
+
+  assert.equal(await startScript(dir, 'main.js').output, 'input,result\n'.repeat(2));
+});
+
 test('invalid options are errors', async () => {
   // @ts-expect-error
   assert.throws(() => scagent.createWorker({ slot: 1 }), /unknown option slot/);
