@@ -92,8 +92,10 @@ func openStoredJobs(t *testing.T, dir string, agents int) *storedJobs {
 		cfg.SecretFile = filepath.Join(dir, "secret")
 	})
 	c.WaitMembers(t)
+
+	pool := &keptPool{Cluster: c, t: t}
 	if agents > 1 {
-		(&keptPool{Cluster: c, t: t}).awaitKeepers(agents)
+		pool.awaitKeepers(agents)
 	}
 
 	list, err := os.ReadFile(filepath.Join(dir, "ids"))
@@ -101,7 +103,7 @@ func openStoredJobs(t *testing.T, dir string, agents int) *storedJobs {
 		t.Fatal(err)
 	}
 
-	s := &storedJobs{t: t, client: local(t, c, 1), ids: map[string]tasks.ID{}}
+	s := &storedJobs{t: t, client: pool.clientOf("root", 1), ids: map[string]tasks.ID{}}
 	for line := range strings.Lines(string(list)) {
 		name, id, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if s.ids[name], err = tasks.ParseID(id); err != nil {

@@ -30,17 +30,21 @@ func testJobsOfRelease5(t *testing.T, archive string, agents int) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(beforeTimedJobOfRelease5))
 		s := openStoredJobs(t, dir, agents)
-		s.checkJobsOfRelease4("2026-12-30 09:")
-
-		s.want(s.ids["joined"], storedResult{output: "part a\npart b\n"})
-		s.want(s.ids["copied"], storedResult{output: "copy\n"})
-		s.want(s.ids["secret"], storedResult{output: "10\n"})
-		s.checkCheckpoint()
-
-		if job := s.overview("python"); job.Queued != 2 || job.Tasks[0].Kind != tasks.Python || job.NeedsRelease != 5 {
-			t.Errorf("the job python is %+v, want 2 queued calls that need release 5", job)
-		}
+		s.checkJobsOfRelease5("2026-12-30 09:")
 	})
+}
+
+func (s *storedJobs) checkJobsOfRelease5(nextOfSchedule string) {
+	s.checkJobsOfRelease4(nextOfSchedule)
+
+	s.want(s.ids["joined"], storedResult{output: "part a\npart b\n"})
+	s.want(s.ids["copied"], storedResult{output: "copy\n"})
+	s.want(s.ids["secret"], storedResult{output: "10\n"})
+	s.checkCheckpoint()
+
+	if job := s.overview("python"); job.Queued != 2 || job.Tasks[0].Kind != tasks.Python || job.NeedsRelease != 5 {
+		s.t.Errorf("the job python is %+v, want 2 queued calls that need release 5", job)
+	}
 }
 
 func (s *storedJobs) checkCheckpoint() {

@@ -4,6 +4,7 @@
 #   test/compat/store.sh PROGRAM AGENTS ARCHIVE     AGENTS is 1, or 3 for keepers
 #
 # The archive has the state directories as a crash leaves them, the secret, and the file ids with the id of each job.
+# The file joblog has the name under which the agent knows the joblog of the job logged.
 # It prints the time at which the job timed starts. No file is fetched.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
@@ -82,6 +83,43 @@ store_jobs_of_release_5() {
   job python map -at 2137-01-10T00:00 -py calls.py:double ::: 1 2
 }
 
+store_jobs_of_release_6() {
+  job reusable submit -reuse -- sh -c 'echo $$; date +%N'
+  job long submit -- sh -c 'yes line | head -n 500000'
+  job frames submit -checkpoint state -out 'frame*' -shell 'if [ -e state ]; then echo 2 | tee frame2; else echo 1 | tee frame1; sleep 1; touch state; exit 4; fi'
+  for name in reusable long frames; do
+    finish $name
+  done
+
+  job ordered map -k -trusted -after "$(id_of timed)" echo ::: a b
+}
+
+# These jobs stay with n1, even in a pool with keepers.
+store_followed_jobs() {
+  sc 1 map -name logged -joblog log -checkpoint state -- sh -c 'cat state 2>/dev/null || { echo half >state; exit 4; }' ::: a >&2 || true
+  note_last logged
+  printf '%s\n%s' "$(uname -n)" "$PWD/log" | sha256sum | head -c 64 >joblog
+
+  touch a b c d
+  on 1 timeout 3 "$CLI" map -name listed -j 1 -in {} -- sh -c 'sleep 99' ::: a b c d >&2 || true
+  note_last listed
+}
+
+note_last() { note "$1" "$(sc 1 status last | grep -Eo '[a-z2-7]{26}' | head -n 1)"; }
+
+# store_spool stops n1, and leaves n2 with a result that n1 has not received.
+store_spool() {
+  job spooled submit -keep here -on n2 -shell "touch $T/begun; until [ -e $T/go ] || [ ! -e $T ]; do sleep .1; done; yes line | head -n 500000"
+  soon "test -e $T/begun"
+
+  stop_host 1
+  touch "$T/go"
+  soon "grep 'attempt ended.*$(id_of spooled)' $T/agent2.log"
+  sleep 1 # for its journal
+}
+
+stop_host() { ip netns pids "h$1" | xargs kill -STOP; }
+
 store_schedules() {
   job schedule submit -at +1s -every 24h -- echo tick
   soon "sc 1 logs $(id_of schedule) | grep tick"
@@ -93,9 +131,10 @@ store_schedules() {
 write_archive() {
   if [ "$hosts" != 1 ]; then
     soon "test \$(sc 1 keep | grep -c nothing) = 3"
+    store_spool
   fi
   for i in $hosts; do
-    ip netns pids "h$i" | xargs kill -STOP
+    stop_host "$i"
   done
 
   mv "$T/secret" .
@@ -103,7 +142,7 @@ write_archive() {
     cp -a "$T/state$i/s" "n$i"
     rm -rf "n$i/host" "n$i"/work/* # they describe this machine and its processes
   done
-  tar czf "$archive" ids secret n?
+  tar czf "$archive" ids joblog secret n?
 }
 
 mkdir "$T/archive"
@@ -114,5 +153,7 @@ start_pool
 store_ended_jobs
 store_waiting_jobs
 store_jobs_of_release_5
+store_jobs_of_release_6
+store_followed_jobs
 store_schedules
 write_archive
