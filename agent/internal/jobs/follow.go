@@ -126,6 +126,7 @@ func (svc *Service) submitted(id tasks.ID) (schema.Submitted, error) {
 
 	s := schema.Submitted{Run: t.Run, Tasks: []schema.SubmittedTask{{ID: t.ID, Worker: t.Worker}}}
 	if run, err := svc.backend.Run(t.Run); err == nil {
+		s.From = run.Options.From
 		s.Several = run.Several()
 		s.Retries = run.Options.Retry > 0
 		s.InBatch = run.FromInputs()
