@@ -54,6 +54,7 @@ type Agent struct {
 	home    *home.Home
 	id      state.Identity
 	name    string
+	names   hostNames
 	port    *port.Port
 	conns   *reach.Connector // to members
 	history *history.Log     // nil without Config.History

@@ -50,6 +50,7 @@ func (a *Agent) apiOptions() server.Options {
 		Remove:    a.remove,
 		Caches:    a.cachesOfHosts,
 		OwnerName: a.ownerName,
+		FirstHost: func() string { return a.queue.firstHost },
 		Refused:   func() { a.parts.APIRefused.Add(1) },
 
 		AwaitFigures:  a.awaitFigures,

@@ -10,7 +10,6 @@ import (
 	"log"
 	"log/slog"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +27,7 @@ import (
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -301,8 +301,13 @@ func (c *Config) has(r membership.Role) bool { return slices.Contains(c.Roles, r
 
 // hostName returns the name of the n-th agent of this host.
 func hostName(n int) string {
-	h, err := os.Hostname()
-	if err != nil || h == "" {
+	h, _ := ownership.Hostname()
+	return nodeName(h, n)
+}
+
+// nodeName returns the name of the n-th agent of the host h.
+func nodeName(h string, n int) string {
+	if h == "" {
 		h = "node"
 	}
 

@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -169,7 +170,7 @@ func (c *copies) move() error {
 		err = home.WriteOwner(dir, o) // the cluster of the queue
 	}
 
-	for _, name := range []string{"host", "journal", "blobs", keeperDir, "boot", "node.key"} { // the key last: the rest is useless without it
+	for _, name := range []string{hostFile, namesFile, "journal", "blobs", keeperDir, "boot", "node.key"} { // the key last: the rest is useless without it
 		if err == nil {
 			err = os.Rename(c.home.Path(name), filepath.Join(dir, name))
 		}
@@ -295,7 +296,7 @@ func hostIDOf(stateDir string) hostID {
 	}
 	fmt.Fprintf(sum, "%q", stateDir)
 
-	name, _ := os.Hostname()
+	name, _ := ownership.Hostname()
 	return hostID{Machine: hex.EncodeToString(sum.Sum(nil)[:16]), Name: name, Cards: port.Cards()}
 }
 
@@ -313,12 +314,13 @@ func readHostID(stateDir string) (h hostID, ok bool) {
 }
 
 // distance is lower for a state directory that this agent should rather use. Hosts can share a home
-// directory, so those that this host name used last come first, and then those of this machine.
+// directory, so those that this host has used under its name come first, and then those of this machine.
 func distance(stateDir string) (d int) {
 	before, _ := readHostID(stateDir)
 	now := hostIDOf(stateDir)
 
-	if before.Name != now.Name {
+	hadNameEarlier := before.same(&now) && slices.Contains(readHostNames(stateDir).Names, nodeName(now.Name, 1))
+	if before.Name != now.Name && !hadNameEarlier {
 		d = 2
 	}
 	if !before.same(&now) {

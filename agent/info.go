@@ -60,6 +60,9 @@ func (a *Agent) Info() api.Info {
 		},
 		Counters: a.parts.Counters(),
 		Policy:   a.cfg.Policy,
+
+		OwnerHosts:    a.ownerHosts(),
+		FirstHostname: a.names.Hostname,
 	}
 
 	// The policy names the kinds and the user of the worker, also if they are the defaults.

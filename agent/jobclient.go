@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -64,7 +65,7 @@ func (j Jobs) List(ctx context.Context, f JobFilter) ([]api.RunSummary, error) {
 	}
 
 	list, err := withJobs(ctx, &j.a.queue, func(ctx context.Context) (jobs.List[api.RunSummary], error) {
-		return j.a.service.List(ctx, jobs.Filter{Limit: f.Limit, Owner: f.Owner, Rounds: true})
+		return j.a.service.List(ctx, jobs.Filter{Limit: f.Limit, Owner: ownership.Identity{Owner: f.Owner}, Rounds: true})
 	})
 	if err == nil && list.Incomplete {
 		err = ErrIncompleteList

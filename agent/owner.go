@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // ownerName returns the owner of the jobs of a user on this host. The user of the agent stands for an unknown one, such
@@ -18,15 +19,20 @@ func (a *Agent) ownerName(user string) string {
 }
 
 // setOwner gives options without an owner that of this process.
-func (q *queue) setOwner(o *tasks.Options) { o.Owner = cmp.Or(o.Owner, q.owner) }
+func (q *queue) setOwner(o *tasks.Options) {
+	o.Owner = cmp.Or(o.Owner, q.owner)
+	if o.Owner == q.owner {
+		o.FirstHost = q.firstHost
+	}
+}
 
 // OwnedBy serves the lists with the parameter owner.
-func (b backend) OwnedBy(owner string) server.Lister { return ownedLists{&b.queue, owner} }
+func (b backend) OwnedBy(owner ownership.Identity) server.Lister { return ownedLists{&b.queue, owner} }
 
 // ownedLists has the lists of one owner. They are empty unless the agent is up.
 type ownedLists struct {
 	q     *queue
-	owner string
+	owner ownership.Identity
 }
 
 func (o ownedLists) Runs(limit int) []master.Summary {

@@ -30,7 +30,8 @@ func withJobs[T any](ctx context.Context, q *queue, do func(context.Context) (T,
 		return none, err
 	}
 
-	own, cancel := context.WithCancel(jobs.WithCaller(q.ctx, func() string { return q.owner }))
+	caller := func() jobs.Caller { return jobs.Caller{Owner: q.owner, FirstHost: q.firstHost} }
+	own, cancel := context.WithCancel(jobs.WithCaller(q.ctx, caller))
 	defer cancel()
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()

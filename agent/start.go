@@ -31,6 +31,7 @@ func (a *Agent) buildSteps() []step {
 		// The state directory and its contents: startstate.go.
 		a.openHome,
 		a.openIdentity,
+		a.rememberNames,
 		a.restoreSettings,
 		a.openHistory,
 

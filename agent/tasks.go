@@ -39,18 +39,19 @@ var ErrWorkerToken = api.ErrWorkerToken
 // of Agent. Its fields are constant from the start on.
 type queue struct {
 	*lifetime
-	cfg      *Config
-	access   *reach.Access
-	health   *doctor.Health
-	figures  *figures
-	master   *master.Master
-	service  *jobs.Service  // for jobs wherever they are kept, see withJobs
-	owners   *server.Owners // of tasks of other nodes
-	contents *content.Store
-	budget   *budget.Budget // of all caches; nil for the member pool
-	program  ownProgram
-	owner    string           // of the jobs that this process submits
-	idle     state.IdleQueues // queues in the state directory that this agent does not run
+	cfg       *Config
+	access    *reach.Access
+	health    *doctor.Health
+	figures   *figures
+	master    *master.Master
+	service   *jobs.Service  // for jobs wherever they are kept, see withJobs
+	owners    *server.Owners // of tasks of other nodes
+	contents  *content.Store
+	budget    *budget.Budget // of all caches; nil for the member pool
+	program   ownProgram
+	owner     string           // of the jobs that this process submits
+	firstHost string           // see tasks.Options
+	idle      state.IdleQueues // queues in the state directory that this agent does not run
 }
 
 // maySubmit returns an error if the agent is not up, or must not submit tasks.

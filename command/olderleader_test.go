@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // release3 rejects the parameters and the field setup, which that release lacks, and passes other requests to next.
@@ -59,18 +60,20 @@ func (oldLeader) RoundTrip(r *http.Request) (*http.Response, error) {
 // usersBackend is a backend that knows owners. All its jobs have the same one.
 type usersBackend struct{ server.Backend }
 
-func (b usersBackend) OwnedBy(string) server.Lister         { return b.Backend }
-func (b usersBackend) CancellingAs(string) server.Canceller { return b.Backend }
+func (b usersBackend) OwnedBy(ownership.Identity) server.Lister { return b.Backend }
+func (b usersBackend) CancellingAs(string) server.Canceller     { return b.Backend }
 
 func annHere(string) string { return "ann@here" }
 
 // agentWithOldLeader returns the handler of a current agent whose keepers have release 3.
-func (u *retryUser) agentWithOldLeader() http.Handler {
+func (u *retryUser) agentWithOldLeader() http.Handler { return u.agentWithLeader(oldLeader{}) }
+
+func (u *retryUser) agentWithLeader(leader http.RoundTripper) http.Handler {
 	pool := membership.Member{ID: "thepool", Name: "pool", Status: membership.Alive, Traits: membership.Replicated}
 	owners := &server.Owners{
 		Members: func() []membership.Member { return []membership.Member{pool} },
 		Keeping: &cmdtest.FakeKeepers{},
-		Pool:    server.Peers{Transport: oldLeader{}},
+		Pool:    server.Peers{Transport: leader},
 		WhilePresent: func(ctx context.Context, _ string) (context.Context, context.CancelFunc) {
 			return context.WithCancel(ctx)
 		},
@@ -159,4 +162,35 @@ func TestMapDoesNotGiveChangedDaysToOldAgent(t *testing.T) {
 		t.Errorf("scagent %q = %d, want 125", args, got)
 	}
 	cmdtest.WantMessage(t, c.Err.String(), "-every with these day fields needs a newer scagent")
+}
+
+// leaderOfRelease6 is a member pool with one job, which knows an owner only by its name.
+type leaderOfRelease6 struct{}
+
+func (leaderOfRelease6) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	for name := range r.URL.Query() {
+		if strings.HasPrefix(name, "owner_") {
+			w.WriteHeader(http.StatusBadRequest)
+			json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeBadRequest, Message: `unknown parameter "` + name + `"; want limit`}})
+			return w.Result(), nil
+		}
+	}
+
+	json.NewEncoder(w).Encode([]map[string]string{{"owner": r.URL.Query().Get("owner")}})
+	return w.Result(), nil
+}
+
+func TestOldLeaderListsJobsOfPresentHostName(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		c := client.ForHandler(u.agentWithLeader(leaderOfRelease6{}))
+		defer c.Close()
+
+		info := &api.Info{ID: "node", Owner: "ann@here", OwnerHosts: []string{"there", "here"}}
+		runs, err := c.Mine(info).Runs(u.t.Context(), 10)
+
+		if err != nil || len(runs) != 1 || runs[0].Owner != info.Owner {
+			u.t.Errorf("Runs = %+v, %v; want the job of the keepers", runs, err)
+		}
+	})
 }

@@ -54,7 +54,8 @@ func TestPoolListShowsOthersJobsWithoutGivingAccess(t *testing.T) {
 		p.typeOn(4)
 		seen := p.wantLines("tasks -pool", `^\S+@n1 +sweep +8 +4 +1 +1m +-$`, `@n1 +evaluate +0 +0 +1 .* `+kept)
 		seen += p.run(0, "tasks -pool -json")
-		if strings.Contains(seen, private[:8]) || strings.Contains(seen, "secretly") {
+		showsID := strings.Contains(seen, private[8:18]) || strings.Contains(seen, private[18:]) // it begins with the public id of n1
+		if showsID || strings.Contains(seen, "secretly") {
 			t.Errorf("another host sees the id or the command:\n%s", seen)
 		}
 

@@ -166,6 +166,10 @@ type Options struct {
 	// in those batches. Without it, the joblog begins anew.
 	Joblog  string `codec:",omitempty"`
 	Resumes bool   `codec:",omitempty"`
+
+	// FirstHost is the first name of the host of Owner, if that has another name now. Agents set it, so that results and
+	// checkpoints keep their keys.
+	FirstHost string `codec:",omitempty"`
 }
 
 // MaxPackingBytes limits Options.Packing.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // Client sends requests to one agent. Its methods may be called from any goroutine.
@@ -21,13 +22,13 @@ type Client struct {
 	base    string // begins every URL; constant
 	token   token  // constant
 	http    *http.Client
-	stop    func() // ends the server of ForHandler; may be nil
-	notices bool   // see Notify
-	byJob   bool   // see ByJob
-	sources string // see WithSources
-	packing string // see WithPacking
-	view    string // see WithView
-	owner   string // see OwnedBy
+	stop    func()              // ends the server of ForHandler; may be nil
+	notices bool                // see Notify
+	byJob   bool                // see ByJob
+	sources string              // see WithSources
+	packing string              // see WithPacking
+	view    string              // see WithView
+	owner   *ownership.Identity // see OwnedBy; nil: all
 
 	incomplete *func() // see OnIncomplete; a pointer, so that a Client is comparable
 }

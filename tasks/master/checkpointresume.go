@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -44,7 +45,7 @@ func resumableOf(t *task, what *tasks.Task) *record.Resumable {
 	if t.run.Options.Joblog == "" || !t.run.durable {
 		return nil
 	}
-	return &record.Resumable{Joblog: t.run.Options.Joblog, Input: what.InputText, Index: t.index, Digest: workDigest(t.Spec)}
+	return &record.Resumable{Joblog: t.run.Options.Joblog, Input: what.InputText, Index: t.index, Digest: t.resumeDigest()}
 }
 
 // workDigest returns a hash of a task and its user, without the parts that do not affect what it computes.
@@ -72,6 +73,11 @@ func workDigest(spec []byte, edits ...func(*tasks.Task)) string {
 		t.Inputs[i].Holder = ""
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(wire.AppendTask(nil, &t)))
+}
+
+// resumeDigest returns the workDigest by which a task of the same user finds the checkpoint of t.
+func (t *task) resumeDigest() string {
+	return workDigest(t.Spec, func(what *tasks.Task) { what.Owner = ownership.InKeys(t.run.Options) })
 }
 
 // anyUser lets a colleague's retry have the same digest.
@@ -156,7 +162,7 @@ func (cs *checkpoints) findEqual(t *task, what *tasks.Task) (equal *checkpoint, 
 	for _, c := range cs.resumable[loggedInput{t.run.Options.Joblog, what.InputText}] {
 		switch {
 		case c.Job == t.run.id || len(c.Copies) == 0:
-		case c.Resumable.Digest != workDigest(t.Spec):
+		case c.Resumable.Digest != t.resumeDigest():
 			othersExist = true
 		case equal == nil || c.Resumable.Index == t.index:
 			equal = c

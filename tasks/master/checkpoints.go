@@ -188,7 +188,7 @@ func (cs *checkpoints) inherit(t *task) {
 	}
 
 	if c.Resumable != nil { // the retry may have another command
-		c.Resumable.Digest = workDigest(t.Spec)
+		c.Resumable.Digest = t.resumeDigest()
 	}
 
 	c.Tasks = append(c.Tasks, t.ID)

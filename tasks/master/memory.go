@@ -23,7 +23,7 @@ func (m *inMemory) Unloaded(of archive.OwnerFilter) (spans []record.Span) {
 	defer m.mu.Unlock()
 
 	for _, b := range (*Master)(m).waitingBatchesLocked() {
-		if of.Selects(b.Options.Owner) {
+		if of.Selects(b.Options) {
 			spans = append(spans, retention.SpansOf(b.stored.notLoaded())...)
 		}
 	}
@@ -56,7 +56,7 @@ func (m *inMemory) selected(q *archive.Query) (ts []*task) {
 				return i == endedList // the others are in another state too
 			}
 
-			if t.run.phase != life.RunAccepting && q.Owner.Selects(t.run.Options.Owner) {
+			if t.run.phase != life.RunAccepting && q.Owner.Selects(t.run.Options) {
 				ts = append(ts, t)
 			}
 			return len(ts)-had < q.Limit

@@ -14,6 +14,7 @@ import (
 type OpenJob struct {
 	ID                      tasks.ID // as in lists; zero for the ephemeral tasks of an owner and a name
 	Owner, Name, Line       string
+	From                    string // see tasks.Options
 	Slots, Running, Waiting int
 	QueuedAt                time.Time
 	Wait                    tasks.WaitCode // empty: no task waits
@@ -47,6 +48,7 @@ func (j OpenJob) withRun(s *Summary, slots int) OpenJob {
 	}
 
 	j.Owner = s.Owner
+	j.From = s.From
 	j.Name = s.Name
 	j.Line = s.Line
 	j.QueuedAt = j.ID.Time()

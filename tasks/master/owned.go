@@ -3,6 +3,7 @@ package master
 import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/archive"
+	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // Owned has the lists of a Master for one owner.
@@ -12,7 +13,12 @@ type Owned struct {
 }
 
 // OwnedBy returns the lists with the jobs of an owner.
-func (m *Master) OwnedBy(owner string) Owned { return Owned{m, archive.OwnerFilter(owner)} }
+func (m *Master) OwnedBy(who ownership.Identity) Owned {
+	if who.Node == m.cfg.Node { // it has submitted all jobs here, so the lists need not read their submissions
+		who.Node = ""
+	}
+	return Owned{m, archive.OwnerFilter{Identity: &who}}
+}
 
 // Runs is as Master.Runs.
 func (o Owned) Runs(limit int) []Summary { return o.m.runsOf(o.owner, limit) }

@@ -175,7 +175,7 @@ func (m *Master) endedRuns(of archive.OwnerFilter, limit int, seen map[tasks.ID]
 			continue
 		}
 
-		if s, err := m.storedSummary(id); err == nil && of.Selects(s.Owner) {
+		if s, err := m.storedSummary(id); err == nil && m.archive.Selects(of, id, s.Owner) {
 			list = append(list, s)
 		} else if err != nil && !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
 			scan.Note(err)

@@ -261,7 +261,7 @@ func (m *Master) recentRuns(of archive.OwnerFilter, limit int) map[*Run]bool {
 	for _, list := range m.lists {
 		seen := map[*Run]bool{}
 		m.walkPages(list, func(t *task) bool {
-			if t.run.phase != life.RunAccepting && of.Selects(t.run.Options.Owner) {
+			if t.run.phase != life.RunAccepting && of.Selects(t.run.Options) {
 				seen[t.run] = true
 				runs[t.run] = true
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -40,7 +41,7 @@ func Sum(s *tasks.Submission, read ReadTree) (none digest.Sum, err error) {
 	}
 
 	text := fmt.Appendf(nil, "%q %q %q %t ", sorted(on), sorted(s.Target.Except), s.Target.Where, s.Target.Trusted)
-	text = fmt.Appendf(text, "%q %q %d\n", s.Options.Owner, s.Options.Need, s.Options.Slots)
+	text = fmt.Appendf(text, "%q %q %d\n", ownership.InKeys(&s.Options), s.Options.Need, s.Options.Slots)
 	return sha256.Sum256(wire.AppendTask(text, &t)), nil
 }
 

@@ -21,7 +21,7 @@ var (
 		Task.Outputs Task.OutputsAlways Task.OutputsTemp Task.PackOutputs Task.JobInputs.Pattern Task.JobInputs.ForSetup
 		Task.Setup.Line Task.Setup.Apart Task.Setup.Inputs Task.Setup.Tree Task.Setup.WithoutCommit Task.Setup.TaskEnv Task.Setup.Copy
 		Task.Image.Digest Task.Mounts Task.Terminal Task.Checkpoint.Paths Task.OwnHome Task.Entrypoint Task.UsesSlot Task.Origin.On
-		Target.On Target.Where Target.Except Target.Trusted Options.Owner Options.Need Options.Slots`)
+		Target.On Target.Where Target.Except Target.Trusted Options.Owner Options.FirstHost Options.Need Options.Slots`)
 
 	omitted = strings.Fields(`
 		Task.Callee.OwnInputs Task.Callee.OwnEnv Task.Inputs.ModTime Task.JobInputs.Job Task.Setup.Timeout Task.Image.Name Task.Image.Variants
@@ -36,7 +36,7 @@ var (
 )
 
 func TestEachFieldIsInKeyOrOmitted(t *testing.T) {
-	s := &tasks.Submission{Task: tasks.Task{Image: &tasks.Image{Digest: "first"}}}
+	s := &tasks.Submission{Task: tasks.Task{Image: &tasks.Image{Digest: "first"}}, Options: tasks.Options{Owner: "ann@n1"}}
 	sum := func() digest.Sum {
 		sum, _ := Sum(s, func(*tasks.Content) (*digest.Tree, error) { return &digest.Tree{}, nil })
 		return sum

@@ -45,6 +45,13 @@ type Info struct {
 	// Owner is the owner of the jobs that the client submits, USER@HOST. Only GET /v1/info has it.
 	Owner string `json:"owner,omitempty"`
 
+	// OwnerHosts has the names that this node has taken from its host, at this start and at earlier ones. It is empty
+	// if the name is configured.
+	OwnerHosts []string `json:"owner_hosts,omitempty"`
+
+	// FirstHostname is the host name at the first start with this state directory.
+	FirstHostname string `json:"first_hostname,omitempty"`
+
 	// UnavailableUntil is when a worker that is out of use for a limited time becomes available again.
 	UnavailableUntil time.Time `json:"unavailable_until,omitzero"`
 

@@ -19,6 +19,7 @@ type PoolJob struct {
 
 	Agent    string         `json:"agent"` // the name of the member that has the job
 	Owner    string         `json:"owner,omitempty"`
+	From     string         `json:"from,omitempty"` // the id of the node that has handed the job to the keepers
 	Name     string         `json:"name,omitempty"`
 	Slots    int            `json:"slots"`
 	Running  int            `json:"running"`

@@ -86,7 +86,7 @@ func allOptions(t *testing.T) tasks.Options {
 		Pace:  &tasks.Pace{Halt: tasks.Halt{Now: true, What: "fail", Percent: 10}},
 	}
 
-	setByAgents := []string{"Detached", "Durable", "From", "Owner", "Round"}
+	setByAgents := []string{"Detached", "Durable", "FirstHost", "From", "Owner", "Round"}
 	inHeaders := []string{"ClientHalt", "Ordered", "Rejoinable", "Detachable", "Joblog", "Resumes", "Command", "Packing", "Sources", "Unmatched"}
 	fill(t, &o, slices.Concat(setByAgents, inHeaders)...)
 	fill(t, o.Start, "ExactZone", "Schedule", "Releases")

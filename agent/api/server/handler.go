@@ -69,6 +69,9 @@ type Options struct {
 	Codes *Codes
 	// OwnerName returns USER@HOST for a user of this host, who is "" if unknown. Default: the backend names the owner of a job.
 	OwnerName func(user string) string
+
+	// FirstHost returns tasks.Options.FirstHost for the owners of OwnerName. Default: none.
+	FirstHost func() string
 	// Refused is called for each request that the guard rejects, also concurrently.
 	// Default: no call.
 	Refused func()
@@ -153,13 +156,13 @@ func (h *handler) routes() []route {
 // jobRoutes returns the routes that submit and list jobs. The member pool has them too.
 func (h *handler) jobRoutes() []route {
 	return []route{
-		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter, schema.OwnerParameter}},
+		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter, schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
 		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run", schema.JobParameter}},
 		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
 		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
 		{"POST", "/v1/batches", h.batch, nil},
 		{"POST", "/v1/reusable", h.reusable, nil},
-		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter, schema.OwnerParameter}},
+		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter, schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
 	}
 }
@@ -217,6 +220,9 @@ func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.H
 	h := &handler{b: b, o: o, watchers: make(chan struct{}, maxWatchers)}
 	if h.o.Refused == nil {
 		h.o.Refused = func() {}
+	}
+	if h.o.FirstHost == nil {
+		h.o.FirstHost = func() string { return "" }
 	}
 	if h.o.Owners == nil {
 		h.o.Owners = func() *Owners { return nil }

@@ -49,9 +49,8 @@ func readFilter(q url.Values) (f jobs.Filter, err error) {
 		}
 	}
 
-	f.Owner = q.Get(schema.OwnerParameter)
-	if f.Owner == "" && q.Has(schema.OwnerParameter) {
-		return f, schema.BadRequest("owner is empty; want USER@HOST, as in GET /v1/info")
+	if f.Owner, err = schema.ParseOwnerQuery(q); err != nil {
+		return f, err
 	}
 
 	f.Rounds = isOn(q, schema.JobParameter, false)

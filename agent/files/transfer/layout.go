@@ -73,9 +73,12 @@ func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.Stream
 		}
 	}
 
-	notes, err = w.Write(ctx, t, Plan{Places: places, Sub: filepath.Join(sub, l.Directory(e)), Own: w.owns(t)})
+	notes, err = w.Write(ctx, t, Plan{Places: places, Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(t)})
 	tempNotes, tempErr := w.writeTemp(ctx, l, e)
 	return append(notes, tempNotes...), cmp.Or(err, tempErr)
 }
 
-func (w *ResultWriter) owns(t *api.TaskStatus) bool { return w.Owner != "" && t.Owner == w.Owner }
+// Owns reports whether a task belongs to w.Owner.
+func (w *ResultWriter) Owns(t *api.TaskStatus) bool {
+	return t.Owner != "" && w.Owner.Owns(t.Owner, w.From)
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -34,8 +35,10 @@ type ResultWriter struct {
 	AcceptsPresent bool
 	// KeepsNewer: a result replaces no file that is newer than itself.
 	KeepsNewer bool
-	// Owner is the user for whose jobs WriteResult sets Plan.Own; empty: nobody.
-	Owner string
+	// Owner is the user for whose jobs WriteResult sets Plan.Own; zero: nobody.
+	Owner ownership.Identity
+	// From is the node that has handed the job to the keepers.
+	From string
 
 	// SumOf saves the reading of files that a reused result may find in its place. It may be nil.
 	SumOf SumOfFile

@@ -45,7 +45,7 @@ func (w *ResultWriter) writeTemp(ctx context.Context, l *Layout, e *api.StreamEv
 	}
 
 	selected.Origin = &tasks.Origin{Outputs: origin.OutputsTemp}
-	return w.Write(ctx, &selected, Plan{Sub: filepath.Join(sub, l.Directory(e)), Own: w.owns(&selected), isTemp: true})
+	return w.Write(ctx, &selected, Plan{Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(&selected), isTemp: true})
 }
 
 // verifiedFile compares a file with its hash before it returns the last bytes. The master only passes the files of -out-temp

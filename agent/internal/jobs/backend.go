@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // Backend has the jobs of one agent. It is a part of the released server.Backend, and cannot grow.
@@ -76,7 +77,7 @@ type Canceller interface {
 
 // sharedBackend is a Backend that tells users apart. Backend is released API and cannot grow.
 type sharedBackend interface {
-	OwnedBy(owner string) Lister
+	OwnedBy(owner ownership.Identity) Lister
 	CancellingAs(user string) Canceller
 }
 

@@ -2,6 +2,8 @@ package jobs
 
 import (
 	"context"
+	"net/http"
+	"net/url"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/content"
@@ -11,26 +13,41 @@ import (
 // The caller of an operation is USER@HOST, see tasks.Options.Owner. The agent that receives a request from a client names
 // the caller, and passes the name on with the request. Other nodes cannot check it.
 
-// Headers of requests to other nodes. The user and the caller are escaped as in a query.
+// Headers of requests to other nodes. Names are escaped as in a query.
 const (
 	AskerHeader  = "Scagent-Node" // the id of the node that asks
 	UserHeader   = "Scagent-User"
 	CallerHeader = "Scagent-Caller"
+
+	FirstHostHeader = "Scagent-First-Host" // an older leader ignores it, and then only reuses less
 )
+
+// Caller has the values for the fields of tasks.Options with these names.
+type Caller struct{ Owner, FirstHost string }
 
 type callerKey struct{}
 
-// WithCaller returns a context whose caller is the result of name. Few operations need the name, so it is computed on demand.
-func WithCaller(ctx context.Context, name func() string) context.Context {
-	return context.WithValue(ctx, callerKey{}, name)
+// WithCaller returns a context whose caller is the result of find. Few operations need it, so it is computed on demand.
+func WithCaller(ctx context.Context, find func() Caller) context.Context {
+	return context.WithValue(ctx, callerKey{}, find)
 }
 
 // CallerOf returns the caller of the request with this context, or "" if the caller is unknown.
-func CallerOf(ctx context.Context) string {
-	if name, ok := ctx.Value(callerKey{}).(func() string); ok {
-		return name()
+func CallerOf(ctx context.Context) string { return findCaller(ctx).Owner }
+
+func findCaller(ctx context.Context) Caller {
+	if find, ok := ctx.Value(callerKey{}).(func() Caller); ok {
+		return find()
 	}
-	return ""
+	return Caller{}
+}
+
+// addTo names the caller in the header of a request to another node.
+func (c Caller) addTo(h http.Header) {
+	h.Set(CallerHeader, url.QueryEscape(c.Owner))
+	if c.FirstHost != "" {
+		h.Set(FirstHostHeader, url.QueryEscape(c.FirstHost))
+	}
 }
 
 // sender is the node that has forwarded a submission.

@@ -117,20 +117,14 @@ func askPools[T any](ctx context.Context, o *Owners, path string) (answers []T) 
 	return answers
 }
 
-// listOfPool joins the lists of each member pool. The list is incomplete if keepers do not answer. Older keepers list
-// runs in place of jobs. If they reject another parameter, that is the error, because the list would silently lack
-// their jobs.
+// listOfPool joins the lists of each member pool. The list is incomplete if keepers do not answer. If they reject a
+// parameter that is not optional, that is the error, because the list would silently lack their jobs.
 func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Values) (all List[T], err error) {
 	pools := o.presentPools()
 	all.Incomplete = len(pools) == 0 && o.hasKeepers()
 
 	for _, pool := range pools {
-		list, err := queryPool[[]T](ctx, o, pool, path+"?"+query.Encode())
-		if schema.RejectsJobParameter(err) {
-			older := maps.Clone(query)
-			older.Del(schema.JobParameter)
-			list, err = queryPool[[]T](ctx, o, pool, path+"?"+older.Encode())
-		}
+		list, err := queryList[T](ctx, o, pool, path, query)
 		if schema.UnknownParameter(err) != "" {
 			return all, o.attribute(err, pool)
 		}
@@ -139,6 +133,23 @@ func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Va
 		all.Items = append(all.Items, list...)
 	}
 	return all, nil
+}
+
+// optionalParameters only refine a list. Older keepers list runs in place of jobs, and know an owner only by its present name.
+var optionalParameters = []string{schema.JobParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}
+
+// queryList gets a list of a member pool, without the optional parameters that it rejects.
+func queryList[T any](ctx context.Context, o *Owners, pool, path string, query url.Values) ([]T, error) {
+	query = maps.Clone(query)
+	for {
+		list, err := queryPool[[]T](ctx, o, pool, path+"?"+query.Encode())
+
+		rejected := schema.UnknownParameter(err)
+		if !query.Has(rejected) || !slices.Contains(optionalParameters, rejected) {
+			return list, err
+		}
+		query.Del(rejected)
+	}
 }
 
 // byAge sorts a list with ids of several nodes, the oldest first.

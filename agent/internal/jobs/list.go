@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // The default and the maximum length of a list.
@@ -26,17 +27,15 @@ type List[T any] struct {
 
 // Filter selects the elements of a list.
 type Filter struct {
-	Limit  int    // 0: DefaultListed
-	Owner  string // USER@HOST; empty: all
-	Rounds bool   // each job is listed once, with its newest results
+	Limit  int                // 0: DefaultListed
+	Owner  ownership.Identity // zero: all
+	Rounds bool               // each job is listed once, with its newest results
 }
 
 // query returns the filter for the keepers.
 func (f Filter) query() url.Values {
-	q := url.Values{"limit": {strconv.Itoa(f.limit())}}
-	if f.Owner != "" {
-		q.Set(schema.OwnerParameter, f.Owner)
-	}
+	q := schema.OwnerQuery(f.Owner)
+	q.Set("limit", strconv.Itoa(f.limit()))
 	if f.Rounds {
 		q.Set(schema.JobParameter, "1")
 	}
@@ -44,6 +43,8 @@ func (f Filter) query() url.Values {
 }
 
 func (f Filter) limit() int { return cmp.Or(f.Limit, DefaultListed) }
+
+func (f Filter) hasOwner() bool { return f.Owner.Owner != "" }
 
 // TaskFilter selects the elements of a list of tasks.
 type TaskFilter struct {
@@ -78,7 +79,7 @@ func (svc *Service) listerFor(f Filter) (Lister, error) {
 	switch {
 	case f.Limit < 0 || f.Limit > MaxListed:
 		return nil, schema.BadRequest("limit is %d; want 1 to %d", f.Limit, MaxListed)
-	case f.Owner == "":
+	case !f.hasOwner():
 		return svc.backend, nil
 	case !knowsOwners:
 		return nil, schema.RejectParameter(schema.OwnerParameter, "this agent knows no owners")
@@ -120,7 +121,7 @@ func (svc *Service) ownRuns(lister Lister, f Filter) []schema.RunSummary {
 	}
 
 	list := append([]schema.RunSummary{}, svc.newestJobs(lister, f.limit())...)
-	if f.Owner != "" {
+	if f.hasOwner() {
 		svc.markScheduledRuns(list)
 	}
 	return list

@@ -141,7 +141,7 @@ func (o *Owners) newRequest(ctx context.Context, node string, r Request, body io
 	}
 	if r.Method == http.MethodPost {
 		req.Header.Set(UserHeader, url.QueryEscape(schema.UserOf(ctx)))
-		req.Header.Set(CallerHeader, url.QueryEscape(CallerOf(ctx)))
+		findCaller(ctx).addTo(req.Header)
 	}
 	if ticket, ok := ctx.Value(ticketKey{}).(string); ok {
 		req.Header.Set(TicketHeader, ticket)

@@ -87,7 +87,10 @@ func (p Provenance) header() http.Header {
 // parseOptions returns the options of a new job, with its submitter. ctx is that of the request.
 func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, error) {
 	opt, err := o.Options()
-	opt.Owner = CallerOf(ctx)
+
+	caller := findCaller(ctx)
+	opt.Owner = caller.Owner
+	opt.FirstHost = caller.FirstHost
 	if s := senderOf(ctx); s != nil {
 		opt.From = s.node
 	}

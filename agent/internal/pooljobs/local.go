@@ -47,6 +47,7 @@ func (s *Service) local(mayList bool) (list []schema.PoolJob) {
 	for _, j := range s.Master.OpenJobs(maxJobs) {
 		job := schema.PoolJob{
 			Owner:    j.Owner,
+			From:     j.From,
 			Name:     j.Name,
 			Slots:    j.Slots,
 			Running:  j.Running,

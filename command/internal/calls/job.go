@@ -90,7 +90,7 @@ func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *repl
 	}
 
 	f.noticeWarnings(t)
-	f.plan.Own = t.Owner == f.to.Owner
+	f.plan.Own = f.to.Owns(t)
 	f.write(ctx, t, answer) // the answer has an error
 	return answer
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -124,7 +125,7 @@ func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []str
 		return ids, nil
 	}
 
-	others := render.Prefixed(", including those of ", otherOwners(runs, info.Owner))
+	others := render.Prefixed(", including those of ", otherOwners(runs, schema.IdentityOf(&info)))
 	question := fmt.Sprintf("cancel %d %s with %d %s%s?", len(runs), tasks.Plural(len(runs), "run", "runs"), open, tasks.Plural(open, "task", "tasks"), others)
 	if confirmed := e.Confirm(question); !confirmed {
 		return nil, errors.New("nothing was cancelled")

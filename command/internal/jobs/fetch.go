@@ -174,11 +174,18 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 
 	f := &Fetcher{
 		o:      o,
-		To:     transfer.ResultWriter{Client: cl, Dir: o.OutDir, Elsewhere: true, Owner: info.Owner, Only: only},
+		To:     transfer.ResultWriter{Client: cl, Dir: o.OutDir, Elsewhere: true, Only: only},
 		tasks:  map[tasks.ID]bool{},
 		client: cl,
 		here:   strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,
 	}
+
+	f.To.Owner = schema.IdentityOf(&info)
+	f.To.From = s.From
+	if !f.here { // an earlier name of this host may be that of another one now
+		f.To.Owner.Hosts = nil
+	}
+
 	f.layout = transfer.NewLayout(s, f.allowed)
 	return f, nil
 }
@@ -186,7 +193,7 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEvent) error {
 	t := event.Result
 	f.hasLargeValue = f.hasLargeValue || len(t.Result) > tasks.MaxValueBytes
-	f.isOthers = t.Owner != "" && t.Owner != f.To.Owner
+	f.isOthers = t.Owner != "" && !f.To.Owns(t)
 
 	if dropped := outcome.DroppedFiles(t); dropped != "" {
 		return fmt.Errorf("task %s was cancelled, and %s", t.ID.Short(), dropped)

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
@@ -22,7 +23,7 @@ func onlyMine(ctx context.Context, cl *client.Client) (*client.Client, error) {
 	if info.Owner == "" {
 		return nil, cmdutil.OldAgentError{What: release.Owners.Name}
 	}
-	return cl.OwnedBy(info.Owner), nil
+	return cl.Mine(&info), nil
 }
 
 // noteJobsWithoutOwner says how many open jobs of this host an older version has accepted. They may be this user's, but
@@ -38,10 +39,10 @@ func noteJobsWithoutOwner(ctx context.Context, e *cmdutil.Env, cl *client.Client
 }
 
 // otherOwners returns the owners of runs, except one, as a list for people.
-func otherOwners(runs []api.RunSummary, self string) string {
+func otherOwners(runs []api.RunSummary, self ownership.Identity) string {
 	var others []string
 	for _, r := range runs {
-		if r.Owner != "" && r.Owner != self {
+		if r.Owner != "" && !self.IsCalled(r.Owner) {
 			others = append(others, r.Owner)
 		}
 	}

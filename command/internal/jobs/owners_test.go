@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks/ownership"
 )
 
 func TestTableNamesOwnersOnlyIfThereAreSeveral(t *testing.T) {
@@ -25,7 +26,7 @@ func TestTableNamesOwnersOnlyIfThereAreSeveral(t *testing.T) {
 
 func TestQuestionNamesEachOtherOwnerOnce(t *testing.T) {
 	runs := []api.RunSummary{{Owner: "cy@n1"}, {Owner: "ann@n1"}, {}, {Owner: "bob@n1"}, {Owner: "cy@n1"}}
-	if got, want := otherOwners(runs, "ann@n1"), "bob@n1, cy@n1"; got != want {
+	if got, want := otherOwners(runs, ownership.Identity{Owner: "ann@n1"}), "bob@n1, cy@n1"; got != want {
 		t.Errorf("otherOwners = %q, want %q", got, want)
 	}
 }

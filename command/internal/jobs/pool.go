@@ -30,7 +30,7 @@ func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		if err != nil {
 			return err
 		}
-		o.filter.owner = info.Owner
+		all.Jobs = slices.DeleteFunc(all.Jobs, func(j schema.PoolJob) bool { return !isMine(&j, &info) })
 	}
 
 	list := slices.DeleteFunc(all.Jobs, func(j schema.PoolJob) bool { return !o.filter.hasOwner(j.Owner) })
@@ -71,4 +71,12 @@ func pointToPool(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	if slices.ContainsFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" && m.Busy > 0 }) {
 		e.Note("slots of other hosts are busy; to see for whom, on a host that may submit: scagent tasks -pool")
 	}
+}
+
+// isMine reports whether a job belongs to the user who has received info.
+func isMine(j *schema.PoolJob, info *api.Info) bool {
+	if j.ID.IsZero() { // of another agent, such as a temporary one on this host
+		return j.Owner == info.Owner
+	}
+	return schema.IdentityOf(info).Owns(j.Owner, j.From)
 }

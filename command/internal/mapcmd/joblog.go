@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -210,7 +212,7 @@ func parseJob(line string) (seq int, ok bool, command string, err error) {
 }
 
 // nameJoblog tells the agent which checkpoints belong to the joblog. It must be called before that file is made.
-func (m *mapper) nameJoblog(r *api.BatchRequest) {
+func (m *mapper) nameJoblog(ctx context.Context, r *api.BatchRequest) {
 	o := m.o
 	if o.joblog == "" || m.template.common.Checkpoint == nil {
 		return
@@ -224,8 +226,15 @@ func (m *mapper) nameJoblog(r *api.BatchRequest) {
 		return
 	}
 
-	host, _ := os.Hostname()
+	host := m.firstHostname(ctx)
 	path, _ := filepath.Abs(o.joblog)
 	r.Joblog = fmt.Sprintf("%x", sha256.Sum256([]byte(host+"\n"+path)))
 	r.Resumes = resumes
+}
+
+// firstHostname returns the name that this host had at the first start of its agent. With an older agent, it returns the present one.
+func (m *mapper) firstHostname(ctx context.Context) string {
+	info, _ := m.Client.Info(ctx) // the submission reports an agent that does not answer
+	present, _ := ownership.Hostname()
+	return cmp.Or(info.FirstHostname, present)
 }

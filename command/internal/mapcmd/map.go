@@ -80,7 +80,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 // sendInputs runs a task for each input, and follows the run.
 func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 	request := m.request()
-	m.nameJoblog(&request)
+	m.nameJoblog(ctx, &request)
 
 	list := m.openLister()
 	defer list.close()

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -31,22 +29,7 @@ type taskMaker struct {
 }
 
 func newTaskMaker(o *mapOptions, template *taskTemplate) taskMaker {
-	return taskMaker{o: o, template: template, place: DraftPlace(), results: map[uint64]int32{}, seed: maphash.MakeSeed()}
-}
-
-// DraftPlace returns the tasks.Draft.Place of this process.
-func DraftPlace() string {
-	host, _ := os.Hostname()
-	dir, _ := os.Getwd()
-	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = resolved
-	}
-
-	name := strconv.Itoa(os.Getuid())
-	if u, err := user.Current(); err == nil {
-		name = u.Username
-	}
-	return fmt.Sprintf("%s on %s in %q", name, host, dir)
+	return taskMaker{o: o, template: template, place: CurrentPlace().String(), results: map[uint64]int32{}, seed: maphash.MakeSeed()}
 }
 
 // bareTask returns the task of an input without the files of that input. After a flagError, all other inputs have the same error.

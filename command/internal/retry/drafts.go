@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -17,17 +18,23 @@ import (
 
 // packDrafts sends the files that tasks of a map have never got. Their paths come from the agent, so it reads them only at the
 // place of that map. The agent has checked the user.
-func (r *retrier) packDrafts(ctx context.Context, drafts map[uint32]tasks.Draft) (map[uint32]schema.DraftFiles, error) {
+func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint32]tasks.Draft) (map[uint32]schema.DraftFiles, error) {
 	if len(drafts) == 0 {
 		return nil, nil
 	}
 
-	here := mapcmd.DraftPlace()
+	info, err := r.client.Info(ctx)
+	if err != nil {
+		return nil, err
+	}
+	isOfThisHost := strings.HasPrefix(info.ID, job.Owner()) // a job with drafts stays with the agent of its map
+
+	here := mapcmd.CurrentPlace()
 	all := map[uint32]schema.DraftFiles{}
 	elsewhere := ""
 
 	for index, d := range drafts {
-		if d.Place != here {
+		if !isOfThisHost || !here.Matches(d.Place) {
 			elsewhere = d.Place
 			continue
 		}

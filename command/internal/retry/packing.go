@@ -52,7 +52,7 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 	shared := r.sent
 
 	var err error
-	if request.Drafts, err = r.packDrafts(ctx, preview.Drafts); err != nil {
+	if request.Drafts, err = r.packDrafts(ctx, j.id, preview.Drafts); err != nil {
 		return nil, err
 	}
 	if len(r.o.perInputs) > 0 {

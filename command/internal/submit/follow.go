@@ -33,8 +33,9 @@ type follower struct {
 
 	files transfer.ResultWriter // for all tasks, so that it notices results whose names collide
 
-	earlier bool // -key has selected an earlier job
-	kept    bool // the keepers have the job
+	earlier bool   // -key has selected an earlier job
+	kept    bool   // the keepers have the job
+	from    string // the node that has handed it to them
 
 	ended   int // tasks whose results have arrived
 	endings outcome.Endings
@@ -50,6 +51,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	s := stream.Submitted()
 	f.earlier = s.Duplicate
 	f.kept = s.From != ""
+	f.from = s.From
 
 	// One task stands for all while a job for several workers waits for other jobs.
 	mayGrow := f.endings.Several && len(s.Tasks) == 1
@@ -285,5 +287,5 @@ func (f *follower) owns(ctx context.Context, t *api.TaskStatus) bool {
 	}
 
 	info, err := f.Client.Info(ctx)
-	return err == nil && info.Owner == t.Owner
+	return err == nil && schema.IdentityOf(&info).Owns(t.Owner, f.from)
 }

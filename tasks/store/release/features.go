@@ -253,6 +253,8 @@ var (
 	BatchStarts     = add(&Feature{Since: Seven, Name: "the starts among the events of a batch", Request: []string{"starts"}, Local: true})
 	StoredSummaries = add(&Feature{Since: Seven, Name: "the summary of a -pipe"})
 	NamedResults    = add(&Feature{Since: Seven, Name: "the names of the earlier results in a checkpoint"})
+
+	_ = add(&Feature{Since: Seven, Name: "-mine under another host name", Request: []string{"owner_hosts", "owner_node"}, Local: true})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

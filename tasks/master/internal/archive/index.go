@@ -80,7 +80,7 @@ func (l *listing) endedIDsOfOwner(s *record.Scanner) (ids []tasks.ID) {
 		for _, id := range some {
 			if block.Compare(id) != 0 {
 				r, _, err := l.ar.Task(id)
-				selected = err == nil && l.Owner.Selects(r.Owner)
+				selected = err == nil && l.ar.Selects(l.Owner, r.Run, r.Owner)
 				block = l.ar.cachedSpan(id)
 			}
 			if selected {

@@ -6,15 +6,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// OwnerFilter is the owner whose jobs a list has.
-type OwnerFilter string
-
-// AnyOwner selects all jobs, also those without an owner.
-const AnyOwner OwnerFilter = ""
-
-// Selects reports whether the list has the jobs of an owner.
-func (f OwnerFilter) Selects(owner string) bool { return f == AnyOwner || string(f) == owner }
-
 // Query selects the tasks of a list. Its cost depends on what it returns, not on how many tasks are in other states.
 type Query struct {
 	Owner  OwnerFilter

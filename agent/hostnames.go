@@ -1,0 +1,107 @@
+package agent
+
+import (
+	"context"
+	"path/filepath"
+	"reflect"
+	"slices"
+
+	"github.com/scagent/scagent/agent/home"
+)
+
+// namesFile is the file in the state directory with the hostNames. They are not in hostFile, because older releases
+// rewrite that.
+const namesFile = "names.json"
+
+// maxNames limits hostNames.Names.
+const maxNames = 64
+
+// hostNames is what a state directory remembers of the names of its host; see package ownership.
+type hostNames struct {
+	Machine  string   `json:"machine"`  // as in hostID
+	Hostname string   `json:"hostname"` // at the first start
+	Names    []string `json:"names"`    // of the node without Config.Name: the first one, then by their last use
+}
+
+// rememberNames restores the names of this host, and adds the present one.
+func (a *Agent) rememberNames(context.Context) error {
+	if a.cfg.Temporary {
+		return nil
+	}
+
+	stored := readHostNames(a.home.StateDir)
+	now := hostIDOf(a.home.StateDir)
+
+	a.names = stored
+	if len(stored.Names) == 0 {
+		a.names = namesOfLastStart(a.home)
+	}
+	if !a.names.applyTo(&now, a.home.N) {
+		a.names = hostNames{Hostname: now.Name}
+	}
+	a.names.Machine = now.Machine
+	a.names.add(nodeName(now.Name, a.home.N))
+
+	if names := a.ownerHosts(); len(names) > 0 && names[0] != a.name {
+		a.queue.firstHost = names[0]
+	}
+
+	if reflect.DeepEqual(a.names, stored) {
+		return nil
+	}
+	if err := home.WriteJSON(a.home.Path(namesFile), a.names); err != nil {
+		a.logger.Warn("agent: under another host name, new jobs may not count as those of their users", "err", err)
+	}
+	return nil
+}
+
+// ownerHosts returns the names that the owners of this node's jobs can have. It returns nil for a configured name, which
+// is an identity by the choice of the user.
+func (a *Agent) ownerHosts() []string {
+	if a.cfg.Name != "" {
+		return nil
+	}
+	return slices.Clone(a.names.Names)
+}
+
+// readHostNames returns the names in a state directory, or none.
+func readHostNames(stateDir string) (h hostNames) {
+	if !home.ReadJSON(filepath.Join(stateDir, namesFile), &h) {
+		return hostNames{}
+	}
+	return h
+}
+
+// namesOfLastStart returns the one name that an older release has left, or none.
+func namesOfLastStart(h *home.Home) hostNames {
+	last, _ := readHostID(h.StateDir)
+	if last.Name == "" {
+		return hostNames{}
+	}
+	return hostNames{Machine: last.Machine, Hostname: last.Name, Names: []string{nodeName(last.Name, h.N)}}
+}
+
+// applyTo reports whether these are the names of a host, and not of one whose state directory it has got. Network cards
+// do not count, because a laptop may change their addresses together with its name.
+func (h *hostNames) applyTo(host *hostID, n int) bool {
+	if len(h.Names) == 0 {
+		return false
+	}
+
+	hasKeptName := h.Names[len(h.Names)-1] == nodeName(host.Name, n)
+	return h.Machine == host.Machine || hasKeptName
+}
+
+// add makes a name the last one. The first name keeps its place, so it can occur twice.
+func (h *hostNames) add(name string) {
+	if len(h.Names) == 0 || slices.Equal(h.Names, []string{name}) {
+		h.Names = []string{name}
+		return
+	}
+
+	later := slices.DeleteFunc(slices.Clone(h.Names[1:]), func(other string) bool { return other == name })
+	later = append(later, name)
+
+	excess := max(0, 1+len(later)-maxNames)
+	h.Names = slices.Concat(h.Names[:1], later[excess:])
+}

@@ -1,0 +1,34 @@
+package archive
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/ownership"
+)
+
+// OwnerFilter is the user whose jobs a list has.
+type OwnerFilter struct{ *ownership.Identity }
+
+// AnyOwner selects all jobs, also those without an owner.
+var AnyOwner OwnerFilter
+
+// Selects reports whether the list has the job with these options.
+func (f OwnerFilter) Selects(o *tasks.Options) bool {
+	return f == AnyOwner || f.Owns(o.Owner, o.From)
+}
+
+// Selects is OwnerFilter.Selects for a run in the journal. Results and totals lack the submitting node, so it may have to
+// read the submission.
+func (ar *Archive) Selects(f OwnerFilter, run tasks.ID, owner string) bool {
+	switch {
+	case f == AnyOwner:
+		return true
+	case !f.IsCalled(owner):
+		return false
+	case f.Node == "":
+		return true
+	}
+
+	rec, err := record.Read[record.Run](ar.journal, record.KindRun, run)
+	return err == nil && f.Selects(&rec.Options)
+}
