@@ -82,3 +82,29 @@ func TestWordThatResemblesColumnGetsWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestUnknownColumnGetsWarningDespiteQuiet(t *testing.T) {
+	t.Parallel()
+	for word, said := range map[string]string{
+		"{genome}":         `{genome} is not a column and stays as plain text (columns: "sample", "point")`,
+		"{genome/.}.fa":    "{genome} is not a column",
+		"{Größe in mm}":    "{Größe in mm} is not a column",
+		"{smaple}":         `did you mean the column "sample"? (columns: "sample", "point")`,
+		"{print}":          "",
+		"{print NF}":       "",
+		"{ print $1 }":     "",
+		"NR==1{next}{n++}": "",
+		"${genome}":        "",
+		"{a..z} {1..3}":    "",
+		`{"genome": 1}`:    "",
+	} {
+		t.Run(word, func(t *testing.T) {
+			out, got := cmdtest.DryRunOf(t, strings.NewReader("sample\tpoint\ns\t1\n"), "-q", "-header", "x", "{sample}", word)
+
+			if !strings.Contains(out, word) {
+				t.Errorf("the task is %q, want it with the text %s", out, word)
+			}
+			cmdtest.WantMessage(t, got, said)
+		})
+	}
+}

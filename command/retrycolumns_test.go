@@ -15,6 +15,9 @@ func TestRetryWarnsOfMistypedColumn(t *testing.T) {
 			u.t.Errorf("the messages are %q, want no warning", u.stderr)
 		}
 
+		u.run(1, "retry -q -wait %s -- fail {genome}", id)
+		u.wantMessage(`{genome} is not a column and stays as plain text (columns: "name", "size")`)
+
 		u.run(0, "retry -wait %s -- echo {nmae}", id)
 		u.wantMessage(`{nmae} is not a column and stays as plain text; did you mean the column "name"?`)
 	})

@@ -115,7 +115,8 @@ func TestUnevenColumnsWarning(t *testing.T) {
 		{"-colsep , echo {2} {}", "a,b\nd,e,f\ng,h,i", "echo b a b\necho e d e f\necho h g h i\n",
 			"scagent: standard input: the input that begins with \"d\" has 3 columns, more than the first line; only {} has the others\n"},
 		{"-header echo {a}", "", "", "scagent: standard input has no inputs; with -header the first is the name of its column\n"},
-		{"-header -func f {b}", "a\n1\n", "", "scagent: argument 1, \"{b}\", is neither JSON nor a replacement string; write ::: before the inputs\n"},
+		{"-header -func f {b}", "a\n1\n", "", "scagent: {b} is not a column and stays as plain text (columns: \"a\")\n" +
+			"scagent: argument 1, \"{b}\", is neither JSON nor a replacement string; write ::: before the inputs\n"},
 	} {
 		if out, said := cmdtest.DryRunOf(t, strings.NewReader(c.stdin), strings.Fields(c.args)...); out != c.out || said != c.said {
 			t.Errorf("map %s prints %q and says %q, want %q and %q", c.args, out, said, c.out, c.said)

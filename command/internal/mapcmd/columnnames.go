@@ -3,27 +3,47 @@ package mapcmd
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// WarnOfMistypedColumns prints a warning for each word in braces that resembles one of the parser's names. Other
-// words in braces are common in commands, as in awk '{print}'.
-func WarnOfMistypedColumns(parser *replacement.Parser, texts []string, note func(string)) {
+// maxColumnListBytes limits the list of columns in a warning.
+const maxColumnListBytes = 2000
+
+var (
+	// plainName matches words that a blank, a dot or a dash joins, unlike {a,b}, {a..z} and {n++}.
+	plainName = text.MustCompile(`^[\pL\pM\pN_]+(?:[ .-][\pL\pM\pN_]+)*$`)
+
+	// awkAction matches the statements of awk that can look like a name.
+	awkAction = text.MustCompile(`^\s*(?:print|printf|next|nextfile|exit|getline|break|continue|return|delete)(?:\s|$)`)
+)
+
+// WarnOfUnknownColumns prints a warning for each name in braces that the parser lacks. Code in braces gets none, as in
+// awk '{print}'.
+func WarnOfUnknownColumns(parser *replacement.Parser, texts []string, warn func(string)) {
+	if len(parser.Names) == 0 {
+		return
+	}
+	columns := tasks.Shorten(strings.Join(lists.Map(parser.Names, strconv.Quote), ", "), maxColumnListBytes)
+
 	warned := map[string]bool{}
 	for _, text := range texts {
 		for _, name := range parser.UnknownNames(text) {
 			advice := columnAdvice(name, parser.Names)
-			if advice == "" || warned[name] {
+			isName := advice != "" || plainName.MatchString(name)
+			if !isName || awkAction.MatchString(name) || warned[name] {
 				continue
 			}
 
 			warned[name] = true
-			note(fmt.Sprintf("%s%s%s is not a column and stays as plain text; %s", parser.Left, name, parser.Right, advice))
+			word := parser.Left + name + parser.Right
+			warn(fmt.Sprintf("%s is not a column and stays as plain text%s (columns: %s)", word, render.Prefixed("; ", advice), columns))
 		}
 	}
 }

@@ -44,6 +44,8 @@ type mapOptions struct {
 	stdinAgain io.Reader // see secondReader
 	raw        []rawFlag
 	each       perInput
+
+	warn func(string) // prints even with -q
 }
 
 // parallelFlags are flags of GNU parallel that have another name here, for error messages.
@@ -60,6 +62,7 @@ var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "task"
 func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.Options.Defaults()
 	o.each.env = map[string]replacement.Word{}
+	o.warn = func(string) {}
 	f.Mixed = false
 	f.Others = parallelFlags
 	f.Finish = o.check

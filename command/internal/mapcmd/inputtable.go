@@ -285,7 +285,7 @@ var tabs = regexp.MustCompile(`\t`)
 
 func (o *shape) define(f *cmdflag.Set) {
 	f.Add(cmdflag.FuncValue(o.setColsep), "colsep", "split each input into the columns {1} {2} … where `REGEXP` matches. Blanks around columns are removed, and if REGEXP is one character also the quotes of CSV. A cell in quotes may contain that character and line breaks")
-	f.Bool(&o.header, "header", "the first input of each source names its columns, to use as {NAME} {NAME.} and so on. Without -colsep, tabs separate columns. A word in braces that only resembles a name gets a warning")
+	f.Bool(&o.header, "header", "the first input of each source names its columns, to use as {NAME} {NAME.} and so on. Without -colsep, tabs separate columns. A name in braces that is not a column stays text, and gets a warning even with -q")
 	f.Bool(&o.noQuotes, "no-quotes", "read all quotes in the inputs as text, so that each line is a row; for tables from cut, awk or a database")
 	f.Int(&o.perTask, "N", "give each task `COUNT` inputs, {1} to {COUNT}. -in {} and -out {}.gz then name a file for each of them. With 0, a task has one input, and the command does not contain it")
 	f.Add(cmdflag.FuncValue(o.setStandIn), "I", "use `STRING` instead of {}. Then all strings with braces are plain text. If STRING is a pair of brackets, as in -I [], there are also [.] [/] [1] and so on")
@@ -356,7 +356,7 @@ func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error)
 	}
 
 	o.table.command = lists.Map(o.commandTexts(), o.parseWord)
-	if err := o.checkColumns(note); err != nil {
+	if err := o.checkColumns(); err != nil {
 		return err
 	}
 	o.warnOfInputAsCode(note)

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Command is "scagent map".
@@ -14,6 +15,8 @@ var Command = cmdutil.WithOptions(mapFlags, runMap)
 
 // runMap runs a task for each input.
 func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
+	o.warn = func(text string) { e.Note("%s", printable.Text(text)) }
+
 	p := transfer.NewPacker(e.InformOf)
 	readsLists := o.array == nil && !o.pipe.on
 	if e.InTerminal && readsLists && slices.ContainsFunc(o.sources, source.isStdin) {

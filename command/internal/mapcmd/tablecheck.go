@@ -102,7 +102,7 @@ func (u *columnUse) nameFor(cells []string) string {
 
 // checkColumns returns an error if the command line refers to a column that the table has, but that map cannot see. Each
 // task would get the word in braces instead of its cell. Other words in braces stay text.
-func (o *mapOptions) checkColumns(note func(string)) error {
+func (o *mapOptions) checkColumns() error {
 	if o.colsep == nil {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (o *mapOptions) checkColumns(note func(string)) error {
 	}
 
 	if o.header {
-		WarnOfMistypedColumns(o.parser(), texts, note)
+		WarnOfUnknownColumns(o.parser(), texts, o.warn)
 	}
 	return nil
 }

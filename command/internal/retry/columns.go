@@ -10,8 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// warnOfBraces prints the warnings of map about the words in braces of the new command: a word that only resembles the
-// name of a column, and an input in the script of a shell.
+// warnOfBraces prints the warnings of map about the words in braces of the new command: a name that is not a
+// column, and an input in the script of a shell.
 func (r *retrier) warnOfBraces(ctx context.Context, job tasks.ID) {
 	hasBrace := func(word string) bool { return strings.Contains(word, "{") }
 	if !slices.ContainsFunc(r.o.Operands, hasBrace) {
@@ -26,6 +26,6 @@ func (r *retrier) warnOfBraces(ctx context.Context, job tasks.ID) {
 	first := preview.Inputs[0]
 	parser := &replacement.Parser{Left: "{", Right: "}", Width: len(first.Values), Names: first.Names}
 	note := func(text string) { r.env.Note("%s", text) }
-	mapcmd.WarnOfMistypedColumns(parser, r.o.Operands, note)
+	mapcmd.WarnOfUnknownColumns(parser, r.o.Operands, note)
 	mapcmd.WarnOfInputInScript(parser, r.o.Operands, note)
 }
