@@ -127,7 +127,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.StartFlags(f)
 
 	o.Common.Define(f)
-	submit.OptionsFlag(f)
+	o.OptionsFlag(f)
 	o.Local.Define(f)
 	for _, n := range notOfMap {
 		f.Std.BoolFunc(n, "", func(string) error { return nil })

@@ -38,6 +38,8 @@ type inputTable struct {
 	blocks  *blockReader       // with -pipe, in place of the lists
 	command []replacement.Word // the operands, or the line of -shell
 
+	inspect func(replacement.Input) // gets each input before its task is made; may be nil
+
 	// claimed says that inputs or closeUnread closes the lists. They may run in different goroutines.
 	claimed atomic.Bool
 }
@@ -151,6 +153,16 @@ func (t *inputTable) splitColumns(l *valueList, value string) []string {
 
 // inputs yields the inputs, one after the other; an error is the last.
 func (t *inputTable) inputs(yield func(replacement.Input, error) bool) {
+	t.read(func(in replacement.Input, err error) bool {
+		if err == nil && t.inspect != nil {
+			t.inspect(in)
+		}
+		return yield(in, err)
+	})
+}
+
+// read is inputs without inspect.
+func (t *inputTable) read(yield func(replacement.Input, error) bool) {
 	if wasClosed := t.claimed.Swap(true); wasClosed {
 		return
 	}

@@ -24,11 +24,14 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	}
 
 	o.stdinAgain = secondReader(e.Stdin)
+	stdinAhead := secondReader(e.Stdin)
 	err := o.openSources(transfer.WithLateEnd(e.Stdin), p.Note)
 	defer o.table.closeUnread()
 	if err != nil {
 		return 0, err
 	}
+
+	o.reportReach(e, stdinAhead)
 
 	defer o.BeginReuse(e, p)()
 

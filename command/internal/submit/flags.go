@@ -88,6 +88,9 @@ type Options struct {
 	Local  agentcmd.LocalOptions
 	Reuser *Reuser // nil without -reuse; BeginReuse sets it
 
+	preset     optionsFile
+	taskScript string // the file that a task object of the original names
+
 	inputNames  map[listedName]bool // see addInputTo
 	typedInputs []typedInput
 }
@@ -153,7 +156,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Bool(&o.noPrefix, "no-prefix", "with several targets, print no names before lines")
 
 	o.Common.Define(f)
-	OptionsFlag(f)
+	o.OptionsFlag(f)
 	o.Local.Define(f)
 
 	f.Finish = func(operands []string) error {

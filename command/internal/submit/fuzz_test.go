@@ -89,7 +89,7 @@ func FuzzTaskFile(f *testing.F) {
 		}
 		defer bounds.Check(t)()
 		var r api.SubmitRequest
-		if err := readTaskFile(file, nil, &transfer.Packer{Note: func(string) {}}, &r); err != nil {
+		if err := new(Options).readTaskFile(file, nil, &transfer.Packer{Note: func(string) {}}, &r); err != nil {
 			cmdtest.CheckMessage(t, string(b), err)
 		} else if text, _ := text.Decode(b); !json.Valid(text) {
 			t.Errorf("%q was accepted", b)

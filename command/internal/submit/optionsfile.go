@@ -11,14 +11,29 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// OptionsFlag defines -options.
-func OptionsFlag(f *cmdflag.Set) {
-	f.Text(new(string), "options", "read options from `FILE`, a JSON object whose keys are flags, such as {\"reuse\": true, \"in\": [\"lib\"]}. The command line wins, and adds to lists. The file cannot choose the agent or the pool")
-	f.Preset = func(args []string) error { return presetFromFile(f, args) }
+// optionsFile is the file of -options.
+type optionsFile struct {
+	path   string      // empty: there is none
+	values []FlagValue // that the command line has not replaced
+	line   typedLine
 }
 
-// presetFromFile sets the flags from the file of -options, if args name one.
-func presetFromFile(f *cmdflag.Set, args []string) error {
+// FlagValue is one value of a flag.
+type FlagValue struct{ Flag, Text string }
+
+// sets reports whether the file has given a flag a value.
+func (file *optionsFile) sets(flag string) bool {
+	return slices.ContainsFunc(file.values, func(v FlagValue) bool { return v.Flag == flag })
+}
+
+// OptionsFlag defines -options.
+func (o *Options) OptionsFlag(f *cmdflag.Set) {
+	f.Text(new(string), "options", "read options from `FILE`, a JSON object whose keys are flags, such as {\"reuse\": true, \"in\": [\"lib\"]}. The command line wins, and adds to lists. A local path may begin with ~/. One line names the variables and the paths outside this directory that the file uses. It cannot choose the agent or the pool")
+	f.Preset = func(args []string) error { return o.preset.load(f, args) }
+}
+
+// load sets the flags from the file of -options, if args name one.
+func (file *optionsFile) load(f *cmdflag.Set, args []string) error {
 	line, isValid := scanLine(f, args)
 	paths := line.values["options"]
 	switch {
@@ -30,7 +45,9 @@ func presetFromFile(f *cmdflag.Set, args []string) error {
 		return errors.New("-options is empty; want a file with a JSON object")
 	}
 
-	if err := applyFile(f, paths[0], line); err != nil {
+	file.path = paths[0]
+	file.line = line
+	if err := file.apply(f); err != nil {
 		return fmt.Errorf("-options: %w", err)
 	}
 
@@ -45,26 +62,26 @@ func presetFromFile(f *cmdflag.Set, args []string) error {
 	return nil
 }
 
-func applyFile(f *cmdflag.Set, path string, line typedLine) error {
-	content, err := text.ReadFile(path, flagfile.MaxBytes)
+func (file *optionsFile) apply(f *cmdflag.Set) error {
+	content, err := text.ReadFile(file.path, flagfile.MaxBytes)
 	if err != nil {
 		return err
 	}
 
-	settings, err := flagfile.Parse(path, content, f.Names())
+	settings, err := flagfile.Parse(file.path, content, f.Names())
 	if err != nil {
 		return err
 	}
 
 	for _, s := range settings {
-		if err := applySetting(f, s, line); err != nil {
+		if err := file.applySetting(f, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func applySetting(f *cmdflag.Set, s flagfile.Setting, line typedLine) error {
+func (file *optionsFile) applySetting(f *cmdflag.Set, s flagfile.Setting) error {
 	switch {
 	case s.Flag == "options":
 		return fmt.Errorf("%s: a file cannot include another; copy its keys", s.Position())
@@ -78,9 +95,15 @@ func applySetting(f *cmdflag.Set, s flagfile.Setting, line typedLine) error {
 	}
 
 	for _, value := range values {
-		if line.overrides(s.Flag, value) {
+		value, err := expandHome(s.Flag, value)
+		if err != nil {
+			return fmt.Errorf("%s: ~/ needs a home directory: %w", s.Position(), err)
+		}
+		if file.line.overrides(s.Flag, value) {
 			continue
 		}
+
+		file.values = append(file.values, FlagValue{s.Flag, value})
 		if err := f.SetValue(s.Position(), s.Flag, value); err != nil {
 			return err
 		}

@@ -44,6 +44,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		return 0, err
 	}
 
+	o.reportReach(e, &req.Task.Task)
 	tty.addTo(req)
 
 	return WithSender(e, o, p, func(ctx context.Context, s *Sender) (int, error) {

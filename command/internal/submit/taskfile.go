@@ -19,7 +19,7 @@ import (
 // carries out and not the agent.
 func (o *Options) requestOfFile(stdin io.Reader, p *transfer.Packer) (*api.SubmitRequest, error) {
 	r := &api.SubmitRequest{}
-	if err := readTaskFile(o.task, stdin, p, r); err != nil {
+	if err := o.readTaskFile(o.task, stdin, p, r); err != nil {
 		return nil, err
 	}
 

@@ -169,7 +169,7 @@ const maxTaskFileBytes = 64 << 20
 //	{"task": …, "target": …, "options": …}   the body of POST /v1/tasks
 //	{"kind": …}                              only the task of that body
 //	{"type": …}                              a task object of strongloop/supercluster
-func readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.SubmitRequest) error {
+func (o *Options) readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.SubmitRequest) error {
 	var b []byte
 	var err error
 	if path == "-" {
@@ -196,7 +196,7 @@ func readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.Submi
 	case form.Kind != nil:
 		*r, err = api.ParseRequest(slices.Concat([]byte(`{"task":`), b, []byte("}")))
 	case form.Type != nil:
-		r.Task.Task, err = originalTask(b, filepath.Dir(path), p)
+		r.Task.Task, err = o.originalTask(b, filepath.Dir(path), p)
 	default:
 		err = errors.New(`want an object with "task" or "kind", or with "type" for a task of the original supercluster`)
 	}
@@ -207,7 +207,7 @@ func readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.Submi
 }
 
 // originalTask converts a task object of strongloop/supercluster. Names of files in it are relative to dir.
-func originalTask(b []byte, dir string, p *transfer.Packer) (tasks.Task, error) {
+func (o *Options) originalTask(b []byte, dir string, p *transfer.Packer) (tasks.Task, error) {
 	var file string
 	t, err := original.Task(b, func(name string) (tasks.Content, error) {
 		file = name
@@ -218,6 +218,7 @@ func originalTask(b []byte, dir string, p *transfer.Packer) (tasks.Task, error) 
 	})
 
 	if err == nil && file != "" {
+		o.taskScript = file
 		err = p.PackScript(file, t.Content)
 	}
 	return t, err

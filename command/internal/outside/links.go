@@ -1,0 +1,143 @@
+package outside
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// maxLinks ends a loop of symbolic links.
+const maxLinks = 40
+
+const separator = string(filepath.Separator)
+
+// targets returns the real paths that a path can mean. After a link, ".." leads elsewhere if the path is cleaned first.
+func (p *Paths) targets(file string) []string {
+	targets := []string{p.target(file)}
+	if clean := filepath.Clean(file); clean != file {
+		targets = append(targets, p.target(clean))
+	}
+	return targets
+}
+
+func (p *Paths) target(file string) string { return resolve(join(p.here, file)) }
+
+// join returns a path that starts at dir, unless it is absolute. It keeps each "..".
+func join(dir, file string) string {
+	if filepath.IsAbs(file) {
+		return file
+	}
+	if strings.HasPrefix(filepath.FromSlash(file), separator) { // on Windows, it lacks only the drive
+		return filepath.VolumeName(dir) + file
+	}
+	return dir + separator + file
+}
+
+// resolve is filepath.EvalSymlinks for a file that need not exist. It follows a link to a missing file, as a write does.
+func resolve(file string) string { return new(resolver).resolve(file) }
+
+// resolver counts the links of one path.
+type resolver struct{ links int }
+
+func (r *resolver) resolve(file string) string {
+	if resolved, err := filepath.EvalSymlinks(file); err == nil {
+		return resolved
+	}
+
+	dir, name := filepath.Split(strings.TrimRight(filepath.FromSlash(file), separator))
+	if dir == "" || name == "" {
+		return filepath.Clean(file)
+	}
+	dir = r.resolve(dir)
+	file = filepath.Join(dir, name)
+
+	target, err := os.Readlink(file)
+	if err != nil || r.links == maxLinks {
+		return file
+	}
+	r.links++
+	return r.resolve(join(dir, target))
+}
+
+// AddLinks adds the symbolic links at any depth in a directory. skips gets the slash-separated path of each entry from dir.
+func (p *Paths) AddLinks(dir string, skips func(below string) bool) {
+	visited := map[string]bool{}
+
+	var visit func(sub string)
+	visit = func(sub string) {
+		target := p.target(filepath.Join(dir, sub))
+		if visited[target] {
+			return
+		}
+		visited[target] = true
+
+		entries, _ := os.ReadDir(target) // a file has none
+		for _, entry := range entries {
+			below := path.Join(sub, entry.Name())
+			if entry.Type().IsRegular() || skips(below) {
+				continue
+			}
+			if entry.IsDir() || p.addLink(filepath.Join(dir, below)) {
+				visit(below)
+			}
+		}
+	}
+	visit(".")
+}
+
+// addLink adds a link, and reports whether it stays inside.
+func (p *Paths) addLink(link string) (staysInside bool) {
+	p.Add(link)
+	return p.isInside(p.target(link))
+}
+
+// AddResult adds the place of a result, which may be a directory with links to others.
+func (p *Paths) AddResult(file string) {
+	p.Add(file)
+	if isDir(file) {
+		p.AddLinks(file, func(below string) bool { return !isDir(filepath.Join(file, below)) })
+	}
+}
+
+// AddResults adds the links through which results that match a pattern would leave dir.
+func (p *Paths) AddResults(dir, pattern string) {
+	followed := map[string]bool{} // by target
+
+	glob := tree.Glob{
+		Stat: func(name string) (fs.FileInfo, error) {
+			file := filepath.Join(dir, name)
+			st, err := os.Lstat(file)
+			if err != nil || st.Mode()&fs.ModeSymlink == 0 {
+				return st, err
+			}
+			if !isDir(file) {
+				return st, nil
+			}
+
+			staysInside := p.addLink(file)
+			target := p.target(file)
+			if !staysInside || followed[target] {
+				return nil, fs.ErrNotExist
+			}
+			followed[target] = strings.Contains(pattern, "**") // other patterns cannot loop
+			return os.Stat(file)
+		},
+		List: func(sub string) ([]fs.DirEntry, error) { return os.ReadDir(filepath.Join(dir, sub)) },
+		Found: func(name string, mode fs.FileMode) error {
+			if !mode.IsRegular() {
+				p.AddResult(filepath.Join(dir, name))
+			}
+			return nil
+		},
+	}
+	glob.Match(pattern) // an invalid pattern brings no results
+}
+
+func isDir(file string) bool {
+	st, err := os.Stat(file)
+	return err == nil && st.IsDir()
+}
