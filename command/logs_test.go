@@ -117,7 +117,7 @@ func TestLogsOfRunningTask(t *testing.T) {
 	}
 	cmdtest.NewConsole("").Want(t, []string{"cancel", "-q", "-addr", addr, run}, 0, "", "")
 	<-reasons
-	if status := <-ended; status != 0 || c.Out.String() != "w1: a\nw1: half\n" || c.Err.String() != "w1: e\n" {
+	if status := <-ended; status != 0 || c.Out.String() != "w1: a\nw1: half\n" || !strings.HasPrefix(c.Err.String(), "w1: e\nscagent: 1 of 1 results") {
 		t.Errorf("logs -f = %d, %q, stderr %q", status, c.Out.String(), c.Err.String())
 	}
 }

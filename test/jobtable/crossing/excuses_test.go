@@ -43,8 +43,9 @@ var tolerances = []struct {
 	{"-resume prints a task again that had not succeeded", func(w *world, f finding) bool {
 		return f.symptom == repeatedOutput && f.from == 0 && w.resumed != nil && !slices.Contains(w.logged, f.task)
 	}},
-	{"-json has bounds, and counts the bytes that it cuts", func(_ *world, f finding) bool {
-		return f.command.has("-json") && f.isBeyondStoredSize() && strings.Contains(f.command.stdout, f.stream+"_cut_bytes")
+	{"-json has bounds, and counts the bytes that it cuts", func(w *world, f finding) bool {
+		isCut := f.isBeyondStoredSize(f.size) || w.hasResumedFailures() && f.isBeyondStoredSize(w.bytesAfter(steps-1, f.source))
+		return f.command.has("-json") && isCut && strings.Contains(f.command.stdout, f.stream+"_cut_bytes")
 	}},
 	{"a notice names logs -attempt where a checkpoint cuts the output at an uncertain place", func(w *world, f finding) bool {
 		mayHaveRival := w.hasAny("-hedge") && f.task == firstTask // that starts from a copy of a running program
@@ -115,9 +116,9 @@ func (w *world) hasFailed(task string) bool {
 	return w.ledger.has(func(s start) bool { return s.task == task && errors.Is(s.err, errPlanned) })
 }
 
-// isBeyondStoredSize reports whether the bytes between the first 64 KiB and the last 960 KiB are missing.
-func (f finding) isBeyondStoredSize() bool {
-	tail := f.size - f.to
+// isBeyondStoredSize reports whether the bytes between the first 64 KiB and the last 960 KiB of a stream with a size are missing.
+func (f finding) isBeyondStoredSize(size int) bool {
+	tail := size - f.to
 	keepsTail := tail <= 960*kib && tail >= 960*kib-lineBytes
 	return f.symptom == missingOutput && f.from >= 64*kib-lineBytes && keepsTail
 }
@@ -134,9 +135,13 @@ func (w *world) isJumpToCheckpoint(f finding) bool {
 		return false
 	}
 
-	lines := w.want.output[f.source]
 	return w.ledger.has(func(s start) bool {
-		saved := strings.Join(lines[:len(lines)*s.savedSteps/steps], "")
-		return s.task == f.task && s.savedSteps > 0 && len(saved) == target
+		return s.task == f.task && s.savedSteps > 0 && w.bytesAfter(s.savedSteps, f.source) == target
 	})
+}
+
+// bytesAfter returns the size of a stream after a step of its program.
+func (w *world) bytesAfter(step int, stream source) int {
+	lines := w.want.output[stream]
+	return len(strings.Join(lines[:len(lines)*step/steps], ""))
 }

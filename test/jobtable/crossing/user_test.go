@@ -102,6 +102,8 @@ func (w *world) use() *answer {
 	return w.detach(w.commandLine(earlier))
 }
 
+func (w *world) hasRetried() bool { return w.Course == retried || w.suffered(cancelAtEnd) }
+
 func (w *world) needsRetry() bool { return w.Course == retried && !w.begunAgain }
 
 func (w *world) follow(line []string) *answer {
@@ -371,8 +373,9 @@ func (w *world) repeat() *answer {
 
 	// These results are not whole, or their inputs are not certain.
 	isCut := w.Verb == mapPipe && max(w.StdoutBytes, w.StderrBytes) > mib
-	mayRun := isCut || w.program.savesState || w.Course == afterTemp && w.suffered(stoppedAgent, killedAgent, killedLeader)
-	hasOtherKey := w.Corrects && (w.Course == retried || w.suffered(cancelAtEnd))
+	hasNewMaster := w.suffered(stoppedAgent, killedAgent, killedLeader) || w.isAtKeepers() && w.suffered(outages...) && w.victim == w.owner
+	mayRun := isCut || w.program.savesState || w.Course == afterTemp && hasNewMaster
+	hasOtherKey := w.Corrects && w.hasRetried()
 
 	for _, s := range w.ledger.allStarts()[before:] {
 		if s.task != earlierTask && !mayRun && !hasOtherKey {
