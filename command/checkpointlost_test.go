@@ -1,13 +1,22 @@
 package command_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/membership"
 )
+
+func overwrite(path string) error {
+	content, err := os.ReadFile(path)
+	return errors.Join(err, os.WriteFile(path, make([]byte, len(content)), 0o600))
+}
 
 // failAfterFirstFrame submits a job that makes "1.png", saves, and fails. It returns the id.
 func (p *savingPool) failAfterFirstFrame() string {
@@ -21,14 +30,14 @@ func (p *savingPool) failAfterFirstFrame() string {
 	return id
 }
 
-// removeBlobsWith deletes the blobs of all agents that contain a text.
-func (p *savingPool) removeBlobsWith(text string) {
+// harmBlobsWith calls harm for the blobs of all agents that contain a text.
+func (p *savingPool) harmBlobsWith(text string, harm func(path string) error) {
 	paths, err := filepath.Glob(filepath.Join(p.dir, "*", "blobs", "*"))
 	p.must(err)
 
 	for _, path := range paths {
 		if content, _ := os.ReadFile(path); strings.Contains(string(content), text) {
-			p.must(os.Remove(path))
+			p.must(harm(path))
 		}
 	}
 }
@@ -55,23 +64,33 @@ func TestCorrectedRetryKeepsEarlierFilesAndNamesThem(t *testing.T) {
 }
 
 func TestTaskWhoseEarlierFileIsGoneFailsAndItsRetryStartsOver(t *testing.T) {
-	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
-		id := p.failAfterFirstFrame()
-		p.Kill(submitter)
-		p.removeBlobsWith("the first frame")
-		p.restartSubmitter()
+	submitterWorks := func(i int, cfg *agent.Config) {
+		if i == submitter {
+			cfg.Roles = append(cfg.Roles, membership.RoleWorker)
+		}
+	}
 
-		p.run(0, "retry -retry 1 %s", id)
-		r := p.next("1")
-		r.write("2.png", "")
-		r.exit <- 0
+	for name, harm := range map[string]func(string) error{"deleted": os.Remove, "damaged": overwrite} {
+		for _, worker := range []string{"n1", "n2"} {
+			t.Run(name+" on "+worker, func(t *testing.T) {
+				inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+					id := p.failAfterFirstFrame()
+					p.harmBlobsWith("the first frame", harm)
 
-		p.wantSaid(1, "attach "+id, `lacks "1.png" of earlier attempts; run it again from the beginning, by: scagent retry`)
-		p.wantFrames("2.png.failed")
+					p.run(0, "retry -on %s %s", worker, id)
+					r := p.next("1")
+					r.write("2.png", "")
+					r.exit <- 0
 
-		p.run(0, "retry %s", id)
-		p.next("")
-	})
+					p.wantSaid(1, "attach -q "+id, `lacks "1.png" of earlier attempts; run it again from the beginning, by: scagent retry`)
+					p.wantFrames("2.png.failed")
+
+					p.run(0, "retry %s", id)
+					p.next("")
+				}, submitterWorks)
+			})
+		}
+	}
 }
 
 func TestOutputOfSeveralAttemptsGetsNoticeEvenIfQuiet(t *testing.T) {

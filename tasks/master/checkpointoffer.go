@@ -1,6 +1,8 @@
 package master
 
 import (
+	"slices"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -44,6 +46,27 @@ func (t *task) offeredCopies() (copies []tasks.CheckpointCopy) {
 		t.noteCheckpointProblem("its copies are gone from the disk of " + t.run.m.hostName() + ", so the task has started from the beginning")
 	}
 	return copies
+}
+
+// verifyCheckpoint has the store compare the copies of t with their hashes, because an attempt could not start. Only the receiver
+// checks a blob that is sent. The store removes a damaged one, so a later offer goes without it.
+func (t *task) verifyCheckpoint() {
+	m := t.run.m
+	c := m.checkpoints.byTask[t.ID]
+	if c == nil || m.closed {
+		return
+	}
+
+	copies := slices.Clone(c.Copies)
+	m.wg.Go(func() {
+		for _, saved := range copies {
+			saved.EachBlob(func(blob *tasks.Content) {
+				if f, err := m.openBlob(blob); err == nil {
+					f.Close()
+				}
+			})
+		}
+	})
 }
 
 // hasResults reports whether the best copy of a task has output files.

@@ -77,6 +77,13 @@ func (c *checkpoint) withUntracked(reported *tasks.CheckpointResults, worker str
 	return &r
 }
 
+// hasPartedFromResults reports whether a copy has only the state, as release 6 makes it if a cancel interrupts the collection of
+// a success. a may be nil.
+func (a *attempt) hasPartedFromResults(reported tasks.CheckpointCopy) bool {
+	isCancelled := a != nil && a.t.Stop != 0
+	return isCancelled && reported.Results == nil && a.worker().Release() == release.Six
+}
+
 // untrackedFiles returns the names that the worker of a cannot track, if o is a success.
 func (a *attempt) untrackedFiles(o *tasks.Outcome) record.UntrackedFiles {
 	c := a.t.run.m.checkpoints.byTask[a.t.ID]

@@ -3,17 +3,16 @@ package master
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/release"
 	running "github.com/scagent/scagent/tasks/worker"
 )
-
-// discardedCopies is the store of a worker whose programs save nothing.
-type discardedCopies struct{ running.CheckpointStore }
 
 // resumingCluster runs a test on workers of some releases. The first attempt of a task fails and leaves a copy with the
 // file "1". The second makes the file that its command names.
@@ -32,7 +31,7 @@ func resumingCluster(t *testing.T, releases []release.Number, test func(*testing
 		}
 
 		for i, number := range releases {
-			info := b.add(fmt.Sprint("w", i+1), program, func(c *running.Config) { c.Checkpoints = discardedCopies{} }).info()
+			info := b.add(fmt.Sprint("w", i+1), program, func(c *running.Config) { c.Checkpoints = namedCopies{} }).info()
 			info.Release = uint8(number)
 			b.m.Update(info)
 		}
@@ -100,4 +99,37 @@ func TestCopyOfOlderWorkerKeepsLostNames(t *testing.T) {
 			t.Errorf("withUntracked(%v) = %+v, want the lost file", reported, got)
 		}
 	}
+}
+
+// namedCopies is the store of a worker whose copies nobody reads.
+type namedCopies struct{}
+
+func (namedCopies) Discard(*tasks.Content) {}
+
+func (namedCopies) Take(context.Context, io.Reader, int64) (tasks.Content, error) {
+	return tasks.Content{Blob: strings.Repeat("b", 64)}, nil
+}
+
+func TestStateWithoutResultsIsRefusedAfterCancelOnRelease6(t *testing.T) {
+	saveAtCancel := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		o := stopped(ctx)
+		a.Checkpoints.Save(ctx, nil, 0, time.Hour, true)
+		return o
+	}
+
+	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
+		info := b.add("w1", saveAtCancel, func(c *running.Config) { c.Checkpoints = namedCopies{} }).info()
+		info.Release = uint8(release.Six)
+		b.m.Update(info)
+
+		s := cmd("x", tasks.Any())
+		s.Task.Checkpoint = &tasks.Checkpoint{Paths: []string{"state"}}
+		run := b.submit(s)
+		time.Sleep(time.Second)
+		run.Cancel(tasks.StopCancel)
+
+		if r, _ := b.m.Task(b.wait(run)[0].ID); r.Checkpoint != nil {
+			t.Errorf("the master has asked for the copy: %+v", r.Checkpoint)
+		}
+	})
 }

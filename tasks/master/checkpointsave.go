@@ -76,7 +76,7 @@ func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointC
 		l.SendCheckpointAnswer(k, reported.Blob, answerTo(reported, c.Copies[0]))
 		return
 	}
-	if c == nil || !m.checkpoints.wants(c, reported) {
+	if c == nil || !m.checkpoints.wants(c, reported) || m.store.attempt(l, k).hasPartedFromResults(reported) {
 		l.SendCheckpointAnswer(k, reported.Blob, wire.CheckpointUnwanted)
 		return
 	}

@@ -15,6 +15,9 @@ func (a *attempt) handleOutcome(o *tasks.Outcome) {
 	a.commitVersions(o)
 	a.noteOmissionOfOlderWorker(o)
 	a.t.nameRemedyForLostResults(o)
+	if o.Fault == tasks.FaultStart {
+		a.t.verifyCheckpoint()
+	}
 
 	v := life.AfterOutcome(o, a.factsOf(o))
 

@@ -132,6 +132,12 @@ func (s *Store) fetchBlob(ctx context.Context, node string, c *tasks.Content) (*
 	transport := &holderTransport{RoundTripper: named{client.Transport, s.Node}, silent: &s.silent}
 	client = &http.Client{Transport: transport}
 	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size, s.reporter(node, c.Blob, transport))
+
+	// A node cannot dial itself, and that error would hide the loss.
+	isOwnAndGone := err != nil && node == s.Node && !s.Blobs.Has(c.Blob)
+	if isOwnAndGone && ctx.Err() == nil && !errors.Is(err, blob.ErrNotFound) {
+		return nil, fmt.Errorf("%w: %s", blob.ErrNotFound, c.Blob)
+	}
 	if err != nil {
 		return nil, err
 	}

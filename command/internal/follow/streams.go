@@ -151,4 +151,7 @@ func (s *Streams) noteOmission(t *api.TaskStatus) {
 	if text := t.Cause.OrZero().Omission; text != "" {
 		s.Say("task %s: %s", t.ID.Short(), printable.Text(text))
 	}
+	if s.Quiet && t.Cause.Is(tasks.CauseResultsLost) { // otherwise the list of failures has it
+		s.Say("task %s: %s", t.ID.Short(), printable.Text(t.Error))
+	}
 }
