@@ -305,7 +305,7 @@ func TestFetchBringsFilesThatAreLeft(t *testing.T) {
 	if err := l.DropFiles(l.done(2)[0].ID); err != nil {
 		t.Fatal(err)
 	}
-	l.call(1, "files of 1 task; they were fetched before, and have been removed since\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
+	l.call(1, "files of 1 task; unless they were fetched before, submit these tasks again\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
 }
 
 func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {
@@ -319,7 +319,7 @@ func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmdtest.NewConsole("").Want(t, []string{"fetch", "-addr", l.addr, l.run}, 1, "",
-		"scagent: the agent no longer has the files of 2 tasks; they were fetched before, and have been removed since\n")
+		"scagent: the agent no longer has the files of 2 tasks; unless they were fetched before, submit these tasks again\n")
 }
 
 // Each request waits half a second for the worker.

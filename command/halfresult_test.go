@@ -97,3 +97,19 @@ func TestSuccessOfPipeOutlastsItsAgent(t *testing.T) {
 		p.run(1, "status last")
 	}, func(_ int, cfg *agent.Config) { cfg.Retain = time.Hour })
 }
+
+func TestRetryWaitAndFetchFailIfUnreceivedFileIsGone(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		p.run(0, "map -detach -j 1 -out {} train ::: large failed")
+		r := p.next("")
+		r.write("large", strings.Repeat("precious", 1<<14))
+		r.exit <- 0
+		p.endNext("", 1)
+		p.run(1, "wait last")
+		p.harmBlobsWith("precious", os.Remove)
+
+		go p.succeed(1, "failed")
+		p.wantSaid(125, "retry -wait last", "no longer has the files of 1 task")
+		p.wantSaid(1, "fetch last", "no longer has the files of 1 task")
+	})
+}

@@ -51,7 +51,7 @@ func TestLogsOfEndedTask(t *testing.T) {
 
 	t.Run("more than is kept", func(t *testing.T) {
 		const notice = "scagent: w1: 5 bytes of stdout were cut out of the middle\n"
-		const failure = notice + "scagent: the output of 1 task is not whole, because the agent has not kept all of it; to get all of it, run the job again\n"
+		const failure = notice + "scagent: the output of 1 task is not whole, because the agent has not kept all of it; check its -retain-bytes and its disk, and run the job again\n"
 
 		id := submit("-on", "w1", "big", fmt.Sprint(kept+5))
 		logs := func(flag string) []string { return []string{"logs", flag, "-addr", addr, id} }

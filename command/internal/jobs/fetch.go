@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -86,11 +87,15 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 	status := cmdutil.ExitOK
 	gone := 0
+	hadAllGone := true
+	had := sync.OnceValue(func() received.Set { return received.Since(s.Run) })
+
 	job := &follow.Job{Source: results, Out: follow.NewStreams(e)}
 	job.Files = func(ctx context.Context, event *api.StreamEvent) ([]string, error) {
 		err := f.Fetch(ctx, e, event)
 		if err := remaker.Recover(ctx, event.Result, err); cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
+			hadAllGone = hadAllGone && had().Has(event.Result)
 		} else if err != nil {
 			status = e.Fail(err)
 		}
@@ -100,7 +105,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	job.Run(ctx) // it prints nothing
 	err = cmp.Or(job.Broken, checkResultsAreKept(&before.RunSummary, job.Results))
 
-	if gone > 0 && f.To.Moved > 0 && before.Retries != nil { // they have given way since a fetch between two rounds
+	addsToEarlierFetch := hadAllGone && f.To.Moved > 0 && before.Retries != nil
+	if gone > 0 && addsToEarlierFetch {
 		e.Inform("the files of %d %s were fetched before", gone, tasks.Plural(gone, "task", "tasks"))
 		gone = 0
 	}
@@ -113,7 +119,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	case err != nil:
 		return 0, err
 	case gone > 0:
-		status = e.Fail(fmt.Errorf("the agent no longer has the files of %d %s; they were fetched before, and have been removed since", gone, tasks.Plural(gone, "task", "tasks")))
+		status = e.Fail(FilesGoneError(gone))
 	case f.To.Moved+f.To.Kept == 0 && status == cmdutil.ExitOK:
 		if f.leftTemp {
 			return 0, errors.New(transfer.TempNote(id))

@@ -36,3 +36,8 @@ func checkResultsAreKept(job *api.RunSummary, read int) error {
 	}
 	return fmt.Errorf("the agent has not kept the results of %d of the %d successful tasks; use what their command has written, or run the job again", job.Done-read, job.Done)
 }
+
+// FilesGoneError is the error for a number of tasks whose files the agent lacks.
+func FilesGoneError(count int) error {
+	return fmt.Errorf("the agent no longer has the files of %d %s; unless they were fetched before, submit these tasks again", count, tasks.Plural(count, "task", "tasks"))
+}

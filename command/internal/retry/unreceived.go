@@ -36,6 +36,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		return err
 	}
 	fetcher.To.KeepsNewer = true
+	fetcher.To.AcceptsPresent = true
 	f.separateFromOtherJobs(j.id, &fetcher.To)
 
 	had := received.Since(firstRunOf(&j.job.RunSummary))
@@ -49,7 +50,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	}
 	job.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
 		err := fetcher.Fetch(ctx, f.env, e)
-		if cmdutil.HasCode(err, api.CodeUnknownBlob) { // the agent removes only files that it has delivered
+		if cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
 			return nil, nil
 		}
@@ -61,7 +62,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		f.env.Inform("fetched %d %s of the tasks of %s that had succeeded before", n, tasks.Plural(n, "file", "files"), j.id.Short())
 	}
 	if gone > 0 {
-		f.env.Note("the agent no longer has the files of %d earlier %s of %s; they were fetched before", gone, tasks.Plural(gone, "task", "tasks"), j.id.Short())
+		return jobs.FilesGoneError(gone)
 	}
 	return cmp.Or(job.Unwritten, follow.Explain(job.Broken, submitted.Run))
 }
