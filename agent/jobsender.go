@@ -8,12 +8,11 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
@@ -24,11 +23,36 @@ type jobSender struct {
 	jobs     Jobs
 	filter   *omit.Filter
 	shared   []transfer.InputFile // the files of all tasks
-	uploaded []string             // hashes
+	builder  *taskbuild.Builder
+	uploaded []string // hashes
 
-	// prepare sets these for a new job.
-	task    tasks.Task
-	options api.OptionsSpec
+	options api.OptionsSpec // of a new job
+}
+
+// open reads and stores the files that all tasks share. The caller has set s.filter.
+func (s *jobSender) open(ctx context.Context, shared taskbuild.Shared) error {
+	shared.Filter = s.filter
+	shared.Note = s.jobs.warn
+	shared.Terms.Gitignore = "JobSpec.Gitignore"
+	shared.StrictNames = true
+	shared.NumbersOnlyOutputs = true
+	shared.RecordsOnlyShared = true
+
+	s.builder = taskbuild.New(shared)
+	if err := s.builder.Read(); err != nil {
+		return err
+	}
+
+	err := s.builder.Upload(ctx, jobContents(s.jobs))
+	s.uploaded = s.builder.TakeUploads()
+	return err
+}
+
+// build returns the complete task of an item.
+func (s *jobSender) build(ctx context.Context, item taskbuild.Item) (*tasks.Task, error) {
+	err := s.builder.Build(ctx, &item)
+	s.uploaded = append(s.uploaded, item.Uploaded...)
+	return item.Task, err
 }
 
 // close releases the uploads. Accepted tasks hold them.
@@ -41,57 +65,30 @@ func (s *jobSender) provenance() jobs.Provenance {
 	}
 }
 
-// prepare makes the task and the options of a new job. It changes no memory of the caller.
-func (s *jobSender) prepare(ctx context.Context, spec *JobSpec) (err error) {
+// prepare makes the shared part and the options of a new job. It changes no memory of the caller.
+func (s *jobSender) prepare(ctx context.Context, spec *JobSpec, items []BatchItem) (err error) {
 	if s.options, err = spec.options(); err != nil {
 		return err
 	}
 
-	s.task = spec.Task
-	t := &s.task
-	t.Kind = cmp.Or(t.Kind, tasks.Command)
-	t.PackOutputs = len(t.AllOutputs()) > 0
-	recordSources(t, time.Now(), s.shared)
+	shared := taskbuild.Shared{Task: spec.Task, Files: inputsOf(spec.Files), SetupFiles: inputsOf(spec.SetupFiles), OutDir: ".", Detached: true}
+	shared.Task.Kind = cmp.Or(spec.Task.Kind, tasks.Command)
+	shared.Task.PackOutputs = len(spec.Task.AllOutputs()) > 0
 
-	if len(spec.SetupFiles) > 0 {
-		setup := *t.Setup
-		setup.Apart = true
-		t.Setup = &setup
-		if err := s.pack(ctx, transfer.FilesOfSetup(t.Setup), inputsOf(spec.SetupFiles)); err != nil {
-			return err
-		}
+	variables := map[string]string{}
+	for _, item := range items {
+		maps.Copy(variables, item.Env)
+		shared.ItemsHaveFiles = shared.ItemsHaveFiles || len(item.Files) > 0
 	}
-	if err := s.pack(ctx, transfer.FilesOfTask(t), inputsOf(spec.Files)); err != nil {
+	shared.ItemVariables = slices.Sorted(maps.Keys(variables))
+
+	if err := s.open(ctx, shared); err != nil {
 		return err
 	}
 
+	t := &s.builder.Task
 	image, err := s.fetchImage(ctx, spec.Image, spec.Target)
 	t.Image = cmp.Or(image, t.Image)
-	return err
-}
-
-// recordSources lets a fetch keep those inputs that are edited here from the time at on.
-func recordSources(t *tasks.Task, at time.Time, inputs []transfer.InputFile) {
-	if t.PackOutputs && len(inputs) > 0 {
-		t.SetSent(transfer.SentFrom(at, inputs))
-	}
-}
-
-// pack adds files to a task or a setup, and stores the large ones.
-func (s *jobSender) pack(ctx context.Context, into transfer.Files, inputs []transfer.InputFile) error {
-	if err := checkNames(inputs); err != nil {
-		return err
-	}
-
-	*into.Inputs = slices.Clip(*into.Inputs) // other tasks may share the array
-	p := transfer.NewPacker(s.jobs.warn)
-	if err := p.PackInputs(into, inputs, transfer.Selection{Filter: s.filter}); err != nil {
-		return err
-	}
-	s.filter.Report(s.jobs.warn, "JobSpec.Gitignore")
-
-	err := p.SendUploads(ctx, jobContents(s.jobs))
-	s.uploaded = append(s.uploaded, p.Uploaded...)
 	return err
 }
 
@@ -110,57 +107,31 @@ func (s *jobSender) fetchImage(ctx context.Context, source ImageSource, target t
 }
 
 // writeItems writes the tasks of a batch as lines of JSON.
-func (s *jobSender) writeItems(ctx context.Context, w io.Writer, spec *JobSpec, items []BatchItem) error {
+func (s *jobSender) writeItems(ctx context.Context, w io.Writer, items []BatchItem) error {
 	lines := json.NewEncoder(w)
 	for i := range items {
-		t, err := s.taskOf(ctx, spec, &items[i])
+		t, err := s.build(ctx, s.itemOf(&items[i], i+1))
 		if err != nil {
 			return fmt.Errorf("item %d: %w", i, err)
 		}
 
-		// A retry with a new command takes the arguments of the item from the origin.
-		t.Origin = &tasks.Origin{Values: items[i].Argv, Separate: len(items[i].Argv) == 0}
-		if t.PackOutputs {
-			t.Origin.Places = map[string]string{"": strconv.Itoa(i + 1)}
-		}
-		if err := lines.Encode(api.TaskSpec{Task: t}); err != nil {
+		if err := lines.Encode(api.TaskSpec{Task: *t}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// taskOf returns the task for an item of a batch.
-func (s *jobSender) taskOf(ctx context.Context, spec *JobSpec, item *BatchItem) (tasks.Task, error) {
-	t := s.task
+// itemOf returns the item at a position of a batch.
+func (s *jobSender) itemOf(item *BatchItem, seq int) taskbuild.Item {
+	t := s.builder.Task
 	t.Argv = slices.Concat(t.Argv, item.Argv)
 	t.Args = slices.Concat(t.Args, item.Args)
 	t.InputText = tasks.Line(strings.Join(item.Argv, " "))
 
-	t.Env = map[string]string{}
-	maps.Copy(t.Env, s.task.Env)
-	maps.Copy(t.Env, item.Env)
-
-	if t.Callee != nil {
-		own := *t.Callee
-		own.OwnEnv = append(slices.Sorted(maps.Keys(item.Env)), own.OwnEnv...)
-		t.Callee = &own
-	}
-	inputs := inputsOf(item.Files)
-	if err := transfer.MarkOwnInputs(&t, inputs); err != nil {
-		return t, err
-	}
-
-	// A task has only one tree, so an item with a directory packs the shared files again.
-	needsTree := len(inputs) > transfer.MaxSeparateFiles || slices.ContainsFunc(inputs, transfer.NeedsTree)
-	if needsTree && t.Tree != nil {
-		t.Inputs = spec.Task.Inputs
-		t.Tree = spec.Task.Tree
-		inputs = inputsOf(spec.Files, item.Files)
-	}
-
-	err := s.pack(ctx, transfer.FilesOfTask(&t), inputs)
-	return t, err
+	// A retry with a new command takes the arguments of the item from the origin.
+	t.Origin = &tasks.Origin{Values: item.Argv, Separate: len(item.Argv) == 0}
+	return taskbuild.Item{Task: &t, Env: item.Env, Files: inputsOf(item.Files), Seq: seq}
 }
 
 // resend adds the files of a retry to its request. They are packed as those of the job were.
@@ -174,6 +145,10 @@ func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, re
 		return err
 	}
 	if s.filter, err = spec.filter(omit.ParseRecord(preview.Packing), transfer.DirsOf(s.shared)); err != nil {
+		return err
+	}
+
+	if err := s.open(ctx, taskbuild.Shared{}); err != nil {
 		return err
 	}
 
@@ -195,9 +170,9 @@ func (s *jobSender) replacement(ctx context.Context, files []File, sent []api.Se
 		return nil, nil
 	}
 
-	var t tasks.Task
-	if err := s.pack(ctx, transfer.FilesOfTask(&t), inputsOf(files)); err != nil {
+	t, err := s.build(ctx, taskbuild.Item{Task: &tasks.Task{}, Files: inputsOf(files)})
+	if err != nil {
 		return nil, err
 	}
-	return transfer.WithoutDeletedFiles(api.RetryFilesOf(&t), sent, s.shared), nil
+	return transfer.WithoutDeletedFiles(api.RetryFilesOf(t), sent, s.shared), nil
 }

@@ -170,19 +170,3 @@ func inputsOf(files ...[]File) (inputs []transfer.InputFile) {
 	}
 	return inputs
 }
-
-// checkNames rejects names outside of the work directory, and a name that two files have.
-func checkNames(inputs []transfer.InputFile) error {
-	paths := map[string]string{} // by name
-	for _, in := range inputs {
-		if other, taken := paths[in.Name]; taken {
-			return fmt.Errorf("%w: %s and %s both get the name %s; give one another File.Name", tasks.ErrBadTask, other, in.Path, in.Name)
-		}
-		paths[in.Name] = in.Path
-
-		if err := tasks.CheckRemotePath(in.Name); err != nil && in.Name != "." {
-			return fmt.Errorf("%w: %s: %w", tasks.ErrBadTask, in.Path, err)
-		}
-	}
-	return nil
-}

@@ -18,8 +18,8 @@ import (
 // Submit submits a job, as scagent submit -detach does. When it returns, the job and its files are on disk, and Run of the
 // result is its id. A job for any one worker is accepted even if none matches yet.
 func (j Jobs) Submit(ctx context.Context, spec JobSpec) (api.Submitted, error) {
-	return j.submit(ctx, spec, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {
-		req := api.SubmitRequest{Task: api.TaskSpec{Task: s.task}, Target: spec.Target, Options: s.options, Unmatched: true}
+	return j.submit(ctx, spec, nil, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {
+		req := api.SubmitRequest{Task: api.TaskSpec{Task: s.builder.Task}, Target: spec.Target, Options: s.options, Unmatched: true}
 		if spec.Options.WaitWorkers == 0 { // workers that the job names or expects must be there now
 			req.Wait = tasks.DefaultOptions().WaitWorkers
 		}
@@ -34,15 +34,14 @@ func (j Jobs) SubmitBatch(ctx context.Context, spec JobSpec, items []BatchItem) 
 		return api.Submitted{}, fmt.Errorf("%w: the batch has no items; want at least one", tasks.ErrBadTask)
 	}
 
-	spec = withSharedSetup(spec, items)
-	return j.submit(ctx, spec, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {
+	return j.submit(ctx, spec, items, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {
 		head := api.BatchRequest{Target: spec.Target, Options: s.options, Command: spec.Options.Command}
 		req := jobs.BatchRequest{BatchRequest: head, Provenance: s.provenance()}
 
 		lines, w := io.Pipe()
 		written := make(chan error, 1)
 		go func() {
-			err := s.writeItems(ctx, w, &spec, items)
+			err := s.writeItems(ctx, w, items)
 			w.CloseWithError(err)
 			written <- err
 		}()
@@ -56,35 +55,8 @@ func (j Jobs) SubmitBatch(ctx context.Context, spec JobSpec, items []BatchItem) 
 	})
 }
 
-// withSharedSetup returns a spec whose setup depends on none of the items, so that it runs once on each worker.
-func withSharedSetup(spec JobSpec, items []BatchItem) JobSpec {
-	if spec.Task.Setup == nil {
-		return spec
-	}
-	t := &spec.Task
-	setup := *t.Setup
-	t.Setup = &setup
-
-	variables := map[string]string{}
-	hasOwnFiles := false
-	for _, item := range items {
-		maps.Copy(variables, item.Env)
-		hasOwnFiles = hasOwnFiles || len(item.Files) > 0
-	}
-	setup.TaskEnv = append(slices.Sorted(maps.Keys(variables)), setup.TaskEnv...)
-
-	// The shared files move to the setup, through which the tasks get them.
-	if hasOwnFiles && !setup.Apart && len(spec.SetupFiles) == 0 {
-		setup.Apart = true
-		setup.Inputs, t.Inputs = t.Inputs, nil
-		setup.Tree, t.Tree = t.Tree, nil
-		spec.SetupFiles, spec.Files = spec.Files, nil
-	}
-	return spec
-}
-
 // submit gives the agent the files and the image of a new job, and then calls send.
-func (j Jobs) submit(ctx context.Context, spec JobSpec, send func(context.Context, *jobSender) (jobs.Answer[api.Submitted], error)) (job api.Submitted, err error) {
+func (j Jobs) submit(ctx context.Context, spec JobSpec, items []BatchItem, send func(context.Context, *jobSender) (jobs.Answer[api.Submitted], error)) (job api.Submitted, err error) {
 	if err := cmp.Or(j.a.maySubmit(), spec.check()); err != nil {
 		return job, err
 	}
@@ -93,7 +65,7 @@ func (j Jobs) submit(ctx context.Context, spec JobSpec, send func(context.Contex
 	err = j.do(ctx, func(ctx context.Context) error {
 		s := &jobSender{jobs: j, filter: spec.filter(), shared: inputsOf(spec.SetupFiles, spec.Files)}
 		defer s.close()
-		if err := s.prepare(ctx, &spec); err != nil {
+		if err := s.prepare(ctx, &spec, items); err != nil {
 			return err
 		}
 

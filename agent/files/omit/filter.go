@@ -38,6 +38,9 @@ func New(exclude []string, earlier Record) *Filter {
 	}
 }
 
+// Clone returns a filter with the same rules, and without the findings and caches of f.
+func (f *Filter) Clone() *Filter { return New(f.exclude, f.earlier) }
+
 // Walk is a Filter within one directory. It is not safe for concurrent use.
 type Walk struct {
 	filter   *Filter

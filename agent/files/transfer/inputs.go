@@ -161,31 +161,3 @@ func DirsOf(files []InputFile) (dirs []omit.Dir) {
 	}
 	return dirs
 }
-
-// MarkOwnInputs notes the files that only this call of a function gets, so that they need no new process.
-func MarkOwnInputs(t *tasks.Task, files []InputFile) error {
-	if t.Callee == nil {
-		return nil
-	}
-
-	own := *t.Callee
-	own.OwnInputs = slices.Clip(own.OwnInputs)
-	for _, file := range files {
-		if file.Name != "." {
-			own.OwnInputs = append(own.OwnInputs, file.Name)
-			continue
-		}
-
-		// The entries of this directory lie between the shared files.
-		entries, err := os.ReadDir(file.Path)
-		if err != nil {
-			return err
-		}
-		for _, entry := range entries {
-			own.OwnInputs = append(own.OwnInputs, entry.Name())
-		}
-	}
-
-	t.Callee = &own
-	return nil
-}

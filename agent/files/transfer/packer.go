@@ -153,13 +153,7 @@ func (p *Packer) SendUploads(ctx context.Context, c Store) error {
 // dropTimeout bounds the requests that let the agent remove contents.
 const dropTimeout = 2 * time.Second
 
-// DropUploads lets the agent remove the uploaded contents once their tasks have ended. It is called when all of
-// these tasks are submitted.
-func (p *Packer) DropUploads(c Store) {
-	DropBlobs(c, p.Uploaded)
-	p.Uploaded = nil
-}
-
+// DropBlobs lets the agent remove uploaded contents once their tasks have ended. It is called when all of these tasks are submitted.
 func DropBlobs(c Store, hashes []string) {
 	if len(hashes) == 0 {
 		return

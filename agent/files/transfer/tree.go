@@ -81,5 +81,5 @@ func (k *packedTree) write(w io.Writer, into Files, add func(*tree.Packer) error
 type InputFile struct {
 	Path    string // here
 	Name    string // in the work directory; "." is the work directory itself
-	Pattern string // if not empty, expand replaces this by the files that match it
+	Pattern string // if not empty, package taskbuild replaces this by the files that match it
 }

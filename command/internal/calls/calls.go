@@ -11,7 +11,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/submit"
@@ -122,19 +121,18 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 	e.Quiet = true
 	e.Signals = func(bool) (<-chan os.Signal, func()) { return b.aborted, func() {} }
 
-	packer := &transfer.Packer{Note: b.out.notice} // no content is inline, so each task has only hashes
-	common, err := b.options.commonTask(packer)
+	builder, err := b.options.readShared(b.out.notice)
 	if err != nil {
 		b.ledger.fail(failureOf(err, reasonBadInput))
 		return
 	}
 
-	_, err = submit.WithSender(&e, &b.options.Options, packer, func(ctx context.Context, sender *submit.Sender) (int, error) {
+	_, err = submit.WithSender(&e, &b.options.Options, builder, func(ctx context.Context, sender *submit.Sender) (int, error) {
 		if b.options.job != "" {
 			return 0, b.readJob(ctx, sender)
 		}
 
-		s := &session{bridge: b, sender: sender, client: sender.Client, files: newFiles(sender, &b.options.Options, common)}
+		s := &session{bridge: b, sender: sender, client: sender.Client, files: newFiles(sender, b.options.Exclude)}
 		return 0, s.serve(ctx, sender.Stop)
 	})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/membership/wake"
@@ -25,8 +26,8 @@ const renewEvery = blob.Grace / 3
 // files uploads the files of calls, and keeps them on the agent. Only renew may run beside another method.
 type files struct {
 	client  *client.Client
-	options *submit.Options
-	note    func(string)
+	builder *taskbuild.Builder
+	exclude []string
 
 	common *tasks.Task              // the part that all later calls share
 	own    map[string]tasks.Content // by local path
@@ -36,19 +37,19 @@ type files struct {
 	layers []string       // hashes of the image; constant
 }
 
-// newFiles takes over the uploads of a sender, which common names.
-func newFiles(s *submit.Sender, o *submit.Options, common *tasks.Task) *files {
+// newFiles takes over the uploads of a sender.
+func newFiles(s *submit.Sender, exclude []string) *files {
+	common := &s.Builder.Task
 	f := &files{
 		client:  s.Client,
-		options: o,
-		note:    s.Packer.Note,
+		builder: s.Builder,
+		exclude: exclude,
 		common:  common,
 		own:     map[string]tasks.Content{},
 		needed:  map[string]int{},
 	}
 
-	f.keep(s.Packer.Uploaded...)
-	s.Packer.Uploaded = nil
+	f.keep(s.Builder.TakeUploads()...)
 
 	if common.Image != nil {
 		for _, variant := range common.Image.Variants {
@@ -60,7 +61,7 @@ func newFiles(s *submit.Sender, o *submit.Options, common *tasks.Task) *files {
 	return f
 }
 
-// taskOf returns a task with the arguments and the files of a call.
+// taskOf returns a task with the arguments, the variables and the files of a call.
 func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 	size := 0
 	for _, arg := range r.Args {
@@ -70,22 +71,18 @@ func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 		return nil, fmt.Errorf("the arguments have %d bytes, and the limit is %d; send large data as a file", size, maxArgsBytes)
 	}
 
-	callee := *f.common.Callee
-	callee.OwnInputs = slices.Sorted(maps.Keys(r.Files))
-
 	t := *f.common
 	t.Args = r.Args
-	t.Callee = &callee
-	t.Inputs = slices.Clip(t.Inputs)
+	item := taskbuild.Item{Task: &t, Defaults: r.Env}
 
-	for _, name := range callee.OwnInputs {
+	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
 		content, err := f.upload(ctx, r.Files[name])
 		if err != nil {
 			return nil, err
 		}
-		t.Inputs = append(t.Inputs, tasks.Input{Name: name, Content: content})
+		item.Contents = append(item.Contents, tasks.Input{Name: name, Content: content})
 	}
-	return &t, nil
+	return &t, f.builder.Build(ctx, &item)
 }
 
 // upload sends the file of a call to the agent, unless an earlier call has named its path.
@@ -95,15 +92,14 @@ func (f *files) upload(ctx context.Context, path string) (tasks.Content, error) 
 		return content, nil
 	}
 
-	packer := &transfer.Packer{Note: f.note}
-	if _, err := packer.PackFile(path, &content); err != nil {
-		return content, err
-	}
-	if err := packer.SendUploads(ctx, f.client); err != nil {
+	content, err := f.builder.UploadFile(ctx, path)
+	if err != nil {
 		return content, err
 	}
 
-	f.keep(packer.Uploaded...)
+	if content.Blob != "" {
+		f.keep(content.Blob)
+	}
 	f.own[path] = content
 	return content, nil
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/submit"
@@ -85,7 +85,6 @@ func (o *options) check(operands []string) error {
 	}
 
 	o.Local.PrivateSlots = o.AtOnce
-	o.Setup.OwnInputs = o.Setup.Line != "" // the setup must see neither the files of a call nor later inputs
 	return cmp.Or(cmdflag.NoOperands(operands), o.Local.CheckPrivate(o.Flags), o.CheckGit(), o.CheckCallee(), o.CheckRest())
 }
 
@@ -97,22 +96,26 @@ func (o *options) patience() time.Duration {
 	return max(time.Minute, o.RunOptions.WaitWorkers)
 }
 
-// commonTask returns the part of the tasks that the flags describe.
-func (o *options) commonTask(p *transfer.Packer) (*tasks.Task, error) {
-	t := &tasks.Task{}
+// readShared reads the part of the tasks that the flags describe.
+func (o *options) readShared(note func(string)) (*taskbuild.Builder, error) {
 	if o.job != "" {
-		return t, nil
+		return taskbuild.New(o.PackingRules(note)), nil
 	}
 
-	if err := o.SetProgram(t, p); err != nil {
+	shared, err := o.SharedPart(note)
+	if err != nil {
 		return nil, err
 	}
-	if err := o.SetExtras(t, nil, p); err != nil {
-		return nil, err
-	}
+	shared.Task.Callee.Version = o.version
+	shared.ItemsHaveFiles = true // the setup must see neither the files of a call nor later inputs
+	shared.ByHash = true
+	shared.OutDir = "" // the caller gives it again for a detached sweep
 
-	t.Callee.Version = o.version
-	return t, o.PinCommit(t, p.Note)
+	b, err := o.Read(shared)
+	if err != nil {
+		return nil, err
+	}
+	return b, o.PinCommit(&b.Task, note)
 }
 
 // batchRequest returns the request that opens the run. The agent applies -j, so a free place is taken without delay.

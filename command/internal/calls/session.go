@@ -56,7 +56,7 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	s.searches = map[demand]search{}
 	s.prints = newPrints(s.out)
 	s.results = s.newResultFiles(&transfer.ResultWriter{Client: s.client, Dir: s.options.OutDir, Resumer: s.batch.NewResumer()})
-	s.results.plan = transfer.Plan{Own: true, Sent: s.options.Sent}
+	s.results.plan = transfer.Plan{Own: true, Sent: s.sender.Builder.Sent}
 	s.returned.SetLimit(maxDownloads)
 	s.fetched.SetLimit(maxDownloads)
 

@@ -24,7 +24,7 @@ func (f *files) share(ctx context.Context, values []string) error {
 		}
 	}
 
-	added, err := f.options.Expand(parsed.Inputs, f.note)
+	added, err := f.builder.Expand(parsed.Inputs)
 	if err != nil || len(added) == 0 {
 		return err
 	}
@@ -84,8 +84,8 @@ func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.In
 	}
 
 	packer := tree.NewPacker(w)
-	packer.Note = f.note
-	packer.Exclude = f.options.Exclude
+	packer.Note = f.builder.Note
+	packer.Exclude = f.exclude
 	for _, in := range added {
 		if err := packer.Add(in.Path, in.Name); err != nil {
 			return err

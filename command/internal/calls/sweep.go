@@ -61,7 +61,7 @@ func (s *session) handOver(ctx context.Context, r *request) (none api.Submitted,
 			t, err := s.taskOf(ctx, &call)
 			if err == nil {
 				t.InputText = cmp.Or(tasks.Line(call.Label), t.InputText)
-				detached.RecordSent(t, detached.Sent)
+				s.sender.Builder.RecordSources(t)
 				err = send(&api.BatchTask{TaskSpec: api.TaskSpec{Task: *t}})
 			}
 			if err != nil {

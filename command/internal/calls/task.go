@@ -3,14 +3,11 @@ package calls
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
 )
@@ -22,7 +19,6 @@ func (s *session) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 		return nil, err
 	}
 
-	addDefaults(t, r.Env)
 	if r.Outputs != nil {
 		t.Outputs = r.Outputs
 		t.PackOutputs = true
@@ -37,25 +33,6 @@ func (s *session) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 		}
 	}
 	return t, t.Validate()
-}
-
-// addDefaults adds the variables that t lacks. They need no new setup.
-func addDefaults(t *tasks.Task, env map[string]string) {
-	if len(env) == 0 {
-		return
-	}
-
-	if t.Setup != nil {
-		isGiven := func(name string) bool {
-			_, given := t.Env[name]
-			return given
-		}
-
-		setup := *t.Setup
-		setup.TaskEnv = slices.DeleteFunc(slices.Sorted(maps.Keys(env)), isGiven)
-		t.Setup = &setup
-	}
-	t.Env = submit.WithEnv(env, t.Env)
 }
 
 // setOptions gives t options of its own, if a worker can meet them.

@@ -107,7 +107,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
 
-	o.ReportOmitted(m.noteAtOnce, sent > 0)
+	m.reportOmitted(sent > 0)
 	submit.NoteAccepted(m.Env, &run, o.RunOptions.Reuse)
 	if first != nil {
 		m.sayEarlyHint(first)

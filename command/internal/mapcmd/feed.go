@@ -11,7 +11,6 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -44,7 +43,7 @@ func (m *mapper) feed(ctx context.Context) {
 	}
 
 	m.whenNotFull(func() { m.allRead = true })
-	m.o.ReportOmitted(m.noteAtOnce, found && m.skipped == 0) // a pattern may be meant for the files of a skipped input
+	m.reportOmitted(found && m.skipped == 0) // a pattern may be meant for the files of a skipped input
 
 	namesSources := len(m.o.sources) > 1 || len(m.o.sources) == 1 && m.o.sources[0].file != ""
 	mayBeEmpty := m.o.noEmpty || m.o.pipe.on
@@ -129,59 +128,44 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 
 // taskWithFiles returns the complete task of an input.
 func (m *mapper) taskWithFiles(ctx context.Context, job *openJob) (*tasks.Task, error) {
-	t, err := m.bareTask(job)
+	item, err := m.itemOf(job)
 	if err != nil {
 		return nil, err
 	}
 	m.conversions.check(m.template, &job.Input, m.noteAtOnce)
 
-	job.sent = m.o.Sent
-	if m.o.packsEach() {
-		if err := m.packInput(ctx, t, job); err != nil {
-			return nil, err
-		}
+	if err := m.firstResult(job); err != nil {
+		return nil, err
+	}
+	if m.o.pipe.on {
+		m.addBlock(&item)
 	}
 
-	job.outputs = outputs.Of(t)
-	m.FitToAgent(t) // this command has the places in memory, or the agent rejects -detach
-	return t, nil
-}
-
-// packInput adds the files of an input to its task, and uploads those that do not travel inside it.
-func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) error {
-	p := &transfer.Packer{InlineLeft: m.Packer.InlineLeft, Note: m.noteAtOnce}
-	err := m.o.each.packFiles(t, &job.Input, m.o, p)
-	if err == nil && m.o.pipe.on {
-		err = m.packBlock(t, p)
+	if err := m.Builder.Build(ctx, &item); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = m.firstResult(job)
-	}
-	if err != nil {
-		return err
+	if err := m.checkFiles(item.Task); err != nil {
+		transfer.DropBlobs(m.Client, item.Uploaded)
+		return nil, err
 	}
 
-	m.o.ReportOmitted(m.noteAtOnce, false)
-	if err := p.SendUploads(ctx, m.Client); err != nil {
-		p.DropUploads(m.Client)
-		return err
-	}
+	job.sent = item.Sent
+	job.blobs = item.Uploaded
 	if !m.o.pipe.on { // its window bounds the files, and grows with the pool
-		job.files = p.Size
+		job.files = item.UploadedBytes
 	}
-	job.blobs = p.Uploaded
 
-	return m.noteSources(t, job, p)
+	m.FitToAgent(item.Task) // this command has the places in memory, or the agent rejects -detach
+	return item.Task, nil
 }
 
-// noteSources completes a task whose files p has sent or described.
-func (m *mapper) noteSources(t *tasks.Task, job *openJob, p *transfer.Packer) error {
-	job.sent = transfer.SentFrom(m.o.Sent.At, p.Inputs)
-	job.sent.Sources = append(job.sent.Sources, m.o.Sent.Sources...)
-	m.o.RecordSent(t, job.sent)
-
-	// The directories follow the uploads, because p keeps pointers into t.Inputs.
-	return transfer.MarkOwnInputs(t, m.o.AddOutputDirs(t))
+// reportOmitted gives the last warnings about -exclude. hasSeenAll says that no further file could have matched a pattern.
+func (m *mapper) reportOmitted(hasSeenAll bool) {
+	b := m.Builder
+	b.Filter.Report(b.Note, b.Terms.Gitignore)
+	if hasSeenAll {
+		b.Filter.ReportUnmatched(b.Note)
+	}
 }
 
 // noteAtOnce prints a message about the inputs at once, and not in order with the output of tasks.

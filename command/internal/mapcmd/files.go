@@ -301,15 +301,37 @@ func (p *perInput) outsideError(flag, path string) error {
 		flag, tasks.Shorten(printable.Text(path), 200), strings.Join(flags, " "))}
 }
 
-// fillTask sets the part of a task that differs between inputs, apart from its files.
-func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input) error {
-	if len(p.env) > 0 {
-		t.Env = submit.WithEnv(t.Env, nil)
-		for k, v := range p.env {
-			t.Env[k] = v.Fill(in, asIs)
-		}
+// variablesOf returns the values of -env for an input, or nil.
+func (p *perInput) variablesOf(in *replacement.Input) map[string]string {
+	if len(p.env) == 0 {
+		return nil
 	}
 
+	env := map[string]string{}
+	for name, value := range p.env {
+		env[name] = value.Fill(in, asIs)
+	}
+	return env
+}
+
+// stdinOf returns the file of -stdin for an input, or "".
+func (p *perInput) stdinOf(in *replacement.Input) (string, error) {
+	if len(p.stdin) == 0 {
+		return "", nil
+	}
+
+	file := p.stdin.Fill(in, asIs)
+	switch n := len(p.stdin.Split(in)); {
+	case n > 1 && !exists(file):
+		return "", flagError{fmt.Errorf("-stdin takes one file, and the task has %d values; name one, as in -stdin {1}, or send all with -in {}", n)}
+	case file == "":
+		return "", errors.New("-stdin: the name of the file is empty")
+	}
+	return file, nil
+}
+
+// fillTask sets the directory and the outputs that differ between inputs.
+func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input) error {
 	if len(p.dir) > 0 {
 		t.Dir = p.dir.Fill(in, asIs)
 		if !filename.IsAbsSomewhere(t.Dir) {
@@ -336,24 +358,6 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input) error {
 	outputs.Add(t, own)
 
 	return p.fillTemp(t, in)
-}
-
-// packStdin packs the file of -stdin for an input.
-func (p *perInput) packStdin(t *tasks.Task, in *replacement.Input, to *transfer.Packer) error {
-	if len(p.stdin) == 0 {
-		return nil
-	}
-
-	t.Stdin = &tasks.Content{}
-	_, err := to.PackFile(p.stdin.Fill(in, asIs), t.Stdin)
-	if err == nil {
-		return nil
-	}
-
-	if n := len(p.stdin.Split(in)); n > 1 {
-		return flagError{fmt.Errorf("-stdin takes one file, and the task has %d values; name one, as in -stdin {1}, or send all with -in {}", n)}
-	}
-	return fmt.Errorf("-stdin: %w", err)
 }
 
 // addCheckpoints adds the paths of -checkpoint that differ between inputs to a task.
@@ -383,7 +387,7 @@ func (p *perInput) filesOf(in *replacement.Input) (files []transfer.InputFile, _
 		file.Name = file.Path
 		if f.isPattern() && !exists(file.Path) {
 			file.Pattern = filepath.ToSlash(f.From.Fill(in, submit.PatternQuoter.Replace))
-			dir, _ := submit.SplitPattern(file.Pattern)
+			dir, _ := transfer.SplitPattern(file.Pattern)
 			file.Name = cmp.Or(dir, ".")
 		}
 
@@ -410,42 +414,6 @@ func (p *perInput) filesOf(in *replacement.Input) (files []transfer.InputFile, _
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
-}
-
-// packFiles packs the files of -stdin and -in for an input.
-func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions, to *transfer.Packer) error {
-	if err := p.packStdin(t, in, to); err != nil || len(p.files) == 0 {
-		return err
-	}
-
-	files, err := p.filesOf(in)
-	if err != nil {
-		return err
-	}
-
-	files, err = o.Expand(files, to.Note)
-	if err != nil {
-		return fmt.Errorf("-in: %w", err)
-	}
-
-	if o.Relative {
-		files = slices.DeleteFunc(files, o.IsShared)
-	}
-	if err := transfer.MarkOwnInputs(t, files); err != nil {
-		return fmt.Errorf("-in: %w", err)
-	}
-
-	t.Inputs = slices.Clip(t.Inputs)
-	if t.Tree != nil && (len(files) > transfer.MaxSeparateFiles || slices.ContainsFunc(files, transfer.NeedsTree)) { // a task has one tree
-		t.Inputs = nil
-		t.Tree = nil
-		files = append(slices.Clip(o.Inputs), files...)
-	}
-
-	if err := o.Pack(t, files, to); err != nil {
-		return fmt.Errorf("-in: %w", err)
-	}
-	return t.Validate()
 }
 
 // resultPlaces returns the places of an input's results, except for results of patterns.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/submit"
@@ -44,6 +44,7 @@ type mapOptions struct {
 	stdinAgain io.Reader // see secondReader
 	raw        []rawFlag
 	each       perInput
+	builder    *taskbuild.Builder // readShared sets it
 
 	warn func(string) // prints even with -q
 }
@@ -300,19 +301,4 @@ func (o *mapOptions) batch() api.BatchRequest {
 		r.Options.AtOnce = 0
 	}
 	return r
-}
-
-// commonTask returns the part of the tasks that is the same for all inputs.
-func (o *mapOptions) commonTask(p *transfer.Packer) (*tasks.Task, error) {
-	t := &tasks.Task{}
-	if err := o.SetProgram(t, p); err != nil {
-		return nil, err
-	}
-	if o.stdinFile != "" {
-		t.Stdin = &tasks.Content{}
-		if _, err := p.PackFile(o.stdinFile, t.Stdin); err != nil {
-			return nil, fmt.Errorf("-stdin: %w", err)
-		}
-	}
-	return t, o.packShared(t, p)
 }

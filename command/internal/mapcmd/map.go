@@ -17,15 +17,14 @@ var Command = cmdutil.WithOptions(mapFlags, runMap)
 func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	o.warn = func(text string) { e.Note("%s", printable.Text(text)) }
 
-	p := transfer.NewPacker(e.InformOf)
 	readsLists := o.array == nil && !o.pipe.on
 	if e.InTerminal && readsLists && slices.ContainsFunc(o.sources, source.isStdin) {
-		p.Note("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
+		e.InformOf("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
 	}
 
 	o.stdinAgain = secondReader(e.Stdin)
 	stdinAhead := secondReader(e.Stdin)
-	err := o.openSources(transfer.WithLateEnd(e.Stdin), p.Note)
+	err := o.openSources(transfer.WithLateEnd(e.Stdin), e.InformOf)
 	defer o.table.closeUnread()
 	if err != nil {
 		return 0, err
@@ -33,21 +32,21 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 	o.reportReach(e, stdinAhead)
 
-	defer o.BeginReuse(e, p)()
+	defer o.BeginReuse(e)()
 
-	common, err := o.commonTask(p)
-	if err != nil {
+	if err := o.readShared(e.InformOf); err != nil {
 		return 0, err
 	}
+	common := &o.builder.Task
 
 	template := newTemplate(o, common)
 	if template.unappended {
-		p.Note(unappendedText)
+		e.InformOf(unappendedText)
 	}
 	if o.DryRun && o.Reuser == nil {
 		return printLines(e, o, template, o.table.inputs, func() bool { return false })
 	}
-	if err := o.PinCommit(common, p.Note); err != nil {
+	if err := o.PinCommit(common, e.InformOf); err != nil {
 		return 0, err
 	}
 
@@ -55,7 +54,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		return 0, err
 	}
 
-	return submit.WithSender(e, &o.Options, p, func(ctx context.Context, s *submit.Sender) (int, error) {
+	return submit.WithSender(e, &o.Options, o.builder, func(ctx context.Context, s *submit.Sender) (int, error) {
 		if err := s.CheckPatterns(&o.Target); err != nil {
 			return 0, err
 		}

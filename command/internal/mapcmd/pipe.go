@@ -5,9 +5,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -69,12 +68,12 @@ func (m *mapper) usableSlots(ctx context.Context) int {
 	return max(1, min(m.slots.n, m.o.limit()))
 }
 
-// packBlock makes the present block the standard input of its task.
-func (m *mapper) packBlock(t *tasks.Task, p *transfer.Packer) error {
+// addBlock makes the present block the standard input of its task.
+func (m *mapper) addBlock(item *taskbuild.Item) {
+	t := item.Task
 	metadata := map[string]string{blob.SingleUseStdin: "1"}
 	maps.Copy(metadata, t.Metadata)
 	t.Metadata = metadata
 
-	t.Stdin = &tasks.Content{}
-	return p.PackReader("the block", m.o.table.blocks.stdin(), t.Stdin)
+	item.Stdin = m.o.table.blocks.stdin()
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -22,7 +22,7 @@ const maxNamedFiles = 5
 // so the times of the files decide.
 type staleCheck struct {
 	o      *mapOptions
-	finder submit.Options // a clone, so that skipped files cause no hints about -exclude
+	finder *taskbuild.Builder
 	times  *loggedTimes
 	begun  time.Time // of this command
 
@@ -31,7 +31,7 @@ type staleCheck struct {
 }
 
 func newStaleCheck(o *mapOptions, id *identity) *staleCheck {
-	return &staleCheck{o: o, finder: o.Clone(), times: newLoggedTimes(id), begun: time.Now(), own: changedFiles{}}
+	return &staleCheck{o: o, finder: o.Finder(), times: newLoggedTimes(id), begun: time.Now(), own: changedFiles{}}
 }
 
 // addSkipped checks the own files of a skipped input.
@@ -65,7 +65,7 @@ func (s *staleCheck) changedShared() changedFiles {
 }
 
 // find returns the files for values of -in, and for further paths, which may be empty.
-func (s *staleCheck) find(sent []transfer.InputFile, paths ...string) (files []submit.DatedFile) {
+func (s *staleCheck) find(sent []transfer.InputFile, paths ...string) (files []datedFile) {
 	for _, path := range paths {
 		if path != "" {
 			sent = append(sent, transfer.InputFile{Path: path})
@@ -73,13 +73,13 @@ func (s *staleCheck) find(sent []transfer.InputFile, paths ...string) (files []s
 	}
 
 	for _, in := range sent {
-		files = append(files, s.finder.DatedFiles(in)...)
+		files = append(files, datedFiles(s.finder, in)...)
 	}
 	return slices.DeleteFunc(files, s.isJoblog)
 }
 
 // isJoblog recognizes the log in a directory of -in.
-func (s *staleCheck) isJoblog(file submit.DatedFile) bool {
+func (s *staleCheck) isJoblog(file datedFile) bool {
 	if filepath.Base(file.Path) != filepath.Base(s.o.joblog) {
 		return false
 	}
@@ -91,18 +91,18 @@ func (s *staleCheck) isJoblog(file submit.DatedFile) bool {
 
 // isNewer reports whether a file was written between start and this command. A later time is that of a new result,
 // or of a wrong clock.
-func (s *staleCheck) isNewer(file submit.DatedFile, start int64) bool {
+func (s *staleCheck) isNewer(file datedFile, start int64) bool {
 	return file.ModTime.UnixMilli() > start && !file.ModTime.After(s.begun)
 }
 
 // mayBeResult reports whether a logged task may have written a file. A result has the time of its worker.
-func (s *staleCheck) mayBeResult(file submit.DatedFile) bool {
+func (s *staleCheck) mayBeResult(file datedFile) bool {
 	hasResults := len(s.o.Outputs)+len(s.o.each.results) > 0
 	return hasResults && s.times.ranAt(file.ModTime)
 }
 
 // mayBeOwnResult is mayBeResult for a file of one input, as with -in {} -out {}.
-func (s *staleCheck) mayBeOwnResult(file submit.DatedFile, in *replacement.Input) bool {
+func (s *staleCheck) mayBeOwnResult(file datedFile, in *replacement.Input) bool {
 	if !s.mayBeResult(file) {
 		return false
 	}
@@ -142,7 +142,7 @@ func (s *staleCheck) report(note func(string)) {
 // changedFiles is a set of paths.
 type changedFiles map[string]bool
 
-func (c changedFiles) add(file submit.DatedFile) { c[filepath.Clean(file.Path)] = true }
+func (c changedFiles) add(file datedFile) { c[filepath.Clean(file.Path)] = true }
 
 // String names the first files, and counts the others.
 func (c changedFiles) String() string {

@@ -1,7 +1,6 @@
 package mapcmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -11,7 +10,6 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -164,21 +162,21 @@ func (m *mapper) describeGroup(ctx context.Context, in replacement.Input, more <
 
 // describe makes the task of an input with placeholders. inputTask meets an error again, and reports it.
 func (m *mapper) describe(in replacement.Input) describedInput {
-	d := describedInput{job: openJob{Input: in, sent: m.o.Sent}}
-	t, err := m.reuse.describer.bareTask(&d.job)
-
-	if err == nil && m.o.packsEach() {
-		p := &transfer.Packer{Note: func(string) {}, Describe: m.o.Reuser.SumOf()}
-		err = cmp.Or(m.o.each.packFiles(t, &in, m.o, p), m.noteSources(t, &d.job, p))
+	d := describedInput{job: openJob{Input: in}}
+	item, err := m.reuse.describer.itemOf(&d.job)
+	if err == nil {
+		err = m.Builder.Describe(&item, m.o.Reuser.SumOf())
 	}
-	if err != nil {
+
+	t := item.Task
+	if err != nil || m.checkFiles(t) != nil {
 		return d
 	}
 
 	sum, err := reuse.Sum(&tasks.Submission{Task: *t}, nil) // its trees are placeholders
 	if err == nil {
 		d.task = t
-		d.job.outputs = outputs.Of(t)
+		d.job.sent = item.Sent
 		d.occurrence = m.reuse.seen.Next(sum)
 		reuse.SetOccurrence(t, d.occurrence)
 	}
@@ -217,13 +215,13 @@ func (m *mapper) sendShared(ctx context.Context) error {
 	}
 
 	m.sayWhy()
-	if err := m.Packer.SendDescribed(ctx, m.Client); transfer.IsAgentAway(err) {
+	if err := m.Builder.UploadDescribed(ctx); transfer.IsAgentAway(err) {
 		return err
 	} else if err != nil {
 		return flagError{err}
 	}
 
-	edited := m.Packer.Outdated()
+	edited := m.Builder.Outdated()
 	if edited != "" && r.sentPlaceholders {
 		return flagError{fmt.Errorf("%s changed while this command ran, so its results would mix two versions; run the same line again", printable.Text(edited))}
 	}

@@ -103,6 +103,7 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 	m.progress.L = &m.mu
 	m.summary.SetImage(o.ImageName())
 	o.table.note = m.noteAtOnce
+	o.builder.Note = m.noteAtOnce
 	return m
 }
 

@@ -4,13 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
@@ -32,9 +31,31 @@ func newTaskMaker(o *mapOptions, template *taskTemplate) taskMaker {
 	return taskMaker{o: o, template: template, place: CurrentPlace().String(), results: map[uint64]int32{}, seed: maphash.MakeSeed()}
 }
 
-// bareTask returns the task of an input without the files of that input. After a flagError, all other inputs have the same error.
-func (m *taskMaker) bareTask(job *openJob) (*tasks.Task, error) {
-	in := &job.Input
+// itemOf returns the item of an input. After a flagError, all other inputs have the same error.
+func (m *taskMaker) itemOf(job *openJob) (item taskbuild.Item, err error) {
+	in, each := &job.Input, &m.o.each
+	if item.Task, err = m.bareTask(in); err != nil {
+		return item, err
+	}
+	if item.StdinFile, err = each.stdinOf(in); err != nil {
+		return item, err
+	}
+	if item.Files, err = each.filesOf(in); err != nil {
+		return item, err
+	}
+
+	job.places = each.resultPlaces(in, m.o.OutDir)
+	job.outputs = outputs.Of(item.Task)
+
+	item.Env = each.variablesOf(in)
+	item.Seq = in.Seq
+	item.Places = job.places
+	item.OwnPatterns = slices.ContainsFunc(each.results, inputPath.isPattern)
+	return item, nil
+}
+
+// bareTask returns the task of an input, without the parts that the builder adds.
+func (m *taskMaker) bareTask(in *replacement.Input) (*tasks.Task, error) {
 	if m.template.name != "" && !utf8.ValidString(in.Text) {
 		return nil, flagError{fmt.Errorf("%q is not UTF-8, as the arguments of functions are", tasks.Shorten(in.Text, 80))}
 	}
@@ -56,10 +77,9 @@ func (m *taskMaker) bareTask(job *openJob) (*tasks.Task, error) {
 		return nil, errors.New("-on names no worker for an empty input")
 	}
 
-	job.places = m.o.each.resultPlaces(in, m.o.OutDir)
 	t.JobInputs = m.o.taskJobInputs(in)
 	m.o.markOwnJobInputs(t)
-	m.describeInput(t, job)
+	m.describeInput(t, in)
 
 	if m.o.RunOptions.Reuse && m.o.array != nil {
 		reuse.SetIndex(t, in.Index)
@@ -67,17 +87,11 @@ func (m *taskMaker) bareTask(job *openJob) (*tasks.Task, error) {
 	return t, nil
 }
 
-// draft is bareTask with the names of the files in their place. The task is complete if its input has no files. An error
+// draft returns the task of an input with the names of its files in their place. The task is complete if its input has no files. An error
 // says that no retry can complete the task, which is returned all the same.
 func (m *taskMaker) draft(in *replacement.Input) (*tasks.Task, error) {
 	job := &openJob{Input: *in}
-	t, err := m.bareTask(job)
-	if err == nil && m.o.each.isUsed() {
-		err = m.nameFiles(t, job)
-	}
-	if err == nil {
-		err = t.Validate()
-	}
+	t, err := m.outline(job)
 	if err == nil {
 		return t, nil
 	}
@@ -91,37 +105,42 @@ func (m *taskMaker) draft(in *replacement.Input) (*tasks.Task, error) {
 	return t, err
 }
 
-// nameFiles makes t a draft if its input has files.
-func (m *taskMaker) nameFiles(t *tasks.Task, job *openJob) error {
-	files, err := m.o.each.filesOf(&job.Input)
+// outline is draft without its substitute for a task that cannot be made.
+func (m *taskMaker) outline(job *openJob) (*tasks.Task, error) {
+	item, err := m.itemOf(job)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	if err := m.firstResult(job); err != nil {
+		return nil, err
+	}
+	if err := m.o.builder.Outline(&item); err != nil {
+		return nil, err
 	}
 
-	d := &tasks.Draft{Place: m.place, Stdin: rawtext.Escape(m.o.each.stdin.Fill(&job.Input, asIs))}
-	if len(m.o.each.stdin) > 0 && d.Stdin == "" {
-		return errors.New("-stdin: the name of the file is empty")
-	}
-	for _, f := range files {
+	d := &tasks.Draft{Place: m.place, Stdin: rawtext.Escape(item.StdinFile)}
+	for _, f := range item.Files {
 		d.Files = append(d.Files, tasks.DraftFile{Path: rawtext.Escape(f.Path), Name: rawtext.Escape(f.Name), Pattern: rawtext.Escape(f.Pattern)})
 	}
 	if d.LacksFiles() {
-		t.Draft = d
+		item.Task.Draft = d
 	}
-
-	if err := m.firstResult(job); err != nil {
-		return err
-	}
-	return transfer.MarkOwnInputs(t, m.o.AddOutputDirs(t))
+	return item.Task, item.Task.Validate()
 }
 
-// describeInput sets what lists show of an input, and what fetch and retry need to know.
-func (m *taskMaker) describeInput(t *tasks.Task, job *openJob) {
-	in := &job.Input
+// checkFiles rejects a task that its own files have made invalid. The agent would end the whole batch for it.
+func (m *taskMaker) checkFiles(t *tasks.Task) error {
+	if len(m.o.each.files) == 0 {
+		return nil
+	}
+	return t.Validate()
+}
+
+// describeInput sets what lists show of an input, and what retry needs to know.
+func (m *taskMaker) describeInput(t *tasks.Task, in *replacement.Input) {
 	t.InputText = tasks.Line(in.Text)
 
 	origin := &tasks.Origin{
-		Places:   map[string]string{},
 		Names:    m.o.table.names,
 		Separate: !m.o.appends(),
 		On:       m.o.each.on.Fill(in, asIs),
@@ -133,33 +152,7 @@ func (m *taskMaker) describeInput(t *tasks.Task, job *openJob) {
 		origin.Seq = in.Seq
 	}
 
-	// Files whose names differ between inputs share the output directory.
-	hasOutDir := m.o.OutDir != "."
-	if hasOutDir && slices.ContainsFunc(m.o.each.results, inputPath.isPattern) {
-		origin.Places[""] = m.o.OutDir
-	}
-	if hasOutDir && len(m.o.each.temp) > 0 {
-		origin.Places[transfer.TempPlace] = m.o.OutDir
-	}
-
-	ownDir := filepath.Join(m.o.OutDir, strconv.Itoa(in.Seq))
-	othersMove := len(m.o.Outputs) > 0
-	if othersMove {
-		origin.Places[""] = ownDir
-	}
-	if len(m.o.Temp) > 0 {
-		origin.Places[transfer.TempPlace] = ownDir
-	}
-	if t.Checkpoint != nil {
-		origin.Places[tasks.CheckpointPlace] = ownDir
-	}
-	for _, p := range job.places {
-		if othersMove || p.Here != filepath.FromSlash(p.Name) {
-			origin.Places[p.Name] = p.Here
-		}
-	}
-
-	isEmpty := origin.Values == nil && len(origin.Places) == 0 && !origin.Separate && origin.Seq == 0 && origin.On == ""
+	isEmpty := origin.Values == nil && !origin.Separate && origin.Seq == 0 && origin.On == ""
 	if !isEmpty {
 		t.Origin = origin
 	}

@@ -73,7 +73,7 @@ func (m *mapper) openLister() *lister {
 	}
 
 	own := *m.o
-	own.Options = m.o.Options.Clone()
+	own.builder = m.o.builder.Clone()
 	own.DryRun = true // the joblog is only read
 	if !isRegular(own.joblog) {
 		own.joblog = ""

@@ -1,13 +1,12 @@
 package retry
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/mapcmd"
@@ -54,16 +53,14 @@ func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint3
 
 // packDraft returns an error only if an upload fails. A file that cannot be read fails its own task.
 func (r *retrier) packDraft(ctx context.Context, d *tasks.Draft) (sent schema.DraftFiles, _ error) {
-	p := transfer.NewPacker(r.env.InformOf)
-	p.InlineLeft = 0
-	r.packers = append(r.packers, p)
-
 	t := &tasks.Task{Stdin: &tasks.Content{}, Callee: &tasks.Callee{}}
-	if err := r.readDraft(d, t, p); err != nil {
-		return schema.DraftFiles{Reason: printable.Text(err.Error())}, nil
-	}
-	if err := p.SendUploads(ctx, r.client); err != nil {
+	item := taskbuild.Item{Task: t, Files: lists.Map(d.Files, inputFileOf), StdinFile: rawtext.Unescape(d.Stdin), ByHash: true}
+
+	switch err := r.build(ctx, "-in", &item); {
+	case err != nil && item.WasRead:
 		return sent, err
+	case err != nil:
+		return schema.DraftFiles{Reason: printable.Text(err.Error())}, nil
 	}
 
 	sent.StdinBlob = t.Stdin.Blob
@@ -72,24 +69,6 @@ func (r *retrier) packDraft(ctx context.Context, d *tasks.Draft) (sent schema.Dr
 		sent.Files = api.RetryFilesOf(t)
 	}
 	return sent, nil
-}
-
-// readDraft packs the files of d into t.
-func (r *retrier) readDraft(d *tasks.Draft, t *tasks.Task, p *transfer.Packer) error {
-	if d.Stdin != "" {
-		if _, err := p.PackFile(rawtext.Unescape(d.Stdin), t.Stdin); err != nil {
-			return fmt.Errorf("-stdin: %w", err)
-		}
-	}
-
-	files, err := r.o.Expand(lists.Map(d.Files, inputFileOf), p.Note)
-	if err == nil {
-		err = cmp.Or(transfer.MarkOwnInputs(t, files), r.o.Pack(t, files, p))
-	}
-	if err != nil {
-		return fmt.Errorf("-in: %w", err)
-	}
-	return nil
 }
 
 func inputFileOf(f tasks.DraftFile) transfer.InputFile {

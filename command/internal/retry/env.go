@@ -30,9 +30,12 @@ func (o *retryOptions) envFlags(f *cmdflag.Set) {
 
 // checkVariables rejects variables that a retry cannot send.
 func (o *retryOptions) checkVariables() error {
-	for name, value := range submit.WithEnv(o.Variables()) {
-		if !utf8.ValidString(value) {
-			return fmt.Errorf("the value of %s is not UTF-8, as a retry needs it; submit the tasks again", name)
+	plain, secret := o.Variables()
+	for _, variables := range []map[string]string{plain, secret} {
+		for name, value := range variables {
+			if !utf8.ValidString(value) {
+				return fmt.Errorf("the value of %s is not UTF-8, as a retry needs it; submit the tasks again", name)
+			}
 		}
 	}
 	return o.CheckSecretEnv()

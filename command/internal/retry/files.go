@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/mapcmd"
@@ -58,38 +59,34 @@ func hasReplacement(s string) bool {
 // packShared adds the files that are for all tasks to the request.
 func (r *retrier) packShared(ctx context.Context, request *api.RetryRequest) (err error) {
 	if len(r.o.Inputs) > 0 {
-		if request.Files, err = r.packFiles(ctx, "-in", r.o.Inputs, transfer.MaxInlineTotal); err != nil {
+		if request.Files, err = r.packFiles(ctx, "-in", taskbuild.Item{Files: r.o.Inputs}); err != nil {
 			return err
 		}
 	}
 	if len(r.o.Setup.Inputs) > 0 {
-		request.SetupFiles, err = r.packFiles(ctx, "-setup-in", r.o.Setup.Inputs, 0)
+		request.SetupFiles, err = r.packFiles(ctx, "-setup-in", taskbuild.Item{Files: r.o.Setup.Inputs, ByHash: true})
 	}
 	return err
 }
 
-// packFiles reads the files of a flag and uploads the large ones. inline is how many bytes may travel inside the request.
-func (r *retrier) packFiles(ctx context.Context, flag string, files []transfer.InputFile, inline int64) (*api.RetryFiles, error) {
-	p := transfer.NewPacker(r.env.InformOf)
-	p.InlineLeft = inline
-	r.packers = append(r.packers, p)
-
-	files, err := r.o.Expand(files, p.Note)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", flag, err)
-	}
-	var t tasks.Task
-	if err := r.o.Pack(&t, files, p); err != nil {
-		return nil, fmt.Errorf("%s: %w", flag, err)
-	}
-
-	r.o.ReportOmitted(p.Note, false)
-	if err := p.SendUploads(ctx, r.client); err != nil {
+// packFiles reads the files of a flag, and uploads the large ones.
+func (r *retrier) packFiles(ctx context.Context, flag string, item taskbuild.Item) (*api.RetryFiles, error) {
+	item.Task = &tasks.Task{}
+	if err := r.build(ctx, flag, &item); err != nil {
 		return nil, err
 	}
 
-	r.sent = append(r.sent, files...)
-	return api.RetryFilesOf(&t), nil
+	r.sent = append(r.sent, item.Files...)
+	return api.RetryFilesOf(item.Task), nil
+}
+
+// build completes an item whose files a flag has named.
+func (r *retrier) build(ctx context.Context, flag string, item *taskbuild.Item) error {
+	r.builder.Terms.Files = flag
+	err := r.builder.Build(ctx, item)
+
+	r.uploaded = append(r.uploaded, item.Uploaded...)
+	return err
 }
 
 // packPerInput packs the files of -in with replacement strings for each input.
@@ -104,7 +101,7 @@ func (r *retrier) packPerInput(ctx context.Context, inputs []api.RetryInput) (ma
 		if err != nil {
 			return nil, err
 		}
-		if all[inputs[i].Index], err = r.packFiles(ctx, "-in", files, 0); err != nil {
+		if all[inputs[i].Index], err = r.packFiles(ctx, "-in", taskbuild.Item{Files: files, ByHash: true}); err != nil {
 			return nil, err
 		}
 	}

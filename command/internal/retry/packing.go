@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
@@ -44,7 +45,13 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 	if err := r.o.PackLike(record); err != nil {
 		return nil, err
 	}
+
 	r.sent = nil
+	r.builder = taskbuild.New(r.o.PackingRules(r.env.InformOf))
+	r.builder.Terms.Gitignore = "-exclude" // retry has no -gitignore
+	if err := r.builder.Upload(ctx, r.client); err != nil {
+		return nil, err
+	}
 
 	if err := r.packShared(ctx, request); err != nil {
 		return nil, err
@@ -60,7 +67,7 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 			return nil, err
 		}
 	}
-	r.o.ReportOmitted(r.env.InformOf, true)
+	r.builder.Filter.ReportUnmatched(r.env.InformOf)
 
 	mayHaveFiles := len(preview.Files) > 0 || jobs.IsActiveSchedule(&j.job)
 	mayLackPatterns := mayHaveFiles && !record.Complete && len(r.o.Exclude) == 0

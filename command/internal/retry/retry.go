@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -208,11 +209,13 @@ func firstRunOf(r *api.RunSummary) tasks.ID { return cmp.Or(r.RetryOf, r.Run) }
 
 // retrier starts rounds with the changes that the options ask for.
 type retrier struct {
-	env     *cmdutil.Env
-	client  *client.Client
-	o       *retryOptions
-	request api.RetryRequest
-	packers []*transfer.Packer   // have the uploads
+	env      *cmdutil.Env
+	client   *client.Client
+	o        *retryOptions
+	request  api.RetryRequest
+	uploaded []string // hashes
+
+	builder *taskbuild.Builder   // for the current job
 	sent    []transfer.InputFile // the files of -in and -setup-in for the current job
 }
 
@@ -252,11 +255,7 @@ func (r *retrier) fetchImage(ctx context.Context) error {
 }
 
 // close lets the agent remove the uploads when their tasks have ended.
-func (r *retrier) close() {
-	for _, p := range r.packers {
-		p.DropUploads(r.client)
-	}
-}
+func (r *retrier) close() { transfer.DropBlobs(r.client, r.uploaded) }
 
 // retry starts the next round of a job, unless there is nothing to repeat.
 func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err error) {

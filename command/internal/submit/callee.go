@@ -4,14 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path"
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/agent/files/omit"
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/tasks"
 )
@@ -80,7 +75,7 @@ func (o *Options) CheckCallee() error {
 	return nil
 }
 
-// setCallee makes t a call of the function of -py or -node. placeCallee decides later where its file is.
+// setCallee makes t a call of the function of -py or -node. The builder decides later where its file is.
 func (o *Options) setCallee(t *tasks.Task, note func(string)) error {
 	if o.git != "" {
 		if err := o.setRepository(t, note); err != nil {
@@ -102,73 +97,4 @@ func (o *Options) setCallee(t *tasks.Task, note func(string)) error {
 		t.Callee.File = filepath.ToSlash(filepath.Clean(file))
 	}
 	return nil
-}
-
-// placeCallee finds the file of -py or -node among the files that the task gets anyway. If it is not there, placeCallee
-// returns it as a further input.
-func (o *Options) placeCallee(t *tasks.Task) ([]transfer.InputFile, error) {
-	if !o.HasCallee() {
-		return nil, nil
-	}
-
-	file, _ := o.splitCallee()
-	mayBeInRepository := o.git != "" && filepath.IsLocal(file)
-	switch st, err := os.Stat(file); {
-	case errors.Is(err, fs.ErrNotExist) && mayBeInRepository:
-		return nil, nil
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("there is no file %q here; want the path of the file that defines the function", tasks.Shorten(file, 200))
-	case err != nil:
-		return nil, err
-	case !st.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is not a regular file; want the file that defines the function", file)
-	}
-
-	for _, in := range o.SentFiles() {
-		below, isInside := pathBelow(in.Path, file)
-		if !isInside {
-			continue
-		}
-
-		t.Callee.File = path.Join(in.Name, below)
-		if !o.omits(in, below) {
-			return nil, nil
-		}
-	}
-
-	for _, in := range o.SentFiles() {
-		if in.Name == t.Callee.File {
-			return nil, fmt.Errorf("%s and %s both get the name %s; give one another with -in FILE:NAME", file, in.Path, in.Name)
-		}
-	}
-	return []transfer.InputFile{{Path: file, Name: t.Callee.File}}, nil
-}
-
-// pathBelow returns the slash-separated path from top to file, which is "." if both are the same.
-func pathBelow(top, file string) (below string, isInside bool) {
-	top, topErr := filepath.Abs(top)
-	file, fileErr := filepath.Abs(file)
-	if topErr != nil || fileErr != nil {
-		return "", false
-	}
-
-	below, err := filepath.Rel(top, file)
-	return filepath.ToSlash(below), err == nil && filepath.IsLocal(below)
-}
-
-// omits reports whether -exclude or -gitignore leaves out a file below a value of -in.
-func (o *Options) omits(in transfer.InputFile, below string) bool {
-	if below == "." {
-		return false
-	}
-
-	walk := o.filter().Open(omit.Dir{Path: in.Path, Name: in.Name})
-	name := ""
-	for part := range strings.SplitSeq(below, "/") {
-		name = path.Join(name, part)
-		if walk.Omits(name) {
-			return true
-		}
-	}
-	return false
 }

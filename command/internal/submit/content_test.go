@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
@@ -32,7 +31,7 @@ func TestScriptsSavedOnWindows(t *testing.T) {
 			t.Fatal(err)
 		}
 		var notes []string
-		r, err := o.request(nil, transfer.NewPacker(func(s string) { notes = append(notes, strings.TrimPrefix(s, file+": ")) }))
+		r, err := readRequest(o, nil, func(s string) { notes = append(notes, strings.TrimPrefix(s, file+": ")) })
 		if err != nil {
 			t.Fatal(err)
 		}

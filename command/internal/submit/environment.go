@@ -1,6 +1,7 @@
 package submit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -62,6 +63,7 @@ func (o *Options) checkWithoutSetup() error {
 // setEnvironment adds the flags to the values that t may have from the file of -task.
 func (o *Options) setEnvironment(t *tasks.Task) {
 	t.SetVariables(o.Variables())
+	t.Dir = cmp.Or(o.dir, t.Dir)
 	t.OwnHome = t.OwnHome || o.ownHome
 	t.Entrypoint = t.Entrypoint || o.image.entrypoint
 	t.Mounts = append(t.Mounts, o.image.mounts...)

@@ -43,7 +43,7 @@ func TestImageWithoutCommandImpliesEntrypoint(t *testing.T) {
 		}
 
 		var task tasks.Task
-		if err := o.SetProgram(&task, nil); err != nil {
+		if err := o.setProgram(&task, nil); err != nil {
 			t.Fatal(err)
 		}
 		o.setEnvironment(&task)

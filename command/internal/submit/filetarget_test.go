@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
@@ -37,7 +36,7 @@ func TestFlagsNeverConflictWithTargetOfTaskFile(t *testing.T) {
 
 			said := ""
 			file := `{"task":{"kind":"command","argv":["x"]},"target":` + c.target + "}"
-			r, err := o.request(strings.NewReader(file), transfer.NewPacker(func(text string) { said += text }))
+			r, err := readRequest(o, strings.NewReader(file), func(text string) { said += text })
 			if err != nil {
 				t.Fatal(err)
 			}

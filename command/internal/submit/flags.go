@@ -45,10 +45,9 @@ type Options struct {
 	RunOptions tasks.Options
 
 	Inputs  []transfer.InputFile
-	Sent    *tasks.Sent  // of the inputs that all tasks share; SetExtras sets it
 	Outputs []string     // of -out and -out-always
 	Temp    []string     // of -out-temp
-	outputs outputs.List // of these three flags; after SetExtras, those of the task
+	outputs outputs.List // of these three flags; after Shared, those of the task
 	OutDir  string
 	env     map[string]string
 	stdin   bool
@@ -412,7 +411,7 @@ func (o *Options) addInputTo(list *[]transfer.InputFile, s string) error {
 	}
 
 	listed := listedName{list, in.Name}
-	mayRepeat := in.Pattern != "" || o.Relative || o.NamesFollow // Expand rejects different files with one name
+	mayRepeat := in.Pattern != "" || o.Relative || o.NamesFollow // the builder rejects different files with one name
 	if o.inputNames[listed] && !mayRepeat {
 		return fmt.Errorf("the name %q occurs twice; give one file another name with FILE:NAME", in.Name)
 	}

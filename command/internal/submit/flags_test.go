@@ -14,25 +14,25 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // requestOf returns the request for the arguments of submit.
-func requestOf(t *testing.T, stdin string, args ...string) (*api.SubmitRequest, *transfer.Packer, error) {
+func requestOf(t *testing.T, stdin string, args ...string) (*api.SubmitRequest, *taskbuild.Builder, error) {
 	t.Helper()
 	o, err := cmdtest.Parsed(Flags, args)
 	if err != nil {
 		return nil, nil, err
 	}
-	p := transfer.NewPacker(func(string) {})
-	r, err := o.request(strings.NewReader(stdin), p)
+	r, b, err := o.request(strings.NewReader(stdin), func(string) {})
 	if err == nil {
+		r.Task.Task = b.Task
 		o.SetOptions(&r.Options)
 	}
-	return r, p, err
+	return r, b, err
 }
 
 // sameJSON reports whether two texts are the same value.
@@ -209,19 +209,17 @@ func TestLargeContentsAreUploaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	stdin := strings.Repeat("x", tasks.MaxInlineBytes+10)
-	r, p, err := requestOf(t, stdin, append(args, "-in", big, "-stdin", "cmd")...)
+	r, b, err := requestOf(t, stdin, append(args, "-in", big, "-stdin", "cmd")...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var sizes []int
-	for i, u := range p.Uploads {
-		body, err := u.Open()
-		if err != nil {
-			t.Fatal(err)
-		}
-		sizes = append(sizes, len(mustRead(t, body)))
-		u.To.Blob = strings.Repeat(string(rune('a'+i)), 3)
+
+	store := &sizedUploads{}
+	if err := b.Upload(t.Context(), store); err != nil {
+		t.Fatal(err)
 	}
+	sizes := store.sizes
+
 	// Four files of 64 KiB are the most that travel inside a task.
 	if want := []int{tasks.MaxInlineBytes, tasks.MaxInlineBytes + 1, len(stdin)}; !reflect.DeepEqual(sizes, want) {
 		t.Errorf("sizes of uploads = %v, want %v", sizes, want)
@@ -287,7 +285,7 @@ func TestDirectoriesOfIn(t *testing.T) {
 			t.Fatal(err)
 		}
 		var notes []string
-		r, err := o.request(strings.NewReader(""), transfer.NewPacker(func(s string) { notes = append(notes, s) }))
+		r, err := readRequest(o, strings.NewReader(""), func(s string) { notes = append(notes, s) })
 		if err != nil {
 			t.Fatal(err)
 		}

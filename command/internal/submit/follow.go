@@ -199,7 +199,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	plan := transfer.Plan{
 		Outputs:  f.o.Outputs,
 		Always:   f.o.outputs.Globs(outputs.Always),
-		Sent:     f.o.Sent,
+		Sent:     f.Builder.Sent,
 		Own:      f.owns(ctx, e.Result),
 		Confined: true,
 	}

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -54,8 +53,7 @@ func FuzzSubmitFlags(f *testing.F) {
 				t.Errorf("%q: input %+v, %v", args, in, err)
 			}
 		}
-		p := &transfer.Packer{Note: func(string) {}}
-		r, err := o.request(strings.NewReader("{}"), p)
+		r, err := readRequest(o, strings.NewReader("{}"), func(string) {})
 		if err != nil {
 			cmdtest.CheckMessage(t, args, err)
 			return
@@ -89,7 +87,7 @@ func FuzzTaskFile(f *testing.F) {
 		}
 		defer bounds.Check(t)()
 		var r api.SubmitRequest
-		if err := new(Options).readTaskFile(file, nil, &transfer.Packer{Note: func(string) {}}, &r); err != nil {
+		if err := new(Options).readTaskFile(file, nil, &r); err != nil {
 			cmdtest.CheckMessage(t, string(b), err)
 		} else if text, _ := text.Decode(b); !json.Valid(text) {
 			t.Errorf("%q was accepted", b)

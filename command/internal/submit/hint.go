@@ -138,7 +138,7 @@ func quoteExceptExpansions(word string) string {
 
 // isOutputBelowBrackets reports whether a word is an output whose directory -relative has read as a pattern.
 func (o *Options) isOutputBelowBrackets(word string) bool {
-	_, unmade := SplitPattern(word)
+	_, unmade := transfer.SplitPattern(word)
 	return o.Relative && slices.Contains(o.Outputs, word) && strings.Contains(path.Dir(unmade), "[")
 }
 

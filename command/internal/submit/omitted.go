@@ -13,13 +13,6 @@ func (o *Options) filter() *omit.Filter {
 	return o.omit
 }
 
-// Clone returns a copy for another goroutine.
-func (o *Options) Clone() Options {
-	own := *o
-	own.omit = nil // it has caches
-	return own
-}
-
 // PackLike makes a retry name and pack its files as the job did. Its own -exclude adds patterns.
 func (o *Options) PackLike(job omit.Record) error {
 	o.omit = omit.New(o.Exclude, job)
@@ -43,18 +36,4 @@ func (o *Options) packingText() string {
 		record = record.WithUnknownDirs()
 	}
 	return record.String()
-}
-
-// ReportOmitted says which files travel although the user may not expect it. After the last files, it also names the
-// patterns of -exclude that have matched nothing.
-func (o *Options) ReportOmitted(note func(string), isLast bool) {
-	remedy := "-exclude"
-	if o.Flags.Std.Lookup("gitignore") != nil { // retry has no such flag
-		remedy = "-gitignore"
-	}
-
-	o.filter().Report(note, remedy)
-	if isLast {
-		o.filter().ReportUnmatched(note)
-	}
 }

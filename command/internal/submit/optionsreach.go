@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outside"
@@ -21,7 +22,8 @@ type Reach struct {
 	// TaskDirs is a pattern for the directories in -out-dir that separate the results of tasks; empty: there are none.
 	TaskDirs string
 
-	o         Options // a clone, so that the search causes no hints about -exclude
+	o         *Options
+	finder    *taskbuild.Builder
 	variables []string
 }
 
@@ -30,7 +32,7 @@ func (o *Options) NewReach() *Reach {
 	if o.preset.path == "" {
 		return nil
 	}
-	return &Reach{o: o.Clone(), Sent: outside.NewPaths(), Written: outside.NewPaths()}
+	return &Reach{o: o, finder: o.Finder(), Sent: outside.NewPaths(), Written: outside.NewPaths()}
 }
 
 // Values returns the values of the file, and those of the command line whose paths the file can change.
@@ -99,7 +101,7 @@ func (r *Reach) nameInputs(inputs []transfer.InputFile) {
 	for _, in := range inputs {
 		top := in.Path
 		if in.Pattern != "" {
-			top, _ = SplitPattern(in.Pattern)
+			top, _ = transfer.SplitPattern(in.Pattern)
 		}
 
 		r.Sent.Name(top, in.Path)
@@ -109,11 +111,10 @@ func (r *Reach) nameInputs(inputs []transfer.InputFile) {
 
 // AddInput adds the files for which in stands, and those that -links copy sends with them.
 func (r *Reach) AddInput(in transfer.InputFile) {
-	files, _ := r.o.matches(&in, func(string) {}) // after an error, none is sent
-	for _, file := range files {
+	for _, file := range r.finder.Matches(in) {
 		r.Sent.Add(file.Path)
 		if r.o.links == "copy" {
-			r.Sent.AddLinks(file.Path, r.o.filter().Survey(omit.Dir{Path: file.Path, Name: file.Name}).Omits)
+			r.Sent.AddLinks(file.Path, r.finder.Filter.Survey(omit.Dir{Path: file.Path, Name: file.Name}).Omits)
 		}
 	}
 }

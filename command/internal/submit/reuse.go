@@ -36,21 +36,27 @@ type Reuser struct {
 	history *lineHistory
 }
 
-// BeginReuse lets p describe the shared files, if -reuse was given. The caller calls end.
-func (o *Options) BeginReuse(e *cmdutil.Env, p *transfer.Packer) (end func()) {
+// BeginReuse sets o.Reuser, if -reuse was given. The caller calls end.
+func (o *Options) BeginReuse(e *cmdutil.Env) (end func()) {
 	if !o.RunOptions.Reuse {
 		return func() {}
 	}
 
-	r := &Reuser{o: o, Sums: sums.Open(cacheFile(e, "sums")), history: openLineHistory(cacheFile(e, "lines"))}
-	o.Reuser = r
+	o.Reuser = &Reuser{o: o, Sums: sums.Open(cacheFile(e, "sums")), history: openLineHistory(cacheFile(e, "lines"))}
+	return o.Reuser.Sums.Save
+}
 
-	p.Describe = func(path string) (digest.Sum, error) {
+// SumOfShared is SumOf for the files that all tasks share, whose changes WhyRun names.
+func (r *Reuser) SumOfShared() transfer.SumOfFile {
+	if r == nil {
+		return nil
+	}
+
+	return func(path string) (digest.Sum, error) {
 		sum, err := r.Sums.Of(path)
 		r.history.addFile(path, sum)
 		return sum, err
 	}
-	return r.Sums.Save
 }
 
 // cacheFile returns a file of this user for the current directory, or "".
@@ -122,7 +128,7 @@ func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest
 
 // prepareReuse sends the files of submit if its task must run. In a dry run it prints that task.
 func (s *Sender) prepareReuse(ctx context.Context, o *Options, req *api.SubmitRequest) error {
-	t := &req.Task.Task
+	t := &s.Builder.Task
 	found, err := o.Reuser.Find(ctx, s, schema.ReusableRequest{Target: req.Target, Options: req.Options}, t)
 	if err != nil {
 		return err
@@ -139,5 +145,5 @@ func (s *Sender) prepareReuse(ctx context.Context, o *Options, req *api.SubmitRe
 	if o.DryRun {
 		return s.Env.Print(o.JSON, map[string]string{"command": t.Line()}, t.Line()+"\n")
 	}
-	return s.Packer.SendDescribed(ctx, s.Client)
+	return s.Builder.UploadDescribed(ctx)
 }

@@ -14,16 +14,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// SetupOptions are the values of the flags of a setup, and what map knows about its tasks.
+// SetupOptions are the values of the flags of a setup.
 type SetupOptions struct {
 	Line    string
 	Inputs  []transfer.InputFile // of -setup-in
 	Timeout time.Duration
 	copy    bool
-
-	// OwnInputs says that each task gets further files, which the setup must not see.
-	OwnInputs bool
-	TaskEnv   []string // as in tasks.Setup
 }
 
 // Errors about -setup and -setup-in.
@@ -79,62 +75,11 @@ func (o *Options) checkSetup() error {
 	return nil
 }
 
-// packFiles adds the setup and the files of -in and -setup-in to a task. The file of -task may have given it a setup.
-func (o *Options) packFiles(t *tasks.Task, p *transfer.Packer) (err error) {
-	if o.Inputs, err = o.Expand(o.Inputs, p.Note); err != nil {
-		return fmt.Errorf("-in: %w", err)
-	}
-	if o.Setup.Inputs, err = o.Expand(o.Setup.Inputs, p.Note); err != nil {
-		return fmt.Errorf("-setup-in: %w", err)
-	}
-
-	code, err := o.placeCallee(t)
-	if err != nil {
-		return fmt.Errorf("%s: %w", o.CalleeFlag(), err)
-	}
-	if len(code) > 0 && o.Setup.Line != "" { // an edit of the function must not need a new setup
-		o.Setup.OwnInputs = true
-	}
-
-	// The directories precede the files, because p keeps pointers into t.Inputs.
-	dirs := o.AddOutputDirs(t)
-	if len(dirs) > 0 && o.Setup.Line != "" { // another -out must not need a new setup
-		o.Setup.OwnInputs = true
-	}
-
-	if err := o.setSetup(t); err != nil {
-		return err
-	}
-
-	shared := o.Inputs
-	o.Inputs = slices.Concat(shared, code)
-	ofTask := o.Inputs
-	switch {
-	case o.Flags.IsSet("setup-in") || len(o.Setup.Inputs) > 0:
-		if err := o.packInto(transfer.FilesOfSetup(t.Setup), o.Setup.Inputs, p); err != nil {
-			return fmt.Errorf("-setup-in: %w", err)
-		}
-	case o.Setup.OwnInputs: // the shared files move to the setup, through which the tasks get them
-		if err := o.packInto(transfer.FilesOfSetup(t.Setup), shared, p); err != nil {
-			return fmt.Errorf("-in: %w", err)
-		}
-		ofTask = code
-		for i, j := range o.JobInputs {
-			o.JobInputs[i].ForSetup = !j.Pattern.HasReplacement()
-		}
-	}
-
-	if err := o.Pack(t, ofTask, p); err != nil {
-		return fmt.Errorf("-in: %w", err)
-	}
-	return nil
-}
-
 // setSetup sets the fields of the task's setup, apart from its files.
 func (o *Options) setSetup(t *tasks.Task) error {
 	if o.Setup.Line != "" {
 		if t.Setup == nil {
-			t.Setup = &tasks.Setup{TaskEnv: o.Setup.TaskEnv}
+			t.Setup = &tasks.Setup{}
 		}
 		t.Setup.Line = o.Setup.Line
 	}
@@ -142,7 +87,7 @@ func (o *Options) setSetup(t *tasks.Task) error {
 	hasFiles := o.Flags.IsSet("setup-in")
 	switch {
 	case t.Setup != nil:
-		t.Setup.Apart = t.Setup.Apart || hasFiles || o.Setup.OwnInputs
+		t.Setup.Apart = t.Setup.Apart || hasFiles
 		t.Setup.Timeout = cmp.Or(o.Setup.Timeout, t.Setup.Timeout)
 		t.Setup.Copy = t.Setup.Copy || o.Setup.copy
 	case hasFiles:

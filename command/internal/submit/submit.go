@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/label"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -33,21 +34,20 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		return 0, err
 	}
 
-	p := transfer.NewPacker(e.InformOf)
-	defer o.BeginReuse(e, p)()
+	defer o.BeginReuse(e)()
 
-	req, err := o.request(e.Stdin, p)
+	req, b, err := o.request(e.Stdin, e.InformOf)
 	if err == nil && o.Reuser != nil {
-		err = cmp.Or(o.PinCommit(&req.Task.Task, func(string) {}), o.Reuser.Check(&req.Task.Task, req.Target))
+		err = cmp.Or(o.PinCommit(&b.Task, func(string) {}), o.Reuser.Check(&b.Task, req.Target))
 	}
 	if err != nil {
 		return 0, err
 	}
 
-	o.reportReach(e, &req.Task.Task)
-	tty.addTo(req)
+	o.reportReach(e, &b.Task)
+	tty.addTo(&b.Task, &req.Options)
 
-	return WithSender(e, o, p, func(ctx context.Context, s *Sender) (int, error) {
+	return WithSender(e, o, b, func(ctx context.Context, s *Sender) (int, error) {
 		if err := s.CheckPatterns(&req.Target); err != nil {
 			return 0, err
 		}
@@ -59,30 +59,27 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		}
 
 		WarnOfUnknownZone(e, &req.Options)
-		s.WarnOfTokenHosts(ctx, &req.Task.Task, req.Target)
+		s.WarnOfTokenHosts(ctx, &b.Task, req.Target)
 		if o.DryRun && o.Reuser == nil {
+			req.Task.Task = b.Task
 			s.FitToAgent(&req.Task.Task)
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
 		}
 
-		t := &req.Task.Task
-		t.JobInputs = append(t.JobInputs, o.JobInputsOf(nil)...)
+		b.Task.JobInputs = append(b.Task.JobInputs, o.JobInputsOf(nil)...)
 		if o.Reuser != nil {
 			if err := s.prepareReuse(ctx, o, req); err != nil || o.DryRun {
 				return cmdutil.ExitOK, err
 			}
 		}
 
-		needsFetch := o.Detach || len(t.OutputsTemp) > 0
-		if needsFetch && o.OutDir != "." {
-			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}}
-			if len(t.OutputsTemp) > 0 {
-				t.Origin.Places[transfer.TempPlace] = o.OutDir
-			}
-		} else if len(o.Outputs) > 0 && o.OutDir != "." {
-			t.Origin = &tasks.Origin{Places: map[string]string{transfer.FollowedPlace: o.OutDir}}
+		t := &req.Task.Task
+		*t = b.Task
+		if err := b.Build(ctx, &taskbuild.Item{Task: t}); err != nil {
+			return 0, err
 		}
 
+		needsFetch := o.Detach || len(t.OutputsTemp) > 0
 		placesLost := s.FitToAgent(t)
 		if placesLost && needsFetch {
 			e.Note("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
@@ -93,19 +90,19 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 
 // Sender is what submit and map need to submit a run and to print its events.
 type Sender struct {
-	Env    *cmdutil.Env
-	Client *client.Client
-	Stop   *cmdutil.Interrupter
-	Packer *transfer.Packer // has the contents that all tasks share
-	Out    *follow.Streams
-	Hint   hinter
+	Env     *cmdutil.Env
+	Client  *client.Client
+	Stop    *cmdutil.Interrupter
+	Builder *taskbuild.Builder
+	Out     *follow.Streams
+	Hint    hinter
 
 	agentRelease func() (release.Number, error) // it asks the agent once
 }
 
 // WithSender calls send with a sender that uses this host's agent or, where none runs, an agent that it
-// starts for that time. Unless this is a dry run, the agent has the contents of p by then.
-func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(context.Context, *Sender) (int, error)) (int, error) {
+// starts for that time. Unless this is a dry run, the agent has the shared contents of b by then.
+func WithSender(e *cmdutil.Env, o *Options, b *taskbuild.Builder, send func(context.Context, *Sender) (int, error)) (int, error) {
 	l := agentcmd.LocalStart{LocalOptions: o.Local, Wait: o.RunOptions.WaitWorkers}
 	if o.Target.Several() || o.AtOnceShare > 0 || o.image.source != nil {
 		l.Settle = agentcmd.SettleTime // half a list of members would miss workers, their slots and their platforms
@@ -133,20 +130,20 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 			return 0, err
 		}
 
-		defer p.DropUploads(c)
+		defer b.Release()
 		if !o.DryRun || o.Reuser != nil {
-			if err := p.SendUploads(ctx, c); err != nil {
+			if err := b.Upload(ctx, c); err != nil {
 				return 0, err
 			}
 		}
 
 		return send(ctx, &Sender{
-			Env:    e,
-			Client: c,
-			Stop:   stop,
-			Packer: p,
-			Out:    follow.NewStreams(e),
-			Hint:   hinter{Said: e.Quiet, o: o, tails: map[int][]byte{}},
+			Env:     e,
+			Client:  c,
+			Stop:    stop,
+			Builder: b,
+			Out:     follow.NewStreams(e),
+			Hint:    hinter{Said: e.Quiet, o: o, tails: map[int][]byte{}},
 
 			agentRelease: sync.OnceValues(func() (release.Number, error) { return cmdutil.AgentRelease(ctx, c) }),
 		})
@@ -195,7 +192,7 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 	if !s.Stop.Submitting(s.Client) {
 		return 0, cmdutil.ErrInterrupted
 	}
-	stopSending := s.Packer.Stdin.SendRest(ctx, s.Client)
+	stopSending := s.Builder.LiveStdin().SendRest(ctx, s.Client)
 	defer stopSending()
 
 	req.Unmatched = req.Unmatched || o.Detach // a detached task is queued even if no worker matches yet
@@ -225,7 +222,7 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 		}
 	case !o.Detach:
 		s.Stop.Submitted(run.Run)
-		s.Packer.DropUploads(s.Client)
+		s.Builder.Release()
 	case s.Stop.Signalled(): // a detached run is stopped only if the signal came during its submission
 		s.Stop.Submitted(run.Run)
 		return cmdutil.ExitCancelled, nil

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -17,10 +18,10 @@ import (
 
 // requestOfFile is request for -task. A field of the file has the effect of its flag, including the part that this command
 // carries out and not the agent.
-func (o *Options) requestOfFile(stdin io.Reader, p *transfer.Packer) (*api.SubmitRequest, error) {
+func (o *Options) requestOfFile(stdin io.Reader, note func(string)) (*api.SubmitRequest, *taskbuild.Builder, error) {
 	r := &api.SubmitRequest{}
-	if err := o.readTaskFile(o.task, stdin, p, r); err != nil {
-		return nil, err
+	if err := o.readTaskFile(o.task, stdin, r); err != nil {
+		return nil, nil, err
 	}
 
 	o.adoptOptions(r.Options)
@@ -28,18 +29,28 @@ func (o *Options) requestOfFile(stdin io.Reader, p *transfer.Packer) (*api.Submi
 	t := &r.Task.Task
 	outputs := t.AllOutputs()
 	if o.Flags.IsSet("out-dir") && len(outputs)+len(o.Outputs) == 0 {
-		return nil, errOutDirAlone
+		return nil, nil, errOutDirAlone
 	}
 
-	named := &namedInputs{dir: filepath.Dir(o.task), note: p.Note, given: map[string]tasks.Input{}}
+	named := &namedInputs{dir: filepath.Dir(o.task), note: note, given: map[string]tasks.Input{}}
 	t.Inputs = named.moveLocal(t.Inputs, &o.Inputs)
 	if t.Setup != nil {
 		t.Setup.Inputs = named.moveLocal(t.Setup.Inputs, &o.Setup.Inputs)
 	}
 
-	if err := o.SetExtras(t, stdin, p); err != nil {
-		return nil, err
+	shared, err := o.SharedWith(*t, note)
+	if err != nil {
+		return nil, nil, err
 	}
+	shared.Script = o.taskScript
+	shared.Terms.Script = "-task: " + o.task
+
+	b, err := o.readWithStdin(shared, stdin)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	t = &b.Task
 
 	named.restoreAttributes(t.Inputs)
 	if t.Setup != nil {
@@ -49,9 +60,9 @@ func (o *Options) requestOfFile(stdin io.Reader, p *transfer.Packer) (*api.Submi
 	// These patterns are added only now, because the task has them already, and its file decides about pack_outputs.
 	o.Outputs = append(o.Outputs, outputs...)
 
-	r.Target = o.overrideTarget(r.Target, p.Note)
+	r.Target = o.overrideTarget(r.Target, note)
 	o.Target = r.Target
-	return r, nil
+	return r, b, nil
 }
 
 // namedInputs finds the files for the inputs of a task file that have a name and no content.
@@ -108,7 +119,7 @@ func (n *namedInputs) find(name string) (file transfer.InputFile, found bool) {
 		return file, false
 	}
 
-	below, _ := SplitPattern(name)
+	below, _ := transfer.SplitPattern(name)
 	file.Name = cmp.Or(below, ".")
 	file.Path = filepath.Join(n.dir, filepath.FromSlash(name))
 	file.Pattern = path.Join(PatternQuoter.Replace(filepath.ToSlash(n.dir)), name)

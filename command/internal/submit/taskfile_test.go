@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
@@ -56,7 +55,7 @@ func TestTaskFileOptionsAlsoApplyToTheCommand(t *testing.T) {
 	}
 
 	said := ""
-	r, err := o.request(strings.NewReader(file), transfer.NewPacker(func(text string) { said += text }))
+	r, err := readRequest(o, strings.NewReader(file), func(text string) { said += text })
 	if err != nil {
 		t.Fatal(err)
 	}

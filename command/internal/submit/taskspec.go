@@ -1,17 +1,13 @@
 package submit
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -22,27 +18,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// request makes the request of submit, without the options of SetOptions. It reads files and the beginning of standard input, and
-// changes nothing anywhere. Large contents are left to p.SendUploads.
-func (o *Options) request(stdin io.Reader, p *transfer.Packer) (*api.SubmitRequest, error) {
-	if o.task != "" {
-		return o.requestOfFile(stdin, p)
-	}
-
-	r := &api.SubmitRequest{}
-	if err := o.SetProgram(&r.Task.Task, p); err != nil {
-		return nil, err
-	}
-	if err := o.SetExtras(&r.Task.Task, stdin, p); err != nil {
-		return nil, err
-	}
-
-	r.Target = o.Target
-	return r, nil
-}
-
-// SetProgram sets what the task runs.
-func (o *Options) SetProgram(t *tasks.Task, p *transfer.Packer) error {
+// setProgram sets what the task runs.
+func (o *Options) setProgram(t *tasks.Task, note func(string)) error {
 	switch {
 	case o.Shell != "":
 		t.Kind = tasks.Command
@@ -52,16 +29,12 @@ func (o *Options) SetProgram(t *tasks.Task, p *transfer.Packer) error {
 		t.Name = filepath.Base(o.file)
 		t.Interpreter = o.interpreter
 		t.Args = lists.Map(o.Operands, tasks.JSONWord)
-		t.Content = &tasks.Content{}
-		if err := p.PackScript(o.file, t.Content); err != nil {
-			return fmt.Errorf("-file: %w", err)
-		}
 	case o.HasCallee():
-		return o.setCallee(t, p.Note)
+		return o.setCallee(t, note)
 	case o.git != "":
 		t.Kind = tasks.Git
 		t.Argv = o.Operands
-		return o.setRepository(t, p.Note)
+		return o.setRepository(t, note)
 	case o.JS != "":
 		source, err := readSource(o.JS)
 		if err != nil {
@@ -96,48 +69,6 @@ func (o *Options) setOutputs(t *tasks.Task) {
 	t.PackOutputs = t.PackOutputs || len(o.Outputs) > 0
 }
 
-// SetExtras sets the files, variables and standard input of the task.
-func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) error {
-	o.setEnvironment(t)
-	t.Dir = cmp.Or(o.dir, t.Dir)
-	o.setCheckpoint(t)
-	if err := o.setImage(t); err != nil {
-		return err
-	}
-
-	o.setOutputs(t)
-
-	begun := time.Now()
-	if err := o.packFiles(t, p); err != nil {
-		return err
-	}
-	o.ReportOmitted(p.Note, !o.FilesFollow)
-
-	sources := o.SentFiles()
-	if o.file != "" {
-		sources = append(sources, transfer.InputFile{Path: o.file, Name: t.Name})
-	}
-	o.Sent = transfer.SentFrom(begun, sources)
-	o.RecordSent(t, o.Sent)
-
-	if o.stdin {
-		if f, ok := stdin.(*os.File); ok && !o.Detach && !o.RunOptions.Reuse {
-			return p.PackStdin(f, t)
-		}
-		t.Stdin = &tasks.Content{} // read to its end: a detached command cannot send the rest later
-		return p.PackReader("standard input", stdin, t.Stdin)
-	}
-	return nil
-}
-
-// WithEnv returns the variables of env and more. Values of more take precedence.
-func WithEnv(env, more map[string]string) map[string]string {
-	all := map[string]string{}
-	maps.Copy(all, env)
-	maps.Copy(all, more)
-	return all
-}
-
 func rawArgs(args []string) []json.RawMessage {
 	return lists.Map(args, func(a string) json.RawMessage { return json.RawMessage(a) })
 }
@@ -169,7 +100,7 @@ const maxTaskFileBytes = 64 << 20
 //	{"task": …, "target": …, "options": …}   the body of POST /v1/tasks
 //	{"kind": …}                              only the task of that body
 //	{"type": …}                              a task object of strongloop/supercluster
-func (o *Options) readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.SubmitRequest) error {
+func (o *Options) readTaskFile(path string, stdin io.Reader, r *api.SubmitRequest) error {
 	var b []byte
 	var err error
 	if path == "-" {
@@ -196,7 +127,7 @@ func (o *Options) readTaskFile(path string, stdin io.Reader, p *transfer.Packer,
 	case form.Kind != nil:
 		*r, err = api.ParseRequest(slices.Concat([]byte(`{"task":`), b, []byte("}")))
 	case form.Type != nil:
-		r.Task.Task, err = o.originalTask(b, filepath.Dir(path), p)
+		r.Task.Task, err = o.originalTask(b, filepath.Dir(path))
 	default:
 		err = errors.New(`want an object with "task" or "kind", or with "type" for a task of the original supercluster`)
 	}
@@ -207,7 +138,7 @@ func (o *Options) readTaskFile(path string, stdin io.Reader, p *transfer.Packer,
 }
 
 // originalTask converts a task object of strongloop/supercluster. Names of files in it are relative to dir.
-func (o *Options) originalTask(b []byte, dir string, p *transfer.Packer) (tasks.Task, error) {
+func (o *Options) originalTask(b []byte, dir string) (tasks.Task, error) {
 	var file string
 	t, err := original.Task(b, func(name string) (tasks.Content, error) {
 		file = name
@@ -219,7 +150,6 @@ func (o *Options) originalTask(b []byte, dir string, p *transfer.Packer) (tasks.
 
 	if err == nil && file != "" {
 		o.taskScript = file
-		err = p.PackScript(file, t.Content)
 	}
 	return t, err
 }
@@ -230,15 +160,6 @@ func atLine(b []byte, err error) error {
 		return fmt.Errorf("line %d: %w", line, syntax)
 	}
 	return text.JSONError(b, err, "the file")
-}
-
-// RecordSent records the sources of a detached task, for fetch. Other tasks do without, because the command that
-// follows a task has the record in memory.
-func (o *Options) RecordSent(t *tasks.Task, sent *tasks.Sent) {
-	hasOutputs := len(t.AllOutputs()) > 0
-	if o.Detach && hasOutputs && len(sent.Sources) > 0 {
-		t.SetSent(sent)
-	}
 }
 
 // fileSources returns where the files of -in, -setup-in and -file are on this host. Files that keep their relative paths, as those of
@@ -258,4 +179,12 @@ func (o *Options) fileSources() tasks.Sources {
 		files = append(files, transfer.InputFile{Path: o.file, Name: filepath.Base(o.file)})
 	}
 	return transfer.NamedSources(files)
+}
+
+// ProgramFile returns the file of -file or of -js @FILE, or "". That of -py or -node is among SentFiles.
+func (o *Options) ProgramFile() string {
+	if path, isFile := strings.CutPrefix(o.JS, "@"); isFile {
+		return path
+	}
+	return o.file
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/console"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/keys"
 )
 
@@ -71,17 +72,17 @@ func (o *Options) openTTY(e *cmdutil.Env) (*ttySession, error) {
 }
 
 // addTo makes a request ask for the terminal.
-func (t *ttySession) addTo(req *api.SubmitRequest) {
+func (t *ttySession) addTo(task *tasks.Task, options *api.OptionsSpec) {
 	if t == nil {
 		return
 	}
 
 	terminal := t.console.Terminal()
-	req.Task.Task.Terminal = &terminal
-	req.Task.Task.StdinStream = t.stream
+	task.Terminal = &terminal
+	task.StdinStream = t.stream
 
 	once := 1
-	req.Options.Attempts = &once
+	options.Attempts = &once
 }
 
 // connect sends the stream until end is called, which also restores the terminal. The task reports errors of the stream.

@@ -1,0 +1,86 @@
+package taskbuild
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+func (b *Builder) readScript() error {
+	if b.Script == "" {
+		return nil
+	}
+
+	b.Task.Content = &tasks.Content{}
+	return b.packer.PackScript(b.Script, b.Task.Content)
+}
+
+// isScript reports whether a file below a directory is the Script, which the worker writes
+// to the same place.
+func (b *Builder) isScript(path, name string) bool {
+	if b.Script == "" || name != filepath.Base(b.Script) {
+		return false
+	}
+	found, err := os.Stat(path)
+	script, err2 := os.Stat(b.Script)
+	return err == nil && err2 == nil && os.SameFile(found, script)
+}
+
+// placeCode finds Code among the files that the task gets anyway. If it is not there, placeCode
+// returns it as a further input.
+func (b *Builder) placeCode() ([]transfer.InputFile, error) {
+	if b.Code == "" {
+		return nil, nil
+	}
+
+	t := &b.Task
+	file := b.Code
+	mayBeInRepository := t.URL != "" && filepath.IsLocal(file)
+	switch st, err := os.Stat(file); {
+	case errors.Is(err, fs.ErrNotExist) && mayBeInRepository:
+		return nil, nil
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, fmt.Errorf("there is no file %q here; want the path of the file that defines the function", tasks.Shorten(file, 200))
+	case err != nil:
+		return nil, err
+	case !st.Mode().IsRegular():
+		return nil, fmt.Errorf("%s is not a regular file; want the file that defines the function", file)
+	}
+
+	for _, in := range b.sharedFiles() {
+		below, isInside := pathBelow(in.Path, file)
+		if !isInside {
+			continue
+		}
+
+		t.Callee.File = path.Join(in.Name, below)
+		if !b.omits(in, below) {
+			return nil, nil
+		}
+	}
+
+	for _, in := range b.sharedFiles() {
+		if in.Name == t.Callee.File {
+			return nil, fmt.Errorf("%s and %s both get the name %s; give one another with -in FILE:NAME", file, in.Path, in.Name)
+		}
+	}
+	return []transfer.InputFile{{Path: file, Name: t.Callee.File}}, nil
+}
+
+// pathBelow returns the slash-separated path from top to file, which is "." if both are the same.
+func pathBelow(top, file string) (below string, isInside bool) {
+	top, topErr := filepath.Abs(top)
+	file, fileErr := filepath.Abs(file)
+	if topErr != nil || fileErr != nil {
+		return "", false
+	}
+
+	below, err := filepath.Rel(top, file)
+	return filepath.ToSlash(below), err == nil && filepath.IsLocal(below)
+}

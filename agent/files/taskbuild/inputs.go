@@ -1,0 +1,239 @@
+package taskbuild
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Expand replaces patterns by the files that match them. A file keeps its path below the part of the
+// pattern that names a directory.
+func (b *Builder) Expand(all []transfer.InputFile) ([]transfer.InputFile, error) {
+	return b.expand(all, b.Note)
+}
+
+// Matches is Expand for a caller that only looks. After an error there are no files.
+func (b *Builder) Matches(in transfer.InputFile) []transfer.InputFile {
+	found, _ := b.matches(&in, func(string) {})
+	return found
+}
+
+func (b *Builder) expand(all []transfer.InputFile, note func(string)) ([]transfer.InputFile, error) {
+	if err := b.checkStrictNames(all); err != nil {
+		return nil, err
+	}
+
+	var list []transfer.InputFile
+	paths := map[string]string{} // by name
+	for _, in := range all {
+		found, err := b.matches(&in, note)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, f := range found {
+			switch path, ok := paths[f.Name]; {
+			case !ok:
+				list = append(list, f)
+				paths[f.Name] = filepath.Clean(f.Path)
+			case path != filepath.Clean(f.Path):
+				return nil, fmt.Errorf("%s and %s both get the name %s; give one another with FILE:NAME", path, f.Path, f.Name)
+			}
+		}
+	}
+
+	if b.Relative {
+		list = b.withoutNested(list)
+	}
+	return list, nil
+}
+
+// checkStrictNames rejects names outside of the work directory, and a name that two files have.
+func (b *Builder) checkStrictNames(inputs []transfer.InputFile) error {
+	if !b.StrictNames {
+		return nil
+	}
+
+	paths := map[string]string{} // by name
+	for _, in := range inputs {
+		if other, taken := paths[in.Name]; taken {
+			return fmt.Errorf("%w: %s and %s both get the name %s; give one another File.Name", tasks.ErrBadTask, other, in.Path, in.Name)
+		}
+		paths[in.Name] = in.Path
+
+		if err := tasks.CheckRemotePath(in.Name); err != nil && in.Name != "." {
+			return fmt.Errorf("%w: %s: %w", tasks.ErrBadTask, in.Path, err)
+		}
+	}
+	return nil
+}
+
+// matches returns the files for which in stands.
+func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer.InputFile, error) {
+	if in.Pattern == "" {
+		return []transfer.InputFile{*in}, nil
+	}
+
+	dir, pattern := transfer.SplitPattern(in.Pattern)
+	at := func(name string) string { return filepath.Join(filepath.FromSlash(dir), filepath.FromSlash(name)) }
+	walk := b.Filter.Survey(omit.Dir{Path: cmp.Or(filepath.FromSlash(dir), "."), Name: path.Clean(in.Name)})
+
+	var found []transfer.InputFile
+	var unreadable error // the first; a shell also skips such directories
+	omitted := false
+	keepError := func(err error) {
+		if unreadable == nil && errors.Is(err, fs.ErrPermission) {
+			unreadable = err
+		}
+	}
+
+	g := tree.Glob{
+		Stat: func(name string) (fs.FileInfo, error) {
+			st, err := os.Lstat(at(name))
+			keepError(err)
+			if err == nil && walk.Omits(name) {
+				omitted = true
+				return nil, fs.ErrNotExist
+			}
+			return st, err
+		},
+		List: func(sub string) ([]fs.DirEntry, error) {
+			entries, err := os.ReadDir(at(sub))
+			keepError(err)
+			return entries, err
+		},
+		Found: func(name string, _ fs.FileMode) error {
+			if f := (transfer.InputFile{Path: at(name), Name: path.Join(in.Name, name)}); !b.isScript(f.Path, f.Name) {
+				walk.Sends(name)
+				found = append(found, f)
+			}
+			return nil
+		},
+	}
+
+	err := g.Match(pattern)
+	shown := tasks.Shorten(in.Pattern, 200)
+	if unreadable != nil && len(found) > 0 {
+		note(fmt.Sprintf("%s may match more files: %v", shown, unreadable))
+	}
+
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", shown, err)
+	case walk.Err() != nil:
+		return nil, walk.Err()
+	case len(found) == 0 && unreadable != nil:
+		return nil, fmt.Errorf("%s: %w", shown, unreadable)
+	case len(found) == 0 && omitted:
+		return nil, fmt.Errorf("no file here matches %s, apart from those that -exclude or -gitignore leaves out", shown)
+	case len(found) == 0:
+		return nil, fmt.Errorf("no file here matches %s", shown)
+	case len(found) == 1 && in.Name != "." && !strings.HasSuffix(in.Name, "/"):
+		found[0].Name = path.Clean(in.Name)
+	}
+	return found, nil
+}
+
+// withoutNested removes the files that travel anyway, within a directory of the list. A rule of make may depend on both.
+func (b *Builder) withoutNested(files []transfer.InputFile) []transfer.InputFile {
+	byName := map[string]transfer.InputFile{}
+	for _, f := range files {
+		byName[f.Name] = f
+	}
+
+	return slices.DeleteFunc(files, func(f transfer.InputFile) bool {
+		if _, err := os.Lstat(f.Path); err != nil { // pack reports it
+			return false
+		}
+
+		for name := f.Name; name != "."; name = path.Dir(name) {
+			dir, isSent := byName[path.Dir(name)]
+			isWithin := isSent && b.sourceWithin(dir, f.Name) == filepath.Clean(f.Path)
+			if isWithin && !linksOutOf(dir, f) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// isShared reports whether all tasks get a file anyway, under the same name.
+func (b *Builder) isShared(f transfer.InputFile) bool {
+	if _, err := os.Lstat(f.Path); err != nil {
+		return false
+	}
+
+	source := filepath.Clean(f.Path)
+	return slices.ContainsFunc(b.Files, func(in transfer.InputFile) bool {
+		if in.Name == f.Name {
+			return filepath.Clean(in.Path) == source
+		}
+		return b.sourceWithin(in, f.Name) == source
+	})
+}
+
+// sourceWithin returns the path here from which a directory would send a name of the work directory. It returns
+// "" if the name is not below the directory, or is left out.
+func (b *Builder) sourceWithin(dir transfer.InputFile, name string) string {
+	below, isBelow := strings.CutPrefix(name, dir.Name+"/")
+	if !isBelow && dir.Name != "." {
+		return ""
+	}
+	if b.omits(dir, below) {
+		return ""
+	}
+	return filepath.Join(dir.Path, filepath.FromSlash(below))
+}
+
+// omits reports whether the filter leaves out a file below an input.
+func (b *Builder) omits(in transfer.InputFile, below string) bool {
+	if below == "." {
+		return false
+	}
+
+	walk := b.Filter.Open(omit.Dir{Path: in.Path, Name: in.Name})
+	name := ""
+	for part := range strings.SplitSeq(below, "/") {
+		name = path.Join(name, part)
+		if walk.Omits(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// linksOutOf reports whether f, which is within dir, is a symbolic link to an existing file outside of dir.
+func linksOutOf(dir, f transfer.InputFile) bool {
+	target, err := os.Readlink(filepath.Clean(f.Path))
+	if err != nil {
+		return false
+	}
+	if _, err := os.Stat(f.Path); err != nil {
+		return false
+	}
+	return !tree.LeadsInside(strings.TrimPrefix(f.Name, dir.Name+"/"), filepath.ToSlash(target))
+}
+
+// travelsApart returns the test for files that a directory leaves out, because they travel by themselves. So the
+// target of a link that the user has named replaces the link.
+func (b *Builder) travelsApart(all []transfer.InputFile) func(file, name string) bool {
+	paths := map[string]string{} // by name
+	for _, f := range all {
+		paths[f.Name] = filepath.Clean(f.Path)
+	}
+
+	return func(file, name string) bool {
+		return paths[name] == file || b.isScript(file, name)
+	}
+}

@@ -1,0 +1,193 @@
+package taskbuild
+
+import (
+	"context"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Item is what one task has of its own.
+type Item struct {
+	// Task is a copy of Builder.Task with the command and the outputs of the item. The builder completes it.
+	Task *tasks.Task
+
+	Env      map[string]string // replaces shared variables; a warm process gets them for this call
+	Defaults map[string]string // adds to the shared variables; a warm process gets them at its start
+
+	Files     []transfer.InputFile // Build replaces the patterns by their matches
+	Contents  []tasks.Input        // from UploadFile
+	StdinFile string
+	Stdin     io.Reader
+	ByHash    bool // no file travels inside the task
+
+	// Seq is its position in the list, from 1. It is 0 for a single submission.
+	Seq int
+	// Places has the paths here of its named results. OwnPatterns says that it has further results, whose names differ between items.
+	Places      []transfer.Place
+	OwnPatterns bool
+
+	// Build sets the fields below.
+	Sent          *tasks.Sent // of all inputs
+	Uploaded      []string    // hashes, for transfer.DropBlobs when the agent has accepted the task
+	UploadedBytes int64
+	WasRead       bool // an error is that of an upload
+}
+
+func (item *Item) hasLocalFiles() bool {
+	return len(item.Files) > 0 || item.StdinFile != "" || item.Stdin != nil
+}
+
+// Build completes the task of an item, and sends its contents to the store of Upload. After an error nothing stays there.
+func (b *Builder) Build(ctx context.Context, item *Item) error {
+	b.begin(item)
+	if !item.hasLocalFiles() {
+		return b.finish(item, nil)
+	}
+
+	p := &transfer.Packer{InlineLeft: b.packer.InlineLeft, Note: b.Note}
+	if item.ByHash {
+		p.InlineLeft = 0
+	}
+	if err := b.readItem(item, p); err != nil {
+		return err
+	}
+	b.Filter.Report(b.Note, b.Terms.Gitignore)
+
+	item.WasRead = true
+	if err := b.uploadItem(ctx, item, p); err != nil {
+		return err
+	}
+	return b.finish(item, p.Inputs)
+}
+
+// Describe is Build with placeholders for the files of the item. It sends nothing, and gives no warnings.
+func (b *Builder) Describe(item *Item, sum transfer.SumOfFile) error {
+	b.begin(item)
+
+	p := &transfer.Packer{Note: func(string) {}, Describe: sum}
+	if err := b.readItem(item, p); err != nil {
+		return err
+	}
+	return b.finish(item, p.Inputs)
+}
+
+// Outline is Build without the files of the item, which a retry may add.
+func (b *Builder) Outline(item *Item) error {
+	b.begin(item)
+	return b.addOwnOutputDirs(item.Task)
+}
+
+// begin adds the parts that need no file.
+func (b *Builder) begin(item *Item) {
+	t := item.Task
+	addDefaults(t, item.Defaults)
+	b.addPlaces(item)
+
+	if len(item.Env) > 0 {
+		t.Env = withVariables(t.Env, item.Env)
+	}
+	t.Inputs = append(slices.Clip(t.Inputs), item.Contents...)
+
+	// What only this call gets needs no new process.
+	if t.Callee != nil && len(item.Env)+len(item.Contents) > 0 {
+		t.Callee = copyOf(t.Callee)
+		t.Callee.OwnEnv = append(slices.Sorted(maps.Keys(item.Env)), t.Callee.OwnEnv...)
+		t.Callee.OwnInputs = slices.Clip(t.Callee.OwnInputs)
+		for _, in := range item.Contents {
+			t.Callee.OwnInputs = append(t.Callee.OwnInputs, in.Name)
+		}
+	}
+}
+
+func (b *Builder) readItem(item *Item, p *transfer.Packer) error {
+	if err := packStdinFile(p, item.Task, item.StdinFile); err != nil {
+		return about(b.Terms.Stdin, err)
+	}
+	if err := b.readItemFiles(item, p); err != nil {
+		return about(b.Terms.Files, err)
+	}
+	return packStdin(p, item.Task, item.Stdin)
+}
+
+func (b *Builder) readItemFiles(item *Item, p *transfer.Packer) error {
+	if len(item.Files) == 0 {
+		return nil
+	}
+
+	files, err := b.expand(item.Files, p.Note)
+	if err != nil {
+		return err
+	}
+	if b.Relative {
+		files = slices.DeleteFunc(files, b.isShared)
+	}
+	item.Files = files
+
+	t := item.Task
+	if err := markOwnInputs(t, files); err != nil {
+		return err
+	}
+
+	// A task has one tree, so an item that needs it packs the shared files again.
+	if t.Tree != nil && needTree(files) {
+		t.Inputs = slices.Concat(b.givenInputs, item.Contents)
+		t.Tree = b.givenTree
+		files = slices.Concat(b.taskFiles, files)
+	}
+	if err := b.checkStrictNames(files); err != nil {
+		return err
+	}
+	return b.pack(p, transfer.FilesOfTask(t), files)
+}
+
+func needTree(files []transfer.InputFile) bool {
+	return len(files) > transfer.MaxSeparateFiles || slices.ContainsFunc(files, transfer.NeedsTree)
+}
+
+// finish follows the uploads, because a packer keeps pointers into the inputs of its task. packed are the files of that packer.
+func (b *Builder) finish(item *Item, packed []transfer.InputFile) error {
+	item.Sent = b.Sent
+	if len(packed) > 0 && !b.RecordsOnlyShared {
+		item.Sent = transfer.SentFrom(b.Sent.At, packed)
+		item.Sent.Sources = append(item.Sent.Sources, b.Sent.Sources...)
+	}
+
+	isRecorded := item.Sent == b.Sent && hasOutputs(&b.Task)
+	if b.Detached && !isRecorded {
+		recordSources(item.Task, item.Sent)
+	}
+	return b.addOwnOutputDirs(item.Task)
+}
+
+// markOwnInputs notes the files that only this call of a function gets, so that they need no new process.
+func markOwnInputs(t *tasks.Task, files []transfer.InputFile) error {
+	if t.Callee == nil || len(files) == 0 {
+		return nil
+	}
+
+	own := *t.Callee
+	own.OwnInputs = slices.Clip(own.OwnInputs)
+	for _, file := range files {
+		if file.Name != "." {
+			own.OwnInputs = append(own.OwnInputs, file.Name)
+			continue
+		}
+
+		// The entries of this directory lie between the shared files.
+		entries, err := os.ReadDir(file.Path)
+		if err != nil {
+			return err
+		}
+		for _, entry := range entries {
+			own.OwnInputs = append(own.OwnInputs, entry.Name())
+		}
+	}
+
+	t.Callee = &own
+	return nil
+}

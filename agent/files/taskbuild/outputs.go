@@ -1,0 +1,154 @@
+package taskbuild
+
+import (
+	"cmp"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+func hasOutputs(t *tasks.Task) bool { return len(t.Outputs)+len(t.OutputsAlways) > 0 }
+
+// missingOutputDirs returns the directories above the outputs of a task that its inputs do not make, with Relative.
+func (b *Builder) missingOutputDirs(t *tasks.Task) (dirs []transfer.InputFile) {
+	if !b.Relative {
+		return nil
+	}
+
+	for _, pattern := range t.CollectedOutputs() {
+		dir, _ := transfer.SplitPattern(path.Clean(pattern))
+		dir = path.Clean(dir)
+
+		isListed := slices.ContainsFunc(dirs, func(other transfer.InputFile) bool { return isWithin(other.Name, dir) })
+		if dir != "." && !isListed && !b.getsDir(t, dir) {
+			dirs = append(dirs, transfer.InputFile{Name: dir})
+		}
+	}
+	return dirs
+}
+
+func isWithin(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }
+
+// getsDir reports whether the inputs of a task make a directory in the work directory.
+func (b *Builder) getsDir(t *tasks.Task, dir string) bool {
+	if slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return isWithin(in.Name, dir) }) {
+		return true
+	}
+
+	return slices.ContainsFunc(b.sharedFiles(), func(in transfer.InputFile) bool {
+		if isWithin(in.Name, dir) {
+			return true
+		}
+
+		source := b.sourceWithin(in, dir)
+		return source != "" && transfer.IsDir(transfer.InputFile{Path: source})
+	})
+}
+
+// addDirs gives a task empty directories. They travel as inputs, which workers of all releases understand.
+func addDirs(t *tasks.Task, dirs []transfer.InputFile) {
+	t.Inputs = slices.Clip(t.Inputs) // other tasks may share the array
+	for _, dir := range dirs {
+		t.Inputs = append(t.Inputs, tasks.Input{Name: dir.Name, Mode: uint32(fs.ModeDir | tree.ParentMode)})
+	}
+}
+
+func (b *Builder) addOwnOutputDirs(t *tasks.Task) error {
+	dirs := b.missingOutputDirs(t)
+	addDirs(t, dirs)
+	return markOwnInputs(t, dirs)
+}
+
+// RecordSources gives a task of a job that is not Detached the record of the shared files.
+func (b *Builder) RecordSources(t *tasks.Task) { recordSources(t, b.Sent) }
+
+func recordSources(t *tasks.Task, sent *tasks.Sent) {
+	if hasOutputs(t) && len(sent.Sources) > 0 {
+		t.SetSent(sent)
+	}
+}
+
+// places is tasks.Origin.Places. Most tasks have none.
+type places map[string]string
+
+func (p *places) set(name, here string) {
+	if *p == nil {
+		*p = places{}
+	}
+	(*p)[name] = here
+}
+
+// addPlaces records where the results of an item belong on this host, for a later fetch or retry.
+func (b *Builder) addPlaces(item *Item) {
+	var all places
+	switch {
+	case b.OutDir == "":
+	case item.Seq == 0:
+		all = b.placesOfSingle(item.Task)
+	default:
+		all = b.placesInList(item)
+	}
+	if all == nil {
+		return
+	}
+
+	origin := cmp.Or(copyOf(item.Task.Origin), &tasks.Origin{})
+	origin.Places = all
+	item.Task.Origin = origin
+}
+
+func (b *Builder) placesOfSingle(t *tasks.Task) places {
+	switch {
+	case b.OutDir == ".":
+		return nil
+	case len(t.OutputsTemp) > 0:
+		return places{"": b.OutDir, transfer.TempPlace: b.OutDir}
+	case b.Detached:
+		return places{"": b.OutDir}
+	case hasOutputs(t):
+		return places{transfer.FollowedPlace: b.OutDir}
+	}
+	return nil
+}
+
+// placesInList gives each item a numbered directory for the files whose names all items share. Other files share OutDir.
+func (b *Builder) placesInList(item *Item) (all places) {
+	t := item.Task
+	ownDir := func() string { return filepath.Join(b.OutDir, strconv.Itoa(item.Seq)) }
+	sharesNames := hasOutputs(&b.Task)
+
+	switch {
+	case sharesNames:
+		all.set("", ownDir())
+	case item.OwnPatterns && b.OutDir != ".":
+		all.set("", b.OutDir)
+	}
+
+	for _, p := range item.Places {
+		if sharesNames || p.Here != filepath.FromSlash(p.Name) {
+			all.set(p.Name, p.Here)
+		}
+	}
+	if b.NumbersOnlyOutputs {
+		return all
+	}
+
+	switch {
+	case len(b.Task.OutputsTemp) > 0:
+		all.set(transfer.TempPlace, ownDir())
+	case len(t.OutputsTemp) > 0 && b.OutDir != ".":
+		all.set(transfer.TempPlace, b.OutDir)
+	}
+
+	if t.Checkpoint != nil {
+		all.set(tasks.CheckpointPlace, ownDir())
+	}
+	return all
+}

@@ -1,0 +1,57 @@
+package taskbuild
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Upload sends the shared contents that do not travel inside a task. Later calls use the same store.
+func (b *Builder) Upload(ctx context.Context, store transfer.Store) error {
+	b.store = store
+	return b.packer.SendUploads(ctx, store)
+}
+
+// UploadDescribed replaces the placeholders in Task by their contents. It may be called again after an error.
+func (b *Builder) UploadDescribed(ctx context.Context) error {
+	return b.packer.SendDescribed(ctx, b.store)
+}
+
+// Outdated names the first shared content that no longer has the sum of its placeholder, or returns "".
+func (b *Builder) Outdated() string { return b.packer.Outdated() }
+
+// LiveStdin returns the rest of a standard input that had not ended in Read, or nil.
+func (b *Builder) LiveStdin() *transfer.LiveInput { return b.packer.Stdin }
+
+// Release lets the agent remove the shared contents once their tasks have ended.
+func (b *Builder) Release() { transfer.DropBlobs(b.store, b.TakeUploads()) }
+
+// TakeUploads returns the hashes of the shared contents. The caller then releases them.
+func (b *Builder) TakeUploads() []string {
+	hashes := b.packer.Uploaded
+	b.packer.Uploaded = nil
+	return hashes
+}
+
+// UploadFile sends a file for the Contents of several items. The caller releases it. Only an empty file has no hash.
+func (b *Builder) UploadFile(ctx context.Context, path string) (content tasks.Content, _ error) {
+	p := &transfer.Packer{Note: b.Note}
+	if _, err := p.PackFile(path, &content); err != nil {
+		return content, err
+	}
+
+	err := p.SendUploads(ctx, b.store)
+	return content, err
+}
+
+func (b *Builder) uploadItem(ctx context.Context, item *Item, p *transfer.Packer) error {
+	if err := p.SendUploads(ctx, b.store); err != nil {
+		transfer.DropBlobs(b.store, p.Uploaded)
+		return err
+	}
+
+	item.Uploaded = p.Uploaded
+	item.UploadedBytes = p.Size
+	return nil
+}

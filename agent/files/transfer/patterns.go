@@ -1,0 +1,26 @@
+package transfer
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// escaped matches a character that is not special in a pattern.
+var escaped = text.MustCompile(`(?s)\\(.)`)
+
+// SplitPattern splits a pattern into the directory before its first element with special characters, and the
+// rest.
+func SplitPattern(pattern string) (dir, rest string) {
+	elems := strings.Split(pattern, "/")
+	i := slices.IndexFunc(elems, func(e string) bool { return tree.IsPattern(escaped.ReplaceAllString(e, "")) })
+	if i < 0 {
+		i = len(elems) - 1
+	}
+	if i > 0 {
+		dir = escaped.ReplaceAllString(strings.Join(elems[:i], "/"), "$1") + "/"
+	}
+	return dir, strings.Join(elems[i:], "/")
+}

@@ -1,0 +1,31 @@
+package mapcmd
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/command/internal/submit"
+)
+
+// readShared reads the part of the tasks that is the same for all inputs, and sets o.builder.
+func (o *mapOptions) readShared(note func(string)) error {
+	shared, err := o.SharedPart(note)
+	if err != nil {
+		return err
+	}
+
+	o.FilesFollow = len(o.each.files) > 0
+	differs := func(j submit.JobInput) bool { return j.Pattern.HasReplacement() }
+	hasOwnDirs := o.Relative && len(o.each.results)+len(o.each.temp) > 0
+
+	shared.ItemsHaveFiles = o.FilesFollow || hasOwnDirs || slices.ContainsFunc(o.JobInputs, differs)
+	shared.ItemVariables = slices.Sorted(maps.Keys(o.each.env))
+	shared.StdinFile = o.stdinFile
+	shared.Sum = o.Reuser.SumOfShared()
+
+	// A worker keeps the files of a setup or a warm process, so each task needs only their hashes.
+	shared.ByHash = shared.Task.Setup != nil || shared.Task.Callee != nil
+
+	o.builder, err = o.Read(shared)
+	return err
+}
