@@ -7,12 +7,11 @@ import (
 	"fmt"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/rounds"
+	"golang.org/x/sync/errgroup"
 )
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
@@ -157,4 +156,17 @@ func (s *Summary) label() string {
 func (r *Run) awaitsFirstAnswerLocked() bool {
 	isUnanswered := func(why *tasks.Wait) bool { return why.Is(tasks.WaitJobAnswer) }
 	return r.phase == life.RunPending && r.ended == 0 && slices.ContainsFunc(r.extra.start.why, isUnanswered)
+}
+
+// TempHolder is implemented by a Jobs that protects the files which an unfinished job leaves on its workers.
+type TempHolder interface {
+	// HoldTemp holds these files of a job of any node as its tasks end, and releases them when ctx ends.
+	HoldTemp(ctx context.Context, id tasks.ID)
+}
+
+// protectTemp protects the files of a job that a run waits for, until ctx ends. By then the run holds them itself.
+func (m *Master) protectTemp(ctx context.Context, id tasks.ID) {
+	if holder, ok := m.cfg.Jobs.(TempHolder); ok {
+		m.wg.Go(func() { holder.HoldTemp(ctx, id) })
+	}
 }

@@ -254,3 +254,15 @@ func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 		m.sched.Returned(&w.Worker)
 	}
 }
+
+// terms returns how a worker must treat the attempts of t.
+func (t *task) terms() wire.Terms {
+	return wire.Terms{
+		Stated:   true,
+		Forced:   t.Class.Forced(),
+		Detached: t.run.isDetachedLocked() && t.run.resumes,
+		Batch:    t.run.FromInputs(),
+		GiveUp:   t.run.Options.GiveUp,
+		Lease:    t.offeredLease(),
+	}
+}

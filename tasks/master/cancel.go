@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -82,4 +83,55 @@ func (t *task) unstartedAttempts(keys map[*wire.Link][]wire.Key) {
 			keys[l] = append(keys[l], a.key())
 		}
 	}
+}
+
+// A stopped task may save its state during its grace. Only tasks.StopKill shortens that time, or
+// gives up the saved files.
+
+const (
+	// usualGrace is the grace of a task that has none in its options: the default of workers.
+	usualGrace = 5 * time.Second
+	// reconnectTime is how long a worker may take to reconnect after the grace of a task.
+	reconnectTime = 10 * time.Second
+)
+
+// repeatsStop reports whether a request to stop t adds nothing to an earlier one. The master does
+// not pass such a request on, because workers of older versions kill the attempt then.
+func (t *task) repeatsStop(r tasks.StopReason) bool {
+	return t.stopping() && t.open != nil && r != tasks.StopKill
+}
+
+// stopEndsFetch reports whether the stop of its task ends the transfer of a's files.
+func (a *attempt) stopEndsFetch() bool { return a.t.Stop == tasks.StopKill || !a.extra.fetchesSaved }
+
+// The results of cancelled tasks name the user who has cancelled them first.
+
+// noteCancellerLocked is called before a user, who may be unknown, cancels r.
+func (r *Run) noteCancellerLocked(by string) {
+	if by == "" || r.hasEndedLocked() {
+		return
+	}
+
+	e := r.allocExtraLocked()
+	if r.phase != life.RunHalting { // otherwise the master was first
+		e.cancelledBy = cmp.Or(e.cancelledBy, by)
+	}
+}
+
+// noteCanceller is called before a user, who may be unknown, cancels t alone.
+func (t *task) noteCanceller(by string) {
+	if by != "" && !t.state().Final() && t.cancelledBy() == "" {
+		t.allocExtra().cancelledBy = by
+	}
+}
+
+// cancelledBy returns the user who has cancelled t or its run, or "".
+func (t *task) cancelledBy() string {
+	switch {
+	case t.extra != nil && t.extra.cancelledBy != "":
+		return t.extra.cancelledBy
+	case t.run.extra != nil:
+		return t.run.extra.cancelledBy
+	}
+	return ""
 }

@@ -41,7 +41,7 @@
 // outcome.go, loss.go, giveup.go). The master dials again at once when a link breaks (links.go). If the same agent
 // answers, both ends compare their attempts, and nothing runs twice.
 //
-// Package internal/life decides what follows the end of an attempt, from its facts (facts.go). attempt.finish carries
+// Package internal/life decides what follows the end of an attempt, from its facts. attempt.finish carries
 // that out (finish.go).
 //
 // Silence does not end an attempt. The master keeps dialling (away.go), and gives the task a further attempt beside the

@@ -4,7 +4,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/observe/histogram"
+	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // Figures are statistics of all tasks, including ephemeral ones.
@@ -83,4 +85,31 @@ func (m *Master) Figures() Figures {
 		c.Ended[e] = *n
 	}
 	return c
+}
+
+// wantedSlotsLocked returns Figures.WantedSlots. Its cost does not grow with the number of queued tasks.
+func (m *Master) wantedSlotsLocked() int64 {
+	n := m.sched.WantedSlots() + m.roster.wantedSlots
+	for _, b := range m.waitingBatchesLocked() {
+		n += schedule.LeastSlots(b.startableOnDiskLocked(), b.Options.Slots)
+	}
+	return n
+}
+
+// startableOnDiskLocked returns how many of the tasks that are only in the journal could start now.
+func (b *Batch) startableOnDiskLocked() int {
+	if b.phase == life.RunPending || b.onHoldLocked() || b.stored.aside {
+		return 0
+	}
+
+	inMemory := int(b.count-b.ended) - b.stored.waiting
+	places := max(0, b.atOnceLocked()-inMemory)
+	return min(places, b.stored.waiting)
+}
+
+// NeedForFigures returns how much the unfinished tasks depend on the busy slots and the load that Update provides.
+func (m *Master) NeedForFigures() schedule.Need {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.sched.Need()
 }

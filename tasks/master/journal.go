@@ -2,6 +2,7 @@ package master
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -67,3 +68,10 @@ const blockBytes = 64
 
 // recordBlocks returns the approximate size on disk of a record with n bytes, key included, in blockBytes.
 func recordBlocks(n int) uint32 { return uint32(2 + n/blockBytes) }
+
+// KeptQueue has the tasks in a journal that have not ended.
+type KeptQueue = record.Queue
+
+// ReadQueue reads the tasks that have not ended from a journal that no Master uses. It does not
+// change the journal.
+func ReadQueue(j journal.Reader) (KeptQueue, error) { return record.ReadQueue(j) }

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/wire"
 )
 
 // Counts has the number of tasks in each state.
@@ -376,4 +377,12 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 	s.RetryOf = m.retryOf(r.Run)
 	s.Settings = m.settingsOf(r.Run)
 	return s, []tasks.Result{r}, nil
+}
+
+// The Line of a batch is its Options.Command. A batch without one shows the command of its first task.
+
+// lineOf returns the command line of an encoded task.
+func lineOf(spec []byte) string {
+	line, _ := wire.DecodeLine(spec)
+	return line
 }
