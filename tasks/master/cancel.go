@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -134,4 +135,65 @@ func (t *task) cancelledBy() string {
 		return t.run.extra.cancelledBy
 	}
 	return ""
+}
+
+// Cancel stops the tasks of the run that have not ended.
+func (r *Run) Cancel(reason tasks.StopReason) {
+	r.m.mu.Lock()
+	defer r.m.scheduleAndUnlock()
+	r.cancelLocked(reason)
+}
+
+// Cancel stops a task or all tasks of a run, and returns how many. The error is ErrUnknown if there is
+// neither.
+func (m *Master) Cancel(id tasks.ID, reason tasks.StopReason) (int, error) {
+	return m.CancelAs("", id, reason)
+}
+
+// cancelLocked stops the tasks that have not ended, and returns how many. A batch is sealed.
+func (r *Run) cancelLocked(reason tasks.StopReason) int {
+	n := r.set.stop()
+	return n + r.m.cancelAllLocked(r.tasksLocked(), reason)
+}
+
+// CancelAs is Cancel on behalf of a user, whom the results name.
+func (m *Master) CancelAs(by string, id tasks.ID, reason tasks.StopReason) (int, error) {
+	r, only, err := m.find(id)
+	if err != nil {
+		return 0, err
+	}
+
+	m.mu.Lock()
+	ts := r.selectLocked(only)
+	n := 0
+	if r.id == id {
+		r.noteCancellerLocked(by)
+		n = r.cancelLocked(reason)
+	} else {
+		ts[0].noteCanceller(by)
+		n = m.cancelAllLocked(ts, reason)
+	}
+
+	m.scheduleAndUnlock()
+	m.syncJournal() // the cancellation must survive a restart
+
+	for _, t := range ts {
+		m.cfg.History.Add(history.Event{Name: history.CancelledTold, Task: t.ID})
+	}
+	return n, nil
+}
+
+// cancelAllLocked stops those of ts that have not ended, and returns how many.
+func (m *Master) cancelAllLocked(ts []*task, reason tasks.StopReason) int {
+	n := 0
+	for _, t := range ts {
+		if t.state().Final() {
+			continue
+		}
+
+		n++
+		m.cfg.History.Add(history.Event{Name: history.Cancel, Task: t.ID})
+		t.cancel(reason)
+	}
+	return n
 }

@@ -1,11 +1,8 @@
 package master
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -105,32 +102,4 @@ func (m *Master) setValueLoader(r *tasks.Result) {
 		c := *c
 		r.Load = func() ([]byte, error) { return m.cfg.Contents.Load(&c) }
 	}
-}
-
-// progressInterval is the time between two notices about the transfer of an input.
-const progressInterval = time.Second
-
-// noticeProgressLocked sends the follower a notice about the input that is being transferred, and repeats that
-// while the run has inputs and goes on. shown tells whether the last notice described a transfer.
-func (f *Follower) noticeProgressLocked(shown bool) {
-	if f.closed {
-		return
-	}
-
-	i := slices.IndexFunc(f.run.tasks, func(t *task) bool { return t.extra != nil && len(t.extra.contents) > 0 })
-	if i < 0 {
-		return
-	}
-
-	text := ""
-	for _, c := range f.run.tasks[i].extra.contents {
-		text = cmp.Or(text, f.run.m.cfg.Contents.Progress(c))
-	}
-	if text != "" || shown {
-		progress := &tasks.Progress{Code: tasks.ProgressInput, Detail: text}
-		f.notices = append(f.notices, notice{text: tasks.ProgressText + text, progress: progress})
-		f.changed.ring()
-	}
-
-	f.noticeTimer = f.run.m.after(progressInterval, func() { f.noticeProgressLocked(text != "") })
 }

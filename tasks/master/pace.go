@@ -134,33 +134,6 @@ func (r *Run) restLocked(t *task) {
 	}
 }
 
-// haltIfReachedLocked halts r, which is open, if its condition is true.
-func (r *Run) haltIfReachedLocked() {
-	pace := r.Options.Pace
-	if pace == nil || pace.Halt == (tasks.Halt{}) || r.phase == life.RunHalting {
-		return
-	}
-
-	c, total := r.set.counts(r), -1
-	if r.sealed {
-		total = int(r.count) + r.extra.unsent
-	}
-	failed := c.Failed + c.Lost + r.extra.unsent
-	text := pace.Halt.Reached(failed, failed+c.Done, total)
-	if text == "" {
-		return
-	}
-
-	r.beginHaltLocked(tasks.CauseHalted, text)
-	r.m.after(0, func() { // the end of a task is not complete yet
-		if pace.Halt.Now {
-			r.cancelLocked(tasks.StopCancel)
-		} else {
-			r.dropLocked()
-		}
-	})
-}
-
 // CountUnsent counts a task that the client could not make as a failure for the Halt of the batch, which is then
 // listed as interrupted.
 func (b *Batch) CountUnsent() error {

@@ -1,9 +1,6 @@
 package master
 
-import (
-	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master/internal/life"
-)
+import "github.com/scagent/scagent/tasks/master/internal/life"
 
 // moveLocked is the only function that changes the phase of r.
 func (r *Run) moveLocked(to life.RunPhase) {
@@ -60,24 +57,4 @@ func (r *Run) forgetIfEndedLocked() {
 	if !r.durable {
 		r.m.keys.forgetLocked(r.id)
 	}
-}
-
-// halt says why the master has stopped a run. The results of its cancelled tasks repeat that.
-type halt struct {
-	text  string
-	cause *tasks.Cause
-}
-
-// beginHaltLocked lets no more tasks of r start. The caller cancels them.
-func (r *Run) beginHaltLocked(code tasks.CauseCode, text string) {
-	r.allocExtraLocked().halt = halt{text, &tasks.Cause{Code: code}}
-	r.moveLocked(life.RunHalting)
-}
-
-// haltLocked returns the zero value unless the master has stopped r.
-func (r *Run) haltLocked() halt {
-	if r.extra == nil {
-		return halt{}
-	}
-	return r.extra.halt
 }

@@ -28,11 +28,3 @@ func (r *Run) withdrawLocked() {
 	}
 	r.extra.offeredTo = nil
 }
-
-// noticeFullDisk tells the followers why the task of a is repeated.
-func (a *attempt) noticeFullDisk(remedy string) {
-	a.log("tasks: attempt failed on a full disk, and is repeated")
-
-	text := "the disk of " + a.worker().Info.Name + " was full; " + remedy
-	a.t.run.noticeLocked(text, text)
-}

@@ -1,0 +1,65 @@
+package master
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+// Choice is a worker in a dry run.
+type Choice struct {
+	Worker tasks.Worker
+	Takes  bool   // it could get the task
+	Why    string // the reason
+	TooOld bool   // the reason is its release
+}
+
+// DryRun reports for each worker whether it could get the task. If Submit would return an error,
+// DryRun returns this error together with the choices.
+func (m *Master) DryRun(ctx context.Context, s tasks.Submission) ([]Choice, error) {
+	if err := s.Validate(); err != nil {
+		return nil, err
+	}
+
+	var search workerSearch
+	var choices []Choice
+	err := m.stepwise(ctx, func() (*pause, error) {
+		c, err := m.sched.Class(&s, tasks.ID{})
+		if err != nil {
+			return nil, err
+		}
+
+		p, err := m.roster.searchLocked(&search, &s, c)
+		choices = m.choicesLocked(&s, c, search.selection)
+		return p, err
+	})
+	return choices, err
+}
+
+// choicesLocked judges each worker. sel has no tasks unless the target is resolved.
+func (m *Master) choicesLocked(s *tasks.Submission, c *schedule.Class, sel selection) []Choice {
+
+	all := m.roster.listedLocked()
+	cs := make([]Choice, len(all))
+	for i, w := range all {
+		choice := Choice{Worker: w.Info, Why: "not named"}
+		if len(s.Target.On) == 0 || w.Named(s.Target.On) {
+			choice.Takes, choice.Why = c.Judge(w)
+			choice.TooOld = c.Mismatch(w).Code == tasks.MismatchTooOld
+		}
+		if sel.mounts.excludes(w) {
+			choice.Takes = false
+			choice.Why = wording.Mismatch(sel.mounts[w.ID])
+		}
+
+		onlySomeGetIt := sel.count > 0 && (sel.bound == nil || s.Target.Percent > 0)
+		if choice.Takes && onlySomeGetIt {
+			choice.Why += fmt.Sprintf(" (%d of those that match)", sel.count)
+		}
+		cs[i] = choice
+	}
+	return cs
+}
