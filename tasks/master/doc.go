@@ -3,25 +3,25 @@
 //
 // Each task belongs to the master that it was submitted to. Only this master changes the state of the
 // task, so masters need not agree with each other. A submission becomes a Run with one or more tasks
-// (submit.go, intake.go). A Batch is the handle of a run that gains tasks over time (batchadd.go).
+// (submit.go, submit_intake.go). A Batch is the handle of a run that gains tasks over time (batch_addition.go).
 //
-// A retry is a further Run, a round of the first one (repeat.go). A Job shows them together (job.go).
+// A retry is a further Run, a round of the first one (job_retry.go). A Job shows them together (job.go).
 //
 // # Phases
 //
 // A task, a run and an attempt each have one phase, a table of transitions, and one function that changes it:
 //
-//	task     life.Phases      task.move (phase.go)
-//	run      life.RunPhases   Run.moveLocked (runphase.go)
+//	task     life.Phases      task.move (task_phase.go)
+//	run      life.RunPhases   Run.moveLocked (run_phase.go)
 //	attempt  schedule.Steps   schedule.Scheduler.Advance
 //
-// A task that waits outside the scheduler is blocked. Its blocker gives the reason and ends the wait (blocker.go).
+// A task that waits outside the scheduler is blocked. Its blocker gives the reason and ends the wait (task_blocker.go).
 //
 // # Forms of runs
 //
-// A run gets its form when it is made or restored (form.go). That has four parts, which the other code calls:
+// A run gets its form when it is made or restored (run_form.go). That has four parts, which the other code calls:
 //
-//   - A taskSet has the tasks. The journal has those of a durable batch in compressed blocks of up to 1,000 (stored.go).
+//   - A taskSet has the tasks. The journal has those of a durable batch in compressed blocks of up to 1,000 (batch_blocks.go).
 //     A detached batch loads them block by block, so a million inputs take no more memory than some thousands.
 //   - A ledger records the run and the ends of its tasks.
 //   - An attemptLedger records the attempts, if the run continues after a restart.
@@ -30,24 +30,24 @@
 // # Scheduling
 //
 // Package schedule decides which worker runs which task, and when. The master tells it about workers
-// and tasks, and carries out its actions (assign.go).
-// preparation.go follows the inputs, setups and images of attempts, and setupfailure.go keeps a run from workers on which they fail.
-// move.go takes a task from a worker whose preparation is slow.
+// and tasks, and carries out its actions (attempt_offer.go).
+// prepare_progress.go follows the inputs, setups and images of attempts, and prepare_setupfailure.go keeps a run from workers on which they fail.
+// prepare_reassignment.go takes a task from a worker whose preparation is slow.
 //
 // # Delivery
 //
 // Each try to run a task is an attempt. Its number is higher than that of the attempt before. An attempt is open
 // from its offer until its result arrives, its agent is known to have ended, or the master gives it up (attempt.go,
-// outcome.go, loss.go, giveup.go). The master dials again at once when a link breaks (links.go). If the same agent
+// attempt_outcome.go, attempt_loss.go, worker_giveup.go). The master dials again at once when a link breaks (worker_links.go). If the same agent
 // answers, both ends compare their attempts, and nothing runs twice.
 //
 // Package internal/life decides what follows the end of an attempt, from its facts. attempt.finish carries
-// that out (finish.go).
+// that out (attempt_verdict.go).
 //
-// Silence does not end an attempt. The master keeps dialling (away.go), and gives the task a further attempt beside the
-// open ones (further.go), as it does for a straggler (hedge.go). The first success counts. Package internal/patience
-// makes these decisions, and contact.go finds out whether the master itself is cut off. Clients see one attempt at a
-// time (shown.go).
+// Silence does not end an attempt. The master keeps dialling (worker_unreachable.go), and gives the task a further attempt beside the
+// open ones (attempt_further.go), as it does for a straggler (attempt_hedging.go). The first success counts. Package internal/patience
+// makes these decisions, and worker_ownoutage.go finds out whether the master itself is cut off. Clients see one attempt at a
+// time (attempt_shown.go).
 //
 // Links that break soon after they opened are dialled with growing delays, and after the ninth such break the
 // attempts are lost. A worker that only gossip reports as dead keeps its attempts, and gets no new tasks.
@@ -58,36 +58,36 @@
 // # Persistence
 //
 // With a Journal, everything that must survive a restart is on disk before it takes effect
-// (ledger.go): a run before Submit returns, an attempt before it is sent, a grant before the
+// (journal_runledger.go): a run before Submit returns, an attempt before it is sent, a grant before the
 // attempt may start, and an end before any client learns of it and before the worker may
 // forget the result. While an attempt waits for such a write, its step is recording, granting or
 // ending. Ephemeral tasks are not written, nor are those of a Batch without Options.Durable.
 //
-// Package internal/record has the formats. New reads the journal (restore.go). Resume then dials the
+// Package internal/record has the formats. New reads the journal (journal_restore.go). Resume then dials the
 // workers that had attempts, which continue.
 //
-// Ended tasks leave memory first (store.go) and the disk later. A full disk removes them early (diskspace.go).
+// Ended tasks leave memory first (master_memory.go) and the disk later. A full disk removes them early (retention_fulldisk.go).
 //
 // # Output
 //
 // A result has the first and the last part of each output stream (package internal/output), and a transcript has the
-// rest (transcripts.go). A Follower gets every byte (follow.go). If that of a submission stops reading, the attempts that
-// it follows have to wait. Later ones read the transcripts (watch.go).
+// rest (output_transcripts.go). A Follower gets every byte (output_follower.go). If that of a submission stops reading, the attempts that
+// it follows have to wait. Later ones read the transcripts (output_latefollower.go).
 //
 // # Parts
 //
 // These packages below internal know no Master, and call it through an interface:
 //
-//   - retention bounds the ended runs on disk (retain.go).
-//   - archive reads the journal, and makes lists (memory.go).
-//   - rounds shows the runs of a job together, and plans retries and remakes (rounds.go, remake.go).
-//   - timetable starts the runs of a schedule (every.go).
+//   - retention bounds the ended runs on disk (retention.go).
+//   - archive reads the journal, and makes lists (status_archive.go).
+//   - rounds shows the runs of a job together, and plans retries and remakes (job_rounds.go, temp_remake.go).
+//   - timetable starts the runs of a schedule (timetable.go).
 //
 // Master has the exported methods, and connects parts that have one job each:
 //
 //   - intake makes runs of submissions, and keys rejects duplicates.
 //   - conditions checks the jobs that a submission names. The start of each pending run waits for them.
-//   - roster has the workers, and resolves targets (target.go).
+//   - roster has the workers, and resolves targets (submit_target.go).
 //   - store has the tasks in memory.
 //   - outputFetch copies the files of an attempt, and room frees space for them.
 //   - checkpoints has the saved states of tasks, and checkpointTransfer fetches a new one.
@@ -97,10 +97,10 @@
 //
 // Master.mu guards the state of the whole package. A function whose caller must hold it has a name that ends in
 // Locked. Some types, such as task and worker, are never used without the lock. Their comments say "Master.mu guards
-// it", and their methods leave out the suffix. Such functions keep the lock. If an operation must wait, they return a pause (wait.go).
+// it", and their methods leave out the suffix. Such functions keep the lock. If an operation must wait, they return a pause (master_lock.go).
 //
 // A function that changes what the scheduler knows calls Master.scheduleLocked before it releases the lock, mostly by
-// Master.scheduleAndUnlock. In tests, the release of the lock verifies the state (check.go).
+// Master.scheduleAndUnlock. In tests, the release of the lock verifies the state (master_invariants.go).
 //
 // Messages are sent under the lock, since a link buffers them and never blocks. Anything that
 // can block, such as dialling and fetching files, runs in a goroutine; Close waits for these.

@@ -16,11 +16,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// A run is pending while it waits for other jobs (after.go), for its time, or for the workers that its target selects.
-// Its tasks are in no queue until then (pace.go), and a goroutine does the waiting. A pending run for several workers
+// A run is pending while it waits for other jobs (pending_jobwait.go), for its time, or for the workers that its target selects.
+// Its tasks are in no queue until then (run_pacing.go), and a goroutine does the waiting. A pending run for several workers
 // has one task. That becomes the task of the first worker, and the other workers get new ones.
 //
-// A schedule is a run that stays pending, see every.go.
+// A schedule is a run that stays pending, see timetable.go.
 
 const (
 	clockInterval = timetable.ClockInterval

@@ -20,8 +20,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// With Options.Reuse, a task gets a key when it is submitted. The key leads to an earlier result (reusable.go), which the task
-// looks up before it is queued (reuse.go).
+// With Options.Reuse, a task gets a key when it is submitted. The key leads to an earlier result (reuse_storage.go), which the task
+// looks up before it is queued (reuse_lookup.go).
 
 // maxKnownTrees is how many descriptions of trees are remembered. All are forgotten when there are more.
 const maxKnownTrees = 64

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// roster has the workers that the master knows, and resolves the targets of submissions with them (target.go).
+// roster has the workers that the master knows, and resolves the targets of submissions with them (submit_target.go).
 type roster struct {
 	m *Master // constant
 

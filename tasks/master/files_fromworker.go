@@ -27,7 +27,7 @@ type outputFetch struct {
 	link    *wire.Link // that was up when the transfer began; Master.mu guards it
 	boot    string     // the start of the agent that has made the files
 	outcome tasks.Outcome
-	lost    tasks.FileNames // earlier results that a success must have made again, see checkpointolder.go
+	lost    tasks.FileNames // earlier results that a success must have made again, see checkpoint_olderworkers.go
 	arrived func()          // ends the backlog that the files make at the worker
 
 	unsynced []tasks.OutputFile // the files while they are here and held, but not yet durable

@@ -14,7 +14,7 @@ import (
 
 // A checkpoint belongs to a position of a job, so that a retry continues from it. It is removed when the task at that
 // position succeeds, or with the job. Outside the journal there are no retries, and it is removed when its task ends.
-// checkpointsave.go gets the copies from the workers.
+// checkpoint_transfer.go gets the copies from the workers.
 
 // checkpoints has the checkpoints of all tasks. Master.mu guards it.
 type checkpoints struct {

@@ -17,7 +17,7 @@ import (
 )
 
 // A change holds a run, or replaces its priority or its limit. The options of the run are constant, so the change is a
-// record of its own. All tasks of a changed run pass its pacing (pace.go) on their way to a queue, also those that
+// record of its own. All tasks of a changed run pass its pacing (run_pacing.go) on their way to a queue, also those that
 // return from a worker.
 
 // leastBatchWindow is the lowest limit that clients give to a batch only to bound its memory. Summaries omit such limits.

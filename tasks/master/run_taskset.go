@@ -130,7 +130,7 @@ func (g growingSet) stop() int {
 	return 0
 }
 
-// storedSet is the taskSet of a batch whose tasks are in blocks of the journal (stored.go).
+// storedSet is the taskSet of a batch whose tasks are in blocks of the journal (batch_blocks.go).
 type storedSet struct{ growingSet }
 
 func (s storedSet) unloaded() int                    { return s.b.stored.waiting }

@@ -18,7 +18,7 @@ import (
 )
 
 // conditions checks the jobs that a submission waits for, and reads their states. The jobs may belong to other nodes.
-// The waiting itself is the job of each run's start (after.go).
+// The waiting itself is the job of each run's start (pending_jobwait.go).
 type conditions struct {
 	m         *Master // constant
 	taskBells taskBells

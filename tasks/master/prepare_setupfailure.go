@@ -17,7 +17,7 @@ import (
 // This file handles workers that lack something which all tasks of a run need:
 //
 //   - A worker whose setup has failed, or that cannot reach the repository of a batch, gets no more tasks of the run.
-//     If no worker and no retry (setupretry.go) is left, the remaining tasks end without an attempt.
+//     If no worker and no retry (prepare_setupretry.go) is left, the remaining tasks end without an attempt.
 //   - A worker that lacks a program of a batch gets no more of its tasks while another may do better.
 
 const (

@@ -10,7 +10,7 @@ import (
 )
 
 // The document of a worker does not list its directories. So the master asks the workers before it selects several of
-// them for a task with mounts. A task for any one worker needs no question, because it moves on, see setupfailure.go.
+// them for a task with mounts. A task for any one worker needs no question, because it moves on, see prepare_setupfailure.go.
 
 // mountAnswerWait is how long the workers have to answer.
 const mountAnswerWait = 3 * time.Second

@@ -11,7 +11,7 @@ import (
 )
 
 // Temporary files (tasks.Task.OutputsTemp) stay on the worker that made them. If they are lost, a round repeats their
-// task. Package internal/rounds has the side of the job that made them, and recovery.go that of a run that needs them.
+// task. Package internal/rounds has the side of the job that made them, and temp_recovery.go that of a run that needs them.
 
 // ErrCannotRemake is returned for temporary files that are lost for good. It wraps tasks.ErrBadOptions.
 var ErrCannotRemake error = rounds.ErrCannotRemake

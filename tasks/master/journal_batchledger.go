@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// blockRecords is the ledger of a detached batch. Its tasks are in blocks (stored.go), and an end omits what the block has.
+// blockRecords is the ledger of a detached batch. Its tasks are in blocks (batch_blocks.go), and an end omits what the block has.
 type blockRecords struct{ b *Batch }
 
 func (l blockRecords) flush()            { l.b.flushLocked() }

@@ -50,7 +50,7 @@ type Event struct {
 type Follower struct {
 	run     *Run // constant
 	all     bool // constant: it follows all tasks of the run, including tasks that are added later
-	watches bool // see watch.go; Master.mu guards it
+	watches bool // see output_latefollower.go; Master.mu guards it
 
 	// guarded by Master.mu
 	queue       []*cursor   // of tasks with new events

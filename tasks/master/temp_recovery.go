@@ -20,7 +20,7 @@ import (
 )
 
 // A task whose worker cannot get a temporary file of an earlier job is blocked by a recovery. Its run asks
-// that job to make lost files again (remake.go), takes the job's files once more, and queues the task.
+// that job to make lost files again (temp_remake.go), takes the job's files once more, and queues the task.
 //
 // The journal has none of this state. After a restart the task misses the file again, and finds the round that was begun.
 

@@ -21,7 +21,7 @@ import (
 // The tasks of a durable batch are in the journal, in blocks. A block is written when it is full, before the first end
 // of one of its tasks, and at the latest after a second.
 //
-// The tasks of a detached batch are first only in the journal, where they wait (waiting.go).
+// The tasks of a detached batch are first only in the journal, where they wait (batch_paging.go).
 
 const (
 	blockTasks    = record.BlockTasks
