@@ -36,7 +36,7 @@ type checkpoints struct {
 	reportedOn *wire.Link  // the link that has the report of the first copy, and owes the answer
 	retry      *time.Timer // runs after the answer CheckpointFailed
 	latest     string      // hash of the newest copy; at first that of the restored one
-	recorded   string      // hash of the copy that has a record in the journal, see checkpointrecord.go
+	recorded   string      // hash of the copy that has a record in the journal, see checkpoint_record.go
 	problem    string      // of Report, since the newest copy
 	succeeded  bool        // the attempt has an outcome that needs no checkpoint
 

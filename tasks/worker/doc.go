@@ -3,9 +3,9 @@
 //
 // A Worker has slots. It starts an offered attempt at once if enough slots are free.
 // Otherwise the attempt waits in a queue, in which the owner with the fewest slots is next
-// (account.go). The Runner of the task's kind runs the attempt. Its output streams back on the link,
+// (slots_fairshare.go). The Runner of the task's kind runs the attempt. Its output streams back on the link,
 // see output. Its outcome is kept until the master has acknowledged it. The slots stay in use
-// until the runner has returned. stop.go has the causes for which an attempt is stopped, and their precedence.
+// until the runner has returned. attempt_stop.go has the causes for which an attempt is stopped, and their precedence.
 //
 // The worker does not know where a task came from. It checks the task against its policy
 // (Config.Check) before it accepts an attempt. Each master counts resources such as GPUs for its
@@ -32,17 +32,17 @@
 // Attempts continue. On the next link, the master names the attempts that it still wants, and
 // the worker stops the others. It sends again the output that the master has not received, and
 // the outcomes that were not acknowledged. If the master has the task on disk, it may restart and lack all output.
-// So the worker keeps that output until the ack, in a spool on its disk (replay.go).
+// So the worker keeps that output until the ack, in a spool on its disk (output_replay.go).
 //
 // If the master does not come back, the worker gives up these attempts after Config.Lease:
 //
 //   - queued attempts,
-//   - running attempts of at-most-once tasks, unless their terms have a longer lease (lease.go),
+//   - running attempts of at-most-once tasks, unless their terms have a longer lease (orphan_lease.go),
 //   - attempts whose caller waits (Task.Awaited), with their outcomes.
 //
 // Other attempts of detached jobs run to their end. Their output goes to the spool and then to a bounded overflow,
 // and their outcomes wait for Config.KeepDetached. The worker stops the remaining attempts, and
-// drops their outcomes, after Config.KeepOutcome, or later if the master waits longer (orphans.go).
+// drops their outcomes, after Config.KeepOutcome, or later if the master waits longer (orphan.go).
 // Expel ends all attempts of a master at once.
 //
 // # When this agent is killed

@@ -10,7 +10,7 @@ import (
 )
 
 // preparation is the part of an attempt that comes before its program: the steps of its runner, and the waits for its
-// inputs (receipt.go). It does not count against the timeout. Worker.mu guards it, except for constant fields.
+// inputs (prepare_inputwait.go). It does not count against the timeout. Worker.mu guards it, except for constant fields.
 type preparation struct {
 	a       *attempt      // constant
 	timeout time.Duration // constant; 0: none

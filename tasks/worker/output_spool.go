@@ -16,7 +16,7 @@ var (
 	errSpoolGone  = errors.New("the spool was removed")
 )
 
-// spool is a file with the output of an attempt from offset 0 on, in blocks (spoolblock.go). The first block creates the
+// spool is a file with the output of an attempt from offset 0 on, in blocks (output_spoolblock.go). The first block creates the
 // file. It is open only during a call, because thousands of outcomes may wait for a master.
 type spool struct {
 	dir  *spoolDir // constant
