@@ -25,10 +25,10 @@
 // With Task.KeepFailed, package kept decides when the directory is removed (keepfailed.go).
 //
 // A process that serves many calls keeps one directory, see Resident. Each call adds its own inputs, and its files
-// are removed afterwards (baseline.go).
+// are removed afterwards (resident_baseline.go).
 //
-// RunAndCollect restores the checkpoint of a task (restore.go), and copies it while the program runs. A copy
-// counts only if no file has changed while it was read (snapshot.go), and if no writer was killed (checkpointend.go).
+// RunAndCollect restores the checkpoint of a task (checkpoint_restore.go), and copies it while the program runs. A copy
+// counts only if no file has changed while it was read (checkpoint_snapshot.go), and if no writer was killed (checkpoint_tornfiles.go).
 //
 // Inputs and outputs are files, directories and symbolic links. Outputs that
 // become the inputs of another task are the same tree again. Contents are copied

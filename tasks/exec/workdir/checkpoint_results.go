@@ -38,7 +38,7 @@ const outputLag = 100 * time.Millisecond
 const maxNamedFiles = 20
 
 // carrier carries the results of a task from one attempt to the next. The files of earlier attempts wait beside the work
-// directory, and join the outputs at the end (earlier.go). Copies have them in layers (layers.go).
+// directory, and join the outputs at the end (checkpoint_earlierfiles.go). Copies have them in layers (checkpoint_layers.go).
 type carrier struct {
 	// constant while the program runs
 	saver     ResultSaver
