@@ -31,9 +31,9 @@
 // # Go functions
 //
 // NewFunc names a Go function that other nodes can call. Pack encodes its
-// arguments and its result in msgpack. plan.go decides how values of a type are
-// encoded. value.go encodes and decodes them, with extension.go for types that encode
-// themselves and structmaps.go for maps of structs. inspect.go finds the field that
+// arguments and its result in msgpack. value_plan.go decides how values of a type are
+// encoded. value.go encodes and decodes them, with value_extension.go for types that encode
+// themselves and value_structmaps.go for maps of structs. value_unencodable.go finds the field that
 // cannot be encoded.
 //
 // # Delivery
