@@ -7,6 +7,32 @@
 //
 // A retry is a further Run, a round of the first one (job_retry.go). A Job shows them together (job.go).
 //
+// # Topics
+//
+// The name of a file is its topic and then its subject. A file without a subject has the core of its topic:
+//
+//	master      configuration, the lock, the tasks in memory, periodic audits, suspension
+//	submit      from a submission to a run: duplicates, targets, the wait for workers, workers that get no task
+//	run         phases and forms of runs; pacing, halts, changes, cancellation; results for clients
+//	batch       runs that gain tasks: their blocks on disk, paging, clients that detach or rejoin
+//	job         a run with its rounds; retries that a user requests
+//	pending     runs that wait for other jobs, their time or their workers
+//	timetable   schedules, which start a run at each of their times
+//	task        phases and blockers of tasks; the backoff before an automatic retry
+//	attempt     from the offer to the verdict; messages of workers; further attempts and hedging
+//	prepare     inputs, setups and images before a program starts; failed setups; moves to a faster worker
+//	worker      known workers and their links; unreachable, unavailable, untrusted and expelled ones
+//	output      standard output and error: followers and transcripts
+//	files       output files: their transfer from workers, their use by later jobs, their removal
+//	temp        files that stay on workers, and their recovery after a loss
+//	checkpoint  saved states of tasks
+//	reuse       results of earlier tasks with the same key
+//	journal     the records of runs and attempts; the restore after a restart
+//	retention   removal of ended runs and delivered results; full disks
+//	status      lists, lookups, summaries, metrics, reasons for waiting
+//
+// Tests have two more topics: helpers has their cluster and fakes, and sim simulates pools with random faults.
+//
 // # Phases
 //
 // A task, a run and an attempt each have one phase, a table of transitions, and one function that changes it:
@@ -29,25 +55,25 @@
 //
 // # Scheduling
 //
-// Package schedule decides which worker runs which task, and when. The master tells it about workers
-// and tasks, and carries out its actions (attempt_offer.go).
-// prepare_progress.go follows the inputs, setups and images of attempts, and prepare_setupfailure.go keeps a run from workers on which they fail.
-// prepare_reassignment.go takes a task from a worker whose preparation is slow.
+// Package schedule decides which worker runs which task, and when. The master tells it about workers and tasks, and
+// carries out its actions (attempt_offer.go). prepare_progress.go follows the inputs, setups and images of attempts,
+// and prepare_setupfailure.go keeps a run from workers on which they fail. prepare_reassignment.go takes a task from a
+// worker whose preparation is slow.
 //
 // # Delivery
 //
-// Each try to run a task is an attempt. Its number is higher than that of the attempt before. An attempt is open
-// from its offer until its result arrives, its agent is known to have ended, or the master gives it up (attempt.go,
-// attempt_outcome.go, attempt_loss.go, worker_giveup.go). The master dials again at once when a link breaks (worker_links.go). If the same agent
-// answers, both ends compare their attempts, and nothing runs twice.
+// Each try to run a task is an attempt. Its number is higher than that of the attempt before. An attempt is open from
+// its offer until its result arrives, its agent is known to have ended, or the master gives it up (attempt.go,
+// attempt_outcome.go, attempt_loss.go, worker_giveup.go). The master dials again at once when a link breaks
+// (worker_links.go). If the same agent answers, both ends compare their attempts, and nothing runs twice.
 //
 // Package internal/life decides what follows the end of an attempt, from its facts. attempt.finish carries
 // that out (attempt_verdict.go).
 //
-// Silence does not end an attempt. The master keeps dialling (worker_unreachable.go), and gives the task a further attempt beside the
-// open ones (attempt_further.go), as it does for a straggler (attempt_hedging.go). The first success counts. Package internal/patience
-// makes these decisions, and worker_ownoutage.go finds out whether the master itself is cut off. Clients see one attempt at a
-// time (attempt_shown.go).
+// Silence does not end an attempt. The master keeps dialling (worker_unreachable.go), and gives the task a further
+// attempt beside the open ones (attempt_further.go), as it does for a straggler (attempt_hedging.go). The first success
+// counts. Package internal/patience makes these decisions, and worker_ownoutage.go finds out whether the master itself
+// is cut off. Clients see one attempt at a time (attempt_shown.go).
 //
 // Links that break soon after they opened are dialled with growing delays, and after the ninth such break the
 // attempts are lost. A worker that only gossip reports as dead keeps its attempts, and gets no new tasks.
@@ -71,8 +97,8 @@
 // # Output
 //
 // A result has the first and the last part of each output stream (package internal/output), and a transcript has the
-// rest (output_transcripts.go). A Follower gets every byte (output_follower.go). If that of a submission stops reading, the attempts that
-// it follows have to wait. Later ones read the transcripts (output_latefollower.go).
+// rest (output_transcripts.go). A Follower gets every byte (output_follower.go). If that of a submission stops reading,
+// the attempts that it follows have to wait. Later ones read the transcripts (output_latefollower.go).
 //
 // # Parts
 //
@@ -95,9 +121,10 @@
 //
 // # Locking
 //
-// Master.mu guards the state of the whole package. A function whose caller must hold it has a name that ends in
-// Locked. Some types, such as task and worker, are never used without the lock. Their comments say "Master.mu guards
-// it", and their methods leave out the suffix. Such functions keep the lock. If an operation must wait, they return a pause (master_lock.go).
+// Master.mu guards the state of the whole package. A function whose caller must hold it has a name that ends in Locked.
+// Some types, such as task and worker, are never used without the lock. Their comments say "Master.mu guards it", and
+// their methods leave out the suffix. Such functions keep the lock. If an operation must wait, they return a pause
+// (master_lock.go).
 //
 // A function that changes what the scheduler knows calls Master.scheduleLocked before it releases the lock, mostly by
 // Master.scheduleAndUnlock. In tests, the release of the lock verifies the state (master_invariants.go).

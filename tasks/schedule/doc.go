@@ -41,7 +41,7 @@
 //   - avoid.go, breaker.go: workers on which a task, or its program, fails.
 //   - bar.go: workers that lack something which all tasks of a run need.
 //   - further.go: tasks with several attempts at once.
-//   - why.go: the reason why a task waits.
+//   - wait.go: the reason why a task waits.
 //
 // # Reasons for waiting
 //

@@ -12,6 +12,21 @@
 // own tasks, and the worker counts them again for all masters. The master gets a start message only
 // if the attempt still runs after a millisecond.
 //
+// # Topics
+//
+// The name of a file begins with its topic, if that has several files:
+//
+//	attempt     the run of one attempt, its stop and its outcome; scagent exec
+//	slots       the queue, the shares of owners, resources
+//	input       fetching inputs, ahead of time or on demand
+//	prepare     the time before a program starts
+//	output      standard output and error; the spool
+//	checkpoint  copies on their way to the master
+//	orphan      attempts without a link to their master
+//	shutdown    attempts while the agent stops
+//	host        a host that is vacated, paused or unavailable
+//	status      lists and counters
+//
 // # Files
 //
 // A master announces the tasks that it will probably offer next. Package prefetch fetches their inputs, and those of

@@ -5,6 +5,23 @@
 // program runs any more. That costs about as much as os/exec does: usually there is no helper program in
 // between, and no polling.
 //
+// # Topics
+//
+// The name of a file begins with its topic, if that has several files:
+//
+//	run       a program from its start to its exit
+//	tracking  cgroups, brands and process groups
+//	search    finding processes in /proc
+//	stop      the grace and the kill
+//	limits    limits from the first instruction on
+//	guest     low priorities on a shared host
+//	usage     processor time and memory
+//	streams   standard input, output and error
+//	terminal  pseudo terminals
+//	user      programs of another user
+//	box       programs in namespaces
+//	visit     commands of scagent exec
+//
 // # Which processes belong to a task
 //
 // Processes may try to escape from their task: with sessions and parents of their own, closed

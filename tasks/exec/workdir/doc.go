@@ -38,4 +38,17 @@
 // write outside of the directory. The agent uses an os.Root. An input link that leads
 // outside is an error, and such an output link is left out with a note. Only outputs in
 // Task.Dir come from elsewhere. They are read with the rights of the task's user.
+//
+// # Topics
+//
+// The name of a file begins with its topic, if that has several files:
+//
+//	input       placing and listing inputs
+//	output      matching, collecting and packing outputs; hints about missing ones
+//	checkpoint  restoring and copying checkpoints; results of earlier attempts
+//	resident    the directory of a process that serves many calls
+//	view        prepared files below the inputs
+//	spares      directories that attempts use in turn
+//	env         variables, HOME and TMPDIR
+//	user        the rights and the files of the task's user
 package workdir
