@@ -12,7 +12,10 @@ import (
 // become part of the Go API of Agent.
 type backend struct{ *Agent }
 
-var _ server.Backend = backend{}
+var (
+	_ server.Backend    = backend{}
+	_ server.Extensions = backend{}
+)
 
 // Invitations serves GET /v1/invitations.
 func (b backend) Invitations() ([]api.OpenInvitation, error) {
@@ -63,5 +66,5 @@ func (a *Agent) apiOptions() server.Options {
 	}
 }
 
-// ReleaseOf implements jobs.ReleaseReader.
+// ReleaseOf implements jobs.Extensions.
 func (b backend) ReleaseOf(run tasks.ID) release.Number { return b.master.ReleaseOf(run) }

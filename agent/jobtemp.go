@@ -111,12 +111,12 @@ func (j otherJobs) followTemp(ctx context.Context, id tasks.ID, held map[heldTem
 	}
 }
 
-// OpenTemp implements jobs.TempOpener.
+// OpenTemp implements jobs.Extensions.
 func (b backend) OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error) {
 	return b.contents.OpenTemp(ctx, c)
 }
 
-// OpenTempTree implements jobs.TempOpener.
+// OpenTempTree implements jobs.Extensions.
 func (b backend) OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error) {
 	return b.contents.OpenTempTree(ctx, holder, hashes)
 }

@@ -79,7 +79,7 @@ type Options struct {
 
 // handler serves the API. Its fields are constant.
 type handler struct {
-	b        Backend
+	b        fullBackend
 	o        Options
 	jobs     *jobs.Service
 	served   func() http.Handler // the routes; they are made at the first request, which an idle agent may never get
@@ -217,7 +217,7 @@ func NewTaskHandler(b Backend) http.Handler {
 
 // newHandler returns a handler with some of the routes. For rest see newMux.
 func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.Handler) *handler {
-	h := &handler{b: b, o: o, watchers: make(chan struct{}, maxWatchers)}
+	h := &handler{b: adaptBackend(b), o: o, watchers: make(chan struct{}, maxWatchers)}
 	if h.o.Refused == nil {
 		h.o.Refused = func() {}
 	}

@@ -26,15 +26,6 @@ func attemptQuery(n uint32) url.Values {
 	return url.Values{schema.AttemptParameter: {strconv.FormatUint(uint64(n), 10)}}
 }
 
-// attempts returns the backend that has the output of earlier attempts.
-func (svc *Service) attempts() (attemptBackend, error) {
-	backend, ok := svc.backend.(attemptBackend)
-	if !ok {
-		return nil, schema.RejectParameter(schema.AttemptParameter, "this agent keeps no earlier attempts")
-	}
-	return backend, nil
-}
-
 // errNoAttempt is the error for a task or run without attempt n.
 func errNoAttempt(id tasks.ID, n uint32) error {
 	return &schema.Error{
@@ -46,7 +37,7 @@ func errNoAttempt(id tasks.ID, n uint32) error {
 
 // attemptOutput returns one stream of one attempt of a task.
 func (svc *Service) attemptOutput(task tasks.ID, n uint32, from wire.Stream) (*Output, error) {
-	backend, err := svc.attempts()
+	backend, err := svc.backend.attempts()
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +54,7 @@ func (svc *Service) attemptOutput(task tasks.ID, n uint32, from wire.Stream) (*O
 
 // followAttempt returns the events of one attempt of a task, or of each task of a run that has had this attempt.
 func (svc *Service) followAttempt(ref Ref, n uint32) (*Events, error) {
-	backend, err := svc.attempts()
+	backend, err := svc.backend.attempts()
 	if err != nil {
 		return nil, err
 	}

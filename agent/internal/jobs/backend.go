@@ -7,10 +7,9 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// Backend has the jobs of one agent. It is a part of the released server.Backend, and cannot grow.
+// Backend has the jobs of one agent. It is a part of the released server.Backend, and cannot grow; see Extensions.
 type Backend interface {
 	Dropper
 	Pager
@@ -73,35 +72,4 @@ type Lister interface {
 type Canceller interface {
 	Cancel(id tasks.ID, reason tasks.StopReason) (stopped int, err error)
 	Drop(id tasks.ID) (dropped int, err error)
-}
-
-// sharedBackend is a Backend that tells users apart. Backend is released API and cannot grow.
-type sharedBackend interface {
-	OwnedBy(owner ownership.Identity) Lister
-	CancellingAs(user string) Canceller
-}
-
-// attemptBackend is a Backend that keeps the output of earlier attempts. Backend is released API and cannot grow.
-type attemptBackend interface {
-	AttemptOutput(task tasks.ID, attempt uint32) ([]master.Event, error)
-}
-
-// tokenBackend is a Backend that checks the rights of members. Backend is released API and cannot grow.
-type tokenBackend interface {
-	// TokenHosts returns the ids of the workers that prove only a worker token.
-	TokenHosts(ctx context.Context) map[string]bool
-}
-
-// fullBatch has the further methods of a Batch that can be durable. Batch is released API and cannot grow.
-type fullBatch interface {
-	Commit() error
-	CutShort()
-}
-
-// olderWorkers returns master.Run.OlderWorkers for a batch.
-func olderWorkers(b schema.Batch) string {
-	if batch, ok := b.(interface{ OlderWorkers() string }); ok {
-		return batch.OlderWorkers()
-	}
-	return ""
 }

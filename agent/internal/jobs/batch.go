@@ -101,26 +101,15 @@ func (svc *Service) OpenBatch(ctx context.Context, req BatchRequest) (*Batch, er
 
 // openBatch begins a batch. A detached one has no events.
 func (svc *Service) openBatch(req *BatchRequest, options tasks.Options) (*Batch, error) {
-	if _, canRejoin := svc.backend.(rejoiningBackend); !canRejoin {
+	if !svc.backend.canRejoin() {
 		options.Rejoinable = false
 	}
 
-	run, f, err := svc.backend.APIBatch(req.Target, options, req.Limit)
+	run, f, err := svc.backend.beginBatch(req.Target, options, req.Limit)
 	if err != nil {
 		return nil, err
 	}
 	return svc.newBatch(req, run, f, &options), nil
-}
-
-// rejoiningBackend is a Backend whose batches may outlast a restart.
-type rejoiningBackend interface {
-	APIBatchOf(*master.Batch) schema.Batch
-}
-
-// rejoinableBatch is a batch of such a backend.
-type rejoinableBatch interface {
-	Rejoinable() bool
-	Interrupt()
 }
 
 // rejoinBatch gives a batch back to its client.
@@ -130,9 +119,9 @@ func (svc *Service) rejoinBatch(req *BatchRequest) (*Batch, error) {
 		return nil, svc.unknown(req.Rejoin.Run, err)
 	}
 
-	backend, canRejoin := svc.backend.(rejoiningBackend)
-	if !canRejoin {
-		return nil, schema.BadRequest("this agent has no rejoinable batches; leave rejoin out")
+	backend, err := svc.backend.rejoiner()
+	if err != nil {
+		return nil, err
 	}
 
 	batch, f, count, err := run.Rejoin(req.Rejoin.Had)
@@ -140,23 +129,21 @@ func (svc *Service) rejoinBatch(req *BatchRequest) (*Batch, error) {
 		return nil, err
 	}
 
-	b := svc.newBatch(req, backend.APIBatchOf(batch), f, run.Options)
+	b := svc.newBatch(req, adaptBatch(backend.APIBatchOf(batch)), f, run.Options)
 	b.Submitted.Accepted = count
 	b.Submitted.Unsent = batch.Unsent()
 	b.index = uint32(count)
 	return b, nil
 }
 
-func (svc *Service) newBatch(req *BatchRequest, run schema.Batch, f *master.Follower, options *tasks.Options) *Batch {
+func (svc *Service) newBatch(req *BatchRequest, run *fullBatch, f *master.Follower, options *tasks.Options) *Batch {
 	if f != nil && req.Notices {
 		f.Notify()
 	}
 
 	b := &Batch{svc: svc, run: run, target: req.Target, handsOver: req.HandsOver()}
 	b.Submitted = submittedBatch(run, options)
-	if own, ok := run.(rejoinableBatch); ok {
-		b.Submitted.Rejoinable = own.Rejoinable()
-	}
+	b.Submitted.Rejoinable = run.Rejoinable()
 	b.Submitted.TakesInputText = true
 	b.events = &batchEvents{Follower: f, kept: req.Kept, starts: req.Starts}
 	b.source = b.events
@@ -164,18 +151,18 @@ func (svc *Service) newBatch(req *BatchRequest, run schema.Batch, f *master.Foll
 }
 
 // submittedBatch returns the description of a batch.
-func submittedBatch(b schema.Batch, o *tasks.Options) schema.Submitted {
-	return schema.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []schema.SubmittedTask{}, OlderWorkers: olderWorkers(b)}
+func submittedBatch(b *fullBatch, o *tasks.Options) schema.Submitted {
+	return schema.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []schema.SubmittedTask{}, OlderWorkers: b.OlderWorkers()}
 }
 
 // commit starts a detached batch, and returns first or an earlier job with the same key. If err says why tasks are
 // missing, it cancels the batch.
-func commit(ctx context.Context, b schema.Batch, first schema.Submitted, err error) (schema.Submitted, error) {
+func commit(ctx context.Context, b *fullBatch, first schema.Submitted, err error) (schema.Submitted, error) {
 	if err == nil {
 		err = endUpload(ctx)
 	}
 	if err == nil {
-		err = b.(fullBatch).Commit()
+		err = b.Commit()
 	}
 	if err != nil {
 		b.Cancel(tasks.StopCancel)
@@ -193,7 +180,7 @@ type Batch struct {
 	Events
 
 	svc    *Service
-	run    schema.Batch
+	run    *fullBatch
 	target tasks.Target
 	index  uint32 // of the next task
 	events *batchEvents
@@ -205,7 +192,7 @@ type Batch struct {
 func (b *Batch) Add(ctx context.Context, lines io.Reader) error {
 	err := b.add(ctx, lines)
 	if err != nil {
-		b.cutShort()
+		b.run.CutShort()
 	}
 	return err
 }
@@ -227,7 +214,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 		}
 
 		if parsed.Unsent {
-			if err := b.countUnsent(); err != nil {
+			if err := b.run.CountUnsent(); err != nil {
 				return err
 			}
 			b.index++
@@ -272,15 +259,6 @@ func inputSizes(t *tasks.Task) map[string]int64 {
 	return sizes
 }
 
-// countUnsent handles a line with schema.BatchTask.Unsent.
-func (b *Batch) countUnsent() error {
-	run, ok := b.run.(interface{ CountUnsent() error })
-	if !ok {
-		return schema.BadTask("this agent cannot count unsent tasks; leave the line out")
-	}
-	return run.CountUnsent()
-}
-
 // RejectedIndex returns the index of the task at which Add has failed.
 func (b *Batch) RejectedIndex() int { return int(b.index) }
 
@@ -297,22 +275,7 @@ func (b *Batch) Busy() bool { return b.events.busy }
 func (b *Batch) Seal() { b.run.Seal() }
 
 // Abandon cancels the unfinished tasks of a batch whose client is gone.
-func (b *Batch) Abandon() {
-	if own, ok := b.run.(rejoinableBatch); ok {
-		own.Interrupt()
-		return
-	}
-
-	b.cutShort()
-	b.run.Cancel(tasks.StopCancel)
-}
-
-// cutShort records that tasks are missing.
-func (b *Batch) cutShort() {
-	if full, ok := b.run.(fullBatch); ok {
-		full.CutShort()
-	}
-}
+func (b *Batch) Abandon() { b.run.Interrupt() }
 
 // LineError explains why a line of a batch could not be read. It returns nil for nil.
 func LineError(err error) error {

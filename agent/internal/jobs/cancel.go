@@ -39,9 +39,12 @@ func (svc *Service) stop(ctx context.Context, ref Ref, req schema.CancelRequest,
 			return total, err
 		}
 
-		total.SilentWorkers = svc.silentWorkers(parts) // first, because the cancellation closes their attempts
+		// This comes first, because the cancellation closes the attempts of silent workers.
+		if names := svc.backend.SilentWorkers(parts); len(names) > 0 {
+			total.SilentWorkers = &names
+		}
 
-		canceller := svc.cancellerFor(ctx)
+		canceller := svc.backend.cancellerFor(ctx)
 		for _, part := range parts {
 			n, err := stop(canceller, part)
 			hasEnded := len(parts) > 1 && errors.Is(err, tasks.ErrUnknown) // Drop knows only open runs
@@ -52,27 +55,4 @@ func (svc *Service) stop(ctx context.Context, ref Ref, req schema.CancelRequest,
 		}
 		return total, nil
 	})
-}
-
-// silenceBackend is a Backend that knows the silent workers of tasks.
-type silenceBackend interface {
-	SilentWorkers(ids []tasks.ID) []string
-}
-
-// silentWorkers returns the names of the silent workers of tasks or runs, or nil.
-func (svc *Service) silentWorkers(ids []tasks.ID) *[]string {
-	if b, ok := svc.backend.(silenceBackend); ok {
-		if names := b.SilentWorkers(ids); len(names) > 0 {
-			return &names
-		}
-	}
-	return nil
-}
-
-// cancellerFor returns the backend that stops tasks in the name of the caller.
-func (svc *Service) cancellerFor(ctx context.Context) Canceller {
-	if shared, ok := svc.backend.(sharedBackend); ok {
-		return shared.CancellingAs(CallerOf(ctx))
-	}
-	return svc.backend
 }

@@ -41,9 +41,7 @@ func (svc *Service) overview(ref Ref) (none schema.RunOverview, _ error) {
 		overview.Retried = svc.hasRetries(ref.ID)
 	}
 
-	if store, ok := svc.backend.(ReleaseReader); ok {
-		overview.NeedsRelease = uint8(store.ReleaseOf(s.Run))
-	}
+	overview.NeedsRelease = uint8(svc.backend.ReleaseOf(s.Run))
 
 	err = svc.describeStart(ref.ID, &overview)
 	return overview, err

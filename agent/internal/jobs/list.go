@@ -75,16 +75,13 @@ func (f TaskFilter) query() url.Values {
 
 // listerFor checks a filter, and returns the lists of this agent that it asks for: all, or those of one owner.
 func (svc *Service) listerFor(f Filter) (Lister, error) {
-	shared, knowsOwners := svc.backend.(sharedBackend)
 	switch {
 	case f.Limit < 0 || f.Limit > MaxListed:
 		return nil, schema.BadRequest("limit is %d; want 1 to %d", f.Limit, MaxListed)
 	case !f.hasOwner():
 		return svc.backend, nil
-	case !knowsOwners:
-		return nil, schema.RejectParameter(schema.OwnerParameter, "this agent knows no owners")
 	}
-	return shared.OwnedBy(f.Owner), nil
+	return svc.backend.ownedBy(f.Owner)
 }
 
 // List lists the last runs or jobs. Ended ones are left out first.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
@@ -78,9 +77,4 @@ func (o *Owners) checkLeaderReads(pool string, options *schema.OptionsSpec) erro
 		}
 	}
 	return nil
-}
-
-// ReleaseReader is implemented by a Backend that knows which release its jobs need.
-type ReleaseReader interface {
-	ReleaseOf(run tasks.ID) release.Number // see master.Master.ReleaseOf
 }

@@ -119,7 +119,7 @@ func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none sch
 		return none, err
 	}
 
-	b, _, err := svc.backend.APIBatch(s.Target, s.Options, batch.Limit)
+	b, _, err := svc.backend.beginBatch(s.Target, s.Options, batch.Limit)
 	if err != nil {
 		return none, err
 	}

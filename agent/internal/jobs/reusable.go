@@ -7,11 +7,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// reusingBackend is a Backend with master.Master.HasReusable.
-type reusingBackend interface {
-	APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error)
-}
-
 // Reusable reports which tasks would get an earlier result. It needs none of their files.
 func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (none Answer[schema.Reusable], _ error) {
 	options, err := parseOptions(ctx, &req.Options)
@@ -31,9 +26,9 @@ func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (n
 		}
 	}
 
-	backend, canReuse := svc.backend.(reusingBackend)
-	if !canReuse {
-		return none, schema.BadRequest("this agent cannot look for earlier results; submit the tasks")
+	backend, err := svc.backend.earlierResults()
+	if err != nil {
+		return none, err
 	}
 
 	s := tasks.Submission{Target: req.Target, Options: options}

@@ -28,7 +28,7 @@ type Config struct {
 // Service has the operations on jobs. It has no state of its own, and is safe for concurrent use. The context of an
 // operation names its caller, see WithCaller.
 type Service struct {
-	backend Backend
+	backend *fullBackend
 	cfg     Config
 }
 
@@ -43,7 +43,7 @@ func New(backend Backend, cfg Config) *Service {
 	if cfg.Layers == nil {
 		cfg.Layers = func() *blob.Store { return nil }
 	}
-	return &Service{backend: backend, cfg: cfg}
+	return &Service{backend: adaptBackend(backend), cfg: cfg}
 }
 
 // Ref names the subject of an operation.

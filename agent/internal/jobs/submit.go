@@ -174,8 +174,8 @@ func (svc *Service) dryRun(ctx context.Context, s tasks.Submission) (schema.DryR
 
 	var tokenOnly map[string]bool
 	exposesSecrets := len(s.Task.SecretEnv) > 0 && !s.Target.Trusted
-	if b, ok := svc.backend.(tokenBackend); ok && exposesSecrets {
-		tokenOnly = b.TokenHosts(ctx)
+	if exposesSecrets {
+		tokenOnly = svc.backend.TokenHosts(ctx)
 	}
 
 	out := schema.DryRun{Workers: each(choices, func(c master.Choice) schema.DryRunWorker {

@@ -14,14 +14,6 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// TempOpener is implemented by a Backend that reaches the files which stay on workers.
-type TempOpener interface {
-	// OpenTemp opens a content at its holder. The error is a *tasks.TempError.
-	OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error)
-	// OpenTempTree returns a tree of blobs with the small contents that a holder has.
-	OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error)
-}
-
 // tempOf returns the content with a hash that a task has left on its worker, or nil.
 func tempOf(t *tasks.Result, hash string) *tasks.Content {
 	for _, f := range t.Temp {
@@ -34,9 +26,9 @@ func tempOf(t *tasks.Result, hash string) *tasks.Content {
 
 // openTemp opens a file that a task has left on its worker.
 func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) (io.ReadSeekCloser, error) {
-	opener, ok := svc.backend.(TempOpener)
-	if !ok {
-		return nil, errors.ErrUnsupported
+	opener, err := svc.backend.tempFiles()
+	if err != nil {
+		return nil, err
 	}
 
 	f, err := opener.OpenTemp(ctx, tempOf(t, hash))
@@ -79,8 +71,8 @@ func (svc *Service) OpenOwnTempTree(ctx context.Context, task tasks.ID, hashes [
 		}
 	}
 
-	opener, ok := svc.backend.(TempOpener)
-	if !ok || len(hashes) == 0 {
+	opener, err := svc.backend.tempFiles()
+	if err != nil || len(hashes) == 0 {
 		return emptyTree(), nil
 	}
 

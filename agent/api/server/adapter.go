@@ -1,0 +1,77 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
+)
+
+// Extensions has the methods that the API uses beyond Backend, which is released and cannot grow. The agent's own
+// backend has all of them. The backend of another program may lack any part.
+type Extensions interface {
+	jobs.Extensions
+	lender
+	invitationLister
+}
+
+// Parts of Extensions.
+type (
+	lender interface {
+		TasksHere(ctx context.Context) ([]schema.HostTask, error)
+		ChangeAvailability(r schema.AvailableRequest) (schema.Availability, error)
+	}
+	invitationLister interface {
+		Invitations() ([]schema.OpenInvitation, error)
+		WithdrawInvitation(id string) (schema.OpenInvitation, error)
+	}
+)
+
+// fullBackend is the backend as the handlers see it: a Backend with a default or an error for each missing extension.
+type fullBackend struct {
+	Backend
+
+	// A missing part is nil.
+	lender  lender
+	inviter invitationLister
+}
+
+func adaptBackend(b Backend) fullBackend {
+	full := fullBackend{Backend: b}
+	full.lender, _ = b.(lender)
+	full.inviter, _ = b.(invitationLister)
+	return full
+}
+
+func (b fullBackend) tasksHere(r *http.Request) ([]schema.HostTask, error) {
+	if b.lender == nil {
+		return nil, notFound(r)
+	}
+	return b.lender.TasksHere(r.Context())
+}
+
+func (b fullBackend) changeAvailability(req schema.AvailableRequest) (none schema.Availability, _ error) {
+	if b.lender != nil {
+		return b.lender.ChangeAvailability(req)
+	}
+
+	if req.Now || req.ForSeconds != 0 {
+		return none, schema.BadRequest("this agent knows neither now nor for_seconds; want available alone")
+	}
+	return schema.Availability{Available: *req.Available}, b.SetAvailable(*req.Available)
+}
+
+func (b fullBackend) invitations(r *http.Request) ([]schema.OpenInvitation, error) {
+	if b.inviter == nil {
+		return nil, notFound(r)
+	}
+	return b.inviter.Invitations()
+}
+
+func (b fullBackend) withdrawInvitation(r *http.Request, id string) (none schema.OpenInvitation, _ error) {
+	if b.inviter == nil {
+		return none, notFound(r)
+	}
+	return b.inviter.WithdrawInvitation(id)
+}

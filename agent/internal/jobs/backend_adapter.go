@@ -1,0 +1,165 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/store/release"
+)
+
+// Extensions has the methods that the service uses beyond Backend. The agent's own backend has all of them. The backend
+// of another program may lack any part.
+type Extensions interface {
+	sharedBackend
+	attemptBackend
+	reusingBackend
+	rejoiningBackend
+	tempBackend
+	tokenBackend
+	silenceBackend
+	releaseBackend
+}
+
+// Parts of Extensions.
+type (
+	sharedBackend interface {
+		OwnedBy(owner ownership.Identity) Lister
+		CancellingAs(user string) Canceller
+	}
+	attemptBackend interface {
+		AttemptOutput(task tasks.ID, attempt uint32) ([]master.Event, error)
+	}
+	reusingBackend interface {
+		APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error) // see master.Master.HasReusable
+	}
+	rejoiningBackend interface {
+		APIBatchOf(*master.Batch) schema.Batch
+	}
+	tempBackend interface {
+		// OpenTemp opens a content at its holder. The error is a *tasks.TempError.
+		OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error)
+		// OpenTempTree returns a tree of blobs with the small contents that a holder has.
+		OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error)
+	}
+	tokenBackend interface {
+		// TokenHosts returns the ids of the workers that prove only a worker token.
+		TokenHosts(ctx context.Context) map[string]bool
+	}
+	silenceBackend interface {
+		// SilentWorkers returns the names of the silent workers of tasks or runs.
+		SilentWorkers(ids []tasks.ID) []string
+	}
+	releaseBackend interface {
+		ReleaseOf(run tasks.ID) release.Number // see master.Master.ReleaseOf
+	}
+)
+
+// fullBackend is the backend as the service sees it: a Backend with a default or an error for each missing extension.
+type fullBackend struct {
+	Backend
+	tokenBackend
+	silenceBackend
+	releaseBackend
+
+	// A missing part is nil here. Its method below returns an error, so an operation fails before it has any effect.
+	shared    sharedBackend
+	attempt   attemptBackend
+	reusing   reusingBackend
+	rejoining rejoiningBackend
+	temp      tempBackend
+}
+
+func adaptBackend(b Backend) *fullBackend {
+	return &fullBackend{
+		Backend:        b,
+		tokenBackend:   extension[tokenBackend](b, backendDefaults{}),
+		silenceBackend: extension[silenceBackend](b, backendDefaults{}),
+		releaseBackend: extension[releaseBackend](b, backendDefaults{}),
+
+		shared:    extension[sharedBackend](b, nil),
+		attempt:   extension[attemptBackend](b, nil),
+		reusing:   extension[reusingBackend](b, nil),
+		rejoining: extension[rejoiningBackend](b, nil),
+		temp:      extension[tempBackend](b, nil),
+	}
+}
+
+// extension returns released if it implements T, and otherwise fallback.
+func extension[T any](released any, fallback T) T {
+	if extended, ok := released.(T); ok {
+		return extended
+	}
+	return fallback
+}
+
+// backendDefaults stands in for the extensions that only add details to an answer.
+type backendDefaults struct{}
+
+func (backendDefaults) TokenHosts(context.Context) map[string]bool { return nil }
+func (backendDefaults) SilentWorkers([]tasks.ID) []string          { return nil }
+func (backendDefaults) ReleaseOf(tasks.ID) release.Number          { return 0 }
+
+// ownedBy returns the lists of one owner.
+func (b *fullBackend) ownedBy(owner ownership.Identity) (Lister, error) {
+	if b.shared == nil {
+		return nil, schema.RejectParameter(schema.OwnerParameter, "this agent knows no owners")
+	}
+	return b.shared.OwnedBy(owner), nil
+}
+
+// cancellerFor returns the part that stops tasks, in the name of the caller if the backend tells users apart.
+func (b *fullBackend) cancellerFor(ctx context.Context) Canceller {
+	if b.shared == nil {
+		return b.Backend
+	}
+	return b.shared.CancellingAs(CallerOf(ctx))
+}
+
+// attempts returns the part that has the output of earlier attempts.
+func (b *fullBackend) attempts() (attemptBackend, error) {
+	if b.attempt == nil {
+		return nil, schema.RejectParameter(schema.AttemptParameter, "this agent keeps no earlier attempts")
+	}
+	return b.attempt, nil
+}
+
+// earlierResults returns the part that finds reusable results.
+func (b *fullBackend) earlierResults() (reusingBackend, error) {
+	if b.reusing == nil {
+		return nil, schema.BadRequest("this agent cannot look for earlier results; submit the tasks")
+	}
+	return b.reusing, nil
+}
+
+// canRejoin reports whether batches may outlast a restart.
+func (b *fullBackend) canRejoin() bool { return b.rejoining != nil }
+
+// rejoiner returns the part that gives a batch back to its client.
+func (b *fullBackend) rejoiner() (rejoiningBackend, error) {
+	if !b.canRejoin() {
+		return nil, schema.BadRequest("this agent has no rejoinable batches; leave rejoin out")
+	}
+	return b.rejoining, nil
+}
+
+// tempFiles returns the part that reaches the files which stay on workers.
+func (b *fullBackend) tempFiles() (tempBackend, error) {
+	if b.temp == nil {
+		return nil, errors.ErrUnsupported
+	}
+	return b.temp, nil
+}
+
+// beginBatch is APIBatch with an adapted batch.
+func (b *fullBackend) beginBatch(target tasks.Target, options tasks.Options, limit int) (*fullBatch, *master.Follower, error) {
+	batch, f, err := b.APIBatch(target, options, limit)
+	if err != nil {
+		return nil, nil, err
+	}
+	return adaptBatch(batch), f, nil
+}

@@ -1,0 +1,66 @@
+package jobs
+
+import (
+	"errors"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// The methods of master.Batch that the service uses beyond schema.Batch, which is released and cannot grow.
+type (
+	durableBatch interface {
+		Commit() error
+		CutShort()
+	}
+	rejoinableBatch interface {
+		Rejoinable() bool
+		Interrupt()
+	}
+	countingBatch interface {
+		CountUnsent() error
+	}
+	releaseBatch interface {
+		OlderWorkers() string
+	}
+)
+
+// fullBatch is a batch as the service sees it: a schema.Batch with a default for each missing method.
+type fullBatch struct {
+	schema.Batch
+	durableBatch
+	rejoinableBatch
+	countingBatch
+	releaseBatch
+}
+
+func adaptBatch(b schema.Batch) *fullBatch {
+	full := &fullBatch{Batch: b}
+	defaults := batchDefaults{full}
+
+	full.durableBatch = extension[durableBatch](b, defaults)
+	full.rejoinableBatch = extension[rejoinableBatch](b, defaults)
+	full.countingBatch = extension[countingBatch](b, defaults)
+	full.releaseBatch = extension[releaseBatch](b, defaults)
+	return full
+}
+
+// batchDefaults stands in for the missing methods of a batch.
+type batchDefaults struct{ batch *fullBatch }
+
+func (batchDefaults) CutShort()            {}
+func (batchDefaults) Rejoinable() bool     { return false }
+func (batchDefaults) OlderWorkers() string { return "" }
+
+func (batchDefaults) Commit() error {
+	return errors.New("this agent cannot store a detached batch")
+}
+
+func (batchDefaults) CountUnsent() error {
+	return schema.BadTask("this agent cannot count unsent tasks; leave the line out")
+}
+
+func (d batchDefaults) Interrupt() {
+	d.batch.CutShort()
+	d.batch.Cancel(tasks.StopCancel)
+}
