@@ -135,10 +135,7 @@ func (r *registry) download(ctx context.Context, path, missing string) (io.ReadC
 		request: func(offset int64) (*http.Response, error) { return r.get(ctx, path, offset) },
 		explain: func(err error) error { return r.explain(err, missing) },
 	}
-	if err := d.connect(); err != nil {
-		return nil, d.explain(err)
-	}
-	return d, nil
+	return d.start()
 }
 
 // get asks for a path from an offset on. The registry may ignore the offset.

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/scagent/scagent/agent/internal/resume"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/errno"
@@ -139,75 +140,61 @@ func (b *watchedBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// download reads an answer. If that breaks off, it asks for the rest.
+// download makes the requests and the pauses of a resume.Reader for one answer of a registry.
 type download struct {
 	ctx     context.Context
 	request func(offset int64) (*http.Response, error)
 	explain func(error) error
 
-	body     io.ReadCloser
-	offset   int64 // bytes that Read has returned
-	skip     int64 // bytes at the beginning of body that Read has returned before
-	failures int   // since the last new byte
+	failures int // since the last new byte
 }
 
-func (d *download) connect() error {
-	resp, err := d.request(d.offset)
+// start makes the first request.
+func (d *download) start() (io.ReadCloser, error) {
+	body, err := d.open(0)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	return &resume.Reader{Body: body, Open: d.open, BackOff: d.backOff, Progress: d.progress}, nil
+}
+
+func (d *download) open(offset int64) (io.ReadCloser, error) {
+	resp, err := d.request(offset)
+	if err != nil {
+		return nil, d.explain(err)
 	}
 
-	d.body = resp.Body
-	d.skip = 0
 	if resp.StatusCode != http.StatusPartialContent {
-		d.skip = d.offset
+		return &skippingBody{ReadCloser: resp.Body, skip: offset}, nil
+	}
+	return resp.Body, nil
+}
+
+func (d *download) backOff(cause error) error {
+	d.failures++
+	if d.failures >= maxTries {
+		return d.explain(cause)
+	}
+
+	if err := pause(d.ctx, d.failures, 0); err != nil {
+		return d.explain(err)
 	}
 	return nil
 }
 
-func (d *download) Read(p []byte) (int, error) {
-	for {
-		n, err := d.readNew(p)
-		if err == nil || err == io.EOF {
-			return n, err
-		}
-		if n > 0 { // the next Read gets the error again
-			return n, nil
-		}
-		if err := d.reconnect(err); err != nil {
-			return 0, d.explain(err)
-		}
-	}
+func (d *download) progress() { d.failures = 0 }
+
+// skippingBody drops the first bytes of an answer. It does so in Read, so a break among them is retried like any other.
+type skippingBody struct {
+	io.ReadCloser
+	skip int64
 }
 
-// readNew reads bytes that follow the offset.
-func (d *download) readNew(p []byte) (int, error) {
-	skipped, err := io.CopyN(io.Discard, d.body, d.skip)
-	d.skip -= skipped
+func (b *skippingBody) Read(p []byte) (int, error) {
+	skipped, err := io.CopyN(io.Discard, b.ReadCloser, b.skip)
+	b.skip -= skipped
 	if err != nil {
 		return 0, err
 	}
-
-	n, err := d.body.Read(p)
-	if n > 0 {
-		d.offset += int64(n)
-		d.failures = 0
-	}
-	return n, err
+	return b.ReadCloser.Read(p)
 }
-
-// reconnect continues after an error, or returns the error that ends the download.
-func (d *download) reconnect(cause error) error {
-	d.failures++
-	if d.failures >= maxTries {
-		return cause
-	}
-
-	d.body.Close()
-	if err := pause(d.ctx, d.failures, 0); err != nil {
-		return err
-	}
-	return d.connect()
-}
-
-func (d *download) Close() error { return d.body.Close() }

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/resume"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/backoff"
@@ -89,59 +90,39 @@ func (r *Resumer) BackOff(ctx context.Context, failure error) error {
 	return nil
 }
 
-// resumedFile is a file of a task. After a break it continues at the first missing byte.
-type resumedFile struct {
-	*Resumer
-	open   func(offset int64) (io.ReadCloser, error)
-	ctx    context.Context
-	body   io.ReadCloser
-	offset int64
-}
+// opener requests a content from an offset on.
+type opener func(offset int64) (io.ReadCloser, error)
 
 // openFile returns a file that a task has made.
 func (r *Resumer) openFile(ctx context.Context, cl Source, task tasks.ID, hash string) (io.ReadCloser, error) {
-	f := &resumedFile{Resumer: r, ctx: ctx}
-	f.open = func(offset int64) (io.ReadCloser, error) { return cl.GetFileFrom(ctx, task, hash, offset) }
-	if err := f.connect(); err != nil {
+	open := func(offset int64) (io.ReadCloser, error) { return cl.GetFileFrom(ctx, task, hash, offset) }
+
+	body, err := r.request(ctx, open, 0)
+	if err != nil {
 		return nil, err
 	}
-	return f, nil
+	return r.resumed(ctx, body, open), nil
 }
 
-// connect requests the rest of the file, until that succeeds or the patience ends.
-func (f *resumedFile) connect() error {
+// resumed returns a reader of body that continues with open after a break.
+func (r *Resumer) resumed(ctx context.Context, body io.ReadCloser, open opener) io.ReadCloser {
+	return &resume.Reader{
+		Body:     body,
+		Open:     func(offset int64) (io.ReadCloser, error) { return r.request(ctx, open, offset) },
+		BackOff:  func(failure error) error { return r.BackOff(ctx, failure) },
+		Progress: r.Progress,
+	}
+}
+
+// request calls open until it succeeds or the patience ends.
+func (r *Resumer) request(ctx context.Context, open opener, offset int64) (io.ReadCloser, error) {
 	for {
-		body, err := f.open(f.offset)
+		body, err := open(offset)
 		if err == nil {
-			f.body = body
-			return nil
+			return body, nil
 		}
-		if err := f.BackOff(f.ctx, err); err != nil {
-			return err
-		}
-	}
-}
-
-func (f *resumedFile) Read(p []byte) (int, error) {
-	for {
-		n, err := f.body.Read(p)
-		if n > 0 { // the next Read returns the error again
-			f.offset += int64(n)
-			f.Progress()
-			return n, nil
-		}
-		if err == nil || err == io.EOF {
-			return 0, err
-		}
-
-		if err := f.BackOff(f.ctx, err); err != nil {
-			return 0, err
-		}
-		f.body.Close()
-		if err := f.connect(); err != nil {
-			return 0, err
+		if err := r.BackOff(ctx, err); err != nil {
+			return nil, err
 		}
 	}
 }
-
-func (f *resumedFile) Close() error { return f.body.Close() }

@@ -32,5 +32,5 @@ func (w *ResultWriter) openTree(ctx context.Context, task tasks.ID, packed *sche
 	case w.Resumer == nil:
 		return body, nil
 	}
-	return &resumedFile{Resumer: w.Resumer, ctx: ctx, open: open, body: body}, nil
+	return w.Resumer.resumed(ctx, body, open), nil
 }
