@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"iter"
 	"maps"
@@ -103,60 +102,34 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 		Written: map[string]bool{},
 	}
 
-	err = j.do(ctx, func(ctx context.Context) error {
-		defer results.Close()
-		return j.writeFiles(ctx, id, results, w)
-	})
+	err = j.do(ctx, func(ctx context.Context) error { return j.writeFiles(ctx, id, results, w) })
 	return slices.Sorted(maps.Keys(w.Written)), err
 }
 
 // writeFiles writes the files of each result and then the checkpoints, and returns the first error.
 func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *transfer.Events, w *transfer.ResultWriter) (first error) {
-	remaker := &transfer.Remaker{Job: id, Results: results, Writer: w, Ask: j.a.service.Remake, Waiting: j.warn}
-
-	var layout *transfer.Layout
-	for {
-		e, err := results.NextResult(ctx)
-		if unlessEOF(err) != nil {
-			return cmp.Or(first, err)
-		}
-
-		if layout == nil {
-			job := results.Stream.Submitted()
-			layout = transfer.NewLayout(&job, func(at string) (string, error) { return transfer.Confine(at), nil })
-		}
-		if err == io.EOF {
-			break
-		}
-
-		notes, err := w.WriteResult(ctx, layout, &e)
+	fetch := &transfer.Fetch{Job: id, Agent: j.a.service, Results: results, Writer: w, Waiting: j.warn}
+	fetch.Write = func(ctx context.Context, e *api.StreamEvent) error {
+		notes, err := w.WriteResult(ctx, fetch.Layout, e)
 		j.warnAbout(e.Result.ID, notes)
-		err = remaker.Recover(ctx, e.Result, err)
-		first = cmp.Or(first, explainDropped(e.Result.ID, err))
-	}
-
-	err := j.writeCheckpoints(ctx, id, layout, w)
-	return cmp.Or(first, err)
-}
-
-// writeCheckpoints writes the checkpoints of a job or a task, and returns the first error.
-func (j Jobs) writeCheckpoints(ctx context.Context, id tasks.ID, layout *transfer.Layout, to *transfer.ResultWriter) (first error) {
-	w := transfer.CheckpointWriter{To: to, Layout: layout, Made: &tree.NameList{}, List: j.a.service.Checkpoints}
-	saved, err := w.List(ctx, id)
-	if err != nil && api.ErrorOf(err).Code != api.CodeNotFound { // an owner without this route has no checkpoints
 		return err
 	}
 
-	for _, t := range saved {
-		if !transfer.HasCheckpoint(t) {
-			continue
-		}
-
-		notes, err := w.WriteNewest(ctx, &t)
-		j.warnAbout(t.ID, notes)
+	err := fetch.WriteResults(ctx, func(e *api.StreamEvent, err error) {
 		if err != nil && first == nil {
-			first = fmt.Errorf("checkpoint of task %s: %w", t.ID.Short(), err)
+			first = explainDropped(e.Result.ID, err)
 		}
+	})
+	if err != nil {
+		return cmp.Or(first, err)
+	}
+
+	err = fetch.WriteCheckpoints(ctx, &tree.NameList{}, func(c transfer.FetchedCheckpoint) {
+		j.warnAbout(c.Task.ID, c.Notes)
+		first = cmp.Or(first, c.Err)
+	})
+	if err != nil && api.ErrorOf(err).Code != api.CodeNotFound { // an owner without this route has no checkpoints
+		return cmp.Or(first, err)
 	}
 	return first
 }

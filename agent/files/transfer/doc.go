@@ -3,4 +3,6 @@
 // A Packer puts small inputs into a task and uploads the others. A ResultWriter writes the files that
 // a task returns. edits.go keeps a local file that was
 // edited while its task ran. A Resumer continues a download after the connection broke.
+//
+// A Fetch writes all results and checkpoints that a job has so far.
 package transfer

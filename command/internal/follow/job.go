@@ -79,8 +79,7 @@ type Ending struct {
 
 // Run follows the job to its last event, and closes the source. It returns an error if the output cannot be written.
 func (j *Job) Run(ctx context.Context) error {
-	j.Mu = cmp.Or[sync.Locker](j.Mu, new(sync.Mutex))
-	j.hasGap = map[tasks.ID]bool{}
+	j.prepare()
 
 	defer j.Source.Close()
 	if j.Printer == nil {
@@ -102,11 +101,26 @@ func (j *Job) Run(ctx context.Context) error {
 	return err
 }
 
+// Step handles one event and writes its output. A caller that reads the events itself uses it in place of Run and Source.
+func (j *Job) Step(ctx context.Context, e *api.StreamEvent) error {
+	j.prepare()
+	j.handle(ctx, e)
+	return j.flush()
+}
+
+func (j *Job) prepare() {
+	if j.Mu == nil {
+		j.Mu = new(sync.Mutex)
+	}
+	if j.hasGap == nil {
+		j.hasGap = map[tasks.ID]bool{}
+	}
+}
+
 // runWithoutOutput reads no event ahead, so Files may use the source too.
 func (j *Job) runWithoutOutput(ctx context.Context) error {
 	for e := range j.read(ctx) {
-		j.handle(ctx, &e)
-		if err := j.flush(); err != nil {
+		if err := j.Step(ctx, &e); err != nil {
 			return err
 		}
 	}

@@ -66,22 +66,20 @@ func secondsText(seconds float64) string {
 
 // fetchCheckpoints writes the checkpoints of a job or a task. listed are the tasks that its status shows. It returns the
 // exit status.
-func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, id tasks.ID, listed []api.TaskStatus) int {
-	saved, err := f.client.Checkpoints(ctx, id)
+func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, fetch *transfer.Fetch, listed []api.TaskStatus) int {
+	status := cmdutil.ExitOK
+	err := fetch.WriteCheckpoints(ctx, &f.made, func(c transfer.FetchedCheckpoint) {
+		f.noteCheckpoint(e, c)
+		if c.Err != nil {
+			status = e.Fail(c.Err)
+		}
+	})
+
 	if cmdutil.LacksRoute(err) {
 		err = f.checkOldAgent(ctx, listed)
 	}
 	if err != nil {
 		return e.Fail(err)
-	}
-
-	saved = slices.DeleteFunc(saved, func(t api.TaskStatus) bool { return !transfer.HasCheckpoint(t) })
-
-	status := cmdutil.ExitOK
-	for _, t := range saved {
-		if err := f.fetchCheckpoint(ctx, e, t, len(saved) == 1); err != nil {
-			status = e.Fail(fmt.Errorf("checkpoint of task %s: %w", t.ID.Short(), err))
-		}
 	}
 	return status
 }
@@ -99,22 +97,18 @@ func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) er
 	return nil
 }
 
-// fetchCheckpoint writes the checkpoint of a task, or the one that has replaced it meanwhile. With tell it names its age.
-func (f *Fetcher) fetchCheckpoint(ctx context.Context, e *cmdutil.Env, t api.TaskStatus, tell bool) error {
-	w := transfer.CheckpointWriter{To: &f.To, Layout: f.layout, Made: &f.made, List: f.client.Checkpoints}
-
-	before := f.To.Moved
-	notes, err := w.WriteNewest(ctx, &t)
-	for _, n := range notes {
+// noteCheckpoint prints the notes on a checkpoint and counts its task. It names the age of a job's only checkpoint.
+func (f *Fetcher) noteCheckpoint(e *cmdutil.Env, c transfer.FetchedCheckpoint) {
+	t := c.Task
+	for _, n := range c.Notes {
 		e.Note("task %s: %s", t.ID.Short(), printable.Text(n))
 	}
-	if f.To.Moved == before {
-		return err
+	if c.Moved == 0 {
+		return
 	}
 
 	f.tasks[t.ID] = true
-	if tell {
+	if c.IsOnly {
 		e.Inform("the checkpoint of task %s was saved %s ago", t.ID.Short(), secondsText(t.Checkpoint.AgeSeconds))
 	}
-	return err
 }

@@ -82,28 +82,33 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return 0, err
 	}
 	f.To.Resumer = results.Resumer
-	remaker := &transfer.Remaker{Job: id, Results: results, Writer: &f.To, Ask: cl.Remake}
-	remaker.Waiting = func(why string) { e.Inform("waiting: %s", why) }
+
+	fetch := &transfer.Fetch{
+		Job:     id,
+		Agent:   cl,
+		Results: results,
+		Writer:  &f.To,
+		Layout:  f.layout,
+		Write:   func(ctx context.Context, event *api.StreamEvent) error { return f.Fetch(ctx, e, event) },
+		Waiting: func(why string) { e.Inform("waiting: %s", why) },
+	}
 
 	status := cmdutil.ExitOK
 	gone := 0
 	hadAllGone := true
 	had := sync.OnceValue(func() received.Set { return received.Since(s.Run) })
 
-	job := &follow.Job{Source: results, Out: follow.NewStreams(e)}
-	job.Files = func(ctx context.Context, event *api.StreamEvent) ([]string, error) {
-		err := f.Fetch(ctx, e, event)
-		if err := remaker.Recover(ctx, event.Result, err); cmdutil.HasCode(err, api.CodeUnknownBlob) {
+	job := &follow.Job{Out: follow.NewStreams(e)}
+	err = fetch.WriteResults(ctx, func(event *api.StreamEvent, err error) {
+		if cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
 			hadAllGone = hadAllGone && had().Has(event.Result)
 		} else if err != nil {
 			status = e.Fail(err)
 		}
-		return nil, nil
-	}
-
-	job.Run(ctx) // it prints nothing
-	err = cmp.Or(job.Broken, checkResultsAreKept(&before.RunSummary, job.Results))
+		job.Step(ctx, event) // it prints only remarks, so it cannot fail
+	})
+	err = cmp.Or(err, checkResultsAreKept(&before.RunSummary, job.Results))
 
 	addsToEarlierFetch := hadAllGone && f.To.Moved > 0 && before.Retries != nil
 	if gone > 0 && addsToEarlierFetch {
@@ -112,7 +117,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 
 	if err == nil {
-		status = max(status, f.fetchCheckpoints(ctx, e, id, before.Tasks))
+		status = max(status, f.fetchCheckpoints(ctx, e, fetch, before.Tasks))
 	}
 
 	switch {
