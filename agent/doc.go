@@ -13,23 +13,23 @@
 //
 // # The path of a task
 //
-//	Submit (tasks.go) ─▶ tasks/master ─▶ link (tasks/wire) ─▶ tasks/worker ─▶ tasks/runner
+//	Submit (task_queue.go) ─▶ tasks/master ─▶ link (tasks/wire) ─▶ tasks/worker ─▶ tasks/runner
 //
 // The command line enters through the local API: the handler of POST /v1/tasks (agent/api/server/tasks.go) calls the same
-// methods. starttasks.go connects the master and the worker to the links.
+// methods. start_tasks.go connects the master and the worker to the links.
 //
-// Members of the pool become workers of the master (members.go). Tasks for many nodes
+// Members of the pool become workers of the master (pool_members.go). Tasks for many nodes
 // are announced by gossip (agent/internal/reach). Large contents travel over HTTP on the same
 // port (agent/internal/content).
 //
 // # Parts
 //
 // Some methods of Agent belong to embedded types: queue has the tasks that were submitted
-// here (tasks.go), and events those of the pool (events.go). Both share its state
-// (lifetime.go). Other types watch over a part: the document (document.go), the secret
-// (agent/internal/rotation), and copies of the state directory (copied.go). agent/internal/admission lets hosts in,
+// here (task_queue.go), and events those of the pool (events.go). Both share its state
+// (agent_lifetime.go). Other types watch over a part: the document (pool_document.go), the secret
+// (agent/internal/rotation), and copies of the state directory (state_copied.go). agent/internal/admission lets hosts in,
 // agent/internal/removal shuts them out, and agent/internal/bench measures the pool. Each of these three declares an
-// interface Agent, which an adapter implements (invitations.go, removals.go, bench.go).
+// interface Agent, which an adapter implements (access_invitations.go, access_removals.go, pool_bench.go).
 // agent/internal/state has the identity and the settings, and agent/internal/host the runners and resources.
 //
 // # Start and end
@@ -40,7 +40,7 @@
 //
 // # Jobs and keepers
 //
-// Func.Enqueue and Every submit through the local API inside the process (enqueue.go), so their jobs
+// Func.Enqueue and Every submit through the local API inside the process (job_enqueue.go), so their jobs
 // reach the keepers as those of the command line do.
 //
 // The keepers run a further member together, named pool. It is an ordinary Agent with the role master,
@@ -49,12 +49,12 @@
 //
 // # The local API
 //
-// An adapter (backend.go) makes an Agent the backend of the local HTTP API (agent/api/server). The deprecated
+// An adapter (api_backend.go) makes an Agent the backend of the local HTTP API (agent/api/server). The deprecated
 // methods of Agent exist only for that API. New methods of this kind belong to the adapter.
 //
 // # Trust
 //
-// access.go sets the rules for connections at the start. routes.go lists the routes of the port, each
+// access.go sets the rules for connections at the start. access_routes.go lists the routes of the port, each
 // with the nodes that may call it.
 //
 // An agent without a secret runs the tasks of every host on its network. Info has a

@@ -28,7 +28,7 @@ type step func(context.Context) error
 // another part, because that part may not exist yet; see package startup.
 func (a *Agent) buildSteps() []step {
 	return []step{
-		// The state directory and its contents: startstate.go.
+		// The state directory and its contents: start_state.go.
 		a.openHome,
 		a.openIdentity,
 		a.rememberNames,
@@ -38,14 +38,14 @@ func (a *Agent) buildSteps() []step {
 		// The secret or the certificates: access.go.
 		a.openAccess,
 
-		// The ports: startnetwork.go. They open before other nodes know of this agent, so that an agent
+		// The ports: start_network.go. They open before other nodes know of this agent, so that an agent
 		// whose port is taken never appears in the pool.
 		a.listenHTTP,
 		a.serveMetrics,
 		a.openPort,
 		a.openConnector,
 
-		// The parts that store, run and submit tasks: starttasks.go.
+		// The parts that store, run and submit tasks: start_tasks.go.
 		a.openContents,
 		a.openJournal,
 		a.openWorker,
@@ -54,7 +54,7 @@ func (a *Agent) buildSteps() []step {
 		a.findIdleQueues,
 		a.openHub,
 
-		// The parts that find other nodes: startpool.go.
+		// The parts that find other nodes: start_pool.go.
 		a.openPool,
 		a.openBeacon,
 	}

@@ -102,7 +102,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		"jobs.UploadPath": "/scagent/v1/upload/", "mounts.Path": "/scagent/v1/mounts",
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}
-	inspect(t, "../../agent/routes.go", func(n ast.Node) {
+	inspect(t, "../../agent/access_routes.go", func(n ast.Node) {
 		call, ok := n.(*ast.CallExpr)
 		if !ok || len(call.Args) != 3 || !strings.HasSuffix(types.ExprString(call.Fun), ".Handle") {
 			return
@@ -125,7 +125,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		})
 		messages = append(messages, path)
 		if want := callers[call.Args[1].(*ast.SelectorExpr).Sel.Name]; who[path] != want {
-			t.Errorf("%s: docs say %q, agent/routes.go says %q", path, who[path], want)
+			t.Errorf("%s: docs say %q, agent/access_routes.go says %q", path, who[path], want)
 		}
 	})
 	if len(senders) < 17 || routes < 6 || !slices.Contains(messages, "mailLeave") || !slices.Contains(messages, "MessageRotated") {

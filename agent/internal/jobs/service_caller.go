@@ -57,7 +57,7 @@ type sender struct {
 	blobs      *blob.Store
 	fetched    []string // hashes
 
-	ticket       string // see upload.go; empty: the request has none, or it is closed
+	ticket       string // see keepers_upload.go; empty: the request has none, or it is closed
 	ticketIsOpen bool
 	spread       func(hash string) error // Owners.Spread
 	large        []string                // the fetched blobs that endUpload spreads

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// This file has the leader's side of the tickets in upload.go.
+// This file has the leader's side of the tickets in keepers_upload.go.
 
 // minSpreadBytes is the size from which the other keepers get a file while the ticket is open. That costs a round trip.
 const minSpreadBytes = 256 << 10
