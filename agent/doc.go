@@ -60,3 +60,23 @@
 // An agent without a secret runs the tasks of every host on its network. Info has a
 // sentence about who may run tasks, and as which user.
 package agent
+
+// Files are named TOPIC_SUBJECT.go, and tests likewise. TOPIC.go, if it exists, is the place to start.
+//
+//	agent    the type Agent: its lifetime, description, version and log
+//	config   Config and its checks
+//	build    the parts that a small build leaves out
+//	start    the steps of a start
+//	state    the state directory: copies of it, earlier names of the host
+//	access   who may connect: the routes of the port, invitations, removals
+//	pool     the members, this node's document, the load of workers, benchmarks
+//	events   events between nodes
+//	api      the local HTTP API: its listeners, its backend, the services behind single routes
+//	task     this agent's queue: submission, owners, shipped programs
+//	job      jobs wherever they are kept: the type Jobs, Enqueue, schedules, waiting for other jobs
+//	files    the master's contents; inputs from earlier jobs
+//	temp     files that stay on workers, and making lost ones again
+//	worker   this host as a worker: availability, pauses, images, the exit when idle
+//	keepers  the member pool; the keepers that this host remembers
+//	metrics  tests of the metrics
+//	sim      simulations with random faults

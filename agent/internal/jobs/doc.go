@@ -18,4 +18,21 @@
 //
 // An owner may be of a later release, whose answers have more fields. So the HTTP API relays requests about its jobs with
 // Remote.Send, and does not decode the answers. For submissions, Answer, Events and Rejection keep the owner's JSON.
+//
+// # Files
+//
+// Files are named TOPIC_SUBJECT.go, and tests likewise. TOPIC.go, if it exists, is the place to start.
+//
+//	service  the Service, and the caller of an operation
+//	backend  the released Backend, and the adapters that complete it and its batches
+//	submit   single submissions, their contents, the search for reusable results
+//	batch    batches and their stored lists
+//	image    images by name, and their layers
+//	status   overviews, lists, reports, schedules, short ids
+//	control  cancelling and changing a job
+//	output   output and events, also of earlier attempts and of setups
+//	files    output files, temporary files, receipts
+//	retry    retries with their changes; the rounds of a job
+//	remote   finding the owner of a job, and requests to it
+//	keepers  handing jobs and their files to the keepers
 package jobs
