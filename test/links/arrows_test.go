@@ -38,6 +38,14 @@ var commandPackages = []string{
 	module + "command/internal/top",
 }
 
+// submittingPackages are the commands that send tasks. They share code only through other packages.
+var submittingPackages = []string{
+	module + "command/internal/calls",
+	module + "command/internal/mapcmd",
+	module + "command/internal/retry",
+	module + "command/internal/submit",
+}
+
 // rules lists what a package and those below it must not import. A path that ends in "!" stands for
 // that package alone.
 var rules = []struct {
@@ -75,6 +83,13 @@ var rules = []struct {
 	{in: "command/internal/cmdutil", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/outcome", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/follow", no: commandPackages, because: "a shared package knows no command"},
+	{in: "command/internal/jobflags", no: submittingPackages, because: "it serves all of these commands"},
+	{in: "command/internal/sender", no: submittingPackages, because: "it serves all of these commands"},
+	{in: "command/internal/hints", no: submittingPackages, because: "it serves all of these commands"},
+	{in: "command/internal/calls", no: submittingPackages, because: "shared code belongs in jobflags, sender or hints"},
+	{in: "command/internal/mapcmd", no: submittingPackages, because: "shared code belongs in jobflags, sender or hints"},
+	{in: "command/internal/retry", no: submittingPackages, because: "shared code belongs in jobflags, sender or hints"},
+	{in: "command/internal/submit", no: submittingPackages, because: "shared code belongs in jobflags, sender or hints"},
 	{in: "agent/files", no: []string{module + "command", module + "agent!"}, because: "the command line and the Go API share these packages"},
 }
 

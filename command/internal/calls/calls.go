@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -127,7 +127,7 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 		return
 	}
 
-	_, err = submit.WithSender(&e, &b.options.Options, builder, func(ctx context.Context, sender *submit.Sender) (int, error) {
+	_, err = sender.With(&e, &b.options.Job, builder, func(ctx context.Context, sender *sender.Sender) (int, error) {
 		if b.options.job != "" {
 			return 0, b.readJob(ctx, sender)
 		}

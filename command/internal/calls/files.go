@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -38,7 +38,7 @@ type files struct {
 }
 
 // newFiles takes over the uploads of a sender.
-func newFiles(s *submit.Sender, exclude []string) *files {
+func newFiles(s *sender.Sender, exclude []string) *files {
 	common := &s.Builder.Task
 	f := &files{
 		client:  s.Client,

@@ -9,15 +9,15 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/jobs"
-	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
 
 // options are the parsed arguments of calls.
 type options struct {
-	submit.Options
+	jobflags.Job
 	version    string // of the interpreter
 	resultsDir string
 	streams    bool

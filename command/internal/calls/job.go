@@ -11,13 +11,13 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
 
 // readJob gives an answer for each call of a detached sweep. Its id is the position of the call.
-func (b *bridge) readJob(ctx context.Context, sender *submit.Sender) error {
+func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 	c := sender.Client
 	id, err := jobs.FindID(ctx, sender.Env, c, b.options.job)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -22,7 +22,7 @@ import (
 // session is the side of the command that faces the agent.
 type session struct {
 	*bridge
-	sender  *submit.Sender
+	sender  *sender.Sender
 	client  *client.Client
 	files   *files
 	batch   *follow.Feeder

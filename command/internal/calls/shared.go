@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -17,7 +17,7 @@ import (
 // share gives all later calls further inputs, each written as for -in. They replace earlier inputs of the same names.
 // They become part of the task's tree, so a task names any number of modules by one hash.
 func (f *files) share(ctx context.Context, values []string) error {
-	var parsed submit.Options
+	var parsed jobflags.Job
 	for _, value := range values {
 		if err := parsed.AddInput(value); err != nil {
 			return err

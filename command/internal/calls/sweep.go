@@ -44,7 +44,7 @@ func (s *session) handOver(ctx context.Context, r *request) (none api.Submitted,
 		return none, err
 	}
 
-	detached := s.options.Options
+	detached := s.options.Job
 	detached.Detach = true
 
 	batch := api.BatchRequest{Target: detached.Target, Limit: detached.AtOnce, Command: r.Function}

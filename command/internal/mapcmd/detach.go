@@ -10,8 +10,9 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/jobs"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -23,7 +24,7 @@ func (m *mapper) runDetached(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	if !o.attaches {
-		return cmdutil.ExitOK, submit.PrintSubmitted(ctx, m.Env, m.Client, &o.Common, &run, o.Flags.IsSet("checkpoint"))
+		return cmdutil.ExitOK, sender.PrintSubmitted(ctx, m.Env, m.Client, &o.Common, &run, o.Flags.IsSet("checkpoint"))
 	}
 
 	view := &jobs.AttachOptions{Keep: o.keep, Lines: o.lines, Bar: o.bar, Joblog: o.joblog, JSONStream: o.JSONStream}
@@ -51,7 +52,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	if err := m.CheckDays(&req.Options); err != nil {
 		return none, err
 	}
-	submit.WarnOfUnknownZone(e, &req.Options)
+	jobflags.WarnOfUnknownZone(e, &req.Options)
 
 	// After the last input the job may run, so a signal needs the id in the answer to cancel it.
 	var awaitsID atomic.Bool
@@ -108,7 +109,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	}
 
 	m.reportOmitted(sent > 0)
-	submit.NoteAccepted(m.Env, &run, o.RunOptions.Reuse)
+	sender.NoteAccepted(m.Env, &run, o.RunOptions.Reuse)
 	if first != nil {
 		m.sayEarlyHint(first)
 	}

@@ -1,19 +1,15 @@
 package mapcmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"iter"
-	"os"
 	"path"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/filename"
@@ -24,9 +20,9 @@ import (
 // perInput is the part of a task that differs between inputs, apart from its command line. It
 // comes from flags whose values have replacement strings.
 type perInput struct {
-	files   []inputPath // of -in FILE[:NAME]
-	results []inputPath // of -out FILE[:PATH]
-	temp    []inputPath // of -out-temp
+	files   []jobflags.InputPath // of -in FILE[:NAME]
+	results []jobflags.InputPath // of -out FILE[:PATH]
+	temp    []jobflags.InputPath // of -out-temp
 	env     map[string]replacement.Word
 	dir     replacement.Word // empty: as in all tasks
 	stdin   replacement.Word // empty: none
@@ -35,17 +31,9 @@ type perInput struct {
 	checkpoints []replacement.Word // of -checkpoint
 }
 
-// inputPath is a file or directory of an input that goes to the worker or comes back.
-type inputPath struct {
-	flag     string
-	From, To replacement.Word // to is the path on the other host; empty: the same path
-	grouped  bool             // from names a file for each of the inputs that -N gives a task
-	mode     outputs.Mode     // of a result
-}
-
 // resultFlag returns the name of the flag that has selected a result.
-func (f inputPath) resultFlag() string {
-	if f.mode == outputs.Always {
+func resultFlag(f jobflags.InputPath) string {
+	if f.Mode == outputs.Always {
 		return "out-always"
 	}
 	return "out"
@@ -76,7 +64,7 @@ func (o *mapOptions) readRaw() error {
 		o.Target.On = nil
 	}
 
-	if len(o.Outputs) > 0 && slices.ContainsFunc(o.each.results, inputPath.isPattern) {
+	if len(o.Outputs) > 0 && slices.ContainsFunc(o.each.results, jobflags.InputPath.IsPattern) {
 		return errors.New("-out has a pattern with a replacement string and one without, and a file may match both; give all of them one, or none")
 	}
 	return nil
@@ -109,9 +97,9 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 	case "out", "out-always":
 		result := o.newInputPath(r.value, w)
 		if r.name == "out-always" {
-			result.mode = outputs.Always
+			result.Mode = outputs.Always
 		}
-		if result.isPattern() && len(result.To) > 0 {
+		if result.IsPattern() && len(result.To) > 0 {
 			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
 		}
 		o.each.results = append(o.each.results, result)
@@ -120,7 +108,7 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 	case "checkpoint":
 		o.each.checkpoints = append(o.each.checkpoints, w)
 	case "setup-in":
-		return submit.ErrSetupInDiffers
+		return jobflags.ErrSetupInDiffers
 	case "dir":
 		o.each.dir = w
 	case "stdin":
@@ -162,9 +150,9 @@ func (p *perInput) passesInput(width int) bool {
 }
 
 // newInputPath returns the path for the value of -in or -out, of which w is the parsed form.
-func (o *mapOptions) newInputPath(flag string, w replacement.Word) inputPath {
-	f := SplitPath(flag, w)
-	f.grouped = o.namesEachInput(f.From)
+func (o *mapOptions) newInputPath(flag string, w replacement.Word) jobflags.InputPath {
+	f := jobflags.SplitPath(flag, w)
+	f.Grouped = o.namesEachInput(f.From)
 	return f
 }
 
@@ -189,8 +177,8 @@ func (o *mapOptions) namesEachInput(w replacement.Word) bool {
 func (o *mapOptions) taskJobInputs(in *replacement.Input) []tasks.JobInput {
 	var list []tasks.JobInput
 	for i, j := range o.JobInputs {
-		f := inputPath{From: j.Pattern, grouped: o.namesEachInput(j.Pattern)}
-		for _, single := range f.inputs(in) {
+		f := jobflags.InputPath{From: j.Pattern, Grouped: o.namesEachInput(j.Pattern)}
+		for _, single := range f.Inputs(in) {
 			list = append(list, o.JobInputsOf(single)[i])
 		}
 	}
@@ -213,74 +201,6 @@ func (o *mapOptions) markOwnJobInputs(t *tasks.Task) {
 	t.Callee = &own
 }
 
-// inputs returns an input for each file that the path names for a task.
-func (f inputPath) inputs(in *replacement.Input) []*replacement.Input {
-	switch {
-	case f.grouped && f.From.LacksValue(in):
-		return nil
-	case f.grouped || f.From.IsReplacement():
-		return f.From.Split(in)
-	}
-	return []*replacement.Input{in}
-}
-
-// eachFile yields each of the paths with the input of each file that it names for a task.
-func eachFile(paths []inputPath, in *replacement.Input) iter.Seq2[inputPath, *replacement.Input] {
-	return func(yield func(inputPath, *replacement.Input) bool) {
-		for _, f := range paths {
-			for _, single := range f.inputs(in) {
-				if !yield(f, single) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// SplitPath splits w, the value of a flag, at the last colon that is not part of an input.
-func SplitPath(flag string, w replacement.Word) inputPath {
-	for i, p := range slices.Backward(w) {
-		at := lastSeparator(runtime.GOOS, p.Text, i == 0)
-		if at < 0 {
-			continue
-		}
-
-		from := slices.Clone(w[:i])
-		to := w[i+1:]
-		if at > 0 {
-			from = append(from, replacement.Part{Text: p.Text[:at]})
-		}
-		if at+1 < len(p.Text) {
-			to = append(replacement.Word{{Text: p.Text[at+1:]}}, to...)
-		}
-		return inputPath{flag: flag, From: from, To: to}
-	}
-	return inputPath{flag: flag, From: w}
-}
-
-// lastSeparator returns the index of the last colon in a part of FILE:PATH that does not belong to a drive, or -1.
-func lastSeparator(goos, text string, isFirstPart bool) int {
-	at := strings.LastIndexByte(text, ':')
-	if goos != "windows" {
-		return at
-	}
-
-	if isFirstPart && at == 1 { // C:\FILE
-		return -1
-	}
-
-	followsSeparator := at >= 2 && text[at-2] == ':'
-	if followsSeparator && filename.IsAbs(goos, text[at-1:]) { // FILE:C:\PATH
-		return at - 2
-	}
-	return at
-}
-
-// isPattern reports whether from has a * or the like outside of its replacement strings.
-func (f inputPath) isPattern() bool {
-	return slices.ContainsFunc(f.From, func(p replacement.Part) bool { return strings.ContainsAny(p.Text, `*?[\`) })
-}
-
 // flagError is an error of a flag that is wrong for all inputs.
 type flagError struct{ error }
 
@@ -289,12 +209,12 @@ func (p *perInput) outsideError(flag, path string) error {
 	var flags []string
 	for _, f := range p.files {
 		if len(f.To) == 0 {
-			flags = append(flags, "-in "+tasks.QuoteWord(f.flag+":"+submit.WithBaseNames(f.flag)))
+			flags = append(flags, "-in "+tasks.QuoteWord(f.Flag+":"+jobflags.WithBaseNames(f.Flag)))
 		}
 	}
 	for _, r := range p.results {
 		if len(r.To) == 0 {
-			flags = append(flags, "-"+r.resultFlag()+" "+tasks.QuoteWord(submit.WithBaseNames(r.flag)+":"+r.flag))
+			flags = append(flags, "-"+resultFlag(r)+" "+tasks.QuoteWord(jobflags.WithBaseNames(r.Flag)+":"+r.Flag))
 		}
 	}
 	return flagError{fmt.Errorf("-%s: %s is outside of this directory, and so has no path in the work directory; give it one, also in the command: %s",
@@ -322,7 +242,7 @@ func (p *perInput) stdinOf(in *replacement.Input) (string, error) {
 
 	file := p.stdin.Fill(in, asIs)
 	switch n := len(p.stdin.Split(in)); {
-	case n > 1 && !exists(file):
+	case n > 1 && !jobflags.Exists(file):
 		return "", flagError{fmt.Errorf("-stdin takes one file, and the task has %d values; name one, as in -stdin {1}, or send all with -in {}", n)}
 	case file == "":
 		return "", errors.New("-stdin: the name of the file is empty")
@@ -344,16 +264,16 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input) error {
 	}
 
 	var own outputs.List
-	for r, in := range eachFile(p.results, in) {
-		pattern := filepath.ToSlash(r.From.Fill(in, submit.PatternQuoter.Replace))
+	for r, in := range jobflags.EachFile(p.results, in) {
+		pattern := filepath.ToSlash(r.From.Fill(in, jobflags.PatternQuoter.Replace))
 		if err := tasks.CheckRemotePath(pattern); err != nil {
-			if name := r.From.Fill(in, asIs); !submit.StaysInside(name) {
-				return p.outsideError(r.resultFlag(), name)
+			if name := r.From.Fill(in, asIs); !jobflags.StaysInside(name) {
+				return p.outsideError(resultFlag(r), name)
 			}
-			return fmt.Errorf("-%s: %w", r.resultFlag(), err)
+			return fmt.Errorf("-%s: %w", resultFlag(r), err)
 		}
 
-		own = append(own, outputs.Pattern{Glob: pattern, Mode: r.mode})
+		own = append(own, outputs.Pattern{Glob: pattern, Mode: r.Mode})
 	}
 	outputs.Add(t, own)
 
@@ -381,47 +301,22 @@ func (p *perInput) addCheckpoints(t *tasks.Task, in *replacement.Input) error {
 }
 
 // filesOf returns the files of -in for an input.
-func (p *perInput) filesOf(in *replacement.Input) (files []transfer.InputFile, _ error) {
-	for f, in := range eachFile(p.files, in) {
-		file := transfer.InputFile{Path: f.From.Fill(in, asIs)}
-		file.Name = file.Path
-		if f.isPattern() && !exists(file.Path) {
-			file.Pattern = filepath.ToSlash(f.From.Fill(in, submit.PatternQuoter.Replace))
-			dir, _ := transfer.SplitPattern(file.Pattern)
-			file.Name = cmp.Or(dir, ".")
-		}
+func (p *perInput) filesOf(in *replacement.Input) ([]transfer.InputFile, error) {
+	files, err := jobflags.FilesOf(p.files, in)
 
-		if len(f.To) > 0 {
-			file.Name = f.To.Fill(in, asIs)
-		}
-
-		if file.Path == "" {
-			return nil, errors.New("-in: the name of the file is empty")
-		}
-		if !submit.StaysInside(file.Name) {
-			return nil, p.outsideError("in", file.Name)
-		}
-
-		if file.Pattern == "" {
-			file.Name = path.Clean(filepath.ToSlash(file.Name))
-		}
-		files = append(files, file)
+	var outside jobflags.OutsideError
+	if errors.As(err, &outside) {
+		return nil, p.outsideError("in", outside.Name)
 	}
-
-	return files, nil
-}
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
+	return files, err
 }
 
 // resultPlaces returns the places of an input's results, except for results of patterns.
 func (p *perInput) resultPlaces(in *replacement.Input, outDir string) []transfer.Place {
 	var list []transfer.Place
 	seen := map[transfer.Place]bool{}
-	for r, in := range eachFile(p.results, in) {
-		if r.isPattern() {
+	for r, in := range jobflags.EachFile(p.results, in) {
+		if r.IsPattern() {
 			continue
 		}
 

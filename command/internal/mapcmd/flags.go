@@ -13,17 +13,18 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// mapOptions are the parsed arguments of map. Fields of Options that map has no flags for are
+// mapOptions are the parsed arguments of map. Fields of Job that map has no flags for are
 // zero.
 type mapOptions struct {
-	submit.Options
+	jobflags.Job
 
 	from  []string // -a
 	array *array
@@ -45,6 +46,7 @@ type mapOptions struct {
 	raw        []rawFlag
 	each       perInput
 	builder    *taskbuild.Builder // readShared sets it
+	reuser     *sender.Reuser     // nil without -reuse
 
 	warn func(string) // prints even with -q
 }
@@ -61,7 +63,7 @@ var parallelFlags = map[string]string{
 var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "task"}
 
 func mapFlags(o *mapOptions, f *cmdflag.Set) {
-	o.Options.Defaults()
+	o.Defaults()
 	o.each.env = map[string]replacement.Word{}
 	o.warn = func(string) {}
 	f.Mixed = false
@@ -291,7 +293,7 @@ func (o *mapOptions) batch() api.BatchRequest {
 	o.SetOptions(&r.Options)
 
 	if len(o.JobInputs) > 0 {
-		ids := o.IDsOf(lists.Map(o.JobInputs, func(j submit.JobInput) string { return j.Job }))
+		ids := o.IDsOf(lists.Map(o.JobInputs, func(j jobflags.JobInput) string { return j.Job }))
 		r.Options.FilesOf = &ids
 	}
 

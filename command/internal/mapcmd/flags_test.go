@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
@@ -111,7 +112,7 @@ func TestTemplateLines(t *testing.T) {
 		{"source", tasks.Task{Source: "x"}, nil, false, "true", "-js true"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o := &mapOptions{Options: submit.Options{Operands: c.operands}}
+			o := &mapOptions{Job: jobflags.Job{Program: jobflags.Program{Operands: c.operands}}}
 			if c.array {
 				o.array = &array{}
 			}

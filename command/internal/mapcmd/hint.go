@@ -4,19 +4,20 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
 )
 
 // sayEarlyHint prints the hint for a job of map, if there is one. first is its first input.
 func (m *mapper) sayEarlyHint(first *openJob) {
-	if !m.o.GetsEarlyHint() {
+	if !hints.ComesEarly(&m.o.Job) {
 		return
 	}
 
-	c := &submit.CommandWords{Outputs: first.outputs.Globs(outputs.Plain, outputs.Temp)}
+	c := &hints.CommandWords{Outputs: first.outputs.Globs(outputs.Plain, outputs.Temp)}
 	hasOwnFiles := len(m.o.each.files) > 0 || len(m.o.each.dir) > 0 || len(m.o.each.stdin) > 0
 	if !hasOwnFiles {
 		words, typed, how := m.hintWords(first)
@@ -25,7 +26,7 @@ func (m *mapper) sayEarlyHint(first *openJob) {
 		c.How = how
 	}
 
-	if hint := m.o.EarlyHint(c); hint != "" {
+	if hint := hints.Early(&m.o.Job, c); hint != "" {
 		m.Env.Inform("%s", hint)
 	}
 }
@@ -36,7 +37,7 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 		return
 	}
 
-	if hint := submit.ShellHint(&m.o.Options, e.Result); hint != "" {
+	if hint := hints.ForCommandLine(&m.o.Job, e.Result); hint != "" {
 		m.Hint.Said = true
 		m.Out.Note("%s", hint)
 		return
@@ -52,7 +53,7 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 	m.Hint.Say(m.Out, e, words, typed, m.o.SentFiles(), how)
 }
 
-// hintWords returns the arguments of hinter.say for the task of an input.
+// hintWords returns the arguments of hints.MissingFiles.Say for the task of an input.
 func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int) string) {
 	words = m.template.task(&job.Input).Argv
 	each := m.template.words
@@ -65,16 +66,16 @@ func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int)
 
 	return words, typed, func(i int) string {
 		if words[i] != job.Text && (each == nil || !each[i].HasReplacement()) {
-			return submit.HowToSend(words[i])
+			return hints.HowToSend(words[i])
 		}
 
 		flag := "{}"
 		if each != nil && i < len(m.o.Operands) {
 			flag = m.o.Operands[i]
 		}
-		if submit.StaysInside(words[i]) {
-			return "-in " + submit.QuoteFlag(flag) + " sends each task its own"
+		if jobflags.StaysInside(words[i]) {
+			return "-in " + hints.QuoteFlag(flag) + " sends each task its own"
 		}
-		return fmt.Sprintf("-in %s sends each task its own, and the command has to say %s", submit.QuoteFlag(flag+":"+submit.WithBaseNames(flag)), submit.QuoteFlag(submit.WithBaseNames(flag)))
+		return fmt.Sprintf("-in %s sends each task its own, and the command has to say %s", hints.QuoteFlag(flag+":"+jobflags.WithBaseNames(flag)), hints.QuoteFlag(jobflags.WithBaseNames(flag)))
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -44,7 +44,7 @@ func TestInputListNormalization(t *testing.T) {
 		{name: "a spreadsheet's quotes", text: "a\r\n\"b, \"\"c\"\"\"\r\n", want: `[a][b, "c"]`, notes: "l: left out CRLF line ends and the quotes of a spreadsheet"},
 		{name: "quotes", text: "\"a\"\n\"b\" \"c\"\n", want: `["a"]["b" "c"]`, notes: "l: line 1 is in quotes, which are part of the input"},
 		{name: "a space at an end", text: "a \n  b\n  \n", want: "[a ][  b][  ]", notes: "l: line 1 ends with a space, which is part of the input"},
-		{name: "JSON", text: "\"a\"\r\n", want: `["a"]`, notes: "l: left out CRLF line ends", o: mapOptions{Options: submit.Options{Function: "f"}}},
+		{name: "JSON", text: "\"a\"\r\n", want: `["a"]`, notes: "l: left out CRLF line ends", o: mapOptions{Job: jobflags.Job{Program: jobflags.Program{Function: "f"}}}},
 		{name: "ends of old Macs", text: "a\rb\r", notes: "error: l: line 1 has carriage returns inside, as if all lines ended as on old Macs; save it with other line ends, or end inputs with a NUL and use -0"},
 		{name: "UTF-16 without a mark", text: utf16[2:], notes: "error: l: line 1 has a NUL: if inputs end with one, use -0; if this is UTF-16, save it as UTF-8"},
 		{name: "UTF-16 whose first line has no NUL", text: "\x1f\x04@\x04\n\x00a\x00", notes: "error: l: line 2 has a NUL: if inputs end with one, use -0; if this is UTF-16, save it as UTF-8"},
@@ -72,7 +72,7 @@ func TestJoblogSavedByEditor(t *testing.T) {
 			t.Fatal(err)
 		}
 		for round := range 2 {
-			o := &mapOptions{Options: submit.Options{Operands: []string{"x"}}, joblog: path, resumeFailed: true}
+			o := &mapOptions{Job: jobflags.Job{Program: jobflags.Program{Operands: []string{"x"}}}, joblog: path, resumeFailed: true}
 			l, err := openJoblog(o, newTemplate(o, &tasks.Task{}))
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)

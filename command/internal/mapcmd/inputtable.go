@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
@@ -371,7 +372,9 @@ func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error)
 	if err := o.checkColumns(); err != nil {
 		return err
 	}
-	o.warnOfInputAsCode(note)
+	if o.array == nil { // numbers are harmless
+		hints.WarnOfInputAsCode(o.parser(), &o.Program, note)
+	}
 
 	if err := o.readRaw(); err != nil || !o.CallsFunction() {
 		return err

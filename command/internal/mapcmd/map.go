@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -32,7 +32,8 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 	o.reportReach(e, stdinAhead)
 
-	defer o.BeginReuse(e)()
+	o.reuser = sender.BeginReuse(e, &o.Job)
+	defer o.reuser.End()
 
 	if err := o.readShared(e.InformOf); err != nil {
 		return 0, err
@@ -43,7 +44,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	if template.unappended {
 		e.InformOf(unappendedText)
 	}
-	if o.DryRun && o.Reuser == nil {
+	if o.DryRun && o.reuser == nil {
 		return printLines(e, o, template, o.table.inputs, func() bool { return false })
 	}
 	if err := o.PinCommit(common, e.InformOf); err != nil {
@@ -54,13 +55,13 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		return 0, err
 	}
 
-	return submit.WithSender(e, &o.Options, o.builder, func(ctx context.Context, s *submit.Sender) (int, error) {
+	return sender.With(e, &o.Job, o.builder, func(ctx context.Context, s *sender.Sender) (int, error) {
 		if err := s.CheckPatterns(&o.Target); err != nil {
 			return 0, err
 		}
 
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
-		if o.Reuser != nil {
+		if o.reuser != nil {
 			if err := m.prepareReuse(common); err != nil {
 				return 0, err
 			}

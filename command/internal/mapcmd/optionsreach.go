@@ -6,22 +6,22 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/outside"
-	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // maxForeseenInputs is how many inputs are searched for outside paths before the first task.
 const maxForeseenInputs = 10_000
 
-// inputReach is a submit.Reach that knows replacement strings.
+// inputReach is a jobflags.Reach that knows replacement strings.
 type inputReach struct {
-	*submit.Reach
+	*jobflags.Reach
 	o    *mapOptions
 	each perInput // only the values of Reach
 }
 
-// reportReach prints the line of submit.Reach. Inputs that cannot be read ahead get a further line if they lead elsewhere.
+// reportReach prints the line of jobflags.Reach. Inputs that cannot be read ahead get a further line if they lead elsewhere.
 // stdin is from secondReader.
 func (o *mapOptions) reportReach(e *cmdutil.Env, stdin io.Reader) {
 	r := &inputReach{Reach: o.NewReach(), o: o}
@@ -46,7 +46,7 @@ func (o *mapOptions) reportReach(e *cmdutil.Env, stdin io.Reader) {
 	r.Report(e)
 }
 
-func (r *inputReach) addValue(v submit.FlagValue) {
+func (r *inputReach) addValue(v jobflags.FlagValue) {
 	w := r.o.parseWord(v.Text)
 	if !w.HasReplacement() {
 		r.Add(v)
@@ -131,9 +131,9 @@ func (r *inputReach) addPathsOf(in *replacement.Input) {
 	for _, place := range r.each.resultPlaces(in, r.o.OutDir) {
 		r.Written.AddResult(place.Here)
 	}
-	for result, in := range eachFile(r.each.results, in) {
-		if result.isPattern() {
-			r.Written.AddResults(r.o.OutDir, filepath.ToSlash(result.From.Fill(in, submit.PatternQuoter.Replace)))
+	for result, in := range jobflags.EachFile(r.each.results, in) {
+		if result.IsPattern() {
+			r.Written.AddResults(r.o.OutDir, filepath.ToSlash(result.From.Fill(in, jobflags.PatternQuoter.Replace)))
 		}
 	}
 }

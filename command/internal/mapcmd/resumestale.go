@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -106,7 +107,7 @@ func (s *staleCheck) mayBeOwnResult(file datedFile, in *replacement.Input) bool 
 	if !s.mayBeResult(file) {
 		return false
 	}
-	if file.InDirectory || slices.ContainsFunc(s.o.each.results, inputPath.isPattern) {
+	if file.InDirectory || slices.ContainsFunc(s.o.each.results, jobflags.InputPath.IsPattern) {
 		return true
 	}
 

@@ -53,26 +53,26 @@ func (m *mapper) prepareReuse(common *tasks.Task) error {
 
 	m.template = newTemplate(m.o, &described)
 	m.taskMaker.template = m.template
-	m.files.SumOf = m.o.Reuser.SumOf()
+	m.files.SumOf = m.o.reuser.SumOf()
 
 	outputs := common.CollectedOutputs()
 	for _, r := range slices.Concat(m.o.each.results, m.o.each.temp) {
-		outputs = append(outputs, r.flag)
+		outputs = append(outputs, r.Flag)
 	}
 
 	m.reuse = &reuser{describer: newTaskMaker(m.o, m.template), seen: reuse.Occurrences{}, common: common}
-	m.reuse.why = m.o.Reuser.WhyRun(common, outputs)
+	m.reuse.why = m.o.reuser.WhyRun(common, outputs)
 	return nil
 }
 
 // checkReuse rejects a list that -reuse cannot know by its contents.
 func (o *mapOptions) checkReuse(common tasks.Task) error {
-	if o.Reuser == nil {
+	if o.reuser == nil {
 		return nil
 	}
 
 	common.Dir += o.each.dir.Fill(sampleInput(o.width(), 1, 1), asIs)
-	return o.Reuser.Check(&common, tasks.Target{})
+	return o.reuser.Check(&common, tasks.Target{})
 }
 
 // inputs yields the inputs of the list. With -reuse, it sets reuser.current for each.
@@ -151,7 +151,7 @@ func (m *mapper) describeGroup(ctx context.Context, in replacement.Input, more <
 	}
 
 	batch := m.o.batch()
-	found, err := m.o.Reuser.Find(ctx, m.Sender, schema.ReusableRequest{Target: batch.Target, Options: batch.Options}, asked...)
+	found, err := m.o.reuser.Find(ctx, m.Sender, schema.ReusableRequest{Target: batch.Target, Options: batch.Options}, asked...)
 	for i := range group {
 		if group[i].task != nil {
 			group[i].found, found = found[0], found[1:]
@@ -165,7 +165,7 @@ func (m *mapper) describe(in replacement.Input) describedInput {
 	d := describedInput{job: openJob{Input: in}}
 	item, err := m.reuse.describer.itemOf(&d.job)
 	if err == nil {
-		err = m.Builder.Describe(&item, m.o.Reuser.SumOf())
+		err = m.Builder.Describe(&item, m.o.reuser.SumOf())
 	}
 
 	t := item.Task

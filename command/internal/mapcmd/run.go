@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
@@ -30,7 +30,7 @@ import (
 // mapper runs a task for each input. One goroutine reads the inputs and sends the tasks (feed),
 // another one handles all events and prints (run), and a third one draws the bar.
 type mapper struct {
-	*submit.Sender
+	*sender.Sender
 	taskMaker               // only feed calls its methods
 	template  *taskTemplate // constant; with -reuse, only that of the taskMaker gets the shared files
 	reuse     *reuser       // nil without -reuse
@@ -88,7 +88,7 @@ type openJob struct {
 	places  []transfer.Place // of its results
 }
 
-func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper {
+func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper {
 	m := &mapper{
 		Sender:    s,
 		template:  template,

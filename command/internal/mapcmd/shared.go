@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/jobflags"
 )
 
 // readShared reads the part of the tasks that is the same for all inputs, and sets o.builder.
@@ -15,13 +15,13 @@ func (o *mapOptions) readShared(note func(string)) error {
 	}
 
 	o.FilesFollow = len(o.each.files) > 0
-	differs := func(j submit.JobInput) bool { return j.Pattern.HasReplacement() }
+	differs := func(j jobflags.JobInput) bool { return j.Pattern.HasReplacement() }
 	hasOwnDirs := o.Relative && len(o.each.results)+len(o.each.temp) > 0
 
 	shared.ItemsHaveFiles = o.FilesFollow || hasOwnDirs || slices.ContainsFunc(o.JobInputs, differs)
 	shared.ItemVariables = slices.Sorted(maps.Keys(o.each.env))
 	shared.StdinFile = o.stdinFile
-	shared.Sum = o.Reuser.SumOfShared()
+	shared.Sum = o.reuser.SumOfShared()
 
 	// A worker keeps the files of a setup or a warm process, so each task needs only their hashes.
 	shared.ByHash = shared.Task.Setup != nil || shared.Task.Callee != nil

@@ -2,18 +2,15 @@ package mapcmd
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
-
-// usualSeparators are the characters that separate the columns of most tables.
-const usualSeparators = ",;|\t"
 
 // maxTitleRows is how many rows are searched for a header that is not the first line.
 const maxTitleRows = 50
@@ -28,27 +25,9 @@ func (f *rowFormat) isSeparatorLine(line string) (bool, error) {
 	case named == nil || f.separator.MatchString("="):
 		return false, nil
 	case !f.separator.MatchString(named[1]):
-		return false, fmt.Errorf("line 1 is %q, so the table has another separator; use %s", line, colsepFlag(named[1]))
+		return false, fmt.Errorf("line 1 is %q, so the table has another separator; use %s", line, hints.ColsepFlag(named[1]))
 	}
 	return true, nil
-}
-
-// colsepFlag returns the flag that splits rows at a character.
-func colsepFlag(separator string) string {
-	pattern := strings.ReplaceAll(regexp.QuoteMeta(separator), "\t", `\t`)
-	return "-colsep '" + strings.ReplaceAll(pattern, "'", `'\''`) + "'"
-}
-
-// findUnsplit returns the first cell that a usual separator splits into parts that are wanted, or "".
-func findUnsplit(cells []string, wanted func(parts []string) bool) (cell, separator string) {
-	for _, cell := range cells {
-		for separator := range strings.SplitSeq(usualSeparators, "") {
-			if parts := strings.Split(cell, separator); len(parts) > 1 && wanted(parts) {
-				return cell, separator
-			}
-		}
-	}
-	return "", ""
 }
 
 // columnUse describes how a command line refers to the columns of its table.
@@ -77,7 +56,7 @@ func newColumnUse(parser *replacement.Parser, texts []string, l *valueList) *col
 }
 
 // isCode reports whether a text in braces belongs to a script or to JSON, as in awk '{print $1}'.
-func isCode(text string) bool { return foldName(text) == "" || strings.ContainsAny(text, `$;="`) }
+func isCode(text string) bool { return hints.FoldName(text) == "" || strings.ContainsAny(text, `$;="`) }
 
 // wordFor returns a word in braces that would stand for one of the cells if they were the first row, or "".
 func (u *columnUse) wordFor(cells []string) string {
@@ -93,7 +72,7 @@ func (u *columnUse) wordFor(cells []string) string {
 // nameFor is wordFor without numbers.
 func (u *columnUse) nameFor(cells []string) string {
 	for _, name := range u.names {
-		if slices.ContainsFunc(cells, func(cell string) bool { return foldName(cell) == foldName(name) }) {
+		if slices.ContainsFunc(cells, func(cell string) bool { return hints.FoldName(cell) == hints.FoldName(name) }) {
 			return u.parser.Left + name + u.parser.Right
 		}
 	}
@@ -115,7 +94,7 @@ func (o *mapOptions) checkColumns() error {
 	}
 
 	if o.header {
-		WarnOfUnknownColumns(o.parser(), texts, o.warn)
+		hints.WarnOfUnknownColumns(o.parser(), texts, o.warn)
 	}
 	return nil
 }
@@ -149,12 +128,12 @@ func checkSeparator(l *valueList, use *columnUse) error {
 		wordFor = use.wordFor
 	}
 
-	cell, separator := findUnsplit(l.first, func(parts []string) bool { return wordFor(parts) != "" })
+	cell, separator := hints.FindUnsplit(l.first, func(parts []string) bool { return wordFor(parts) != "" })
 	if cell == "" {
 		return nil
 	}
 	return fmt.Errorf("%s: %s is not a column; the first row has the cell %q, which %s would split",
-		l.name, wordFor(strings.Split(cell, separator)), tasks.Shorten(cell, 80), colsepFlag(separator))
+		l.name, wordFor(strings.Split(cell, separator)), tasks.Shorten(cell, 80), hints.ColsepFlag(separator))
 }
 
 // checkFirstRow returns an error if a later row of the list has a column that the command line needs. The rows above it are
@@ -205,7 +184,7 @@ func (u *columnUse) wordInTitledTable(l *valueList, cells []string) string {
 
 	// The table may have another separator too.
 	hasName := func(parts []string) bool { return u.nameFor(parts) != "" }
-	if cell, separator := findUnsplit(cells, hasName); cell != "" && len(cells) == 1 {
+	if cell, separator := hints.FindUnsplit(cells, hasName); cell != "" && len(cells) == 1 {
 		cells = strings.Split(cell, separator)
 	}
 
@@ -219,10 +198,10 @@ func (u *columnUse) wordInTitledTable(l *valueList, cells []string) string {
 // warnOfOddHeader prints a warning if a header looks like a title, or like a row with another separator.
 func (t *inputTable) warnOfOddHeader(l *valueList) {
 	header := tasks.Shorten(l.first[0], 80)
-	cell, separator := findUnsplit(l.first, func([]string) bool { return true })
+	cell, separator := hints.FindUnsplit(l.first, func([]string) bool { return true })
 	switch {
 	case l.width == 1 && cell != "":
-		t.note(fmt.Sprintf("%s: the header is the single column %q, which %s would split", l.name, header, colsepFlag(separator)))
+		t.note(fmt.Sprintf("%s: the header is the single column %q, which %s would split", l.name, header, hints.ColsepFlag(separator)))
 	case l.width > 1 && countFilled(l.first[1:]) == 0:
 		t.note(fmt.Sprintf("%s: the header has no other name than %q; if it is a title, remove the lines above the names", l.name, header))
 	}

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/reuse"
@@ -28,7 +30,7 @@ type taskMaker struct {
 }
 
 func newTaskMaker(o *mapOptions, template *taskTemplate) taskMaker {
-	return taskMaker{o: o, template: template, place: CurrentPlace().String(), results: map[uint64]int32{}, seed: maphash.MakeSeed()}
+	return taskMaker{o: o, template: template, place: sender.CurrentPlace().String(), results: map[uint64]int32{}, seed: maphash.MakeSeed()}
 }
 
 // itemOf returns the item of an input. After a flagError, all other inputs have the same error.
@@ -50,7 +52,7 @@ func (m *taskMaker) itemOf(job *openJob) (item taskbuild.Item, err error) {
 	item.Env = each.variablesOf(in)
 	item.Seq = in.Seq
 	item.Places = job.places
-	item.OwnPatterns = slices.ContainsFunc(each.results, inputPath.isPattern)
+	item.OwnPatterns = slices.ContainsFunc(each.results, jobflags.InputPath.IsPattern)
 	return item, nil
 }
 

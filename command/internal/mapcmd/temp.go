@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // addTemp adds a value of -out-temp that has replacement strings.
-func (p *perInput) addTemp(f inputPath) error {
+func (p *perInput) addTemp(f jobflags.InputPath) error {
 	if len(f.To) > 0 {
 		return errors.New("these files stay on the worker, and have no path here; leave out the part after the colon")
 	}
@@ -24,8 +24,8 @@ func (p *perInput) addTemp(f inputPath) error {
 // fillTemp adds the patterns of -out-temp that differ between inputs to a task.
 func (p *perInput) fillTemp(t *tasks.Task, in *replacement.Input) error {
 	var own outputs.List
-	for f, in := range eachFile(p.temp, in) {
-		pattern := filepath.ToSlash(f.From.Fill(in, submit.PatternQuoter.Replace))
+	for f, in := range jobflags.EachFile(p.temp, in) {
+		pattern := filepath.ToSlash(f.From.Fill(in, jobflags.PatternQuoter.Replace))
 		if err := tasks.CheckRemotePath(pattern); err != nil {
 			return fmt.Errorf("-out-temp: %w", err)
 		}

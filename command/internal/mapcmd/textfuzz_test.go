@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/scagent/scagent/command/internal/hints"
 )
 
 // FuzzToken checks that a text is found between spaces, but not inside a longer number.
@@ -34,7 +36,7 @@ func FuzzSeparatorHint(f *testing.F) {
 	}
 
 	f.Fuzz(func(t *testing.T, line string) {
-		_, separator := findUnsplit([]string{line}, func([]string) bool { return true })
+		_, separator := hints.FindUnsplit([]string{line}, func([]string) bool { return true })
 		if named := separatorLine.FindStringSubmatch(line); named != nil {
 			separator = named[1]
 		}
@@ -42,7 +44,7 @@ func FuzzSeparatorHint(f *testing.F) {
 			return
 		}
 
-		hint := colsepFlag(separator)
+		hint := hints.ColsepFlag(separator)
 		quoted := hint[len("-colsep '") : len(hint)-1]
 		pattern, err := regexp.Compile(strings.ReplaceAll(quoted, `'\''`, "'"))
 		if err != nil || !slices.Equal(pattern.Split(line, -1), strings.Split(line, separator)) {

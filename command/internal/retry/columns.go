@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/command/internal/mapcmd"
+	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -26,6 +26,6 @@ func (r *retrier) warnOfBraces(ctx context.Context, job tasks.ID) {
 	first := preview.Inputs[0]
 	parser := &replacement.Parser{Left: "{", Right: "}", Width: len(first.Values), Names: first.Names}
 	note := func(text string) { r.env.Note("%s", text) }
-	mapcmd.WarnOfUnknownColumns(parser, r.o.Operands, note)
-	mapcmd.WarnOfInputInScript(parser, r.o.Operands, note)
+	hints.WarnOfUnknownColumns(parser, r.o.Operands, note)
+	hints.WarnOfInputAsCode(parser, &r.o.Program, note)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/mapcmd"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
@@ -28,7 +28,7 @@ func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint3
 	}
 	isOfThisHost := strings.HasPrefix(info.ID, job.Owner()) // a job with drafts stays with the agent of its map
 
-	here := mapcmd.CurrentPlace()
+	here := sender.CurrentPlace()
 	all := map[uint32]schema.DraftFiles{}
 	elsewhere := ""
 

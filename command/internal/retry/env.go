@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -58,5 +58,5 @@ func (r *retrier) warnOfTokenHosts(ctx context.Context, id tasks.ID) {
 			names = append(names, w.Name)
 		}
 	}
-	submit.NoteTokenHosts(r.env, names)
+	sender.NoteTokenHosts(r.env, names)
 }

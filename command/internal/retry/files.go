@@ -17,9 +17,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/mapcmd"
-	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
@@ -45,7 +44,7 @@ func (o *retryOptions) addRetryInput(s string) error {
 // addSetupInput reads a value of -setup-in.
 func (o *retryOptions) addSetupInput(s string) error {
 	if hasReplacement(s) {
-		return submit.ErrSetupInDiffers
+		return jobflags.ErrSetupInDiffers
 	}
 	return o.AddSetupInput(s)
 }
@@ -63,8 +62,8 @@ func (r *retrier) packShared(ctx context.Context, request *api.RetryRequest) (er
 			return err
 		}
 	}
-	if len(r.o.Setup.Inputs) > 0 {
-		request.SetupFiles, err = r.packFiles(ctx, "-setup-in", taskbuild.Item{Files: r.o.Setup.Inputs, ByHash: true})
+	if len(r.o.SetupInputs) > 0 {
+		request.SetupFiles, err = r.packFiles(ctx, "-setup-in", taskbuild.Item{Files: r.o.SetupInputs, ByHash: true})
 	}
 	return err
 }
@@ -116,7 +115,7 @@ func filesOfInput(flags []string, input *api.RetryInput) (files []transfer.Input
 	parser := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: input.Names}
 
 	for _, flag := range flags {
-		f := mapcmd.SplitPath(flag, parser.Parse(flag))
+		f := jobflags.SplitPath(flag, parser.Parse(flag))
 		paths := f.From.Arguments(in)
 		names := paths
 		if len(f.To) > 0 {
@@ -127,9 +126,9 @@ func filesOfInput(flags []string, input *api.RetryInput) (files []transfer.Input
 		}
 
 		for i, name := range names {
-			if !submit.StaysInside(name) {
+			if !jobflags.StaysInside(name) {
 				return nil, fmt.Errorf("-in: %s is outside of this directory; give it the name that it has in the job, as in: -in %s",
-					printable.Text(name), tasks.QuoteWord(flag+":"+submit.WithBaseNames(flag)))
+					printable.Text(name), tasks.QuoteWord(flag+":"+jobflags.WithBaseNames(flag)))
 			}
 			files = append(files, transfer.InputFile{Path: paths[i], Name: path.Clean(filepath.ToSlash(name))})
 		}

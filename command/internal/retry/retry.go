@@ -16,9 +16,10 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
@@ -27,9 +28,9 @@ import (
 // Command is "scagent retry".
 var Command = cmdutil.WithAgent(retryFlags, runRetry)
 
-// retryOptions are the parsed arguments of retry. The operands in Options are the new command.
+// retryOptions are the parsed arguments of retry. The operands in Job are the new command.
 type retryOptions struct {
-	submit.Options
+	jobflags.Job
 	wait      bool
 	perInputs []string // the values of -in that have replacement strings
 	replaces  bool     // the command or an option of the job is replaced
@@ -63,8 +64,8 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 
 	f.Finish = func(ids []string) error {
 		o.replaces = len(o.Operands) > 0 || len(f.Given(replacingFlags...)) > 0
-		o.Target.On = submit.JoinLists(o.Target.On)
-		o.Target.Except = submit.JoinLists(o.Target.Except)
+		o.Target.On = jobflags.JoinLists(o.Target.On)
+		o.Target.Except = jobflags.JoinLists(o.Target.Except)
 		if slices.Equal(o.Target.On, []string{"{}"}) { // tasks stay with the hosts that their inputs name anyway
 			o.Target.On = nil
 		}
@@ -283,14 +284,14 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 
 	request := r.request
 	request.Image = preview.Fit(request.Image)
-	sender, err := r.addFiles(ctx, j, &preview, &request)
+	cl, err := r.addFiles(ctx, j, &preview, &request)
 	if err != nil {
 		return false, err
 	}
 	r.warnOfCheckpoint(ctx, j.id, preview.Checkpoint) // a round that succeeds removes the checkpoint
 	r.warnOfTokenHosts(ctx, j.id)
 
-	j.round, err = sender.Retry(ctx, j.id, request)
+	j.round, err = cl.Retry(ctx, j.id, request)
 	if cmdutil.UnknownField(err) == "clear" {
 		return false, cmdutil.OldAgentError{What: "a value of 0 in retry", Forwarded: true}
 	}
@@ -302,7 +303,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, err
 	}
 	if j.round.Duplicate {
-		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), submit.IDOf(&j.round).Short())
+		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), sender.IDOf(&j.round).Short())
 	}
 
 	j.next = r.nextID(ctx, j)
@@ -327,11 +328,11 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 func (r *retrier) nextID(ctx context.Context, j *retried) tasks.ID {
 	round, err := r.client.Run(ctx, j.round.Run)
 	if err != nil || round.RetryOf != j.job.Run {
-		return submit.IDOf(&j.round)
+		return sender.IDOf(&j.round)
 	}
 
 	if _, err := r.client.Run(ctx, j.id); err != nil { // the keepers know rounds, but the agent of this host does not
-		return submit.IDOf(&j.round)
+		return sender.IDOf(&j.round)
 	}
 	return j.id
 }
@@ -378,10 +379,10 @@ func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) 
 	var named []string
 	for _, j := range inOrder {
 		named = append(named, j.next.String())
-		submit.NoteAccepted(r.env, &j.round, false)
+		sender.NoteAccepted(r.env, &j.round, false)
 		if r.o.wait {
-			r.env.Inform("%s runs again as %s", j.id.Short(), submit.IDOf(&j.round))
-		} else if err := submit.PrintSubmitted(ctx, r.env, r.client, &r.o.Common, &j.round, j.savesCheckpoints); err != nil {
+			r.env.Inform("%s runs again as %s", j.id.Short(), sender.IDOf(&j.round))
+		} else if err := sender.PrintSubmitted(ctx, r.env, r.client, &r.o.Common, &j.round, j.savesCheckpoints); err != nil {
 			return err
 		}
 	}

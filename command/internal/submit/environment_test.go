@@ -37,17 +37,17 @@ func TestInvalidEnvironmentFlagsShowNoSecret(t *testing.T) {
 
 func TestImageWithoutCommandImpliesEntrypoint(t *testing.T) {
 	for rest, want := range map[string]bool{"": true, "-entrypoint x": true, "x": false, "-shell x": false} {
-		o, err := cmdtest.Parsed(Flags, strings.Fields("-image i -mount /a:/b "+rest))
+		o, err := cmdtest.Parsed(Flags, strings.Fields("-image app -mount /a:/b "+rest))
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		var task tasks.Task
-		if err := o.setProgram(&task, nil); err != nil {
+		shared, err := o.SharedPart(nil)
+		if err != nil {
 			t.Fatal(err)
 		}
-		o.setEnvironment(&task)
 
+		task := shared.Task
 		if task.Entrypoint != want || !reflect.DeepEqual(task.Mounts, []tasks.Mount{{Dir: "/a", Path: "/b"}}) {
 			t.Errorf("with %q, Entrypoint is %t and Mounts are %v; want %t and one mount", rest, task.Entrypoint, task.Mounts, want)
 		}
@@ -61,7 +61,11 @@ func TestSecretOfTaskFileStaysSecret(t *testing.T) {
 	}
 
 	task := tasks.Task{SecretEnv: map[string]string{"TOKEN": "old"}}
-	o.setEnvironment(&task)
+	shared, err := o.SharedWith(task, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	task = shared.Task
 
 	if task.SecretEnv["TOKEN"] != "new" || len(task.Env) > 0 {
 		t.Errorf("Env = %v, SecretEnv = %v; want only the new secret", task.Env, task.SecretEnv)

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -15,7 +13,9 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -24,7 +24,7 @@ import (
 // follower prints the events of a run that submit has started, and writes the files that its
 // tasks return.
 type follower struct {
-	*Sender
+	*sender.Sender
 	o       *Options
 	tty     *ttySession
 	labels  *label.Workers
@@ -83,7 +83,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	complete := knowsAllTasks && f.ended >= len(s.Tasks)
 	if complete {
 		f.endings.Report(f.o.Quiet, f.Out.Say)
-		if hint := ShellHint(f.o, f.endings.Last); hint != "" {
+		if hint := hints.ForCommandLine(&f.o.Job, f.endings.Last); hint != "" {
 			f.Out.Note("%s", hint)
 		}
 		f.Out.Flush() // standard error, whose errors cannot be reported
@@ -123,16 +123,9 @@ func (f *follower) events(stream *client.Stream) *transfer.Events {
 	if f.kept { // the keepers may be out of reach for longer than a restart takes
 		patience = follow.RestartPatience
 	}
-	events.Resumer = f.newResumer(run, patience)
-	f.files.Resumer = f.newResumer(run, patience)
+	events.Resumer = f.NewResumer(run, patience)
+	f.files.Resumer = f.NewResumer(run, patience)
 	return events
-}
-
-// newResumer returns what waits for the agent of a run that this command has submitted. A signal ends the wait.
-func (s *Sender) newResumer(run tasks.ID, patience time.Duration) *transfer.Resumer {
-	r := follow.NewResumer(s.Env, run, patience)
-	r.GivesUp = s.Stop.Signalled
-	return r
 }
 
 func (f *follower) inspect(e *api.StreamEvent) bool {
@@ -198,7 +191,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 
 	plan := transfer.Plan{
 		Outputs:  f.o.Outputs,
-		Always:   f.o.outputs.Globs(outputs.Always),
+		Always:   f.o.Patterns.Globs(outputs.Always),
 		Sent:     f.Builder.Sent,
 		Own:      f.owns(ctx, e.Result),
 		Confined: true,
@@ -210,7 +203,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	files := &f.files
 	files.Client = f.Client
 	files.Dir = f.o.OutDir
-	files.SumOf = f.o.Reuser.SumOf()
+	files.SumOf = f.o.reuser.SumOf()
 	files.Elsewhere = f.earlier || f.kept
 
 	notes, err = f.WriteResults(ctx, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
@@ -242,26 +235,6 @@ func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w; the agent still has the files: scagent fetch -out-dir DIR %s", err, t.ID)
-}
-
-// ShellHint returns advice if the user gave a whole shell line as the name of the program, or a pattern of
-// -in without quotes, or has not sent a file that the setup needs; else it is empty.
-func ShellHint(o *Options, t *api.TaskStatus) string {
-	if t.Reason == tasks.SetupFailed {
-		return o.setupHint(t)
-	}
-	if t.Reason != tasks.NotFound || t.Kind != tasks.Command {
-		return ""
-	}
-
-	if advice, _ := o.unquoted(); advice != "" {
-		return advice
-	}
-
-	if len(o.Operands) != 1 || !strings.ContainsAny(o.Operands[0], " |;&<>") {
-		return ""
-	}
-	return "this was taken as the name of one program; to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(o.Operands[0]))
 }
 
 // printFormat returns the format of the output. several reports whether the target can be several workers.

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -30,7 +31,7 @@ func TestProgressIsOneLineOnATerminal(t *testing.T) {
 	} {
 		var screen strings.Builder
 		c.env.Stdout, c.env.Stderr, c.env.Getenv = &screen, &screen, func(string) string { return "" }
-		f := &follower{Sender: &Sender{Env: &c.env, Out: follow.NewStreams(&c.env)}, labels: label.NewWorkers(&api.Submitted{})}
+		f := &follower{Sender: &sender.Sender{Env: &c.env, Out: follow.NewStreams(&c.env)}, labels: label.NewWorkers(&api.Submitted{})}
 		f.Out.WriterOf(follow.Stderr).WriteString(c.before)
 		for _, e := range notices {
 			f.inspect(e)

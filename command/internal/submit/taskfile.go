@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -24,18 +25,18 @@ func (o *Options) requestOfFile(stdin io.Reader, note func(string)) (*api.Submit
 		return nil, nil, err
 	}
 
-	o.adoptOptions(r.Options)
+	o.AdoptOptions(r.Options)
 
 	t := &r.Task.Task
 	outputs := t.AllOutputs()
 	if o.Flags.IsSet("out-dir") && len(outputs)+len(o.Outputs) == 0 {
-		return nil, nil, errOutDirAlone
+		return nil, nil, jobflags.ErrOutDirAlone
 	}
 
 	named := &namedInputs{dir: filepath.Dir(o.task), note: note, given: map[string]tasks.Input{}}
 	t.Inputs = named.moveLocal(t.Inputs, &o.Inputs)
 	if t.Setup != nil {
-		t.Setup.Inputs = named.moveLocal(t.Setup.Inputs, &o.Setup.Inputs)
+		t.Setup.Inputs = named.moveLocal(t.Setup.Inputs, &o.SetupInputs)
 	}
 
 	shared, err := o.SharedWith(*t, note)
@@ -122,7 +123,7 @@ func (n *namedInputs) find(name string) (file transfer.InputFile, found bool) {
 	below, _ := transfer.SplitPattern(name)
 	file.Name = cmp.Or(below, ".")
 	file.Path = filepath.Join(n.dir, filepath.FromSlash(name))
-	file.Pattern = path.Join(PatternQuoter.Replace(filepath.ToSlash(n.dir)), name)
+	file.Pattern = path.Join(jobflags.PatternQuoter.Replace(filepath.ToSlash(n.dir)), name)
 	return file, true
 }
 

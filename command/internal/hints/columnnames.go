@@ -1,0 +1,86 @@
+package hints
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// maxColumnListBytes limits the list of columns in a warning.
+const maxColumnListBytes = 2000
+
+var (
+	// plainName matches words that a blank, a dot or a dash joins, unlike {a,b}, {a..z} and {n++}.
+	plainName = text.MustCompile(`^[\pL\pM\pN_]+(?:[ .-][\pL\pM\pN_]+)*$`)
+
+	// awkAction matches the statements of awk that can look like a name.
+	awkAction = text.MustCompile(`^\s*(?:print|printf|next|nextfile|exit|getline|break|continue|return|delete)(?:\s|$)`)
+)
+
+// WarnOfUnknownColumns prints a warning for each name in braces that the parser lacks. Code in braces gets none, as in
+// awk '{print}'.
+func WarnOfUnknownColumns(parser *replacement.Parser, texts []string, warn func(string)) {
+	if len(parser.Names) == 0 {
+		return
+	}
+	columns := tasks.Shorten(strings.Join(lists.Map(parser.Names, strconv.Quote), ", "), maxColumnListBytes)
+
+	warned := map[string]bool{}
+	for _, text := range texts {
+		for _, name := range parser.UnknownNames(text) {
+			advice := columnAdvice(name, parser.Names)
+			isName := advice != "" || plainName.MatchString(name)
+			if !isName || awkAction.MatchString(name) || warned[name] {
+				continue
+			}
+
+			warned[name] = true
+			word := parser.Left + name + parser.Right
+			warn(fmt.Sprintf("%s is not a column and stays as plain text%s (columns: %s)", word, render.Prefixed("; ", advice), columns))
+		}
+	}
+}
+
+// columnAdvice returns the remedy for a name that resembles one of the columns, or "".
+func columnAdvice(name string, columns []string) string {
+	isSimilar := func(parts []string) bool { return similarName(name, parts) != "" }
+	if column, separator := FindUnsplit(columns, isSimilar); column != "" {
+		return fmt.Sprintf("the header has the column %q, which %s would split", tasks.Shorten(column, 80), ColsepFlag(separator))
+	}
+
+	if column := similarName(name, columns); column != "" {
+		return fmt.Sprintf("did you mean the column %q?", column)
+	}
+	return ""
+}
+
+// similarName returns the candidate of which name is probably a misspelling, or "".
+func similarName(name string, candidates []string) string {
+	name = FoldName(name)
+	folded := lists.Map(candidates, FoldName)
+
+	if !slices.Contains(folded, name) {
+		name = text.Nearest(name, folded)
+	}
+	if name == "" {
+		return ""
+	}
+	return candidates[slices.Index(folded, name)]
+}
+
+// FoldName removes the differences between spellings such as "Sample ID" and sample_id.
+func FoldName(name string) string {
+	return strings.Map(func(r rune) rune {
+		if strings.ContainsRune(" \u00a0\n_-\"", r) {
+			return -1
+		}
+		return r
+	}, strings.ToLower(name))
+}

@@ -1,0 +1,108 @@
+package hints
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// The hints of MissingFiles follow the failure of a task. Nobody watches a job of -at or -every fail, so its hints come with
+// the submission. They rest on the command line alone, and so the job is accepted all the same.
+
+// CommandWords is a command as hints examine it. The fields are as the arguments of MissingFiles.Say.
+type CommandWords struct {
+	Words, Typed []string
+	How          func(i int) string
+	Outputs      []string // patterns of the files that the command makes
+}
+
+// ComesEarly reports whether the job is a command or a file that starts at a later time.
+func ComesEarly(o *jobflags.Job) bool {
+	timed := o.At != "" || o.Every != ""
+	return timed && !o.CallsFunction() && o.Git == ""
+}
+
+// Early returns advice about the first likely mistake in a command, or "".
+func Early(o *jobflags.Job, c *CommandWords) string {
+	namesProgram := o.Script == "" && !o.UsesEntrypoint()
+	if namesProgram && len(o.Operands) > 0 && !hasProgram(o) {
+		notFound := &api.TaskStatus{Kind: tasks.Command, Reason: tasks.NotFound}
+		if hint := ForCommandLine(o, notFound); hint != "" {
+			return hint
+		}
+	}
+
+	for i, w := range c.Words {
+		name := printable.Text(tasks.Shorten(w, 200))
+		isProgram := i == 0 && namesProgram
+		switch {
+		case isProgram && strings.Contains(w, "/") && staysHere(o, w):
+			return fmt.Sprintf("%s is a file here, and is not sent to the worker; %s", name, c.How(i))
+		case !isProgram && !c.isWritten(i) && staysHere(o, w):
+			return fmt.Sprintf("%s is a file here, and is not sent to the worker; if the command reads it, %s", name, c.How(i))
+		case c.isPattern(i):
+			return fmt.Sprintf("no shell will expand %s; %s", printable.Text(tasks.Shorten(c.Typed[i], 200)), asShellLine(c.Typed, i))
+		}
+	}
+	return ""
+}
+
+// hasProgram reports whether the first operand is the path of a file that the worker is likely to have.
+func hasProgram(o *jobflags.Job) bool {
+	program := o.Operands[0]
+	_, err := os.Stat(program)
+	return err == nil && (filename.IsAbsSomewhere(program) || o.Setup.Line != "" || sends(o, program))
+}
+
+// staysHere reports whether a word is the relative path of a local file that the work directory of the task will lack.
+func staysHere(o *jobflags.Job, word string) bool {
+	mayBeThere := filename.IsAbsSomewhere(word) || o.Dir != "" || o.Setup.Line != "" || len(o.JobInputs) > 0 || sends(o, word)
+	name := path.Base(filepath.ToSlash(word))
+	if mayBeThere || name == "." || name == ".." {
+		return false
+	}
+
+	st, err := os.Stat(word)
+	return err == nil && (st.IsDir() || st.Mode().IsRegular())
+}
+
+// sends reports whether -in or -setup-in sends a file, a directory above it, or a file below it.
+func sends(o *jobflags.Job, file string) bool {
+	return slices.ContainsFunc(o.SentFiles(), func(in transfer.InputFile) bool { return covers(in, file) })
+}
+
+// covers reports whether in is a file, a directory above it, or a file below it.
+func covers(in transfer.InputFile, file string) bool {
+	name := path.Clean(filepath.ToSlash(file))
+	return in.Name == "." || in.Name == name || strings.HasPrefix(name, in.Name+"/") || strings.HasPrefix(in.Name, name+"/")
+}
+
+// isWritten reports whether a word names a result. A local file of that name stems from an earlier run.
+func (c *CommandWords) isWritten(i int) bool {
+	if i > 0 && strings.HasSuffix(c.Words[i-1], ">") {
+		return true
+	}
+	name := path.Clean(c.Words[i])
+	return slices.ContainsFunc(c.Outputs, func(pattern string) bool { return tree.Matches(pattern, name) })
+}
+
+// isPattern reports whether a word looks like a pattern for a shell, and not like a script or a URL.
+func (c *CommandWords) isPattern(i int) bool {
+	if i >= len(c.Typed) {
+		return false
+	}
+	word := c.Typed[i]
+	isScript := strings.ContainsAny(word, " \t\n") || i > 0 && c.Typed[i-1] == "-c"
+	return forShell.MatchString(word) && !isScript && !strings.Contains(word, "://")
+}

@@ -1,0 +1,179 @@
+package hints
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// MissingFiles detects tasks that failed because a file is missing on the worker: one that is here, or one
+// whose name only a shell would find. It reports only the first.
+type MissingFiles struct {
+	Said  bool
+	o     *jobflags.Job
+	tails map[int][]byte // the end of the standard error of tasks, by index
+}
+
+// NewMissingFiles returns the hints for a job. With quiet there are none.
+func NewMissingFiles(o *jobflags.Job, quiet bool) MissingFiles {
+	return MissingFiles{Said: quiet, o: o, tails: map[int][]byte{}}
+}
+
+// maxTail limits the part of a task's standard error that is examined.
+const maxTail = 2 << 10
+
+// missingFile matches the error messages of programs about a missing file.
+var missingFile = text.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent`)
+
+// Event records the end of a task's standard error.
+func (h *MissingFiles) Event(e *api.StreamEvent) {
+	if h.Said {
+		return
+	}
+	switch {
+	case e.Type == api.StreamOutput && e.Stream == follow.Stderr:
+		tail := append(h.tails[e.Index], e.DataBase64...)
+		h.tails[e.Index] = tail[max(0, len(tail)-maxTail):]
+	case e.Type == api.StreamAgain:
+		delete(h.tails, e.Index)
+	}
+}
+
+// forShell matches a word that a shell would replace by the names of files.
+var forShell = text.MustCompile(`[*?[]|^~(/|$)|\$\w`)
+
+// Say looks for the first word that is, according to the standard error of the task, missing on the worker, and that
+// is a local file or a pattern. It prints how to send it, for which how returns the flag, or how to use it as a
+// pattern. typed has the words of a command that no shell reads, as the user typed them.
+func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed []string, sent []transfer.InputFile, how func(i int) string) {
+	tail := h.tails[e.Index]
+	delete(h.tails, e.Index)
+	if tail == nil && e.Result.Stderr != nil { // with -json it is in the result
+		tail = []byte(*e.Result.Stderr)
+	}
+
+	commandFailed := outcome.ExitStatus(e.Result) != cmdutil.ExitOK && e.Result.Reason != tasks.SetupFailed
+	if h.Said || !commandFailed || outcome.Cancelled(e.Result) {
+		return
+	}
+
+	for i, w := range words {
+		if w == "" || !isMissing(w, i == 0, e.Result, tail) {
+			continue
+		}
+
+		st, err := os.Stat(w)
+		isLocalFile := err == nil && (st.IsDir() || st.Mode().IsRegular())
+		isPattern := i < len(typed) && forShell.MatchString(typed[i])
+		switch {
+		case isOutputBelowBrackets(h.o, w):
+			out.Note("%s", howToEscape(w))
+		case isLocalFile && !jobflags.IsSent(w, sent):
+			out.Note("%s is a file here, and not on the worker; %s", printable.Text(tasks.Shorten(w, 200)), how(i))
+		case isPattern && (e.Result.Reason == tasks.NotFound || strings.Contains(string(tail), w)):
+			out.Note("%s", howToExpand(typed, i))
+		default:
+			continue
+		}
+
+		h.Said = true
+		h.tails = nil
+		return
+	}
+}
+
+func isMissing(word string, program bool, t *api.TaskStatus, tail []byte) bool {
+	if program && t.Reason == tasks.NotFound {
+		return strings.Contains(word, "/") && t.Cause.OrZero().Image == ""
+	}
+	return missingFile.Match(tail) && strings.Contains(string(tail), path.Base(word))
+}
+
+// HowToSend returns the flag that sends a file under the name that the command uses.
+func HowToSend(file string) string {
+	name := path.Clean(filepath.ToSlash(file))
+	if !jobflags.StaysInside(file) {
+		return fmt.Sprintf("-in %s sends it, and the command has to name it %s", tasks.QuoteWord(file), tasks.QuoteWord(path.Base(name)))
+	}
+	if strings.Contains(name, "/") {
+		name += ":" + name
+	}
+	return fmt.Sprintf("-in %s sends it", tasks.QuoteWord(name))
+}
+
+// expansions matches the parts of a word that a shell is meant to expand: variables, and the characters of patterns.
+var expansions = text.MustCompile(`\$\w+|\$\{[\w:=+/.%-]+\}|[]*?[~/{}]+`)
+
+// quoteExceptExpansions returns a word for a shell that expands its variables and patterns, and nothing else.
+func quoteExceptExpansions(word string) string {
+	var quoted strings.Builder
+	addLiteral := func(literal string) {
+		if literal != "" {
+			quoted.WriteString(tasks.QuoteWord(literal))
+		}
+	}
+
+	done := 0
+	for _, at := range expansions().FindAllStringIndex(word, -1) {
+		addLiteral(word[done:at[0]])
+		quoted.WriteString(word[at[0]:at[1]])
+		done = at[1]
+	}
+	addLiteral(word[done:])
+	return quoted.String()
+}
+
+// isOutputBelowBrackets reports whether a word is an output whose directory -relative has read as a pattern.
+func isOutputBelowBrackets(o *jobflags.Job, word string) bool {
+	_, unmade := transfer.SplitPattern(word)
+	return o.Relative && slices.Contains(o.Outputs, word) && strings.Contains(path.Dir(unmade), "[")
+}
+
+// howToEscape returns a message about an output whose brackets are part of its name.
+func howToEscape(output string) string {
+	literal := tasks.QuoteWord(strings.ReplaceAll(output, "[", `\[`))
+	return fmt.Sprintf("-out reads %s as a pattern, so its directory was not made; for that exact name, use: -out %s",
+		printable.Text(output), printable.Text(literal))
+}
+
+// howToExpand returns a message about the pattern at a place in a command.
+func howToExpand(words []string, at int) string {
+	return fmt.Sprintf("no shell has expanded %s; %s", printable.Text(tasks.Shorten(words[at], 200)), asShellLine(words, at))
+}
+
+// asShellLine returns the advice to run a command in a shell that expands the pattern at a place. Other words may be
+// regular expressions, and stay quoted.
+func asShellLine(words []string, at int) string {
+	line := make([]string, len(words))
+	for i, w := range words {
+		line[i] = QuoteFlag(w)
+		if i == at || strings.HasPrefix(w, "~/") {
+			line[i] = quoteExceptExpansions(w)
+		}
+	}
+	return "to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(strings.Join(line, " ")))
+}
+
+// plainBraces matches replacement strings that a shell leaves as they are.
+var plainBraces = text.MustCompile(`\{[\w/%]*\.?\}`)
+
+// QuoteFlag is tasks.QuoteWord for a text with replacement strings, whose braces need no quotes.
+func QuoteFlag(s string) string {
+	if bare := plainBraces.ReplaceAllString(s, "x"); tasks.QuoteWord(bare) == bare {
+		return s
+	}
+	return tasks.QuoteWord(s)
+}

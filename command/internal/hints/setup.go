@@ -1,0 +1,41 @@
+package hints
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/shellwords"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// setupHint returns advice if a setup has failed for lack of a local file that its line names; else it is empty.
+func setupHint(o *jobflags.Job, t *api.TaskStatus) string {
+	if !missingFile.MatchString(t.Error) {
+		return ""
+	}
+
+	flag, seen := "-in", o.Inputs
+	if o.Flags.IsSet("setup-in") {
+		flag, seen = "-setup-in", o.SetupInputs
+	}
+
+	for _, w := range shellwords.Split(o.Setup.Line) {
+		isNamed := w != "" && strings.Contains(t.Error, path.Base(w))
+		if !isNamed || !jobflags.StaysInside(w) || slices.ContainsFunc(seen, func(in transfer.InputFile) bool { return covers(in, w) }) {
+			continue
+		}
+
+		if _, err := os.Stat(w); err == nil {
+			how := flag + strings.TrimPrefix(HowToSend(w), "-in")
+			return fmt.Sprintf("%s is a file here, and the setup does not see it; %s", printable.Text(tasks.Shorten(w, 200)), how)
+		}
+	}
+	return ""
+}

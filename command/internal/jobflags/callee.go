@@ -1,0 +1,100 @@
+package jobflags
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/tasks"
+)
+
+// CalleeFlags defines -py, -node and -interpreter.
+func (o *Program) CalleeFlags(f *cmdflag.Set) {
+	f.Text(&o.python, "py", "call the Python function `FILE:FUNCTION` in a process that stays warm. FILE is sent; arguments and results are JSON, as for -js")
+	f.Text(&o.node, "node", "like -py, for the function `FILE[:EXPORT]` of a module for Node.js; without EXPORT, its default export")
+	f.Text(&o.interpreter, "interpreter", "run the file with `PROGRAM`")
+}
+
+// HasCallee reports whether -py or -node was given.
+func (o *Program) HasCallee() bool { return o.python != "" || o.node != "" }
+
+// CallsFunction reports whether the operands are the arguments of a function.
+func (o *Program) CallsFunction() bool { return o.JS != "" || o.Function != "" || o.HasCallee() }
+
+// CalleeFlag returns the one of -py and -node that was given.
+func (o *Program) CalleeFlag() string {
+	if o.python != "" {
+		return "-py"
+	}
+	return "-node"
+}
+
+// splitCallee returns the two parts of FILE[:FUNCTION]. A colon before a path, as that of a drive, belongs to FILE.
+func (o *Program) splitCallee() (file, function string) {
+	value := cmp.Or(o.python, o.node)
+	i := strings.LastIndexByte(value, ':')
+	if i < 0 || strings.ContainsAny(value[i:], `/\`) {
+		return value, ""
+	}
+	return value[:i], value[i+1:]
+}
+
+// notWithCallee are the flags that cannot work in a warm process, with the reasons.
+var notWithCallee = []struct{ flag, why string }{
+	{"dir", "the process has a work directory of its own; send files with -in"},
+	{"stdin", "the process serves many calls; pass an argument, or a file with -in"},
+	{"checkpoint", "the process serves many calls; run a command"},
+	{"pre", "the process serves many calls; use -setup"},
+	{"post", "the process serves many calls; run a command"},
+}
+
+// CheckCallee checks the flags of CalleeFlags, and rejects those that contradict them.
+func (o *Job) CheckCallee() error {
+	if !o.HasCallee() {
+		if o.interpreter != "" && o.Script == "" {
+			return errors.New("-interpreter goes with -file, -py and -node only")
+		}
+		return nil
+	}
+
+	switch file, function := o.splitCallee(); {
+	case o.python != "" && (file == "" || function == ""):
+		return fmt.Errorf("-py is %q; want FILE:FUNCTION, such as fit.py:score", tasks.Shorten(o.python, 80))
+	case file == "":
+		return fmt.Errorf("-node is %q; want FILE or FILE:EXPORT, such as render.js:page", tasks.Shorten(o.node, 80))
+	}
+
+	for _, other := range notWithCallee {
+		if o.Flags.IsSet(other.flag) {
+			return fmt.Errorf("-%s and %s exclude each other: %s", other.flag, o.CalleeFlag(), other.why)
+		}
+	}
+	return nil
+}
+
+// setCallee makes t a call of the function of -py or -node. The builder decides later where its file is.
+func (o *Program) setCallee(t *tasks.Task, note func(string)) error {
+	if o.Git != "" {
+		if err := o.setRepository(t, note); err != nil {
+			return err
+		}
+	}
+
+	t.Kind = tasks.Node
+	if o.python != "" {
+		t.Kind = tasks.Python
+	}
+
+	file, function := o.splitCallee()
+	t.Name = function
+	t.Args = rawArgs(o.Operands)
+	t.Interpreter = o.interpreter
+	t.Callee = &tasks.Callee{File: filepath.Base(file)}
+	if o.Git != "" && filepath.IsLocal(file) { // its neighbours are in the repository
+		t.Callee.File = filepath.ToSlash(filepath.Clean(file))
+	}
+	return nil
+}

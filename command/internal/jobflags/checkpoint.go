@@ -1,0 +1,76 @@
+package jobflags
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/tasks"
+)
+
+// checkpointOptions are the values of -checkpoint and -checkpoint-every.
+type checkpointOptions struct {
+	paths []string
+	every time.Duration
+}
+
+func (o *Results) checkpointFlags(f *cmdflag.Set) {
+	o.checkpoint.every = tasks.DefaultCheckpointEvery
+	f.Add(cmdflag.FuncValue(o.addCheckpoint), "checkpoint", "save the file or directory `PATH` of the work directory while the task runs, and when it is stopped or fails; each later attempt finds it there. Write it under another name, then rename it (repeatable)")
+	f.Duration(&o.checkpoint.every, "checkpoint-every", "save the -checkpoint every `DURATION`, if it has changed")
+}
+
+// HasCheckpoint reports whether -checkpoint was given.
+func (o *Results) HasCheckpoint() bool { return len(o.checkpoint.paths) > 0 }
+
+func (o *Results) addCheckpoint(name string) error {
+	if strings.ContainsAny(name, "*?") {
+		return errors.New("want a file or directory, not a pattern; let the task write its files into one directory")
+	}
+
+	name = filepath.ToSlash(name)
+	o.checkpoint.paths = append(o.checkpoint.paths, name)
+	return tasks.CheckCheckpointPath(name)
+}
+
+// checkCheckpoint checks the flags of a checkpoint, and those that it excludes.
+func (o *Job) checkCheckpoint() error {
+	if o.checkpoint.every < tasks.MinCheckpointEvery && o.Flags.IsSet("checkpoint-every") {
+		return fmt.Errorf("-checkpoint-every is %v; want at least %v", o.checkpoint.every, tasks.MinCheckpointEvery)
+	}
+
+	if !o.Flags.IsSet("checkpoint") {
+		if o.Flags.IsSet("checkpoint-every") && !o.hasTaskFile() {
+			return errors.New("-checkpoint-every needs -checkpoint, which names the files to save")
+		}
+		return nil
+	}
+
+	if given := o.Flags.Given("js", "func"); len(given) > 0 {
+		return fmt.Errorf("-checkpoint and %s exclude each other: a function has no work directory", given[0])
+	}
+	if o.Flags.IsSet("dir") {
+		return errors.New("-checkpoint and -dir exclude each other: a checkpoint is in the work directory")
+	}
+	return nil
+}
+
+// setCheckpoint adds the flags to the checkpoint that t may have from the file of -task. map adds the paths that differ
+// between its inputs later.
+func (o *Job) setCheckpoint(t *tasks.Task) {
+	if len(o.Flags.Given("checkpoint", "checkpoint-every")) == 0 {
+		return
+	}
+
+	c := *cmp.Or(t.Checkpoint, &tasks.Checkpoint{})
+	c.Paths = slices.Concat(c.Paths, o.checkpoint.paths)
+	if o.Flags.IsSet("checkpoint-every") {
+		c.Every = o.checkpoint.every
+	}
+	t.Checkpoint = &c
+}

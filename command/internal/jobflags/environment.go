@@ -1,0 +1,93 @@
+package jobflags
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/filename"
+)
+
+// Environment says where on its worker a task runs, and with which variables.
+type Environment struct {
+	Dir   string
+	Setup SetupOptions
+
+	env         map[string]string
+	secretNames []string // of -secret-env
+	ownHome     bool
+	image       imageOption
+}
+
+// UsesEntrypoint reports whether -entrypoint was given.
+func (o *Environment) UsesEntrypoint() bool { return o.image.entrypoint }
+
+func (o *Environment) setDir(dir string) error {
+	o.Dir = dir
+	if dir != "" && !filename.IsAbsSomewhere(dir) {
+		return errors.New("want an absolute path on the worker")
+	}
+	return nil
+}
+
+// inImageFlags defines the flags that need -image.
+func (o *Environment) inImageFlags(f *cmdflag.Set) {
+	f.Bool(&o.image.entrypoint, "entrypoint", "run as docker run does: pass the command to the image's ENTRYPOINT, in its WORKDIR, with -own-home. -image without a command implies it, and runs the image's CMD")
+	f.Add(cmdflag.FuncValue(o.addMount), "mount", "mount the worker's directory `DIR[:PATH]` read-only in the image; workers without DIR get no task (repeatable)")
+}
+
+// addMount reads DIR[:PATH].
+func (o *Environment) addMount(s string) error {
+	dir, path, _ := strings.Cut(s, ":")
+	if strings.Contains(path, ":") {
+		return errors.New("want DIR or DIR:PATH, without options; a mount is always read-only")
+	}
+
+	o.image.mounts = append(o.image.mounts, tasks.Mount{Dir: dir, Path: path})
+	return tasks.CheckMounts(o.image.mounts)
+}
+
+// checkEnvironmentFlags rejects flags about a program, an image or a setup that the task does not have.
+func (o *Job) checkEnvironmentFlags() error {
+	if o.hasTaskFile() { // its file may have them
+		return nil
+	}
+
+	functions := o.Flags.Given("js", "func")
+	inProject := o.Flags.Given("git", "py", "node")
+	ofProgram := o.Flags.Given("own-home", "secret-env")
+	ofImage := o.Flags.Given("entrypoint", "mount")
+	switch {
+	case len(ofProgram) > 0 && len(functions) > 0:
+		return fmt.Errorf("%s and %s exclude each other: such a function has no home and no variables; run a command", ofProgram[0], functions[0])
+	case len(ofImage) > 0 && o.image.name == "":
+		return fmt.Errorf("%s needs -image; without an image, leave it out", ofImage[0])
+	case o.image.entrypoint && len(inProject) > 0:
+		return fmt.Errorf("-entrypoint and %s exclude each other: an ENTRYPOINT runs only a command or a -file; for the image's HOME, use -own-home", inProject[0])
+	case o.Setup.copy && o.image.name != "":
+		return errors.New("-setup-copy and -image exclude each other: a task in an image always runs in an overlay")
+	case o.Setup.Line == "":
+		return o.checkWithoutSetup()
+	}
+	return nil
+}
+
+// checkWithoutSetup checks the flags of a task that has no setup.
+func (o *Job) checkWithoutSetup() error {
+	if given := o.Flags.Given("setup-timeout", "setup-copy"); len(given) > 0 {
+		return fmt.Errorf("%s needs -setup; without a setup, leave it out", given[0])
+	}
+	return nil
+}
+
+// setEnvironment adds the flags to the values that t may have from the file of -task.
+func (o *Environment) setEnvironment(t *tasks.Task) {
+	t.SetVariables(o.Variables())
+	t.Dir = cmp.Or(o.Dir, t.Dir)
+	t.OwnHome = t.OwnHome || o.ownHome
+	t.Entrypoint = t.Entrypoint || o.image.entrypoint
+	t.Mounts = append(t.Mounts, o.image.mounts...)
+}

@@ -1,0 +1,130 @@
+package jobflags
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/image"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+)
+
+// imageOption is the state of -image.
+type imageOption struct {
+	name    string
+	source  *image.Source // OpenImage sets it
+	fetched *tasks.Image  // empty from OpenImage until FetchImage; the tasks share it
+
+	entrypoint bool
+	mounts     []tasks.Mount
+}
+
+// ImageFlag defines -image.
+func (o *Environment) ImageFlag(f *cmdflag.Set) {
+	f.Text(&o.image.name, "image", "run in the container image `REF|FILE.tar`, from a registry or from docker save. This command fetches it once, with your credentials; workers need Linux, but no registry and no Docker")
+}
+
+// ImageName returns the value of -image.
+func (o *Environment) ImageName() string { return o.image.name }
+
+// CheckImage rejects flags that exclude -image.
+func (o *Job) CheckImage() error {
+	if !o.Flags.IsSet("image") {
+		return nil
+	}
+
+	switch functions := o.Flags.Given("js", "func"); {
+	case o.image.name == "":
+		return errors.New("-image is empty; want a reference in a registry, or a file")
+	case len(functions) > 0:
+		return fmt.Errorf("-image and %s exclude each other: a function runs in the agent; use a command", functions[0])
+	case o.Flags.IsSet("dir"):
+		return errors.New("-image and -dir exclude each other: a task in an image does not see the worker's directories; send files with -in")
+	case o.need[tasks.GPU] > 0:
+		return errors.New("-image and -need gpu exclude each other: a task in an image sees no GPU; use -setup without -image")
+	}
+	return nil
+}
+
+// OpenImage checks the name of -image, and returns the image that FetchImage fills in. Without the flag it returns nil.
+func (o *Environment) OpenImage() (_ *tasks.Image, err error) {
+	if o.image.name == "" {
+		return nil, nil
+	}
+
+	o.image.fetched = &tasks.Image{}
+	o.image.source, err = image.Parse(o.image.name)
+	return o.image.fetched, err
+}
+
+// setImage gives a task the image of -image.
+func (o *Environment) setImage(t *tasks.Task) error {
+	image, err := o.OpenImage()
+	if image != nil {
+		t.Image = image
+	}
+	return err
+}
+
+// FetchImage resolves the image of OpenImage for the workers that match, and gives the agent its layers unless this is a dry run.
+func (o *Job) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Client) error {
+	source := o.image.source
+	if source == nil {
+		return nil
+	}
+
+	platforms, err := c.Platforms(ctx, o.Target)
+	if cmdutil.LacksRoute(err) {
+		return cmdutil.OldAgentError{What: "-image"}
+	}
+	if err != nil {
+		return err
+	}
+
+	if e.ErrTerminal && !e.Quiet {
+		line := &pullLine{to: e.Stderr}
+		line.draw("reads the image")
+		defer line.draw("")
+		source.Progress = line.update
+	}
+
+	var layers api.LayerStore
+	if !o.DryRun {
+		layers = c
+	}
+	fetched, err := platforms.Fetch(func(wanted []string) (*tasks.Image, error) { return source.Fetch(ctx, wanted, layers) })
+	if err != nil {
+		return err
+	}
+	*o.image.fetched = *fetched
+	return nil
+}
+
+// pullEvery is the time between two updates of a pullLine.
+const pullEvery = 100 * time.Millisecond
+
+// pullLine shows the progress of -image on a terminal.
+type pullLine struct {
+	to    io.Writer
+	drawn time.Time // of the last update
+}
+
+func (l *pullLine) update(p image.Progress) {
+	if time.Since(l.drawn) < pullEvery {
+		return
+	}
+
+	l.drawn = time.Now()
+	l.draw(fmt.Sprintf("fetches the image: %d of %d layers, %s of %s", p.LayersDone, p.Layers, humanize.Bytes(uint64(p.BytesDone)), humanize.Bytes(uint64(p.Bytes))))
+}
+
+// draw replaces the line.
+func (l *pullLine) draw(text string) { fmt.Fprintf(l.to, "\r%s\x1b[K", text) }

@@ -1,0 +1,129 @@
+package jobflags
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/query"
+)
+
+// Job has the values of the shared flags. Parsing opens only the file of -options, and asks no agent.
+// A method of Job needs several groups, or must know which flags were given.
+type Job struct {
+	cmdutil.Common
+
+	Program
+	Files
+	Results
+	Environment
+	Placement
+	Limits
+	Start
+
+	DryRun     bool
+	JSONStream bool
+
+	preset optionsFile
+}
+
+// Defaults sets the values that hold without flags.
+func (o *Job) Defaults() {
+	o.RunOptions = tasks.DefaultOptions()
+	o.RunOptions.GiveUp = tasks.DefaultGiveUp
+	o.links = "keep"
+	o.OutDir = "."
+	o.env = map[string]string{}
+}
+
+// WithFlags defines the flags for a task's files, variables and directory. each says where the
+// files of several tasks go.
+func (o *Job) WithFlags(f *cmdflag.Set, each string) {
+	f.Add(cmdflag.FuncValue(o.AddInput), "in", "copy the files or directories `FILE|GLOB[:NAME]` into the work directory; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
+	f.Bool(&o.Relative, "relative", "keep the relative path of each -in and -setup-in without a NAME, and make the directories above each -out on the worker")
+	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in: a name at any depth, or with a slash a path from the top, in which ** stands for any directories (repeatable)")
+	f.Bool(&o.gitignore, "gitignore", "leave out .git and the files that git ignores in the directories of -in; needs git on this host")
+	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of a directory of -in; copy sends the files that they point to")
+	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Plain)), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). The files of a failed task get the suffix .failed")
+	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Always)), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
+	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Temp)), "out-temp", "leave the files that match `GLOB` on the worker, for later jobs with -in ID:GLOB. If they are lost, the task runs again (repeatable)")
+	f.Text(&o.OutDir, "out-dir", "write the files of -out into `DIR`; "+each)
+	o.EnvFlags(f)
+	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
+	f.Bool(&o.ownHome, "own-home", "give the task and its setup a HOME outside the work directory; in an image, the home of the image's user")
+	o.ImageFlag(f)
+	o.inImageFlags(f)
+	o.setupFlags(f)
+	o.checkpointFlags(f)
+}
+
+// valueOf returns the value of a flag that is named with its dash.
+func (o *Job) valueOf(flag string) string {
+	return o.Flags.Std.Lookup(flag[1:]).Value.String()
+}
+
+// hasTaskFile reports whether the file of -task may have what a flag needs.
+func (o *Job) hasTaskFile() bool { return o.Flags.IsSet("task") }
+
+// CheckRest checks the flags other than those of Program and Start.
+func (o *Job) CheckRest() error {
+	o.Target.On = JoinLists(o.Target.On)
+	o.Target.Except = JoinLists(o.Target.Except)
+	if err := cmp.Or(o.checkText(), o.CheckImage(), o.checkSetup(), o.checkCheckpoint(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
+		return err
+	}
+
+	if err := o.CheckSecretEnv(); err != nil {
+		return err
+	}
+	if err := o.checkEnvironmentFlags(); err != nil {
+		return err
+	}
+
+	if o.Target.Prefer != "" {
+		if _, err := query.CompilePreference(o.Target.Prefer); err != nil {
+			return fmt.Errorf("-prefer: %w", err)
+		}
+	}
+	if err := omit.CheckPatterns(o.Exclude); err != nil {
+		return err
+	}
+
+	if advice, sure := o.Unquoted(); sure {
+		return errors.New(advice)
+	}
+
+	switch {
+	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always", "out-temp", "task")) == 0:
+		return ErrOutDirAlone
+	case o.Flags.IsSet("out-temp") && o.RunOptions.AtMostOnce():
+		return errors.New("-out-temp and -attempts 1 exclude each other, because a task runs again if its files are lost; use -out")
+	case o.Detach && o.DryRun && !o.RunOptions.Reuse:
+		return errors.New("-detach and -dry-run exclude each other")
+	}
+	return nil
+}
+
+// checkText rejects values that are not UTF-8 where text is required. Arguments, variables and
+// file names may have any bytes.
+func (o *Job) checkText() error {
+	for _, flag := range o.Flags.Given("js", "func", "py", "node", "git", "interpreter", "where", "prefer", "on", "except") {
+		if v := o.valueOf(flag); !utf8.ValidString(v) {
+			return fmt.Errorf("%s is %q; want UTF-8", flag, tasks.Shorten(v, 80))
+		}
+	}
+	if o.CallsFunction() {
+		for i, a := range o.Operands {
+			if !utf8.ValidString(a) {
+				return fmt.Errorf("argument %d, %q, is not UTF-8, as JSON is", i+1, tasks.Shorten(a, 80))
+			}
+		}
+	}
+	return nil
+}

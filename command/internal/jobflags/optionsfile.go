@@ -1,0 +1,128 @@
+package jobflags
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/flagfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// optionsFile is the file of -options.
+type optionsFile struct {
+	path   string      // empty: there is none
+	values []FlagValue // that the command line has not replaced
+	line   typedLine
+}
+
+// FlagValue is one value of a flag.
+type FlagValue struct{ Flag, Text string }
+
+// sets reports whether the file has given a flag a value.
+func (file *optionsFile) sets(flag string) bool {
+	return slices.ContainsFunc(file.values, func(v FlagValue) bool { return v.Flag == flag })
+}
+
+// OptionsFlag defines -options.
+func (o *Job) OptionsFlag(f *cmdflag.Set) {
+	f.Text(new(string), "options", "read options from `FILE`, a JSON object whose keys are flags, such as {\"reuse\": true, \"in\": [\"lib\"]}. The command line wins, and adds to lists. A local path may begin with ~/. One line names the variables and the paths outside this directory that the file uses. It cannot choose the agent or the pool")
+	f.Preset = func(args []string) error { return o.preset.load(f, args) }
+}
+
+// load sets the flags from the file of -options, if args name one.
+func (file *optionsFile) load(f *cmdflag.Set, args []string) error {
+	line, isValid := scanLine(f, args)
+	paths := line.values["options"]
+	switch {
+	case !isValid || len(paths) == 0: // Parse explains an invalid line
+		return nil
+	case len(paths) > 1:
+		return errors.New("-options occurs twice; want one file")
+	case paths[0] == "":
+		return errors.New("-options is empty; want a file with a JSON object")
+	}
+
+	file.path = paths[0]
+	file.line = line
+	if err := file.apply(f); err != nil {
+		return fmt.Errorf("-options: %w", err)
+	}
+
+	check := f.Finish
+	f.Finish = func(operands []string) error {
+		forgetSwitchedOff(f)
+		if err := check(operands); err != nil { // it may name a flag that the user has not typed
+			return fmt.Errorf("with -options %s: %w", paths[0], err)
+		}
+		return nil
+	}
+	return nil
+}
+
+func (file *optionsFile) apply(f *cmdflag.Set) error {
+	content, err := text.ReadFile(file.path, flagfile.MaxBytes)
+	if err != nil {
+		return err
+	}
+
+	settings, err := flagfile.Parse(file.path, content, f.Names())
+	if err != nil {
+		return err
+	}
+
+	for _, s := range settings {
+		if err := file.applySetting(f, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (file *optionsFile) applySetting(f *cmdflag.Set, s flagfile.Setting) error {
+	switch {
+	case s.Flag == "options":
+		return fmt.Errorf("%s: a file cannot include another; copy its keys", s.Position())
+	case choosesPool(s.Flag):
+		return fmt.Errorf("%s: a file cannot choose the agent or the pool; give -%s on the command line", s.Position(), s.Flag)
+	}
+
+	values, err := s.Texts(slices.Contains(repeatableFlags, s.Flag))
+	if err != nil {
+		return err
+	}
+
+	for _, value := range values {
+		value, err := expandHome(s.Flag, value)
+		if err != nil {
+			return fmt.Errorf("%s: ~/ needs a home directory: %w", s.Position(), err)
+		}
+		if file.line.overrides(s.Flag, value) {
+			continue
+		}
+
+		file.values = append(file.values, FlagValue{s.Flag, value})
+		if err := f.SetValue(s.Position(), s.Flag, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// choosesPool reports whether a flag decides who gets the job. A file from a repository must not send it to strangers.
+func choosesPool(name string) bool {
+	local := cmdflag.New((*agentcmd.LocalOptions).Define, &agentcmd.LocalOptions{})
+	return name == "addr" || local.Std.Lookup(name) != nil
+}
+
+// forgetSwitchedOff keeps switches that are false from excluding other flags.
+func forgetSwitchedOff(f *cmdflag.Set) {
+	for _, name := range f.Names() {
+		isOn, isSwitch := f.Std.Lookup(name).Value.(*cmdflag.BoolValue)
+		if isSwitch && !bool(*isOn) && name != "bar" { // -bar is on by default, on a terminal
+			f.Forget(name)
+		}
+	}
+}

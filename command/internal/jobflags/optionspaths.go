@@ -1,0 +1,73 @@
+package jobflags
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// localUse is what the value of a flag names on this host.
+type localUse int
+
+const (
+	notLocal       localUse = iota
+	sentFile                // FILE
+	sentFiles               // FILE|GLOB[:NAME]
+	sentCallee              // FILE[:FUNCTION]
+	sentSource              // SOURCE|@FILE
+	sentRepository          // a URL or a directory
+	sentVariable            // K=V|K
+	omittedFiles            // PATTERN
+	writtenFile             // FILE or DIR
+	results                 // GLOB, or for map FILE:PATH
+)
+
+// localUses has each flag of submit and map that can name a path or a variable of this host.
+var localUses = map[string]localUse{
+	"a":          sentFile,
+	"file":       sentFile,
+	"image":      sentFile,
+	"stdin":      sentFile,
+	"task":       sentFile,
+	"in":         sentFiles,
+	"setup-in":   sentFiles,
+	"node":       sentCallee,
+	"py":         sentCallee,
+	"js":         sentSource,
+	"git":        sentRepository,
+	"env":        sentVariable,
+	"secret-env": sentVariable,
+	"exclude":    omittedFiles,
+	"joblog":     writtenFile,
+	"out-dir":    writtenFile,
+	"out":        results,
+	"out-always": results,
+	"out-temp":   results,
+}
+
+// expandHome replaces ~/ at the beginning of the local path in a value, as a shell does on the command line.
+func expandHome(flag, value string) (string, error) {
+	before, after, found := strings.Cut(value, "~/")
+	if !found || !localUses[flag].hasPathAfter(before) {
+		return value, nil
+	}
+
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", err
+	}
+	return before + strings.TrimSuffix(filepath.ToSlash(home), "/") + "/" + after, nil
+}
+
+// hasPathAfter reports whether a local path follows the beginning of a value.
+func (u localUse) hasPathAfter(beginning string) bool {
+	switch u {
+	case notLocal, sentVariable:
+		return false
+	case sentSource:
+		return beginning == "@"
+	case results:
+		return strings.HasSuffix(beginning, ":")
+	}
+	return beginning == ""
+}

@@ -1,0 +1,157 @@
+package jobflags
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/outside"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// Reach collects what the file of -options uses outside the current directory. The file may come from a stranger.
+type Reach struct {
+	Sent, Written *outside.Paths
+
+	// TaskDirs is a pattern for the directories in -out-dir that separate the results of tasks; empty: there are none.
+	TaskDirs string
+
+	o         *Job
+	finder    *taskbuild.Builder
+	variables []string
+}
+
+// NewReach returns an empty Reach, or nil without -options.
+func (o *Job) NewReach() *Reach {
+	if o.preset.path == "" {
+		return nil
+	}
+	return &Reach{o: o, finder: o.Finder(), Sent: outside.NewPaths(), Written: outside.NewPaths()}
+}
+
+// Values returns the values of the file, and those of the command line whose paths the file can change.
+func (r *Reach) Values() []FlagValue {
+	file := &r.o.preset
+
+	var steered []string
+	if file.sets("links") && r.o.links == "copy" {
+		steered = append(steered, "in", "setup-in")
+	}
+	if file.sets("out-dir") {
+		steered = append(steered, "out", "out-always", "out-temp")
+	}
+	if file.sets("a") { // its inputs fill the replacement strings
+		steered = append(steered, "in", "stdin", "out", "out-always", "out-temp")
+	}
+
+	values := slices.Clone(file.values)
+	slices.Sort(steered)
+	for _, flag := range slices.Compact(steered) {
+		for _, text := range file.line.values[flag] {
+			values = append(values, FlagValue{flag, text})
+		}
+	}
+	return slices.DeleteFunc(values, r.namesFilesOfJob)
+}
+
+func (r *Reach) namesFilesOfJob(v FlagValue) bool {
+	job, _, found := strings.Cut(v.Text, ":")
+	return found && localUses[v.Flag] == sentFiles && r.o.waitsFor(job)
+}
+
+// Add adds a value without replacement strings.
+func (r *Reach) Add(v FlagValue) {
+	switch localUses[v.Flag] {
+	case sentFile:
+		r.nameSent(v.Text)
+	case sentFiles:
+		var parsed Files
+		parsed.AddInput(v.Text) // the flag has accepted it
+		r.nameInputs(parsed.Inputs)
+	case sentCallee:
+		file, _ := r.o.splitCallee()
+		r.nameSent(file)
+	case sentSource:
+		if file, isFile := strings.CutPrefix(v.Text, "@"); isFile {
+			r.nameSent(file)
+		}
+	case sentRepository:
+		repository, _ := absoluteRepository(v.Text) // after an error, no task runs
+		r.nameSent(localRepository(repository))
+	case sentVariable:
+		if !strings.Contains(v.Text, "=") {
+			r.variables = append(r.variables, v.Text)
+		}
+	case writtenFile:
+		r.Written.Name(v.Text, v.Text)
+	case results:
+		r.Written.AddResults(r.o.OutDir, path.Join(r.TaskDirs, asPattern(v.Text)))
+	}
+}
+
+func (r *Reach) nameSent(file string) { r.Sent.Name(file, file) }
+
+func (r *Reach) nameInputs(inputs []transfer.InputFile) {
+	for _, in := range inputs {
+		top := in.Path
+		if in.Pattern != "" {
+			top, _ = transfer.SplitPattern(in.Pattern)
+		}
+
+		r.Sent.Name(top, in.Path)
+		r.AddInput(in)
+	}
+}
+
+// AddInput adds the files for which in stands, and those that -links copy sends with them.
+func (r *Reach) AddInput(in transfer.InputFile) {
+	for _, file := range r.finder.Matches(in) {
+		r.Sent.Add(file.Path)
+		if r.o.links == "copy" {
+			r.Sent.AddLinks(file.Path, r.finder.Filter.Survey(omit.Dir{Path: file.Path, Name: file.Name}).Omits)
+		}
+	}
+}
+
+// AddTaskFile adds the paths that the file of -task has given to t, if -options has named that file.
+func (r *Reach) AddTaskFile(t *tasks.Task, script string) {
+	if !r.o.preset.sets("task") {
+		return
+	}
+
+	r.nameSent(script)
+	r.nameInputs(r.o.SentFiles())
+
+	for _, pattern := range t.AllOutputs() {
+		r.Add(FlagValue{"out", pattern})
+	}
+	for _, place := range t.Origin.Unescaped().Places {
+		r.Written.AddResult(place)
+	}
+}
+
+// Report prints one line, even with -q, if anything was added since the last call.
+func (r *Reach) Report(e *cmdutil.Env) {
+	var parts []string
+	if list := r.Sent.Take(); list != "" {
+		parts = append(parts, "sends "+list)
+	}
+	if n := len(r.variables); n > 0 {
+		parts = append(parts, fmt.Sprintf("sends the %s %s", tasks.Plural(n, "variable", "variables"), strings.Join(r.variables, ", ")))
+		r.variables = nil
+	}
+	if list := r.Written.Take(); list != "" {
+		parts = append(parts, "writes "+list)
+	}
+
+	if len(parts) > 0 {
+		line := fmt.Sprintf("%s reaches outside this directory: it %s", r.o.preset.path, strings.Join(parts, "; it "))
+		e.Note("%s", printable.Text(line))
+	}
+}

@@ -1,0 +1,39 @@
+package jobflags
+
+import (
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/transfer"
+)
+
+// filter returns the filter for -exclude and -gitignore.
+func (o *Files) filter() *omit.Filter {
+	if o.omit == nil {
+		o.omit = omit.New(o.Exclude, omit.Record{Gitignore: o.gitignore, Links: o.links, Relative: o.Relative, Complete: true})
+	}
+	return o.omit
+}
+
+// PackLike makes a retry name and pack its files as the job did. Its own -exclude adds patterns.
+func (o *Files) PackLike(job omit.Record) error {
+	o.omit = omit.New(o.Exclude, job)
+	o.Relative = job.Relative
+	return o.rereadInputs()
+}
+
+// Packing returns the record of how a job is packed. shared has the files that all its tasks get.
+func (o *Files) Packing(shared []transfer.InputFile) omit.Record {
+	return o.filter().Record(transfer.DirsOf(shared))
+}
+
+// PackingText returns what submit and map store for a retry. It is empty without an option for files.
+func (o *Job) PackingText() string {
+	if len(o.Flags.Given("in", "setup-in", "file", "exclude", "gitignore", "links", "relative")) == 0 {
+		return ""
+	}
+
+	record := o.Packing(o.SentFiles())
+	if o.FilesFollow {
+		record = record.WithUnknownDirs()
+	}
+	return record.String()
+}

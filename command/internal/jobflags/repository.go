@@ -1,0 +1,195 @@
+package jobflags
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/git"
+)
+
+// gitTimeout bounds each question to git on this host. The answers are optional, so a host that cannot reach
+// a repository must not delay the job for long.
+const gitTimeout = 10 * time.Second
+
+// GitFlags defines -git and the flags that go with it.
+func (o *Program) GitFlags(f *cmdflag.Set) {
+	f.Text(&o.Git, "git", "run the command inside the repository `URL|USER/REPO`")
+	f.Text(&o.ref, "ref", "check out the branch, tag or commit `REF`")
+	f.Bool(&o.noSubs, "no-submodules", "do not fetch the submodules of the repository")
+	f.List(&o.pre, "pre", "run the shell `LINE` before the command (repeatable)")
+	f.List(&o.post, "post", "run the shell `LINE` after the command (repeatable)")
+}
+
+// CheckGit checks the combination of the flags of GitFlags.
+func (o *Job) CheckGit() error {
+	if o.Git != "" && len(o.Operands) == 0 && !o.HasCallee() {
+		return errors.New("-git needs a command to run in the repository; write it after --")
+	}
+	if extra := o.Flags.Given("ref", "no-submodules", "pre", "post"); len(extra) > 0 && o.Git == "" {
+		return fmt.Errorf("%s goes with -git only", extra[0])
+	}
+	return nil
+}
+
+// setRepository makes t a task in the repository of -git. note gets a warning about changes that are not committed.
+func (o *Program) setRepository(t *tasks.Task, note func(string)) error {
+	repository, err := absoluteRepository(o.Git)
+	if err != nil {
+		return fmt.Errorf("-git: %w", err)
+	}
+
+	t.URL = repository
+	t.Ref = o.ref
+	t.NoSubmodules = o.noSubs
+	t.Pre = shellLines(o.pre)
+	t.Post = shellLines(o.post)
+
+	if dir := localRepository(repository); dir != "" {
+		warnOfChanges(dir, note)
+	}
+	return nil
+}
+
+// absoluteRepository converts a path that begins with . or .. to an absolute one. Other values stay, because
+// a/b is a repository of GitHub.
+func absoluteRepository(s string) (string, error) {
+	first, _, _ := strings.Cut(filepath.ToSlash(s), "/")
+	if first != "." && first != ".." {
+		return s, nil
+	}
+	return filepath.Abs(s)
+}
+
+// localRepository returns the directory that an absolute path or a file URL names, and "" for other repositories.
+func localRepository(s string) string {
+	if filepath.IsAbs(s) {
+		return s
+	}
+
+	u, err := url.Parse(s)
+	if err != nil || u.Scheme != "file" || u.Host != "" {
+		return ""
+	}
+	return filepath.FromSlash(u.Path)
+}
+
+// warnOfChanges calls note if dir is a working tree that differs from its last commit.
+func warnOfChanges(dir string, note func(string)) {
+	if _, err := os.Lstat(filepath.Join(dir, ".git")); err != nil {
+		return // a bare repository, or one that only the workers have
+	}
+
+	status, err := askGit("--no-optional-locks", "-C", dir, "status", "--porcelain", "-z", "--no-renames")
+	if err != nil || status == "" {
+		return
+	}
+
+	// An entry is "XY PATH".
+	entries := strings.Split(strings.TrimSuffix(status, "\x00"), "\x00")
+	changed := fmt.Sprintf("%q", tasks.Shorten(entries[0][len("XY "):], 80))
+	if more := len(entries) - 1; more > 0 {
+		changed += fmt.Sprintf(" and %d more", more)
+	}
+	note(fmt.Sprintf("%s has uncommitted changes that will not run: %s; commit them, or send the directory with -in instead of -git", dir, changed))
+}
+
+// PinCommit replaces the ref of a git task by the commit that it names now, so that all tasks of a run get
+// that commit. If this host cannot read the repository, the ref stays, and note says so. A schedule keeps its ref too, because
+// its runs follow the branch. It is an error if the repository has no such ref.
+func (o *Start) PinCommit(t *tasks.Task, note func(string)) error {
+	if t.URL == "" {
+		return nil
+	}
+
+	repository, err := git.URL(t.URL)
+	if err != nil {
+		return err
+	}
+	names, err := git.RefNames(t.Ref)
+	if err != nil || len(names) == 0 || o.Every != "" {
+		return err
+	}
+
+	commit, digest, err := remoteCommit(repository, names)
+	switch {
+	case commit != "":
+		pin(t, commit, digest)
+	case git.MayBeID(t.Ref): // only a worker's mirror can complete it, and it does not move
+	case err != nil:
+		note(fmt.Sprintf("this host cannot read %s, so each task gets the commit that %s names when it starts; give -ref a full commit id to run only one",
+			repository, cmp.Or(t.Ref, "HEAD")))
+	case t.Ref == "" || t.Ref == "HEAD":
+		return fmt.Errorf("repository %.200s: it has no commits, or its HEAD leads nowhere; name a branch, tag or commit", repository)
+	default:
+		return fmt.Errorf("repository %.200s: it has no branch, tag or commit %q", repository, tasks.Shorten(t.Ref, 80))
+	}
+	return nil
+}
+
+// pin gives a task a commit in place of its ref, and asks the workers for current branches and tags all the same.
+func pin(t *tasks.Task, commit, digest string) {
+	t.Ref = commit
+
+	metadata := map[string]string{git.PinnedKey: digest}
+	maps.Copy(metadata, t.Metadata)
+	t.Metadata = metadata
+}
+
+// remoteCommit returns the commit of the first of the names that a repository has, or "". digest changes with any
+// branch or tag.
+func remoteCommit(repository string, names []string) (commit, digest string, err error) {
+	const peeled = "^{}" // the ending of the name for the commit of an annotated tag
+
+	var wanted []string
+	for _, name := range names {
+		wanted = append(wanted, name+peeled, name)
+	}
+	list, err := askGit("ls-remote", "--", repository, "HEAD", "refs/heads/*", "refs/tags/*")
+	if err != nil {
+		return "", "", err
+	}
+
+	sum := sha256.Sum256([]byte(list))
+	digest = hex.EncodeToString(sum[:8])
+
+	ids := map[string]string{}
+	for line := range strings.Lines(list) {
+		id, name, _ := strings.Cut(strings.TrimRight(line, "\r\n"), "\t") // a name may end with a Unicode space
+		ids[name] = id
+	}
+
+	for _, name := range wanted {
+		if id := ids[name]; id != "" {
+			return id, digest, nil
+		}
+	}
+	return "", digest, nil
+}
+
+// askGit runs git with the user's configuration and without prompts, and returns its standard output.
+func askGit(args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
+	defer cancel()
+
+	// The user's own GIT_SSH_COMMAND comes later, and so replaces this one.
+	env := append([]string{"GIT_SSH_COMMAND=ssh -oBatchMode=yes -oConnectTimeout=8"}, os.Environ()...)
+
+	cmd := exec.CommandContext(ctx, "git", args...)
+	cmd.Env = append(env, "GIT_TERMINAL_PROMPT=0", "GIT_ASKPASS=", "GCM_INTERACTIVE=never")
+	cmd.WaitDelay = time.Second
+	out, err := cmd.Output()
+	return string(out), err
+}

@@ -1,0 +1,100 @@
+package jobflags
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// SetupOptions are the values of the flags of a setup, apart from its files.
+type SetupOptions struct {
+	Line    string
+	Timeout time.Duration
+	copy    bool
+}
+
+// Errors about -setup and -setup-in.
+var (
+	ErrSetupInDiffers = errors.New("one setup serves all tasks, so its files have no replacement strings; send the file of an input with -in")
+	errSetupInAlone   = errors.New("-setup-in needs -setup, the line that reads these files; to send a file to the task, use -in")
+)
+
+// setupFlags defines the flags of a setup.
+func (o *Job) setupFlags(f *cmdflag.Set) {
+	f.Text(&o.Setup.Line, "setup", "run the shell `LINE` once on each worker, such as 'npm ci'; each task starts in its own copy of the directory in which LINE has run. Workers on which it fails get no tasks. To read its output: scagent logs -stream setup")
+	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "give the setup only `FILE|GLOB[:NAME]`, which may be a directory, so that it runs again only when these change; tasks get them too (repeatable; default: all -in that the tasks share, and the commit of -git)")
+	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION` (default: that of -timeout)")
+	f.Bool(&o.Setup.copy, "setup-copy", "give each task a plain copy of the setup in place of an overlay; slower, but ssh, set-id programs and docker run -v work in it")
+}
+
+// AddSetupInput reads a value of -setup-in, as AddInput and AddJobInput do. It needs the jobs of -after.
+func (o *Job) AddSetupInput(s string) error {
+	if o.AddJobInput(s, PlainWord) {
+		o.JobInputs[len(o.JobInputs)-1].ForSetup = true
+		return nil
+	}
+	return o.addInputTo(&o.SetupInputs, s)
+}
+
+// PlainWord returns a word without replacement strings.
+func PlainWord(s string) replacement.Word { return replacement.Word{{Text: s}} }
+
+// CheckSetupLine rejects a -setup that has no command.
+func (o *Job) CheckSetupLine() error {
+	if o.Flags.IsSet("setup") && strings.TrimSpace(o.Setup.Line) == "" {
+		return errors.New("-setup is empty; want a line for the shell, such as 'npm ci'")
+	}
+	return nil
+}
+
+// checkSetup rejects flags that contradict -setup.
+func (o *Job) checkSetup() error {
+	if err := o.CheckSetupLine(); err != nil {
+		return err
+	}
+
+	hasSetup := o.Setup.Line != ""
+	functions := o.Flags.Given("js", "func")
+	switch {
+	case !hasSetup && o.Flags.IsSet("setup-in") && !o.hasTaskFile():
+		return errSetupInAlone
+	case hasSetup && len(functions) > 0:
+		return fmt.Errorf("-setup and %s exclude each other: a function has no work directory to set up; run a command", functions[0])
+	case hasSetup && o.Flags.IsSet("dir"):
+		return errors.New("-setup and -dir exclude each other: a task runs in its copy of the directory that was set up; leave out -dir")
+	}
+	return nil
+}
+
+// setSetup sets the fields of the task's setup, apart from its files.
+func (o *Job) setSetup(t *tasks.Task) error {
+	if o.Setup.Line != "" {
+		if t.Setup == nil {
+			t.Setup = &tasks.Setup{}
+		}
+		t.Setup.Line = o.Setup.Line
+	}
+
+	hasFiles := o.Flags.IsSet("setup-in")
+	switch {
+	case t.Setup != nil:
+		t.Setup.Apart = t.Setup.Apart || hasFiles
+		t.Setup.Timeout = cmp.Or(o.Setup.Timeout, t.Setup.Timeout)
+		t.Setup.Copy = t.Setup.Copy || o.Setup.copy
+	case hasFiles:
+		return errSetupInAlone
+	default:
+		return o.checkWithoutSetup()
+	}
+
+	if hasFiles && t.URL != "" {
+		t.Setup.WithoutCommit = true
+	}
+	return nil
+}

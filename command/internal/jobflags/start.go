@@ -1,0 +1,135 @@
+package jobflags
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// Start says when a job starts, and whether the command waits for it.
+type Start struct {
+	Detach bool
+	keepAt string // api.KeepHere, or empty
+
+	after, afterAny []string // ids, or their ends
+	At, Every       string
+	JobInputs       []JobInput
+	jobs            map[string]tasks.ID // by their text, see FindJobs
+	awaited         map[string]bool     // after and afterAny, see waitsFor
+}
+
+// JobInput is -in ID:PATTERN.
+type JobInput struct {
+	Job      string
+	Pattern  replacement.Word
+	ForSetup bool
+}
+
+// LastingFlag returns a flag with which the job needs an agent beyond the command, or "". Flags that detach come first.
+func (o *Job) LastingFlag() string {
+	flags := o.Flags.Given("at", "every")
+	if isImplied := o.Flags.IsSet("key") && !o.Flags.IsSet("detach"); o.Detach && !isImplied {
+		flags = append(flags, "-detach")
+	}
+	if o.RunOptions.Reuse {
+		flags = append(flags, "-reuse")
+	}
+	return cmp.Or(append(flags, o.Flags.Given("after", "after-any", "key", "out-temp", "keep-failed")...)...)
+}
+
+// StartFlags defines the flags of Start.
+func (o *Job) StartFlags(f *cmdflag.Set) {
+	f.StartGroup("When")
+	f.Words(&o.after, "after", "start when the tasks or runs `ID,…` have ended with 0; if one has not, this job is cancelled. An ID may be last, or the -name of a job. -in ID:GLOB gives it their files (repeatable)")
+	f.Words(&o.afterAny, "after-any", "start when the tasks or runs `ID,…` have ended in any way (repeatable)")
+	f.Text(&o.At, "at", "start at `TIME|+DURATION`, such as 22:00, 2026-12-24T06:00 or +2h, in the time zone of this host. Implies -detach")
+	f.Text(&o.Every, "every", "repeat the job at `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A run is skipped if the previous one has not ended. Implies -detach")
+	f.Text(&o.RunOptions.Key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
+}
+
+// DetachFlag defines -detach and -keep.
+func (o *Start) DetachFlag(f *cmdflag.Set) {
+	f.Bool(&o.Detach, "detach", "print the id, and do not wait for the end; tasks start only while this host is on, unless the pool has keepers. Files of -out are kept for 7 days: scagent fetch ID")
+	f.Choice(&o.keepAt, "keep", "keep a detached job `here`, on this host, even if the pool has keepers")
+}
+
+// CheckStart checks the flags of Start. The agent checks times and ids.
+func (o *Job) CheckStart() error {
+	for _, flag := range o.Flags.Given("at", "every", "key") {
+		if o.valueOf(flag) == "" {
+			return fmt.Errorf("%s is empty; give it a value, or leave it out", flag)
+		}
+	}
+	o.Detach = o.Detach || o.At != "" || o.Every != ""
+	return nil
+}
+
+// WarnOfUnknownZone prints a warning if the times of a job are in a substitute for the zone of this host.
+func WarnOfUnknownZone(e *cmdutil.Env, job *api.OptionsSpec) {
+	if !calendar.DependsOnZone(job.At, job.Every) {
+		return
+	}
+
+	substitute, warning := calendar.FindLocalZone()
+	if warning != nil && job.Zone == substitute {
+		e.Note("%s", printable.Text(warning.Error()))
+	}
+}
+
+// AddJobInput takes a value of -in if it names files of an earlier job. parse reads replacement strings.
+func (o *Start) AddJobInput(value string, parse func(string) replacement.Word) (taken bool) {
+	job, pattern, found := strings.Cut(value, ":")
+	if !found || !o.waitsFor(job) {
+		return false
+	}
+	o.JobInputs = append(o.JobInputs, JobInput{Job: job, Pattern: parse(filepath.ToSlash(pattern))})
+	return true
+}
+
+// waitsFor reports whether -after or -after-any names a job. It is called when all flags are parsed.
+func (o *Start) waitsFor(job string) bool {
+	if o.awaited == nil {
+		o.awaited = map[string]bool{}
+		for _, text := range slices.Concat(o.after, o.afterAny) {
+			o.awaited[text] = true
+		}
+	}
+	return o.awaited[job]
+}
+
+// FindJobs finds the ids of -after and -after-any.
+func (o *Start) FindJobs(ctx context.Context, e *cmdutil.Env, c *client.Client) (err error) {
+	o.jobs = map[string]tasks.ID{}
+	for _, text := range slices.Concat(o.after, o.afterAny) {
+		if o.jobs[text], err = jobs.FindID(ctx, e, c, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// JobInputsOf returns the files of earlier jobs for an input of map, or for the task of submit.
+func (o *Start) JobInputsOf(in *replacement.Input) []tasks.JobInput {
+	return lists.Map(o.JobInputs, func(j JobInput) tasks.JobInput {
+		return tasks.JobInput{Job: o.jobs[j.Job], Pattern: j.Pattern.Fill(in, PatternQuoter.Replace), ForSetup: j.ForSetup}
+	})
+}
+
+// IDsOf returns the ids of jobs, after FindJobs.
+func (o *Start) IDsOf(jobs []string) []tasks.ID {
+	return lists.Map(jobs, func(job string) tasks.ID { return o.jobs[job] })
+}

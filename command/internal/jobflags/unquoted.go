@@ -1,0 +1,41 @@
+package jobflags
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// Unquoted returns advice if the command begins with a file that looks like one more for the last -in. Then
+// the shell has probably replaced a pattern by the names of several files, of which -in takes the first.
+// sure reports that the file is no program.
+func (o *Job) Unquoted() (advice string, sure bool) {
+	isCommand := o.Script == "" && o.Git == "" && !o.CallsFunction()
+	if len(o.Inputs) == 0 || len(o.Operands) == 0 || !isCommand {
+		return "", false
+	}
+	if o.image.entrypoint { // the operands may be only arguments
+		return "", false
+	}
+
+	file := o.Operands[0]
+	in := o.Inputs[len(o.Inputs)-1].Path
+	dir := filepath.Dir(file)
+	ext := filepath.Ext(file)
+	alike := ext != "" && ext == filepath.Ext(in)
+	_, err := os.Stat(file)
+	isUnsentSibling := err == nil && filepath.Dir(in) == dir && !IsSent(file, o.SentFiles())
+	if !isUnsentSibling || !alike && !slices.Contains(o.Operands, "--") {
+		return "", false
+	}
+
+	at, _ := filepath.Abs(file) // with a path, LookPath finds programs outside of PATH
+	_, err = exec.LookPath(at)
+	return fmt.Sprintf("%s is a file here, and was taken as the command; to send several files, quote the pattern: -in %s",
+		printable.Text(tasks.Shorten(file, 200)), printable.Text(tasks.QuoteWord(filepath.Join(dir, "*"+ext)))), alike && err != nil
+}

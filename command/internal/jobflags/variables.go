@@ -1,0 +1,65 @@
+package jobflags
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+)
+
+// EnvFlags defines -env and -secret-env.
+func (o *Environment) EnvFlags(f *cmdflag.Set) {
+	f.Add(cmdflag.FuncValue(o.addEnv), "env", "set the environment variable `K=V|K`; K alone gets its value from the environment of this command, so that process lists do not show it (repeatable)")
+	f.List(&o.secretNames, "secret-env", "pass the variable `K` of this command, such as a token, to the setup and the task. A new value needs no new setup, and errors show *** in its place (repeatable)")
+}
+
+func (o *Environment) addEnv(s string) error {
+	k, v, ok := strings.Cut(s, "=")
+	if k == "" {
+		return errors.New("want NAME=VALUE, or the NAME of a variable that is set here")
+	}
+
+	if !ok {
+		if v, ok = os.LookupEnv(k); !ok {
+			return errors.New("there is no such variable here; want NAME=VALUE, or the NAME of one that is set")
+		}
+	}
+	o.env[k] = v
+	return nil
+}
+
+// CheckSecretEnv checks the names of -secret-env. Its errors quote no unknown name, which may be the secret itself.
+func (o *Environment) CheckSecretEnv() error {
+	for i, name := range o.secretNames {
+		flag := "-secret-env"
+		if len(o.secretNames) > 1 {
+			flag = fmt.Sprintf("-secret-env number %d", i+1)
+		}
+
+		if _, isSet := os.LookupEnv(name); !isSet {
+			return fmt.Errorf("%s names no variable that is set here; export the variable, and give only its name, without $ or a value", flag)
+		}
+		if _, isPlain := o.env[name]; isPlain {
+			return fmt.Errorf("-env and -secret-env both set %s; leave out one of them", name)
+		}
+	}
+	return nil
+}
+
+// Variables returns the variables of -env and those of -secret-env. Each map is nil without its flag.
+func (o *Environment) Variables() (plain, secret map[string]string) {
+	if len(o.env) > 0 {
+		plain = maps.Clone(o.env)
+	}
+
+	if len(o.secretNames) > 0 {
+		secret = map[string]string{}
+	}
+	for _, name := range o.secretNames {
+		secret[name] = os.Getenv(name)
+	}
+	return plain, secret
+}

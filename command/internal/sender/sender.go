@@ -1,0 +1,127 @@
+package sender
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/received"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
+)
+
+// Sender is what a command needs to submit a run and to print its events.
+type Sender struct {
+	Env     *cmdutil.Env
+	Client  *client.Client
+	Stop    *cmdutil.Interrupter
+	Builder *taskbuild.Builder
+	Out     *follow.Streams
+	Hint    hints.MissingFiles
+
+	agentRelease func() (release.Number, error) // it asks the agent once
+}
+
+// With calls send with a sender that uses this host's agent or, where none runs, an agent that it
+// starts for that time. Unless this is a dry run, the agent has the shared contents of b by then.
+func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(context.Context, *Sender) (int, error)) (int, error) {
+	l := agentcmd.LocalStart{LocalOptions: o.Local, Wait: o.RunOptions.WaitWorkers}
+	if o.Target.Several() || o.AtOnceShare > 0 || o.ImageName() != "" {
+		l.Settle = agentcmd.SettleTime // half a list of members would miss workers, their slots and their platforms
+	}
+	if flag := o.LastingFlag(); flag != "" {
+		l.Refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
+	}
+
+	return cmdutil.Interruptibly(e, func(ctx context.Context, stop *cmdutil.Interrupter) (int, error) {
+		stop.AllowGrace(o.RunOptions.Grace)
+
+		c, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, &l)
+		if err != nil {
+			return 0, err
+		}
+		defer leave()
+
+		c = c.WithSources(o.FileSources()).WithPacking(o.PackingText())
+		c.Notify() // sends nothing: later streams include notices for the user
+		if err := o.FindJobs(ctx, e, c); err != nil {
+			return 0, err
+		}
+
+		if err := o.FetchImage(ctx, e, c); err != nil {
+			return 0, err
+		}
+
+		defer b.Release()
+		if !o.DryRun || b.Sum != nil { // with -reuse, only the sums are made
+			if err := b.Upload(ctx, c); err != nil {
+				return 0, err
+			}
+		}
+
+		return send(ctx, &Sender{
+			Env:     e,
+			Client:  c,
+			Stop:    stop,
+			Builder: b,
+			Out:     follow.NewStreams(e),
+			Hint:    hints.NewMissingFiles(o, e.Quiet),
+
+			agentRelease: sync.OnceValues(func() (release.Number, error) { return cmdutil.AgentRelease(ctx, c) }),
+		})
+	})
+}
+
+// AgentHas reports whether the agent of this host knows a feature.
+func (s *Sender) AgentHas(f *release.Feature) bool {
+	number, err := s.agentRelease()
+	return err == nil && number.Has(f)
+}
+
+// Cancel stops a run that this command has submitted.
+func (s *Sender) Cancel(ctx context.Context, run tasks.ID) error {
+	detached, err := s.Client.CancelUnlessDetached(ctx, run, tasks.StopCancel)
+	if detached {
+		return errors.New("the job is detached")
+	}
+	return err
+}
+
+// WriteResults is transfer.WriteResults. The files of a detached job stay with the agent too.
+func (s *Sender) WriteResults(ctx context.Context, t *api.TaskStatus, write func() ([]string, error)) (notes []string, err error) {
+	if s.Stop.Detached() {
+		notes, err = write()
+		notes = transfer.NotesBeyondError(t, notes)
+	} else {
+		notes, err = transfer.WriteResults(ctx, s.Client, t, write)
+	}
+
+	if err == nil {
+		received.Add(t)
+	}
+	return notes, err
+}
+
+// OpenFeeder begins a batch, which outlasts a restart of the agent if it can.
+func (s *Sender) OpenFeeder(ctx context.Context, r api.BatchRequest) (*follow.Feeder, error) {
+	r.Rejoinable = !r.InMemory && s.AgentHas(release.Rejoining)
+	r.Detachable = r.Detachable && r.Rejoinable
+	return follow.OpenFeeder(ctx, s.Client, r, func(run tasks.ID) *transfer.Resumer { return s.NewResumer(run, follow.SubmitterPatience) })
+}
+
+// NewResumer returns what waits for the agent of a run that this command has submitted. A signal ends the wait.
+func (s *Sender) NewResumer(run tasks.ID, patience time.Duration) *transfer.Resumer {
+	r := follow.NewResumer(s.Env, run, patience)
+	r.GivesUp = s.Stop.Signalled
+	return r
+}
