@@ -106,7 +106,11 @@ func (r *recorder) recording(next http.Handler) http.Handler {
 		next.ServeHTTP(w, req)
 
 		sources, _ := url.QueryUnescape(req.Header.Get(schema.SourcesHeader))
-		r.add(&r.requests, fmt.Sprintf("sources %q, packing %q\n%s", sources, req.Header.Get(schema.PackingHeader), strings.TrimSpace(body.String())))
+		head := fmt.Sprintf("sources %q, packing %q\n", sources, req.Header.Get(schema.PackingHeader))
+		if syntax := req.Header.Get(schema.SyntaxHeader); syntax != "" {
+			head += "syntax " + syntax + "\n"
+		}
+		r.add(&r.requests, head+strings.TrimSpace(body.String()))
 	})
 }
 

@@ -170,9 +170,13 @@ type Options struct {
 	// FirstHost is the first name of the host of Owner, if that has another name now. Agents set it, so that results and
 	// checkpoints keep their keys.
 	FirstHost string `codec:",omitempty"`
+
+	// Syntax says how scagent map has read the replacement strings of a batch, so that a retry reads its command alike. It is
+	// the text of a replacement.Syntax. Default: braces.
+	Syntax string `codec:",omitempty"`
 }
 
-// MaxPackingBytes limits Options.Packing.
+// MaxPackingBytes limits Options.Packing and Options.Syntax.
 const MaxPackingBytes = 4 << 10
 
 // DetachedWait is how long detached tasks of scagent submit and map wait for a first worker.

@@ -27,6 +27,7 @@ type Client struct {
 	byJob   bool                // see ByJob
 	sources string              // see WithSources
 	packing string              // see WithPacking
+	syntax  string              // see WithSyntax
 	view    string              // see WithView
 	owner   *ownership.Identity // see OwnedBy; nil: all
 

@@ -36,6 +36,13 @@ func (c *Client) WithPacking(text string) *Client {
 	return &own
 }
 
+// WithSyntax is WithPacking for tasks.Options.Syntax.
+func (c *Client) WithSyntax(text string) *Client {
+	own := *c
+	own.syntax = text
+	return &own
+}
+
 // WithView returns a client that asks for a view of the events of runs, see schema.ViewHeader. Both clients share their connections.
 func (c *Client) WithView(view string) *Client {
 	own := *c

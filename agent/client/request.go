@@ -64,6 +64,9 @@ func (c *Client) newRequest(ctx context.Context, method, path string, query url.
 	if c.packing != "" && method == http.MethodPost {
 		header.Set(schema.PackingHeader, c.packing)
 	}
+	if c.syntax != "" && method == http.MethodPost {
+		header.Set(schema.SyntaxHeader, c.syntax)
+	}
 	if c.view != "" {
 		header.Set(schema.ViewHeader, c.view)
 	}

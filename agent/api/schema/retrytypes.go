@@ -70,6 +70,8 @@ type RetryPreview struct {
 	Drafts map[uint32]tasks.Draft `json:"drafts,omitempty"`
 	// Packing is the newest text of PackingHeader that the job has.
 	Packing string `json:"packing,omitempty"`
+	// Syntax is the newest text of SyntaxHeader that a batch has.
+	Syntax string `json:"syntax,omitempty"`
 	// Checkpoint has the paths of the checkpoints of these tasks, up to about 10,000.
 	Checkpoint []string `json:"checkpoint,omitempty"`
 	// UsesImageConfig says that a new image needs its configuration, because a task may have entrypoint or own_home.
@@ -110,6 +112,9 @@ const SourcesHeader = "Scagent-Sources"
 // PackingHeader says how the directories of a submission or a retry were packed. It has tasks.Options.Packing. Older agents
 // ignore it.
 const PackingHeader = "Scagent-Packing"
+
+// SyntaxHeader says how the replacement strings of a batch are read. It has tasks.Options.Syntax. Older agents ignore it.
+const SyntaxHeader = "Scagent-Syntax"
 
 // CodeNotRepeatable is the error code for tasks that the API cannot submit again.
 const CodeNotRepeatable = "not_repeatable"

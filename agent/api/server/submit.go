@@ -56,7 +56,11 @@ func (h *handler) readSubmission(w http.ResponseWriter, r *http.Request) (s jobs
 }
 
 func provenanceOf(r *http.Request) jobs.Provenance {
-	return jobs.Provenance{Sources: r.Header.Get(schema.SourcesHeader), Packing: r.Header.Get(schema.PackingHeader)}
+	return jobs.Provenance{
+		Sources: r.Header.Get(schema.SourcesHeader),
+		Packing: r.Header.Get(schema.PackingHeader),
+		Syntax:  r.Header.Get(schema.SyntaxHeader),
+	}
 }
 
 func (h *handler) reusable(w http.ResponseWriter, r *http.Request) error {

@@ -27,6 +27,7 @@ var bodyHeaders = []string{
 	schema.CommandHeader,
 	schema.SourcesHeader,
 	schema.PackingHeader,
+	schema.SyntaxHeader,
 }
 
 // Request is a request of the HTTP API for another node.

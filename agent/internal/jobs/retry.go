@@ -154,7 +154,7 @@ func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none 
 func withFirstTask(s tasks.Submission, batch *master.Repetition, c *retryChanges) tasks.Submission {
 	s.Target.N = 0 // a batch stores 1, which a submission may not have together with names
 	for i, t := range batch.Tasks {
-		replaceCommand(&t, i, c.Argv)
+		replaceCommand(&t, i, c.Argv, c.syntax)
 		s.Task = t
 		s.Task.Draft = nil
 		break
@@ -267,7 +267,7 @@ func filesGone(err error) error {
 // addRepeated adds the changed tasks of a retry to its batch.
 func (svc *Service) addRepeated(ctx context.Context, b schema.Batch, again *master.Repetition, c *retryChanges) error {
 	for index, t := range again.Tasks {
-		if err := svc.changeTask(ctx, &t, index, c); err != nil {
+		if err := svc.changeInput(ctx, &t, index, c); err != nil {
 			return filesGone(err)
 		}
 		if _, err := b.AddAt(ctx, index, &t); err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -21,6 +20,8 @@ type retryChanges struct {
 	target     *master.TargetChange // nil: the target stays
 	files      *replacedInputs      // nil: there are none for all tasks
 	setupFiles *replacedInputs      // nil: there are none
+
+	syntax replacement.Syntax // of a batch, after changeBatchOptions
 }
 
 // changeTarget applies the changes of a retry to the target of a batch or a schedule. It rejects a target that no worker
@@ -103,24 +104,12 @@ func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c
 	}
 
 	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
-	if err := c.changeImage(&s.Task); err != nil {
-		return err
-	}
-	if err := c.applyShared(&s.Task); err != nil {
-		return filesGone(err)
-	}
-	if err := (&converter{ctx: ctx, b: svc.backend}).settle(&s.Task); err != nil {
-		return filesGone(err)
-	}
-
 	if c.Argv != nil {
-		if s.Task.Kind != tasks.Command && s.Task.Kind != tasks.Git {
-			return schema.BadRequest("argv is for commands, and the task is of kind %s", s.Task.Kind)
-		}
-		s.Task.Argv = rawtext.UnescapeAll(c.Argv)
-		s.Task.Shell = ""
+		setCommand(&s.Task, rawtext.UnescapeAll(c.Argv))
 	}
-	s.Task.By = schema.UserOf(ctx)
+	if err := svc.changeTask(ctx, &s.Task, nil, c); err != nil {
+		return filesGone(err)
+	}
 
 	s.Options.Detached = true
 	s.Options.Owner = retryOwner(ctx, &s.Options)
@@ -132,6 +121,7 @@ func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c
 func (c *retryChanges) changeBatchOptions(ctx context.Context, o *tasks.Options) (err error) {
 	o.Owner = retryOwner(ctx, o)
 	c.addTo(o)
+	c.syntax = replacement.ParseSyntax(o.Syntax)
 	if c.Argv != nil {
 		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: rawtext.UnescapeAll(c.Argv)}).TypedLine()
 	}
@@ -163,22 +153,27 @@ func retryOwner(ctx context.Context, job *tasks.Options) string {
 	return cmp.Or(job.Owner, CallerOf(ctx))
 }
 
-// changeTask applies the changes of a retry to a task of a batch.
-func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
+// changeInput applies the changes of a retry to a task of a batch.
+func (svc *Service) changeInput(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
 	if err := svc.completeDraft(ctx, t, index, c); err != nil {
 		return err
 	}
 
-	replaceCommand(t, index, c.Argv)
-	if err := c.changeImage(t); err != nil {
-		return err
-	}
-	t.By = schema.UserOf(ctx)
+	replaceCommand(t, index, c.Argv, c.syntax)
 	if t.Origin != nil && (len(c.On) > 0 || c.Where != "") {
 		t.Origin.On = ""
 	}
+	return svc.changeTask(ctx, t, c.TaskFiles[index], c)
+}
 
-	own, err := newReplacedInputs(ctx, svc.backend, c.TaskFiles[index])
+// changeTask applies the changes of a retry to any task that has its new command. ownFiles may be nil.
+func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, ownFiles *schema.RetryFiles, c *retryChanges) error {
+	t.By = schema.UserOf(ctx)
+	if err := c.changeImage(t); err != nil {
+		return err
+	}
+
+	own, err := newReplacedInputs(ctx, svc.backend, ownFiles)
 	if err != nil {
 		return err
 	}
@@ -189,50 +184,4 @@ func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, index uint32,
 		return err
 	}
 	return (&converter{ctx: ctx, b: svc.backend}).settle(t)
-}
-
-// inputOf returns the input of a task of a batch, and the names of its values.
-func inputOf(t *tasks.Task, index uint32) (in *replacement.Input, names []string) {
-	origin := cmp.Or(t.Origin, &tasks.Origin{})
-	in = &replacement.Input{Text: t.InputText, Seq: cmp.Or(origin.Seq, int(index)+1), Values: origin.Values}
-	if in.Values != nil {
-		in.Text = strings.Join(in.Values, "\t")
-	}
-	in.Columns = each(replacement.AllValues(in), func(v string) []string { return []string{v} })
-	return in, origin.Names
-}
-
-// replaceCommand gives the task of an input another command, in which replacement strings stand for the input.
-// Without argv the task keeps its command.
-func replaceCommand(t *tasks.Task, index uint32, argv []string) {
-	if argv == nil {
-		return
-	}
-
-	in, names := inputOf(t, index)
-	t.Kind = tasks.Command
-	if t.URL != "" {
-		t.Kind = tasks.Git
-	}
-	t.Callee = nil
-	t.Interpreter = ""
-	t.Shell = ""
-	t.Name = ""
-	t.Source = ""
-	t.Argv = nil
-	t.Args = nil
-	t.Content = nil
-
-	takesInput := t.Origin != nil && t.Origin.Separate
-	r := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: names}
-	for _, s := range rawtext.UnescapeAll(argv) {
-		word := r.Parse(s)
-		takesInput = takesInput || word.HasReplacement()
-		t.Argv = append(t.Argv, word.Arguments(in)...)
-	}
-	if !takesInput {
-		t.Argv = append(t.Argv, replacement.AllValues(in)...)
-	}
-
-	t.UsesSlot = t.UsesSlot || slices.ContainsFunc(argv, func(s string) bool { return strings.Contains(s, tasks.SlotMark) })
 }

@@ -45,14 +45,14 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 	}
 	if errors.Is(err, master.ErrNothingToRepeat) && !withInputs {
 		if run, _ := svc.runOf(id); run != nil && run.Every() != "" { // no task of a schedule fails, but a retry runs it
-			return schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing, UsesImageConfig: true}, nil
+			return schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing, Syntax: run.Options.Syntax, UsesImageConfig: true}, nil
 		}
 	}
 	if err != nil {
 		return none, svc.unknown(id, err)
 	}
 
-	preview := schema.RetryPreview{Packing: again.Options.Packing, Drafts: map[uint32]tasks.Draft{}}
+	preview := schema.RetryPreview{Packing: again.Options.Packing, Syntax: again.Options.Syntax, Drafts: map[uint32]tasks.Draft{}}
 	sent := newSentFiles(svc.backend, again.Options.Sources)
 	for index, t := range again.Tasks {
 		if err := sent.addTask(&t); err != nil {

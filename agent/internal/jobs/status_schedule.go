@@ -139,7 +139,7 @@ func (svc *Service) scheduleChanges(ctx context.Context, schedule *master.Run, c
 	}
 
 	changeInput := func(index uint32, t *tasks.Task) error {
-		return filesGone(svc.changeTask(ctx, t, index, c))
+		return filesGone(svc.changeInput(ctx, t, index, c))
 	}
 	return master.Changes{Run: changeRun, Input: changeInput}
 }

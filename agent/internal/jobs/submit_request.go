@@ -66,10 +66,10 @@ func (s *Submission) header() http.Header {
 	return header
 }
 
-// Provenance says where the files of a job come from. Its fields are those of tasks.Options.
-type Provenance struct{ Sources, Packing string }
+// Provenance says where the files of a job come from, and how its words were read. Its fields are those of tasks.Options.
+type Provenance struct{ Sources, Packing, Syntax string }
 
-// addTo adds the sources to those of a job, and replaces its packing unless the new one is missing or too long.
+// addTo adds the sources to those of a job, and replaces each other text unless the new one is missing or too long.
 func (p Provenance) addTo(o *tasks.Options) {
 	sources := tasks.ParseSources(o.Sources)
 	maps.Copy(sources, tasks.ParseSources(p.Sources))
@@ -78,10 +78,13 @@ func (p Provenance) addTo(o *tasks.Options) {
 	if p.Packing != "" && len(p.Packing) <= tasks.MaxPackingBytes {
 		o.Packing = p.Packing
 	}
+	if p.Syntax != "" && len(p.Syntax) <= tasks.MaxPackingBytes {
+		o.Syntax = p.Syntax
+	}
 }
 
 func (p Provenance) header() http.Header {
-	return http.Header{schema.SourcesHeader: {p.Sources}, schema.PackingHeader: {p.Packing}}
+	return http.Header{schema.SourcesHeader: {p.Sources}, schema.PackingHeader: {p.Packing}, schema.SyntaxHeader: {p.Syntax}}
 }
 
 // parseOptions returns the options of a new job, with its submitter. ctx is that of the request.

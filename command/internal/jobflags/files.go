@@ -30,8 +30,7 @@ type Files struct {
 	gitignore bool
 	omit      *omit.Filter // see filter
 
-	inputNames  map[listedName]bool // see addInputTo
-	typedInputs []typedInput
+	inputNames map[listedName]bool // see addInputTo
 }
 
 // AddInput reads FILE[:NAME]. The last colon separates the two, unless a file has the whole text
@@ -88,7 +87,6 @@ func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 		o.inputNames = map[listedName]bool{}
 	}
 	o.inputNames[listed] = true
-	o.typedInputs = append(o.typedInputs, typedInput{list, s})
 	*list = append(*list, in)
 	return nil
 }

@@ -24,6 +24,9 @@ type InputPath struct {
 	From, To replacement.Word // To is the path on the other host; empty: the same path
 	Grouped  bool             // From names a file for each of the inputs that -N gives a task
 	Mode     outputs.Mode     // of a result
+
+	// MayBeJoined makes a Grouped path one name if a file here has the name with all values, such as "a b.txt".
+	MayBeJoined bool
 }
 
 // SplitPath splits w, the value of a flag, at the last colon that is not part of an input.
@@ -70,9 +73,17 @@ func (f InputPath) IsPattern() bool {
 	return slices.ContainsFunc(f.From, func(p replacement.Part) bool { return strings.ContainsAny(p.Text, `*?[\`) })
 }
 
+// IsFileWord reports whether a value of -in, with -N, is one of replacement.Syntax.FileWords.
+func (f InputPath) IsFileWord() bool {
+	hasAllValues := len(f.From.Split(replacement.InputOf([]string{"a", "b"}, 1))) > 1
+	return hasAllValues && !f.From.IsReplacement() && !f.IsPattern() && len(f.To) == 0
+}
+
 // Inputs returns an input for each file that the path names for a task.
 func (f InputPath) Inputs(in *replacement.Input) []*replacement.Input {
 	switch {
+	case f.MayBeJoined && Exists(f.From.Fill(in, replacement.AsIs)):
+		return []*replacement.Input{in}
 	case f.Grouped && f.From.LacksValue(in):
 		return nil
 	case f.Grouped || f.From.IsReplacement():

@@ -1,6 +1,9 @@
 package jobflags
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/transfer"
 )
@@ -13,11 +16,23 @@ func (o *Files) filter() *omit.Filter {
 	return o.omit
 }
 
-// PackLike makes a retry name and pack its files as the job did. Its own -exclude adds patterns.
-func (o *Files) PackLike(job omit.Record) error {
-	o.omit = omit.New(o.Exclude, job)
-	o.Relative = job.Relative
-	return o.rereadInputs()
+// PackLike makes a retry name and pack its files as the job did. Its own -exclude adds patterns. The values of -in and
+// -setup-in replace the earlier ones.
+func (o *Files) PackLike(job omit.Record, in, setupIn []string) error {
+	*o = Files{Relative: job.Relative, Exclude: o.Exclude, omit: omit.New(o.Exclude, job)}
+
+	var err error
+	for _, value := range in {
+		err = cmp.Or(err, o.addInputTo(&o.Inputs, value))
+	}
+	for _, value := range setupIn {
+		err = cmp.Or(err, o.addInputTo(&o.SetupInputs, value))
+	}
+
+	if err != nil && o.Relative {
+		return fmt.Errorf("the job was submitted with -relative: %w", err)
+	}
+	return err
 }
 
 // Packing returns the record of how a job is packed. shared has the files that all its tasks get.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -18,33 +17,6 @@ func keepPath(in *transfer.InputFile) error {
 	in.Name = in.Path
 	if in.Pattern != "" {
 		in.Name, _ = transfer.SplitPattern(in.Pattern)
-	}
-	return nil
-}
-
-// typedInput is a value of -in or -setup-in, and the list of its flag.
-type typedInput struct {
-	list  *[]transfer.InputFile
-	value string
-}
-
-// rereadInputs names the inputs, now that Relative is known. An error is a cmdutil.UsageError.
-func (o *Files) rereadInputs() error {
-	typed := o.typedInputs
-	o.typedInputs = nil
-	o.NamesFollow = false
-	o.inputNames = nil
-	o.Inputs = nil
-	o.SetupInputs = nil
-
-	for _, in := range typed {
-		err := o.addInputTo(in.list, in.value)
-		if err != nil && o.Relative {
-			err = fmt.Errorf("the job was submitted with -relative: %w", err)
-		}
-		if err != nil {
-			return cmdutil.UsageError{Err: err}
-		}
 	}
 	return nil
 }

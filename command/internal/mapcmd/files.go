@@ -50,6 +50,7 @@ type rawFlag struct {
 func (o *mapOptions) readRaw() error {
 	raw := o.raw
 	o.raw = nil
+	o.findFileWords(raw)
 	for _, r := range raw {
 		if err := o.readFlag(&r); err != nil {
 			return fmt.Errorf("-%s is %q; %w", r.name, tasks.Shorten(r.value, 80), err)
@@ -152,7 +153,10 @@ func (p *perInput) passesInput(width int) bool {
 // newInputPath returns the path for the value of -in or -out, of which w is the parsed form.
 func (o *mapOptions) newInputPath(flag string, w replacement.Word) jobflags.InputPath {
 	f := jobflags.SplitPath(flag, w)
-	f.Grouped = o.namesEachInput(f.From)
+
+	file, _, _ := strings.Cut(flag, ":")
+	f.MayBeJoined = slices.Contains(o.fileWords, file) && slices.Contains(o.Operands, file)
+	f.Grouped = f.MayBeJoined || o.namesEachInput(f.From)
 	return f
 }
 

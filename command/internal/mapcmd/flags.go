@@ -45,6 +45,7 @@ type mapOptions struct {
 	stdinAgain io.Reader // see secondReader
 	raw        []rawFlag
 	each       perInput
+	fileWords  []string           // see replacement.Syntax
 	builder    *taskbuild.Builder // readShared sets it
 	reuser     *sender.Reuser     // nil without -reuse
 

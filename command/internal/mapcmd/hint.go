@@ -65,7 +65,7 @@ func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int)
 	}
 
 	return words, typed, func(i int) string {
-		if words[i] != job.Text && (each == nil || !each[i].HasReplacement()) {
+		if words[i] != job.Text && (each == nil || !each[min(i, len(each)-1)].HasReplacement()) {
 			return hints.HowToSend(words[i])
 		}
 

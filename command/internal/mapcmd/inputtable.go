@@ -407,32 +407,6 @@ func (o *shape) width() int {
 	return n
 }
 
-// parseWord parses a text with the replacement strings of these options. With -colsep and -header they
-// are known after open.
-func (o *mapOptions) parseWord(s string) replacement.Word { return o.parser().Parse(s) }
-
-// parser returns the parser for the replacement strings of these options.
-func (o *mapOptions) parser() *replacement.Parser {
-	r := &replacement.Parser{Left: "{", Right: "}", Width: o.width()}
-	if o.table != nil {
-		r.Names = o.table.names
-	}
-
-	if o.standIn != "" {
-		r.Whole = o.standIn
-		r.Left = ""
-		r.Right = ""
-
-		half := len(o.standIn) / 2
-		isBracketPair := half > 0 && strings.Trim(o.standIn[:half], "([{<") == "" && strings.Trim(o.standIn[half:], ")]}>") == ""
-		if isBracketPair {
-			r.Left = o.standIn[:half]
-			r.Right = o.standIn[half:]
-		}
-	}
-	return r
-}
-
 // array is the numbers of -array.
 type array struct{ from, to, step int }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/sender"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -58,6 +59,10 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	return sender.With(e, &o.Job, o.builder, func(ctx context.Context, s *sender.Sender) (int, error) {
 		if err := s.CheckPatterns(&o.Target); err != nil {
 			return 0, err
+		}
+
+		if s.AgentHas(release.StoredSyntax) {
+			s.Client = s.Client.WithSyntax(o.syntaxText())
 		}
 
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now

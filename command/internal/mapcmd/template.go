@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -49,7 +50,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 
 	found := false
 	for _, operand := range operands {
-		w := o.parseWord(operand)
+		w := o.syntax().Argument(operand, jobflags.Exists)
 		if p.name != "" && !w.IsReplacement() {
 			w = replacement.Word{{Text: operand}} // JSON has braces of its own
 		}

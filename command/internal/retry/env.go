@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -20,8 +19,7 @@ func (o *retryOptions) envFlags(f *cmdflag.Set) {
 	flag := f.Std.Lookup("env")
 	set := flag.Value.Set
 	flag.Value = cmdflag.FuncValue(func(s string) error {
-		parser := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt}
-		if parser.Parse(s).HasReplacement() {
+		if replacement.UnknownSyntax().OccursIn(s) {
 			return errors.New("a retry gives all tasks one value, without replacement strings; to pass braces, export the variable and give only its name")
 		}
 		return set(s)

@@ -11,26 +11,47 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // sendsDirs reports whether the options of the job may decide which files the retry sends.
-func (o *retryOptions) sendsDirs() bool {
+func (r *retrier) sendsDirs() bool {
 	selects := func(in transfer.InputFile) bool { return in.Pattern != "" || transfer.IsDir(in) }
-	return len(o.perInputs) > 0 || slices.ContainsFunc(o.SentFiles(), selects)
+	return len(r.perInput) > 0 || slices.ContainsFunc(r.o.SentFiles(), selects)
 }
 
 // preview describes the tasks of a job that a retry would run. Without directories to send it only serves a
 // warning, so an error leaves it empty.
 func (r *retrier) preview(ctx context.Context, j *retried) (api.RetryPreview, error) {
-	preview, err := r.client.PreviewRetry(ctx, j.id, len(r.o.perInputs) > 0)
+	preview, err := r.askPreview(ctx, j.id)
 	switch {
-	case !r.o.sendsDirs():
+	case !r.sendsDirs():
 		preview.UsesImageConfig = preview.UsesImageConfig || err != nil // unknown tasks may use it
 		return preview, nil
 	case cmdutil.LacksRoute(err):
 		return preview, cmdutil.OldAgentError{What: "-in of retry", Forwarded: true}
-	case isNothingToRepeat(err) && jobs.IsActiveSchedule(&j.job) && len(r.o.perInputs) == 0: // the agent is older
+	case isNothingToRepeat(err) && jobs.IsActiveSchedule(&j.job) && len(r.perInput) == 0: // the agent is older
 		return preview, nil
+	}
+	return preview, err
+}
+
+// askPreview learns the syntax of a job, and gets the inputs of its tasks if a replacement string needs them.
+func (r *retrier) askPreview(ctx context.Context, id tasks.ID) (api.RetryPreview, error) {
+	hasInputs := slices.ContainsFunc(r.o.in, hasBraces)
+	preview, err := r.client.PreviewRetry(ctx, id, hasInputs)
+
+	r.syntax = replacement.ParseSyntax(preview.Syntax)
+	r.shared, r.perInput = r.o.divideIn(r.syntax)
+
+	switch {
+	case err != nil || hasInputs:
+	case len(r.perInput) > 0:
+		return r.client.PreviewRetry(ctx, id, true)
+	case r.commandMayNameInput():
+		full, _ := r.client.PreviewRetry(ctx, id, true) // it only serves warnings
+		preview.Inputs = full.Inputs
 	}
 	return preview, err
 }
@@ -42,8 +63,8 @@ func isNothingToRepeat(err error) bool { return cmdutil.HasCode(err, api.CodeBad
 // client for the request.
 func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPreview, request *api.RetryRequest) (*client.Client, error) {
 	record := omit.ParseRecord(preview.Packing)
-	if err := r.o.PackLike(record); err != nil {
-		return nil, err
+	if err := r.o.PackLike(record, r.shared, r.o.setupIn); err != nil {
+		return nil, cmdutil.UsageError{Err: err}
 	}
 
 	r.sent = nil
@@ -62,8 +83,8 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 	if request.Drafts, err = r.packDrafts(ctx, j.id, preview.Drafts); err != nil {
 		return nil, err
 	}
-	if len(r.o.perInputs) > 0 {
-		if request.TaskFiles, err = r.packPerInput(ctx, preview.Inputs); err != nil {
+	if len(r.perInput) > 0 {
+		if request.TaskFiles, err = r.packPerInput(ctx, preview); err != nil {
 			return nil, err
 		}
 	}
@@ -75,10 +96,10 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 		r.env.Inform("the agent has no record of the -exclude of %s, so the directories travel without it; if the job had one, cancel the retry and give it again", j.id.Short())
 	}
 
-	request.Files = transfer.WithoutDeletedFiles(request.Files, preview.Files, r.sent)
-	request.SetupFiles = transfer.WithoutDeletedFiles(request.SetupFiles, preview.Files, r.sent)
+	request.Files = transfer.WithoutDeletedFiles(request.Files, preview.Files, shared)
+	request.SetupFiles = transfer.WithoutDeletedFiles(request.SetupFiles, preview.Files, shared)
 
-	cl := r.client.WithSources(transfer.NamedSources(shared))
+	cl := r.client.WithSources(transfer.NamedSources(shared)).WithSyntax(r.extendedSyntax(preview))
 	hasPreview := preview.Files != nil
 	if len(r.o.Exclude) > 0 && hasPreview { // otherwise the job keeps its record
 		cl = cl.WithPacking(r.o.Packing(shared).String())

@@ -23,6 +23,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // Command is "scagent retry".
@@ -31,9 +32,9 @@ var Command = cmdutil.WithAgent(retryFlags, runRetry)
 // retryOptions are the parsed arguments of retry. The operands in Job are the new command.
 type retryOptions struct {
 	jobflags.Job
-	wait      bool
-	perInputs []string // the values of -in that have replacement strings
-	replaces  bool     // the command or an option of the job is replaced
+	wait        bool
+	in, setupIn []string // the values of -in and -setup-in
+	replaces    bool     // the command or an option of the job is replaced
 }
 
 func retryFlags(o *retryOptions, f *cmdflag.Set) {
@@ -216,8 +217,11 @@ type retrier struct {
 	request  api.RetryRequest
 	uploaded []string // hashes
 
-	builder *taskbuild.Builder   // for the current job
-	sent    []transfer.InputFile // the files of -in and -setup-in for the current job
+	// These are for the current job.
+	syntax           replacement.Syntax
+	shared, perInput []string // see divideIn
+	builder          *taskbuild.Builder
+	sent             []transfer.InputFile // the files of -in and -setup-in
 }
 
 // newRetrier prepares the part of the request that is the same for all jobs.
@@ -271,10 +275,8 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, nil
 	}
 
-	r.warnOfBraces(ctx, j.id)
-
 	preview, err := r.preview(ctx, j)
-	if isNothingToRepeat(err) && len(r.o.perInputs) == 0 {
+	if isNothingToRepeat(err) && len(r.perInput) == 0 {
 		r.env.Note("%s", printable.Text(err.Error()))
 		return false, nil
 	}
@@ -282,7 +284,12 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, err
 	}
 
+	r.warnOfWords(&preview)
+
 	request := r.request
+	if slices.Equal(request.On, []string{r.syntax.Whole}) { // as for -on {}
+		request.On = nil
+	}
 	request.Image = preview.Fit(request.Image)
 	cl, err := r.addFiles(ctx, j, &preview, &request)
 	if err != nil {

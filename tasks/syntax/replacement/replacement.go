@@ -23,6 +23,15 @@ type Input struct {
 	Short *Input
 }
 
+// InputOf returns an input in which each value is a column.
+func InputOf(values []string, seq int) *Input {
+	in := &Input{Text: strings.Join(values, "\t"), Values: values, Seq: seq}
+	for i := range values {
+		in.Columns = append(in.Columns, values[i:i+1])
+	}
+	return in
+}
+
 // Word is text with replacement strings in it.
 type Word []Part
 
@@ -106,7 +115,7 @@ var Modifiers = []struct {
 // maxReplacementBytes is the longest text between the braces of a replacement string.
 const maxReplacementBytes = 1000
 
-// Parser finds replacement strings in a text.
+// Parser finds replacement strings in a text. Syntax.Parser makes it.
 type Parser struct {
 	Whole       string   // the string of -I, which stands for the input; may be empty
 	Left, Right string   // the braces of all other strings; empty: there are no others

@@ -1,0 +1,73 @@
+package jobs
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// setCommand makes a task of any kind run a command.
+func setCommand(t *tasks.Task, argv []string) {
+	t.Kind = tasks.Command
+	if t.URL != "" {
+		t.Kind = tasks.Git
+	}
+	t.Argv = argv
+
+	t.SetShell(nil)
+	t.Callee = nil
+	t.Interpreter = ""
+	t.Name = ""
+	t.Source = ""
+	t.Args = nil
+	t.Content = nil
+}
+
+// replaceCommand gives the task of an input another command, in which replacement strings stand for the input.
+// Without argv the task keeps its command.
+func replaceCommand(t *tasks.Task, index uint32, argv []string, syntax replacement.Syntax) {
+	if argv == nil {
+		return
+	}
+
+	texts := rawtext.UnescapeAll(argv)
+	in, names := inputOf(t, index)
+	syntax.Names = names
+	syntax = syntax.ForRetry(in, texts...)
+
+	var filled []string
+	takesInput := t.Origin != nil && t.Origin.Separate
+	for _, text := range texts {
+		word := syntax.Argument(text, func(name string) bool { return namesFile(t, name) })
+		filled = append(filled, word.Arguments(in)...)
+
+		takesInput = takesInput || word.HasReplacement()
+		t.UsesSlot = t.UsesSlot || strings.Contains(word.Fill(&replacement.Input{}, replacement.AsIs), tasks.SlotMark)
+	}
+	if !takesInput {
+		filled = append(filled, replacement.AllValues(in)...)
+	}
+	setCommand(t, filled)
+}
+
+// namesFile reports whether a task has a name among its inputs. For a name within its tree, the command is the evidence.
+func namesFile(t *tasks.Task, name string) bool {
+	isNamed := func(in tasks.Input) bool { return in.Name == path.Clean(name) }
+	return slices.ContainsFunc(t.Inputs, isNamed) || t.Tree != nil && slices.Contains(t.Argv, name)
+}
+
+// inputOf returns the input of a task of a batch, and the names of its values.
+func inputOf(t *tasks.Task, index uint32) (in *replacement.Input, names []string) {
+	origin := cmp.Or(t.Origin, &tasks.Origin{})
+
+	values := origin.Values
+	if values == nil {
+		values = []string{t.InputText}
+	}
+	return replacement.InputOf(values, cmp.Or(origin.Seq, int(index)+1)), origin.Names
+}

@@ -1,0 +1,78 @@
+package retry
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+func inputOf(input *api.RetryInput) *replacement.Input {
+	return replacement.InputOf(rawtext.UnescapeAll(input.Values), input.Seq)
+}
+
+// syntaxFor returns the syntax of a command or a path for the task of an input.
+func (r *retrier) syntaxFor(input *api.RetryInput, texts ...string) replacement.Syntax {
+	syntax := r.syntax
+	syntax.Names = input.Names
+	return syntax.ForRetry(inputOf(input), texts...)
+}
+
+// pathOf reads a value of -in for the task of an input.
+func (r *retrier) pathOf(flag string, input *api.RetryInput) jobflags.InputPath {
+	f := jobflags.SplitPath(flag, r.syntaxFor(input, flag).Parser().Parse(flag))
+	f.Grouped = r.syntax.PerTask > 1
+	f.MayBeJoined = f.Grouped && !f.From.IsReplacement()
+	return f
+}
+
+// extendedSyntax returns the text of the job's syntax with the file words of this retry, or "" if it has none.
+func (r *retrier) extendedSyntax(preview *api.RetryPreview) (text string) {
+	syntax := r.syntax
+	for _, flag := range r.perInput {
+		f := r.pathOf(flag, &preview.Inputs[0])
+		if f.Grouped && f.IsFileWord() && !slices.Contains(syntax.FileWords, flag) {
+			syntax.FileWords = append(syntax.FileWords, flag)
+			text = syntax.String()
+		}
+	}
+	return text
+}
+
+// commandMayNameInput reports whether the new command may have a replacement string or the name of a column.
+func (r *retrier) commandMayNameInput() bool {
+	left := cmp.Or(r.syntax.Parser().Left, r.syntax.Whole)
+	return slices.ContainsFunc(r.o.Operands, func(word string) bool { return strings.Contains(word, "{") || strings.Contains(word, left) })
+}
+
+// warnOfWords prints the warnings of map about the new command, and says where the string of -I is plain text.
+func (r *retrier) warnOfWords(preview *api.RetryPreview) {
+	note := func(text string) { r.env.Note("%s", printable.Text(text)) }
+	whole := r.syntax.Whole
+
+	plain, _ := r.o.Variables()
+	if whole != "" && r.syntax.OccursIn(slices.Collect(maps.Values(plain))...) {
+		note(whole + " is plain text in -env, because a retry gives all tasks one value")
+	}
+
+	if len(preview.Inputs) == 0 { // older agents have no preview, and the retry works without it
+		return
+	}
+	first := &preview.Inputs[0]
+
+	syntax := r.syntaxFor(first, r.o.Operands...)
+	if syntax.Whole != whole && r.syntax.OccursIn(r.o.Operands...) {
+		note("braces stand for the input in this command, so " + whole + " is plain text; for braces as text, submit a new job")
+	}
+
+	syntax.Width = len(first.Values)
+	hints.WarnOfUnknownColumns(syntax.Parser(), r.o.Operands, note)
+	hints.WarnOfInputAsCode(syntax.Parser(), &r.o.Program, note)
+}

@@ -1,0 +1,130 @@
+package replacement
+
+import (
+	"cmp"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Syntax says how the words of a job are read. The job stores it, so that a retry reads them alike. The zero value has braces,
+// and no numbered values.
+type Syntax struct {
+	Whole   string   // the string of -I; empty: {}
+	Width   int      // how many values have numbers
+	PerTask int      // the number of -N
+	Names   []string // of the values; the tasks store them
+
+	// FileWords are values of -in that name a file for each value of a task, such as {}.txt with -N 2.
+	FileWords []string
+
+	// PlainBraces says that Whole has made text of a word such as {} in the command of the job.
+	PlainBraces bool
+}
+
+// String returns the text for tasks.Options.Syntax, such as "n=2&whole=%40&width=2". It is never empty.
+func (s Syntax) String() string {
+	v := url.Values{"width": {strconv.Itoa(s.Width)}, "file": s.FileWords}
+	if s.Whole != "" {
+		v.Set("whole", s.Whole)
+	}
+	if s.PerTask > 0 {
+		v.Set("n", strconv.Itoa(s.PerTask))
+	}
+	if s.PlainBraces {
+		v.Set("braces", "plain")
+	}
+	return v.Encode()
+}
+
+// UnknownSyntax returns the syntax of a job that has stored none. Every number in braces stands for a value.
+func UnknownSyntax() Syntax { return Syntax{Width: math.MaxInt} }
+
+// ParseSyntax reads a text of String. It ignores the parts that it does not understand.
+func ParseSyntax(text string) Syntax {
+	v, _ := url.ParseQuery(text)
+
+	s := UnknownSyntax()
+	if width, err := strconv.Atoi(v.Get("width")); err == nil {
+		s.Width = width
+	}
+	s.Whole = v.Get("whole")
+	s.PerTask, _ = strconv.Atoi(v.Get("n"))
+	s.FileWords = v["file"]
+	s.PlainBraces = v.Get("braces") == "plain"
+	return s
+}
+
+// Parser returns the parser for the replacement strings.
+func (s Syntax) Parser() *Parser {
+	p := &Parser{Whole: s.Whole, Width: s.Width, Names: s.Names}
+	p.Left, p.Right = bracketsOf(cmp.Or(s.Whole, "{}"))
+	return p
+}
+
+// bracketsOf returns the halves of a pair of brackets, such as [[]]. For any other text they are empty.
+func bracketsOf(whole string) (left, right string) {
+	left, right = whole[:len(whole)/2], whole[len(whole)/2:]
+	if left == "" || strings.Trim(left, "([{<") != "" || strings.Trim(right, ")]}>") != "" {
+		return "", ""
+	}
+	return left, right
+}
+
+// OccursIn reports whether one of the texts has a replacement string.
+func (s Syntax) OccursIn(texts ...string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool { return s.Parser().Parse(text).HasReplacement() })
+}
+
+// HidesBraces reports whether the texts have a word such as {} that is plain text only because of Whole.
+func (s Syntax) HidesBraces(texts ...string) bool {
+	for _, text := range texts {
+		for _, part := range s.Parser().Parse(text) {
+			if s.withBraces().OccursIn(part.Text) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (s Syntax) withBraces() Syntax {
+	s.Whole = ""
+	return s
+}
+
+// ForRetry returns the syntax for a command or a path that a retry gives to the task of an input. That is the syntax of the
+// job, except that {} and {1} work in every retry. So after -I @, both "echo @" and "scp {} me@host:" get the input once.
+// Braces stay text only beside Whole, and if they were text in the job, as in "find @ -exec cat {} +".
+func (s Syntax) ForRetry(in *Input, texts ...string) Syntax {
+	s.Width = max(s.Width, len(AllValues(in)))
+
+	bracesAreText := s.PlainBraces && s.OccursIn(texts...)
+	if s.Whole != "" && !bracesAreText && s.HidesBraces(texts...) {
+		return s.withBraces()
+	}
+	return s
+}
+
+// Argument parses an argument of a program. One of the FileWords becomes an argument for each of its files. It stays one
+// argument if isFile knows the name with all values, such as "a b.txt".
+func (s Syntax) Argument(text string, isFile func(name string) bool) Word {
+	w := s.Parser().Parse(text)
+	if !slices.Contains(s.FileWords, text) {
+		return w
+	}
+
+	files := func(in *Input) (names []string) {
+		if joined := w.Fill(in, AsIs); isFile(joined) {
+			return []string{joined}
+		}
+
+		for _, single := range w.Split(in) {
+			names = append(names, w.Fill(single, AsIs))
+		}
+		return names
+	}
+	return Word{{Of: files}}
+}
