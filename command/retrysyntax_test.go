@@ -106,6 +106,8 @@ func TestRetryGivesTheResultOfANewJob(t *testing.T) {
 			{"map -N 2 -in {2}.txt work ::: a b c", "-in {2}.txt", ""},
 			{"map -I @ -in @ work ::: a.txt", "-in @", ""},
 			{"map -I @ -in @ work ::: a.txt", "-in {}", ""},
+			{"map -I lib -in lib work ::: a.txt", "-in lib", ""},
+			{"map -I [] -header work ::: c a", "-in [c].txt", "map -I [] -header -in [c].txt work ::: c a"},
 			{"map -I @ work ::: a", "-- echo in=@", "map -I @ echo in=@ ::: a"},
 			{"map -N 2 work ::: a b", "-in {}.txt -- cat {}.txt", "map -N 2 -in {}.txt cat {}.txt ::: a b"},
 			{"submit -file run.sh", "-- echo hi", "submit echo hi"},
@@ -119,13 +121,14 @@ func TestRetryGivesTheResultOfANewJob(t *testing.T) {
 func TestRetryDropsTheDeletedFilesOfAnInput(t *testing.T) {
 	withFileRecorders(t, func(t *testing.T, r *recorder) {
 		r.writeProject("")
-		for _, in := range []string{"-in {}", "-in {}/*.txt"} {
+		for _, in := range []string{"-in {}", "-in {}/*.txt", "-in {}:in", "-in {}/*.txt:in/"} {
+			job := "map -detach -in c.txt:{}/other.txt " + in + " work ::: a b"
 			cmdtest.WriteText(t, "a/broken.txt", "")
-			r.tasksOf("map -detach " + in + " work ::: a")
+			r.tasksOf(job)
 			r.must(os.Remove("a/broken.txt"))
 
-			if got, want := r.tasksOf("retry last "+in), `["work" "a"] a/x.txt=a/x.txt`; !slices.Equal(got, []string{want}) {
-				t.Errorf("retry %s runs %v, want %s", in, got, want)
+			if got, want := r.tasksOf("retry last "+in), r.tasksOf(job); !slices.Equal(got, want) {
+				t.Errorf("retry %s runs %v, want %v", in, got, want)
 			}
 		}
 	})

@@ -1,6 +1,7 @@
 package hints
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -50,7 +51,7 @@ func warnOfInputInScript(parser *replacement.Parser, command []string, note func
 	inputIsScript := script == string(inputMark) // the inputs are meant as commands
 	if strings.ContainsRune(script, inputMark) && !inputIsScript {
 		note("the script of " + path.Base(command[shell]) + " -c has a replacement string, so an input such as $(…) can run as code, " +
-			`even inside quotes; pass it as an argument: sh -c 'echo "$1"' sh {}`)
+			`even inside quotes; pass it as an argument: sh -c 'echo "$1"' sh ` + cmp.Or(parser.Whole, "{}"))
 	}
 }
 

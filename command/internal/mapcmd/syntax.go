@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -20,7 +21,7 @@ func (o *mapOptions) syntax() replacement.Syntax {
 // syntaxText returns what the job stores for a retry.
 func (o *mapOptions) syntaxText() string {
 	s := o.syntax()
-	s.Width = max(s.Width, 1) // a retry knows {1} in any case
+	s.In = lists.Map(o.each.files, func(f jobflags.InputPath) string { return f.Flag })
 	s.PlainBraces = s.Whole != "" && s.HidesBraces(o.commandTexts()...)
 	return s.String()
 }

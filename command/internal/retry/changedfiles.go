@@ -24,7 +24,7 @@ const maxChangedNamed = 3
 func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 	var changed, flags []string
 	for _, f := range sent {
-		if !transfer.Includes(r.sent, f.Path) && (differsHere(&f) || transfer.WasDeleted(&f)) {
+		if !r.renewed[f.Name] && !transfer.Includes(r.sent, f.Path) && (differsHere(&f) || transfer.WasDeleted(&f)) {
 			changed = append(changed, printable.Text(relativePath(f.Path)))
 			flags = append(flags, "-in "+printable.Text(r.inArgument(&f, j.job.Tasks)))
 		}

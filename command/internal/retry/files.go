@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
@@ -50,7 +51,7 @@ func hasBraces(s string) bool {
 // divideIn separates the values of -in for all tasks from those with replacement strings.
 func (o *retryOptions) divideIn(syntax replacement.Syntax) (shared, perInput []string) {
 	for _, value := range o.in {
-		if hasBraces(value) || syntax.OccursIn(value) && !jobflags.Exists(value) {
+		if slices.Contains(syntax.In, value) || hasBraces(value) || syntax.OccursIn(value) && !jobflags.Exists(value) {
 			perInput = append(perInput, value)
 		} else {
 			shared = append(shared, value)
@@ -97,11 +98,11 @@ func (r *retrier) packPerInput(ctx context.Context, preview *api.RetryPreview) (
 	if len(preview.Inputs) == 0 {
 		return nil, fmt.Errorf("-in %s: there is no such file, and replacement strings are for jobs of map", r.perInput[0])
 	}
-	deleted := transfer.FindDeleted(preview.Files)
+	absent := findAbsentFiles(preview.Files)
 
 	all := map[uint32]*api.RetryFiles{}
 	for _, input := range preview.Inputs {
-		files, err := r.filesOfInput(&input)
+		files, err := r.filesOfInput(r.perInput, &input)
 		if err != nil {
 			return nil, err
 		}
@@ -113,15 +114,19 @@ func (r *retrier) packPerInput(ctx context.Context, preview *api.RetryPreview) (
 		if err != nil {
 			return nil, err
 		}
-		packed.Remove = deleted.Among(files)
+		packed.Remove = r.deletedFiles(absent, files, &input)
 		all[input.Index] = packed
+	}
+
+	if absent.looks > maxLooks {
+		r.env.Note("the tasks have too many files to look for deleted ones, so they keep those; to drop them, submit a new job")
 	}
 	return all, nil
 }
 
-// filesOfInput returns the files that the values of -in with replacement strings name for an input.
-func (r *retrier) filesOfInput(input *api.RetryInput) (files []transfer.InputFile, _ error) {
-	for _, flag := range r.perInput {
+// filesOfInput returns the files that values of -in with replacement strings name for an input.
+func (r *retrier) filesOfInput(flags []string, input *api.RetryInput) (files []transfer.InputFile, _ error) {
+	for _, flag := range flags {
 		named, err := jobflags.FilesOf([]jobflags.InputPath{r.pathOf(flag, input)}, inputOf(input))
 		if errors.As(err, new(jobflags.OutsideError)) {
 			return nil, fmt.Errorf("-in: %w; give it the name that it has in the job, as in: -in %s",

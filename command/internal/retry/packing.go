@@ -48,10 +48,15 @@ func (r *retrier) askPreview(ctx context.Context, id tasks.ID) (api.RetryPreview
 	switch {
 	case err != nil || hasInputs:
 	case len(r.perInput) > 0:
-		return r.client.PreviewRetry(ctx, id, true)
-	case r.commandMayNameInput():
-		full, _ := r.client.PreviewRetry(ctx, id, true) // it only serves warnings
+		preview, err = r.client.PreviewRetry(ctx, id, true)
+	case r.mayNameInput():
+		full, _ := r.client.PreviewRetry(ctx, id, true) // a schedule has no inputs to show
 		preview.Inputs = full.Inputs
+	}
+
+	if len(preview.Inputs) > 0 {
+		r.syntax.Names = preview.Inputs[0].Names
+		r.shared, r.perInput = r.o.divideIn(r.syntax)
 	}
 	return preview, err
 }
@@ -68,6 +73,7 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 	}
 
 	r.sent = nil
+	r.renewed = map[string]bool{}
 	r.builder = taskbuild.New(r.o.PackingRules(r.env.InformOf))
 	r.builder.Terms.Gitignore = "-exclude" // retry has no -gitignore
 	if err := r.builder.Upload(ctx, r.client); err != nil {
@@ -96,8 +102,8 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 		r.env.Inform("the agent has no record of the -exclude of %s, so the directories travel without it; if the job had one, cancel the retry and give it again", j.id.Short())
 	}
 
-	request.Files = transfer.WithoutDeletedFiles(request.Files, preview.Files, shared)
-	request.SetupFiles = transfer.WithoutDeletedFiles(request.SetupFiles, preview.Files, shared)
+	request.Files = transfer.WithoutDeletedFiles(request.Files, preview.Files, r.sent)
+	request.SetupFiles = transfer.WithoutDeletedFiles(request.SetupFiles, preview.Files, r.sent)
 
 	cl := r.client.WithSources(transfer.NamedSources(shared)).WithSyntax(r.extendedSyntax(preview))
 	hasPreview := preview.Files != nil

@@ -222,6 +222,7 @@ type retrier struct {
 	shared, perInput []string // see divideIn
 	builder          *taskbuild.Builder
 	sent             []transfer.InputFile // the files of -in and -setup-in
+	renewed          map[string]bool      // the names that deletedFiles has checked
 }
 
 // newRetrier prepares the part of the request that is the same for all jobs.

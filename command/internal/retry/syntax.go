@@ -33,23 +33,27 @@ func (r *retrier) pathOf(flag string, input *api.RetryInput) jobflags.InputPath 
 	return f
 }
 
-// extendedSyntax returns the text of the job's syntax with the file words of this retry, or "" if it has none.
+// extendedSyntax returns the text of the job's syntax with the values of this -in, or "" if it has them all.
 func (r *retrier) extendedSyntax(preview *api.RetryPreview) (text string) {
 	syntax := r.syntax
 	for _, flag := range r.perInput {
-		f := r.pathOf(flag, &preview.Inputs[0])
-		if f.Grouped && f.IsFileWord() && !slices.Contains(syntax.FileWords, flag) {
-			syntax.FileWords = append(syntax.FileWords, flag)
-			text = syntax.String()
+		if preview.Syntax == "" || slices.Contains(syntax.In, flag) {
+			continue
 		}
+
+		syntax.In = append(syntax.In, flag)
+		if f := r.pathOf(flag, &preview.Inputs[0]); f.Grouped && f.IsFileWord() {
+			syntax.FileWords = append(syntax.FileWords, flag)
+		}
+		text = syntax.String()
 	}
 	return text
 }
 
-// commandMayNameInput reports whether the new command may have a replacement string or the name of a column.
-func (r *retrier) commandMayNameInput() bool {
+// mayNameInput reports whether the new command or -in may have a replacement string or the name of a column.
+func (r *retrier) mayNameInput() bool {
 	left := cmp.Or(r.syntax.Parser().Left, r.syntax.Whole)
-	return slices.ContainsFunc(r.o.Operands, func(word string) bool { return strings.Contains(word, "{") || strings.Contains(word, left) })
+	return slices.ContainsFunc(slices.Concat(r.o.Operands, r.o.in), func(word string) bool { return strings.Contains(word, "{") || strings.Contains(word, left) })
 }
 
 // warnOfWords prints the warnings of map about the new command, and says where the string of -I is plain text.

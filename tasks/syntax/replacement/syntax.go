@@ -17,7 +17,10 @@ type Syntax struct {
 	PerTask int      // the number of -N
 	Names   []string // of the values; the tasks store them
 
-	// FileWords are values of -in that name a file for each value of a task, such as {}.txt with -N 2.
+	// In has the values of -in with replacement strings.
+	In []string
+
+	// FileWords are those that name a file for each value of a task, such as {}.txt with -N 2.
 	FileWords []string
 
 	// PlainBraces says that Whole has made text of a word such as {} in the command of the job.
@@ -26,7 +29,7 @@ type Syntax struct {
 
 // String returns the text for tasks.Options.Syntax, such as "n=2&whole=%40&width=2". It is never empty.
 func (s Syntax) String() string {
-	v := url.Values{"width": {strconv.Itoa(s.Width)}, "file": s.FileWords}
+	v := url.Values{"width": {strconv.Itoa(s.Width)}, "in": s.In, "file": s.FileWords}
 	if s.Whole != "" {
 		v.Set("whole", s.Whole)
 	}
@@ -52,6 +55,7 @@ func ParseSyntax(text string) Syntax {
 	}
 	s.Whole = v.Get("whole")
 	s.PerTask, _ = strconv.Atoi(v.Get("n"))
+	s.In = v["in"]
 	s.FileWords = v["file"]
 	s.PlainBraces = v.Get("braces") == "plain"
 	return s
@@ -99,13 +103,12 @@ func (s Syntax) withBraces() Syntax {
 // job, except that {} and {1} work in every retry. So after -I @, both "echo @" and "scp {} me@host:" get the input once.
 // Braces stay text only beside Whole, and if they were text in the job, as in "find @ -exec cat {} +".
 func (s Syntax) ForRetry(in *Input, texts ...string) Syntax {
-	s.Width = max(s.Width, len(AllValues(in)))
-
-	bracesAreText := s.PlainBraces && s.OccursIn(texts...)
-	if s.Whole != "" && !bracesAreText && s.HidesBraces(texts...) {
-		return s.withBraces()
+	if s.Whole != "" && s.OccursIn(texts...) && (s.PlainBraces || !s.HidesBraces(texts...)) {
+		return s
 	}
-	return s
+
+	s.Width = max(s.Width, len(AllValues(in)))
+	return s.withBraces()
 }
 
 // Argument parses an argument of a program. One of the FileWords becomes an argument for each of its files. It stays one

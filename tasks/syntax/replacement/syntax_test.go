@@ -7,7 +7,7 @@ import (
 )
 
 func TestSyntaxSurvivesItsText(t *testing.T) {
-	for _, s := range []Syntax{{}, {Whole: "&=\xff\n", Width: 4, PerTask: 2, FileWords: []string{"{}.a", "b {}"}, PlainBraces: true}} {
+	for _, s := range []Syntax{{}, {Whole: "&=\xff\n", Width: 4, PerTask: 2, In: []string{"{}"}, FileWords: []string{"{}.a", "b {}"}, PlainBraces: true}} {
 		if got := ParseSyntax(s.String()); !reflect.DeepEqual(got, s) {
 			t.Errorf("%q gives %+v, want %+v", s.String(), got, s)
 		}
@@ -19,6 +19,7 @@ func TestRetryKnowsBracesAndTheStringOfTheJob(t *testing.T) {
 		{"", "x {} {1} [{2}]", "x a.b a.b []"},
 		{"width=1", "x {} {1} [0-9]{2}", "x a.b a.b [0-9]{2}"},
 		{"width=1&whole=@", "x in=@", "x in=a.b"},
+		{"width=0&whole=@", "x{1} @", "x{1} a.b"},
 		{"width=1&whole=@", "x {.}", "x a"},
 		{"width=1&whole=@", "scp {} me@host:", "scp a.b me@host:"},
 		{"width=1&whole=@&braces=plain", "find @ -exec cat {} +", "find a.b -exec cat {} +"},
