@@ -88,7 +88,7 @@ func TestTasksHereNameTheirOwnerAndHaveNoIDs(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		got := d.awaitTasks(t, 2, 1)[0]
-		age := time.Since(got.StartedAt).Round(time.Second)
+		age := time.Since(got.StartedAt).Truncate(time.Minute) // newDesk may have waited a second
 		if got.Owner != "ann@n1" || got.From != "n1" || got.Name != "frames" || got.Command != "gate" || age != time.Minute {
 			t.Errorf("TasksHere has %+v of age %v; want frames of ann@n1 from n1, one minute old", got, age)
 		}

@@ -139,7 +139,9 @@ func TestSetupAsksForFilesOfEarlierJobs(t *testing.T) {
 			return
 		}
 		body, _ := io.ReadAll(r.Body)
-		bodies <- body
+		if isSubmission := bytes.Contains(body, []byte("make")); isSubmission { // map first probes the release
+			bodies <- body
+		}
 		http.Error(w, "recorded", http.StatusBadRequest)
 	}))
 
