@@ -190,7 +190,9 @@ func (w *simWorld) leftovers(i int) (left []string) {
 	}
 
 	filepath.WalkDir(filepath.Join(w.stateDir(i), "work"), func(path string, _ fs.DirEntry, _ error) error {
-		if simFileName.MatchString(filepath.Base(path)) {
+		name := filepath.Base(path)
+		isCachedInput := strings.Contains(path, "laid-out") && !strings.HasPrefix(name, "output")
+		if simFileName.MatchString(name) && !isCachedInput {
 			left = append(left, "has "+path)
 		}
 		return nil

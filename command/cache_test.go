@@ -50,7 +50,7 @@ func TestCacheClearsOnlySelectedHost(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 		p.cacheInput("n2")
 		p.cacheInput("n3")
-		input := api.CacheSum{Count: 1, Bytes: cachedInputBytes}
+		input := api.CacheSum{Count: 2, Bytes: 2*cachedInputBytes + 8<<10} // with its directory
 
 		if got := p.caches("-clear -on n2"); len(got) != 1 || got[0].Removed != input {
 			t.Errorf("cache -clear = %+v, want the input of n2 removed", got)
@@ -68,8 +68,8 @@ func TestCacheClearsNothingIfHostIsUnknown(t *testing.T) {
 		if said := p.run(1, "cache -clear -on n2,n9"); !strings.Contains(said, `"n9"`) {
 			t.Errorf("cache says %q, want the unknown name", said)
 		}
-		if got := p.caches("-on n2"); got[0].Kept.Count != 1 {
-			t.Errorf("cache of n2 = %+v, want the input", got)
+		if got := p.caches("-on n2"); got[0].Kept.Count != 2 {
+			t.Errorf("cache of n2 = %+v, want the input and its directory", got)
 		}
 	})
 }
@@ -81,7 +81,7 @@ func TestCacheNamesHostThatWasNotCleared(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		said := p.run(1, "cache -clear -all")
-		for _, want := range []string{"n2 has removed 1", "n3: its agent does not answer", "n4 has removed"} {
+		for _, want := range []string{"n2 has removed 2", "n3: its agent does not answer", "n4 has removed"} {
 			if !strings.Contains(said, want) {
 				t.Errorf("cache says %q, want %q", said, want)
 			}

@@ -112,6 +112,7 @@ func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workd
 			Output:    limits.OutputBytes,
 		},
 		Spares:   workdir.NewSpares(root, user),
+		Layouts:  workdir.NewLayouts(root, user, cfg.Budget),
 		Shortcut: workdir.NewShortcut(root),
 	}
 }

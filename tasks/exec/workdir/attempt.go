@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
@@ -28,6 +29,8 @@ type Config struct {
 	// Spares lends directories of User to attempts without inputs. nil: each attempt
 	// gets a new directory.
 	Spares *Spares
+	// Layouts keeps the directories of attempts with inputs. nil: all inputs are written for each attempt.
+	Layouts *laidout.Cache
 	// Shortcut makes the path of TMPDIR short. nil: it is below Root.
 	Shortcut *Shortcut
 	Nets     *process.Nets  // nil: none
@@ -59,16 +62,21 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 		return RunIn(ctx, cfg, a, View{Sub: ProjectName}, do)
 	}
 
+	l, err := cfg.takeLayout(ctx, a, nil)
+	if err != nil {
+		return unready(ctx, err)
+	}
+
 	var d *Dir
-	var err error
 	if s := cfg.Spares; s != nil && mayUseSpare(a.Task) {
 		d = s.lend()
 		defer s.done()
 	}
 	if d == nil {
-		d, err = Create(cfg.Root, a)
+		d, err = create(cfg.Root, a, l)
 	}
 	if err != nil {
+		l.abandon()
 		return unready(ctx, err)
 	}
 
@@ -92,7 +100,14 @@ func mayUseSpare(t *tasks.Task) bool {
 }
 
 // run fills the directory, calls do, and adds the outputs to its outcome.
-func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+	if d.layout != nil {
+		defer func() {
+			d.Close() // Windows moves no open directory
+			d.layout.end(ctx, a, out)
+		}()
+	}
+
 	s, err := d.cfg.fill(ctx, d, a)
 	if err != nil {
 		return unready(ctx, err)

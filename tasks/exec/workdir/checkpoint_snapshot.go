@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 const (
@@ -305,7 +306,7 @@ func stateOf(f *os.File, name string) (fileState, error) {
 	}
 
 	state := fileState{name: name, info: info, born: birthTime(f)}
-	if time.Since(info.ModTime()) < idleWriterTime && hasWriter(f) {
+	if time.Since(info.ModTime()) < idleWriterTime && fsutil.HasWriter(f) {
 		state.isLog = isOnlyAppended(info)
 		state.isOpen = !state.isLog
 	}

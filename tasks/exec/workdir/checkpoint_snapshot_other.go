@@ -8,8 +8,6 @@ import (
 	"time"
 )
 
-func hasWriter(*os.File) bool { return false }
-
 func isOnlyAppended(fs.FileInfo) bool { return false }
 
 func birthTime(*os.File) time.Time { return time.Time{} }

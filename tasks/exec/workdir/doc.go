@@ -1,12 +1,13 @@
 // Package workdir gives each attempt a directory of its own. It is no part of the stable API.
 //
-// The directory is new, of mode 0700, and removed when the attempt has ended:
+// The directory is like a new one, has mode 0700, and leaves its path when the attempt has ended:
 //
 //	ROOT/TASK-ATTEMPT/           the work directory; also $HOME
 //	ROOT/TASK-ATTEMPT/.tmp/      $TMPDIR, which has a shorter path to it, see Shortcut
 //	ROOT/TASK-ATTEMPT.out/       outputs, while they are collected
 //	ROOT/TASK-ATTEMPT.elsewhere  a file with the path of a directory that the attempt made outside of ROOT
 //	ROOT/spare-N/                a directory that attempts without inputs use in turn, see Spares
+//	ROOT/laid-out/N/             a directory with inputs, between two attempts; see package laidout
 //
 // TMPDIR is a hidden directory, so a plain ls shows only the task's own files. Most
 // files that programs make in HOME are hidden too. An output pattern matches them

@@ -27,7 +27,7 @@ const defaultMode = 0o644
 
 // Place puts the task's tree and then its inputs into the directory, each with
 // exactly its bytes and mode. The inputs may be in any order. Then it gives the directory
-// to Config.User.
+// to Config.User. A laid-out directory gets only the entries that it lacks.
 //
 // Place makes the directories above a file, with mode 0755. It sets the modes of input
 // directories last, so that it can fill read-only ones. It makes symbolic links after the
@@ -43,6 +43,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 	u := tree.NewUnpacker(root)
 	u.Outside = true // a task can make such links too
+	u.Only = func(e *tree.Entry) bool { return d.layout.lacks(e.Name) }
 	if c := a.Task.Callee; c != nil {
 		u.Only = func(e *tree.Entry) bool { return IsOwnInput(c, e.Name) == d.ofCall }
 	}
@@ -59,7 +60,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 			returning = append(returning, name)
 		}
 	}
-	if err := unpack(ctx, a, u); err != nil {
+	if err := d.unpack(ctx, a, u); err != nil {
 		return err
 	}
 
@@ -85,7 +86,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 		switch mode.Type() {
 		case 0:
-			if !in.ModTime.IsZero() {
+			if !in.ModTime.IsZero() && d.layout.lacks(name) {
 				u.Later(tree.Entry{Name: name, ModTime: in.ModTime})
 			}
 			err = d.putFile(ctx, a, root, name, in)
@@ -113,6 +114,9 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	if d.view != nil {
 		return d.completeView(ctx)
 	}
+	if d.layout.isKept() {
+		return d.seal()
+	}
 
 	needsOwner := d.user == nil || hasInputs(a.Task) // an unchanged directory is given only once
 	if to := d.cfg.User; to != nil && needsOwner {
@@ -124,8 +128,11 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 func hasInputs(t *tasks.Task) bool { return len(t.Inputs) > 0 || t.Tree != nil }
 
 // unpack unpacks the task's tree.
-func unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
-	if a.Task.Tree == nil {
+func (d *Dir) unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
+	defer d.layout.closeSource()
+
+	d.layout.eachPresent(u.Each)
+	if a.Task.Tree == nil || !d.layout.lacksTree() {
 		return nil
 	}
 
@@ -136,7 +143,7 @@ func unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
 	defer r.Close()
 	label(r, "a directory")
 
-	budget.EnsureFree(ctx, a.Task.Tree.Len())
+	budget.EnsureFree(ctx, a.Task.Tree.Len()-d.layout.presentBytes())
 	err = u.Unpack(ctx, r, ".")
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -240,6 +247,9 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 	}
 	defer from.Close()
 	label(from, name)
+	if !d.layout.lacks(name) { // it was opened so that the cache keeps it for other slots
+		return nil
+	}
 
 	if err := tree.MkdirAll(root, path.Dir(name)); err != nil {
 		return placeError(name, err)

@@ -103,6 +103,17 @@ func RemoveAll(dir string) error {
 	return nil
 }
 
+// removeBelow is RemoveAll for an entry anywhere below root.
+func removeBelow(root *os.Root, name string) error {
+	parent, err := root.OpenRoot(path.Dir(name) + "/.") // with the dot, opening a pipe fails and does not block
+	if err != nil {
+		return err
+	}
+	defer parent.Close()
+
+	return new(remover).remove(parent, ".", path.Base(name), 0)
+}
+
 // maxRemoveDepth is how many nested directories are open while they are removed. A task
 // can nest more directories than the agent can have files open.
 const maxRemoveDepth = 16

@@ -96,7 +96,11 @@ func RunIn(ctx context.Context, cfg *Config, a *tasks.Attempt, v View, do func(*
 
 	defer cleanUp(kept.Of(ctx, a), d.removeView, &out)
 
+	if d.layout, err = cfg.takeLayout(ctx, a, &v); err != nil {
+		return unready(ctx, err)
+	}
 	if err := d.makeView(); err != nil {
+		d.layout.abandon()
 		return unready(ctx, internal("work directory", err))
 	}
 	return d.run(ctx, a, do)
@@ -131,10 +135,10 @@ func (d *Dir) makeView() error {
 		}
 	}
 
-	if err := os.Mkdir(d.base, 0o700); err != nil {
+	if err := d.layout.mkdir(d.base); err != nil {
 		return err
 	}
-	if d.view.Sub == "" {
+	if d.view.Sub == "" || !d.layout.lacks(".") {
 		return nil
 	}
 	return os.Mkdir(d.path, tree.ParentMode)
@@ -161,11 +165,11 @@ func (d *Dir) completeView(ctx context.Context) error {
 	}
 	defer base.Close()
 
-	for _, dir := range slices.Backward(v.Below) {
-		c := &underlay{ctx: ctx, to: base, user: d.cfg.User}
-		if err := c.copyFrom(dir); err != nil {
-			return cmp.Or(context.Cause(ctx), internal("copy the files of the setup", err))
-		}
+	if err := d.copyBelow(ctx, base); err != nil {
+		return cmp.Or(context.Cause(ctx), internal("copy the files of the setup", err))
+	}
+	if d.layout.isKept() {
+		return d.seal()
 	}
 
 	u := d.cfg.User
@@ -178,6 +182,21 @@ func (d *Dir) completeView(ctx context.Context) error {
 		return internal("give the work directory to another user", err)
 	}
 	d.user = &uid
+	return nil
+}
+
+// copyBelow copies the prepared files whose names are free.
+func (d *Dir) copyBelow(ctx context.Context, base *os.Root) error {
+	if !d.layout.lacksBelow() {
+		return nil
+	}
+
+	for _, dir := range slices.Backward(d.view.Below) {
+		c := &underlay{ctx: ctx, to: base, user: d.cfg.User}
+		if err := c.copyFrom(dir); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

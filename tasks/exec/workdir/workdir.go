@@ -29,6 +29,7 @@ type Dir struct {
 
 	carrier *carrier     // of a task with a checkpoint, or nil
 	placed  placedInputs // by Place
+	layout  *layout      // may be nil
 	view    *view        // of RunIn, or nil
 	ofCall  bool         // it receives the own inputs of a call, while a process runs in it; see Resident
 
@@ -40,14 +41,16 @@ type Dir struct {
 // Create makes the work directory of an attempt below root, and root itself if it
 // does not exist. Every user may pass through root, and only the agent's may list
 // it, so that Give can give a directory in it to another user.
-func Create(root string, a *tasks.Attempt) (*Dir, error) {
+func Create(root string, a *tasks.Attempt) (*Dir, error) { return create(root, a, nil) }
+
+func create(root string, a *tasks.Attempt, l *layout) (*Dir, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return nil, internal("work directory", err)
 	}
 
 	path := filepath.Join(root, fmt.Sprintf("%s-%d", a.ID, a.N))
-	d := &Dir{path: path, base: path, cfg: &Config{}}
+	d := &Dir{path: path, base: path, cfg: &Config{}, layout: l}
 	err = d.make()
 
 	if errors.Is(err, fs.ErrNotExist) {
@@ -70,7 +73,7 @@ func Create(root string, a *tasks.Attempt) (*Dir, error) {
 
 // make makes the directory, which must not exist, and the one for TMPDIR.
 func (d *Dir) make() error {
-	if err := os.Mkdir(d.path, 0o700); err != nil {
+	if err := d.layout.mkdir(d.path); err != nil || !d.layout.lacks(tmpName) {
 		return err
 	}
 

@@ -14,6 +14,8 @@ const (
 	Image  Kind = "image"  // an unpacked image, or a layer of one
 	Mirror Kind = "mirror" // a copy of a git repository
 	Failed Kind = "failed" // the directory of a failed task
+
+	Directory Kind = "directory" // a work directory with its inputs, for the next task
 )
 
 // Entry is a file or a directory of a cache.

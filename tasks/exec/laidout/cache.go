@@ -1,0 +1,208 @@
+package laidout
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+	"weak"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/changes"
+)
+
+const (
+	// minWeight is that of the smallest inputs that are kept. Writing fewer costs no more than checking them.
+	minWeight = 48 << 10
+
+	// A list stops taking directories when so many more of its tasks have found them useless than useful.
+	maxMisses  = 4
+	maxTallies = 1024
+
+	// These limit the memory for the records of the directories that no list holds.
+	maxUnusedDirs    = 64
+	maxUnusedEntries = 500_000
+
+	// recheckTime is how long a comparison holds for the next task of the same list.
+	recheckTime = time.Second
+)
+
+// Config configures a Cache.
+type Config struct {
+	// Dir is made for the idle directories. It is on the disk of the work directories, and its owner removes it.
+	Dir    string
+	User   *process.User  // of all tasks; nil: the agent's own
+	Budget *budget.Budget // may be nil
+
+	// Remove removes an entry with all below it, whatever their modes.
+	Remove func(root *os.Root, name string) error
+}
+
+// Job says whom a directory serves.
+type Job struct {
+	Master, Owner string
+	Run           tasks.ID
+}
+
+// Cache has the laid-out directories of a worker. It is safe for concurrent use.
+type Cache struct {
+	cfg         Config      // constant
+	trustsTimes func() bool // constant
+
+	// mu guards the fields below, and the idle directories. It is not held over I/O.
+	mu         sync.Mutex
+	dirs       []*Dir      // the last one that was returned comes last
+	holds      map[Job]int // a list keeps its directories in use between its tasks
+	misses     map[Job]int // see maxMisses
+	lists      map[listKey]weak.Pointer[List]
+	lastNumber int
+}
+
+// usage is what a Cache knows of a Dir.
+type usage struct {
+	job    Job
+	label  string
+	weight int64
+	isIdle bool
+
+	takenAt, returnedAt time.Time
+}
+
+// New returns a Cache under its budget. It makes nothing on disk.
+func New(cfg Config) *Cache {
+	c := &Cache{cfg: cfg, holds: map[Job]int{}, misses: map[Job]int{}, lists: map[listKey]weak.Pointer[List]{}}
+	c.trustsTimes = sync.OnceValue(func() bool { return changes.TimesShowWrites(filepath.Dir(cfg.Dir)) })
+	cfg.Budget.Add(c)
+	return c
+}
+
+// Helps reports whether a plan for a task of a job is worth making. c may be nil.
+func (c *Cache) Helps(job Job) bool {
+	if c == nil || !findsSurvivors {
+		return false
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.misses[job] < maxMisses
+}
+
+// Take returns a directory for a plan, or nil if the plan is too small. The caller must call Return or Abandon.
+func (c *Cache) Take(job Job, plan *Plan) *Dir {
+	weight := weightOf(plan.entries)
+	if weight < minWeight {
+		return nil
+	}
+
+	d, last := c.choose(usage{job: job, label: plan.label(), weight: weight, takenAt: time.Now()}, plan)
+	d.plan = plan
+	d.isSealed = false
+	if !last.isIdle {
+		d.reset()
+		return d
+	}
+
+	err := d.edit(func(e *editor) error {
+		if last.job != job || time.Since(last.returnedAt) > recheckTime {
+			if err := e.repair(); err != nil {
+				return err
+			}
+		}
+		return e.prepare()
+	})
+	if err != nil {
+		d.reset()
+	}
+	return d
+}
+
+// choose gives an idle or a new directory its next use, and returns its last one too.
+func (c *Cache) choose(next usage, plan *Plan) (d *Dir, last usage) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if d = c.ofRunLocked(next.job); d != nil {
+		c.tallyLocked(next.job, d.sharedWeight(plan) >= minWeight)
+	} else if d = c.similarLocked(next.job, plan); d == nil {
+		c.lastNumber++
+		d = &Dir{cache: c, name: strconv.Itoa(c.lastNumber)}
+		c.dirs = append(c.dirs, d)
+	}
+
+	last, d.use = d.use, next
+	return d, last
+}
+
+func (c *Cache) ofRunLocked(job Job) *Dir {
+	for _, d := range slices.Backward(c.dirs) {
+		if d.use.isIdle && d.use.job == job {
+			return d
+		}
+	}
+	return nil
+}
+
+// similarLocked returns an idle directory of the same owner, of which the plan has at least half of the names by weight. That
+// is an earlier version of its inputs.
+func (c *Cache) similarLocked(job Job, plan *Plan) *Dir {
+	for _, d := range slices.Backward(c.dirs) {
+		if !d.use.isIdle || d.use.job.Master != job.Master || d.use.job.Owner != job.Owner {
+			continue
+		}
+
+		var named int64
+		for name := range plan.entries {
+			if e := d.has[name]; e != nil {
+				named += e.weight()
+			}
+		}
+		if 2*named >= d.use.weight {
+			return d
+		}
+	}
+	return nil
+}
+
+func (c *Cache) tallyLocked(job Job, isUseful bool) {
+	if len(c.misses) > maxTallies {
+		clear(c.misses)
+	}
+
+	if isUseful {
+		c.misses[job]--
+	} else {
+		c.misses[job]++
+	}
+}
+
+// addIdle makes a repaired directory available. ctx is that of its attempt.
+func (c *Cache) addIdle(ctx context.Context, d *Dir) {
+	weight := weightOf(d.has)
+
+	c.mu.Lock()
+	job := d.use.job
+	d.use.weight = weight
+	d.use.isIdle = true
+	d.use.returnedAt = time.Now()
+	c.forgetLocked(d)
+	c.dirs = append(c.dirs, d)
+	c.holds[job]++
+	c.mu.Unlock()
+
+	budget.ReleaseAfterRun(ctx, func() { c.release(job) })
+}
+
+func (c *Cache) forget(d *Dir) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forgetLocked(d)
+}
+
+func (c *Cache) forgetLocked(d *Dir) {
+	c.dirs = slices.DeleteFunc(c.dirs, func(other *Dir) bool { return other == d })
+}

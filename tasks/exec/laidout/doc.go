@@ -1,0 +1,16 @@
+// Package laidout keeps work directories with their inputs, so that the next task needs only the difference. It is not part of the
+// stable API.
+//
+// A Plan lists what an attempt must find. This package removes what does not belong there, and the caller writes what is missing:
+//
+//	d := cache.Take(job, plan) // the best idle directory, without the entries that differ from the plan
+//	d.MoveTo(path)             // the attempt has a path of its own
+//	d.Lacks(name)              // the caller writes these entries
+//	d.Seal()                   // sets the modes, times and owners of directories, and records the state
+//	d.Return(ctx)              // after the task: removes what package changes finds
+//
+// So the same steps repair a directory after a task, and bring it to the next version of its inputs.
+//
+// A directory serves one owner. After any doubt it is removed, such as after an error, or if a process may still use it. The
+// records are only in memory, and the directories lie among the other work directories. So no later agent uses them.
+package laidout

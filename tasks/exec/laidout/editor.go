@@ -1,0 +1,246 @@
+package laidout
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks/store/changes"
+)
+
+var (
+	errTopChanged = errors.New("the directory itself has changed")
+	errUnrecorded = errors.New("the state of the directory cannot be recorded")
+)
+
+// editor changes the files of a Dir, and keeps its records true.
+type editor struct {
+	*Dir
+	root *os.Root
+}
+
+func (d *Dir) edit(do func(*editor) error) error {
+	root, err := os.OpenRoot(d.path)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+
+	return do(&editor{d, root})
+}
+
+// repair removes all that differs from the records.
+func (e *editor) repair() error {
+	found, err := e.snapshot.Compare(e.root)
+	if err != nil {
+		return err
+	}
+
+	// Only names from the disk are removed. If it ignores case, an absent name may lead to another entry.
+	present, absent := map[string]bool{}, map[string]bool{}
+	for _, c := range found {
+		switch {
+		case c.Kind == changes.Touched:
+			if err := e.openDir(c.Name); err != nil {
+				return err
+			}
+		case c.Name == ".":
+			return errTopChanged
+		case c.Kind == changes.Removed:
+			absent[c.Name] = true
+		default:
+			present[c.Name] = true
+		}
+	}
+	for name := range e.has {
+		if !e.snapshot.Has(name) {
+			absent[name] = true
+		}
+	}
+
+	if err := e.remove(present, absent); err != nil {
+		return err
+	}
+	return e.closeDirs(nil)
+}
+
+// prepare removes the entries that do not serve the plan, and opens the directories of the missing ones.
+func (e *editor) prepare() error {
+	unwanted := map[string]bool{}
+	for name, entry := range e.has {
+		if !entry.serves(e.plan.entries[name]) {
+			unwanted[name] = true
+		}
+	}
+	for name, wanted := range e.plan.entries {
+		if wanted.Linked && (unwanted[name] || e.Lacks(name)) {
+			e.addLinked(unwanted)
+			break
+		}
+	}
+	if err := e.remove(unwanted, nil); err != nil {
+		return err
+	}
+
+	for name := range e.plan.entries {
+		if !e.Lacks(name) || e.Lacks(parentOf(name)) {
+			continue
+		}
+		if err := e.openDir(parentOf(name)); err != nil {
+			return err
+		}
+	}
+	return e.openDir(".")
+}
+
+// addLinked adds all files with several names. The names of a file can only be written together.
+func (e *editor) addLinked(names map[string]bool) {
+	for name, entry := range e.has {
+		if entry.Linked {
+			names[name] = true
+		}
+	}
+}
+
+// remove removes the present entries with all below them. It forgets these and the absent ones.
+func (e *editor) remove(present, absent map[string]bool) error {
+	if len(present)+len(absent) == 0 {
+		return nil
+	}
+
+	for name := range present {
+		if isWithin(parentOf(name), present) {
+			continue
+		}
+		if err := e.openDir(parentOf(name)); err != nil {
+			return err
+		}
+		if err := e.cache.cfg.Remove(e.root, name); err != nil {
+			return err
+		}
+	}
+
+	for name := range e.has {
+		if absent[name] || isWithin(name, present) {
+			delete(e.has, name)
+			delete(e.opened, name)
+			e.snapshot.Forget(name)
+		}
+	}
+	return nil
+}
+
+// isWithin reports whether a set has a name, or a directory above it.
+func isWithin(name string, set map[string]bool) bool {
+	for ; name != "."; name = parentOf(name) {
+		if set[name] {
+			return true
+		}
+	}
+	return false
+}
+
+// openDir lets the agent, and nobody else, change the entries of a directory.
+func (e *editor) openDir(name string) error {
+	if e.opened[name] {
+		return nil
+	}
+	e.opened[name] = true
+
+	if e.cache.cfg.User != nil {
+		if err := e.root.Lchown(name, os.Getuid(), os.Getgid()); err != nil {
+			return err
+		}
+	}
+	return e.root.Chmod(name, 0o700)
+}
+
+// complete adopts the entries that the caller has written, and gives the others the times and modes of the plan.
+func (e *editor) complete() error {
+	now, err := changes.Now(e.root)
+	if err != nil {
+		return err
+	}
+
+	var files []string // that need a new record
+	for name, wanted := range e.plan.entries {
+		had := e.has[name]
+		if had != wanted {
+			e.has[name] = wanted
+		}
+		isCurrent := had != nil && had.Mode == wanted.Mode && had.ModTime.Equal(wanted.ModTime) && !wanted.ModTime.IsZero()
+
+		switch {
+		case isCurrent:
+		case wanted.Mode.IsDir():
+			e.opened[name] = true
+		case had == nil:
+			files = append(files, name)
+			err = e.give(name)
+		case wanted.takesNewTime():
+			files = append(files, name)
+			err = e.setTime(wanted, now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return e.closeDirs(files)
+}
+
+// closeDirs gives the opened directories their modes, times and owner. Then it records them and some files.
+func (e *editor) closeDirs(files []string) error {
+	if len(e.opened)+len(files) == 0 {
+		return nil
+	}
+	now, err := changes.Now(e.root)
+	if err != nil {
+		return err
+	}
+
+	// A directory comes after those in it, so the task's user gets it when all below is complete.
+	dirs := slices.SortedFunc(maps.Keys(e.opened), func(a, b string) int { return depthOf(b) - depthOf(a) })
+	clear(e.opened)
+	for _, name := range dirs {
+		if err := cmp.Or(e.setTime(e.has[name], now), e.root.Chmod(name, e.has[name].Mode.Perm()), e.give(name)); err != nil {
+			return err
+		}
+	}
+
+	slices.Sort(files)
+	if err := e.snapshot.Record(e.root, slices.Concat(files, dirs)); err != nil {
+		return errUnrecorded
+	}
+	for _, name := range files {
+		if e.snapshot.IsLinked(name) && !e.has[name].Linked { // a full store has only lent it
+			e.snapshot.Forget(name)
+		}
+	}
+	return nil
+}
+
+func depthOf(name string) int {
+	if name == "." {
+		return -1
+	}
+	return strings.Count(name, "/")
+}
+
+func (e *editor) setTime(entry *Entry, now time.Time) error {
+	t := entry.ModTime
+	if t.IsZero() {
+		t = now
+	}
+	return e.root.Chtimes(entry.Name, t, t)
+}
+
+func (e *editor) give(name string) error {
+	if u := e.cache.cfg.User; u != nil {
+		return e.root.Lchown(name, int(u.UID), int(u.GID))
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package laidout
+
+import (
+	"os"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks/store/budget"
+)
+
+// release ends one hold of a list. After the last one, its directories must fit into the limits.
+func (c *Cache) release(job Job) {
+	c.mu.Lock()
+	c.holds[job]--
+	if c.holds[job] > 0 {
+		c.mu.Unlock()
+		return
+	}
+	delete(c.holds, job)
+	surplus := c.surplusLocked()
+	c.mu.Unlock()
+
+	for _, name := range surplus {
+		c.Remove(name)
+	}
+	c.cfg.Budget.Trim()
+}
+
+// surplusLocked names the unused directories that are of no use, and the oldest ones beyond the limits.
+func (c *Cache) surplusLocked() (names []string) {
+	dirs, entries := 0, 0
+	for _, d := range slices.Backward(c.dirs) {
+		if !c.isUnusedLocked(d) {
+			continue
+		}
+
+		isUseless := d.use.weight < minWeight || c.misses[d.use.job] > 0
+		if isUseless || dirs == maxUnusedDirs || entries+len(d.has) > maxUnusedEntries {
+			names = append(names, d.name)
+			continue
+		}
+		dirs++
+		entries += len(d.has)
+	}
+	return names
+}
+
+func (c *Cache) isUnusedLocked(d *Dir) bool { return d.use.isIdle && c.holds[d.use.job] == 0 }
+
+// Entries implements budget.Cache. The last use of a directory is the start of its attempt. So it gives way before the contents
+// from which it can be made again.
+func (c *Cache) Entries() (entries []budget.Entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for _, d := range c.dirs {
+		entries = append(entries, budget.Entry{
+			Kind:    budget.Directory,
+			Key:     d.name,
+			Label:   d.use.label,
+			Bytes:   d.use.weight,
+			LastUse: d.use.takenAt.Add(-time.Nanosecond), // also if the clock has not ticked since
+			InUse:   !c.isUnusedLocked(d),
+		})
+	}
+	return entries
+}
+
+// UnusedBytes implements budget.Cache.
+func (c *Cache) UnusedBytes() (bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for _, d := range c.dirs {
+		if c.isUnusedLocked(d) {
+			bytes += d.use.weight
+		}
+	}
+	return bytes
+}
+
+// Remove implements budget.Cache.
+func (c *Cache) Remove(name string) (freed int64) {
+	c.mu.Lock()
+	i := slices.IndexFunc(c.dirs, func(d *Dir) bool { return d.name == name && c.isUnusedLocked(d) })
+	if i < 0 {
+		c.mu.Unlock()
+		return 0
+	}
+	d := c.dirs[i]
+	c.forgetLocked(d)
+	c.mu.Unlock()
+
+	c.removeFiles(d)
+	return d.use.weight
+}
+
+// removeFiles ignores errors, because the rest is removed with Config.Dir.
+func (c *Cache) removeFiles(d *Dir) {
+	root, err := os.OpenRoot(c.cfg.Dir)
+	if err != nil {
+		return
+	}
+	defer root.Close()
+
+	c.cfg.Remove(root, d.name)
+}

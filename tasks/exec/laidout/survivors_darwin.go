@@ -1,0 +1,35 @@
+package laidout
+
+import "golang.org/x/sys/unix"
+
+// A process that leaves its group survives its task. It, or one of its ancestors, is then a child of process 1.
+const findsSurvivors = true
+
+// processList has the children of process 1 before a task. It is nil if they cannot be listed.
+type processList map[int32]bool
+
+func listProcesses() processList {
+	all, err := unix.SysctlKinfoProcSlice("kern.proc.all")
+	if err != nil {
+		return nil
+	}
+
+	list := processList{}
+	for i := range all {
+		if all[i].Eproc.Ppid == 1 {
+			list[all[i].Proc.P_pid] = true
+		}
+	}
+	return list
+}
+
+// survivorMayUse reports whether process 1 has a new child. This system does not show its open files.
+func (before processList) survivorMayUse(string) bool {
+	now := listProcesses()
+	for pid := range now {
+		if !before[pid] {
+			return true
+		}
+	}
+	return now == nil
+}

@@ -1,0 +1,14 @@
+//go:build !linux && !darwin
+
+package laidout
+
+import "runtime"
+
+// On Windows no process leaves the job of its task, and a directory with open files cannot move. Other systems keep no directories.
+const findsSurvivors = runtime.GOOS == "windows"
+
+type processList struct{}
+
+func listProcesses() processList { return processList{} }
+
+func (processList) survivorMayUse(string) bool { return false }

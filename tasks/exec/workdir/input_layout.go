@@ -1,0 +1,258 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// NewLayouts returns the value of Config.Layouts for a root.
+func NewLayouts(root string, u *process.User, b *budget.Budget) *laidout.Cache {
+	return laidout.New(laidout.Config{Dir: filepath.Join(root, "laid-out"), User: u, Budget: b, Remove: removeBelow})
+}
+
+// layout is the laid-out directory of an attempt. With a nil *layout, all entries are missing.
+type layout struct {
+	dir *laidout.Dir // nil: the attempt gets none
+	sub string       // see View.Sub
+
+	tree   *laidout.List // empty without a tree
+	below  []*laidout.List
+	source io.Closer // keeps the tree in the worker's cache until it is unpacked; may be nil
+}
+
+// takeLayout returns the layout for an attempt in a view, which may be nil. The caller calls end or abandon.
+func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*layout, error) {
+	job := laidout.Job{Master: a.CallerID, Owner: cmp.Or(a.Task.Owner, a.Task.By), Run: a.Run}
+	view := cmp.Or(v, &View{})
+
+	hasFiles := hasInputs(a.Task) || len(view.Below) > 0
+	hasOtherUse := a.Task.Callee != nil || view.Keep || view.Merged != nil
+	if !hasFiles || hasOtherUse || !c.Layouts.Helps(job) {
+		return nil, nil
+	}
+
+	l := &layout{sub: view.Sub, tree: &laidout.List{}}
+	var source io.ReadCloser
+	if a.Task.Tree != nil {
+		var err error
+		if source, err = openContent(ctx, a, a.Task.Tree, "the input directory"); err != nil {
+			return nil, err
+		}
+		label(source, "a directory")
+		l.source = source
+	}
+
+	// After any other error the attempt gets a new directory, and Place explains what is wrong.
+	if err := cmp.Or(l.listTree(ctx, c, job, a.Task.Tree, source), l.listBelow(ctx, c, job, view.Below)); err != nil {
+		return l, nil
+	}
+	if plan, err := l.plan(a.Task, v == nil); err == nil {
+		l.dir = c.Layouts.Take(job, plan)
+	}
+	return l, nil
+}
+
+func (l *layout) listTree(ctx context.Context, c *Config, job laidout.Job, content *tasks.Content, from io.Reader) (err error) {
+	if content == nil {
+		return nil
+	}
+
+	source := fmt.Sprint(laidout.ContentOf(content), "/", l.sub)
+	l.tree, err = c.Layouts.List(job, source, func() (*laidout.List, error) { return laidout.ListTree(ctx, from, content, l.sub) })
+	return err
+}
+
+// listBelow lists the prepared files, the top layer first.
+func (l *layout) listBelow(ctx context.Context, c *Config, job laidout.Job, dirs []string) error {
+	copier := &underlay{user: c.User}
+	for _, dir := range slices.Backward(dirs) {
+		// A later setup may get the same path. It cannot set the time of the directory above its files.
+		above, err := os.Lstat(filepath.Dir(dir))
+		if err != nil {
+			return err
+		}
+		version := fmt.Sprint(dir, " ", above.ModTime().UnixNano())
+
+		list, err := c.Layouts.List(job, version, func() (*laidout.List, error) { return laidout.ListDir(ctx, dir, version, copier.mayCopy) })
+		if err != nil {
+			return err
+		}
+		l.below = append(l.below, list)
+	}
+	return nil
+}
+
+// plan returns what Place would make in a new directory.
+func (l *layout) plan(t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
+	inputs, err := l.entriesOf(t.Inputs)
+	if err != nil {
+		return nil, err
+	}
+
+	var fixed []laidout.Entry
+	if hasTmp {
+		fixed = append(fixed, laidout.Entry{Name: tmpName, Mode: fs.ModeDir | 0o700})
+	}
+	if l.sub != "" {
+		fixed = append(fixed, laidout.Entry{Name: l.sub, Mode: fs.ModeDir | tree.ParentMode})
+	}
+
+	plan := laidout.NewPlan(append([]*laidout.List{l.tree}, l.below...))
+	for _, entries := range [][]laidout.Entry{fixed, l.tree.Entries, inputs} {
+		for i := range entries {
+			err = cmp.Or(err, plan.Add(&entries[i]))
+		}
+	}
+	for _, list := range l.below {
+		for i := range list.Entries {
+			err = cmp.Or(err, plan.AddBelow(&list.Entries[i]))
+		}
+	}
+	return plan, err
+}
+
+// entriesOf describes inputs. The tree has the times and the further names of those that have travelled apart from it.
+func (l *layout) entriesOf(inputs []tasks.Input) (entries []laidout.Entry, _ error) {
+	apart := map[string]laidout.Entry{}
+	for _, e := range l.tree.Apart {
+		apart[e.Name] = e
+	}
+
+	for _, in := range inputs {
+		if err := tasks.CheckName(in.Name); err != nil {
+			return nil, err
+		}
+
+		mode := fs.FileMode(in.Mode)
+		e := laidout.Entry{Name: path.Join(l.sub, in.Name), Mode: mode.Type(), ModTime: in.ModTime, Bytes: in.Len()}
+		switch mode.Type() {
+		case 0:
+			e.Mode = cmp.Or(mode, defaultMode).Perm()
+			e.Content = laidout.ContentOf(&in.Content)
+			if e.ModTime.IsZero() {
+				e.ModTime = apart[e.Name].ModTime
+			}
+			e.Linked = apart[e.Name].Linked
+			delete(apart, e.Name)
+		case fs.ModeDir:
+			e.Mode |= cmp.Or(mode.Perm(), tree.ParentMode)
+		}
+		entries = append(entries, e)
+	}
+
+	if len(apart) > 0 {
+		return nil, laidout.ErrAmbiguous
+	}
+	return entries, nil
+}
+
+func (l *layout) isKept() bool { return l != nil && l.dir != nil }
+
+// mkdir makes an empty directory, unless a laid-out one can move to its path.
+func (l *layout) mkdir(path string) error {
+	if l.isKept() && l.dir.MoveTo(path) {
+		return nil
+	}
+	return os.Mkdir(path, 0o700)
+}
+
+// lacks reports whether an entry of the work directory must be made.
+func (l *layout) lacks(name string) bool { return !l.isKept() || l.dir.Lacks(path.Join(l.sub, name)) }
+
+// lacksTree reports whether the tree must be read.
+func (l *layout) lacksTree() bool {
+	isMissing := func(e laidout.Entry) bool { return l.dir.Lacks(e.Name) }
+	return !l.isKept() || slices.ContainsFunc(l.tree.Entries, isMissing) || slices.ContainsFunc(l.tree.Apart, isMissing)
+}
+
+// lacksBelow reports whether prepared files must be copied.
+func (l *layout) lacksBelow() bool {
+	if !l.isKept() {
+		return true
+	}
+
+	for _, list := range l.below {
+		for i := range list.Entries {
+			if l.dir.LacksEntry(&list.Entries[i]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// eachPresent calls do for the entries of the tree that are already there, apart from those that are inputs too.
+func (l *layout) eachPresent(do func(*tree.Entry)) {
+	if !l.isKept() {
+		return
+	}
+
+	var present tree.Entry
+	for _, e := range l.tree.Entries {
+		if !l.dir.Lacks(e.Name) {
+			present = tree.Entry{Name: strings.TrimPrefix(e.Name[len(l.sub):], "/"), Mode: e.Mode, Size: e.Bytes}
+			do(&present)
+		}
+	}
+}
+
+// presentBytes returns the size of the files of eachPresent.
+func (l *layout) presentBytes() (bytes int64) {
+	l.eachPresent(func(e *tree.Entry) { bytes += e.Size })
+	return bytes
+}
+
+func (l *layout) closeSource() {
+	if l != nil && l.source != nil {
+		l.source.Close()
+		l.source = nil
+	}
+}
+
+// end gives the directory back, if its programs have ended by themselves and the user does not want to see it.
+func (l *layout) end(ctx context.Context, a *tasks.Attempt, out tasks.Outcome) {
+	l.closeSource()
+
+	switch {
+	case !l.isKept():
+	case out.Code == tasks.OK, out.Code == tasks.Exit && a.Task.KeepFailed == 0:
+		l.dir.Return(ctx)
+	default:
+		l.dir.Abandon()
+	}
+}
+
+// abandon is end for an attempt that has no directory.
+func (l *layout) abandon() {
+	l.closeSource()
+	if l.isKept() {
+		l.dir.Abandon()
+	}
+}
+
+// seal completes a laid-out directory, and gives it to Config.User.
+func (d *Dir) seal() error {
+	if err := d.layout.dir.Seal(); err != nil {
+		return internal("work directory", err)
+	}
+
+	if u := d.cfg.User; u != nil {
+		uid := int(u.UID)
+		d.user = &uid
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package changes
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Kind says how an entry differs from its record.
+type Kind uint8
+
+// The kinds of changes.
+const (
+	Created Kind = iota + 1 // the entries of a new directory are not listed
+	Changed                 // also a file that got equal contents again, or a further name
+	Removed                 // the entries of a removed directory are listed too
+	Touched                 // a directory differs only in its modification time
+)
+
+// Change is a difference between a directory and its snapshot.
+type Change struct {
+	Name string
+	Kind Kind
+}
+
+// Compare returns the changes, sorted by name. No process may write in the directory meanwhile. It follows no symbolic link.
+func (s *Snapshot) Compare(root *os.Root) ([]Change, error) {
+	now, err := Now(root)
+	if err != nil {
+		return nil, err
+	}
+	top, err := root.Lstat(".")
+	if err != nil {
+		return nil, err
+	}
+
+	s.comparisons++
+	c := &comparison{Snapshot: s, now: now}
+	if err := c.visit(root, ".", top); err != nil {
+		return nil, err
+	}
+
+	for name, r := range s.records {
+		if r.seenIn != s.comparisons {
+			c.add(name, Removed)
+		}
+	}
+	slices.SortFunc(c.found, func(a, b Change) int { return strings.Compare(a.Name, b.Name) })
+	return c.found, nil
+}
+
+type comparison struct {
+	*Snapshot
+	now   time.Time // at its start
+	found []Change
+}
+
+func (c *comparison) add(name string, kind Kind) { c.found = append(c.found, Change{name, kind}) }
+
+// visit compares an entry of parent, and all below it.
+func (c *comparison) visit(parent *os.Root, name string, info fs.FileInfo) error {
+	r := c.records[name]
+	if r == nil {
+		c.add(name, Created)
+		return nil
+	}
+	r.seenIn = c.comparisons
+
+	present := stateOf(info)
+	staysDir := info.IsDir() && r.state.mode.IsDir()
+	if staysDir {
+		present.modified = r.state.modified
+	}
+
+	switch {
+	case present != r.state || !r.hasSumOf(parent, name):
+		c.add(name, Changed)
+	case info.ModTime().UnixNano() != r.state.modified:
+		c.add(name, Touched)
+	case !c.needsSum(r, c.now):
+		r.sum = 0
+	}
+
+	if staysDir {
+		return c.visitEntries(parent, name)
+	}
+	return nil
+}
+
+func (r *record) hasSumOf(parent *os.Root, name string) bool {
+	if r.sum == 0 {
+		return true
+	}
+
+	sum, err := sumOf(parent, path.Base(name), r.state.mode)
+	return err == nil && sum == r.sum
+}
+
+func (c *comparison) visitEntries(parent *os.Root, name string) error {
+	dir, err := openDir(parent, path.Base(name))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+
+	entries, err := readDir(dir)
+	if err != nil {
+		return err
+	}
+
+	prefix := strings.TrimPrefix(name+"/", "./")
+	for _, info := range entries {
+		if err := c.visit(dir, prefix+info.Name(), info); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func readDir(dir *os.Root) ([]fs.FileInfo, error) {
+	f, err := dir.Open(".")
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+
+	return f.Readdir(-1)
+}

@@ -1,0 +1,130 @@
+package changes
+
+import (
+	"os"
+	"path"
+	"time"
+)
+
+// A large file that was just written is not read. Record waits for the next tick of the clock instead.
+const (
+	largeBytes  = 16 << 20
+	longestTick = 10 * time.Millisecond
+)
+
+// Snapshot has the recorded entries of a directory. Names have slashes, and "." is the directory itself. One goroutine at a
+// time may use it.
+type Snapshot struct {
+	trustsTimes bool
+	records     map[string]*record
+	comparisons int
+}
+
+type record struct {
+	state  state
+	sum    uint64 // 0: the state decides
+	seenIn int    // the last comparison that has found the entry
+}
+
+// New returns an empty snapshot. trustsTimes comes from TimesShowWrites.
+func New(trustsTimes bool) *Snapshot {
+	return &Snapshot{trustsTimes: trustsTimes, records: map[string]*record{}}
+}
+
+// Record adds the present state of some entries. It is fastest with sorted names. An entry that cannot be read is left out, and
+// so counts as created.
+func (s *Snapshot) Record(root *os.Root, names []string) error {
+	now, err := Now(root)
+	if err != nil {
+		return err
+	}
+
+	parents := &parentDirs{root: root}
+	defer parents.close()
+
+	hasWaited := false
+	for _, name := range names {
+		dir, err := parents.open(name)
+		if err != nil {
+			return err
+		}
+		info, err := dir.Lstat(path.Base(name))
+		if err != nil {
+			return err
+		}
+		r := &record{state: stateOf(info)}
+
+		if s.trustsTimes && !hasWaited && r.state.size >= largeBytes && s.needsSum(r, now) {
+			time.Sleep(longestTick)
+			hasWaited = true
+			if now, err = Now(root); err != nil {
+				return err
+			}
+		}
+
+		s.records[name] = r
+		if !s.needsSum(r, now) {
+			continue
+		}
+		if r.sum, err = sumOf(dir, path.Base(name), r.state.mode); err != nil {
+			s.Forget(name)
+		}
+	}
+	return nil
+}
+
+// needsSum reports whether a change from now on could leave the state as it is.
+func (s *Snapshot) needsSum(r *record, now time.Time) bool {
+	return !s.trustsTimes || r.state.mode.IsDir() || r.state.changed >= now.UnixNano()
+}
+
+// Forget removes an entry, but not those below it.
+func (s *Snapshot) Forget(name string) { delete(s.records, name) }
+
+// Has reports whether an entry is recorded.
+func (s *Snapshot) Has(name string) bool { return s.records[name] != nil }
+
+// IsLinked reports whether a file had further names when it was recorded.
+func (s *Snapshot) IsLinked(name string) bool { return s.Has(name) && s.records[name].state.links > 1 }
+
+// Now returns the time by the clock of a directory's file system, which may tick slowly.
+func Now(root *os.Root) (time.Time, error) {
+	info, err := root.Lstat(".")
+	if err != nil || systemStateOf(info).changed == 0 {
+		return time.Now(), err
+	}
+
+	if err := root.Chmod(".", info.Mode()); err != nil {
+		return time.Time{}, err
+	}
+	if info, err = root.Lstat("."); err != nil {
+		return time.Time{}, err
+	}
+	return time.Unix(0, systemStateOf(info).changed), nil
+}
+
+// parentDirs keeps the directory of the last name open.
+type parentDirs struct {
+	root *os.Root
+	name string
+	dir  *os.Root
+}
+
+func (p *parentDirs) open(child string) (_ *os.Root, err error) {
+	if name := path.Dir(child); name != p.name {
+		p.close()
+		p.name = name
+		p.dir, err = openDir(p.root, name)
+	}
+	return p.dir, err
+}
+
+func (p *parentDirs) close() {
+	if p.dir != nil {
+		p.dir.Close()
+	}
+}
+
+func openDir(parent *os.Root, name string) (*os.Root, error) {
+	return parent.OpenRoot(name + "/.") // with the dot, opening a pipe fails and does not block
+}

@@ -1,0 +1,25 @@
+package changes
+
+import (
+	"hash/maphash"
+	"io/fs"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+func systemStateOf(info fs.FileInfo) state {
+	st := info.Sys().(*syscall.Stat_t)
+	return state{user: st.Uid, group: st.Gid, changed: st.Ctim.Nano(), device: uint64(st.Dev), inode: st.Ino, links: uint64(st.Nlink)}
+}
+
+// layoutFlags are the flags of chattr(1) that ext4 sets when a directory grows: index, extents and inline data.
+const layoutFlags = 0x1000 | 0x80000 | 0x10000000
+
+func addAttributes(sum *maphash.Hash, f *os.File, buffer []byte) error {
+	flags, _ := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS) // an error: the file system has none
+	maphash.WriteComparable(sum, flags&^layoutFlags)
+
+	return addExtendedAttributes(sum, f, buffer)
+}

@@ -1,0 +1,26 @@
+package fsutil
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// HasWriter reports whether a process has the file open for writing. The kernel then denies a lease for reading, see
+// fcntl(2). On a file system without leases the answer is false. Network file systems deny them for other reasons too.
+func HasWriter(f *os.File) bool {
+	var where unix.Statfs_t
+	if err := unix.Fstatfs(int(f.Fd()), &where); err != nil || isRemote(uint32(where.Type)) {
+		return false
+	}
+
+	_, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
+	if err == nil {
+		unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // after an error, the close ends the lease
+	}
+	return err == unix.EAGAIN
+}
+
+func isRemote(fileSystem uint32) bool {
+	return fileSystem == unix.NFS_SUPER_MAGIC || fileSystem == unix.CIFS_SUPER_MAGIC || fileSystem == unix.SMB2_SUPER_MAGIC
+}
