@@ -73,6 +73,8 @@ func (s *jobSender) prepare(ctx context.Context, spec *JobSpec, items []BatchIte
 
 	shared := taskbuild.Shared{Task: spec.Task, Files: inputsOf(spec.Files), SetupFiles: inputsOf(spec.SetupFiles), OutDir: ".", Detached: true}
 	shared.Task.Kind = cmp.Or(spec.Task.Kind, tasks.Command)
+	shared.IsList = len(items) > 1
+	shared.HasKeys = spec.Options.Reuse
 	shared.Task.PackOutputs = len(spec.Task.AllOutputs()) > 0
 
 	variables := map[string]string{}

@@ -158,6 +158,19 @@ func (u upload) WriteTo(w io.Writer) (int64, error) {
 	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{u.Reader}, make([]byte, uploadPieceBytes))
 }
 
+// PutCachedBlob is PutBlob for a content that later jobs may need. After its tasks, it stays while the cache has space.
+func (c *Client) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
+	own := *c
+	own.caches = true
+	return own.PutBlob(ctx, r)
+}
+
+// PutBlobAgain is PutCachedBlob without the data. It fails if the agent lacks the content, or is older than release 7.
+func (c *Client) PutBlobAgain(ctx context.Context, hash string) (size int64, err error) {
+	out, err := ask[schema.Blob](ctx, c, http.MethodPost, "/v1/blobs/"+hash, nil, nil)
+	return out.Size, err
+}
+
 // DropBlob undoes one PutBlob: the agent removes the content when the last task that names it has
 // ended. Agents of earlier versions reject the request, and keep the content for some minutes.
 func (c *Client) DropBlob(ctx context.Context, hash string) error {

@@ -28,6 +28,7 @@ type Client struct {
 	sources string              // see WithSources
 	packing string              // see WithPacking
 	syntax  string              // see WithSyntax
+	caches  bool                // see PutCachedBlob
 	view    string              // see WithView
 	owner   *ownership.Identity // see OwnedBy; nil: all
 

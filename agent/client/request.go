@@ -67,6 +67,9 @@ func (c *Client) newRequest(ctx context.Context, method, path string, query url.
 	if c.syntax != "" && method == http.MethodPost {
 		header.Set(schema.SyntaxHeader, c.syntax)
 	}
+	if c.caches {
+		header.Set(schema.CacheHeader, "1")
+	}
 	if c.view != "" {
 		header.Set(schema.ViewHeader, c.view)
 	}

@@ -76,7 +76,14 @@ func (h *handler) leave(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) putBlob(w http.ResponseWriter, r *http.Request) error {
+	if r.Header.Get(schema.CacheHeader) == "1" {
+		return receiveBlob(w, r, h.jobs.PutCachedBlob)
+	}
 	return receiveBlob(w, r, h.b.PutBlob)
+}
+
+func (h *handler) putBlobAgain(w http.ResponseWriter, r *http.Request) error {
+	return renewBlob(w, r, h.jobs.PutBlobAgain)
 }
 
 // receiveBlob stores the body of a request with put.

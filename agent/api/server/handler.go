@@ -49,7 +49,7 @@ type Options struct {
 	Session func(w http.ResponseWriter, r *http.Request, id tasks.ID, req schema.SessionRequest) error
 	// Owners returns what forwards detached jobs to the keepers, or nil. Default: all jobs stay with this agent.
 	Owners func() *Owners
-	// Layers returns the store in whose cache the layers of images stay, or nil. Default: they are ordinary blobs.
+	// Layers returns the store in whose cache the layers of images and large inputs stay, or nil. Default: they are ordinary blobs.
 	Layers func() *blob.Store
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is refused.
 	ResolveImage schema.ImageResolver
@@ -137,6 +137,7 @@ func (h *handler) routes() []route {
 		{"PUT", "/v1/streams/{name}", h.putStream, nil},
 		{"GET", "/v1/blobs/{hash}", h.getBlob, nil},
 		{"HEAD", "/v1/blobs/{hash}", h.getBlob, nil},
+		{"POST", "/v1/blobs/{hash}", h.putBlobAgain, nil},
 		{"DELETE", "/v1/blobs/{hash}", h.dropBlob, nil},
 		{"POST", "/v1/force-leave", withBody(h, h.forceLeave), nil},
 		{"POST", "/v1/remove", withBody(h, h.remove), nil},

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api/schema"
@@ -17,6 +18,11 @@ func (h *handler) putLayer(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) renewLayer(w http.ResponseWriter, r *http.Request) error {
+	return renewBlob(w, r, h.jobs.RenewLayer)
+}
+
+// renewBlob answers a request that keeps a stored content with renew.
+func renewBlob(w http.ResponseWriter, r *http.Request, renew func(context.Context, string) (int64, error)) error {
 	hash := r.PathValue("hash")
 	if !tasks.IsHash(hash) {
 		return jobs.BadHash(hash)
@@ -25,6 +31,6 @@ func (h *handler) renewLayer(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	size, err := h.jobs.RenewLayer(r.Context(), hash)
+	size, err := renew(r.Context(), hash)
 	return answer(w, schema.Blob{Blob: hash, Size: size}, err)
 }

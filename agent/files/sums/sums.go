@@ -3,7 +3,7 @@
 //
 // A file counts as unchanged if it has the same size, identity, modification time and change time. No program can set
 // the last one. A write may fall into the same tick of the clock as the one before, so a sum is remembered only for a
-// file that was older than a tick when it was read.
+// file that was older than a tick when it was read. Its file system must be known to keep change times.
 package sums
 
 import (
@@ -17,11 +17,15 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 const (
 	fineTick   = 20 * time.Millisecond
 	coarseTick = 2 * time.Second // of file systems that store whole seconds
+
+	// worthATick is the size from which a new file is read a tick later, so that it need not be read again.
+	worthATick = 1 << 20
 
 	// maxUnusedDays is how long a sum is remembered without a use.
 	maxUnusedDays = 30
@@ -56,40 +60,79 @@ type Index struct {
 	mu      sync.Mutex
 	entries map[string]entry
 	changed bool
+	trusted map[uint64]bool // by device: it keeps change times
 }
 
 // Open returns the index in a file. It is empty if that is missing or damaged.
 func Open(file string) *Index {
-	x := &Index{file: file, today: time.Now().Unix() / (24 * 60 * 60), entries: map[string]entry{}}
+	x := &Index{file: file, today: time.Now().Unix() / (24 * 60 * 60), entries: map[string]entry{}, trusted: map[uint64]bool{}}
 	Load(file, &x.entries)
 	return x
 }
 
 // Of returns the sum of a regular file.
-func (x *Index) Of(path string) (none digest.Sum, _ error) {
-	now := time.Now()
+func (x *Index) Of(path string) (digest.Sum, error) {
+	if sum, known := x.Remembered(path); known {
+		return sum, nil
+	}
+	return x.Learn(path, func() (digest.Sum, error) { return read(path) })
+}
+
+// Remembered returns the sum of a file that has not changed since it was read.
+func (x *Index) Remembered(path string) (_ digest.Sum, known bool) {
+	now, err := stampOf(path)
+	if err != nil {
+		return digest.Sum{}, false
+	}
+	return x.lookUp(path, now)
+}
+
+// Learn calls read, which opens a file and returns its sum. It remembers that sum if it would notice the next write.
+func (x *Index) Learn(path string, read func() (digest.Sum, error)) (none digest.Sum, _ error) {
 	before, err := stampOf(path)
 	if err != nil {
 		return none, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
-	if sum, known := x.lookUp(path, before); known {
-		return sum, nil
-	}
-
-	sum, err := read(path)
-	if err != nil {
-		return none, err
+	if before.Size >= worthATick && !before.isSettled(time.Now()) && before.isSettled(time.Now().Add(fineTick)) {
+		time.Sleep(fineTick)
 	}
 
 	// Files below /proc have no size, and change without a write.
-	if after, _ := stampOf(path); after == before && before.isSettled(now) && before.Size > 0 {
-		x.mu.Lock()
-		defer x.mu.Unlock()
+	showsWrites := before.isSettled(time.Now()) && before.Size > 0 && !hasWriter(path)
 
+	sum, err := read()
+	if err != nil {
+		return none, err
+	}
+	after, _ := stampOf(path)
+
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if showsWrites && after == before && x.trustsLocked(path, before) {
 		x.entries[path] = entry{before, sum[:], x.today}
 		x.changed = true
 	}
 	return sum, nil
+}
+
+// hasWriter reports whether a program has a file open for writing. Through a memory map, it could write without a new time.
+func hasWriter(path string) bool {
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+
+	return fsutil.HasWriter(f)
+}
+
+func (x *Index) trustsLocked(path string, s stamp) bool {
+	trusted, isKnown := x.trusted[s.Device]
+	if !isKnown {
+		trusted = fsutil.KeepsChangeTimes(path)
+		x.trusted[s.Device] = trusted
+	}
+	return trusted
 }
 
 func (x *Index) lookUp(path string, now stamp) (_ digest.Sum, known bool) {
@@ -97,7 +140,7 @@ func (x *Index) lookUp(path string, now stamp) (_ digest.Sum, known bool) {
 	defer x.mu.Unlock()
 
 	e, found := x.entries[path]
-	if !found || e.Stamp != now || len(e.Sum) != sha256.Size {
+	if !found || e.Stamp != now || len(e.Sum) != sha256.Size || !x.trustsLocked(path, now) {
 		return digest.Sum{}, false
 	}
 
@@ -129,5 +172,6 @@ func (x *Index) Save() {
 	if x.changed {
 		maps.DeleteFunc(x.entries, func(_ string, e entry) bool { return x.today-e.Day > maxUnusedDays })
 		Store(x.file, x.entries)
+		x.changed = false
 	}
 }

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The change time of a file follows only the real clock.
 func TestSumIsRememberedUntilAnyWrite(t *testing.T) {
-	t.Chdir(t.TempDir())
+	t.Chdir(suite.DirWithChangeTimes(t))
 	write := func(text string) {
 		if err := errors.Join(os.WriteFile("f", []byte(text), 0o644), os.Chtimes("f", time.Time{}, time.Unix(1e9, 0))); err != nil {
 			t.Fatal(err)

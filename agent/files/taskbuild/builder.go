@@ -32,6 +32,12 @@ type Shared struct {
 	Relative bool         // files keep their paths, so one may lie within another, and outputs get their directories
 	ByHash   bool         // no shared file travels inside a task
 
+	// IsList says that there are many tasks, so they get the shared contents by their hashes.
+	IsList bool
+
+	// HasKeys says that results are stored under keys, which depend on which files are in the tree.
+	HasKeys bool
+
 	// Sum makes Read give the task placeholders for the files, until UploadDescribed. It may be nil.
 	Sum transfer.SumOfFile
 
@@ -76,10 +82,17 @@ type Builder struct {
 	setupHasFiles bool // see SetupHasSharedFiles
 }
 
+// maxRepeatedBytes limits the shared contents inside each task of a list. So few bytes cost less than a request for them.
+const maxRepeatedBytes = 1 << 10
+
 // New returns a builder. It reads no file.
 func New(s Shared) *Builder {
 	b := &Builder{Shared: s, Sent: &tasks.Sent{}, packer: transfer.NewPacker(s.Note)}
 	b.packer.Describe = s.Sum
+	if s.IsList {
+		b.packer.InlineLeft = maxRepeatedBytes
+		b.packer.JoinsSmallFiles = !s.HasKeys && s.Task.Setup == nil && s.Task.Callee == nil // these have keys too
+	}
 
 	b.Task.Inputs = slices.Clip(s.Task.Inputs)
 	b.Task.Setup = copyOf(s.Task.Setup)
@@ -139,9 +152,9 @@ func (b *Builder) Read() error {
 // readFiles packs Files, SetupFiles and Code.
 func (b *Builder) readFiles() (err error) {
 	if b.ByHash {
-		forItems := b.packer.InlineLeft
+		left := b.packer.InlineLeft
 		b.packer.InlineLeft = 0
-		defer func() { b.packer.InlineLeft = forItems }()
+		defer func() { b.packer.InlineLeft = left }()
 	}
 
 	if b.Files, err = b.Expand(b.Files); err != nil {
@@ -181,7 +194,11 @@ func (b *Builder) sharedFiles() []transfer.InputFile { return slices.Concat(b.Se
 // pack adds files and directories to a task or a setup.
 func (b *Builder) pack(p *transfer.Packer, into transfer.Files, all []transfer.InputFile) error {
 	*into.Inputs = slices.Clip(*into.Inputs) // other tasks may share the array
-	return p.PackInputs(into, all, transfer.Selection{Filter: b.Filter, Skip: b.travelsApart(all)})
+	return p.PackInputs(into, all, b.selectionOf(all))
+}
+
+func (b *Builder) selectionOf(all []transfer.InputFile) transfer.Selection {
+	return transfer.Selection{Filter: b.Filter, Skip: b.travelsApart(all)}
 }
 
 // packStdinFile does nothing for an empty path.

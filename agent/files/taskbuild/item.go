@@ -50,8 +50,11 @@ func (b *Builder) Build(ctx context.Context, item *Item) error {
 	}
 
 	p := &transfer.Packer{InlineLeft: b.packer.InlineLeft, Note: b.Note}
-	if item.ByHash {
+	switch {
+	case item.ByHash:
 		p.InlineLeft = 0
+	case b.IsList:
+		p.InlineLeft = transfer.MaxInlineTotal - maxRepeatedBytes
 	}
 	if err := b.readItem(item, p); err != nil {
 		return err
@@ -133,8 +136,12 @@ func (b *Builder) readItemFiles(item *Item, p *transfer.Packer) error {
 		return err
 	}
 
-	// A task has one tree, so an item that needs it packs the shared files again.
+	// A task has one tree. So an item that cannot do without it packs the shared files again.
 	if t.Tree != nil && needTree(files) {
+		if packed, err := b.packBesideTree(p, t, files); packed || err != nil {
+			return err
+		}
+
 		t.Inputs = slices.Concat(b.givenInputs, item.Contents)
 		t.Tree = b.givenTree
 		files = slices.Concat(b.taskFiles, files)
@@ -143,6 +150,31 @@ func (b *Builder) readItemFiles(item *Item, p *transfer.Packer) error {
 		return err
 	}
 	return b.pack(p, transfer.FilesOfTask(t), files)
+}
+
+// bytesPerInput is the part of a tree that costs about as much as one more input.
+const bytesPerInput = 4 << 10
+
+// packBesideTree sends the directories of an item file by file, if that costs less than another copy of the shared tree.
+func (b *Builder) packBesideTree(p *transfer.Packer, t *tasks.Task, files []transfer.InputFile) (packed bool, _ error) {
+	limit := int(min(t.Tree.Len()/bytesPerInput, int64(transfer.MaxSeparateFiles-len(t.Inputs))))
+	mayGetSameDirs := len(t.JobInputs) > 0
+	if b.HasKeys || mayGetSameDirs || limit < len(files) {
+		return false, nil
+	}
+
+	isFree := func(name string) bool {
+		return !slices.ContainsFunc(b.taskFiles, func(shared transfer.InputFile) bool {
+			source := b.sourceWithin(shared, name)
+			return shared.Name == name || source != "" && exists(source)
+		})
+	}
+	return p.PackFlat(transfer.FilesOfTask(t), files, b.selectionOf(files), limit, isFree)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
 }
 
 func needTree(files []transfer.InputFile) bool {

@@ -13,6 +13,9 @@ func (b *Builder) Upload(ctx context.Context, store transfer.Store) error {
 	return b.packer.SendUploads(ctx, store)
 }
 
+// UseCache lets the uploads of shared files use a cache.
+func (b *Builder) UseCache(c *transfer.FileCache) { b.packer.Cache = c }
+
 // UploadDescribed replaces the placeholders in Task by their contents. It may be called again after an error.
 func (b *Builder) UploadDescribed(ctx context.Context) error {
 	return b.packer.SendDescribed(ctx, b.store)

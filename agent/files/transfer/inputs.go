@@ -27,6 +27,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 	p.Inputs = append(p.Inputs, all...)
 
 	var inTree []InputFile
+	joined := p.filesToJoin(into, all)
 	*into.Inputs = slices.Grow(*into.Inputs, len(all)) // p keeps pointers into it until all is sent
 	for _, in := range all {
 		st, err := os.Stat(in.Path)
@@ -37,7 +38,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 			return fmt.Errorf("%s is not a regular file", in.Path)
 		case !st.IsDir() && in.Name == ".":
 			return fmt.Errorf("%s is a file, which cannot be named \".\"; want -in FILE:NAME", in.Path)
-		case NeedsTree(in) || len(all) > MaxSeparateFiles:
+		case NeedsTree(in) || len(all) > MaxSeparateFiles || joined[in]:
 			inTree = append(inTree, in)
 			continue
 		}
@@ -70,6 +71,31 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 		}
 		return nil
 	})
+}
+
+// minJoinedFiles is the number of small files from which JoinsSmallFiles applies.
+const minJoinedFiles = 16
+
+// filesToJoin returns the small files that travel in the tree only for JoinsSmallFiles.
+func (p *Packer) filesToJoin(into Files, all []InputFile) map[InputFile]bool {
+	if !p.JoinsSmallFiles || *into.Tree != nil {
+		return nil
+	}
+
+	small := map[InputFile]bool{}
+	links := tree.Links{} // two names of one file must stay two files
+	for _, in := range all {
+		st, err := os.Lstat(in.Path)
+		hasOwnBytes := err == nil && st.Mode().IsRegular() && st.Size() > 0 // files below /proc have no size
+		if hasOwnBytes && st.Size() <= tasks.MaxInlineBytes && links.First(st, in.Name) == "" {
+			small[in] = true
+		}
+	}
+
+	if len(small) < minJoinedFiles {
+		return nil
+	}
+	return small
 }
 
 // NeedsTree reports whether a file has to travel in the task's tree, because tasks.Input cannot describe

@@ -36,6 +36,11 @@ type Packer struct {
 	Stdin      *LiveInput   // nil: no input is sent while the task runs
 	Note       func(string) // receives messages about changed content
 
+	Cache *FileCache // nil: each file is uploaded
+
+	// With JoinsSmallFiles, many small files travel in the tree. So they take one upload, and one hash in each task.
+	JoinsSmallFiles bool
+
 	// With Describe, the task gets placeholders for files and directories, until SendDescribed.
 	Describe   SumOfFile
 	deferred   []deferredUpload
@@ -48,6 +53,7 @@ func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInline
 // upload is content that the agent must have before the task is submitted.
 type upload struct {
 	what string // for errors
+	path string // empty unless it is a file as it is on the disk
 	Open func() (io.ReadCloser, error)
 	To   *tasks.Content // gets the hash
 	sent func()         // called when the content is packed or uploaded
@@ -97,7 +103,7 @@ func (p *Packer) PackFile(path string, c *tasks.Content) (fs.FileInfo, error) {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 
-	u := upload{what: path, Open: openFile(path), To: c, sent: func() {}}
+	u := upload{what: path, path: path, Open: openFile(path), To: c, sent: func() {}}
 	return st, p.packOrDescribe(u, func() (digest.Sum, error) { return p.Describe(path) })
 }
 
@@ -129,24 +135,40 @@ type Store interface {
 func (p *Packer) SendUploads(ctx context.Context, c Store) error {
 	for ; p.sent < len(p.Uploads); p.sent++ { // the upload of a tree may add files
 		u := p.Uploads[p.sent]
-		r, err := u.Open()
+
+		var err error
+		if p.Cache.takes(u.path) {
+			err = p.sendCached(ctx, u)
+		} else {
+			err = p.send(ctx, u, c.PutBlob)
+		}
 		if err != nil {
 			return err
 		}
 
-		hash, size, err := c.PutBlob(ctx, r)
-		r.Close()
-		if err != nil {
-			return fmt.Errorf("send %s: %w", u.what, err)
-		}
-
-		u.To.Blob = hash
-		u.To.Size = size
-		p.Uploaded = append(p.Uploaded, hash)
-		p.Size = p.Size + size
-		warnIfChanged(r, u.what, p.Note)
+		p.Uploaded = append(p.Uploaded, u.To.Blob)
+		p.Size += u.To.Size
 		u.sent()
 	}
+	return nil
+}
+
+// send uploads a content with put, and sets its hash.
+func (p *Packer) send(ctx context.Context, u upload, put func(context.Context, io.Reader) (string, int64, error)) error {
+	r, err := u.Open()
+	if err != nil {
+		return err
+	}
+
+	hash, size, err := put(ctx, r)
+	r.Close()
+	if err != nil {
+		return fmt.Errorf("send %s: %w", u.what, err)
+	}
+
+	u.To.Blob = hash
+	u.To.Size = size
+	warnIfChanged(r, u.what, p.Note)
 	return nil
 }
 

@@ -52,7 +52,7 @@ func (p *Packer) PackTree(into Files, add func(*tree.Packer) error) error {
 			p.Note(n)
 		}
 		for _, f := range last.apart {
-			p.Uploads = append(p.Uploads, upload{what: f.path, Open: openFile(f.path), To: &f.Content, sent: func() { *into.Inputs = append(*into.Inputs, f.Input) }})
+			p.Uploads = append(p.Uploads, upload{what: f.path, path: f.path, Open: openFile(f.path), To: &f.Content, sent: func() { *into.Inputs = append(*into.Inputs, f.Input) }})
 		}
 	}}
 	return p.packOrDescribe(u, func() (digest.Sum, error) { return p.describeTree(add) })

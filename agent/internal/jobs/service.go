@@ -19,7 +19,7 @@ type Config struct {
 	Locate func(ctx context.Context, id tasks.ID) (*Remote, error)
 	// Owners returns the way to the keepers, or nil. Default: all new jobs stay with this agent.
 	Owners func() *Owners
-	// Layers returns the store in whose cache the layers of images stay, or nil. Default: they are ordinary blobs.
+	// Layers returns the store in whose cache the layers of images and large inputs stay, or nil. Default: they are ordinary blobs.
 	Layers func() *blob.Store
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is rejected.
 	ResolveImage schema.ImageResolver

@@ -20,6 +20,8 @@ func (o *mapOptions) readShared(note func(string)) error {
 
 	shared.ItemsHaveFiles = o.FilesFollow || hasOwnDirs || slices.ContainsFunc(o.JobInputs, differs)
 	shared.ItemVariables = slices.Sorted(maps.Keys(o.each.env))
+	shared.IsList = true
+	shared.HasKeys = o.RunOptions.Reuse || o.joblog != "" && shared.Task.Checkpoint != nil
 	shared.StdinFile = o.stdinFile
 	shared.Sum = o.reuser.SumOfShared()
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/agentcmd"
@@ -62,11 +63,16 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 			return 0, err
 		}
 
+		uploaded := sums.Open(cacheFile(e, "uploads"))
+		b.UseCache(&transfer.FileCache{Agent: c, Sums: uploaded})
+		defer uploaded.Save()
+
 		defer b.Release()
 		if !o.DryRun || b.Sum != nil { // with -reuse, only the sums are made
 			if err := b.Upload(ctx, c); err != nil {
 				return 0, err
 			}
+			uploaded.Save() // for commands that start while this one runs
 		}
 
 		return send(ctx, &Sender{

@@ -84,7 +84,7 @@
 //   - A staged blob is removed when it is released. CacheResult keeps its contents in the cache.
 //   - A blob of KeepTemp is held for FreshTime, and is then a part of the cache.
 //   - A fetched blob stays in a cache, for the next Fetch. Package budget removes the least recently
-//     used blobs, but never one that is held. PutCached adds a blob to this cache.
+//     used blobs, but never one that is held. PutCached adds a blob to this cache, and PutRetained does so when its job has ended.
 //
 // A user may delete the directory at any time. The Store creates it again, and Fetch repeats its download.
 //

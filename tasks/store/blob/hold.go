@@ -104,8 +104,9 @@ func (s *Store) expireLocked(hash string, e *entry) {
 		return
 	}
 
-	if e.kind == budget.Temp { // the same bytes were also put; the blob returns to the cache
+	if e.isRetained || e.kind == budget.Temp { // a temporary file whose bytes were also put returns to the cache
 		e.cached = true
+		e.puts = 0
 		s.holdLocked(hash, e, 0)
 		return
 	}

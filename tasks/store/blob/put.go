@@ -238,6 +238,7 @@ func (s *Store) mergeLocked(hash string, old, e *entry) {
 		s.startGraceLocked(hash, old)
 	}
 	old.puts += e.puts
+	old.isRetained = old.isRetained || e.isRetained
 	s.holdLocked(hash, old, e.holds)
 }
 

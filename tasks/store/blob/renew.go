@@ -32,3 +32,27 @@ func (s *Store) Renew(hash string) (size int64, err error) {
 	time.AfterFunc(s.grace, func() { s.Release(hash) })
 	return size, nil
 }
+
+// PutRetained is Put for a file that later jobs may send again. When the blob would be removed, it enters the cache instead.
+func (s *Store) PutRetained(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
+	return s.put(ctx, r, limit, &entry{verified: true, isRetained: true, puts: 1})
+}
+
+// PutAgain is PutRetained for a blob that the store still has. It returns the errors of Get.
+func (s *Store) PutAgain(hash string) (size int64, err error) {
+	f, size, err := s.Get(hash)
+	if err != nil {
+		return 0, err
+	}
+	f.Close()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	e := s.blobs[hash]
+	if e == nil || !e.verified || e.staged {
+		return 0, notFound(hash)
+	}
+	s.mergeLocked(hash, e, &entry{isRetained: true, puts: 1})
+	return size, nil
+}

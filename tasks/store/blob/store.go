@@ -114,6 +114,8 @@ type entry struct {
 	label   string      // see Held.SetLabel
 	lastUse time.Time   // the last change of its holds
 
+	isRetained bool // it was put, and enters the cache when it expires; see PutRetained
+
 	pins       int  // the holds of HoldTemp
 	freshHolds int  // the holds for FreshTime
 	lent       bool // a task got a hard link to the file, see lend

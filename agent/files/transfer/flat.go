@@ -1,0 +1,82 @@
+package transfer
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"slices"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// PackFlat is PackInputs without a tree: each file and directory becomes an input. It reports false, and changes nothing, unless
+// there are at most limit entries, inputs can describe them all, and isFree accepts the names of the files.
+func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, isFree func(name string) bool) (packed bool, _ error) {
+	entries, paths := s.listFlat(all, limit)
+	collides := func(e tree.Entry) bool {
+		isInput := slices.ContainsFunc(*into.Inputs, func(in tasks.Input) bool { return in.Name == e.Name })
+		return isInput || !e.Mode.IsDir() && !isFree(e.Name)
+	}
+	if entries == nil || slices.ContainsFunc(entries, collides) {
+		return false, nil
+	}
+	if err := s.survey(all); err != nil {
+		return false, err
+	}
+
+	p.Inputs = append(p.Inputs, all...)
+	*into.Inputs = slices.Grow(slices.Clip(*into.Inputs), len(entries)) // p keeps pointers into it until all is sent
+	for _, e := range entries {
+		*into.Inputs = append(*into.Inputs, tasks.Input{Name: e.Name, Mode: uint32(e.Mode), ModTime: e.ModTime})
+		if e.Mode.IsDir() {
+			continue
+		}
+
+		if _, err := p.PackFile(paths[e.Name], &(*into.Inputs)[len(*into.Inputs)-1].Content); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// listFlat returns the entries for PackFlat, and the paths of the files by name. It returns nil if they need a tree, and after
+// an error, which PackInputs then explains.
+func (s Selection) listFlat(all []InputFile, limit int) (entries []tree.Entry, paths map[string]string) {
+	var listing bytes.Buffer
+	paths = map[string]string{}
+	isPlain := true
+
+	w := tree.NewWriter(&listing)
+	to := tree.NewPacker(w)
+	to.Note = func(string) { isPlain = false }
+	to.Apart = func(path, name string, st fs.FileInfo) bool {
+		paths[name] = path
+		isPlain = isPlain && !tree.HasHoles(st)
+		return true
+	}
+	for _, in := range all {
+		if err := s.addToTree(to, in, s.Filter.Open(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
+			return nil, nil
+		}
+	}
+	w.Close()                           // a buffer has no errors
+	if listing.Len() > MaxInlineTotal { // the names would not fit into a task
+		return nil, nil
+	}
+
+	seen := map[string]bool{}
+	for r := tree.NewReaderOfSize(&listing, int64(listing.Len())); isPlain && len(entries) <= limit; {
+		e, _, err := r.Next()
+		if err == io.EOF {
+			return entries, paths
+		}
+
+		isInput := (e.Mode.IsDir() || e.Apart && e.Same == "") && e.Mode.Perm() != 0 && tasks.CheckName(e.Name) == nil
+		isPlain = err == nil && isInput && !seen[e.Name]
+		seen[e.Name] = true
+		entries = append(entries, e)
+	}
+	return nil, nil
+}
