@@ -46,7 +46,13 @@ type Config struct {
 // Job says whom a directory serves.
 type Job struct {
 	Master, Owner string
+	Setup         string // the path of the prepared files, of which each slot has its own; may be empty
 	Run           tasks.ID
+}
+
+func (j Job) differsOnlyInRun(other Job) bool {
+	j.Run = other.Run
+	return j == other
 }
 
 // Cache has the laid-out directories of a worker. It is safe for concurrent use.
@@ -83,7 +89,7 @@ func New(cfg Config) *Cache {
 
 // Helps reports whether a plan for a task of a job is worth making. c may be nil.
 func (c *Cache) Helps(job Job) bool {
-	if c == nil || !findsSurvivors {
+	if c == nil || !isSupported {
 		return false
 	}
 
@@ -102,7 +108,9 @@ func (c *Cache) Take(job Job, plan *Plan) *Dir {
 	d, last := c.choose(usage{job: job, label: plan.label(), weight: weight, takenAt: time.Now()}, plan)
 	d.plan = plan
 	d.isSealed = false
-	if !last.isIdle {
+
+	// The attempt fetches its contents in any case. A disk without room for both needs the space of the directory for that.
+	if !last.isIdle || !c.cfg.Budget.CanFree(last.weight) {
 		d.reset()
 		return d
 	}
@@ -151,7 +159,7 @@ func (c *Cache) ofRunLocked(job Job) *Dir {
 // is an earlier version of its inputs.
 func (c *Cache) similarLocked(job Job, plan *Plan) *Dir {
 	for _, d := range slices.Backward(c.dirs) {
-		if !d.use.isIdle || d.use.job.Master != job.Master || d.use.job.Owner != job.Owner {
+		if !d.use.isIdle || !d.use.job.differsOnlyInRun(job) {
 			continue
 		}
 

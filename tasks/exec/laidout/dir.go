@@ -69,16 +69,29 @@ func (d *Dir) Seal() error {
 
 // Return takes the directory from its attempt, whose programs have ended. Afterwards the caller removes whatever is at its path.
 func (d *Dir) Return(ctx context.Context) {
-	if !d.isSealed || !d.moveToCache() || d.processes.survivorMayUse(d.path) {
+	if !d.isSealed || !d.moveToCache() {
 		d.Abandon()
 		return
 	}
 
-	if err := d.edit((*editor).repair); err != nil {
+	if err := d.reclaim(); err != nil {
 		d.Abandon()
 		return
 	}
 	d.cache.addIdle(ctx, d)
+}
+
+// reclaim removes the traces of a task.
+func (d *Dir) reclaim() error {
+	isUsed, isUnknown := d.processes.findSurvivors(d.path)
+	if isUsed {
+		return errors.New("a process still uses the directory")
+	}
+
+	if err := d.edit((*editor).repair); err != nil || !isUnknown {
+		return err
+	}
+	return d.renew()
 }
 
 func (d *Dir) moveToCache() bool {

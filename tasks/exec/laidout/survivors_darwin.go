@@ -3,7 +3,7 @@ package laidout
 import "golang.org/x/sys/unix"
 
 // A process that leaves its group survives its task. It, or one of its ancestors, is then a child of process 1.
-const findsSurvivors = true
+const isSupported = true
 
 // processList has the children of process 1 before a task. It is nil if they cannot be listed.
 type processList map[int32]bool
@@ -23,13 +23,13 @@ func listProcesses() processList {
 	return list
 }
 
-// survivorMayUse reports whether process 1 has a new child. This system does not show its open files.
-func (before processList) survivorMayUse(string) bool {
+// findSurvivors takes any new child of process 1 for a user of the directory. This system does not show its open files.
+func (before processList) findSurvivors(string) (isUsed, isUnknown bool) {
 	now := listProcesses()
 	for pid := range now {
 		if !before[pid] {
-			return true
+			return true, false
 		}
 	}
-	return now == nil
+	return now == nil, false
 }

@@ -2,15 +2,18 @@ package laidout
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 // Package process kills all processes of a task that it can find. Others may survive, such as one that a service has started for
 // the task. With an open file or directory, it could reach the next task.
-const findsSurvivors = true
+const isSupported = true
 
 // processList has the processes that ran before a task. It is nil if they cannot be listed.
 type processList map[string]bool
@@ -30,23 +33,49 @@ func listProcesses() processList {
 	return list
 }
 
-// survivorMayUse reports whether a process that has started since the list uses a directory.
-func (before processList) survivorMayUse(dir string) bool {
+// findSurvivors reports whether a process that has started since the list uses a directory, or does not show what it uses.
+func (before processList) findSurvivors(dir string) (isUsed, isUnknown bool) {
 	now := listProcesses()
 	dir, err := filepath.EvalSymlinks(dir)
-	if before == nil || now == nil || err != nil {
-		return true
+	if before == nil || !now["1"] || err != nil { // the option hidepid hides the processes of others
+		isUnknown = true
 	}
 
 	for pid := range now {
-		if !before[pid] && uses("/proc/"+pid, dir+"/") {
-			return true
+		if before[pid] {
+			continue
 		}
+
+		if _, err := os.Readlink("/proc/" + pid + "/cwd"); errors.Is(err, fs.ErrPermission) {
+			isUnknown = isUnknown || isStranger(pid)
+		} else if uses("/proc/"+pid, dir+"/") {
+			return true, false
+		}
+	}
+	return false, isUnknown
+}
+
+// isStranger reports whether a process runs, and descends neither from this one nor from a thread of the kernel.
+func isStranger(pid string) bool {
+	const kernelThread = 0x200000
+	self := strconv.Itoa(os.Getpid())
+
+	for at := pid; at != self; {
+		stat, _ := os.ReadFile("/proc/" + at + "/stat")
+		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+		if len(fields) < 7 { // it has ended, or is the parent of process 1
+			return at != pid
+		}
+
+		if flags, _ := strconv.ParseUint(fields[6], 10, 64); flags&kernelThread != 0 {
+			return false
+		}
+		at = fields[1]
 	}
 	return false
 }
 
-// uses ignores errors: the process has ended, or belongs to another user.
+// uses ignores errors, which say that the process has ended.
 func uses(proc, prefix string) bool {
 	leadsInside := func(link string) bool {
 		target, _ := os.Readlink(proc + link)

@@ -5,10 +5,10 @@ package laidout
 import "runtime"
 
 // On Windows no process leaves the job of its task, and a directory with open files cannot move. Other systems keep no directories.
-const findsSurvivors = runtime.GOOS == "windows"
+const isSupported = runtime.GOOS == "windows"
 
 type processList struct{}
 
 func listProcesses() processList { return processList{} }
 
-func (processList) survivorMayUse(string) bool { return false }
+func (processList) findSurvivors(string) (isUsed, isUnknown bool) { return false, false }

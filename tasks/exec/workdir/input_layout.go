@@ -38,6 +38,7 @@ type layout struct {
 func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*layout, error) {
 	job := laidout.Job{Master: a.CallerID, Owner: cmp.Or(a.Task.Owner, a.Task.By), Run: a.Run}
 	view := cmp.Or(v, &View{})
+	job.Setup = view.Path
 
 	hasFiles := hasInputs(a.Task) || len(view.Below) > 0
 	hasOtherUse := a.Task.Callee != nil || view.Keep || view.Merged != nil

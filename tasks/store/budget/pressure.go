@@ -56,6 +56,11 @@ func EnsureFree(ctx context.Context, bytes int64) {
 	}
 }
 
+// CanFree reports whether the disk would have room for the given bytes without its unused entries.
+func (b *Budget) CanFree(bytes int64) bool {
+	return b == nil || !b.disk().hasLess(bytes-b.UnusedBytes())
+}
+
 func (b *Budget) startWatchLocked() {
 	if b.cfg.Watch && !b.watching && !b.closed {
 		b.watching = true

@@ -87,6 +87,18 @@ func (s *Snapshot) Has(name string) bool { return s.records[name] != nil }
 // IsLinked reports whether a file had further names when it was recorded.
 func (s *Snapshot) IsLinked(name string) bool { return s.Has(name) && s.records[name].state.links > 1 }
 
+// IsOnlyMoved reports whether a recorded file has its state, apart from the change time that a rename sets.
+func (s *Snapshot) IsOnlyMoved(root *os.Root, name string) bool {
+	info, err := root.Lstat(name)
+	if err != nil || !s.Has(name) {
+		return false
+	}
+
+	present := stateOf(info)
+	present.changed = s.records[name].state.changed
+	return present == s.records[name].state
+}
+
 // Now returns the time by the clock of a directory's file system, which may tick slowly.
 func Now(root *os.Root) (time.Time, error) {
 	info, err := root.Lstat(".")

@@ -1,0 +1,71 @@
+package laidout
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
+)
+
+// newSealedDir lays out the files sub/0 to sub/19.
+func newSealedDir(t *testing.T, c *Cache) *Dir {
+	plan := NewPlan(nil)
+	for i := range 20 {
+		must(t, plan.Add(&Entry{Name: fmt.Sprint("sub/", i), Mode: 0o600, Content: 1}))
+	}
+
+	d := c.Take(Job{}, plan)
+	d.MoveTo(c.cfg.Dir + "-attempt")
+	must(t, os.MkdirAll(d.path+"/sub", 0o700))
+	for i := range 20 {
+		must(t, os.WriteFile(fmt.Sprint(d.path, "/sub/", i), nil, 0o600))
+	}
+	must(t, d.Seal())
+	return d
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestUnseenProcessLosesItsWayToTheNextTask(t *testing.T) {
+	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
+	d := newSealedDir(t, c)
+
+	inside, err := os.OpenRoot(d.path + "/sub")
+	must(t, err)
+	defer inside.Close()
+	written, err := inside.OpenFile("0", os.O_WRONLY, 0)
+	must(t, err)
+	defer written.Close()
+
+	d.moveToCache()
+	must(t, d.renew())
+	c.addIdle(t.Context(), d)
+
+	if err := inside.WriteFile("1", []byte("late"), 0o600); err == nil {
+		t.Error("the open directory still leads to a file")
+	}
+	if next := c.Take(Job{Run: tasks.ID{1}}, d.plan); !next.Lacks("sub/0") || next.Lacks("sub/1") {
+		t.Errorf("the next task has %v; want all but the open file", slices.Sorted(maps.Keys(next.has)))
+	}
+}
+
+func TestDirectoryGivesWayToTheContentsOfItsTask(t *testing.T) {
+	full := func(string) budget.Disk { return budget.Disk{TotalBytes: 1 << 20, FreeBytes: 1 << 10} }
+	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll, Budget: budget.New(budget.Config{Bytes: 1 << 20, Measure: full})})
+	d := newSealedDir(t, c)
+	d.Return(t.Context())
+
+	c.Take(Job{}, d.plan)
+	if left, err := os.ReadDir(c.cfg.Dir); err != nil || len(left) > 0 {
+		t.Errorf("the cache has %v, %v; want nothing", left, err)
+	}
+}
