@@ -54,6 +54,21 @@ func TestRetryWaitWritesUnreceivedFilesButOverNoNewerOne(t *testing.T) {
 	})
 }
 
+func TestOutDirOfRetryGetsOnlyItsRound(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		p.run(0, "map -detach -j 1 -out {} train ::: earlier failed")
+		p.endNext("earlier", 0)
+		p.endNext("", 1)
+		p.run(1, "wait last")
+
+		go p.succeed(1, "failed")
+		p.wantSaid(0, "retry -q -wait -out-dir r last", "1 earlier task: scagent fetch -out-dir r")
+		if files, _ := os.ReadDir("r"); len(files) != 1 || files[0].Name() != "failed" {
+			t.Errorf("-out-dir has %v, want only the file of the round", files)
+		}
+	})
+}
+
 func TestRetryWaitDoesNotWriteReceivedFilesAgain(t *testing.T) {
 	for _, flags := range []string{"", "-detach"} {
 		t.Run(flags, func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 )
 
 // writeUnreceived writes the files of the earlier successes of a job that no command has received, as after -detach. So
-// status 0 means that the user has had all its files.
+// status 0 means that the user has had all its files. A directory of -out-dir is for the round alone, so there is only a notice.
 func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	mayHaveSuccesses := j.job.Done+j.job.Queued+j.job.Running > 0
 	if !mayHaveSuccesses || jobs.IsActiveSchedule(&j.job) {
@@ -42,13 +42,18 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	had := received.Since(firstRunOf(&j.job.RunSummary))
 	maps.Copy(had, f.followed)
 
-	gone := 0
+	gone, leftOut := 0, 0
 	job := &follow.Job{Source: results, Out: follow.NewStreams(f.env)}
 	job.Inspect = func(e *api.StreamEvent) bool {
 		t := e.Result
 		return t != nil && t.State == tasks.StateDone && !had.Has(t)
 	}
 	job.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
+		if f.o.Flags.IsSet("out-dir") {
+			leftOut += min(1, len(e.Result.Outputs))
+			return nil, nil
+		}
+
 		err := fetcher.Fetch(ctx, f.env, e)
 		if cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
@@ -60,6 +65,10 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 
 	if n := fetcher.To.Moved; n > 0 {
 		f.env.Inform("fetched %d %s of the tasks of %s that had succeeded before", n, tasks.Plural(n, "file", "files"), j.id.Short())
+	}
+	if leftOut > 0 {
+		f.env.Note("-out-dir has only the files of this retry; for those of %d earlier %s: scagent fetch -out-dir %s %s",
+			leftOut, tasks.Plural(leftOut, "task", "tasks"), tasks.QuoteWord(f.o.OutDir), j.id.Short())
 	}
 	if gone > 0 {
 		return jobs.FilesGoneError(gone)
