@@ -133,6 +133,10 @@ expect 'a directory of Windows' 'C:\\data' to_windows submit -dir 'C:\data' -she
 expect 'a directory of Linux' /usr to_linux submit -dir /usr -- pwd
 expect 'a path of the other system' '*not an absolute path on this worker (windows)*' to_windows submit -dir /usr -shell cd
 echo text >"$work/here/a:b"
+mkdir -p "$work/here/shared"
+for i in $(seq 20); do echo input >"$work/here/shared/$i"; done
+expect 'a task finds nothing of the one before' $'input\ninput\ninput' to_windows map -q -j 1 -in shared -array 1-3 -shell 'type shared\1& echo other>shared\1'
+expect 'its directory stays' '*directory*shared/1*' to_windows cache
 expect 'an input that Windows cannot name' '*does not allow the name*' to_windows submit -in a:b -shell rem
 
 step results

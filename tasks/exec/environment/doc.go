@@ -15,7 +15,7 @@
 //
 // Programs record the path at which they were installed, so the files must always appear at that path. With
 // overlays, one entry serves all attempts at the same time. Without them, or with Setup.Copy, an entry serves one attempt at a time,
-// which gets a new copy. An environment then has as many entries as attempts have used it at the same time.
+// which gets a new or a repaired copy. An environment then has as many entries as attempts have used it at the same time.
 //
 // A source that the setup does not see is an environment of its own. Its files are a second layer of the overlay or
 // of the copy.

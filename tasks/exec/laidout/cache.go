@@ -135,7 +135,7 @@ func (c *Cache) choose(next usage, plan *Plan) (d *Dir, last usage) {
 	defer c.mu.Unlock()
 
 	if d = c.ofRunLocked(next.job); d != nil {
-		c.tallyLocked(next.job, d.sharedWeight(plan) >= minWeight)
+		c.tallyLocked(next.job, d.isUsefulFor(plan))
 	} else if d = c.similarLocked(next.job, plan); d == nil {
 		c.lastNumber++
 		d = &Dir{cache: c, name: strconv.Itoa(c.lastNumber)}

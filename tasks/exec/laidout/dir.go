@@ -52,6 +52,9 @@ func (d *Dir) reset() {
 // Lacks reports whether the caller must write an entry of the plan.
 func (d *Dir) Lacks(name string) bool { return d.has[name] == nil }
 
+// HasFile reports whether a regular file was laid out under a name.
+func (d *Dir) HasFile(name string) bool { return !d.Lacks(name) && d.has[name].Mode.IsRegular() }
+
 // LacksEntry reports whether e is a part of the plan, and the caller must write it.
 func (d *Dir) LacksEntry(e *Entry) bool { return d.Lacks(e.Name) && d.plan.entries[e.Name] == e }
 
@@ -113,12 +116,16 @@ func (d *Dir) Abandon() {
 	d.cache.forget(d)
 }
 
-// sharedWeight returns the weight of the entries that would serve a plan.
-func (d *Dir) sharedWeight(p *Plan) (bytes int64) {
+// isUsefulFor reports whether the entries that would serve a plan have minWeight.
+func (d *Dir) isUsefulFor(p *Plan) bool {
+	var weight int64
 	for name, e := range d.has {
 		if e.serves(p.entries[name]) {
-			bytes += e.weight()
+			weight += e.weight()
+		}
+		if weight >= minWeight {
+			return true
 		}
 	}
-	return bytes
+	return false
 }

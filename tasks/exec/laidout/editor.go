@@ -56,9 +56,11 @@ func (e *editor) repair() error {
 			present[c.Name] = true
 		}
 	}
-	for name := range e.has {
-		if !e.snapshot.Has(name) {
-			absent[name] = true
+	if e.snapshot.Len() < len(e.has) {
+		for name := range e.has {
+			if !e.snapshot.Has(name) {
+				absent[name] = true
+			}
 		}
 	}
 
@@ -76,6 +78,10 @@ func (e *editor) prepare() error {
 			unwanted[name] = true
 		}
 	}
+	if len(unwanted) == 0 && len(e.has) == len(e.plan.entries) {
+		return e.openDir(".")
+	}
+
 	for name, wanted := range e.plan.entries {
 		if wanted.Linked && (unwanted[name] || e.Lacks(name)) {
 			e.addLinked(unwanted)

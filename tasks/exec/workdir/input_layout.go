@@ -174,6 +174,11 @@ func (l *layout) mkdir(path string) error {
 // lacks reports whether an entry of the work directory must be made.
 func (l *layout) lacks(name string) bool { return !l.isKept() || l.dir.Lacks(path.Join(l.sub, name)) }
 
+// hasFile reports whether a name of the work directory is that of a laid-out file.
+func (l *layout) hasFile(name string) bool {
+	return l.isKept() && l.dir.HasFile(path.Join(l.sub, name))
+}
+
 // lacksTree reports whether the tree must be read.
 func (l *layout) lacksTree() bool {
 	isMissing := func(e laidout.Entry) bool { return l.dir.Lacks(e.Name) }

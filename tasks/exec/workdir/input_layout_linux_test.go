@@ -3,7 +3,9 @@ package workdir_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,26 +25,26 @@ import (
 
 // layoutHost runs attempts with the files of a project in laid-out directories.
 type layoutHost struct {
-	t       *testing.T
-	cfg     *workdir.Config
-	budget  *budget.Budget
-	project string
-	view    *workdir.View // nil: none
-	task    tasks.Task
-	started uint32
+	t                testing.TB
+	cfg              *workdir.Config
+	budget           *budget.Budget
+	project          string
+	view             *workdir.View // nil: none
+	task             tasks.Task
+	started, perList uint32 // tasks
 }
 
 // longAgo is the time of the files of a project. Later times differ between two directories.
 var longAgo = time.Unix(1e9, 0)
 
-func newLayoutHost(t *testing.T, disk string, u *process.User) *layoutHost {
+func newLayoutHost(t testing.TB, disk string, u *process.User) *layoutHost {
 	top, err := os.MkdirTemp(disk, "layout")
 	if err != nil {
 		t.Skip(err)
 	}
 	t.Cleanup(func() { workdir.RemoveAll(top) })
 
-	h := &layoutHost{t: t, project: top + "/project", budget: budget.New(budget.Config{Dir: top, Bytes: 1 << 30})}
+	h := &layoutHost{t: t, perList: 8, project: top + "/project", budget: budget.New(budget.Config{Dir: top, Bytes: 1 << 30})}
 	h.cfg = &workdir.Config{Root: top + "/work", User: u}
 	h.cfg.Layouts = workdir.NewLayouts(h.cfg.Root, u, h.budget)
 	h.must(workdir.MakeRoot(h.cfg.Root))
@@ -107,7 +109,7 @@ func (h *layoutHost) runWith(cfg *workdir.Config, program func(dir string)) {
 	h.started++
 	a.N = h.started
 	a.Run = tasks.ID{}
-	a.Run[0] = byte(h.started / 8) // a list has some tasks
+	a.Run[0] = byte(h.started / h.perList)
 
 	do := func(d *workdir.Dir, _ *process.Spec) tasks.Outcome {
 		program(d.Base())
@@ -231,7 +233,7 @@ func TestFileThatChangesBetweenJobsIsRepaired(t *testing.T) {
 	h := newLayoutHost(t, "", nil)
 	h.wantWritten("a/1", func() {
 		h.must(os.Truncate(h.cfg.Root+"/laid-out/1/a/1", 0))
-		h.started += 8
+		h.started += h.perList
 	})
 }
 
@@ -257,5 +259,19 @@ func TestSurvivingProcessCostsTheDirectory(t *testing.T) {
 
 		survivor.Process.Kill()
 		survivor.Wait()
+	}
+}
+
+func BenchmarkFurtherTask(b *testing.B) {
+	h := newLayoutHost(b, "/var/tmp", nil)
+	h.perList = math.MaxUint32
+	for i := range 5000 {
+		h.must(os.WriteFile(fmt.Sprint(h.project, "/a/file", i), nil, 0o644))
+	}
+	h.pack()
+	h.run(func(string) {})
+
+	for b.Loop() {
+		h.run(func(string) {})
 	}
 }

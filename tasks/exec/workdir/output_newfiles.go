@@ -82,6 +82,7 @@ func isCheckpointPath(t *tasks.Task, name string) bool {
 // topWalk reads directories in the order in which they were added, up to the limits.
 type topWalk struct {
 	root          *os.Root
+	layout        *layout
 	queue         []string
 	dirs, entries int // read so far
 }
@@ -92,7 +93,7 @@ func (d *Dir) walkTop() *topWalk {
 	if err != nil {
 		return &topWalk{}
 	}
-	return &topWalk{root: root, queue: []string{"."}}
+	return &topWalk{root: root, layout: d.layout, queue: []string{"."}}
 }
 
 func (w *topWalk) add(dir string) { w.queue = append(w.queue, dir) }
@@ -101,7 +102,7 @@ func (w *topWalk) hasNext() bool {
 	return len(w.queue) > 0 && w.dirs < maxListedDirs && w.entries < maxListedEntries
 }
 
-// next returns the sorted entries of the next directory, without byproducts.
+// next returns the sorted entries of the next directory, without byproducts and the files of a laid-out directory.
 func (w *topWalk) next() (dir string, entries []fs.DirEntry, isWhole bool) {
 	dir = w.queue[0]
 	w.queue = w.queue[1:]
@@ -113,9 +114,19 @@ func (w *topWalk) next() (dir string, entries []fs.DirEntry, isWhole bool) {
 	}
 	defer f.Close()
 
-	entries, err = f.ReadDir(maxListedEntries - w.entries)
-	w.entries += len(entries)
+	names, err := f.Readdirnames(maxListedEntries - w.entries)
+	w.entries += len(names)
 	isWhole = err == io.EOF || err == nil && w.entries < maxListedEntries
+
+	for _, name := range names {
+		name = path.Join(dir, name)
+		if w.layout.hasFile(name) {
+			continue
+		}
+		if info, err := w.root.Lstat(name); err == nil {
+			entries = append(entries, fs.FileInfoToDirEntry(info))
+		}
+	}
 
 	entries = slices.DeleteFunc(entries, isByproduct)
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })

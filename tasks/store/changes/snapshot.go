@@ -81,6 +81,9 @@ func (s *Snapshot) needsSum(r *record, now time.Time) bool {
 // Forget removes an entry, but not those below it.
 func (s *Snapshot) Forget(name string) { delete(s.records, name) }
 
+// Len returns the number of recorded entries.
+func (s *Snapshot) Len() int { return len(s.records) }
+
 // Has reports whether an entry is recorded.
 func (s *Snapshot) Has(name string) bool { return s.records[name] != nil }
 
