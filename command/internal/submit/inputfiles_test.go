@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
@@ -60,14 +59,15 @@ func TestPatternsOfIn(t *testing.T) {
 // A task has at most tasks.MaxInputs inputs, but a tree of any size.
 func TestPatternForManyFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for i := range transfer.MaxSeparateFiles + 1 {
+	const files = 1001
+	for i := range files {
 		cmdtest.WriteText(t, fmt.Sprint(i), "")
 	}
 	r, _, err := requestOf(t, "", "-in", "*", "x")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if task := &r.Task.Task; len(task.Inputs) > 0 || len(treeOf(t, task)) != transfer.MaxSeparateFiles+1 {
+	if task := &r.Task.Task; len(task.Inputs) > 0 || len(treeOf(t, task)) != files {
 		t.Errorf("%d files are inputs; want all in the tree", len(task.Inputs))
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -67,5 +69,23 @@ func TestDirectoryGivesWayToTheContentsOfItsTask(t *testing.T) {
 	c.Take(Job{}, d.plan)
 	if left, err := os.ReadDir(c.cfg.Dir); err != nil || len(left) > 0 {
 		t.Errorf("the cache has %v, %v; want nothing", left, err)
+	}
+}
+
+func TestStartingProcessOfAnotherTaskIsNoSurvivor(t *testing.T) {
+	sleep, err := exec.LookPath("sleep")
+	must(t, err)
+	dir := t.TempDir()
+	ownName := filepath.Join(dir, filepath.Base(os.Args[0]))
+	must(t, os.Symlink(sleep, ownName))
+
+	before := listProcesses()
+	fork := &exec.Cmd{Path: ownName, Args: []string{"sleep", "1000"}, Dir: dir}
+	must(t, fork.Start())
+	defer fork.Wait()
+	defer fork.Process.Kill()
+
+	if isUsed, _ := before.findSurvivors(dir); isUsed {
+		t.Error("a child with the name of this process counts as a survivor")
 	}
 }

@@ -42,7 +42,7 @@ func (before processList) findSurvivors(dir string) (isUsed, isUnknown bool) {
 	}
 
 	for pid := range now {
-		if before[pid] {
+		if before[pid] || isOwnFork(pid) {
 			continue
 		}
 
@@ -55,22 +55,48 @@ func (before processList) findSurvivors(dir string) (isUsed, isUnknown bool) {
 	return false, isUnknown
 }
 
+// isOwnFork reports whether this process has started another one that has not yet executed its program. Until then, that has the
+// name and the open files of this one.
+func isOwnFork(pid string) bool {
+	stat, _ := readStat(pid)
+	if stat.parent != strconv.Itoa(os.Getpid()) {
+		return false
+	}
+
+	own, _ := readStat("self")
+	return stat.name == own.name
+}
+
+type processStat struct {
+	name, parent   string
+	isKernelThread bool
+}
+
+func readStat(pid string) (_ processStat, exists bool) {
+	const kernelThread = 0x200000
+
+	text, _ := os.ReadFile("/proc/" + pid + "/stat")
+	begin, end := bytes.IndexByte(text, '('), bytes.LastIndexByte(text, ')')
+	fields := strings.Fields(string(text[end+1:]))
+	if begin < 0 || end < begin || len(fields) < 7 {
+		return processStat{}, false
+	}
+
+	flags, _ := strconv.ParseUint(fields[6], 10, 64)
+	return processStat{name: string(text[begin+1 : end]), parent: fields[1], isKernelThread: flags&kernelThread != 0}, true
+}
+
 // isStranger reports whether a process runs, and descends neither from this one nor from a thread of the kernel.
 func isStranger(pid string) bool {
-	const kernelThread = 0x200000
-	self := strconv.Itoa(os.Getpid())
-
-	for at := pid; at != self; {
-		stat, _ := os.ReadFile("/proc/" + at + "/stat")
-		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-		if len(fields) < 7 { // it has ended, or is the parent of process 1
+	for at := pid; at != strconv.Itoa(os.Getpid()); {
+		stat, exists := readStat(at)
+		switch {
+		case !exists: // it has ended, or is the parent of process 1
 			return at != pid
-		}
-
-		if flags, _ := strconv.ParseUint(fields[6], 10, 64); flags&kernelThread != 0 {
+		case stat.isKernelThread:
 			return false
 		}
-		at = fields[1]
+		at = stat.parent
 	}
 	return false
 }

@@ -254,6 +254,12 @@ func TestSurvivingProcessCostsTheDirectory(t *testing.T) {
 					survivor.Dir = dir + "/a"
 				}
 				h.must(survivor.Start())
+
+				// A program gets its name a moment after its start.
+				for name := []byte{}; string(name) != "sleep\n"; time.Sleep(time.Millisecond) {
+					name, err = os.ReadFile(fmt.Sprintf("/proc/%d/comm", survivor.Process.Pid))
+					h.must(err)
+				}
 			})
 		})
 
