@@ -43,7 +43,9 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 	u := tree.NewUnpacker(root)
 	u.Outside = true // a task can make such links too
-	u.Only = func(e *tree.Entry) bool { return d.layout.lacks(e.Name) }
+	if d.layout.isKept() {
+		u.Only = func(e *tree.Entry) bool { return d.layout.lacks(e.Name) }
+	}
 	if c := a.Task.Callee; c != nil {
 		u.Only = func(e *tree.Entry) bool { return IsOwnInput(c, e.Name) == d.ofCall }
 	}

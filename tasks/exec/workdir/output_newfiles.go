@@ -119,6 +119,10 @@ func (w *topWalk) next() (dir string, entries []fs.DirEntry, isWhole bool) {
 	isWhole = err == io.EOF || err == nil && w.entries < maxListedEntries
 
 	for _, name := range names {
+		if isByproduct(name) {
+			continue
+		}
+
 		name = path.Join(dir, name)
 		if w.layout.hasFile(name) {
 			continue
@@ -128,12 +132,11 @@ func (w *topWalk) next() (dir string, entries []fs.DirEntry, isWhole bool) {
 		}
 	}
 
-	entries = slices.DeleteFunc(entries, isByproduct)
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 	return dir, entries, isWhole
 }
 
 // isByproduct reports whether an entry is unlikely to be a result. Hidden names include TMPDIR and the caches in HOME.
-func isByproduct(e fs.DirEntry) bool {
-	return strings.HasPrefix(e.Name(), ".") || e.Name() == bytecodeCache
+func isByproduct(name string) bool {
+	return strings.HasPrefix(name, ".") || name == bytecodeCache
 }

@@ -30,9 +30,9 @@ func (r *Resident) discard(inBase string) {
 		switch left--; {
 		case err != nil || left < 0:
 			return fs.SkipAll
-		case isByproduct(e) && e.IsDir():
+		case isByproduct(e.Name()) && e.IsDir():
 			return fs.SkipDir
-		case isByproduct(e), e.IsDir(), IsOwnInput(r.call.Callee, name), slices.ContainsFunc(r.call.AllOutputs(), selects):
+		case isByproduct(e.Name()), e.IsDir(), IsOwnInput(r.call.Callee, name), slices.ContainsFunc(r.call.AllOutputs(), selects):
 			return nil
 		}
 
