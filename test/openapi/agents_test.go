@@ -242,6 +242,7 @@ func (r *tour) batches() {
 func (r *tour) files() {
 	hash := ask[schema.Blob](r, "PUT /v1/blobs", strings.Repeat("x", 2*tasks.MaxInlineBytes)).Blob
 	r.ok("HEAD /v1/blobs/"+hash, "")
+	r.ok("POST /v1/blobs/"+hash, "")
 	r.ok("GET /v1/blobs/"+hash, "")
 	r.ok("GET /v1/blobs/"+hash, "", "Range", "bytes=10-19")
 

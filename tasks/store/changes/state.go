@@ -15,7 +15,8 @@ import (
 // state is what the system says of an entry without opening it. Fields that a system lacks are 0.
 type state struct {
 	mode                    fs.FileMode
-	user, group, flags      uint32
+	user, group             uint32
+	flags                   uint32 //lint:ignore U1000 macOS and Windows set it
 	size, modified, changed int64
 	device, inode, links    uint64
 }
