@@ -71,6 +71,10 @@ func TestLaterCommandDoesNotUploadUnchangedFile(t *testing.T) {
 
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(tomorrow)) // change times follow the real clock
+
+		// A probe of memberlist that begins as its agent stops must time out within the bubble.
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+
 		p := &savingPool{pool: &pool{t: t}, dir: t.TempDir(), started: make(chan *trainer, 1)}
 		p.Cluster = agenttest.New(t, 3, p.configure, withSecret(t))
 
