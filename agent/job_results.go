@@ -79,6 +79,9 @@ func (j Jobs) Output(ctx context.Context, id tasks.ID, stdout, stderr io.Writer)
 // a failed task have the suffix .failed. A task that runs or has not succeeded also gives its last checkpoint. An error for
 // one task does not stop the others. A symbolic link leads a file out of dir only if a pattern of the job spells out its name.
 //
+// For a job with a Project, dir is the project: the changes are then applied once, and a conflict is an error. Another dir gets
+// the new and changed files.
+//
 // The pool keeps the files as long as the job, or until DropFiles.
 func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []string, err error) {
 	return j.FetchMatching(ctx, id, dir)
@@ -95,11 +98,12 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 
 	results := j.resumedResults(id, jobs.FollowOptions{Past: true, Muted: true})
 	w := &transfer.ResultWriter{
-		Client:  jobContents(j),
-		Dir:     filepath.Clean(dir),
-		Resumer: results.Resumer,
-		Only:    patterns,
-		Written: map[string]bool{},
+		Client:       jobContents(j),
+		Dir:          filepath.Clean(dir),
+		Resumer:      results.Resumer,
+		Only:         patterns,
+		ProjectOwner: j.identity(),
+		Written:      map[string]bool{},
 	}
 
 	err = j.do(ctx, func(ctx context.Context) error { return j.writeFiles(ctx, id, results, w) })

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -23,6 +24,7 @@ type jobSender struct {
 	jobs     Jobs
 	filter   *omit.Filter
 	shared   []transfer.InputFile // the files of all tasks
+	project  *tasks.Project       // may be nil
 	builder  *taskbuild.Builder
 	uploaded []string // hashes
 
@@ -34,7 +36,7 @@ func (s *jobSender) open(ctx context.Context, shared taskbuild.Shared) error {
 	shared.Filter = s.filter
 	shared.Note = s.jobs.warn
 	shared.Terms.Gitignore = "JobSpec.Gitignore"
-	shared.StrictNames = true
+	shared.StrictNames = s.project == nil
 	shared.NumbersOnlyOutputs = true
 	shared.RecordsOnlyShared = true
 
@@ -71,7 +73,13 @@ func (s *jobSender) prepare(ctx context.Context, spec *JobSpec, items []BatchIte
 		return err
 	}
 
-	shared := taskbuild.Shared{Task: spec.Task, Files: inputsOf(spec.Files), SetupFiles: inputsOf(spec.SetupFiles), OutDir: ".", Detached: true}
+	shared := taskbuild.Shared{Task: spec.Task, OutDir: ".", Detached: true}
+	if err := s.addProject(spec.Project, &shared); err != nil {
+		return err
+	}
+
+	shared.Files = s.inputsOf(spec.Files)
+	shared.SetupFiles = s.inputsOf(spec.SetupFiles)
 	shared.Task.Kind = cmp.Or(spec.Task.Kind, tasks.Command)
 	shared.IsList = len(items) > 1
 	shared.HasKeys = spec.Options.Reuse
@@ -133,12 +141,12 @@ func (s *jobSender) itemOf(item *BatchItem, seq int) taskbuild.Item {
 
 	// A retry with a new command takes the arguments of the item from the origin.
 	t.Origin = &tasks.Origin{Values: item.Argv, Separate: len(item.Argv) == 0}
-	return taskbuild.Item{Task: &t, Env: item.Env, Files: inputsOf(item.Files), Seq: seq}
+	return taskbuild.Item{Task: &t, Env: item.Env, Files: s.inputsOf(item.Files), Seq: seq}
 }
 
 // resend adds the files of a retry to its request. They are packed as those of the job were.
 func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, req *jobs.Retry) error {
-	if len(s.shared) == 0 {
+	if len(s.shared) == 0 && !spec.Project {
 		return nil
 	}
 
@@ -150,7 +158,11 @@ func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, re
 		return err
 	}
 
-	if err := s.open(ctx, taskbuild.Shared{}); err != nil {
+	shared, err := s.sharedOfRetry(ctx, id, spec, &preview)
+	if err != nil {
+		return err
+	}
+	if err := s.open(ctx, shared); err != nil {
 		return err
 	}
 
@@ -159,20 +171,26 @@ func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, re
 		req.Packing = ""
 	}
 
-	if req.Files, err = s.replacement(ctx, spec.Files, preview.Files); err != nil {
+	files := s.inputsOf(spec.Files)
+	if spec.Project {
+		req.Project = schema.RetryProjectOf(&s.builder.Task)
+		files = append(files, s.builder.RenewCovers(preview.Files)...)
+	}
+
+	if req.Files, err = s.replacement(ctx, files, preview.Files); err != nil {
 		return err
 	}
-	req.SetupFiles, err = s.replacement(ctx, spec.SetupFiles, preview.Files)
+	req.SetupFiles, err = s.replacement(ctx, s.inputsOf(spec.SetupFiles), preview.Files)
 	return err
 }
 
 // replacement packs files for a retry, and returns nil for none. sent has the files of the job.
-func (s *jobSender) replacement(ctx context.Context, files []File, sent []api.SentFile) (*api.RetryFiles, error) {
+func (s *jobSender) replacement(ctx context.Context, files []transfer.InputFile, sent []api.SentFile) (*api.RetryFiles, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
 
-	t, err := s.build(ctx, taskbuild.Item{Task: &tasks.Task{}, Files: inputsOf(files)})
+	t, err := s.build(ctx, taskbuild.Item{Task: &tasks.Task{}, Files: files})
 	if err != nil {
 		return nil, err
 	}

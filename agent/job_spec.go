@@ -28,6 +28,10 @@ type JobSpec struct {
 	// KeepHere stores the job at this agent even if the pool has keepers.
 	KeepHere bool
 
+	// Project runs each task in a copy of a directory, as with -project. Jobs.Fetch into that directory applies the changes.
+	// The default name of a File is then its path in the project.
+	Project *Project
+
 	// Files are put into the work directory, as with -in.
 	Files []File
 	// SetupFiles are what Task.Setup sees in place of Files, as with -setup-in. Tasks get them too. The setup of a
@@ -42,6 +46,13 @@ type JobSpec struct {
 
 	// Image is the container image of the task and its setup. Default: Task.Image.
 	Image ImageSource
+}
+
+// Project is a directory of this host that travels with a job.
+type Project struct {
+	Dir      string // in which the tasks start; default: the current directory
+	Root     string // a directory above Dir that travels in its place, as with -project-root
+	MaxBytes int64  // default: 2 GiB
 }
 
 // File is a file or directory of this host for the work directory of a task.
@@ -71,6 +82,9 @@ type RetrySpec struct {
 	Setup   string   // a new line for the setup
 	Image   ImageSource
 	Options tasks.Options // without Start, Pace and Key
+
+	// Project sends the directory of a job with JobSpec.Project as it is now. Only the owner of the job can.
+	Project bool
 
 	// SetupTimeout is a new time limit for the setup.
 	SetupTimeout time.Duration
@@ -156,6 +170,9 @@ func (s *JobSpec) check() error {
 // filter returns the filter for the directories of the job.
 func (s *JobSpec) filter() *omit.Filter {
 	record := omit.Record{Gitignore: s.Gitignore, Complete: true}
+	if s.Project != nil {
+		record.ProjectMax = s.Project.MaxBytes
+	}
 	if s.CopyLinks {
 		record.Links = "copy"
 	}

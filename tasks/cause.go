@@ -8,7 +8,7 @@ const (
 	CauseOutOfMemory   CauseCode = "out_of_memory"  // the kernel has killed the program for lack of memory
 	CauseNoProgram     CauseCode = "no_program"     // the worker, or the Image, lacks the Program
 	CauseNoInterpreter CauseCode = "no_interpreter" // the worker lacks the Program that runs the task's file
-	CauseNoMount       CauseCode = "no_mount"       // the worker lacks or forbids the directory of a Mount
+	CauseNoMount       CauseCode = "no_mount"       // the worker lacks or forbids the directory of a Mount, or the path of a Project
 	CauseNoWorkerLeft  CauseCode = "no_worker_left" // all workers that match have failed to prepare the task
 	CauseVacated       CauseCode = "vacated"        // its worker was taken out of use
 	CauseMoved         CauseCode = "moved"          // its program has not started, and another worker could start it sooner
@@ -46,7 +46,7 @@ type Cause struct {
 	// Omission says how earlier attempts may make a success differ from an undisturbed one. It is the first part of Text.
 	Omission string `json:"omission,omitempty"`
 
-	// DiscardedFile is the first new file of a task that has succeeded without output patterns and without standard output.
+	// DiscardedFile is the first new or changed file of a task that has succeeded without output patterns.
 	// Text does not mention it.
 	DiscardedFile string `json:"discarded_file,omitempty"`
 	// MissingOutputDir is the directory of an output that a failed program has named, and that did not exist. Text does
@@ -55,6 +55,9 @@ type Cause struct {
 
 	// NotReusable says why Options.Reuse does not keep this success. Text does not mention it.
 	NotReusable string `json:"not_reusable,omitempty"`
+
+	// NoProjectPath says why the task has not seen its Project at the submitter's path. Text does not mention it.
+	NoProjectPath string `json:"no_project_path,omitempty"`
 
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.

@@ -31,6 +31,9 @@ type Origin struct {
 	Sent *Sent `json:"sent,omitempty"`
 	// OutputsTemp is as Outputs. Results of releases up to 5 lack it.
 	OutputsTemp []string `json:"outputs_temp,omitempty" codec:",omitempty"`
+
+	// Project is that of the task. Only results have it here.
+	Project *Project `json:"project,omitempty" codec:",omitempty"`
 }
 
 // MarshalJSON escapes the texts that are not UTF-8.

@@ -301,6 +301,9 @@ func (s *Submission) Validate() error {
 	if err := s.Task.CheckKeepFailed(&s.Options); err != nil {
 		return err
 	}
+	if err := s.CheckProject(); err != nil {
+		return err
+	}
 	if err := s.Task.CheckTemp(&s.Options); err != nil {
 		return err
 	}

@@ -104,6 +104,9 @@ type Task struct {
 	OutputsTemp []string `json:"outputs_temp,omitempty"`
 	// JobInputs are files of earlier jobs. The master adds them to Inputs when those jobs have ended.
 	JobInputs []JobInput `json:"job_inputs,omitempty"`
+	// Project makes the work directory a copy of a directory of the submitter. It implies OwnHome on a host, and PackOutputs.
+	Project *Project `json:"project,omitempty"`
+
 	// Setup prepares the work directory, once on each worker. nil: the task starts with its inputs alone.
 	Setup *Setup `json:"-"`
 	// Image is the root file system of the task and of its setup. nil: that of the worker.

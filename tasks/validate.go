@@ -165,6 +165,9 @@ func (t *Task) checkValues() error {
 	if err := t.checkEnvironment(); err != nil {
 		return err
 	}
+	if err := t.checkProject(); err != nil {
+		return err
+	}
 	if err := t.checkCheckpoint(); err != nil {
 		return err
 	}

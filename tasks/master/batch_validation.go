@@ -48,6 +48,12 @@ func (b *Batch) check(t *tasks.Task) error {
 	if err := t.CheckKeepFailed(b.Options); err != nil {
 		return err
 	}
+	if t.Project != nil {
+		single := &tasks.Submission{Task: *t, Options: *b.Options}
+		if err := single.CheckProject(); err != nil {
+			return err
+		}
+	}
 	if err := t.CheckTemp(b.Options); err != nil {
 		return err
 	}

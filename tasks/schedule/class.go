@@ -90,7 +90,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		where:    t.Where,
 		prefer:   t.Prefer,
 		force:    t.Force,
-		trusted:  t.Trusted,
+		trusted:  t.Trusted || sub.Task.Project != nil,
 		callee:   calleeKeyOf(&sub.Task),
 		once:     sub.Options.AtMostOnce(),
 		slots:    sub.Options.Slots,
@@ -98,7 +98,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		usesSlot: sub.Task.UsesSlot,
 	}
 	if isBatch := !group.IsZero() && t.N <= 1; !isBatch { // a second class would change the order of a batch
-		k.returnsFiles = len(sub.Task.Outputs)+len(sub.Task.OutputsAlways) > 0
+		k.returnsFiles = sub.Task.ReturnsFiles()
 	}
 	k.checkpoint = sub.Task.Checkpoint != nil
 	k.setup = sub.Task.Setup != nil

@@ -92,7 +92,7 @@ func (s *Scheduler) Explain(c *Class) string {
 	}
 
 	if n == 0 {
-		return "there are no workers; start `scagent agent` on some host, or -join where they are"
+		return "there are no workers; start `scagent agent` on some host, or -join where they are, or run on this host with -local"
 	}
 
 	var parts []string

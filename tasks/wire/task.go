@@ -61,6 +61,7 @@ const (
 	fieldKeepFailed   = 36 // nanoseconds
 	fieldTerminal     = 37
 	fieldDraft        = 38 // only in journals
+	fieldProject      = 39
 
 	fieldCompressedInputs = 40 // only in offers, see AppendOffered
 
@@ -163,6 +164,7 @@ func appendRequiredFields(b []byte, t *tasks.Task) []byte {
 	}
 	b = terminalField(b, t.Terminal)
 	b = draftField(b, t.Draft)
+	b = projectField(b, t.Project)
 
 	return b
 }
@@ -356,6 +358,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		d.savedNames(t.Checkpoint)
 	case fieldDraft:
 		t.Draft = d.draft()
+	case fieldProject:
+		t.Project = d.project()
 	case fieldImageConfig:
 		d.imageConfig(t.Image)
 	case fieldCompressedInputs:

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -270,7 +271,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 func (w *Worker) label(a *attempt, files []tasks.OutputFile) {
 	for _, f := range files {
 		if isTree := f.Name == "."; isTree {
-			f.Name = strings.Join(a.task.AllOutputs(), ", ")
+			f.Name = cmp.Or(strings.Join(a.task.AllOutputs(), ", "), "the changed files")
 		}
 		if f.Blob != "" && w.cfg.Label != nil {
 			w.cfg.Label(f.Blob, tasks.Shorten(f.Name, 80))

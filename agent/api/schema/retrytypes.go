@@ -19,6 +19,9 @@ type RetryRequest struct {
 	// Files are for all tasks, and TaskFiles for those of a batch by their index.
 	Files     *RetryFiles            `json:"files,omitempty"`
 	TaskFiles map[uint32]*RetryFiles `json:"task_files,omitempty"`
+	// Project replaces the project of the tasks.
+	Project *RetryProject `json:"project,omitempty"`
+
 	// Drafts completes the tasks of RetryPreview.Drafts.
 	Drafts map[uint32]DraftFiles `json:"drafts,omitempty"`
 
@@ -60,6 +63,17 @@ func RetryFilesOf(t *tasks.Task) *RetryFiles {
 	return &RetryFiles{Inputs: b.Inputs, TreeBase64: b.TreeBase64, TreeBlob: b.TreeBlob}
 }
 
+// RetryProject is a newer state of a project.
+type RetryProject struct {
+	Project *tasks.Project `json:"project"`
+	Parts   []InputSpec    `json:"parts"` // see package tasks/project
+}
+
+// RetryProjectOf returns the project of a task that has no other inputs than its parts.
+func RetryProjectOf(t *tasks.Task) *RetryProject {
+	return &RetryProject{Project: t.Project, Parts: bodyOf(t).Inputs}
+}
+
 // RetryPreview answers GET /v1/tasks/{id}/retry. It describes the tasks that a retry would run.
 type RetryPreview struct {
 	// Files has the first 10,000 files that were sent with these tasks, and whose paths on the submitter's host are known.
@@ -68,6 +82,9 @@ type RetryPreview struct {
 	Inputs []RetryInput `json:"inputs,omitempty"`
 	// Drafts has the first 100,000 tasks that lack files of the caller, by their index.
 	Drafts map[uint32]tasks.Draft `json:"drafts,omitempty"`
+	// Project is that of the tasks, or nil.
+	Project *tasks.Project `json:"project,omitempty"`
+
 	// Packing is the newest text of PackingHeader that the job has.
 	Packing string `json:"packing,omitempty"`
 	// Syntax is the newest text of SyntaxHeader that a batch has.

@@ -226,6 +226,7 @@ type TaskSpec struct {
 	Image         *ImageSpec        `json:"image,omitempty"`
 	Entrypoint    bool              `json:"entrypoint,omitempty"`
 	Mounts        []tasks.Mount     `json:"mounts,omitempty"`
+	Project       *tasks.Project    `json:"project,omitempty"`
 	OwnHome       bool              `json:"own_home,omitempty"`
 	SecretEnv     map[string]string `json:"secret_env,omitempty"`
 

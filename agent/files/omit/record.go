@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
@@ -16,6 +17,8 @@ type Record struct {
 	Links     string // the value of -links
 	Relative  bool   // the value of -relative
 
+	ProjectMax int64 // the value of -project-max; 0: the default
+
 	// Complete says that the record has all patterns. It is false for a job without a record, and if the patterns did not fit.
 	Complete bool
 
@@ -27,14 +30,16 @@ type Record struct {
 // ParseRecord is the reverse of Record.String. It leaves out what it cannot read.
 func ParseRecord(text string) Record {
 	values, err := url.ParseQuery(text) // it returns the valid parts too
+	projectMax, _ := strconv.ParseInt(values.Get("project-max"), 10, 64)
 	return Record{
-		Exclude:   values["exclude"],
-		Gitignore: values.Has("gitignore"),
-		Links:     values.Get("links"),
-		Relative:  values.Has("relative"),
-		Complete:  text != "" && err == nil && !values.Has("incomplete"),
-		dirs:      values["dir"],
-		placed:    values["placed"],
+		Exclude:    values["exclude"],
+		Gitignore:  values.Has("gitignore"),
+		Links:      values.Get("links"),
+		Relative:   values.Has("relative"),
+		Complete:   text != "" && err == nil && !values.Has("incomplete"),
+		ProjectMax: projectMax,
+		dirs:       values["dir"],
+		placed:     values["placed"],
 	}
 }
 
@@ -46,6 +51,9 @@ func (r Record) String() string {
 	}
 	if r.Relative {
 		values.Set("relative", "1")
+	}
+	if r.ProjectMax > 0 {
+		values.Set("project-max", strconv.FormatInt(r.ProjectMax, 10))
 	}
 	if !r.Complete {
 		values.Set("incomplete", "1")
@@ -64,11 +72,12 @@ func (r Record) String() string {
 // Record returns the record of a job whose tasks share dirs. It includes the earlier record of the filter.
 func (f *Filter) Record(dirs []Dir) Record {
 	r := Record{
-		Exclude:   distinct(f.earlier.Exclude, f.exclude),
-		Gitignore: f.gitignore,
-		Links:     f.earlier.Links,
-		Relative:  f.earlier.Relative,
-		Complete:  f.earlier.Complete || len(f.exclude) > 0,
+		Exclude:    distinct(f.earlier.Exclude, f.exclude),
+		Gitignore:  f.gitignore,
+		Links:      f.earlier.Links,
+		Relative:   f.earlier.Relative,
+		ProjectMax: f.earlier.ProjectMax,
+		Complete:   f.earlier.Complete || len(f.exclude) > 0,
 	}
 
 	var names, placed []string

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 )
@@ -22,6 +23,9 @@ type Shared struct {
 	SetupFiles []transfer.InputFile
 	Script     string // the path of the file that a task of the kind File runs
 	Code       string // the path of the file of Task.Callee
+
+	// Project sends the directory of Task.Project. Names and patterns then begin where the task starts. It may be nil.
+	Project *Project
 
 	// Standard input comes from a file or from a reader. With StreamsStdin, an open file may still be read while the task runs.
 	StdinFile    string
@@ -71,6 +75,11 @@ type Builder struct {
 	// Sent has the sources of the shared files, after Read.
 	Sent *tasks.Sent
 
+	// Listing has the files of the Project, after Read.
+	Listing *projectdir.Listing
+	parts   []tasks.Input   // until Upload
+	covers  map[string]bool // see RenewCovers
+
 	packer *transfer.Packer // of the shared contents; it keeps pointers into Task
 	store  transfer.Store
 
@@ -118,7 +127,7 @@ func (b *Builder) Clone() *Builder {
 	return &own
 }
 
-// Read adds the shared files to Task. It changes nothing anywhere, and leaves large contents to Upload.
+// Read adds the shared files to Task. It sends nothing, and leaves large contents to Upload.
 func (b *Builder) Read() error {
 	t := &b.Task
 	if err := b.readScript(); err != nil {
@@ -157,9 +166,14 @@ func (b *Builder) readFiles() (err error) {
 		defer func() { b.packer.InlineLeft = left }()
 	}
 
+	if err := b.readProject(); err != nil {
+		return err
+	}
 	if b.Files, err = b.Expand(b.Files); err != nil {
 		return about(b.Terms.Files, err)
 	}
+	b.Files = slices.DeleteFunc(b.Files, b.isInProject)
+
 	if b.SetupFiles, err = b.Expand(b.SetupFiles); err != nil {
 		return about(b.Terms.SetupFiles, err)
 	}

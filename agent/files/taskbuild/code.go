@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 
+	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 )
@@ -51,6 +52,15 @@ func (b *Builder) placeCode() ([]transfer.InputFile, error) {
 		return nil, err
 	case !st.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file; want the file that defines the function", file)
+	}
+
+	if t.Project != nil {
+		if name, isInside := projectdir.NameOf(t.Project, file); isInside {
+			t.Callee.File = name
+		}
+		if b.isInProject(transfer.InputFile{Path: file, Name: t.Callee.File}) {
+			return nil, nil
+		}
 	}
 
 	for _, in := range b.sharedFiles() {

@@ -15,6 +15,7 @@
 //
 //	inputs.go    patterns, colliding names, and files that travel anyway within a directory
 //	code.go      the script, and the file of a function
+//	project.go   the directory of a project, and names within it
 //	setup.go     which files and variables a setup sees
 //	item.go      which files and variables belong to one task; a task has one tree
 //	outputs.go   the directories for outputs on the worker, and the places of results here

@@ -43,6 +43,10 @@ func (b *Builder) expand(all []transfer.InputFile, note func(string)) ([]transfe
 		}
 
 		for _, f := range found {
+			if f.Name, err = b.nameInProject(f); err != nil {
+				return nil, err
+			}
+
 			switch path, ok := paths[f.Name]; {
 			case !ok:
 				list = append(list, f)
@@ -53,7 +57,7 @@ func (b *Builder) expand(all []transfer.InputFile, note func(string)) ([]transfe
 		}
 	}
 
-	if b.Relative {
+	if b.Relative || b.Task.Project != nil {
 		list = b.withoutNested(list)
 	}
 	return list, nil
@@ -166,6 +170,15 @@ func (b *Builder) withoutNested(files []transfer.InputFile) []transfer.InputFile
 		}
 		return false
 	})
+}
+
+// isRedundant reports whether an item need not send a file. Without Relative, a directory is packed with the shared ones, and a
+// file covers that of a setup. Stored keys depend on both.
+func (b *Builder) isRedundant(f transfer.InputFile) bool {
+	if b.Relative || b.Task.Project != nil {
+		return b.isInProject(f) || b.isShared(f)
+	}
+	return len(b.Files) > 0 && !b.setupHasFiles && b.isShared(f) && !transfer.NeedsTree(f)
 }
 
 // isShared reports whether all tasks get a file anyway, under the same name.

@@ -89,6 +89,7 @@ func (b *Builder) Outline(item *Item) error {
 func (b *Builder) begin(item *Item) {
 	t := item.Task
 	addDefaults(t, item.Defaults)
+	b.rebaseResults(t)
 	b.addPlaces(item)
 
 	if len(item.Env) > 0 {
@@ -126,9 +127,7 @@ func (b *Builder) readItemFiles(item *Item, p *transfer.Packer) error {
 	if err != nil {
 		return err
 	}
-	if b.Relative {
-		files = slices.DeleteFunc(files, b.isShared)
-	}
+	files = slices.DeleteFunc(files, b.isRedundant)
 	item.Files = files
 
 	t := item.Task

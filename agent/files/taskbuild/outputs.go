@@ -18,7 +18,7 @@ func hasOutputs(t *tasks.Task) bool { return len(t.Outputs)+len(t.OutputsAlways)
 
 // missingOutputDirs returns the directories above the outputs of a task that its inputs do not make, with Relative.
 func (b *Builder) missingOutputDirs(t *tasks.Task) (dirs []transfer.InputFile) {
-	if !b.Relative {
+	if !b.Relative || t.Project != nil {
 		return nil
 	}
 
@@ -90,6 +90,8 @@ func (b *Builder) addPlaces(item *Item) {
 	var all places
 	switch {
 	case b.OutDir == "":
+	case item.Task.Project != nil:
+		all = b.placesInProject(item)
 	case item.Seq == 0:
 		all = b.placesOfSingle(item.Task)
 	default:

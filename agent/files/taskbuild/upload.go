@@ -10,7 +10,12 @@ import (
 // Upload sends the shared contents that do not travel inside a task. Later calls use the same store.
 func (b *Builder) Upload(ctx context.Context, store transfer.Store) error {
 	b.store = store
-	return b.packer.SendUploads(ctx, store)
+	if err := b.packer.SendUploads(ctx, store); err != nil {
+		return err
+	}
+
+	b.addParts()
+	return nil
 }
 
 // UseCache lets the uploads of shared files use a cache.

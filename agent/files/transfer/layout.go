@@ -73,7 +73,12 @@ func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.Stream
 		}
 	}
 
-	notes, err = w.Write(ctx, t, Plan{Places: places, Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(t)})
+	plan := Plan{Places: places, Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(t)}
+	if w.JoblogRow != nil {
+		plan.JoblogRow = w.JoblogRow(e)
+	}
+
+	notes, err = w.Write(ctx, t, plan)
 	tempNotes, tempErr := w.writeTemp(ctx, l, e)
 	return append(notes, tempNotes...), cmp.Or(err, tempErr)
 }

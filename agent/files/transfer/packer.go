@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -52,8 +53,9 @@ func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInline
 
 // upload is content that the agent must have before the task is submitted.
 type upload struct {
-	what string // for errors
-	path string // empty unless it is a file as it is on the disk
+	what string           // for errors
+	path string           // empty unless it is a file as it is on the disk
+	part *projectdir.Part // nil unless it is one
 	Open func() (io.ReadCloser, error)
 	To   *tasks.Content // gets the hash
 	sent func()         // called when the content is packed or uploaded
@@ -137,9 +139,12 @@ func (p *Packer) SendUploads(ctx context.Context, c Store) error {
 		u := p.Uploads[p.sent]
 
 		var err error
-		if p.Cache.takes(u.path) {
+		switch {
+		case p.Cache != nil && u.part != nil:
+			err = p.sendPart(ctx, u)
+		case p.Cache.takes(u.path):
 			err = p.sendCached(ctx, u)
-		} else {
+		default:
 			err = p.send(ctx, u, c.PutBlob)
 		}
 		if err != nil {

@@ -79,9 +79,7 @@ func (d *delivery) receiveEntry(r *tree.Reader, e tree.Entry) error {
 	}
 	e.Mode = e.ModeWith(umask)
 
-	listed := api.OutputStatus{Mode: uint32(e.Mode.Perm()), Type: api.FileType(e.Mode), Size: e.Size}
-	listed.SetName(e.Name)
-	d.task.Outputs = append(d.task.Outputs, listed)
+	d.task.Outputs = append(d.task.Outputs, listedOutput(&e))
 
 	f := d.add(e)
 	d.guard.watch(&f.Entry)
@@ -94,6 +92,13 @@ func (d *delivery) receiveEntry(r *tree.Reader, e tree.Entry) error {
 		return d.receiveUnlessPresent(r, f)
 	}
 	return d.stageFile(f, func(to *os.File) error { return tree.CopyContent(to, r, &e) })
+}
+
+// listedOutput describes an entry of a tree without its content.
+func listedOutput(e *tree.Entry) api.OutputStatus {
+	listed := api.OutputStatus{Mode: uint32(e.Mode.Perm()), Type: api.FileType(e.Mode), Size: e.Size}
+	listed.SetName(e.Name)
+	return listed
 }
 
 // receiveSingle reads an output that travels by itself. A tree may have announced it.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/ownership"
@@ -27,6 +28,9 @@ type Source interface {
 type ResultWriter struct {
 	Client Source
 	Dir    string // the output directory
+	// DirIsChosen: the user has named Dir, so the changes of a project remove nothing.
+	DirIsChosen bool
+
 	// Elsewhere: the tasks may belong to another agent of the pool.
 	Elsewhere bool
 	// Resumer continues a file whose transfer breaks. nil: the break is an error.
@@ -37,23 +41,34 @@ type ResultWriter struct {
 	KeepsNewer bool
 	// Owner is the user for whose jobs WriteResult sets Plan.Own; zero: nobody.
 	Owner ownership.Identity
+	// ProjectOwner is Owner for the jobs with a project alone.
+	ProjectOwner ownership.Identity
+
 	// From is the node that has handed the job to the keepers.
 	From string
 
 	// SumOf saves the reading of files that a reused result may find in its place. It may be nil.
 	SumOf SumOfFile
 
+	// JoblogRow returns Plan.JoblogRow for WriteResult. It may be nil.
+	JoblogRow func(*api.StreamEvent) string
+
 	// ValueFile is the path for the value of a call that has travelled as a file. Empty: it is not written.
 	ValueFile string
 
-	Only  []string // patterns of the wanted files; none: all
-	Moved int      // number of files that were written
-	Kept  int      // number of edited files that were not replaced
+	Only    []string // patterns of the wanted files; none: all
+	Moved   int      // number of files that were written
+	Kept    int      // number of edited files that were not replaced
+	Project ProjectTally
+
 	// Written gets the path of each written file, unless it is nil. The paths in Taken belong to results of other jobs.
 	Written, Taken map[string]bool
 
-	swept map[string]bool // directories from which sweep has removed the files of killed runs
-	names localNames      // of the results so far
+	swept        map[string]bool // directories from which sweep has removed the files of killed runs
+	projects     map[string]*inplace.Directory
+	returnedDirs map[string]bool // see noteOldFiles
+	saidOldFiles bool
+	names        localNames // of the results so far
 }
 
 // Plan says where the files of one task belong.
@@ -72,6 +87,9 @@ type Plan struct {
 	// Confined says that other files follow no link out of the output directory, even if a pattern names it.
 	Confined bool
 
+	// JoblogRow is for a task whose project has a Joblog, see inplace.DeliveredRows.
+	JoblogRow string
+
 	isTemp bool // the files are those of -out-temp
 }
 
@@ -89,6 +107,9 @@ func (w *ResultWriter) Write(ctx context.Context, t *api.TaskStatus, p Plan) (no
 	}
 
 	w.Dir = resolveDetours(w.Dir)
+	if t.Origin != nil && t.Origin.Project != nil && !p.isTemp {
+		return w.writeProject(ctx, t, p)
+	}
 	if w.ValueFile != "" {
 		p.Places = append(slices.Clip(p.Places), Place{Name: opaque.ResultName, Here: w.ValueFile})
 	}
@@ -99,6 +120,7 @@ func (w *ResultWriter) Write(ctx context.Context, t *api.TaskStatus, p Plan) (no
 	if err := d.receive(ctx); err != nil {
 		return nil, err
 	}
+	d.noteOldFiles()
 	d.commit()
 	return d.report()
 }

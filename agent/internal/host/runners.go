@@ -53,6 +53,9 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	}
 
 	r.Work = workConfig(cfg, r.supervisor, user)
+	if cfg.Network == port.Machine { // with a test network, waiting for a helper process would stop the clock
+		r.Work.Projects = workdir.NewProjects(r.Work.Root, user, cfg.Private)
+	}
 	r.openCaches(cfg)
 	r.git = git.New(gitConfig(cfg, r.Work, r.Environments, secured))
 	r.functions = shipped.New(r.Work, r.processes, functions, cfg.Logger)

@@ -20,6 +20,7 @@ type retryChanges struct {
 	target     *master.TargetChange // nil: the target stays
 	files      *replacedInputs      // nil: there are none for all tasks
 	setupFiles *replacedInputs      // nil: there are none
+	project    *tasks.Task          // see newProject
 
 	syntax replacement.Syntax // of a batch, after changeBatchOptions
 }
@@ -91,6 +92,9 @@ func (svc *Service) changesOf(ctx context.Context, req Retry) (c *retryChanges, 
 		c.target = &master.TargetChange{On: c.On, Where: c.Where, Except: c.Except}
 	}
 	if c.files, err = newReplacedInputs(ctx, svc.backend, c.Files); err != nil {
+		return nil, err
+	}
+	if c.project, err = newProject(ctx, svc.backend, c.Project); err != nil {
 		return nil, err
 	}
 	c.setupFiles, err = newReplacedInputs(ctx, svc.backend, c.SetupFiles)

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -60,6 +61,7 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 		}
 		preview.Checkpoint = appendCheckpointPaths(preview.Checkpoint, &t)
 		preview.UsesImageConfig = preview.UsesImageConfig || t.HasOwnHome()
+		preview.Project = t.Project
 		preview.PickledCode = t.Kind == tasks.Python && opaque.ModeOf(&t) != ""
 		if t.Draft.LacksFiles() && t.Draft.By == user && len(preview.Drafts) < maxDrafts {
 			preview.Drafts[index] = *t.Draft
@@ -83,6 +85,7 @@ func (svc *Service) previewRun(id tasks.ID) (none schema.RetryPreview, _ error) 
 	err = sent.addTask(&s.Task)
 	preview := schema.RetryPreview{Files: sent.list, Packing: s.Options.Packing, Checkpoint: appendCheckpointPaths(nil, &s.Task)}
 	preview.UsesImageConfig = s.Task.HasOwnHome()
+	preview.Project = s.Task.Project
 	return preview, filesGone(err)
 }
 
@@ -133,7 +136,7 @@ func (s *sentFiles) addTask(t *tasks.Task) error {
 // addFiles adds the files of a task or a setup.
 func (s *sentFiles) addFiles(inputs []tasks.Input, packed *tasks.Content) error {
 	for i := range inputs {
-		if in := &inputs[i]; fs.FileMode(in.Mode).IsRegular() {
+		if in := &inputs[i]; fs.FileMode(in.Mode).IsRegular() && !project.IsPart(*in) {
 			s.addContent(in.Name, &in.Content)
 		}
 	}

@@ -29,6 +29,9 @@ func (c *retryChanges) applyShared(t *tasks.Task) error {
 	}
 	c.changeVariables(t)
 
+	if err := c.changeProject(t); err != nil {
+		return err
+	}
 	if err := c.files.applyWithSetup(t); err != nil {
 		return err
 	}

@@ -85,7 +85,7 @@ func (o *options) check(operands []string) error {
 	}
 
 	o.Local.PrivateSlots = o.AtOnce
-	return cmp.Or(cmdflag.NoOperands(operands), o.Local.CheckPrivate(o.Flags), o.CheckGit(), o.CheckCallee(), o.CheckRest())
+	return cmp.Or(cmdflag.NoOperands(operands), o.CheckGit(), o.CheckCallee(), o.CheckRest())
 }
 
 // patience returns how long queued calls wait after the last matching worker has gone.

@@ -38,6 +38,7 @@ func WithOptions[O any](define func(*O, *cmdflag.Set), run func(e *Env, o *O, op
 		if o, ok := any(o).(interface{ Shared() *Common }); ok {
 			e.Quiet = o.Shared().Quiet
 		}
+		e.Args = args
 		return run(e, o, operands)
 	})
 }

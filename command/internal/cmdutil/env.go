@@ -40,6 +40,7 @@ type Env struct {
 	Exit func(status int)
 
 	Command    string        // the name of the command that runs
+	Args       []string      // its arguments
 	Quiet      bool          // -q was given
 	Patience   time.Duration // overrides follow.RestartPatience unless 0
 	TermAnswer time.Duration // overrides termAnswer unless 0

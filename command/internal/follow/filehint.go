@@ -1,32 +1,31 @@
 package follow
 
 import (
+	"fmt"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // fileHinter writes the first outcome.FileHint of a job. It does not wait for the end, so the user can stop a long job.
 type fileHinter struct {
 	said       bool
-	hasPrinted bool // the result of the job is its output, so its files are scratch
+	saidOfPath bool
 }
 
-func (h *fileHinter) event(out *Streams, e *api.StreamEvent) {
-	h.hasPrinted = h.hasPrinted || hasStdout(e)
-	if h.said || e.Result == nil {
+// result is called for each result. howToKeep is Job.HowToKeep.
+func (h *fileHinter) result(out *Streams, t *api.TaskStatus, howToKeep func(name string) string) {
+	if why := t.Cause.OrZero().NoProjectPath; why != "" && !h.saidOfPath {
+		h.saidOfPath = true
+		out.Note("%s", printable.Text(fmt.Sprintf("on %s the project has another path than here, so only relative paths work: %s", t.Worker, why)))
+	}
+	if h.said {
 		return
 	}
 
-	isScratch := h.hasPrinted && e.Result.Cause.OrZero().DiscardedFile != ""
-	if hint := outcome.FileHint(e.Result); hint != "" && !isScratch {
+	if hint := outcome.FileHint(t, howToKeep); hint != "" {
 		h.said = true
 		out.Note("%s", hint)
 	}
-}
-
-func hasStdout(e *api.StreamEvent) bool {
-	if t := e.Result; t != nil {
-		return len(t.StdoutBase64) > 0 || t.Stdout != nil && *t.Stdout != ""
-	}
-	return e.Type == api.StreamOutput && e.Stream == Stdout
 }

@@ -49,6 +49,9 @@ type Job struct {
 	Ended   func(Ending)
 	Reuses  bool // the job is known to have -reuse
 
+	// HowToKeep is as for outcome.FileHint.
+	HowToKeep func(name string) string
+
 	// Flushed is called when the printed output has been written.
 	Flushed func() error
 
@@ -212,7 +215,9 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 	if e.Result != nil && j.Ended != nil {
 		j.Ended(end)
 	}
-	j.hinter.event(j.Out, e)
+	if e.Result != nil {
+		j.hinter.result(j.Out, e.Result, j.HowToKeep)
+	}
 }
 
 // countGap counts a task if the output of its last attempt lacks bytes.

@@ -56,7 +56,7 @@ func (l *Joblog) Event(label string, e *api.StreamEvent) {
 		delete(l.received, e.Index)
 	case api.StreamResult:
 		if row, isExpected := l.rows[e.Index]; isExpected {
-			l.add(row, e.Result, cmp.Or(l.received[e.Index], keptBytes(e)))
+			l.lines.WriteString(row.Line(e.Result, cmp.Or(l.received[e.Index], keptBytes(e))))
 		}
 		delete(l.rows, e.Index)
 		delete(l.received, e.Index)
@@ -71,8 +71,8 @@ func keptBytes(e *api.StreamEvent) (n int64) {
 	return n
 }
 
-// add writes the line of a task that ended. received is how many bytes the task wrote.
-func (l *Joblog) add(row JoblogRow, t *api.TaskStatus, received int64) {
+// Line returns the line of a task that ended. received is how many bytes the task wrote.
+func (row JoblogRow) Line(t *api.TaskStatus, received int64) string {
 	start, took := 0.0, 0.0
 	if t.StartedAt != nil {
 		start = float64(t.StartedAt.UnixMicro()) / 1e6
@@ -89,7 +89,7 @@ func (l *Joblog) add(row JoblogRow, t *api.TaskStatus, received int64) {
 
 	host := strings.ReplaceAll(printable.Text(t.Worker), "\t", " ")
 	// As in GNU parallel, a NUL replaces each newline, so that a task has one line.
-	fmt.Fprintf(&l.lines, "%d\t%s\t%.3f\t%10.3f\t0\t%d\t%d\t%d\t%s\n", row.Seq, host, start, took, received, exit, signal, strings.ReplaceAll(row.Command, "\n", "\x00"))
+	return fmt.Sprintf("%d\t%s\t%.3f\t%10.3f\t0\t%d\t%d\t%d\t%s\n", row.Seq, host, start, took, received, exit, signal, strings.ReplaceAll(row.Command, "\n", "\x00"))
 }
 
 // Flush writes the rows so far. It is for Job.Flushed.

@@ -77,9 +77,9 @@ func staysHere(o *jobflags.Job, word string) bool {
 	return err == nil && (st.IsDir() || st.Mode().IsRegular())
 }
 
-// sends reports whether -in or -setup-in sends a file, a directory above it, or a file below it.
+// sends reports whether -project, -in or -setup-in sends a file, a directory above it, or a file below it.
 func sends(o *jobflags.Job, file string) bool {
-	return slices.ContainsFunc(o.SentFiles(), func(in transfer.InputFile) bool { return covers(in, file) })
+	return o.HasProject() || slices.ContainsFunc(o.SentFiles(), func(in transfer.InputFile) bool { return covers(in, file) })
 }
 
 // covers reports whether in is a file, a directory above it, or a file below it.

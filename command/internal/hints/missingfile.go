@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
@@ -22,21 +23,23 @@ import (
 // MissingFiles detects tasks that failed because a file is missing on the worker: one that is here, or one
 // whose name only a shell would find. It reports only the first.
 type MissingFiles struct {
-	Said  bool
-	o     *jobflags.Job
-	tails map[int][]byte // the end of the standard error of tasks, by index
+	Said    bool
+	env     *cmdutil.Env
+	o       *jobflags.Job
+	project *projectdir.Listing // may be nil
+	tails   map[int][]byte      // the end of the standard error of tasks, by index
 }
 
-// NewMissingFiles returns the hints for a job. With quiet there are none.
-func NewMissingFiles(o *jobflags.Job, quiet bool) MissingFiles {
-	return MissingFiles{Said: quiet, o: o, tails: map[int][]byte{}}
+// NewMissingFiles returns the hints for a job. With -q there are none.
+func NewMissingFiles(e *cmdutil.Env, o *jobflags.Job, project *projectdir.Listing) MissingFiles {
+	return MissingFiles{Said: e.Quiet, env: e, o: o, project: project, tails: map[int][]byte{}}
 }
 
 // maxTail limits the part of a task's standard error that is examined.
 const maxTail = 2 << 10
 
 // missingFile matches the error messages of programs about a missing file.
-var missingFile = text.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent`)
+var missingFile = text.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent|not a git repository`)
 
 // Event records the end of a task's standard error.
 func (h *MissingFiles) Event(e *api.StreamEvent) {
@@ -81,8 +84,8 @@ func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed
 		switch {
 		case isOutputBelowBrackets(h.o, w):
 			out.Note("%s", howToEscape(w))
-		case isLocalFile && !jobflags.IsSent(w, sent):
-			out.Note("%s is a file here, and not on the worker; %s", printable.Text(tasks.Shorten(w, 200)), how(i))
+		case isLocalFile && !jobflags.IsSent(w, sent) && (h.project == nil || h.isUnsent(w, sent)):
+			out.Note("%s", h.unsentText(w, how(i), ""))
 		case isPattern && (e.Result.Reason == tasks.NotFound || strings.Contains(string(tail), w)):
 			out.Note("%s", howToExpand(typed, i))
 		default:
@@ -92,6 +95,16 @@ func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed
 		h.Said = true
 		h.tails = nil
 		return
+	}
+
+	// A script may read files that its command line does not name.
+	hint := h.aboutUnsentFile(string(tail), sent)
+	if hint == "" && h.project != nil {
+		hint = h.aboutFileAbove(string(tail))
+	}
+	if hint != "" && !h.o.Flags.IsSet("dir") {
+		h.Said = true
+		out.Note("%s", hint)
 	}
 }
 

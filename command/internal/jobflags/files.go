@@ -18,6 +18,8 @@ import (
 
 // Files says which local files all tasks get, and how directories are packed.
 type Files struct {
+	ProjectOptions
+
 	Inputs      []transfer.InputFile
 	SetupInputs []transfer.InputFile
 	FilesFollow bool // map packs more files for each input
@@ -30,7 +32,7 @@ type Files struct {
 	gitignore bool
 	omit      *omit.Filter // see filter
 
-	inputNames map[listedName]bool // see addInputTo
+	inputNames map[listedName]string // the paths, see addInputTo
 }
 
 // AddInput reads FILE[:NAME]. The last colon separates the two, unless a file has the whole text
@@ -62,6 +64,12 @@ func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 	if _, err := os.Lstat(in.Path); err != nil && tree.IsPattern(filepath.ToSlash(in.Path)) {
 		in.Pattern = filepath.ToSlash(in.Path)
 	}
+	if o.HasProject() { // the builder knows where the project ends
+		in.Name = cmp.Or(in.Name, pathAsName(&in))
+		*list = append(*list, in)
+		return nil
+	}
+
 	if o.Relative && in.Name == "" {
 		if err := keepPath(&in); err != nil {
 			return err
@@ -79,14 +87,14 @@ func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 
 	listed := listedName{list, in.Name}
 	mayRepeat := in.Pattern != "" || o.Relative || o.NamesFollow // the builder rejects different files with one name
-	if o.inputNames[listed] && !mayRepeat {
+	if other, isTaken := o.inputNames[listed]; isTaken && !mayRepeat && other != filepath.Clean(in.Path) {
 		return fmt.Errorf("the name %q occurs twice; give one file another name with FILE:NAME", in.Name)
 	}
 
 	if o.inputNames == nil {
-		o.inputNames = map[listedName]bool{}
+		o.inputNames = map[listedName]string{}
 	}
-	o.inputNames[listed] = true
+	o.inputNames[listed] = filepath.Clean(in.Path)
 	*list = append(*list, in)
 	return nil
 }
@@ -117,6 +125,9 @@ func (o *Job) FileSources() tasks.Sources {
 	}
 
 	files := []transfer.InputFile{{Path: ".", Name: "."}}
+	if o.located != nil {
+		files[0].Path = o.located.Path
+	}
 	for _, in := range o.SentFiles() {
 		if filepath.ToSlash(filepath.Clean(in.Path)) != in.Name {
 			files = append(files, in)

@@ -25,6 +25,9 @@ type InputPath struct {
 	Grouped  bool             // From names a file for each of the inputs that -N gives a task
 	Mode     outputs.Mode     // of a result
 
+	// InProject allows names above the current directory. The builder knows where the project ends.
+	InProject bool
+
 	// MayBeJoined makes a Grouped path one name if a file here has the name with all values, such as "a b.txt".
 	MayBeJoined bool
 }
@@ -123,7 +126,7 @@ func FilesOf(paths []InputPath, in *replacement.Input) (files []transfer.InputFi
 		if file.Path == "" {
 			return nil, errors.New("-in: the name of the file is empty")
 		}
-		if !StaysInside(file.Name) {
+		if !StaysInside(file.Name) && !f.InProject {
 			return nil, OutsideError{file.Name}
 		}
 

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
@@ -27,6 +28,7 @@ type Job struct {
 	Limits
 	Start
 
+	IsList     bool // each task goes to one worker of the target
 	DryRun     bool
 	JSONStream bool
 
@@ -39,6 +41,7 @@ func (o *Job) Defaults() {
 	o.RunOptions.GiveUp = tasks.DefaultGiveUp
 	o.links = "keep"
 	o.OutDir = "."
+	o.projectMax = projectdir.DefaultMaxBytes
 	o.env = map[string]string{}
 }
 
@@ -47,9 +50,9 @@ func (o *Job) Defaults() {
 func (o *Job) WithFlags(f *cmdflag.Set, each string) {
 	f.Add(cmdflag.FuncValue(o.AddInput), "in", "copy the files or directories `FILE|GLOB[:NAME]` into the work directory; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
 	f.Bool(&o.Relative, "relative", "keep the relative path of each -in and -setup-in without a NAME, and make the directories above each -out on the worker")
-	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in: a name at any depth, or with a slash a path from the top, in which ** stands for any directories (repeatable)")
-	f.Bool(&o.gitignore, "gitignore", "leave out .git and the files that git ignores in the directories of -in; needs git on this host")
-	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of a directory of -in; copy sends the files that they point to")
+	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the project and the directories of -in: a name at any depth, or with a slash a path from the top, in which ** stands for any directories (repeatable)")
+	f.Bool(&o.gitignore, "gitignore", "leave out .git and the files that git ignores in the project and the directories of -in; needs git on this host")
+	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of the project or a directory of -in; copy sends the files that they point to")
 	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Plain)), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). The files of a failed task get the suffix .failed")
 	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Always)), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
 	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Temp)), "out-temp", "leave the files that match `GLOB` on the worker, for later jobs with -in ID:GLOB. If they are lost, the task runs again (repeatable)")
@@ -79,6 +82,9 @@ func (o *Job) CheckRest() error {
 		return err
 	}
 
+	if err := cmp.Or(o.checkProject(), o.checkLocal()); err != nil {
+		return err
+	}
 	if err := o.CheckSecretEnv(); err != nil {
 		return err
 	}
@@ -100,7 +106,7 @@ func (o *Job) CheckRest() error {
 	}
 
 	switch {
-	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always", "out-temp", "task")) == 0:
+	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always", "out-temp", "task", "project", "project-root")) == 0:
 		return ErrOutDirAlone
 	case o.Flags.IsSet("out-temp") && o.RunOptions.AtMostOnce():
 		return errors.New("-out-temp and -attempts 1 exclude each other, because a task runs again if its files are lost; use -out")

@@ -1,6 +1,7 @@
 package jobflags
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -67,6 +68,11 @@ func (r *Reach) namesFilesOfJob(v FlagValue) bool {
 
 // Add adds a value without replacement strings.
 func (r *Reach) Add(v FlagValue) {
+	copiesLinks := v.Flag == "links" && v.Text == "copy"
+	if copiesLinks && r.o.HasProject() {
+		r.AddInput(transfer.InputFile{Path: cmp.Or(r.o.projectRoot, "."), Name: "."})
+	}
+
 	switch localUses[v.Flag] {
 	case sentFile:
 		r.nameSent(v.Text)

@@ -11,15 +11,20 @@ import (
 // filter returns the filter for -exclude and -gitignore.
 func (o *Files) filter() *omit.Filter {
 	if o.omit == nil {
-		o.omit = omit.New(o.Exclude, omit.Record{Gitignore: o.gitignore, Links: o.links, Relative: o.Relative, Complete: true})
+		record := omit.Record{Gitignore: o.gitignore, Links: o.links, Relative: o.Relative, Complete: true}
+		if o.HasProject() {
+			record.ProjectMax = int64(o.projectMax)
+		}
+		o.omit = omit.New(o.Exclude, record)
 	}
 	return o.omit
 }
 
 // PackLike makes a retry name and pack its files as the job did. Its own -exclude adds patterns. The values of -in and
 // -setup-in replace the earlier ones.
-func (o *Files) PackLike(job omit.Record, in, setupIn []string) error {
+func (o *Files) PackLike(job omit.Record, hasProject bool, in, setupIn []string) error {
 	*o = Files{Relative: job.Relative, Exclude: o.Exclude, omit: omit.New(o.Exclude, job)}
+	o.project = hasProject
 
 	var err error
 	for _, value := range in {
@@ -42,7 +47,7 @@ func (o *Files) Packing(shared []transfer.InputFile) omit.Record {
 
 // PackingText returns what submit and map store for a retry. It is empty without an option for files.
 func (o *Job) PackingText() string {
-	if len(o.Flags.Given("in", "setup-in", "file", "exclude", "gitignore", "links", "relative")) == 0 {
+	if len(o.Flags.Given("in", "setup-in", "file", "exclude", "gitignore", "links", "relative", "project", "project-root")) == 0 {
 		return ""
 	}
 

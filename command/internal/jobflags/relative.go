@@ -1,7 +1,9 @@
 package jobflags
 
 import (
+	"cmp"
 	"fmt"
+	"path/filepath"
 
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
@@ -14,9 +16,15 @@ func keepPath(in *transfer.InputFile) error {
 			tasks.QuoteWord(tasks.Shorten(in.Path, 80)+":NAME"))
 	}
 
-	in.Name = in.Path
-	if in.Pattern != "" {
-		in.Name, _ = transfer.SplitPattern(in.Pattern)
-	}
+	in.Name = pathAsName(in)
 	return nil
+}
+
+func pathAsName(in *transfer.InputFile) string {
+	if in.Pattern == "" {
+		return filepath.ToSlash(in.Path)
+	}
+
+	dir, _ := transfer.SplitPattern(in.Pattern)
+	return cmp.Or(dir, ".")
 }

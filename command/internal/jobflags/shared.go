@@ -34,6 +34,7 @@ func (o *Job) SharedWith(t tasks.Task, note func(string)) (none taskbuild.Shared
 	s.Code, _ = o.splitCallee()
 	s.OutDir = o.OutDir
 	s.Detached = o.Detach
+	o.setProject(&s)
 	return s, nil
 }
 

@@ -100,6 +100,14 @@ func (o *Start) AddJobInput(value string, parse func(string) replacement.Word) (
 	return true
 }
 
+// IgnoresEarlierFiles returns a job that this one waits for, if it takes no files from any. Otherwise it returns "".
+func (o *Start) IgnoresEarlierFiles() string {
+	if len(o.JobInputs) > 0 {
+		return ""
+	}
+	return cmp.Or(slices.Concat(o.after, o.afterAny)...)
+}
+
 // waitsFor reports whether -after or -after-any names a job. It is called when all flags are parsed.
 func (o *Start) waitsFor(job string) bool {
 	if o.awaited == nil {

@@ -182,6 +182,7 @@ func inputOf(e *api.StreamEvent) *schema.StreamInput {
 // conclude prints the failures, and returns the exit status. It fails unless the user has all that the job has made.
 func (a *attachment) conclude(ctx context.Context) (int, error) {
 	a.endings.Report(a.o.Quiet, a.env.Note)
+	follow.NoteChanges(a.env, &a.Fetcher.To)
 	if a.Fetcher.leftTemp {
 		a.env.Inform("%s", transfer.TempNote(a.id))
 	}

@@ -67,6 +67,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return 0, err
 	}
 
+	cl = cl.WithView(schema.ViewInputs) // see rowForResume
 	stream, err := cl.Results(ctx, id)
 	if err != nil {
 		return 0, err
@@ -96,6 +97,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	status := cmdutil.ExitOK
 	gone := 0
 	hadAllGone := true
+	lastError := ""
 	had := sync.OnceValue(func() received.Set { return received.Since(s.Run) })
 
 	job := &follow.Job{Out: follow.NewStreams(e)}
@@ -103,7 +105,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		if cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
 			hadAllGone = hadAllGone && had().Has(event.Result)
-		} else if err != nil {
+		} else if err != nil && err.Error() != lastError {
+			lastError = err.Error()
 			status = e.Fail(err)
 		}
 		job.Step(ctx, event) // it prints only remarks, so it cannot fail
@@ -125,7 +128,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return 0, err
 	case gone > 0:
 		status = e.Fail(FilesGoneError(gone))
-	case f.To.Moved+f.To.Kept == 0 && status == cmdutil.ExitOK:
+	case !f.hasFoundFiles() && status == cmdutil.ExitOK:
 		if f.leftTemp {
 			return 0, errors.New(transfer.TempNote(id))
 		}
@@ -134,7 +137,9 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		f.sendReceipt(ctx, id, &s, &before.RunSummary)
 	}
 
-	if f.To.Moved > 0 {
+	if f.To.Project.Tasks > 0 {
+		e.Inform("%s", follow.DescribeChanges(&f.To))
+	} else if f.To.Moved > 0 {
 		e.Inform("fetched %d %s of %d %s", f.To.Moved, tasks.Plural(f.To.Moved, "file", "files"), len(f.tasks), tasks.Plural(len(f.tasks), "task", "tasks"))
 	}
 	if f.leftTemp {
@@ -164,11 +169,30 @@ type Fetcher struct {
 	isOthers      bool // the job belongs to another user
 }
 
+// hasFoundFiles reports whether the job had something to fetch. Tasks may leave a project as it is.
+func (f *Fetcher) hasFoundFiles() bool {
+	p := &f.To.Project
+	return f.To.Moved+f.To.Kept+p.Earlier > 0 || p.Tasks > 0 && len(f.To.Only) == 0
+}
+
+// hasOnlyCopied reports whether the project still lacks the changes, so the agent must keep them.
+func (f *Fetcher) hasOnlyCopied() bool { return f.To.Project.Tasks > 0 && f.To.DirIsChosen }
+
+// rowForResume returns the row by which the map of a project learns that it must not run a task again, or "".
+func rowForResume(e *api.StreamEvent) string {
+	if origin := e.Result.Origin; origin == nil || origin.Project == nil || origin.Project.Joblog == "" {
+		return ""
+	}
+
+	in := inputOf(e)
+	return follow.JoblogRow{Seq: in.Seq, Command: in.Command}.Line(e.Result, 0)
+}
+
 // sendReceipt tells the agent that the files were written, if these are all that an ended run has made.
 func (f *Fetcher) sendReceipt(ctx context.Context, id tasks.ID, s *api.Submitted, run *api.RunSummary) {
 	isWholeRun := len(f.To.Only) == 0 && (id == s.Run || !s.Several)
 	switch {
-	case !isWholeRun, run.FinishedAt == nil, f.hasLargeValue:
+	case !isWholeRun, run.FinishedAt == nil, f.hasLargeValue, f.hasOnlyCopied():
 	case f.leftTemp: // a later job that takes these files needs the others too
 	default:
 		succeeded := run.Found || run.Done == run.Count
@@ -193,6 +217,8 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 
 	f.To.Owner = schema.IdentityOf(&info)
 	f.To.From = s.From
+	f.To.DirIsChosen = o.Flags.IsSet("out-dir")
+	f.To.JoblogRow = rowForResume
 	if !f.here { // an earlier name of this host may be that of another one now
 		f.To.Owner.Hosts = nil
 	}
@@ -233,7 +259,7 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 	if f.To.Moved > before {
 		f.tasks[t.ID] = true
 	}
-	if err == nil && len(f.To.Only) == 0 {
+	if err == nil && len(f.To.Only) == 0 && !f.hasOnlyCopied() {
 		received.Add(t)
 	}
 	return err

@@ -96,7 +96,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 
 	b.Add("Cancelled", render.Prefixed("by ", t.CancelledBy))
 	b.Add("Notice", t.Notice)
-	b.Add("Hint", outcome.FileHint(t))
+	b.Add("Hint", outcome.FileHint(t, nil))
 	addSettings(b, &run.RunSummary)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
@@ -203,8 +203,8 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return k.Notice != "" }); i >= 0 {
 		b.Add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
 	}
-	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.FileHint(&k) != "" }); i >= 0 {
-		b.Add("Hint", outcome.FileHint(&r.Tasks[i]))
+	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.FileHint(&k, nil) != "" }); i >= 0 {
+		b.Add("Hint", outcome.FileHint(&r.Tasks[i], nil))
 	}
 
 	addSettings(b, &r.RunSummary)

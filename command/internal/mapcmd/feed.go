@@ -150,6 +150,7 @@ func (m *mapper) taskWithFiles(ctx context.Context, job *openJob) (*tasks.Task, 
 	}
 
 	job.sent = item.Sent
+	job.own = item.Files
 	job.blobs = item.Uploaded
 	if !m.o.pipe.on { // its window bounds the files, and grows with the pool
 		job.files = item.UploadedBytes

@@ -65,7 +65,7 @@ func (o *mapOptions) readRaw() error {
 		o.Target.On = nil
 	}
 
-	if len(o.Outputs) > 0 && slices.ContainsFunc(o.each.results, jobflags.InputPath.IsPattern) {
+	if len(o.Outputs) > 0 && !o.HasProject() && slices.ContainsFunc(o.each.results, jobflags.InputPath.IsPattern) {
 		return errors.New("-out has a pattern with a replacement string and one without, and a file may match both; give all of them one, or none")
 	}
 	return nil
@@ -99,6 +99,9 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 		result := o.newInputPath(r.value, w)
 		if r.name == "out-always" {
 			result.Mode = outputs.Always
+		}
+		if o.HasProject() && len(result.To) > 0 {
+			return errors.New("with -project, results arrive where the task writes them; leave out the part after the colon")
 		}
 		if result.IsPattern() && len(result.To) > 0 {
 			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
@@ -153,6 +156,7 @@ func (p *perInput) passesInput(width int) bool {
 // newInputPath returns the path for the value of -in or -out, of which w is the parsed form.
 func (o *mapOptions) newInputPath(flag string, w replacement.Word) jobflags.InputPath {
 	f := jobflags.SplitPath(flag, w)
+	f.InProject = o.HasProject()
 
 	file, _, _ := strings.Cut(flag, ":")
 	f.MayBeJoined = slices.Contains(o.fileWords, file) && slices.Contains(o.Operands, file)

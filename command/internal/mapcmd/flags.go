@@ -65,11 +65,14 @@ var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "task"
 
 func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.Defaults()
+	o.IsList = true
 	o.each.env = map[string]replacement.Word{}
 	o.warn = func(string) {}
 	f.Mixed = false
 	f.Others = parallelFlags
 	f.Finish = o.check
+
+	o.ProjectFlags(f)
 
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell; inputs in it are quoted")
@@ -174,6 +177,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 		return err
 	}
 
+	o.Local.PrivateSlots = o.AtOnce
 	o.attaches = o.RunOptions.Key != "" && !o.Detach && !o.DryRun
 	o.Detach = o.Detach || o.attaches
 	return nil

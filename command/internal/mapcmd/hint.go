@@ -2,8 +2,10 @@ package mapcmd
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/shellwords"
@@ -46,8 +48,9 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 	if m.template.common.Kind == tasks.Git {
 		return // the command names files of the repository
 	}
-	if len(m.o.each.files) > 0 {
-		return // each task was sent its own file, so another reason is likely
+	if len(m.o.each.files) > 0 { // the task was sent the files that its line names
+		m.Hint.Say(m.Out, e, nil, nil, slices.Concat(m.o.SentFiles(), job.own), nil)
+		return
 	}
 	words, typed, how := m.hintWords(job)
 	m.Hint.Say(m.Out, e, words, typed, m.o.SentFiles(), how)
@@ -77,5 +80,17 @@ func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int)
 			return "-in " + hints.QuoteFlag(flag) + " sends each task its own"
 		}
 		return fmt.Sprintf("-in %s sends each task its own, and the command has to say %s", hints.QuoteFlag(flag+":"+jobflags.WithBaseNames(flag)), hints.QuoteFlag(jobflags.WithBaseNames(flag)))
+	}
+}
+
+// noteUnsentInput says that no task gets the data on standard input.
+func (o *mapOptions) noteUnsentInput(e *cmdutil.Env) {
+	mayReadIt := o.pipe.on || o.array == nil && slices.ContainsFunc(o.sources, source.isStdin)
+	if mayReadIt || o.Flags.IsSet("stdin") || o.CallsFunction() {
+		return
+	}
+
+	if hints.HasUnreadInput(e) {
+		e.Inform("the data on standard input is not sent; to give each task a file: %s", e.LineWith("-stdin", "FILE"))
 	}
 }

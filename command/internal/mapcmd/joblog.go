@@ -33,6 +33,9 @@ type joblog struct {
 
 	blocks *blockReader // nil without -pipe
 	stale  *staleCheck  // nil without a file
+
+	project   *tasks.Project // nil without a file or a project
+	delivered map[int]string // see readDelivered; without the rows that the file has
 }
 
 // openJoblog opens the file of -joblog. Without -resume the file is emptied, except with -dry-run, which
@@ -42,6 +45,11 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	resume := o.resume || o.resumeFailed
 	if o.joblog == "" || o.DryRun && !resume {
 		return empty, nil
+	}
+
+	delivered, err := readDelivered(o, t.common.Project)
+	if err != nil {
+		return nil, fmt.Errorf("-joblog: %w", err)
 	}
 
 	mode := os.O_RDWR | os.O_CREATE
@@ -61,6 +69,8 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	}
 
 	l := &joblog{file: f, out: follow.NewJoblog(f), done: newDoneJobs(t, !o.resumeFailed)}
+	l.project = t.common.Project
+	l.delivered = delivered
 	l.stale = newStaleCheck(o, l.done.id)
 	if o.pipe.on {
 		l.blocks = o.table.blocks
@@ -77,6 +87,8 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	if l.done.edited == nil { // the lines of another script show only when they are compared with inputs
 		l.done.note = l.note
 	}
+
+	l.writeDelivered()
 	return l, nil
 }
 
@@ -131,6 +143,7 @@ func (l *joblog) read(dryRun bool) error {
 	}
 
 	whole, err := l.readLines(decoded)
+	l.addDelivered()
 	if err != nil || dryRun {
 		return err
 	}
@@ -173,6 +186,9 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 				return 0, fmt.Errorf("line %d %w", n, bad)
 			default:
 				l.done.add(seq, ok, command)
+				if ok {
+					delete(l.delivered, seq)
+				}
 				l.stale.times.add(text, seq, command)
 				if l.blocks != nil {
 					l.blocks.addLogged(seq, command)

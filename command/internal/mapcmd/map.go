@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -36,8 +37,11 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	o.reuser = sender.BeginReuse(e, &o.Job)
 	defer o.reuser.End()
 
-	if err := o.readShared(e.InformOf); err != nil {
+	if err := o.LocateProject(e, o.joblog); err != nil {
 		return 0, err
+	}
+	if err := o.readShared(e.InformOf); err != nil {
+		return 0, jobflags.ExplainSize(e, err)
 	}
 	common := &o.builder.Task
 
@@ -81,6 +85,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		if err := o.countSlots(ctx, s.Client, sample); err != nil {
 			return 0, err
 		}
+		defer o.noteUnsentInput(e)
 		if o.Detach {
 			return m.runDetached(ctx)
 		}

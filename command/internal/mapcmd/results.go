@@ -2,7 +2,16 @@ package mapcmd
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
 	"strconv"
+
+	"github.com/scagent/scagent/agent/files/inplace"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -20,8 +29,11 @@ func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus
 		Own:      true,
 		Confined: len(m.o.each.results) == 0,
 	}
-	if len(m.o.Outputs) > 0 {
+	if m.o.numbersResults() {
 		plan.Sub = strconv.Itoa(job.Seq)
+	}
+	if m.o.HasProject() && m.o.joblog != "" {
+		plan.JoblogRow = follow.JoblogRow{Seq: job.Seq, Command: m.template.line(&job.Input)}.Line(t, 0)
 	}
 	return m.files.Write(ctx, t, plan)
 }
@@ -33,5 +45,45 @@ func (m *mapper) noteSavedFiles(job *openJob, notes []string, err error) {
 	}
 	if err != nil {
 		m.Out.Say("input %d: %s", job.Seq, printable.Text(err.Error()))
+	}
+}
+
+func (o *mapOptions) numbersResults() bool { return len(o.Outputs) > 0 && !o.HasProject() }
+
+// noteNumberedDirs says once that results do not arrive under their own paths.
+func (m *mapper) noteNumberedDirs(job *openJob, t *api.TaskStatus) {
+	if m.saidNumbered || !m.o.numbersResults() || t.State != tasks.StateDone {
+		return
+	}
+	m.saidNumbered = true
+
+	// Files with one name for all tasks would conflict in a project.
+	first := m.o.Outputs[0]
+	remedy := "an -out with {} or {#} gives each a path of its own"
+	if tree.IsPattern(first) && m.o.WorksAsProject() && !m.o.Flags.IsSet("out-dir") {
+		remedy = "if each task has its own names, get them in place by: " + m.Env.LineWith("-project")
+	} else if !tree.IsPattern(first) {
+		remedy = "to choose their paths, write: -out " + tasks.QuoteWord(first+":"+path.Join(path.Dir(first), "{#}-"+path.Base(first)))
+	}
+
+	example := filepath.Join(m.o.OutDir, strconv.Itoa(job.Seq), first)
+	m.Out.Note("%s", printable.Text(fmt.Sprintf("the results go into numbered directories, as in %s; %s", example, remedy)))
+}
+
+// maxNamedConflicts is how many conflicts are printed before the last one.
+const maxNamedConflicts = 10
+
+// noteUnwritten makes an error about the files of a task that of the command. The user must look at each conflict.
+func (m *mapper) noteUnwritten(job *openJob, err error) {
+	if errors.As(m.failed, new(*inplace.ConflictError)) {
+		m.conflicts++
+		if m.conflicts <= maxNamedConflicts {
+			m.Out.Say("%s", m.failed)
+		}
+	}
+
+	m.failed = fmt.Errorf("input %d: %w", job.Seq, err)
+	if unnamed := m.conflicts - maxNamedConflicts; unnamed > 0 {
+		m.failed = fmt.Errorf("%w; %d more %s conflicts", m.failed, unnamed, tasks.Plural(unnamed, "task has", "tasks have"))
 	}
 }

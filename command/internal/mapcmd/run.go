@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/command/internal/hints"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/label"
@@ -63,6 +65,8 @@ type mapper struct {
 	failed         error            // why files could not be written
 	openJobs       map[int]*openJob // by the index of the task
 	current        *openJob         // of the event that is being handled
+	conflicts      int              // tasks
+	saidNumbered   bool             // see noteNumberedDirs
 	sent           int              // tasks
 	waitingBytes   int64            // bytes of files whose tasks have not started
 	skipped        int              // inputs
@@ -79,13 +83,14 @@ type mapper struct {
 // openJob is an input whose task has not ended.
 type openJob struct {
 	replacement.Input
-	worker  string           // the label of its last event
-	order   int              // among the sent tasks, from 0
-	files   int64            // bytes of its files that count as waiting
-	blobs   []string         // uploaded for it
-	outputs outputs.List     // of its task
-	sent    *tasks.Sent      // of its inputs
-	places  []transfer.Place // of its results
+	worker  string               // the label of its last event
+	order   int                  // among the sent tasks, from 0
+	files   int64                // bytes of its files that count as waiting
+	own     []transfer.InputFile // of -in
+	blobs   []string             // uploaded for it
+	outputs outputs.List         // of its task
+	sent    *tasks.Sent          // of its inputs
+	places  []transfer.Place     // of its results
 }
 
 func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper {
@@ -95,7 +100,7 @@ func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		taskMaker: newTaskMaker(o, template),
 		labels:    label.NewWorkers(&api.Submitted{}),
 		bar:       newBar(s.Env, o),
-		files:     transfer.ResultWriter{Client: s.Client, Dir: o.OutDir},
+		files:     transfer.ResultWriter{Client: s.Client, Dir: o.OutDir, DirIsChosen: o.Flags.IsSet("out-dir")},
 		openJobs:  map[int]*openJob{},
 	}
 
@@ -122,16 +127,17 @@ func (m *mapper) request() api.BatchRequest {
 func (m *mapper) run(ctx context.Context) (int, error) {
 	m.feeding, m.stopFeeding = context.WithCancel(context.Background())
 	job := &follow.Job{
-		Source:  m.batch,
-		Out:     m.Out,
-		Inspect: m.inspect,
-		Label:   m.label,
-		Files:   m.deliverFiles,
-		Printer: m.printer,
-		Ended:   m.result,
-		Reuses:  m.reuse != nil,
-		Flushed: m.log.out.Flush,
-		Mu:      wakingLock{&m.progress},
+		Source:    m.batch,
+		Out:       m.Out,
+		Inspect:   m.inspect,
+		Label:     m.label,
+		Files:     m.deliverFiles,
+		Printer:   m.printer,
+		Ended:     m.result,
+		HowToKeep: hints.HowToKeep(m.Env, &m.o.Job),
+		Reuses:    m.reuse != nil,
+		Flushed:   m.log.out.Flush,
+		Mu:        wakingLock{&m.progress},
 		Cancel: func(ctx context.Context) error {
 			m.outputFailed.Store(true)
 			m.stopFeeding()
@@ -295,7 +301,7 @@ func (m *mapper) rejected(job *openJob, err error) {
 // deliverFiles writes the files of the current task, and decides whether the joblog gets it.
 func (m *mapper) deliverFiles(ctx context.Context, e *api.StreamEvent) (notes []string, err error) {
 	job, t := m.current, e.Result
-	if len(m.o.Outputs)+len(m.o.each.results) > 0 {
+	if len(m.o.Outputs)+len(m.o.each.results) > 0 || m.o.HasProject() {
 		notes, err = m.WriteResults(ctx, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
 	}
 
@@ -342,7 +348,9 @@ func (m *mapper) result(end follow.Ending) {
 	}
 
 	if err != nil {
-		m.failed = fmt.Errorf("input %d: %w", job.Seq, err)
+		m.noteUnwritten(job, err)
+	} else {
+		m.noteNumberedDirs(job, t)
 	}
 	m.Out.Remark(fmt.Sprint("input ", job.Seq), t)
 	for _, n := range notes {
@@ -388,6 +396,10 @@ func (m *mapper) close(broken error) (int, error) {
 		m.Out.Note("%s", halt)
 	}
 	m.Out.Flush() // standard error; a failure cannot be reported anywhere
+	follow.NoteChanges(m.Env, &m.files)
+	if broken == nil && m.failed == nil {
+		m.log.forgetDelivered()
+	}
 
 	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
 	case m.Stop.Signalled() || m.runCancelled():

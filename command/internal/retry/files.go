@@ -127,7 +127,10 @@ func (r *retrier) packPerInput(ctx context.Context, preview *api.RetryPreview) (
 // filesOfInput returns the files that values of -in with replacement strings name for an input.
 func (r *retrier) filesOfInput(flags []string, input *api.RetryInput) (files []transfer.InputFile, _ error) {
 	for _, flag := range flags {
-		named, err := jobflags.FilesOf([]jobflags.InputPath{r.pathOf(flag, input)}, inputOf(input))
+		path := r.pathOf(flag, input)
+		path.InProject = r.o.HasProject()
+
+		named, err := jobflags.FilesOf([]jobflags.InputPath{path}, inputOf(input))
 		if errors.As(err, new(jobflags.OutsideError)) {
 			return nil, fmt.Errorf("-in: %w; give it the name that it has in the job, as in: -in %s",
 				err, tasks.QuoteWord(flag+":"+jobflags.WithBaseNames(flag)))

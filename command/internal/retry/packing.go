@@ -7,7 +7,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/omit"
-	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
@@ -18,7 +17,7 @@ import (
 // sendsDirs reports whether the options of the job may decide which files the retry sends.
 func (r *retrier) sendsDirs() bool {
 	selects := func(in transfer.InputFile) bool { return in.Pattern != "" || transfer.IsDir(in) }
-	return len(r.perInput) > 0 || slices.ContainsFunc(r.o.SentFiles(), selects)
+	return r.o.sendsProject || len(r.perInput) > 0 || slices.ContainsFunc(r.o.SentFiles(), selects)
 }
 
 // preview describes the tasks of a job that a retry would run. Without directories to send it only serves a
@@ -68,15 +67,13 @@ func isNothingToRepeat(err error) bool { return cmdutil.HasCode(err, api.CodeBad
 // client for the request.
 func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPreview, request *api.RetryRequest) (*client.Client, error) {
 	record := omit.ParseRecord(preview.Packing)
-	if err := r.o.PackLike(record, r.shared, r.o.setupIn); err != nil {
+	if err := r.o.PackLike(record, preview.Project != nil, r.shared, r.o.setupIn); err != nil {
 		return nil, cmdutil.UsageError{Err: err}
 	}
 
 	r.sent = nil
 	r.renewed = map[string]bool{}
-	r.builder = taskbuild.New(r.o.PackingRules(r.env.InformOf))
-	r.builder.Terms.Gitignore = "-exclude" // retry has no -gitignore
-	if err := r.builder.Upload(ctx, r.client); err != nil {
+	if err := r.openBuilder(ctx, j, preview, request); err != nil {
 		return nil, err
 	}
 

@@ -32,9 +32,10 @@ var Command = cmdutil.WithAgent(retryFlags, runRetry)
 // retryOptions are the parsed arguments of retry. The operands in Job are the new command.
 type retryOptions struct {
 	jobflags.Job
-	wait        bool
-	in, setupIn []string // the values of -in and -setup-in
-	replaces    bool     // the command or an option of the job is replaced
+	wait         bool
+	sendsProject bool
+	in, setupIn  []string // the values of -in and -setup-in
+	replaces     bool     // the command or an option of the job is replaced
 }
 
 func retryFlags(o *retryOptions, f *cmdflag.Set) {
@@ -48,11 +49,12 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 
 	ownFlags := f.Names()
 	f.StartGroup("Options that replace those of the job")
+	f.Bool(&o.sendsProject, "project", "send the directory of a job with -project as it is now")
 	f.Add(cmdflag.FuncValue(o.addRetryInput), "in", "send `FILE|GLOB[:NAME]` as it is now, in place of the job's file of that name; for map also with {} (repeatable)")
 	f.Text(&o.Setup.Line, "setup", "set up with the shell `LINE`; the setup keeps its files")
 	f.Add(cmdflag.FuncValue(o.addSetupInput), "setup-in", "send `FILE|GLOB[:NAME]` as it is now to the setup, in place of its file of that name. A setup that has seen all files of its task then sees only these (repeatable)")
 	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION`")
-	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in, in addition to those that the job leaves out (repeatable)")
+	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the project and the directories of -in, in addition to those that the job leaves out (repeatable)")
 	f.Words(&o.Target.On, "on", "run on the workers `NAME,…` (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on workers that match `EXPR`, see: scagent help query")
 	f.Words(&o.Target.Except, "except", "do not run on the workers `NAME,…` (repeatable)")
@@ -105,6 +107,10 @@ func (o *retryOptions) checkRetry(ids []string) error {
 
 // runRetry runs the tasks of jobs that did not succeed once more.
 func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (int, error) {
+	if err := finishDeliveries(ctx, e); err != nil {
+		return 0, err
+	}
+
 	if !o.wait {
 		_, _, err := retryAll(ctx, e, cl, o, operands)
 		return cmdutil.ExitOK, err
@@ -327,6 +333,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	}
 	if r.submittedHere(ctx, &j.round) {
 		r.warnOfChangedFiles(j, preview.Files)
+		r.warnOfOldProject(j, &preview)
 	}
 	return true, nil
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
@@ -21,12 +22,13 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		return nil
 	}
 
-	stream, err := f.client.Results(ctx, j.id)
+	withInputs := f.client.WithView(schema.ViewInputs)
+	stream, err := withInputs.Results(ctx, j.id)
 	if err != nil {
 		return err
 	}
 
-	results := follow.Resumed(f.env, stream, j.id, f.client.Results)
+	results := follow.Resumed(f.env, stream, j.id, withInputs.Results)
 	results.Past = true
 	defer results.Close()
 

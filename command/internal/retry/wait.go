@@ -183,6 +183,7 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 		return err
 	}
 
+	follow.NoteChanges(f.env, &w.Fetcher.To)
 	f.unwritten = cmp.Or(w.Unwritten, f.unwritten)
 	f.incomplete = cmp.Or(f.incomplete, w.GapError())
 	return nil

@@ -59,6 +59,9 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 			return 0, err
 		}
 
+		if err := checkProject(ctx, e, o, c); err != nil {
+			return 0, err
+		}
 		if err := o.FetchImage(ctx, e, c); err != nil {
 			return 0, err
 		}
@@ -73,6 +76,7 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 				return 0, err
 			}
 			uploaded.Save() // for commands that start while this one runs
+			NoteProject(e, b)
 		}
 
 		return send(ctx, &Sender{
@@ -81,7 +85,7 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 			Stop:    stop,
 			Builder: b,
 			Out:     follow.NewStreams(e),
-			Hint:    hints.NewMissingFiles(o, e.Quiet),
+			Hint:    hints.NewMissingFiles(e, o, b.Listing),
 
 			agentRelease: sync.OnceValues(func() (release.Number, error) { return cmdutil.AgentRelease(ctx, c) }),
 		})

@@ -34,6 +34,8 @@ func Flags(o *Options, f *cmdflag.Set) {
 	o.Defaults()
 	f.Mixed = false // flags after the first operand belong to the task
 
+	o.ProjectFlags(f)
+
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell")
 	o.FileFlag(f)

@@ -57,15 +57,16 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	mayGrow := f.endings.Several && len(s.Tasks) == 1
 
 	job := &follow.Job{
-		Source:  f.events(stream),
-		Out:     f.Out,
-		Inspect: f.inspect,
-		Label:   f.labels.ForEvent,
-		Files:   f.writeFiles,
-		Printer: f.printer,
-		Endings: &f.endings,
-		Ended:   f.result,
-		Reuses:  f.o.RunOptions.Reuse,
+		Source:    f.events(stream),
+		Out:       f.Out,
+		Inspect:   f.inspect,
+		Label:     f.labels.ForEvent,
+		Files:     f.writeFiles,
+		Printer:   f.printer,
+		Endings:   &f.endings,
+		Ended:     f.result,
+		HowToKeep: hints.HowToKeep(f.Env, &f.o.Job),
+		Reuses:    f.o.RunOptions.Reuse,
 		Cancel: func(ctx context.Context) error {
 			if !mayGrow && f.ended >= len(s.Tasks) {
 				return nil
@@ -87,6 +88,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 			f.Out.Note("%s", hint)
 		}
 		f.Out.Flush() // standard error, whose errors cannot be reported
+		follow.NoteChanges(f.Env, &f.files)
 	}
 
 	switch {
@@ -185,7 +187,7 @@ func (f *follower) showProgress(text string) {
 
 // writeFiles writes the files of a task.
 func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []string, err error) {
-	if len(f.o.Outputs) == 0 {
+	if len(f.o.Outputs) == 0 && !f.o.HasProject() {
 		return nil, nil
 	}
 
@@ -203,6 +205,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	files := &f.files
 	files.Client = f.Client
 	files.Dir = f.o.OutDir
+	files.DirIsChosen = f.o.Flags.IsSet("out-dir")
 	files.SumOf = f.o.reuser.SumOf()
 	files.Elsewhere = f.earlier || f.kept
 
@@ -233,6 +236,9 @@ func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
 	fitsElsewhere := errors.As(err, new(*transfer.NoRoomError)) || errors.Is(err, transfer.ErrLinkNotFollowed)
 	if !fitsElsewhere || f.Client.Addr() == client.ThisProcess {
 		return err
+	}
+	if f.o.HasProject() {
+		return fmt.Errorf("%w; make room, and then: scagent fetch %s", err, t.ID)
 	}
 	return fmt.Errorf("%w; the agent still has the files: scagent fetch -out-dir DIR %s", err, t.ID)
 }

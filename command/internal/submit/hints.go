@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/command/internal/shellwords"
@@ -44,4 +45,15 @@ func (f *follower) sayHint(e *api.StreamEvent) {
 		return
 	}
 	f.Hint.Say(f.Out, e, words, typed, f.o.SentFiles(), func(i int) string { return hints.HowToSend(words[i]) })
+}
+
+// noteUnsentInput says that the task does not get the data on standard input, and reports whether there is any.
+func (o *Options) noteUnsentInput(e *cmdutil.Env) bool {
+	takesInput := len(o.Flags.Given("stdin", "tty", "task")) == 0 && !o.CallsFunction()
+	if !takesInput || !hints.HasUnreadInput(e) {
+		return false
+	}
+
+	e.Inform("the data on standard input is not sent; to send it: %s", e.LineWith("-stdin"))
+	return true
 }

@@ -29,6 +29,10 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		return 0, err
 	}
 
+	if err := o.LocateProject(e, ""); err != nil {
+		return 0, err
+	}
+
 	o.reuser = sender.BeginReuse(e, &o.Job)
 	defer o.reuser.End()
 
@@ -37,7 +41,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		err = cmp.Or(o.PinCommit(&b.Task, func(string) {}), o.reuser.Check(&b.Task, req.Target))
 	}
 	if err != nil {
-		return 0, err
+		return 0, jobflags.ExplainSize(e, err)
 	}
 
 	o.reportReach(e, &b.Task)
@@ -79,6 +83,11 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		placesLost := s.FitToAgent(t)
 		if placesLost && needsFetch {
 			e.Note("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
+		}
+
+		// A pipe may get its data only while the task runs.
+		if isSaid := o.noteUnsentInput(e); !isSaid {
+			defer o.noteUnsentInput(e)
 		}
 		return sendRequest(ctx, s, o, req, tty)
 	})

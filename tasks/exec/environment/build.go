@@ -156,7 +156,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 
 	return runStep(ctx, b.recipe.setupWork(), &b.attempt, view, func(d *workdir.Dir, s *process.Spec) error {
 		if img != nil {
-			s.Box = &sandbox.Box{Dir: e.task()}
+			useDirAsTask(s, e.task())
 			defer s.Box.Close()
 			img.enter(&b.attempt, d, s)
 			s.Box.Image.Upper = e.rootLayer()

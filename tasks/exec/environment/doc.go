@@ -17,6 +17,8 @@
 // overlays, one entry serves all attempts at the same time. Without them, or with Setup.Copy, an entry serves one attempt at a time,
 // which gets a new or a repaired copy. An environment then has as many entries as attempts have used it at the same time.
 //
+// A task with a project gets a copy, which is mounted at that path.
+//
 // A source that the setup does not see is an environment of its own. Its files are a second layer of the overlay or
 // of the copy.
 package environment

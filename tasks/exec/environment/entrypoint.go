@@ -47,6 +47,10 @@ func (img *image) startAsBuilt(t *tasks.Task, s *process.Spec) {
 	}
 	s.Argv = slices.Concat(entrypointOf(img.variant), s.Argv)
 
+	if t.Project != nil {
+		return
+	}
+
 	s.Dir = path.Join("/", img.variant.WorkDir)
 	s.Box.Image.WorkDir = s.Dir
 }

@@ -71,7 +71,10 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 func workInImage(host *workdir.Config) *workdir.Config {
 	work := *host
 	work.User = rootfs.Owner(host.User)
-	work.Shortcut = nil // TMPDIR is /tmp
+	work.Shortcut = nil                           // TMPDIR is /tmp
+	if (work.User == nil) != (host.User == nil) { // their files belong to root
+		work.Layouts = nil
+	}
 	return &work
 }
 

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/scagent/scagent/tasks/project"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -72,13 +74,21 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 		}
 	}
 
+	if p := t.Project; p != nil {
+		fmt.Fprintf(h, "project %q %q %q\n", p.Paths(), p.Start, p.Programs)
+	}
+
+	trees, inputs := project.Divide(t)
 	byName := func(a, b tasks.Input) int { return strings.Compare(a.Name, b.Name) }
-	for _, in := range slices.SortedFunc(slices.Values(t.Inputs), byName) {
+	for _, in := range slices.SortedFunc(slices.Values(inputs), byName) {
 		fmt.Fprintf(h, "input %q %o %s\n", in.Name, in.Mode, hashOf(&in.Content))
 	}
 
 	if t.Tree != nil {
-		summary, err := c.digests.of(ctx, &r.attempt)
+		trees = append(trees, t.Tree)
+	}
+	for _, packed := range trees {
+		summary, err := c.digests.of(ctx, &r.attempt, packed)
 		if err != nil {
 			return "", err
 		}
@@ -115,9 +125,9 @@ type treeDigest struct {
 	sum  *treeSummary  // nil: it is not known yet
 }
 
-// of returns the digest of the tree of an attempt. One attempt reads the tree, and the others wait for it.
-func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt) (*treeSummary, error) {
-	d := t.lookUp(hashOf(a.Task.Tree))
+// of returns the digest of a tree of an attempt. One attempt reads the tree, and the others wait for it.
+func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt, packed *tasks.Content) (*treeSummary, error) {
+	d := t.lookUp(hashOf(packed))
 	select {
 	case d.turn <- struct{}{}:
 		defer func() { <-d.turn }()
@@ -129,7 +139,7 @@ func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt) (*treeSummary, e
 		return d.sum, nil
 	}
 
-	sum, err := readDigest(ctx, a)
+	sum, err := readDigest(ctx, a, packed)
 	switch {
 	case errors.Is(err, tree.ErrBad):
 		return nil, process.BadInput("input directory: %v", err)
@@ -157,13 +167,13 @@ func (t *treeDigests) lookUp(hash string) *treeDigest {
 	return d
 }
 
-func readDigest(ctx context.Context, a *tasks.Attempt) (*treeSummary, error) {
-	if a.Task.Tree.Blob == "" {
-		return digestOf(ctx, bytes.NewReader(a.Task.Tree.Inline))
+func readDigest(ctx context.Context, a *tasks.Attempt, packed *tasks.Content) (*treeSummary, error) {
+	if packed.Blob == "" {
+		return digestOf(ctx, bytes.NewReader(packed.Inline))
 	}
 
 	a.Preparing("receives the files of the setup")
-	f, err := a.Open(ctx, a.Task.Tree)
+	f, err := a.Open(ctx, packed)
 	if err != nil {
 		return nil, err
 	}

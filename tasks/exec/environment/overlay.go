@@ -47,7 +47,7 @@ type OverlayWatch struct {
 
 // WatchOverlay returns a watch for one attempt with the spec s. It returns nil if a copy would change nothing.
 func WatchOverlay(s *process.Spec) *OverlayWatch {
-	if s.Box == nil || s.Box.Image != nil {
+	if s.Box == nil || s.Box.Image != nil || s.Box.Project != nil {
 		return nil
 	}
 	return &OverlayWatch{}

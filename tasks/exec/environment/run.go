@@ -49,7 +49,7 @@ type recipe struct {
 
 	image  *image          // nil: the host
 	work   *workdir.Config // of the setup and the tasks
-	shared bool            // attempts use the entry through overlays, so any number at the same time
+	shared bool            // attempts use the entry through mounts, so any number at the same time
 }
 
 // Run is workdir.Run for an attempt with a Setup or an Image. do may run any number of programs, one after
@@ -87,7 +87,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		return runInImage(ctx, own, r, do)
 	}
 
-	r.shared = r.image != nil || c.cfg.Overlays() && !wantsCopy(a.Task)
+	r.shared = c.mountsFiles(a.Task)
 
 	own.Entering(tasks.PhaseSetup)
 	var above []string
@@ -126,11 +126,25 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 	do = e.warnBefore(r, differing, do)
 
 	layers := append([]string{e.files()}, above...)
+	if r.shared && a.Task.Project != nil {
+		return runInMountedCopy(ctx, own, r, e, layers, do)
+	}
 	if r.shared {
 		own.Preparing("")
 		return runInOverlay(ctx, own, r, e, layers, do)
 	}
 	return runInCopy(ctx, own, r, e, layers, do)
+}
+
+// mountsFiles reports whether a task gets its files by a mount, so that it can share an entry.
+func (c *Cache) mountsFiles(t *tasks.Task) bool {
+	switch {
+	case t.Image != nil:
+		return true
+	case t.Project != nil:
+		return workdir.ShowsProject(t)
+	}
+	return c.cfg.Overlays() && !wantsCopy(t)
 }
 
 // takeSource removes the files of the source from r, and returns a recipe for these files alone. No program runs
@@ -149,8 +163,8 @@ func (r *recipe) takeSource() *recipe {
 // runInImage runs an attempt that has an image, and no entry.
 func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	a.Preparing("")
-	return workdir.RunIn(ctx, r.work, a, workdir.View{Shown: sandbox.TaskDir}, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
-		s.Box = &sandbox.Box{Dir: d.Base()}
+	return workdir.RunIn(ctx, r.work, a, workdir.View{Shown: sandbox.TaskDir, Sub: r.source.Sub}, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		useDirAsTask(s, d.Base())
 		defer kept.Of(ctx, a).CleanUp(s.Box.Close)
 
 		r.image.enter(a, d, s)
@@ -169,6 +183,38 @@ func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layer
 	view := workdir.View{Path: e.task(), Sub: r.source.Sub, Below: layers, InputList: e.inputList()}
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		a.Preparing("")
+		return d.WithWarnings(do(d, s))
+	})
+}
+
+// useDirAsTask lets a directory appear at sandbox.TaskDir. A project has brought a Box already.
+func useDirAsTask(s *process.Spec, dir string) {
+	s.Box = cmp.Or(s.Box, &sandbox.Box{})
+	s.Box.Dir = dir
+}
+
+// runInMountedCopy runs an attempt with a project in a copy of a shared entry. Unlike an overlay, a copy can serve the next
+// attempt, and lets every agent rename directories.
+func runInMountedCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	if err := os.MkdirAll(e.task(), 0o700); err != nil {
+		return process.Failure(ctx, fmt.Errorf("mount point of the setup: %w", err))
+	}
+
+	view := workdir.View{Shown: e.task(), Sub: r.source.Sub, Below: layers}
+	if r.image != nil {
+		view.Shown = sandbox.TaskDir
+	}
+
+	a.Preparing("copies the files of the setup")
+	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		a.Preparing("")
+		if r.image != nil {
+			useDirAsTask(s, d.Base())
+			defer kept.Of(ctx, a).CleanUp(s.Box.Close)
+
+			r.image.enter(a, d, s)
+			s.Box.Image.Layers = append(s.Box.Image.Layers, e.rootLayer())
+		}
 		return d.WithWarnings(do(d, s))
 	})
 }
@@ -223,6 +269,7 @@ func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 		setup.Shell = apart.Setup.Line
 		setup.Inputs = apart.Setup.Inputs
 		setup.Tree = apart.Setup.Tree
+		setup.Project = apart.Project
 		setup.Mounts = apart.Mounts
 		setup.SecretEnv = apart.SecretEnv
 		setup.Env = maps.Clone(apart.Env)

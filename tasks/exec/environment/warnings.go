@@ -47,7 +47,7 @@ func (c *Cache) differingInputs(ctx context.Context, r *recipe, setup, commit *e
 
 	var dirs []string
 	if r.attempt.Task.Tree != nil {
-		summary, err := c.digests.of(ctx, &r.attempt)
+		summary, err := c.digests.of(ctx, &r.attempt, r.attempt.Task.Tree)
 		if err != nil {
 			return nil, err
 		}

@@ -20,6 +20,7 @@ type Dir struct {
 	has       map[string]*Entry // the entries on the disk
 	opened    map[string]bool   // the directories that lack their mode, time and owner
 	snapshot  *changes.Snapshot
+	traces    []string // that repair has found
 	isSealed  bool
 	processes processList // at the start of the task
 }
@@ -70,18 +71,31 @@ func (d *Dir) Seal() error {
 	return err
 }
 
+// Snapshot returns the state at Seal, for comparisons before Return. It is nil unless it has all entries.
+func (d *Dir) Snapshot() *changes.Snapshot {
+	if !d.isSealed || d.snapshot.Len() < len(d.has) {
+		return nil
+	}
+	return d.snapshot
+}
+
 // Return takes the directory from its attempt, whose programs have ended. Afterwards the caller removes whatever is at its path.
-func (d *Dir) Return(ctx context.Context) {
+// It returns the sorted names of the files and new directories that the programs have written.
+func (d *Dir) Return(ctx context.Context) (traces []string) {
 	if !d.isSealed || !d.moveToCache() {
 		d.Abandon()
-		return
+		return nil
 	}
 
-	if err := d.reclaim(); err != nil {
+	d.traces = nil
+	err := d.reclaim()
+	traces = d.traces
+	if err != nil {
 		d.Abandon()
-		return
+		return traces
 	}
 	d.cache.addIdle(ctx, d)
+	return traces
 }
 
 // reclaim removes the traces of a task.

@@ -54,6 +54,7 @@ func (e *editor) repair() error {
 			absent[c.Name] = true
 		default:
 			present[c.Name] = true
+			e.noteTrace(c)
 		}
 	}
 	if e.snapshot.Len() < len(e.has) {
@@ -68,6 +69,15 @@ func (e *editor) repair() error {
 		return err
 	}
 	return e.closeDirs(nil)
+}
+
+// noteTrace adds a change to the traces if it is more than one of the mode or the links.
+func (e *editor) noteTrace(c changes.Change) {
+	had := e.has[c.Name]
+	isWritten := had == nil || c.Kind == changes.Changed && had.Mode.IsRegular() && e.snapshot.IsWritten(e.root, c.Name)
+	if isWritten {
+		e.traces = append(e.traces, c.Name)
+	}
 }
 
 // prepare removes the entries that do not serve the plan, and opens the directories of the missing ones.

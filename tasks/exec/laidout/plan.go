@@ -97,6 +97,14 @@ func (p *Plan) AddBelow(e *Entry) error {
 	return p.Add(e)
 }
 
+// Merge is AddBelow, but a directory sets the mode and the time of an earlier one.
+func (p *Plan) Merge(e *Entry) error {
+	if earlier := p.entries[e.Name]; earlier != nil && earlier.Mode.IsDir() && e.Mode.IsDir() {
+		return p.Add(e)
+	}
+	return p.AddBelow(e)
+}
+
 // parentOf is a faster path.Dir for clean names.
 func parentOf(name string) string {
 	if i := strings.LastIndexByte(name, '/'); i > 0 {

@@ -14,7 +14,7 @@ const TaskDir = "/task"
 // LoginVariables describe Image.Login. The Launcher finds them in the environment of the helper process.
 var LoginVariables = []string{"HOME", "USER", "LOGNAME"}
 
-// Box says what a program sees in place of the host's files. It needs an Overlay, an Image or both.
+// Box says what a program sees in place of the host's files. It needs an Overlay, an Image or a Project.
 // All its paths are absolute paths of the host. Several programs may run in a Box, one after the other,
 // and each sees the changes of the earlier ones. The caller must call Close after the last one.
 type Box struct {
@@ -24,6 +24,7 @@ type Box struct {
 
 	Overlay *Overlay // nil: the work directory is Dir itself
 	Image   *Image   // nil: the host's root
+	Project *Project // nil: none; it excludes an Overlay
 
 	merged *os.File    // the top directory of the Overlay, as the last program saw it
 	made   *namespaces // of the last program; nil: it cannot be joined

@@ -35,6 +35,13 @@
 // The kernel and the network are shared with the host. A task reaches the ports on loopback and the abstract
 // unix sockets of other programs. The agent has no abstract socket.
 //
+// # Projects
+//
+// A Project appears at a path that its submitter has chosen, and nothing is made on the host for that. If the path is missing,
+// a read-only tmpfs replaces the last existing directory, and gets a mount of each of its entries (standin_linux.go). The
+// stand-in for a directory such as /tmp is writable, and its new files end with the task. Programs cannot gain rights,
+// because set-id programs may trust the files that the project covers.
+//
 // # Joining
 //
 // For a program of Box.Joined, the helper process mounts nothing. It joins the namespaces of a running program, gives up

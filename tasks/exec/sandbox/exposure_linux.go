@@ -81,8 +81,3 @@ func (t mountTable) subtrees(path string) []subtree {
 	}
 	return found
 }
-
-// isWithin reports whether path is dir or below it. Both are clean.
-func isWithin(path, dir string) bool {
-	return dir == "/" || strings.HasPrefix(path+"/", dir+"/")
-}

@@ -51,7 +51,7 @@ func (o *order) attachHostDirs(dirs []detachedDir) error {
 
 // detach returns a read-only mount of a directory of the host.
 func (o *order) detach(source string) (*os.File, error) {
-	fd, err := o.openAsUser(source)
+	fd, err := o.openAsUser(source, unix.O_PATH)
 	if errors.Is(err, unix.ELOOP) {
 		return nil, errors.New("a link has replaced a part of its path; run the task again")
 	}
@@ -68,8 +68,8 @@ func (o *order) detach(source string) (*os.File, error) {
 
 // openAsUser opens a directory with the rights of the task's user, and follows no link. With the rights of root,
 // a mount would take the task past closed directories.
-func (o *order) openAsUser(dir string) (fd int, err error) {
-	if isRoot() {
+func (o *order) openAsUser(dir string, access uint64) (fd int, err error) {
+	if isRoot() && o.User != nil {
 		if err := o.User.joinGroups(); err != nil {
 			return 0, err
 		}
@@ -83,7 +83,7 @@ func (o *order) openAsUser(dir string) (fd int, err error) {
 	}
 
 	// The dot checks the right to enter the directory itself, and wakes an automounter.
-	how := &unix.OpenHow{Flags: unix.O_PATH | unix.O_DIRECTORY | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS}
+	how := &unix.OpenHow{Flags: access | unix.O_DIRECTORY | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS}
 	for {
 		if fd, err = unix.Openat2(unix.AT_FDCWD, dir+"/.", how); err != unix.EINTR {
 			return fd, err

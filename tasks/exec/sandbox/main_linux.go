@@ -81,12 +81,19 @@ func (o *order) prepare(socket *os.File) (*os.File, error) {
 	}
 
 	enter := o.enterOverlay
-	if o.Box.Image != nil {
+	switch {
+	case o.Box.Image != nil:
 		enter = o.enterImage
+	case o.Box.Project != nil:
+		enter = o.enterCopy
 	}
 
 	merged, err := enter()
 	if err != nil {
+		return nil, err
+	}
+
+	if err := o.showProject(); err != nil {
 		return nil, err
 	}
 
@@ -110,6 +117,12 @@ func (o *order) dropRights() error {
 	if inImage {
 		if err := forbidNewRights(); err != nil {
 			return err
+		}
+	}
+
+	if o.Box.Project != nil {
+		if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+			return os.NewSyscallError("prctl", err)
 		}
 	}
 

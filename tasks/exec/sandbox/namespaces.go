@@ -23,7 +23,7 @@ func (b *Box) Joined() *Box {
 	if b == nil {
 		return nil
 	}
-	return &Box{Dir: b.Dir, Overlay: b.Overlay, Image: b.Image, joins: b.made}
+	return &Box{Dir: b.Dir, Overlay: b.Overlay, Image: b.Image, Project: b.Project, joins: b.made}
 }
 
 // HasInit reports whether the helper process stays as the parent of a program, see Init.

@@ -15,3 +15,8 @@ func CheckExposure(string, []string) error { return ProbeImage("", nil) }
 
 // Hold reports that only Linux has overlays.
 func (b *Box) Hold(*User, string) (unmount func(), err error) { return nil, ProbeOverlay("", nil) }
+
+// ProbeProject reports that only Linux has mount namespaces.
+func ProbeProject(string, *User, Project) *Unavailable {
+	return &Unavailable{Reason: "that needs Linux"}
+}

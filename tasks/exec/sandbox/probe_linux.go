@@ -68,6 +68,10 @@ func tryBox(dir string, u *User, image bool) error {
 // tryWriting replaces a lower directory in the overlay of a probe. Some file systems allow the mount, and lack
 // the whiteouts or extended attributes for this.
 func tryWriting(merged *os.File) *answer {
+	if merged == nil { // the Box has no overlay
+		return &answer{}
+	}
+
 	top := int(merged.Fd())
 	for _, path := range []string{"dir/sub", "dir"} {
 		if err := unix.Unlinkat(top, path, unix.AT_REMOVEDIR); err != nil {

@@ -31,6 +31,9 @@ type Config struct {
 	Spares *Spares
 	// Layouts keeps the directories of attempts with inputs. nil: all inputs are written for each attempt.
 	Layouts *laidout.Cache
+	// Projects shows a project at the path of its submitter. nil: tasks see it only in their work directories.
+	Projects *Projects
+
 	// Shortcut makes the path of TMPDIR short. nil: it is below Root.
 	Shortcut *Shortcut
 	Nets     *process.Nets  // nil: none
@@ -46,7 +49,10 @@ type Config struct {
 // outputs to the outcome of do, and removes the directory. do gets a spec with the task's
 // command, if it has one. The spec's Dir is Task.Dir or else the work directory.
 func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
-	if a.Task.Setup != nil || a.Task.Image != nil {
+	if a.Task.Project != nil {
+		return runInProject(ctx, cfg, a, do)
+	}
+	if hasEnvironment(a.Task) {
 		return runInEnvironment(ctx, cfg, a, do)
 	}
 
@@ -94,6 +100,8 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 	return d.run(ctx, a, do)
 }
 
+func hasEnvironment(t *tasks.Task) bool { return t.Setup != nil || t.Image != nil }
+
 // mayUseSpare reports whether a task begins in an empty directory, and gives it back at its end.
 func mayUseSpare(t *tasks.Task) bool {
 	return !hasInputs(t) && t.Checkpoint == nil && t.KeepFailed == 0
@@ -104,7 +112,8 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 	if d.layout != nil {
 		defer func() {
 			d.Close() // Windows moves no open directory
-			d.layout.end(ctx, a, out)
+			traces := d.layout.end(ctx, a, out)
+			d.noteTraces(&out, a.Task, traces)
 		}()
 	}
 
@@ -116,6 +125,12 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 		defer c.Close()
 	}
 
+	if a.Task.Project != nil {
+		if err := d.enterProject(a.Task, s); err != nil {
+			return unready(ctx, err)
+		}
+		defer kept.Of(ctx, a).CleanUp(s.Box.Close)
+	}
 	d.Offer(kept.Of(ctx, a), s)
 
 	var in stdinStream
@@ -243,11 +258,13 @@ func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
 // has failed. A program that failed keeps its own failure.
 func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
 	d.hasFailed = kept.IsFailure(out.Code)
-	collectInto(ctx, a, out, d.Collect)
+	if !d.isOfSetup() {
+		collectInto(ctx, a, out, d.Collect)
+	}
 }
 
 func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func(context.Context, *tasks.Attempt) (Collected, error)) {
-	if len(a.Task.CollectedOutputs()) == 0 {
+	if !hasResults(a.Task, out.Code) {
 		return
 	}
 	switch out.Code {
@@ -265,7 +282,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 	}
 
 	if out.Code != tasks.OK {
-		a = withoutTemp(a)
+		a = afterFailure(a)
 	}
 
 	got, err := collect(ctx, a)
@@ -274,7 +291,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 		return
 	}
 
-	if a.Task.Entrypoint && len(got.Missing) > 0 {
+	if a.Task.Entrypoint && a.Task.Project == nil && len(got.Missing) > 0 {
 		got.Notes = append(got.Notes, "the program ran in the image's WORKDIR, and outputs belong in /task")
 	}
 
@@ -298,6 +315,29 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 	if out.Code == tasks.OK {
 		out.Temp = got.Temp
 	}
+}
+
+// hasResults reports whether files are collected after a program has ended with a code.
+func hasResults(t *tasks.Task, code tasks.Code) bool {
+	if t.Project != nil {
+		return code == tasks.OK || len(t.OutputsAlways) > 0
+	}
+	return len(t.CollectedOutputs()) > 0
+}
+
+// afterFailure returns the attempt with the patterns that count for a failed program. That is no recipe for temporary
+// files, and changes no project.
+func afterFailure(a *tasks.Attempt) *tasks.Attempt {
+	t := *a.Task
+	t.OutputsTemp = nil
+	if t.Project != nil {
+		t.Outputs = t.OutputsAlways
+		t.OutputsAlways = nil
+	}
+
+	failed := *a
+	failed.Task = &t
+	return &failed
 }
 
 // onlyWarning returns a cause with nothing but the warning of c, or nil.

@@ -7,4 +7,6 @@ const ProjectName = "project"
 
 // RunsInProject reports whether the work directory of a task is ProjectName. A clone is below HOME anyway, and
 // an image brings its own home.
-func RunsInProject(t *tasks.Task) bool { return t.OwnHome && t.URL == "" && t.Image == nil }
+func RunsInProject(t *tasks.Task) bool {
+	return t.Project != nil || t.OwnHome && t.URL == "" && t.Image == nil
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -29,7 +30,8 @@ type layout struct {
 	dir *laidout.Dir // nil: the attempt gets none
 	sub string       // see View.Sub
 
-	tree   *laidout.List // empty without a tree
+	tree   *laidout.List   // empty without a tree
+	parts  []*laidout.List // of a project
 	below  []*laidout.List
 	source io.Closer // keeps the tree in the worker's cache until it is unpacked; may be nil
 }
@@ -58,7 +60,7 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 	}
 
 	// After any other error the attempt gets a new directory, and Place explains what is wrong.
-	if err := cmp.Or(l.listTree(ctx, c, job, a.Task.Tree, source), l.listBelow(ctx, c, job, view.Below)); err != nil {
+	if err := cmp.Or(l.listTree(ctx, c, job, a.Task.Tree, source), l.listParts(ctx, c, job, a), l.listBelow(ctx, c, job, view.Below)); err != nil {
 		return l, nil
 	}
 	if plan, err := l.plan(a.Task, v == nil); err == nil {
@@ -99,7 +101,8 @@ func (l *layout) listBelow(ctx context.Context, c *Config, job laidout.Job, dirs
 
 // plan returns what Place would make in a new directory.
 func (l *layout) plan(t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
-	inputs, err := l.entriesOf(t.Inputs)
+	_, separate := project.Divide(t)
+	inputs, err := l.entriesOf(separate)
 	if err != nil {
 		return nil, err
 	}
@@ -112,10 +115,15 @@ func (l *layout) plan(t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
 		fixed = append(fixed, laidout.Entry{Name: l.sub, Mode: fs.ModeDir | tree.ParentMode})
 	}
 
-	plan := laidout.NewPlan(append([]*laidout.List{l.tree}, l.below...))
+	plan := laidout.NewPlan(slices.Concat([]*laidout.List{l.tree}, l.parts, l.below))
 	for _, entries := range [][]laidout.Entry{fixed, l.tree.Entries, inputs} {
 		for i := range entries {
 			err = cmp.Or(err, plan.Add(&entries[i]))
+		}
+	}
+	for _, list := range l.parts {
+		for i := range list.Entries {
+			err = cmp.Or(err, plan.Merge(&list.Entries[i]))
 		}
 	}
 	for _, list := range l.below {
@@ -230,16 +238,17 @@ func (l *layout) closeSource() {
 }
 
 // end gives the directory back, if its programs have ended by themselves and the user does not want to see it.
-func (l *layout) end(ctx context.Context, a *tasks.Attempt, out tasks.Outcome) {
+func (l *layout) end(ctx context.Context, a *tasks.Attempt, out tasks.Outcome) (traces []string) {
 	l.closeSource()
 
 	switch {
 	case !l.isKept():
 	case out.Code == tasks.OK, out.Code == tasks.Exit && a.Task.KeepFailed == 0:
-		l.dir.Return(ctx)
+		return l.dir.Return(ctx)
 	default:
 		l.dir.Abandon()
 	}
+	return nil
 }
 
 // abandon is end for an attempt that has no directory.

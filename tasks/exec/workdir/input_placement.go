@@ -14,6 +14,8 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/scagent/scagent/tasks/project"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -50,8 +52,15 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		u.Only = func(e *tree.Entry) bool { return IsOwnInput(c, e.Name) == d.ofCall }
 	}
 
+	parts, inputs := project.Divide(a.Task)
+	var taken coverage
+	if len(parts) > 0 {
+		taken = coverage{}
+	}
+
 	var returning []string
 	u.Each = func(e *tree.Entry) {
+		taken.add(path.Clean(e.Name), e.Mode.IsDir())
 		if e.Mode.IsDir() {
 			return
 		}
@@ -67,12 +76,12 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	}
 
 	var links []*tasks.Input
-	for i := range a.Task.Inputs {
+	for i := range inputs {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 
-		in := &a.Task.Inputs[i]
+		in := &inputs[i]
 		if !filename.Allowed(runtime.GOOS, in.Name) {
 			return placeError(in.Name, tree.ErrName)
 		}
@@ -82,6 +91,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 		name := path.Clean(in.Name)
 		mode := fs.FileMode(in.Mode)
+		taken.add(name, mode.IsDir())
 		if !mode.IsDir() {
 			d.noteInput(name)
 		}
@@ -106,6 +116,9 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	}
 
 	if err := putLinks(root, links); err != nil {
+		return err
+	}
+	if err := d.unpackParts(ctx, a, u, parts, taken); err != nil {
 		return err
 	}
 	if err := u.Finish(); err != nil {

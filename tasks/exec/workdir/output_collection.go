@@ -129,6 +129,12 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 		return c.out, err
 	}
 
+	if d.baseline != nil {
+		if err := c.findChanges(); err != nil {
+			return c.out, cmp.Or(context.Cause(ctx), internal("find the changed files", err))
+		}
+	}
+
 	err = c.keepAll()
 	if c.leavesFiles() {
 		d.returnToOverlay()
@@ -166,6 +172,10 @@ type collector struct {
 	taken   int                    // matches that are items, including repeated ones
 	matches int                    // matches so far, including repeated files and those that were left out
 	out     Collected
+
+	// These are empty without a project.
+	formers []*tree.Former
+	times   ranking
 
 	// Outputs move to the staging directory, which the task's user cannot reach, so that
 	// nobody can replace them while the agent reads them.

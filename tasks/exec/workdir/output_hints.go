@@ -3,6 +3,8 @@ package workdir
 import (
 	"context"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -13,7 +15,7 @@ import (
 // or has lacked their directory. The text of the outcome stays, because older commands would print it for each task.
 func (d *Dir) RunAndExplain(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	t := a.Task
-	if !d.receivesResults(t) {
+	if !d.receivesResults(t) || t.Project != nil {
 		return d.RunAndCollect(ctx, a, s, do)
 	}
 	if len(t.CollectedOutputs()) > 0 {
@@ -22,23 +24,43 @@ func (d *Dir) RunAndExplain(ctx context.Context, a *tasks.Attempt, s *process.Sp
 
 	before := d.listBeforeProgram(t)
 	out := d.RunAndCollect(ctx, a, s, do)
-	if out.Code != tasks.OK || out.StdoutBytes > 0 {
-		return out
-	}
-
-	if name := d.firstNewFile(t, s, before); name != "" {
-		cause := out.Cause.OrZero()
-		cause.DiscardedFile = mask.Text(name, t.SecretEnv)
-		out.Cause = &cause
+	if out.Code == tasks.OK {
+		noteDiscarded(&out, t, d.firstNewFile(t, s, before))
 	}
 	return out
 }
 
+// noteDiscarded names a file in the cause of an outcome, unless the name is empty or the cause has one.
+func noteDiscarded(out *tasks.Outcome, t *tasks.Task, name string) {
+	if name == "" || out.Cause.OrZero().DiscardedFile != "" {
+		return
+	}
+
+	cause := out.Cause.OrZero()
+	cause.DiscardedFile = mask.Text(name, t.SecretEnv)
+	out.Cause = &cause
+}
+
+// noteTraces looks for a discarded file among the changes that the return of a laid-out directory has found anyway.
+func (d *Dir) noteTraces(out *tasks.Outcome, t *tasks.Task, traces []string) {
+	if out.Code != tasks.OK || !d.receivesResults(t) || hasResults(t, out.Code) {
+		return
+	}
+
+	prefix := strings.TrimPrefix(d.layout.sub+"/", "/")
+	for _, trace := range traces {
+		name, isInside := strings.CutPrefix(trace, prefix)
+		if isInside && !slices.ContainsFunc(strings.Split(name, "/"), isByproduct) && !isCheckpointPath(t, name) {
+			noteDiscarded(out, t, name)
+			return
+		}
+	}
+}
+
 // receivesResults reports whether d is the directory in which the program of a task writes its results.
 func (d *Dir) receivesResults(t *tasks.Task) bool {
-	isOfSetup := d.view != nil && d.view.Keep
 	isAroundClone := t.URL != "" && d.view == nil && d.path == d.base
-	if isOfSetup || isAroundClone {
+	if d.isOfSetup() || isAroundClone {
 		return false
 	}
 	return t.Dir == "" && !t.Kind.ReturnsValue()

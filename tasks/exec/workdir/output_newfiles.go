@@ -12,15 +12,25 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// New files are found by their names. Times would not do: programs set them, and a short program ends in the tick of the
-// clock in which its inputs were placed. Only the top of a tree is read, so its size does not matter.
+// New files are found by their names, and changed ones by their sizes and times. Only the top of a tree is read, so its size does
+// not matter. A laid-out directory is compared whole, see noteTraces.
 const (
 	maxListedDirs    = 32
 	maxListedEntries = 1024
 )
 
-// listing has the names in the top of a tree. The value is true for a directory that may have further entries.
-type listing map[string]bool
+// listing has the names in the top of a tree.
+type listing map[string]listed
+
+type listed struct {
+	isUnread       bool // a directory that may have further entries
+	size, modified int64
+}
+
+func listedOf(e fs.DirEntry) listed {
+	info, _ := e.Info() // topWalk has read it
+	return listed{isUnread: e.IsDir(), size: info.Size(), modified: info.ModTime().UnixNano()}
+}
 
 // listBeforeProgram returns the files that a task begins with.
 func (d *Dir) listBeforeProgram(t *tasks.Task) listing {
@@ -29,17 +39,17 @@ func (d *Dir) listBeforeProgram(t *tasks.Task) listing {
 		return nil
 	}
 
-	before := listing{".": true}
+	before := listing{".": {isUnread: true}}
 	for w := d.walkTop(); w.hasNext(); {
 		dir, entries, isWhole := w.next()
 		if !isWhole {
 			continue
 		}
 
-		before[dir] = false
+		before[dir] = listed{}
 		for _, e := range entries {
 			name := path.Join(dir, e.Name())
-			before[name] = e.IsDir()
+			before[name] = listedOf(e)
 			if e.IsDir() {
 				w.add(name)
 			}
@@ -48,9 +58,9 @@ func (d *Dir) listBeforeProgram(t *tasks.Task) listing {
 	return before
 }
 
-// firstNewFile returns the name of a file that the program of s has made, or "" if it finds none.
+// firstNewFile returns the name of a file that the program of s has made or changed, or "" if it finds none.
 func (d *Dir) firstNewFile(t *tasks.Task, s *process.Spec, before listing) string {
-	if before["."] || d.spare != nil && d.spare.unchanged() {
+	if before["."].isUnread || d.spare != nil && d.spare.unchanged() {
 		return ""
 	}
 
@@ -58,13 +68,14 @@ func (d *Dir) firstNewFile(t *tasks.Task, s *process.Spec, before listing) strin
 		dir, entries, _ := w.next()
 		for _, e := range entries {
 			name := path.Join(dir, e.Name())
-			isUnread, existed := before[name]
+			earlier, existed := before[name]
 
 			switch {
-			case isUnread, isCheckpointPath(t, name):
+			case earlier.isUnread, isCheckpointPath(t, name):
 			case e.IsDir():
 				w.add(name)
-			case !existed && e.Type().IsRegular() && !d.isInLowerLayer(s, name):
+			case !e.Type().IsRegular():
+			case existed && earlier != listedOf(e), !existed && !d.isInLowerLayer(s, name):
 				return name
 			}
 		}
@@ -75,7 +86,7 @@ func (d *Dir) firstNewFile(t *tasks.Task, s *process.Spec, before listing) strin
 func isCheckpointPath(t *tasks.Task, name string) bool {
 	return t.Checkpoint != nil && slices.ContainsFunc(t.Checkpoint.Paths, func(p string) bool {
 		p = path.Clean(p)
-		return p == name || p == "."
+		return strings.HasPrefix(name+"/", p+"/") || p == "."
 	})
 }
 

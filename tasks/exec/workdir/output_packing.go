@@ -31,6 +31,9 @@ func (c *collector) pack() error {
 
 	b := bufio.NewWriterSize(budget.Writer(c.ctx, f), 256<<10)
 	p := &treePacker{collector: c, w: tree.NewWriter(b), linked: tree.Links{}}
+	for _, f := range c.formers {
+		p.w.Former(f) // an error: b.Flush returns it again
+	}
 	for i := range c.items {
 		if c.ctx.Err() != nil {
 			return context.Cause(c.ctx)
@@ -69,7 +72,7 @@ type treePacker struct {
 
 // add adds item i to the tree.
 func (p *treePacker) add(it *item, i int) error {
-	e := &tree.Entry{Name: it.name, Mode: it.mode, Target: it.target, ModTime: it.time}
+	e := &tree.Entry{Name: it.name, Mode: it.mode, Target: it.target, ModTime: p.times.of(it.time)}
 	if !it.mode.IsDir() {
 		e.Change = p.dir.changeOf(it.name)
 	}
@@ -82,7 +85,7 @@ func (p *treePacker) add(it *item, i int) error {
 		if err != nil {
 			return err
 		}
-		e.ModTime = st.ModTime()
+		e.ModTime = p.times.of(st.ModTime())
 	}
 	return p.w.Add(e)
 }
@@ -115,7 +118,7 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 	}
 
 	e.Mode = st.Mode().Perm()
-	e.ModTime = st.ModTime()
+	e.ModTime = p.times.of(st.ModTime())
 	e.Size = st.Size()
 	if before != nil {
 		e.Mode = before.Mode().Perm()

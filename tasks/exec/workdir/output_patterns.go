@@ -95,6 +95,9 @@ func (c *collector) open(dir string) {
 
 // add adds a file or link, or a directory with everything in it.
 func (c *collector) add(name string, mode fs.FileMode) error {
+	if c.staysOnWorker(name) {
+		return nil
+	}
 	if !mode.IsDir() {
 		return c.addItem(item{name: name, mode: mode})
 	}
@@ -174,6 +177,10 @@ func (c *collector) target(name string) string {
 	target, err := c.root.Readlink(filepath.FromSlash(name))
 	if err != nil {
 		return ""
+	}
+
+	if c.dir.baseline != nil {
+		return c.targetInProject(name, target)
 	}
 
 	dir := path.Dir(name)

@@ -11,16 +11,6 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// withoutTemp returns the attempt without its OutputsTemp. A program that has failed is no recipe for its files.
-func withoutTemp(a *tasks.Attempt) *tasks.Attempt {
-	task := *a.Task
-	task.OutputsTemp = nil
-
-	bare := *a
-	bare.Task = &task
-	return &bare
-}
-
 // isComplete reports whether the files so far let the attempt succeed.
 func (c *Collected) isComplete() bool { return len(c.Missing) == 0 && !c.Incomplete }
 

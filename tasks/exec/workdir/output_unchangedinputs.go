@@ -36,6 +36,9 @@ func (d *Dir) remembers(t *tasks.Task, name string) bool {
 	if d.view != nil && d.view.Keep {
 		return true
 	}
+	if t.Project != nil {
+		return false
+	}
 	if t.Callee != nil && !d.ofCall {
 		return t.PackOutputs
 	}

@@ -79,7 +79,8 @@ const (
 // view is a View in use.
 type view struct {
 	View
-	scratch *Dir // has TMPDIR
+	scratch *Dir           // has TMPDIR
+	project *tasks.Project // may be nil
 
 	setupInputs placedInputs // of InputList; nil: it is not read yet
 	inputNames  []string     // see Dir.InputNames
@@ -120,7 +121,7 @@ func createView(cfg *Config, a *tasks.Attempt, v View) (*Dir, error) {
 		base: base,
 		cfg:  cfg,
 		link: cfg.Shortcut.link(scratch.base, ""),
-		view: &view{View: v, scratch: scratch},
+		view: &view{View: v, scratch: scratch, project: a.Task.Project},
 	}, nil
 }
 
@@ -146,6 +147,8 @@ func (d *Dir) makeView() error {
 
 // Scratch returns a directory of the agent that is removed with the view. It is only for a Dir of RunIn.
 func (d *Dir) Scratch() string { return d.view.scratch.path }
+
+func (d *Dir) isOfSetup() bool { return d.view != nil && d.view.Keep }
 
 // Base returns the path of the directory that View.Path describes.
 func (d *Dir) Base() string { return d.base }

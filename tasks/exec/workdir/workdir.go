@@ -27,11 +27,12 @@ type Dir struct {
 	cfg  *Config       // of Run
 	link string        // of Shortcut to base; empty: none
 
-	carrier *carrier     // of a task with a checkpoint, or nil
-	placed  placedInputs // by Place
-	layout  *layout      // may be nil
-	view    *view        // of RunIn, or nil
-	ofCall  bool         // it receives the own inputs of a call, while a process runs in it; see Resident
+	carrier  *carrier         // of a task with a checkpoint, or nil
+	placed   placedInputs     // by Place
+	layout   *layout          // may be nil
+	baseline *projectBaseline // nil: the directory returns no changes
+	view     *view            // of RunIn, or nil
+	ofCall   bool             // it receives the own inputs of a call, while a process runs in it; see Resident
 
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called
@@ -99,9 +100,12 @@ func MakeRoot(root string) error {
 // Path returns the absolute path of the directory.
 func (d *Dir) Path() string { return d.path }
 
-// Shown returns the path at which programs see the directory. It differs from Path only in an overlay
-// or an image.
+// Shown returns the path at which programs see the directory. It differs from Path only in an overlay,
+// an image or a project.
 func (d *Dir) Shown() string {
+	if v := d.view; v != nil && v.project != nil && v.project.Path != "" {
+		return v.project.Path
+	}
 	if d.view != nil {
 		return filepath.Join(d.view.Shown, d.view.Sub)
 	}

@@ -41,12 +41,20 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		return process.Failure(ctx, process.BadInput("%v", err))
 	}
 
-	t.Inputs = append(slices.Clip(t.Inputs), tasks.Input{Name: name, Mode: 0o700, Content: *t.Content})
+	t.Inputs = append(slices.Clip(t.Inputs), tasks.Input{Name: path.Join(startOf(&t), name), Mode: 0o700, Content: *t.Content})
 	at := *a
 	at.Task = &t
 	return workdir.Run(ctx, &r.cfg, &at, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		return run(ctx, &at, name, args, d, s)
 	})
+}
+
+// startOf returns the directory of the file in the work directory.
+func startOf(t *tasks.Task) string {
+	if t.Project == nil {
+		return ""
+	}
+	return t.Project.Start
 }
 
 // run runs the file, which is in d.
@@ -71,7 +79,7 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	var entrypoint []string
 	if t.Entrypoint { // the program starts in the image's WORKDIR
 		entrypoint = s.Argv
-		at = path.Join(d.Shown(), name)
+		at = path.Join(d.Shown(), startOf(t), name)
 	}
 
 	argv = onSystem(runtime.GOOS, name, argv, isInstalled)

@@ -87,8 +87,18 @@ func (s *Snapshot) Len() int { return len(s.records) }
 // Has reports whether an entry is recorded.
 func (s *Snapshot) Has(name string) bool { return s.records[name] != nil }
 
+// IsDir reports whether an entry was a directory when it was recorded.
+func (s *Snapshot) IsDir(name string) bool { return s.Has(name) && s.records[name].state.mode.IsDir() }
+
 // IsLinked reports whether a file had further names when it was recorded.
 func (s *Snapshot) IsLinked(name string) bool { return s.Has(name) && s.records[name].state.links > 1 }
+
+// IsWritten reports whether a recorded file has another size or modification time.
+func (s *Snapshot) IsWritten(root *os.Root, name string) bool {
+	info, err := root.Lstat(name)
+	before := s.records[name].state
+	return err == nil && (info.Size() != before.size || info.ModTime().UnixNano() != before.modified)
+}
 
 // IsOnlyMoved reports whether a recorded file has its state, apart from the change time that a rename sets.
 func (s *Snapshot) IsOnlyMoved(root *os.Root, name string) bool {

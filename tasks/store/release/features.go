@@ -255,6 +255,15 @@ var (
 	StoredSyntax    = add(&Feature{Since: Seven, Name: "-I and -N in a retry"})
 	NamedResults    = add(&Feature{Since: Seven, Name: "the names of the earlier results in a checkpoint"})
 
+	Projects = add(&Feature{
+		Since:     Seven,
+		Name:      "-project",
+		Request:   []string{"project"},
+		UsedBy:    func(j Job) bool { return j.Task.Project != nil },
+		SpecField: 39,
+		OnWorker:  true,
+	})
+
 	_ = add(&Feature{Since: Seven, Name: "-mine under another host name", Request: []string{"owner_hosts", "owner_node"}, Local: true})
 )
 

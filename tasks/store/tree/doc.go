@@ -12,7 +12,8 @@
 // The content of a large file can travel apart from the tree, so that it can be cached, or
 // moved instead of copied. A note in place of an entry says which file was left out.
 //
-// In the outputs of a task, an entry also says whether it is an input that the task has not changed.
+// In the outputs of a task, an entry also says whether it is an input that the task has not changed. The result
+// of a project has a Former for each entry that it replaces or removes.
 //
 // Sections tells package chunk where heads and contents end, so that files travel once whatever their names and times are.
 //

@@ -23,6 +23,9 @@ const (
 
 // Reader reads a tree.
 type Reader struct {
+	// EachFormer, if not nil, gets each Former that Next passes. Their names are not checked.
+	EachFormer func(*Former)
+
 	r     *bufio.Reader
 	buf   []byte
 	left  int64  // bytes of the current entry's content that were not read yet
@@ -54,6 +57,16 @@ func (r *Reader) Read(p []byte) (int, error) {
 // Next returns the next entry or, in place of one, a note on a file that was left out. The
 // error is io.EOF after the last. Next checks names with tasks.CheckRemotePath.
 func (r *Reader) Next() (e Entry, note string, err error) {
+	for {
+		if e, note, err = r.next(); err != errFormer {
+			return e, note, err
+		}
+	}
+}
+
+var errFormer = errors.New("the head is that of a Former")
+
+func (r *Reader) next() (e Entry, note string, err error) {
 	bad := func(format string, a ...any) (Entry, string, error) {
 		return Entry{}, "", fmt.Errorf("%w: %s", ErrBad, fmt.Sprintf(format, a...))
 	}
@@ -84,6 +97,12 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 	var h head
 	if err := tasks.Unpack(b[:n], &h); err != nil {
 		return bad("%v", err)
+	}
+	if f := h.former(); f != nil {
+		if r.EachFormer != nil {
+			r.EachFormer(f)
+		}
+		return e, "", errFormer
 	}
 	if h.Note != "" {
 		return e, h.Note, nil

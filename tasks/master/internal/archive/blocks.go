@@ -100,6 +100,7 @@ func OriginOf(spec []byte, o *tasks.Outcome) *tasks.Origin {
 		origin.OutputsAlways = what.OutputsAlways
 		origin.OutputsTemp = what.OutputsTemp
 		origin.Sent = what.Sent()
+		origin.Project = what.Project
 	}
 	return origin
 }

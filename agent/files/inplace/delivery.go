@@ -1,0 +1,234 @@
+package inplace
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// ConflictError says that changes of a task were not applied, because something would have been lost.
+type ConflictError struct{ text string }
+
+func (e *ConflictError) Error() string { return e.text }
+
+// conflict is the reason why one change is not applied. It follows the name of the entry.
+type conflict string
+
+func (c conflict) Error() string { return string(c) }
+
+// maxProblems is how many files of a task the messages name.
+const maxProblems = 10
+
+// delivery applies the changes of one task.
+type delivery struct {
+	*Directory
+	*Changes
+	disk  *disk
+	stage string // its name in the directory
+
+	formers  map[string]*tree.Former
+	arriving map[string]bool
+
+	report      Report
+	problems    []string
+	hasConflict bool     // one of the problems is not an error of the disk
+	hasChanged  bool     // a file of the directory
+	provisional []string // see ledgerLine
+}
+
+// afterStep is called wherever a kill leaves another state. Only tests change it.
+var afterStep = func() {}
+
+func (d *Directory) apply(stage string, c *Changes) (Report, error) {
+	root, err := os.OpenRoot(d.top)
+	if err != nil {
+		return Report{}, err
+	}
+	defer root.Close()
+
+	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage, formers: map[string]*tree.Former{}, arriving: map[string]bool{}}
+	for _, f := range c.Formers {
+		v.formers[f.Name] = f
+	}
+	for _, e := range c.Entries {
+		v.arriving[e.Name] = true
+	}
+
+	isDelivered, outcome := d.Delivered(c.Task)
+	if !isDelivered {
+		if err := v.change(); err != nil {
+			return v.report, err
+		}
+
+		outcome = v.outcome()
+		if err := v.note(outcome); err != nil {
+			return v.report, fmt.Errorf("record the delivery: %w; the next command in the project finishes it", err)
+		}
+	}
+
+	err = v.clearStage()
+	return v.report, cmp.Or(err, outcome)
+}
+
+// change applies all that it can. After an error the delivery stays pending.
+func (v *delivery) change() error {
+	defer v.disk.restoreDirs()
+	afterStep()
+
+	v.disk.changedDirs["."] = true // it has got the record
+	if err := v.sync(); err != nil {
+		return err
+	}
+
+	removals := v.removals()
+	waiting := v.placeAll(v.Entries, freedNames(removals))
+	if len(removals) > 0 {
+		if err := v.removeAll(removals, len(waiting) > 0); err != nil {
+			return err
+		}
+	}
+
+	v.placeAll(waiting, nil)
+	return v.sync()
+}
+
+// placeAll places entries, and returns those that are blocked by one of the freed names.
+func (v *delivery) placeAll(entries []Entry, freed map[string]bool) (waiting []Entry) {
+	for _, e := range entries {
+		err := v.place(&e)
+		afterStep()
+
+		var blocked *blockedError
+		switch {
+		case errors.As(err, &blocked) && freed[fold(blocked.name)]:
+			waiting = append(waiting, e)
+		case err != nil:
+			v.addProblem(e.Name, err)
+		}
+	}
+	return waiting
+}
+
+func (v *delivery) sync() error {
+	if !v.needsSyncs() {
+		return nil
+	}
+	return v.disk.syncDirs()
+}
+
+func (v *delivery) addProblem(name string, err error) {
+	if errors.As(err, new(conflict)) || errors.As(err, new(*blockedError)) {
+		v.hasConflict = true
+	} else {
+		err = fmt.Errorf("cannot be changed: %w", tree.WithoutTemporary(err))
+	}
+	v.problems = append(v.problems, fmt.Sprintf("%.200q %v", name, err))
+}
+
+// outcome returns the error for the first problem, and adds notes for further ones.
+func (v *delivery) outcome() error {
+	if len(v.problems) == 0 {
+		return nil
+	}
+
+	text := v.problems[0]
+	if more := len(v.problems) - 1; more > 0 {
+		text += fmt.Sprintf(" (and %d more)", more)
+		v.report.Notes = append(v.report.Notes, v.problems[1:min(len(v.problems), maxProblems)]...)
+	}
+	if i := slices.IndexFunc(v.Entries, v.isStaged); i >= 0 {
+		text += "; the task's version is in " + v.shown(path.Join(v.conflictDir(), v.Entries[i].Name))
+	}
+	if len(v.removals()) > 0 && v.report.Removed == 0 {
+		text += "; nothing was removed"
+	}
+
+	if v.hasConflict {
+		return &ConflictError{printable.Text(text)}
+	}
+	return errors.New(printable.Text(text))
+}
+
+// note records the delivery. After errors of the disk alone, a later command may try again.
+func (v *delivery) note(outcome error) error {
+	if v.isAside {
+		return nil
+	}
+	defer afterStep()
+
+	mustNotRunAgain := outcome == nil && !v.IsPartial || v.hasChanged && v.needsSyncs()
+	if mustNotRunAgain {
+		if err := storeRow(v.Changes); err != nil {
+			return err
+		}
+	}
+
+	line := ledgerLine{Task: v.Task, Provisional: v.provisional}
+	switch {
+	case v.IsPartial:
+		return nil
+	case v.hasConflict:
+		line.Conflict = outcome.Error()
+	case outcome != nil:
+		return nil
+	}
+	return v.ledger.add(line)
+}
+
+func (v *delivery) stagedName(e *Entry) string { return path.Join(v.stage, path.Base(e.Staged)) }
+
+func (v *delivery) isStaged(e Entry) bool { return e.Staged != "" && v.disk.has(v.stagedName(&e)) }
+
+func (v *delivery) conflictDir() string { return path.Join(conflictsName, v.Task.Short()) }
+
+// shown returns a path for messages.
+func (v *delivery) shown(name string) string {
+	file := filepath.Join(v.top, name)
+	here, _ := tree.RealPath(".") // without it, Rel fails
+	if below, err := filepath.Rel(here, file); err == nil {
+		return below
+	}
+	return file
+}
+
+// clearStage keeps the files that have no place, and removes the stage.
+func (v *delivery) clearStage() error {
+	for _, e := range v.Entries {
+		if !v.isStaged(e) {
+			continue
+		}
+
+		name := path.Join(v.conflictDir(), e.Name)
+		if !v.canKeepAs(&e, name) {
+			name = path.Join(v.conflictDir(), rand.Text())
+		}
+		if err := v.disk.moveIn(v.stagedName(&e), name); err != nil {
+			return fmt.Errorf("keep the task's version of %.200q in %s: %w", e.Name, v.shown(conflictsName), err)
+		}
+		afterStep()
+	}
+
+	v.disk.root.Remove(path.Join(v.stage, recordName)) // before the marker
+	return v.disk.root.RemoveAll(v.stage)
+}
+
+// canKeepAs reports whether a name among the conflicts is allowed, and has no other version.
+func (v *delivery) canKeepAs(e *Entry, name string) bool {
+	if checkName(e) != nil {
+		return false
+	}
+
+	here, err := v.disk.lookUp(name)
+	if here == nil {
+		return err == nil
+	}
+	return v.versionAt(name, here).equals(v.stagedVersion(e))
+}

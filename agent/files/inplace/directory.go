@@ -1,0 +1,147 @@
+package inplace
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/filelock"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Directory gets the changes of the tasks that share a tasks.Project. Only one goroutine may use it.
+type Directory struct {
+	top     string
+	project *tasks.Project
+	isAside bool // it is another directory than the project
+
+	written map[string]bool // by earlier deliveries of this value
+	ledger  ledger
+	trash   trash
+}
+
+// Open returns the directory of a project.
+func Open(p *tasks.Project) *Directory {
+	top := filepath.FromSlash(p.Path)
+	return &Directory{top: top, project: p, written: map[string]bool{}, ledger: newLedger(p), trash: newTrash(p)}
+}
+
+// OpenAside returns a directory that only collects new and changed files. They replace those of other jobs, but two
+// tasks can conflict.
+func OpenAside(top string) *Directory {
+	return &Directory{top: top, project: &tasks.Project{}, isAside: true, written: map[string]bool{}}
+}
+
+// Top returns the path of the directory.
+func (d *Directory) Top() string { return d.top }
+
+// Changes are those of one task. They are also its record, in msgpack.
+type Changes struct {
+	Task  tasks.ID
+	Index int // of the task in its job, also in a retry
+
+	Entries []Entry // a directory precedes its entries
+	Formers []*tree.Former
+
+	HasFailed bool // the task; a retry may replace its files
+	IsPartial bool // a later delivery may bring the rest; nothing is removed
+
+	JoblogRow string // with its newline; may be empty
+
+	Project *tasks.Project // Deliver sets it
+}
+
+// Entry is a new or changed file, link or directory.
+type Entry struct {
+	Name    string
+	Mode    fs.FileMode
+	ModTime time.Time
+	Staged  string // its name in the stage; empty for a directory
+
+	NoPermissions bool // see tree.Entry
+}
+
+// Report says what a delivery has done.
+type Report struct {
+	Written []string // paths of files and links
+	Removed int
+	Notes   []string
+}
+
+// Delivered reports whether the changes of a task have been applied. The error is that of their delivery.
+func (d *Directory) Delivered(task tasks.ID) (bool, error) {
+	if d.isAside {
+		return false, nil
+	}
+
+	line, isDelivered := d.ledger.find(task)
+	return isDelivered, line.err()
+}
+
+// The names in the project, and in the stage.
+const (
+	pendingName   = tree.TemporaryPrefix + "delivery"
+	conflictsName = tree.TemporaryPrefix + "conflicts"
+
+	recordName = "record"
+	markerName = "removals-done"
+)
+
+// Deliver applies the changes in a stage, unless that was done before. The caller removes the stage if it is still there.
+func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Report, error) {
+	if d.isAside {
+		c.Formers = nil
+		return d.apply(filepath.Base(stage), c)
+	}
+
+	c.Project = d.project
+	if err := writeRecord(stage, c); err != nil {
+		return Report{}, fmt.Errorf("write into %s: %w", d.top, tree.WithoutTemporary(err))
+	}
+
+	unlock, err := lock(ctx, d.top)
+	if err != nil {
+		return Report{}, err
+	}
+	defer unlock()
+
+	notes, err := finishLocked(d.top)
+	if err != nil {
+		return Report{Notes: notes}, err
+	}
+	if isDelivered, err := d.Delivered(c.Task); isDelivered {
+		return Report{Notes: notes}, err
+	}
+
+	if err := os.Rename(stage, filepath.Join(d.top, pendingName)); err != nil {
+		return Report{Notes: notes}, err
+	}
+	report, err := d.apply(pendingName, c)
+	report.Notes = append(notes, report.Notes...)
+	return report, err
+}
+
+// lock waits until no other command of this user changes a project.
+func lock(ctx context.Context, top string) (unlock func(), _ error) {
+	const pause = 5 * time.Millisecond
+
+	f, err := openRecordFile(filepath.Join(projectdir.RecordDir(top), "lock"))
+	if err != nil {
+		return nil, err
+	}
+
+	for ctx.Err() == nil {
+		if err := filelock.TryLock(f); err != filelock.ErrLocked { // with another error, the disk has no locks
+			return func() { filelock.Release(f) }, nil
+		}
+		time.Sleep(pause)
+	}
+
+	f.Close()
+	return nil, context.Cause(ctx)
+}

@@ -1,0 +1,66 @@
+package inplace
+
+import (
+	"crypto/rand"
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// move renames a file or link. Between two disks it copies, and removes the original when the copy is durable.
+func move(from, to string) error {
+	if err := os.Rename(from, to); !crossesDisks(err) {
+		return err
+	}
+
+	temporary := filepath.Join(filepath.Dir(to), tree.TemporaryPrefix+rand.Text())
+	defer os.Remove(temporary) // fails after the rename
+
+	if err := copyEntry(from, temporary); err != nil {
+		return tree.WithoutTemporary(err)
+	}
+	if err := os.Rename(temporary, to); err != nil {
+		return err
+	}
+	return os.Remove(from)
+}
+
+func crossesDisks(err error) bool {
+	const notSameDevice = syscall.Errno(17) // of Windows
+	return errors.Is(err, syscall.EXDEV) || runtime.GOOS == "windows" && errors.Is(err, notSameDevice)
+}
+
+func copyEntry(from, to string) error {
+	if target, err := os.Readlink(from); err == nil {
+		return os.Symlink(target, to)
+	}
+
+	source, err := os.OpenFile(from, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may be a pipe
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+
+	info, err := source.Stat()
+	if err != nil {
+		return err
+	}
+	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+
+	if _, err := tree.CopySparse(target, source); err != nil {
+		return err
+	}
+	if err := errors.Join(target.Chmod(info.Mode().Perm()), target.Sync(), target.Close()); err != nil {
+		return err
+	}
+	return os.Chtimes(to, time.Time{}, info.ModTime())
+}

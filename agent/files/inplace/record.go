@@ -1,0 +1,157 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"sync"
+
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// recordVersion is the first byte of a record.
+const recordVersion = 1
+
+// needsSyncs reports whether a power cut during the delivery could lose a sent file.
+func (c *Changes) needsSyncs() bool {
+	return slices.ContainsFunc(c.Formers, func(f *tree.Former) bool { return !f.Mode.IsDir() })
+}
+
+// writeRecord completes a stage.
+func writeRecord(stage string, c *Changes) error {
+	packed, err := tasks.Pack(c)
+	if err != nil {
+		return err
+	}
+
+	record := filepath.Join(stage, recordName)
+	if err := os.WriteFile(record, append([]byte{recordVersion}, packed...), 0o600); err != nil || !c.needsSyncs() {
+		return err
+	}
+
+	files := []string{record}
+	for _, e := range c.Entries {
+		if e.Mode.IsRegular() {
+			files = append(files, filepath.Join(stage, e.Staged))
+		}
+	}
+	return syncAll(files, []string{stage})
+}
+
+// syncAll makes files and directories durable. Concurrent syncs share the work of the disk.
+func syncAll(files, dirs []string) error {
+	const atOnce = 32
+
+	paths := slices.Concat(files, dirs)
+	errs := make([]error, len(paths))
+	turns := make(chan struct{}, atOnce)
+
+	var syncs sync.WaitGroup
+	for i, path := range paths {
+		turns <- struct{}{}
+		syncs.Go(func() {
+			defer func() { <-turns }()
+			if i < len(files) {
+				errs[i] = syncFile(path)
+			} else if err := fsutil.SyncDir(path); !errors.Is(err, fs.ErrNotExist) {
+				errs[i] = err
+			}
+		})
+	}
+
+	syncs.Wait()
+	return cmp.Or(errs...)
+}
+
+func syncFile(path string) error {
+	flags := os.O_RDONLY
+	if runtime.GOOS == "windows" { // it syncs only files that are open for writing
+		flags = os.O_RDWR
+	}
+
+	f, err := os.OpenFile(path, flags, 0)
+	if errors.Is(err, fs.ErrPermission) { // by the mode that the task has given it
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return f.Sync()
+}
+
+// Finish completes the deliveries that killed commands of this user have left in a directory, or in one above it.
+func Finish(ctx context.Context, dir string) (notes []string, _ error) {
+	dir, err := tree.RealPath(dir)
+	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if !exists(filepath.Join(dir, pendingName)) || !exists(projectdir.RecordDir(dir)) {
+			continue
+		}
+
+		unlock, err := lock(ctx, dir)
+		if err != nil {
+			return notes, err
+		}
+		more, err := finishLocked(dir)
+		unlock()
+
+		notes = append(notes, more...)
+		if err != nil {
+			return notes, err
+		}
+	}
+	return notes, nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// finishLocked returns an error only if the delivery is still pending. Its conflicts are among the notes.
+func finishLocked(top string) (notes []string, _ error) {
+	stage := filepath.Join(top, pendingName)
+	c, err := readRecord(stage)
+	if err != nil {
+		return nil, fmt.Errorf("finish an interrupted delivery: %w", err)
+	}
+	if c == nil {
+		return nil, os.RemoveAll(stage)
+	}
+
+	c.Project.Path = filepath.ToSlash(top)
+	report, err := Open(c.Project).apply(pendingName, c)
+	notes = append([]string{"finishing the interrupted delivery of task " + c.Task.Short()}, report.Notes...)
+	if err != nil && !exists(stage) {
+		return append(notes, err.Error()), nil
+	}
+	return notes, err
+}
+
+// readRecord returns nil if a stage has no whole record. After a power cut, that is one which needed no syncs.
+func readRecord(stage string) (*Changes, error) {
+	record, err := os.ReadFile(filepath.Join(stage, recordName))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil || len(record) == 0:
+		return nil, err
+	case record[0] > recordVersion:
+		return nil, fmt.Errorf("%s is from a newer scagent; repeat the command with that one", stage)
+	}
+
+	c := &Changes{}
+	if err := tasks.Unpack(record[1:], c); err != nil || c.Project == nil {
+		return nil, nil
+	}
+	return c, nil
+}

@@ -1,0 +1,79 @@
+package projectdir
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/agent/files/sums"
+	"github.com/scagent/scagent/tasks/store/fsutil"
+)
+
+// partHashes has the hashes of packed parts by their fingerprints.
+type partHashes struct {
+	file             string
+	earlier, current map[string]string
+	trusted          map[uint64]bool // by device: it keeps change times
+}
+
+func (l *Listing) openHashes() *partHashes {
+	if l.hashes == nil {
+		l.hashes = &partHashes{file: filepath.Join(RecordDir(l.top), "parts"), current: map[string]string{}, trusted: map[uint64]bool{}}
+		sums.Load(l.hashes.file, &l.hashes.earlier)
+	}
+	return l.hashes
+}
+
+// Hash returns the hash that the tree had when it was last sent, or "" if it may have changed.
+func (p *Part) Hash() string { return p.listing.openHashes().earlier[p.fingerprint()] }
+
+// SetHash remembers the hash of the tree, if the next write to one of its files would show.
+func (p *Part) SetHash(hash string) {
+	hidesWrites := slices.ContainsFunc(p.entries, p.listing.mayHideWrite)
+	if !hidesWrites && !p.isUnsettled.Load() {
+		p.listing.openHashes().current[p.fingerprint()] = hash
+	}
+}
+
+// SaveHashes stores what SetHash has remembered, for the next Scan.
+func (l *Listing) SaveHashes() {
+	if h := l.hashes; h != nil && !maps.Equal(h.earlier, h.current) {
+		sums.Store(h.file, h.current)
+	}
+}
+
+// mayHideWrite reports whether a file could change and keep its stamp, as in the tick of the clock in which it was listed.
+func (l *Listing) mayHideWrite(e entry) bool {
+	if !e.mode.IsRegular() {
+		return false
+	}
+
+	trusted := l.openHashes().trusted
+	if _, isKnown := trusted[e.stamp.Device]; !isKnown {
+		trusted[e.stamp.Device] = fsutil.KeepsChangeTimes(l.pathOf(e.name))
+	}
+	return !trusted[e.stamp.Device] || e.stamp.Changed == 0 || !e.stamp.LastChange().Before(l.Project.SentAt)
+}
+
+// fingerprint covers the state of all entries.
+func (p *Part) fingerprint() string {
+	if p.print != "" {
+		return p.print
+	}
+
+	sum := sha256.New()
+	var record []byte
+	for _, e := range p.entries {
+		record = append(record[:0], e.name+"\x00"+e.target+"\x00"...)
+		for _, n := range []int64{int64(e.mode), e.stamp.Size, e.stamp.Modified, e.stamp.Changed, int64(e.stamp.Device), int64(e.stamp.Inode)} {
+			record = binary.AppendVarint(record, n)
+		}
+		sum.Write(record)
+	}
+
+	p.print = hex.EncodeToString(sum.Sum(nil))
+	return p.print
+}

@@ -1,0 +1,135 @@
+package projectdir
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Locate returns the project of a task that starts in a directory. top is that directory or one above it; empty: start.
+func Locate(start, top string) (*tasks.Project, error) {
+	realStart, err := tree.RealPath(start)
+	if err != nil {
+		return nil, err
+	}
+	realTop, err := tree.RealPath(cmp.Or(top, start))
+	if err != nil {
+		return nil, err
+	}
+
+	p := &tasks.Project{Path: filepath.ToSlash(realTop)}
+	below, isInside := NameOf(p, realStart)
+	if !isInside {
+		return nil, fmt.Errorf("%s does not contain %s; name a directory above it", realTop, realStart)
+	}
+	if err := checkNotHome(realTop); err != nil {
+		return nil, err
+	}
+
+	if below != "." {
+		p.Start = below
+	}
+	p.Alias = aliasOf(realTop, start)
+	return p, nil
+}
+
+// checkNotHome rejects the root and the home directory.
+func checkNotHome(top string) error {
+	const remedy = "change into the directory of your project, or name files with -in"
+	if top == filepath.Dir(top) {
+		return fmt.Errorf("%s is the root directory, and not a project; %s", top, remedy)
+	}
+
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return nil
+	}
+	if isSameDir(home, top) || isSameDir(filepath.Dir(home), top) && isParentOfHomes(top) {
+		return fmt.Errorf("%s has your home directory, with your keys and settings; %s", top, remedy)
+	}
+	return nil
+}
+
+// isParentOfHomes tells /home from a project in which a script has put its HOME.
+func isParentOfHomes(dir string) bool {
+	return filepath.Base(dir) == "home" || filepath.Base(dir) == "Users"
+}
+
+func isSameDir(a, b string) bool {
+	first, errFirst := os.Stat(a)
+	second, errSecond := os.Stat(b)
+	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
+}
+
+// aliasOf returns the path by which the user has reached top, if that has symbolic links.
+func aliasOf(top, start string) string {
+	dir, _ := filepath.Abs(start) // it uses $PWD
+	for ; dir != top && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if isSameDir(dir, top) {
+			return filepath.ToSlash(dir)
+		}
+	}
+	return ""
+}
+
+// NameOf returns the name that a path of this host has in a project. The file need not exist.
+func NameOf(p *tasks.Project, file string) (name string, isInside bool) {
+	if !filepath.IsAbs(file) {
+		here, err := tree.RealPath(".")
+		if err != nil {
+			return "", false
+		}
+		file = filepath.Join(here, file)
+	}
+
+	for _, top := range p.Paths() {
+		if below, err := filepath.Rel(filepath.FromSlash(top), file); err == nil && filepath.IsLocal(below) {
+			return filepath.ToSlash(below), true
+		}
+	}
+	return "", false
+}
+
+// IsPlaceOf reports whether a directory is the top of a project, or the one in which its tasks start.
+func IsPlaceOf(p *tasks.Project, dir string) bool {
+	return isSameDir(dir, p.Path) || isSameDir(dir, filepath.Join(p.Path, p.Start))
+}
+
+// ProgramsIn returns the directories of a PATH that are in a project, such as that of an activated virtual environment.
+func ProgramsIn(p *tasks.Project, searchPath string) (dirs []string) {
+	for _, dir := range filepath.SplitList(searchPath) {
+		if name, isInside := NameOf(p, dir); isInside && dir != "" {
+			dirs = append(dirs, name)
+		}
+	}
+	return dirs
+}
+
+// IsReserved reports whether a directory at the top of a project belongs to scagent. It neither travels nor takes results.
+func IsReserved(name string) bool {
+	return strings.HasPrefix(strings.ToLower(name), tree.TemporaryPrefix)
+}
+
+// CacheDir returns the user's directory for data about projects. A user without a cache directory has one in each project.
+func CacheDir(top string) string {
+	if caches, err := os.UserCacheDir(); err == nil {
+		dir := filepath.Join(caches, "scagent", "projects")
+		if err := os.MkdirAll(dir, 0o700); err == nil {
+			return dir
+		}
+	}
+	return filepath.Join(top, tree.TemporaryPrefix+"cache")
+}
+
+// RecordDir returns the part of CacheDir for one project. It may not exist.
+func RecordDir(top string) string {
+	sum := sha256.Sum256([]byte(filepath.ToSlash(top)))
+	return filepath.Join(CacheDir(top), hex.EncodeToString(sum[:12]))
+}

@@ -1,0 +1,119 @@
+package projectdir
+
+import (
+	"bufio"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/bits"
+	"os"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// More parts make an edit cheaper, and each task dearer.
+const (
+	usualParts    = 16
+	minPartWeight = 512 << 10
+
+	// entryWeight is the number of bytes that take as long to read as a file takes to open.
+	entryWeight = 4 << 10
+)
+
+// Part is a sequence of entries that travels as one tree.
+type Part struct {
+	listing *Listing
+	entries []entry
+	print   string // see fingerprint
+
+	isUnsettled atomic.Bool // a file was missing or open for writing while the part was read
+}
+
+// divide makes the parts. A cut depends only on the entry before it, so an edit leaves the other parts as they are. The
+// weight is a power of two, so it rarely changes.
+func (l *Listing) divide() {
+	total := uint64(l.Bytes) + uint64(len(l.entries))*entryWeight
+	partWeight := max(minPartWeight, uint64(1)<<bits.Len64(total/usualParts))
+
+	begin := 0
+	cutBefore := func(end int) {
+		if end > begin {
+			l.Parts = append(l.Parts, &Part{listing: l, entries: l.entries[begin:end]})
+			begin = end
+		}
+	}
+
+	for i, e := range l.entries {
+		weight := uint64(e.stamp.Size) + entryWeight
+		if weight >= partWeight/2 { // an edit beside a large file must not read that again
+			cutBefore(i)
+			cutBefore(i + 1)
+		}
+
+		if lot := sha256.Sum256([]byte(e.name)); binary.BigEndian.Uint64(lot[:])%partWeight < weight {
+			cutBefore(i + 1)
+		}
+	}
+	cutBefore(len(l.entries))
+}
+
+// Write writes the tree. It returns warnings about files that have changed meanwhile.
+func (p *Part) Write(to io.Writer) (notes []string, err error) {
+	buffered := bufio.NewWriterSize(to, 256<<10)
+	w := tree.NewWriter(buffered)
+
+	for _, e := range p.entries {
+		head := &tree.Entry{Name: e.name, Mode: e.mode, ModTime: e.modTime, Target: e.target}
+		isTorn := false
+		if e.mode.IsRegular() {
+			isTorn, err = p.writeFile(w, head)
+		} else {
+			err = w.Add(head)
+		}
+
+		if err != nil {
+			return nil, explainUnreadable(err)
+		}
+		if isTorn {
+			notes = append(notes, tree.ChangedText(e.name))
+		}
+	}
+
+	if err := w.Close(); err != nil {
+		return nil, err
+	}
+	return notes, buffered.Flush()
+}
+
+func (p *Part) writeFile(w *tree.Writer, e *tree.Entry) (isTorn bool, _ error) {
+	f, err := os.OpenFile(p.listing.pathOf(e.Name), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	if errors.Is(err, fs.ErrNotExist) {                                                // since the scan
+		p.isUnsettled.Store(true)
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+
+	info, err := f.Stat()
+	if err != nil {
+		return false, err
+	}
+	if !info.Mode().IsRegular() {
+		return false, fmt.Errorf("%s was replaced while it was read", e.Name)
+	}
+	if fsutil.HasWriter(f) {
+		p.isUnsettled.Store(true)
+	}
+
+	e.Size = info.Size()
+	isShorter, err := w.File(e, f)
+	return isShorter || tree.WrittenSince(f, info), err
+}

@@ -1,0 +1,262 @@
+package projectdir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Options decide which files of a project travel.
+type Options struct {
+	Filter   *omit.Filter
+	MaxBytes int64 // default: DefaultMaxBytes
+
+	// Outputs are the files to which this process writes its output.
+	Outputs []fs.FileInfo
+
+	Note func(string)
+}
+
+// Listing has the entries of a project that travel.
+type Listing struct {
+	Project *tasks.Project // with SentAt and Logs
+	Parts   []*Part
+	Files   int // without directories
+	Bytes   int64
+
+	top     string
+	entries []entry // in the order of project.Compare
+	hashes  *partHashes
+}
+
+type entry struct {
+	name    string
+	mode    fs.FileMode
+	modTime time.Time
+	stamp   changes.Stamp
+	target  string // of a link
+
+	isEmptied bool // a directory whose entries are left out
+}
+
+// Scan lists a project as it is now. The error for one above the limits is a *TooLargeError.
+func Scan(p tasks.Project, o Options) (*Listing, error) {
+	top := filepath.FromSlash(p.Path)
+	p.SentAt = nowOnDisk(top)
+	p.Logs = slices.Clip(p.Logs)
+	if name, isInside := NameOf(&p, p.Joblog); p.Joblog != "" && isInside {
+		p.Logs = append(p.Logs, name)
+	}
+
+	s := &scanner{Listing: &Listing{Project: &p, top: top}, Options: o}
+	s.walk = o.Filter.Survey(omit.Dir{Path: top, Name: "."})
+	s.cache, _ = os.Stat(CacheDir(top))
+	if err := cmp.Or(s.addEntries("."), s.walk.Err()); err != nil {
+		return nil, explainUnreadable(err)
+	}
+	if err := s.checkSize(cmp.Or(o.MaxBytes, DefaultMaxBytes)); err != nil {
+		return nil, err
+	}
+
+	s.report()
+	s.divide()
+	return s.Listing, nil
+}
+
+// nowOnDisk returns the time that a new file in a directory would get. A file server has a clock of its own.
+func nowOnDisk(dir string) time.Time {
+	probe, err := os.MkdirTemp(dir, tree.TemporaryPrefix+"clock-")
+	if err != nil {
+		return time.Now()
+	}
+	defer os.Remove(probe)
+
+	info, err := os.Lstat(probe)
+	if err != nil {
+		return time.Now()
+	}
+	return info.ModTime()
+}
+
+func explainUnreadable(err error) error {
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; make it readable, or leave it out with -exclude", err)
+	}
+	return err
+}
+
+// Sends reports whether a file travels, or a directory with its entries. It is false for a link.
+func (l *Listing) Sends(name string) bool {
+	e := l.find(name)
+	return name == "." || e != nil && !e.isEmptied && e.target == ""
+}
+
+// SendsLink reports whether a name travels as a link to another place in the project.
+func (l *Listing) SendsLink(name string) bool {
+	e := l.find(name)
+	return e != nil && tree.LeadsInside(name, e.target)
+}
+
+func (l *Listing) find(name string) *entry {
+	i, found := slices.BinarySearchFunc(l.entries, name, func(e entry, name string) int { return project.Compare(e.name, name) })
+	if !found {
+		return nil
+	}
+	return &l.entries[i]
+}
+
+func (l *Listing) pathOf(name string) string { return filepath.Join(l.top, filepath.FromSlash(name)) }
+
+type scanner struct {
+	*Listing
+	Options
+	walk  *omit.Walk
+	cache fs.FileInfo   // of CacheDir, or nil
+	above []fs.FileInfo // the directories that are being read
+
+	outside, irregular tree.NameList // links to data that does not travel; pipes, sockets and devices
+}
+
+// maxScanned ends the scan of a directory that is far too large.
+const maxScanned = 5 * MaxFiles
+
+func (s *scanner) addEntries(dir string) error {
+	self, infos, err := readDir(s.pathOf(dir))
+	if errors.Is(err, fs.ErrNotExist) && dir != "." { // removed meanwhile
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	s.above = append(s.above, self)
+	defer func() { s.above = s.above[:len(s.above)-1] }()
+
+	prefix := strings.TrimPrefix(dir+"/", "./")
+	for i := 0; i < len(infos) && s.Files < maxScanned; i++ {
+		if err := s.add(prefix+infos[i].Name(), infos[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readDir returns a directory and its sorted entries.
+func readDir(dir string) (self fs.FileInfo, entries []fs.FileInfo, _ error) {
+	f, err := os.Open(dir + "/.") // with the dot, opening a pipe fails and does not block
+	if err != nil {
+		return nil, nil, &fs.PathError{Op: "open", Path: dir, Err: errors.Unwrap(err)}
+	}
+	defer f.Close()
+
+	if self, err = f.Stat(); err != nil {
+		return nil, nil, err
+	}
+	entries, err = f.Readdir(-1)
+	slices.SortFunc(entries, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
+	return self, entries, err
+}
+
+func (s *scanner) add(name string, info fs.FileInfo) (err error) {
+	if isAmong(info, s.Outputs) {
+		s.Project.Logs = append(s.Project.Logs, name)
+	}
+
+	e := entry{name: name, isEmptied: s.walk.Omits(name)}
+	if s.neverTravels(name, info) || e.isEmptied && !info.IsDir() {
+		return nil
+	}
+	if info.Mode().Type() == fs.ModeSymlink {
+		if e.target, info, err = s.readLink(name, info); err != nil {
+			return err
+		}
+	}
+
+	e.mode = info.Mode() & (fs.ModeType | fs.ModePerm)
+	e.modTime = info.ModTime()
+	e.stamp = changes.StampOf(info)
+	if e.mode.Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 {
+		s.irregular.Add(name)
+		return nil
+	}
+	s.entries = append(s.entries, e)
+
+	switch {
+	case !e.mode.IsDir():
+		s.Files++
+		s.Bytes += e.stamp.Size
+	case !e.isEmptied:
+		return s.addEntries(name)
+	}
+	return nil
+}
+
+func isAmong(info fs.FileInfo, files []fs.FileInfo) bool {
+	return slices.ContainsFunc(files, func(other fs.FileInfo) bool { return os.SameFile(info, other) })
+}
+
+func (s *scanner) neverTravels(name string, info fs.FileInfo) bool {
+	if info.Name() == ".git" || info.Name() == project.BytecodeCache {
+		return true
+	}
+	if info.IsDir() {
+		return IsReserved(name) || os.SameFile(info, s.cache)
+	}
+	return slices.Contains(s.Project.Logs, name)
+}
+
+// readLink returns the target of a link. If that file travels in place of the link, it returns only its state.
+func (s *scanner) readLink(name string, link fs.FileInfo) (target string, _ fs.FileInfo, err error) {
+	if target, err = os.Readlink(s.pathOf(name)); err != nil {
+		return "", nil, err
+	}
+
+	target = filepath.ToSlash(target)
+	if s.leadsInside(name, target) {
+		return target, link, nil
+	}
+
+	info, err := os.Stat(s.pathOf(name))
+	if err != nil {
+		return target, link, nil
+	}
+	if s.walk.CopiesLinks() && !isAmong(info, s.above) {
+		return "", info, nil
+	}
+
+	// A virtual environment has links to its interpreter, which the worker is likely to have.
+	if isProgram := info.Mode().IsRegular() && info.Mode()&0o111 != 0; !isProgram {
+		s.outside.Add(name)
+	}
+	return target, link, nil
+}
+
+func (s *scanner) leadsInside(name, target string) bool {
+	if !filepath.IsAbs(target) {
+		return tree.LeadsInside(name, target)
+	}
+
+	_, isInside := NameOf(s.Project, target)
+	return isInside
+}
+
+func (s *scanner) report() {
+	if s.outside.Count > 0 {
+		s.Note(fmt.Sprintf("links that lead out of the project travel as links: %s; -links copy sends their files", s.outside))
+	}
+	if s.irregular.Count > 0 {
+		s.Note(fmt.Sprintf("pipes, sockets and devices do not travel: %s", s.irregular))
+	}
+}

@@ -1,0 +1,143 @@
+package taskbuild
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/scagent/scagent/agent/api"
+
+	"github.com/scagent/scagent/agent/files/inplace"
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/outputs"
+)
+
+// Project says how the directory of Task.Project is sent.
+type Project struct {
+	MaxBytes int64 // see projectdir.Options
+	Outputs  []fs.FileInfo
+}
+
+// readProject lists the project, and packs its parts.
+func (b *Builder) readProject() (err error) {
+	if b.Project == nil {
+		return nil
+	}
+
+	// A task must not get half of an earlier result.
+	notes, err := inplace.Finish(context.Background(), b.Task.Project.Path)
+	for _, note := range notes {
+		b.Note(note)
+	}
+	if err != nil {
+		return err
+	}
+	inplace.RemoveExpired(b.Task.Project)
+
+	options := projectdir.Options{Filter: b.Filter, MaxBytes: b.Project.MaxBytes, Outputs: b.Project.Outputs, Note: b.Note}
+	if b.Listing, err = projectdir.Scan(*b.Task.Project, options); err != nil {
+		return err
+	}
+
+	b.Task.Project = b.Listing.Project
+	b.parts, err = b.packer.PackProject(b.Listing)
+	return err
+}
+
+// addParts gives the uploaded parts to the task, or to the setup through which it gets the shared files.
+func (b *Builder) addParts() {
+	if b.parts == nil {
+		return
+	}
+
+	if t := &b.Task; b.setupHasFiles {
+		t.Setup.Inputs = slices.Concat(t.Setup.Inputs, b.parts)
+	} else {
+		t.Inputs = slices.Concat(t.Inputs, b.parts)
+		b.givenInputs = slices.Concat(b.givenInputs, b.parts)
+	}
+
+	b.parts = nil
+	b.Listing.SaveHashes()
+}
+
+// nameInProject returns the name in the work directory for a name that begins where the task starts.
+func (b *Builder) nameInProject(f transfer.InputFile) (string, error) {
+	p := b.Task.Project
+	if p == nil {
+		return f.Name, nil
+	}
+
+	name := path.Join(p.Start, f.Name)
+	isInside := name == "." || tasks.CheckPath(name) == nil
+	if filepath.IsAbs(f.Name) {
+		name, isInside = projectdir.NameOf(p, f.Name)
+	}
+
+	if !isInside {
+		return "", fmt.Errorf("%s is outside of the project; name it with FILE:NAME, or send more with -project-root", f.Path)
+	}
+	return name, nil
+}
+
+// isInProject reports whether the parts have a file, under the same name.
+func (b *Builder) isInProject(f transfer.InputFile) bool {
+	if b.Listing == nil || b.covers[f.Name] {
+		return false
+	}
+
+	name, _ := projectdir.NameOf(b.Task.Project, f.Path)
+	return name == f.Name && (b.Listing.Sends(name) || b.Listing.SendsLink(name))
+}
+
+// rebaseResults lets the patterns and the checkpoint of a task begin at the top of its project.
+func (b *Builder) rebaseResults(t *tasks.Task) {
+	if b.Project == nil || t.Project == nil || t.Project.Start == "" {
+		return
+	}
+
+	patterns := outputs.Of(t)
+	for i, p := range patterns {
+		patterns[i].Glob = path.Join(omit.PatternQuoter.Replace(t.Project.Start), p.Glob)
+	}
+	outputs.Clear(t)
+	outputs.Add(t, patterns)
+
+	if t.Checkpoint = copyOf(t.Checkpoint); t.Checkpoint != nil {
+		t.Checkpoint.Paths = slices.Clone(t.Checkpoint.Paths)
+		for i, name := range t.Checkpoint.Paths {
+			t.Checkpoint.Paths[i] = path.Join(t.Project.Start, name)
+		}
+	}
+}
+
+// placesInProject is for results that have their own paths, so they need no numbered directories.
+func (b *Builder) placesInProject(item *Item) (all places) {
+	if b.OutDir != "." {
+		all.set("", b.OutDir)
+	}
+	if item.Task.Checkpoint != nil && item.Seq > 0 {
+		all.set(tasks.CheckpointPlace, filepath.Join(b.OutDir, strconv.Itoa(item.Seq)))
+	}
+	return all
+}
+
+// RenewCovers returns the files of the project that a job has also sent by themselves, as with -setup-in. A retry must
+// send them again, because the old ones would cover the new parts. Build no longer leaves them out.
+func (b *Builder) RenewCovers(sent []api.SentFile) (files []transfer.InputFile) {
+	b.covers = map[string]bool{}
+	for _, f := range sent {
+		if name, _ := projectdir.NameOf(b.Task.Project, f.Path); name == f.Name && b.Listing.Sends(name) {
+			b.covers[name] = true
+			files = append(files, transfer.InputFile{Path: f.Path, Name: f.Path})
+		}
+	}
+	return files
+}

@@ -1,0 +1,69 @@
+package transfer
+
+import (
+	"context"
+	"io"
+	"sync/atomic"
+
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+)
+
+// PackProject packs the parts of a project. The returned inputs are complete after SendUploads.
+func (p *Packer) PackProject(l *projectdir.Listing) ([]tasks.Input, error) {
+	inputs := make([]tasks.Input, len(l.Parts))
+	mayBeInline := len(l.Parts) == 1 && l.Bytes <= tasks.MaxInlineBytes
+
+	for i, part := range l.Parts {
+		inputs[i].Name = project.PartName(i)
+		u := p.uploadOfPart(part, &inputs[i].Content)
+
+		if !mayBeInline {
+			p.Uploads = append(p.Uploads, u)
+		} else if err := p.pack(u); err != nil {
+			return nil, err
+		}
+	}
+	return inputs, nil
+}
+
+func (p *Packer) uploadOfPart(part *projectdir.Part, to *tasks.Content) upload {
+	var warnings atomic.Pointer[[]string] // of a complete reading
+	warnings.Store(new([]string))
+
+	open := func() (io.ReadCloser, error) {
+		r, w := io.Pipe()
+		go func() {
+			notes, err := part.Write(w)
+			if err == nil {
+				warnings.Store(&notes)
+			}
+			w.CloseWithError(err)
+		}()
+		return r, nil
+	}
+
+	return upload{what: "the project", part: part, Open: open, To: to, sent: func() {
+		for _, note := range *warnings.Load() {
+			p.Note(note)
+		}
+	}}
+}
+
+// sendPart is send for a part that the agent may have from an earlier job.
+func (p *Packer) sendPart(ctx context.Context, u upload) error {
+	if hash := u.part.Hash(); hash != "" {
+		if size, err := p.Cache.Agent.PutBlobAgain(ctx, hash); err == nil { // the upload reports a lasting error
+			*u.To = tasks.Content{Blob: hash, Size: size}
+		}
+	}
+
+	if u.To.Blob == "" {
+		if err := p.send(ctx, u, p.Cache.Agent.PutCachedBlob); err != nil {
+			return err
+		}
+	}
+	u.part.SetHash(u.To.Blob)
+	return nil
+}

@@ -1,0 +1,70 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// addProject adds the Project of a job to its shared part. It precedes inputsOf.
+func (s *jobSender) addProject(p *Project, shared *taskbuild.Shared) (err error) {
+	if p == nil {
+		return nil
+	}
+	if s.project, err = projectdir.Locate(cmp.Or(p.Dir, "."), p.Root); err != nil {
+		return fmt.Errorf("%w: Project: %w", tasks.ErrBadTask, err)
+	}
+
+	shared.Task.Project = s.project
+	shared.Project = &taskbuild.Project{MaxBytes: p.MaxBytes}
+	return nil
+}
+
+// inputsOf is the function of that name. In a project, a file without a name keeps its path.
+func (s *jobSender) inputsOf(files []File) []transfer.InputFile {
+	inputs := inputsOf(files)
+	for i, f := range files {
+		if s.project != nil && f.Name == "" {
+			dir, _ := tree.RealPath(filepath.Dir(f.Path)) // packing reports an error
+			inputs[i].Name = filepath.Join(dir, filepath.Base(f.Path))
+		}
+	}
+	return inputs
+}
+
+// sharedOfRetry returns the shared part for the files of a retry.
+func (s *jobSender) sharedOfRetry(ctx context.Context, id tasks.ID, spec *RetrySpec, preview *api.RetryPreview) (taskbuild.Shared, error) {
+	s.project = preview.Project
+	shared := taskbuild.Shared{Task: tasks.Task{Project: s.project}}
+	if !spec.Project {
+		return shared, nil
+	}
+
+	// The path comes from the job, so another user could have named any directory.
+	job, err := s.jobs.Get(ctx, id)
+	if err != nil {
+		return shared, err
+	}
+	if s.project == nil || !s.jobs.identity().Owns(job.Owner, "") {
+		return shared, fmt.Errorf("%w: the job has no project of this user; submit it again with JobSpec.Project", tasks.ErrBadOptions)
+	}
+
+	shared.Project = &taskbuild.Project{MaxBytes: omit.ParseRecord(preview.Packing).ProjectMax}
+	shared.ByHash = true
+	return shared, nil
+}
+
+// identity returns the owner of the jobs that this program submits.
+func (j Jobs) identity() ownership.Identity {
+	return ownership.Identity{Owner: j.a.queue.owner, Hosts: j.a.ownerHosts()}
+}

@@ -1,0 +1,106 @@
+package hints
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// The parts of an error message that may be paths.
+var (
+	quotedText = text.MustCompile("['\"`‘“]([^'\"`’”\n]+)['\"`’”]")
+	fieldText  = text.MustCompile(`: ([^:\n]+)`)
+	wordText   = text.MustCompile(`([^\s:,;'"()<>]*[./][^\s:,;'"()<>]*[^\s:,;'"()<>.])`)
+	moduleText = text.MustCompile(`No module named '?([\w.]+)`)
+
+	// inWorkDir matches the path of a work directory, which is named after its task and its attempt.
+	inWorkDir = text.MustCompile(`^/.*/[0-9A-Za-z]{20,}-\d+/(task/project/)?`)
+
+	// lacksMakefile matches a complaint that names no file.
+	lacksMakefile = text.MustCompile(`no makefile found|No rule to make target`)
+)
+
+// namedPaths returns the texts in the complaints about missing files that may be their paths, from the last line on.
+func namedPaths(stderr string) (paths []string) {
+	for _, line := range slices.Backward(strings.Split(stderr, "\n")) {
+		if module := moduleText.FindStringSubmatch(line); module != nil {
+			dir := strings.ReplaceAll(module[1], ".", "/")
+			paths = append(paths, dir+".py", dir)
+		}
+		if lacksMakefile.MatchString(line) {
+			paths = append(paths, "Makefile")
+		} else if !missingFile.MatchString(line) {
+			continue
+		}
+
+		for _, form := range []*regexp.Regexp{quotedText(), fieldText(), wordText()} {
+			for _, match := range form.FindAllStringSubmatch(line, -1) {
+				paths = append(paths, inWorkDir.ReplaceAllString(match[1], ""))
+			}
+		}
+	}
+	return paths
+}
+
+// aboutUnsentFile returns advice if a failure names a file of this directory that the task has not got. Otherwise it returns "".
+func (h *MissingFiles) aboutUnsentFile(stderr string, sent []transfer.InputFile) string {
+	for _, file := range namedPaths(stderr) {
+		if !jobflags.Exists(file) || !h.isUnsent(file, sent) {
+			continue
+		}
+
+		flag := file
+		if h.project == nil && strings.Contains(path.Clean(file), "/") {
+			flag += ":" + file
+		}
+		return h.unsentText(file, "-in "+tasks.QuoteWord(flag)+" sends it", flag)
+	}
+	return ""
+}
+
+// isUnsent reports whether a local file could travel under its path, and does not.
+func (h *MissingFiles) isUnsent(file string, sent []transfer.InputFile) bool {
+	name, isInside := path.Clean(file), jobflags.StaysInside(file)
+	if h.project != nil {
+		name, isInside = projectdir.NameOf(h.project.Project, file)
+		isInside = isInside && !h.project.Sends(name) && !h.project.SendsLink(name)
+	}
+	return isInside && name != "." && !slices.ContainsFunc(sent, func(in transfer.InputFile) bool { return covers(in, name) })
+}
+
+// unsentText returns the message about a file. how names the flag that sends it. in is the value of that flag, if it is the
+// only change that the line needs.
+func (h *MissingFiles) unsentText(file, how, in string) string {
+	message := printable.Text(tasks.Shorten(file, 200) + " is a file here, and not on the worker; " + how)
+	switch {
+	case jobflags.StaysInside(file) && file != ".git" && h.o.WorksAsProject():
+		return message + "; to send this whole directory: " + h.env.LineWith("-project")
+	case in != "":
+		return message + ": " + h.env.LineWith("-in", in)
+	}
+	return message
+}
+
+// aboutFileAbove returns advice if a failure in a project names a relative path that leaves it. Otherwise it returns "".
+func (h *MissingFiles) aboutFileAbove(stderr string) string {
+	for _, file := range namedPaths(stderr) {
+		file = path.Clean(file)
+		if _, isInside := projectdir.NameOf(h.project.Project, file); isInside || !strings.HasPrefix(file, "../") || !jobflags.Exists(file) {
+			continue
+		}
+
+		top := path.Clean(strings.Repeat("../", strings.Count(file, "../")))
+		return fmt.Sprintf("%s is a file here, and outside of the project; to send it too: %s",
+			printable.Text(tasks.Shorten(file, 200)), h.env.LineWith("-project-root", top))
+	}
+	return ""
+}

@@ -1,0 +1,171 @@
+package jobflags
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// ProjectOptions say whether the current directory travels. Only Files has them.
+type ProjectOptions struct {
+	project     bool
+	projectRoot string
+	projectMax  cmdflag.SizeValue
+
+	located    *tasks.Project // see LocateProject
+	ownOutputs []fs.FileInfo
+}
+
+// ProjectFlags defines the flags with which a line runs as it does here.
+func (o *Job) ProjectFlags(f *cmdflag.Set) {
+	f.StartGroup("Your directory")
+	f.Bool(&o.project, "project", "run each task in a copy of the current directory; if it succeeds, its changes arrive here. Implies -trusted")
+	f.Text(&o.projectRoot, "project-root", "send `DIR`, a directory above this one, and start at this place in it. Implies -project")
+	f.Add(&o.projectMax, "project-max", "refuse a project above `SIZE`")
+	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which needs no pool")
+}
+
+// HasProject reports whether -project was given or implied.
+func (o *ProjectOptions) HasProject() bool { return o.project || o.projectRoot != "" }
+
+// checkProject rejects the flags that contradict -project.
+func (o *Job) checkProject() error {
+	switch {
+	case o.Flags.IsSet("project-root") && o.projectRoot == "":
+		return errors.New("-project-root is empty; want a directory above this one")
+	case !o.HasProject() && o.Flags.IsSet("project-max"):
+		return errors.New("-project-max needs -project; without a project, leave it out")
+	case !o.HasProject():
+		return nil
+	case o.projectMax <= 0:
+		return errors.New("-project-max is 0; want a size such as 10GiB")
+	}
+
+	o.Target.Trusted = true
+	return o.whyNoProject()
+}
+
+// whyNoProject applies the rules of the agent to a sketch of the job, so that no file is read in vain.
+func (o *Job) whyNoProject() error {
+	s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Project: &tasks.Project{}, URL: o.Git}}
+	s.Options = tasks.Options{Reuse: o.RunOptions.Reuse, Start: &tasks.Start{Every: o.Every}}
+	if !o.IsList {
+		s.Target = o.Target
+	}
+
+	if o.Flags.IsSet("dir") {
+		s.Task.Dir = "/"
+	}
+	if len(o.Flags.Given("js", "func")) > 0 {
+		s.Task.Kind = tasks.Function
+	}
+	if o.Flags.IsSet("checkpoint") && !o.Flags.IsSet("out") {
+		s.Task.Checkpoint = &tasks.Checkpoint{}
+	}
+
+	if err := s.CheckProject(); err != nil {
+		return errors.New(strings.TrimPrefix(err.Error(), tasks.ErrBadOptions.Error()+": "))
+	}
+	return nil
+}
+
+// checkLocal rejects the flags that contradict -local.
+func (o *Job) checkLocal() error {
+	if flag := o.LastingFlag(); o.Local.Private && flag != "" {
+		return fmt.Errorf("-local and %s exclude each other: a private agent ends with this command; start one that stays: scagent agent", flag)
+	}
+	return o.Local.CheckPrivate(o.Flags)
+}
+
+// LocateProject finds the directory of -project, if that was given. It precedes SharedPart. joblog may be empty.
+func (o *Job) LocateProject(e *cmdutil.Env, joblog string) error {
+	if !o.HasProject() {
+		return nil
+	}
+
+	p, err := projectdir.Locate(".", o.projectRoot)
+	if err != nil {
+		return cmdutil.UsageError{Err: fmt.Errorf("%s: %w", o.Flags.Given("project-root", "project")[0], err)}
+	}
+	if o.ImageName() == "" { // programs of this host are unlikely to run in an image
+		p.Programs = projectdir.ProgramsIn(p, e.Getenv("PATH"))
+	}
+	if joblog != "" {
+		dir, _ := tree.RealPath(filepath.Dir(joblog)) // opening the file reports an error
+		p.Joblog = filepath.Join(dir, filepath.Base(joblog))
+	}
+
+	o.located = p
+	o.ownOutputs = OutputFiles(e)
+	return nil
+}
+
+// OutputFiles returns the regular files to which the streams of a command are redirected.
+func OutputFiles(e *cmdutil.Env) (files []fs.FileInfo) {
+	for _, stream := range []io.Writer{e.Stdout, e.Stderr} {
+		f, isFile := stream.(*os.File)
+		if !isFile {
+			continue
+		}
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			files = append(files, info)
+		}
+	}
+	return files
+}
+
+func (o *Job) setProject(s *taskbuild.Shared) {
+	if o.located != nil {
+		s.Task.Project = o.located
+		s.Project = &taskbuild.Project{MaxBytes: int64(o.projectMax), Outputs: o.ownOutputs}
+	}
+}
+
+// ExplainSize adds the remedy to the error about a project that is too large. It returns other errors as they are.
+func ExplainSize(e *cmdutil.Env, err error) error {
+	var large *projectdir.TooLargeError
+	if !errors.As(err, &large) {
+		return err
+	}
+
+	var flags, remedies []string
+	for _, pattern := range large.Exclude {
+		flags = append(flags, "-exclude", pattern)
+	}
+	if !large.HasTooManyFiles && e.Command != "retry" {
+		remedies = append(remedies, fmt.Sprintf("-project-max %dGiB sends all", large.Bytes>>30+1))
+	}
+
+	if len(flags) > 0 {
+		remedies = append(remedies, "to send less: "+e.LineWith(flags...))
+	} else {
+		remedies = append(remedies, "-exclude PATTERN and -gitignore send less")
+	}
+	return fmt.Errorf("%w; %s", err, strings.Join(remedies, "; "))
+}
+
+// WorksAsProject reports whether the job could have -project, and would find its files under the same names.
+func (o *Job) WorksAsProject() bool {
+	if o.HasProject() || o.hasTaskFile() || o.whyNoProject() != nil {
+		return false
+	}
+	if _, err := projectdir.Locate(".", ""); err != nil {
+		return false
+	}
+
+	isRenamed := func(in transfer.InputFile) bool { return filepath.ToSlash(filepath.Clean(in.Path)) != in.Name }
+	return !slices.ContainsFunc(o.SentFiles(), isRenamed)
+}

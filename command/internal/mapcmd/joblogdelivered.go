@@ -1,0 +1,67 @@
+package mapcmd
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/inplace"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/tasks"
+)
+
+// readDelivered returns the rows of the tasks that have changed the project in earlier runs with this joblog, by their
+// numbers. It precedes the opening of the file.
+func readDelivered(o *mapOptions, p *tasks.Project) (map[int]string, error) {
+	if p == nil {
+		return nil, nil
+	}
+	if resumes := (o.resume || o.resumeFailed) && isRegular(o.joblog); !resumes {
+		inplace.ForgetRows(p)
+		return nil, nil
+	}
+
+	rows, err := inplace.DeliveredRows(p)
+	delivered := map[int]string{}
+	for _, row := range rows {
+		if seq, _, _, err := parseJob(row); err == nil {
+			delivered[seq] = row
+		}
+	}
+	return delivered, err
+}
+
+// addDelivered counts the delivered tasks that the file lacks as done.
+func (l *joblog) addDelivered() {
+	for _, row := range l.deliveredRows() {
+		seq, ok, command, _ := parseJob(strings.TrimSuffix(row, "\n")) // readDelivered has checked it
+		l.done.add(seq, ok, command)
+	}
+}
+
+// writeDelivered adds their rows to the file.
+func (l *joblog) writeDelivered() {
+	n := len(l.delivered)
+	if n == 0 {
+		return
+	}
+
+	l.out.WriteString(strings.Join(l.deliveredRows(), ""))
+	l.note(fmt.Sprintf("%d more %s changed the project, and %s not run again; for the output, see: scagent logs",
+		n, tasks.Plural(n, "task has", "tasks have"), tasks.Plural(n, "does", "do")))
+}
+
+func (l *joblog) deliveredRows() []string {
+	return lists.Map(slices.Sorted(maps.Keys(l.delivered)), func(seq int) string { return l.delivered[seq] })
+}
+
+// forgetDelivered is called when the file has all rows. The user may then delete one to run its task again.
+func (l *joblog) forgetDelivered() {
+	if l.project == nil {
+		return
+	}
+	if err := l.file.Sync(); err == nil {
+		inplace.ForgetRows(l.project)
+	}
+}

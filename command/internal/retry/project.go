@@ -1,0 +1,86 @@
+package retry
+
+import (
+	"context"
+	"fmt"
+	"path"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/inplace"
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/agent/files/sums"
+	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/sender"
+	"github.com/scagent/scagent/tasks"
+)
+
+// finishDeliveries completes what a killed command has left in the current project.
+func finishDeliveries(ctx context.Context, e *cmdutil.Env) error {
+	notes, err := inplace.Finish(ctx, ".")
+	for _, note := range notes {
+		e.InformOf(note)
+	}
+	return err
+}
+
+// openBuilder sets the builder for the files of a job. With -project it adds the directory to the request.
+func (r *retrier) openBuilder(ctx context.Context, j *retried, preview *api.RetryPreview, request *api.RetryRequest) error {
+	rules := r.o.PackingRules(r.env.InformOf)
+	rules.Terms.Gitignore = "-exclude" // retry has no -gitignore
+	rules.Task.Project = preview.Project
+
+	if err := r.checkPlace(j, preview.Project); err != nil {
+		return err
+	}
+	if !r.o.sendsProject {
+		r.builder = taskbuild.New(rules)
+		return r.builder.Upload(ctx, r.client)
+	}
+
+	rules.Project = &taskbuild.Project{MaxBytes: omit.ParseRecord(preview.Packing).ProjectMax, Outputs: jobflags.OutputFiles(r.env)}
+	rules.ByHash = true
+	r.builder = taskbuild.New(rules)
+	r.builder.UseCache(&transfer.FileCache{Agent: r.client, Sums: sums.Open("")})
+	if err := r.builder.Read(); err != nil {
+		return jobflags.ExplainSize(r.env, err)
+	}
+
+	err := r.builder.Upload(ctx, r.client)
+	r.uploaded = append(r.uploaded, r.builder.TakeUploads()...)
+	if err != nil {
+		return err
+	}
+	sender.NoteProject(r.env, r.builder)
+
+	request.Project = schema.RetryProjectOf(&r.builder.Task)
+	r.o.Inputs = append(r.o.Inputs, r.builder.RenewCovers(preview.Files)...)
+	return nil
+}
+
+// checkPlace returns an error if the retry would read files of a project, and the user is elsewhere. The path comes from the agent.
+func (r *retrier) checkPlace(j *retried, p *tasks.Project) error {
+	namesFiles := len(r.o.in)+len(r.o.setupIn) > 0
+	switch {
+	case p == nil && r.o.sendsProject:
+		return fmt.Errorf("%s has no project; submit it again with -project, or send single files with -in", j.id.Short())
+	case p == nil || !r.o.sendsProject && !namesFiles:
+		return nil
+	}
+
+	here, err := projectdir.Locate(".", p.Path)
+	if err != nil || namesFiles && here.Start != p.Start {
+		return fmt.Errorf("%s was sent from %s; run retry there", j.id.Short(), path.Join(p.Path, p.Start))
+	}
+	return nil
+}
+
+func (r *retrier) warnOfOldProject(j *retried, preview *api.RetryPreview) {
+	if preview.Project != nil && !r.o.sendsProject {
+		r.env.Inform("%s runs in the project as it was sent; to send it as it is now, add to retry: -project", j.id.Short())
+	}
+}

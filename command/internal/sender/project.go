@@ -1,0 +1,43 @@
+package sender
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
+)
+
+// checkProject precedes the upload of a project, if the job has one.
+func checkProject(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *client.Client) error {
+	if !o.HasProject() {
+		return nil
+	}
+
+	number, err := cmdutil.AgentRelease(ctx, c)
+	if err != nil {
+		return err
+	}
+	if !number.Has(release.Projects) {
+		return cmdutil.OldAgentError{What: release.Projects.Name}
+	}
+
+	if info, err := c.Info(ctx); err == nil && info.Posture != "secured" {
+		e.Inform("this pool has no secret, so any host that joins it can read and change the files of the project; to secure it: scagent invite")
+	}
+	if job := o.IgnoresEarlierFiles(); job != "" {
+		e.InformOf(fmt.Sprintf("the project travels as it is now, without the results that %s has yet to deliver; to get them, add: -in %s", job, tasks.QuoteWord(job+":*")))
+	}
+	return nil
+}
+
+// NoteProject says on a terminal what a builder has sent, if it has a project.
+func NoteProject(e *cmdutil.Env, b *taskbuild.Builder) {
+	if b.Listing != nil && e.ErrTerminal {
+		e.InformOf(fmt.Sprintf("sent %s: %s", b.Listing.Project.Path, b.Listing.Size()))
+	}
+}

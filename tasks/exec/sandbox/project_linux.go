@@ -1,0 +1,184 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// ProbeProject shows an empty directory below dir at the paths of p, for u. It returns nil if that works.
+func ProbeProject(dir string, u *User, p Project) *Unavailable {
+	empty, err := os.MkdirTemp(dir, ".probe-")
+	if err != nil {
+		return explain(err, host{})
+	}
+	defer os.Remove(empty)
+	os.Chmod(empty, 0o755) // after an error, the user cannot enter it
+
+	p.Sub = filepath.Base(empty)
+	b := &Box{Dir: dir, Project: &p}
+	defer b.Close()
+
+	err = withOwnHelper(func(r *Request) error {
+		r.User = u
+		_, err := b.Start(r)
+		return err
+	})
+
+	var ofPath *HostDirError
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &ofPath):
+		return &Unavailable{Reason: ofPath.Reason, Err: err}
+	}
+
+	h := inspectHost(dir)
+	h.fileSystem = "" // it matters only for overlays
+	return explain(err, h)
+}
+
+// enterCopy mounts Project.Copy.
+func (o *order) enterCopy() (merged *os.File, err error) {
+	if copied := o.Box.Project.Copy; copied != "" && copied != o.Box.Dir {
+		return nil, bind(copied, o.Box.Dir, noRightsAttr)
+	}
+	return nil, nil
+}
+
+// showProject mounts the Project of the Box, if it has one. In an image it runs after the pivot.
+func (o *order) showProject() error {
+	p := o.Box.Project
+	if p == nil {
+		return nil
+	}
+	defer unix.Umask(unix.Umask(0))
+
+	// The directory above it belongs to the task's user, who could have put a link there.
+	source, err := os.OpenFile(path.Join(o.Box.Inside(), p.Sub), unix.O_PATH|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+
+	// A stand-in for the root detaches the source, so all clones come first.
+	var clones []*os.File
+	for range p.Paths {
+		clone, err := cloneMount(descriptorPath(int(source.Fd())), noRightsAttr)
+		if err != nil {
+			return err
+		}
+		defer clone.Close()
+		clones = append(clones, clone)
+	}
+
+	var shown []string
+	for i, name := range p.Paths {
+		to := o.locate(name)
+		if slices.ContainsFunc(shown, to.overlaps) {
+			continue
+		}
+
+		if err := o.showAt(to, clones[i]); err != nil {
+			return (&HostDir{Name: name}).Failure(err)
+		}
+		shown = append(shown, to.path())
+	}
+	return nil
+}
+
+// location is a path, divided where it ends for the task's user.
+type location struct {
+	dir      string   // exists, and has no links
+	missing  []string // the further elements
+	isClosed bool     // the user may not enter dir
+}
+
+func (l location) path() string { return path.Join(l.dir, path.Join(l.missing...)) }
+
+func (l location) overlaps(other string) bool {
+	return isWithin(l.path(), other) || isWithin(other, l.path())
+}
+
+func (o *order) locate(name string) location {
+	l := location{dir: "/", missing: strings.Split(name, "/")[1:]}
+	for len(l.missing) > 0 && !l.isClosed {
+		next, err := filepath.EvalSymlinks(path.Join(l.dir, l.missing[0]) + "/.")
+		if err != nil {
+			break
+		}
+
+		l.dir = next
+		l.missing = l.missing[1:]
+		l.isClosed = o.checkAccess(next, unix.O_PATH) != nil
+	}
+	return l
+}
+
+// checkAccess returns an error unless the task's user can open a directory.
+func (o *order) checkAccess(dir string, access uint64) error {
+	fd, err := o.openAsUser(dir, access)
+	if err != nil {
+		return &fs.PathError{Op: "open", Path: dir, Err: err}
+	}
+	return unix.Close(fd)
+}
+
+// showAt attaches a mount at a location.
+func (o *order) showAt(l location, project *os.File) error {
+	if err := o.checkLocation(l); err != nil {
+		return err
+	}
+
+	if len(l.missing) > 0 && !l.isClosed {
+		if err := o.addMountPoint(l.dir, l.missing[0]); err != nil {
+			return err
+		}
+		l.dir = path.Join(l.dir, l.missing[0])
+		l.missing = l.missing[1:]
+	}
+	if len(l.missing) > 0 {
+		if err := inventParents(l.dir, l.missing); err != nil {
+			return err
+		}
+	}
+
+	if err := attach(project, l.path()); err != nil {
+		return err
+	}
+	return o.checkAccess(l.path(), unix.O_PATH)
+}
+
+func (o *order) checkLocation(l location) error {
+	inImage := o.Box.Image != nil
+	if err := CheckProjectPath(l.path(), inImage); err != nil || inImage {
+		return err
+	}
+
+	for _, private := range o.Box.Project.Private {
+		if resolved, err := filepath.EvalSymlinks(private); err == nil && l.overlaps(resolved) {
+			return fmt.Errorf("the agent has its own files in %.200s", private)
+		}
+	}
+	return nil
+}
+
+// addMountPoint makes an empty directory appear in dir. The root of an image belongs to the task, so it may change.
+func (o *order) addMountPoint(dir, name string) error {
+	if o.Box.Image == nil {
+		return o.replaceByStandIn(dir, name)
+	}
+
+	err := o.makeDir(path.Join(dir, name))
+	if errors.Is(err, unix.EROFS) {
+		return o.replaceByStandIn(dir, name)
+	}
+	return err
+}

@@ -1,0 +1,122 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// runInProject is Run for a task with a Project. The later steps get a task whose Project has no Path if this worker
+// cannot show that.
+func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	lack := cfg.Projects.whyNotShown(a.Task)
+	if lack != nil && project.NeedsPath(a.Task) {
+		err := fmt.Errorf("%w; the task names this path, so give it relative paths", lack)
+		return process.Failure(ctx, process.MountFailure((&sandbox.HostDir{Name: a.Task.Project.Path}).Failure(err)))
+	}
+
+	release, err := holdSentTrees(ctx, a)
+	if err != nil {
+		return unready(ctx, err)
+	}
+	defer release()
+
+	own := forProject(a, lack == nil)
+	var out tasks.Outcome
+	if hasEnvironment(a.Task) {
+		out = runInEnvironment(ctx, cfg, own, do)
+	} else {
+		out = RunIn(ctx, cfg, own, View{Sub: ProjectName}, do)
+	}
+
+	if out.Cause.Is(tasks.CauseNoMount) {
+		cfg.Projects.forget()
+	}
+	if lack != nil {
+		cause := out.Cause.OrZero()
+		cause.NoProjectPath = lack.Error()
+		out.Cause = &cause
+	}
+	return out
+}
+
+func forProject(a *tasks.Attempt, isShown bool) *tasks.Attempt {
+	t := *a.Task
+	t.PackOutputs = true
+	if !isShown {
+		unshown := *t.Project
+		unshown.Path = ""
+		unshown.Alias = ""
+		t.Project = &unshown
+	}
+
+	own := *a
+	own.Task = &t
+	return &own
+}
+
+// ShowsProject reports whether a task that Environments gets from Run sees its project at the submitter's path.
+func ShowsProject(t *tasks.Task) bool { return t.Project != nil && t.Project.Path != "" }
+
+// enterProject lets the program of s start at the submitter's place in its copy.
+func (d *Dir) enterProject(t *tasks.Task, s *process.Spec) error {
+	p := t.Project
+	if err := d.makeStart(p); err != nil {
+		return err
+	}
+
+	top := cmp.Or(p.Alias, d.Shown())
+	s.Dir = filepath.Join(d.Shown(), p.Start)
+	if _, hasOwn := t.Env["PWD"]; !hasOwn {
+		s.Env = append(s.Env, "PWD="+filepath.Join(top, p.Start))
+	}
+	if _, hasOwn := t.Env["PATH"]; !hasOwn {
+		prependToPath(s.Env, top, p.Programs)
+	}
+
+	if ShowsProject(t) {
+		s.Box = &sandbox.Box{Dir: d.view.Shown}
+		s.Box.Project = &sandbox.Project{Copy: d.base, Sub: d.view.Sub, Paths: p.Paths(), Private: d.cfg.Projects.private}
+	}
+	if d.isOfSetup() {
+		return nil
+	}
+
+	var err error
+	if d.baseline, err = d.recordProject(p); err != nil {
+		return internal("work directory", err)
+	}
+	return nil
+}
+
+// makeStart makes the directory in which the program starts. A setup with files of its own may lack it.
+func (d *Dir) makeStart(p *tasks.Project) error {
+	start := path.Clean(p.Start)
+	if _, err := d.root.Lstat(start); err == nil {
+		return nil
+	}
+	return placeError(start, asUser(d.cfg.User, func() error { return tree.MkdirAll(d.root, start) }))
+}
+
+// prependToPath puts directories below top before the others in the PATH of env.
+func prependToPath(env []string, top string, dirs []string) {
+	var first string
+	for _, dir := range dirs {
+		first += filepath.Join(top, dir) + string(filepath.ListSeparator)
+	}
+
+	for i, entry := range env {
+		if others, isPath := strings.CutPrefix(entry, "PATH="); isPath {
+			env[i] = "PATH=" + first + others
+		}
+	}
+}

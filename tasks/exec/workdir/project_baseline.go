@@ -1,0 +1,80 @@
+package workdir
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/changes"
+)
+
+// projectBaseline is the state of a project before its program starts.
+type projectBaseline struct {
+	snapshot *changes.Snapshot
+	dir      string    // of the snapshot
+	prefix   string    // of the project's names in the snapshot
+	began    time.Time // by the clock of the disk
+}
+
+// recordProject returns the baseline of a complete directory. A laid-out one has its snapshot already.
+func (d *Dir) recordProject(p *tasks.Project) (*projectBaseline, error) {
+	now, err := changes.Now(d.root)
+	if err != nil {
+		return nil, err
+	}
+
+	hasNewTimes := false
+	if now.Before(p.SentAt) {
+		if hasNewTimes, err = moveIntoPast(d.root, now); err != nil {
+			return nil, err
+		}
+	}
+	if d.layout.isKept() && d.layout.dir.Snapshot() != nil && !hasNewTimes {
+		return &projectBaseline{snapshot: d.layout.dir.Snapshot(), dir: d.base, prefix: d.view.Sub + "/", began: now}, nil
+	}
+
+	names := []string{"."}
+	if err := walkBelow(d.root, ".", func(name string, _ fs.DirEntry) { names = append(names, name) }); err != nil {
+		return nil, err
+	}
+
+	b := &projectBaseline{snapshot: changes.New(d.cfg.Projects.trustsTimes()), dir: d.path, began: now}
+	return b, b.snapshot.Record(d.root, names)
+}
+
+// walkBelow calls do for each entry below a directory. Unlike package fs, it allows any bytes in names.
+func walkBelow(root *os.Root, dir string, do func(name string, e fs.DirEntry)) error {
+	entries, err := readDir(root, dir)
+	for i := 0; err == nil && i < len(entries); i++ {
+		name := path.Join(dir, entries[i].Name())
+		do(name, entries[i])
+		if entries[i].IsDir() {
+			err = walkBelow(root, name, do)
+		}
+	}
+	return err
+}
+
+// compare returns the changes below the top of the project, sorted by name.
+func (b *projectBaseline) compare() (inside []changes.Change, _ error) {
+	root, err := os.OpenRoot(b.dir)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+
+	all, err := b.snapshot.Compare(root)
+	for _, change := range all {
+		if name, isInside := strings.CutPrefix(change.Name, b.prefix); isInside && name != "." {
+			inside = append(inside, changes.Change{Name: name, Kind: change.Kind})
+		}
+	}
+	return inside, err
+}
+
+func (b *projectBaseline) had(name string) bool { return b.snapshot.Has(b.prefix + name) }
+
+func (b *projectBaseline) hadDir(name string) bool { return b.snapshot.IsDir(b.prefix + name) }

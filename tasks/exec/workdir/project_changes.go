@@ -1,0 +1,196 @@
+package workdir
+
+import (
+	"cmp"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// projectCollector turns the changes in a project into the items and the formers of a collector.
+type projectCollector struct {
+	*collector
+	baseline *projectBaseline
+
+	kinds   map[string]changes.Kind
+	removed []string // those that return
+	inGit   []string // the changes in repositories that were there before
+	sent    map[string]*sentEntry
+}
+
+// findChanges follows the search for patterns. Without Task.Outputs it adds all changes.
+func (c *collector) findChanges() error {
+	p := &projectCollector{collector: c, baseline: c.dir.baseline, kinds: map[string]changes.Kind{}}
+	found, err := p.baseline.compare()
+	if err != nil {
+		return err
+	}
+
+	returnsAll := len(c.a.Task.Outputs) == 0 && c.out.isComplete()
+	for _, change := range found {
+		if err := p.addChange(change, returnsAll); err != nil {
+			return err
+		}
+	}
+	p.dropUntouchedMatches()
+	p.addTouchedParents()
+
+	if p.sent, err = findSent(c.ctx, c.a, p.names()); err != nil {
+		return err
+	}
+	p.checkRepositories()
+
+	c.items = slices.DeleteFunc(c.items, p.isAsSent)
+	slices.SortFunc(c.items, func(a, b item) int { return strings.Compare(a.name, b.name) })
+	p.listFormers()
+	c.rankWrittenItems()
+	return nil
+}
+
+func (p *projectCollector) addChange(change changes.Change, returns bool) error {
+	name := change.Name
+	p.kinds[name] = change.Kind
+
+	switch repository := project.RepositoryOf(name); {
+	case change.Kind == changes.Touched:
+	case repository != "" && p.baseline.had(repository):
+		p.inGit = append(p.inGit, name)
+	case !returns:
+	case change.Kind == changes.Removed:
+		p.removed = append(p.removed, name)
+	default:
+		return p.addPresent(name)
+	}
+	return nil
+}
+
+// addPresent adds an entry. A new directory brings all its entries.
+func (p *projectCollector) addPresent(name string) error {
+	st, err := p.stat(name)
+	if err != nil {
+		return err
+	}
+
+	if st.IsDir() && p.baseline.hadDir(name) {
+		return p.addItem(item{name: name, mode: st.Mode(), time: st.ModTime()})
+	}
+	return p.add(name, st.Mode())
+}
+
+// dropUntouchedMatches leaves out the sent files that only a pattern has selected. Those of a setup need isAsSent.
+func (p *projectCollector) dropUntouchedMatches() {
+	if p.a.Task.Setup == nil {
+		p.items = slices.DeleteFunc(p.items, func(it item) bool { return p.baseline.had(it.name) && p.kinds[it.name] == 0 })
+	}
+}
+
+// addTouchedParents adds the directories that have got new entries, because a rule of make may depend on their times.
+func (p *projectCollector) addTouchedParents() {
+	for _, it := range p.items {
+		if dir := path.Dir(it.name); p.kinds[dir] == changes.Touched && !p.found[dir] {
+			p.addPresent(dir) // after an error it gets the time of the arrival
+		}
+	}
+}
+
+// names returns the entries whose sent state matters.
+func (p *projectCollector) names() []string {
+	names := slices.Concat(p.removed, p.inGit)
+	for _, name := range p.inGit {
+		names = append(names, project.RepositoryOf(name))
+	}
+	for _, it := range p.items {
+		names = append(names, it.name)
+	}
+	return names
+}
+
+// checkRepositories fails a task that has changed a sent .git, because its work tree would arrive without that change.
+// Commands that only read, such as git status, refresh the index.
+func (p *projectCollector) checkRepositories() {
+	for _, name := range p.inGit {
+		wasSent := p.sent[name] != nil || p.sent[project.RepositoryOf(name)] != nil
+		isIndex := path.Base(name) == "index" || strings.HasPrefix(path.Base(name), "sharedindex.")
+		if !wasSent || isIndex {
+			continue
+		}
+
+		if !p.hasSentContents(name) {
+			p.lose("the task has changed %q, and nothing returns into .git; run git in your own directory", tasks.Shorten(name, 80))
+			return
+		}
+	}
+}
+
+// isAsSent reports whether an item differs only in what does not travel, such as the number of its names.
+func (p *projectCollector) isAsSent(it item) bool {
+	sent := p.sent[it.name]
+	if sent == nil {
+		return false
+	}
+
+	st, err := p.stat(it.name)
+	return err == nil && st.Mode() == sent.Mode && st.ModTime().Equal(sent.modTime) && p.hasSentContents(it.name)
+}
+
+func (p *projectCollector) hasSentContents(name string) bool {
+	sent := p.sent[name]
+	st, err := p.stat(name)
+	if err != nil || sent == nil || st.Mode().Type() != sent.Mode.Type() {
+		return false
+	}
+
+	sum, err := tree.SumAt(p.root, name, st.Mode())
+	return err == nil && sum == sent.Sum
+}
+
+func (p *projectCollector) listFormers() {
+	add := func(sent *sentEntry, isRemoved bool) {
+		sent.Removed = isRemoved
+		p.formers = append(p.formers, &sent.Former)
+	}
+
+	for _, name := range p.removed {
+		if sent := p.sent[name]; sent != nil {
+			add(sent, true)
+		}
+	}
+	for _, it := range p.items {
+		if sent := p.sent[it.name]; sent != nil {
+			add(sent, sent.Mode.IsDir() != it.mode.IsDir())
+		}
+	}
+}
+
+// staysOnWorker reports whether a name of a project is never a result. A new .git returns without its entries, so that the
+// submitter can say what is missing.
+func (c *collector) staysOnWorker(name string) bool {
+	b := c.dir.baseline
+	if b == nil {
+		return false
+	}
+
+	if repository := project.RepositoryOf(name); repository != "" {
+		return repository != name || b.had(repository)
+	}
+	return strings.Contains("/"+name+"/", "/"+project.BytecodeCache+"/")
+}
+
+// targetInProject returns the target of a link as it is, unless that is a path of the copy which the submitter lacks.
+func (c *collector) targetInProject(name, target string) string {
+	copied := filepath.Join(c.dir.view.Shown, c.dir.view.Sub)
+	physical, _ := filepath.EvalSymlinks(copied)
+
+	for _, top := range []string{copied, cmp.Or(physical, copied)} {
+		if below, err := filepath.Rel(top, target); err == nil && filepath.IsLocal(below) {
+			target, _ = filepath.Rel(filepath.Dir(name), below) // both are local
+		}
+	}
+	return filepath.ToSlash(target)
+}

@@ -1,0 +1,120 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// projectContents is the subject of errors about the parts of a project.
+const projectContents = "the project"
+
+// coverage has the names that the other inputs of a task take from its project. The value is true for a directory.
+type coverage map[string]bool
+
+func (c coverage) add(name string, isDir bool) {
+	if c == nil {
+		return
+	}
+
+	c[name] = isDir
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		c[dir] = true
+	}
+}
+
+// covers reports whether an entry of the project is left out. Two directories are merged.
+func (c coverage) covers(e *tree.Entry) bool {
+	if len(c) == 0 {
+		return false
+	}
+	if _, isTaken := c[e.Name]; isTaken && !e.Mode.IsDir() {
+		return true
+	}
+
+	for name := e.Name; name != "."; name = path.Dir(name) {
+		if isDir, isTaken := c[name]; isTaken && !isDir {
+			return true
+		}
+	}
+	return false
+}
+
+// unpackParts adds the entries of a project that the directory lacks. It follows the other inputs.
+func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, parts []*tasks.Content, taken coverage) error {
+	if len(parts) == 0 {
+		return nil
+	}
+	defer awaitForks()
+
+	u.Only = func(e *tree.Entry) bool { return d.layout.lacks(e.Name) && !taken.covers(e) }
+	u.Each = func(e *tree.Entry) {
+		if !e.Mode.IsDir() {
+			d.noteInput(e.Name)
+		}
+	}
+
+	for i, part := range parts {
+		missingBytes, isComplete := d.layout.lackOfPart(i, part)
+		if isComplete {
+			continue
+		}
+		budget.EnsureFree(ctx, missingBytes)
+
+		r, err := openContent(ctx, a, part, projectContents)
+		if err != nil {
+			return err
+		}
+		err = u.Unpack(ctx, r, ".")
+		r.Close()
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), treeError(err))
+		}
+	}
+	return nil
+}
+
+// listParts reads the entries of the parts that no earlier attempt has listed.
+func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *tasks.Attempt) error {
+	parts, _ := project.Divide(a.Task)
+	for _, part := range parts {
+		read := func() (*laidout.List, error) {
+			r, err := openContent(ctx, a, part, projectContents)
+			if err != nil {
+				return nil, err
+			}
+			defer r.Close()
+			return laidout.ListTree(ctx, r, part, l.sub)
+		}
+
+		list, err := c.Layouts.List(job, fmt.Sprint(laidout.ContentOf(part), "/", l.sub), read)
+		if err != nil {
+			return err
+		}
+		l.parts = append(l.parts, list)
+	}
+	return nil
+}
+
+// lackOfPart returns the size of the missing entries of the part with an index.
+func (l *layout) lackOfPart(index int, part *tasks.Content) (bytes int64, isComplete bool) {
+	if !l.isKept() {
+		return part.Len(), false
+	}
+
+	isComplete = true
+	for _, e := range l.parts[index].Entries {
+		if l.dir.Lacks(e.Name) {
+			bytes += e.Bytes
+			isComplete = false
+		}
+	}
+	return bytes, isComplete
+}

@@ -1,0 +1,116 @@
+package workdir
+
+import (
+	"errors"
+	"io/fs"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/store/changes"
+)
+
+const (
+	// probeLifetime is how long a probe of a path counts.
+	probeLifetime = time.Minute
+	maxProbes     = 256
+)
+
+// Projects knows what a worker can do for a tasks.Project. It is safe for concurrent use. A nil *Projects shows no path.
+type Projects struct {
+	// These fields are constant.
+	root            string
+	user            *process.User
+	private         []string
+	timesShowWrites func() bool
+
+	mu     sync.Mutex
+	probes map[[2]string]pathProbe // by Path and Alias
+}
+
+type pathProbe struct {
+	at     time.Time
+	result func() *sandbox.Unavailable
+}
+
+// NewProjects returns the value of Config.Projects for a root. No project covers one of the private paths.
+func NewProjects(root string, u *process.User, private []string) *Projects {
+	return &Projects{
+		root:            root,
+		user:            u,
+		private:         append([]string{root, shortcutPath(root)}, private...),
+		timesShowWrites: sync.OnceValue(func() bool { return changes.TimesShowWrites(root) }),
+		probes:          map[[2]string]pathProbe{},
+	}
+}
+
+// whyNotShown returns why a task cannot see its project at the submitter's path, or nil.
+func (ps *Projects) whyNotShown(t *tasks.Task) error {
+	if ps == nil || runtime.GOOS != "linux" {
+		return errors.New("that needs the mount namespaces of Linux")
+	}
+
+	for _, at := range t.Project.Paths() {
+		if err := sandbox.CheckProjectPath(at, t.Image != nil); err != nil {
+			return err
+		}
+	}
+	if t.Image != nil {
+		return nil
+	}
+
+	if lack := ps.probeOf(t.Project).result(); lack != nil {
+		return lack
+	}
+	return nil
+}
+
+// probeOf returns the probe that the tasks of a project share.
+func (ps *Projects) probeOf(p *tasks.Project) pathProbe {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+
+	key := [2]string{p.Path, p.Alias}
+	if probe, found := ps.probes[key]; found && time.Since(probe.at) < probeLifetime {
+		return probe
+	}
+	if len(ps.probes) >= maxProbes {
+		clear(ps.probes)
+	}
+
+	try := func() *sandbox.Unavailable {
+		MakeRoot(ps.root) // the probe reports an error
+		lack := sandbox.ProbeProject(ps.root, ps.user.InBox(), sandbox.Project{Paths: p.Paths(), Private: ps.private})
+
+		// A shortage passes. The attempt meets it too, and explains it.
+		if lack != nil && (process.Exhausted(lack) || isFullDisk(lack)) {
+			ps.forget()
+			return nil
+		}
+		return lack
+	}
+	ps.probes[key] = pathProbe{at: time.Now(), result: sync.OnceValue(try)}
+	return ps.probes[key]
+}
+
+// isFullDisk is false for a limit of namespaces, which has the same error number.
+func isFullDisk(err error) bool {
+	return errors.As(err, new(*fs.PathError)) && errno.DiskFull(err)
+}
+
+// forget makes later tasks probe again.
+func (ps *Projects) forget() {
+	if ps == nil {
+		return
+	}
+
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	clear(ps.probes)
+}
+
+func (ps *Projects) trustsTimes() bool { return ps != nil && ps.timesShowWrites() }

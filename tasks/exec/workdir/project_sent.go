@@ -1,0 +1,213 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// sentLayers returns the sent files of a task and then those of its setup, each as a task.
+func sentLayers(t *tasks.Task) []*tasks.Task {
+	if t.Setup == nil {
+		return []*tasks.Task{t}
+	}
+	return []*tasks.Task{t, {Project: t.Project, Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}}
+}
+
+// holdSentTrees keeps the trees of an attempt in the cache. Its end needs them, and the master may be away by then.
+func holdSentTrees(ctx context.Context, a *tasks.Attempt) (release func(), _ error) {
+	var held []io.Closer
+	release = func() {
+		for _, content := range held {
+			content.Close()
+		}
+	}
+
+	for _, layer := range sentLayers(a.Task) {
+		trees, _ := project.Divide(layer)
+		if layer.Tree != nil {
+			trees = append(trees, layer.Tree)
+		}
+
+		for _, packed := range trees {
+			r, err := openContent(ctx, a, packed, projectContents)
+			if err != nil {
+				release()
+				return nil, err
+			}
+			label(r, "a part of "+path.Base(a.Task.Project.Path))
+			held = append(held, r)
+		}
+	}
+	return release, nil
+}
+
+// sentEntry is the state in which an entry was sent.
+type sentEntry struct {
+	tree.Former
+	modTime time.Time
+}
+
+// sentSearch finds entries in the contents of a task. It hashes only these, and reads only the parts that may have them.
+type sentSearch struct {
+	ctx    context.Context
+	a      *tasks.Attempt
+	wanted map[string]bool // not found yet
+	found  map[string]*sentEntry
+}
+
+// findSent returns those of some entries that were sent with an attempt.
+func findSent(ctx context.Context, a *tasks.Attempt, names []string) (map[string]*sentEntry, error) {
+	s := &sentSearch{ctx: ctx, a: a, wanted: map[string]bool{}, found: map[string]*sentEntry{}}
+	for _, name := range names {
+		s.wanted[name] = true
+	}
+
+	for _, layer := range sentLayers(a.Task) {
+		parts, inputs := project.Divide(layer)
+		s.searchInputs(inputs)
+
+		if err := s.searchTree(layer.Tree); err != nil {
+			return nil, err
+		}
+		if err := s.searchParts(parts); err != nil {
+			return nil, err
+		}
+	}
+	return s.found, nil
+}
+
+func (s *sentSearch) add(e *sentEntry) {
+	s.found[e.Name] = e
+	delete(s.wanted, e.Name)
+}
+
+func (s *sentSearch) searchInputs(inputs []tasks.Input) {
+	for _, in := range inputs {
+		f := tree.Former{Name: path.Clean(in.Name), Mode: cmp.Or(fs.FileMode(in.Mode), defaultMode), Size: in.Len(), Added: true}
+		if !s.wanted[f.Name] {
+			continue
+		}
+
+		f.Sum = string(in.Inline)
+		if f.Mode.IsRegular() {
+			f.Sum = fmt.Sprintf("%x", digest.OfContent(&in.Content))
+		}
+		s.add(&sentEntry{f, in.ModTime})
+	}
+}
+
+// searchTree searches the tree of further inputs, which may be nil.
+func (s *sentSearch) searchTree(packed *tasks.Content) error {
+	if packed == nil || len(s.wanted) == 0 {
+		return nil
+	}
+
+	firstNames := map[string]string{} // of hard links
+	listed := map[string]bool{}
+	err := s.read(packed, packed.Len(), func(r *tree.Reader, e *tree.Entry) error {
+		if e.Same == "" {
+			listed[e.Name] = true
+			return s.addIfWanted(r, e, true)
+		}
+		if s.wanted[e.Name] && listed[e.Same] {
+			firstNames[e.Name] = e.Same
+		}
+		return nil
+	})
+	if err != nil || len(firstNames) == 0 {
+		return err
+	}
+
+	firsts, err := findSent(s.ctx, s.a, slices.Collect(maps.Values(firstNames)))
+	for name, first := range firstNames {
+		if firsts[first] != nil {
+			link := *firsts[first]
+			link.Name = name
+			s.add(&link)
+		}
+	}
+	return err
+}
+
+func (s *sentSearch) searchParts(parts []*tasks.Content) error {
+	names := slices.SortedFunc(maps.Keys(s.wanted), project.Compare)
+	for _, part := range slices.Backward(parts) {
+		if len(names) == 0 {
+			break
+		}
+
+		// The part has the names from its first one on.
+		begin := len(names)
+		err := s.read(part, 0, func(_ *tree.Reader, first *tree.Entry) error {
+			begin, _ = slices.BinarySearchFunc(names, first.Name, project.Compare)
+			return io.EOF
+		})
+		if err == nil && begin < len(names) {
+			err = s.searchPart(part, names[len(names)-1])
+		}
+		if err != nil {
+			return err
+		}
+		names = names[:begin]
+	}
+	return nil
+}
+
+// searchPart reads a part up to a name.
+func (s *sentSearch) searchPart(part *tasks.Content, last string) error {
+	return s.read(part, part.Len(), func(r *tree.Reader, e *tree.Entry) error {
+		if project.Compare(e.Name, last) > 0 {
+			return io.EOF
+		}
+		return s.addIfWanted(r, e, false)
+	})
+}
+
+func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (err error) {
+	if !s.wanted[e.Name] {
+		return nil
+	}
+
+	f := tree.Former{Name: e.Name, Mode: e.Mode, Size: e.Size, Sum: e.Target, Added: isAdded}
+	if e.Mode.IsRegular() {
+		f.Sum, err = tree.SumOf(r.File(e))
+	}
+	s.add(&sentEntry{f, e.ModTime})
+	return err
+}
+
+// read calls do for each entry of a tree, until do returns io.EOF. It expects to read about so many bytes.
+func (s *sentSearch) read(packed *tasks.Content, bytes int64, do func(*tree.Reader, *tree.Entry) error) error {
+	from, err := openContent(s.ctx, s.a, packed, projectContents)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+
+	for r := tree.NewReaderOfSize(from, bytes); s.ctx.Err() == nil; {
+		e, note, err := r.Next()
+		if err == nil && note == "" {
+			err = do(r, &e)
+		}
+
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return context.Cause(s.ctx)
+}

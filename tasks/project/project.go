@@ -1,0 +1,103 @@
+// Package project has the rules on which the submitter and the worker of a tasks.Project agree. It is not part of the stable API.
+//
+// The files of a project travel as a few trees, its parts. Each is an input with a reserved name. Together they have the
+// entries in the order of Compare, without hard links. So an edit changes one part, and a worker finds a sent file
+// without reading the others. The other inputs of the task cover the entries of the parts.
+//
+// The result is a tree with the new and changed entries. It begins with a tree.Former for each sent entry that the task has
+// replaced or removed. So the receiver needs no record of what it has sent.
+package project
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+const partPrefix = ".scagent-project-"
+
+// BytecodeCache is the name of the directories that never travel, in either direction.
+const BytecodeCache = "__pycache__"
+
+// PartName returns the name of the input for a part.
+func PartName(index int) string { return partPrefix + strconv.Itoa(index) }
+
+// IsPart reports whether an input of a task with a project is a part.
+func IsPart(in tasks.Input) bool { return strings.HasPrefix(in.Name, partPrefix) }
+
+// Divide separates the parts of a task from its other inputs.
+func Divide(t *tasks.Task) (parts []*tasks.Content, others []tasks.Input) {
+	if t.Project == nil {
+		return nil, t.Inputs
+	}
+
+	for i, in := range t.Inputs {
+		if IsPart(in) {
+			parts = append(parts, &t.Inputs[i].Content)
+		} else {
+			others = append(others, in)
+		}
+	}
+	return parts, others
+}
+
+// Compare orders names as a walk of sorted directories does.
+func Compare(a, b string) int {
+	return strings.Compare(strings.ReplaceAll(a, "/", "\x00"), strings.ReplaceAll(b, "/", "\x00"))
+}
+
+// RepositoryOf returns the beginning of a name up to its first .git, or "".
+func RepositoryOf(name string) string {
+	end := -1
+	for element := range strings.SplitSeq(name, "/") {
+		end += 1 + len(element)
+		if spellsGit(element) {
+			return name[:end]
+		}
+	}
+	return ""
+}
+
+// spellsGit reports whether some file system reads a name as .git. HFS+ ignores format characters. NTFS ignores final dots
+// and spaces, and has short names.
+func spellsGit(name string) bool {
+	withoutFormat := func(r rune) rune {
+		if unicode.Is(unicode.Cf, r) {
+			return -1
+		}
+		return r
+	}
+
+	name = strings.TrimRight(strings.Map(withoutFormat, name), ". ")
+	return strings.EqualFold(name, ".git") || strings.EqualFold(name, "git~1")
+}
+
+// NeedsPath reports whether the command, the setup or a variable of a task contains a path of its project.
+func NeedsPath(t *tasks.Task) bool {
+	texts := slices.Concat(t.Argv, []string{t.Shell, t.Interpreter})
+	texts = slices.AppendSeq(texts, maps.Values(t.Env))
+	texts = slices.AppendSeq(texts, maps.Values(t.SecretEnv))
+	for _, arg := range t.Args {
+		word, _ := tasks.Word(arg)
+		texts = append(texts, word, string(arg))
+	}
+	if t.Setup != nil {
+		texts = append(texts, t.Setup.Line)
+	}
+
+	all := withoutQuoting.Replace(strings.Join(texts, "\n"))
+	return slices.ContainsFunc(t.Project.Paths(), func(path string) bool {
+		withBackslashes := strings.ReplaceAll(path, "/", `\`)
+		isOfWindows := !strings.HasPrefix(path, "/")
+		return hasPath(all, path) || isOfWindows && hasPath(all, withBackslashes)
+	})
+}
+
+// withoutQuoting lets a path match however a shell line quotes it.
+var withoutQuoting = strings.NewReplacer(`\`, "", `'`, "", `"`, "")
+
+func hasPath(text, path string) bool { return strings.Contains(text, withoutQuoting.Replace(path)) }

@@ -1,0 +1,81 @@
+package tree
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// Former is a sent entry that a task has replaced or removed, see package project. Readers up to release 6 show it as a note.
+type Former struct {
+	Name string
+	Mode fs.FileMode
+	Size int64
+	Sum  string // the SHA-256 of a file in hex, or the target of a link
+
+	Removed bool // also if a directory has replaced a file, or the reverse
+	Added   bool // it came from a further input, so the submitter's directory may never have had it
+}
+
+// The values of head.Change for a Former.
+const (
+	formerReplaced Change = 3
+	formerRemoved  Change = 4
+)
+
+// Former adds the earlier state of an entry.
+func (w *Writer) Former(f *Former) error {
+	h := &head{Name: f.Name, Mode: uint32(f.Mode), Size: f.Size, Target: f.Sum, Apart: f.Added}
+	h.Change = formerReplaced
+	h.Note = "it has changed " + f.Name
+	if f.Removed {
+		h.Change = formerRemoved
+		h.Note = "it has removed " + f.Name
+	}
+	return w.head(h)
+}
+
+// former returns the Former in a head, or nil.
+func (h *head) former() *Former {
+	if h.Note == "" || h.Change != formerReplaced && h.Change != formerRemoved {
+		return nil
+	}
+
+	return &Former{
+		Name:    h.Name,
+		Mode:    fs.FileMode(h.Mode) & (fs.ModeType | fs.ModePerm),
+		Size:    h.Size,
+		Sum:     h.Target,
+		Removed: h.Change == formerRemoved,
+		Added:   h.Apart,
+	}
+}
+
+// SumAt returns Former.Sum for an existing entry with a mode.
+func SumAt(root *os.Root, name string, mode fs.FileMode) (string, error) {
+	if mode.Type() == fs.ModeSymlink {
+		target, err := root.Readlink(name)
+		return filepath.ToSlash(target), err
+	}
+	if !mode.IsRegular() {
+		return "", nil
+	}
+
+	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	return SumOf(f)
+}
+
+// SumOf returns Former.Sum for the contents of a file.
+func SumOf(contents io.Reader) (string, error) {
+	h := sha256.New()
+	_, err := io.Copy(h, contents)
+	return hex.EncodeToString(h.Sum(nil)), err
+}
