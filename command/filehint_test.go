@@ -39,7 +39,7 @@ func TestFileHintAppearsOncePerJob(t *testing.T) {
 		want("submit x a", 0, "a.gz", 1)
 		want("map x ::: a b c", 0, "a.gz", 1)
 		want("map -q x ::: a", 0, "a.gz", 0)
-		want("map x ::: prints a", 0, "a.gz", 0)
+		want("map x ::: prints a", 0, "a.gz", 1)
 		want("map x ::: fails fails", 2, "-relative", 1)
 
 		for _, line := range []string{"submit -detach x a", "map -detach x ::: a b c"} {

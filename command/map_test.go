@@ -116,7 +116,7 @@ func TestMapOutputFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-in", big, "read", ":::", "a", "b"}, 0, strings.Repeat(fmt.Sprintf("big 644 %d\n", tasks.MaxInlineBytes+5), 2), "")
-	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-out", "d", "-out-dir", dir, "files", ":::", "a", "b"}, 0, "", "")
+	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-q", "-out", "d", "-out-dir", dir, "files", ":::", "a", "b"}, 0, "", "")
 	for _, n := range []string{"1", "2"} {
 		if b, err := os.ReadFile(filepath.Join(dir, n, "d", "f")); err != nil || !bytes.HasPrefix(b, []byte("w")) {
 			t.Errorf("file of input %s = %q, %v", n, b, err)

@@ -154,6 +154,7 @@ func TestHintForMissingFiles(t *testing.T) {
 		Run(&con.Env, append([]string{words[0], "-addr", addr}, words[1:]...))
 		_, got, _ := strings.Cut(con.Err.String(), "scagent: ")
 		if line, _, ok := strings.Cut(got, "\n"); ok {
+			line, _, _ = strings.Cut(line, "; to send this whole directory")
 			got = line + "\n"
 		}
 		if c.want == "" && strings.Contains(got, "here") || c.want != "" && got != c.want {

@@ -10,8 +10,9 @@ import (
 const introduction = `scagent spreads work over the machines you have. Start "scagent agent" on each; they find each
 other. Then, on any of them:
 
+    scagent submit -project make
+    scagent map -project gzip -k ::: logs/*.log
     scagent submit -all hostname
-    scagent map -in {} -out {}.gz -- gzip -k {} ::: logs/*.log
 
 In Python, the package scagent replaces ProcessPoolExecutor (see docs/guide/python.md):
 

@@ -17,7 +17,7 @@ func TestResumeKeepsEarlierFiles(t *testing.T) {
 	})
 	cmdtest.EnterDir(t)
 	for _, inputs := range [][]string{{"b", "c"}, {"a", "b", "c"}, {"z", "a", "b", "c", "d"}} {
-		cmdtest.NewConsole("").Want(t, append([]string{"map", "-addr", addr, "-joblog", "log", "-resume", "-out", "r", "x", ":::"}, inputs...), 0, "", "")
+		cmdtest.NewConsole("").Want(t, append([]string{"map", "-addr", addr, "-joblog", "log", "-resume", "-q", "-out", "r", "x", ":::"}, inputs...), 0, "", "")
 	}
 	cmdtest.WantFiles(t, map[string]string{"1/r": "b", "2/r": "c", "3/r": "a", "4/r": "z", "5/r": "d"})
 }

@@ -112,8 +112,8 @@ func TestResumeDoesNotNameResults(t *testing.T) {
 			go p.succeed(1, "a", "r")
 
 			for range 2 {
-				if said := p.run(0, "map -joblog log -resume %s x ::: a", flags); said != "" {
-					t.Errorf("map %s says %q, want nothing", flags, said)
+				if said := p.run(0, "map -joblog log -resume %s x ::: a", flags); strings.Contains(said, "-joblog") {
+					t.Errorf("map %s says %q, want nothing about the joblog", flags, said)
 				}
 			}
 		})

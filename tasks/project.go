@@ -27,6 +27,9 @@ type Project struct {
 	// Programs has directories in the project that precede the PATH of the worker.
 	Programs []string `json:"programs,omitempty"`
 
+	// Umask is that of the submitter, in octal. Workers that show the path apply it. It may be empty.
+	Umask string `json:"umask,omitempty"`
+
 	// SentAt is the time at which the submitter began to read the files, by the clock of their disk.
 	SentAt time.Time `json:"sent_at,omitzero"`
 

@@ -45,6 +45,14 @@ func Divide(t *tasks.Task) (parts []*tasks.Content, others []tasks.Input) {
 	return parts, others
 }
 
+// StartOf returns the directory in the work directory in which any task starts, or "".
+func StartOf(t *tasks.Task) string {
+	if t.Project == nil {
+		return ""
+	}
+	return t.Project.Start
+}
+
 // Compare orders names as a walk of sorted directories does.
 func Compare(a, b string) int {
 	return strings.Compare(strings.ReplaceAll(a, "/", "\x00"), strings.ReplaceAll(b, "/", "\x00"))

@@ -9,7 +9,7 @@ func projectField(b []byte, p *tasks.Project) []byte {
 		return b
 	}
 
-	value := appendEach(nil, p.Path, p.Alias, p.Start, p.Joblog)
+	value := appendEach(nil, p.Path, p.Alias, p.Start, p.Joblog, p.Umask)
 	value = appendTexts(value, p.Programs)
 	value = appendTexts(value, p.Logs)
 	value = appendTime(value, p.SentAt)
@@ -22,6 +22,7 @@ func (d *decoder) project() *tasks.Project {
 		Alias:    d.text(),
 		Start:    d.text(),
 		Joblog:   d.text(),
+		Umask:    d.text(),
 		Programs: d.texts(),
 		Logs:     d.texts(),
 		SentAt:   d.time(),

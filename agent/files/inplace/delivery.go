@@ -35,6 +35,7 @@ type delivery struct {
 	stage string // its name in the directory
 
 	formers  map[string]*tree.Former
+	covered  map[string]*tree.Former // by the others
 	arriving map[string]bool
 
 	report      Report
@@ -44,8 +45,8 @@ type delivery struct {
 	provisional []string // see ledgerLine
 }
 
-// afterStep is called wherever a kill leaves another state. Only tests change it.
-var afterStep = func() {}
+// AfterStep is called wherever a kill leaves another state. Only tests change it.
+var AfterStep = func() {}
 
 func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	root, err := os.OpenRoot(d.top)
@@ -54,9 +55,17 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	}
 	defer root.Close()
 
-	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage, formers: map[string]*tree.Former{}, arriving: map[string]bool{}}
+	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage}
+	v.formers = map[string]*tree.Former{}
+	v.covered = map[string]*tree.Former{}
+	v.arriving = map[string]bool{}
+
 	for _, f := range c.Formers {
-		v.formers[f.Name] = f
+		if v.formers[f.Name] == nil {
+			v.formers[f.Name] = f
+		} else {
+			v.covered[f.Name] = f
+		}
 	}
 	for _, e := range c.Entries {
 		v.arriving[e.Name] = true
@@ -81,7 +90,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 // change applies all that it can. After an error the delivery stays pending.
 func (v *delivery) change() error {
 	defer v.disk.restoreDirs()
-	afterStep()
+	AfterStep()
 
 	v.disk.changedDirs["."] = true // it has got the record
 	if err := v.sync(); err != nil {
@@ -104,7 +113,7 @@ func (v *delivery) change() error {
 func (v *delivery) placeAll(entries []Entry, freed map[string]bool) (waiting []Entry) {
 	for _, e := range entries {
 		err := v.place(&e)
-		afterStep()
+		AfterStep()
 
 		var blocked *blockedError
 		switch {
@@ -162,7 +171,7 @@ func (v *delivery) note(outcome error) error {
 	if v.isAside {
 		return nil
 	}
-	defer afterStep()
+	defer AfterStep()
 
 	mustNotRunAgain := outcome == nil && !v.IsPartial || v.hasChanged && v.needsSyncs()
 	if mustNotRunAgain {
@@ -213,7 +222,7 @@ func (v *delivery) clearStage() error {
 		if err := v.disk.moveIn(v.stagedName(&e), name); err != nil {
 			return fmt.Errorf("keep the task's version of %.200q in %s: %w", e.Name, v.shown(conflictsName), err)
 		}
-		afterStep()
+		AfterStep()
 	}
 
 	v.disk.root.Remove(path.Join(v.stage, recordName)) // before the marker

@@ -92,6 +92,14 @@ const (
 	markerName = "removals-done"
 )
 
+// OpenConflicts returns the directory with the versions that earlier deliveries could not place, or "".
+func OpenConflicts(p *tasks.Project) string {
+	if dir := filepath.Join(p.Path, conflictsName); exists(dir) {
+		return dir
+	}
+	return ""
+}
+
 // Deliver applies the changes in a stage, unless that was done before. The caller removes the stage if it is still there.
 func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Report, error) {
 	if d.isAside {

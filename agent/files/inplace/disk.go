@@ -24,6 +24,7 @@ type disk struct {
 	realDirs  map[string]bool            // that are known to be no links
 	spellings map[string]map[string]bool // the entries of some directories
 	made      map[string]bool            // a disk may store these names in another form
+	removedAt map[string]time.Time       // by folded name
 
 	changedDirs map[string]bool        // since syncDirs
 	finalModes  map[string]fs.FileMode // of directories, for restoreDirs
@@ -36,6 +37,7 @@ func newDisk(root *os.Root) *disk {
 		realDirs:    map[string]bool{".": true},
 		spellings:   map[string]map[string]bool{},
 		made:        map[string]bool{},
+		removedAt:   map[string]time.Time{},
 		changedDirs: map[string]bool{},
 		finalModes:  map[string]fs.FileMode{},
 		finalTimes:  map[string]time.Time{},
@@ -66,6 +68,11 @@ func (d *disk) has(name string) bool {
 	return err == nil
 }
 
+func (d *disk) isLink(name string) bool {
+	_, err := d.root.Readlink(name)
+	return err == nil
+}
+
 // lookUp returns the state of an entry, or nil if its name is free.
 func (d *disk) lookUp(name string) (fs.FileInfo, error) {
 	if dir := path.Dir(name); !d.realDirs[dir] {
@@ -79,7 +86,7 @@ func (d *disk) lookUp(name string) (fs.FileInfo, error) {
 		d.realDirs[dir] = true
 	}
 
-	info, err := d.root.Lstat(name)
+	info, err := d.lstat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
@@ -87,6 +94,19 @@ func (d *disk) lookUp(name string) (fs.FileInfo, error) {
 		return nil, &blockedError{name, otherSpelling}
 	}
 	return info, err
+}
+
+// lstat waits while the kernel remembers a removed entry under another spelling, as it does for a second with FUSE.
+func (d *disk) lstat(name string) (fs.FileInfo, error) {
+	const pause, patience = 50 * time.Millisecond, 3 * time.Second
+
+	for {
+		info, err := d.root.Lstat(name)
+		if err != nil || len(d.removedAt) == 0 || time.Since(d.removedAt[fold(name)]) > patience || d.isSpelled(name) {
+			return info, err
+		}
+		time.Sleep(pause)
+	}
 }
 
 // isSpelled reports whether an existing entry has exactly this name. It reads the directory only in doubt.
@@ -191,6 +211,8 @@ func (d *disk) removeDir(name string) error {
 
 // forget is called for an entry that is gone.
 func (d *disk) forget(name string) {
+	d.removedAt[fold(name)] = time.Now()
+
 	delete(d.realDirs, name)
 	delete(d.changedDirs, name)
 	delete(d.finalModes, name)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -45,4 +46,14 @@ func storeRow(c *Changes) error {
 		return nil
 	}
 	return appendLine(rowFile(c.Project), strconv.Quote(c.JoblogRow)+"\n", c.needsSyncs())
+}
+
+// NoteRun records that a job has begun with Project.Joblog.
+func NoteRun(p *tasks.Project) { sums.Store(rowFile(p)+".latest", p.SentAt.UnixNano()) }
+
+// HasLaterRun reports whether another job has used Project.Joblog since p was sent. It may have done the same work.
+func HasLaterRun(p *tasks.Project) bool {
+	var latest int64
+	sums.Load(rowFile(p)+".latest", &latest)
+	return p.Joblog != "" && latest > p.SentAt.UnixNano()
 }

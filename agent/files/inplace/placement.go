@@ -85,6 +85,8 @@ func (v *delivery) placeOver(e *Entry, arrived *version, here fs.FileInfo) error
 		return v.updateMetadata(e, here)
 	case present.equals(sent):
 		return v.replace(e, here)
+	case present.equals(versionOf(v.covered[e.Name])):
+		return v.replaceUnsent(e)
 	case sent == nil && !v.isNewHere(e.Name, here), v.isDispensable(e.Name, here, present):
 		return v.replaceUnsent(e)
 	}

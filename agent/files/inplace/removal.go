@@ -90,8 +90,8 @@ func (v *delivery) checkRemoval(f *tree.Former) (isPresent bool, _ error) {
 	switch {
 	case present.equals(v.sentVersion(f.Name)), !here.IsDir() && v.isDispensable(f.Name, here, present):
 		return true, nil
-	case f.Added && !v.isNewHere(f.Name, here): // another file was sent under its name
-		return false, nil
+	case present.equals(versionOf(v.covered[f.Name])):
+		return true, nil
 	}
 	return false, fmt.Errorf("%w, and the task has removed it", v.conflictWith(f.Name))
 }
@@ -119,7 +119,7 @@ func (v *delivery) remove(present []*tree.Former) {
 }
 
 func (v *delivery) moveToTrash(name string) error {
-	defer afterStep()
+	defer AfterStep()
 
 	if err := v.disk.openDir(path.Dir(name)); err != nil {
 		return err

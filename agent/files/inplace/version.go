@@ -38,8 +38,9 @@ func (v *delivery) stagedVersion(e *Entry) *version {
 }
 
 // sentVersion returns nil unless a file or link was sent under a name.
-func (v *delivery) sentVersion(name string) *version {
-	f := v.formers[name]
+func (v *delivery) sentVersion(name string) *version { return versionOf(v.formers[name]) }
+
+func versionOf(f *tree.Former) *version {
 	if f == nil || f.Mode.IsDir() {
 		return nil
 	}
@@ -95,6 +96,9 @@ func (v *delivery) isDispensable(name string, here fs.FileInfo, present *version
 func (v *delivery) conflictWith(name string) error {
 	if v.written[name] {
 		return conflict("has other contents from another task")
+	}
+	if sent := v.formers[name]; sent != nil && sent.Mode.IsRegular() && v.disk.isLink(name) {
+		return conflict("is a symbolic link here, and was sent as a file")
 	}
 	return conflict("was changed here since it was sent")
 }

@@ -49,6 +49,8 @@ type Walk struct {
 	placed   []string  // patterns of the earlier job for paths in the work directory
 	findings *findings // those of the filter if the walk is a survey
 
+	isRepository bool // dir is a .git, in which git ignores nothing
+
 	scopes map[string]*scope // by the paths of directories in dir
 	err    error
 }
@@ -64,6 +66,7 @@ type scope struct {
 func (f *Filter) Open(dir Dir) *Walk {
 	scratch := newFindings()
 	w := &Walk{filter: f, dir: dir, findings: &scratch, scopes: map[string]*scope{}}
+	w.isRepository = strings.Contains("/"+filepath.ToSlash(dir.Path)+"/", "/.git/")
 
 	// The paths of the job begin in its own directories, not in a subdirectory that is sent again.
 	isPart := f.earlier.hasDirAbove(dir.Name)
@@ -94,7 +97,7 @@ func (w *Walk) Omits(below string) bool {
 		}
 	}
 
-	if omitted || !w.filter.gitignore {
+	if omitted || !w.filter.gitignore || w.isRepository {
 		return omitted
 	}
 	return path.Base(below) == ".git" || w.isIgnored(below) || w.err != nil

@@ -26,6 +26,9 @@ type Options struct {
 	// Outputs are the files to which this process writes its output.
 	Outputs []fs.FileInfo
 
+	// Apart has the files that travel in another way.
+	Apart map[string]bool
+
 	Note func(string)
 }
 
@@ -214,7 +217,7 @@ func (s *scanner) neverTravels(name string, info fs.FileInfo) bool {
 	if info.IsDir() {
 		return IsReserved(name) || os.SameFile(info, s.cache)
 	}
-	return slices.Contains(s.Project.Logs, name)
+	return s.Apart[name] || slices.Contains(s.Project.Logs, name)
 }
 
 // readLink returns the target of a link. If that file travels in place of the link, it returns only its state.

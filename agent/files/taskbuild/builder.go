@@ -166,6 +166,9 @@ func (b *Builder) readFiles() (err error) {
 		defer func() { b.packer.InlineLeft = left }()
 	}
 
+	if b.SetupFiles, err = b.Expand(b.SetupFiles); err != nil {
+		return about(b.Terms.SetupFiles, err)
+	}
 	if err := b.readProject(); err != nil {
 		return err
 	}
@@ -173,10 +176,6 @@ func (b *Builder) readFiles() (err error) {
 		return about(b.Terms.Files, err)
 	}
 	b.Files = slices.DeleteFunc(b.Files, b.isInProject)
-
-	if b.SetupFiles, err = b.Expand(b.SetupFiles); err != nil {
-		return about(b.Terms.SetupFiles, err)
-	}
 
 	code, err := b.placeCode()
 	if err != nil {

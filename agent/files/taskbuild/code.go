@@ -18,6 +18,7 @@ func (b *Builder) readScript() error {
 		return nil
 	}
 
+	b.nameScript()
 	b.Task.Content = &tasks.Content{}
 	return b.packer.PackScript(b.Script, b.Task.Content)
 }

@@ -1,6 +1,7 @@
 package taskbuild
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+
+	"github.com/scagent/scagent/tasks/opaque"
 
 	"github.com/scagent/scagent/agent/api"
 
@@ -39,16 +42,44 @@ func (b *Builder) readProject() (err error) {
 	if err != nil {
 		return err
 	}
+
 	inplace.RemoveExpired(b.Task.Project)
+	if dir := inplace.OpenConflicts(b.Task.Project); dir != "" {
+		b.Note(dir + " still has files of earlier conflicts; compare them with yours, and then delete it")
+	}
 
 	options := projectdir.Options{Filter: b.Filter, MaxBytes: b.Project.MaxBytes, Outputs: b.Project.Outputs, Note: b.Note}
+	options.Apart = b.filesOfSetup()
 	if b.Listing, err = projectdir.Scan(*b.Task.Project, options); err != nil {
 		return err
 	}
 
+	b.Listing.Project.Umask = transfer.Umask()
 	b.Task.Project = b.Listing.Project
 	b.parts, err = b.packer.PackProject(b.Listing)
 	return err
+}
+
+// filesOfSetup returns the files of the project that tasks get through their setup, which may change them.
+func (b *Builder) filesOfSetup() map[string]bool {
+	names := map[string]bool{}
+	for _, f := range b.SetupFiles {
+		if name, _ := projectdir.NameOf(b.Task.Project, f.Path); name == f.Name && !transfer.IsDir(f) {
+			names[name] = true
+		}
+	}
+	return names
+}
+
+// nameScript lets a script of the project run at its own place, where it finds the files beside it.
+func (b *Builder) nameScript() {
+	t := &b.Task
+	if t.Project == nil {
+		return
+	}
+
+	name, _ := projectdir.NameOf(t.Project, b.Script)
+	t.Name = cmp.Or(name, path.Join(t.Project.Start, t.Name))
 }
 
 // addParts gives the uploaded parts to the task, or to the setup through which it gets the shared files.
@@ -71,7 +102,7 @@ func (b *Builder) addParts() {
 // nameInProject returns the name in the work directory for a name that begins where the task starts.
 func (b *Builder) nameInProject(f transfer.InputFile) (string, error) {
 	p := b.Task.Project
-	if p == nil {
+	if p == nil || opaque.IsPackageFile(f.Name) {
 		return f.Name, nil
 	}
 
@@ -99,13 +130,17 @@ func (b *Builder) isInProject(f transfer.InputFile) bool {
 
 // rebaseResults lets the patterns and the checkpoint of a task begin at the top of its project.
 func (b *Builder) rebaseResults(t *tasks.Task) {
-	if b.Project == nil || t.Project == nil || t.Project.Start == "" {
+	if b.Project == nil || t.Project == nil {
 		return
 	}
 
 	patterns := outputs.Of(t)
 	for i, p := range patterns {
 		patterns[i].Glob = path.Join(omit.PatternQuoter.Replace(t.Project.Start), p.Glob)
+		if filepath.IsAbs(p.Glob) {
+			name, _ := projectdir.NameOf(t.Project, p.Glob)
+			patterns[i].Glob = cmp.Or(name, p.Glob) // the agent rejects one outside
+		}
 	}
 	outputs.Clear(t)
 	outputs.Add(t, patterns)

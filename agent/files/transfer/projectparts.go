@@ -2,7 +2,9 @@ package transfer
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"runtime"
 	"sync/atomic"
 
 	"github.com/scagent/scagent/agent/files/projectdir"
@@ -66,4 +68,12 @@ func (p *Packer) sendPart(ctx context.Context, u upload) error {
 	}
 	u.part.SetHash(u.To.Blob)
 	return nil
+}
+
+// Umask returns tasks.Project.Umask for this process.
+func Umask() string {
+	if runtime.GOOS == "windows" {
+		return ""
+	}
+	return fmt.Sprintf("%03o", uint32(umask))
 }

@@ -232,9 +232,18 @@ func (d *demo) command(ctx context.Context, line string, status int, want string
 		return c, func() { stop() }
 	}
 
-	if result, err := os.Open(filepath.Join(d.dir, "out.txt")); err == nil {
-		defer result.Close()
-		e.Stdin = result
+	e.Stdin = strings.NewReader("")
+	if result, err := os.ReadFile(filepath.Join(d.dir, "out.txt")); err == nil {
+		e.Stdin = bytes.NewReader(result)
+	}
+
+	if strings.Contains(line, "-project") {
+		leave, err := enterProject(d.dir)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		line = strings.Replace(line, "-project", "-project -q", 1) // the cluster has no secret, but listens only on this host
 	}
 
 	args := lists.Map(shellwords.Split(line), func(word string) string { return strings.ReplaceAll(word, "DIR", d.dir) })

@@ -27,6 +27,20 @@ func writeTexts(dir string, files map[string]string) error {
 	return nil
 }
 
+// enterProject makes a small project below a directory the current directory.
+func enterProject(parent string) (leave func(), _ error) {
+	dir := filepath.Join(parent, "project")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	if err := writeTexts(dir, map[string]string{"page.txt": "a page\n"}); err != nil {
+		return nil, err
+	}
+
+	before, _ := os.Getwd() // it may have been removed
+	return func() { os.Chdir(before) }, os.Chdir(dir)
+}
+
 // makeRepository makes the git repository of the demo in a directory, with a tag for each of two versions.
 func makeRepository(ctx context.Context, parent string) error {
 	dir := filepath.Join(parent, "repository")

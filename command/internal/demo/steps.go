@@ -26,6 +26,15 @@ func stepsOn(goos string) []step {
 		{"wait for the workers", `submit -dry-run -expect 3 -all -func demo.words '"x"'`, 0, `NAME .*\nw1 +yes .*\nw2 +yes .*\nw3 +yes .*`},
 		{"list the members", `members`, 0, `(?s)NAME.*master.*tracker.*w1.*w2.*w3.*`},
 		{
+			what: "a line runs in copies of my directory",
+			line: `map -project -shell ` + bySystem(`'cp page.txt {}.txt'`, `'copy page.txt {}.txt >nul'`) + ` ::: a b`,
+		},
+		{
+			what: "its files have come back, and travel with the next line",
+			line: `submit -project ` + bySystem(`ls`, `-shell 'dir /b'`),
+			want: `a.txt\nb.txt\npage.txt`,
+		},
+		{
 			what: "a command on any one worker",
 			line: `submit -shell ` + bySystem(`'echo hello from $SCAGENT_NODE'`, `'echo hello from %SCAGENT_NODE%'`),
 			want: `hello from w[123]`,

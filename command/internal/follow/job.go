@@ -195,9 +195,7 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 	}
 
 	if e.Result != nil && j.Files != nil {
-		j.Mu.Unlock()
-		end.Notes, end.Err = j.Files(ctx, e)
-		j.Mu.Lock()
+		end.Notes, end.Err = j.writeFiles(ctx, e)
 		j.Unwritten = cmp.Or(end.Err, j.Unwritten)
 	}
 	if j.Printer != nil {
@@ -218,6 +216,13 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 	if e.Result != nil {
 		j.hinter.result(j.Out, e.Result, j.HowToKeep)
 	}
+}
+
+// writeFiles calls Files without Mu.
+func (j *Job) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []string, err error) {
+	j.Mu.Unlock()
+	defer j.Mu.Lock()
+	return j.Files(ctx, e)
 }
 
 // countGap counts a task if the output of its last attempt lacks bytes.

@@ -39,7 +39,7 @@ func NewMissingFiles(e *cmdutil.Env, o *jobflags.Job, project *projectdir.Listin
 const maxTail = 2 << 10
 
 // missingFile matches the error messages of programs about a missing file.
-var missingFile = text.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent|not a git repository`)
+var missingFile = text.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent`)
 
 // Event records the end of a task's standard error.
 func (h *MissingFiles) Event(e *api.StreamEvent) {

@@ -36,6 +36,9 @@ func namedPaths(stderr string) (paths []string) {
 			dir := strings.ReplaceAll(module[1], ".", "/")
 			paths = append(paths, dir+".py", dir)
 		}
+		if strings.Contains(line, "not a git repository") {
+			paths = append(paths, ".git")
+		}
 		if lacksMakefile.MatchString(line) {
 			paths = append(paths, "Makefile")
 		} else if !missingFile.MatchString(line) {

@@ -49,7 +49,7 @@ func (o *Job) checkProject() error {
 	case !o.HasProject() && o.Flags.IsSet("project-max"):
 		return errors.New("-project-max needs -project; without a project, leave it out")
 	case !o.HasProject():
-		return nil
+		return o.outsideErr
 	case o.projectMax <= 0:
 		return errors.New("-project-max is 0; want a size such as 10GiB")
 	}

@@ -2,6 +2,7 @@ package jobflags
 
 import (
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 
@@ -17,10 +18,13 @@ type Results struct {
 	OutDir   string
 
 	checkpoint checkpointOptions
+	outsideErr error // of a pattern that leaves the current directory
 }
 
 // ErrOutDirAlone is the error of a job with -out-dir and no outputs.
 var ErrOutDirAlone = errors.New("-out-dir needs -out, which selects the files to bring back")
+
+var outputFlags = [...]string{outputs.Plain: "out", outputs.Always: "out-always", outputs.Temp: "out-temp"}
 
 // outputAdder returns the function that reads a value of the flag for a mode.
 func (o *Results) outputAdder(mode outputs.Mode) func(string) error {
@@ -33,7 +37,14 @@ func (o *Results) outputAdder(mode outputs.Mode) func(string) error {
 		} else {
 			o.Outputs = append(o.Outputs, glob)
 		}
-		return tasks.CheckRemotePath(value)
+
+		// A later flag may name a project in which the path lies.
+		err := tasks.CheckRemotePath(value)
+		if err != nil && !StaysInside(value) {
+			o.outsideErr = fmt.Errorf("-%s is %q; %w", outputFlags[mode], tasks.Shorten(value, 80), err)
+			return nil
+		}
+		return err
 	}
 }
 

@@ -16,6 +16,10 @@ func (o *Job) SharedPart(note func(string)) (taskbuild.Shared, error) {
 
 // SharedWith is SharedPart for a task that has its program, and may have other fields from the file of -task.
 func (o *Job) SharedWith(t tasks.Task, note func(string)) (none taskbuild.Shared, _ error) {
+	if o.outsideErr != nil && !o.HasProject() { // with -colsep, map reads these flags after CheckRest
+		return none, o.outsideErr
+	}
+
 	o.setEnvironment(&t)
 	o.setCheckpoint(&t)
 	o.setOutputs(&t)

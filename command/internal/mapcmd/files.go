@@ -274,7 +274,7 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input) error {
 	var own outputs.List
 	for r, in := range jobflags.EachFile(p.results, in) {
 		pattern := filepath.ToSlash(r.From.Fill(in, jobflags.PatternQuoter.Replace))
-		if err := tasks.CheckRemotePath(pattern); err != nil {
+		if err := tasks.CheckRemotePath(pattern); err != nil && !r.InProject {
 			if name := r.From.Fill(in, asIs); !jobflags.StaysInside(name) {
 				return p.outsideError(resultFlag(r), name)
 			}

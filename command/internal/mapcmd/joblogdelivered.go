@@ -17,6 +17,10 @@ func readDelivered(o *mapOptions, p *tasks.Project) (map[int]string, error) {
 	if p == nil {
 		return nil, nil
 	}
+	if !o.DryRun {
+		inplace.NoteRun(p)
+	}
+
 	if resumes := (o.resume || o.resumeFailed) && isRegular(o.joblog); !resumes {
 		inplace.ForgetRows(p)
 		return nil, nil

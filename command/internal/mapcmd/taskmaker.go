@@ -130,9 +130,9 @@ func (m *taskMaker) outline(job *openJob) (*tasks.Task, error) {
 	return item.Task, item.Task.Validate()
 }
 
-// checkFiles rejects a task that its own files have made invalid. The agent would end the whole batch for it.
+// checkFiles rejects a task that its own files or paths have made invalid. The agent would end the whole batch for it.
 func (m *taskMaker) checkFiles(t *tasks.Task) error {
-	if len(m.o.each.files) == 0 {
+	if len(m.o.each.files) == 0 && t.Project == nil {
 		return nil
 	}
 	return t.Validate()

@@ -70,6 +70,8 @@ func (r *retrier) checkPlace(j *retried, p *tasks.Project) error {
 		return fmt.Errorf("%s has no project; submit it again with -project, or send single files with -in", j.id.Short())
 	case p == nil || !r.o.sendsProject && !namesFiles:
 		return nil
+	case r.o.sendsProject && inplace.HasLaterRun(p):
+		return fmt.Errorf("a later map has used the -joblog of %s, so a task could change its files twice; repeat that map with -resume-failed", j.id.Short())
 	}
 
 	here, err := projectdir.Locate(".", p.Path)

@@ -18,6 +18,9 @@ type Project struct {
 	// Paths are absolute and clean. They need not exist.
 	Paths []string
 
+	// Umask is that of the programs, in octal. Any other text changes nothing.
+	Umask string
+
 	// Private has files and directories of the host that a path must neither contain nor lie in.
 	Private []string
 }

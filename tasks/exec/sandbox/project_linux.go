@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -59,7 +60,12 @@ func (o *order) showProject() error {
 	if p == nil {
 		return nil
 	}
-	defer unix.Umask(unix.Umask(0))
+
+	umask := unix.Umask(0)
+	if own, err := strconv.ParseUint(p.Umask, 8, 9); err == nil {
+		umask = int(own)
+	}
+	defer unix.Umask(umask)
 
 	// The directory above it belongs to the task's user, who could have put a link there.
 	source, err := os.OpenFile(path.Join(o.Box.Inside(), p.Sub), unix.O_PATH|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)

@@ -258,7 +258,7 @@ func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
 // has failed. A program that failed keeps its own failure.
 func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
 	d.hasFailed = kept.IsFailure(out.Code)
-	if !d.isOfSetup() {
+	if a.Task.Project == nil || d.baseline != nil { // neither a setup nor a resident process returns changes
 		collectInto(ctx, a, out, d.Collect)
 	}
 }

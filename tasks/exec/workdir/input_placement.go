@@ -54,8 +54,9 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 	parts, inputs := project.Divide(a.Task)
 	var taken coverage
-	if len(parts) > 0 {
+	if a.Task.Project != nil {
 		taken = coverage{}
+		d.covered = taken
 	}
 
 	var returning []string

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -45,13 +46,14 @@ func TestCauseNamesFirstDiscardedFile(t *testing.T) {
 	}{
 		"first by name":       {files: "c b a/a", want: "b"},
 		"in a new directory":  {files: "a/b/c", want: "a/b/c"},
-		"beside an input":     {task: withInputs("a/%d", 2), files: "a/0 a/1.gz", want: "a/1.gz"},
+		"beside an input":     {task: withInputs("a/%d", 2), files: "a/1.gz", want: "a/1.gz"},
+		"a changed input":     {task: tasks.Task{Inputs: []tasks.Input{{Name: "a", ModTime: time.Unix(1, 0)}}}, files: "a", want: "a"},
 		"beside a large tree": {task: withInputs("a/%d", maxListedEntries+9), files: "b/c", want: "b/c"},
 		"many inputs":         {task: withInputs("%d", maxListedEntries+9)},
 		"many directories":    {task: withInputs("%d/a", maxListedDirs+9)},
 		"byproducts":          {files: ".tmp/a .cache/a a/__pycache__/b"},
 		"own home":            {task: tasks.Task{OwnHome: true}, files: "../a"},
-		"with output":         {files: "a", out: tasks.Outcome{StdoutBytes: 1}},
+		"with output":         {files: "a", out: tasks.Outcome{StdoutBytes: 1}, want: "a"},
 		"failed":              {files: "a", out: tasks.Outcome{Code: tasks.Exit}},
 	} {
 		if got := causeAfter(t, c.task, c.files, "", c.out).DiscardedFile; got != c.want {

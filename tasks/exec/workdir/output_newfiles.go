@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // New files are found by their names, and changed ones by their sizes and times. Only the top of a tree is read, so its size does
@@ -149,5 +150,5 @@ func (w *topWalk) next() (dir string, entries []fs.DirEntry, isWhole bool) {
 
 // isByproduct reports whether an entry is unlikely to be a result. Hidden names include TMPDIR and the caches in HOME.
 func isByproduct(name string) bool {
-	return strings.HasPrefix(name, ".") || name == bytecodeCache
+	return strings.HasPrefix(name, ".") || name == project.BytecodeCache
 }

@@ -3,7 +3,6 @@ package workdir
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path"
 	"path/filepath"
 	"strings"
@@ -11,42 +10,24 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
-	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // runInProject is Run for a task with a Project. The later steps get a task whose Project has no Path if this worker
 // cannot show that.
 func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
-	lack := cfg.Projects.whyNotShown(a.Task)
-	if lack != nil && project.NeedsPath(a.Task) {
-		err := fmt.Errorf("%w; the task names this path, so give it relative paths", lack)
-		return process.Failure(ctx, process.MountFailure((&sandbox.HostDir{Name: a.Task.Project.Path}).Failure(err)))
-	}
+	return cfg.Projects.CheckPath(ctx, a.Task, func(isShown bool) tasks.Outcome {
+		release, err := holdSentTrees(ctx, a)
+		if err != nil {
+			return unready(ctx, err)
+		}
+		defer release()
 
-	release, err := holdSentTrees(ctx, a)
-	if err != nil {
-		return unready(ctx, err)
-	}
-	defer release()
-
-	own := forProject(a, lack == nil)
-	var out tasks.Outcome
-	if hasEnvironment(a.Task) {
-		out = runInEnvironment(ctx, cfg, own, do)
-	} else {
-		out = RunIn(ctx, cfg, own, View{Sub: ProjectName}, do)
-	}
-
-	if out.Cause.Is(tasks.CauseNoMount) {
-		cfg.Projects.forget()
-	}
-	if lack != nil {
-		cause := out.Cause.OrZero()
-		cause.NoProjectPath = lack.Error()
-		out.Cause = &cause
-	}
-	return out
+		if hasEnvironment(a.Task) {
+			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
+		}
+		return RunIn(ctx, cfg, forProject(a, isShown), View{Sub: ProjectName}, do)
+	})
 }
 
 func forProject(a *tasks.Attempt, isShown bool) *tasks.Attempt {
@@ -85,11 +66,13 @@ func (d *Dir) enterProject(t *tasks.Task, s *process.Spec) error {
 
 	if ShowsProject(t) {
 		s.Box = &sandbox.Box{Dir: d.view.Shown}
-		s.Box.Project = &sandbox.Project{Copy: d.base, Sub: d.view.Sub, Paths: p.Paths(), Private: d.cfg.Projects.private}
+		s.Box.Project = &sandbox.Project{Copy: d.base, Sub: d.view.Sub, Paths: p.Paths(), Umask: p.Umask, Private: d.cfg.Projects.private}
 	}
 	if d.isOfSetup() {
 		return nil
 	}
+
+	d.parts = partsOf(t)
 
 	var err error
 	if d.baseline, err = d.recordProject(p); err != nil {

@@ -16,7 +16,7 @@ import (
 // projectCollector turns the changes in a project into the items and the formers of a collector.
 type projectCollector struct {
 	*collector
-	baseline *projectBaseline
+	baseline projectBaseline
 
 	kinds   map[string]changes.Kind
 	removed []string // those that return
@@ -154,6 +154,9 @@ func (p *projectCollector) listFormers() {
 	add := func(sent *sentEntry, isRemoved bool) {
 		sent.Removed = isRemoved
 		p.formers = append(p.formers, &sent.Former)
+		if sent.covered != nil {
+			p.formers = append(p.formers, sent.covered)
+		}
 	}
 
 	for _, name := range p.removed {

@@ -68,32 +68,38 @@ func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *tree.Unpacke
 		}
 		budget.EnsureFree(ctx, missingBytes)
 
-		r, err := openContent(ctx, a, part, projectContents)
-		if err != nil {
+		if err := unpackPart(ctx, a, u, part); err != nil {
 			return err
-		}
-		err = u.Unpack(ctx, r, ".")
-		r.Close()
-		if err != nil {
-			return cmp.Or(context.Cause(ctx), treeError(err))
 		}
 	}
 	return nil
+}
+
+func unpackPart(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, part *tasks.Content) error {
+	r, err := openContent(ctx, a, part, projectContents)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+
+	err = u.Unpack(ctx, r, ".")
+	return cmp.Or(context.Cause(ctx), treeError(err))
+}
+
+func listPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content, sub string) (*laidout.List, error) {
+	r, err := openContent(ctx, a, part, projectContents)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return laidout.ListTree(ctx, r, part, sub)
 }
 
 // listParts reads the entries of the parts that no earlier attempt has listed.
 func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *tasks.Attempt) error {
 	parts, _ := project.Divide(a.Task)
 	for _, part := range parts {
-		read := func() (*laidout.List, error) {
-			r, err := openContent(ctx, a, part, projectContents)
-			if err != nil {
-				return nil, err
-			}
-			defer r.Close()
-			return laidout.ListTree(ctx, r, part, l.sub)
-		}
-
+		read := func() (*laidout.List, error) { return listPart(ctx, a, part, l.sub) }
 		list, err := c.Layouts.List(job, fmt.Sprint(laidout.ContentOf(part), "/", l.sub), read)
 		if err != nil {
 			return err

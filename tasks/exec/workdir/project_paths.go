@@ -1,7 +1,9 @@
 package workdir
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"runtime"
 	"sync"
@@ -11,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
@@ -46,6 +49,28 @@ func NewProjects(root string, u *process.User, private []string) *Projects {
 		timesShowWrites: sync.OnceValue(func() bool { return changes.TimesShowWrites(root) }),
 		probes:          map[[2]string]pathProbe{},
 	}
+}
+
+// CheckPath calls run, unless a task needs the path of its project, and this worker cannot show that. The outcome says why the
+// path was not shown.
+func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(isShown bool) tasks.Outcome) tasks.Outcome {
+	lack := ps.whyNotShown(t)
+	if lack != nil && project.NeedsPath(t) {
+		err := fmt.Errorf("%w; the task names this path, so give it relative paths", lack)
+		return process.Failure(ctx, process.MountFailure((&sandbox.HostDir{Name: t.Project.Path}).Failure(err)))
+	}
+
+	out := run(lack == nil)
+	if out.Cause.Is(tasks.CauseNoMount) {
+		ps.forget()
+	}
+
+	if lack != nil {
+		cause := out.Cause.OrZero()
+		cause.NoProjectPath = lack.Error()
+		out.Cause = &cause
+	}
+	return out
 }
 
 // whyNotShown returns why a task cannot see its project at the submitter's path, or nil.

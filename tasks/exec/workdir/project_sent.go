@@ -22,7 +22,21 @@ func sentLayers(t *tasks.Task) []*tasks.Task {
 	if t.Setup == nil {
 		return []*tasks.Task{t}
 	}
-	return []*tasks.Task{t, {Project: t.Project, Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}}
+
+	setup := &tasks.Task{Project: t.Project, Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}
+	if slices.ContainsFunc(t.Inputs, project.IsPart) { // a call has a newer state than its setup
+		_, setup.Inputs = project.Divide(setup)
+	}
+	return []*tasks.Task{t, setup}
+}
+
+// partsOf returns the parts that a task has, by itself or through its setup.
+func partsOf(t *tasks.Task) (all []*tasks.Content) {
+	for _, layer := range sentLayers(t) {
+		parts, _ := project.Divide(layer)
+		all = append(all, parts...)
+	}
+	return all
 }
 
 // holdSentTrees keeps the trees of an attempt in the cache. Its end needs them, and the master may be away by then.
@@ -57,13 +71,14 @@ func holdSentTrees(ctx context.Context, a *tasks.Attempt) (release func(), _ err
 type sentEntry struct {
 	tree.Former
 	modTime time.Time
+	covered *tree.Former // the file of the project below a further input, or nil
 }
 
 // sentSearch finds entries in the contents of a task. It hashes only these, and reads only the parts that may have them.
 type sentSearch struct {
 	ctx    context.Context
 	a      *tasks.Attempt
-	wanted map[string]bool // not found yet
+	wanted map[string]bool // not found in the parts yet
 	found  map[string]*sentEntry
 }
 
@@ -89,8 +104,15 @@ func findSent(ctx context.Context, a *tasks.Attempt, names []string) (map[string
 }
 
 func (s *sentSearch) add(e *sentEntry) {
-	s.found[e.Name] = e
-	delete(s.wanted, e.Name)
+	if above := s.found[e.Name]; above == nil {
+		s.found[e.Name] = e
+	} else if !e.Added {
+		above.covered = &e.Former
+	}
+
+	if !e.Added {
+		delete(s.wanted, e.Name)
+	}
 }
 
 func (s *sentSearch) searchInputs(inputs []tasks.Input) {
@@ -104,7 +126,7 @@ func (s *sentSearch) searchInputs(inputs []tasks.Input) {
 		if f.Mode.IsRegular() {
 			f.Sum = fmt.Sprintf("%x", digest.OfContent(&in.Content))
 		}
-		s.add(&sentEntry{f, in.ModTime})
+		s.add(&sentEntry{Former: f, modTime: in.ModTime})
 	}
 }
 
@@ -135,6 +157,7 @@ func (s *sentSearch) searchTree(packed *tasks.Content) error {
 		if firsts[first] != nil {
 			link := *firsts[first]
 			link.Name = name
+			link.covered = nil
 			s.add(&link)
 		}
 	}
@@ -176,7 +199,7 @@ func (s *sentSearch) searchPart(part *tasks.Content, last string) error {
 }
 
 func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (err error) {
-	if !s.wanted[e.Name] {
+	if !s.wanted[e.Name] || e.Apart {
 		return nil
 	}
 
@@ -184,7 +207,7 @@ func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (e
 	if e.Mode.IsRegular() {
 		f.Sum, err = tree.SumOf(r.File(e))
 	}
-	s.add(&sentEntry{f, e.ModTime})
+	s.add(&sentEntry{Former: f, modTime: e.ModTime})
 	return err
 }
 

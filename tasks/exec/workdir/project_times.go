@@ -72,7 +72,7 @@ func (c *collector) rankWrittenItems() {
 
 	var written []time.Time
 	for _, it := range c.items {
-		if st, err := c.stat(it.name); err == nil && !st.ModTime().Before(c.dir.baseline.began) {
+		if st, err := c.stat(it.name); err == nil && !st.ModTime().Before(c.dir.baseline.time()) {
 			written = append(written, st.ModTime())
 		}
 	}

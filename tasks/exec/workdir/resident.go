@@ -50,8 +50,9 @@ type Resident struct {
 	work *os.Root // the work directory, as the process sees it
 
 	baseline *baseline
-	placed   placedInputs // of the current call
-	spoiled  error        // see CleanForNextCall
+	project  *residentProject // may be nil
+	placed   placedInputs     // of the current call
+	spoiled  error            // see CleanForNextCall
 	parts    partCopies
 	linked   []io.Closer // the cached files to which the current call has links
 
@@ -75,6 +76,12 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 		areas = append(areas, &area{stored: tmp, seen: tmp})
 	}
 
+	ofProject := &area{stored: d.path, seen: d.path, parts: home.parts, unsettled: map[*knownDir]bool{}}
+	if d.baseline != nil {
+		home.apart = d.sub()
+		areas = append(areas, ofProject)
+	}
+
 	b, err := newBaseline(areas)
 	if err != nil {
 		return nil, internal("work directory", err)
@@ -87,7 +94,15 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 	}
 
 	r := &Resident{dir: d, spec: s, work: work, baseline: b, parts: home.parts}
-	home.discard = r.discard
+	if d.baseline == nil {
+		home.discard = r.discard
+		return r, nil
+	}
+
+	if r.project, err = newResidentProject(d, b, ofProject); err != nil {
+		r.Close()
+		return nil, internal("work directory", err)
+	}
 	return r, nil
 }
 
@@ -101,6 +116,13 @@ func (r *Resident) Close() {
 // Place adds the own inputs of a call, see Dir.Place. They replace files of the same names. inTree says that the task's tree
 // has some of them.
 func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
+	if r.project != nil {
+		return r.placeInProject(ctx, a, inTree)
+	}
+	return r.place(ctx, a, inTree)
+}
+
+func (r *Resident) place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
 	r.placed = nil
 	r.call = a.Task
 	r.removeOtherParts(a.Task)
@@ -170,6 +192,14 @@ func openAsAgent(open opener) opener {
 // CollectInto is Dir.CollectInto for a call. It collects copies, because the process may still have the files open, and
 // later calls need those that are shared.
 func (r *Resident) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+	if r.project != nil {
+		collectInto(ctx, a, out, r.collectProject)
+		if out.Code == tasks.OK {
+			r.project.ofLoad = nil
+		}
+		return
+	}
+
 	if out.Code == tasks.OK {
 		a = r.withResultFile(a)
 	}
@@ -198,6 +228,10 @@ func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, er
 	maps.Copy(copies.placed, r.dir.placed)
 	maps.Copy(copies.placed, r.placed)
 
+	if a.Task.Project != nil {
+		copies.view.View = View{Shown: r.dir.view.Shown, Sub: r.dir.view.Sub}
+		copies.baseline = r.project.watch
+	}
 	return copies.Collect(ctx, a)
 }
 
@@ -220,6 +254,9 @@ func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) erro
 	if opaque.IsPackageFile(t.Callee.File) {
 		c.omitted = t.Callee.File
 	}
+	if t.Project != nil {
+		r.project.selectChanges(c)
+	}
 	return asUser(user, func() error { return c.copyRoot(r.work) })
 }
 
@@ -231,14 +268,25 @@ func (r *Resident) Reset() error {
 	if r.spoiled != nil {
 		return r.spoiled
 	}
+	if r.project != nil {
+		if err := r.undoChanges(); err != nil {
+			return err
+		}
+	}
 	return r.baseline.restore()
 }
 
 // CleanForNextCall is Reset within a group of calls without own inputs. It returns false if the group must end, as for
-// the file of a result.
+// the file of a result, or for a change in a project.
 func (r *Resident) CleanForNextCall() bool {
 	if _, err := r.work.Lstat(opaque.ResultName); err == nil {
 		return false
+	}
+
+	if r.project != nil {
+		if found, err := r.project.results(); err != nil || len(found) > 0 {
+			return false
+		}
 	}
 
 	r.spoiled = r.Reset()

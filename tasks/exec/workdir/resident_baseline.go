@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-)
 
-// bytecodeCache is written by Python whenever it imports a module for the first time. It is not a file of a call.
-const bytecodeCache = "__pycache__"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/changes"
+)
 
 // area is a tree of files in which a resident process writes.
 type area struct {
@@ -18,6 +18,11 @@ type area struct {
 	lower  []string // the other layers of an overlay
 
 	storedRoot, seenRoot *os.Root
+
+	apart string // a directory that another area has; may be empty
+
+	// unsettled is set for a project, which restore leaves alone. It has the directories that may have changed.
+	unsettled map[*knownDir]bool
 
 	parts partCopies // which the Resident manages
 
@@ -36,6 +41,10 @@ type entryState struct {
 	mode     fs.FileMode
 	size     int64
 	modified int64
+
+	// Only a project has these.
+	changed int64
+	inode   uint64
 }
 
 func entryStateOf(st fs.FileInfo) entryState {
@@ -45,12 +54,23 @@ func entryStateOf(st fs.FileInfo) entryState {
 	return entryState{mode: st.Mode(), size: st.Size(), modified: st.ModTime().UnixNano()}
 }
 
+func (a *area) stateOf(st fs.FileInfo) entryState {
+	state := entryStateOf(st)
+	if a.unsettled != nil {
+		stamp := changes.StampOf(st)
+		state.changed = stamp.Changed
+		state.inode = stamp.Inode
+	}
+	return state
+}
+
 // baseline is the state of the files of a resident process before its first call.
 type baseline struct {
 	areas    []*area
 	dirs     []*knownDir // those nearer to the top come first
 	notifier *notifier
 
+	pending   []*knownDir // restore must compare these
 	unwatched []*knownDir // the notifier reports no changes of these
 }
 
@@ -79,7 +99,7 @@ func (b *baseline) record() (err error) {
 		files, _ := dir.list() // after an error, a comparison fails too
 
 		for _, st := range files {
-			dir.entries[st.Name()] = entryStateOf(st)
+			dir.entries[st.Name()] = dir.area.stateOf(st)
 			if st.IsDir() {
 				b.add(dir.area, filepath.Join(dir.name, st.Name()))
 			}
@@ -119,18 +139,42 @@ func (dir *knownDir) list() ([]fs.FileInfo, error) {
 	files, err := f.Readdir(-1)
 	return slices.DeleteFunc(files, func(st fs.FileInfo) bool {
 		_, isPart := dir.area.parts[st.Name()]
-		return isPart || st.Name() == bytecodeCache
+		isApart := dir.name == "." && st.Name() == dir.area.apart
+		return isPart || isApart || st.Name() == project.BytecodeCache
 	}), err
 }
 
 // restore removes the files that are not in the baseline. It fails if another file has changed.
 // It compares each directory that is not known to be unchanged.
 func (b *baseline) restore() error {
+	b.poll()
+
+	dirs := b.pending
+	b.pending = nil
+	return b.restoreDirs(dirs)
+}
+
+// poll notes the directories that may have changed since its last call.
+func (b *baseline) poll() {
 	changed, known := b.notifier.changed()
+	changed = append(changed, b.unwatched...)
 	if !known {
-		return b.restoreDirs(b.dirs)
+		changed = b.dirs
 	}
-	return b.restoreDirs(append(changed, b.unwatched...))
+
+	for _, dir := range changed {
+		if dir.area.unsettled != nil {
+			dir.area.unsettled[dir] = true
+		} else {
+			b.pending = append(b.pending, dir)
+		}
+	}
+}
+
+// drop forgets the directories that are gone.
+func (b *baseline) drop(isGone func(*knownDir) bool) {
+	b.dirs = slices.DeleteFunc(b.dirs, isGone)
+	b.unwatched = slices.DeleteFunc(b.unwatched, isGone)
 }
 
 func (b *baseline) restoreDirs(dirs []*knownDir) error {

@@ -16,6 +16,7 @@ const (
 
 	// nameLengthOffset is the position of unix.InotifyEvent.Len. The event begins with the number of its watch.
 	nameLengthOffset = 12
+	maskOffset       = 4
 )
 
 // notifier learns from inotify(7) which directories have changed. That takes one system call if none has.
@@ -72,6 +73,9 @@ func (n *notifier) changed() (dirs []*knownDir, known bool) {
 		for events := n.buffer[:size]; len(events) > 0; {
 			watch := int32(binary.NativeEndian.Uint32(events))
 			changed[n.dirs[int(watch)]] = true
+			if mask := binary.NativeEndian.Uint32(events[maskOffset:]); mask&unix.IN_IGNORED != 0 { // its directory is gone
+				delete(n.dirs, int(watch))
+			}
 			events = events[unix.SizeofInotifyEvent+binary.NativeEndian.Uint32(events[nameLengthOffset:]):]
 		}
 	}

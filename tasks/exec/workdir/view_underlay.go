@@ -67,8 +67,6 @@ func openBelow(dir string) (*os.Root, error) {
 
 // match finds the prepared files that match the patterns.
 func (c *underlay) match(from *os.Root) {
-	c.matched = map[string]bool{}
-	c.above = map[string]bool{}
 
 	glob := tree.Glob{
 		Stat: func(name string) (fs.FileInfo, error) { return from.Lstat(filepath.FromSlash(name)) },
@@ -78,15 +76,33 @@ func (c *underlay) match(from *os.Root) {
 				return nil
 			}
 
-			c.matched[name] = true
-			for dir := path.Dir(name); dir != "." && !c.above[dir]; dir = path.Dir(dir) {
-				c.above[dir] = true
-			}
+			c.addMatch(name)
 			return c.ctx.Err()
 		},
 	}
 	for _, pattern := range c.patterns {
 		glob.Match(pattern) // an error: the collector reports it
+	}
+}
+
+// addMatch selects an entry with all below it.
+func (c *underlay) addMatch(name string) {
+	if c.matched == nil {
+		c.matched = map[string]bool{}
+	}
+
+	c.matched[name] = true
+	c.addDir(path.Dir(name))
+}
+
+// addDir selects a directory without its entries.
+func (c *underlay) addDir(dir string) {
+	if c.above == nil {
+		c.above = map[string]bool{}
+	}
+
+	for ; dir != "." && !c.above[dir]; dir = path.Dir(dir) {
+		c.above[dir] = true
 	}
 }
 

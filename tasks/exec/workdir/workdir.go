@@ -30,7 +30,9 @@ type Dir struct {
 	carrier  *carrier         // of a task with a checkpoint, or nil
 	placed   placedInputs     // by Place
 	layout   *layout          // may be nil
-	baseline *projectBaseline // nil: the directory returns no changes
+	covered  coverage         // by Place, in a project
+	parts    []*tasks.Content // of the project that it began with
+	baseline projectBaseline  // nil: the directory returns no changes
 	view     *view            // of RunIn, or nil
 	ofCall   bool             // it receives the own inputs of a call, while a process runs in it; see Resident
 

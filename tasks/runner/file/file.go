@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/project"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -33,6 +35,10 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	}
 
 	name := baseName(t.Name)
+	if t.Project != nil && t.Name != "" { // it has its place in the project
+		name = t.Name
+	}
+
 	args, err := words(t.Args)
 	if err == nil && t.Content == nil {
 		err = errors.New("the task has no file: its content is missing")
@@ -41,20 +47,12 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		return process.Failure(ctx, process.BadInput("%v", err))
 	}
 
-	t.Inputs = append(slices.Clip(t.Inputs), tasks.Input{Name: path.Join(startOf(&t), name), Mode: 0o700, Content: *t.Content})
+	t.Inputs = append(slices.Clip(t.Inputs), tasks.Input{Name: name, Mode: 0o700, Content: *t.Content})
 	at := *a
 	at.Task = &t
 	return workdir.Run(ctx, &r.cfg, &at, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		return run(ctx, &at, name, args, d, s)
 	})
-}
-
-// startOf returns the directory of the file in the work directory.
-func startOf(t *tasks.Task) string {
-	if t.Project == nil {
-		return ""
-	}
-	return t.Project.Start
 }
 
 // run runs the file, which is in d.
@@ -72,6 +70,10 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	}
 
 	at := "./" + name // relative, so that messages of the program are the same on every worker
+	if start := project.StartOf(t); start != "" {
+		below, _ := filepath.Rel(start, name) // both are local
+		at = "./" + filepath.ToSlash(below)
+	}
 	if t.Dir != "" {
 		at = filepath.Join(d.Path(), name)
 	}
@@ -79,7 +81,7 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	var entrypoint []string
 	if t.Entrypoint { // the program starts in the image's WORKDIR
 		entrypoint = s.Argv
-		at = path.Join(d.Shown(), startOf(t), name)
+		at = path.Join(d.Shown(), name)
 	}
 
 	argv = onSystem(runtime.GOOS, name, argv, isInstalled)

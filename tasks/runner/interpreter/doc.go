@@ -10,6 +10,8 @@
 // removed after it, see workdir.Resident. In an image that covers /task and /tmp. Variables of the module, threads and child
 // processes last as long as the process. Directories that inotify does not watch are compared after each call.
 //
+// With a project, a process serves one run. It outlasts changes to the project's files, which return and are then undone.
+//
 // # Loops
 //
 // The interpreter reads loop.py or loop.cjs from its standard input, which is empty afterwards. The loop speaks the frames

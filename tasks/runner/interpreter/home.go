@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/scagent/scagent/tasks/project"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/environment"
@@ -112,6 +114,9 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t.KeepFailed = 0
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return workdir.IsOwnInput(t.Callee, in.Name) })
 
+	if t.Setup != nil && slices.ContainsFunc(t.Setup.Inputs, project.IsPart) { // the first call updates these
+		_, t.Inputs = project.Divide(&t)
+	}
 	t.Env = maps.Clone(t.Env)
 	maps.DeleteFunc(t.Env, func(name, _ string) bool { return isOwnVariable(&t, name) })
 

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/processor"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
@@ -33,8 +34,14 @@ func (r *Runner) keyOf(ctx context.Context, a *tasks.Attempt) (_ string, ownInTr
 	k.addVariables(t.Env, t.Callee.OwnEnv)
 	k.addEnvironment(a)
 
-	for i := range t.Inputs {
-		if in := &t.Inputs[i]; !workdir.IsOwnInput(t.Callee, in.Name) {
+	// The parts of a project may change while a process lives. A later job must not see what it has read from them.
+	if p := t.Project; p != nil {
+		k.addTexts("project", a.Run.String(), p.Path, p.Alias, p.Start)
+	}
+
+	_, inputs := project.Divide(t)
+	for i := range inputs {
+		if in := &inputs[i]; !workdir.IsOwnInput(t.Callee, in.Name) {
 			k.addInput(in)
 		}
 	}

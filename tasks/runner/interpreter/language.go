@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/project"
 )
 
 var (
@@ -67,8 +68,8 @@ func pythons(t *tasks.Task, h *home) []string {
 		installed = []string{"python", "py"}
 	}
 
-	if t.Setup != nil && h.dir.Has(h.spec, inVenv) {
-		activate(h.spec, filepath.Join(h.dir.Shown(), filepath.Dir(inVenv)))
+	if found := filepath.Join(project.StartOf(t), inVenv); t.Setup != nil && h.dir.Has(h.spec, found) {
+		activate(h.spec, filepath.Join(h.dir.Shown(), filepath.Dir(found)))
 		return []string{inVenv}
 	}
 

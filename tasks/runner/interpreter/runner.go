@@ -29,7 +29,14 @@ func New(cfg workdir.Config, processes *children.Pool, repositories *git.Runner)
 }
 
 // Run runs the attempt. It returns when the function has returned, or its process has ended.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
+func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	if a.Task.Project == nil {
+		return r.run(ctx, a)
+	}
+	return r.cfg.Projects.CheckPath(ctx, a.Task, func(bool) tasks.Outcome { return r.run(ctx, a) })
+}
+
+func (r *Runner) run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
 	a = withSeparableInputs(a)
 	input, err := encodeCall(a)
 	if err != nil {
@@ -79,7 +86,13 @@ func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*ch
 		return r.start(ctx, a, key)
 	}
 
-	w.Home.(*home).workFor(a)
+	h := w.Home.(*home)
+	if err := h.files.UpdateProject(ctx, a); err != nil { // as in a read-only directory; a new process gets a new one
+		w.End()
+		return r.start(ctx, a, key)
+	}
+
+	h.workFor(a)
 	if a.Preparing != nil {
 		a.Preparing("")
 	}

@@ -36,7 +36,10 @@ func (r *Runner) start(ctx context.Context, a *tasks.Attempt, key string) (*chil
 	w.Home = h
 
 	var err error
-	if h.files, err = h.dir.Settle(h.spec); err != nil {
+	if h.files, err = h.dir.Settle(h.spec); err == nil {
+		err = h.files.UpdateProject(ctx, a)
+	}
+	if err != nil {
 		w.End()
 		return nil, process.Failure(ctx, err)
 	}

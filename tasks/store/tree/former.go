@@ -10,7 +10,8 @@ import (
 	"syscall"
 )
 
-// Former is a sent entry that a task has replaced or removed, see package project. Readers up to release 6 show it as a note.
+// Former is a sent entry that a task has replaced or removed, see package project. If a further input has covered a
+// file of the project, a second Former with the same name describes that file.
 type Former struct {
 	Name string
 	Mode fs.FileMode
@@ -27,27 +28,28 @@ const (
 	formerRemoved  Change = 4
 )
 
+// nameOfFormer appears in the error with which readers up to release 6 reject the mode of a Former. They would replace edited files.
+const nameOfFormer = "-project needs release 7"
+
 // Former adds the earlier state of an entry.
 func (w *Writer) Former(f *Former) error {
-	h := &head{Name: f.Name, Mode: uint32(f.Mode), Size: f.Size, Target: f.Sum, Apart: f.Added}
+	h := &head{Name: nameOfFormer, Same: f.Name, Mode: uint32(f.Mode | fs.ModeIrregular), Size: f.Size, Target: f.Sum, Apart: f.Added}
 	h.Change = formerReplaced
-	h.Note = "it has changed " + f.Name
 	if f.Removed {
 		h.Change = formerRemoved
-		h.Note = "it has removed " + f.Name
 	}
 	return w.head(h)
 }
 
 // former returns the Former in a head, or nil.
 func (h *head) former() *Former {
-	if h.Note == "" || h.Change != formerReplaced && h.Change != formerRemoved {
+	if h.Change != formerReplaced && h.Change != formerRemoved {
 		return nil
 	}
 
 	return &Former{
-		Name:    h.Name,
-		Mode:    fs.FileMode(h.Mode) & (fs.ModeType | fs.ModePerm),
+		Name:    h.Same,
+		Mode:    fs.FileMode(h.Mode) & (fs.ModeDir | fs.ModeSymlink | fs.ModePerm),
 		Size:    h.Size,
 		Sum:     h.Target,
 		Removed: h.Change == formerRemoved,

@@ -26,10 +26,10 @@ const (
 
 // rows has the derived tasks in which each field is set.
 var rows = map[string]Derived{
-	"Kind":                             copies | CachedClone | Setup | ShippedCall,
-	"Name Packed Metadata FileValue":   copies | ShippedCall,
-	"Shell Env SecretEnv Mounts Grace": copies | Setup,
-	"Setup NoSubmodules":               copies | CachedClone,
+	"Kind":                           copies | CachedClone | Setup | ShippedCall,
+	"Name Packed Metadata FileValue": copies | ShippedCall,
+	"Shell Env SecretEnv Mounts Grace Project": copies | Setup,
+	"Setup NoSubmodules":                       copies | CachedClone,
 
 	"Args":        AroundClone | ShippedCall,
 	"KeepFailed":  AroundClone,

@@ -24,6 +24,11 @@ func setsVariableInFile(j *job) {
 	j.variables["COLOUR"] = "red"
 }
 
+func runsInProject(j *job) {
+	j.inProject = true
+	j.inputName = inputPath
+}
+
 func setsUp(j *job) { j.hasSetup = true }
 
 func setsUpFromRecipe(j *job) {
@@ -82,6 +87,7 @@ func sendsProject(omitted ...string) func(*job) {
 		for _, name := range omitted {
 			delete(j.sent, name)
 		}
+		j.omitted = omitted
 	}
 }
 

@@ -29,6 +29,8 @@ type job struct {
 	inputName   string
 	hasOwnFiles bool
 	hasSetup    bool
+	inProject   bool
+	omitted     []string // of the files of the user
 	variables   map[string]string
 	directory   string
 	taskStdin   string

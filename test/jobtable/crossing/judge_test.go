@@ -123,6 +123,12 @@ func (w *world) checkStarts() {
 			continue
 		}
 
+		if w.inProject && w.begunAgain { // the results of the first try travel too
+			maps.DeleteFunc(s.given, func(name string, _ entry) bool {
+				_, isInput := w.want.given[s.task][name]
+				return !isInput
+			})
+		}
 		if s.given != nil {
 			w.findings = append(w.findings, compareTrees(wrongInput, s.task, s.given, w.want.given[s.task])...)
 		}

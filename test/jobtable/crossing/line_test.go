@@ -55,7 +55,10 @@ func (j *job) wayFlags(earlier string) (flags []string) {
 
 func (j *job) fileFlags() []string {
 	flags := []string{"-in", inputPath}
-	if j.ResultBytes == 0 {
+	if j.inProject && !j.program.savesState {
+		return nil
+	}
+	if j.ResultBytes == 0 && !j.inProject {
 		return flags
 	}
 

@@ -38,6 +38,7 @@ var centralOptions = []option{
 	{flags: "-out-temp frames{#}", effect: func(j *job) { j.leavesFrames = true }},
 	{flags: "-out-dir results", effect: func(j *job) { j.outDir = "results" }},
 	{flags: "-setup prepare", effect: setsUp},
+	{flags: "-project", effect: runsInProject},
 }
 
 var options = slices.Concat(centralOptions, []option{
@@ -80,6 +81,7 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-in project -exclude *.o", effect: sendsProject("project/main.o")},
 	{flags: "-in project -gitignore", effect: sendsProject("project/ignored")},
 	{flags: "-in project -links copy", effect: sendsProjectWithOuterLink},
+	{flags: "-project-root . -project-max 1GiB", topic: "-project", effect: runsInProject},
 	{flags: "-relative", effect: func(j *job) { j.inputName = inputPath }},
 	{flags: "-out-always report{#}", effect: func(j *job) { j.program.writesReport = true }},
 	{flags: "-env COLOUR=red", effect: setsVariable("COLOUR", "red")},

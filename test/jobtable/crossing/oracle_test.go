@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -40,7 +41,7 @@ func runLocally(t *testing.T, j *job) expectation {
 		if j.program.returnsValue {
 			want.output.add(source{task.name, "value"}, j.program.value(task.name)+"\n")
 		}
-		if j.ResultBytes > 0 {
+		if j.ResultBytes > 0 || j.inProject {
 			maps.Copy(want.files, newFiles(dir, given, task.outDir))
 		}
 	}
@@ -55,7 +56,13 @@ func furnish(dir string, j *job, t task) {
 	if j.hasSetup {
 		must(prepare(dir))
 	}
-	must(t.files.write(dir))
+	files := t.files
+	if j.inProject {
+		files = j.userFiles()
+		maps.DeleteFunc(files, func(name string, _ entry) bool { return slices.Contains(j.omitted, name) })
+		maps.Copy(files, t.files)
+	}
+	must(files.write(dir))
 }
 
 func localInvocation(t task, dir string) invocation {

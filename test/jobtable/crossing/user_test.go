@@ -321,7 +321,7 @@ func (w *world) collect(id string) *answer {
 		return failed
 	}
 
-	if w.ResultBytes == 0 {
+	if w.ResultBytes == 0 && !w.inProject {
 		return nil
 	}
 	if failed := w.succeed("fetch", id); failed != nil {

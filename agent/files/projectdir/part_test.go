@@ -1,0 +1,61 @@
+package projectdir
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
+)
+
+func TestEditChangesOnePart(t *testing.T) {
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
+		t.Setenv(name, t.TempDir())
+	}
+	if runtime.GOOS == "windows" {
+		t.Skip("a listing has no change times")
+	}
+
+	top := suite.DirWithChangeTimes(t)
+	write := func(i int, text string) {
+		name := filepath.Join(top, strconv.Itoa(i))
+		if err := errors.Join(os.WriteFile(name, []byte(text), 0o644), os.Chtimes(name, time.Time{}, time.Unix(1, 0))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	send := func() (unknown int) {
+		time.Sleep(20 * time.Millisecond) // a tick of the disk's clock
+
+		l, err := Scan(tasks.Project{Path: top}, Options{Filter: omit.New(nil, omit.Record{})})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.SaveHashes()
+
+		for _, part := range l.Parts {
+			if part.Hash() == "" {
+				unknown++
+			}
+			part.SetHash("sent")
+		}
+		return unknown
+	}
+
+	for i := range 1000 {
+		write(i, "a")
+	}
+	if first, second := send(), send(); first < 4 || second != 0 {
+		t.Errorf("two jobs read %d and %d parts, want several and none", first, second)
+	}
+
+	write(500, "b")
+	if got := send(); got != 1 {
+		t.Errorf("after an edit with the same size and time, a job reads %d parts, want 1", got)
+	}
+}

@@ -1,0 +1,80 @@
+//go:build unix
+
+package command_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path"
+	"strings"
+	"testing"
+)
+
+var projectSeeds = flag.Int("project.seeds", 8, "how many seeds TestRandomChangesArriveAsIfMadeHere runs")
+
+// drawSteps returns random steps that have succeeded in dir. They stay below one of its directories.
+func drawSteps(random *rand.Rand, dir, below string, count int) (steps []string) {
+	pick := func(words ...string) string { return words[random.IntN(len(words))] }
+	name := func() string {
+		return path.Join(below, pick("a", "b", "B", "a-b"), pick("", "a", "é"), pick("", "", "c"))
+	}
+
+	for len(steps) < count {
+		step := pick("write,%s,"+pick("", "x", "y"), "write,%s,z", "append,%s,+", "mkdir,%s", "rm,%s", "mv,%s,"+name(), "mv,%s,"+name(),
+			"link,%s,"+pick("a", "b/a", "/missing/x"), "chmod,%s,"+pick("700", "755"), pick("large,%s,L", "rm,%s", "append,%s,-"))
+
+		step = fmt.Sprintf(step, name())
+		if err := applyStep(dir, step); err == nil {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+func TestRandomChangesArriveAsIfMadeHere(t *testing.T) {
+	for seed := range *projectSeeds {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			inProjectPool(t, func(t *testing.T, p *projectPool) {
+				random := rand.New(rand.NewPCG(uint64(seed), 0))
+				local := t.TempDir()
+				p.must(applyStep(local, "mkdir,d"))
+				p.edit("mkdir,d")
+
+				for round := 0; round < 6 && !t.Failed(); round++ {
+					p.edit(strings.Join(drawSteps(random, local, "d", 5), " "))
+
+					line := "submit -project edit " + strings.Join(drawSteps(random, local, "d", 12), " ")
+					t.Log(line)
+					if wasKilled := p.runUntilStep(random.IntN(25), line); wasKilled {
+						p.runUntilStep(random.IntN(25), "attach last")
+						p.run(0, "%s last", []string{"attach", "fetch", "retry", "retry -wait"}[random.IntN(4)])
+					}
+					p.wantFiles(filesBelow(local))
+				}
+			})
+		})
+	}
+}
+
+func TestResumeChangesNoFileTwice(t *testing.T) {
+	const line = "map -project -k -joblog ../joblog -resume edit append,{},+ ::: a b c"
+
+	for steps := range 9 {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			os.Remove("../joblog")
+			p.edit("write,a write,b write,c")
+			if wasKilled := p.runUntilStep(steps, line); !wasKilled {
+				t.Fatalf("the command has fewer than %d steps", steps)
+			}
+
+			if steps%2 == 1 {
+				p.scagent("fetch", "last")
+			}
+			p.run(0, line)
+			p.run(0, line)
+			p.wantFiles("a=+ b=+ c=+")
+		})
+	}
+}

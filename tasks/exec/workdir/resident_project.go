@@ -1,0 +1,192 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// residentProject is the copy of a project in which a resident process makes its calls. Each call returns its changes. They are
+// then undone, and the next call brings the state that it must see.
+type residentProject struct {
+	watch *projectWatch
+	state projectState
+
+	// ofLoad has the changes from the start of the process. They stay in place, and return with the first success.
+	ofLoad []changes.Change
+
+	// ofPlace has the own inputs of the current call.
+	ofPlace []changes.Change
+}
+
+// newResidentProject takes over from the baseline of d.
+func newResidentProject(d *Dir, b *baseline, a *area) (*residentProject, error) {
+	p := &residentProject{watch: newProjectWatch(b, a)}
+	p.watch.began = d.baseline.time()
+
+	found, err := d.baseline.compare()
+	d.baseline = nil
+	for _, change := range found {
+		if change.Kind == changes.Touched || path.Base(change.Name) == project.BytecodeCache {
+			continue
+		}
+
+		p.ofLoad = append(p.ofLoad, change)
+		if change.Kind != changes.Removed && p.watch.hadDir(change.Name) {
+			addEntry := func(name string, _ fs.DirEntry) {
+				p.ofLoad = append(p.ofLoad, changes.Change{Name: name, Kind: changes.Created})
+			}
+			err = cmp.Or(err, walkBelow(a.storedRoot, change.Name, addEntry))
+		}
+	}
+	return p, err
+}
+
+// placeInProject is Place. The baseline of the call includes its own inputs, so they return only if it changes them.
+func (r *Resident) placeInProject(ctx context.Context, a *tasks.Attempt, inTree bool) (err error) {
+	p := r.project
+	if err := p.watch.settle(); err != nil {
+		return internal("work directory", err)
+	}
+	if err := r.place(ctx, a, inTree); err != nil {
+		return err
+	}
+
+	isOfUser := func(name string) bool { return !opaque.IsPackageFile(name) }
+	if slices.ContainsFunc(a.Task.Callee.OwnInputs, isOfUser) {
+		p.ofPlace, err = p.watch.look()
+		err = errors.Join(err, p.watch.settle())
+	}
+	if err == nil && p.ofLoad == nil {
+		p.watch.began, err = r.nowOnDisk()
+	}
+
+	if err != nil {
+		return internal("work directory", err)
+	}
+	return nil
+}
+
+// nowOnDisk uses a directory that is not watched.
+func (r *Resident) nowOnDisk() (time.Time, error) {
+	scratch, err := r.dir.view.scratch.open()
+	if err != nil {
+		return time.Time{}, err
+	}
+	return changes.Now(scratch)
+}
+
+// results returns the changes that are for the submitter.
+func (p *residentProject) results() ([]changes.Change, error) {
+	found, err := p.watch.look()
+	isOfCall := map[string]bool{}
+	for _, change := range found {
+		isOfCall[change.Name] = true
+	}
+
+	for _, change := range p.ofLoad {
+		if !isOfCall[change.Name] {
+			found = append(found, change)
+		}
+	}
+	return slices.DeleteFunc(found, func(c changes.Change) bool { return opaque.IsPackageFile(c.Name) }), err
+}
+
+// collectProject is collect for the changes of a call, followed by the file of its value.
+func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (got Collected, err error) {
+	p := r.project
+	if p.watch.found, err = p.results(); err != nil {
+		return got, internal("find the changed files", err)
+	}
+
+	if len(p.watch.found)+len(a.Task.CollectedOutputs()) > 0 {
+		if got, err = r.collect(ctx, forProject(a, true)); err != nil {
+			return got, err
+		}
+	}
+
+	plain := withoutProject(a)
+	withValue := r.withResultFile(plain)
+	if withValue == plain {
+		return got, nil
+	}
+
+	value, err := r.collect(ctx, withValue)
+	got.Files = append(got.Files, value.Files...)
+	got.Temp = append(got.Temp, value.Temp...)
+	return got, err
+}
+
+// withoutProject returns an attempt that neither gets nor returns the files of its project.
+func withoutProject(a *tasks.Attempt) *tasks.Attempt {
+	t := *a.Task
+	t.Project = nil
+	outputs.Clear(&t)
+
+	plain := *a
+	plain.Task = &t
+	return &plain
+}
+
+// selectChanges makes c copy the entries that a call has made or changed.
+func (p *residentProject) selectChanges(c *underlay) {
+	for _, change := range p.watch.found {
+		switch {
+		case change.Kind == changes.Removed:
+		case p.watch.hadDir(change.Name) && p.watch.isRealDir(change.Name):
+			c.addDir(change.Name)
+		default:
+			c.addMatch(change.Name)
+		}
+	}
+}
+
+// undoChanges removes the traces of a call. UpdateProject writes the sent entries again.
+func (r *Resident) undoChanges() error {
+	p := r.project
+	found, err := p.watch.look()
+	if err != nil {
+		return err
+	}
+
+	found = append(found, p.ofPlace...)
+	p.ofPlace = nil
+	if len(found) == 0 {
+		return nil
+	}
+
+	var unwanted []string
+	for _, change := range found {
+		sent, isSent := p.state.entries[change.Name]
+		if change.Kind != changes.Created && !r.canRestore(change.Name) {
+			return sharedFileChanged(change.Name)
+		}
+
+		if isSent {
+			p.state.missing[change.Name] = true
+		}
+		if staysDir := isSent && sent.Mode.IsDir() && p.watch.isRealDir(change.Name); !staysDir {
+			unwanted = append(unwanted, change.Name)
+		}
+	}
+	return asUser(r.spec.User, func() error { return r.removeAll(unwanted) })
+}
+
+// canRestore reports whether an entry comes from the parts, and is not the current directory of the process or above it.
+func (r *Resident) canRestore(name string) bool {
+	_, isSent := r.project.state.entries[name]
+	isInUse := strings.HasPrefix(r.dir.view.project.Start+"/", name+"/")
+	return isSent && !isInUse && !r.dir.covered.covers(&tree.Entry{Name: name})
+}

@@ -1,0 +1,144 @@
+package workdir
+
+import (
+	"context"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// projectState is the version of a project that the directory of a resident process has.
+type projectState struct {
+	parts   map[uint64]*laidout.List // by laidout.ContentOf
+	entries map[string]partEntry
+	missing map[string]bool // entries that must be written before the next call
+}
+
+type partEntry struct {
+	*laidout.Entry
+	part uint64
+}
+
+// change makes some parts the current ones, and returns the entries that must go.
+func (s *projectState) change(ctx context.Context, a *tasks.Attempt, parts []*tasks.Content) (outdated []string, _ error) {
+	current := make(map[uint64]*laidout.List, len(parts))
+	for _, part := range parts {
+		key := laidout.ContentOf(part)
+		if current[key] = s.parts[key]; current[key] != nil {
+			continue
+		}
+
+		list, err := listPart(ctx, a, part, "")
+		if err != nil {
+			return nil, err
+		}
+		current[key] = list
+		outdated = append(outdated, s.addEntries(list, key)...)
+	}
+
+	for key, list := range s.parts {
+		for i := 0; i < len(list.Entries) && current[key] == nil; i++ {
+			if name := list.Entries[i].Name; s.entries[name].part == key {
+				delete(s.entries, name)
+				delete(s.missing, name)
+				outdated = append(outdated, name)
+			}
+		}
+	}
+
+	s.parts = current
+	return outdated, nil
+}
+
+// addEntries returns the names of the entries that differ from the earlier ones.
+func (s *projectState) addEntries(list *laidout.List, part uint64) (outdated []string) {
+	for i := range list.Entries {
+		e := &list.Entries[i]
+		old, had := s.entries[e.Name]
+		s.entries[e.Name] = partEntry{e, part}
+
+		if had && old.Mode == e.Mode && (e.Mode.IsDir() || old.Content == e.Content && old.ModTime.Equal(e.ModTime)) {
+			continue
+		}
+
+		s.missing[e.Name] = true
+		if mayMerge := e.Mode.IsDir() && (!had || old.Mode.IsDir()); !mayMerge {
+			outdated = append(outdated, e.Name)
+		}
+	}
+	return outdated
+}
+
+// UpdateProject brings the project, if there is one, to the state that an attempt has. It precedes Place. After an error the
+// directory must serve no call.
+func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
+	if r.project == nil {
+		return nil
+	}
+
+	s := &r.project.state
+	if s.entries == nil {
+		*s = projectState{entries: map[string]partEntry{}, missing: map[string]bool{}}
+		if _, err := s.change(ctx, a, r.dir.parts); err != nil {
+			return err
+		}
+		clear(s.missing)
+	}
+
+	parts := partsOf(a.Task)
+	outdated, err := s.change(ctx, a, parts)
+	if err != nil || len(outdated)+len(s.missing) == 0 {
+		return err
+	}
+
+	own := *a
+	if r.spec.User != nil {
+		own.Open = openAsAgent(a.Open)
+	}
+	return asUser(r.spec.User, func() error {
+		isCovered := func(name string) bool { return r.dir.covered.covers(&tree.Entry{Name: name}) }
+		if err := r.removeAll(slices.DeleteFunc(outdated, isCovered)); err != nil {
+			return internal("update the project", err)
+		}
+		return r.writeMissing(ctx, &own, parts)
+	})
+}
+
+// removeAll removes entries. A directory goes before those in it, which a link may have replaced.
+func (r *Resident) removeAll(names []string) error {
+	slices.Sort(names)
+	for _, name := range names {
+		if err := r.work.RemoveAll(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Resident) writeMissing(ctx context.Context, a *tasks.Attempt, parts []*tasks.Content) error {
+	defer awaitForks()
+
+	s := &r.project.state
+	needed := map[uint64]bool{}
+	for name := range s.missing {
+		needed[s.entries[name].part] = true
+	}
+
+	u := tree.NewUnpacker(r.work)
+	u.Outside = true
+	u.Only = func(e *tree.Entry) bool { return s.missing[e.Name] && !r.dir.covered.covers(e) }
+
+	for _, part := range parts {
+		if !needed[laidout.ContentOf(part)] {
+			continue
+		}
+		if err := unpackPart(ctx, a, u, part); err != nil {
+			return err
+		}
+	}
+
+	clear(s.missing)
+	return treeError(u.Finish())
+}
