@@ -130,7 +130,7 @@ func (v *delivery) moveToTrash(name string) error {
 		return fmt.Errorf("keep it in the cache: %w", err)
 	}
 	if isFirst {
-		v.addNote("removed files, and replaced ones that were not sent, stay for 7 days in %s", v.trash.dir)
+		v.addNote("the job has removed or replaced files; the old ones stay for 7 days in %s", v.trash.dir)
 	}
 
 	v.hasChanged = true

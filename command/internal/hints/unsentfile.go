@@ -83,7 +83,12 @@ func (h *MissingFiles) isUnsent(file string, sent []transfer.InputFile) bool {
 // unsentText returns the message about a file. how names the flag that sends it. in is the value of that flag, if it is the
 // only change that the line needs.
 func (h *MissingFiles) unsentText(file, how, in string) string {
-	message := printable.Text(tasks.Shorten(file, 200) + " is a file here, and not on the worker; " + how)
+	kind := "file"
+	if transfer.IsDir(transfer.InputFile{Path: file}) {
+		kind = "directory"
+	}
+
+	message := printable.Text(fmt.Sprintf("%s is a %s here, and not on the worker; %s", tasks.Shorten(file, 200), kind, how))
 	switch {
 	case jobflags.StaysInside(file) && file != ".git" && h.o.WorksAsProject():
 		return message + "; to send this whole directory: " + h.env.LineWith("-project")

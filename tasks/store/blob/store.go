@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +19,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 	"github.com/scagent/scagent/tasks/taskerr"
@@ -61,7 +59,8 @@ type Store struct {
 	makeRoom func(bytes int64) bool  // see SetRoom; nil if no space can be freed
 	repair   func(hash string) error // see SetRepair; nil if damaged blobs are removed
 
-	freeBytes func(dir string) int64 // tests replace it
+	freeBytes func(dir string) int64  // tests replace it
+	syncFile  func(path string) error // tests replace it
 
 	links squeeze.Links // to the senders of downloads
 
@@ -123,6 +122,8 @@ type entry struct {
 	holdsLost bool // it was damaged or deleted, and was removed with its holds
 	sealed    bool // it is staged, and its marks are in a file, see seal
 
+	isSynced atomic.Bool // the file and its name are on the disk
+
 	verifying sync.Mutex // held while the blob is hashed, so that concurrent callers share the work
 	compared  comparison // guarded by verifying
 }
@@ -147,6 +148,7 @@ func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 	}
 	s.startWriting = startWriting
 	s.freeBytes = freeBytes
+	s.syncFile = syncPath
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 
@@ -290,39 +292,6 @@ func (s *Store) open(hash string, trust time.Duration) (*os.File, *entry, error)
 		return nil, nil, err
 	}
 	return f, e, nil
-}
-
-// Sync writes a blob to disk, so that it survives a crash of the machine.
-func (s *Store) Sync(hash string) error {
-	e := s.lookup(hash)
-	if e == nil {
-		return notFound(hash)
-	}
-
-	if err := syncPath(e.path); err != nil {
-		return fmt.Errorf("blob %s: %w", hash, err)
-	}
-	if e.staged {
-		s.seal(hash, e)
-	}
-	if err := fsutil.SyncDir(s.dir); err != nil { // the directory has the name of the file
-		return fmt.Errorf("blob %s: %w", hash, err)
-	}
-	return nil
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-
-	err = f.Sync()
-	f.Close()
-	if err != nil && runtime.GOOS == "windows" {
-		return nil // Windows cannot sync a file that is open for reading
-	}
-	return err
 }
 
 // drop removes e from the index with its holds, and reports whether it was there.
