@@ -106,17 +106,18 @@ install_scikit_learn() {
   [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn
 }
 
-# install_python_libraries does the same for a Python that also has Dask, pandas and cloudpickle.
+# install_python_libraries does the same for a Python that also has the libraries of test/suites/python/run.sh.
 install_python_libraries() {
-  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/python-dataframes
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/python-science
   if ! command -v micromamba >/dev/null; then
     export SCAGENT_TEST_PYTHON=/usr/bin/python3
-    install_tools python3-sklearn python3-dask python3-pandas python3-cloudpickle
+    install_tools python3-sklearn python3-dask python3-pandas python3-cloudpickle python3-xarray python3-zarr python3-matplotlib python3-numba
     return
   fi
 
   export SCAGENT_TEST_PYTHON=$dir/bin/python
-  [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn dask-core pandas pyarrow cloudpickle
+  [ -x "$SCAGENT_TEST_PYTHON" ] ||
+    micromamba create -q -y -p "$dir" -c conda-forge scikit-learn dask-core pandas pyarrow cloudpickle xarray zarr matplotlib-base numba
 }
 
 # install_jupyter names a Python with a Jupyter server in SCAGENT_TEST_JUPYTER, from the same sources.

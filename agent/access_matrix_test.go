@@ -149,6 +149,9 @@ var doors = append([]door{
 	{"asking for mounts", func(t *testing.T, h *host, c *caller) bool {
 		return byHTTP(t, h, c, "POST", mounts.Path, true, []byte(`[{"dir":"/data"}]`)) != ""
 	}},
+	{"asking for the path of a project", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "POST", mounts.ProjectPath, true, []byte(`{"project":{"path":"/usr/p"}}`)) != ""
+	}},
 }, localAPI...)
 
 // matrix lists for each caller which doors are open: y or n, in their order.

@@ -66,6 +66,7 @@ func (a *Agent) publicServer() *http.Server {
 
 	// The directories that tasks can mount.
 	s.Handle("POST "+mounts.Path, reach.Submitters, mounts.Check(a.mountMismatch).ServeHTTP)
+	s.Handle("POST "+mounts.ProjectPath, reach.Submitters, mounts.CheckProject(a.projectMismatch).ServeHTTP)
 
 	// The secret.
 	if a.invitations.Keys() != nil {

@@ -163,6 +163,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.GatherTemp = a.contents.GatherTemp
 	cfg.Label = a.contents.Blobs.SetLabel
 	cfg.Holdings = a.contents.Blobs
+	cfg.Evict = a.contents.Blobs.EvictWhenUnused
 	cfg.Store = a.contents.KeepValue
 	cfg.Release = a.contents.Release
 	cfg.Sync = a.contents.Sync
@@ -231,6 +232,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.Links = links(func(ctx context.Context, node string) (*wire.Link, error) { return a.hub.Connect(ctx, node) })
 	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
 	mc.AskMounts = a.askMounts
+	mc.AskProjectPath = a.askProjectPath
 	mc.Offline = port.WatchOffline(a.cfg.Network, a.port.Addr().Addr())
 	mc.TravelTime = otherJobs{a}.travelTime
 	mc.OwnerRelease = otherJobs{a}.ownerRelease

@@ -28,3 +28,29 @@ func (a *Agent) mountMismatch(list []tasks.Mount) tasks.Mismatch {
 	}
 	return a.runners.Environments.MountMismatch(list)
 }
+
+// askProjectPath is master.Config.AskProjectPath.
+func (a *Agent) askProjectPath(ctx context.Context, node string, t *tasks.Task) tasks.Mismatch {
+	q := mounts.Project{Project: t.Project, InImage: t.Image != nil}
+	if node == a.id.ID {
+		return a.projectMismatch(q)
+	}
+
+	why, err := mounts.AskProject(ctx, a.conns.Client, node, q)
+	if err != nil {
+		a.logger.Debug("agent: question about a project failed", "id", node, "err", err)
+	}
+	return why
+}
+
+// projectMismatch is the mounts.CheckProject of this node. Without a worker it has no objection, and gets no task.
+func (a *Agent) projectMismatch(q mounts.Project) tasks.Mismatch {
+	if a.mounts == nil || a.runners.Work.Projects == nil {
+		return tasks.Mismatch{}
+	}
+
+	if err := a.runners.Work.Projects.WhyNotShown(q.Project, q.InImage); err != nil {
+		return tasks.Mismatch{Code: tasks.MismatchNoMount, Needs: q.Project.Path, Detail: err.Error()}
+	}
+	return tasks.Mismatch{}
+}

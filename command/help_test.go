@@ -23,7 +23,7 @@ func TestOverviewBeginsWithExamplesAndDailyCommands(t *testing.T) {
 	lines := strings.Split(overview(), "\n")
 	firstScreen := strings.Join(lines[:24], "\n")
 
-	for _, want := range []string{"scagent map -in", "Python", "Daily work:\n  submit ", "\n  cancel "} {
+	for _, want := range []string{"scagent map -project", "Python", "Daily work:\n  submit ", "\n  cancel "} {
 		if !strings.Contains(firstScreen, want) {
 			t.Errorf("the first screen lacks %q:\n%s", want, firstScreen)
 		}

@@ -95,6 +95,9 @@ type Config struct {
 	// does not answer. Default: no worker is asked.
 	AskMounts func(ctx context.Context, node string, mounts []tasks.Mount) tasks.Mismatch
 
+	// AskProjectPath is AskMounts for a task that requires the path of its project. Only dry runs call it. It may be nil.
+	AskProjectPath func(ctx context.Context, node string, t *tasks.Task) tasks.Mismatch
+
 	// CheckNeed returns an error if another agent that may take over the Journal is too old for a job. It is called with
 	// the Master's lock held, so it must not block. Default: it returns nil.
 	CheckNeed func(release.Need) error

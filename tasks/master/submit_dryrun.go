@@ -24,7 +24,7 @@ func (m *Master) DryRun(ctx context.Context, s tasks.Submission) ([]Choice, erro
 		return nil, err
 	}
 
-	var search workerSearch
+	search := workerSearch{isDryRun: true}
 	var choices []Choice
 	err := m.stepwise(ctx, func() (*pause, error) {
 		c, err := m.sched.Class(&s, tasks.ID{})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -31,14 +32,27 @@ func (as mountAnswers) steer(t *task) {
 	}
 }
 
-// unaskedLocked returns the matching workers that must be asked before the target of s is resolved.
-func (ro *roster) unaskedLocked(s *tasks.Submission, c *schedule.Class, answers mountAnswers) []*schedule.Worker {
-	if len(s.Task.Mounts) == 0 || ro.m.cfg.AskMounts == nil {
-		return nil
+// mountQuestion returns the answer of a worker.
+type mountQuestion func(ctx context.Context, node string) tasks.Mismatch
+
+// questionFor returns what the matching workers must answer before the target of s is resolved, or nil.
+func (m *Master) questionFor(s *tasks.Submission, isDryRun bool) mountQuestion {
+	if isDryRun && project.RequiresPath(&s.Task) && m.cfg.AskProjectPath != nil {
+		t := s.Task
+		return func(ctx context.Context, node string) tasks.Mismatch { return m.cfg.AskProjectPath(ctx, node, &t) }
 	}
 
+	mounts := s.Task.Mounts
 	selectsSeveral := s.Target.N > 1 || schedule.BindsTasks(s.Target) && len(s.Target.On) == 0
-	if !selectsSeveral {
+	if len(mounts) == 0 || m.cfg.AskMounts == nil || !selectsSeveral {
+		return nil
+	}
+	return func(ctx context.Context, node string) tasks.Mismatch { return m.cfg.AskMounts(ctx, node, mounts) }
+}
+
+// unaskedLocked returns the matching workers that have not got a question, which may be nil.
+func (ro *roster) unaskedLocked(question mountQuestion, c *schedule.Class, answers mountAnswers) []*schedule.Worker {
+	if question == nil {
 		return nil
 	}
 
@@ -49,13 +63,12 @@ func (ro *roster) unaskedLocked(s *tasks.Submission, c *schedule.Class, answers 
 }
 
 // askMountsLocked returns a pause in which workers are asked. It adds their replies to answers.
-func (m *Master) askMountsLocked(workers []*schedule.Worker, mounts []tasks.Mount, answers mountAnswers) *pause {
-	return &pause{wait: func(ctx context.Context) error { return m.askMounts(ctx, workers, mounts, answers) }}
+func (m *Master) askMountsLocked(workers []*schedule.Worker, question mountQuestion, answers mountAnswers) *pause {
+	return &pause{wait: func(ctx context.Context) error { return m.askMounts(ctx, workers, question, answers) }}
 }
 
 // askMounts asks workers in parallel. It reads only their ids, which are constant.
-func (m *Master) askMounts(ctx context.Context, workers []*schedule.Worker, mounts []tasks.Mount, answers mountAnswers) error {
-
+func (m *Master) askMounts(ctx context.Context, workers []*schedule.Worker, question mountQuestion, answers mountAnswers) error {
 	asking, cancel := context.WithTimeout(m.ctx, mountAnswerWait)
 	defer cancel()
 
@@ -63,7 +76,7 @@ func (m *Master) askMounts(ctx context.Context, workers []*schedule.Worker, moun
 	for _, w := range workers {
 		id := w.ID
 		answers[id] = tasks.Mismatch{}
-		go func() { replies <- tasks.LeftOutWorker{ID: id, Reason: m.cfg.AskMounts(asking, id, mounts)} }()
+		go func() { replies <- tasks.LeftOutWorker{ID: id, Reason: question(asking, id)} }()
 	}
 
 	for range workers {

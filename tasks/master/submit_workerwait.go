@@ -13,8 +13,9 @@ import (
 type workerSearch struct {
 	selection // the result
 
-	began   time.Time // of the wait
-	answers mountAnswers
+	isDryRun bool
+	began    time.Time // of the wait
+	answers  mountAnswers
 }
 
 // searchLocked resolves the target of s. If it returns a pause, the caller must call it again after that.
@@ -25,17 +26,18 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 	}
 
 	isEarly := m.defersNewLocked()
-	anyOneWillDo := s.Target.One() && s.Options.Expect <= 1
+	question := m.questionFor(s, search.isDryRun)
+	anyOneWillDo := s.Target.One() && s.Options.Expect <= 1 && question == nil
 	if !isEarly && anyOneWillDo && c.Matched() {
 		search.selection = selection{count: 1}
 		return nil, nil
 	}
 
-	if unasked := ro.unaskedLocked(s, c, search.answers); len(unasked) > 0 && !isEarly {
+	if unasked := ro.unaskedLocked(question, c, search.answers); len(unasked) > 0 && !isEarly {
 		if search.answers == nil {
 			search.answers = mountAnswers{}
 		}
-		return m.askMountsLocked(unasked, s.Task.Mounts, search.answers), nil
+		return m.askMountsLocked(unasked, question, search.answers), nil
 	}
 
 	sel, provisional, err := ro.resolveLocked(s, c, search.answers)

@@ -20,6 +20,13 @@ const (
 
 	// PartPrefix begins the names of inputs that a call only reads. The worker need not copy them.
 	PartPrefix = ".scagent-part-"
+	// ResultPrefix begins those that are the results of other calls, and have passed through the caller.
+	ResultPrefix = PartPrefix + "result-"
+
+	// UnpackedVariable has UnpackedName at the start of a process. The package for Python may then write the caller's modules
+	// to the work directory. It lists them in that file, with a NUL after each, so that they are no outputs.
+	UnpackedVariable = "SCAGENT_UNPACKED_LIST"
+	UnpackedName     = ".scagent-unpacked"
 )
 
 // Mode says what happens to the file of a result.

@@ -23,6 +23,10 @@ const partPrefix = ".scagent-project-"
 // BytecodeCache is the name of the directories that never travel, in either direction.
 const BytecodeCache = "__pycache__"
 
+// Environment is the directory in the HOME of a setup that has the caller's Python with its packages. It may have gigabytes, so
+// the processes of a worker share it.
+const Environment = ".scagent-venv"
+
 // PartName returns the name of the input for a part.
 func PartName(index int) string { return partPrefix + strconv.Itoa(index) }
 
@@ -84,8 +88,24 @@ func spellsGit(name string) bool {
 	return strings.EqualFold(name, ".git") || strings.EqualFold(name, "git~1")
 }
 
-// NeedsPath reports whether the command, the setup or a variable of a task contains a path of its project.
+const requiresPathKey = "scagent-project-path"
+
+// RequirePath keeps a task from the workers that cannot show the path. Nobody can see the paths in a pickle.
+func RequirePath(t *tasks.Task) {
+	metadata := map[string]string{requiresPathKey: "1"}
+	maps.Copy(metadata, t.Metadata)
+	t.Metadata = metadata
+}
+
+// RequiresPath reports whether RequirePath was called.
+func RequiresPath(t *tasks.Task) bool { return t.Project != nil && t.Metadata[requiresPathKey] != "" }
+
+// NeedsPath reports whether a task requires the path of its project, or has it in its command, its setup or a variable.
 func NeedsPath(t *tasks.Task) bool {
+	if RequiresPath(t) {
+		return true
+	}
+
 	texts := slices.Concat(t.Argv, []string{t.Shell, t.Interpreter})
 	texts = slices.AppendSeq(texts, maps.Values(t.Env))
 	texts = slices.AppendSeq(texts, maps.Values(t.SecretEnv))

@@ -104,8 +104,8 @@
 //	                          ran without its image's ENTRYPOINT; then optionally the seconds
 //	                          for which its directory is kept (uvarint), and why it is not
 //	                          (text); then optionally an omission, a discarded file, a
-//	                          missing directory and a reason against reuse (up to four
-//	                          texts); what follows is ignored:
+//	                          missing directory, a reason against reuse and one against the
+//	                          path of a project (up to five texts); what follows is ignored:
 //	                          the facts behind the text of the next result
 //	55    temp        worker  key, a list with the time of each temporary file of the next result, and
 //	                          one of directories: name, mode, time; what follows is ignored

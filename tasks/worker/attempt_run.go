@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -264,6 +265,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 	separateTempDirs(&o)
 	w.label(a, o.Outputs)
 	w.label(a, o.Temp)
+	w.values.add(budget.RunID{Master: a.master, Run: at.Run}, valuesOf(a.task, &o))
 	return o
 }
 

@@ -24,5 +24,6 @@ func (w *Worker) AskInventory(l *wire.Link, most int) {
 func (w *Worker) Hashed(_ *wire.Link, name, hash string) {
 	if w.cfg.Holdings != nil {
 		w.cfg.Holdings.CacheResult(name, hash)
+		w.values.rename(name, hash)
 	}
 }

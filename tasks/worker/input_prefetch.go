@@ -11,7 +11,7 @@ import (
 // withdraws the announcement.
 func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
 	if len(spec) == 0 { // the id may be that of a run
-		w.cfg.Budget.EndRun(budget.RunID{Master: l.Peer().Node, Run: id})
+		w.endRun(budget.RunID{Master: l.Peer().Node, Run: id})
 	}
 	if w.inputs == nil {
 		return

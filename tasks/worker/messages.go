@@ -369,6 +369,7 @@ func (w *Worker) LinkDown(l *wire.Link) (orphans int) {
 
 	w.forgetAnnouncedLocked(l.Peer().Node)
 	w.cfg.Budget.EndRunsOf(l.Peer().Node)
+	w.values.forget(l.Peer().Node)
 	w.changed.Broadcast() // Drain waits for no files without a link
 	return orphans
 }

@@ -116,6 +116,8 @@ type Config struct {
 	Budget *budget.Budget
 	// Holdings lets masters find and reuse the cached contents. Default: none.
 	Holdings Holdings
+	// Evict removes cached contents as soon as they are unused. It must return quickly. Default: they stay.
+	Evict func(hashes []string)
 	// Keep takes over a file that a task made. The file travels inside the result if it has at
 	// most inline bytes. Release gives it up again.
 	Keep    func(path string, inline int64) (tasks.Content, error)
@@ -196,6 +198,7 @@ type Worker struct {
 	failed *kept.Store
 	spools *spoolDir
 	speed  speedMeter
+	values callValues
 
 	lastCall atomic.Pointer[sharedCall]
 

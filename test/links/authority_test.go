@@ -99,7 +99,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		"server.OwnedTasks": server.OwnedTasks, "server.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
 		"reach.MeetPath": "/scagent/v1/meet/", "rotation.Path": "/scagent/v1/secret", "server.PoolPrefix": server.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
 		"removal.Path": "/scagent/v1/removal", "caches.Path": "/scagent/v1/cache",
-		"jobs.UploadPath": "/scagent/v1/upload/", "mounts.Path": "/scagent/v1/mounts",
+		"jobs.UploadPath": "/scagent/v1/upload/", "mounts.Path": "/scagent/v1/mounts", "mounts.ProjectPath": "/scagent/v1/project-path",
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}
 	inspect(t, "../../agent/access_routes.go", func(n ast.Node) {

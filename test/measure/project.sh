@@ -4,9 +4,10 @@
 #   test/measure/project.sh PROGRAM [ROW…]    PROGRAM is a build of scagent
 #
 #   edit    submit -project true after an edit of one file, and rsync -a there and back over an open ssh connection
+#   calls   the rate of a map of 1,000 Python calls of 10 ms in warm processes, with and without project=True
 #
 # The project has FILES files (default 5,000) of 2 KB. The contenders run in turns, ROUNDS times (default 5).
-# The script needs rsync, ssh, sshd and ip.
+# The script needs rsync, ssh, sshd, ip, and python3 with cloudpickle.
 set -euo pipefail
 
 # The script starts itself again in namespaces of its own, which end with it.
@@ -22,6 +23,8 @@ fi
 
 files=${FILES:-5000}
 rounds=${ROUNDS:-5}
+
+package=$(realpath "$(dirname "$0")/../../agent/client/python")
 
 cd "$PROJECT_DIR"
 ip link set lo up
@@ -97,12 +100,33 @@ row_edit() {
 	report rsync ms
 }
 
+rate_of_calls() {
+	PYTHONPATH=$package python3 -B - <<END
+import time, scagent
+with scagent.Executor(project=$1) as pool:
+    list(pool.map(time.sleep, [0.5] * 4))
+    began = time.monotonic()
+    list(pool.map(time.sleep, [0.01] * 1000))
+    print(round(1000 / (time.monotonic() - began)))
+END
+}
+
+row_calls() {
+	for _ in $(seq "$rounds"); do
+		rate_of_calls True >>"$HOME/project.figures"
+		rate_of_calls False >>"$HOME/plain.figures"
+	done
+
+	report project 'calls/s'
+	report plain 'calls/s'
+}
+
 make_project
 start_pool
 sleep 3 # the hashes of very new files are not remembered
 cd project
 
-(($#)) || set -- edit
+(($#)) || set -- edit calls
 for row; do
 	"row_$row"
 done

@@ -22,13 +22,20 @@ type Directory struct {
 
 	written map[string]bool // by earlier deliveries of this value
 	ledger  ledger
-	trash   trash
+	trash   *trash
 }
 
 // Open returns the directory of a project.
 func Open(p *tasks.Project) *Directory {
 	top := filepath.FromSlash(p.Path)
 	return &Directory{top: top, project: p, written: map[string]bool{}, ledger: newLedger(p), trash: newTrash(p)}
+}
+
+// OpenLater is Open for a further state of the same project. The removed files of both stay in one place.
+func (d *Directory) OpenLater(p *tasks.Project) *Directory {
+	later := Open(p)
+	later.trash = d.trash
+	return later
 }
 
 // OpenAside returns a directory that only collects new and changed files. They replace those of other jobs, but two

@@ -19,7 +19,7 @@ import (
 // ledgerRetention is how long a ledger stays after its last line.
 const ledgerRetention = 90 * 24 * time.Hour
 
-// ledger is a file with a line of JSON for each delivered task. There is one for each time that a project was sent.
+// ledger is a file with a line of JSON for each delivered task. There is one for each minute in which a project was sent.
 type ledger struct {
 	path   string
 	offset int64 // of the first unread line
@@ -52,7 +52,7 @@ const ledgerPrefix = "delivered-"
 
 func newLedger(p *tasks.Project) ledger {
 	return ledger{
-		path:        filepath.Join(projectdir.RecordDir(p.Path), fmt.Sprint(ledgerPrefix, p.SentAt.UnixNano())),
+		path:        filepath.Join(projectdir.RecordDir(p.Path), fmt.Sprint(ledgerPrefix, p.SentAt.Truncate(time.Minute).UnixNano())),
 		lines:       map[tasks.ID]ledgerLine{},
 		provisional: map[string]bool{},
 	}

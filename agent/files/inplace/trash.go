@@ -27,9 +27,9 @@ type trash struct {
 	uncounted int64 // bytes since the last prune
 }
 
-func newTrash(p *tasks.Project) trash {
+func newTrash(p *tasks.Project) *trash {
 	name := fmt.Sprintf("%s-%.50s", p.SentAt.UTC().Format("20060102-150405.000"), path.Base(p.Path))
-	return trash{dir: filepath.Join(trashDirOf(p), name)}
+	return &trash{dir: filepath.Join(trashDirOf(p), name)}
 }
 
 func trashDirOf(p *tasks.Project) string {

@@ -77,6 +77,7 @@ type Builder struct {
 
 	// Listing has the files of the Project, after Read.
 	Listing *projectdir.Listing
+	located *tasks.Project  // before the first scan
 	parts   []tasks.Input   // until Upload
 	covers  map[string]bool // see RenewCovers
 

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 )
 
 func (b *Builder) readScript() error {
@@ -55,7 +56,7 @@ func (b *Builder) placeCode() ([]transfer.InputFile, error) {
 		return nil, fmt.Errorf("%s is not a regular file; want the file that defines the function", file)
 	}
 
-	if t.Project != nil {
+	if t.Project != nil && !opaque.IsPackageFile(t.Callee.File) {
 		if name, isInside := projectdir.NameOf(t.Project, file); isInside {
 			t.Callee.File = name
 		}

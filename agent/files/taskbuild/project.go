@@ -10,16 +10,15 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/scagent/scagent/tasks/opaque"
-
 	"github.com/scagent/scagent/agent/api"
-
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // Project says how the directory of Task.Project is sent.
@@ -34,30 +33,64 @@ func (b *Builder) readProject() (err error) {
 		return nil
 	}
 
+	b.located = b.Task.Project
+	if b.Listing, err = b.scanProject(context.Background()); err != nil {
+		return err
+	}
+
+	inplace.RemoveExpired(b.located)
+	if dir := inplace.OpenConflicts(b.located); dir != "" {
+		b.Note(dir + " still has files of earlier conflicts; compare them with yours, and then delete it")
+	}
+
+	b.Task.Project = b.Listing.Project
+	b.parts, err = b.packer.PackProject(b.Listing)
+	return err
+}
+
+func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) {
 	// A task must not get half of an earlier result.
-	notes, err := inplace.Finish(context.Background(), b.Task.Project.Path)
+	notes, err := inplace.Finish(ctx, b.located.Path)
 	for _, note := range notes {
 		b.Note(note)
 	}
 	if err != nil {
-		return err
-	}
-
-	inplace.RemoveExpired(b.Task.Project)
-	if dir := inplace.OpenConflicts(b.Task.Project); dir != "" {
-		b.Note(dir + " still has files of earlier conflicts; compare them with yours, and then delete it")
+		return nil, err
 	}
 
 	options := projectdir.Options{Filter: b.Filter, MaxBytes: b.Project.MaxBytes, Outputs: b.Project.Outputs, Note: b.Note}
-	options.Apart = b.filesOfSetup()
-	if b.Listing, err = projectdir.Scan(*b.Task.Project, options); err != nil {
-		return err
+	if b.Task.Callee == nil { // a warm process restores files from the parts
+		options.Apart = b.filesOfSetup()
 	}
 
-	b.Listing.Project.Umask = transfer.Umask()
-	b.Task.Project = b.Listing.Project
-	b.parts, err = b.packer.PackProject(b.Listing)
-	return err
+	located := *b.located
+	located.Umask = transfer.Umask()
+	return projectdir.Scan(located, options)
+}
+
+// RenewProject follows Upload. It gives later calls the project as it is now; their setup keeps its files. It returns the
+// hashes of the parts, which the caller releases.
+func (b *Builder) RenewProject(ctx context.Context) (hashes []string, _ error) {
+	listing, err := b.scanProject(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	present, others := project.Divide(&b.Task)
+	p := &transfer.Packer{Note: b.Note, Cache: b.packer.Cache, PresentParts: present}
+	parts, err := p.PackProject(listing)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.SendUploads(ctx, b.store); err != nil {
+		return nil, err
+	}
+	listing.SaveHashes()
+
+	b.Listing = listing
+	b.Task.Project = listing.Project
+	b.Task.Inputs = append(others, parts...)
+	return p.Uploaded, nil
 }
 
 // filesOfSetup returns the files of the project that tasks get through their setup, which may change them.

@@ -29,6 +29,9 @@ const MaxInlineTotal = 256 << 10
 
 // Packer decides for each content of a task whether it travels inside the task or is uploaded first.
 type Packer struct {
+	// PresentParts are those parts of a project that the agent still keeps for this command.
+	PresentParts []*tasks.Content
+
 	InlineLeft int64       // bytes that may still travel inside the task
 	Inputs     []InputFile // the files and directories of -in that it has packed
 	Uploads    []upload

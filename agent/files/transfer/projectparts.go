@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"sync/atomic"
 
 	"github.com/scagent/scagent/agent/files/projectdir"
@@ -15,7 +16,7 @@ import (
 // PackProject packs the parts of a project. The returned inputs are complete after SendUploads.
 func (p *Packer) PackProject(l *projectdir.Listing) ([]tasks.Input, error) {
 	inputs := make([]tasks.Input, len(l.Parts))
-	mayBeInline := len(l.Parts) == 1 && l.Bytes <= tasks.MaxInlineBytes
+	mayBeInline := len(l.Parts) == 1 && l.Bytes <= tasks.MaxInlineBytes && p.InlineLeft > 0
 
 	for i, part := range l.Parts {
 		inputs[i].Name = project.PartName(i)
@@ -55,7 +56,14 @@ func (p *Packer) uploadOfPart(part *projectdir.Part, to *tasks.Content) upload {
 
 // sendPart is send for a part that the agent may have from an earlier job.
 func (p *Packer) sendPart(ctx context.Context, u upload) error {
-	if hash := u.part.Hash(); hash != "" {
+	hash := u.part.Hash()
+	present := slices.IndexFunc(p.PresentParts, func(c *tasks.Content) bool { return c.Blob == hash })
+
+	switch {
+	case hash == "":
+	case present >= 0:
+		*u.To = *p.PresentParts[present]
+	default:
 		if size, err := p.Cache.Agent.PutBlobAgain(ctx, hash); err == nil { // the upload reports a lasting error
 			*u.To = tasks.Content{Blob: hash, Size: size}
 		}

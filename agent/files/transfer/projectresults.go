@@ -3,13 +3,18 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -42,6 +47,12 @@ func (w *ResultWriter) writeProject(ctx context.Context, t *api.TaskStatus, p Pl
 		return nil, err
 	}
 	w.Project.Tasks++
+
+	value, err := w.writeValue(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { t.Outputs = append(t.Outputs, value...) }()
 
 	c := &inplace.Changes{Task: cmp.Or(t.Retry, t.ID), Index: t.Index, HasFailed: t.State != tasks.StateDone}
 	c.IsPartial = isCopy || len(w.Only) > 0
@@ -76,6 +87,36 @@ func (w *ResultWriter) writeProject(ctx context.Context, t *api.TaskStatus, p Pl
 	return append(notes, report.Notes...), err
 }
 
+func hasOnlyValue(t *api.TaskStatus) bool {
+	return len(t.Outputs) == 1 && t.Outputs[0].Name == opaque.ResultName
+}
+
+// writeValue writes ValueFile, and takes that output from t.
+func (w *ResultWriter) writeValue(ctx context.Context, t *api.TaskStatus) (taken []api.OutputStatus, _ error) {
+	i := slices.IndexFunc(t.Outputs, func(out api.OutputStatus) bool { return out.Name == opaque.ResultName })
+	if i < 0 || w.ValueFile == "" {
+		return nil, nil
+	}
+
+	value := t.Outputs[i]
+	content, err := w.openContent(ctx, t.ID, &value)
+	if err != nil {
+		return nil, err
+	}
+	defer content.Close()
+
+	f, err := os.Create(w.ValueFile)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(tree.CopyExactly(f, content, value.Size), f.Close()); err != nil {
+		return nil, err
+	}
+
+	t.Outputs = slices.Delete(t.Outputs, i, i+1)
+	return []api.OutputStatus{value}, nil
+}
+
 func (w *ResultWriter) countChanges(r *inplace.Report) {
 	w.Moved += len(r.Written)
 	w.Project.Removed += r.Removed
@@ -99,7 +140,7 @@ func (w *ResultWriter) directoryFor(t *api.TaskStatus, p Plan) (_ *inplace.Direc
 
 	switch {
 	case isCopy && !isProject:
-		return w.openProject(dir, func() *inplace.Directory { return inplace.OpenAside(dir) }), true, nil
+		return w.openAside(dir), true, nil
 	case !p.Own && !w.ownsProject(t):
 		return nil, false, &OtherPlaceError{Path: sent.Path, Owner: cmp.Or(t.Owner, "another user"), Job: t.Run}
 	case !isProject && !isInside:
@@ -110,20 +151,48 @@ func (w *ResultWriter) directoryFor(t *api.TaskStatus, p Plan) (_ *inplace.Direc
 	if _, err := projectdir.Locate(sent.Path, ""); err != nil {
 		return nil, false, err
 	}
-	key := fmt.Sprint(sent.Path, "\x00", sent.SentAt.UnixNano())
-	return w.openProject(key, func() *inplace.Directory { return inplace.Open(sent) }), isCopy, nil
+	return w.openState(sent), isCopy, nil
+}
+
+// projectState is a project as it was sent at one time.
+type projectState struct {
+	sent *tasks.Project
+	dir  *inplace.Directory
+}
+
+// maxProjectStates bounds the memory of an executor, which sends its project again and again. An older state is opened anew.
+const maxProjectStates = 16
+
+func (w *ResultWriter) openState(sent *tasks.Project) *inplace.Directory {
+	open := inplace.Open
+	for _, s := range w.states {
+		if s.sent.Path != sent.Path {
+			continue
+		}
+		if s.sent.SentAt.Equal(sent.SentAt) {
+			return s.dir
+		}
+		open = s.dir.OpenLater
+	}
+
+	dir := open(sent)
+	w.states = append(w.states, projectState{sent, dir})
+	if len(w.states) > maxProjectStates {
+		w.states = w.states[1:]
+	}
+	return dir
 }
 
 func (w *ResultWriter) ownsProject(t *api.TaskStatus) bool {
 	return t.Owner != "" && w.ProjectOwner.Owns(t.Owner, w.From)
 }
 
-func (w *ResultWriter) openProject(key string, open func() *inplace.Directory) *inplace.Directory {
-	if w.projects == nil {
-		w.projects = map[string]*inplace.Directory{}
+func (w *ResultWriter) openAside(dir string) *inplace.Directory {
+	if w.asides == nil {
+		w.asides = map[string]*inplace.Directory{}
 	}
-	if w.projects[key] == nil {
-		w.projects[key] = open()
+	if w.asides[dir] == nil {
+		w.asides[dir] = inplace.OpenAside(dir)
 	}
-	return w.projects[key]
+	return w.asides[dir]
 }

@@ -65,8 +65,9 @@ type ResultWriter struct {
 	Written, Taken map[string]bool
 
 	swept        map[string]bool // directories from which sweep has removed the files of killed runs
-	projects     map[string]*inplace.Directory
-	returnedDirs map[string]bool // see noteOldFiles
+	states       []projectState
+	asides       map[string]*inplace.Directory // by path
+	returnedDirs map[string]bool               // see noteOldFiles
 	saidOldFiles bool
 	names        localNames // of the results so far
 }
@@ -107,7 +108,7 @@ func (w *ResultWriter) Write(ctx context.Context, t *api.TaskStatus, p Plan) (no
 	}
 
 	w.Dir = resolveDetours(w.Dir)
-	if t.Origin != nil && t.Origin.Project != nil && !p.isTemp {
+	if t.Origin != nil && t.Origin.Project != nil && !p.isTemp && !hasOnlyValue(t) {
 		return w.writeProject(ctx, t, p)
 	}
 	if w.ValueFile != "" {

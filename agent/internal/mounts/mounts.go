@@ -26,33 +26,41 @@ type Check func([]tasks.Mount) tasks.Mismatch
 
 // ServeHTTP answers a master. The route has checked its right to submit.
 func (check Check) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	answer(w, r, tasks.CheckMounts, check)
+}
+
+func answer[Question any](w http.ResponseWriter, r *http.Request, validate func(Question) error, check func(Question) tasks.Mismatch) {
 	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
 		http.Error(w, "this route does not serve browsers", http.StatusForbidden)
 		return
 	}
 
-	var mounts []tasks.Mount
-	if err := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&mounts); err != nil {
-		http.Error(w, "want a JSON list of mounts", http.StatusBadRequest)
+	var question Question
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&question); err != nil {
+		http.Error(w, "want the directories in JSON", http.StatusBadRequest)
 		return
 	}
-	if err := tasks.CheckMounts(mounts); err != nil {
+	if err := validate(question); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
 
 	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(check(mounts)) // an error means that the client is gone
+	json.NewEncoder(w).Encode(check(question)) // an error means that the client is gone
 }
 
 // Ask returns the result of another node's Check. The hosts of client are node ids.
 func Ask(ctx context.Context, client *http.Client, node string, mounts []tasks.Mount) (tasks.Mismatch, error) {
-	body, err := json.Marshal(mounts)
+	return ask(ctx, client, "http://"+node+Path, mounts)
+}
+
+func ask(ctx context.Context, client *http.Client, url string, question any) (tasks.Mismatch, error) {
+	body, err := json.Marshal(question)
 	if err != nil {
 		return tasks.Mismatch{}, err
 	}
 
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+Path, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return tasks.Mismatch{}, err
 	}

@@ -2,12 +2,15 @@ package calls
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
 	"fmt"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 )
 
 // answerOf returns the answer for a task that has ended, without the id.
@@ -46,4 +49,22 @@ func printed(text *string, raw []byte, cutBytes int64) string {
 		kept += fmt.Sprintf("\nscagent: %d bytes are missing in the middle of this output\n", cutBytes)
 	}
 	return kept
+}
+
+// failLastCall replaces the result by an error. The earlier calls of a group have no files, so their results stay.
+func (r *reply) failLastCall(kind tasks.Kind, f *failure) {
+	var group []json.RawMessage
+	if opaque.IsAnswer(kind, r.Result) && bytes.HasPrefix(r.Result, []byte("[[")) {
+		json.Unmarshal(r.Result, &group) // after an error, the whole group fails
+	}
+
+	if len(group) > 0 {
+		group[len(group)-1], _ = json.Marshal(f) // it has only texts
+		r.Result, _ = json.Marshal(group)
+		return
+	}
+
+	r.Result = nil
+	r.Held = nil
+	r.Error = cmp.Or(r.Error, f)
 }

@@ -47,6 +47,10 @@ func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 	}
 
 	if slices.ContainsFunc(t.Outputs, isOwnFile) {
+		s.project.disk.Lock()
+		defer s.project.disk.Unlock()
+
+		answer.Wrote = s.options.HasProject()
 		s.sender.WriteResults(ctx, t, func() ([]string, error) { return nil, s.results.write(ctx, t, answer) })
 		s.ledger.finish(index, answer)
 		return

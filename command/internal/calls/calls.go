@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/scagent/scagent/agent/api"
@@ -70,6 +71,8 @@ type bridge struct {
 
 	aborted   chan os.Signal // the only signals that the cmdutil.Interrupter gets
 	abortOnce sync.Once
+
+	scanRequests atomic.Uint64 // that have been read
 }
 
 // abort cancels all calls and ends the command, as SIGTERM does for map.
@@ -105,6 +108,7 @@ func (b *bridge) readRequests(stdin io.Reader) {
 
 		r, err := parseRequest(line)
 		if err == nil {
+			b.countScan(r)
 			err = b.ledger.accept(r)
 		}
 		if err != nil {
@@ -115,17 +119,17 @@ func (b *bridge) readRequests(stdin io.Reader) {
 
 // connectAndServe finds or starts an agent, and serves the calls. The ledger gets any error.
 func (b *bridge) connectAndServe(e cmdutil.Env) {
+	builder, err := b.options.readShared(&e, func(text string) { b.out.noticeOnce(text, text) })
+	if err != nil {
+		b.ledger.fail(failureOf(err, reasonBadInput))
+		return
+	}
+
 	if e.Getenv("SCAGENT_LOG_LEVEL") == "" { // the messages of map are not meant for the user of a package
 		e.Stderr = io.Discard
 	}
 	e.Quiet = true
 	e.Signals = func(bool) (<-chan os.Signal, func()) { return b.aborted, func() {} }
-
-	builder, err := b.options.readShared(b.out.notice)
-	if err != nil {
-		b.ledger.fail(failureOf(err, reasonBadInput))
-		return
-	}
 
 	_, err = sender.With(&e, &b.options.Job, builder, func(ctx context.Context, sender *sender.Sender) (int, error) {
 		if b.options.job != "" {

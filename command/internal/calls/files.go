@@ -73,6 +73,10 @@ func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 
 	t := *f.common
 	t.Args = r.Args
+	if r.Outputs != nil {
+		t.Outputs = r.Outputs
+		t.PackOutputs = true
+	}
 	item := taskbuild.Item{Task: &t, Defaults: r.Env}
 
 	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
@@ -82,7 +86,24 @@ func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 		}
 		item.Contents = append(item.Contents, tasks.Input{Name: name, Content: content})
 	}
-	return &t, f.builder.Build(ctx, &item)
+
+	err := f.builder.Build(ctx, &item)
+	addSecrets(&t, r.Secrets)
+	return &t, err
+}
+
+// addSecrets adds the variables that t lacks.
+func addSecrets(t *tasks.Task, secrets map[string]string) {
+	if len(secrets) == 0 {
+		return
+	}
+
+	all := maps.Clone(secrets)
+	for name := range t.Env {
+		delete(all, name)
+	}
+	maps.Copy(all, t.SecretEnv)
+	t.SecretEnv = all
 }
 
 // upload sends the file of a call to the agent, unless an earlier call has named its path.

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/tasks"
@@ -28,7 +29,7 @@ type options struct {
 var borrowedFlags = []string{
 	"git", "ref", "in", "exclude", "gitignore", "links", "env", "image", "setup", "setup-in", "prefer", "except", "trusted", "wait-workers",
 	"relative", "secret-env", "own-home", "entrypoint", "mount", "setup-timeout", "setup-copy", "force", "out", "out-always", "out-dir",
-	"halt", "pause", "after", "after-any", "at", "key", "keep",
+	"halt", "pause", "after", "after-any", "at", "key", "keep", "project", "project-root", "project-max",
 }
 
 func defineFlags(o *options, f *cmdflag.Set) {
@@ -57,6 +58,7 @@ func defineFlags(o *options, f *cmdflag.Set) {
 // borrowFlags defines borrowedFlags.
 func (o *options) borrowFlags(f *cmdflag.Set) {
 	all := cmdflag.New(func(o *options, all *cmdflag.Set) {
+		o.ProjectFlags(all)
 		o.GitFlags(all)
 		o.WithFlags(all, "")
 		o.ChooseFlags(all)
@@ -84,6 +86,7 @@ func (o *options) check(operands []string) error {
 		return fmt.Errorf("-j is %d; want at least 1", o.AtOnce)
 	}
 
+	o.IsList = true
 	o.Local.PrivateSlots = o.AtOnce
 	return cmp.Or(cmdflag.NoOperands(operands), o.CheckGit(), o.CheckCallee(), o.CheckRest())
 }
@@ -97,11 +100,14 @@ func (o *options) patience() time.Duration {
 }
 
 // readShared reads the part of the tasks that the flags describe.
-func (o *options) readShared(note func(string)) (*taskbuild.Builder, error) {
+func (o *options) readShared(e *cmdutil.Env, note func(string)) (*taskbuild.Builder, error) {
 	if o.job != "" {
 		return taskbuild.New(o.PackingRules(note)), nil
 	}
 
+	if err := o.LocateProject(e, ""); err != nil {
+		return nil, err
+	}
 	shared, err := o.SharedPart(note)
 	if err != nil {
 		return nil, err
@@ -110,10 +116,13 @@ func (o *options) readShared(note func(string)) (*taskbuild.Builder, error) {
 	shared.ItemsHaveFiles = true // the setup must see neither the files of a call nor later inputs
 	shared.ByHash = true
 	shared.OutDir = "" // the caller gives it again for a detached sweep
+	if shared.Project != nil {
+		shared.Project.Outputs = append(shared.Project.Outputs, outputOfCaller()...)
+	}
 
 	b, err := o.Read(shared)
 	if err != nil {
-		return nil, err
+		return nil, explainSize(err)
 	}
 	return b, o.PinCommit(&b.Task, note)
 }

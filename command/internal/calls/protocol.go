@@ -31,12 +31,16 @@ type request struct {
 	Options  *opaque.Options   `json:"options,omitzero"`
 	Outputs  []string          `json:"outputs,omitzero"` // in place of those of -out
 	Env      map[string]string `json:"env,omitzero"`     // for its process, unless -env has them
+	Secrets  map[string]string `json:"secrets,omitzero"` // likewise
 
 	Inputs []string `json:"inputs,omitzero"`
 	Forget string   `json:"forget,omitzero"`
 	Drop   tasks.ID `json:"drop,omitzero"`
 	Cancel *uint64  `json:"cancel,omitzero"`
+	Scan   bool     `json:"scan,omitzero"`
 	End    bool     `json:"end,omitzero"`
+
+	scanNumber uint64 // from 1
 }
 
 // parseRequest parses a line. The text of an error is one short line.
@@ -56,7 +60,7 @@ func parseRequest(line []byte) (*request, error) {
 	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:
 		return nil, errors.New("text follows the object")
 	case r.purposes() != 1:
-		return nil, errors.New("want exactly one of id, inputs, forget, drop, cancel and end")
+		return nil, errors.New("want exactly one of id, inputs, forget, drop, cancel, scan and end")
 	case r.ID == nil && (r.Args != nil || r.Files != nil):
 		return nil, errors.New("args and files need an id")
 	}
@@ -65,7 +69,7 @@ func parseRequest(line []byte) (*request, error) {
 
 // purposes counts the fields that exclude each other.
 func (r *request) purposes() (n int) {
-	for _, given := range []bool{r.ID != nil, r.Inputs != nil, r.Forget != "", !r.Drop.IsZero(), r.Cancel != nil, r.End} {
+	for _, given := range []bool{r.ID != nil, r.Inputs != nil, r.Forget != "", !r.Drop.IsZero(), r.Cancel != nil, r.Scan, r.End} {
 		if given {
 			n++
 		}
@@ -85,6 +89,7 @@ type reply struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	File   string          `json:"file,omitempty"`
 	Held   *opaque.Held    `json:"held,omitempty"`
+	Wrote  bool            `json:"wrote,omitempty"` // the call has changed the project
 	Job    tasks.ID        `json:"job,omitzero"`
 	Error  *failure        `json:"error,omitempty"`
 	Stdout string          `json:"stdout,omitempty"`
@@ -110,10 +115,11 @@ const (
 
 // ready describes the open batch.
 type ready struct {
-	Protocol int      `json:"protocol"`
-	Run      tasks.ID `json:"run"`
-	Slots    int      `json:"slots"`
-	Calls    int      `json:"calls,omitempty"` // with -job
+	Protocol  int      `json:"protocol"`
+	Run       tasks.ID `json:"run"`
+	Slots     int      `json:"slots"`
+	Calls     int      `json:"calls,omitempty"`      // with -job
+	LacksPath bool     `json:"lacks_path,omitempty"` // no worker can show the path of the project
 }
 
 // failure is the error of a call, or of the whole command.
@@ -129,6 +135,7 @@ const (
 	reasonBadInput  = "bad_input"
 	reasonNoAgent   = "no_agent"
 	reasonTooOld    = "too_old"
+	reasonConflict  = "conflict"
 	reasonLost      = "lost"
 	reasonNoWorker  = "no_worker"
 	reasonUntrusted = "untrusted"

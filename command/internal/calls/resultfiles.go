@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 )
@@ -40,19 +42,26 @@ func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *repl
 
 	if err != nil {
 		os.Remove(f.to.ValueFile)
-		answer.Result = nil
-		answer.Error = cmp.Or(answer.Error, newFailure(reasonLost, "receive the files: %v", err))
+		answer.failLastCall(t.Kind, failureOfDelivery(err))
 		return err
 	}
 
+	hasProject := t.Origin != nil && t.Origin.Project != nil // it has its own rule for conflicts
 	for _, file := range t.Outputs {
 		if isResultFile(file) {
 			answer.File = f.to.ValueFile
-		} else if file.Type != api.TypeDir && t.State == tasks.StateDone {
+		} else if file.Type != api.TypeDir && t.State == tasks.StateDone && !hasProject {
 			f.noteWritten(file.FullName())
 		}
 	}
 	return nil
+}
+
+func failureOfDelivery(err error) *failure {
+	if errors.As(err, new(*inplace.ConflictError)) {
+		return newFailure(reasonConflict, "%v", err)
+	}
+	return newFailure(reasonLost, "receive the files: %v", err)
 }
 
 func (f *resultFiles) noteWritten(name string) {
@@ -78,5 +87,5 @@ func (b *bridge) outputOption(name string) string {
 	if len(b.options.Flags.Given("node")) > 0 {
 		return fmt.Sprintf(`flags: ["-out", %q]`, name)
 	}
-	return fmt.Sprintf("outputs=[%q]", name)
+	return fmt.Sprintf("project=True or outputs=[%q]", name)
 }

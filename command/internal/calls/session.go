@@ -28,6 +28,7 @@ type session struct {
 	batch   *follow.Feeder
 	results *resultFiles
 	prints  *prints
+	project projectCopy
 
 	agentIsCurrent    bool              // it knows opaque.Hold and opaque.Options
 	searches          map[demand]search // only feed uses it
@@ -43,6 +44,11 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	if err != nil && !errors.Is(err, errNamedAbsent) { // the first call waits for those
 		return err
 	}
+	if s.options.HasProject() {
+		if slots, err = s.chooseWorkers(ctx, probe); err != nil {
+			return err
+		}
+	}
 	s.ledger.setSlots(slots)
 
 	if !stop.Submitting(s.client) {
@@ -56,13 +62,14 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	s.searches = map[demand]search{}
 	s.prints = newPrints(s.out)
 	s.results = s.newResultFiles(&transfer.ResultWriter{Client: s.client, Dir: s.options.OutDir, Resumer: s.batch.NewResumer()})
+	s.results.to.DirIsChosen = s.options.Flags.IsSet("out-dir")
 	s.results.plan = transfer.Plan{Own: true, Sent: s.sender.Builder.Sent}
 	s.returned.SetLimit(maxDownloads)
 	s.fetched.SetLimit(maxDownloads)
 
 	run := s.batch.Run
 	stop.Submitted(run)
-	s.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Run: run, Slots: slots}})
+	s.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Run: run, Slots: slots, LacksPath: s.project.lacksPath}})
 
 	ctx, cancel := context.WithCancel(ctx)
 	var background sync.WaitGroup
@@ -91,6 +98,8 @@ func (s *session) feed(ctx context.Context) {
 			s.client.DropOutputs(ctx, r.Drop) // after an error, the end of the run does it
 		case r.ID != nil:
 			s.send(ctx, r)
+		case r.Scan:
+			s.scan(ctx, r)
 		case r.Forget != "":
 			s.files.forget(r.Forget)
 		default:

@@ -27,6 +27,9 @@ func (s *session) newProbe() api.SubmitRequest {
 
 	probe := api.SubmitRequest{Task: api.TaskSpec{Task: t}, Target: s.options.Target}
 	probe.Target.On = nil // a dry run would wait for each named worker, and a batch needs only one
+	if t.Project != nil {
+		probe.Target.N = 1 // a query alone would stand for a task on each worker
+	}
 	probe.Options = s.options.followedOptions()
 	return probe
 }
@@ -44,8 +47,7 @@ func (s *session) matchingSlots(ctx context.Context, probe api.SubmitRequest) (s
 	names := s.options.Target.On
 	matches := map[string]bool{}
 	for _, w := range dry.Workers {
-		isNamed := func(name string) bool { return name == w.ID || tasks.NameMatches(name, w.Name) }
-		if w.Takes && (len(names) == 0 || slices.ContainsFunc(names, isNamed)) {
+		if s.mayUse(w) && !s.project.unable[w.ID] {
 			matches[w.ID] = true
 		}
 	}
@@ -60,6 +62,13 @@ func (s *session) matchingSlots(ctx context.Context, probe api.SubmitRequest) (s
 		}
 	}
 	return slots, err
+}
+
+// mayUse adds -on to the verdict of a dry run.
+func (s *session) mayUse(w api.DryRunWorker) bool {
+	names := s.options.Target.On
+	isNamed := func(name string) bool { return name == w.ID || tasks.NameMatches(name, w.Name) }
+	return w.Takes && (len(names) == 0 || slices.ContainsFunc(names, isNamed))
 }
 
 // watchSlots reports changes of the matching slots, until ctx ends. It aborts if no worker is left, because the agent

@@ -57,6 +57,7 @@ func (s *session) handOver(ctx context.Context, r *request) (none api.Submitted,
 		for i, call := range r.Sweep.Calls {
 			call.Function = r.Function
 			call.Env = r.Env
+			call.Secrets = r.Secrets
 
 			t, err := s.taskOf(ctx, &call)
 			if err == nil {

@@ -10,18 +10,22 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // taskOf returns the task of a call. It checks the task, because the agent ends a batch at the first invalid one.
 func (s *session) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
+	if s.project.err != nil {
+		return nil, s.project.err
+	}
+
 	t, err := s.files.taskOf(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 
-	if r.Outputs != nil {
-		t.Outputs = r.Outputs
-		t.PackOutputs = true
+	if t.Project != nil && !s.project.lacksPath {
+		project.RequirePath(t)
 	}
 
 	if s.options.resultsDir != "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/kept"
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // Source supplies the files with which an environment begins, such as the clone of a repository.
@@ -205,9 +206,17 @@ func runInMountedCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry
 		view.Shown = sandbox.TaskDir
 	}
 
+	packages := filepath.Join(e.files(), project.Environment)
+	if info, err := os.Lstat(packages); err == nil && info.IsDir() && r.image == nil && a.Task.Callee != nil {
+		view.Mounted = project.Environment
+	}
+
 	a.Preparing("copies the files of the setup")
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		a.Preparing("")
+		if view.Mounted != "" {
+			s.Box.Project.Shared = packages
+		}
 		if r.image != nil {
 			useDirAsTask(s, d.Base())
 			defer kept.Of(ctx, a).CleanUp(s.Box.Close)

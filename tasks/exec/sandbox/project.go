@@ -12,6 +12,8 @@ import (
 type Project struct {
 	// Copy is a directory that first appears at Box.Dir, on a host. It may be empty.
 	Copy string
+	// Shared is a directory that then appears read-only in Box.Dir, over the one with its last name. It may be empty.
+	Shared string
 
 	// Sub is the name of the directory in Box.Inside.
 	Sub string

@@ -46,12 +46,22 @@ func ProbeProject(dir string, u *User, p Project) *Unavailable {
 	return explain(err, h)
 }
 
-// enterCopy mounts Project.Copy.
+// enterCopy mounts Project.Copy and Project.Shared.
 func (o *order) enterCopy() (merged *os.File, err error) {
-	if copied := o.Box.Project.Copy; copied != "" && copied != o.Box.Dir {
-		return nil, bind(copied, o.Box.Dir, noRightsAttr)
+	p := o.Box.Project
+	if p.Copy != "" && p.Copy != o.Box.Dir {
+		err = bind(p.Copy, o.Box.Dir, noRightsAttr)
 	}
-	return nil, nil
+	if err != nil || p.Shared == "" {
+		return nil, err
+	}
+
+	// An earlier program of the task could have put a link there.
+	at := path.Join(o.Box.Dir, path.Base(p.Shared))
+	if info, err := os.Lstat(at); err != nil || !info.IsDir() {
+		return nil, &fs.PathError{Op: "mount", Path: at, Err: unix.ENOTDIR}
+	}
+	return nil, bind(p.Shared, at, noRightsAttr|unix.MOUNT_ATTR_RDONLY)
 }
 
 // showProject mounts the Project of the Box, if it has one. In an image it runs after the pivot.

@@ -3,6 +3,7 @@ package workdir
 import (
 	"cmp"
 	"context"
+	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -102,4 +104,12 @@ func prependToPath(env []string, top string, dirs []string) {
 			env[i] = "PATH=" + first + others
 		}
 	}
+}
+
+// EnvironmentOfCaller returns the path at which programs see project.Environment, or "" if the setup has made none.
+func (d *Dir) EnvironmentOfCaller() string {
+	if _, err := os.Lstat(filepath.Join(d.base, project.Environment)); err != nil || d.view == nil {
+		return ""
+	}
+	return filepath.Join(d.view.Shown, project.Environment)
 }

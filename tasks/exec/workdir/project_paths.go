@@ -54,10 +54,12 @@ func NewProjects(root string, u *process.User, private []string) *Projects {
 // CheckPath calls run, unless a task needs the path of its project, and this worker cannot show that. The outcome says why the
 // path was not shown.
 func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(isShown bool) tasks.Outcome) tasks.Outcome {
-	lack := ps.whyNotShown(t)
+	lack := ps.WhyNotShown(t.Project, t.Image != nil)
 	if lack != nil && project.NeedsPath(t) {
-		err := fmt.Errorf("%w; the task names this path, so give it relative paths", lack)
-		return process.Failure(ctx, process.MountFailure((&sandbox.HostDir{Name: t.Project.Path}).Failure(err)))
+		if !project.RequiresPath(t) {
+			lack = fmt.Errorf("%w; the task names this path, so give it relative paths", lack)
+		}
+		return process.Failure(ctx, process.MountFailure((&sandbox.HostDir{Name: t.Project.Path}).Failure(lack)))
 	}
 
 	out := run(lack == nil)
@@ -73,22 +75,22 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(isSho
 	return out
 }
 
-// whyNotShown returns why a task cannot see its project at the submitter's path, or nil.
-func (ps *Projects) whyNotShown(t *tasks.Task) error {
+// WhyNotShown returns why a task cannot see its project at the submitter's path, or nil.
+func (ps *Projects) WhyNotShown(p *tasks.Project, inImage bool) error {
 	if ps == nil || runtime.GOOS != "linux" {
 		return errors.New("that needs the mount namespaces of Linux")
 	}
 
-	for _, at := range t.Project.Paths() {
-		if err := sandbox.CheckProjectPath(at, t.Image != nil); err != nil {
+	for _, at := range p.Paths() {
+		if err := sandbox.CheckProjectPath(at, inImage); err != nil {
 			return err
 		}
 	}
-	if t.Image != nil {
+	if inImage {
 		return nil
 	}
 
-	if lack := ps.probeOf(t.Project).result(); lack != nil {
+	if lack := ps.probeOf(p).result(); lack != nil {
 		return lack
 	}
 	return nil

@@ -19,15 +19,11 @@ import (
 
 // sentLayers returns the sent files of a task and then those of its setup, each as a task.
 func sentLayers(t *tasks.Task) []*tasks.Task {
-	if t.Setup == nil {
+	// The parts of a call have all files of the project, and may be newer than those of its setup.
+	if t.Setup == nil || t.Callee != nil && slices.ContainsFunc(t.Inputs, project.IsPart) {
 		return []*tasks.Task{t}
 	}
-
-	setup := &tasks.Task{Project: t.Project, Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}
-	if slices.ContainsFunc(t.Inputs, project.IsPart) { // a call has a newer state than its setup
-		_, setup.Inputs = project.Divide(setup)
-	}
-	return []*tasks.Task{t, setup}
+	return []*tasks.Task{t, {Project: t.Project, Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}}
 }
 
 // partsOf returns the parts that a task has, by itself or through its setup.

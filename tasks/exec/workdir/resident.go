@@ -54,7 +54,8 @@ type Resident struct {
 	placed   placedInputs     // of the current call
 	spoiled  error            // see CleanForNextCall
 	parts    partCopies
-	linked   []io.Closer // the cached files to which the current call has links
+	unpacked map[string]entryState // see opaque.UnpackedName
+	linked   []io.Closer           // the cached files to which the current call has links
 
 	call      *tasks.Task // the current one
 	discarded string      // its first file that is no output
@@ -96,6 +97,7 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 	r := &Resident{dir: d, spec: s, work: work, baseline: b, parts: home.parts}
 	if d.baseline == nil {
 		home.discard = r.discard
+		r.unpacked = r.readUnpacked()
 		return r, nil
 	}
 
@@ -250,7 +252,7 @@ func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) erro
 	}
 
 	move := func(name string) error { return r.moveResultFile(name, to) }
-	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.CollectedOutputs(), move: move}
+	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.CollectedOutputs(), move: move, skips: r.isAsUnpacked}
 	if opaque.IsPackageFile(t.Callee.File) {
 		c.omitted = t.Callee.File
 	}

@@ -58,6 +58,8 @@ type View struct {
 
 	// Below has the directories of the prepared files, which are copied. A later one covers the earlier ones.
 	Below []string
+	// Mounted is the name of a directory in Below that stays empty, because the caller mounts it. It may be empty.
+	Mounted string
 	// Merged is set, in place of Path and Below, if the caller mounts the directory as the upper layer of an overlay.
 	// It returns a path to the overlay as the last program left it, or "" if none has run.
 	Merged func() string
@@ -195,7 +197,7 @@ func (d *Dir) copyBelow(ctx context.Context, base *os.Root) error {
 	}
 
 	for _, dir := range slices.Backward(d.view.Below) {
-		c := &underlay{ctx: ctx, to: base, user: d.cfg.User}
+		c := &underlay{ctx: ctx, to: base, user: d.cfg.User, emptied: d.view.Mounted}
 		if err := c.copyFrom(dir); err != nil {
 			return err
 		}

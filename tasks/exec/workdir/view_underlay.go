@@ -27,7 +27,9 @@ type underlay struct {
 	patterns []string                // only the files that match are copied
 	move     func(name string) error // is tried before a copy
 
-	omitted string // a file that no pattern selects
+	omitted string                 // a file that no pattern selects
+	emptied string                 // a directory whose entries are not copied
+	skips   func(name string) bool // reports whether a file is left out; may be nil
 
 	matched, above map[string]bool // the names that match, and the directories above them
 	links          tree.Links
@@ -121,6 +123,7 @@ func (c *underlay) copyEntries(from, to *os.Root, dir string, all bool) error {
 		name := path.Join(dir, e.Name())
 		whole := all || c.matched[name]
 		switch {
+		case c.skips != nil && c.skips(name), dir == c.emptied:
 		case e.IsDir() && (whole || c.above[name]):
 			err = c.copyDir(from, to, name, whole)
 		case whole && e.Type() == fs.ModeSymlink:

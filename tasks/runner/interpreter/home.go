@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/project"
 
 	"github.com/scagent/scagent/tasks"
@@ -67,6 +68,11 @@ func (r *Runner) enter(ctx context.Context, a *tasks.Attempt) (*home, tasks.Outc
 	mark := "SCAGENT_PROCESS=" + rand.Text()
 	h.spec.Env = append(h.spec.Env, mark)
 	h.spec.Marks = []string{mark}
+
+	if opaque.IsPackageFile(a.Task.Callee.File) {
+		h.spec.Env = append(h.spec.Env, opaque.UnpackedVariable+"="+opaque.UnpackedName)
+	}
+
 	h.spec.Door = &h.door
 	h.spec.MeasuredAs = func() []string { return *h.task.Load() }
 	return h, tasks.Outcome{}

@@ -68,6 +68,11 @@ func pythons(t *tasks.Task, h *home) []string {
 		installed = []string{"python", "py"}
 	}
 
+	if mine := h.dir.EnvironmentOfCaller(); mine != "" {
+		activate(h.spec, filepath.Join(mine, "bin"))
+		return []string{filepath.Join(mine, "bin", "python")}
+	}
+
 	if found := filepath.Join(project.StartOf(t), inVenv); t.Setup != nil && h.dir.Has(h.spec, found) {
 		activate(h.spec, filepath.Join(h.dir.Shown(), filepath.Dir(found)))
 		return []string{inVenv}

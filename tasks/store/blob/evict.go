@@ -129,3 +129,30 @@ func (s *Store) trim() {
 	s.trimming = false
 	s.removed.Broadcast()
 }
+
+// EvictWhenUnused removes blobs from the cache as soon as nobody holds them. It ends their FreshTime.
+func (s *Store) EvictWhenUnused(hashes []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, hash := range hashes {
+		e := s.blobs[hash]
+		if e == nil || !e.cached {
+			continue
+		}
+
+		fresh := e.freshHolds
+		e.freshHolds = 0
+		e.evictions++
+		e.isEvicted = true
+		s.holdLocked(hash, e, -fresh)
+	}
+}
+
+func (s *Store) removeEvictedLocked(hash string, e *entry) {
+	if e.kind == budget.Temp {
+		s.removeLaterLocked(s.tempMarkerOf(hash))
+	}
+	s.dropLocked(hash, e)
+	s.removeLaterLocked(e.path)
+}

@@ -22,6 +22,8 @@ func (s *Store) holdLocked(hash string, e *entry, n int) {
 	switch {
 	case e.holds > 0:
 		s.unlistLocked(e)
+	case e.cached && e.isEvicted && !s.closed():
+		s.removeEvictedLocked(hash, e)
 	case e.cached && e.unused == nil && e.holds == 0:
 		e.unused = s.unused.PushBack(hash)
 		s.unusedBytes += e.diskBytes()
@@ -55,8 +57,9 @@ func (s *Store) releaseLocked(hash string) {
 		return
 	}
 
+	isCached := e.cached
 	s.holdLocked(hash, e, -1)
-	if e.holds == 0 && !e.cached && time.Since(e.since) >= s.grace {
+	if e.holds == 0 && !isCached && time.Since(e.since) >= s.grace {
 		s.expireLocked(hash, e)
 	}
 }

@@ -119,6 +119,9 @@ type entry struct {
 	freshHolds int  // the holds for FreshTime
 	lent       bool // a task got a hard link to the file, see lend
 
+	isEvicted bool // it goes with its last hold
+	evictions int  // each has ended the fresh holds before it
+
 	holdsLost bool // it was damaged or deleted, and was removed with its holds
 	sealed    bool // it is staged, and its marks are in a file, see seal
 

@@ -92,10 +92,16 @@ func (s *Store) markTempLocked(hash string, e *entry) {
 	s.holdLocked(hash, e, 1) // first, because the kind changes diskBytes
 	e.kind = budget.Temp
 	e.freshHolds++
+	e.isEvicted = false
+	evictions := e.evictions
 
 	s.budget.ReleaseAfter(FreshTime, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+
+		if e.evictions != evictions {
+			return
+		}
 
 		e.freshHolds--
 		if !e.holdsLost {

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Runs programs that use scikit-learn, asyncio and Dask on three workers, and compares their results with a local run.
-# The workers cannot see the project or the package, and one is killed during each program. It needs root.
+# The workers cannot see the project or the package, and one is killed during each program of programs.py. It needs root.
 #
-#   SCAGENT_TEST_PYTHON   a Python with scikit-learn, Dask, pandas, pyarrow and cloudpickle, outside the checkout (default: python3)
+#   SCAGENT_TEST_PYTHON   a Python with scikit-learn, Dask, pandas, pyarrow, cloudpickle, xarray, Zarr, matplotlib and numba,
+#                         outside the checkout (default: python3)
 #   SCAGENT_PROGRAM       the program (default: built from the checkout)
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
@@ -90,6 +91,13 @@ check() {
   rm "$work/4/in-call" # fails if host 4 had no call
 }
 
+# check_files runs the programs that need project=True.
+check_files() {
+  mkdir "$work/1/project"
+  cp test/suites/python/files.py "$work/1/project"
+  on 1 env PYTHONPATH="$checkout/agent/client/python" timeout 600 "$python" -B project/files.py
+}
+
 nothing_is_in_use() {
   local i entries
   for i in 1 2 3; do
@@ -118,6 +126,7 @@ await on 1 scagent info
 start_agent 2 -slots 1 -join 10.77.0.1
 start_agent 3 -slots 1 -join 10.77.0.1
 
+check_files
 check grid_search
 check event_loop
 check task_graph

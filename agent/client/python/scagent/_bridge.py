@@ -20,6 +20,9 @@ FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
 # The program's messages name flags, and the caller knows only options.
 TERMS = {
     "unknown flag -stream": "the program scagent is too old; upgrade it",
+    "unknown flag -project-root": "the program scagent is too old; upgrade it",
+    "-project-root: ": "project: ",
+    "name files with -in": "name files with inputs=",
     "too old for -py": "too old for Python functions",
     "use -interpreter or -image": "use environment=, setup= or image=",
     "only a worker token": "only a worker token (see allow_token_workers=)",
@@ -55,14 +58,21 @@ def _reword(text: str) -> str:
 class Bridge:
     """The child process. One thread may send while another receives."""
 
-    def __init__(self, flags: list[str], env: dict[str, str]) -> None:
+    def __init__(
+        self, flags: list[str], env: dict[str, str], cwd: str | None = None
+    ) -> None:
         self._program = find_program()
+        if cwd:
+            found = shutil.which(self._program) or self._program
+            self._program = os.path.abspath(found)
+
         try:
             self._process = subprocess.Popen(
                 [self._program, "calls", "-stream", *flags],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 env=env,
+                cwd=cwd,
             )
         except OSError as error:
             raise BrokenPool(

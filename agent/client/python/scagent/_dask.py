@@ -1,21 +1,28 @@
-"""Runs a graph of Dask as lazy calls."""
+"""The scheduler for Dask. It decides what can run on workers."""
 
 from __future__ import annotations
 
-import weakref
+import os
 from collections.abc import Mapping
-from concurrent.futures import Executor, Future
+from concurrent.futures import Future
 from typing import Any
 
 import dask
 import dask.core
-import dask.order
 
-from ._worker import run_dask_task
+from ._dask_callbacks import observing
+from ._dask_run import Plan, Run
+from ._dask_survey import LocalPaths, Survey
+from ._dask_worker import TargetInMemory, run_dask_batch
+from ._executor import Executor, _View
 
 # The default for all schedulers but Dask's own shuffles through a local disk.
 SHUFFLE = "dataframe.shuffle.method"
 DISK_SHUFFLE_PREFIX = "zpartd-"
+BAG_BARRIER_PREFIX = "groupby-barrier-"
+
+# Older versions choose partitions by hash(), so all processes must agree.
+HASH_SEED = {"PYTHONHASHSEED": "1"}
 
 
 def prefer_task_shuffle() -> None:
@@ -23,20 +30,39 @@ def prefer_task_shuffle() -> None:
         dask.config.set({SHUFFLE: "tasks"})
 
 
-def get(lazy: Executor, graph: Any, keys: Any, **_: object) -> Any:
+def get(
+    pool: Executor, graph: Any, keys: Any, callbacks: Any = None, **_: object
+) -> Any:
+    lazy = _view_of(pool, lazy=True)
+    lazy._scans = False  # one scan serves the whole graph
+    pool._dispatcher.ask_for_scan()
+
     tasks = _tasks_of(graph)
-    wanted = list(dask.core.flatten([keys]))
-    futures = _submit(lazy, tasks, wanted)
+    with observing(tasks, callbacks) as observer:
+        plan = Plan(_convert(tasks), keys)
+        stores = _examine(pool, plan)
+        try:
+            return Run(lazy, plan, observer).compute()
+        except TargetInMemory:
+            _store_here(pool, plan, stores)
+        return Run(lazy, plan, observer).compute()
 
-    # The other results stay only until their last user has run.
-    remaining = weakref.WeakSet(futures.values())
-    futures = {key: futures[key] for key in wanted}
 
-    try:
-        return _gather(futures, keys)
-    finally:
-        for future in list(remaining):
-            future.cancel()
+def submit_batch(pool: Executor, function: Any, *args: Any) -> Future[Any]:
+    """Serves Dask's own scheduler, as with scheduler=pool."""
+    survey = Survey(args, _paths_of(pool))
+    _check_path(pool, survey.path)
+    if survey.shuffles:
+        raise ValueError(
+            "the graph shuffles through the disk of one host; "
+            "use scheduler=pool.get, or shuffle='tasks'"
+        )
+    return _view_of(pool, lazy=False).submit(run_dask_batch, function, *args)
+
+
+def _view_of(pool: Executor, lazy: bool) -> _View:
+    env = {**pool._about.get("env", {}), **HASH_SEED}
+    return _View(pool, lazy, {"env": env})
 
 
 def _tasks_of(graph: Any) -> dict[Any, Any]:
@@ -49,36 +75,80 @@ def _tasks_of(graph: Any) -> dict[Any, Any]:
             "the graph shuffles through the disk of one host; "
             f"build it after dask.config.set({{{SHUFFLE!r}: 'tasks'}})"
         )
-
-    # Since 2024.12, tasks are objects that know their dependencies.
-    convert = getattr(dask.core, "convert_legacy_graph", dict)
-    return convert(tasks)
+    return _convert(tasks)
 
 
-def _submit(
-    lazy: Executor, tasks: dict[Any, Any], wanted: list[Any]
-) -> dict[Any, Future[Any]]:
-    """Submits the tasks that the wanted ones need, depth first."""
-    rank = dask.order.order(tasks)  # it rejects cycles
-    futures: dict[Any, Future[Any]] = {}
-
-    stack = sorted(wanted, key=rank.get, reverse=True)
-    while stack:
-        key = stack.pop()
-        if key in futures:
-            continue
-
-        needed = dask.core.get_dependencies(tasks, key)
-        if missing := [k for k in needed if k not in futures]:
-            stack += [key, *sorted(missing, key=rank.get, reverse=True)]
-            continue
-
-        values = {k: futures[k] for k in needed}
-        futures[key] = lazy.submit(run_dask_task, tasks[key], values)
-    return futures
+def _convert(tasks: dict[Any, Any]) -> dict[Any, Any]:
+    """Since 2024.12, tasks are objects that know their dependencies."""
+    return getattr(dask.core, "convert_legacy_graph", dict)(tasks)
 
 
-def _gather(futures: dict[Any, Future[Any]], keys: Any) -> Any:
-    if isinstance(keys, list):
-        return tuple(_gather(futures, key) for key in keys)
-    return futures[keys].result()
+def _examine(pool: Executor, plan: Plan) -> list[Any]:
+    """Checks paths, places shuffles, and returns the tasks that store."""
+    paths = _paths_of(pool)
+    stores = []
+    shuffles = set()
+
+    for key, needed in plan.dependencies.items():
+        survey = Survey(plan.tasks[key], paths)
+        _check_path(pool, survey.path)
+
+        if survey.stores:
+            stores.append(key)
+        if survey.shuffles:
+            shuffles.add(key)
+
+        is_barrier = shuffles and BAG_BARRIER_PREFIX in str(key)
+        if survey.shuffles or needed & shuffles or is_barrier:
+            plan.here.add(key)
+
+    if shuffles:
+        pool._codec.notices.once(
+            "shuffle",
+            "groupby shuffles through the disk of this host; "
+            "with shuffle='tasks' the data stays on the workers",
+        )
+    return stores
+
+
+def _paths_of(pool: Executor) -> LocalPaths | None:
+    """Returns the paths that workers may lack."""
+    if not pool._project:
+        return LocalPaths([os.getcwd()], pool._inputs)
+    if pool._lacks_path:
+        return LocalPaths(pool._project.paths(), ["."])
+    return None
+
+
+def _check_path(pool: Executor, path: str | None) -> None:
+    if path and pool._project:
+        raise ValueError(
+            f"the graph has the path {path}, and no worker can show the "
+            "project there; add a worker with the mount namespaces of Linux"
+        )
+
+    if path:
+        pool._codec.notices.once(
+            "path",
+            f"the graph has the path {path}; unless the workers share this "
+            "disk, results may be wrong without project=True",
+        )
+
+
+def _store_here(pool: Executor, plan: Plan, stores: list[Any]) -> None:
+    """Moves tasks to the caller, with the constants that may be targets."""
+    pool._codec.notices.once(
+        "store",
+        "the target of store is in this process, so the last steps run here; "
+        "target[...] = array.compute(scheduler=pool.get) avoids that",
+    )
+
+    left = list(stores)
+    while left:
+        key = left.pop()
+        plan.here.add(key)
+        left += [k for k in plan.dependencies[key] if _is_data(plan.tasks[k])]
+
+
+def _is_data(task: object) -> bool:
+    return type(task).__name__ == "Alias" or not dask.core.istask(task)

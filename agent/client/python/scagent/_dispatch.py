@@ -16,11 +16,13 @@ from typing import Any
 from ._answers import settle
 from ._bridge import Bridge, Message
 from ._errors import BrokenPool
+from ._interrupts import is_from_user, is_interactive
 from ._lanes import Lanes
 from ._pickling import Codec, Pickled, ResultInput
 from ._prints import Printer
 from ._spool import File, Spool
 from ._sweep import GROUP_SECONDS, Item
+from ._variables import Variables
 from ._window import Window
 from ._worker import MODULES, call_args
 
@@ -31,7 +33,7 @@ _live: set[Dispatcher] = set()
 
 
 class Call(Future[Any]):
-    """A future that stops the calls of its executor when ^C interrupts it."""
+    """A future that stops calls when ^C interrupts it."""
 
     # The result as it has arrived, if another call waits for it. A worker
     # still has the file of a large one in its cache.
@@ -39,6 +41,7 @@ class Call(Future[Any]):
     stored: ResultInput | Pickled | None = None
 
     is_stopped = False
+    has_written = False  # it has changed the project
 
     def __init__(self, dispatcher: Dispatcher) -> None:
         super().__init__()
@@ -53,6 +56,9 @@ class Call(Future[Any]):
                 self.stored = self.dispatcher.codec.pickle(result)
         super().set_result(result)
 
+    def is_among(self, futures: Container[object]) -> bool:
+        return self in futures
+
     def seconds(self, answer: Message) -> float:
         return float(answer["result"][0] / 1e6)
 
@@ -60,6 +66,8 @@ class Call(Future[Any]):
         return []
 
     def receive(self, answer: Message) -> None:
+        self.has_written = "wrote" in answer
+
         path = answer.get("file")
         if path and self.is_awaited:
             file = self.dispatcher.spool.adopt(path)
@@ -73,9 +81,8 @@ class Call(Future[Any]):
         try:
             return super().result(timeout)
         except KeyboardInterrupt as interrupt:
-            is_remote = interrupt.__cause__ is not None
-            if not is_remote:
-                self.dispatcher.stop()
+            if is_from_user(interrupt):
+                self.dispatcher.interrupt([self])
             raise
 
 
@@ -130,12 +137,19 @@ class Dispatcher:
     """
 
     def __init__(
-        self, bridge: Bridge, spool: Spool, codec: Codec, limit: int | None
+        self,
+        bridge: Bridge,
+        spool: Spool,
+        codec: Codec,
+        limit: int | None,
+        variables: Variables,
     ) -> None:
         self.broken: BrokenPool | None = None
         self._bridge = bridge
         self.spool = spool
         self.codec = codec
+        self._variables = variables
+        self._has_project = codec.modules.project is not None
         self._ids = itertools.count()
         self._indexes = itertools.count()
         self._ended = threading.Event()
@@ -145,6 +159,7 @@ class Dispatcher:
         self._lock = threading.RLock()
         self._changed = threading.Condition(self._lock)
         self._closing = False
+        self._needs_scan = False
         self._running: dict[int, tuple[Call, Message]] = {}
         self._shared: set[File] = set()
         self._inputs: dict[str, File] = {}  # the newest of these, by name
@@ -174,6 +189,20 @@ class Dispatcher:
         """Numbers a call at its submission, before timing forms the tasks."""
         return next(self._indexes)
 
+    def ask_for_scan(self) -> None:
+        """Lets all unsent calls see the project as it is now, or newer."""
+        if self._has_project:
+            with self._lock:
+                self._needs_scan = True
+
+    def variables_for_call(self) -> Message:
+        """Returns the fields with the variables that the script has set."""
+        if self._has_project:
+            return {"secrets": self._variables.for_project()}
+
+        self._variables.warn_of_missing(self.codec.modules.names)
+        return {}
+
     def submit(self, pickled: Pickled) -> Call:
         call = Call(self)
         args = call_args(self.next_index(), pickled.segments)
@@ -195,6 +224,8 @@ class Dispatcher:
     def _share_new_modules(self) -> None:
         if sources := self.codec.modules.take_update():
             self.share(self.spool.store([sources]), MODULES)
+            if not self._has_project:
+                self._variables.warn_of_missing(self.codec.modules.names)
 
     def expect(self, future: Future[Any]) -> None:
         """Delays the end for a future whose calls are enqueued later."""
@@ -276,10 +307,14 @@ class Dispatcher:
         self._cancel_unsent(only)
         with self._lock:
             for number, (call, _) in self._running.items():
-                if only is None or call in only:
+                if only is None or call.is_among(only):
                     call.is_stopped = True
                     self._requests.append({"cancel": number})
             self._changed.notify()
+
+    def interrupt(self, awaited: Container[object]) -> None:
+        """Reacts to ^C during a wait for some futures."""
+        self.stop(awaited if is_interactive() else None)
 
     def close(self) -> None:
         """Accepts no more calls, and ends after the last answer."""
@@ -327,6 +362,10 @@ class Dispatcher:
             while True:
                 messages = self._requests + self._fill_window()
                 self._requests.clear()
+                if messages and self._needs_scan:
+                    self._needs_scan = False
+                    messages.insert(0, {"scan": True})
+
                 if messages or self._is_drained():
                     return messages
                 self._changed.wait()

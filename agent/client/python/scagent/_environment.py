@@ -14,19 +14,29 @@ from pathlib import Path
 from typing import Any
 
 from . import _platform
+from ._companions import Companions
 from ._errors import BrokenPool
 from ._layout import Layout, python_version
-from ._options import flags_of, words_of
+from ._lockfiles import advise_setup
+from ._options import flags_of, values_of, words_of
+from ._pickling import Codec
+from ._project import Project
 from ._stage import Stage
 
 VENV = ".venv"  # a worker uses the Python in this directory of a setup
 SETUP_LINE = f". {VENV}/.scagent/setup.sh"
 
+# With a project, it uses this directory of HOME, see tasks/project.
+BESIDE_PROJECT = ".scagent-venv"
+LINE_BESIDE_PROJECT = (
+    f'mv "$HOME"/*/{BESIDE_PROJECT} "$HOME" || exit; '
+    f'. "$HOME/{BESIDE_PROJECT}/.scagent/setup.sh"'
+)
+
 # The default is the timeout of a call, which may be far too short.
 SETUP_TIMEOUT = "1h"
 
 REJECTED_FLAGS = {
-    "exclude": "it would remove files of packages too; use -gitignore",
     "image": "both supply the Python of the calls",
     "interpreter": "both supply the Python of the calls",
     "setup": "use setup=",
@@ -38,6 +48,7 @@ POOL_SWITCHES = "insecure", "no-multicast"
 POOL_FLAGS = "addr advertise bind cluster iface join secret-file".split()
 
 SETUP_SCRIPT = """\
+venv=%(venv)s
 fail() {
   echo "your environment $1" >&2
   exit 1
@@ -46,10 +57,10 @@ fail() {
 %(libc_check)s
 %(find_python)s
 echo 'all files have arrived' >&2
-"$python" -I -S -B .venv/.scagent/relocate.py move || exit
-export VIRTUAL_ENV="$PWD/.venv" PATH="$PWD/.venv/bin:$PATH"
-python -I -B -W ignore .venv/.scagent/relocate.py complete || exit
-. .venv/.scagent/variables.sh
+"$python" -I -S -B "$venv/.scagent/relocate.py" move || exit
+export VIRTUAL_ENV="$venv" PATH="$venv/bin:$PATH"
+python -I -B -W ignore "$venv/.scagent/relocate.py" complete || exit
+. "$venv/.scagent/variables.sh"
 echo 'your environment is ready' >&2
 """
 
@@ -78,35 +89,67 @@ def _check(value: object, options: dict[str, Any], flags: list[str]) -> None:
         if name in REJECTED_FLAGS:
             raise _conflict(f"the flag -{name}", REJECTED_FLAGS[name])
 
+    if not all(p.startswith("/") for p in values_of(flags, "exclude")):
+        raise _conflict(
+            "the flag -exclude",
+            "it would remove files of packages too; "
+            "begin the pattern with a slash, or use -gitignore",
+        )
+
 
 def add_environment(
-    value: object, options: dict[str, Any], flags: list[str], scratch: str
-) -> int:
-    """Adds the environment to the options of a bridge, and returns its bytes.
+    value: object,
+    options: dict[str, Any],
+    flags: list[str],
+    scratch: str,
+    codec: Codec,
+) -> str:
+    """Adds the environment to the options of a bridge, and to its codec.
 
-    The directory scratch must last as long as the bridge.
+    The directory scratch must last as long as the bridge. The result is advice
+    for the case that no worker fits, or empty.
     """
     _check(value, options, flags)
     _arrange_inputs(options)
     given = set(map(_flag_name, flags))
+    project = codec.modules.project
 
     try:
-        stage = _make_stage(os.path.join(scratch, "environment"))
+        layout = Layout()
+        stage = _make_stage(f"{scratch}/environment", layout, project)
     except OSError as error:
         raise BrokenPool(f"cannot pack your environment: {error}") from None
 
-    options["setup-in"].append(f"{stage.dir}:{VENV}")
-    for place, path in stage.direct.items():
-        options["setup-in"].append(f"{path}:{VENV}/{place}")
+    installed = set(map(Path, layout.roots))
+    codec.modules.companions = Companions(layout.editable, installed)
+    codec.notices.expect_environment(stage.size_bytes)
 
-    options["setup"] = "; ".join(filter(None, [SETUP_LINE, options["setup"]]))
+    _add_setup(options, stage, project)
     if options["timeout"] and "setup-timeout" not in given:
         options["setup-timeout"] = SETUP_TIMEOUT
 
     # -on excludes a query, so only the setup checks the platform of its hosts.
-    if not options["local"] and given.isdisjoint({"local", "on"}):
-        _select_workers(options, flags)
-    return stage.size_bytes
+    if options["local"] or given & {"local", "on"}:
+        return ""
+
+    has_other_platforms = _select_workers(options, flags)
+    return advise_setup() if has_other_platforms else ""
+
+
+def _add_setup(
+    options: dict[str, Any], stage: Stage, project: Project | None
+) -> None:
+    name = BESIDE_PROJECT if project else VENV
+    options["setup-in"].append(f"{stage.dir}:{name}")
+    for place, path in stage.direct.items():
+        options["setup-in"].append(f"{path}:{name}/{place}")
+
+    line = LINE_BESIDE_PROJECT if project else SETUP_LINE
+    options["setup"] = "; ".join(filter(None, [line, options["setup"]]))
+
+    if project:
+        project.exclude(sys.prefix, options)
+        project.exclude(sys.base_prefix, options)
 
 
 def _conflict(other: str, reason: str) -> ValueError:
@@ -127,7 +170,7 @@ def _arrange_inputs(options: dict[str, Any]) -> None:
         if arrival == Path(VENV):
             raise _conflict(f"the input {word}", f"both arrive as {VENV}")
         if arrival == Path() and Path(path, VENV).exists():
-            options["exclude"] = f"/{VENV}"
+            options["exclude"].append(f"/{VENV}")
 
     # By default, the user's own setup sees the inputs.
     if options["setup"] and not of_setup:
@@ -137,7 +180,8 @@ def _arrange_inputs(options: dict[str, Any]) -> None:
     options["setup-in"] = of_setup
 
 
-def _select_workers(options: dict[str, Any], flags: list[str]) -> None:
+def _select_workers(options: dict[str, Any], flags: list[str]) -> bool:
+    """Restricts the query, and reports whether that leaves out workers."""
     options["join"] = words_of(options["join"] or ())  # it is read twice
     pool_flags = flags_of({name: options[name] for name in ("addr", "join")})
 
@@ -148,24 +192,31 @@ def _select_workers(options: dict[str, Any], flags: list[str]) -> None:
         elif name in POOL_FLAGS or name in POOL_SWITCHES:
             pool_flags.append(word)
 
-    _platform.warn_of_other_platforms(options["where"], pool_flags)
-    options["where"] = _platform.restrict(options["where"])
+    where = options["where"]
+    options["where"] = _platform.restrict(where)
+    return _platform.warn_of_other_platforms(where, pool_flags)
 
 
-def _make_stage(directory: str) -> Stage:
-    layout = Layout()
+def _make_stage(
+    directory: str, layout: Layout, project: Project | None
+) -> Stage:
     stage = Stage(directory, layout)
     plan = {
         "conda": layout.conda(),
         "prefixes": layout.prefixes(),
+        "project": project and project.top,
+        "variables": layout.conda_variables(),
         "sites": layout.sites,
         "version": python_version(),
     }
 
+    venv = f'"$HOME/{BESIDE_PROJECT}"' if project else f'"$PWD/{VENV}"'
+    script = _setup_script(layout, stage, venv)
+
     relocate = Path(__file__).with_name("_relocate.py")
     stage.write(".scagent/relocate.py", relocate.read_bytes())
     stage.write(".scagent/plan.json", json.dumps(plan).encode())
-    stage.write(".scagent/setup.sh", _setup_script(layout, stage).encode())
+    stage.write(".scagent/setup.sh", script.encode())
     if certificates := _root_certificates():
         stage.write(".scagent/certificates.pem", certificates)
 
@@ -173,11 +224,11 @@ def _make_stage(directory: str) -> Stage:
     return stage
 
 
-def _setup_script(layout: Layout, stage: Stage) -> str:
+def _setup_script(layout: Layout, stage: Stage, venv: str) -> str:
     binaries = list(stage.libraries)
     if layout.python:
         binaries.append(sys.executable)
-        find_python = f"python={VENV}/{os.path.normpath(layout.python)}"
+        find_python = f"python=$venv/{os.path.normpath(layout.python)}"
     else:
         find_python = FIND_PYTHON % {
             "version": python_version(),
@@ -185,6 +236,7 @@ def _setup_script(layout: Layout, stage: Stage) -> str:
         }
 
     return SETUP_SCRIPT % {
+        "venv": venv,
         "system_check": _platform.system_check(),
         "libc_check": _platform.libc_check(binaries),
         "find_python": find_python,

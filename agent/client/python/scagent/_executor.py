@@ -13,6 +13,7 @@ from typing import Any, Callable
 
 from ._bridge import Bridge, Message
 from ._dispatch import Dispatcher
+from ._errors import BrokenPool
 from ._graph import Graph
 from ._job import Job, hand_over, label_of
 from ._modules import Modules
@@ -25,11 +26,14 @@ from ._options import (
     flags_of,
     split_flags,
     thread_limit,
+    values_of,
     words_of,
 )
 from ._pickling import Codec
+from ._project import Choice, Project, project_of
 from ._spool import File, Spool
 from ._submitter import Submitter
+from ._variables import Variables
 from ._worker import SETTINGS
 
 ENTRY = Path(__file__).with_name("_scagent_entry.py")
@@ -47,6 +51,8 @@ class Executor(Submitter):
         initializer: runs in each process before its first call.
         initargs: the arguments of the initializer.
         max_tasks_per_child: the calls after which a process is replaced.
+        project: True or a directory. Each call runs in a copy of it, with the
+            variables that the script has set. Its changes arrive here.
         environment: "mine" sends the installed packages of this process,
             and its Python if that can be moved.
         interpreter: the Python on workers, such as "env/bin/python".
@@ -77,6 +83,7 @@ class Executor(Submitter):
         initargs: Iterable[Any] = (),
         *,
         max_tasks_per_child: int | None = None,
+        project: Choice = False,
         environment: str | None = None,
         interpreter: str | None = None,
         outputs: Paths = (),
@@ -103,11 +110,16 @@ class Executor(Submitter):
         check_count("max_tasks_per_child", max_tasks_per_child)
         check_limits(slots, timeout, retry)
         further = split_flags(flags)
+        if values_of(further, "project", "project-root"):
+            raise ValueError("flags has -project; use project=")
+        self._project = project_of(project)
 
-        options = {
+        options: dict[str, Any] = {
             "py": f"{ENTRY}:call",
             "interpreter-version": "%d.%d" % sys.version_info[:2],
             "name": _job_name(),
+            "project-root": self._project and self._project.top,
+            "exclude": [],
             "in": inputs,
             "out": outputs,
             "interpreter": interpreter,
@@ -130,28 +142,41 @@ class Executor(Submitter):
         spool = Spool()
         options["results"] = spool.dir
         try:
-            codec = Codec(spool, Modules())
+            codec = Codec(spool, Modules(self._project))
+            if self._project:
+                self._project.exclude(spool.dir, options)
+
+            remedy = ""
+            if environment is not None:
+                # A late import keeps the start of worker processes short.
+                from ._environment import add_environment
+
+                remedy = add_environment(
+                    environment, options, further, spool.dir, codec
+                )
+
             segments: list[str] = []
             files: set[File] = set()
             if initializer is not None:
                 pickled = codec.encode(initializer, tuple(initargs), {})
                 segments, files = pickled.segments, pickled.files
 
-            if environment is not None:
-                # A late import keeps the start of worker processes short.
-                from ._environment import add_environment
-
-                size_bytes = add_environment(
-                    environment, options, further, spool.dir
-                )
-                codec.notices.expect_environment(size_bytes)
-
-            bridge = Bridge(flags_of(options) + further, _variables(local))
+            words = flags_of(options) + further
+            bridge = _connect(words, self._project, local, remedy)
         except BaseException:
             spool.close()
             raise
 
-        dispatcher = Dispatcher(bridge, spool, codec, max_workers)
+        self._inputs = values_of(words, "in", "setup-in")
+        self._lacks_path = "lacks_path" in bridge.ready
+
+        given = values_of(words, "env", "secret-env")
+        variables = Variables(
+            given={pair.partition("=")[0] for pair in given},
+            inherited=dict(os.environ) if local else {},
+        )
+
+        dispatcher = Dispatcher(bridge, spool, codec, max_workers, variables)
         super().__init__(Graph(dispatcher), False, thread_limit(slots))
         self._may_group = not (retry or timeout or outputs or further)
         self._place: dict[str, Any] = {
@@ -209,7 +234,7 @@ class Executor(Submitter):
     def detach(self, fn: Callable[..., Any], *iterables: Iterable[Any]) -> Job:
         """Is like map, but the calls need this process no more."""
         self._dispatcher.check_open()
-        frozen = self._codec.freeze(fn)
+        frozen = self._codec.freeze_any(fn)
         about = self._describe(fn)
         calls = [
             (label_of(about["function"], r), self._codec.encode(frozen, r, {}))
@@ -225,6 +250,7 @@ class Executor(Submitter):
 
         job = Job(run, **self._place)
         job._decoder.originals.update(self._codec.originals)
+        job._project = self._project.top if self._project else None
         return job
 
     @property
@@ -233,7 +259,12 @@ class Executor(Submitter):
         from . import _dask
 
         _dask.prefer_task_shuffle()  # Dask decides before it calls get
-        return functools.partial(_dask.get, self.options(lazy=True))
+        return functools.partial(_dask.get, self)
+
+    def _submit_for_dask(self, fn: object, *args: Any) -> Any:
+        from . import _dask
+
+        return _dask.submit_batch(self, fn, *args)
 
     def shutdown(
         self, wait: bool = True, *, cancel_futures: bool = False
@@ -264,10 +295,23 @@ def _job_name() -> str:
     return f"python {Path(script).name}".strip()
 
 
-def _variables(local: bool) -> dict[str, str]:
-    """Lets a private agent find the caller's Python, with its packages."""
-    environment = dict(os.environ)
-    if local:
-        directories = os.path.dirname(sys.executable), *os.get_exec_path()
-        environment["PATH"] = os.pathsep.join(directories)
-    return environment
+def _connect(
+    flags: list[str], project: Project | None, local: bool, remedy: str
+) -> Bridge:
+    """Starts the bridge. The remedy is for a pool in which no worker fits."""
+    variables = dict(os.environ)
+    if project:
+        project.adapt(variables)
+
+    # The caller's Python has its packages. It may be a part of the project.
+    if local or project:
+        programs = os.get_exec_path(variables)
+        programs.insert(0, os.path.dirname(sys.executable))
+        variables["PATH"] = os.pathsep.join(programs)
+
+    try:
+        return Bridge(flags, variables, project.start if project else None)
+    except BrokenPool as error:
+        if remedy and str(error).startswith("no worker"):
+            raise BrokenPool(f"{error}; {remedy}") from None
+        raise

@@ -12,6 +12,7 @@ import queue
 import sys
 import threading
 import weakref
+from collections.abc import Container
 from concurrent.futures import CancelledError, Future
 from typing import Any, Callable
 
@@ -150,6 +151,9 @@ class _Exchange(Call):
         is_wanted = super().set_running_or_notify_cancel()
         return is_wanted and self._node.mark_running()
 
+    def is_among(self, futures: Container[object]) -> bool:
+        return self._node._future in futures
+
     def receive(self, answer: Message) -> None:
         self.set_result(answer)
 
@@ -262,6 +266,9 @@ class Node:
         exchange = _Exchange(self)
         files = self._files | pickled.files
 
+        if any(_outcome_of(p).has_written for p in self._parents.values()):
+            dispatcher.ask_for_scan()
+
         # Children go first, so that few results are held at a time.
         dispatcher.enqueue(exchange, message, files, bool(self._parents))
         self.graph.after(exchange, lambda: self._receive(exchange, held))
@@ -324,6 +331,7 @@ class Node:
         if "held" in answer:
             read_report(answer, self.graph.dispatcher.codec)
             self._answer = answer
+            self.made.has_written = "wrote" in answer
             self.made.set_result(_ON_WORKER)
             self._drop_if_unused()
         else:
@@ -407,5 +415,6 @@ def _copy_outcome(done: Call, to: Call) -> None:
         to.set_exception(error)
         return
 
+    to.has_written = done.has_written
     to.stored = done.stored if to.is_awaited else None
     to.set_result(done.result())

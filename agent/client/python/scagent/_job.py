@@ -67,6 +67,7 @@ def hand_over(
     }
 
     answer = _HandOver(dispatcher)
+    dispatcher.ask_for_scan()
     dispatcher.request({**about, "sweep": sweep}, answer)
     return str(answer.result())
 
@@ -104,6 +105,7 @@ class Job:
 
         self.id = id.strip()
         self._decoder = Decoder()
+        self._project: str | None = None  # if it is not the current directory
         self._options = {
             "job": self.id,
             "addr": addr,
@@ -116,11 +118,11 @@ class Job:
 
     def futures(self) -> list[Future[Any]]:
         """Returns a future for each call, in order."""
-        return list(_Reader(self._options, self._decoder).start())
+        return list(_Reader(self).start())
 
     def results(self) -> Iterator[Any]:
         """Yields the results in order, and raises the first exception."""
-        reader = _Reader(self._options, self._decoder)
+        reader = _Reader(self)
         futures = collections.deque(reader.start())
         try:
             while futures:
@@ -151,13 +153,13 @@ class _StoredCall(Future[Any]):
 class _Reader:
     """Reads the answers of a job once, in a thread."""
 
-    def __init__(self, options: dict[str, Any], decoder: Decoder) -> None:
-        self._decoder = decoder
+    def __init__(self, job: Job) -> None:
+        self._decoder = job._decoder
         self._spool = Spool()
         self._clean_up = weakref.finalize(self, self._spool.close)
 
-        flags = flags_of({**options, "results": self._spool.dir})
-        self._bridge = Bridge(flags, dict(os.environ))
+        flags = flags_of({**job._options, "results": self._spool.dir})
+        self._bridge = Bridge(flags, dict(os.environ), job._project)
 
         count = self._bridge.ready.get("calls", 0)
         self._open = {position: _StoredCall() for position in range(count)}

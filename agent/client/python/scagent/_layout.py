@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import ast
 import contextlib
+import json
 import os
 import re
 import site
@@ -19,6 +20,7 @@ import sys
 import sysconfig
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 from ._modules import _needs_installation
 
@@ -29,8 +31,15 @@ SITE_NAMES = "site-packages", "dist-packages"
 # A venv may share its directory with a project, whose files must stay here.
 VENV_PARTS = "bin", "etc", "include", "lib", "lib64", "libexec", "share"
 
+# The settings of installers often have passwords.
+PRIVATE_IN_PREFIX = [
+    directory + name
+    for directory in ("", "etc/", "etc/conda/")
+    for name in (".condarc", "condarc", "condarc.d", ".mambarc", "pip.conf")
+]
+
 USELESS_IN_PREFIX = (
-    ".condarc",
+    *PRIVATE_IN_PREFIX,
     "conda-bld",
     "conda-meta",
     "condabin",
@@ -49,6 +58,7 @@ class Layout:
     omitted: the real paths within these that do not travel.
     python: the place of the interpreter, or None if it cannot be moved.
     sites: the places of the installed packages, in the order of sys.path.
+    editable: the real paths of the packages with an editable install.
     """
 
     def __init__(self) -> None:
@@ -56,6 +66,7 @@ class Layout:
         self.omitted: set[str] = set()
         self.python: str | None = None
         self.sites: list[str] = []
+        self.editable: set[Path] = set()
 
         sites = _site_directories()
         if sys.prefix != sys.base_prefix:
@@ -90,8 +101,20 @@ class Layout:
         """Returns the place of conda's prefix, if there is one."""
         return self.prefixes()[sys.base_prefix] if _is_conda() else None
 
+    def conda_variables(self) -> dict[str, str]:
+        """Returns the variables of packages and of `conda env config vars`."""
+        prefix = Path(sys.base_prefix)
+        variables = {}
+        for file in sorted(prefix.glob("etc/conda/env_vars.d/*")):
+            variables.update(_object_in(file))
+
+        state = _object_in(prefix / "conda-meta" / "state")
+        variables.update(state.get("env_vars", {}))
+        return {n: str(v) for n, v in variables.items() if v != "***unset***"}
+
     def _add_venv(self, prefix: str) -> None:
         self.roots[prefix] = "."
+        self.omitted.update(os.path.join(prefix, n) for n in PRIVATE_IN_PREFIX)
         for name in os.listdir(prefix):
             if name not in VENV_PARTS:
                 self.omitted.add(os.path.join(prefix, name))
@@ -125,6 +148,7 @@ class Layout:
             if self.place_of(str(package)):
                 continue
 
+            self.editable.add(package)
             if _needs_installation(str(package.parent), package.name):
                 self.roots[str(package)] = f"{EDITABLE}/{package.name}"
                 self.sites.append(EDITABLE)
@@ -167,6 +191,12 @@ def _editable_packages(directory: str) -> Iterator[Path]:
         for line in _lines(file):
             if match := re.fullmatch(r"MAPPING\b.*?= (\{.*\})", line):
                 yield from map(Path, ast.literal_eval(match[1]).values())
+
+
+def _object_in(file: Path) -> dict[str, Any]:
+    with contextlib.suppress(OSError, TypeError, ValueError):
+        return dict(json.loads(file.read_bytes()))
+    return {}
 
 
 def _lines(file: Path) -> list[str]:

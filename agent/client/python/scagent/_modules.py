@@ -7,7 +7,9 @@ import dis
 import functools
 import importlib.util
 import io
+import json
 import os
+import re
 import sys
 import threading
 import types
@@ -17,10 +19,18 @@ from collections.abc import Iterator
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
 from pathlib import Path
 
+from ._companions import Companions
 from ._edits import Edits
+from ._project import Project
 
 # These travel although they are installed, so that workers need only Python.
 RUNTIME = ("scagent", "cloudpickle")
+
+# The entry of the archive that says where files belong, see _scagent_entry.
+LAYOUT = "layout.json"
+
+COMPILED = tuple(EXTENSION_SUFFIXES)
+QUOTED_NAME = re.compile(rb"""(?<=["'${])\w+""")
 
 # A namespace package may have further parts among the worker's packages.
 NAMESPACE_SOURCE = (
@@ -33,11 +43,19 @@ class Modules:
 
     A source is read when it is first needed, and again when the caller
     imports it, reloads it, or gets its edited functions in another way.
+
+    Attributes:
+        names: the words in their strings that could name a variable.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, project: Project | None = None) -> None:
+        self.names: set[str] = set()
+        self.companions: Companions | None = None
+        self.project = project
+
         self._lock = threading.Lock()
         self._sources: dict[str, bytes] = {}  # by slash-separated path
+        self._places: dict[str, str] = {}  # their names in the project
         self._changed = False
         self._visited: set[str] = set()
         self._edits = Edits()
@@ -64,11 +82,26 @@ class Modules:
                 return None
 
             self._changed = False
-            return _zip(self._sources)
+            return _zip({**self._sources, LAYOUT: self._layout()})
+
+    def _layout(self) -> bytes:
+        files = [
+            path
+            for path, source in sorted(self._sources.items())
+            if path.partition("/")[0] not in RUNTIME
+            if path not in self._places and source is not NAMESPACE_SOURCE
+        ]
+        layout: dict[str, object] = {"files": files, "places": self._places}
+
+        if self.project:
+            own = [p for p in map(str, sys.path) if not _is_of_python(p)]
+            layout["path"] = [*filter(None, map(self.project.name_of, own))]
+        return json.dumps(layout, sort_keys=True).encode()
 
     def add_imports(self, code: types.CodeType, package: str) -> None:
         """Adds the modules that a function imports when it runs."""
         with self._lock:
+            self.names |= _names_in(code)
             for name in _imports(code, package):
                 self._add_by_name(name)
 
@@ -84,7 +117,7 @@ class Modules:
         specs = {}
         for name in modules.keys() - self._foreign:
             spec = _spec_of(modules[name])
-            if not spec or not _is_project_source(name, spec.origin):
+            if not spec or not self._is_own(name, spec.origin or ""):
                 self._foreign.add(name)
                 continue
 
@@ -95,13 +128,29 @@ class Modules:
         self._specs = specs
         self._count = len(modules)
 
+    def _is_own(self, name: str, file: str) -> bool:
+        top = name.partition(".")[0]
+        if not file.endswith((".py", *COMPILED)):
+            return False
+        if top in RUNTIME or _is_of_python(file):
+            return False
+
+        root = _root_of(name, file)
+        if file.endswith(".py") and not _needs_installation(root, top):
+            return True
+
+        # Only with the environment do workers have the caller's platform.
+        if not self.companions or _has_record(root, top):
+            return False
+        return not self.companions.is_installed(file)
+
     def _add_by_name(self, name: str) -> None:
         if name in self._visited or name in sys.modules:
             return
 
         self._visited.add(name)
         for file in _candidates(name):
-            if _is_project_source(name, str(file)) and file.is_file():
+            if self._is_own(name, str(file)) and file.is_file():
                 self._add_file(name, file)
                 return
 
@@ -113,10 +162,21 @@ class Modules:
         except OSError:
             return  # a call that needs the module fails with ImportError
 
-        is_package = file.name == "__init__.py"
-        suffix = "/__init__.py" if is_package else ".py"
-        self._put(name.replace(".", "/") + suffix, source)
-        self._add_parents(name)
+        stem, dot, extension = file.name.partition(".")
+        is_package = stem == "__init__"
+        is_source = file.suffix == ".py"
+
+        path = name.replace(".", "/") + ("/__init__" if is_package else "")
+        path += ".py" if is_source else dot + extension
+        self._put(path, source)
+        self._note_place(path, file)
+        self._add_parents(name, file.parent if is_package else file)
+        if not is_source:
+            return
+
+        self.names.update(map(bytes.decode, QUOTED_NAME.findall(source)))
+        if is_package and path not in self._places:
+            self._add_data(name, file.parent)
 
         if is_package:
             for child in file.parent.glob("*.py"):
@@ -129,11 +189,29 @@ class Modules:
         for imported in _imports_of_source(source, package):
             self._add_by_name(imported)
 
-    def _add_parents(self, name: str) -> None:
+    def _note_place(self, path: str, file: Path) -> None:
+        if self.project and (place := self.project.name_of(file)):
+            self._places[path] = place
+
+    def _add_parents(self, name: str, location: Path) -> None:
         while name := name.rpartition(".")[0]:
             self._add_by_name(name)
+            location = location.parent
+
             path = name.replace(".", "/") + "/__init__.py"
-            self._sources.setdefault(path, NAMESPACE_SOURCE)
+            if path not in self._sources:
+                self._sources[path] = NAMESPACE_SOURCE
+                self._note_place(path, location / "__init__.py")
+
+    def _add_data(self, name: str, package: Path) -> None:
+        if not self.companions:
+            return
+
+        is_compiled = _needs_installation(str(package.parent), name)
+        for file in self.companions.data_of(package, is_compiled):
+            path = Path(*name.split("."), file.relative_to(package))
+            with contextlib.suppress(OSError):  # a call that reads it fails
+                self._put(path.as_posix(), file.read_bytes())
 
     def _put(self, path: str, source: bytes) -> None:
         if self._sources.get(path) != source:
@@ -178,36 +256,55 @@ def _candidates(name: str) -> Iterator[Path]:
         yield Path(directory, *rest[:-1], rest[-1] + ".py")
 
 
-def _is_project_source(name: str, file: str | None) -> bool:
-    top = name.partition(".")[0]
-    if not file or not file.endswith(".py") or top in RUNTIME:
-        return False
-    if "site-packages" in file or "dist-packages" in file:
-        return False
-    if file.startswith(os.path.dirname(os.__file__) + os.sep):
-        return False
+def _is_of_python(path: str) -> bool:
+    """Recognizes the standard library and installed packages."""
+    if "site-packages" in path or "dist-packages" in path:
+        return True
+    return (path + os.sep).startswith(os.path.dirname(os.__file__) + os.sep)
 
+
+def _root_of(name: str, file: str) -> str:
+    """Returns the directory of sys.path in which a module was found."""
     root = os.path.dirname(file.removesuffix(os.sep + "__init__.py"))
     for _ in range(name.count(".")):
         root = os.path.dirname(root)
-    return not _needs_installation(root, top)
+    return root
 
 
 @functools.cache
-def _needs_installation(root: str, top: str) -> bool:
-    """Recognizes `pip install --target`, and packages with compiled code."""
+def _has_record(root: str, top: str) -> bool:
     prefixes = top + "/", top + ".py,"
     for record in Path(root).glob("*.dist-info/RECORD"):
         lines = record.read_text(errors="replace").splitlines()
         if any(line.startswith(prefixes) for line in lines):
             return True
+    return False
+
+
+@functools.cache
+def _needs_installation(root: str, top: str) -> bool:
+    """Recognizes `pip install --target`, and packages with compiled code."""
+    if _has_record(root, top):
+        return True
 
     for _, directories, files in os.walk(os.path.join(root, top)):
         if "__init__.py" not in files:
             directories.clear()
-        if any(file.endswith(tuple(EXTENSION_SUFFIXES)) for file in files):
+        if any(file.endswith(COMPILED) for file in files):
             return True
     return False
+
+
+@functools.lru_cache(maxsize=4096)
+def _names_in(code: types.CodeType) -> set[str]:
+    names = set()
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            names |= _names_in(constant)
+        elif isinstance(constant, (str, tuple)):
+            words = QUOTED_NAME.findall(ascii(constant).encode())
+            names.update(map(bytes.decode, words))
+    return names
 
 
 def _imports_of_source(source: bytes, package: str) -> list[str]:

@@ -84,3 +84,13 @@ def flags_of(options: Mapping[str, Any]) -> list[str]:
 
 def split_flags(flags: Iterable[object]) -> list[str]:
     return shlex.split(flags) if isinstance(flags, str) else [*map(str, flags)]
+
+
+def values_of(flags: list[str], *names: str) -> list[str]:
+    """Returns the values of all flags with one of the names."""
+    values = []
+    for word, following in zip(flags, [*flags[1:], ""]):
+        name, has_value, value = word.lstrip("-").partition("=")
+        if word.startswith("-") and name in names:
+            values.append(value if has_value else following)
+    return values

@@ -17,6 +17,7 @@ from typing import IO, Any
 import cloudpickle
 
 from . import _state
+from ._dask_worker import checked_store, is_store
 from ._files import read_buffers
 from ._modules import Modules
 from ._notices import Notices
@@ -62,6 +63,8 @@ class Pickled:
 
     # Further fields for the message of a call.
     about: dict[str, Any] = dataclasses.field(default_factory=dict)
+
+    name: str = ""  # of a callable
 
     def __reduce__(self) -> tuple[Any, ...]:
         raise pickle.PicklingError(
@@ -157,12 +160,26 @@ class Codec(Decoder):
     def freeze(self, function: object) -> Any:
         """Pickles a function now, for any number of calls.
 
-        Other callables stay as they are. They may have state, like the bound
-        method of a model, so each call needs its own copy.
+        Other callables stay as they are.
         """
         if _is_definition(function):
             return self.define(function, Versions())
         return function
+
+    def freeze_any(self, function: object) -> Any:
+        """Is freeze for any callable.
+
+        An object may have state, like the bound method of a model, so each
+        call unpickles its own copy.
+        """
+        owner = getattr(function, "__self__", None)
+        is_builtin = isinstance(owner, types.ModuleType)
+        if issubclass(type(function), DEFINITION_TYPES) or is_builtin:
+            return self.freeze(function)
+
+        pickled = self.pickle(function)
+        pickled.name = name_of(function)
+        return pickled
 
     def define(self, value: object, versions: Versions) -> Definition:
         key = versions.with_globals(value)
@@ -182,8 +199,8 @@ class Codec(Decoder):
 
 def name_of(function: Any) -> str:
     """Returns the name under which lists show the calls of a function."""
-    if type(function) is Definition:
-        return function.name
+    if type(function) in (Definition, Pickled):
+        return str(function.name)
     if isinstance(function, functools.partial):
         return name_of(function.func)
 
@@ -309,6 +326,9 @@ class _CallPickler(_Pickler):
             self._files.update(obj.files)
             self._futures.update(obj.futures)
             return _state.load, (obj.segments,)
+
+        if is_store(obj):
+            return functools.partial, (checked_store, obj.__name__)
 
         if type(obj) is ResultInput:
             originals = {t: self._codec.originals[t] for t in obj.tokens}

@@ -73,8 +73,8 @@ def restrict(where: str | None) -> str:
     return _both(where, _own_query())
 
 
-def warn_of_other_platforms(where: str | None, pool_flags: list[str]) -> None:
-    """Names the workers that restrict has removed from a query."""
+def warn_of_other_platforms(where: str | None, pool_flags: list[str]) -> bool:
+    """Names the workers that restrict removes. Without any it is False."""
     query = _both(where, f"not ({_own_query()})")
     command = [find_program(), "members", "-json", f"-where={query}"]
     command += ["-role=worker", "-status=alive", *pool_flags]
@@ -85,7 +85,7 @@ def warn_of_other_platforms(where: str | None, pool_flags: list[str]) -> None:
         )
         names = sorted(member["name"] for member in json.loads(listing))
     except (OSError, ValueError, subprocess.SubprocessError):
-        return  # the bridge reports a bad query or a missing pool
+        return False  # the bridge reports a bad query or a missing pool
 
     if len(names) > MAX_NAMED_WORKERS:
         names[MAX_NAMED_WORKERS:] = [f"{len(names) - MAX_NAMED_WORKERS} more"]
@@ -94,6 +94,7 @@ def warn_of_other_platforms(where: str | None, pool_flags: list[str]) -> None:
             f"no calls go to {', '.join(names)}: "
             f"your environment needs {'/'.join(_own())}"
         )
+    return bool(names)
 
 
 def system_check() -> str:

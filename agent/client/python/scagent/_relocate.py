@@ -11,6 +11,7 @@ import compileall
 import contextlib
 import functools
 import importlib.metadata
+import itertools
 import json
 import mmap
 import os
@@ -42,6 +43,11 @@ import os, site, sys
 for name, value in {variables!r}.items():
     os.environ.setdefault(name, value)
 
+programs = os.get_exec_path()
+first, last = ([p for p in end if p not in programs] for end in {programs!r})
+if first or last:
+    os.environ["PATH"] = os.pathsep.join(first + programs + last)
+
 sites = {sites!r}
 for path in sites:
     if path not in sys.path:
@@ -71,6 +77,9 @@ exec "$0" -I -S -B -c 'import json, os; print(json.dumps(dict(os.environ)))'
 """
 
 Plan = dict[str, Any]
+
+# The directories that precede the worker's PATH, and those that follow it.
+Programs = tuple[list[str], list[str]]
 
 
 class Prefixes:
@@ -158,23 +167,28 @@ def move(plan: Plan) -> None:
     if plan["conda"]:
         files.update(_files_in(VENV / plan["conda"]))
 
-    prefixes = Prefixes({old: VENV / p for old, p in plan["prefixes"].items()})
+    prefixes = _prefixes_of(plan)
     for file in files:
         prefixes.rewrite(file)
     for file in path_files:
-        _drop_foreign_paths(file)
+        _drop_foreign_paths(file, plan["project"])
 
     _link_interpreter(plan["version"])
-    _write_hook(plan, {})
+    _write_hook(plan, {}, ([], []))
 
 
-def _drop_foreign_paths(file: Path) -> None:
+def _prefixes_of(plan: Plan) -> Prefixes:
+    return Prefixes({old: VENV / p for old, p in plan["prefixes"].items()})
+
+
+def _drop_foreign_paths(file: Path, project: str | None) -> None:
     """Disables editable installs, whose modules arrive in other ways."""
     foreign = b"/", b"import __editable__"
+    present = bytes(VENV), os.fsencode(project or VENV)
     kept = [
         line
         for line in file.read_bytes().splitlines(keepends=True)
-        if line.startswith(bytes(VENV)) or not line.startswith(foreign)
+        if line.startswith(present) or not line.startswith(foreign)
     ]
     _replace(file, b"".join(kept))
 
@@ -198,9 +212,16 @@ def _link_interpreter(version: str) -> None:
         )
 
 
-def _write_hook(plan: Plan, variables: dict[str, str]) -> None:
+def _write_hook(
+    plan: Plan, variables: dict[str, str], programs: Programs
+) -> None:
     sites = [str(VENV / place) for place in dict.fromkeys(plan["sites"])]
-    hook = HOOK.format(variables=variables, sites=sites, modules=str(MODULES))
+    hook = HOOK.format(
+        variables=variables,
+        programs=programs,
+        sites=sites,
+        modules=str(MODULES),
+    )
 
     directory = VENV / "lib" / f"python{plan['version']}" / "site-packages"
     directory.mkdir(parents=True, exist_ok=True)
@@ -209,40 +230,56 @@ def _write_hook(plan: Plan, variables: dict[str, str]) -> None:
 
 
 def complete(plan: Plan) -> None:
-    variables = _activate(VENV / plan["conda"]) if plan["conda"] else {}
+    activated = _activate(plan) if plan["conda"] else {}
+    path = activated.get("PATH", os.environ["PATH"])
+
+    known = {*os.environ, "_", "OLDPWD", "PWD", "SHLVL"}
+    variables = {n: v for n, v in activated.items() if n not in known}
+
     certificates = HERE / "certificates.pem"
     if certificates.exists() and not _has_root_certificates():
         variables["SSL_CERT_FILE"] = str(certificates)
 
-    _write_hook(plan, variables)
-    _write_exports(variables)
+    _write_hook(plan, variables, _added_to_path(path))
+    _write_exports(variables, path)
     _add_console_scripts()
 
     print("compiling modules", file=sys.stderr)
     _compile()
 
 
-def _activate(prefix: Path) -> dict[str, str]:
-    """Returns the variables that the scripts of conda's packages add."""
-    variables = {"CONDA_PREFIX": str(prefix)}
+def _activate(plan: Plan) -> dict[str, str]:
+    """Returns the variables after `conda activate`."""
+    prefixes = _prefixes_of(plan)
+    variables = {"CONDA_PREFIX": str(VENV / plan["conda"])}
+    for name, value in plan["variables"].items():
+        variables[name] = os.fsdecode(prefixes.in_text(os.fsencode(value)))
+
     command = [shutil.which("bash") or "sh", "-c", ACTIVATE, sys.executable]
 
     # A script may need bash, and most packages work without their script.
     with contextlib.suppress(subprocess.CalledProcessError, ValueError):
         listing = subprocess.check_output(command, env=os.environ | variables)
         variables = json.loads(listing)
-
-    known = {*os.environ, "_", "OLDPWD", "PWD", "SHLVL"}
-    return {name: v for name, v in variables.items() if name not in known}
+    return variables
 
 
-def _write_exports(variables: dict[str, str]) -> None:
+def _added_to_path(path: str) -> Programs:
+    old = os.get_exec_path()
+    new = path.split(os.pathsep)
+
+    first = list(itertools.takewhile(lambda p: p not in old, new))
+    return first, [p for p in new if p not in old + first]
+
+
+def _write_exports(variables: dict[str, str], path: str) -> None:
     """Passes the variables on to the user's own setup."""
     lines = [
         f"export {name}={shlex.quote(value)}\n"
         for name, value in variables.items()
         if name.isidentifier() and name not in os.environ
     ]
+    lines.append(f"export PATH={shlex.quote(path)}\n")
     (HERE / "variables.sh").write_bytes(os.fsencode("".join(lines)))
 
 
@@ -279,9 +316,10 @@ def _add_console_script(name: str, value: str) -> None:
 
 def _compile() -> None:
     """Writes the bytecode, which each process would make again and discard."""
+    os.chdir(VENV.parent)
     compile_all = functools.partial(
         compileall.compile_dir,
-        os.path.relpath(VENV),
+        VENV.name,
         rx=re.compile("/tests/"),
         quiet=2,
         invalidation_mode=py_compile.PycInvalidationMode.CHECKED_HASH,

@@ -6,13 +6,15 @@ import concurrent.futures
 import contextlib
 import itertools
 import time
+import types
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
 from typing import Any, Callable, TypeVar
 
 from ._bridge import Message
-from ._dispatch import Call
+from ._dispatch import Call, Dispatcher
 from ._graph import Graph
+from ._interrupts import is_from_user
 from ._pickling import name_of
 from ._sweep import Item, Sweep
 from ._worker import run_batch, run_chunk
@@ -23,6 +25,9 @@ T = TypeVar("T")
 class Submitter(concurrent.futures.Executor):
     # The agent applies retries and time limits to whole tasks.
     _may_group = False
+
+    # Each call sees the project as it is at its submission, or newer.
+    _scans = True
 
     def __init__(self, graph: Graph, lazy: bool, about: Message) -> None:
         self._graph = graph
@@ -36,7 +41,9 @@ class Submitter(concurrent.futures.Executor):
             fn = args[0]
         elif fn is run_batch:
             fn = args[0][0][0]
-        return {**self._about, "function": name_of(fn)}
+
+        variables = self._dispatcher.variables_for_call()
+        return {**self._about, **variables, "function": name_of(fn)}
 
     def submit(
         self, fn: Callable[..., T], /, *args: Any, **kwargs: Any
@@ -45,8 +52,15 @@ class Submitter(concurrent.futures.Executor):
 
         A future of this executor among the arguments stands for its value.
         """
-        future: Future[T] = self._submit(fn, args, kwargs, None)
+        future: Future[T]
+        if _is_of_dask_scheduler(fn):
+            future = self._submit_for_dask(fn, *args)
+        else:
+            future = self._submit(fn, args, kwargs, None)
         return future
+
+    def _submit_for_dask(self, fn: object, *args: Any) -> Any:
+        return self._submit(fn, args, {}, None)
 
     def _submit(
         self, fn: object, args: object, kwargs: object, sweep: Sweep | None
@@ -60,6 +74,9 @@ class Submitter(concurrent.futures.Executor):
             return failed
 
         pickled.about = self._describe(fn, args)
+        if self._scans:
+            self._dispatcher.ask_for_scan()
+
         if self._lazy or pickled.futures:
             return self._graph.submit(pickled, self._lazy)
         if not sweep or pickled.files:
@@ -85,6 +102,7 @@ class Submitter(concurrent.futures.Executor):
         sweep.about = self._describe(fn)
 
         for row in rows:
+            self._dispatcher.ask_for_scan()  # the iterable may write files
             if segments := self._codec.encode_row(fn, row):
                 sweep.calls.append(self._submit_item(sweep, segments))
             else:
@@ -109,7 +127,10 @@ class Submitter(concurrent.futures.Executor):
 
         # If fn cannot be pickled, its futures report that.
         with contextlib.suppress(Exception):
-            fn = self._codec.freeze(fn)
+            if self._is_submit_replaced():
+                fn = self._codec.freeze(fn)
+            else:
+                fn = self._codec.freeze_any(fn)
 
         is_plain = chunksize == 1 and not options
         if self._may_group and is_plain and not self._is_submit_replaced():
@@ -117,10 +138,27 @@ class Submitter(concurrent.futures.Executor):
 
         options["timeout"] = timeout
         if chunksize == 1:
-            return super().map(fn, *iterables, **options)
+            values = super().map(fn, *iterables, **options)
+            return _stop_on_interrupt(self._dispatcher, values)
 
         rows = zip(*iterables)
         chunks = iter(lambda: list(itertools.islice(rows, chunksize)), [])
         functions = itertools.repeat(fn)
         results = super().map(run_chunk, functions, chunks, **options)
-        return (result for chunk in results for result in chunk)
+        values = (value for chunk in results for value in chunk)
+        return _stop_on_interrupt(self._dispatcher, values)
+
+
+def _stop_on_interrupt(
+    dispatcher: Dispatcher, results: Iterator[T]
+) -> Iterator[T]:
+    try:
+        yield from results
+    except KeyboardInterrupt as interrupt:
+        if is_from_user(interrupt):
+            dispatcher.stop()
+        raise
+
+
+def _is_of_dask_scheduler(fn: object) -> bool:
+    return isinstance(fn, types.FunctionType) and fn.__module__ == "dask.local"

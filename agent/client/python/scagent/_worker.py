@@ -72,9 +72,8 @@ class _Failure(list[Any]):
 
 
 class Worker:
-    def __init__(self) -> None:
-        with open(SETTINGS, "rb") as file:
-            settings = pickle.load(file)
+    def __init__(self, pickled_settings: bytes) -> None:
+        settings = pickle.loads(pickled_settings)
         initializer = settings["initializer"]
         self._retry = settings["retry"]
         self._directory = _state.path_of("")
@@ -216,15 +215,6 @@ def run_batch(calls: list[Call], nesting_level: int) -> list[Any]:
 
     with context:
         return [function(*args, **kwargs) for function, args, kwargs in calls]
-
-
-def run_dask_task(task: Any, values: dict[Any, Any]) -> Any:
-    if callable(task) and hasattr(task, "dependencies"):
-        return task(values)
-
-    import dask.core
-
-    return dask.core._execute_task(task, values)
 
 
 def run_initializers(calls: list[Call]) -> None:

@@ -54,8 +54,11 @@ class Task:
         named = _named_inputs(further)
         self._inputs = _files_to_send(job, project) | named
 
+        # A wildcard may be empty, and a name cannot end in a space.
+        words = " ".join([job.name, *map(str, job.wildcards)]).split()
+
         options = {
-            "name": " ".join([job.name, *map(str, job.wildcards)]),
+            "name": " ".join(words),
             "relative": True,
             "links": "copy",
             "in": sorted(self._inputs - named),

@@ -17,6 +17,11 @@ from scagent._bridge import find_program
 
 PACKAGE = Path(__file__).resolve().parent.parent
 
+needs_mounts = unittest.skipIf(
+    subprocess.call("unshare -rm true 2>/dev/null", shell=True),
+    "workers cannot show the path of a project",
+)
+
 
 def until(condition: Callable[[], object]) -> None:
     while not condition():
@@ -30,6 +35,7 @@ class Case(unittest.TestCase):
         self.dir = Path(directory.name)
         self.dir.chmod(0o777)  # tasks may run as another user
         self.env = {**os.environ, "TMPDIR": str(self.dir)}
+        self.env["XDG_CACHE_HOME"] = str(self.dir / ".cache")
         self.members: list[str] = []
 
     def write(self, name: str, text: str) -> Path:

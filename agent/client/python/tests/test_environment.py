@@ -18,7 +18,7 @@ import scagent
 from scagent import _platform, _relocate
 from scagent._layout import Layout, _is_movable, python_version
 
-from .support import Case
+from .support import Case, needs_mounts
 
 SITE = f"lib/python{python_version()}/site-packages"
 
@@ -72,6 +72,43 @@ class VenvTest(Case):
                 os.rename("project", "gone")
                 pool.submit(call).result()
         """)
+
+    def test_editable_data_and_own_extensions_have_files(self) -> None:
+        self.write("src/tables/__init__.py", "")
+        self.write("src/tables/data/a.txt", "42")
+        self.install("editable.pth", f"{self.dir}/src")
+
+        self.check("""
+            import importlib.resources, importlib.util, shutil
+            shutil.copy(importlib.util.find_spec("_lsprof").origin, ".")
+            importlib.invalidate_caches()
+            import _lsprof, tables
+
+            def call():
+                assert _lsprof.__file__.startswith(os.getcwd())
+                data = importlib.resources.files(tables) / "data/a.txt"
+                return data.read_text()
+
+            with scagent.Executor(environment="mine", local=True) as pool:
+                print(pool.submit(call).result())
+        """, "42\n")
+
+    @needs_mounts
+    def test_environment_lies_beside_a_project(self) -> None:
+        self.write("project/sub/in", "x")
+        self.check("""
+            os.chdir("project/sub")
+
+            def call():
+                import answer
+                os.rename("in", "out")
+                return sorted(os.listdir("..")), os.listdir("../.venv")
+
+            import logging; logging.disable()
+            options = dict(environment="mine", project="..", local=True)
+            with scagent.Executor(**options) as pool:
+                print(*pool.submit(call).result(), os.listdir())
+        """, "['.venv', 'sub'] [] ['out']\n")
 
     def test_further_sites_keep_their_order_and_scripts(self) -> None:
         self.write("dist-packages/answer.py", "def main(): print(43)")
@@ -137,18 +174,21 @@ class VenvTest(Case):
 
     def test_worker_of_another_architecture_is_named(self) -> None:
         self.agent("n1")
+        self.write("uv.lock", "")
         output = self.output("""
-            import contextlib, platform
+            import platform
             platform.machine = lambda: "vax"
 
-            with contextlib.suppress(scagent.BrokenPool):
+            try:
                 scagent.Executor(environment="mine", flags="-wait-workers 1s")
-                sys.exit("a worker has matched")
+            except scagent.BrokenPool as error:
+                print(error)
 
             with scagent.Executor(environment="mine", flags="-on n1") as pool:
                 print(pool.submit(int).exception())
         """)
         self.assertRegex(output, "no calls go to n1: .* needs .*/vax")
+        self.assertRegex(output, 'setup="uv sync.*setup_inputs=."uv.lock')
         self.assertIn("vax, and this host has", output)
 
 
@@ -176,6 +216,24 @@ class PartsTest(Case):
         self.assertEqual(layout.place_of(f"{base}/lib/a"), "lib/a")
         self.assertIsNone(layout.place_of(f"{base}/pkgs/a"))
         self.assertIsNone(layout.place_of(f"{base}/envs/a"))
+        self.assertIsNone(layout.place_of(f"{base}/condarc"))
+        self.assertIsNone(layout.place_of(f"{base}/pip.conf"))
+
+    def test_variables_and_path_of_conda_arrive(self) -> None:
+        self.write("conda-meta/state", '{"env_vars": {"DATA": "/old/data"}}')
+        self.write("etc/conda/activate.d/a.sh", 'PATH="$DATA/bin:$PATH:/z"')
+        with mock.patch.object(sys, "base_prefix", str(self.dir)):
+            variables = Layout().conda_variables()
+
+        plan = dict(conda=".", prefixes={"/old": "."}, variables=variables)
+        with mock.patch.object(_relocate, "VENV", self.dir):
+            activated = _relocate._activate(plan)
+
+        self.assertEqual(activated["DATA"], f"{self.dir}/data")
+        self.assertEqual(
+            _relocate._added_to_path(activated["PATH"]),
+            ([f"{self.dir}/data/bin"], ["/z"]),
+        )
 
     @unittest.skipUnless(_platform._has_glibc(), "needs glibc")
     def test_libc_is_judged_by_the_files(self) -> None:

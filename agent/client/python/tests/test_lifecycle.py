@@ -151,3 +151,34 @@ class EndTest(Case):
         self.assertTrue(pids, output)
         until(lambda: all(map(has_ended, pids)))
         return output
+
+
+class PromptTest(Case):
+    def test_interrupt_spares_other_calls_except_in_map(self) -> None:
+        self.check("""
+            import concurrent.futures, contextlib
+            from unittest import mock
+            sys.ps1 = ">>> "
+
+            def interrupted(wait):
+                with mock.patch.object(
+                    concurrent.futures.Future,
+                    "result",
+                    side_effect=KeyboardInterrupt,
+                ), contextlib.suppress(KeyboardInterrupt):
+                    wait()
+
+            def await_file(path):
+                while not os.path.exists(path):
+                    time.sleep(0.01)
+
+            with scagent.Executor(2, local=True) as pool:
+                other = pool.submit(await_file, os.path.abspath("go"))
+                interrupted(pool.submit(time.sleep, 9999).result)
+                os.mkdir("go")
+                other.result()
+
+                pool.submit(time.sleep, 9999)
+                results = pool.map(time.sleep, [9999], chunksize=2)
+                interrupted(results.__next__)
+        """)

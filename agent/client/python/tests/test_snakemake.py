@@ -66,6 +66,7 @@ class ProjectCase(Case):
 class Description(ProjectCase):
     def test_resources_become_flags(self) -> None:
         cases: dict[str, dict[str, Any]] = {
+            "-name=count a": {"wildcards": ["a", ""]},
             "-slots=3": {"threads": 3},
             "-slots=0": {"threads": 0},
             "-need=memory=600MB": {"resources": {"mem_mb": 600}},

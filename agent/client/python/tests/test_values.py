@@ -164,3 +164,41 @@ class Values(Case):
             """,
             "800006\n",
         )
+
+    def test_map_pickles_a_callable_object_once(self) -> None:
+        self.check("""
+            class Counter(list):
+                def __reduce__(self):
+                    print("pickled")
+                    return Counter, ()
+
+                def __call__(self, x):
+                    self.append(x)
+                    return len(self)
+
+            with scagent.Executor(1, local=True) as pool:
+                print(*pool.map(Counter(), range(3)))
+        """, "pickled\n1 1 1\n")
+
+    def test_workers_drop_the_results_of_an_ended_executor(self) -> None:
+        self.agent("caller")
+        self.agent("worker")
+        self.check("""
+            def large_files():
+                files = os.scandir("worker/blobs")
+                return [f for f in files if size(f) > 2000000]
+
+            def size(file):
+                try:
+                    return file.stat().st_size
+                except OSError:
+                    return 0
+
+            with scagent.Executor(flags=["-on=worker"]) as pool:
+                kept = pool.options(lazy=True).submit(os.urandom, 3000000)
+                pool.submit(bytes.upper, kept).result()
+                assert large_files()
+
+            while large_files():
+                time.sleep(0.01)
+        """)

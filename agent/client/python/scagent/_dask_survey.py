@@ -1,0 +1,111 @@
+"""Finds the parts of a task of Dask that depend on the caller's host."""
+
+from __future__ import annotations
+
+import contextlib
+import fnmatch
+import os
+import pickle
+import sys
+import types
+from pathlib import Path, PurePath
+from typing import Any
+
+from ._dask_worker import is_store
+from ._versions import closure_of, globals_of, is_importable
+
+SKIPPED = "skipped"
+SCALARS = frozenset({int, float, bytes, type(None)})
+
+
+class LocalPaths:
+    """Recognizes paths of this host.
+
+    Args:
+        tops: the directories whose absolute paths count.
+        inputs: those of the executor; relative paths count unless they travel.
+    """
+
+    def __init__(self, tops: list[str], inputs: list[str]) -> None:
+        self._prefixes = tuple(
+            scheme + top
+            for top in {*tops, *(Path(top).as_posix() for top in tops)}
+            for scheme in ("", "file://")
+        )
+
+        self._unsent: set[str] = set()
+        with contextlib.suppress(OSError):
+            self._unsent = set(os.listdir())
+        for path in (Path(word.rpartition(":")[2]) for word in inputs):
+            pattern = next(iter(path.parts), "*")
+            self._unsent -= set(fnmatch.filter(self._unsent, pattern))
+
+    def has(self, text: str, is_path: bool) -> bool:
+        if text.startswith(self._prefixes):
+            return self._is_below_top(text)
+
+        # A plain word is more likely the name of a column.
+        if is_path or "/" in text or "." in text:
+            return text.removeprefix("./").partition("/")[0] in self._unsent
+        return False
+
+    def _is_below_top(self, text: str) -> bool:
+        if text.startswith(os.path.join(sys.prefix, "lib")):
+            return False
+
+        rests = (text[len(p):] for p in self._prefixes if text.startswith(p))
+        return any(rest[:1] in ("", "/", os.sep) for rest in rests)
+
+
+class _Nowhere:
+    def write(self, data: object) -> None:
+        pass
+
+
+class Survey(pickle.Pickler):
+    """Visits the objects that would travel with a task.
+
+    Attributes:
+        path: one of the local paths, or None.
+        stores: the task writes a chunk of an array.
+        shuffles: the task opens the files of a shuffle.
+    """
+
+    def __init__(self, task: object, paths: LocalPaths | None) -> None:
+        super().__init__(_Nowhere(), 5, buffer_callback=lambda _: None)
+        self.path: str | None = None
+        self.stores = False
+        self.shuffles = False
+
+        self._paths = paths
+        self._functions: set[object] = set()
+        self._left = [task]
+        while self._left:
+            with contextlib.suppress(Exception):  # the call reports it
+                self.dump(self._left.pop())
+
+    def persistent_id(self, obj: Any) -> str | None:
+        cls = type(obj)
+        if cls in SCALARS:
+            return None
+        if cls is str or issubclass(cls, PurePath):
+            if self._paths and self._paths.has(str(obj), cls is not str):
+                self.path = str(obj)
+            return SKIPPED
+
+        if issubclass(cls, types.FunctionType):
+            self._add_function(obj)
+            return SKIPPED
+        if issubclass(cls, type):
+            self.shuffles |= str(obj.__module__).startswith("partd.")
+            return SKIPPED
+        return SKIPPED if issubclass(cls, types.ModuleType) else None
+
+    def _add_function(self, function: types.FunctionType) -> None:
+        self.stores |= is_store(function)
+        if function in self._functions or is_importable(function):
+            return
+
+        self._functions.add(function)
+        self._left += [*closure_of(function), function.__defaults__]
+        self._left += globals_of(function).values()

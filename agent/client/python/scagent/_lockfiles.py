@@ -1,0 +1,65 @@
+"""Suggests a setup that installs the caller's packages on another platform."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+from typing import NamedTuple
+
+
+class Recipe(NamedTuple):
+    files: list[str]  # the lock file, and those that may belong to it
+    setup: str
+    interpreter: str = ""  # empty: that of .venv
+
+
+def _conda(file: str) -> Recipe:
+    line = f"micromamba create -y -p ./env -f {file}"
+    return Recipe([file], line, "env/bin/python")
+
+
+RECIPES = [
+    Recipe(
+        ["uv.lock", "pyproject.toml", ".python-version"],
+        "uv sync --locked --no-install-project",
+    ),
+    Recipe(
+        ["poetry.lock", "pyproject.toml"],
+        "POETRY_VIRTUALENVS_IN_PROJECT=true poetry install --no-root",
+    ),
+    Recipe(["pdm.lock", "pyproject.toml"], "pdm sync --no-self"),
+    Recipe(
+        ["Pipfile.lock", "Pipfile"], "PIPENV_VENV_IN_PROJECT=1 pipenv sync"
+    ),
+    Recipe(
+        ["pixi.lock", "pixi.toml", "pyproject.toml"],
+        "pixi install --locked",
+        ".pixi/envs/default/bin/python",
+    ),
+    *map(_conda, ["conda-lock.yml", "environment.yml", "environment.yaml"]),
+    Recipe(
+        ["requirements.txt"],
+        "python3 -m venv .venv && .venv/bin/pip install -r requirements.txt",
+    ),
+]
+
+
+def advise_setup() -> str:
+    """Returns the options for the nearest lock file."""
+    for directory in Path.cwd(), *Path.cwd().parents:
+        for recipe in RECIPES:
+            if os.path.exists(directory / recipe.files[0]):
+                files = [directory / name for name in recipe.files]
+                found = [os.path.relpath(f) for f in files if f.exists()]
+                return _advice(recipe, found)
+
+    pip = RECIPES[-1]
+    return "run pip freeze >requirements.txt, and " + _advice(pip, pip.files)
+
+
+def _advice(recipe: Recipe, files: list[str]) -> str:
+    options = f'setup="{recipe.setup}", setup_inputs={json.dumps(files)}'
+    if recipe.interpreter:
+        options += f', interpreter="{recipe.interpreter}"'
+    return f'for other platforms, replace environment="mine" by: {options}'

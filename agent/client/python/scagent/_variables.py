@@ -1,0 +1,132 @@
+"""Finds the environment variables that the script itself has set."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import re
+import sys
+from collections.abc import Container, Iterable
+
+from ._notices import warn
+
+# These describe a host, or choose its devices.
+OF_HOST = re.compile(
+    r"PATH|HOME|USERPROFILE|TMPDIR|TMP|TEMP|PWD|OLDPWD|SCAGENT_.*"
+    r"|.*_VISIBLE_(DEVICES|CORES|CHIPS|MODULES)|CUDA_DEVICE_ORDER"
+    r"|GPU_DEVICE_ORDINAL|ZE_AFFINITY_MASK|ONEAPI_DEVICE_SELECTOR"
+)
+
+# Python, notebooks and libraries set these for themselves.
+OF_LIBRARIES = re.compile(
+    r"_.*|LC_CTYPE|LINES|COLUMNS|TERM|(GIT_)?PAGER|CLICOLOR(_FORCE)?"
+    r"|FORCE_COLOR|PYDEVD_.*|PYTEST_.*|KMP_(DUPLICATE_LIB_OK|INIT_AT_FORK)"
+)
+VALUE_OF_LIBRARY = re.compile(r"^module://|[/\\](site|dist)-packages\b")
+
+_AT_IMPORT = dict(os.environ)
+
+
+class Variables:
+    """The variables for the calls of one executor. Any thread may use it.
+
+    Args:
+        given: the names that the options of the executor set.
+        inherited: what the calls get anyway, as from a private agent.
+    """
+
+    def __init__(
+        self, given: Container[str], inherited: dict[str, str]
+    ) -> None:
+        self._given = given
+        self._inherited = inherited
+        self._reported: set[str] = set()
+        self._last: tuple[object, dict[str, str]] = None, {}
+
+    def for_project(self) -> dict[str, str]:
+        """Returns the variables that travel, and names the new ones."""
+        variables = self._of_script()
+        if names := self._take_unreported(variables):
+            warn(f"calls get these variables of the script: {names}")
+        return variables
+
+    def warn_of_missing(self, named: Container[str]) -> None:
+        """Warns of the variables that stay here although code names them."""
+        missing = [
+            name
+            for name, value in self._of_script().items()
+            if name in named and self._inherited.get(name) != value
+        ]
+        if names := self._take_unreported(missing):
+            warn(
+                f"the script has set {names}, which calls do not get; "
+                "add project=True, or env="
+            )
+
+    def _take_unreported(self, names: Iterable[str]) -> str:
+        new = set(names) - self._reported
+        self._reported |= new
+        return ", ".join(sorted(new))
+
+    def _of_script(self) -> dict[str, str]:
+        raw = getattr(os.environ, "_data", os.environ)  # it compares quickly
+        if raw != self._last[0]:
+            self._last = dict(raw), self._find()
+        return self._last[1]
+
+    def _find(self) -> dict[str, str]:
+        return {
+            name: value
+            for name, value in os.environ.copy().items()
+            if _at_start().get(name) != value
+            if name not in self._given and _may_travel(name, value)
+        }
+
+
+def _may_travel(name: str, value: str) -> bool:
+    if OF_HOST.fullmatch(name) or OF_LIBRARIES.fullmatch(name):
+        return False
+    return not VALUE_OF_LIBRARY.search(value)
+
+
+@functools.cache
+def _at_start() -> dict[str, str]:
+    """Returns the variables with which this process was started."""
+    entries = []
+    with contextlib.suppress(Exception):
+        is_mac = sys.platform == "darwin"
+        entries = _entries_on_mac() if is_mac else _entries_on_linux()
+
+    # setproctitle overwrites them.
+    if not entries or not all(b"=" in entry for entry in entries):
+        return _AT_IMPORT
+
+    pairs = [os.fsdecode(entry).partition("=") for entry in entries]
+    return {name: value for name, _, value in reversed(pairs)}
+
+
+def _entries_on_linux() -> list[bytes]:
+    with open("/proc/self/environ", "rb") as file:
+        return file.read().split(b"\0")[:-1]
+
+
+def _entries_on_mac() -> list[bytes]:
+    import ctypes
+
+    name = (ctypes.c_int * 3)(1, 49, os.getpid())  # CTL_KERN, KERN_PROCARGS2
+    data = ctypes.create_string_buffer(os.sysconf("SC_ARG_MAX"))
+    size = ctypes.c_size_t(len(data))
+
+    sysctl = ctypes.CDLL(None).sysctl
+    if sysctl(name, 3, data, ctypes.byref(size), None, ctypes.c_size_t(0)):
+        return []
+    return entries_after_arguments(data.raw)
+
+
+def entries_after_arguments(data: bytes) -> list[bytes]:
+    """Parses a count, a padded program, its arguments and its variables."""
+    count = int.from_bytes(data[:4], sys.byteorder)
+    arguments = data[4:].partition(b"\0")[2].lstrip(b"\0")
+    variables = arguments.split(b"\0", count)[-1]
+    return variables.partition(b"\0\0")[0].split(b"\0")

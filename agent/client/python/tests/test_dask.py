@@ -1,0 +1,91 @@
+"""Graphs of Dask that depend on the caller's process or disk."""
+
+from __future__ import annotations
+
+import textwrap
+
+from .support import Case
+
+PRELUDE = """
+import dask, dask.array, dask.bag, numpy
+pool = scagent.Executor(2, local=True)
+dask.config.set(scheduler=pool.get)
+"""
+
+
+class DaskTest(Case):
+    def output(self, script: str) -> str:
+        return super().output(PRELUDE + textwrap.dedent(script))
+
+    def test_groupby_has_all_groups_once(self) -> None:
+        output = self.output("""
+            words = dask.bag.from_sequence("abcdefg" * 20, npartitions=4)
+            for shuffle in "tasks", "disk":
+                groups = words.groupby(str, shuffle=shuffle)
+                sizes = groups.map(lambda group: len(group[1]))
+                assert sizes.compute() == [20] * 7, shuffle
+
+            try:
+                sizes.compute(scheduler=pool)
+            except ValueError as error:
+                print(error)
+        """)
+        self.assertIn("use scheduler=pool.get", output)
+
+    def test_store_fills_a_target_in_memory(self) -> None:
+        self.output("""
+            class Cells(list):
+                def __setitem__(self, index, chunk):
+                    self.extend(chunk)
+
+            cases = (numpy.zeros(4), 4), (numpy.zeros(300000), 300000)
+            for target, size in *cases, (Cells(), 4):
+                dask.array.ones(size, chunks=size // 2).store(target)
+                assert sum(target) == size, type(target)
+        """)
+
+    def test_store_into_files_runs_on_workers(self) -> None:
+        self.check("""
+            class Printer:
+                def __setitem__(self, index, chunk):
+                    print("SCAGENT_NODE" in os.environ)
+
+            dask.array.ones(2, chunks=1).store(Printer(), lock=False)
+        """, "True\nTrue\n")
+
+    def test_callbacks_see_what_they_see_here(self) -> None:
+        output = self.output("""
+            from dask.diagnostics import Callback, ProgressBar
+
+            def events(graph, **options):
+                seen = []
+                with Callback(
+                    pretask=lambda key, *_: seen.append(key),
+                    posttask=lambda key, value, *_: seen.append(value),
+                    finish=lambda graph, state, failed: seen.append(failed),
+                ):
+                    try:
+                        graph.compute(**options)
+                    except TypeError:
+                        pass
+                return seen
+
+            chain = dask.delayed(str)(dask.delayed(abs)(-1))
+            for graph in chain, -chain:
+                assert events(graph) == events(graph, scheduler="sync")
+
+            with ProgressBar():
+                dask.array.ones(8, chunks=2).sum().compute()
+        """)
+        self.assertIn("100% Completed", output)
+
+    def test_local_path_gets_one_warning(self) -> None:
+        output = self.output("""
+            dask.delayed(lambda x: x)(os.getcwd() + "2").compute()
+            print("quiet", flush=True)
+
+            path = os.path.abspath("a.zarr")
+            for _ in range(2):
+                dask.delayed(lambda: path)().compute()
+        """)
+        self.assertRegex(output, "^quiet\n.*a.zarr.*project=True\n$")

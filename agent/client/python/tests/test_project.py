@@ -1,0 +1,234 @@
+"""Executor(project=True)."""
+
+from __future__ import annotations
+
+import sys
+import textwrap
+
+import scagent
+from scagent._variables import entries_after_arguments
+
+from .support import Case, needs_mounts
+
+PRELUDE = """
+from pathlib import Path
+os.chdir("p")
+sys.path.insert(0, os.getcwd())
+
+def start(workers=1, project=True, **options):
+    return scagent.Executor(workers, project=project, local=True, **options)
+
+def read(name):
+    return Path(name).read_text()
+
+def write(name, text=""):
+    Path(name).write_text(str(text))
+"""
+
+
+class ProjectCase(Case):
+    """Scripts run in the directory p."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.write("p/data", "1")
+
+    def output(self, script: str) -> str:
+        return super().output(PRELUDE + textwrap.dedent(script))
+
+
+@needs_mounts
+class FilesTest(ProjectCase):
+    def test_one_process_sees_each_state_at_the_callers_path(self) -> None:
+        self.check("""
+            top = Path.cwd()
+
+            def look():
+                files = [f for f in sorted(top.rglob("*")) if f.is_file()]
+                return [(f, f.read_text()) for f in files]
+
+            steps = [
+                "echo 2 >data", "mkdir d; mv data d", "mv d e; echo >d",
+                "rm d; mv e d", "ln -s d/data link", "rm -r d link",
+            ]
+            import logging; logging.disable()
+
+            for options in {}, {"setup": "true"}:
+                with start(**options) as pool:
+                    pid = pool.submit(os.getpid).result()
+                    there = lambda step: pool.submit(os.system, step).result()
+                    for run in os.system, there:
+                        for step in steps:
+                            assert run(step) == 0, step
+                            assert pool.submit(look).result() == look(), step
+                    assert pool.submit(os.getpid).result() == pid
+                write("data")
+        """)
+
+    def test_call_that_raises_changes_nothing(self) -> None:
+        self.check("""
+            with start() as pool:
+                assert pool.submit(lambda: write("data") / 0).exception()
+                print(read("data"), pool.submit(read, "data").result())
+        """, "1 1\n")
+
+    def test_conflict_is_the_exception_of_its_call(self) -> None:
+        self.check("""
+            def call(i):
+                if i in (100, 150):
+                    write("data", i)
+
+            with start() as pool:
+                pool._dispatcher._has_project = False  # all get one state
+                done = []
+                try:
+                    done.extend(pool.map(call, range(200)))
+                except scagent.TaskError as error:
+                    print(len(done), error.reason, read("data"))
+        """, "150 conflict 100\n")
+
+    def test_call_sees_the_files_of_the_futures_that_it_takes(self) -> None:
+        self.check("""
+            def step(value):
+                write("data", read("data") + "+")
+                return value + bytes(200000)
+
+            with start() as pool:
+                future = pool.submit(step, b"")
+                for view in pool.options(lazy=True), pool, pool:
+                    future = view.submit(step, future)
+                print(len(future.result()), read("data"))
+        """, "800000 1++++\n")
+
+    def test_modules_lie_at_their_own_places(self) -> None:
+        self.write("p/src/spaced/inner.py", "def path(): return __file__")
+        self.write("p/src/late.py", "")
+        self.write("outer.py", "def text(): return open(__file__).read()")
+
+        self.check("""
+            sys.path.append(os.path.abspath("src"))
+            import outer, spaced.inner
+
+            with start() as pool:
+                for call in spaced.inner.path, outer.text:
+                    assert pool.submit(call).result() == call()
+                pool.submit(exec, "import late").result()
+        """)
+
+    def test_outputs_begin_where_calls_start(self) -> None:
+        self.check("""
+            os.mkdir("s")
+            os.chdir("s")
+            with start(project="..") as pool:
+                view = pool.options(outputs=["a"])
+                view.submit(os.system, "cp ../data a; touch b").result()
+                print(os.listdir())
+        """, "['a']\n")
+
+    def test_detached_sweep_changes_another_directory(self) -> None:
+        self.agent("n1")
+        self.check("""
+            import logging, shutil; logging.disable()
+            os.chdir("/")
+            top = Path(__file__).parent / "p"
+
+            with scagent.Executor(project=top, where="true") as pool:
+                write(top / "data", 2)
+                job = pool.detach(shutil.copy, ["data"], ["a"])
+            print(*job.results(), *job.results(), read(top / "a"))
+        """, "a a 2\n")
+
+    def test_project_that_has_grown_fails_calls_until_it_shrinks(self) -> None:
+        output = self.output("""
+            with start(flags=["-project-max=1KiB"]) as pool:
+                write("large", "x" * 2000)
+                print(pool.submit(int).exception())
+                os.remove("large")
+                pool.submit(int).result()
+        """)
+        self.assertIn('flags=["-exclude=/large"] sends less', output)
+
+    def test_calls_avoid_a_worker_that_cannot_show_the_path(self) -> None:
+        self.agent("able", "-slots=1")
+        self.agent("unable", f"-work-dir={self.dir}/p/work")
+
+        output = self.output("""
+            import dask
+            node = lambda _: time.sleep(0.01) or os.environ["SCAGENT_NODE"]
+            flags = ["-exclude=work"]
+
+            with scagent.Executor(project=True, flags=flags) as pool:
+                assert set(pool.map(node, range(10))) == {"able"}
+
+            flags.append("-on=unable")
+            with scagent.Executor(project=True, flags=flags) as pool:
+                text = dask.delayed(read)
+                assert text("data").compute(scheduler=pool.get) == "1"
+                try:
+                    text(Path.cwd() / "data").compute(scheduler=pool.get)
+                except ValueError as error:
+                    print(error)
+        """)
+        self.assertEqual(output.count("only relative paths"), 1, output)
+        self.assertRegex(output, "the graph has the path .*/p/data")
+
+    def test_project_must_be_a_directory(self) -> None:
+        with self.assertRaisesRegex(ValueError, "want a directory"):
+            scagent.Executor(project=self.dir / "p/data")
+
+
+class VariablesTest(ProjectCase):
+    def test_only_those_of_the_script_travel(self) -> None:
+        self.agent("n1")
+        self.env["OF_SHELL"] = "1"
+
+        output = self.output("""
+            names = "A", "B", "CUDA_VISIBLE_DEVICES", "SCAGENT_X"
+            os.environ.update(dict.fromkeys(names, "hidden"))
+
+            with scagent.Executor(project=True, env={"B": 2}) as pool:
+                print(*pool.map(os.getenv, [*names, "OF_SHELL"]))
+                os.environ["A"] = "other"
+                pool.submit(os.system, "echo is $A; echo $A >&2").result()
+        """)
+        self.assertEqual(output.count("variables of the script: A\n"), 1)
+        self.assertIn("hidden 2 None None None\n", output)
+        self.assertEqual(output.count("other"), 1, output)
+
+    def test_without_a_project_a_named_one_gets_a_warning(self) -> None:
+        self.write("p/model.py", "import os; SCALE = os.getenv('SCALE')")
+        output = self.output("""
+            import model
+            with start(project=False, env={"GIVEN": 1}) as pool:
+                os.environ.update(SCALE="1", RATE="1", GIVEN="1", OTHER="1")
+                pool.submit(int).result()
+                pool.submit(lambda: os.getenv("RATE", "GIVEN")).result()
+        """)
+        self.assertRegex(output, "set SCALE, which.*project=True")
+        self.assertRegex(output, "set RATE, which")
+        self.assertNotRegex(output, "GIVEN|OTHER")
+
+    def test_first_variables_are_found_on_a_mac(self) -> None:
+        data = (2).to_bytes(4, sys.byteorder)
+        data += b"/bin/python\0\0\0python\0\0A=1\0B=\0\0\0other=1\0"
+        self.assertEqual(entries_after_arguments(data), [b"A=1", b"B="])
+
+
+class WithoutProjectTest(ProjectCase):
+    def test_modules_have_files_that_are_no_outputs(self) -> None:
+        self.write("p/steps/__init__.py", "")
+        self.write("p/steps/add.py", "")
+
+        self.check("""
+            import pkgutil, steps
+
+            def call():
+                write("steps/made")
+                return [m.name for m in pkgutil.iter_modules(steps.__path__)]
+
+            with start(project=False, outputs=["steps"]) as pool:
+                pool.submit(int).result()
+                write("steps/__init__.py", "edited")
+                print(pool.submit(call).result(), read("steps/__init__.py"))
+                read("steps/made")
+        """, "['add'] edited\n")

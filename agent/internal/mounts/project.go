@@ -1,0 +1,40 @@
+package mounts
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// ProjectPath is the route that takes a Project, and returns a tasks.Mismatch.
+const ProjectPath = "/scagent/v1/project-path"
+
+// Project is the question whether a task would see its project at the submitter's path.
+type Project struct {
+	Project *tasks.Project `json:"project"`
+	InImage bool           `json:"in_image,omitempty"`
+}
+
+func (q Project) validate() error {
+	if q.Project == nil {
+		return errors.New("want a project")
+	}
+
+	sample := tasks.Task{Kind: tasks.Command, Shell: "true", Project: q.Project}
+	return sample.Validate()
+}
+
+// CheckProject returns why this node cannot show the path, or the zero value.
+type CheckProject func(Project) tasks.Mismatch
+
+// ServeHTTP answers a master. The route has checked its right to submit.
+func (check CheckProject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	answer(w, r, Project.validate, check)
+}
+
+// AskProject returns the result of another node's CheckProject.
+func AskProject(ctx context.Context, client *http.Client, node string, q Project) (tasks.Mismatch, error) {
+	return ask(ctx, client, "http://"+node+ProjectPath, q)
+}
