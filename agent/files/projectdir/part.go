@@ -61,6 +61,10 @@ func (l *Listing) divide() {
 		}
 	}
 	cutBefore(len(l.entries))
+
+	if len(l.Parts) == 0 { // a call without parts would get those of its setup
+		l.Parts = []*Part{{listing: l}}
+	}
 }
 
 // Write writes the tree. It returns warnings about files that have changed meanwhile.

@@ -10,6 +10,7 @@ import contextlib
 import importlib.util
 import os
 import sys
+import warnings
 from pathlib import Path
 from typing import Any
 
@@ -108,6 +109,7 @@ def compare(program: Any, pool: scagent.Executor) -> None:
 
 
 def main() -> None:
+    warnings.filterwarnings("ignore", "Consolidated metadata")
     os.chdir(Path(__file__).parent)
     Path("kernel.py").write_text(KERNEL)
     scagent.register_joblib(project=True)

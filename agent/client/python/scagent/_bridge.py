@@ -23,6 +23,7 @@ TERMS = {
     "unknown flag -project-root": "the program scagent is too old; upgrade it",
     "-project-root: ": "project: ",
     "name files with -in": "name files with inputs=",
+    "-project in place of -out": "project=True in place of outputs=",
     "too old for -py": "too old for Python functions",
     "use -interpreter or -image": "use environment=, setup= or image=",
     "only a worker token": "only a worker token (see allow_token_workers=)",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextvars
+import re
 import sys
 import types
 from typing import Any, Callable
@@ -11,6 +12,7 @@ import cloudpickle
 
 STORE_MODULE = "dask.array.core"
 STORE_FUNCTIONS = "store_chunk", "load_store_chunk"
+ZARR_IN_MEMORY = re.compile(rb"MemoryStore|KVStore|MemoryFileSystem")
 
 # A call may also get a whole graph, and compute it with the copied target.
 _is_single_task = contextvars.ContextVar("is_single_task", default=False)
@@ -55,21 +57,30 @@ def checked_store(
     if not _is_single_task.get():
         return store(chunk, target, *args, **kwargs)
 
+    # Zarr changes its objects with each use, so only their kind tells.
+    if type(target).__module__.partition(".")[0] == "zarr":
+        _reject_if(ZARR_IN_MEMORY.search(_state_of(target)), target)
+        return store(chunk, target, *args, **kwargs)
+
+    _reject_if(isinstance(target, sys.modules["numpy"].ndarray), target)
+
     # A target that only names a file is the same after a write.
-    if not isinstance(target, sys.modules["numpy"].ndarray):
-        before = _state_of(target)
-        result = store(chunk, target, *args, **kwargs)
-        if _state_of(target) == before:
-            return result
-
-    raise TargetInMemory(
-        f"store would fill a copy of the {type(target).__name__}; "
-        "use scheduler=pool.get"
-    )
+    before = _state_of(target)
+    result = store(chunk, target, *args, **kwargs)
+    _reject_if(_state_of(target) not in (before, b""), target)
+    return result
 
 
-def _state_of(target: object) -> object:
+def _reject_if(is_in_memory: object, target: object) -> None:
+    if is_in_memory:
+        raise TargetInMemory(
+            f"store would fill a copy of the {type(target).__name__}; "
+            "use scheduler=pool.get"
+        )
+
+
+def _state_of(target: object) -> bytes:
     try:
-        return cloudpickle.dumps(target)
+        return bytes(cloudpickle.dumps(target))
     except Exception:  # it has an open file
-        return None
+        return b""

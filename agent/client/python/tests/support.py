@@ -79,9 +79,9 @@ class Case(unittest.TestCase):
     def agent(self, name: str, *flags: str, path: str = "") -> None:
         """Adds an agent to a pool on loopback. Scripts use the first one."""
         state = self.dir / name
-        command = [find_program(), "agent", "-child", "-name", name, *flags]
+        command = [find_program(), "agent", "-child", "-name", name]
         command += ["-bind", "127.0.0.1:0", "-no-multicast"]
-        command += ["-state-dir", str(state)]
+        command += ["-state-dir", str(state), *flags]
         command += [f"-join={addr}" for addr in self.members]
 
         path = path or os.path.dirname(sys.executable) + ":" + os.defpath

@@ -7,7 +7,7 @@ import textwrap
 from .support import Case
 
 PRELUDE = """
-import dask, dask.array, dask.bag, numpy
+import collections, dask, dask.array, dask.bag, numpy
 pool = scagent.Executor(2, local=True)
 dask.config.set(scheduler=pool.get)
 """
@@ -34,13 +34,14 @@ class DaskTest(Case):
 
     def test_store_fills_a_target_in_memory(self) -> None:
         self.output("""
-            class Cells(list):
+            class Cells(collections.UserList):
                 def __setitem__(self, index, chunk):
                     self.extend(chunk)
 
             cases = (numpy.zeros(4), 4), (numpy.zeros(300000), 300000)
             for target, size in *cases, (Cells(), 4):
-                dask.array.ones(size, chunks=size // 2).store(target)
+                ones = dask.array.ones(size, chunks=size // 2)
+                ones.store(target, lock=False)
                 assert sum(target) == size, type(target)
         """)
 

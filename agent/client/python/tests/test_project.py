@@ -150,7 +150,7 @@ class FilesTest(ProjectCase):
 
     def test_calls_avoid_a_worker_that_cannot_show_the_path(self) -> None:
         self.agent("able", "-slots=1")
-        self.agent("unable", f"-work-dir={self.dir}/p/work")
+        self.agent("unable", f"-state-dir={self.dir}/p/work")
 
         output = self.output("""
             import dask
@@ -226,7 +226,7 @@ class WithoutProjectTest(ProjectCase):
                 write("steps/made")
                 return [m.name for m in pkgutil.iter_modules(steps.__path__)]
 
-            with start(project=False, outputs=["steps"]) as pool:
+            with start(project=False, outputs=["steps/*"]) as pool:
                 pool.submit(int).result()
                 write("steps/__init__.py", "edited")
                 print(pool.submit(call).result(), read("steps/__init__.py"))
