@@ -4,6 +4,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/release"
 )
@@ -68,3 +70,14 @@ func (a *Agent) apiOptions() server.Options {
 
 // ReleaseOf implements jobs.Extensions.
 func (b backend) ReleaseOf(run tasks.ID) release.Number { return b.master.ReleaseOf(run) }
+
+// Named implements jobs.Extensions.
+func (b backend) Named(name string, owner ownership.Identity) []master.NamedJob {
+	return b.master.Named(name, owner)
+}
+
+// Removal implements jobs.Extensions.
+func (b backend) Removal(run tasks.ID) *tasks.Removal { return b.master.Removal(run) }
+
+// Storage implements jobs.Extensions.
+func (b backend) Storage() master.Storage { return b.master.Storage() }

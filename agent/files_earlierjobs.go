@@ -28,7 +28,8 @@ func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, er
 	if errors.Is(err, blob.ErrDamaged) {
 		err = fmt.Errorf("%w: %v", tasks.ErrBadTask, err)
 	} else if errors.Is(err, blob.ErrNotFound) {
-		err = fmt.Errorf("%w: its files are gone, because they were fetched before; run that job again", tasks.ErrBadTask)
+		gone := &api.Error{Code: api.CodeUnknownBlob, Message: "its files are gone"}
+		err = fmt.Errorf("%w: %v; run that job again", tasks.ErrBadTask, f.service.ExplainRemoval(ctx, id, gone))
 	}
 	return f.named(), err
 }

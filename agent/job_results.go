@@ -121,7 +121,7 @@ func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *transfer.Eve
 
 	err := fetch.WriteResults(ctx, func(e *api.StreamEvent, err error) {
 		if err != nil && first == nil {
-			first = explainDropped(e.Result.ID, err)
+			first = j.a.service.ExplainRemoval(ctx, e.Result.ID, explainDropped(e.Result.ID, err))
 		}
 	})
 	if err != nil {

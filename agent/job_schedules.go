@@ -33,13 +33,16 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first m
 
 	data := ScheduleFailure{
 		Schedule: schedule.Short(),
-		Run:      run.Run.Short(),
 		Name:     cmp.Or(run.Name, run.Line),
 		Failed:   run.Tasks() - run.Done,
 		Tasks:    run.Tasks(),
 		Reason:   first.Reason,
 		Host:     first.Host,
 	}
+	if hasStarted := !run.Run.IsZero(); hasStarted {
+		data.Run = run.Run.Short()
+	}
+
 	if err := j.a.Send(j.a.ctx, to, EventScheduleFailed, data); err != nil {
 		j.a.logger.Warn("agent: not all members have learnt that a run of a schedule failed", "run", run.Run, "err", err)
 	}

@@ -220,6 +220,7 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 		Asker:   a.conns.Asker(""),
 		PKI:     a.cfg.PKI,
 		Keepers: a.Keepers,
+		Storage: a.service.Storage,
 		Join:    a.cfg.Join,
 		Iface:   a.cfg.Iface,
 		Machine: a.cfg.onRealNetwork(),

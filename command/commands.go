@@ -49,6 +49,7 @@ func commandGroups() []commandGroup {
 			{name: "fetch", synopsis: "bring back the files that a detached run has made", action: jobs.FetchCommand},
 			{name: "retry", synopsis: "repeat the tasks of a job that did not succeed", action: retry.Command},
 			{name: "change", synopsis: "hold or release a job, or change its priority or its limit", action: jobs.ChangeCommand},
+			{name: "forget", synopsis: "remove ended jobs with their files", action: jobs.ForgetCommand},
 			{name: "exec", synopsis: "run a command or a shell inside a task", action: jobs.ExecCommand},
 			{name: "forward", synopsis: "forward a port of a running task to this host", action: jobs.ForwardCommand},
 		}},

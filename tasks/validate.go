@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -220,6 +221,9 @@ func (t *Task) checkSecretEnv() error {
 	for name, value := range t.SecretEnv {
 		if !envName.MatchString(name) {
 			return bad("secret_env has an invalid name; want letters, digits and _")
+		}
+		if value == taskmeta.RemovedSecret {
+			return bad("the secret %s was removed, because the job is older than -retain; add -secret-env %[1]s", name)
 		}
 		if err := checkText(value); err != nil {
 			return bad("secret_env %s %v", name, err)

@@ -112,7 +112,7 @@ type ScheduleState struct {
 
 // FailedRun is a run of a schedule that has ended without success.
 type FailedRun struct {
-	Run    ID        `json:"run"`
+	Run    ID        `json:"run"` // zero: it could not be submitted
 	At     time.Time `json:"at"`
 	Reason string    `json:"reason"` // of its first such task
 	Host   string    `json:"host,omitempty"`

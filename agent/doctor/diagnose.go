@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -46,7 +47,8 @@ type Doctor struct {
 	Join    []string     // addresses that are examined too if there are no other members
 	Iface   string       // for announcements; empty: all
 	Keepers func(context.Context) api.Keepers
-	Machine bool // the network is that of this host, and not one for tests
+	Storage func(context.Context) []schema.Storage // may be nil
+	Machine bool                                   // the network is that of this host, and not one for tests
 
 	StaleSecretFile *api.StaleSecretFile // nil: the file is in order
 	// RemovedAt returns the name of the removed host at an address. It is nil if no host was removed.
@@ -78,7 +80,10 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	for i := range peers {
 		wg.Go(func() { d.examine(ctx, &peers[i]) })
 	}
-	var split []api.Finding
+	var split, ofStorage []api.Finding
+	if d.Storage != nil {
+		wg.Go(func() { ofStorage = judgeStorage(d.Storage(ctx)) })
+	}
 	wg.Go(func() { split = d.findSplit(ctx) })
 	keepers := d.Keepers(ctx)
 	wg.Wait()
@@ -108,7 +113,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	}
 
 	unresolved = append(unresolved, d.staleSecretFile()...)
-	out.Findings = append(out.Findings, Sort(append(unresolved, Judge(here, peers)...))...)
+	out.Findings = append(out.Findings, Sort(slices.Concat(unresolved, Judge(here, peers), ofStorage))...)
 	out.Findings = withSplit(out.Findings, split)
 	d.warnOfRemoved(out.Findings)
 	out.Checked = append(d.checked(here, peers), out.Checked...)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
@@ -79,7 +80,7 @@ var order = []api.Cause{
 	api.CauseSecretThere, api.CauseSplit, api.CauseSecret, api.CauseVersion, api.CauseUDP, api.CauseTCP, api.CauseMTU, api.CauseClock, api.CauseNotRunning, api.CauseNoHost,
 	api.CauseStranger, api.CauseCluster, api.CauseMulticast, api.CauseAlone, api.CauseStateGone, fitness.DiskFull, fitness.InodesFull, fitness.NoExec,
 	fitness.NotWritable, fitness.NoProcesses, fitness.NoLimits, api.CauseDraining, api.CauseUnavailable, api.CauseKeepers, api.CauseSecretFile,
-	api.CauseNoImages,
+	api.CauseNoImages, schema.CauseUnread,
 }
 
 // Sort puts the most important findings first, and keeps one for each cause and node.

@@ -48,6 +48,7 @@ func (b *Batch) storeSummary() {
 
 	stored := m.tryWrite([]journal.Record{run, summary.record(item)})
 	m.retention.Add(item, true)
+	m.addNameLocked(b.id, b.Options) // it may have left the memory
 	m.mu.Unlock()
 
 	<-stored // after an error, the job is known until the agent ends

@@ -238,6 +238,7 @@ func (f *outputFetch) waitForRoomLocked(n int) {
 	t := f.t
 	e := t.run.allocExtraLocked()
 	e.noRoom += n
+	f.w.m.room.waitingFetches += n
 	t.allocExtra().waitsForRoom = n > 0
 	f.w.m.sched.Suspend(&t.run.Group, t.Class, e.noRoom > 0)
 }

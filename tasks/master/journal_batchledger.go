@@ -30,6 +30,7 @@ func (l blockRecords) saveRun(r *Run) {
 
 func (l blockRecords) recordEnd(t *task, r *tasks.Result) {
 	records := l.b.endRecordsLocked(t, r)
+	l.b.stored.item.HasOutput = l.b.stored.item.HasOutput || hasOutput(r)
 
 	if item := l.b.stored.item; len(r.Outputs) > 0 && !item.Unfetched {
 		item.Unfetched = true
@@ -53,6 +54,7 @@ func (l blockRecords) retain(r *Run) {
 	b.retainListLocked()
 
 	e := b.stored.item
+	e.SetSchedule(r.Options)
 	e.EndedAt = m.clockTime()
 	e.HasFailed = b.counts.Done < int(b.count)+b.missingLocked()
 	e.Unfetched = e.Unfetched || m.checkpoints.awaitFetch(r)
@@ -65,9 +67,9 @@ func (l blockRecords) retain(r *Run) {
 // lateBlockRecords is the ledger of an attended batch. Its client gets each result at once, and the journal within a second.
 type lateBlockRecords struct{ blockRecords }
 
-// wantsExtras is false once the records take half of Config.RetainBytes. A run that goes on must not fill the disk.
+// wantsExtras keeps a run that goes on from filling the disk.
 func (l lateBlockRecords) wantsExtras() bool {
-	return int64(l.b.blocks)*blockBytes <= l.b.m.retention.Limits().Bytes/2
+	return l.b.m.retention.Limits().KeepsExtras(int64(l.b.blocks) * blockBytes)
 }
 
 func (l lateBlockRecords) recordEnd(t *task, r *tasks.Result) {

@@ -58,7 +58,8 @@ func (m *Master) restoreLocked() error {
 	rs.readChanges()
 	rs.readCheckpoints()
 	rs.readTranscripts()
-	deliveredRuns := rs.readDeliveries()
+	remains := rs.readDeliveries()
+	rs.readNotes(remains)
 	rs.readReusables()
 	rs.readConsumers()
 	rs.noteLaterKinds()
@@ -73,7 +74,8 @@ func (m *Master) restoreLocked() error {
 	}
 	rs.restoreSetupLogs()
 	rs.removeStrayExtremes()
-	rs.removeOrphanedDeliveries(deliveredRuns)
+	rs.removeOrphanedRemains(remains)
+	rs.readTraces()
 
 	if len(rs.unreadable) == 0 {
 		rs.removeOrphans()
@@ -88,7 +90,7 @@ func (m *Master) restoreLocked() error {
 		b.stopWaitingLocked()
 	}
 
-	m.retention.Expire()
+	m.retention.Review()
 	rs.logRecovered()
 	return nil
 }
@@ -203,6 +205,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 
 	m.ids.Past(id)
 	m.keys.setLocked(rec.Options.Key, id)
+	m.addNameLocked(id, &rec.Options)
 	m.consumers.addLocked(id, &rec.Options)
 	m.noteCopyLocked(id, rec.Options.Start)
 
@@ -370,14 +373,20 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 		}
 	}
 
+	if m.retention.Note(id).IsStripped {
+		e.EachFile(func(c *tasks.Content) { e.Bytes -= c.Size })
+		e.Files = nil
+	}
+
 	e.EachFile(m.cfg.Contents.Hold)
 	m.retention.RestoreRecipe(id, rec)
-	rs.retain(e)
+	rs.retain(e, &rec.Options)
 	return nil
 }
 
 // retain hands an ended run to the retention.
-func (rs *restore) retain(e *retention.Item) {
+func (rs *restore) retain(e *retention.Item, o *tasks.Options) {
+	e.SetSchedule(o)
 	if rs.fetched[e.ID] {
 		delete(rs.fetched, e.ID)
 		e.Unfetched = false

@@ -115,10 +115,11 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		s.item.ApplyTotals(totals)
 		s.item.EachFile(func(c *tasks.Content) { s.item.Bytes += c.Size })
 		m.retention.RestoreRecipe(id, rec)
-		rs.retain(s.item)
+		rs.retain(s.item, &rec.Options)
 		return nil
 	}
 
+	s.item.HasOutput = rec.Options.Detached && s.ends > 0 // the ends are not read
 	s.extremes = *readExtremes(rs.Reader, id)
 
 	isRejoinable := b.resumes && !b.storesFirst

@@ -143,6 +143,7 @@ func newRetainedItemLocked(r *Run, at time.Duration) *retention.Item {
 		EndedAt: at,
 		Bytes:   int64(r.blocks) * blockBytes,
 	}
+	e.SetSchedule(r.Options)
 	e.Unfetched = r.m.checkpoints.awaitFetch(r)
 	if r.extra != nil {
 		e.AddInputs(r.tasks[0].ID, r.extra.inputs...)
@@ -151,6 +152,7 @@ func newRetainedItemLocked(r *Run, at time.Duration) *retention.Item {
 	for _, t := range r.tasks {
 		e.Tasks = append(e.Tasks, t.ID)
 		e.HasFailed = e.HasFailed || t.state() != tasks.StateDone
+		e.HasOutput = e.HasOutput || r.isDetachedLocked() && hasOutput(t.result)
 		e.Unfetched = e.Unfetched || r.isDetachedLocked() && len(t.result.Outputs) > 0 && !t.filesGone()
 		if t.filesGone() {
 			e.HadFiles = true

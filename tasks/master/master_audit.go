@@ -28,7 +28,9 @@ func (m *Master) audit() {
 
 	m.auditLocked()
 	m.sched.Expire(time.Now())
-	m.retention.Expire()
+	m.retention.Review()
+	m.pruneTracesLocked()
+	m.room.warnOfUnfetchedLocked()
 	m.keepRoomOnReplicasLocked()
 	m.auditTimer.Reset(auditInterval)
 }

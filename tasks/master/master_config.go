@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/hints"
@@ -72,10 +73,9 @@ type Config struct {
 	MaxKeptBytes int64
 
 	// Journal stores tasks on disk, except ephemeral ones and those of a batch that is not durable. Stored tasks
-	// continue after a restart, except those of a batch that is not detached. An ended run is removed when it is older than Retain, and
-	// the oldest are removed while there are more than MaxRetained ended tasks, while they
-	// and their files take more than RetainBytes, or when the disk is full. Default: none;
-	// 24h, 100,000 and 10 GiB.
+	// continue after a restart, except those of a batch that is not detached.
+	// Retain, MaxRetained and RetainBytes bound the age, the number and the size of ended tasks; package
+	// internal/retention/rules says how. Default: none; 24h, 100,000 and 10 GiB.
 	Journal     Journal
 	Retain      time.Duration
 	MaxRetained int
@@ -142,7 +142,7 @@ func DefaultConfig() Config {
 		MaxQueued:    2_000_000,
 		MaxKept:      10_000,
 		MaxKeptBytes: 32 << 20,
-		Retain:       24 * time.Hour,
+		Retain:       rules.DefaultAge,
 		MaxRetained:  100_000,
 		RetainBytes:  10 << 30,
 		Grace:        30 * time.Second,

@@ -56,6 +56,7 @@ type Follower struct {
 	queue       []*cursor   // of tasks with new events
 	notices     []notice    // notices that Next has not returned yet
 	left        int         // number of tasks whose result Next has not returned yet
+	resultsRead uint32      // that Next has returned after their whole output
 	muted       bool        // Mute was called
 	closed      bool        // Close was called
 	abridges    bool        // see Abridge
@@ -432,6 +433,10 @@ func (f *Follower) takeResultLocked(c *cursor) *tasks.Result {
 	f.left--
 	if !f.muted && !f.abridges {
 		t.outputWasRead()
+		f.resultsRead++
+	}
+	if f.resultsRead == t.run.count {
+		t.run.m.retention.NoteRead(t.run.id)
 	}
 
 	if r := c.loaded; r != nil {

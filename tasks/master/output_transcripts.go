@@ -5,21 +5,19 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // The result of a task has the head and the tail of its output. If that leaves bytes out, a durable task also keeps a
 // transcript, in blobs. Transcripts have a share of the disk and of the retention. Unlike files, they never make a task wait.
-
-// minFreeForOutput is the free space that transcripts leave on a disk. They also leave as much as they take.
-const minFreeForOutput = 16 << 20
 
 // outputContents is a Contents that can store transcripts.
 type outputContents interface {
@@ -145,19 +143,22 @@ func (m *Master) storeSegment(x *transcript, segment []byte) (tasks.Content, err
 	return store.Keep(m.ctx, segment)
 }
 
-// makeRoomForOutputLocked reports whether x may grow by n bytes, with some free bytes on the disk. Cut and delivered transcripts give
-// way to x until it has half of the share. So an endless output cannot remove all others.
+// makeRoomForOutputLocked reports whether x may grow by n bytes, with some free bytes on the disk.
 func (m *Master) makeRoomForOutputLocked(x *transcript, n, free int64) bool {
 	kept := m.retention
-	ofLimit := max(kept.Limits().Bytes/2, kept.UnusedBytes())
-	ofDisk := (free-minFreeForOutput)/2 + (m.transcripts.bytes+kept.DeliveredBytes(retention.OwnersFiles))/2
-	share := min(ofLimit, ofDisk)
-
-	missing := m.transcripts.bytes + n - share
-	if missing > 0 && x.Bytes()+n <= share/2 {
-		missing -= m.dropTranscriptsLocked(missing, func(other *transcript) bool { return other.IsCut && other != x })
-		missing -= kept.GiveWay(missing, retention.Output)
+	missing, mayDisplace := kept.Limits().OutputShortage(kept.Usage(), x.Bytes(), n, free)
+	if missing <= 0 || !mayDisplace {
+		return missing <= 0
 	}
+
+	why := tasks.RemovedForBytes
+	if byLimit, _ := kept.Limits().OutputShortage(kept.Usage(), x.Bytes(), n, math.MaxInt64); byLimit <= 0 {
+		why = tasks.RemovedForDisk
+	}
+
+	missing -= m.dropTranscriptsLocked(missing, why, func(other *transcript) bool { return other.IsCut && other != x })
+	missing -= kept.RemoveBulk(rules.Stock{rules.ReadOutput: missing}, why).Sum()
+	missing -= m.dropTranscriptsLocked(missing, why, func(other *transcript) bool { return kept.IsOverdue(other.run) })
 	return missing <= 0
 }
 
@@ -274,7 +275,7 @@ func (t *task) outputWasRead() {
 }
 
 // dropTranscriptsLocked removes transcripts that may go, the largest first, until it has freed n bytes. It returns how many.
-func (m *Master) dropTranscriptsLocked(n int64, mayGo func(*transcript) bool) (freed int64) {
+func (m *Master) dropTranscriptsLocked(n int64, why tasks.RemovalReason, mayGo func(*transcript) bool) (freed int64) {
 	sizes := map[*transcript]int64{}
 	for x := range m.transcripts.all {
 		if len(x.Stored) > 0 && mayGo(x) {
@@ -288,6 +289,7 @@ func (m *Master) dropTranscriptsLocked(n int64, mayGo func(*transcript) bool) (f
 		}
 		freed += sizes[x]
 		m.dropTranscriptLocked(x)
+		m.retention.NoteRemoval(x.run, why)
 	}
 	return freed
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
 // outputDisk is a Contents in memory that stores transcripts.
@@ -203,7 +204,7 @@ func TestOutputWithoutRoomLosesItsMiddle(t *testing.T) {
 		stalled := b.watch(r.id)
 		time.Sleep(5 * time.Second)
 
-		disk.free.Store(minFreeForOutput - 1)
+		disk.free.Store(rules.Reserve - 1)
 		b.wait(r)
 		wantAbridged(t, stalled, ErrLagged)
 		wantAbridged(t, b.watch(r.id), io.EOF)

@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
 // This file connects package retention.
@@ -14,7 +17,7 @@ import (
 func (m *Master) newRetention() *retention.Store {
 	c := &m.cfg
 	uses := retention.Config{Owner: (*itemOwner)(m), Journal: c.Journal, Contents: c.Contents, Clock: c.Clock, History: c.History}
-	return retention.New(uses, retention.Limits{Age: c.Retain, Tasks: c.MaxRetained, Bytes: c.RetainBytes})
+	return retention.New(uses, rules.Limits{Age: c.Retain, Tasks: c.MaxRetained, Bytes: c.RetainBytes})
 }
 
 // itemOwner is a Master as a retention.Owner. Master.mu guards it.
@@ -27,12 +30,34 @@ func (m *itemOwner) Retained(e *retention.Item) {
 	}
 }
 
-func (m *itemOwner) Removing(e *retention.Item) {
+func (m *itemOwner) Removing(e *retention.Item, removal tasks.Removal) {
+	if t := m.names.Remove(e.ID, removal, m.cfg.Clock.Now()); t != nil {
+		(*Master)(m).writeTrace(e.ID, t)
+	}
+
 	m.checkpoints.removeJob(e.ID)
 	(*Master)(m).dropTranscriptsOfLocked(e.ID)
 	m.store.forgetItem(e)
 	m.keys.forgetLocked(e.ID)
 	m.consumers.forgetLocked(e.ID)
+}
+
+func (m *itemOwner) Overdue(items []*retention.Item) {
+	for _, e := range items {
+		m.keys.forgetLocked(e.ID)
+	}
+	m.Go(func(ctx context.Context) { (*Master)(m).removeSecrets(ctx, items) })
+}
+
+func (m *itemOwner) IsLastRun(e *retention.Item) bool {
+	schedule := m.store.run(e.Schedule)
+	return schedule != nil && schedule.phase == life.RunPending && schedule.startRecordLocked().LastRun == e.ID
+}
+
+func (m *itemOwner) RemoveCheckpoints(job tasks.ID) { m.checkpoints.removeJob(job) }
+
+func (m *itemOwner) RemoveUnreadOutput(n int64, why tasks.RemovalReason) int64 {
+	return (*Master)(m).dropTranscriptsLocked(n, why, func(*transcript) bool { return true })
 }
 
 func (m *itemOwner) OutputBytes() int64 { return m.transcripts.bytes }
@@ -53,7 +78,7 @@ func (m *Master) SetRetain(age time.Duration, tasks int, bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	m.retention.SetLimits(retention.Limits{Age: age, Tasks: tasks, Bytes: bytes})
+	m.retention.SetLimits(rules.Limits{Age: age, Tasks: tasks, Bytes: bytes})
 }
 
 // watchDelivery returns the result for the client of an attended batch. Reading its large value counts as the delivery.
@@ -67,7 +92,7 @@ func (m *Master) watchDelivery(r *tasks.Result) *tasks.Result {
 		defer m.mu.Unlock()
 
 		if !m.closed {
-			m.retention.ValueDelivered(r.Run, r.ID, filesSize(r.Outputs))
+			m.retention.ReleaseFiles(r.Run, r.ID, retention.DeliveredToOwner)
 		}
 	})
 
@@ -80,4 +105,21 @@ func (m *Master) watchDelivery(r *tasks.Result) *tasks.Result {
 		return value, err
 	}
 	return &watched
+}
+
+// hasOutput reports whether a task has printed or returned something.
+func hasOutput(r *tasks.Result) bool {
+	hasValue := r.Encoding != tasks.NoValue && string(r.Value) != "null"
+	return hasValue || r.StdoutBytes+r.StderrBytes > 0 || len(r.Stdout)+len(r.Stderr) > 0
+}
+
+// readNotes restores the notes, and adds their runs to those with remains.
+func (rs *restore) readNotes(remains map[tasks.ID]bool) {
+	for run, value := range rs.Records(record.KindNote, tasks.ID{}) {
+		var note record.Note
+		if err := record.Decode(value, &note); err == nil {
+			rs.m.retention.RestoreNote(run, note)
+			remains[run] = true
+		}
+	}
 }

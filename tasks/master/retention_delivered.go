@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -18,34 +18,39 @@ func (m *Master) Delivered() budget.Surplus { return deliveredResults{m} }
 
 type deliveredResults struct{ m *Master }
 
-func (d deliveredResults) Bytes() int64       { return d.m.retention.DeliveredBytes(retention.AllParts()...) }
-func (d deliveredResults) Free(n int64) int64 { return d.remove(n, retention.AllParts()...) }
+func (d deliveredResults) Bytes() int64 { return d.m.retention.DeliveredStock().Sum() }
+
+func (d deliveredResults) Free(n int64) int64 {
+	return d.remove(d.m.retention.DeliveredStock().Take(n), tasks.RemovedForDisk).Sum()
+}
 
 func (d deliveredResults) Entries() []budget.Entry {
-	return deliveredEntries(func(part retention.Part) int64 { return d.m.retention.DeliveredBytes(part) })
+	return deliveredEntries(d.m.retention.DeliveredStock())
 }
+
 func (d deliveredResults) Clear() []budget.Entry {
-	return deliveredEntries(func(part retention.Part) int64 { return d.remove(math.MaxInt64, part) })
+	listed := rules.Stock{rules.OwnersFiles: math.MaxInt64, rules.Reusable: math.MaxInt64}
+	return deliveredEntries(d.remove(listed, tasks.RemovedOnRequest))
 }
 
 // deliveredEntries names no job, because an id gives access to its job.
-func deliveredEntries(bytesOf func(retention.Part) int64) (entries []budget.Entry) {
-	add := func(part retention.Part, label string) {
-		if bytes := bytesOf(part); bytes > 0 {
+func deliveredEntries(stock rules.Stock) (entries []budget.Entry) {
+	add := func(class rules.Class, label string) {
+		if bytes := stock[class]; bytes > 0 {
 			entries = append(entries, budget.Entry{Kind: budget.Result, Label: label, Bytes: bytes, LastUse: time.Now()})
 		}
 	}
 
-	add(retention.OwnersFiles, "delivered results")
-	add(retention.Reusable, "results for -reuse")
+	add(rules.OwnersFiles, "delivered results")
+	add(rules.Reusable, "results for -reuse")
 	return entries
 }
 
-func (d deliveredResults) remove(n int64, parts ...retention.Part) (freed int64) {
+func (d deliveredResults) remove(wanted rules.Stock, why tasks.RemovalReason) (freed rules.Stock) {
 	m := d.m
 	m.mu.Lock()
 	if !m.closed {
-		freed = m.retention.GiveWay(n, parts...)
+		freed = m.retention.RemoveBulk(wanted, why)
 	}
 	m.mu.Unlock()
 
@@ -64,7 +69,7 @@ type replicatedJournal interface {
 // keepRoomForJobs is called after a delivery. Delivered results give way before the journal has to refuse a job.
 func (m *Master) keepRoomForJobs() {
 	if j, isMeasured := m.cfg.Journal.(measuredJournal); isMeasured && m.Delivered().Bytes() > 0 {
-		if missing := j.Shortage(nil, minRoom).Bytes; missing > 0 {
+		if missing := j.Shortage(nil, rules.Step).Bytes; missing > 0 {
 			m.Delivered().Free(missing)
 		}
 	}
@@ -77,12 +82,9 @@ func (m *Master) keepRoomForJobs() {
 	}
 }
 
-// keepRoomOnReplicasLocked leaves each replica as much free space as delivered results take. Replicas remove files too
-// late for a write that needs the room.
 func (m *Master) keepRoomOnReplicasLocked() {
 	if j, isReplicated := m.cfg.Journal.(replicatedJournal); isReplicated {
-		excess := m.Delivered().Bytes() - j.LeastFreeBytes()
-		m.retention.GiveWay(excess/2, retention.AllParts()...)
+		m.retention.RemoveBulk(rules.ForReplicas(m.retention.DeliveredStock(), j.LeastFreeBytes()), tasks.RemovedForDisk)
 	}
 }
 
@@ -109,12 +111,12 @@ func (rs *restore) readDeliveries() map[tasks.ID]bool {
 	return runs
 }
 
-// removeOrphanedDeliveries removes the files of runs that an older release has removed. It follows the holds of all other
+// removeOrphanedRemains removes the files and notes of runs that an older release has removed. It follows the holds of all other
 // files, which may have the same contents.
-func (rs *restore) removeOrphanedDeliveries(runs map[tasks.ID]bool) {
+func (rs *restore) removeOrphanedRemains(runs map[tasks.ID]bool) {
 	for run := range runs {
 		if _, err := rs.Reader.Get(record.KindRun, run); errors.Is(err, journal.ErrNone) {
-			rs.m.retention.DisposeAgain(run, retention.Removed)
+			rs.m.retention.RemoveRemains(run)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func TestDeliveredValuesDoNotFillDisk(t *testing.T) {
 	}{
 		"they stay while there is room": {room: 100, retained: 100, reads: true, want: 20},
 		"the retention bounds them":     {room: 100, retained: 10, reads: true, want: 9},
-		"a full disk removes them":      {room: 8, retained: 100, reads: true, want: 4},
+		"a full disk removes them":      {room: 8, retained: 100, reads: true, want: 8},
 		"unread ones stay":              {room: 100, retained: 10, want: 20},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -29,6 +29,8 @@ type demand struct {
 	endBytes  int64 // of the ends of tasks, which wait in the journal
 	cause     error // with which the journal has refused the records
 	hasRun    bool  // the files are results, which may use the reserve of the journal
+
+	isUpperBound bool // the files may be smaller
 }
 
 // bytes returns the size of the data.
@@ -78,76 +80,27 @@ func (rm *room) shortage(d demand) journal.Shortage {
 	return s
 }
 
-// removeForLocked removes ended runs if that ends a shortage, and reports whether it did. With partial, it also
-// removes them if they free less than is missing.
-func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
+// removeForLocked removes what the rules allow for a shortage, and reports whether there was any.
+func (rm *room) removeForLocked(d demand, s journal.Shortage) bool {
 	m := rm.m
-	if !rm.mayRemoveLocked(s) {
-		return false
-	}
-	removable := m.retention.RemovableBytes(s.MinValueBytes)
-	if removable == 0 || removable < s.Bytes && !partial {
+	if s.Exempt || time.Since(rm.removedAt) < s.Delay { // the space of the last removal may not be free yet
 		return false
 	}
 
-	ids, freed := m.retention.Evict(max(s.Bytes, minRoom, m.retention.Size().Bytes/8), s.MinValueBytes)
+	shortage := rules.Shortage{Bytes: s.Bytes, IsUpperBound: d.isUpperBound && s.Delay == 0, IsDivisible: d.endBytes > 0}
+	relief := m.retention.MakeRoom(shortage, s.MinValueBytes)
+	freed := relief.Freed
+	if freed.Sum() == 0 {
+		return false
+	}
 	rm.removedAt = time.Now()
-	m.cfg.log().Warn("tasks: removed ended jobs, because the disk is full",
-		"jobs", len(ids), "bytes", freed, "missing_bytes", s.Bytes, "ids", firstIDs(ids))
+
+	if bulk := freed.Sum() - freed.Delivered().Sum() - freed[rules.Records]; bulk > 0 {
+		m.cfg.log().Warn("tasks: removed files or output of jobs, because the disk is full", "bytes", bulk)
+	}
+	if len(relief.Jobs) > 0 {
+		m.cfg.log().Warn("tasks: removed ended jobs, because the disk is full",
+			"jobs", len(relief.Jobs), "bytes", freed[rules.Records], "ids", firstIDs(relief.Jobs))
+	}
 	return true
-}
-
-// mayRemoveLocked reports whether a removal can help now. The space of the last one may not be free yet.
-func (rm *room) mayRemoveLocked(s journal.Shortage) bool {
-	return !s.Exempt && time.Since(rm.removedAt) >= s.Delay
-}
-
-// dropSpareLocked removes fetched files, the oldest first, if that ends a shortage. It reports whether it did.
-func (rm *room) dropSpareLocked(short journal.Shortage) bool {
-	if !rm.mayRemoveLocked(short) {
-		return false
-	}
-
-	ids, bytes := rm.m.retention.DropSpare(short.Bytes, short.MinValueBytes)
-	if bytes == 0 {
-		return false
-	}
-	rm.removedAt = time.Now()
-	rm.m.cfg.log().Warn("tasks: removed fetched files, because the disk is full", "bytes", bytes, "ids", firstIDs(ids))
-	return true
-}
-
-// dropDeliveredLocked removes delivered results, and reports whether it did.
-func (rm *room) dropDeliveredLocked(s journal.Shortage) bool {
-	if !rm.mayRemoveLocked(s) {
-		return false
-	}
-
-	wanted := max(s.Bytes, 1)
-	if s.Delay == 0 { // an upload of unknown size asks for its limit, and asks again
-		wanted = min(wanted, maxReclaim)
-	}
-
-	if freed := rm.m.retention.GiveWay(wanted, retention.AllParts()...); freed == 0 {
-		return rm.m.retention.TrimDeliveredValues(0, retention.Removed)
-	}
-
-	rm.removedAt = time.Now()
-	return true
-}
-
-// dropOutputLocked removes unread transcripts if that can end a shortage, and reports whether it did.
-func (rm *room) dropOutputLocked(s journal.Shortage) bool {
-	m := rm.m
-	if m.transcripts.bytes == 0 || !rm.mayRemoveLocked(s) {
-		return false
-	}
-	if m.transcripts.bytes+m.retention.RemovableBytes(s.MinValueBytes) < s.Bytes {
-		return false
-	}
-
-	freed := m.dropTranscriptsLocked(max(s.Bytes, minRoom), func(*transcript) bool { return true })
-	rm.removedAt = time.Now()
-	m.cfg.log().Warn("tasks: removed the middle of long outputs, because the disk is full", "bytes", freed)
-	return freed > 0
 }

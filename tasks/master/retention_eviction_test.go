@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -91,7 +92,7 @@ func TestRecordsAreNotRemovedForEndsThatWait(t *testing.T) {
 	j := &shortJournal{shortage: journal.Shortage{Bytes: 100}, maxRetained: math.MaxInt64}
 	withEndedTasks(t, j, func(t *testing.T, b *cluster, _ *removalLog) {
 		for _, cause := range []error{nil, syscall.ENOSPC} {
-			if b.m.room.free(demand{endBytes: minRoom, cause: cause}) {
+			if b.m.room.free(demand{endBytes: rules.Step, cause: cause}) {
 				t.Errorf("tasks without files were removed after the error %v", cause)
 			}
 		}

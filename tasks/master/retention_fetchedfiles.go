@@ -69,6 +69,7 @@ func (j *Job) setSpare(spare bool) {
 	for _, r := range j.runs {
 		if e := m.retention.Item(r.id); e != nil {
 			e.Spare = spare
+			m.retention.NoteRead(e.ID)
 		}
 	}
 }

@@ -12,15 +12,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 const (
-	// minRoom is the least space that is freed at a time, so that not every task has to free some.
-	minRoom = 1 << 20
-	// maxReclaim is how much of the unneeded contents is removed at a time.
-	maxReclaim = 16 << 20
 	// journalRetryTime is how long a journal may take to notice free space.
 	journalRetryTime = 1500 * time.Millisecond
 	// roomInterval is the time between attempts to store files while the disk is full.
@@ -36,15 +33,23 @@ type room struct {
 	count atomic.Uint64 // how often space was freed
 
 	// guarded by Master.mu
-	removedAt   time.Time // when ended tasks were last removed
-	watching    bool      // check runs or will run
-	refusal     error     // of the journal at the last check, if no room could be made
-	pendingEnds []*task   // tasks whose ends were not yet written at the last check
+	removedAt      time.Time     // when ended tasks were last removed
+	watching       bool          // check runs or will run
+	refusal        error         // of the journal at the last check, if no room could be made
+	pendingEnds    []*task       // tasks whose ends were not yet written at the last check
+	stuckRuns      map[*Run]bool // of those tasks, if no room could be made
+	waitingFetches int
+	warnedAt       time.Time // see warnOfUnfetchedLocked
 }
 
-// MakeRoom frees space for n bytes of files: first it removes unneeded contents and delivered results, then the oldest ended
-// tasks. It removes no task if the files do not fit even then. It reports whether it freed any space.
-func (m *Master) MakeRoom(n int64) bool { return m.room.free(demand{fileBytes: n}) }
+// hasWaitersLocked reports whether records or files wait for room.
+func (rm *room) hasWaitersLocked() bool {
+	return rm.refusal != nil || len(rm.stuckRuns) > 0 || rm.waitingFetches > 0
+}
+
+// MakeRoom frees space for n bytes of files: first in the caches, and then by package rules.
+// It reports whether it freed any space.
+func (m *Master) MakeRoom(n int64) bool { return m.room.free(demand{fileBytes: n, isUpperBound: true}) }
 
 // free is MakeRoom for any demand.
 func (rm *room) free(d demand) bool {
@@ -61,19 +66,10 @@ func (rm *room) free(d demand) bool {
 	m.mu.Unlock()
 
 	s := rm.shortage(d)
-	made := m.cfg.Contents.Reclaim(min(max(s.Bytes, minRoom), maxReclaim)) > 0
+	made := m.cfg.Contents.Reclaim(min(max(s.Bytes, rules.Step), rules.Reserve)) > 0
 	if !made {
 		m.mu.Lock()
-		made = rm.dropDeliveredLocked(s)
-		if !made {
-			made = rm.dropOutputLocked(s)
-		}
-		if !made {
-			made = rm.removeForLocked(s, d.endBytes > 0)
-		}
-		if !made {
-			made = rm.dropSpareLocked(s)
-		}
+		made = rm.removeForLocked(d, s)
 		m.mu.Unlock()
 	}
 
@@ -156,12 +152,13 @@ func (rm *room) check() {
 	m.mu.Lock()
 	stuck := stillEndingLocked(rm.pendingEnds)
 	for _, t := range stuck {
-		probe.endBytes = max(probe.endBytes, minRoom, int64(t.run.blocks)*blockBytes)
+		probe.endBytes = max(probe.endBytes, rules.Step, int64(t.run.blocks)*blockBytes)
 	}
 	m.mu.Unlock()
 
 	probe.cause = err
 	full := errors.Is(err, journal.ErrFull) || len(stuck) > 0
+	isOnlySlow := full && err == nil && rm.shortage(probe).Exempt
 	made := false
 	if full {
 		made = rm.free(probe)
@@ -170,8 +167,10 @@ func (rm *room) check() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if full && !made {
+	rm.stuckRuns = map[*Run]bool{}
+	if full && !made && !isOnlySlow {
 		for _, t := range stillEndingLocked(stuck) {
+			rm.stuckRuns[t.run] = true
 			t.noticeNoRoom(cmp.Or(err, journal.ErrFull))
 		}
 	}

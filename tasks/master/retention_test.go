@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/harness/bounds"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -449,7 +449,7 @@ func TestFilesStayWhileClientFetches(t *testing.T) {
 		if r := b.wait(second)[0]; r.State != tasks.StateDone || time.Since(begin) > 10*time.Second {
 			t.Errorf("the next task is %s after %v, want done within seconds", r.State, time.Since(begin))
 		}
-		time.Sleep(retention.FetchGrace)
+		time.Sleep(rules.FetchGrace)
 		if r := b.wait(b.submit(cmd("x", tasks.Any())))[0]; r.State != tasks.StateDone {
 			t.Errorf("the third is %s", r.State)
 		}
@@ -495,7 +495,7 @@ func TestDropFilesRemovesFilesOnce(t *testing.T) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			for k, rs := range p.records {
-				if len(rs) > 0 && k != record.KindIndexed {
+				if len(rs) > 0 && k != record.KindIndexed && k != record.KindTrace {
 					t.Errorf("after a day %d records of kind %d are left", len(rs), k)
 				}
 			}

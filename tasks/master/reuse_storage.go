@@ -70,7 +70,7 @@ func (t *task) storedOutput(r *tasks.Result) (segments []record.File, isWhole bo
 
 func (m *Master) storeReusableLocked(key tasks.ID, r *tasks.Result, segments []record.File) (fits bool) {
 	end := record.EncodeEnd(r, 0)
-	rec := &record.Reusable{Segments: segments, Worker: r.Worker, WorkerID: r.WorkerID, Clock: m.clockTime()}
+	rec := &record.Reusable{Run: r.Run, Segments: segments, Worker: r.Worker, WorkerID: r.WorkerID, Clock: m.clockTime()}
 	rec.Bytes = int64(recordBlocks(len(end))+1) * blockBytes
 	eachFile(r.Outputs, func(c *tasks.Content) { rec.Files = append(rec.Files, record.File{Blob: c.Blob, Size: c.Size}) })
 

@@ -1,6 +1,11 @@
 package master
 
-import "github.com/scagent/scagent/tasks/master/internal/life"
+import (
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+)
 
 // moveLocked is the only function that changes the phase of r.
 func (r *Run) moveLocked(to life.RunPhase) {
@@ -22,6 +27,8 @@ func (r *Run) moveLocked(to life.RunPhase) {
 
 // openLocked is called when a new run is accepted, or a stored one is restored. Its tasks may have ended by then.
 func (r *Run) openLocked() {
+	r.m.addNameLocked(r.id, r.Options)
+
 	if rec := r.startRecordLocked(); rec != nil && rec.Pending {
 		r.moveLocked(life.RunPending)
 	} else {
@@ -56,5 +63,8 @@ func (r *Run) forgetIfEndedLocked() {
 	delete(r.m.runs, r.id)
 	if !r.durable {
 		r.m.keys.forgetLocked(r.id)
+	}
+	if !r.durable && !r.Options.Ephemeral && r.m.retention.Item(r.id) == nil {
+		r.m.names.Remove(r.id, tasks.Removal{At: time.Now(), Reason: tasks.RemovedForNumber}, r.m.cfg.Clock.Now())
 	}
 }

@@ -182,7 +182,7 @@ func (r *Run) summaryLocked() Summary {
 		s.Preparing = n
 		s.Wait = &tasks.Wait{Code: tasks.WaitPreparation, Detail: text}
 	}
-	if r.extra != nil && r.extra.noRoom > 0 {
+	if r.extra != nil && r.extra.noRoom > 0 || s.Open() && r.m.room.stuckRuns[r] {
 		s.Wait = &tasks.Wait{Code: tasks.WaitFiles, Host: r.m.hostName()}
 	}
 
@@ -294,6 +294,7 @@ func (s Summary) record(e *retention.Item) journal.Record {
 		Interrupted: s.Interrupted,
 		Stored:      e.Blocks != nil,
 		Unfetched:   e.Unfetched,
+		HasOutput:   e.HasOutput,
 		Found:       s.Found,
 		AllRead:     s.allRead && s.Unsent == 0, // releases up to 5 know no lists
 		Unsent:      s.Unsent,

@@ -56,6 +56,10 @@ func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 		return t.queuedReason(known)
 	case life.Sent, life.Running:
 		return t.attemptReason()
+	case life.Ending:
+		if m := t.run.m; m.room.stuckRuns[t.run] {
+			return &tasks.Wait{Code: tasks.WaitFiles, Host: m.hostName()}
+		}
 	}
 	return nil
 }

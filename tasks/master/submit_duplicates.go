@@ -117,7 +117,12 @@ func (k *keys) holder(o *tasks.Options) (*Run, error) {
 	m := k.m
 	m.mu.Lock()
 	newest := k.runs[o.Key]
+	forgotten := m.standInLocked(newest)
 	m.mu.Unlock()
+
+	if forgotten != nil {
+		return forgotten, nil
+	}
 
 	r, err := m.Run(newest)
 	if err != nil {

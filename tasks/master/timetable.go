@@ -83,6 +83,11 @@ func (h scheduleHost) Watch(ctx context.Context, run tasks.ID) timetable.RunStat
 	return state
 }
 
+func (h scheduleHost) ReportNoStart(reason string) {
+	schedule := h.st.run.summarize()
+	h.reportFailure(Summary{Name: schedule.Name, Line: schedule.Line, Counts: Counts{Failed: schedule.Tasks()}}, Failure{Reason: reason})
+}
+
 func (h scheduleHost) reportFailure(run Summary, first Failure) {
 	if m := h.st.run.m; m.cfg.Jobs != nil {
 		m.cfg.Jobs.ScheduleFailed(h.st.run.id, run, first)

@@ -211,6 +211,9 @@ func (r *tour) jobs() {
 	r.ok("GET /v1/runs/"+run+"?job=1", "")
 	r.ok("GET /v1/tasks/"+run, "")
 	r.ok("GET /v1/ids/"+run[len(run)-8:], "")
+	r.ok("POST /v1/tasks/"+run+"/forget", `{"force":true}`)
+	r.ok("GET /v1/names?name=long", "")
+	r.ok("GET /v1/storage", "")
 
 	schedule := r.submit(`{"task":` + napFor(1) + `,"options":{"every":"24h","zone":"+05:30"}}`)
 	r.ok("GET /v1/runs/"+schedule, "")

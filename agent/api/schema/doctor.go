@@ -35,6 +35,7 @@ const (
 	CauseSplit       Cause = "pool-split"     // members have adopted different removals of one secret
 	CauseSecretFile  Cause = "secret-file"    // the secret file still has the secret from before a removal
 	CauseNoImages    Cause = "no-images"      // the policy requires images, and this host cannot run any
+	CauseUnread      Cause = "unread-results" // unfetched files exceed -retain-bytes
 )
 
 // Finding is a problem that keeps nodes from seeing each other or from getting work.

@@ -77,6 +77,9 @@ type RunOverview struct {
 	// NeedsRelease is the oldest release that can read the stored job. It is 0 for release 3 and earlier.
 	NeedsRelease uint8 `json:"needs_release,omitempty"`
 
+	// Removed says when the job has last lost files, values or output.
+	Removed *tasks.Removal `json:"removed,omitempty"`
+
 	Schedule *Schedule `json:"schedule,omitempty"` // nil: it is no schedule
 	// Missing lists the workers that were absent when a job that had waited started. A schedule has those of its last run.
 	Missing []MissingWorker `json:"missing,omitempty"`

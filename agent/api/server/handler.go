@@ -165,6 +165,8 @@ func (h *handler) jobRoutes() []route {
 		{"POST", "/v1/reusable", h.reusable, nil},
 		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter, schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
+		{"GET", "/v1/names", h.named, []string{"name", schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
+		{"GET", "/v1/storage", h.storage, nil},
 	}
 }
 
@@ -186,6 +188,7 @@ func (h *handler) owned() []route {
 		{"GET", "/v1/tasks/{id}/output", owner(h.output), []string{"stream", "follow", schema.AttemptParameter, schema.JobParameter}},
 		{"POST", "/v1/tasks/{id}/cancel", owner(h.cancel), []string{schema.JobParameter}},
 		{"POST", "/v1/tasks/{id}/change", owner(h.change), nil},
+		{"POST", "/v1/tasks/{id}/forget", owner(h.forget), nil},
 		{"POST", "/v1/tasks/{id}/remake", owner(h.remake), nil},
 		{"POST", "/v1/tasks/{id}/temp", owner(h.tempTree), nil},
 		{"POST", "/v1/tasks/{id}/selection", owner(h.selection), nil},

@@ -29,3 +29,14 @@ func wantsJob(r *http.Request) bool { return isOn(r.URL.Query(), schema.JobParam
 
 // refOf returns the subject of a request about an id.
 func refOf(r *http.Request, id tasks.ID) jobs.Ref { return jobs.Ref{ID: id, Rounds: wantsJob(r)} }
+
+func (h *handler) named(w http.ResponseWriter, r *http.Request) error {
+	q := r.URL.Query()
+	owner, err := schema.ParseOwnerQuery(q)
+	if err != nil {
+		return err
+	}
+
+	list, err := h.jobs.Named(r.Context(), q.Get("name"), owner)
+	return answerList(w, list, err)
+}

@@ -135,6 +135,8 @@ func TestTaskHandlerRoutes(t *testing.T) {
 
 	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/receipt", `{"other_user":1}`).refused(http.StatusBadRequest, "bad_request")
 	served["POST/v1/tasks/ID/receipt"] = true
+	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/forget", `{"force":1}`).refused(http.StatusBadRequest, "bad_request")
+	served["POST/v1/tasks/ID/forget"] = true
 	for path, methods := range paths() {
 		for _, method := range methods {
 			if served[method+strings.Replace(path, tasks.ID{1}.String(), "ID", 1)] {

@@ -23,6 +23,7 @@ type Extensions interface {
 	tokenBackend
 	silenceBackend
 	releaseBackend
+	retentionBackend
 }
 
 // Parts of Extensions.
@@ -57,6 +58,12 @@ type (
 	releaseBackend interface {
 		ReleaseOf(run tasks.ID) release.Number // see master.Master.ReleaseOf
 	}
+	// retentionBackend has these methods of master.Master.
+	retentionBackend interface {
+		Named(name string, owner ownership.Identity) []master.NamedJob
+		Removal(run tasks.ID) *tasks.Removal
+		Storage() master.Storage
+	}
 )
 
 // fullBackend is the backend as the service sees it: a Backend with a default or an error for each missing extension.
@@ -72,6 +79,7 @@ type fullBackend struct {
 	reusing   reusingBackend
 	rejoining rejoiningBackend
 	temp      tempBackend
+	retention retentionBackend
 }
 
 func adaptBackend(b Backend) *fullBackend {
@@ -86,6 +94,7 @@ func adaptBackend(b Backend) *fullBackend {
 		reusing:   extension[reusingBackend](b, nil),
 		rejoining: extension[rejoiningBackend](b, nil),
 		temp:      extension[tempBackend](b, nil),
+		retention: extension[retentionBackend](b, nil),
 	}
 }
 

@@ -28,11 +28,12 @@
 //	submit   single submissions, their contents, the search for reusable results
 //	batch    batches and their stored lists
 //	image    images by name, and their layers
-//	status   overviews, lists, reports, schedules, short ids
+//	status   overviews, lists, reports, schedules, short ids, names
 //	control  cancelling and changing a job
 //	output   output and events, also of earlier attempts and of setups
 //	files    output files, temporary files, receipts
 //	retry    retries with their changes; the rounds of a job
+//	retention  forgetting a job; removed bulk; the room for jobs
 //	remote   finding the owner of a job, and requests to it
 //	keepers  handing jobs and their files to the keepers
 package jobs

@@ -30,7 +30,7 @@ func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[s
 	}
 
 	first, err := svc.retry(ctx, id, req)
-	return ownAnswer(first, req.explain(id, err))
+	return ownAnswer(first, svc.ExplainRemoval(ctx, id, req.explain(id, err)))
 }
 
 // DryRetry is DryRun for a retry.

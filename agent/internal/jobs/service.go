@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -75,5 +76,12 @@ func (svc *Service) unknown(id tasks.ID, err error) error {
 	if !errors.Is(err, tasks.ErrUnknown) {
 		return err
 	}
-	return &schema.Error{Code: schema.CodeUnknownTask, Message: "no task or run " + id.String() + " is known to the agent of node " + ownerName(svc.backend.APIMembers(), id) + ", which forgets the oldest", Status: http.StatusNotFound}
+
+	text := "no task or run " + id.String() + " is known to the agent of node " + ownerName(svc.backend.APIMembers(), id)
+	if removal := cmp.Or(svc.removalOf(id), svc.removalOf(id.Plus(-1))); removal != nil { // a single task follows its run
+		text += ", which has removed it " + removal.String()
+	} else {
+		text += ", which forgets the oldest"
+	}
+	return &schema.Error{Code: schema.CodeUnknownTask, Message: text, Status: http.StatusNotFound}
 }

@@ -42,6 +42,7 @@ func (svc *Service) overview(ref Ref) (none schema.RunOverview, _ error) {
 	}
 
 	overview.NeedsRelease = uint8(svc.backend.ReleaseOf(s.Run))
+	overview.Removed = svc.removalOf(s.Run)
 
 	err = svc.describeStart(ref.ID, &overview)
 	return overview, err

@@ -49,6 +49,12 @@ func (svc *Service) SubmitFollowed(ctx context.Context, req Submission) (*Events
 		return nil, err
 	}
 
+	if first.Duplicate {
+		if err := svc.checkNotForgotten(first.Run); err != nil {
+			f.Close()
+			return nil, err
+		}
+	}
 	if first.Duplicate && first.Run != run.ID() {
 		f.Close()
 		return svc.followDuplicate(first)

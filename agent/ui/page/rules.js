@@ -51,7 +51,7 @@ export function runState(r) {
 }
 
 // isOnTime reports whether a job of -at or -every waits only for its time, which is no warning.
-export const isOnTime = (x) => ['time', 'schedule'].includes(waitOf(x).code);
+export const isOnTime = (x) => ['time', 'schedule'].includes(waitOf(x).code) && !waitOf(x).detail;
 
 // failedRuns returns how many runs of a schedule have failed. It is 0 for other jobs.
 export const failedRuns = (x) => x.wait?.schedule?.failed ?? 0;

@@ -118,9 +118,10 @@ func IsSent(word string, sent []transfer.InputFile) bool {
 }
 
 // FileSources returns where the files of -in, -setup-in and -file are on this host. Files that keep their relative paths, as those of
-// -in {} do, are below the current directory. Without files it returns nil.
+// -in {} do, are below the current directory. That directory also tells the jobs of one -name apart. Without
+// files or a name it returns nil.
 func (o *Job) FileSources() tasks.Sources {
-	if len(o.Flags.Given("in", "setup-in")) == 0 && len(o.SentFiles()) == 0 && o.Script == "" {
+	if len(o.Flags.Given("in", "setup-in", "name")) == 0 && len(o.SentFiles()) == 0 && o.Script == "" {
 		return nil
 	}
 

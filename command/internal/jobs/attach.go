@@ -114,7 +114,9 @@ func (a *attachment) follow(ctx context.Context) (_ int, err error) {
 
 	a.connect()
 	endProgress := a.showProgress(ctx)
+	endQuestions := cmdutil.Background(ctx, a.explainFullDisk)
 	err = a.Run(ctx)
+	endQuestions()
 	endProgress()
 
 	if err != nil {
@@ -179,6 +181,8 @@ func inputOf(e *api.StreamEvent) *schema.StreamInput {
 	return cmp.Or(e.Input, &schema.StreamInput{Position: e.Index, Seq: e.Index + 1, Command: e.Result.Command})
 }
 
+var errFilesRemoved = errors.New("the agent has removed files of the job, and attach cannot confirm that they are here; use the delivered files, or run the job again")
+
 // conclude prints the failures, and returns the exit status. It fails unless the user has all that the job has made.
 func (a *attachment) conclude(ctx context.Context) (int, error) {
 	a.endings.Report(a.o.Quiet, a.env.Note)
@@ -194,13 +198,13 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 
 	switch {
 	case cmdutil.HasCode(a.Unwritten, api.CodeUnknownBlob):
-		return 0, errors.New("the agent has removed files of the job since they were delivered, and attach cannot confirm that they are here; use the delivered files, or run the job again")
+		return 0, ExplainRemoval(ctx, a.client, a.id, errFilesRemoved)
 	case a.Unwritten != nil:
 		return 0, a.Unwritten
 	case a.Gaps > 0:
-		return 0, a.GapError()
+		return 0, ExplainRemoval(ctx, a.client, a.id, a.GapError())
 	case a.values.lostValues > 0:
-		return 0, a.values.lostValuesError()
+		return 0, ExplainRemoval(ctx, a.client, a.id, a.values.lostValuesError())
 	case err != nil && a.IsList: // inputs may be missing
 		return 0, err
 	}

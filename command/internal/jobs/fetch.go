@@ -127,12 +127,12 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	case err != nil:
 		return 0, err
 	case gone > 0:
-		status = e.Fail(FilesGoneError(gone))
+		status = e.Fail(ExplainRemoval(ctx, cl, id, FilesGoneError(gone)))
 	case !f.hasFoundFiles() && status == cmdutil.ExitOK:
 		if f.leftTemp {
 			return 0, errors.New(transfer.TempNote(id))
 		}
-		return 0, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made)
+		return 0, ExplainRemoval(ctx, cl, id, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made))
 	case status == cmdutil.ExitOK:
 		f.sendReceipt(ctx, id, &s, &before.RunSummary)
 	}

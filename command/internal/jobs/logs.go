@@ -126,7 +126,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 		return cmdutil.ExitOK, l.lostValuesError()
 	}
 
-	lost := cmp.Or(l.lostValuesError(), job.GapError())
+	lost := ExplainRemoval(ctx, cl, id, cmp.Or(l.lostValuesError(), job.GapError()))
 	if !format.Several {
 		return cmdutil.ExitOK, lost
 	}

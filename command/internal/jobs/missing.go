@@ -1,9 +1,12 @@
 package jobs
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -40,4 +43,23 @@ func checkResultsAreKept(job *api.RunSummary, read int) error {
 // FilesGoneError is the error for a number of tasks whose files the agent lacks.
 func FilesGoneError(count int) error {
 	return fmt.Errorf("the agent no longer has the files of %d %s; unless they were fetched before, submit these tasks again", count, tasks.Plural(count, "task", "tasks"))
+}
+
+// ExplainRemoval adds to an error about missing results, which may be nil, when and why the agent has removed them.
+func ExplainRemoval(ctx context.Context, cl *client.Client, id tasks.ID, missing error) error {
+	if missing == nil {
+		return nil
+	}
+
+	job, _ := cl.Run(ctx, id) // after an error, the first one is all that is known
+	if job.Removed == nil {
+		return missing
+	}
+	return fmt.Errorf("%w (removed %s)", missing, job.Removed)
+}
+
+func addRemoval(b *render.Fields, job *api.RunOverview) {
+	if job.Removed != nil {
+		b.Add("Removed", "files or output, "+job.Removed.String())
+	}
 }

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // lastJob stands for the caller's newest job. No id ends in this word.
@@ -34,21 +39,44 @@ func (f *finder) findName(ctx context.Context, word string) (tasks.ID, error) {
 		return tasks.ID{}, err
 	}
 
-	newest := ListedID(&named[len(named)-1])
-	if f.purpose == ToRead || word == lastJob {
-		return newest, nil
+	chosen, err := f.choose(word, named)
+	if err != nil {
+		return tasks.ID{}, err
+	}
+	if chosen.Removed != nil {
+		return tasks.ID{}, removedError(word, chosen.Removed)
 	}
 
-	open := slices.DeleteFunc(named, func(r api.RunSummary) bool { return r.FinishedAt != nil })
-	switch len(open) {
-	case 0:
-		return newest, nil
-	case 1:
-		return ListedID(&open[0]), nil
+	isElsewhere := func(j schema.NamedJob) bool { return j.Directory != "" && j.Directory != chosen.Directory }
+	if word != lastJob && slices.ContainsFunc(named, isElsewhere) {
+		dir := cmp.Or(printable.Text(chosen.Directory), "an unknown directory")
+		f.e.Note("jobs of several directories are named %q; this command takes %s, from %s", word, chosen.ID.Short(), dir)
+	}
+	return chosen.ID, nil
+}
+
+func removedError(word string, removal *tasks.Removal) error {
+	job := fmt.Sprintf("your newest job named %q", word)
+	if word == lastJob {
+		job = "your last job"
 	}
 
-	choices := lists.Map(open, func(r api.RunSummary) string { return ListedID(&r).String() })
-	return tasks.ID{}, &api.Error{
+	text := fmt.Sprintf("%s was removed %s; for an older job, give its id: scagent tasks", job, removal)
+	return &api.Error{Code: api.CodeUnknownTask, Status: http.StatusNotFound, Message: text}
+}
+
+// choose returns the job that a word means for the purpose.
+func (f *finder) choose(word string, named []schema.NamedJob) (schema.NamedJob, error) {
+	open := slices.DeleteFunc(slices.Clone(named), func(j schema.NamedJob) bool { return !j.Open })
+	switch {
+	case f.purpose == ToRead, word == lastJob, len(open) == 0:
+		return named[len(named)-1], nil
+	case len(open) == 1:
+		return open[0], nil
+	}
+
+	choices := lists.Map(open, func(j schema.NamedJob) string { return j.ID.String() })
+	return schema.NamedJob{}, &api.Error{
 		Code:    api.CodeSeveralIDs,
 		Status:  http.StatusConflict,
 		Message: fmt.Sprintf("several open jobs are named %q; give one of their ids, here the newest last: %s", word, strings.Join(choices, ", ")),
@@ -57,12 +85,30 @@ func (f *finder) findName(ctx context.Context, word string) (tasks.ID, error) {
 
 // jobsNamed returns the caller's jobs that a word can mean, the oldest first: at least the newest, and all open ones.
 // A schedule stands for its runs.
-func (f *finder) jobsNamed(ctx context.Context, word string) (named []api.RunSummary, err error) {
+func (f *finder) jobsNamed(ctx context.Context, word string) ([]schema.NamedJob, error) {
 	mine, err := onlyMine(ctx, f.cl)
 	if err != nil {
 		return nil, err
 	}
 
+	incomplete := false
+	named, err := mine.OnIncomplete(func() { incomplete = true }).Named(ctx, render.If(word != lastJob, word))
+	if !incomplete && !cmdutil.HasCode(err, api.CodeNotFound) {
+		return named, err
+	}
+
+	// Agents and keepers before release 7 have no index.
+	listed, err := searchLists(ctx, mine, word)
+	for _, r := range listed {
+		named = append(named, schema.NamedJob{ID: ListedID(&r), Open: r.FinishedAt == nil})
+	}
+
+	slices.SortStableFunc(named, func(a, b schema.NamedJob) int { return a.ID.CompareAge(b.ID) })
+	return slices.CompactFunc(named, func(a, b schema.NamedJob) bool { return a.ID == b.ID }), err
+}
+
+// searchLists is jobsNamed by the lists of a client.
+func searchLists(ctx context.Context, mine *client.Client, word string) (named []api.RunSummary, _ error) {
 	incomplete := false
 	mine = mine.ByJob().OnIncomplete(func() { incomplete = true })
 
@@ -115,6 +161,6 @@ func (f *finder) noteHiddenName(ctx context.Context, word string, id tasks.ID) {
 	}
 
 	if named, _ := f.jobsNamed(ctx, word); len(named) > 0 {
-		f.e.Note("%q means the id %s; for your job with that name, give its id %s", word, id, ListedID(&named[len(named)-1]))
+		f.e.Note("%q means the id %s; for your job with that name, give its id %s", word, id, named[len(named)-1].ID)
 	}
 }

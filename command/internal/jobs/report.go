@@ -26,7 +26,8 @@ func reportOf(ctx context.Context, cl *client.Client, id tasks.ID, run *schema.R
 // addReport explains the times and the memory of a job.
 func addReport(b *render.Fields, r *schema.Report, several bool) {
 	for _, f := range r.Failures {
-		b.Add("Failed run", fmt.Sprintf("%s at %s%s: %s", f.Run.Short(), render.Time(schema.TimeOf(f.At)), render.Prefixed(" on ", f.Host), f.Reason))
+		id := render.If(!f.Run.IsZero(), f.Run.Short()+" ")
+		b.Add("Failed run", fmt.Sprintf("%sat %s%s: %s", id, render.Time(schema.TimeOf(f.At)), render.Prefixed(" on ", f.Host), f.Reason))
 	}
 
 	if r.OnlyLast {

@@ -131,6 +131,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 		b.Add("Result", tasks.Shorten(string(t.Result), 1000))
 	}
 	addFiles(b, t)
+	addRemoval(b, run)
 
 	if len(t.Attempts) == 0 {
 		return b.String()
@@ -226,6 +227,7 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 		b.Add("Took", durationText(r.FinishedAt.Sub(r.StartedAt.Time)))
 	}
 	addReport(b, report, true)
+	addRemoval(b, r)
 	text := b.String()
 
 	failed := outcome.Summary{Of: "task", More: r.Failed + r.Lost}

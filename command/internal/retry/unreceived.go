@@ -73,7 +73,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 			leftOut, tasks.Plural(leftOut, "task", "tasks"), tasks.QuoteWord(f.o.OutDir), j.id.Short())
 	}
 	if gone > 0 {
-		return jobs.FilesGoneError(gone)
+		return jobs.ExplainRemoval(ctx, f.client, j.id, jobs.FilesGoneError(gone))
 	}
 	return cmp.Or(job.Unwritten, follow.Explain(job.Broken, submitted.Run))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
@@ -212,6 +213,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	notes, err = f.WriteResults(ctx, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
 	if f.earlier {
 		notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)
+		err = jobs.ExplainRemoval(ctx, f.Client, e.Result.ID, err)
 	}
 
 	return notes, f.adviseFetch(e.Result, err)

@@ -16,3 +16,6 @@ const (
 	Occurrence = "scagent-occurrence" // the number of equal tasks before this one in its list
 	ArrayIndex = "scagent-array-index"
 )
+
+// RemovedSecret stands for the value of a secret variable that an agent no longer stores. No release runs a task with it.
+const RemovedSecret = "\x00"

@@ -32,6 +32,9 @@ func reason(w *tasks.Wait) string {
 	case tasks.WaitTime:
 		return "it starts at " + calendar.Format(w.At)
 	case tasks.WaitSchedule:
+		if w.Detail != "" {
+			return "due since " + calendar.Format(w.At) + ", but " + w.Detail
+		}
 		return "next at " + calendar.Format(w.At)
 	case tasks.WaitJob:
 		if w.Detail != "" {

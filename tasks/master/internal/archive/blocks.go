@@ -104,3 +104,6 @@ func OriginOf(spec []byte, o *tasks.Outcome) *tasks.Origin {
 	}
 	return origin
 }
+
+// ForgetBlock is called after a block was replaced in the journal.
+func (ar *Archive) ForgetBlock() { ar.last.Store(nil) }

@@ -12,6 +12,7 @@
 //   - extremes.go: the slowest and the largest tasks of a batch
 //   - transcript.go: the whole output of a task whose result has only a part
 //   - delivery.go: the files that a client has received
+//   - note.go: what has happened to the results of an ended run; what stays of a removed job
 //   - reusable.go: a result for later tasks with the same key
 //   - checkpoint.go: the saved copies of the checkpoint of a task
 //   - version.go: the release that a run needs, and the version of its record
@@ -67,8 +68,11 @@ const (
 
 	KindExtremes journal.Kind = 26 // by batch: see Extremes
 
+	KindNote  journal.Kind = 27 // by run: see Note
+	KindTrace journal.Kind = 28 // by the first run of a removed job: see Trace
+
 	// Later releases may use these kinds. A new kind takes the first of them.
-	FirstFreeKind journal.Kind = 27
+	FirstFreeKind journal.Kind = 29
 	LastFreeKind  journal.Kind = 31
 )
 

@@ -14,6 +14,7 @@ type Reusable struct {
 	Segments []File // of its transcript
 	Bytes    int64  // of both records on disk
 
+	Run              tasks.ID // that has made it; zero before release 7
 	Worker, WorkerID string
 	Clock            time.Duration // the time by master.Config.Clock when its task ended
 }

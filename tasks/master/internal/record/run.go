@@ -117,6 +117,7 @@ type Totals struct {
 	Found                           bool          `codec:",omitempty"` // see master.Summary
 	Verbatim                        bool          `codec:",omitempty"` // Line is no guess from the first input
 	Owner                           string        `codec:",omitempty"`
+	HasOutput                       bool          `codec:",omitempty"` // it is detached, and has output or values
 }
 
 // File is a file that is kept for an ended task.

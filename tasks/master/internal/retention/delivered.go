@@ -2,46 +2,25 @@ package retention
 
 import (
 	"container/list"
-	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
-)
-
-// Part is a kind of delivered data. On a full disk, the kinds give way in the order of their values.
-type Part uint8
-
-const (
-	// OwnersFiles are files and values that the owner of the job has. They use what all else leaves of the limits.
-	OwnersFiles Part = iota
-
-	// Output is the transcript of a task. The Owner stores it.
-	Output
-
-	// Reusable are whole results for later tasks with the same key. They outlive their jobs (reusable.go).
-	Reusable
-	// OthersFiles are files that only another user has. The limits do not apply, because the owner may still come for them.
-	OthersFiles
-	// Promised are reusable results for which a client has not sent its files. The limits do not apply.
-	Promised
-
-	partCount
 )
 
 // delivery is a part of a result that a client has. It no longer belongs to its item, but ends with that at the latest.
 type delivery struct {
 	deliveryKey
 	run     tasks.ID
-	part    Part
-	files   []record.File // held; nil for Output
+	class   rules.Class
+	files   []record.File // held; nil for output
 	bytes   int64         // on disk
 	element *list.Element
 
-	reusable *reusable // nil for other parts
+	reusable *reusable // nil for other classes
 }
 
 type deliveryKey struct {
@@ -50,8 +29,8 @@ type deliveryKey struct {
 }
 
 type deliveries struct {
-	queues [partCount]list.List // the oldest first
-	bytes  [partCount]atomic.Int64
+	queues [rules.DeliveredClasses]list.List // the oldest first
+	bytes  [rules.DeliveredClasses]atomic.Int64
 	byTask map[deliveryKey]*delivery
 	byRun  map[tasks.ID]map[*delivery]bool
 	byKey  map[tasks.ID]*delivery // the reusable ones, which the other maps lack
@@ -72,13 +51,13 @@ func (ds *deliveries) add(d *delivery) {
 }
 
 func (ds *deliveries) enqueue(d *delivery) {
-	d.element = ds.queues[d.part].PushBack(d)
-	ds.bytes[d.part].Add(d.bytes)
+	d.element = ds.queues[d.class].PushBack(d)
+	ds.bytes[d.class].Add(d.bytes)
 }
 
 func (ds *deliveries) dequeue(d *delivery) {
-	ds.queues[d.part].Remove(d.element)
-	ds.bytes[d.part].Add(-d.bytes)
+	ds.queues[d.class].Remove(d.element)
+	ds.bytes[d.class].Add(-d.bytes)
 }
 
 func (ds *deliveries) forget(d *delivery) {
@@ -109,7 +88,7 @@ func (ds *deliveries) filesOf(id tasks.ID) (found []*delivery) {
 func (s *Store) RestoreDelivery(task tasks.ID, rec *record.Delivery) {
 	d := &delivery{deliveryKey: deliveryKey{task: task}, run: rec.Run, files: rec.Files}
 	if rec.ByOther {
-		d.part = OthersFiles
+		d.class = rules.OthersFiles
 	}
 
 	for _, f := range rec.Files {
@@ -126,13 +105,13 @@ func (s *Store) addDelivery(task tasks.ID, rec *record.Delivery) {
 
 	s.RestoreDelivery(task, rec)
 	s.writeDelivery(s.delivered.byTask[deliveryKey{task: task}], record.Encode(rec))
-	s.trimDelivered()
+	s.fitNewDelivery()
 }
 
 // OutputDelivered notes that a client has read the transcript of a task.
 func (s *Store) OutputDelivered(run, task tasks.ID, bytes int64) {
 	s.ForgetOutput(task)
-	s.delivered.add(&delivery{deliveryKey: deliveryKey{task, true}, run: run, part: Output, bytes: bytes})
+	s.delivered.add(&delivery{deliveryKey: deliveryKey{task, true}, run: run, class: rules.ReadOutput, bytes: bytes})
 }
 
 // ForgetOutput is called when the Owner removes a transcript.
@@ -170,64 +149,57 @@ func (s *Store) discard(files []record.File) {
 	}
 }
 
-// DeliveredBytes returns the size of some parts. It needs no lock.
-func (s *Store) DeliveredBytes(parts ...Part) (n int64) {
-	for _, part := range parts {
-		n += s.delivered.bytes[part].Load()
+// DeliveredStock returns the sizes of the rules.DeliveredClasses. It needs no lock.
+func (s *Store) DeliveredStock() (stock rules.Stock) {
+	for class := range s.delivered.bytes {
+		stock[class] = s.delivered.bytes[class].Load()
 	}
-	return n
+	return stock
 }
 
-// AllParts returns the parts in their order.
-func AllParts() []Part { return []Part{OwnersFiles, Output, Reusable, OthersFiles, Promised} }
-
-// GiveWay removes delivered data of some parts, the oldest first, until it has freed n bytes. It returns how many.
-func (s *Store) GiveWay(n int64, parts ...Part) (freed int64) {
-	for _, part := range parts {
-		for q := &s.delivered.queues[part]; freed < n && q.Len() > 0; {
-			oldest := q.Front().Value.(*delivery)
-			freed += oldest.bytes
-			s.removeDelivery(oldest)
-		}
+// removeDelivered removes the oldest data of a class until it has freed n bytes. It returns how many.
+func (s *Store) removeDelivered(class rules.Class, n int64, why tasks.RemovalReason) (freed int64) {
+	for q := &s.delivered.queues[class]; freed < n && q.Len() > 0; {
+		oldest := q.Front().Value.(*delivery)
+		freed += oldest.bytes
+		s.removeAndNote(oldest, why)
 	}
 	return freed
 }
 
-// UnusedBytes returns what the items leave of their limit.
-func (s *Store) UnusedBytes() int64 {
-	unused := s.limits.Bytes - s.size.Bytes
-	for e := range s.open {
-		unused -= e.Bytes
+func (s *Store) removeAndNote(d *delivery, why tasks.RemovalReason) {
+	s.removeDelivery(d)
+
+	if isOfStoredRun := d.reusable == nil && d.task != d.run; isOfStoredRun {
+		s.NoteRemoval(d.run, why)
 	}
-	return unused
 }
 
-// trimDelivered keeps OwnersFiles within the limits.
-func (s *Store) trimDelivered() {
-	q := &s.delivered.queues[OwnersFiles]
+// fitNewDelivery keeps rules.OwnersFiles within the limits.
+func (s *Store) fitNewDelivery() {
+	q := &s.delivered.queues[rules.OwnersFiles]
 	if q.Len() == 0 {
 		return
 	}
 
 	// Files that cannot stay must not displace the others first.
-	room := s.UnusedBytes() - s.cfg.Owner.OutputBytes() - s.DeliveredBytes(Reusable, Promised)
+	room := s.limits.RoomForDelivered(s.Usage())
 	if newest := q.Back().Value.(*delivery); newest.bytes > room {
-		s.removeDelivery(newest)
+		s.removeAndNote(newest, tasks.RemovedForBytes)
 	}
 
-	s.GiveWay(s.DeliveredBytes(OwnersFiles)-room, OwnersFiles)
-	for q.Len() > s.limits.Tasks {
-		s.GiveWay(1, OwnersFiles)
+	s.removeDelivered(rules.OwnersFiles, s.DeliveredStock()[rules.OwnersFiles]-room, tasks.RemovedForBytes)
+	s.limitNumberOf(rules.OwnersFiles)
+}
+
+// limitNumberOf bounds the memory for a class.
+func (s *Store) limitNumberOf(class rules.Class) {
+	for s.delivered.queues[class].Len() > s.limits.Tasks {
+		s.removeDelivered(class, 1, tasks.RemovedForNumber)
 	}
 }
 
-// awaitsOwner reports whether only other users have fetched the job of an item, and its owner still has time.
-// A delivery with the id of a run marks that.
-func (s *Store) awaitsOwner(e *Item, now time.Duration) bool {
-	if !e.Durable || s.delivered.queues[OthersFiles].Len() == 0 || now >= e.EndedAt+UnfetchedAge {
-		return false
-	}
-
-	isMarked := func(run tasks.ID) bool { return s.delivered.byTask[deliveryKey{task: run}] != nil }
-	return slices.ContainsFunc(s.RunsOf(e.ID), isMarked)
+// awaitsOwner reports whether only other users have fetched an item. A delivery with the id of its run marks that.
+func (s *Store) awaitsOwner(e *Item) bool {
+	return e.Durable && s.delivered.queues[rules.OthersFiles].Len() > 0 && s.delivered.byTask[deliveryKey{task: e.ID}] != nil
 }

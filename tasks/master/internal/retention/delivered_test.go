@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
 )
@@ -22,14 +23,18 @@ type disk struct {
 	files []string
 }
 
-func (*disk) Retained(*Item)                       {}
-func (*disk) Removing(*Item)                       {}
-func (*disk) Go(func(context.Context))             {}
-func (*disk) OutputBytes() int64                   { return 0 }
-func (*disk) RemoveOutput(_, _ tasks.ID)           {}
-func (*disk) Write(func(error), ...journal.Record) {}
-func (*disk) Hold(*tasks.Content)                  {}
-func (*disk) Release(*tasks.Content)               {}
+func (*disk) Retained(*Item)                                      {}
+func (*disk) Removing(*Item, tasks.Removal)                       {}
+func (*disk) Overdue([]*Item)                                     {}
+func (*disk) IsLastRun(*Item) bool                                { return false }
+func (*disk) RemoveCheckpoints(tasks.ID)                          {}
+func (*disk) RemoveUnreadOutput(int64, tasks.RemovalReason) int64 { return 0 }
+func (*disk) Go(func(context.Context))                            {}
+func (*disk) OutputBytes() int64                                  { return 0 }
+func (*disk) RemoveOutput(_, _ tasks.ID)                          {}
+func (*disk) Write(func(error), ...journal.Record)                {}
+func (*disk) Hold(*tasks.Content)                                 {}
+func (*disk) Release(*tasks.Content)                              {}
 
 func (d *disk) Discard(c *tasks.Content) {
 	i := slices.Index(d.files, c.Blob)
@@ -48,7 +53,7 @@ func (d *disk) end(name string, mibs int64) *Item {
 
 func (d *disk) pass(age time.Duration) {
 	time.Sleep(age)
-	d.Expire()
+	d.Review()
 }
 
 func TestDeliveredFilesStayUntilTheirRoomIsNeeded(t *testing.T) {
@@ -64,26 +69,26 @@ func TestDeliveredFilesStayUntilTheirRoomIsNeeded(t *testing.T) {
 		"a full disk leaves needed files": {func(d *disk, _ *Item) {
 			d.end("c", 1)
 			d.Fetched(d.end("d", 1), DeliveredToOther)
-			d.GiveWay(100*mib, AllParts()...)
+			d.RemoveBulk(d.DeliveredStock().Take(100*mib), tasks.RemovedForDisk)
 		}, "c"},
 		"a colleague shortens nothing": {func(d *disk, _ *Item) {
 			d.Fetched(d.end("c", 50), DeliveredToOther)
-			d.pass(UnfetchedAge - time.Hour)
+			d.pass(rules.ReaderAge - time.Hour)
 		}, "c"},
 		"the owner never comes": {func(d *disk, _ *Item) {
 			d.Fetched(d.end("c", 1), DeliveredToOther)
-			d.pass(UnfetchedAge + time.Hour)
+			d.pass(rules.ReaderAge + time.Hour)
 		}, ""},
 		"the owner follows a colleague": {func(d *disk, _ *Item) {
 			c := d.end("c", 50)
 			d.Fetched(c, DeliveredToOther)
 			d.DisposeAgain(c.ID, DeliveredToOwner)
-		}, ""},
+		}, "b"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := &disk{}
-				d.Store = New(Config{Owner: d, Journal: d, Contents: d, Clock: uptime.New()}, Limits{Age: time.Hour, Tasks: 100, Bytes: 10 * mib})
+				d.Store = New(Config{Owner: d, Journal: d, Contents: d, Clock: uptime.New()}, rules.Limits{Age: time.Hour, Tasks: 100, Bytes: 10 * mib})
 
 				a := d.end("a", 3)
 				d.Fetched(a, DeliveredToOwner)

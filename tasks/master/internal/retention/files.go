@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -23,6 +24,9 @@ const (
 func (s *Store) Dispose(run, task tasks.ID, files []record.File, fate Fate) {
 	if fate == Removed {
 		s.discard(files)
+		if run != task {
+			s.NoteRemoval(run, tasks.RemovedOnRequest)
+		}
 		return
 	}
 	s.addDelivery(task, &record.Delivery{Run: run, Files: files, ByOther: fate == DeliveredToOther})
@@ -34,8 +38,8 @@ func (s *Store) DisposeAgain(id tasks.ID, fate Fate) {
 		switch {
 		case fate == DeliveredToOther, s.delivered.byTask[d.deliveryKey] != d:
 		case fate == Removed, len(d.files) == 0:
-			s.removeDelivery(d)
-		case d.part == OthersFiles:
+			s.removeAndNote(d, tasks.RemovedOnRequest)
+		case d.class == rules.OthersFiles:
 			s.delivered.forget(d)
 			s.Dispose(d.run, d.task, d.files, fate)
 		}
@@ -57,11 +61,6 @@ func (s *Store) ReleaseFiles(item, id tasks.ID, fate Fate) {
 	s.Dispose(item, id, made, fate)
 
 	e.Unfetched = e.Unfetched && len(e.Tasks) != 1
-	needsProtection := len(e.Files) > 0 || e.Unfetched || e.protectedUntil == forever
-	if !needsProtection && e.Blocks == nil {
-		e.protectedUntil = 0
-		delete(s.byID, e.ID)
-	}
 
 	switch {
 	case e.Blocks != nil:
@@ -102,9 +101,8 @@ func (s *Store) Fetched(e *Item, fate Fate) {
 	if e.Unfetched {
 		e.Unfetched = false
 		e.EndedAt = max(1, s.cfg.Clock.Now())
-		q := s.queueOf(e)
-		i := slices.Index(q.items, e)
-		q.items = append(slices.Delete(q.items, i, i+1), e)
+		i := slices.Index(s.ended, e)
+		s.ended = append(slices.Delete(s.ended, i, i+1), e)
 	}
 
 	for _, id := range slices.SortedFunc(maps.Keys(e.Files), tasks.ID.Compare) { // the journal is fastest in this order
@@ -114,9 +112,10 @@ func (s *Store) Fetched(e *Item, fate Fate) {
 		s.Dispose(e.ID, e.ID, nil, fate)
 	}
 
-	if e.protectedUntil != forever {
-		e.protectedUntil = 0
+	if fate != DeliveredToOther {
+		s.NoteRead(e.ID)
 	}
+	e.isFetched = true
 	s.RecordFetched(e.ID, e.EndedAt)
 }
 

@@ -2,46 +2,62 @@ package retention
 
 import (
 	"iter"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
-
-// forever is later than any time of Config.Clock.
-const forever = time.Duration(math.MaxInt64)
-
-// FetchGrace is how long the files of a task are protected after its client got the result. The
-// client needs this time to fetch them.
-const FetchGrace = 10 * time.Minute
-
-// UnfetchedAge is how long the files of a detached run are protected if nobody fetches them.
-const UnfetchedAge = 7 * 24 * time.Hour
 
 // Item is an item of the retention: a run, or a task outside the journal. A run leaves the
 // journal as a whole. If only the end of one of its tasks were removed, the next start would run this
 // task again.
 type Item struct {
-	ID             tasks.ID // of the run, or of the task outside the journal
-	Tasks          []tasks.ID
-	Blocks         []Block       // instead of tasks, for a batch in the journal; then not nil
-	Durable        bool          // in the journal
-	HasFailed      bool          // a task has ended without success
-	HadFiles       bool          // its tasks made files, which may have been removed since
-	Unfetched      bool          // the run is detached, its tasks made files, and no client has said that it has them all
-	Spare          bool          // a client has its outputs, which stay for a retry; see Run.KeepFetched
-	EndedAt        time.Duration // when the last task ended, by Config.Clock
-	protectedUntil time.Duration // the item is not removed before this time of Config.Clock
-	Bytes          int64         // on disk, with the files
-	recordBytes    int64         // on disk, without the files; set when the retention gets the item
-	Why            string        // why the master has cancelled the tasks of a batch that have no result, if it has
-	Cause          *tasks.Cause  // behind why
-	CancelledBy    string        // the user who has cancelled these tasks, if one has
-	// Files are held until the item is removed. A task without files has no entry.
+	ID       tasks.ID // of the run, or of the task outside the journal
+	Schedule tasks.ID // that has started the run, or zero
+	Tasks    []tasks.ID
+	Blocks   []Block // instead of tasks, for a batch in the journal; then not nil
+
+	// Files are held by the item. A task without files has no entry.
 	Files map[tasks.ID][]record.File
+
+	Bytes       int64 // on disk, with the files
+	recordBytes int64 // on disk, without the files; set when the retention gets the item
+
+	// These are times of Config.Clock.
+	EndedAt      time.Duration // of the last task
+	clientLeftAt time.Duration
+
+	// These describe the tasks of a batch that were cancelled, and have no result.
+	Why         string
+	Cause       *tasks.Cause
+	CancelledBy string
+
+	Durable   bool // in the journal
+	HasFailed bool // a task has ended without success
+	HadFiles  bool // its tasks made files, which may have been removed since
+	HasOutput bool // the run is detached, and its tasks have printed or returned something
+	Unfetched bool // the run is detached, its tasks made files, and no client has said that it has them all
+	Spare     bool // a client has its outputs, which stay for a retry; see Run.KeepFetched
+
+	hasClient bool
+	isFetched bool // its last client has the files
+	isOverdue bool // the Owner knows that
+	isRemoved bool
+	standing  rules.Standing // of its job, at the last review
 }
+
+// SetSchedule sets Schedule from the options of the run.
+func (e *Item) SetSchedule(o *tasks.Options) {
+	if o.Start != nil {
+		e.Schedule = o.Start.Schedule
+	}
+}
+
+func (e *Item) taskCount() int { return len(e.Tasks) + len(e.Blocks) }
+
+func (e *Item) bulkBytes() int64 { return e.Bytes - e.recordBytes }
 
 // Block has tasks with consecutive ids.
 type Block struct {
@@ -122,18 +138,8 @@ func (e *Item) ApplyTotals(t *record.Totals) {
 	e.EndedAt = t.Clock
 	e.Bytes = t.Bytes
 	e.Unfetched = t.Unfetched
+	e.HasOutput = t.HasOutput
 	e.HasFailed = t.Failed+t.Cancelled+t.Lost+t.Unsent > 0
-}
-
-// protection returns until when an item is protected, by Config.Clock, if its last client had the results at a time.
-func (e *Item) protection(delivered time.Duration) time.Duration {
-	switch {
-	case e.Unfetched:
-		return e.EndedAt + UnfetchedAge
-	case len(e.Files) > 0:
-		return delivered + FetchGrace
-	}
-	return 0
 }
 
 // OutputBytes returns the size of the stored files that the tasks of the item made.

@@ -1,6 +1,8 @@
 package retention
 
 import (
+	"slices"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/record"
@@ -89,4 +91,28 @@ func eachOwnContent(jobs []jobfiles.Set, do func(*tasks.Content)) {
 			do(c)
 		}
 	})
+}
+
+// OpenTakerOf returns an open run that takes the files of an ended one, or that may have to make lost files from them.
+func (s *Store) OpenTakerOf(run tasks.ID) (taker tasks.ID, found bool) {
+	e := s.FindEnded(run)
+	if e == nil {
+		return taker, false
+	}
+
+	for taker, givers := range s.givers {
+		if !slices.ContainsFunc(givers, func(id tasks.ID) bool { return e.isAmong(map[tasks.ID]int{id: 1}) }) {
+			continue
+		}
+		if s.FindEnded(taker) == nil {
+			return taker, true
+		}
+
+		if _, isRecipe := s.taken[run]; isRecipe {
+			if further, found := s.OpenTakerOf(taker); found {
+				return further, true
+			}
+		}
+	}
+	return taker, false
 }

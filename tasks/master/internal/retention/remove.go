@@ -2,74 +2,50 @@ package retention
 
 import (
 	"context"
-	"math"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Expire removes items that are too old, and others while they are too many or too large: the oldest without failures first,
-// unless those with failures take more than half of the room. The newest item stays.
-func (s *Store) Expire() {
-	defer s.trimDelivered()
-	defer s.trimReusable()
-
-	now := s.cfg.Clock.Now()
-	tooOld := func(e *Item) bool { return now-e.EndedAt > s.limits.Age }
-	for _, q := range []*queue{&s.good, &s.failed} {
-		for removed := true; removed; {
-			removed = s.removeOldest(q, now, tooOld)
-		}
-	}
-
-	notNewest := func(e *Item) bool { return e != s.newest }
-	limit := Size{Tasks: s.limits.Tasks, Bytes: s.limits.Bytes, recordBytes: s.maxRecordBytes()}
-	half := Size{Tasks: limit.Tasks / 2, Bytes: limit.Bytes / 2, recordBytes: limit.recordBytes / 2}
-	for s.size.exceeds(limit) {
-		first, then := &s.good, &s.failed
-		if s.failed.exceeds(half) {
-			first, then = then, first
-		}
-
-		removed := s.removeOldest(first, now, notNewest)
-		if !removed {
-			removed = s.removeOldest(then, now, notNewest)
-		}
-		if !removed {
-			return
-		}
-	}
+// Forget removes the ended job of an item, whatever its standing.
+func (s *Store) Forget(e *Item) {
+	s.removeReusableOf(s.RunsOf(e.ID))
+	s.removeJobs(map[*Item]tasks.RemovalReason{e: tasks.RemovedOnRequest})
 }
 
-// removeOldest removes the oldest item of a queue that is not protected, if it may go. It reports whether it did.
-func (s *Store) removeOldest(q *queue, now time.Duration, mayGo func(*Item) bool) bool {
-	i := slices.IndexFunc(q.items, func(e *Item) bool { return s.mayRemove(e, now) && !s.awaitsOwner(e, now) })
-	if i < 0 || !mayGo(q.items[i]) {
-		return false
+// removeJobs removes the jobs of some items. The first run of each goes first: if the agent is killed meanwhile, no job is left
+// with outdated results.
+func (s *Store) removeJobs(reasons map[*Item]tasks.RemovalReason) {
+	if len(reasons) == 0 {
+		return
 	}
 
-	e := q.items[i]
-	copy(q.items[1:], q.items[:i]) // the rest may be 100,000 items
-	q.items[0] = nil
-	q.items = q.items[1:]
-	s.removeJob(e)
-	return true
+	byID := func(a, b *Item) int { return a.ID.Compare(b.ID) }
+	for _, e := range slices.SortedFunc(maps.Keys(reasons), byID) {
+		for _, run := range slices.SortedFunc(slices.Values(s.itemsOfJob(e)), byID) {
+			s.remove(run, reasons[e])
+		}
+	}
+	s.ended = slices.DeleteFunc(s.ended, func(e *Item) bool { return e.isRemoved })
 }
 
-// remove deletes an item from memory and disk. The caller takes it out of its queue.
-func (s *Store) remove(e *Item) {
-	s.cfg.Owner.Removing(e)
+// remove deletes an item from memory and disk. The caller takes it out of Store.ended.
+func (s *Store) remove(e *Item, why tasks.RemovalReason) {
+	e.isRemoved = true
+	delete(s.retried, e.ID)
+
+	s.cfg.Owner.Removing(e, tasks.Removal{At: time.Now(), Reason: why})
 	s.ForgetRecipe(e.ID)
-	s.DisposeAgain(e.ID, Removed)
-	s.queueOf(e).add(e, -1)
-	s.size.add(e, -1)
+	s.RemoveRemains(e.ID)
+
+	s.size.Tasks -= e.taskCount()
+	s.size.Bytes -= e.Bytes
 	delete(s.byID, e.ID)
-	if s.newest == e {
-		s.newest = nil
-	}
 
 	e.EachFile(s.cfg.Contents.Discard)
 	if !e.Durable {
@@ -123,10 +99,14 @@ func (s *Store) RemoveBlocks(blocks []Block) {
 	})
 }
 
-// maxRecordBytes returns how many bytes the records of ended tasks may have.
-func (s *Store) maxRecordBytes() int64 {
-	if j, measured := s.cfg.Journal.(interface{ MaxRetainedBytes() int64 }); measured {
-		return j.MaxRetainedBytes()
+// RemoveRemains removes the delivered files and the note of a run that goes, or is gone.
+func (s *Store) RemoveRemains(run tasks.ID) {
+	for _, d := range s.delivered.filesOf(run) {
+		s.removeDelivery(d)
 	}
-	return math.MaxInt64
+
+	if _, hasNote := s.notes[run]; hasNote {
+		delete(s.notes, run)
+		s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindNote, ID: run})
+	}
 }

@@ -1,10 +1,12 @@
 package retention
 
 import (
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -19,7 +21,7 @@ type reusable struct {
 
 // AddReusable adds a result under a new key, and holds its files. The caller writes its records.
 func (s *Store) AddReusable(key tasks.ID, rec *record.Reusable) {
-	d := &delivery{deliveryKey: deliveryKey{task: key}, part: Reusable, files: rec.Blobs(), bytes: sizeOfReusable(rec)}
+	d := &delivery{deliveryKey: deliveryKey{task: key}, class: rules.Reusable, files: rec.Blobs(), bytes: sizeOfReusable(rec)}
 	d.reusable = &reusable{Reusable: rec}
 	for _, f := range d.files {
 		s.cfg.Contents.Hold(f.Content())
@@ -36,9 +38,9 @@ func (s *Store) AddReusable(key tasks.ID, rec *record.Reusable) {
 func (s *Store) MakeRoomForReusable(key tasks.ID, rec *record.Reusable) bool {
 	s.RemoveReusable(key)
 
-	room := s.roomForReusable() - sizeOfReusable(rec)
+	room := s.Limits().RoomForReusable(s.Usage()) - sizeOfReusable(rec)
 	if room >= 0 {
-		s.GiveWay(s.DeliveredBytes(Reusable)-room, Reusable)
+		s.removeDelivered(rules.Reusable, s.DeliveredStock()[rules.Reusable]-room, tasks.RemovedForBytes)
 	}
 	return room >= 0
 }
@@ -49,11 +51,6 @@ func sizeOfReusable(rec *record.Reusable) int64 {
 		n += budget.OnDisk(f.Size)
 	}
 	return n
-}
-
-// roomForReusable is at least half of the limit, because the items of recent jobs count the same files.
-func (s *Store) roomForReusable() int64 {
-	return min(max(s.UnusedBytes()-s.cfg.Owner.OutputBytes(), s.limits.Bytes/2), s.maxRecordBytes())
 }
 
 // Reusable returns the result of a key, or nil. It is constant.
@@ -82,9 +79,9 @@ func (s *Store) Redeem(key tasks.ID) {
 func (s *Store) requeueReusable(d *delivery) {
 	s.delivered.dequeue(d)
 
-	d.part = Reusable
+	d.class = rules.Reusable
 	if d.reusable.promises > 0 {
-		d.part = Promised
+		d.class = rules.Promised
 	}
 	s.delivered.enqueue(d)
 }
@@ -102,9 +99,8 @@ func (s *Store) RemoveReusable(key tasks.ID) {
 	s.cfg.Journal.Write(func(error) {}, record.ReusableRemoval(key)...)
 }
 
-// trimReusable ends old promises, and keeps the other results within the limits.
-func (s *Store) trimReusable() {
-	for q := &s.delivered.queues[Promised]; q.Len() > 0; {
+func (s *Store) endOldPromises() {
+	for q := &s.delivered.queues[rules.Promised]; q.Len() > 0; {
 		oldest := q.Front().Value.(*delivery)
 		if s.cfg.Clock.Now()-oldest.reusable.promisedAt < promiseTime {
 			break
@@ -113,12 +109,13 @@ func (s *Store) trimReusable() {
 		oldest.reusable.promises = 0
 		s.requeueReusable(oldest)
 	}
+}
 
-	q := &s.delivered.queues[Reusable]
-	if q.Len() > 0 {
-		s.GiveWay(s.DeliveredBytes(Reusable)-s.roomForReusable(), Reusable)
-	}
-	for q.Len() > s.limits.Tasks {
-		s.GiveWay(1, Reusable)
+// removeReusableOf removes the results that some runs have made.
+func (s *Store) removeReusableOf(runs []tasks.ID) {
+	for key, d := range s.delivered.byKey {
+		if slices.Contains(runs, d.reusable.Run) && d.class != rules.Promised {
+			s.RemoveReusable(key)
+		}
 	}
 }

@@ -1,11 +1,10 @@
 package retention
 
 import (
-	"cmp"
 	"slices"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
 // retriedJob has the runs of a job that was retried.
@@ -33,42 +32,30 @@ func (s *Store) RetryOf(run tasks.ID) tasks.ID {
 	return tasks.ID{}
 }
 
-// mayRemove reports whether an item is no longer protected at a time of Config.Clock. The run that ended last stands
-// for a job with rounds, once no run of that job is open or protected.
-func (s *Store) mayRemove(e *Item, now time.Duration) bool {
-	j := s.retried[e.ID]
-	if j == nil {
-		return e.protectedUntil <= now && !s.isNeeded(e)
-	}
-	if len(j.ended) < len(j.runs) {
-		return false
+// isOpen reports whether a run of the job has not ended. j may be nil.
+func (j *retriedJob) isOpen() bool { return j != nil && len(j.ended) < len(j.runs) }
+
+// shareStanding gives all ended runs the highest of their standings.
+func (j *retriedJob) shareStanding() {
+	standing := rules.Expired
+	if j.isOpen() {
+		standing = rules.Protected
 	}
 
-	for _, other := range j.ended {
-		endedLater := cmp.Or(cmp.Compare(other.EndedAt, e.EndedAt), other.ID.Compare(e.ID)) > 0
-		if endedLater || other.protectedUntil > now || s.isNeeded(other) {
-			return false
-		}
+	for _, run := range j.ended {
+		standing = max(standing, run.standing)
 	}
-	return true
+	for _, run := range j.ended {
+		run.standing = standing
+	}
 }
 
-// removeJob removes an item that the caller has taken out of its queue, and the other runs of its job. The first run
-// goes first: if the agent is killed meanwhile, no job is left with outdated results.
-func (s *Store) removeJob(e *Item) {
-	j := s.retried[e.ID]
-	if j == nil {
-		s.remove(e)
-		return
+// itemsOfJob returns the ended runs of the job that an item belongs to.
+func (s *Store) itemsOfJob(e *Item) []*Item {
+	if j := s.retried[e.ID]; j != nil {
+		return j.ended
 	}
-
-	slices.SortFunc(j.ended, func(a, b *Item) int { return a.ID.Compare(b.ID) })
-	for _, run := range j.ended {
-		q := s.queueOf(run)
-		q.items = slices.DeleteFunc(q.items, func(other *Item) bool { return other == run })
-		delete(s.retried, run.ID)
-		s.remove(run)
-	}
+	return []*Item{e}
 }
 
 // IsRetried reports whether a run belongs to a job with rounds.

@@ -1,95 +1,84 @@
 package retention
 
 import (
-	"slices"
+	"cmp"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
-// Evict removes the oldest items until it has freed n bytes, and returns their ids and how many bytes it freed. It
-// leaves the items that free nothing, see freedBy.
-func (s *Store) Evict(n int64, minValueBytes int) (ids []tasks.ID, freed int64) {
-	now := s.cfg.Clock.Now()
-	for _, q := range []*queue{&s.good, &s.failed} {
-		var evicted []*Item
-		q.items = slices.DeleteFunc(q.items, func(e *Item) bool {
-			if freed >= n || !s.mayRemove(e, now) {
-				return false
-			}
-
-			gain := s.freedBy(e, minValueBytes)
-			if gain == 0 {
-				return false
-			}
-			freed += gain
-			ids = append(ids, e.ID)
-			evicted = append(evicted, e)
-			return true
-		})
-
-		for _, e := range evicted {
-			s.removeJob(e)
-		}
-	}
-	return ids, freed
+// Relief is what has gone for a full disk.
+type Relief struct {
+	Freed rules.Stock
+	Jobs  []tasks.ID // whose records have gone
 }
 
-// RemovableBytes returns how many bytes the removal of all unprotected items frees, see freedBy.
-func (s *Store) RemovableBytes(minValueBytes int) (n int64) {
-	now := s.cfg.Clock.Now()
-	for _, q := range []*queue{&s.good, &s.failed} {
-		for _, e := range q.items {
-			if s.mayRemove(e, now) {
-				n += s.freedBy(e, minValueBytes)
+// MakeRoom removes data if that ends a shortage. Records help only if they are longer than minValueBytes.
+func (s *Store) MakeRoom(shortage rules.Shortage, minValueBytes int) (r Relief) {
+	s.setStandings()
+	wanted := rules.ForShortage(s.stockForDisk(minValueBytes), shortage)
+	r.Freed = s.RemoveBulk(wanted, tasks.RemovedForDisk)
+
+	going := map[*Item]tasks.RemovalReason{}
+	for _, hasFailed := range []bool{false, true} {
+		for e, job := range s.jobs {
+			if r.Freed[rules.Records] >= wanted[rules.Records] {
+				break
+			}
+
+			if gain := s.gainOfRecords(e, minValueBytes); gain > 0 && job.HasFailed == hasFailed {
+				going[e] = tasks.RemovedForDisk
+				r.Freed[rules.Records] += gain
+				r.Jobs = append(r.Jobs, e.ID)
 			}
 		}
 	}
-	return n
+
+	s.removeJobs(going)
+	return r
 }
 
-// freedBy estimates how many bytes removeJob frees. The records of a run count only if those of its average task are
-// longer than minValueBytes.
-func (s *Store) freedBy(e *Item, minValueBytes int) (n int64) {
-	runs := []*Item{e}
-	if j := s.retried[e.ID]; j != nil {
-		runs = j.ended
+func (s *Store) stockForDisk(minValueBytes int) rules.Stock {
+	stock := s.Usage().Stock
+	stock[rules.Unclaimed] = 0
+
+	for _, e := range s.ended {
+		switch {
+		case s.isSpare(e):
+			stock[rules.Spare] += e.OutputBytes()
+		case s.isUnclaimed(e, tasks.RemovedForDisk):
+			stock[rules.Unclaimed] += e.bulkBytes()
+		}
+	}
+	for e := range s.jobs {
+		stock[rules.Records] += s.gainOfRecords(e, minValueBytes)
+	}
+	return stock
+}
+
+// gainOfRecords estimates what the records of an item's job can free, by the average task of each run.
+func (s *Store) gainOfRecords(e *Item, minValueBytes int) (n int64) {
+	if e.standing == rules.Protected {
+		return 0
 	}
 
-	for _, run := range runs {
-		n += run.Bytes
+	for _, run := range s.itemsOfJob(e) {
 		count := int64(len(run.Tasks) + len(run.Blocks)*record.BlockTasks)
-		if run.recordBytes <= count*int64(minValueBytes) {
-			n -= run.recordBytes
+		if run.recordBytes > count*int64(minValueBytes) {
+			n += run.recordBytes
 		}
 	}
 	return n
 }
 
-// isSpare reports whether the outputs of an item may give way. They stay while its job is retried.
-func (s *Store) isSpare(e *Item) bool {
-	j := s.retried[e.ID]
-	isRetrying := j != nil && len(j.ended) < len(j.runs)
-	return e.Spare && !isRetrying
-}
-
-// DropSpare removes fetched files, the oldest first, if that helps to free n bytes. It returns their items and their size.
-func (s *Store) DropSpare(n int64, minValueBytes int) (ids []tasks.ID, bytes int64) {
-	var spare []*Item
-	for _, e := range s.Ended() {
-		if bytes < n && s.isSpare(e) {
-			spare = append(spare, e)
-			bytes += e.OutputBytes()
+// Unfetched returns the bytes of the runs that wait for a fetch. Those of a schedule count under its id.
+func (s *Store) Unfetched() map[tasks.ID]int64 {
+	sizes := map[tasks.ID]int64{}
+	for _, e := range s.byID {
+		if e.Unfetched {
+			sizes[cmp.Or(e.Schedule, s.RetryOf(e.ID), e.ID)] += e.Bytes
 		}
 	}
-	if bytes == 0 || bytes+s.RemovableBytes(minValueBytes) < n {
-		return nil, 0
-	}
-
-	for _, e := range spare {
-		e.Spare = false
-		s.Fetched(e, Removed)
-		ids = append(ids, e.ID)
-	}
-	return ids, bytes
+	return sizes
 }

@@ -5,10 +5,12 @@ import (
 	"context"
 	"iter"
 	"maps"
+	"math"
 	"slices"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
@@ -18,11 +20,20 @@ import (
 type Owner interface {
 	// Retained is called when an ended item was added, and Removing before one is removed.
 	Retained(*Item)
-	Removing(*Item)
+	Removing(*Item, tasks.Removal)
+
+	// Overdue gets the items that now stay only for their readers, see rules.Overdue.
+	Overdue([]*Item)
+
+	// IsLastRun reports whether Item.Schedule is active, and has started no later run.
+	IsLastRun(*Item) bool
 
 	// OutputBytes returns the size of all transcripts. RemoveOutput removes that of a task.
 	OutputBytes() int64
 	RemoveOutput(run, task tasks.ID)
+	RemoveUnreadOutput(n int64, why tasks.RemovalReason) (freed int64)
+
+	RemoveCheckpoints(job tasks.ID)
 
 	// Go runs a function in the background, unless the owner is closed. The context ends with the owner.
 	Go(func(context.Context))
@@ -49,32 +60,27 @@ type Config struct {
 	History  *history.Log
 }
 
-// Limits bound the items together. A block counts as one task.
-type Limits struct {
-	Age   time.Duration
-	Tasks int
-	Bytes int64
-}
-
 // Store has the items of one master.
 type Store struct {
 	cfg    Config
-	limits Limits
+	limits rules.Limits
 
-	good, failed queue
-	size         Size               // of both queues
-	newest       *Item              // the item that was added last
-	byID         map[tasks.ID]*Item // the items with files or blocks, and the protected ones
+	byID  map[tasks.ID]*Item
+	open  map[*Item]bool // see Open
+	ended []*Item        // the others, in the order of their ends
+	size  Size           // of those
+
+	unreviewed     int   // items that have ended since the last review
+	unclaimedBytes int64 // at that review
 
 	retried map[tasks.ID]*retriedJob // by the id of each of its runs
 	recipes
-	open            map[*Item]bool // see Open
-	delivered       deliveries
-	deliveredValues deliveredValues
+	delivered deliveries
+	notes     map[tasks.ID]record.Note // by run
 }
 
-// New returns a Store without items.
-func New(cfg Config, limits Limits) *Store {
+// New returns a Store without items. It sets the RecordBytes of the limits itself.
+func New(cfg Config, limits rules.Limits) *Store {
 	return &Store{
 		cfg:     cfg,
 		limits:  limits,
@@ -82,33 +88,41 @@ func New(cfg Config, limits Limits) *Store {
 		retried: map[tasks.ID]*retriedJob{},
 		recipes: newRecipes(),
 		open:    map[*Item]bool{},
+		notes:   map[tasks.ID]record.Note{},
 	}
 }
 
 // Limits returns the present limits.
-func (s *Store) Limits() Limits { return s.limits }
+func (s *Store) Limits() rules.Limits {
+	limits := s.limits
+	limits.RecordBytes = math.MaxInt64
+	if j, measured := s.cfg.Journal.(interface{ MaxRetainedBytes() int64 }); measured {
+		limits.RecordBytes = j.MaxRetainedBytes()
+	}
+	return limits
+}
 
 // SetLimits replaces the limits, and removes what exceeds them.
-func (s *Store) SetLimits(limits Limits) {
+func (s *Store) SetLimits(limits rules.Limits) {
 	s.limits = limits
-	s.Expire()
+	s.Review()
 }
 
 // Size returns the size of the ended items.
 func (s *Store) Size() Size { return s.size }
 
-// Item returns an item that has files or blocks, or is protected. For others it returns nil.
+// Item returns an open or ended item, or nil.
 func (s *Store) Item(id tasks.ID) *Item { return s.byID[id] }
 
 // Items yields all items that Item finds.
 func (s *Store) Items() iter.Seq[*Item] { return maps.Values(s.byID) }
 
-// Ended returns the ended items, in the order in which a full disk removes them.
-func (s *Store) Ended() []*Item { return slices.Concat(s.good.items, s.failed.items) }
+// Ended returns the ended items, the oldest first.
+func (s *Store) Ended() []*Item { return slices.Clone(s.ended) }
 
 // Open returns the item of a batch that has not ended. It does not count against the limits before Add.
 func (s *Store) Open(run tasks.ID) *Item {
-	s.byID[run] = &Item{ID: run, Blocks: []Block{}, Durable: true, protectedUntil: forever}
+	s.byID[run] = &Item{ID: run, Blocks: []Block{}, Durable: true, hasClient: true}
 	s.open[s.byID[run]] = true
 	return s.byID[run]
 }
@@ -126,113 +140,72 @@ func (s *Store) Discard(e *Item) {
 // Restore adds an item of an earlier start. Sort must follow the last one.
 func (s *Store) Restore(e *Item) {
 	s.cfg.Clock.Advance(e.EndedAt)
-	e.protectedUntil = e.protection(e.EndedAt)
-	s.insert(e)
+	s.insert(e, false)
 }
 
 // Sort orders restored items by their ends.
 func (s *Store) Sort() {
-	for _, q := range []*queue{&s.good, &s.failed} {
-		slices.SortFunc(q.items, func(a, b *Item) int { return cmp.Compare(a.EndedAt, b.EndedAt) })
-	}
+	slices.SortStableFunc(s.ended, func(a, b *Item) int { return cmp.Compare(a.EndedAt, b.EndedAt) })
 }
 
 // Charge adds n bytes to the size of an ended item.
 func (s *Store) Charge(e *Item, n int64) {
 	e.Bytes += n
 	s.size.Bytes += n
-	s.queueOf(e).Bytes += n
-}
-
-// queue has items in the order of their ends.
-type queue struct {
-	items []*Item
-	Size
 }
 
 // Size has the number of tasks and the size of items. A block counts as one task.
 type Size struct {
-	Tasks       int
-	Bytes       int64
-	recordBytes int64 // the part of Bytes that is in the journal
+	Tasks int
+	Bytes int64
 }
 
-func (t *Size) add(e *Item, sign int) {
-	t.Tasks += sign * (len(e.Tasks) + len(e.Blocks))
-	t.Bytes += int64(sign) * e.Bytes
-	t.recordBytes += int64(sign) * e.recordBytes
-}
+// itemsPerReview bounds the work for each end. A review reads all items, so a large Store has one only after several ends.
+const itemsPerReview = 256
 
-// exceeds reports whether any of the figures is above its limit.
-func (t *Size) exceeds(limit Size) bool {
-	return t.Tasks > limit.Tasks || t.Bytes > limit.Bytes || t.recordBytes > limit.recordBytes
-}
-
-// Add adds an item that has just ended, and enforces the bounds. With hasClient, it is protected until Delivered is called.
+// Add adds an item that has just ended. With hasClient, it is protected until Delivered is called.
 func (s *Store) Add(e *Item, hasClient bool) {
-	e.protectedUntil = e.protection(e.EndedAt)
-	if hasClient {
-		e.protectedUntil = forever
-	}
+	s.insert(e, hasClient)
 
-	s.insert(e)
-	s.Expire()
+	s.unreviewed++
+	if s.unreviewed*itemsPerReview >= len(s.ended) {
+		s.Review()
+	}
 }
 
-// queueOf returns the queue for an item.
-func (s *Store) queueOf(e *Item) *queue {
-	if e.HasFailed {
-		return &s.failed
-	}
-	return &s.good
-}
-
-// insert adds an item without enforcing the bounds.
-func (s *Store) insert(e *Item) {
-	delete(s.open, e)
+func (s *Store) insert(e *Item, hasClient bool) {
+	e.hasClient = hasClient
+	e.clientLeftAt = e.EndedAt
+	e.standing = rules.Protected
 	e.recordBytes = e.Bytes
 	e.EachFile(func(c *tasks.Content) { e.recordBytes -= c.Size })
 
-	q := s.queueOf(e)
-	q.items = append(q.items, e)
-	q.add(e, 1)
-	s.size.add(e, 1)
-	s.newest = e
+	delete(s.open, e)
+	s.byID[e.ID] = e
+	s.ended = append(s.ended, e)
+	s.size.Tasks += e.taskCount()
+	s.size.Bytes += e.Bytes
+
 	s.cfg.Owner.Retained(e)
 	if j := s.retried[e.ID]; j != nil {
 		j.ended = append(j.ended, e)
-	}
-	if len(e.Files) > 0 || e.protectedUntil > 0 {
-		s.byID[e.ID] = e
 	}
 }
 
 // Delivered is called when a client has the results of an item. From then on, the item is protected
 // only while a client may fetch its files.
 func (s *Store) Delivered(id tasks.ID) {
-	e := s.byID[id]
-	if e == nil || e.Blocks != nil && e.EndedAt == 0 { // a batch that has not ended
-		return
-	}
-
-	e.protectedUntil = e.protection(s.cfg.Clock.Now())
-	if e.protectedUntil == 0 && e.Blocks == nil {
-		delete(s.byID, id)
+	if e := s.FindEnded(id); e != nil {
+		e.hasClient = false
+		e.isFetched = false
+		e.clientLeftAt = s.cfg.Clock.Now()
 	}
 }
 
 // FindEnded returns the item of an ended run, or nil.
-// Most retries are for recent runs, so it begins with the newest.
 func (s *Store) FindEnded(run tasks.ID) *Item {
-	if s.newest != nil && s.newest.ID == run {
-		return s.newest
-	}
-	for _, q := range []*queue{&s.failed, &s.good} {
-		for _, e := range slices.Backward(q.items) {
-			if e.ID == run {
-				return e
-			}
-		}
+	if e := s.byID[run]; !s.open[e] {
+		return e
 	}
 	return nil
 }
@@ -240,10 +213,6 @@ func (s *Store) FindEnded(run tasks.ID) *Item {
 // AwaitsClient reports whether results are protected for a client that has not got them.
 func (s *Store) AwaitsClient() bool {
 	now := s.cfg.Clock.Now()
-	for _, e := range s.byID {
-		if e.protectedUntil > now {
-			return true
-		}
-	}
-	return false
+	isAwaited := func(e *Item) bool { return e.hasClient || s.factsOf(e, now).AwaitsFetch() }
+	return len(s.open) > 0 || slices.ContainsFunc(s.ended, isAwaited)
 }

@@ -78,7 +78,7 @@ var runResults = map[string]tasks.RunResult{
 
 // reasonForLocked returns the state of a schedule for lists.
 func (s *Schedule) reasonForLocked(next time.Time) *tasks.Wait {
-	wait := &tasks.Wait{Code: tasks.WaitSchedule, At: next}
+	wait := &tasks.Wait{Code: tasks.WaitSchedule, At: next, Detail: s.noStart.Reason}
 	if s.Host.ChangeLocked().Held {
 		wait = &tasks.Wait{Code: tasks.WaitHeld, Job: s.ID}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // ClockInterval is how often a wait for a time reads the clock, which may have been set.
@@ -42,6 +43,9 @@ type Host interface {
 
 	// ChangeLocked returns the sum of the changes that users have made to the schedule.
 	ChangeLocked() record.Change
+
+	// ReportNoStart tells users that a run could not be submitted.
+	ReportNoStart(reason string)
 
 	// SaveLocked writes the progress to the journal.
 	SaveLocked()
@@ -78,7 +82,9 @@ type Schedule struct {
 	turn chan struct{} // has a token while a goroutine checks or starts a run
 	wake chan struct{} // has a token if Keep must look again
 
-	reason *tasks.Wait // guarded by Mu
+	// guarded by Mu
+	reason  *tasks.Wait
+	noStart tasks.FailedRun // the last time without a run, until one starts; else zero
 }
 
 // NewLocked returns a Schedule, which starts no run before Keep.
@@ -235,8 +241,9 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 
 	run, err := submit(ctx, now)
 	if err != nil {
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && !errors.Is(err, taskerr.ErrMasterClosed) {
 			s.Log.Warn("tasks: a schedule cannot start a run, and tries again", "schedule", s.ID, "err", err)
+			s.noteNoStart(now, err)
 		}
 		return ClockInterval
 	}
@@ -249,7 +256,26 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 	return 0
 }
 
+// noteNoStart counts a submission that has failed as a failed run, unless it has repeated one for the same time.
+func (s *Schedule) noteNoStart(now time.Time, err error) {
+	failure := tasks.FailedRun{At: now.UTC(), Reason: tasks.Line("it cannot start: " + err.Error())}
+
+	s.Mu.Lock()
+	isNew := s.noStart.At.IsZero() || !s.Times.Next(s.noStart.At).After(now)
+	if isNew {
+		s.noStart = failure
+		noteFailure(s.Progress, failure)
+		s.describeLocked()
+	}
+	s.Mu.Unlock()
+
+	if isNew {
+		s.Host.ReportNoStart(failure.Reason)
+	}
+}
+
 func (s *Schedule) noteRunLocked(run tasks.ID, at time.Time) {
+	s.noStart = tasks.FailedRun{}
 	NoteRun(s.Progress, run, at)
 	s.Host.SaveLocked()
 	s.ChangedLocked()

@@ -1,0 +1,45 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/fitness"
+)
+
+// judgeStorage returns the problems with the room for jobs. Each cause gets one finding.
+func judgeStorage(all []schema.Storage) (list []api.Finding) {
+	var full, unread []string
+	for _, s := range all {
+		if s.Full {
+			full = append(full, tasks.Line(s.Host))
+		}
+		if len(s.Largest) > 0 {
+			unread = append(unread, describeUnread(s))
+		}
+	}
+
+	if len(full) > 0 {
+		const remedy = "free space in its state directory, or remove results: scagent fetch ID, scagent forget ID"
+		list = append(list, finding(fitness.DiskFull, remedy, "the disk of %s is full, so jobs are refused or wait", strings.Join(full, " and of ")))
+	}
+	if len(unread) > 0 {
+		const remedy = "fetch or forget these jobs, hold such a schedule, or raise -retain-bytes"
+		list = append(list, finding(schema.CauseUnread, remedy, "%s", strings.Join(unread, "; ")))
+	}
+	return list
+}
+
+func describeUnread(s schema.Storage) string {
+	var jobs []string
+	for _, job := range s.Largest {
+		jobs = append(jobs, fmt.Sprintf("%s (%s)", tasks.Line(job.ID.Short()+" "+job.Name), humanize.IBytes(uint64(job.Bytes))))
+	}
+
+	return fmt.Sprintf("%s keeps %s of unread results, above its -retain-bytes of %s: %s",
+		tasks.Line(s.Host), humanize.IBytes(uint64(s.UnfetchedBytes)), humanize.IBytes(uint64(s.LimitBytes)), strings.Join(jobs, ", "))
+}

@@ -1,0 +1,76 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/ownership"
+)
+
+// Forget removes an ended job of this agent, with its rounds. The id of a task stands for its job if that has no other task.
+func (svc *Service) Forget(ctx context.Context, id tasks.ID, req schema.ForgetRequest) (none schema.Forgotten, _ error) {
+	run, err := svc.runOf(id)
+	if err != nil {
+		return none, svc.unknown(id, err)
+	}
+	first, err := run.FirstRun()
+	if err != nil {
+		return none, svc.unknown(id, err)
+	}
+
+	if isPart := id != first.ID() && (first.Several() || run.ID() != first.ID()); isPart {
+		return none, schema.BadRequest("%s is a part of a job, which goes only as a whole; give its id, %s", id.Short(), first.ID())
+	}
+
+	caller := ownership.Identity{Owner: CallerOf(ctx), Hosts: req.OwnerHosts, Node: req.OwnerNode}
+	return schema.Forgotten{Run: first.ID()}, svc.unknown(id, first.Forget(ctx, caller, req.Force))
+}
+
+// removalOf is master.Master.Removal.
+func (svc *Service) removalOf(run tasks.ID) *tasks.Removal {
+	if svc.backend.retention == nil {
+		return nil
+	}
+	return svc.backend.retention.Removal(run)
+}
+
+// ExplainRemoval adds to an error about missing files of a job or a task when and why they went, if that is known.
+func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) error {
+	if err == nil || schema.ErrorOf(err).Code != schema.CodeUnknownBlob {
+		return err
+	}
+
+	job, _ := svc.Get(ctx, Job(id)) // after an error, the first one is all that is known
+	if job.Removed == nil {
+		return err
+	}
+
+	explained := *schema.ErrorOf(err)
+	explained.Message += " (removed " + job.Removed.String() + ")"
+	return &explained
+}
+
+// Storage returns the room of this agent, and that of the keepers if they answer. The list is never nil.
+func (svc *Service) Storage(ctx context.Context) []schema.Storage {
+	all := []schema.Storage{}
+	if svc.backend.retention != nil {
+		s := svc.backend.retention.Storage()
+		own := schema.Storage{Host: s.Host, Full: s.IsFull, LimitBytes: s.LimitBytes, UnfetchedBytes: s.UnfetchedBytes}
+		own.Largest = each(s.Largest, func(j master.UnfetchedJob) schema.UnfetchedJob { return schema.UnfetchedJob(j) })
+		all = append(all, own)
+	}
+	return append(all, slices.Concat(askPools[[]schema.Storage](ctx, svc.cfg.Owners(), "/v1/storage")...)...)
+}
+
+// checkNotForgotten returns an error if the job that has the key of a submission has no results to follow.
+func (svc *Service) checkNotForgotten(run tasks.ID) error {
+	removal := svc.removalOf(run)
+	if _, err := svc.backend.Run(run); removal == nil || !errors.Is(err, tasks.ErrUnknown) {
+		return nil
+	}
+	return schema.BadRequest("nothing was submitted: a job with the same -key has succeeded, and was removed %s; to run it again, give another key", removal)
+}

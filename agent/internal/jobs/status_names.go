@@ -1,0 +1,31 @@
+package jobs
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/ownership"
+)
+
+// Named is master.Master.Named for this agent and the keepers. The list is also incomplete if one of them has no index.
+func (svc *Service) Named(ctx context.Context, name string, owner ownership.Identity) (List[schema.NamedJob], error) {
+	if owner.Owner == "" {
+		owner.Owner = CallerOf(ctx)
+	}
+	query := schema.OwnerQuery(owner)
+	query.Set("name", name)
+
+	list, err := listOfPool[schema.NamedJob](ctx, svc.cfg.Owners(), "/v1/names", query)
+	list.Items = append([]schema.NamedJob{}, list.Items...)
+	if err != nil || svc.backend.retention == nil {
+		list.Incomplete = true
+		return list, err
+	}
+
+	for _, j := range svc.backend.retention.Named(name, owner) {
+		list.Items = append(list.Items, schema.NamedJob{ID: j.Listed, Open: j.IsOpen, Directory: j.Dir, Removed: j.Removal})
+	}
+	byAge(list.Items, func(j *schema.NamedJob) tasks.ID { return j.ID })
+	return list, nil
+}

@@ -1,0 +1,44 @@
+package jobs
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+)
+
+// ForgetCommand is "scagent forget".
+var ForgetCommand = cmdutil.WithAgent(forgetFlags, runForget)
+
+type forgetOptions struct {
+	cmdutil.Common
+	force bool
+}
+
+func forgetFlags(o *forgetOptions, f *cmdflag.Set) {
+	f.Bool(&o.force, "force", "also remove the job of another owner, and results that nobody has read")
+	o.Common.Define(f)
+	f.Finish = CheckIDs
+}
+
+func runForget(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forgetOptions, ids []string) (int, error) {
+	mine, err := onlyMine(ctx, cl)
+	if err != nil {
+		return 0, err
+	}
+
+	return eachID(ctx, e, cl, ToRead, ids, func(id tasks.ID) error {
+		job, err := mine.Forget(ctx, id, o.force)
+		if cmdutil.HasCode(err, api.CodeNotFound) {
+			text := "this agent, or the one that keeps " + id.Short() + ", is too old to forget jobs; restart it with this version of scagent"
+			return &api.Error{Code: api.CodeNotFound, Message: text}
+		}
+		if err != nil {
+			return err
+		}
+		return o.Report(e, &job, "%s: removed", id.Short())
+	})
+}

@@ -1,0 +1,91 @@
+package rules
+
+import (
+	"iter"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Job is an ended job with all its runs.
+type Job struct {
+	Standing Standing
+	Size
+	HasFailed bool
+	IsNewest  bool // no limit of size removes it
+}
+
+// Size is the size of records.
+type Size struct {
+	Tasks int
+	Bytes int64
+}
+
+func (s *Size) add(other Size, sign int) {
+	s.Tasks += sign * other.Tasks
+	s.Bytes += int64(sign) * other.Bytes
+}
+
+// excess returns the limit that s exceeds, or "".
+func (s Size) excess(limit Size) tasks.RemovalReason {
+	switch {
+	case s.Tasks > limit.Tasks:
+		return tasks.RemovedForNumber
+	case s.Bytes > limit.Bytes:
+		return tasks.RemovedForBytes
+	}
+	return ""
+}
+
+// RecordsToRemove returns the jobs that go, with the reasons. jobs yields the oldest first, and is read several times.
+func RecordsToRemove[K comparable](l Limits, jobs iter.Seq2[K, Job]) map[K]tasks.RemovalReason {
+	going := map[K]tasks.RemovalReason{}
+
+	var protected, removable, failed Size
+	count := func(j Job, sign int) {
+		removable.add(j.Size, sign)
+		if j.HasFailed {
+			failed.add(j.Size, sign)
+		}
+	}
+
+	for key, j := range jobs {
+		switch j.Standing {
+		case Expired:
+			going[key] = tasks.RemovedForAge
+		case Protected:
+			protected.add(j.Size, 1)
+		default:
+			count(j, 1)
+		}
+	}
+
+	limit := Size{room(l.Tasks, protected.Tasks), room(min(l.Bytes, l.RecordBytes), protected.Bytes)}
+	half := Size{limit.Tasks / 2, limit.Bytes / 2}
+
+	// Failures stay longest, as long as they take at most half of the room.
+	turns := []func(Job) bool{
+		func(j Job) bool { return j.Standing == Overdue },
+		func(j Job) bool { return j.HasFailed && failed.excess(half) != "" },
+		func(j Job) bool { return !j.HasFailed },
+		func(Job) bool { return true },
+	}
+
+	for _, hasTurn := range turns {
+		for key, j := range jobs {
+			reason := removable.excess(limit)
+			if reason == "" {
+				return going
+			}
+
+			mayGo := j.Standing != Protected && !j.IsNewest
+			if mayGo && hasTurn(j) && going[key] == "" {
+				going[key] = reason
+				count(j, -1)
+			}
+		}
+	}
+	return going
+}
+
+// KeepsExtras reports whether a followed run whose records have some bytes gets further ones that its client does not need.
+func (l Limits) KeepsExtras(recordBytes int64) bool { return recordBytes <= l.Bytes/2 }

@@ -1,0 +1,180 @@
+package master
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/life"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/refusal"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/ownership"
+)
+
+// Forget removes the ended job of r with its results. Its key stays. Without force it refuses a job with unread results, or of
+// another user than caller.
+func (r *Run) Forget(ctx context.Context, caller ownership.Identity, force bool) error {
+	m := r.m
+	j, err := r.wholeJob()
+	if err != nil {
+		return err
+	}
+	summary, err := j.Summary()
+	if err != nil {
+		return err
+	}
+
+	first := j.First()
+	listed := first.listedID()
+	if consumer, isOpen := m.consumers.unsuccessful(ctx, m.consumers.of(j)); isOpen {
+		return errNeededBy(listed, consumer)
+	}
+
+	m.mu.Lock()
+	err = j.checkUnusedLocked(listed)
+	if err == nil && !force {
+		err = j.checkReceivedLocked(listed, caller)
+	}
+	if err == nil {
+		j.forgetLocked(listed, summary.Succeeded())
+	}
+	m.mu.Unlock()
+
+	if err == nil {
+		m.cfg.Contents.Settle()
+		m.syncJournal()
+	}
+	return err
+}
+
+func cannotForget(id tasks.ID, why string) error { return refusal.Error(id.Short() + " " + why) }
+
+func errNeededBy(id, other tasks.ID) error {
+	return cannotForget(id, fmt.Sprintf("is needed by %s, which has not ended; wait for that job, or cancel it", other.Short()))
+}
+
+// checkUnusedLocked returns an error if the job is open, or an open one of this master waits for it.
+func (j *Job) checkUnusedLocked(listed tasks.ID) error {
+	first := j.First()
+	m := first.m
+
+	switch {
+	case m.closed:
+		return ErrClosed
+	case m.hasOpenRunLocked(first.id):
+		return cannotForget(listed, "has not ended; to stop it: scagent cancel "+listed.Short())
+	}
+
+	for _, t := range m.tasks {
+		when := t.run.Options.Start
+		if when != nil && t.run.phase == life.RunPending && slices.ContainsFunc(slices.Concat(when.After, when.AfterAny), j.view.Has) {
+			return errNeededBy(listed, t.run.id)
+		}
+	}
+
+	if taker, isNeeded := m.retention.OpenTakerOf(first.id); isNeeded {
+		return errNeededBy(listed, taker)
+	}
+	return nil
+}
+
+func (j *Job) checkReceivedLocked(listed tasks.ID, caller ownership.Identity) error {
+	first := j.First()
+	if o := first.Options; o.Owner != "" && !caller.Owns(o.Owner, o.From) {
+		return cannotForget(listed, "belongs to "+o.Owner+"; to remove it all the same, add -force")
+	}
+
+	e := first.m.retention.FindEnded(first.id)
+	if e == nil {
+		return nil
+	}
+
+	switch files, output := first.m.retention.Unread(e); {
+	case files:
+		return cannotForget(listed, "has unread files; get them with scagent fetch, or add -force")
+	case output:
+		return cannotForget(listed, "has unread output; read it with scagent logs, or add -force")
+	}
+	return nil
+}
+
+func (j *Job) forgetLocked(listed tasks.ID, hasSucceeded bool) {
+	first := j.First()
+	m := first.m
+
+	e := m.retention.FindEnded(first.id)
+	if e == nil {
+		first.forgetInMemoryLocked()
+		return
+	}
+
+	// The trace precedes the removal, so that no kill frees the key.
+	o := first.Options
+	keepsKey := hasSucceeded && slices.Contains(m.retention.RunsOf(e.ID), m.keys.runs[o.Key])
+	if keepsKey {
+		t := &record.Trace{Name: o.Name, Owner: o.Owner, From: o.From, Key: o.Key, Clock: m.cfg.Clock.Now()}
+		t.Removal = tasks.Removal{At: time.Now(), Reason: tasks.RemovedOnRequest}
+		t.KeyUntil = t.Clock + m.retention.KeyTimeLeft(e)
+		if listed != e.ID {
+			t.OnlyTask = &listed
+		}
+
+		m.names.AddTrace(e.ID, t)
+		m.writeTrace(e.ID, t)
+	}
+
+	m.retention.Forget(e)
+	if keepsKey {
+		m.keys.setLocked(o.Key, e.ID)
+	}
+}
+
+// forgetInMemoryLocked removes an ended run that is not in the journal.
+func (r *Run) forgetInMemoryLocked() {
+	m := r.m
+	m.names.Remove(r.id, tasks.Removal{At: time.Now(), Reason: tasks.RemovedOnRequest}, m.cfg.Clock.Now())
+
+	for _, t := range r.tasksLocked() {
+		if e := m.retention.FindEnded(t.ID); e != nil {
+			m.retention.Forget(e)
+		}
+	}
+	m.store.forgetItem(&retention.Item{ID: r.id, Blocks: []retention.Block{}})
+}
+
+// standInLocked returns a run without results for a forgotten job whose key still counts, or nil.
+func (m *Master) standInLocked(run tasks.ID) *Run {
+	t := m.names.Trace(run)
+	if t == nil || m.cfg.Clock.Now() >= t.KeyUntil {
+		return nil
+	}
+
+	r := m.newRun(run, durableForm, &tasks.Options{Name: t.Name, Owner: t.Owner, From: t.From, Key: t.Key}, &tasks.Target{})
+	r.phase = life.RunEnded
+	r.several = t.OnlyTask == nil
+	if r.several {
+		return r
+	}
+
+	result := &tasks.Result{ID: *t.OnlyTask, Run: run, State: tasks.StateDone}
+	result.Load = func() ([]byte, error) { return nil, fmt.Errorf("the job was removed %s", t.Removal) }
+	r.tasks = []*task{r.endedTask(result)}
+	r.count = 1
+	r.ended = 1
+	r.addEndedLocked(r.tasks[0])
+	return r
+}
+
+// Removal returns when the job of a run has last lost bulk, or was removed as a whole. It returns nil if that is not known.
+func (m *Master) Removal(run tasks.ID) *tasks.Removal {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if t := m.names.Trace(run); t != nil {
+		return &t.Removal
+	}
+	return m.retention.LastRemoval(run)
+}

@@ -1,0 +1,85 @@
+package master
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// A job that stays only for its reader loses the values of its secret variables. Their names stay, so a retry asks for them.
+
+// removeSecrets rewrites the records of ended runs. After an error, the next start tries again.
+func (m *Master) removeSecrets(ctx context.Context, items []*retention.Item) {
+	for _, e := range items {
+		var need release.Need
+		for i := 0; i < len(e.Blocks) && ctx.Err() == nil; i++ {
+			need = need.Max(m.removeSecretsOfBlock(e, e.Blocks[i].First))
+		}
+		if ctx.Err() != nil {
+			return
+		}
+
+		rec, err := m.archive.Submission(e.ID)
+		if err != nil {
+			continue
+		}
+
+		spec := &rec.Spec
+		if rec.List != nil {
+			spec = &rec.List.Common
+		}
+		if hadSecrets := removeSecretsOfSpec(spec); hadSecrets {
+			m.replaceRecord(e, journal.Record{Kind: record.KindRun, ID: e.ID, Value: rec.Encode(need)})
+		}
+	}
+}
+
+func (m *Master) removeSecretsOfBlock(e *retention.Item, first tasks.ID) release.Need {
+	block, err := record.Read[record.Block](m.cfg.Journal, record.KindBlock, first)
+	if err != nil {
+		return release.Need{}
+	}
+
+	hadSecrets := false
+	for i := range block.Specs {
+		hadSecrets = removeSecretsOfSpec(&block.Specs[i]) || hadSecrets
+	}
+	if hadSecrets {
+		m.replaceRecord(e, journal.Record{Kind: record.KindBlock, ID: first, Value: block.Encode()})
+		m.archive.ForgetBlock()
+	}
+	return block.Need()
+}
+
+func removeSecretsOfSpec(spec *[]byte) (hadSecrets bool) {
+	t, err := wire.DecodeTask(*spec)
+	if err != nil {
+		return false
+	}
+
+	for name, value := range t.SecretEnv {
+		hadSecrets = hadSecrets || value != taskmeta.RemovedSecret
+		t.SecretEnv[name] = taskmeta.RemovedSecret
+	}
+	if hadSecrets {
+		*spec = wire.AppendTask(nil, &t)
+	}
+	return hadSecrets
+}
+
+// replaceRecord stores a record of an item, unless that was removed meanwhile.
+func (m *Master) replaceRecord(e *retention.Item, r journal.Record) {
+	m.mu.Lock()
+	if m.retention.Item(e.ID) == e && !m.closed {
+		m.write(r)
+	}
+	m.mu.Unlock()
+
+	m.syncJournal()
+}
