@@ -84,6 +84,14 @@ func Ask(t *tasks.Task, mode Mode, held map[string]Held) {
 	t.Metadata = metadata
 }
 
+// ForbidHold lets the result of t return, even if it was to stay on the worker.
+func ForbidHold(t *tasks.Task) {
+	if ModeOf(t).Holds() {
+		t.Metadata = maps.Clone(t.Metadata)
+		t.Metadata[modeKey] = string(Return)
+	}
+}
+
 // HasHeld reports whether t has held inputs.
 func HasHeld(t *tasks.Task) bool { return t.Callee != nil && t.Metadata[heldKey] != "" }
 

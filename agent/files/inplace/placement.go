@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -126,10 +127,22 @@ func (v *delivery) replace(e *Entry, here fs.FileInfo) error {
 		}
 	}
 
+	if here.Mode().IsRegular() && v.hasWriter(e.Name) {
+		return conflict("is open for writing here, and a new file would not get these writes")
+	}
 	if !v.disk.isStill(e.Name, here) { // reading a large file takes a while
 		return v.conflictWith(e.Name)
 	}
 	return v.moveIn(e)
+}
+
+func (v *delivery) hasWriter(name string) bool {
+	f, err := v.disk.root.Open(name)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return fsutil.HasWriter(f)
 }
 
 // replaceUnsent keeps the present file in the trash, because the task has not seen it.

@@ -106,6 +106,16 @@ func (l *Listing) Sends(name string) bool {
 	return name == "." || e != nil && !e.isEmptied && e.target == ""
 }
 
+// Emptied returns the directories whose entries are left out.
+func (l *Listing) Emptied() (names []string) {
+	for _, e := range l.entries {
+		if e.isEmptied {
+			names = append(names, e.name)
+		}
+	}
+	return names
+}
+
 // SendsLink reports whether a name travels as a link to another place in the project.
 func (l *Listing) SendsLink(name string) bool {
 	e := l.find(name)

@@ -120,6 +120,7 @@ type ready struct {
 	Slots     int      `json:"slots"`
 	Calls     int      `json:"calls,omitempty"`      // with -job
 	LacksPath bool     `json:"lacks_path,omitempty"` // no worker can show the path of the project
+	Emptied   []string `json:"emptied,omitempty"`    // its directories that are left out
 }
 
 // failure is the error of a call, or of the whole command.

@@ -69,7 +69,11 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 
 	run := s.batch.Run
 	stop.Submitted(run)
-	s.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Run: run, Slots: slots, LacksPath: s.project.lacksPath}})
+	first := &ready{Protocol: protocolVersion, Run: run, Slots: slots, LacksPath: s.project.lacksPath}
+	if listing := s.sender.Builder.Listing; listing != nil {
+		first.Emptied = listing.Emptied()
+	}
+	s.out.put(&reply{Ready: first})
 
 	ctx, cancel := context.WithCancel(ctx)
 	var background sync.WaitGroup

@@ -29,6 +29,9 @@ type residentProject struct {
 
 	// ofPlace has the own inputs of the current call.
 	ofPlace []changes.Change
+
+	madeByLoad map[string]bool // the new entries of ofLoad
+	waiting    []string        // see resident_openfiles.go
 }
 
 // newResidentProject takes over from the baseline of d.
@@ -50,6 +53,11 @@ func newResidentProject(d *Dir, b *baseline, a *area) (*residentProject, error) 
 			}
 			err = cmp.Or(err, walkBelow(a.storedRoot, change.Name, addEntry))
 		}
+	}
+
+	p.madeByLoad = map[string]bool{}
+	for _, change := range p.ofLoad {
+		p.madeByLoad[change.Name] = change.Kind == changes.Created
 	}
 	return p, err
 }
@@ -118,6 +126,10 @@ func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (got Co
 	}
 
 	plain := withoutProject(a)
+	if len(p.watch.found) > 0 {
+		opaque.ForbidHold(plain.Task) // a lost value is made again, which would repeat the changes
+	}
+
 	withValue := r.withResultFile(plain)
 	if withValue == plain {
 		return got, nil
@@ -170,7 +182,8 @@ func (r *Resident) undoChanges() error {
 	var unwanted []string
 	for _, change := range found {
 		sent, isSent := p.state.entries[change.Name]
-		if change.Kind != changes.Created && !r.canRestore(change.Name) {
+		isOwnFile := change.Kind == changes.Changed && p.madeByLoad[change.Name] && !p.watch.hadDir(change.Name)
+		if change.Kind != changes.Created && !isOwnFile && !r.canRestore(change.Name) {
 			return sharedFileChanged(change.Name)
 		}
 

@@ -89,7 +89,7 @@ func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
 
 	parts := partsOf(a.Task)
 	outdated, err := s.change(ctx, a, parts)
-	if err != nil || len(outdated)+len(s.missing) == 0 {
+	if err != nil || len(outdated)+len(s.missing)+len(r.project.waiting) == 0 {
 		return err
 	}
 
@@ -102,7 +102,10 @@ func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
 		if err := r.removeAll(slices.DeleteFunc(outdated, isCovered)); err != nil {
 			return internal("update the project", err)
 		}
-		return r.writeMissing(ctx, &own, parts)
+		if err := r.writeMissing(ctx, &own, parts); err != nil {
+			return err
+		}
+		return r.putBackOpenFiles()
 	})
 }
 
@@ -110,6 +113,9 @@ func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
 func (r *Resident) removeAll(names []string) error {
 	slices.Sort(names)
 	for _, name := range names {
+		if err := r.setAsideOpenFiles(name); err != nil {
+			return err
+		}
 		if err := r.work.RemoveAll(name); err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import dask.core
 
 from ._dask_callbacks import observing
 from ._dask_run import Plan, Run
-from ._dask_survey import LocalPaths, Survey
+from ._dask_survey import LocalPaths, Survey, UnsentPaths
 from ._dask_worker import TargetInMemory, run_dask_batch
 from ._executor import Executor, _View
 
@@ -95,6 +95,8 @@ def _examine(pool: Executor, plan: Plan) -> list[Any]:
 
         if survey.stores:
             stores.append(key)
+        if survey.stores and survey.locks:
+            _store_here(pool, plan, [key])
         if survey.shuffles:
             shuffles.add(key)
 
@@ -111,27 +113,28 @@ def _examine(pool: Executor, plan: Plan) -> list[Any]:
     return stores
 
 
-def _paths_of(pool: Executor) -> LocalPaths | None:
+def _paths_of(pool: Executor) -> LocalPaths | UnsentPaths:
     """Returns the paths that workers may lack."""
     if not pool._project:
         return LocalPaths([os.getcwd()], pool._inputs)
     if pool._lacks_path:
         return LocalPaths(pool._project.paths(), ["."])
-    return None
+    return UnsentPaths(pool._project, pool._emptied)
 
 
 def _check_path(pool: Executor, path: str | None) -> None:
-    if path and pool._project:
+    if path and pool._lacks_path:
         raise ValueError(
             f"the graph has the path {path}, and no worker can show the "
             "project there; add a worker with the mount namespaces of Linux"
         )
 
     if path:
+        remedy = "a project that has it" if pool._project else "project=True"
         pool._codec.notices.once(
             "path",
             f"the graph has the path {path}; unless the workers share this "
-            "disk, results may be wrong without project=True",
+            f"disk, results may be wrong without {remedy}",
         )
 
 

@@ -7,15 +7,21 @@ import fnmatch
 import os
 import pickle
 import sys
+import threading
 import types
 from pathlib import Path, PurePath
 from typing import Any
 
 from ._dask_worker import is_store
+from ._project import Project
 from ._versions import closure_of, globals_of, is_importable
 
 SKIPPED = "skipped"
 SCALARS = frozenset({int, float, bytes, type(None)})
+LOCK = type(threading.Lock())
+
+# Each possible path costs system calls, and a graph may have millions.
+MAX_EXAMINED = 10_000
 
 
 class LocalPaths:
@@ -57,6 +63,31 @@ class LocalPaths:
         return any(rest[:1] in ("", "/", os.sep) for rest in rests)
 
 
+class UnsentPaths:
+    """Recognizes files that a project lacks, given its emptied directories."""
+
+    def __init__(self, project: Project, emptied: list[str]) -> None:
+        self._project = project
+        self._emptied = tuple(f"{name}/" for name in emptied)
+        self._examined: set[str] = set()
+
+    def has(self, text: str, is_path: bool) -> bool:
+        """Reports a path only once."""
+        path = text.removeprefix("file://")
+        may_be_path = is_path or "/" in path.strip("/") or "." in path[1:-1]
+        if not may_be_path or path in self._examined:
+            return False
+        if len(self._examined) >= MAX_EXAMINED:
+            return False
+
+        self._examined.add(path)
+        if path.startswith(sys.prefix) or not os.path.exists(path):
+            return False
+
+        name = self._project.name_of(path)
+        return not name or f"{name}/".startswith(self._emptied)
+
+
 class _Nowhere:
     def write(self, data: object) -> None:
         pass
@@ -68,13 +99,15 @@ class Survey(pickle.Pickler):
     Attributes:
         path: one of the local paths, or None.
         stores: the task writes a chunk of an array.
+        locks: it has a lock that cannot travel.
         shuffles: the task opens the files of a shuffle.
     """
 
-    def __init__(self, task: object, paths: LocalPaths | None) -> None:
+    def __init__(self, task: object, paths: LocalPaths | UnsentPaths):
         super().__init__(_Nowhere(), 5, buffer_callback=lambda _: None)
         self.path: str | None = None
         self.stores = False
+        self.locks = False
         self.shuffles = False
 
         self._paths = paths
@@ -89,12 +122,15 @@ class Survey(pickle.Pickler):
         if cls in SCALARS:
             return None
         if cls is str or issubclass(cls, PurePath):
-            if self._paths and self._paths.has(str(obj), cls is not str):
+            if self._paths.has(str(obj), cls is not str):
                 self.path = str(obj)
             return SKIPPED
 
         if issubclass(cls, types.FunctionType):
             self._add_function(obj)
+            return SKIPPED
+        if cls is LOCK:
+            self.locks = True
             return SKIPPED
         if issubclass(cls, type):
             self.shuffles |= str(obj.__module__).startswith("partd.")

@@ -169,6 +169,7 @@ class Executor(Submitter):
 
         self._inputs = values_of(words, "in", "setup-in")
         self._lacks_path = "lacks_path" in bridge.ready
+        self._emptied: list[str] = bridge.ready.get("emptied", [])
 
         given = values_of(words, "env", "secret-env")
         variables = Variables(
@@ -194,6 +195,7 @@ class Executor(Submitter):
             "calls": max_tasks_per_child,
             "activates": bool(interpreter),
             "expects_own_python": bool(setup and not interpreter),
+            "project": bool(self._project),
             "detached": False,
         }
         stored = spool.store([pickle.dumps(self._settings)])

@@ -331,7 +331,6 @@ class Node:
         if "held" in answer:
             read_report(answer, self.graph.dispatcher.codec)
             self._answer = answer
-            self.made.has_written = "wrote" in answer
             self.made.set_result(_ON_WORKER)
             self._drop_if_unused()
         else:

@@ -62,6 +62,7 @@ class Modules:
 
         # The state of sys.modules at the last scan.
         self._count = 0
+        self._path: list[str] = []
         self._foreign: set[str] = {"__main__", "__mp_main__"}
         self._specs: dict[str, ModuleSpec] = {}
 
@@ -77,6 +78,10 @@ class Modules:
                 self._scan()
             for name, file in self._edits.find():
                 self._add_file(name, file)
+
+            if self.project and self._path != sys.path:
+                self._path = sys.path.copy()
+                self._changed = True
 
             if not self._changed:
                 return None

@@ -87,6 +87,8 @@ class Variables:
 def _may_travel(name: str, value: str) -> bool:
     if not name.isascii() or not name.isidentifier():  # tasks reject these
         return False
+    if value.encode(errors="ignore").decode() != value:  # it is not UTF-8
+        return False
     if OF_HOST.fullmatch(name) or OF_LIBRARIES.fullmatch(name):
         return False
     return not VALUE_OF_LIBRARY.search(value)

@@ -29,6 +29,7 @@ import cloudpickle
 
 from . import _files, _state
 from ._inventory import Inventory
+from ._mappings import Mappings
 from ._sink import MIN_BUFFER_BYTES, Sink
 
 # The names of the shared inputs in the work directory.
@@ -79,6 +80,7 @@ class Worker:
         self._directory = _state.path_of("")
         self._calls_left = settings["calls"] or sys.maxsize
         self._broken: tuple[BaseException, bool] | None = None
+        self._mappings = settings["project"] and Mappings(self._directory)
         self._inventory = Inventory(settings["expects_own_python"])
         _ResultPickler.is_detached = settings["detached"]
 
@@ -109,6 +111,8 @@ class Worker:
         answer = self._run_as(*args)
         answer.insert(0, (time.perf_counter_ns() - start) // 1000)
 
+        if self._mappings:
+            self._mappings.announce()
         if answer[1] == RETURNED and (report := self._inventory.take_report()):
             answer.append(report)
 

@@ -43,6 +43,9 @@ class DaskTest(Case):
                 ones = dask.array.ones(size, chunks=size // 2)
                 ones.store(target, lock=False)
                 assert sum(target) == size, type(target)
+
+            dask.array.ones(4, chunks=2).store(locked := numpy.zeros(4))
+            assert sum(locked) == 4
         """)
 
     def test_store_into_files_runs_on_workers(self) -> None:

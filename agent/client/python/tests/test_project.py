@@ -65,6 +65,46 @@ class FilesTest(ProjectCase):
                 write("data")
         """)
 
+    def test_files_that_stay_open_lose_no_write(self) -> None:
+        self.check("""
+            import logging, mmap
+
+            def begin():
+                global rows, cells
+                rows = open("rows", "w")
+                with open("data", "r+b") as file:
+                    cells = mmap.mmap(file.fileno(), 0)
+
+            def add_row(i):
+                os.makedirs("logs", exist_ok=True)
+                logging.basicConfig(filename="logs/a", format="%(message)s")
+                logging.error(i)
+                print(i, file=rows, flush=True)
+
+            def add_cell(i):
+                cells[i] += 1
+
+            write("data", "000")
+            with start(initializer=begin) as pool:
+                for call in add_row, add_cell:
+                    for i in range(3):
+                        pool.submit(call, i).result()
+
+                with open("data", "a"):
+                    print(pool.submit(add_cell, 0).exception().reason)
+            print(*(read("rows") + read("logs/a")).split(), read("data"))
+        """, "conflict\n0 1 2 0 1 2 111\n")
+
+    def test_graph_with_a_path_that_stays_here_gets_a_warning(self) -> None:
+        self.write("p/raw/a", "")
+        output = self.output("""
+            import dask
+            for path in "./data", "raw/a", "../main.py":
+                with start(flags=["-exclude=raw"]) as pool:
+                    dask.delayed(len)(path).compute(scheduler=pool.get)
+        """)
+        self.assertRegex(output, "^.*path raw/a;.*\n.*path ../main.py;.*\n$")
+
     def test_call_that_raises_changes_nothing(self) -> None:
         self.check("""
             with start() as pool:
@@ -97,8 +137,11 @@ class FilesTest(ProjectCase):
                 future = pool.submit(step, b"")
                 for view in pool.options(lazy=True), pool, pool:
                     future = view.submit(step, future)
-                print(len(future.result()), read("data"))
-        """, "800000 1++++\n")
+                last = pool.options(lazy=True).submit(step, future)
+
+            # A value that had stayed on its worker would be gone by now.
+            print(len(last.result()), read("data"))
+        """, "1000000 1+++++\n")
 
     def test_modules_lie_at_their_own_places(self) -> None:
         self.write("p/src/spaced/inner.py", "def path(): return __file__")
@@ -184,7 +227,7 @@ class VariablesTest(ProjectCase):
 
         output = self.output("""
             names = "A", "B", "CUDA_VISIBLE_DEVICES", "SCAGENT_X"
-            os.environ.update(dict.fromkeys(names, "hidden"))
+            os.environ.update(dict.fromkeys(names, "hidden"), **{"a.b": "1"})
 
             with scagent.Executor(project=True, env={"B": 2}) as pool:
                 print(*pool.map(os.getenv, [*names, "OF_SHELL"]))
