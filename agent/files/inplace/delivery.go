@@ -175,7 +175,7 @@ func (v *delivery) note(outcome error) error {
 
 	mustNotRunAgain := outcome == nil && !v.IsPartial || v.hasChanged && v.needsSyncs()
 	if mustNotRunAgain {
-		if err := storeRow(v.Changes); err != nil {
+		if err := storeRow(v.Changes, v.report.Written); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"golang.org/x/text/unicode/norm"
 )
 
@@ -227,7 +228,7 @@ func (d *disk) syncDirs() error {
 	}
 
 	clear(d.changedDirs)
-	return syncAll(nil, dirs)
+	return fsutil.SyncAll(dirs)
 }
 
 // restoreDirs sets the final times and modes. It ignores errors, because a directory may belong to another user.

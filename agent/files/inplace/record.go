@@ -1,16 +1,13 @@
 package inplace
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"sync"
 
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
@@ -44,49 +41,7 @@ func writeRecord(stage string, c *Changes) error {
 			files = append(files, filepath.Join(stage, e.Staged))
 		}
 	}
-	return syncAll(files, []string{stage})
-}
-
-// syncAll makes files and directories durable. Concurrent syncs share the work of the disk.
-func syncAll(files, dirs []string) error {
-	const atOnce = 32
-
-	paths := slices.Concat(files, dirs)
-	errs := make([]error, len(paths))
-	turns := make(chan struct{}, atOnce)
-
-	var syncs sync.WaitGroup
-	for i, path := range paths {
-		turns <- struct{}{}
-		syncs.Go(func() {
-			defer func() { <-turns }()
-			if i < len(files) {
-				errs[i] = syncFile(path)
-			} else if err := fsutil.SyncDir(path); !errors.Is(err, fs.ErrNotExist) {
-				errs[i] = err
-			}
-		})
-	}
-
-	syncs.Wait()
-	return cmp.Or(errs...)
-}
-
-func syncFile(path string) error {
-	flags := os.O_RDONLY
-	if runtime.GOOS == "windows" { // it syncs only files that are open for writing
-		flags = os.O_RDWR
-	}
-
-	f, err := os.OpenFile(path, flags, 0)
-	if errors.Is(err, fs.ErrPermission) { // by the mode that the task has given it
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return f.Sync()
+	return fsutil.SyncAll(append(files, stage))
 }
 
 // Finish completes the deliveries that killed commands of this user have left in a directory, or in one above it.

@@ -37,7 +37,9 @@ func (d *delivery) each(step func(*arrival) error, isOfKind func(*arrival) bool)
 		}
 		if err := step(f); err != nil {
 			d.fail(f, err)
+			continue
 		}
+		d.w.noteUnsynced(f.to.path, f.Mode)
 	}
 }
 

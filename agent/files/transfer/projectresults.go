@@ -84,6 +84,9 @@ func (w *ResultWriter) writeProject(ctx context.Context, t *api.TaskStatus, p Pl
 
 	report, err := to.Deliver(ctx, s.dir, c)
 	w.countChanges(&report)
+	for _, e := range c.Entries {
+		w.noteUnsynced(filepath.Join(to.Top(), e.Name), e.Mode)
+	}
 	return append(notes, report.Notes...), err
 }
 

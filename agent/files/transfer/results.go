@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"io/fs"
+	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
@@ -52,6 +54,9 @@ type ResultWriter struct {
 
 	// JoblogRow returns Plan.JoblogRow for WriteResult. It may be nil.
 	JoblogRow func(*api.StreamEvent) string
+
+	// NeedsSync gets each file or directory that must be synced, with its parents, to make the results durable. It may be nil.
+	NeedsSync func(path string)
 
 	// ValueFile is the path for the value of a call that has travelled as a file. Empty: it is not written.
 	ValueFile string
@@ -227,3 +232,15 @@ func (d *delivery) report() (notes []string, err error) {
 
 // wants reports whether a pattern matches the path of a file or its last element.
 func (w *ResultWriter) wants(name string) bool { return tree.Selection(w.Only).Has(name) }
+
+// noteUnsynced passes a result to NeedsSync. A symbolic link is durable with its directory, and its target is not a result.
+func (w *ResultWriter) noteUnsynced(path string, mode fs.FileMode) {
+	if w.NeedsSync == nil {
+		return
+	}
+
+	if mode.Type() == fs.ModeSymlink {
+		path = filepath.Dir(path)
+	}
+	w.NeedsSync(path)
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -27,6 +28,9 @@ type Joblog struct {
 	rows     map[int]JoblogRow // by index
 	received map[int]int64     // likewise: bytes of output
 	lines    bytes.Buffer
+
+	syncer   *rowSyncer // nil without SyncResults
+	unsynced []string   // results that the syncer does not have yet
 }
 
 // JoblogRow has the columns that a result lacks.
@@ -38,6 +42,17 @@ type JoblogRow struct {
 // NewJoblog returns a Joblog that writes to w. The caller sets its Printer.
 func NewJoblog(w io.Writer) *Joblog {
 	return &Joblog{File: w, rows: map[int]JoblogRow{}, received: map[int]int64{}}
+}
+
+// SyncResults delays each row until the output and the files of its task are on the disk. The caller must call Wait at the
+// end. It does nothing unless the joblog is a regular file.
+func (l *Joblog) SyncResults(stdout io.Writer, files *transfer.ResultWriter) {
+	if regularFile(l.File) == nil {
+		return
+	}
+
+	l.syncer = &rowSyncer{file: l.File, stdout: regularFile(stdout), syncPaths: fsutil.SyncWithParents}
+	files.NeedsSync = func(path string) { l.unsynced = append(l.unsynced, path) }
 }
 
 // Expect is called for a task whose files are here, before its result is printed. Other tasks get no row.
@@ -92,8 +107,23 @@ func (row JoblogRow) Line(t *api.TaskStatus, received int64) string {
 	return fmt.Sprintf("%d\t%s\t%.3f\t%10.3f\t0\t%d\t%d\t%d\t%s\n", row.Seq, host, start, took, received, exit, signal, strings.ReplaceAll(row.Command, "\n", "\x00"))
 }
 
-// Flush writes the rows so far. It is for Job.Flushed.
+// Flush writes the rows so far, or queues them after SyncResults. It is for Job.Flushed.
 func (l *Joblog) Flush() error {
-	_, err := l.lines.WriteTo(l.File)
+	if l.syncer == nil || l.lines.Len() == 0 {
+		_, err := l.lines.WriteTo(l.File)
+		return cmdutil.WriteError("-joblog: ", err)
+	}
+
+	err := l.syncer.add(rowGroup{rows: l.lines.Bytes(), paths: l.unsynced})
+	l.lines.Reset()
+	l.unsynced = nil
 	return cmdutil.WriteError("-joblog: ", err)
+}
+
+// Wait returns when the file has all flushed rows.
+func (l *Joblog) Wait() error {
+	if l.syncer == nil {
+		return nil
+	}
+	return cmdutil.WriteError("-joblog: ", l.syncer.wait())
 }

@@ -109,6 +109,7 @@ func (a *attachment) follow(ctx context.Context) (_ int, err error) {
 		defer file.Close()
 
 		a.log.File = file
+		a.log.SyncResults(a.env.Stdout, &a.Fetcher.To)
 		a.log.WriteString(follow.JoblogHead)
 	}
 
@@ -117,9 +118,10 @@ func (a *attachment) follow(ctx context.Context) (_ int, err error) {
 	endQuestions := cmdutil.Background(ctx, a.explainFullDisk)
 	err = a.Run(ctx)
 	endQuestions()
+	logErr := a.log.Wait()
 	endProgress()
 
-	if err != nil {
+	if err := cmp.Or(err, logErr); err != nil {
 		return 0, err
 	}
 	return a.conclude(ctx)

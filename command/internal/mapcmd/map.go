@@ -105,6 +105,7 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 		return 0, err
 	}
 	defer m.log.file.Close() // run flushes it
+	m.log.out.SyncResults(m.Env.Stdout, &m.files)
 	m.setPrinter()
 
 	if !m.Stop.Submitting(m.Client) {

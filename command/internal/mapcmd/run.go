@@ -156,8 +156,9 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	})
 
 	err := job.Run(ctx)
+	logErr := m.log.out.Wait()
 	endBar()
-	if err != nil {
+	if err := cmp.Or(err, logErr); err != nil {
 		return 0, err
 	}
 	if m.batch.HasRejoined() {

@@ -1,0 +1,83 @@
+package fsutil
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"sync"
+	"syscall"
+)
+
+// SyncAll makes files and directories durable. Concurrent syncs share the work of the disk. It skips paths that are gone,
+// that this user may not open, or whose file system has no syncs.
+func SyncAll(paths []string) error {
+	const atOnce = 32
+
+	errs := make([]error, len(paths))
+	turns := make(chan struct{}, atOnce)
+
+	var syncs sync.WaitGroup
+	for i, path := range paths {
+		turns <- struct{}{}
+		syncs.Go(func() {
+			defer func() { <-turns }()
+			errs[i] = syncPath(path)
+		})
+	}
+
+	syncs.Wait()
+	return cmp.Or(slices.DeleteFunc(errs, cannotSync)...)
+}
+
+// SyncWithParents is SyncAll for paths and all directories that they name.
+func SyncWithParents(paths []string) error {
+	all := map[string]bool{}
+	for _, path := range paths {
+		for ; !all[path]; path = filepath.Dir(path) {
+			all[path] = true
+		}
+	}
+	return SyncAll(slices.Collect(maps.Keys(all)))
+}
+
+// SyncOpen is SyncAll for an open file.
+func SyncOpen(f *os.File) error {
+	if err := f.Sync(); !cannotSync(err) {
+		return err
+	}
+	return nil
+}
+
+func cannotSync(err error) bool {
+	reasons := []error{fs.ErrNotExist, fs.ErrPermission, errors.ErrUnsupported, syscall.EINVAL, syscall.ENOTDIR, syscall.ELOOP}
+	return slices.ContainsFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
+}
+
+func syncPath(path string) error {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return err
+	case info.IsDir():
+		return SyncDir(path)
+	case !info.Mode().IsRegular():
+		return nil
+	}
+
+	flags := os.O_RDONLY
+	if runtime.GOOS == "windows" { // it syncs only files that are open for writing
+		flags = os.O_RDWR
+	}
+
+	f, err := os.OpenFile(path, flags, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return f.Sync()
+}
