@@ -67,6 +67,8 @@ type Agent struct {
 	term         *keeper.Term // not nil in the member pool, see runPool
 	host         *Agent       // that runs the member pool
 
+	changedRetention atomic.Pointer[keeper.Retention] // nil before SetRetain
+
 	access      reach.Access      // who may connect to this node
 	rotation    rotation.Rotation // of the secret
 	removals    *removal.Remover  // of hosts

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/internal/host"
+	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
@@ -182,6 +183,11 @@ type Config struct {
 
 const defaultLease = 3 * time.Second
 
+const (
+	defaultRetain      = 24 * time.Hour
+	defaultRetainTasks = 100_000
+)
+
 // DefaultConfig returns the configuration of `scagent agent` without flags.
 func DefaultConfig() Config {
 	return Config{
@@ -194,8 +200,8 @@ func DefaultConfig() Config {
 		CacheBytes:  -1,
 		Lease:       defaultLease,
 		Grace:       5 * time.Second,
-		Retain:      24 * time.Hour,
-		RetainTasks: 100_000,
+		Retain:      defaultRetain,
+		RetainTasks: defaultRetainTasks,
 		HookTimeout: hook.DefaultTimeout,
 		Network:     port.Machine,
 		Logger:      log.New(io.Discard, "", 0),
@@ -404,6 +410,7 @@ func (a *Agent) SetRetain(age time.Duration, tasks int, bytes int64) error {
 		return fmt.Errorf("agent: Retain is %v, RetainTasks %d and RetainBytes %d; want the first two above 0", age, tasks, bytes)
 	}
 
+	a.changedRetention.Store(&keeper.Retention{Age: age, Tasks: tasks, Bytes: bytes})
 	if a.journal != nil && a.cfg.has(membership.RoleMaster) { // only masters keep tasks on disk
 		a.master.SetRetain(age, tasks, retainBytes(bytes, a.master, a.home))
 	}

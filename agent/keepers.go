@@ -53,7 +53,28 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 		Lead:         a.runPool,
 		Release:      release.Current,
 		ReleaseOf:    a.releaseOf,
+		OwnRetention: a.chosenRetention,
 	})
+}
+
+// retention returns the limits of the configuration, or of the last SetRetain.
+func (a *Agent) retention() keeper.Retention {
+	if r := a.changedRetention.Load(); r != nil {
+		return *r
+	}
+	return keeper.Retention{Age: a.cfg.Retain, Tasks: a.cfg.RetainTasks, Bytes: a.cfg.RetainBytes}
+}
+
+// chosenRetention is retention with 0 for each default.
+func (a *Agent) chosenRetention() keeper.Retention {
+	r := a.retention()
+	if r.Age == defaultRetain {
+		r.Age = 0
+	}
+	if r.Tasks == defaultRetainTasks {
+		r.Tasks = 0
+	}
+	return r
 }
 
 // isAlive reports whether a node is a member that is not suspected to have failed.
@@ -136,7 +157,8 @@ func (a *Agent) Keep(ctx context.Context, r api.KeepRequest) error {
 }
 
 func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
-	s := keeper.Settings{Retain: a.cfg.Retain, RetainTasks: a.cfg.RetainTasks, RetainBytes: a.cfg.RetainBytes}
+	own := a.retention()
+	s := keeper.Settings{Retain: own.Age, RetainTasks: own.Tasks, RetainBytes: own.Bytes}
 	switch {
 	case !a.access.Secured():
 		return errors.New("keepers need a secured pool, because every host of this one could change their jobs; secure it with: scagent invite")

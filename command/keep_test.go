@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
@@ -19,6 +20,9 @@ func TestCancelAllFailsWhileJobsOfKeepersAreNotListed(t *testing.T) {
 func TestKeepListsWaitsAndAsks(t *testing.T) {
 	t.Parallel()
 	copying := api.Keepers{Majority: true, Running: true, Keepers: []api.Keeper{{Name: "nas", State: "joining", Lacks: "3 files"}}}
+	day, hour := cmdtest.OneKeeper, cmdtest.OneKeeper
+	day.Retention = schema.KeeperRetention{Seconds: 86400, Tasks: 9, Bytes: 1 << 30}
+	hour.Retention = schema.KeeperRetention{Seconds: 3600, Tasks: 9, Bytes: 1 << 30}
 	recovered := []api.Keepers{cmdtest.NoMajority, cmdtest.OneKeeper}
 	for _, c := range []struct {
 		name, line, typed string
@@ -31,6 +35,8 @@ func TestKeepListsWaitsAndAsks(t *testing.T) {
 		{"json", "-json", "", []api.Keepers{cmdtest.OneKeeper}, 0, 0, `"majority":true`, ""},
 		{"waits for the copy", "nas", "", []api.Keepers{{}, copying, cmdtest.OneKeeper}, 0, 1, "nas   leader  -      nothing\n", "there is one copy"},
 		{"limit of the wait", "-wait 1ms nas", "", []api.Keepers{copying}, 1, 1, "3 files", "not complete after 1ms"},
+		{"retention", "", "", []api.Keepers{day}, 0, 0, "", "for 24h, up to 9 tasks and 1.0 GiB\n"},
+		{"changed retention", "-q nas", "", []api.Keepers{day, hour}, 0, 1, "", "1h, up to 9 tasks and 1.0 GiB; it was 24h"},
 		{"none", "-none", "", []api.Keepers{cmdtest.OneKeeper, {}}, 0, 1, "", "has no keepers"},
 		{"none and names", "-none nas", "", []api.Keepers{cmdtest.OneKeeper}, 2, 0, "", "exclude each other"},
 		{"recover without a terminal", "-recover", "", recovered, 1, 0, "", "add: -yes"},

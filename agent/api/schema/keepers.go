@@ -17,6 +17,15 @@ type Keepers struct {
 	StartFailed bool `json:"start_failed,omitempty"` // the member pool does not start on the leader; Problem says why
 
 	SetAside []CopyAside `json:"set_aside,omitempty"` // of this host, of the keepers, and of former keepers that the leader knows
+
+	Retention KeeperRetention `json:"retention,omitzero"` // zero without keepers, and before release 7
+}
+
+// KeeperRetention has the limits of the keepers for ended jobs.
+type KeeperRetention struct {
+	Seconds float64 `json:"seconds"`
+	Tasks   int     `json:"tasks"`
+	Bytes   int64   `json:"bytes"`
 }
 
 // CopyAside is a copy of the jobs that a keeper no longer uses, and that may be the only one of some job.

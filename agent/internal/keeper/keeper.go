@@ -64,6 +64,9 @@ type Config struct {
 	// Lead runs the member pool until ctx ends. It is called again if it returns while this host still leads.
 	Lead func(ctx context.Context, t *Term) error
 
+	// OwnRetention returns the limits that the user has set on this host; the others are 0. It may be nil.
+	OwnRetention func() Retention
+
 	// FreeBytes returns the free space on the disk of a directory.
 	FreeBytes func(dir string) int64
 	// Caches are those of the agent on the same disk. Their unused entries count as free space. It may be nil.

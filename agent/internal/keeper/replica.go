@@ -192,6 +192,7 @@ func (r *replica) run() {
 	defer r.stepDown()
 	r.endIfUnwanted()
 
+	var retention retentionPair
 	for r.ctx.Err() == nil {
 		if err := r.advance(); err != nil {
 			r.halt(err)
@@ -204,6 +205,7 @@ func (r *replica) run() {
 			tick.Reset(r.currentTick())
 			r.node.Tick()
 			r.trimTail()
+			r.warnOfOwnRetention(&retention)
 		case <-r.busy:
 		case f := <-r.work:
 			f()

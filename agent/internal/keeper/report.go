@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -51,6 +52,8 @@ type status struct {
 	Failure      string // why its replica has stopped
 	position
 
+	Retention schema.KeeperRetention // of the Settings, whose RetainBytes the field above hides in JSON
+
 	MaxRecordBytes int64  // see journal.MaxRetainedBytes
 	NoRoom         string // why a missing file does not fit
 
@@ -79,6 +82,7 @@ func (k *Keeper) status() status {
 	s.ID = r.ID
 	s.Epoch = r.Epoch
 	s.position = r.current().position // before the files, which it may have listed
+	s.Retention = s.reportedRetention()
 	s.Last, _ = r.LastIndex()
 	s.Follows = s.member(r.leader.Load()).Node
 	s.MissingFiles = len(r.files.lacking())
@@ -253,6 +257,10 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 
 	report := api.Keepers{Majority: v.Leads || ledOutOfReach, Running: v.Runs, Keepers: []api.Keeper{}}
 	report.StartFailed = v.Problem != ""
+	if len(v.Wanted) > 0 {
+		report.Retention = v.Retention
+	}
+
 	var away, here []string
 	problems := []string{v.Problem}
 	for _, h := range hosts {

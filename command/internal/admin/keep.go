@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -49,6 +51,7 @@ func keepFlags(o *keepOptions, f *cmdflag.Set) {
 // runKeep lists or changes the keepers.
 func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOptions, _ []string) (int, error) {
 	k, err := cl.Keepers(ctx)
+	before := k.Retention
 	want := len(o.Hosts)
 	if err == nil && o.Recover {
 		want = 1
@@ -69,6 +72,7 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 	if err == nil {
 		err = e.Print(o.JSON, k, formatKeepers(k.Keepers))
 	}
+	noteRetention(e, before, k.Retention)
 	for _, aside := range k.SetAside {
 		e.InformOf(aside.String())
 	}
@@ -90,6 +94,28 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 		noteJobsThatStay(ctx, e, cl)
 	}
 	return cmdutil.ExitOK, nil
+}
+
+// noteRetention shows the limits of the keepers. A change can remove jobs, so it appears even with -q.
+func noteRetention(e *cmdutil.Env, before, after schema.KeeperRetention) {
+	was, is := formatRetention(before), formatRetention(after)
+	switch {
+	case is == "":
+	case was == "" || was == is:
+		e.Inform("the keepers retain ended jobs for %s", is)
+	default:
+		e.Note("the retention of the keepers has changed to that of this agent: %s; it was %s", is, was)
+	}
+}
+
+// formatRetention returns "" for unknown limits.
+func formatRetention(r schema.KeeperRetention) string {
+	if r == (schema.KeeperRetention{}) {
+		return ""
+	}
+
+	age := time.Duration(r.Seconds * float64(time.Second))
+	return fmt.Sprintf("%s, up to %d %s and %s", render.Duration(age), r.Tasks, tasks.Plural(r.Tasks, "task", "tasks"), formatBytes(r.Bytes))
 }
 
 // complete reports whether there are n keepers that accept jobs and lack nothing.

@@ -1,0 +1,46 @@
+package keeper
+
+import (
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// Retention has limits for ended jobs.
+type Retention struct {
+	Age   time.Duration
+	Tasks int
+	Bytes int64
+}
+
+func (s *Settings) reportedRetention() schema.KeeperRetention {
+	return schema.KeeperRetention{Seconds: s.Retain.Seconds(), Tasks: s.RetainTasks, Bytes: s.RetainBytes}
+}
+
+// retentionPair has the limits of this host, and those of the keepers.
+type retentionPair struct{ own, keepers Retention }
+
+// warnOfOwnRetention logs the limits of this host that the keepers do not use, once after each change of either.
+func (r *replica) warnOfOwnRetention(last *retentionPair) {
+	s := r.current().Settings
+	if r.cfg.OwnRetention == nil || len(s.Wanted) == 0 {
+		return
+	}
+
+	now := retentionPair{r.cfg.OwnRetention(), Retention{s.Retain, s.RetainTasks, s.RetainBytes}}
+	if now == *last {
+		return
+	}
+	*last = now
+
+	warnIfUnused(r, "-retain", now.own.Age, now.keepers.Age)
+	warnIfUnused(r, "-retain-tasks", now.own.Tasks, now.keepers.Tasks)
+	warnIfUnused(r, "-retain-bytes", now.own.Bytes, now.keepers.Bytes)
+}
+
+func warnIfUnused[T int | ~int64](r *replica, flag string, own, keepers T) {
+	if own != 0 && own != keepers {
+		r.log().Warn("keeper: a setting of this host has no effect on the jobs of the keepers; to apply it, name them again here with scagent keep",
+			"setting", flag, "own", own, "keepers", keepers)
+	}
+}
