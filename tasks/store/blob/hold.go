@@ -18,6 +18,9 @@ const Grace = 10 * time.Minute
 func (s *Store) holdLocked(hash string, e *entry, n int) {
 	e.holds += n
 	e.lastUse = time.Now()
+	for _, snap := range s.snapshots {
+		snap.addLocked(hash, e)
+	}
 
 	switch {
 	case e.holds > 0:
@@ -185,6 +188,10 @@ func (s *Store) Settle() {
 
 func (s *Store) remove(paths ...string) {
 	for _, p := range paths {
+		if isDeferred := s.deferRemoval(p); isDeferred {
+			continue
+		}
+
 		s.unlink(p) // if this fails, the next Open loads the file
 		if name, ok := strings.CutPrefix(filepath.Base(p), staged); ok {
 			os.Remove(s.marksFile(name)) // few blobs have one

@@ -82,6 +82,8 @@ type Store struct {
 	removing []string             // paths from removeLaterLocked that may still exist
 	removed  *sync.Cond           // on mu; signals that removing is empty, or that trimming has ended
 
+	snapshots []*Snapshot // the open ones
+
 	unusedBytes int64 // total size of the blobs in unused
 	trimDue     bool  // a blob has become unused since the last check of the budget
 	trimming    bool  // the goroutine of trim exists

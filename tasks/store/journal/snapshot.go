@@ -1,0 +1,72 @@
+package journal
+
+import (
+	"bytes"
+	"path/filepath"
+	"sync"
+
+	"go.etcd.io/bbolt"
+)
+
+// Snapshot writes a journal with the records of one moment to a new directory. That moment follows all earlier calls of
+// Write and Try. Snapshot calls atMoment before any later record is stored, so that function must be brief.
+//
+// Value files become hard links if possible. A write that enlarges the database or removes a value file waits for the copy.
+func (j *Journal) Snapshot(dir string, atMoment func() error) error {
+	if err := MakeDirs(filepath.Join(dir, valuesDir)); err != nil {
+		return err
+	}
+
+	resume, err := j.pauseWriter()
+	defer resume()
+	if err != nil {
+		return err
+	}
+
+	defer j.touched(maxMapped)
+	return j.read(func(records *bbolt.Bucket) error {
+		if err := atMoment(); err != nil {
+			return err
+		}
+
+		resume()
+		return j.copyRecords(records, dir)
+	})
+}
+
+// pauseWriter blocks the writer goroutine between two transactions. The caller must call resume, even after an error.
+func (j *Journal) pauseWriter() (resume func(), err error) {
+	paused := make(chan error)
+	resumed := make(chan struct{})
+	j.Try(func(err error) {
+		paused <- err
+		<-resumed
+	})
+	return sync.OnceFunc(func() { close(resumed) }), <-paused
+}
+
+// copyRecords builds a new database, because the free pages of this one contain deleted records.
+func (j *Journal) copyRecords(records *bbolt.Bucket, dir string) error {
+	copied := tally{files: map[sum]int{}}
+	_, err := build(dir, j.cfg.Node, func(b *builder) error {
+		return records.ForEach(func(k, stored []byte) error {
+			r, err := parseRecord(k, stored)
+			if err != nil {
+				return err
+			}
+
+			copied.add(&r, 1)
+			return b.put(key(k), bytes.Clone(stored))
+		})
+	})
+	if err != nil {
+		return err
+	}
+
+	for h := range copied.files {
+		if err := link(valuePath(j.dir, h), valuePath(dir, h)); err != nil {
+			return err
+		}
+	}
+	return finish(dir, j.cfg.Node, copied.files)
+}
