@@ -6,12 +6,14 @@ import (
 	"iter"
 	"math"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/state"
@@ -64,6 +66,8 @@ func (a *Agent) openJournal(context.Context) (err error) {
 	if a.cfg.Temporary {
 		return nil
 	}
+
+	os.RemoveAll(a.home.Path(backup.TempDir)) // left by a crash; after an error, the next start tries again
 
 	// Each node id has its own journal, because Config.PKI can give the agent another id.
 	cfg := journal.DefaultConfig()

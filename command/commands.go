@@ -76,7 +76,7 @@ func commandGroups() []commandGroup {
 			{name: "data", synopsis: "print, set or replace this node's data", action: admin.DataCommand},
 			{name: "cache", synopsis: "list or clear the caches of hosts", action: admin.CacheCommand},
 			{name: "event", synopsis: "send an event on the bus, or ask for replies", action: admin.EventCommand},
-			{name: "journal", synopsis: "check or repair an agent's tasks on disk", action: admin.JournalCommand},
+			{name: "journal", synopsis: "back up, check or repair an agent's tasks on disk", action: admin.JournalCommand},
 			{name: "leave", synopsis: "make the agent leave the pool and exit", action: admin.LeaveCommand},
 			{name: "force-leave", synopsis: "remove a member that has failed permanently", action: admin.ForceLeaveCommand},
 			{name: "remove", synopsis: "exclude hosts permanently from a pool with a secret", action: admin.RemoveCommand},

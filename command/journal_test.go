@@ -58,6 +58,17 @@ func TestJournalCheckAndSalvage(t *testing.T) {
 	}
 	run(0, "the files as they were are in", "salvage", dir)
 	run(0, "9 records of node n", "check", dir)
+
+	if err := os.Truncate(files[0], 100); err != nil {
+		t.Fatal(err)
+	}
+	run(1, "no record could be saved", "salvage", dir)
+}
+
+func TestBackupNamesOlderAgent(t *testing.T) {
+	t.Parallel()
+	args := []string{"journal", "backup", "-addr", cmdtest.KeptAgent(t, nil, nil), t.TempDir()}
+	cmdtest.NewConsole("").Want(t, args, 1, "", "scagent: journal backup needs a newer scagent on the agent of this host; upgrade and restart the agent\n")
 }
 
 func TestSalvageRefusesCopyOfKeeperWhoseAgentRuns(t *testing.T) {

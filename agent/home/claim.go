@@ -114,6 +114,10 @@ func (h *Home) takeNumbered(o *Options) error {
 // take reserves a state directory and the first free number from n to last, and removes what a dead
 // agent left under the number. If it fails, it has reserved nothing.
 func (h *Home) take(o *Options, stateDir string, n, last int) (err error) {
+	if err := checkComplete(stateDir); err != nil {
+		return err
+	}
+
 	h.StateDir = stateDir
 	defer func() {
 		if err != nil {
@@ -142,6 +146,16 @@ func (h *Home) take(o *Options, stateDir string, n, last int) (err error) {
 		return err
 	}
 	return checkSocketPath(h.Socket)
+}
+
+// IncompleteBackup is a file that marks a state directory until its backup has finished.
+const IncompleteBackup = "backup-incomplete"
+
+func checkComplete(stateDir string) error {
+	if _, err := os.Lstat(filepath.Join(stateDir, IncompleteBackup)); err == nil {
+		return fmt.Errorf("%s is a backup that has not finished; use another one", stateDir)
+	}
+	return nil
 }
 
 // takeNumber locks the first free number from n to last.
@@ -198,6 +212,10 @@ func (e *Env) stateMode() fs.FileMode {
 
 // Unlisted returns a home without number and socket, whose state directory stays.
 func Unlisted(stateDir string) (*Home, error) {
+	if err := checkComplete(stateDir); err != nil {
+		return nil, err
+	}
+
 	h := &Home{StateDir: stateDir, env: OSEnv()}
 	if err := h.lockState(); err != nil {
 		return nil, fmt.Errorf("the state directory %s cannot be used: %w; give each agent its own, writable one", stateDir, Cause(err))

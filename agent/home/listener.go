@@ -40,9 +40,10 @@ func (l *Listener) Accept() (net.Conn, error) {
 		p, err := peerOf(c, l.gid >= 0)
 		switch {
 		case errors.Is(err, errNoPeers):
-			return c, nil
+			return &conn{UnixConn: c, user: func() string { return "" }, ownsAgent: l.gid < 0}, nil
 		case err == nil && l.admits(p):
-			return &conn{UnixConn: c, user: sync.OnceValue(func() string { return userName(p.uid) })}, nil
+			user := sync.OnceValue(func() string { return userName(p.uid) })
+			return &conn{UnixConn: c, user: user, ownsAgent: l.isOwner(p)}, nil
 		}
 
 		l.refused.Add(1)
@@ -77,14 +78,20 @@ func (l *Listener) replace(by *net.UnixListener) {
 
 func (l *Listener) admits(p peer) bool {
 	inGroup := l.gid >= 0 && slices.Contains(p.gids, uint32(l.gid))
-	return p.uid == 0 || p.uid == l.uid || inGroup
+	return l.isOwner(p) || inGroup
 }
 
-// conn is a connection of a known user.
+func (l *Listener) isOwner(p peer) bool { return p.uid == 0 || p.uid == l.uid }
+
+// conn is a connection of an admitted user.
 type conn struct {
 	*net.UnixConn
-	user func() string
+	user      func() string // returns "" after errNoPeers
+	ownsAgent bool
 }
+
+// OwnsAgent reports whether the user is that of the agent, or root.
+func (c *conn) OwnsAgent() bool { return c.ownsAgent }
 
 // User returns the name of the user that opened the connection.
 func (c *conn) User() string { return c.user() }

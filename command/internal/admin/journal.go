@@ -18,23 +18,33 @@ var JournalCommand = cmdutil.WithOptions(journalFlags, runJournal)
 
 var journalVerbs = map[string]func(string) (journal.Report, error){"check": journal.Check, "salvage": journal.Salvage}
 
-func journalFlags(_ *cmdutil.NoOptions, f *cmdflag.Set) { f.Finish = checkJournalOperands }
+func journalFlags(o *cmdutil.Common, f *cmdflag.Set) {
+	o.DefineAddr(f)
+	f.Finish = checkJournalOperands
+}
 
 func checkJournalOperands(operands []string) error {
 	switch {
-	case len(operands) != 2:
-		return errors.New("want check or salvage, and the state directory of an agent")
+	case len(operands) != 2 || operands[1] == "":
+		return errors.New("want check or salvage, and the state directory of an agent; or backup, and a new directory")
+	case operands[0] == "backup":
 	case journalVerbs[operands[0]] == nil:
-		return fmt.Errorf("%q is unknown; want check or salvage", tasks.Shorten(operands[0], 40))
+		return fmt.Errorf("%q is unknown; want backup, check or salvage", tasks.Shorten(operands[0], 40))
 	}
 	return nil
 }
 
-// runJournal checks or repairs the journal of an agent that does not run. It only reads and writes
-// files.
-func runJournal(e *cmdutil.Env, _ *cmdutil.NoOptions, operands []string) (int, error) {
-	verb, stateDir := operands[0], operands[1]
+func runJournal(e *cmdutil.Env, o *cmdutil.Common, operands []string) (int, error) {
+	verb, dir := operands[0], operands[1]
+	if verb == "backup" {
+		return cmdutil.ExitOK, runBackup(e, o, filepath.Clean(dir))
+	}
+	return checkOrSalvage(e, verb, dir)
+}
 
+// checkOrSalvage checks or repairs the journal of an agent that does not run. It only reads and writes
+// files.
+func checkOrSalvage(e *cmdutil.Env, verb, stateDir string) (int, error) {
 	if owner := ownerOfKeeperDir(stateDir); owner != "" && verb == "salvage" {
 		h, err := home.Claim(home.Options{StateDir: owner})
 		if err != nil {
@@ -59,6 +69,11 @@ func runJournal(e *cmdutil.Env, _ *cmdutil.NoOptions, operands []string) (int, e
 	for _, dir := range dirs {
 		report, err := journalVerbs[verb](dir)
 		printReport(e, &report)
+
+		hasLostAll := report.Kept != "" && report.Records == 0
+		if err == nil && hasLostAll {
+			err = errors.New("no record could be saved, so the journal is empty now; restore a backup, or start the agent without its jobs")
+		}
 		if err != nil {
 			status = e.Fail(err)
 		}

@@ -1,0 +1,161 @@
+package backup
+
+import (
+	"archive/tar"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// TempDir is the directory in the state directory with the journals of running backups.
+const TempDir = "backup-tmp"
+
+// keyFile is the last file of an archive, so its absence shows that the archive was cut.
+const keyFile = "node.key"
+
+// settingsFiles are the optional files with the identity and the settings. With "host", an agent that starts from the
+// copy looks for the original before it runs the queue.
+var settingsFiles = []string{
+	"boot", "owner.json", "host", "names.json", "settings.json", "peers.json",
+	"secret", "removals.json", "keepers.json", "keepers-ended.json", "api-token",
+}
+
+// Source is the state of a running agent.
+type Source struct {
+	StateDir string
+	Node     string
+	Journal  *journal.Journal
+	Blobs    *blob.Store
+}
+
+// WriteTar writes the state of one moment as a tar archive. A slow writer delays no job.
+func (s Source) WriteTar(w io.Writer) error {
+	parent := filepath.Join(s.StateDir, TempDir)
+	if err := os.MkdirAll(parent, 0o700); err != nil {
+		return err
+	}
+	temp, err := os.MkdirTemp(parent, "")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(temp)
+
+	// The snapshot of the blobs begins first, so that it has each blob that a copied record names.
+	blobs := s.Blobs.Snapshot()
+	defer blobs.Close()
+
+	a := &archive{tar: tar.NewWriter(w), stateDir: s.StateDir}
+	defer a.closeSpools()
+
+	if err := s.Journal.Snapshot(filepath.Join(temp, "journal", s.Node), a.openSpools); err != nil {
+		return err
+	}
+	return a.write(temp, blobs.Seal())
+}
+
+// archive is a backup that is being sent.
+type archive struct {
+	tar      *tar.Writer
+	stateDir string
+	spools   []*os.File // open, so that they outlast the acks of their results
+}
+
+func (a *archive) openSpools() error {
+	dir := filepath.Join(a.stateDir, "spools")
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return unlessMissing(err)
+	}
+
+	for _, e := range entries {
+		f, err := os.Open(filepath.Join(dir, e.Name()))
+		if err == nil {
+			a.spools = append(a.spools, f)
+		} else if unlessMissing(err) != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *archive) closeSpools() {
+	for _, f := range a.spools {
+		f.Close()
+	}
+}
+
+// write sends all files. temp has the copy of the journal.
+func (a *archive) write(temp string, blobs []string) error {
+	for _, name := range settingsFiles {
+		if err := a.add(a.stateDir, name); unlessMissing(err) != nil {
+			return err
+		}
+	}
+
+	if err := a.addTree(temp); err != nil {
+		return err
+	}
+
+	for _, f := range a.spools {
+		if err := a.addOpen(f, path.Join("spools", filepath.Base(f.Name()))); err != nil {
+			return err
+		}
+	}
+
+	for _, file := range blobs {
+		if err := a.add(a.stateDir, path.Join("blobs", filepath.Base(file))); unlessMissing(err) != nil {
+			return err
+		}
+	}
+
+	if err := a.add(a.stateDir, keyFile); err != nil {
+		return err
+	}
+	return a.tar.Close()
+}
+
+func (a *archive) addTree(dir string) error {
+	return fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		return a.add(dir, name)
+	})
+}
+
+func (a *archive) add(dir, name string) error {
+	f, err := os.Open(filepath.Join(dir, name))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return a.addOpen(f, name)
+}
+
+func (a *archive) addOpen(f *os.File, name string) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+
+	header := &tar.Header{Name: name, Mode: 0o600, Size: info.Size(), ModTime: info.ModTime(), Format: tar.FormatPAX}
+	if err := a.tar.WriteHeader(header); err != nil {
+		return err
+	}
+
+	_, err = io.CopyN(a.tar, f, info.Size()) // the spool of a running task may grow
+	return err
+}
+
+func unlessMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,119 @@
+package backup
+
+import (
+	"archive/tar"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// CheckDestination returns an error unless dir is missing or empty, and outside the state directory.
+func CheckDestination(dir, stateDir string) error {
+	if isInside(dir, stateDir) {
+		return fmt.Errorf("%s is inside the state directory %s; name a directory outside it", dir, stateDir)
+	}
+
+	entries, err := os.ReadDir(dir)
+	if len(entries) > 0 {
+		return fmt.Errorf("%s is not empty; name a new or empty directory", dir)
+	}
+	return unlessMissing(err)
+}
+
+// isInside reports whether dir, which need not exist, is top or lies below it.
+func isInside(dir, top string) bool {
+	resolved, err := tree.RealPath(dir)
+	if err != nil {
+		parent := filepath.Dir(dir)
+		return parent != dir && isInside(parent, top)
+	}
+
+	top, _ = tree.RealPath(top) // without it, Rel fails
+	below, err := filepath.Rel(top, resolved)
+	return err == nil && filepath.IsLocal(below)
+}
+
+// Unpack writes an archive of WriteTar to a directory that has passed CheckDestination. Until all files are on the disk, the
+// directory has the file home.IncompleteBackup, which stays after an error.
+func Unpack(archive io.Reader, dir string) error {
+	if err := journal.MakeDirs(dir); err != nil {
+		return err
+	}
+	if err := os.Chmod(dir, 0o700); err != nil {
+		return err
+	}
+
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+
+	if err := create(root, home.IncompleteBackup, strings.NewReader("This backup has not finished.\n")); err != nil {
+		return err
+	}
+	if err := fsutil.SyncDir(dir); err != nil {
+		return err
+	}
+
+	if err := unpackFiles(tar.NewReader(archive), root); err != nil {
+		return fmt.Errorf("the backup in %s is incomplete: %w; remove it and try again", dir, err)
+	}
+
+	if err := root.Remove(home.IncompleteBackup); err != nil {
+		return err
+	}
+	return fsutil.SyncDir(dir)
+}
+
+// unpackFiles writes and syncs all files.
+func unpackFiles(archive *tar.Reader, root *os.Root) error {
+	var written []string
+	for {
+		header, err := archive.Next()
+		if err == nil {
+			err = create(root, header.Name, archive)
+		}
+		if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
+			return errors.New("the agent has stopped sending, see its log")
+		}
+		if err != nil {
+			return err
+		}
+
+		// The agent compares the time of its settings with that of its secret.
+		if err := root.Chtimes(header.Name, header.ModTime, header.ModTime); err != nil {
+			return err
+		}
+
+		written = append(written, filepath.Join(root.Name(), header.Name))
+		if header.Name == keyFile {
+			return fsutil.SyncWithParents(written)
+		}
+	}
+}
+
+func create(root *os.Root, name string, contents io.Reader) error {
+	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return err
+	}
+
+	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+
+	if _, err := io.Copy(f, contents); err != nil {
+		f.Close()
+		return err
+	}
+	return f.Close()
+}
