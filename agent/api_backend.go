@@ -54,6 +54,7 @@ func (a *Agent) apiOptions() server.Options {
 		Session:   a.serveClientSession,
 		Remove:    a.remove,
 		Caches:    a.cachesOfHosts,
+		Backup:    a.writeBackup,
 		OwnerName: a.ownerName,
 		FirstHost: func() string { return a.queue.firstHost },
 		Refused:   func() { a.parts.APIRefused.Add(1) },

@@ -62,6 +62,12 @@ func newTour(t *testing.T) *tour {
 	return &tour{validator: newValidator(t), t: t, pool: pool, handler: pool.Agent(1).Page("/"), succeeded: map[*openapi3.Operation]bool{}}
 }
 
+// agentOwner stands for a connection of the agent's own user.
+type agentOwner struct{}
+
+func (agentOwner) User() string    { return "" }
+func (agentOwner) OwnsAgent() bool { return true }
+
 // send sends a request such as "GET /v1/info", and validates the answer. requestErr is the verdict on the request.
 // header has names and values in turn.
 func (r *tour) send(request, body string, header ...string) (answer *httptest.ResponseRecorder, requestErr error) {
@@ -71,7 +77,7 @@ func (r *tour) send(request, body string, header ...string) (answer *httptest.Re
 	defer cancel()
 
 	method, path, _ := strings.Cut(request, " ")
-	req := httptest.NewRequestWithContext(ctx, method, base+path, strings.NewReader(body))
+	req := httptest.NewRequestWithContext(schema.WithUser(ctx, agentOwner{}), method, base+path, strings.NewReader(body))
 	req.RequestURI = path
 	in, err := r.input(req)
 	if err != nil {
@@ -305,6 +311,7 @@ func (r *tour) members() {
 	r.ok("GET /v1/invitations", "")
 	r.ok("DELETE /v1/invitations/"+invitation.ID, "")
 
+	r.ok("GET /v1/backup", "")
 	r.ok("GET /v1/cache?all=1", "")
 	r.ok("DELETE /v1/cache?on=n2,n3", "")
 

@@ -85,6 +85,9 @@ const (
 // CodeWorkerToken is the code of ErrWorkerToken, and of other errors that a worker token causes.
 const CodeWorkerToken = "worker_token"
 
+// CodeOwnerOnly is the code for a request that only the user of the agent or root may send, over the socket.
+const CodeOwnerOnly = "owner_only"
+
 // ErrWorkerToken is the error for nodes that have only a worker token, or a certificate with the same rights.
 var ErrWorkerToken error = &Error{Code: CodeWorkerToken, Status: http.StatusForbidden,
 	Message: "a worker token, or a certificate of the unit " + secret.WorkerUnit + ", does not let this node submit tasks; start the agent with the whole secret, or with another certificate"}

@@ -52,3 +52,9 @@ func UserOf(ctx context.Context) string {
 	}
 	return ""
 }
+
+// IsFromOwner reports whether the request with this context is known to come from the user of the agent, or from root.
+func IsFromOwner(ctx context.Context) bool {
+	c, ok := ctx.Value(userKey{}).(interface{ OwnsAgent() bool })
+	return ok && c.OwnsAgent()
+}

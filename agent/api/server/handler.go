@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -61,6 +62,8 @@ type Options struct {
 	Usage func(context.Context, tasks.ID) ([]schema.TaskUsage, error)
 	// PoolJobs serves /v1/pool/jobs. Default: the route is not found.
 	PoolJobs func(context.Context) (schema.PoolJobs, error)
+	// Backup writes the archive of /v1/backup. Default: the route is not found.
+	Backup func(io.Writer) error
 	// Metrics serves /metrics. Default: no metrics.
 	Metrics http.Handler
 	// Page serves the files of the web page, which need no token. Default: no page.
@@ -143,6 +146,7 @@ func (h *handler) routes() []route {
 		{"POST", "/v1/remove", withBody(h, h.remove), nil},
 		{"GET", "/v1/cache", h.cache, []string{"on", "all"}},
 		{"DELETE", "/v1/cache", h.cache, []string{"on", "all"}},
+		{"GET", "/v1/backup", h.backup, nil},
 		{"GET", "/v1/doctor", h.doctor, nil},
 		{"POST", "/v1/runs/{id}/list", h.withID(h.setList), nil},
 		{"GET", "/v1/openapi.json", h.openAPI, nil},

@@ -1,0 +1,47 @@
+package server
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// backupPatience is how long a client may stop reading its backup. The backup keeps removed files on the agent's disk.
+const backupPatience = 5 * time.Minute
+
+var errOwnerOnly = &schema.Error{
+	Code:    schema.CodeOwnerOnly,
+	Message: "a backup contains the keys of the agent; run this as its user or as root, over its unix socket",
+	Status:  http.StatusForbidden,
+}
+
+// backup answers with the state of the agent as a tar archive.
+func (h *handler) backup(w http.ResponseWriter, r *http.Request) error {
+	if h.o.Backup == nil {
+		return notFound(r)
+	}
+	if !schema.IsFromOwner(r.Context()) {
+		return errOwnerOnly
+	}
+
+	w.Header().Set("Content-Type", "application/octet-stream")
+	body := &backupBody{w: w}
+	err := h.o.Backup(body)
+	if err != nil && body.hasBegun {
+		panic(http.ErrAbortHandler) // the status is sent already
+	}
+	return err
+}
+
+// backupBody gives each write a deadline.
+type backupBody struct {
+	w        http.ResponseWriter
+	hasBegun bool
+}
+
+func (b *backupBody) Write(p []byte) (int, error) {
+	b.hasBegun = true
+	http.NewResponseController(b.w).SetWriteDeadline(time.Now().Add(backupPatience)) // best effort
+	return b.w.Write(p)
+}

@@ -1,0 +1,28 @@
+package agent
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/backup"
+)
+
+// writeBackup serves /v1/backup.
+func (a *Agent) writeBackup(w io.Writer) error {
+	if err := a.running(); err != nil {
+		return err
+	}
+	if a.journal == nil {
+		return schema.BadRequest("this agent is temporary, and has no state to back up")
+	}
+
+	source := backup.Source{StateDir: a.home.StateDir, Node: a.id.ID, Journal: a.journal, Blobs: a.contents.Blobs}
+	if err := source.WriteTar(w); err != nil {
+		a.logger.Warn("agent: backup failed", "err", err) // the client may see only a broken connection
+		return fmt.Errorf("the agent cannot copy its state: %w", err)
+	}
+
+	a.logger.Info("agent: backup sent")
+	return nil
+}
