@@ -97,7 +97,8 @@ def run(program: Any, pool: scagent.Executor | None) -> object:
         backend = "scagent" if pool else "threading"
         stack.enter_context(joblib.parallel_backend(backend))
         stack.enter_context(dask.config.set(scheduler=pool and pool.get))
-        return program(here, pool.map if pool else map)
+        result = program(here, pool.map if pool else map)
+    return result
 
 
 def compare(program: Any, pool: scagent.Executor) -> None:
