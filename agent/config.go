@@ -125,8 +125,9 @@ type Config struct {
 
 	// Retain is how long the agent keeps submitted tasks on disk after their run has ended. Only
 	// time in which an agent with this StateDir runs counts. RetainTasks limits their number, and
-	// RetainBytes their size together with their output files. The oldest are removed first, and
-	// also when the disk is full. Default: 24h, 100,000, and 10 GiB or a tenth of the free space on
+	// RetainBytes their size together with their output files. The results of detached jobs wait
+	// longer for their reader, see docs/reference/retention.md.
+	// Default: 24h, 100,000, and 10 GiB or a tenth of the free space on
 	// the disk of StateDir at the start, whichever is less, but at least what is stored then.
 	Retain      time.Duration
 	RetainTasks int

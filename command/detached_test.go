@@ -305,7 +305,8 @@ func TestFetchBringsFilesThatAreLeft(t *testing.T) {
 	if err := l.DropFiles(l.done(2)[0].ID); err != nil {
 		t.Fatal(err)
 	}
-	l.call(1, "files of 1 task; unless they were fetched before, submit these tasks again\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
+	l.call(1, "no longer has the files of 1 task;", "fetch", l.run)
+	l.call(1, "asked for that)\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
 }
 
 func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {
@@ -318,8 +319,13 @@ func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {
 	if err := l.DropFiles(l.done(2)[0].Run); err != nil {
 		t.Fatal(err)
 	}
-	cmdtest.NewConsole("").Want(t, []string{"fetch", "-addr", l.addr, l.run}, 1, "",
-		"scagent: the agent no longer has the files of 2 tasks; unless they were fetched before, submit these tasks again\n")
+
+	c := cmdtest.NewConsole("")
+	status := cmdtest.Run(&c.Env, []string{"fetch", "-addr", l.addr, l.run})
+	said := c.Err.String()
+	if status != 1 || strings.Count(said, "\n") != 1 || !strings.Contains(said, "no longer has the files of 2 tasks") {
+		t.Errorf("fetch = %d, %q; want 1, and one line about the files", status, said)
+	}
 }
 
 // Each request waits half a second for the worker.

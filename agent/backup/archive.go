@@ -56,7 +56,7 @@ func (s Source) WriteTar(w io.Writer) error {
 	if err := s.Journal.Snapshot(filepath.Join(temp, "journal", s.Node), a.openSpools); err != nil {
 		return err
 	}
-	return a.write(temp, blobs.Seal())
+	return a.write(temp, blobs)
 }
 
 // archive is a backup that is being sent.
@@ -91,7 +91,8 @@ func (a *archive) closeSpools() {
 }
 
 // write sends all files. temp has the copy of the journal.
-func (a *archive) write(temp string, blobs []string) error {
+func (a *archive) write(temp string, blobs *blob.Snapshot) error {
+	blobFiles := blobs.Seal()
 	for _, name := range settingsFiles {
 		if err := a.add(a.stateDir, name); unlessMissing(err) != nil {
 			return err
@@ -108,10 +109,14 @@ func (a *archive) write(temp string, blobs []string) error {
 		}
 	}
 
-	for _, file := range blobs {
+	for _, file := range blobFiles {
 		if err := a.add(a.stateDir, path.Join("blobs", filepath.Base(file))); unlessMissing(err) != nil {
 			return err
 		}
+	}
+
+	if err := blobs.Err(); err != nil {
+		return err
 	}
 
 	if err := a.add(a.stateDir, keyFile); err != nil {

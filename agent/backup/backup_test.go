@@ -122,3 +122,22 @@ func TestBadDestinationIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestFullDiskTakesRemovedFilesFromBackup(t *testing.T) {
+	s := openSource(t, t.TempDir())
+	name, _, err := s.Blobs.StageBytes([]byte("result"))
+	must(t, err)
+
+	r, w := io.Pipe()
+	go func() { w.CloseWithError(s.WriteTar(w)) }()
+	io.CopyN(io.Discard, r, 1)
+
+	s.Blobs.Release(name)
+	s.Blobs.Settle()
+	if freed := s.Blobs.Shrink(1); freed == 0 {
+		t.Error("the removed file frees no space")
+	}
+	if _, err := io.Copy(io.Discard, r); err == nil {
+		t.Error("the backup has succeeded without the file")
+	}
+}

@@ -59,6 +59,10 @@ func (s *Store) Shrink(n int64) (freed int64) {
 			s.expireLocked(key, e)
 		}
 	}
+
+	if freed == 0 && n > 0 {
+		return s.breakSnapshotsLocked()
+	}
 	return freed
 }
 

@@ -1,7 +1,9 @@
 package blob
 
 import (
+	"errors"
 	"maps"
+	"os"
 	"slices"
 
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -16,6 +18,7 @@ type Snapshot struct {
 	paths    map[string]bool
 	removed  []string // paths whose removal waits for Close
 	isSealed bool
+	isBroken bool // see Err
 }
 
 // Snapshot begins a snapshot. The caller must close it.
@@ -34,7 +37,7 @@ func (s *Store) Snapshot() *Snapshot {
 
 func (snap *Snapshot) addLocked(hash string, e *entry) {
 	isOnlyCached := e.cached && e.holds == 0 && e.kind != budget.Temp
-	if snap.isSealed || isOnlyCached || isPart(hash) {
+	if snap.isSealed || snap.isBroken || isOnlyCached || isPart(hash) {
 		return
 	}
 
@@ -54,6 +57,37 @@ func (snap *Snapshot) Seal() []string {
 
 	snap.isSealed = true
 	return slices.Collect(maps.Keys(snap.paths))
+}
+
+// Err returns an error if a full disk has needed the space of files that only the snapshot kept.
+func (snap *Snapshot) Err() error {
+	snap.s.mu.Lock()
+	defer snap.s.mu.Unlock()
+
+	if snap.isBroken {
+		return errors.New("its disk became full meanwhile; free space there, and try again")
+	}
+	return nil
+}
+
+// breakSnapshotsLocked removes the files that only snapshots keep, and returns their bytes. Otherwise a full disk would remove
+// one result after the other, and gain nothing.
+func (s *Store) breakSnapshotsLocked() (freed int64) {
+	for _, snap := range s.snapshots {
+		for _, path := range snap.removed {
+			if info, err := os.Stat(path); err == nil {
+				freed += info.Size()
+			}
+		}
+
+		if len(snap.removed) > 0 {
+			s.removeLaterLocked(snap.removed...)
+			snap.removed = nil
+			snap.paths = nil
+			snap.isBroken = true
+		}
+	}
+	return freed
 }
 
 // Close removes the files that only the snapshot has kept.
