@@ -137,6 +137,7 @@ func (s *slowStarts) storeJobs() {
 		"keep failed": func(j *agent.JobSpec) { j.Options.KeepFailed = time.Hour },
 		"hedge":       func(j *agent.JobSpec) { j.Options.Hedge = true },
 		"reuse":       func(j *agent.JobSpec) { j.Options.Reuse = true },
+		"renew":       func(j *agent.JobSpec) { j.Options.Reuse, j.Options.Renew = true, true },
 		"trusted":     func(j *agent.JobSpec) { j.Target.Trusted = true },
 	})
 	waiting := s.submitEach(s.waiting, s.jobsThatWait())

@@ -240,6 +240,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.Offline = port.WatchOffline(a.cfg.Network, a.port.Addr().Addr())
 	mc.TravelTime = otherJobs{a}.travelTime
 	mc.OwnerRelease = otherJobs{a}.ownerRelease
+	mc.WasRemoved = func(node string) bool { return a.hostRemovals().WasRemoved(node) }
 	mc.Failed = func(node string) bool {
 		m, ok := a.pool.Member(node)
 		return ok && m.Status == membership.Failed

@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -370,14 +371,14 @@ func (q *queue) DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice
 	return q.master.DryRun(ctx, s)
 }
 
-// APIReusable is for the HTTP API, see master.Master.HasReusable.
-func (q *queue) APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error) {
+// APIFindReusable is for the HTTP API, see master.Master.FindReusable.
+func (q *queue) APIFindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) {
 	done, err := q.prepare(ctx, &s)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	defer done()
-	return q.master.HasReusable(ctx, s, promise)
+	return q.master.FindReusable(ctx, s, promise)
 }
 
 // lookUp asks the master about a task or run that was submitted here.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -247,7 +248,10 @@ func newFetchLab(t *testing.T) *fetchLab {
 func (l *fetchLab) call(status int, said string, args ...string) string {
 	l.t.Helper()
 	c := cmdtest.NewConsole("")
-	if got := Run(&c.Env, append([]string{args[0], "-addr", l.addr}, args[1:]...)); got != status || !strings.HasSuffix(c.Err.String(), said) {
+	got := Run(&c.Env, append([]string{args[0], "-addr", l.addr}, args[1:]...))
+
+	removal := regexp.MustCompile(`at \S+ because a user or a program asked for that`)
+	if got != status || !strings.HasSuffix(removal.ReplaceAllString(c.Err.String(), "on request"), said) {
 		l.t.Errorf("%q = %d, %q; want %d, %q", args, got, &c.Err, status, said)
 	}
 	return c.Out.String()
@@ -305,8 +309,7 @@ func TestFetchBringsFilesThatAreLeft(t *testing.T) {
 	if err := l.DropFiles(l.done(2)[0].ID); err != nil {
 		t.Fatal(err)
 	}
-	l.call(1, "no longer has the files of 1 task;", "fetch", l.run)
-	l.call(1, "asked for that)\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
+	l.call(1, "files of 1 task; unless they were fetched before, submit these tasks again (removed on request)\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
 }
 
 func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {

@@ -44,7 +44,7 @@ func TestSecondSubmitWithKeySaysThatFilesWereFetched(t *testing.T) {
 	if err := l.DropFiles(l.done(1)[0].ID); err != nil {
 		t.Fatal(err)
 	}
-	l.call(cmdutil.ExitOwn, "were fetched before, and the agent has removed them; to make them again, give another -key (removed at", "submit", "-key", "k", "-out", "f", "f")
+	l.call(cmdutil.ExitOwn, "were fetched before, and the agent has removed them; to make them again, give another -key (removed on request)\n", "submit", "-key", "k", "-out", "f", "f")
 }
 
 func TestSecondSubmitWithKeySaysThatNoFilesWereMade(t *testing.T) {

@@ -28,7 +28,7 @@ func TestForgetRefusesJobsThatAreStillWanted(t *testing.T) {
 
 		later := p.run(0, "submit -q -at +1h -after %s -in %[1]s:model test", id)
 		p.wantSaid(1, "forget -force "+later, "has not ended")
-		p.wantSaid(1, "forget -force "+id, "is needed by")
+		p.wantSaid(1, "forget -force "+id, "is needed by "+later[len(later)-8:])
 
 		p.run(0, "cancel %s", later)
 		p.run(0, "fetch %s", id)
@@ -55,7 +55,7 @@ func TestKeyOutlastsForgetAndRestart(t *testing.T) {
 		p.run(0, "forget -force %s", id)
 
 		for range 2 {
-			p.wantSaid(0, "submit -detach -key once train", id)
+			p.wantSaid(0, "submit -detach -key once train", "was removed since")
 			p.restartSubmitter()
 			time.Sleep(time.Minute)
 		}
@@ -108,4 +108,19 @@ func TestUnfetchedFilesAboveLimitRemoveOnlyDeliveredOnes(t *testing.T) {
 		p.wantSaid(1, "fetch -out-dir again "+fetched, "because the agent had more results than -retain-bytes")
 		p.run(0, "fetch -out-dir first first")
 	}, smallLimit)
+}
+
+func TestScheduleIsForgottenWithItsRuns(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		id := p.run(0, "submit -q -every 1m -out model train")
+		r := <-p.started
+		r.write("model", strings.Repeat("x", 200_000))
+		r.exit <- 0
+		p.wantCopiesOn(submitter, 1)
+
+		p.run(0, "cancel %s", id)
+		p.wantSaid(1, "forget "+id, "unread files")
+		p.run(0, "forget -force %s", id)
+		p.wantCopiesOn(submitter, 0)
+	})
 }

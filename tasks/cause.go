@@ -56,6 +56,11 @@ type Cause struct {
 	// NotReusable says why Options.Reuse does not keep this success. Text does not mention it.
 	NotReusable string `json:"not_reusable,omitempty"`
 
+	// NotReused says why a task with Options.Reuse has run, as a word such as "input" or "new". It is empty if that is not known.
+	NotReused string `json:"not_reused,omitempty"`
+	// FilesAtSubmitter says that the agent lacks the files of this reused result. Its submitter had them already.
+	FilesAtSubmitter bool `json:"files_at_submitter,omitempty"`
+
 	// NoProjectPath says why the task has not seen its Project at the submitter's path. Text does not mention it.
 	NoProjectPath string `json:"no_project_path,omitempty"`
 

@@ -156,6 +156,8 @@ type Options struct {
 	// Reuse gives a task the result of an equal one that has succeeded with this option, as long as the agent has room for it.
 	// Tasks are equal if they get the same command, variables and contents; see docs/reference/reuse.md.
 	Reuse bool `codec:",omitempty"`
+	// Renew, which needs Reuse, removes that earlier result. So the task runs, and its success is kept instead.
+	Renew bool `codec:",omitempty"`
 	// Ordered asks clients to show the outputs of a batch in the order of its tasks. It does not affect the tasks.
 	Ordered bool `codec:",omitempty"`
 	// Rejoinable lets a durable batch that is not detached continue after a restart of the agent, if its client returns.
@@ -227,6 +229,8 @@ func (o Options) Validate() error {
 		return fmt.Errorf("%w: command is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Command, MaxLineBytes)
 	case !isOwner(o.Owner):
 		return fmt.Errorf("%w: owner is %.80q; want USER@HOST, one line of at most %d bytes", ErrBadOptions, o.Owner, MaxLineBytes)
+	case o.Renew && !o.Reuse:
+		return fmt.Errorf("%w: renew needs reuse", ErrBadOptions)
 	case o.Timeout < 0:
 		return fmt.Errorf("%w: timeout is %v; want 0 (none) or more", ErrBadOptions, o.Timeout)
 	case o.Attempts < 1 || o.Attempts > 1000:

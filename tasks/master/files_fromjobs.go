@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -72,7 +73,8 @@ func (st *start) setFilesLocked(taken jobfiles.Set) {
 func (t *task) offeredSpec(w *worker) ([]byte, error) {
 	rec := t.run.startRecordLocked()
 	hasJobFiles := rec != nil && len(rec.Files) > 0
-	if !hasJobFiles && !t.hasHeldInputs() {
+	hasResultFiles := t.reuse() != nil && t.reuse().hasResultFiles
+	if !hasJobFiles && !hasResultFiles && !t.hasHeldInputs() {
 		return t.Spec, nil
 	}
 
@@ -80,6 +82,8 @@ func (t *task) offeredSpec(w *worker) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	reuse.DropResultFiles(&what)
 	if err := opaque.AddHeld(&what); err != nil {
 		return nil, err
 	}

@@ -75,8 +75,17 @@ func (f *outputFetch) run(ctx context.Context) {
 		err = f.loadValue()
 	}
 
+	var listing treeListing
+	if err == nil && f.t.run.Options.Reuse {
+		listing = f.w.m.listTree(ctx, &f.outcome)
+	}
+
 	f.w.m.mu.Lock()
 	defer f.w.m.scheduleAndUnlock()
+
+	if r := f.t.reuse(); r != nil && f.isWantedLocked() {
+		r.listing = listing
+	}
 	f.arrived()
 	f.finishLocked(err)
 }

@@ -97,6 +97,22 @@ func hasFiles(o *tasks.Outcome) bool {
 	return slices.ContainsFunc(o.Outputs, func(f tasks.OutputFile) bool { return f.Blob != "" })
 }
 
+// storedOutputs returns the outputs of a result for which the master has taken holds.
+func storedOutputs(r *tasks.Result) []tasks.OutputFile {
+	if r.Cause == nil || !r.Cause.FilesAtSubmitter {
+		return r.Outputs
+	}
+	return r.Outputs[len(withoutValue(r)):]
+}
+
+// withoutValue returns the outputs of a result that are files for the user.
+func withoutValue(r *tasks.Result) []tasks.OutputFile {
+	if r.ValueContent(r.Kind) != nil {
+		return r.Outputs[:len(r.Outputs)-1]
+	}
+	return r.Outputs
+}
+
 // eachFile calls do with the files whose contents are not inside the result.
 func eachFile(files []tasks.OutputFile, do func(*tasks.Content)) {
 	for i := range files {

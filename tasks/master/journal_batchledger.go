@@ -42,7 +42,7 @@ func (l blockRecords) recordEnd(t *task, r *tasks.Result) {
 func (l blockRecords) keepFiles(t *task) {
 	s := l.b.stored
 	s.known++
-	s.item.AddOutputs(t.ID, t.result.Outputs)
+	s.item.AddOutputs(t.ID, storedOutputs(t.result))
 	s.item.AddInputs(t.ID, t.takeInputsForRetry()...)
 }
 
@@ -114,7 +114,7 @@ func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
 	}
 
 	var kept retention.Item
-	kept.AddOutputs(t.ID, r.Outputs)
+	kept.AddOutputs(t.ID, storedOutputs(r))
 	if t.extra != nil && t.mayRunAgain(r.State) {
 		kept.AddInputs(t.ID, t.extra.contents...)
 	}

@@ -277,7 +277,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 func (rs *restore) restoreResult(t *task, what *tasks.Task) {
 	m, r := rs.m, t.run
 	if !t.filesGone() {
-		eachFile(t.result.Outputs, m.cfg.Contents.Hold)
+		eachFile(storedOutputs(t.result), m.cfg.Contents.Hold)
 	}
 
 	// All tasks of the run have the same inputs.

@@ -55,7 +55,7 @@ func (noLedger) keepFiles(t *task) {
 
 	e := &retention.Item{ID: t.ID, Tasks: []tasks.ID{t.ID}, EndedAt: r.m.cfg.Clock.Now()}
 	e.HasFailed = t.state() != tasks.StateDone
-	e.AddOutputs(t.ID, t.result.Outputs)
+	e.AddOutputs(t.ID, storedOutputs(t.result))
 	r.m.retention.Add(e, r.delivery.hasClient(r))
 }
 
@@ -94,7 +94,7 @@ func (singleRecords) releaseFiles(t *task, fate retention.Fate) {
 		m.retention.ReleaseFiles(t.run.id, t.ID, fate)
 	case !t.filesGone() && hasFiles(&t.result.Outcome): // the retention does not have the run yet
 		var made retention.Item
-		made.AddOutputs(t.ID, t.result.Outputs)
+		made.AddOutputs(t.ID, storedOutputs(t.result))
 		m.retention.Dispose(t.run.id, t.ID, made.Files[t.ID], fate)
 
 		t.allocExtra().filesFetched = true
@@ -157,7 +157,7 @@ func newRetainedItemLocked(r *Run, at time.Duration) *retention.Item {
 		if t.filesGone() {
 			e.HadFiles = true
 		} else {
-			e.AddOutputs(t.ID, t.result.Outputs)
+			e.AddOutputs(t.ID, storedOutputs(t.result))
 		}
 	}
 	return e

@@ -122,6 +122,8 @@ type Config struct {
 	TravelTime func(job tasks.ID) time.Duration
 	// OwnerRelease returns the release of the present member that owns a job, or release.Any. It must not block, and may be nil.
 	OwnerRelease func(job tasks.ID) release.Number
+	// WasRemoved reports whether a node was shut out of the pool. Its results are then not reused. It may be nil.
+	WasRemoved func(node string) bool
 	// Now returns the time of the wall clock, for jobs that start at a time. Default: time.Now.
 	Now func() time.Time
 	// RestoreZone corrects the zone of a stored schedule without tasks.Start.ExactZone, see calendar.RestoreZone.

@@ -29,20 +29,20 @@ func (d deliveredResults) Entries() []budget.Entry {
 }
 
 func (d deliveredResults) Clear() []budget.Entry {
-	listed := rules.Stock{rules.OwnersFiles: math.MaxInt64, rules.Reusable: math.MaxInt64}
+	listed := rules.Stock{rules.OwnersFiles: math.MaxInt64, rules.Reusable: math.MaxInt64, rules.Listed: math.MaxInt64}
 	return deliveredEntries(d.remove(listed, tasks.RemovedOnRequest))
 }
 
 // deliveredEntries names no job, because an id gives access to its job.
 func deliveredEntries(stock rules.Stock) (entries []budget.Entry) {
-	add := func(class rules.Class, label string) {
-		if bytes := stock[class]; bytes > 0 {
+	add := func(bytes int64, label string) {
+		if bytes > 0 {
 			entries = append(entries, budget.Entry{Kind: budget.Result, Label: label, Bytes: bytes, LastUse: time.Now()})
 		}
 	}
 
-	add(rules.OwnersFiles, "delivered results")
-	add(rules.Reusable, "results for -reuse")
+	add(stock[rules.OwnersFiles], "delivered results")
+	add(stock[rules.Reusable]+stock[rules.Listed], "results for -reuse")
 	return entries
 }
 

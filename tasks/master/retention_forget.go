@@ -15,44 +15,96 @@ import (
 )
 
 // Forget removes the ended job of r with its results. Its key stays. Without force it refuses a job with unread results, or of
-// another user than caller.
+// another user than caller. A schedule goes with its ended runs.
 func (r *Run) Forget(ctx context.Context, caller ownership.Identity, force bool) error {
+	var jobs []unwantedJob
+	for _, run := range r.withScheduledRuns() {
+		j, err := run.unwantedJob(ctx)
+		if err != nil {
+			return err
+		}
+		jobs = append(jobs, j)
+	}
+
+	if err := r.m.forgetAllOrNone(jobs, caller, force); err != nil {
+		return err
+	}
+
+	r.m.cfg.Contents.Settle()
+	r.m.syncJournal()
+	return nil
+}
+
+// withScheduledRuns returns r, and the ended runs that it has started as a schedule.
+func (r *Run) withScheduledRuns() []*Run {
+	r.m.mu.Lock()
+	ended := r.m.retention.Ended()
+	r.m.mu.Unlock()
+
+	runs := []*Run{r}
+	for _, e := range ended {
+		if e.Schedule != r.id {
+			continue
+		}
+		if run, err := r.m.Run(e.ID); err == nil && run.Options.Round == nil { // otherwise it has just expired
+			runs = append(runs, run)
+		}
+	}
+	return runs
+}
+
+// unwantedJob is a job with the facts that Forget reads without Master.mu.
+type unwantedJob struct {
+	*Job
+	listed       tasks.ID
+	hasSucceeded bool
+}
+
+func (r *Run) unwantedJob(ctx context.Context) (none unwantedJob, _ error) {
 	m := r.m
 	j, err := r.wholeJob()
 	if err != nil {
-		return err
+		return none, err
 	}
 	summary, err := j.Summary()
 	if err != nil {
-		return err
+		return none, err
 	}
 
-	first := j.First()
-	listed := first.listedID()
+	listed := j.First().listedID()
 	if consumer, isOpen := m.consumers.unsuccessful(ctx, m.consumers.of(j)); isOpen {
-		return errNeededBy(listed, consumer)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return none, m.errNeededByLocked(listed, consumer)
 	}
+	return unwantedJob{j, listed, summary.Succeeded()}, nil
+}
 
+func (m *Master) forgetAllOrNone(jobs []unwantedJob, caller ownership.Identity, force bool) error {
 	m.mu.Lock()
-	err = j.checkUnusedLocked(listed)
-	if err == nil && !force {
-		err = j.checkReceivedLocked(listed, caller)
-	}
-	if err == nil {
-		j.forgetLocked(listed, summary.Succeeded())
-	}
-	m.mu.Unlock()
+	defer m.mu.Unlock()
 
-	if err == nil {
-		m.cfg.Contents.Settle()
-		m.syncJournal()
+	for _, j := range jobs {
+		if err := j.checkUnusedLocked(j.listed); err != nil {
+			return err
+		}
+		if err := j.checkReceivedLocked(j.listed, caller); err != nil && !force {
+			return err
+		}
 	}
-	return err
+
+	for _, j := range jobs {
+		j.forgetLocked(j.listed, j.hasSucceeded)
+	}
+	return nil
 }
 
 func cannotForget(id tasks.ID, why string) error { return refusal.Error(id.Short() + " " + why) }
 
-func errNeededBy(id, other tasks.ID) error {
+func (m *Master) errNeededByLocked(id, other tasks.ID) error {
+	if r := m.store.run(other); r != nil {
+		other = r.listedIDLocked()
+	}
 	return cannotForget(id, fmt.Sprintf("is needed by %s, which has not ended; wait for that job, or cancel it", other.Short()))
 }
 
@@ -71,12 +123,12 @@ func (j *Job) checkUnusedLocked(listed tasks.ID) error {
 	for _, t := range m.tasks {
 		when := t.run.Options.Start
 		if when != nil && t.run.phase == life.RunPending && slices.ContainsFunc(slices.Concat(when.After, when.AfterAny), j.view.Has) {
-			return errNeededBy(listed, t.run.id)
+			return m.errNeededByLocked(listed, t.run.id)
 		}
 	}
 
 	if taker, isNeeded := m.retention.OpenTakerOf(first.id); isNeeded {
-		return errNeededBy(listed, taker)
+		return m.errNeededByLocked(listed, taker)
 	}
 	return nil
 }

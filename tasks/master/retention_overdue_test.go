@@ -53,15 +53,15 @@ func TestJobThatWaitsForReaderLosesKeyAndSecrets(t *testing.T) {
 func TestScheduleThatCannotStartFailsOnceForEachTime(t *testing.T) {
 	reported := &reports{}
 	onSmallDisk(t, 1<<20, writingBytes(10), func(t *testing.T, b *cluster, p *smallJournal) {
-		b.submit(cmd("x", tasks.Any(), hourly, func(o *tasks.Options) { o.Start.At = time.Now().Add(time.Minute) }))
+		b.submit(cmd("x", tasks.Any(), hourly, func(o *tasks.Options) { o.Start.Every = "20s" }))
 
 		p.mu.Lock()
 		p.room = 0
 		p.mu.Unlock()
 
-		time.Sleep(10 * time.Minute)
-		if got := reported.all(); len(got) != 1 || !strings.Contains(got[0].Reason, "cannot start") {
-			t.Errorf("reported %+v, want one run that cannot start", got)
+		time.Sleep(70 * time.Second)
+		if got := reported.all(); len(got) != 3 || !strings.Contains(got[0].Reason, "cannot start") {
+			t.Errorf("reported %+v, want three runs that cannot start", got)
 		}
 	}, func(cfg *Config) { cfg.Jobs = reported })
 }

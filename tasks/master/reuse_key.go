@@ -49,7 +49,12 @@ func (m *Master) setReuseKey(ctx context.Context, s *tasks.Submission, seen reus
 		return err
 	}
 
-	sum, err := reuse.Sum(s, func(c *tasks.Content) (*digest.Tree, error) { return m.describeTree(ctx, c) })
+	keyed := *s
+	if seen == nil && s.Options.Round != nil {
+		keyed.Target = m.targetInKeyOfRetry(s)
+	}
+
+	sum, err := reuse.Sum(&keyed, func(c *tasks.Content) (*digest.Tree, error) { return m.describeTree(ctx, c) })
 	if err != nil {
 		return err
 	}
@@ -67,6 +72,22 @@ func (m *Master) setReuseKey(ctx context.Context, s *tasks.Submission, seen reus
 
 	reuse.SetKey(&s.Task, keys.hash(sum, cmp.Or(s.Task.Metadata[taskmeta.Occurrence], "0")))
 	return nil
+}
+
+// targetInKeyOfRetry returns the target of the job if the retry stays on the worker that this names. A retry names it by its id.
+func (m *Master) targetInKeyOfRetry(s *tasks.Submission) tasks.Target {
+	first, err := m.archive.Submission(s.Options.Round.Job)
+	if err != nil || len(s.Target.On) != 1 {
+		return s.Target
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if w := m.roster.workers[s.Target.On[0]]; w != nil && w.Named(first.Target.On) {
+		return first.Target
+	}
+	return s.Target
 }
 
 func (keys *reuseKeys) hash(sum digest.Sum, more string) tasks.ID {

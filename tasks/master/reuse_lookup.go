@@ -1,6 +1,8 @@
 package master
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -9,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // taskReuse is the state of a task with Options.Reuse. Master.mu guards it.
@@ -17,9 +20,15 @@ type taskReuse struct {
 	takesJobFiles bool
 	lacksFiles    bool // it cannot run, see digest.Placeholder
 
+	// See package reuse for these.
+	tags, claim    string
+	hasResultFiles bool
+	reason         reuse.Reason
+
 	key        tasks.ID // at the lookup
 	isLookedUp bool
 	found      *record.Reusable // its result; nil: it runs
+	listing    treeListing      // of its last attempt
 }
 
 // reuse returns nil for a task without the option.
@@ -33,9 +42,13 @@ func (t *task) reuse() *taskReuse {
 func (t *task) describeReuse(what *tasks.Task) {
 	if t.run.Options.Reuse {
 		t.allocExtra().reuse = &taskReuse{
-			ownKey:        reuse.KeyOf(what),
-			takesJobFiles: len(what.JobInputs) > 0,
-			lacksFiles:    reuse.LacksFiles(what),
+			ownKey:         reuse.KeyOf(what),
+			takesJobFiles:  len(what.JobInputs) > 0,
+			lacksFiles:     reuse.LacksFiles(what),
+			tags:           reuse.TagsOf(what),
+			claim:          reuse.ClaimIn(what),
+			hasResultFiles: reuse.HasResultFiles(what),
+			reason:         reuse.ReasonOf(what),
 		}
 	}
 }
@@ -73,7 +86,7 @@ func (l *lookups) has(t *task) bool { return t.phase == life.Blocked && t.blocke
 
 // next looks up the first task, and reports whether there was one.
 func (l *lookups) next(m *Master) (hadTask bool) {
-	var last reusableRead
+	search := search{m: m}
 	m.stepwise(m.ctx, func() (*pause, error) { // no step fails
 		if hadTask = len(l.queue) > 0 && !m.closed; !hadTask {
 			*l = lookups{}
@@ -81,7 +94,7 @@ func (l *lookups) next(m *Master) (hadTask bool) {
 		}
 
 		if t := l.queue[0]; l.has(t) {
-			if read := t.lookUp(&last); read != nil {
+			if read := t.lookUp(&search); read != nil {
 				return read, nil
 			}
 		}
@@ -93,14 +106,23 @@ func (l *lookups) next(m *Master) (hadTask bool) {
 }
 
 // lookUp ends t or lets it run, unless a result must be read first.
-func (t *task) lookUp(last *reusableRead) (read *pause) {
-	r := t.reuse()
+func (t *task) lookUp(s *search) (read *pause) {
+	m, r := t.run.m, t.reuse()
 	r.key = t.wholeReuseKey()
 
 	var kept *keptResult
-	if t.run.Options.Round == nil || r.lacksFiles { // a retry asks for a run, as for lost temporary files
-		kept, read = t.run.m.findReusableLocked(r.key, last)
+	var reason reuse.Reason
+	switch {
+	case t.run.Options.Renew: // if the task fails, the earlier result must not return
+		m.retention.RemoveReusable(r.key)
+		reason = reuse.Renewed
+	case t.run.Options.Round != nil && !r.lacksFiles: // a retry asks for a run, as for lost temporary files
+	case m.retention.Reusable(r.key) == nil && !m.retention.NewestKey(r.ownKey).IsZero():
+		reason = reuse.Input
+	default:
+		kept, reason, read = s.stepLocked(r.key, r.tags)
 	}
+	r.reason = cmp.Or(reason, r.reason)
 
 	if read == nil {
 		r.isLookedUp = true
@@ -117,15 +139,55 @@ func (t *task) continueAfterLookup(kept *keptResult) {
 		const text = "its files were not sent, and the result to reuse is gone; run the same line again"
 		t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.BadInput, Text: text})
 	default:
-		t.run.m.checkpoints.resumeByKey(t)
+		if !t.run.Options.Renew {
+			t.run.m.checkpoints.resumeByKey(t)
+		}
 		t.start()
 		t.run.advanceLocked()
 	}
 }
 
-// canTake is false if t would mix versions of temporary files, or if its run cannot have the transcript.
+// noteWhyNotReused adds the reason to the result of a task that has run. A retry is reason enough.
+func (t *task) noteWhyNotReused(r *tasks.Result) {
+	if t.reuse() == nil || t.reuse().reason == "" || r.Reused || r.Started.IsZero() || t.run.Options.Round != nil {
+		return
+	}
+
+	cause := r.Cause.OrZero()
+	cause.NotReused = string(t.reuse().reason)
+	r.Cause = &cause
+}
+
+// canTake is false if files would be missing, if t would mix versions of temporary files, or if its run cannot have the transcript.
 func (t *task) canTake(kept *keptResult) bool {
+	if len(kept.absent) > 0 && !t.claims(kept.absent) {
+		return false
+	}
 	return t.checkVersions(t.attempt+1) == nil && (len(kept.rec.Segments) == 0 || t.run.transcribes())
+}
+
+func (t *task) claims(files []tasks.OutputFile) bool {
+	isGone := func(f tasks.OutputFile) bool { return t.run.m.cfg.Contents.Gone(f.Content) }
+	if t.reuse().hasResultFiles && slices.ContainsFunc(files, isGone) {
+		return false
+	}
+	return t.reuse().claim == reuse.ClaimOf(files)
+}
+
+// holdReused holds the blobs that t takes from a result.
+func (t *task) holdReused(kept *keptResult) {
+	m := t.run.m
+	if len(kept.absent) > 0 && !t.reuse().hasResultFiles {
+		cause := kept.Cause.OrZero()
+		cause.FilesAtSubmitter = true
+		kept.Cause = &cause
+		m.retention.NoteRemoval(t.run.id, tasks.RemovedForBytes)
+	}
+
+	eachFile(storedOutputs(kept.Result), m.cfg.Contents.Hold)
+	for _, f := range kept.rec.Segments {
+		m.cfg.Contents.Hold(f.Content())
+	}
 }
 
 // endWithReused ends t as if an attempt had just given this result.
@@ -134,9 +196,12 @@ func (t *task) endWithReused(kept *keptResult) {
 	t.reuse().found = kept.rec
 	m.retention.Redeem(t.reuse().key)
 
-	for _, f := range kept.rec.Blobs() {
-		m.cfg.Contents.Hold(f.Content())
+	if tags := t.reuse().tags; kept.rec.Tags == "" && tags != "" { // so the next tag is noticed for a result of release 6 too
+		kept.rec.Tags = tags
+		m.write(journal.Record{Kind: record.KindReusable, ID: t.reuse().key, Value: record.Encode(kept.rec)})
 	}
+
+	t.holdReused(kept)
 	t.adoptTranscript(kept.rec.Segments)
 
 	t.run.followers.wake(t) // so they see a new attempt, and read it from its beginning
@@ -156,11 +221,15 @@ func (t *task) endWithReused(kept *keptResult) {
 
 // selectionForReuseLocked admits a submission without a worker if it may need none.
 func (ro *roster) selectionForReuseLocked(s *tasks.Submission) (_ selection, ok bool) {
-	if !s.Options.Reuse || s.Options.Round != nil {
+	if !s.Options.Reuse || s.Options.Renew || s.Options.Round != nil {
 		return selection{}, false
 	}
 
 	rec := ro.m.retention.Reusable(reuse.KeyOf(&s.Task))
+	if willRun := reuse.ReasonOf(&s.Task) != "" && reuse.ClaimIn(&s.Task) == ""; willRun {
+		rec = nil
+	}
+
 	switch {
 	case !schedule.BindsTasks(s.Target):
 		return selection{count: 1}, rec != nil || len(s.Task.JobInputs) > 0

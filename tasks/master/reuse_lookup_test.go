@@ -2,11 +2,13 @@ package master
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
@@ -122,6 +124,39 @@ func TestResultOfOlderWorkerSaysWhyItIsNotKept(t *testing.T) {
 			if r.Reused || !strings.Contains(r.Cause.OrZero().NotReusable, "too old") {
 				t.Errorf("reused is %t, with the cause %+v", r.Reused, r.Cause)
 			}
+		}
+	})
+}
+
+func TestResultOfRemovedHostIsNotReused(t *testing.T) {
+	withJournals(t, 1, writingBytes(1), func(t *testing.T, b *cluster) {
+		b.announceRelease()
+		b.wait(b.submit(cmd("x", tasks.Any(), reusing)))
+		time.Sleep(time.Second)
+
+		b.change = func(cfg *Config) { cfg.WasRemoved = func(node string) bool { return node == nodeID("w1") } }
+		b.stopMaster()
+		b.restartMaster()
+
+		if miss, err := b.m.FindReusable(t.Context(), cmd("x", tasks.Any()), false); miss == nil || miss.Reason != reuse.RemovedHost {
+			t.Errorf("FindReusable = %+v, %v", miss, err)
+		}
+	})
+}
+
+func TestNewTagRunsTaskAgain(t *testing.T) {
+	withJournals(t, 1, writingBytes(1), func(t *testing.T, b *cluster) {
+		b.announceRelease()
+
+		var reused []bool
+		for _, tags := range []string{"", "v1", "v2", "v2"} { // release 6 sends none
+			s := cmd("x", tasks.Any(), reusing)
+			reuse.SetTags(&s.Task, tags)
+			reused = append(reused, b.wait(b.submit(s))[0].Reused)
+		}
+
+		if want := []bool{false, true, false, true}; !slices.Equal(reused, want) {
+			t.Errorf("reused is %v, want %v", reused, want)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"maps"
@@ -9,19 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// This file stores and reads the results of Options.Reuse. The retention has them as delivered results.
-
-// keptResult is such a result after it was read and checked.
-type keptResult struct {
-	*tasks.Result
-	rec *record.Reusable
-}
+// This file stores the results of Options.Reuse. The retention has them as delivered results.
 
 // keepForReuse stores the success of t, or says in it why not.
 func (t *task) keepForReuse(r *tasks.Result) {
@@ -44,7 +38,7 @@ func (t *task) keepForReuse(r *tasks.Result) {
 		cause.NotReusable = "it has continued from the checkpoint of another task"
 	case key.IsZero() || t.run.takesTempLocked() && key != t.reuse().key:
 		cause.NotReusable = "its temporary inputs may have changed"
-	case !t.run.m.storeReusableLocked(key, r, segments):
+	case !t.storeReusable(key, r, segments):
 		cause.NotReusable = "it does not fit into -retain-bytes"
 	default:
 		return
@@ -68,16 +62,60 @@ func (t *task) storedOutput(r *tasks.Result) (segments []record.File, isWhole bo
 	return segments, len(x.Unstored()) == 0
 }
 
-func (m *Master) storeReusableLocked(key tasks.ID, r *tasks.Result, segments []record.File) (fits bool) {
-	end := record.EncodeEnd(r, 0)
+// treeListing is the result of reuse.List for a blob.
+type treeListing struct {
+	blob  string
+	files []tasks.OutputFile
+}
+
+func isStoredTree(f tasks.OutputFile) bool { return f.Mode == tasks.TreeMode && f.Blob != "" }
+
+// listTree reads the tree of a success. After an error, only the claim of this result is not possible.
+func (m *Master) listTree(ctx context.Context, o *tasks.Outcome) (l treeListing) {
+	i := slices.IndexFunc(o.Outputs, isStoredTree)
+	if i < 0 || o.Code != tasks.OK {
+		return l
+	}
+
+	packed, err := m.openBlob(&o.Outputs[i].Content)
+	if err != nil {
+		return l
+	}
+	defer packed.Close()
+
+	l.blob = o.Outputs[i].Blob
+	l.files, _ = reuse.List(ctx, bufio.NewReaderSize(packed, 64<<10))
+	return l
+}
+
+// takeListing returns the listing for a result, or nil. Another attempt may have made the last one.
+func (r *taskReuse) takeListing(result *tasks.Result) []tasks.OutputFile {
+	listing := r.listing
+	r.listing = treeListing{}
+
+	if i := slices.IndexFunc(result.Outputs, isStoredTree); i < 0 || result.Outputs[i].Blob != listing.blob {
+		return nil
+	}
+	return listing.files
+}
+
+func (t *task) storeReusable(key tasks.ID, r *tasks.Result, segments []record.File) (fits bool) {
+	m := t.run.m
+	end := record.EncodeReusedEnd(r, t.reuse().takeListing(r))
+
 	rec := &record.Reusable{Run: r.Run, Segments: segments, Worker: r.Worker, WorkerID: r.WorkerID, Clock: m.clockTime()}
 	rec.Bytes = int64(recordBlocks(len(end))+1) * blockBytes
 	eachFile(r.Outputs, func(c *tasks.Content) { rec.Files = append(rec.Files, record.File{Blob: c.Blob, Size: c.Size}) })
 
-	if !m.retention.MakeRoomForReusable(key, rec) {
+	rec.HasValueFile = len(fileContents(withoutValue(r))) < len(rec.Files)
+	rec.Tags = t.reuse().tags
+	if t.reuse().takesJobFiles {
+		rec.OwnKey = t.reuse().ownKey
+	}
+
+	if !m.retention.ReplaceReusable(key, rec) {
 		return false
 	}
-	m.retention.AddReusable(key, rec)
 
 	// A full disk may reject the records. The next lookup then removes the rest.
 	m.unwrittenEnds.Store(rec, end)
@@ -85,71 +123,6 @@ func (m *Master) storeReusableLocked(key tasks.ID, r *tasks.Result, segments []r
 		journal.Record{Kind: record.KindReusable, ID: key, Value: record.Encode(rec)},
 		journal.Record{Kind: record.KindReusedEnd, ID: key, Value: end})
 	return true
-}
-
-// reusableRead is the last read of a search, which takes several steps.
-type reusableRead struct {
-	keptResult
-	err error
-}
-
-// findReusableLocked returns the result of a key, or nil, or a pause that reads it. It removes a damaged one.
-func (m *Master) findReusableLocked(key tasks.ID, last *reusableRead) (*keptResult, *pause) {
-	switch rec := m.retention.Reusable(key); {
-	case rec == nil || m.closed:
-		return nil, nil
-	case rec != last.rec:
-		last.rec = rec
-		return nil, &pause{wait: func(context.Context) error {
-			last.Result, last.err = m.readReusable(key, rec)
-			return nil
-		}}
-	case last.err != nil:
-		m.cfg.log().Warn("tasks: a result cannot be reused", logs.Quoted("cause", last.err))
-		m.retention.RemoveReusable(key)
-		return nil, nil
-	}
-	return &last.keptResult, nil
-}
-
-func (m *Master) readReusable(key tasks.ID, rec *record.Reusable) (r *tasks.Result, err error) {
-	for _, f := range rec.Blobs() {
-		intact, err := m.openBlob(f.Content())
-		if err != nil {
-			return nil, err
-		}
-		intact.Close()
-	}
-
-	end, isUnwritten := m.unwrittenEnds.Load(rec)
-	if !isUnwritten {
-		if end, err = m.cfg.Journal.Get(record.KindReusedEnd, key); err != nil {
-			return nil, err
-		}
-	}
-
-	r, _, err = record.DecodeEnd(key, end.([]byte))
-	return r, err
-}
-
-// HasReusable reports whether a submission with Options.Reuse would get an earlier result. Its task may have placeholders.
-// With promise, that result stays for it. The answer is false for a task that takes files of other jobs.
-func (m *Master) HasReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error) {
-	if err := m.setReuseKey(ctx, &s, nil); err != nil {
-		return false, err
-	}
-
-	key := reuse.KeyOf(&s.Task)
-	var last reusableRead
-	var kept *keptResult
-
-	err := m.stepwise(ctx, func() (read *pause, _ error) {
-		if kept, read = m.findReusableLocked(key, &last); kept != nil && promise {
-			m.retention.Promise(key)
-		}
-		return read, nil
-	})
-	return kept != nil, err
 }
 
 // readReusables restores the results, the oldest first, and the secret of their keys.
@@ -164,7 +137,7 @@ func (rs *restore) readReusables() {
 
 	for key, value := range rs.Records(record.KindReusable, tasks.ID{}) {
 		rec := &record.Reusable{}
-		if err := record.Decode(value, rec); err != nil || slices.ContainsFunc(rec.Blobs(), isGone) {
+		if err := record.Decode(value, rec); err != nil || slices.ContainsFunc(rec.Essentials(), isGone) {
 			m.write(record.ReusableRemoval(key)...)
 		} else {
 			found[key] = rec
@@ -173,6 +146,6 @@ func (rs *restore) readReusables() {
 
 	byAge := func(a, b tasks.ID) int { return cmp.Compare(found[a].Clock, found[b].Clock) }
 	for _, key := range slices.SortedFunc(maps.Keys(found), byAge) {
-		m.retention.AddReusable(key, found[key])
+		m.retention.AddReusable(key, found[key], !slices.ContainsFunc(found[key].Files, isGone))
 	}
 }

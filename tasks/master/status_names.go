@@ -63,7 +63,10 @@ func (m *Master) hasOpenRunLocked(run tasks.ID) bool {
 func (r *Run) listedID() tasks.ID {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()
+	return r.listedIDLocked()
+}
 
+func (r *Run) listedIDLocked() tasks.ID {
 	if len(r.tasks) == 1 && !r.several {
 		return r.tasks[0].ID
 	}

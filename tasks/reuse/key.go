@@ -53,8 +53,15 @@ func SumOfFiles(files []tasks.Input) digest.Sum {
 
 func sorted(texts []string) []string { return slices.Sorted(slices.Values(texts)) }
 
+var incidentalMetadata = []string{
+	tasks.TraceParent, tasks.TraceState, taskmeta.Sent, taskmeta.GitRefs,
+	taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
+}
+
 // withoutIncidentals removes what only names, schedules or delivers a task. So a new field is part of the key by default.
 func withoutIncidentals(t tasks.Task) tasks.Task {
+	DropResultFiles(&t)
+
 	t.InputText = ""
 	t.Origin = nil
 	t.Draft = nil
@@ -71,7 +78,7 @@ func withoutIncidentals(t tasks.Task) tasks.Task {
 	t.Need = ""
 
 	t.Metadata = maps.Clone(t.Metadata)
-	for _, key := range []string{tasks.TraceParent, tasks.TraceState, taskmeta.Sent, taskmeta.GitRefs, taskmeta.ReuseKey, taskmeta.Occurrence} {
+	for _, key := range incidentalMetadata {
 		delete(t.Metadata, key)
 	}
 

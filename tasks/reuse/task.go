@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
@@ -86,4 +87,16 @@ func set(t *tasks.Task, key, value string) {
 	maps.Copy(metadata, t.Metadata)
 	metadata[key] = value
 	t.Metadata = metadata
+}
+
+// SetTags notes a digest of the tags on the pinned commit of t. It is no part of the key, which results of release 6 would
+// then miss. A master compares it with that of the result.
+func SetTags(t *tasks.Task, digest string) {
+	set(t, taskmeta.GitRefs, t.Metadata[taskmeta.GitRefs]+"/"+digest)
+}
+
+// TagsOf returns the digest of SetTags, or "".
+func TagsOf(t *tasks.Task) string {
+	_, digest, _ := strings.Cut(t.Metadata[taskmeta.GitRefs], "/")
+	return digest
 }

@@ -41,7 +41,7 @@ var bodies = map[string]any{
 	"NamedJob":          schema.NamedJob{},
 	"Storage":           schema.Storage{},
 	"UnfetchedJob":      schema.UnfetchedJob{},
-	"Removal":           tasks.Removal{},
+	"JobRemoval":        tasks.Removal{},
 	"FoundID":           schema.FoundID{},
 	"HostCache":         schema.HostCache{},
 	"KeptFiles":         schema.KeptFiles{},
@@ -70,6 +70,7 @@ var bodies = map[string]any{
 	"TempTreeRequest":   schema.TempTreeRequest{},
 
 	"ReusableRequest": schema.ReusableRequest{},
+	"ReuseMiss":       schema.ReuseMiss{},
 	"Reusable":        schema.Reusable{},
 	"Remaking":        schema.Remaking{},
 	"Removal":         schema.Removal{},

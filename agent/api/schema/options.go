@@ -50,6 +50,8 @@ type OptionsSpec struct {
 
 	Hedge bool `json:"hedge,omitempty"` // for batches, see tasks.Options
 	Reuse bool `json:"reuse,omitempty"`
+	// Renew is tasks.Options.Renew. It implies Reuse.
+	Renew bool `json:"renew,omitempty"`
 }
 
 // OptionsSpecOf returns valid options as clients send them. It reverses OptionsSpec.Options, and leaves out the fields that
@@ -78,6 +80,7 @@ func OptionsSpecOf(o tasks.Options) OptionsSpec {
 		KeepFailedSeconds:  secondsUnlessZero(o.KeepFailed),
 		Hedge:              o.Hedge,
 		Reuse:              o.Reuse,
+		Renew:              o.Renew,
 	}
 
 	if start := o.Start; start != nil {
@@ -131,7 +134,8 @@ func (s *OptionsSpec) Apply(o tasks.Options) (tasks.Options, error) {
 	o.ExpectAll = s.ExpectAll || o.ExpectAll
 	o.Ephemeral = s.Ephemeral || o.Ephemeral
 	o.Hedge = s.Hedge || o.Hedge
-	o.Reuse = s.Reuse || o.Reuse
+	o.Renew = s.Renew || o.Renew
+	o.Reuse = s.Reuse || o.Reuse || o.Renew
 	o.Attempts = *cmp.Or(s.Attempts, &o.Attempts)
 
 	o.Slots = *cmp.Or(s.Slots, &o.Slots)

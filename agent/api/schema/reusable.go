@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse"
 )
 
 // ReusableRequest is the body of POST /v1/reusable. It asks which tasks would get an earlier result.
@@ -21,4 +22,25 @@ type ReusableRequest struct {
 // Reusable is the answer to a ReusableRequest.
 type Reusable struct {
 	Found []bool `json:"found"` // for each task
+
+	// Misses has the tasks that were not found, in their order. It is empty from agents before release 7.
+	Misses []ReuseMiss `json:"misses,omitempty"`
+}
+
+// ReuseMiss is what an agent knows about a task for which it has no whole result.
+type ReuseMiss struct {
+	Reason string `json:"reason,omitempty"` // as tasks.Cause.NotReused
+
+	// Files are all that the result lacks. Claim stands for them in a task whose submitter has them.
+	Files []OutputStatus `json:"files,omitempty"`
+	Claim string         `json:"claim,omitempty"`
+}
+
+// ReuseMissOf converts a miss.
+func ReuseMissOf(m *reuse.Miss) ReuseMiss {
+	miss := ReuseMiss{Reason: string(m.Reason), Claim: reuse.ClaimOf(m.Files)}
+	for i := range m.Files {
+		miss.Files = append(miss.Files, outputStatusOf(&m.Files[i]))
+	}
+	return miss
 }

@@ -44,6 +44,8 @@ type Shared struct {
 
 	// Sum makes Read give the task placeholders for the files, until UploadDescribed. It may be nil.
 	Sum transfer.SumOfFile
+	// OutsideLink is that of transfer.Packer, also for Describe.
+	OutsideLink func(path string)
 
 	// What items bring. The setup must not depend on it.
 	ItemsHaveFiles bool
@@ -99,6 +101,7 @@ const maxRepeatedBytes = 1 << 10
 func New(s Shared) *Builder {
 	b := &Builder{Shared: s, Sent: &tasks.Sent{}, packer: transfer.NewPacker(s.Note)}
 	b.packer.Describe = s.Sum
+	b.packer.OutsideLink = s.OutsideLink
 	if s.IsList {
 		b.packer.InlineLeft = maxRepeatedBytes
 		b.packer.JoinsSmallFiles = !s.HasKeys && s.Task.Setup == nil && s.Task.Callee == nil // these have keys too

@@ -72,7 +72,7 @@ func (b *Builder) Build(ctx context.Context, item *Item) error {
 func (b *Builder) Describe(item *Item, sum transfer.SumOfFile) error {
 	b.begin(item)
 
-	p := &transfer.Packer{Note: func(string) {}, Describe: sum}
+	p := &transfer.Packer{Note: func(string) {}, Describe: sum, OutsideLink: b.OutsideLink}
 	if err := b.readItem(item, p); err != nil {
 		return err
 	}

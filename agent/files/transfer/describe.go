@@ -44,6 +44,7 @@ func (p *Packer) describeTree(add func(*tree.Packer) error) (none digest.Sum, _ 
 	w := tree.NewWriter(&listing)
 	to := tree.NewPacker(w)
 	to.Note = func(string) {}
+	to.OutsideLink = p.OutsideLink
 	to.Apart = func(path, name string, _ fs.FileInfo) bool {
 		if unread == nil {
 			sums[name], unread = p.Describe(path)

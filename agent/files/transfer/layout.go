@@ -47,8 +47,8 @@ func Confine(at string) string {
 	return at[1:]
 }
 
-// WriteResult is Write for the places that a result names.
-func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.StreamEvent) (notes []string, err error) {
+// planOf returns the plan for the places that a result names.
+func (w *ResultWriter) planOf(l *Layout, e *api.StreamEvent) (Plan, error) {
 	t := e.Result
 	origin := t.Origin.Unescaped() // an older agent sends none
 	var places []Place
@@ -63,7 +63,7 @@ func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.Stream
 
 		switch at, err := l.allow(at); {
 		case err != nil:
-			return nil, err
+			return Plan{}, err
 		case name == "":
 			sub = at
 		case filepath.IsAbs(at):
@@ -73,12 +73,20 @@ func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.Stream
 		}
 	}
 
-	plan := Plan{Places: places, Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(t)}
+	return Plan{Places: places, Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(t)}, nil
+}
+
+// WriteResult is Write for the places that a result names.
+func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.StreamEvent) (notes []string, err error) {
+	plan, err := w.planOf(l, e)
+	if err != nil {
+		return nil, err
+	}
 	if w.JoblogRow != nil {
 		plan.JoblogRow = w.JoblogRow(e)
 	}
 
-	notes, err = w.Write(ctx, t, plan)
+	notes, err = w.Write(ctx, e.Result, plan)
 	tempNotes, tempErr := w.writeTemp(ctx, l, e)
 	return append(notes, tempNotes...), cmp.Or(err, tempErr)
 }

@@ -46,10 +46,12 @@ type Packer struct {
 	JoinsSmallFiles bool
 
 	// With Describe, the task gets placeholders for files and directories, until SendDescribed.
-	Describe   SumOfFile
-	deferred   []deferredUpload
-	undeferred int // of deferred
-	sent       int // of Uploads
+	Describe SumOfFile
+	// OutsideLink gets each described link that leads out of its directory. It may be nil.
+	OutsideLink func(path string)
+	deferred    []deferredUpload
+	undeferred  int // of deferred
+	sent        int // of Uploads
 }
 
 func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInlineTotal, Note: note} }

@@ -2,14 +2,21 @@ package transfer
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
+	"fmt"
 	"io"
 	"os"
+	"path"
 	"runtime"
 
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/sums"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // A file of a reused result is not touched if it is right already.
@@ -62,4 +69,56 @@ func (d *delivery) isPresent(f *arrival) bool {
 
 	st, err := os.Lstat(f.staged)
 	return err == nil && d.mayBePresent(f, st.Size()) && sameContent(f.staged, f.to.path)
+}
+
+// PresentFile is an output that lies in its place here.
+type PresentFile struct {
+	Path string
+	tasks.Content
+}
+
+// FindPresent returns those single files of a result that are where its command has written them, with their contents.
+func FindPresent(job *api.Submitted, e *api.StreamEvent, sumOf SumOfFile) (found []PresentFile) {
+	layout := NewLayout(job, func(at string) (string, error) { return at, nil })
+	layout.AsFollowed = true
+
+	w := &ResultWriter{Dir: "."}
+	plan, _ := w.planOf(layout, e) // the layout allows all places
+	d := newDelivery(w, e.Result, plan)
+
+	for _, out := range e.Result.Outputs {
+		if out.Blob == "" || out.Type != "" || tasks.CheckRemoteName(out.FullName()) != nil {
+			continue
+		}
+
+		to, _ := d.destinationOf(path.Clean(out.FullName()), false)
+		if st, err := os.Lstat(to.path); err != nil || !st.Mode().IsRegular() || st.Size() != out.Size {
+			continue
+		}
+
+		f := PresentFile{to.path, tasks.Content{Blob: out.Blob, Size: out.Size}}
+		if sum, err := sumOf(f.Path); err == nil && sum == digest.OfContent(&f.Content) {
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// Upload gives the agent the content, unless it has that.
+func (f PresentFile) Upload(ctx context.Context, c *client.Client) error {
+	if _, err := c.PutBlobAgain(ctx, f.Blob); err == nil {
+		return nil
+	}
+
+	content, err := os.Open(f.Path)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+
+	hash, _, err := c.PutBlob(ctx, content)
+	if err == nil && hash != f.Blob {
+		return fmt.Errorf("%s changed while it was read; run the same line again", printable.Text(f.Path))
+	}
+	return err
 }

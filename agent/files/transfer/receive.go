@@ -111,7 +111,7 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 	if f == nil || !f.Apart {
 		f = d.add(entryOf(out))
 	}
-	if !f.Mode.IsRegular() || !f.isWanted { // no hard link leads to such a file
+	if !f.Mode.IsRegular() || !f.isWanted && !d.hasHardLinkTo(f) {
 		return nil
 	}
 
@@ -120,7 +120,7 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 	}
 
 	content, err := d.w.openContent(ctx, d.task.ID, out)
-	if err != nil && d.w.AcceptsPresent && hasContent(f.to.path, out) {
+	if err != nil && (d.w.AcceptsPresent || d.task.Reused) && hasContent(f.to.path, out) {
 		content, err = os.Open(f.to.path)
 	}
 	if err != nil {
@@ -132,6 +132,11 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 		content = newVerifiedFile(content, out)
 	}
 	return d.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, content, out.Size) })
+}
+
+// hasHardLinkTo reports whether a wanted file is a hard link to a single one. Only the listing of a reused result has such links.
+func (d *delivery) hasHardLinkTo(f *arrival) bool {
+	return d.task.Reused && slices.ContainsFunc(d.files, func(link *arrival) bool { return link.isWanted && link.Same == f.Name })
 }
 
 // hasContent reports whether a regular file here has the bytes of an output.

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
@@ -36,7 +37,7 @@ type (
 		AttemptOutput(task tasks.ID, attempt uint32) ([]master.Event, error)
 	}
 	reusingBackend interface {
-		APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error) // see master.Master.HasReusable
+		APIFindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) // see master.Master.FindReusable
 	}
 	rejoiningBackend interface {
 		APIBatchOf(*master.Batch) schema.Batch

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -124,6 +125,7 @@ func newSentFiles(b Backend, sources string) *sentFiles {
 
 // addTask adds the files of a task.
 func (s *sentFiles) addTask(t *tasks.Task) error {
+	reuse.DropResultFiles(t)
 	if t.Kind == tasks.File {
 		s.addContent(t.Name, t.Content)
 	}

@@ -34,7 +34,7 @@ func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (n
 	s := tasks.Submission{Target: req.Target, Options: options}
 	s.Target.N = 1 // as in a batch
 
-	found := make([]bool, len(req.Tasks))
+	answer := schema.Reusable{Found: make([]bool, len(req.Tasks))}
 	for i, text := range req.Tasks {
 		parsed, err := schema.ParseBatchTask(text)
 		if err != nil {
@@ -42,9 +42,14 @@ func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (n
 		}
 
 		s.Task = parsed.Task
-		if found[i], err = backend.APIReusable(ctx, s, req.Promise); err != nil {
+		miss, err := backend.APIFindReusable(ctx, s, req.Promise)
+		if err != nil {
 			return none, err
 		}
+
+		if answer.Found[i] = miss == nil; miss != nil {
+			answer.Misses = append(answer.Misses, schema.ReuseMissOf(miss))
+		}
 	}
-	return ownAnswer(schema.Reusable{Found: found}, nil)
+	return ownAnswer(answer, nil)
 }

@@ -43,6 +43,9 @@ func runBackup(e *cmdutil.Env, o *cmdutil.Common, dir string) error {
 	}
 
 	e.Inform("the backup is complete; to use it, start the agent with: -state-dir %s", tasks.QuoteWord(dir))
+	if st, err := os.Stat(info.StateDir); err == nil && st.Mode()&0o001 != 0 && os.Geteuid() == 0 {
+		e.Inform("if its tasks run as another user, first let that user pass through: chmod o+x %s", tasks.QuoteWord(dir))
+	}
 	if _, err := os.Stat(filepath.Join(info.StateDir, "pool", "journal")); err == nil {
 		e.Inform("this host is a keeper, and its copy of the pool's jobs is left out; to save that, stop the agent and copy %s", info.StateDir)
 	}

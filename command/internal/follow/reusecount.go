@@ -4,13 +4,14 @@ import (
 	"cmp"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // reuseCount counts the tasks that were reused, and those that ran.
 type reuseCount struct {
-	reused, ran int
-	notKept     string // why the first such result cannot be reused
+	reuse.Tally
+	notKept string // why the first such result cannot be reused
 }
 
 func (c *reuseCount) add(t *api.TaskStatus) {
@@ -18,18 +19,18 @@ func (c *reuseCount) add(t *api.TaskStatus) {
 
 	switch {
 	case t.Reused:
-		c.reused++
+		c.Reused++
 	case t.StartedAt != nil:
-		c.ran++
+		c.AddRun(reuse.Reason(t.Cause.OrZero().NotReused))
 	}
 }
 
-// report prints the counts if any task was reused, or always.
+// report prints the counts if any task shows that the job has -reuse, or always.
 func (c *reuseCount) report(out *Streams, always bool) {
 	if c.notKept != "" {
 		out.Note("a result is not kept for -reuse, because %s", printable.Text(c.notKept))
 	}
-	if c.reused > 0 || always && c.ran > 0 {
-		out.Note("%d reused, %d ran", c.reused, c.ran)
+	if c.Reused > 0 || c.Ran > 0 && (always || c.HasReasons()) {
+		out.Note("%s", &c.Tally)
 	}
 }

@@ -33,7 +33,8 @@ func FuzzRemoteCommit(f *testing.F) {
 		}
 		setOutput(t, list)
 
-		if got, _, err := remoteCommit(t.TempDir(), names); err != nil || got != want {
+		refs, _, err := listRefs(t.TempDir())
+		if got := refs.commitOf(names); err != nil || got != want {
 			t.Errorf("%q in %q is %q, %v; want %s", ref, list, got, err, want)
 		}
 	})

@@ -61,7 +61,11 @@ func (o *Limits) PaceFlags(f *cmdflag.Set, what string) {
 	f.Duration(&o.Pause, "pause", "wait `DURATION` after the end of a task before the next starts in its place; without -j, one task runs at a time")
 }
 
-// ReuseFlag defines -reuse.
+// ReuseFlag defines -reuse and -renew.
 func (o *Limits) ReuseFlag(f *cmdflag.Set) {
 	f.Bool(&o.RunOptions.Reuse, "reuse", "deliver the earlier result of a task that has succeeded with -reuse, and with the same command, variables and file contents. -dry-run then prints only what would run")
+	f.Bool(&o.RunOptions.Renew, "renew", "run the tasks, and replace their results for -reuse, as after a change that it cannot see. Implies -reuse")
 }
+
+// Need returns the resources of -need.
+func (o *Limits) Need() string { return o.need.String() }

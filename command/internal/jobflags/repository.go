@@ -12,11 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
@@ -109,7 +111,7 @@ func warnOfChanges(dir string, note func(string)) {
 // PinCommit replaces the ref of a git task by the commit that it names now, so that all tasks of a run get
 // that commit. If this host cannot read the repository, the ref stays, and note says so. A schedule keeps its ref too, because
 // its runs follow the branch. It is an error if the repository has no such ref.
-func (o *Start) PinCommit(t *tasks.Task, note func(string)) error {
+func (o *Job) PinCommit(t *tasks.Task, note func(string)) error {
 	if t.URL == "" {
 		return nil
 	}
@@ -119,15 +121,24 @@ func (o *Start) PinCommit(t *tasks.Task, note func(string)) error {
 		return err
 	}
 	names, err := git.RefNames(t.Ref)
-	if err != nil || len(names) == 0 || o.Every != "" {
+	isCommit := len(names) == 0
+	if err != nil || isCommit && !o.RunOptions.Reuse || o.Every != "" {
 		return err
 	}
 
-	commit, digest, err := remoteCommit(repository, names)
+	refs, digest, err := listRefs(repository)
+	commit := refs.commitOf(names)
+	if isCommit && err == nil {
+		commit = t.Ref
+	}
+
 	switch {
 	case commit != "":
 		pin(t, commit, digest)
-	case git.MayBeID(t.Ref): // only a worker's mirror can complete it, and it does not move
+		if o.RunOptions.Reuse {
+			reuse.SetTags(t, refs.digestOfTags(commit))
+		}
+	case isCommit, git.MayBeID(t.Ref): // only a worker's mirror can complete it, and it does not move
 	case err != nil:
 		note(fmt.Sprintf("this host cannot read %s, so each task gets the commit that %s names when it starts; give -ref a full commit id to run only one",
 			repository, cmp.Or(t.Ref, "HEAD")))
@@ -148,35 +159,51 @@ func pin(t *tasks.Task, commit, digest string) {
 	t.Metadata = metadata
 }
 
-// remoteCommit returns the commit of the first of the names that a repository has, or "". digest changes with any
-// branch or tag.
-func remoteCommit(repository string, names []string) (commit, digest string, err error) {
-	const peeled = "^{}" // the ending of the name for the commit of an annotated tag
+// remoteRefs has the ids of the branches and tags of a repository, by their full names.
+type remoteRefs map[string]string
 
-	var wanted []string
-	for _, name := range names {
-		wanted = append(wanted, name+peeled, name)
-	}
+// listRefs asks a repository. digest changes with any branch or tag.
+func listRefs(repository string) (_ remoteRefs, digest string, _ error) {
 	list, err := askGit("ls-remote", "--", repository, "HEAD", "refs/heads/*", "refs/tags/*")
 	if err != nil {
-		return "", "", err
+		return nil, "", err
 	}
 
-	sum := sha256.Sum256([]byte(list))
-	digest = hex.EncodeToString(sum[:8])
-
-	ids := map[string]string{}
+	refs := remoteRefs{}
 	for line := range strings.Lines(list) {
 		id, name, _ := strings.Cut(strings.TrimRight(line, "\r\n"), "\t") // a name may end with a Unicode space
-		ids[name] = id
+		refs[name] = id
 	}
+	return refs, shortDigest(list), nil
+}
 
-	for _, name := range wanted {
-		if id := ids[name]; id != "" {
-			return id, digest, nil
+func shortDigest(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:8])
+}
+
+// commitOf returns the commit of the first of the names that exists, or "".
+func (refs remoteRefs) commitOf(names []string) string {
+	const peeled = "^{}" // the ending of the name for the commit of an annotated tag
+
+	for _, name := range names {
+		if id := cmp.Or(refs[name+peeled], refs[name]); id != "" {
+			return id
 		}
 	}
-	return "", digest, nil
+	return ""
+}
+
+func (refs remoteRefs) digestOfTags(commit string) string {
+	var tags []string
+	for name, id := range refs {
+		if strings.HasPrefix(name, "refs/tags/") && strings.EqualFold(id, commit) {
+			tags = append(tags, name)
+		}
+	}
+
+	slices.Sort(tags)
+	return shortDigest(strings.Join(tags, "\n"))
 }
 
 // askGit runs git with the user's configuration and without prompts, and returns its standard output.

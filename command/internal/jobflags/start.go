@@ -69,6 +69,8 @@ func (o *Start) DetachFlag(f *cmdflag.Set) {
 
 // CheckStart checks the flags of Start. The agent checks times and ids.
 func (o *Job) CheckStart() error {
+	o.RunOptions.Reuse = o.RunOptions.Reuse || o.RunOptions.Renew
+
 	for _, flag := range o.Flags.Given("at", "every", "key") {
 		if o.valueOf(flag) == "" {
 			return fmt.Errorf("%s is empty; give it a value, or leave it out", flag)
@@ -140,4 +142,11 @@ func (o *Start) JobInputsOf(in *replacement.Input) []tasks.JobInput {
 // IDsOf returns the ids of jobs, after FindJobs.
 func (o *Start) IDsOf(jobs []string) []tasks.ID {
 	return lists.Map(jobs, func(job string) tasks.ID { return o.jobs[job] })
+}
+
+// JobsWithFiles returns the jobs of JobInputs, after FindJobs.
+func (o *Start) JobsWithFiles() []tasks.ID {
+	ids := lists.Map(o.JobInputs, func(j JobInput) tasks.ID { return o.jobs[j.Job] })
+	slices.SortFunc(ids, tasks.ID.Compare)
+	return slices.Compact(ids)
 }

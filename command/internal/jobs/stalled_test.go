@@ -1,11 +1,13 @@
 package jobs
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -22,13 +24,16 @@ func TestWaitSaysOnceWhyJobIsStalled(t *testing.T) {
 		cl := client.ForHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			json.NewEncoder(w).Encode(answers[0])
-			answers = answers[1:]
+			answers = append(answers[1:], noRoom)
 		}))
 		defer cl.Close()
 
 		c := cmdtest.NewConsole("")
 		w := &waiter{env: &c.Env, client: cl}
-		w.explainStall(t.Context(), tasks.ID{})
+
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		w.explainStall(ctx, tasks.ID{})
 
 		got := strings.Split(strings.TrimSpace(c.Err.String()), "\n")
 		if len(got) != 2 || !strings.HasSuffix(got[0], noWorker.Waits) || !strings.HasSuffix(got[1], noRoom.Waits) {

@@ -1,6 +1,7 @@
 package mapcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -38,10 +40,9 @@ type reuser struct {
 
 // describedInput is an input with its task, unless that cannot be made.
 type describedInput struct {
-	job        openJob
-	task       *tasks.Task
-	occurrence uint32
-	found      bool
+	job               openJob
+	*sender.Candidate // nil: it cannot
+	occurrence        uint32
 }
 
 // prepareReuse gives m a template with placeholders.
@@ -62,6 +63,13 @@ func (m *mapper) prepareReuse(common *tasks.Task) error {
 
 	m.reuse = &reuser{describer: newTaskMaker(m.o, m.template), seen: reuse.Occurrences{}, common: common}
 	m.reuse.why = m.o.reuser.WhyRun(common, outputs)
+
+	if m.o.pipe.on { // no block is described, and any may be reused
+		if d := m.describe(*sampleInput(m.o.width(), 1, 1)); d.Candidate != nil {
+			d.IsFound = !m.o.RunOptions.Renew
+			m.sayUnseen(d.Candidate)
+		}
+	}
 	return nil
 }
 
@@ -134,15 +142,15 @@ func (m *mapper) describeGroup(ctx context.Context, in replacement.Input, more <
 	const maxDelay = 100 * time.Millisecond // new files are read, and workers may be idle meanwhile
 
 	var group []describedInput
-	var asked []*tasks.Task
+	var asked []*sender.Candidate
 	began := time.Now()
 
 	for files := 0; ; in = <-more {
 		d := m.describe(in)
 		group = append(group, d)
-		if d.task != nil {
-			asked = append(asked, d.task)
-			files += len(d.task.Inputs)
+		if d.Candidate != nil {
+			asked = append(asked, d.Candidate)
+			files += len(d.Task.Inputs)
 		}
 
 		if len(more) == 0 || len(group) == maxAsked || files > maxAskedFiles || time.Since(began) > maxDelay {
@@ -151,31 +159,36 @@ func (m *mapper) describeGroup(ctx context.Context, in replacement.Input, more <
 	}
 
 	batch := m.o.batch()
-	found, err := m.o.reuser.Find(ctx, m.Sender, schema.ReusableRequest{Target: batch.Target, Options: batch.Options}, asked...)
-	for i := range group {
-		if group[i].task != nil {
-			group[i].found, found = found[0], found[1:]
-		}
+	err := m.o.reuser.Find(ctx, m.Sender, schema.ReusableRequest{Target: batch.Target, Options: batch.Options}, asked...)
+	for _, c := range asked {
+		m.sayUnseen(c)
 	}
 	return group, err
+}
+
+func (m *mapper) sayUnseen(c *sender.Candidate) {
+	if notice := m.o.reuser.UnseenNotice(c); notice != "" {
+		m.noteAtOnce(notice)
+	}
 }
 
 // describe makes the task of an input with placeholders. inputTask meets an error again, and reports it.
 func (m *mapper) describe(in replacement.Input) describedInput {
 	d := describedInput{job: openJob{Input: in}}
 	item, err := m.reuse.describer.itemOf(&d.job)
-	if err == nil {
-		err = m.Builder.Describe(&item, m.o.reuser.SumOf())
+	if err != nil {
+		return d
 	}
 
 	t := item.Task
+	candidate, err := m.o.reuser.Describe(m.Builder, &item, allValues(&in))
 	if err != nil || m.checkFiles(t) != nil {
 		return d
 	}
 
 	sum, err := reuse.Sum(&tasks.Submission{Task: *t}, nil) // its trees are placeholders
 	if err == nil {
-		d.task = t
+		d.Candidate = candidate
 		d.job.sent = item.Sent
 		d.occurrence = m.reuse.seen.Next(sum)
 		reuse.SetOccurrence(t, d.occurrence)
@@ -190,10 +203,11 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	}
 
 	d := &m.reuse.current
-	if d.found && !m.reuse.isOutdated && d.job.Seq == job.Seq { // -resume may give it another number
+	isDescribed := d.Candidate != nil && d.job.Seq == job.Seq // -resume may give it another number
+	if isDescribed && !d.NeedsFiles && !m.reuse.isOutdated {
 		m.reuse.sentPlaceholders = true
 		*job = d.job
-		return d.task, m.firstResult(job)
+		return d.Task, cmp.Or(m.firstResult(job), d.Mark(ctx, m.Sender, d.Task))
 	}
 
 	if err := m.sendShared(ctx); err != nil {
@@ -201,8 +215,11 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	}
 
 	t, err := m.taskWithFiles(ctx, job)
-	if err == nil && d.task != nil {
+	if err == nil && d.Candidate != nil {
 		reuse.SetOccurrence(t, d.occurrence)
+	}
+	if err == nil && isDescribed {
+		err = d.Mark(ctx, m.Sender, t)
 	}
 	return t, err
 }
@@ -248,10 +265,17 @@ func (m *mapper) printChanged(ctx context.Context) (int, error) {
 		m.noteAtOnce("all tasks are listed, because a dry run knows neither the files of other jobs nor blocks")
 	}
 
-	return printLines(m.Env, m.o, m.template, m.inputs(ctx), func() bool {
-		if !m.reuse.current.found {
+	var tally reuse.Tally
+	status, err := printLines(m.Env, m.o, m.template, m.inputs(ctx), func() (isReused bool) {
+		c := cmp.Or(m.reuse.current.Candidate, &sender.Candidate{Task: m.reuse.common})
+		if c.CountIn(&tally); !c.IsFound {
 			m.sayWhy()
 		}
-		return m.reuse.current.found
+		return c.IsFound
 	})
+
+	if err == nil {
+		m.noteAtOnce(tally.Forecast())
+	}
+	return status, err
 }

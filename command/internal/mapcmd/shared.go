@@ -23,7 +23,7 @@ func (o *mapOptions) readShared(note func(string)) error {
 	shared.IsList = true
 	shared.HasKeys = o.RunOptions.Reuse || o.joblog != "" && shared.Task.Checkpoint != nil
 	shared.StdinFile = o.stdinFile
-	shared.Sum = o.reuser.SumOfShared()
+	o.reuser.DescribeShared(&shared)
 
 	// A worker keeps the files of a setup or a warm process, so each task needs only their hashes.
 	shared.ByHash = shared.Task.Setup != nil || shared.Task.Callee != nil

@@ -44,6 +44,13 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 		return err
 	}
 
+	if run.Duplicate {
+		if _, err := cl.Run(ctx, IDOf(run)); cmdutil.HasCode(err, api.CodeUnknownTask) {
+			e.Inform("that job has succeeded, and was removed since; to run it again, give another -key")
+			return nil
+		}
+	}
+
 	keepersHaveJob := run.From != ""
 	if keepersHaveJob || o.Quiet {
 		return nil

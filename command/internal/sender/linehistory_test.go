@@ -25,7 +25,9 @@ func TestHistoryNamesChangedSharedFileOrCommand(t *testing.T) {
 		h := openLineHistory(file)
 		h.addFile("convert.py", digest.Sum{step.script})
 
-		why := h.compare(&tasks.Task{Shell: step.command}, []string{step.output}, true)
+		why := h.compare(&tasks.Submission{Task: tasks.Task{Shell: step.command}}, []string{step.output})
+		h.save()
+
 		if _, got, _ := strings.Cut(why, ": "); got != step.want {
 			t.Errorf("%+v: the line is %q", step, why)
 		}

@@ -2,22 +2,21 @@ package sender
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 
-	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/sums"
+	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/reuse/digest"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // With -reuse, a command first describes its files by their sums, and asks the agent whether it has the result. Only a task
@@ -27,8 +26,14 @@ import (
 type Reuser struct {
 	Sums *sums.Index
 
-	o       *jobflags.Job
+	o *jobflags.Job
+
+	mu      sync.Mutex // guards history against End, which may overtake the feed of a map
 	history *lineHistory
+
+	unseen        *unseenFinder
+	ownFiles      map[string]digest.Sum // since the last Describe
+	hasSaidUnseen bool
 }
 
 // BeginReuse returns nil without -reuse. The caller calls End.
@@ -36,24 +41,44 @@ func BeginReuse(e *cmdutil.Env, o *jobflags.Job) *Reuser {
 	if !o.RunOptions.Reuse {
 		return nil
 	}
-	return &Reuser{o: o, Sums: sums.Open(cacheFile(e, "sums")), history: openLineHistory(cacheFile(e, "lines"))}
+	return &Reuser{
+		o:        o,
+		Sums:     sums.Open(cacheFile(e, "sums")),
+		history:  openLineHistory(cacheFile(e, "lines")),
+		unseen:   newUnseenFinder(),
+		ownFiles: map[string]digest.Sum{},
+	}
 }
 
-// End saves the sums for the next command. r may be nil.
+// End saves the sums and the line for the next command. r may be nil.
 func (r *Reuser) End() {
-	if r != nil {
-		r.Sums.Save()
+	if r == nil {
+		return
+	}
+	r.Sums.Save()
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if !r.o.DryRun {
+		r.history.save()
 	}
 }
 
-// SumOfShared is SumOf for the files that all tasks share, whose changes WhyRun names.
-func (r *Reuser) SumOfShared() transfer.SumOfFile {
+// DescribeShared makes a builder describe the files that all tasks share, whose changes WhyRun names. r may be nil.
+func (r *Reuser) DescribeShared(shared *taskbuild.Shared) {
 	if r == nil {
-		return nil
+		return
 	}
 
-	return func(path string) (digest.Sum, error) {
+	shared.OutsideLink = func(path string) { r.unseen.links = append(r.unseen.links, path) }
+	shared.Sum = func(path string) (digest.Sum, error) {
 		sum, err := r.Sums.Of(path)
+		r.unseen.addSent(r.unseen.shared, path)
+
+		r.mu.Lock()
+		defer r.mu.Unlock()
+
 		r.history.addFile(path, sum)
 		return sum, err
 	}
@@ -88,40 +113,40 @@ func (r *Reuser) Check(t *tasks.Task, target tasks.Target) error {
 	return reuse.Check(&tasks.Submission{Task: *t, Target: target, Options: tasks.Options{Start: &tasks.Start{Every: r.o.Every}}})
 }
 
-// WhyRun returns a line about what has changed since the last such command in this directory, or "". It records this one.
+// WhyRun returns a line about what has changed since the last such command in this directory, or "". It precedes Describe.
 func (r *Reuser) WhyRun(shared *tasks.Task, outputs []string) string {
-	return r.history.compare(shared, outputs, !r.o.DryRun)
+	options := tasks.Options{Need: r.o.Need(), Slots: r.o.RunOptions.Slots}
+	return r.history.compare(&tasks.Submission{Task: *shared, Target: r.o.Target, Options: options}, outputs)
 }
 
-// Find reports for each task whether it needs no files, or in a dry run whether it would not run.
-func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest, list ...*tasks.Task) ([]bool, error) {
-	o := r.o
-	none := make([]bool, len(list))
+// Describe completes the task of an item with placeholders. values are those of its input.
+func (r *Reuser) Describe(b *taskbuild.Builder, item *taskbuild.Item, values []string) (*Candidate, error) {
+	defer clear(r.ownFiles)
 
-	if number, err := s.agentRelease(); err == nil && !number.Has(release.Reuse) {
-		return none, cmdutil.OldAgentError{What: "-reuse"}
+	err := b.Describe(item, func(path string) (sum digest.Sum, err error) {
+		r.unseen.addSent(r.unseen.own, path)
+		r.ownFiles[path], err = r.Sums.Of(path)
+		return r.ownFiles[path], err
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.unseen.check(item.Task, values)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	reason := r.history.compareInput(strings.Join(values, "\x00"), printOf(item.Task, r.ownFiles))
+	return &Candidate{Task: item.Task, Reason: reason}, nil
+}
+
+// UnseenNotice returns a line about a file that the keys do not cover, for the first task that may be reused. Otherwise it returns "".
+func (r *Reuser) UnseenNotice(c *Candidate) string {
+	mayBeReused := c.IsFound || len(c.Task.JobInputs) > 0 && !r.o.RunOptions.Renew
+	if !mayBeReused || r.hasSaidUnseen {
+		return ""
 	}
 
-	// The result may be gone at a later start, and so may temporary files.
-	startsLater := req.Options.After != nil || req.Options.AfterAny != nil || req.Options.At != ""
-	if len(list) == 0 || !o.DryRun && (startsLater || len(list[0].OutputsTemp) > 0) {
-		return none, nil
-	}
-
-	req.Detached = o.Detach || req.Options.Key != ""
-	req.Promise = !o.DryRun
-	for _, t := range list {
-		text, err := api.TaskSpec{Task: *t}.MarshalJSON()
-		if err != nil {
-			return none, err
-		}
-		req.Tasks = append(req.Tasks, text)
-	}
-
-	answer, err := s.Client.Reusable(ctx, req)
-	copy(none, answer.Found)
-	if !o.DryRun { // the submission reports a lasting error
-		err = nil
-	}
-	return none, err
+	r.hasSaidUnseen = r.unseen.notice != ""
+	return r.unseen.notice
 }

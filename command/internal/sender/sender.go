@@ -66,6 +66,12 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 			return 0, err
 		}
 
+		if !o.DryRun {
+			if err := supplyEarlierFiles(ctx, e, o, c); err != nil {
+				return 0, err
+			}
+		}
+
 		uploaded := sums.Open(cacheFile(e, "uploads"))
 		b.UseCache(&transfer.FileCache{Agent: c, Sums: uploaded})
 		defer uploaded.Save()

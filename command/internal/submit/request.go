@@ -24,7 +24,7 @@ func (o *Options) request(stdin io.Reader, note func(string)) (*api.SubmitReques
 }
 
 func (o *Options) readWithStdin(shared taskbuild.Shared, stdin io.Reader) (*taskbuild.Builder, error) {
-	shared.Sum = o.reuser.SumOfShared()
+	o.reuser.DescribeShared(&shared)
 	if o.stdin {
 		shared.Stdin = stdin
 		shared.StreamsStdin = !o.Detach && !o.RunOptions.Reuse // a detached command cannot send the rest later

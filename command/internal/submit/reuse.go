@@ -5,27 +5,51 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/sender"
+	"github.com/scagent/scagent/tasks/reuse"
 )
 
 // prepareReuse sends the files of submit if its task must run. In a dry run it prints that task.
 func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.SubmitRequest) error {
 	t := &s.Builder.Task
-	found, err := o.reuser.Find(ctx, s, schema.ReusableRequest{Target: req.Target, Options: req.Options}, t)
+	why := o.reuser.WhyRun(t, t.CollectedOutputs())
+
+	described := *t
+	c, err := o.reuser.Describe(s.Builder, &taskbuild.Item{Task: &described}, nil)
 	if err != nil {
 		return err
 	}
-
-	why := o.reuser.WhyRun(t, t.CollectedOutputs())
-	if found[0] {
-		return nil
+	if err := o.reuser.Find(ctx, s, schema.ReusableRequest{Target: req.Target, Options: req.Options}, c); err != nil {
+		return err
 	}
-	if why != "" {
+
+	if unseen := o.reuser.UnseenNotice(c); unseen != "" {
+		s.Env.InformOf(unseen)
+	}
+	if why != "" && !c.IsFound {
 		s.Env.InformOf(why)
 	}
-
 	if o.DryRun {
-		return s.Env.Print(o.JSON, map[string]string{"command": t.Line()}, t.Line()+"\n")
+		return printUnlessReused(s.Env, o, c)
 	}
-	return s.Builder.UploadDescribed(ctx)
+
+	if c.NeedsFiles {
+		if err := s.Builder.UploadDescribed(ctx); err != nil {
+			return err
+		}
+	}
+	return c.Mark(ctx, s, t)
+}
+
+func printUnlessReused(e *cmdutil.Env, o *Options, c *sender.Candidate) error {
+	var tally reuse.Tally
+	c.CountIn(&tally)
+	defer e.InformOf(tally.Forecast())
+
+	if c.IsFound {
+		return nil
+	}
+	return e.Print(o.JSON, map[string]string{"command": c.Task.Line()}, c.Task.Line()+"\n")
 }

@@ -15,6 +15,8 @@ const (
 	ReuseKey   = "scagent-reuse-key"  // the master sets it
 	Occurrence = "scagent-occurrence" // the number of equal tasks before this one in its list
 	ArrayIndex = "scagent-array-index"
+	NotReused  = "scagent-not-reused"  // why the submitter expects a run
+	ResultHere = "scagent-result-here" // a digest of the files of an earlier result, which the submitter has
 )
 
 // RemovedSecret stands for the value of a secret variable that an agent no longer stores. No release runs a task with it.

@@ -264,6 +264,13 @@ var (
 		OnWorker:  true,
 	})
 
+	Renewal = add(&Feature{
+		Since:   Seven,
+		Name:    "-renew",
+		Request: []string{"renew"},
+		UsedBy:  func(j Job) bool { return j.Options.Renew },
+	})
+
 	_ = add(&Feature{Since: Seven, Name: "-mine under another host name", Request: []string{"owner_hosts", "owner_node"}, Local: true})
 )
 

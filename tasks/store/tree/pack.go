@@ -47,6 +47,8 @@ type Packer struct {
 	// Apart, if not nil, reports whether the caller sends the content of a file apart from
 	// the tree.
 	Apart func(path, name string, st fs.FileInfo) bool
+	// OutsideLink, if not nil, gets the path of each packed link that leads out of its directory.
+	OutsideLink func(path string)
 	// Skip, if not nil, reports whether the tree must not have a file. Skipped files get no note.
 	Skip func(path, name string) bool
 
@@ -171,6 +173,9 @@ func (p *Packer) link(file, below, top string, e *Entry) error {
 		if err == nil && !p.isAbove(st) {
 			return p.add(file, below, top, st)
 		}
+	}
+	if p.OutsideLink != nil {
+		p.OutsideLink(file)
 	}
 	p.Note(fmt.Sprintf("%s is a symbolic link to %s, outside: sent as a link", file, target))
 	return p.w.Add(e)

@@ -16,6 +16,9 @@ var fixedScenarios = map[string]scenario{
 	"a reused job has the temporary files of all rounds": {
 		Verb: mapList, Watcher: followed, Course: retried, Options: []string{"-reuse", "-out-temp frames{#}"}, StdoutBytes: 300, ResultBytes: 300,
 	},
+	"the result of a retry on a named worker is reused": {
+		Verb: submit, Watcher: followed, Course: retried, Options: []string{"-on n3 -force", "-reuse"},
+	},
 	"the options of a file reach the tasks": {
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-options options.json", "-reuse"}, StdoutBytes: 300,
 	},

@@ -9,13 +9,7 @@ type knownFault struct {
 	explains func(*world, finding) bool
 }
 
-var knownFaults = []knownFault{{
-	fault:   "the retry of submit -on names its worker by id, so -reuse keeps its result under another key",
-	example: scenario{Verb: submit, Watcher: followed, Course: retried, Options: []string{"-on n3 -force", "-reuse"}},
-	explains: func(w *world, f finding) bool {
-		return f.symptom == needlessRun && w.Verb == submit && w.hasAny("-on") && w.hasRetried()
-	},
-}}
+var knownFaults []knownFault
 
 func (w *world) knownFaultFor(f finding) string {
 	for _, k := range knownFaults {

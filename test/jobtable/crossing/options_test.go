@@ -29,6 +29,7 @@ var centralOptions = []option{
 	{flags: "-retry 2 -retry-wait 1s", effect: func(j *job) { j.failsOnce = true }},
 	{flags: "-attempts 1"},
 	{flags: "-reuse"},
+	{flags: "-renew", topic: "-reuse"},
 	{flags: "-hedge", only: ofMap},
 	{flags: "-k", only: ofMap},
 	{flags: "-k -joblog joblog -resume", only: ofMap, topic: "-joblog"},

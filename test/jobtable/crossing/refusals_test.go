@@ -28,8 +28,9 @@ var refusals = []refusal{
 	{word: "-attempts", others: "-hedge -out-temp", reason: "these may start a task twice"},
 	{word: "-dir", others: "-checkpoint -setup", reason: "these belong to the work directory"},
 	{word: "-reuse", others: "-dir -every -all -n", reason: "a key stands for one result of known contents"},
-	{word: "-project", others: "-reuse -every -dir -all -n", reason: "one run of each task changes the directory"},
-	{word: "-project-root", others: "-reuse -every -dir -all -n", reason: "it implies -project"},
+	{word: "-renew", others: "-dir -every -all -n", reason: "it implies -reuse"},
+	{word: "-project", others: "-reuse -renew -every -dir -all -n", reason: "one run of each task changes the directory"},
+	{word: "-project-root", others: "-reuse -renew -every -dir -all -n", reason: "it implies -project"},
 	{word: "-key", others: "-resume -resume-failed", reason: "a key stands for the whole list"},
 }
 

@@ -88,6 +88,8 @@ type editor struct {
 	evicts  bool
 	inputs  []string
 	results map[[3]string]bool // of all runs: the input, its contents, and the script
+
+	hasLostBulk bool // the agent may have results only without their files
 }
 
 func TestReuseRunsExactlyWhatHasChanged(t *testing.T) {
@@ -133,6 +135,7 @@ func (e *editor) edit() {
 		e.addInput,
 		e.restartOwner,
 		e.evict,
+		e.loseBulk,
 	})()
 }
 
@@ -152,6 +155,20 @@ func (e *editor) restartOwner() {
 	e.pool.kill(owner)
 	e.pool.restart(owner)
 	time.Sleep(2 * settlingTime)
+}
+
+// loseBulk lets the agent remove the files of its results.
+func (e *editor) loseBulk() {
+	if e.Keepers == 0 {
+		e.hasLostBulk = true
+		e.setRoom(mib / 2)
+		e.setRoom(0)
+	}
+}
+
+// setRoom sets -retain-bytes at the submitter; 0 is the default.
+func (w *world) setRoom(bytes int64) {
+	must(w.pool.agent(submitter).SetRetain(24*time.Hour, 100_000, bytes))
 }
 
 // evict clears the results, or damages their files.
@@ -179,13 +196,18 @@ func (e *editor) runAndCompare(t *testing.T) {
 	var changed []string
 	var printed, listed string
 
+	renews := e.random.IntN(6) == 0
+	isCertain := !e.evicts
+
 	for _, name := range e.inputs {
 		key := [3]string{name, want[name].content, want["lib/script"].content}
-		if !e.results[key] {
+		if !e.results[key] || renews {
 			changed = append(changed, name)
 			listed += fmt.Sprintf("convert %s %[1]s.out\n", name)
 		} else if want[name+".out"] == converted(want, name) {
 			right[name] = value(os.Stat(name + ".out"))
+		} else if e.hasLostBulk {
+			isCertain = false
 		}
 
 		e.results[key] = true
@@ -197,8 +219,11 @@ func (e *editor) runAndCompare(t *testing.T) {
 	if e.Keepers > 0 || e.random.IntN(3) == 0 {
 		line = "-detach " + line
 	}
+	if renews {
+		line = "-renew " + line
+	}
 
-	if dry := e.wantRuns("", "map -dry-run %s", line); !e.evicts && dry.stdout != listed {
+	if dry := e.wantRuns("", "map -dry-run %s", line); isCertain && dry.stdout != listed {
 		t.Fatalf("the dry run prints %q, want %q", dry.stdout, listed)
 	}
 
@@ -206,11 +231,14 @@ func (e *editor) runAndCompare(t *testing.T) {
 	if wrong := compareTrees(wrongFile, "", value(readTree(e.dir)), want); len(wrong) > 0 || a.stdout != printed {
 		t.Fatalf("%v; the output is %q, want %q", wrong, a.stdout, printed)
 	}
-	if slices.Sort(changed); !e.evicts && !slices.Equal(ran, changed) {
+	if slices.Sort(changed); isCertain && !slices.Equal(ran, changed) {
 		t.Fatalf("%v have run, want %v", ran, changed)
 	}
 
 	for name, before := range right {
+		if slices.Contains(ran, name) && !e.evicts {
+			t.Errorf("%s has run, although its result is here", name)
+		}
 		if !slices.Contains(ran, name) && !os.SameFile(before, value(os.Stat(name+".out"))) {
 			t.Errorf("%s.out was right, and has been replaced", name)
 		}

@@ -84,7 +84,7 @@ func (w *world) runCommand(stdin io.Reader, args []string) answer {
 		Stdin:     stdin,
 		Stdout:    &stdout,
 		Stderr:    &stderr,
-		Getenv:    func(name string) string { return map[string]string{"TOKEN": token}[name] },
+		Getenv:    func(name string) string { return map[string]string{"TOKEN": token, "XDG_CACHE_HOME": w.cache}[name] },
 		Signals:   func(bool) (<-chan os.Signal, func()) { return signals, func() {} },
 		FindAgent: func(string) (*client.Client, error) { return w.connect(alive), nil },
 	}

@@ -370,6 +370,9 @@ func (w *world) repeat() *answer {
 
 	before := len(w.ledger.allStarts())
 	failed := w.use()
+	if w.hasAny("-renew") {
+		return failed
+	}
 
 	// These results are not whole, or their inputs are not certain.
 	isCut := w.Verb == mapPipe && max(w.StdoutBytes, w.StderrBytes) > mib

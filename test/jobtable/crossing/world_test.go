@@ -14,6 +14,7 @@ type world struct {
 	*job
 	want   expectation
 	dir    string // of the user
+	cache  string // likewise; may be empty
 	pool   *pool
 	ledger *ledger
 
@@ -65,7 +66,7 @@ func play(t *testing.T, s scenario) verdict {
 	cancel()
 	<-w.calm
 
-	if failed == nil && w.hasAny("-reuse") {
+	if failed == nil && w.hasAny("-reuse", "-renew") {
 		failed = w.repeat()
 	}
 

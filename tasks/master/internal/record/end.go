@@ -41,6 +41,7 @@ type endRecord struct {
 	Owner, CancelledBy string `codec:",omitempty"`
 	TrustedWorker      bool   `codec:",omitempty"`
 	Reused             bool   `codec:",omitempty"`
+	Listing            []byte `codec:",omitempty"` // see EncodeReusedEnd
 
 	Cost *tasks.Cost `codec:",omitempty"`
 }
@@ -104,8 +105,10 @@ func encodeOutcome(o tasks.Outcome) []byte {
 }
 
 // EncodeEnd returns the endRecord of a task that ended at a time of master.Config.Clock.
-func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
-	return Encode(&endRecord{
+func EncodeEnd(r *tasks.Result, clock time.Duration) []byte { return Encode(newEndRecord(r, clock)) }
+
+func newEndRecord(r *tasks.Result, clock time.Duration) *endRecord {
+	return &endRecord{
 		Run:        r.Run,
 		Index:      uint32(r.Index),
 		Kind:       r.Kind,
@@ -139,7 +142,7 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		TrustedWorker: r.TrustedWorker,
 		Reused:        r.Reused,
 		Cost:          r.Cost,
-	})
+	}
 }
 
 // EncodeStoredEnd returns the storedEnd of a task.

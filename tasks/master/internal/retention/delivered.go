@@ -34,6 +34,8 @@ type deliveries struct {
 	byTask map[deliveryKey]*delivery
 	byRun  map[tasks.ID]map[*delivery]bool
 	byKey  map[tasks.ID]*delivery // the reusable ones, which the other maps lack
+
+	newestKeys map[tasks.ID]tasks.ID // by record.Reusable.OwnKey
 }
 
 func (ds *deliveries) add(d *delivery) {
@@ -122,6 +124,10 @@ func (s *Store) ForgetOutput(task tasks.ID) {
 }
 
 func (s *Store) removeDelivery(d *delivery) {
+	if d.class == rules.Reusable {
+		s.RemoveFilesOfReusable(d.task)
+		return
+	}
 	if d.reusable != nil {
 		s.RemoveReusable(d.task)
 		return
@@ -163,6 +169,10 @@ func (s *Store) removeDelivered(class rules.Class, n int64, why tasks.RemovalRea
 		oldest := q.Front().Value.(*delivery)
 		freed += oldest.bytes
 		s.removeAndNote(oldest, why)
+
+		if class == rules.Reusable { // its listing stays
+			freed -= oldest.bytes
+		}
 	}
 	return freed
 }

@@ -19,46 +19,77 @@ type reusable struct {
 	promisedAt time.Duration
 }
 
-// AddReusable adds a result under a new key, and holds its files. The caller writes its records.
-func (s *Store) AddReusable(key tasks.ID, rec *record.Reusable) {
-	d := &delivery{deliveryKey: deliveryKey{task: key}, class: rules.Reusable, files: rec.Blobs(), bytes: sizeOfReusable(rec)}
-	d.reusable = &reusable{Reusable: rec}
+// AddReusable adds a result under a new key, and holds its blobs. The caller writes its records.
+func (s *Store) AddReusable(key tasks.ID, rec *record.Reusable, withFiles bool) {
+	d := &delivery{deliveryKey: deliveryKey{task: key}, reusable: &reusable{Reusable: rec}, files: rec.Essentials()}
+	if withFiles {
+		d.files = rec.Blobs()
+	}
 	for _, f := range d.files {
 		s.cfg.Contents.Hold(f.Content())
 	}
 
 	if s.delivered.byKey == nil {
 		s.delivered.byKey = map[tasks.ID]*delivery{}
+		s.delivered.newestKeys = map[tasks.ID]tasks.ID{}
 	}
 	s.delivered.byKey[key] = d
-	s.delivered.enqueue(d)
+	if !rec.OwnKey.IsZero() {
+		s.delivered.newestKeys[rec.OwnKey] = key
+	}
+	s.enqueueReusable(d)
 }
 
-// MakeRoomForReusable removes the earlier result of a key, and others that are in the way. It reports whether the new one fits.
-func (s *Store) MakeRoomForReusable(key tasks.ID, rec *record.Reusable) bool {
+// ReplaceReusable is AddReusable within the limits, in place of an earlier result. It reports whether the new one stays.
+func (s *Store) ReplaceReusable(key tasks.ID, rec *record.Reusable) bool {
 	s.RemoveReusable(key)
 
-	room := s.Limits().RoomForReusable(s.Usage()) - sizeOfReusable(rec)
-	if room >= 0 {
-		s.removeDelivered(rules.Reusable, s.DeliveredStock()[rules.Reusable]-room, tasks.RemovedForBytes)
+	// What cannot stay must not displace the others first.
+	room := s.Limits().RoomForReusable(s.Usage())
+	if sizeOfReusable(rec, rec.Essentials()) > room {
+		return false
 	}
-	return room >= 0
+	s.AddReusable(key, rec, sizeOfReusable(rec, rec.Blobs()) <= room)
+
+	var excess rules.Stock
+	excess[rules.Reusable], excess[rules.Listed] = s.Limits().ExcessOfReusable(s.Usage())
+	s.RemoveBulk(excess, tasks.RemovedForBytes)
+	return s.Reusable(key) != nil
 }
 
-func sizeOfReusable(rec *record.Reusable) int64 {
+func sizeOfReusable(rec *record.Reusable, blobs []record.File) int64 {
 	n := rec.Bytes
-	for _, f := range rec.Blobs() {
+	for _, f := range blobs {
 		n += budget.OnDisk(f.Size)
 	}
 	return n
 }
 
-// Reusable returns the result of a key, or nil. It is constant.
+// Reusable returns the result of a key, or nil. Only its Tags may change.
 func (s *Store) Reusable(key tasks.ID) *record.Reusable {
 	if d := s.delivered.byKey[key]; d != nil {
 		return d.reusable.Reusable
 	}
 	return nil
+}
+
+// NewestKey returns the key of the last result with a record.Reusable.OwnKey, or zero.
+func (s *Store) NewestKey(ownKey tasks.ID) tasks.ID { return s.delivered.newestKeys[ownKey] }
+
+// HasFilesOfReusable reports whether an existing result has all its blobs.
+func (s *Store) HasFilesOfReusable(key tasks.ID) bool {
+	d := s.delivered.byKey[key]
+	return len(d.files) == len(d.reusable.Files)+len(d.reusable.Segments)
+}
+
+// RemoveFilesOfReusable leaves an existing result only its essentials. Its records stay, and the next start misses the files.
+func (s *Store) RemoveFilesOfReusable(key tasks.ID) {
+	d := s.delivered.byKey[key]
+	essentials := d.reusable.Essentials()
+
+	s.discard(d.files[:len(d.files)-len(essentials)])
+	d.files = essentials
+	s.requeueReusable(d)
 }
 
 // Promise protects an existing result until Redeem, unless the disk is full.
@@ -78,11 +109,20 @@ func (s *Store) Redeem(key tasks.ID) {
 
 func (s *Store) requeueReusable(d *delivery) {
 	s.delivered.dequeue(d)
+	s.enqueueReusable(d)
+}
 
-	d.class = rules.Reusable
-	if d.reusable.promises > 0 {
+func (s *Store) enqueueReusable(d *delivery) {
+	switch {
+	case d.reusable.promises > 0:
 		d.class = rules.Promised
+	case len(d.files) > len(d.reusable.Essentials()):
+		d.class = rules.Reusable
+	default:
+		d.class = rules.Listed
 	}
+
+	d.bytes = sizeOfReusable(d.reusable.Reusable, d.files)
 	s.delivered.enqueue(d)
 }
 
@@ -91,6 +131,10 @@ func (s *Store) RemoveReusable(key tasks.ID) {
 	d := s.delivered.byKey[key]
 	if d == nil {
 		return
+	}
+
+	if own := d.reusable.OwnKey; s.NewestKey(own) == key {
+		delete(s.delivered.newestKeys, own)
 	}
 
 	delete(s.delivered.byKey, key)

@@ -28,6 +28,7 @@ func (s *Store) Review() {
 	s.endOldPromises()
 	s.RemoveBulk(s.Limits().Excess(s.Usage()), tasks.RemovedForBytes)
 	s.limitNumberOf(rules.Reusable)
+	s.limitNumberOf(rules.Listed)
 
 	if len(overdue) > 0 {
 		s.cfg.Owner.Overdue(overdue)

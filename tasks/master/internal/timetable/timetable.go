@@ -245,7 +245,7 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 			s.Log.Warn("tasks: a schedule cannot start a run, and tries again", "schedule", s.ID, "err", err)
 			s.noteNoStart(now, err)
 		}
-		return ClockInterval
+		return min(ClockInterval, s.Times.Next(now).Sub(now))
 	}
 
 	s.Mu.Lock()

@@ -7,6 +7,7 @@ const (
 	OwnersFiles Class = iota // files and values that the owner of the job has
 	ReadOutput               // long output that a client has had
 	Reusable                 // results for later tasks with the same key; they outlive their jobs
+	Listed                   // such results without their files, which their submitters may have
 	OthersFiles              // files that only another user has
 	Promised                 // reusable results for which a client has not sent its files
 	Spare                    // fetched files of protected jobs, which a retry may use
@@ -59,8 +60,15 @@ func (l Limits) Excess(u Usage) Stock {
 	excess := bounded.Take(bounded.Sum() - l.roomForBulk(u))
 
 	excess[OwnersFiles] = max(0, u.Stock[OwnersFiles]-l.RoomForDelivered(u))
-	excess[Reusable] = max(0, u.Stock[Reusable]-l.RoomForReusable(u))
+	excess[Reusable], excess[Listed] = l.ExcessOfReusable(u)
 	return excess
+}
+
+// ExcessOfReusable is Excess for Reusable and Listed, which share their room. Files go first, until they have only half of it.
+func (l Limits) ExcessOfReusable(u Usage) (reusable, listed int64) {
+	both := l.RoomForReusable(u)
+	reusable = max(0, u.Stock[Reusable]-room(both, u.Stock[Listed]))
+	return reusable, max(0, u.Stock[Reusable]-reusable+u.Stock[Listed]-both)
 }
 
 func (l Limits) roomForBulk(u Usage) int64 {
@@ -69,11 +77,11 @@ func (l Limits) roomForBulk(u Usage) int64 {
 
 // RoomForDelivered returns the bytes for OwnersFiles, which get what all else leaves.
 func (l Limits) RoomForDelivered(u Usage) int64 {
-	others := u.Stock[Unclaimed] + u.Stock[ReadOutput] + u.Stock[Reusable] + u.Stock[Promised]
+	others := u.Stock[Unclaimed] + u.Stock[ReadOutput] + u.Stock[Reusable] + u.Stock[Listed] + u.Stock[Promised]
 	return max(0, l.roomForBulk(u)-others)
 }
 
-// RoomForReusable returns the bytes for Reusable. They have room of their own, because recent jobs count the same files.
+// RoomForReusable returns the bytes for Reusable and Listed. They have room of their own, because recent jobs count the same files.
 func (l Limits) RoomForReusable(u Usage) int64 {
 	return min(room(l.Bytes, u.Jobs+u.output()), l.RecordBytes)
 }

@@ -62,11 +62,16 @@ func RecordsToRemove[K comparable](l Limits, jobs iter.Seq2[K, Job]) map[K]tasks
 	limit := Size{room(l.Tasks, protected.Tasks), room(min(l.Bytes, l.RecordBytes), protected.Bytes)}
 	half := Size{limit.Tasks / 2, limit.Bytes / 2}
 
+	// The end of a long output makes a record a thousand times as large. Small records cannot make up for that.
+	bytesPerTask := removable.Bytes / int64(max(1, removable.Tasks))
+	helps := func(j Job) bool { return removable.Tasks > limit.Tasks || 2*j.Bytes >= bytesPerTask }
+
 	// Failures stay longest, as long as they take at most half of the room.
 	turns := []func(Job) bool{
-		func(j Job) bool { return j.Standing == Overdue },
-		func(j Job) bool { return j.HasFailed && failed.excess(half) != "" },
-		func(j Job) bool { return !j.HasFailed },
+		func(j Job) bool { return helps(j) && j.Standing == Overdue },
+		func(j Job) bool { return helps(j) && j.HasFailed && failed.excess(half) != "" },
+		func(j Job) bool { return helps(j) && !j.HasFailed },
+		helps,
 		func(Job) bool { return true },
 	}
 

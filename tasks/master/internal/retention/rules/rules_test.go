@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/tasks"
 )
 
 func TestStandingFollowsAgeAndReaders(t *testing.T) {
@@ -62,5 +64,15 @@ func TestFullDiskRemovesOnlyWhatHelps(t *testing.T) {
 		if got := ForShortage(stock, Shortage{Bytes: missing}); got != want {
 			t.Errorf("for %d bytes %v goes, want %v", missing, got, want)
 		}
+	}
+}
+
+func TestLargeRecordsDoNotRemoveSmallOnes(t *testing.T) {
+	small := Job{Standing: Recent, Size: Size{1, 1}}
+	large := Job{Standing: Recent, Size: Size{1, 600}}
+
+	going := RecordsToRemove(Limits{Tasks: 10, Bytes: 1000, RecordBytes: 1000}, slices.All([]Job{small, large, large}))
+	if len(going) != 1 || going[1] != tasks.RemovedForBytes {
+		t.Errorf("%v go, want only the first large one", going)
 	}
 }

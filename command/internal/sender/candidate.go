@@ -1,0 +1,135 @@
+package sender
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse"
+	"github.com/scagent/scagent/tasks/store/release"
+)
+
+// Candidate is a task with placeholders, which may get an earlier result.
+type Candidate struct {
+	Task *tasks.Task
+
+	// Reuser.Find sets the fields below.
+	IsFound    bool
+	NeedsFiles bool         // it may have to run
+	Reason     reuse.Reason // unless it is found
+
+	isExplained bool // its master knows reasons and claims
+	claim       string
+	present     []transfer.PresentFile // that a detached job must get
+}
+
+// Find asks the agent for the results of some tasks.
+func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest, list ...*Candidate) error {
+	if err := r.checkAgent(s); err != nil || len(list) == 0 {
+		return err
+	}
+
+	// The result may be gone at a later start, and so may temporary files.
+	startsLater := req.Options.After != nil || req.Options.AfterAny != nil || req.Options.At != ""
+	mayRunLater := startsLater || len(list[0].Task.OutputsTemp) > 0
+
+	req.Detached = r.o.Detach || req.Options.Key != ""
+	req.Promise = !r.o.DryRun && !mayRunLater
+	answer, err := ask(ctx, s, req, list)
+
+	for i, c := range list {
+		c.IsFound = i < len(answer.Found) && answer.Found[i]
+		if !c.IsFound && len(answer.Misses) > 0 {
+			r.applyMiss(c, &answer.Misses[0], req.Detached)
+			answer.Misses = answer.Misses[1:]
+		}
+		c.NeedsFiles = !c.IsFound || mayRunLater
+	}
+
+	if !r.o.DryRun { // the submission reports a lasting error
+		return nil
+	}
+	return err
+}
+
+func (r *Reuser) checkAgent(s *Sender) error {
+	feature := release.Reuse
+	if r.o.RunOptions.Renew {
+		feature = release.Renewal
+	}
+
+	if number, err := s.agentRelease(); err == nil && !number.Has(feature) {
+		return cmdutil.OldAgentError{What: feature.Name}
+	}
+	return nil
+}
+
+func ask(ctx context.Context, s *Sender, req schema.ReusableRequest, list []*Candidate) (none schema.Reusable, _ error) {
+	for _, c := range list {
+		text, err := api.TaskSpec{Task: *c.Task}.MarshalJSON()
+		if err != nil {
+			return none, err
+		}
+		req.Tasks = append(req.Tasks, text)
+	}
+	return s.Client.Reusable(ctx, req)
+}
+
+// applyMiss claims a result whose files all lie here.
+func (r *Reuser) applyMiss(c *Candidate, miss *schema.ReuseMiss, isDetached bool) {
+	c.isExplained = true
+	c.Reason = cmp.Or(reuse.Reason(miss.Reason), c.Reason)
+	if miss.Claim == "" {
+		return
+	}
+
+	result := &api.TaskStatus{State: tasks.StateDone, Outputs: miss.Files, Origin: c.Task.Origin}
+	present := transfer.FindPresent(&api.Submitted{}, &api.StreamEvent{Result: result}, r.Sums.Of)
+	if len(present) < len(miss.Files) || isDetached && len(present)+len(c.Task.Inputs) > reuse.MaxListedEntries {
+		return
+	}
+
+	c.claim = miss.Claim
+	c.IsFound = len(c.Task.JobInputs) == 0
+	if isDetached {
+		c.present = present
+	}
+}
+
+// Mark tells the master what Find has learned. t is the task that is sent for c.
+func (c *Candidate) Mark(ctx context.Context, s *Sender, t *tasks.Task) error {
+	if c.isExplained {
+		reuse.SetReason(t, c.Reason)
+	}
+	if c.claim == "" {
+		return nil
+	}
+
+	var contents []tasks.Content
+	for _, f := range c.present {
+		if err := f.Upload(ctx, s.Client); err != nil {
+			return err
+		}
+		contents = append(contents, f.Content)
+	}
+
+	reuse.SetClaim(t, c.claim)
+	reuse.AddResultFiles(t, contents)
+	return nil
+}
+
+// CountIn adds c to the summary of a dry run.
+func (c *Candidate) CountIn(t *reuse.Tally) {
+	switch {
+	case c.IsFound:
+		t.Reused++
+	case len(c.Task.JobInputs) > 0: // it may be reused all the same
+		t.AddRun("")
+	default:
+		t.AddRun(c.Reason)
+	}
+}

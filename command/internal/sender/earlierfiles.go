@@ -1,0 +1,87 @@
+package sender
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/sums"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// uploadRenewal is well below the 10 minutes for which an agent keeps an upload that no task names.
+const uploadRenewal = 3 * time.Minute
+
+// supplyEarlierFiles uploads the results of the jobs of -in ID: that the agent lacks, and that lie here. The new job takes them
+// as soon as it is accepted, and reports any that are still missing.
+func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *client.Client) error {
+	var files []transfer.PresentFile
+	for _, id := range o.JobsWithFiles() {
+		files = append(files, presentResults(ctx, e, c, id)...)
+	}
+	if len(files) == 0 {
+		return nil
+	}
+
+	stop := cmdutil.Background(ctx, func(ctx context.Context) { renewUploads(ctx, c, files) })
+	defer stop()
+
+	for _, f := range files {
+		if err := f.Upload(ctx, c); err != nil {
+			return fmt.Errorf("-in: the agent no longer has the result %s, and cannot get it from here: %w", printable.Text(f.Path), err)
+		}
+	}
+	return nil
+}
+
+func renewUploads(ctx context.Context, c *client.Client, files []transfer.PresentFile) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(uploadRenewal):
+		}
+
+		for _, f := range files {
+			if _, err := c.PutBlobAgain(ctx, f.Blob); err != nil { // its turn has not come
+				break
+			}
+		}
+	}
+}
+
+// presentResults returns the files here of a job of this user that has lost bulk.
+func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id tasks.ID) (files []transfer.PresentFile) {
+	if job, err := c.Run(ctx, id); err != nil || job.Removed == nil {
+		return nil
+	}
+
+	info, err := c.Info(ctx)
+	if err != nil {
+		return nil
+	}
+	results, err := c.Results(ctx, id)
+	if err != nil {
+		return nil
+	}
+	defer results.Close()
+
+	job := results.Submitted()
+	known := sums.Open(cacheFile(e, "sums"))
+	for {
+		event, err := results.Next()
+		if err != nil {
+			return files
+		}
+
+		if event.Result != nil && schema.IdentityOf(&info).Owns(event.Result.Owner, job.From) {
+			files = append(files, transfer.FindPresent(&job, &event, known.Of)...)
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package sender
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// A worker may read a file of this host from a shared disk. No key covers that file, so a run that reuses must name it.
+
+// systemDirs differ between hosts, so their files here say nothing about a task.
+var systemDirs = strings.Fields("/bin /dev/fd /dev/stderr /dev/stdin /dev/stdout /etc /lib /lib64 /proc /sbin /sys /usr")
+
+// unseenFinder finds a file that tasks name, and that does not travel.
+type unseenFinder struct {
+	here string
+
+	// These have the absolute paths of the files that travel, and of the directories above them.
+	shared, own map[string]bool
+
+	links    []string        // that are not checked yet
+	harmless map[string]bool // words of the first task, which most others have too
+	notice   string          // about the first such file
+}
+
+func newUnseenFinder() *unseenFinder {
+	here, _ := os.Getwd() // without it, no relative path names a file
+	return &unseenFinder{here: here, shared: map[string]bool{}, own: map[string]bool{}}
+}
+
+func (u *unseenFinder) absolute(path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(u.here, path)
+}
+
+func (u *unseenFinder) addSent(to map[string]bool, path string) {
+	for path = u.absolute(path); !to[path]; path = filepath.Dir(path) {
+		to[path] = true
+	}
+}
+
+// check looks at the links since the last call, and at the words of a task and its input.
+func (u *unseenFinder) check(t *tasks.Task, values []string) {
+	defer clear(u.own)
+
+	links := u.links
+	u.links = nil
+	if u.notice != "" || t.Image != nil { // a container sees no file of its host
+		return
+	}
+
+	for _, link := range links {
+		if target, err := filepath.EvalSymlinks(link); err == nil && u.isUnsent(target) {
+			u.notice = unseenNotice(target+", to which "+link+" leads", "add -links copy")
+			return
+		}
+	}
+
+	words := wordsOf(t, values)
+	for _, word := range words {
+		if !u.harmless[word] && u.namesUnseen(t, word) {
+			u.notice = unseenNotice(word, howToSend(word, values))
+			return
+		}
+	}
+
+	if u.harmless == nil {
+		u.harmless = map[string]bool{}
+		for _, word := range words {
+			u.harmless[word] = !u.own[u.absolute(word)]
+		}
+	}
+}
+
+func unseenNotice(file, remedy string) string {
+	return printable.Text(fmt.Sprintf("-reuse cannot see changes of %s, because it is not sent; %s, or use -renew after a change", file, remedy))
+}
+
+func howToSend(file string, values []string) string {
+	switch isInput := len(values) == 1 && values[0] == file; {
+	case isInput && filepath.IsAbs(file):
+		return "add -in {}:{/} and read {/}"
+	case isInput:
+		return "add -in {}"
+	case filepath.IsAbs(file):
+		name := filepath.Base(file)
+		return fmt.Sprintf("add -in %s and read %s", tasks.QuoteWord(file+":"+name), tasks.QuoteWord(name))
+	}
+	return "add -in " + tasks.QuoteWord(file)
+}
+
+var (
+	outputRedirection = regexp.MustCompile(`>\s*\S+`)
+	quotedText        = regexp.MustCompile(`'[^']*'|"[^"]*"`)
+)
+
+// wordsOf returns the texts of a task that may be paths, as in --data=FILE or sh -c 'wc <FILE'.
+func wordsOf(t *tasks.Task, values []string) []string {
+	const separators = " \t\n'\"`=,;|&<()[]"
+
+	texts := slices.Concat(values, t.Argv, []string{t.Shell, fmt.Sprintf("%s", t.Args)}, slices.Sorted(maps.Values(t.Env)))
+	words := slices.Concat(values, t.Argv)
+
+	for _, text := range texts {
+		text = outputRedirection.ReplaceAllLiteralString(text, "")
+		for _, quoted := range quotedText.FindAllString(text, -1) {
+			words = append(words, quoted[1:len(quoted)-1])
+		}
+		words = append(words, strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(separators, r) })...)
+	}
+	return words
+}
+
+func (u *unseenFinder) namesUnseen(t *tasks.Task, word string) bool {
+	if pattern := strings.IndexAny(word, "*?"); pattern >= 0 {
+		word = filepath.Dir(word[:pattern+1])
+	}
+	if !u.isUnsent(word) || !filepath.IsAbs(word) && mayBeInWorkDirectory(t, word) {
+		return false
+	}
+
+	st, err := os.Stat(word)
+	return err == nil && (st.Mode().IsRegular() || st.IsDir() && filepath.IsAbs(word))
+}
+
+func (u *unseenFinder) isUnsent(path string) bool {
+	path = u.absolute(path)
+	if u.shared[path] || u.own[path] || path == filepath.Dir(path) || path == "/tmp" {
+		return false
+	}
+
+	isBelow := func(dir string) bool { return strings.HasPrefix(path+"/", dir+"/") }
+	return isBelow(u.here) || !slices.ContainsFunc(systemDirs, isBelow)
+}
+
+// mayBeInWorkDirectory reports whether a task gets or makes a file of its own with that name.
+func mayBeInWorkDirectory(t *tasks.Task, name string) bool {
+	name = filepath.ToSlash(filepath.Clean(name))
+	isInput := func(in tasks.Input) bool { return in.Name == name }
+	isOutput := func(pattern string) bool { return tree.Selects(pattern, name) }
+
+	hasUnknownFiles := t.URL != "" || t.Setup != nil || len(t.JobInputs) > 0
+	return hasUnknownFiles || slices.ContainsFunc(t.Inputs, isInput) || slices.ContainsFunc(t.AllOutputs(), isOutput)
+}

@@ -1,0 +1,66 @@
+package reuse
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+)
+
+// A master without room keeps a result without its files, and lists them by their hashes. A submitter that has these files
+// claims the result. For a detached job it also sends them, because others may fetch them.
+
+// Miss says why a task would run.
+type Miss struct {
+	Reason Reason             // may be empty
+	Files  []tasks.OutputFile // if there are any, a claim gets the result
+}
+
+// ClaimOf returns a digest of the files of a Miss, or "" if there are none.
+func ClaimOf(files []tasks.OutputFile) string {
+	if len(files) == 0 {
+		return ""
+	}
+
+	h := sha256.New()
+	for _, f := range files {
+		fmt.Fprintf(h, "%q %s\n", f.Name, f.Blob)
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+// SetClaim notes that the submitter of t has some files.
+func SetClaim(t *tasks.Task, claim string) { set(t, taskmeta.ResultHere, claim) }
+
+// ClaimIn returns the claim of SetClaim, or "".
+func ClaimIn(t *tasks.Task) string { return t.Metadata[taskmeta.ResultHere] }
+
+// resultFilePrefix begins the names of the inputs that carry claimed files. As inputs, they reach the keepers and stay there.
+const resultFilePrefix = ".scagent-result-"
+
+// AddResultFiles gives t the contents that it claims.
+func AddResultFiles(t *tasks.Task, contents []tasks.Content) {
+	t.Inputs = slices.Clip(t.Inputs)
+	for i, c := range contents {
+		t.Inputs = append(t.Inputs, tasks.Input{Name: resultFilePrefix + strconv.Itoa(i), Content: c})
+	}
+}
+
+func isResultFile(in tasks.Input) bool { return strings.HasPrefix(in.Name, resultFilePrefix) }
+
+// HasResultFiles reports whether t has contents of AddResultFiles.
+func HasResultFiles(t *tasks.Task) bool {
+	return ClaimIn(t) != "" && slices.ContainsFunc(t.Inputs, isResultFile)
+}
+
+// DropResultFiles undoes AddResultFiles, for a task that must run after all.
+func DropResultFiles(t *tasks.Task) {
+	if HasResultFiles(t) {
+		t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), isResultFile)
+	}
+}

@@ -1,0 +1,58 @@
+package reuse
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"io"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/tree"
+)
+
+// MaxListedEntries bounds the tree of a result that can be claimed. A task must have room for an input for each.
+const MaxListedEntries = 5000
+
+var errLongListing = errors.New("the result has too many files for a listing")
+
+// List returns outputs that can replace a packed one: a tree without contents, and each of its files by its hash.
+func List(ctx context.Context, packed io.Reader) ([]tasks.OutputFile, error) {
+	var skeleton bytes.Buffer
+	w := tree.NewWriter(&skeleton) // a buffer gives no errors
+	r := tree.NewReader(packed)
+
+	var files []tasks.OutputFile
+	for range MaxListedEntries + 1 {
+		e, note, err := r.Next()
+		switch {
+		case err == io.EOF:
+			w.Close()
+			return append(files, tasks.OutputFile{Name: ".", Mode: tasks.TreeMode, Content: tasks.Content{Inline: skeleton.Bytes()}}), nil
+		case err != nil:
+			return nil, err
+		case note != "":
+			w.Note(note)
+			continue
+		}
+
+		if e.Mode.IsRegular() && !e.Apart && e.Same == "" && e.Size > 0 {
+			file, err := listFile(ctx, r, &e)
+			if err != nil {
+				return nil, err
+			}
+			files = append(files, file)
+			e.Apart = true
+		}
+		w.Add(&e)
+	}
+	return nil, errLongListing
+}
+
+func listFile(ctx context.Context, r *tree.Reader, e *tree.Entry) (tasks.OutputFile, error) {
+	sum, err := digest.OfReader(ctx, r.File(e), e.Size)
+	content := tasks.Content{Blob: hex.EncodeToString(sum[:]), Size: e.Size}
+	return tasks.OutputFile{Name: e.Name, Mode: uint32(e.Mode), Content: content}, cmp.Or(err, tasks.CheckRemoteName(e.Name))
+}
