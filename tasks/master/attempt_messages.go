@@ -284,6 +284,10 @@ func (m *Master) State(l *wire.Link, ss []wire.AttemptState) {
 		unknown = errRestarted
 	}
 
+	if w != nil && w.link == l {
+		w.answerInquiries(ss)
+	}
+
 	for _, s := range ss {
 		switch a := m.store.attempt(l, s.Key); {
 		case a == nil:

@@ -48,6 +48,7 @@ type storedTasks struct {
 	waiting int          // tasks that have not been in memory
 	need    release.Need // of its tasks
 	lateRecords
+	reservation reservation
 	isCancelled bool // it was stopped, and must not wait for its client after a restart
 	loading     bool
 	aside       bool // see setAsideLocked
@@ -122,6 +123,8 @@ func (s *storedTasks) unwritten() []journal.Record {
 	}
 
 	s.written = len(s.last.Specs)
+	s.reservation.lastWritten = s.lastBlock().First.Plus(s.written - 1)
+
 	value := s.last.Encode()
 	size := int64(recordBlocks(len(value))) * blockBytes
 	s.item.Bytes += size - s.writtenBytes
@@ -133,6 +136,10 @@ func (s *storedTasks) unwritten() []journal.Record {
 func (b *Batch) flushLocked() {
 	rs := append(b.stored.unwritten(), b.stored.later...)
 	rs = b.stored.appendAttempts(rs)
+
+	reservation, reserved := b.reserveLocked()
+	rs = append(rs, reservation...)
+
 	acks := b.stored.acks
 	b.stored.acks = nil
 
@@ -149,6 +156,9 @@ func (b *Batch) flushLocked() {
 		b.m.cfg.Journal.Write(func(err error) {
 			if err == nil {
 				b.m.sendAcks(acks)
+			}
+			if err == nil && reserved != nil {
+				reserved()
 			}
 			for _, c := range inputs {
 				b.m.cfg.Contents.Release(c)

@@ -92,48 +92,6 @@ func TestEndlessListIsNotHandedOver(t *testing.T) {
 	})
 }
 
-func TestOnlyCrashAmongTinyTasksSkipsAttemptNumber(t *testing.T) {
-	for _, c := range []struct {
-		crashes bool
-		runTime time.Duration
-		want    uint32
-	}{{false, tinyRunTime / 2, 1}, {true, tinyRunTime / 2, 2}, {true, time.Second, 1}} {
-		withJournals(t, 1, new(startCounter).run(c.runTime), func(t *testing.T, b *cluster) {
-			o := durableOptions(false)
-			o.Rejoinable = true
-			batch, err := b.m.OpenBatch(tasks.Any(), o, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			for range 300 {
-				add(t, batch, "x")
-			}
-			batch.Seal()
-			time.Sleep(time.Second / 2)
-
-			if c.crashes {
-				b.journal.Close()
-				b.journal = nil
-			}
-			for range 2 {
-				b.killMaster()
-				b.restartMaster()
-			}
-
-			batch, f, _, err := b.runByID(batch.id).Rejoin(0)
-			if err != nil {
-				t.Fatal(err)
-			}
-			readAll(f)
-
-			if last := batch.Tasks()[299]; last.State != tasks.StateDone || last.Attempt != c.want {
-				t.Errorf("%+v: the last task is %s by attempt %d", c, last.State, last.Attempt)
-			}
-		})
-	}
-}
-
 func TestCrashRepeatsNoTaskThatHasJustStarted(t *testing.T) {
 	var c startCounter
 	withJournals(t, 1, c.run(time.Second), func(t *testing.T, b *cluster) {

@@ -81,7 +81,6 @@ func (l lateBlockRecords) recordEnd(t *task, r *tasks.Result) {
 		}
 	}
 
-	l.b.noteRunTimeLocked(r)
 	l.b.recordLaterLocked(t, r, l.b.endRecordsLocked(t, stored))
 	t.publishEnd(r)
 }
@@ -137,7 +136,7 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Complete:    b.sealed && !b.interrupted && b.missingLocked() == 0,
 		Unsent:      b.unsentLocked(),
 		List:        b.list.record,
-		AllRecorded: b.Options.Rejoinable && !b.stored.mayLack,
+		AllRecorded: b.Options.Rejoinable && !b.stored.reservation.isNeeded,
 		Stopped:     b.stored.stopped || b.stored.isCancelled,
 		Why:         b.stored.item.Why,
 		Cause:       b.stored.item.Cause,

@@ -3,26 +3,16 @@ package master
 import (
 	"time"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-const (
-	// lateInterval is the least time between two flushes of a rejoinable batch.
-	lateInterval = 100 * time.Millisecond
+// lateInterval is the least time between two flushes of a rejoinable batch.
+const lateInterval = 100 * time.Millisecond
 
-	// After minTinyTasks tasks in a row that ran less than tinyRunTime, a sync would be a large part of the next one.
-	tinyRunTime  = 20 * time.Millisecond
-	minTinyTasks = 20
-)
-
-// lateAttempts is the attemptLedger of a rejoinable batch. It records an attempt before it is sent, unless the tasks are tiny.
-// Then it records the attempt with the next flush, if that is still open. So a crash may repeat the tiny tasks of one lateInterval.
-//
-// No two attempts may have one number, because a worker would take them for the same. So only first attempts are late,
-// and only until a restart. After a crash of a batch with late attempts, a task without a record continues with number 2.
+// lateAttempts is the attemptLedger of a rejoinable batch. A first attempt that its reservation covers is sent at once, and gets its
+// own record with the next flush, if it is still open. Other attempts wait for their records.
 type lateAttempts struct{ b *Batch }
 
 // lateRecords has what waits for the next flush of an attended batch, besides the ends. Master.mu guards it.
@@ -32,51 +22,6 @@ type lateRecords struct {
 
 	flushIsDue bool
 	flushedAt  time.Time
-
-	tinyTasks   int  // how many of the last tasks were tiny
-	mayLack     bool // the opposite of record.Run.AllRecorded
-	allowsLate  bool // the journal has mayLack
-	writesAhead bool // no more attempts are late
-}
-
-func (l *lateRecords) sendsFirst() bool {
-	return l.allowsLate && !l.writesAhead && l.tinyTasks >= minTinyTasks
-}
-
-// noteRunTimeLocked is called with each result of an attended batch.
-func (b *Batch) noteRunTimeLocked(r *tasks.Result) {
-	s := b.stored
-	if r.Finished.Sub(r.Started) >= tinyRunTime {
-		s.tinyTasks = 0
-		return
-	}
-
-	s.tinyTasks++
-	if s.tinyTasks == minTinyTasks && b.resumes && !s.mayLack && !s.writesAhead {
-		s.mayLack = true
-		b.m.cfg.Journal.Write(b.allowLateAttempts, b.runRecordLocked())
-	}
-}
-
-func (b *Batch) allowLateAttempts(writeErr error) {
-	b.m.mu.Lock()
-	defer b.m.mu.Unlock()
-
-	b.stored.allowsLate = writeErr == nil
-}
-
-// endLateAttemptsLocked is called at an orderly stop, after the last flush.
-func (b *Batch) endLateAttemptsLocked() {
-	if s := b.stored; b.Options.Rejoinable && b.phase.IsOpen() && !s.writesAhead {
-		s.writesAhead = true
-		s.mayLack = false
-		b.ledger.saveRun(b.Run)
-	}
-}
-
-// mayLackAttempts reports whether a crash may have lost the records of first attempts of a restored run.
-func (r *Run) mayLackAttempts() bool {
-	return r.batch != nil && r.batch.absence != nil && r.batch.stored.mayLack
 }
 
 type lateAck struct {
@@ -86,8 +31,12 @@ type lateAck struct {
 }
 
 func (l lateAttempts) record(t *task, step schedule.Step, then func(*task)) {
-	// An at-most-once task must not start before a restart would know of it.
-	if step == schedule.Granting || t.attempt > 1 || !l.b.stored.sendsFirst() {
+	isFirstOffer := step == schedule.Recording && t.attempt == 1
+	if isFirstOffer {
+		l.b.stored.reservation.noteOffer(t)
+	}
+
+	if !isFirstOffer || !l.b.maySendAtOnce(t) {
 		l.b.flushLocked()
 		recordedAttempts{}.record(t, step, then)
 		return

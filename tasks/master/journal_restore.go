@@ -303,15 +303,15 @@ func (rs *restore) restoreTask(t *task) {
 	if sent {
 		rs.restoreAttempt(t, &a)
 		rs.restorePastOutputs(t)
-	} else if t.run.mayLackAttempts() {
-		t.attempt = 1
+	} else if q := t.run.inquiryLocked(); q != nil {
+		q.noteUnrecorded(t)
 	}
 
 	switch {
 	case t.open != nil:
 	case t.Stop != 0:
 		t.cancel(t.Stop)
-	case sent:
+	case sent && (a.Starts > 0 || !t.run.Options.Rejoinable): // otherwise it may only have been reserved
 		t.resume(false)
 	default:
 		t.start()
@@ -452,7 +452,7 @@ func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 	}
 
 	for _, open := range slices.Backward(a.AllOpen()) {
-		rs.reopen(t, open)
+		t.reopen(open)
 	}
 	if a.Granted && t.open != nil {
 		t.open.advance(schedule.Granted)
@@ -460,12 +460,12 @@ func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 }
 
 // reopen restores an open attempt of t, which is newer than those that t has.
-func (rs *restore) reopen(t *task, open record.Open) {
-	w := rs.m.roster.restoredLocked(open.Worker, open.Name)
+func (t *task) reopen(open record.Open) {
+	w := t.run.m.roster.restoredLocked(open.Worker, open.Name)
 	w.boot = max(w.boot, open.Boot) // an earlier start of the agent cannot have the attempt
 
 	t.vacateSeat()
-	rs.m.sched.Take(&t.Task, &w.Worker)
+	t.run.m.sched.Take(&t.Task, &w.Worker)
 
 	a := t.openAttempt(open.N)
 	a.advance(schedule.Offered)
@@ -498,6 +498,7 @@ func (m *Master) Resume() {
 	m.resumed = true
 	m.resumedAt = time.Now()
 
+	m.limitInquiriesLocked()
 	for _, l := range m.early {
 		if l.Err() == nil { // otherwise Down was called, or is about to be
 			m.upLocked(l)
@@ -511,7 +512,7 @@ func (m *Master) Resume() {
 		persistent := queued > 0 // no other worker can run bound tasks
 		switch {
 		case w.link != nil || w.dialling:
-		case persistent || w.mayHaveAttempts():
+		case persistent || w.mayHaveAttempts() || w.isAsked():
 			w.connect(0, until, func(err error) bool { return persistent || !refused(err) })
 		case assigned > 0: // tasks were assigned since New
 			w.dial()

@@ -125,8 +125,6 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	isRejoinable := b.resumes && !b.storesFirst
 	isAttended := !b.resumes || isRejoinable && rec.Stopped
 	if isRejoinable && !isAttended {
-		s.writesAhead = true
-		s.mayLack = !rec.AllRecorded
 		b.sealed = rec.Complete
 		b.absence = &clientAbsence{newSortedTasks()}
 	}
@@ -148,6 +146,13 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	b.setStartLocked(rec.Start, &b.common, nil)
 	rs.restoreChange(b.Run)
 	b.openLocked()
+
+	if n := len(blocks); n > 0 {
+		s.reservation.lastWritten = blocks[n-1].First.Plus(blocks[n-1].Len - 1)
+	}
+	if isRejoinable && !rec.AllRecorded {
+		rs.beginInquiry(b)
+	}
 
 	// Blocks with attempts or stops come into memory at once. So do all of a batch with a client.
 	for i, block := range s.item.Blocks {

@@ -93,7 +93,7 @@ func (r *Run) advanceLocked() {
 	}
 
 	r.haltIfReachedLocked()
-	if r.phase == life.RunHalting || r.onHoldLocked() {
+	if r.phase == life.RunHalting || r.onHoldLocked() || r.inquiryLocked() != nil {
 		return
 	}
 

@@ -8,7 +8,7 @@ import (
 // blocker is a reason why tasks wait outside the scheduler. It must end each wait, mostly by task.requeue. A task may
 // leave it earlier, such as by a cancellation. The journal has no blockers: a restored task meets its reason again.
 //
-// The blockers are pacing, lookups, retryDelay, recovery, holderWatch and clientAbsence. Master.mu guards them.
+// The blockers are pacing, lookups, retryDelay, recovery, holderWatch, inquiry and clientAbsence. Master.mu guards them.
 type blocker interface {
 	// add and remove are called by task.move, and must not move the task.
 	add(*task)
@@ -23,6 +23,9 @@ func (t *task) block(b blocker) { t.move(destination{phase: life.Blocked, blocke
 
 // blockerBeforeOffer returns a reason why t, which has no open attempt, must not be sent to its worker now, or nil.
 func (t *task) blockerBeforeOffer() blocker {
+	if q := t.run.inquiryLocked(); q != nil {
+		return q
+	}
 	if b := t.run.batch; b != nil && b.absence != nil {
 		return b.absence
 	}

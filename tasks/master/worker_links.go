@@ -205,7 +205,7 @@ func (m *Master) upLocked(l *wire.Link) {
 	m.sched.Changed(&w.Worker)
 	w.loseDistrusting()
 
-	l.SendReattach(w.attemptsToReattach())
+	l.SendReattach(append(w.attemptsToReattach(), w.reservedAttempts()...))
 	w.resendStops(l)
 	for a := range w.attempts() {
 		a.sendDetach()

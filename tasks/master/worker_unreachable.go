@@ -47,6 +47,7 @@ func (w *worker) unreachable(cause error) {
 	now := time.Now()
 	w.unreachableSince = cmp.Or(w.unreachableSince, now)
 	w.dialErr = cause
+	w.missInquiries()
 
 	w.reattaching = false
 	if refused(cause) {

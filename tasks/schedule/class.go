@@ -308,6 +308,9 @@ func (c *Class) swapReady(i, j int) {
 	c.fits[c.ready[j].index].ready = int32(j + 1)
 }
 
+// IsShort reports whether the tasks are known to take less time than a sync of a slow disk.
+func (c *Class) IsShort() bool { return c.typicalRun > 0 && c.typicalRun < 20*time.Millisecond }
+
 // Observe updates the typical run time with that of one attempt.
 func (c *Class) Observe(o *tasks.Outcome) {
 	if o.Started.IsZero() {

@@ -292,6 +292,12 @@ func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.
 // keepsOutput reports whether the agent sends the output of a task with its result only.
 func (o *mapOptions) keepsOutput() bool { return o.JSON && !o.JSONStream }
 
+// sendsBeyondLimit reports whether the agent gets more tasks than -j, and paces them itself. It can record ahead only those that it has.
+func (o *mapOptions) sendsBeyondLimit() bool {
+	wouldPrintThem := o.JSON && o.Halt.What != "" // as cancelled
+	return o.AtOnce > 0 && !o.Detach && !o.pipe.on && !wouldPrintThem
+}
+
 // batch returns the request that opens the run.
 func (o *mapOptions) batch() api.BatchRequest {
 	r := api.BatchRequest{Target: o.Target, Limit: o.limit(), Kept: o.keepsOutput(), InMemory: o.pipe.on}

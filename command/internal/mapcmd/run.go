@@ -23,6 +23,7 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -118,6 +119,12 @@ func (m *mapper) request() api.BatchRequest {
 	r.Command = m.template.common.TypedLine()
 	r.Options.Halt = m.o.haltOfRun().Text()
 	r.Detachable = !m.o.Detach
+
+	if o := m.o; o.sendsBeyondLimit() && m.AgentHas(release.Reservations) {
+		r.Options.AtOnce = o.AtOnce
+		r.Limit = min(o.AtOnce+maxOpenOrdered, master.MaxBatchLimit)
+	}
+
 	r.Starts = !m.o.Detach && m.o.packsEach() && m.AgentHas(release.BatchStarts) // see isFull
 	r.Ordered = m.o.keep && (m.o.Detach || m.AgentHas(release.StoredOrder))
 	return r

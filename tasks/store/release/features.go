@@ -252,6 +252,7 @@ var (
 var (
 	BatchStarts     = add(&Feature{Since: Seven, Name: "the starts among the events of a batch", Request: []string{"starts"}, Local: true})
 	StoredSummaries = add(&Feature{Since: Seven, Name: "the summary of a -pipe"})
+	Reservations    = add(&Feature{Since: Seven, Name: "attempts that are recorded ahead"})
 	StoredSyntax    = add(&Feature{Since: Seven, Name: "-I and -N in a retry"})
 	NamedResults    = add(&Feature{Since: Seven, Name: "the names of the earlier results in a checkpoint"})
 

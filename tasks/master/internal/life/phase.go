@@ -22,7 +22,7 @@ var Phases = moves.New("a task", map[Phase][]Phase{
 	Absent:    {Accepting, Restoring},
 	Accepting: {Absent, Blocked, Queued, Ending, Ended},
 	Restoring: {Blocked, Queued, Sent, Ending},
-	Blocked:   {Blocked, Queued, Ending, Ended},
+	Blocked:   {Sent, Blocked, Queued, Ending, Ended},
 	Queued:    {Blocked, Queued, Sent, Ending, Ended},
 	Sent:      {Blocked, Queued, Running, Ending, Ended},
 	Running:   {Blocked, Queued, Sent, Ending, Ended},

@@ -71,8 +71,10 @@ const (
 	KindNote  journal.Kind = 27 // by run: see Note
 	KindTrace journal.Kind = 28 // by the first run of a removed job: see Trace
 
+	KindReservation journal.Kind = 29 // by rejoinable batch: see Reservation
+
 	// Later releases may use these kinds. A new kind takes the first of them.
-	FirstFreeKind journal.Kind = 29
+	FirstFreeKind journal.Kind = 30
 	LastFreeKind  journal.Kind = 31
 )
 

@@ -63,6 +63,7 @@ func (s *Store) remove(e *Item, why tasks.RemovalReason) {
 		{Kind: record.KindChange, ID: e.ID},
 		{Kind: record.KindSetupLogs, ID: e.ID},
 		{Kind: record.KindExtremes, ID: e.ID},
+		{Kind: record.KindReservation, ID: e.ID},
 	}
 	for _, id := range e.Tasks {
 		gone = record.AppendEndRemoval(gone, id)

@@ -1,0 +1,134 @@
+package master
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// minReserved is the least number of tasks that a reservation reaches beyond the newest offer.
+const minReserved = 64
+
+// reservation records the first attempts of a rejoinable batch ahead, so that no free slot waits for the disk. It cannot know
+// which worker will get which task. So a master that has crashed asks them all (journal_inquiry.go). Master.mu guards it.
+type reservation struct {
+	isNeeded bool // the opposite of record.Run.AllRecorded
+	isOff    bool // no further attempt is reserved
+
+	// The journal has these.
+	last  tasks.ID
+	boots map[*worker]string
+
+	workers   map[*worker]bool // that have had an offer
+	newest    tasks.ID         // of the offered tasks
+	offers    int              // since the last write began
+	isWriting bool
+
+	lastWritten tasks.ID // of the tasks in the blocks that were flushed
+}
+
+func (r *reservation) noteOffer(t *task) {
+	if r.workers == nil {
+		r.workers = map[*worker]bool{}
+	}
+
+	r.workers[t.worker()] = true
+	r.newest = laterID(r.newest, t.ID)
+	r.offers++
+}
+
+func laterID(a, b tasks.ID) tasks.ID {
+	if a.Compare(b) > 0 {
+		return a
+	}
+	return b
+}
+
+// maySendAtOnce reports whether the first attempt of t needs no record of its own yet.
+func (b *Batch) maySendAtOnce(t *task) bool {
+	r := &b.stored.reservation
+	if r.isOff {
+		return false
+	}
+
+	// Nothing can be recorded ahead for a call that a program makes after the result of its last one. If a crash loses such a
+	// call, the program sends it again as a new task.
+	if t.ID.Compare(r.lastWritten) > 0 {
+		return t.Class.Kind().ReturnsValue() && t.Class.IsShort()
+	}
+
+	w := t.worker()
+	return t.ID.Compare(r.last) <= 0 && r.boots[w] == w.boot
+}
+
+// reserveLocked returns the records that extend the reservation, if it needs that. They belong to a flush of all blocks and
+// attempts. stored is for the end of that flush, and may be nil.
+func (b *Batch) reserveLocked() (rs []journal.Record, stored func()) {
+	s := b.stored
+	r := &s.reservation
+	if len(r.workers) == 0 || r.isOff || r.isWriting || b.storesFirst || !b.phase.IsOpen() {
+		return nil, nil
+	}
+
+	// It must last until the next one is on disk, also if the rate doubles.
+	rec := record.Reservation{Last: laterID(r.last, s.idAfter(r.newest, max(minReserved, 4*r.offers)))}
+
+	boots := map[*worker]string{}
+	for w := range r.workers {
+		if w.link == nil { // a restart need not wait for it
+			delete(r.workers, w)
+			delete(r.boots, w)
+			continue
+		}
+		boots[w] = w.boot
+		rec.Workers = append(rec.Workers, openRecord(1, w, 0))
+	}
+	if rec.Last == r.last && maps.Equal(boots, r.boots) {
+		return nil, nil
+	}
+
+	if !r.isNeeded {
+		r.isNeeded = true
+		rs = append(rs, b.runRecordLocked())
+	}
+	r.isWriting = true
+	r.offers = 0
+
+	return append(rs, journal.Record{Kind: record.KindReservation, ID: b.id, Value: record.Encode(&rec)}), func() {
+		b.m.mu.Lock()
+		defer b.m.mu.Unlock()
+
+		r.last = rec.Last
+		r.boots = boots
+		r.isWriting = false
+		b.flushSoonLocked() // for the tasks and the workers that have come meanwhile
+	}
+}
+
+// idAfter returns the id of the task that comes n after another, or that of the last task.
+func (s *storedTasks) idAfter(id tasks.ID, n int) tasks.ID {
+	blocks := s.item.Blocks
+	i, _ := slices.BinarySearchFunc(blocks, id, func(b retention.Block, id tasks.ID) int { return b.Compare(id) })
+
+	position, _ := blocks[i].Position(id)
+	for position += n; position >= blocks[i].Len && i < len(blocks)-1; i++ {
+		position -= blocks[i].Len
+	}
+	return blocks[i].First.Plus(min(position, blocks[i].Len-1))
+}
+
+// endReservationLocked is called at an orderly stop, after the last flush.
+func (b *Batch) endReservationLocked() {
+	if !b.Options.Rejoinable || !b.phase.IsOpen() || b.inquiry != nil {
+		return
+	}
+
+	r := &b.stored.reservation
+	r.isOff = true
+	r.isNeeded = false
+	b.ledger.saveRun(b.Run)
+}
