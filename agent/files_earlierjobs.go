@@ -14,10 +14,12 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -243,6 +245,10 @@ func (c *taskCopier) addFile(ctx context.Context, out *api.OutputStatus) error {
 	}
 
 	content, err := c.open(ctx, out)
+	if errors.Is(err, blob.ErrNotFound) && schema.HasReuse(c.task) { // the later job may not take it, or may be reused too
+		c.add(out.FullName(), reuse.Absent(in))
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -92,7 +93,7 @@ func (t *task) offeredSpec(w *worker) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if err := what.Validate(); err != nil {
+	if err := cmp.Or(reuse.CheckPresent(&what), what.Validate()); err != nil {
 		return nil, err
 	}
 

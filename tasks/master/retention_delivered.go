@@ -18,10 +18,10 @@ func (m *Master) Delivered() budget.Surplus { return deliveredResults{m} }
 
 type deliveredResults struct{ m *Master }
 
-func (d deliveredResults) Bytes() int64 { return d.m.retention.DeliveredStock().Sum() }
+func (d deliveredResults) Bytes() int64 { return d.m.retention.DeliveredStock().Delivered().Sum() }
 
 func (d deliveredResults) Free(n int64) int64 {
-	return d.remove(d.m.retention.DeliveredStock().Take(n), tasks.RemovedForDisk).Sum()
+	return d.remove(d.m.retention.DeliveredStock().Delivered().Take(n), tasks.RemovedForDisk).Sum()
 }
 
 func (d deliveredResults) Entries() []budget.Entry {

@@ -33,6 +33,8 @@ type search struct {
 func (s *search) stepLocked(key tasks.ID, tags string) (*keptResult, reuse.Reason, *pause) {
 	m := s.m
 	switch rec := m.retention.Reusable(key); {
+	case m.retention.WasCrowdedOut(key):
+		return nil, reuse.NoRoom, nil
 	case rec == nil || m.closed:
 		return nil, "", nil
 	case tags != "" && rec.Tags != "" && tags != rec.Tags:
@@ -116,15 +118,12 @@ func (m *Master) HasReusable(ctx context.Context, s tasks.Submission, promise bo
 }
 
 // FindReusable returns nil if a submission with Options.Reuse would get an earlier result. Its task may have placeholders.
-// With promise, that result stays for it.
+// With promise, that result stays for it, or is removed for Options.Renew.
 //
 // A task that takes files of other jobs has no key yet. It always misses, with the files that its last result lacks.
 func (m *Master) FindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) {
 	if err := m.setReuseKey(ctx, &s, nil); err != nil {
 		return nil, err
-	}
-	if s.Options.Renew {
-		return &reuse.Miss{Reason: reuse.Renewed}, nil
 	}
 
 	isKeyKnown := len(s.Task.JobInputs) == 0
@@ -135,6 +134,13 @@ func (m *Master) FindReusable(ctx context.Context, s tasks.Submission, promise b
 		key := reuse.KeyOf(&s.Task)
 		if !isKeyKnown {
 			key = m.retention.NewestKey(key)
+		}
+
+		if s.Options.Renew {
+			if miss.Reason = reuse.Renewed; promise && !m.closed {
+				m.retention.RemoveReusable(key)
+			}
+			return nil, nil
 		}
 
 		kept, reason, read := search.stepLocked(key, reuse.TagsOf(&s.Task))

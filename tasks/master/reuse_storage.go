@@ -2,6 +2,7 @@ package master
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"maps"
@@ -99,8 +100,32 @@ func (r *taskReuse) takeListing(result *tasks.Result) []tasks.OutputFile {
 	return listing.files
 }
 
+// withListedTree returns a result in which a listing replaces a tree of small files, if that saves room.
+func withListedTree(r *tasks.Result) (_ *tasks.Result, isUnchanged bool) {
+	const minTreeBytes = 1 << 10
+
+	i := slices.IndexFunc(r.Outputs, func(f tasks.OutputFile) bool { return f.Mode == tasks.TreeMode && len(f.Inline) >= minTreeBytes })
+	if i < 0 {
+		return r, true
+	}
+
+	listing, err := reuse.List(context.Background(), bytes.NewReader(r.Outputs[i].Inline))
+	if err != nil {
+		return r, true
+	}
+
+	listed := *r
+	listed.Outputs = slices.Concat(r.Outputs[:i], listing, r.Outputs[i+1:])
+	return &listed, false
+}
+
 func (t *task) storeReusable(key tasks.ID, r *tasks.Result, segments []record.File) (fits bool) {
 	m := t.run.m
+
+	withFiles := true
+	if !m.retention.Limits().KeepsSmallFiles(m.retention.Usage()) {
+		r, withFiles = withListedTree(r)
+	}
 	end := record.EncodeReusedEnd(r, t.reuse().takeListing(r))
 
 	rec := &record.Reusable{Run: r.Run, Segments: segments, Worker: r.Worker, WorkerID: r.WorkerID, Clock: m.clockTime()}
@@ -113,7 +138,7 @@ func (t *task) storeReusable(key tasks.ID, r *tasks.Result, segments []record.Fi
 		rec.OwnKey = t.reuse().ownKey
 	}
 
-	if !m.retention.ReplaceReusable(key, rec) {
+	if !m.retention.ReplaceReusable(key, rec, withFiles) {
 		return false
 	}
 

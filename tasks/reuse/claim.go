@@ -1,9 +1,11 @@
 package reuse
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,4 +65,24 @@ func DropResultFiles(t *tasks.Task) {
 	if HasResultFiles(t) {
 		t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), isResultFile)
 	}
+}
+
+// absentMode marks an input of Absent. No release runs a task with this mode.
+const absentMode = uint32(fs.ModeIrregular)
+
+// Absent returns a file of an earlier job whose content only the submitter has. It counts for a key as the file itself would.
+func Absent(in tasks.Input) tasks.Input {
+	in.Mode |= absentMode
+	in.Content = *bySum(&in.Content)
+	return in
+}
+
+// CheckPresent returns an error if t has an input of Absent.
+func CheckPresent(t *tasks.Task) error {
+	for _, in := range slices.Concat(t.Inputs, cmp.Or(t.Setup, &tasks.Setup{}).Inputs) {
+		if in.Mode&absentMode != 0 {
+			return fmt.Errorf("the agent no longer has %.200q of the earlier job; submit this job again from the directory that has that file, or run the earlier job again", in.Name)
+		}
+	}
+	return nil
 }

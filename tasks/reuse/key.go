@@ -134,6 +134,7 @@ func filesBySum(files []tasks.Input, packed *tasks.Content, read ReadTree) ([]ta
 	files = slices.Clone(files)
 	for i := range files {
 		files[i].ModTime = time.Time{}
+		files[i].Mode &^= absentMode
 		files[i].Content = *bySum(&files[i].Content)
 	}
 

@@ -44,3 +44,6 @@ func ReuseMissOf(m *reuse.Miss) ReuseMiss {
 	}
 	return miss
 }
+
+// HasReuse reports whether a result shows that its job has tasks.Options.Reuse.
+func HasReuse(t *TaskStatus) bool { return t.Reused || t.Cause.OrZero().NotReused != "" }

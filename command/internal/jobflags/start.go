@@ -144,9 +144,15 @@ func (o *Start) IDsOf(jobs []string) []tasks.ID {
 	return lists.Map(jobs, func(job string) tasks.ID { return o.jobs[job] })
 }
 
-// JobsWithFiles returns the jobs of JobInputs, after FindJobs.
-func (o *Start) JobsWithFiles() []tasks.ID {
-	ids := lists.Map(o.JobInputs, func(j JobInput) tasks.ID { return o.jobs[j.Job] })
-	slices.SortFunc(ids, tasks.ID.Compare)
-	return slices.Compact(ids)
+// PatternsByJob returns patterns that cover the JobInputs of any input, after FindJobs.
+func (o *Start) PatternsByJob() map[tasks.ID][]string {
+	patterns := map[tasks.ID][]string{}
+	for _, j := range o.JobInputs {
+		pattern := "*"
+		if !j.Pattern.HasReplacement() {
+			pattern = j.Pattern.Fill(nil, PatternQuoter.Replace)
+		}
+		patterns[o.jobs[j.Job]] = append(patterns[o.jobs[j.Job]], pattern)
+	}
+	return patterns
 }

@@ -38,7 +38,11 @@ func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest
 	mayRunLater := startsLater || len(list[0].Task.OutputsTemp) > 0
 
 	req.Detached = r.o.Detach || req.Options.Key != ""
-	req.Promise = !r.o.DryRun && !mayRunLater
+	req.Promise = !r.o.DryRun && (!mayRunLater || r.o.RunOptions.Renew)
+	if req.Promise && r.o.RunOptions.Renew {
+		r.renewElsewhere(ctx, s, req, list)
+	}
+
 	answer, err := ask(ctx, s, req, list)
 
 	for i, c := range list {
@@ -54,6 +58,19 @@ func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest
 		return nil
 	}
 	return err
+}
+
+// renewElsewhere removes the results of the other form of the job. Keepers have those of detached jobs, and this host the others.
+func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req schema.ReusableRequest, list []*Candidate) {
+	if r.missesKeepers {
+		return
+	}
+
+	req.Detached = !req.Detached
+	if _, err := ask(ctx, s, req, list); err != nil && req.Detached && ctx.Err() == nil {
+		r.missesKeepers = true
+		s.Env.Inform("the keepers may still have earlier results of these tasks; to remove them: scagent cache -clear -all")
+	}
 }
 
 func (r *Reuser) checkAgent(s *Sender) error {

@@ -3,6 +3,8 @@ package sender
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
@@ -13,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/tree"
 )
 
 // uploadRenewal is well below the 10 minutes for which an agent keeps an upload that no task names.
@@ -22,8 +25,8 @@ const uploadRenewal = 3 * time.Minute
 // as soon as it is accepted, and reports any that are still missing.
 func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *client.Client) error {
 	var files []transfer.PresentFile
-	for _, id := range o.JobsWithFiles() {
-		files = append(files, presentResults(ctx, e, c, id)...)
+	for id, patterns := range o.PatternsByJob() {
+		files = append(files, presentResults(ctx, e, c, id, patterns)...)
 	}
 	if len(files) == 0 {
 		return nil
@@ -32,10 +35,22 @@ func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c 
 	stop := cmdutil.Background(ctx, func(ctx context.Context) { renewUploads(ctx, c, files) })
 	defer stop()
 
+	err := uploadAllOrNone(ctx, c, files)
+	if err != nil && o.RunOptions.Reuse && ctx.Err() == nil {
+		e.Inform("%v; only tasks that are reused can do without it", err)
+		return nil
+	}
+	return err
+}
+
+func uploadAllOrNone(ctx context.Context, c *client.Client, files []transfer.PresentFile) error {
+	var uploaded []string
 	for _, f := range files {
 		if err := f.Upload(ctx, c); err != nil {
+			transfer.DropBlobs(c, uploaded)
 			return fmt.Errorf("-in: the agent no longer has the result %s, and cannot get it from here: %w", printable.Text(f.Path), err)
 		}
+		uploaded = append(uploaded, f.Blob)
 	}
 	return nil
 }
@@ -57,7 +72,7 @@ func renewUploads(ctx context.Context, c *client.Client, files []transfer.Presen
 }
 
 // presentResults returns the files here of a job of this user that has lost bulk.
-func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id tasks.ID) (files []transfer.PresentFile) {
+func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id tasks.ID, patterns []string) (files []transfer.PresentFile) {
 	if job, err := c.Run(ctx, id); err != nil || job.Removed == nil {
 		return nil
 	}
@@ -80,8 +95,20 @@ func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id ta
 			return files
 		}
 
-		if event.Result != nil && schema.IdentityOf(&info).Owns(event.Result.Owner, job.From) {
-			files = append(files, transfer.FindPresent(&job, &event, known.Of)...)
+		t := event.Result
+		if t == nil || !schema.IdentityOf(&info).Owns(t.Owner, job.From) {
+			continue
 		}
+
+		if schema.HasReuse(t) && t.State == tasks.StateDone { // of other jobs the agent needs all files
+			t.Outputs = slices.DeleteFunc(t.Outputs, func(f schema.OutputStatus) bool { return !mayTake(patterns, f.FullName(), event.Index) })
+		}
+		files = append(files, transfer.FindPresent(&job, &event, known.Of)...)
 	}
+}
+
+// mayTake reports whether a pattern matches a file, also in the numbered directory of its task.
+func mayTake(patterns []string, name string, index int) bool {
+	numbered := strconv.Itoa(index+1) + "/" + name
+	return slices.ContainsFunc(patterns, func(p string) bool { return p == "*" || tree.Matches(p, name) || tree.Matches(p, numbered) })
 }

@@ -34,6 +34,7 @@ type Reuser struct {
 	unseen        *unseenFinder
 	ownFiles      map[string]digest.Sum // since the last Describe
 	hasSaidUnseen bool
+	missesKeepers bool // see renewElsewhere
 }
 
 // BeginReuse returns nil without -reuse. The caller calls End.

@@ -66,17 +66,21 @@ func (u *unseenFinder) check(t *tasks.Task, values []string) {
 		}
 	}
 
-	words := wordsOf(t, values)
-	for _, word := range words {
-		if !u.harmless[word] && u.namesUnseen(t, word) {
-			u.notice = unseenNotice(word, howToSend(word, values))
-			return
-		}
+	isFirst := u.harmless == nil
+	if isFirst {
+		u.harmless = map[string]bool{}
 	}
 
-	if u.harmless == nil {
-		u.harmless = map[string]bool{}
-		for _, word := range words {
+	for _, word := range wordsOf(t, values) {
+		if u.harmless[word] {
+			continue
+		}
+
+		if file := withoutPattern(word); u.namesUnseen(t, file) {
+			u.notice = unseenNotice(file, howToSend(file, values))
+			return
+		}
+		if isFirst {
 			u.harmless[word] = !u.own[u.absolute(word)]
 		}
 	}
@@ -99,33 +103,56 @@ func howToSend(file string, values []string) string {
 	return "add -in " + tasks.QuoteWord(file)
 }
 
-var (
-	outputRedirection = regexp.MustCompile(`>\s*\S+`)
-	quotedText        = regexp.MustCompile(`'[^']*'|"[^"]*"`)
-)
-
-// wordsOf returns the texts of a task that may be paths, as in --data=FILE or sh -c 'wc <FILE'.
+// wordsOf returns the texts of a task that may be paths, as in --data=FILE, -IDIR or sh -c 'wc <FILE'.
 func wordsOf(t *tasks.Task, values []string) []string {
-	const separators = " \t\n'\"`=,;|&<()[]"
-
-	texts := slices.Concat(values, t.Argv, []string{t.Shell, fmt.Sprintf("%s", t.Args)}, slices.Sorted(maps.Values(t.Env)))
 	words := slices.Concat(values, t.Argv)
 
-	for _, text := range texts {
-		text = outputRedirection.ReplaceAllLiteralString(text, "")
-		for _, quoted := range quotedText.FindAllString(text, -1) {
-			words = append(words, quoted[1:len(quoted)-1])
-		}
-		words = append(words, strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(separators, r) })...)
+	texts := append(slices.Clone(words), t.Shell)
+	for _, arg := range t.Args {
+		texts = append(texts, string(arg))
+	}
+	for _, text := range slices.AppendSeq(texts, maps.Values(t.Env)) {
+		words = appendWords(words, text)
 	}
 	return words
 }
 
-func (u *unseenFinder) namesUnseen(t *tasks.Task, word string) bool {
-	if pattern := strings.IndexAny(word, "*?"); pattern >= 0 {
-		word = filepath.Dir(word[:pattern+1])
+var quotedText = regexp.MustCompile(`'[^']*'|"[^"]*"`)
+
+func appendWords(words []string, text string) []string {
+	if strings.ContainsAny(text, `'"`) {
+		for _, quoted := range quotedText.FindAllString(text, -1) {
+			words = append(words, quoted[1:len(quoted)-1])
+		}
 	}
-	if !u.isUnsent(word) || !filepath.IsAbs(word) && mayBeInWorkDirectory(t, word) {
+
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\n'\"`=,;|&<()[]", r) }
+	isOutput := false
+
+	for field := range strings.FieldsFuncSeq(text, isSeparator) {
+		word, _, _ := strings.Cut(field, ">")
+		if len(word) > 2 && word[0] == '-' && word[2] == '/' {
+			word = word[2:]
+		}
+
+		if word != "" && !isOutput {
+			words = append(words, word)
+		}
+		isOutput = strings.HasSuffix(field, ">")
+	}
+	return words
+}
+
+// withoutPattern returns the directory of a pattern, and any other word as it is.
+func withoutPattern(word string) string {
+	if i := strings.IndexAny(word, "*?"); i >= 0 {
+		return filepath.Dir(word[:i+1])
+	}
+	return word
+}
+
+func (u *unseenFinder) namesUnseen(t *tasks.Task, word string) bool {
+	if !filepath.IsAbs(word) && mayBeInWorkDirectory(t, word) || !u.isUnsent(word) {
 		return false
 	}
 
@@ -135,7 +162,7 @@ func (u *unseenFinder) namesUnseen(t *tasks.Task, word string) bool {
 
 func (u *unseenFinder) isUnsent(path string) bool {
 	path = u.absolute(path)
-	if u.shared[path] || u.own[path] || path == filepath.Dir(path) || path == "/tmp" {
+	if u.shared[path] || u.own[path] || path == filepath.Dir(path) || path == "/tmp" || path == "/var/tmp" {
 		return false
 	}
 

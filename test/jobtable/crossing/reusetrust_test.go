@@ -106,3 +106,41 @@ func TestRunThatReusesNamesFileThatDoesNotTravel(t *testing.T) {
 		}
 	})
 }
+
+func TestLaterJobNeedsOnlyTheResultsThatItTakes(t *testing.T) {
+	withUser(t, 0, func(t *testing.T, w *world) {
+		w.setRoom(200 * kib)
+		for _, name := range []string{"a", "b"} {
+			must(file(strings.Repeat(name, mib+1)).write(name))
+		}
+		w.typeLine("map -reuse -name first -in {} -out {}.out convert {} {}.out ::: a b")
+
+		time.Sleep(11 * time.Minute)
+		w.typeLine("cache -clear")
+		must(os.Remove("a.out"))
+
+		w.wantRuns("b.out", "submit -after first -in first:b.out convert b.out x")
+		if a := w.scagent("", strings.Fields("submit -after first -in first:a.out convert a.out x")...); a.status == 0 || !a.says(`no longer has "a.out"`) {
+			t.Errorf("the job that takes the missing file %s: %s", a.ending(), a.stderr)
+		}
+	})
+}
+
+func TestSmallResultsThatLieHereNeedNoRoomAtAgent(t *testing.T) {
+	withUser(t, 0, func(t *testing.T, w *world) {
+		const line = "map -reuse -in a -out {}.out -array 1-20 convert a {}.out"
+
+		w.setRoom(200 * kib)
+		must(file(strings.Repeat("x", 25*kib)).write("a"))
+		w.typeLine(line)
+		w.wantRuns("", line)
+	})
+}
+
+func TestFollowedRenewalRemovesResultOfKeepers(t *testing.T) {
+	withUser(t, 1, func(t *testing.T, w *world) {
+		for _, flags := range []string{"-reuse -detach", "-renew", "-reuse -detach"} {
+			w.wantRuns("a", "submit %s convert a x", flags)
+		}
+	})
+}

@@ -36,6 +36,7 @@ type deliveries struct {
 	byKey  map[tasks.ID]*delivery // the reusable ones, which the other maps lack
 
 	newestKeys map[tasks.ID]tasks.ID // by record.Reusable.OwnKey
+	crowdedOut map[tasks.ID]bool     // see WasCrowdedOut
 }
 
 func (ds *deliveries) add(d *delivery) {
@@ -124,15 +125,6 @@ func (s *Store) ForgetOutput(task tasks.ID) {
 }
 
 func (s *Store) removeDelivery(d *delivery) {
-	if d.class == rules.Reusable {
-		s.RemoveFilesOfReusable(d.task)
-		return
-	}
-	if d.reusable != nil {
-		s.RemoveReusable(d.task)
-		return
-	}
-
 	s.delivered.forget(d)
 	if d.isOutput {
 		s.cfg.Owner.RemoveOutput(d.run, d.task)
@@ -167,12 +159,13 @@ func (s *Store) DeliveredStock() (stock rules.Stock) {
 func (s *Store) removeDelivered(class rules.Class, n int64, why tasks.RemovalReason) (freed int64) {
 	for q := &s.delivered.queues[class]; freed < n && q.Len() > 0; {
 		oldest := q.Front().Value.(*delivery)
+		if oldest.reusable != nil {
+			freed += s.reduceReusable(oldest, why)
+			continue
+		}
+
 		freed += oldest.bytes
 		s.removeAndNote(oldest, why)
-
-		if class == rules.Reusable { // its listing stays
-			freed -= oldest.bytes
-		}
 	}
 	return freed
 }
@@ -180,7 +173,7 @@ func (s *Store) removeDelivered(class rules.Class, n int64, why tasks.RemovalRea
 func (s *Store) removeAndNote(d *delivery, why tasks.RemovalReason) {
 	s.removeDelivery(d)
 
-	if isOfStoredRun := d.reusable == nil && d.task != d.run; isOfStoredRun {
+	if isOfStoredRun := d.task != d.run; isOfStoredRun {
 		s.NoteRemoval(d.run, why)
 	}
 }

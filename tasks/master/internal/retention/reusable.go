@@ -34,6 +34,7 @@ func (s *Store) AddReusable(key tasks.ID, rec *record.Reusable, withFiles bool) 
 		s.delivered.newestKeys = map[tasks.ID]tasks.ID{}
 	}
 	s.delivered.byKey[key] = d
+	delete(s.delivered.crowdedOut, key)
 	if !rec.OwnKey.IsZero() {
 		s.delivered.newestKeys[rec.OwnKey] = key
 	}
@@ -41,15 +42,16 @@ func (s *Store) AddReusable(key tasks.ID, rec *record.Reusable, withFiles bool) 
 }
 
 // ReplaceReusable is AddReusable within the limits, in place of an earlier result. It reports whether the new one stays.
-func (s *Store) ReplaceReusable(key tasks.ID, rec *record.Reusable) bool {
+func (s *Store) ReplaceReusable(key tasks.ID, rec *record.Reusable, withFiles bool) bool {
 	s.RemoveReusable(key)
 
 	// What cannot stay must not displace the others first.
 	room := s.Limits().RoomForReusable(s.Usage())
 	if sizeOfReusable(rec, rec.Essentials()) > room {
+		s.noteCrowdedOut(key)
 		return false
 	}
-	s.AddReusable(key, rec, sizeOfReusable(rec, rec.Blobs()) <= room)
+	s.AddReusable(key, rec, withFiles && sizeOfReusable(rec, rec.Blobs()) <= room)
 
 	var excess rules.Stock
 	excess[rules.Reusable], excess[rules.Listed] = s.Limits().ExcessOfReusable(s.Usage())
@@ -92,6 +94,32 @@ func (s *Store) RemoveFilesOfReusable(key tasks.ID) {
 	s.requeueReusable(d)
 }
 
+// reduceReusable removes the files and the promises of a result, or else the result.
+func (s *Store) reduceReusable(d *delivery, why tasks.RemovalReason) (freed int64) {
+	before := d.bytes
+	if len(d.files) > len(d.reusable.Essentials()) || d.reusable.promises > 0 {
+		d.reusable.promises = 0
+		s.RemoveFilesOfReusable(d.task)
+		return before - d.bytes
+	}
+
+	s.RemoveReusable(d.task)
+	if why != tasks.RemovedOnRequest {
+		s.noteCrowdedOut(d.task)
+	}
+	return before
+}
+
+func (s *Store) noteCrowdedOut(key tasks.ID) {
+	if keys := s.delivered.crowdedOut; keys == nil || len(keys) > s.limits.Tasks {
+		s.delivered.crowdedOut = map[tasks.ID]bool{}
+	}
+	s.delivered.crowdedOut[key] = true
+}
+
+// WasCrowdedOut reports whether the result of a key is known to have gone for lack of room.
+func (s *Store) WasCrowdedOut(key tasks.ID) bool { return s.delivered.crowdedOut[key] }
+
 // Promise protects an existing result until Redeem, unless the disk is full.
 func (s *Store) Promise(key tasks.ID) {
 	d := s.delivered.byKey[key]
@@ -116,7 +144,7 @@ func (s *Store) enqueueReusable(d *delivery) {
 	switch {
 	case d.reusable.promises > 0:
 		d.class = rules.Promised
-	case len(d.files) > len(d.reusable.Essentials()):
+	case len(d.files) > 0 || d.reusable.Bytes > rules.MaxListedBytes:
 		d.class = rules.Reusable
 	default:
 		d.class = rules.Listed

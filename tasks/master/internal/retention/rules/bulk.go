@@ -7,7 +7,7 @@ const (
 	OwnersFiles Class = iota // files and values that the owner of the job has
 	ReadOutput               // long output that a client has had
 	Reusable                 // results for later tasks with the same key; they outlive their jobs
-	Listed                   // such results without their files, which their submitters may have
+	Listed                   // such results of at most MaxListedBytes, without files; a full disk would gain little
 	OthersFiles              // files that only another user has
 	Promised                 // reusable results for which a client has not sent its files
 	Spare                    // fetched files of protected jobs, which a retry may use
@@ -33,8 +33,12 @@ func (s Stock) Sum() (n int64) {
 	return n
 }
 
-// Delivered returns the part of s in the DeliveredClasses.
+// MaxListedBytes bounds a result of the class Listed.
+const MaxListedBytes = 64 << 10
+
+// Delivered returns the part of s in the DeliveredClasses that a full disk may remove.
 func (s Stock) Delivered() Stock {
+	s[Listed] = 0
 	clear(s[DeliveredClasses:])
 	return s
 }
@@ -80,6 +84,9 @@ func (l Limits) RoomForDelivered(u Usage) int64 {
 	others := u.Stock[Unclaimed] + u.Stock[ReadOutput] + u.Stock[Reusable] + u.Stock[Listed] + u.Stock[Promised]
 	return max(0, l.roomForBulk(u)-others)
 }
+
+// KeepsSmallFiles reports whether a reusable result may have its small files in its record, which cannot lose them later.
+func (l Limits) KeepsSmallFiles(u Usage) bool { return u.Stock[Listed] < l.RoomForReusable(u)/4 }
 
 // RoomForReusable returns the bytes for Reusable and Listed. They have room of their own, because recent jobs count the same files.
 func (l Limits) RoomForReusable(u Usage) int64 {

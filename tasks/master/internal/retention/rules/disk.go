@@ -21,6 +21,8 @@ type Shortage struct {
 
 // ForShortage returns what a full disk removes. That is nothing if all of the stock would not be enough.
 func ForShortage(stock Stock, s Shortage) Stock {
+	stock[Listed] = 0
+
 	missing := max(s.Bytes, 1)
 	if delivered := stock.Delivered(); s.IsUpperBound && delivered.Sum() > 0 {
 		return delivered.Take(min(missing, Reserve))

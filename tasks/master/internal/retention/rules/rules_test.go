@@ -55,7 +55,7 @@ func TestRecordsGoInOrderOfTheirWorth(t *testing.T) {
 }
 
 func TestFullDiskRemovesOnlyWhatHelps(t *testing.T) {
-	stock := Stock{OwnersFiles: 10, Unclaimed: 10, Records: 10}
+	stock := Stock{OwnersFiles: 10, Listed: 10, Unclaimed: 10, Records: 10}
 	for missing, want := range map[int64]Stock{
 		5:  {OwnersFiles: 5},
 		15: {OwnersFiles: 10, Unclaimed: 5},
