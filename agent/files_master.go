@@ -20,6 +20,10 @@ type masterContents struct {
 }
 
 func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content) error {
+	if master.FetchesOwnValue(ctx) {
+		ctx = blob.AsValue(ctx)
+	}
+
 	if master.NeedsTrustedSender(ctx) {
 		return m.ReceiveTrusted(ctx, node, c)
 	}

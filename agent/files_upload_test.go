@@ -127,3 +127,32 @@ func TestResultWaitsForRoomBeforeItTravels(t *testing.T) {
 		}
 	})
 }
+
+func TestSubmissionIsStoredOnceWheneverLeaderIsLost(t *testing.T) {
+	t.Parallel()
+	const delay = 10 * time.Millisecond
+
+	for _, kind := range []string{"submit", "batch"} {
+		for hops := time.Duration(3); hops <= 6; hops++ { // from the arrival of the request to that of its answer
+			inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+				leader := p.leader(p.keep("n1", "n2", "n3"))
+				laptop := local(t, p.Cluster, 4)
+				submit := func() {
+					if _, err := uploadKinds[kind](t.Context(), laptop, api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}}); err != nil {
+						t.Errorf("%s, after %d hops: %v", kind, hops, err)
+					}
+				}
+
+				submit() // it opens the connections
+				p.Delay(delay)
+				time.AfterFunc(hops*delay-delay/2, func() { p.switchOff(leader) })
+				submit()
+
+				time.Sleep(20 * time.Second)
+				if runs, err := laptop.Runs(t.Context(), 10); len(runs) != 2 {
+					t.Errorf("%s, after %d hops: the keepers have %d runs (%v), want 2", kind, hops, len(runs), err)
+				}
+			})
+		}
+	}
+}

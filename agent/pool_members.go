@@ -10,10 +10,12 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Members returns a copy of the member list, sorted by name; nil before Start. In a pool of more than eight members
@@ -254,4 +256,11 @@ func (a *Agent) Join(ctx context.Context, addrs ...string) (int, error) {
 		return 0, err
 	}
 	return a.pool.Join(ctx, addrs...)
+}
+
+// hasWorkerWithout reports whether a present worker is too old for a feature.
+func (a *Agent) hasWorkerWithout(f *release.Feature) bool {
+	return slices.ContainsFunc(a.pool.Members(), func(m membership.Member) bool {
+		return m.Status.Present() && m.Has(membership.RoleWorker) && !jobs.ReleaseOf(&m).Has(f)
+	})
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 	"github.com/scagent/scagent/tasks/wire"
@@ -35,14 +36,15 @@ import (
 // openContents opens the store of the files of tasks.
 func (a *Agent) openContents(context.Context) (err error) {
 	a.contents = &content.Store{
-		Node:    a.id.ID,
-		Client:  a.conns.Client,
-		Bulk:    a.conns.Bulk,
-		Trusted: a.conns.Keepers,
-		Request: a.conns.Request,
-		Sender:  a.conns.Sender,
-		Member:  func(node string) (membership.Member, bool) { return a.pool.Member(node) },
-		Logger:  a.logger,
+		Node:         a.id.ID,
+		Client:       a.conns.Client,
+		Bulk:         a.conns.Bulk,
+		Trusted:      a.conns.Keepers,
+		HasOldWorker: func() bool { return a.hasWorkerWithout(release.Blocks) },
+		Request:      a.conns.Request,
+		Sender:       a.conns.Sender,
+		Member:       func(node string) (membership.Member, bool) { return a.pool.Member(node) },
+		Logger:       a.logger,
 
 		WhilePresent: a.conns.WhilePresent,
 	}
@@ -158,7 +160,7 @@ func (a *Agent) workerConfig() worker.Config {
 
 	// The inputs and outputs of tasks.
 	cfg.Open = a.contents.Fetch
-	cfg.Cache = content.Cache{Store: a.contents.Blobs, Dir: a.home.Path("blobs")}
+	cfg.Cache = a.contents.Cache(a.home.Path("blobs"))
 	cfg.Budget = a.budget
 	cfg.SpoolDir = a.home.Path("spools")
 	cfg.FreeBytes = cfg.Cache.FreeBytes

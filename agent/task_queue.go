@@ -332,16 +332,16 @@ const MaxBlobBytes = content.MaxBytes
 // PutBlob stores content that tasks can refer to by its hash. Content that no task uses is
 // removed after some minutes.
 func (q *queue) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
-	return q.contents.Blobs.Put(ctx, r, MaxBlobBytes)
+	return q.contents.Put(ctx, r)
 }
 
 // DropBlob undoes one PutBlob, for a caller that uses the content in no further tasks. The content
 // is removed when the last task that uses it has ended, unless another PutBlob has stored it too.
-func (q *queue) DropBlob(hash string) { q.contents.Blobs.Withdraw(hash) }
+func (q *queue) DropBlob(hash string) { q.contents.Withdraw(hash) }
 
 // OpenBlob opens content by its hash.
 func (q *queue) OpenBlob(hash string) (io.ReadSeekCloser, int64, error) {
-	f, size, err := q.contents.Blobs.Get(hash)
+	f, size, err := q.contents.Get(hash)
 	if errors.Is(err, blob.ErrDamaged) { // the caller names the file
 		return nil, 0, err
 	}

@@ -176,6 +176,8 @@ type Options struct {
 	// Syntax says how scagent map has read the replacement strings of a batch, so that a retry reads its command alike. It is
 	// the text of a replacement.Syntax. Default: braces.
 	Syntax string `codec:",omitempty"`
+	// Request is a random text with which an agent can repeat a submission to the keepers. Programs leave it empty.
+	Request string `codec:",omitempty"`
 }
 
 // MaxPackingBytes limits Options.Packing and Options.Syntax.

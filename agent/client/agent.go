@@ -160,9 +160,13 @@ func (u upload) WriteTo(w io.Writer) (int64, error) {
 
 // PutCachedBlob is PutBlob for a content that later jobs may need. After its tasks, it stays while the cache has space.
 func (c *Client) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
-	own := *c
-	own.caches = true
-	return own.PutBlob(ctx, r)
+	return c.withHeader(schema.CacheHeader, "1").PutBlob(ctx, r)
+}
+
+// PutBlock is PutBlob for the standard input of one task of a batch with InMemory. The agent may keep it in memory, under a name
+// that is no hash. Only workers from release 7 on can then run the task.
+func (c *Client) PutBlock(ctx context.Context, r io.Reader) (name string, size int64, err error) {
+	return c.withHeader(schema.BlockHeader, "1").PutBlob(ctx, r)
 }
 
 // PutBlobAgain is PutCachedBlob without the data. It fails if the agent lacks the content, or is older than release 7.

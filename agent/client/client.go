@@ -18,19 +18,19 @@ import (
 
 // Client sends requests to one agent. Its methods may be called from any goroutine.
 type Client struct {
-	addr    string // as the user knows it; constant
-	base    string // begins every URL; constant
-	token   token  // constant
-	http    *http.Client
-	stop    func()              // ends the server of ForHandler; may be nil
-	notices bool                // see Notify
-	byJob   bool                // see ByJob
-	sources string              // see WithSources
-	packing string              // see WithPacking
-	syntax  string              // see WithSyntax
-	caches  bool                // see PutCachedBlob
-	view    string              // see WithView
-	owner   *ownership.Identity // see OwnedBy; nil: all
+	addr                    string // as the user knows it; constant
+	base                    string // begins every URL; constant
+	token                   token  // constant
+	http                    *http.Client
+	stop                    func()              // ends the server of ForHandler; may be nil
+	notices                 bool                // see Notify
+	byJob                   bool                // see ByJob
+	sources                 string              // see WithSources
+	packing                 string              // see WithPacking
+	syntax                  string              // see WithSyntax
+	headerName, headerValue string              // see withHeader
+	view                    string              // see WithView
+	owner                   *ownership.Identity // see OwnedBy; nil: all
 
 	incomplete *func() // see OnIncomplete; a pointer, so that a Client is comparable
 }

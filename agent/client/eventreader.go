@@ -3,10 +3,13 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"io"
 	"slices"
+	"strconv"
 
 	"github.com/scagent/scagent/agent/api/schema"
 )
@@ -28,6 +31,8 @@ func (r eventReader) read(e *schema.StreamEvent) error {
 	for {
 		line, err := r.readLine()
 		switch {
+		case len(line) > 0 && line[0] == schema.RawMark:
+			return cmp.Or(unexpected(err), r.readRaw(line[1:], e))
 		case err == io.EOF: // a Decoder tells an empty rest from an incomplete event
 			return json.NewDecoder(bytes.NewReader(line)).Decode(e)
 		case err != nil:
@@ -36,6 +41,35 @@ func (r eventReader) read(e *schema.StreamEvent) error {
 			return decodeEvent(line, e)
 		}
 	}
+}
+
+// readRaw reads some bytes of output, and their event.
+func (r eventReader) readRaw(count []byte, e *schema.StreamEvent) error {
+	const maxBytes = 64 << 20
+
+	n, err := strconv.ParseUint(string(bytes.TrimSpace(count)), 10, 32)
+	if err != nil || n > maxBytes {
+		return fmt.Errorf("the length of an output is %.20q", count)
+	}
+
+	output := make([]byte, n)
+	if _, err := io.ReadFull(r.from, output); err != nil {
+		return unexpected(err)
+	}
+	line, err := r.readLine()
+	if err != nil {
+		return unexpected(err)
+	}
+
+	e.DataBase64 = output
+	return json.Unmarshal(line, e)
+}
+
+func unexpected(err error) error {
+	if err == io.EOF {
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }
 
 // readLine returns a line of any length, which is valid until the next call.

@@ -50,6 +50,14 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	return resp, nil
 }
 
+// withHeader returns a client for one request with a further header.
+func (c *Client) withHeader(name, value string) *Client {
+	own := *c
+	own.headerName = name
+	own.headerValue = value
+	return &own
+}
+
 // newRequest returns the request for the arguments of do.
 func (c *Client) newRequest(ctx context.Context, method, path string, query url.Values, body any) (*http.Request, error) {
 	header := http.Header{}
@@ -67,8 +75,8 @@ func (c *Client) newRequest(ctx context.Context, method, path string, query url.
 	if c.syntax != "" && method == http.MethodPost {
 		header.Set(schema.SyntaxHeader, c.syntax)
 	}
-	if c.caches {
-		header.Set(schema.CacheHeader, "1")
+	if c.headerName != "" {
+		header.Set(c.headerName, c.headerValue)
 	}
 	if c.view != "" {
 		header.Set(schema.ViewHeader, c.view)

@@ -22,7 +22,7 @@ type Stream struct {
 
 // stream sends a request whose answer is a Stream, and reads the first event.
 func (c *Client) stream(ctx context.Context, method, path string, query url.Values, body any) (*Stream, error) {
-	resp, err := c.do(ctx, method, path, query, body)
+	resp, err := c.withHeader("Accept", schema.RawEvents).do(ctx, method, path, query, body)
 	if err != nil {
 		return nil, err
 	}

@@ -244,8 +244,8 @@ func (b *Batch) storeAll() (bool, error) {
 	return true, nil
 }
 
-// maxSyncs is how many contents are synced at once.
-const maxSyncs = 16
+// maxSyncs is how many contents are synced at once. The store forms groups of them.
+const maxSyncs = 256
 
 // syncInputs has the disk store the contents of a batch that is not committed yet.
 func (b *Batch) syncInputs() error {

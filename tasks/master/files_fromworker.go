@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/taskerr"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -30,8 +31,9 @@ type outputFetch struct {
 	lost    tasks.FileNames // earlier results that a success must have made again, see checkpoint_olderworkers.go
 	arrived func()          // ends the backlog that the files make at the worker
 
-	unsynced []tasks.OutputFile // the files while they are here and held, but not yet durable
-	wasFull  bool               // a transfer has met a full disk
+	unsynced   []tasks.OutputFile // the files while they are here and held, but not yet durable
+	isOwnValue bool               // the only file is a value that nobody but its waiting caller can read
+	wasFull    bool               // a transfer has met a full disk
 }
 
 // startFetch starts the goroutine that fetches the files in o, the outcome of a.
@@ -43,6 +45,7 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 	}
 
 	f := &outputFetch{t: t, a: a, w: a.worker(), link: l, boot: l.Peer().Boot, outcome: o}
+	f.isOwnValue = len(o.Outputs) == 1 && o.Outputs[0].Name == opaque.ResultName && !t.run.isDetachedLocked() && !t.run.Options.Reuse
 	f.lost = a.untrackedFiles(&o).Lost
 	f.arrived = m.sched.Returning(a.seat.Worker, t.Class, filesSize(o.Outputs))
 	m.sched.Free(a.seat)
@@ -284,6 +287,10 @@ type measuredContents interface {
 // storeFiles fetches the files of the outcome, holds them, and replaces their names by hashes. It syncs those of a
 // durable task. After an error it may be called again; files that only lack the sync do not travel twice.
 func (f *outputFetch) storeFiles(ctx context.Context) error {
+	if f.isOwnValue {
+		ctx = context.WithValue(ctx, ownValueKey{}, true)
+	}
+
 	if f.unsynced == nil {
 		files := slices.Clone(f.outcome.Outputs)
 		if err := f.fetchIfRoom(ctx, files); err != nil {
@@ -292,7 +299,7 @@ func (f *outputFetch) storeFiles(ctx context.Context) error {
 		f.unsynced = files
 	}
 
-	if f.t.run.durable {
+	if f.t.run.durable && !f.isOwnValue { // a power cut ends the caller too
 		if err := f.w.m.syncAll(fileContents(f.unsynced)); err != nil {
 			return fmt.Errorf("store the output files: %w", err)
 		}
@@ -302,6 +309,11 @@ func (f *outputFetch) storeFiles(ctx context.Context) error {
 	f.unsynced = nil
 	return nil
 }
+
+type ownValueKey struct{}
+
+// FetchesOwnValue reports whether Contents.Fetch gets a value that is removed at once, and never synced.
+func FetchesOwnValue(ctx context.Context) bool { return ctx.Value(ownValueKey{}) != nil }
 
 // fileContents returns the contents of the files that are not inside the result.
 func fileContents(files []tasks.OutputFile) (cs []*tasks.Content) {

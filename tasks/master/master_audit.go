@@ -30,6 +30,7 @@ func (m *Master) audit() {
 	m.sched.Expire(time.Now())
 	m.retention.Review()
 	m.pruneTracesLocked()
+	m.keys.forgetOldRequestsLocked()
 	m.room.warnOfUnfetchedLocked()
 	m.keepRoomOnReplicasLocked()
 	m.auditTimer.Reset(auditInterval)

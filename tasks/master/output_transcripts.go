@@ -108,8 +108,10 @@ func (a *attempt) writeTranscript(x *transcript) {
 
 	for len(x.Unstored()) > 0 {
 		frames := x.Unstored()[0]
+		compress := a.t.run.compressorLocked()
+
 		m.mu.Unlock()
-		c, err := m.storeSegment(x, output.Compress(frames))
+		c, err := m.storeSegment(x, compress(frames))
 		m.mu.Lock()
 
 		m.addSegmentLocked(x, c, err)
@@ -121,6 +123,17 @@ func (a *attempt) writeTranscript(x *transcript) {
 	x.writing = false
 	x.written.ring()
 	m.saveTranscriptLocked(x)
+}
+
+// compressorLocked saves time on output that a client prints at once, whose stored copy is seldom read. It saves room on any other.
+func (r *Run) compressorLocked() func([]byte) []byte {
+	_, isReplicated := r.m.cfg.Journal.(replicatedJournal)
+	isRoomTight := r.m.transcripts.bytes > r.m.retention.Limits().Bytes/8
+
+	if r.isDetachedLocked() || r.Options.Reuse || isReplicated || isRoomTight {
+		return output.Compress
+	}
+	return output.CompressQuickly
 }
 
 var errNoRoomForOutput = errors.New("stored output has used its share of the disk or of the retention")

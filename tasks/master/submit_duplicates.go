@@ -22,14 +22,15 @@ type keys struct {
 	// guarded by Master.mu
 	runs     map[string]tasks.ID // the newest run of each key
 	ofRun    map[tasks.ID]string
+	requests map[string]acceptedRequest
 	claimed  map[claim]bool
 	released bell // a claim has ended
 }
 
-// claim is a key, or the first run of a job, that one submission at a time may have.
+// claim is a key, a request, or the first run of a job, that one submission at a time may have.
 type claim struct {
-	key string
-	job tasks.ID
+	key, request string
+	job          tasks.ID
 }
 
 // setLocked makes a run that of a key, which may be empty.
@@ -64,6 +65,14 @@ func (k *keys) submit(ctx context.Context, o *tasks.Options, submit func() (*Run
 			return nil, err
 		}
 	}
+
+	if request := requestOf(o); request != "" {
+		return k.submitOnce(ctx, request, func() (*Run, error) { return k.submitWithKey(ctx, o, submit) })
+	}
+	return k.submitWithKey(ctx, o, submit)
+}
+
+func (k *keys) submitWithKey(ctx context.Context, o *tasks.Options, submit func() (*Run, error)) (*Run, error) {
 	if o.Key == "" {
 		return submit()
 	}

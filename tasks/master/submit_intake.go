@@ -98,8 +98,8 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 	}
 
 	if m.isDurable(&n.Options) {
-		for _, c := range contents(&n.Task) {
-			if err := m.cfg.Contents.Sync(c); err != nil {
+		if inputs := contents(&n.Task); len(inputs) > 0 {
+			if err := m.syncAll(inputs); err != nil {
 				return fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
 			}
 		}

@@ -14,3 +14,6 @@ var (
 	ErrStoreFull    = errors.New("the disk of the blob store is full")
 	ErrStoreClosed  = errors.New("blob store is closed")
 )
+
+// ErrDeposed is the error of a write at a keeper that no longer leads.
+var ErrDeposed = errors.New("the keepers have lost their leader meanwhile, but the next one may have stored it; see: scagent tasks")

@@ -15,12 +15,13 @@ func (w *Worker) openStdin(ctx context.Context, a *attempt) (in io.ReadCloser, d
 		return nil, nil, err
 	}
 
-	held, isHeld := in.(*blob.Held)
-	if !isHeld || !w.evictsStdin(a.task) {
+	if !w.evictsStdin(a.task) {
 		return in, func() { in.Close() }, nil
 	}
 
-	held.KeepForRun(context.Background()) // for no run
+	if held, isHeld := in.(*blob.Held); isHeld {
+		held.KeepForRun(context.Background()) // for no run
+	}
 	return in, func() {
 		in.Close()
 		w.cfg.Cache.Evict(a.task.Stdin.Blob)

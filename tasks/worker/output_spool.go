@@ -16,6 +16,8 @@ var (
 	errSpoolGone  = errors.New("the spool was removed")
 )
 
+const ampleSpoolBytes = 2 << 30
+
 // spool is a file with the output of an attempt from offset 0 on, in blocks (output_spoolblock.go). The first block creates the
 // file. It is open only during a call, because thousands of outcomes may wait for a master.
 type spool struct {
@@ -41,9 +43,16 @@ func (sp *spool) path() string { return filepath.Join(sp.dir.path, sp.name) }
 
 // append adds a block. After an error the earlier blocks stay readable, and the caller must add no more.
 func (sp *spool) append(pieces []piece) error {
-	block := encodeBlock(pieces)
+	// The master compresses the output. A spool does so too only if its room may run out.
+	encode := encodePlainBlock
+	hasAmpleRoom := sp.dir.hasRoom(ampleSpoolBytes)
+	if !hasAmpleRoom {
+		encode = encodeBlock
+	}
+
+	block := encode(pieces)
 	size := int64(len(block))
-	hasRoom := sp.dir.hasRoom(size)
+	hasRoom := hasAmpleRoom || sp.dir.hasRoom(size)
 
 	sp.mu.Lock()
 	defer sp.mu.Unlock()

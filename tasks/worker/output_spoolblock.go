@@ -28,22 +28,41 @@ var errSpoolDamaged = errors.New("the spool is damaged")
 
 // encodeBlock returns the block for consecutive pieces without gaps.
 func encodeBlock(pieces []piece) []byte {
-	outputBytes := int(pieces[len(pieces)-1].end() - pieces[0].offset)
-
-	plain := make([]byte, 0, outputBytes+len(pieces)*pieceHeaderBytes)
-	for _, p := range pieces {
-		plain = append(plain, byte(p.Stream))
-		plain = binary.BigEndian.AppendUint16(plain, uint16(len(p.B)))
-		plain = append(plain, p.B...)
-	}
+	plain := appendPieces(make([]byte, 0, plainBytesOf(pieces)), pieces)
 
 	block := make([]byte, blockHeaderBytes+s2.MaxEncodedLen(len(plain)))
-	body := s2.Encode(block[blockHeaderBytes:], plain)
+	return withHeader(block[:blockHeaderBytes+len(s2.Encode(block[blockHeaderBytes:], plain))], pieces)
+}
 
-	binary.BigEndian.PutUint32(block, uint32(outputBytes))
+// encodePlainBlock is encodeBlock without compression. The body is one literal of S2.
+func encodePlainBlock(pieces []piece) []byte {
+	const literalWith3ByteLength = 62 << 2
+
+	size := plainBytesOf(pieces)
+	block := make([]byte, blockHeaderBytes, blockHeaderBytes+binary.MaxVarintLen32+4+size)
+	block = binary.AppendUvarint(block, uint64(size))
+	block = binary.LittleEndian.AppendUint32(block, uint32(size-1)<<8|literalWith3ByteLength)
+	return withHeader(appendPieces(block, pieces), pieces)
+}
+
+func outputBytesOf(pieces []piece) int { return int(pieces[len(pieces)-1].end() - pieces[0].offset) }
+func plainBytesOf(pieces []piece) int  { return outputBytesOf(pieces) + len(pieces)*pieceHeaderBytes }
+
+func appendPieces(b []byte, pieces []piece) []byte {
+	for _, p := range pieces {
+		b = append(b, byte(p.Stream))
+		b = binary.BigEndian.AppendUint16(b, uint16(len(p.B)))
+		b = append(b, p.B...)
+	}
+	return b
+}
+
+func withHeader(block []byte, pieces []piece) []byte {
+	body := block[blockHeaderBytes:]
+	binary.BigEndian.PutUint32(block, uint32(outputBytesOf(pieces)))
 	binary.BigEndian.PutUint32(block[4:], uint32(len(body)))
 	binary.BigEndian.PutUint32(block[8:], crc32.ChecksumIEEE(body))
-	return block[:blockHeaderBytes+len(body)]
+	return block
 }
 
 // blockHeader describes a block in a file.

@@ -109,6 +109,7 @@ var sentinels = []struct {
 	{poolerr.ErrAmbiguous, CodeSeveralMembers, http.StatusConflict},
 	{tasks.ErrNoMatch, CodeNoMatch, http.StatusConflict},
 	{tasks.ErrFull, CodeFull, http.StatusServiceUnavailable},
+	{taskerr.ErrDeposed, CodeNoMajority, http.StatusServiceUnavailable},
 	{tasks.ErrNotKept, CodeNotKept, http.StatusInsufficientStorage},
 	{tasks.ErrSealed, CodeSealed, http.StatusConflict},
 	{tasks.ErrEnded, CodeEnded, http.StatusConflict},

@@ -87,7 +87,7 @@ func allOptions(t *testing.T) tasks.Options {
 	}
 
 	setByAgents := []string{"Detached", "Durable", "FirstHost", "From", "Owner", "Round"}
-	inHeaders := []string{"ClientHalt", "Ordered", "Rejoinable", "Detachable", "Joblog", "Resumes", "Command", "Packing", "Syntax", "Sources", "Unmatched"}
+	inHeaders := []string{"ClientHalt", "Ordered", "Rejoinable", "Detachable", "Joblog", "Resumes", "Command", "Packing", "Request", "Syntax", "Sources", "Unmatched"}
 	fill(t, &o, slices.Concat(setByAgents, inHeaders)...)
 	fill(t, o.Start, "ExactZone", "Schedule", "Releases")
 	fill(t, o.Pace)

@@ -5,6 +5,13 @@ import "github.com/scagent/scagent/tasks"
 // NDJSON is the media type of JSON, a value a line.
 const NDJSON = "application/x-ndjson"
 
+// RawEvents is NDJSON in which output travels as bytes. A line with RawMark and a number, and that many bytes, precede an event in
+// place of its DataBase64. A client asks for it with the header Accept.
+const (
+	RawEvents = "application/x-scagent-events"
+	RawMark   = '#'
+)
+
 // The types of a StreamEvent.
 const (
 	StreamSubmitted = "submitted" // the first event: describes the run

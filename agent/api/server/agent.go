@@ -6,10 +6,12 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"os"
 	"strconv"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -79,6 +81,15 @@ func (h *handler) putBlob(w http.ResponseWriter, r *http.Request) error {
 	if r.Header.Get(schema.CacheHeader) == "1" {
 		return receiveBlob(w, r, h.jobs.PutCachedBlob)
 	}
+
+	if name := r.Header.Get(schema.LinkHeader); name != "" {
+		hash, size, err := h.jobs.PutLinkedBlob(r.Context(), name)
+		return answer(w, schema.Blob{Blob: hash, Size: size}, err)
+	}
+
+	if r.Header.Get(schema.BlockHeader) == "1" {
+		r = r.WithContext(content.AsBlock(r.Context()))
+	}
 	return receiveBlob(w, r, h.b.PutBlob)
 }
 
@@ -122,6 +133,10 @@ func (h *handler) getBlob(w http.ResponseWriter, r *http.Request) error {
 	f, _, err := h.b.OpenBlob(hash)
 	if err != nil {
 		return err
+	}
+
+	if file, isFile := f.(*os.File); isFile && r.Method == http.MethodHead {
+		w.Header().Set(schema.FileHeader, file.Name())
 	}
 	serveBlob(w, r, hash, f)
 	return nil

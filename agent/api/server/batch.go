@@ -82,7 +82,7 @@ func followBatch(w http.ResponseWriter, r *http.Request, b *jobs.Batch, lines io
 		io.Copy(io.Discard, r.Body)
 	}()
 
-	s := batchStream{eventStream: newEventStream(w, &b.Events, batchBeat), ctx: ctx, failed: failed}
+	s := batchStream{eventStream: newEventStream(w, r, &b.Events, batchBeat), ctx: ctx, failed: failed}
 	patience := batchBeat // how long to wait for the end of the body
 	complete := s.run(b)
 	if !complete {
@@ -142,7 +142,7 @@ func (s *batchStream) run(b *jobs.Batch) bool {
 			return false
 		}
 
-		err = s.Encode(out)
+		err = s.write(out)
 	}
 	return false
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -22,6 +23,7 @@ const noBeat = 100 * 365 * 24 * time.Hour
 // flushes before it waits for more.
 type eventStream struct {
 	events        *jobs.Events
+	isRaw         bool          // see schema.RawEvents
 	beat          time.Duration // the time without events after which an empty line is written
 	pause         time.Duration // how long next lets events gather, once, if it finds none
 	rc            *http.ResponseController
@@ -29,17 +31,31 @@ type eventStream struct {
 	*json.Encoder // to out
 }
 
-func newEventStream(w http.ResponseWriter, events *jobs.Events, beat time.Duration) *eventStream {
+func newEventStream(w http.ResponseWriter, r *http.Request, events *jobs.Events, beat time.Duration) *eventStream {
+	isRaw := r.Header.Get("Accept") == schema.RawEvents
 	w.Header().Set("Content-Type", schema.NDJSON)
+	if isRaw {
+		w.Header().Set("Content-Type", schema.RawEvents)
+	}
+
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{}) // no deadline: a stream takes as long as its tasks
-	out := bufio.NewWriterSize(w, 32<<10)
-	return &eventStream{events: events, beat: beat, rc: rc, out: out, Encoder: encoder(out)}
+	out := bufio.NewWriterSize(w, 128<<10)
+	return &eventStream{events: events, isRaw: isRaw, beat: beat, rc: rc, out: out, Encoder: encoder(out)}
 }
 
 // begin writes the first event.
 func (s *eventStream) begin() error {
 	return s.Encode(schema.StreamEvent{Type: schema.StreamSubmitted, Submitted: &s.events.Submitted})
+}
+
+func (s *eventStream) write(ev schema.StreamEvent) error {
+	if s.isRaw && len(ev.DataBase64) > 0 {
+		fmt.Fprintf(s.out, "%c%d\n", schema.RawMark, len(ev.DataBase64)) // Encode returns the error
+		s.out.Write(ev.DataBase64)
+		ev.DataBase64 = nil
+	}
+	return s.Encode(ev)
 }
 
 // end writes an error as the last event. If that fails, the client is gone.
@@ -99,7 +115,7 @@ func (s *eventStream) run(ctx context.Context) {
 			return
 		}
 
-		if err := s.Encode(ev); err != nil {
+		if err := s.write(ev); err != nil {
 			return
 		}
 	}
@@ -118,7 +134,7 @@ func answerEvents(w http.ResponseWriter, r *http.Request, events *jobs.Events, e
 		return nil
 	}
 
-	newEventStream(w, events, noBeat).run(r.Context())
+	newEventStream(w, r, events, noBeat).run(r.Context())
 	return nil
 }
 

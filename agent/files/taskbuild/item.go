@@ -23,7 +23,8 @@ type Item struct {
 	Contents  []tasks.Input        // from UploadFile
 	StdinFile string
 	Stdin     io.Reader
-	ByHash    bool // no file travels inside the task
+	ByHash    bool           // no file travels inside the task
+	Store     transfer.Store // nil: that of Builder.Upload
 
 	// Seq is its position in the list, from 1. It is 0 for a single submission.
 	Seq int

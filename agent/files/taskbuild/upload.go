@@ -1,6 +1,7 @@
 package taskbuild
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -54,7 +55,7 @@ func (b *Builder) UploadFile(ctx context.Context, path string) (content tasks.Co
 }
 
 func (b *Builder) uploadItem(ctx context.Context, item *Item, p *transfer.Packer) error {
-	if err := p.SendUploads(ctx, b.store); err != nil {
+	if err := p.SendUploads(ctx, cmp.Or(item.Store, b.store)); err != nil {
 		transfer.DropBlobs(b.store, p.Uploaded)
 		return err
 	}

@@ -4,12 +4,30 @@ import (
 	"github.com/shirou/gopsutil/v4/disk"
 
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/block"
 )
 
 // Cache is the cache of a store in a directory, as a worker needs it for the inputs that it fetches ahead.
 type Cache struct {
 	*blob.Store
 	Dir string
+
+	blocks *block.Store
+}
+
+// Cache returns the contents of this node for its worker. dir is that of the blobs.
+func (s *Store) Cache(dir string) Cache { return Cache{s.Blobs, dir, &s.blocks} }
+
+// Has reports whether a blob or a block is here.
+func (c Cache) Has(name string) bool {
+	_, isBlock := c.blocks.Get(name)
+	return isBlock || c.Store.Has(name)
+}
+
+// Evict removes a blob or a block that is not in use.
+func (c Cache) Evict(name string) {
+	c.blocks.Drop(name)
+	c.Store.Evict(name)
 }
 
 // FreeBytes returns the free space of the disk, or 0 if it is unknown.

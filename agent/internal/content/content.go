@@ -34,8 +34,10 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/block"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/squeeze"
 	"github.com/scagent/scagent/tasks/store/stream"
 )
 
@@ -60,6 +62,8 @@ type Store struct {
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Member is the method of membership.Pool.
 	Member func(node string) (membership.Member, bool)
+	// HasOldWorker reports whether a worker of the pool knows no blocks.
+	HasOldWorker func() bool
 
 	Hints hints.Table // shared with the master of this node
 
@@ -67,7 +71,9 @@ type Store struct {
 	chains   chains
 	wanted   wanted
 	pins     pins
-	borrowed bool // Blobs was set before Open, and stays open
+	blocks   block.Store
+	links    squeeze.Links // of the senders of blocks
+	borrowed bool          // Blobs was set before Open, and stays open
 
 	gathering sync.Map // by holder: a channel with one token while a tree arrives
 }
@@ -100,6 +106,7 @@ func (s *Store) Start() { s.wanted.wg.Start() }
 // Close closes what Open has opened.
 func (s *Store) Close() error {
 	s.wanted.close()
+	s.blocks.Clear()
 
 	var errs []error
 	if s.Streams != nil {
@@ -115,6 +122,9 @@ func (s *Store) Close() error {
 func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
 	if c.Size == tasks.StreamSize {
 		return s.openStream(ctx, node, c.Blob)
+	}
+	if block.IsName(c.Blob) {
+		return s.fetchBlock(ctx, node, c)
 	}
 	if c.Holder != "" {
 		return s.fetchTemp(ctx, node, c)
@@ -239,7 +249,7 @@ func (s *Store) receive(ctx context.Context, node string, c *tasks.Content) (has
 			return "", 0, err
 		}
 		defer f.Close()
-		return s.Blobs.Take(ctx, f, MaxBytes)
+		return s.Blobs.TakeStaged(ctx, f, MaxBytes)
 	}
 
 	client, url := s.at(node, c)
@@ -255,6 +265,10 @@ func (s *Store) Hold(c *tasks.Content) {
 	}
 	if c.Size == tasks.StreamSize {
 		s.Streams.Hold(c.Blob)
+		return
+	}
+	if block.IsName(c.Blob) {
+		s.blocks.Hold(c.Blob)
 		return
 	}
 	if err := s.Blobs.Hold(c.Blob); err != nil {
@@ -277,6 +291,8 @@ func (s *Store) Release(c *tasks.Content) {
 		s.want(c, -1)
 	case c.Size == tasks.StreamSize:
 		s.Streams.Release(c.Blob)
+	case block.IsName(c.Blob):
+		s.blocks.Release(c.Blob)
 	case c.Blob != "":
 		s.Blobs.Release(c.Blob)
 	}
@@ -285,6 +301,11 @@ func (s *Store) Release(c *tasks.Content) {
 // ServeHTTP serves the blobs and streams of this node to others.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, Path)
+	if block.IsName(name) {
+		s.serveBlock(w, r, name)
+		return
+	}
+
 	if hash, ok := strings.CutSuffix(name, receiversPath); ok && r.Method == http.MethodPost {
 		s.serveReport(w, r, hash)
 		return

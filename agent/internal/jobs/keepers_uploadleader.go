@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -15,7 +16,14 @@ import (
 const minSpreadBytes = 256 << 10
 
 // SetTicket gives the request with a context of WithSender its ticket, which may be empty.
-func SetTicket(ctx context.Context, ticket string) { senderOf(ctx).ticket = ticket }
+func SetTicket(ctx context.Context, ticket string) {
+	s := senderOf(ctx)
+	s.ticket = ticket
+
+	if _, request, _ := strings.Cut(ticket, requestSeparator); len(request) <= maxRequestBytes {
+		s.request = strings.Clone(request)
+	}
+}
 
 // openTicket promises the sender that the job is not accepted before endUpload.
 func (s *sender) openTicket(ctx context.Context) error {

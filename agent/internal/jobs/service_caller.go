@@ -59,6 +59,7 @@ type sender struct {
 
 	ticket       string // see keepers_upload.go; empty: the request has none, or it is closed
 	ticketIsOpen bool
+	request      string                  // see tasks.Options.Request
 	spread       func(hash string) error // Owners.Spread
 	large        []string                // the fetched blobs that endUpload spreads
 }

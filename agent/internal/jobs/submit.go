@@ -120,7 +120,7 @@ func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *task
 	defer held.release()
 	held.holdNamed(body)
 
-	return owners.upload(ctx, func(ctx context.Context) (*http.Response, error) {
+	return owners.uploadNew(ctx, pool, func(ctx context.Context) (*http.Response, error) {
 		return owners.submitToPool(ctx, pool, c, bytes.NewReader(body))
 	})
 }
@@ -132,6 +132,7 @@ func accepted(run *master.Run, err error) (s schema.Submitted, _ error) {
 	}
 
 	unmatched := run.Unmatched()
+	isRepeated := errors.Is(err, master.ErrRepeated)
 	duplicate := errors.Is(err, tasks.ErrDuplicate)
 	if duplicate { // the first id stands for the job
 		if run, err = run.FirstRun(); err != nil {
@@ -140,7 +141,7 @@ func accepted(run *master.Run, err error) (s schema.Submitted, _ error) {
 	}
 
 	s = submitted(run)
-	s.Duplicate = duplicate
+	s.Duplicate = duplicate && !isRepeated
 	s.Unmatched = unmatched
 	return s, nil
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"path/filepath"
+	"strings"
 
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -29,4 +32,13 @@ func (svc *Service) PutBlobAgain(_ context.Context, hash string) (size int64, er
 		err = blob.ErrNotFound
 	}
 	return size, err
+}
+
+// PutLinkedBlob stores the file of schema.LinkHeader.
+func (svc *Service) PutLinkedBlob(ctx context.Context, name string) (hash string, size int64, err error) {
+	store := svc.cfg.Layers()
+	if store == nil || !strings.HasPrefix(name, schema.LinkPrefix) || filepath.Base(name) != name {
+		return "", 0, schema.BadRequest("the header %s is %.80q; want the name of a link among the blobs", schema.LinkHeader, name)
+	}
+	return store.PutLinked(ctx, name)
 }

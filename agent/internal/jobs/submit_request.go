@@ -96,6 +96,7 @@ func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, er
 	opt.FirstHost = caller.FirstHost
 	if s := senderOf(ctx); s != nil {
 		opt.From = s.node
+		opt.Request = s.request
 	}
 	return opt, err
 }

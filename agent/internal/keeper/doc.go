@@ -13,7 +13,7 @@
 //
 // # Files
 //
-// A majority has a file on disk before a record names it (Term.Sync). A replicated list names all files, and each
+// A majority has a file on disk before a record names it (spread.go). A replicated list names all files, and each
 // keeper fetches those that it lacks (files.go). The leader removes a file from the list when the master has dropped it.
 // The others remove a file that has not been listed for a while. A damaged file is fetched again (repair.go).
 //

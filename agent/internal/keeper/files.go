@@ -5,9 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"maps"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -31,7 +29,7 @@ const (
 	// maxSyncTries is how often Term.Sync asks the keepers for one file.
 	maxSyncTries = 20
 	// maxFetches is how many missing files are fetched at once.
-	maxFetches = 8
+	maxFetches = 4
 	// spareTime is how long a file that is not listed stays, while there is a leader. An entry that lists it may follow.
 	spareTime = 30 * time.Second
 )
@@ -308,75 +306,4 @@ func uniqueHosts(lists ...[]Host) (hosts []Host) {
 
 func hasNode(hosts []Host, node string) bool {
 	return slices.ContainsFunc(hosts, func(h Host) bool { return h.Node == node })
-}
-
-// Sync returns when a majority has a file on disk. The master calls it before it writes a record that names the file.
-// The error wraps blob.ErrFull if disks are full.
-func (t *Term) Sync(hash string) (err error) {
-	for range maxSyncTries {
-		err = t.spread(hash)
-		if err == nil {
-			t.r.files.mu.Lock()
-			defer t.r.files.mu.Unlock() // see sweep
-			t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash), Value: []byte(hash)})
-			return nil
-		}
-
-		if errors.Is(err, blob.ErrFull) {
-			break
-		}
-		if !wake.Wait(t.ctx, time.After(fetchInterval)) {
-			break
-		}
-	}
-	return fmt.Errorf("a majority of the keepers cannot store a file: %w", err)
-}
-
-// spread has all keepers fetch a file from this one, and returns when a majority has it.
-func (t *Term) spread(hash string) (err error) {
-	type answer struct {
-		id  uint64
-		err error
-	}
-
-	st := t.r.current()
-	answers := make(chan answer, len(st.Members))
-	for _, m := range st.Members {
-		t.r.wg.Go(func() { answers <- answer{m.ID, t.store(m, hash)} })
-	}
-
-	has := map[uint64]bool{}
-	for range st.Members {
-		a := <-answers
-		has[a.id] = a.err == nil
-		if err == nil || errors.Is(a.err, blob.ErrFull) {
-			err = a.err
-		}
-		if has[t.r.ID] && st.majority(func(id uint64) bool { return has[id] }) {
-			return nil
-		}
-	}
-	return err
-}
-
-// store returns when a member has a file of this host on its disk.
-func (t *Term) store(m member, hash string) error {
-	if m.ID == t.r.ID {
-		return t.Blobs().Sync(hash)
-	}
-	if err := t.r.call(t.ctx, http.MethodPost, m.Node, "files/"+hash, nil, nil); err != nil {
-		return errorOn(t.r.nameOf(m.Host), err)
-	}
-	return nil
-}
-
-// majority reports whether something holds for most voters. During a change it must hold for the old and the new ones.
-func (p *position) majority(holds func(id uint64) bool) bool {
-	for _, voters := range [][]uint64{p.Conf.Voters, p.Conf.VotersOutgoing} {
-		against := slices.DeleteFunc(slices.Clone(voters), holds)
-		if len(voters) > 0 && 2*len(against) >= len(voters) {
-			return false
-		}
-	}
-	return true
 }

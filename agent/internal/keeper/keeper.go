@@ -39,6 +39,8 @@ type Config struct {
 
 	// Transport sends requests to nodes that may submit. The hosts of URLs are node ids.
 	Transport http.RoundTripper
+	// RaftTransport has other connections, so that a heartbeat never finds them all taken by files. Default: Transport.
+	RaftTransport http.RoundTripper
 	// Sender returns the id of the node that has sent a request.
 	Sender func(*http.Request) string
 	// WhilePresent returns a context that also ends when a node leaves the pool.

@@ -156,8 +156,13 @@ func (l *lane) post(batch []raftpb.Message) error {
 	ctx, cancel := context.WithTimeout(l.r.ctx, sendTimeout+l.r.travelTime(l.node)+transferTime)
 	defer cancel()
 
+	keepers := l.r.keepers
+	if own := l.r.cfg.RaftTransport; own != nil {
+		keepers.Transport = own
+	}
+
 	began := time.Now()
-	err := l.r.keepers.Call(ctx, http.MethodPost, l.node, Path+"messages", &body, nil)
+	err := keepers.Call(ctx, http.MethodPost, l.node, Path+"messages", &body, nil)
 	took := time.Since(began)
 
 	if err == nil {

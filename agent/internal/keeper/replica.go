@@ -204,6 +204,7 @@ func (r *replica) run() {
 		case <-tick.C:
 			tick.Reset(r.currentTick())
 			r.node.Tick()
+			r.journal.Flush()
 			r.trimTail()
 			r.warnOfOwnRetention(&retention)
 		case <-r.busy:
@@ -318,7 +319,7 @@ func (r *replica) apply(entries []raftpb.Entry) error {
 	}
 
 	r.files.apply(rs)
-	r.setState(st, rs...)
+	r.setStateLater(st, rs...)
 
 	for i := range entries {
 		r.tail.count(&entries[i])

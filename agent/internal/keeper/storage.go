@@ -149,11 +149,20 @@ func (s *storage) awaitApplied() {
 	s.mu.Lock()
 	applied := s.applied
 	s.mu.Unlock()
+
+	s.journal.Flush()
 	<-applied
 }
 
 // setState replaces the state, and writes it together with records. The channel gets the result.
 func (s *storage) setState(st state, rs ...journal.Record) <-chan error {
+	defer s.journal.Flush()
+	return s.setStateLater(st, rs...)
+}
+
+// setStateLater is setState for records that the log has on disk already. They share the syncs of the next entry, unless a
+// reader or the next tick comes first.
+func (s *storage) setStateLater(st state, rs ...journal.Record) <-chan error {
 	b, _ := json.Marshal(&st) // cannot fail for these fields
 	applied := make(chan struct{})
 	result := make(chan error, 1)
@@ -163,7 +172,7 @@ func (s *storage) setState(st state, rs ...journal.Record) <-chan error {
 	s.applied = applied
 	s.mu.Unlock()
 
-	s.journal.Write(func(err error) {
+	s.journal.WriteLater(func(err error) {
 		result <- err
 		if err != nil {
 			s.stop(err) // later entries must not be applied without these

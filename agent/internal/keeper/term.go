@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -19,10 +18,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // ErrDeposed is the error of writes when this host no longer leads. The next leader may have their records.
-var ErrDeposed = errors.New("the keepers have lost their leader meanwhile, but the next one may have stored it; see: scagent tasks")
+var ErrDeposed = taskerr.ErrDeposed
 
 // leadRetry is the time between two starts of the member pool on one host.
 const leadRetry = 2 * time.Second
@@ -46,6 +46,7 @@ type Term struct {
 	reported     chan struct{} // closed when all results so far were reported
 	aborted      bool
 	unwritten    []unwritten
+	fileTurns    map[fileLane]chan struct{}
 	full, ending error                // why Try fails at the moment
 	lacking      map[string]time.Time // by node: since when a keeper lacks something; it is replaced, never changed
 	problem      error                // why the member pool does not run
@@ -70,7 +71,7 @@ type write struct {
 }
 
 func newTerm(r *replica, number uint64) *Term {
-	t := &Term{r: r, number: number, reported: make(chan struct{})}
+	t := &Term{r: r, number: number, reported: make(chan struct{}), fileTurns: map[fileLane]chan struct{}{}}
 	close(t.reported)
 	t.after, _ = r.LastIndex()
 	t.ctx, t.end = context.WithCancel(r.ctx)

@@ -46,6 +46,7 @@ func (t *Term) reader(matches func(journal.Record) bool) journal.Reader {
 
 	for _, u := range groups {
 		if slices.ContainsFunc(u.records, matches) {
+			t.r.journal.Flush()
 			<-u.written
 		}
 	}

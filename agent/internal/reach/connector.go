@@ -61,6 +61,7 @@ type Connector struct {
 	Client, Bulk *http.Client    // to members, whose ids are the hosts of the URLs; Bulk for large contents
 	Submitters   *http.Client    // to members that prove that they may submit
 	Keepers      *http.Transport // the same, without a limit for the time until the answer
+	Raft         *http.Transport // for the messages among keepers
 	Trackers     *http.Client    // to trackers, by URL
 
 	BadMessages atomic.Uint64 // see Handle
@@ -129,13 +130,35 @@ func (c *Connector) makeClients() {
 		DisableCompression:     true,
 	}}
 	c.Keepers = &http.Transport{
-		DialContext:            c.dialSubmitter,
-		MaxIdleConnsPerHost:    32,
+		DialContext:            fewAtOnce(c.dialSubmitter),
+		MaxIdleConnsPerHost:    64,
 		MaxResponseHeaderBytes: 16 << 10,
 		IdleConnTimeout:        time.Minute,
 		DisableCompression:     true,
 	}
+	c.Raft = c.Keepers.Clone()
+	c.Raft.DialContext = c.dialSubmitter
 	c.Trackers = c.newTrackerClient()
+}
+
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// fewAtOnce spreads a burst of dials, because a port resets the connections of a host with too many open handshakes. Dials to a
+// silent node delay the others only briefly.
+func fewAtOnce(dial dialFunc) dialFunc {
+	const atOnce, maxWait = 16, 500 * time.Millisecond
+	turns := make(chan struct{}, atOnce)
+
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		select {
+		case turns <- struct{}{}:
+			release := sync.OnceFunc(func() { <-turns })
+			defer release()
+			defer time.AfterFunc(maxWait, release).Stop()
+		case <-ctx.Done():
+		}
+		return dial(ctx, network, addr)
+	}
 }
 
 // Beat returns a channel that is ready at the next multiple of d since the start of the pool. The periodic checks
@@ -167,6 +190,7 @@ func (c *Connector) CloseIdle() {
 	c.Client.CloseIdleConnections()
 	c.Submitters.CloseIdleConnections()
 	c.Keepers.CloseIdleConnections()
+	c.Raft.CloseIdleConnections()
 }
 
 // DialAt opens a connection of a sort to an address. The node there must have the given id, unless that

@@ -63,7 +63,7 @@ func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 	}
 
 	s.returned.Go(func() (err error) {
-		answer.File, err = s.save(ctx, func(to io.Writer) error { return s.copyReturned(ctx, to, &t.Outputs[i]) })
+		answer.File, err = s.saveReturned(ctx, &t.Outputs[i])
 		if err != nil {
 			answer.Result = nil
 			answer.Error = newFailure(reasonLost, "receive the result: %v", err)
@@ -73,6 +73,20 @@ func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 		s.client.DropOutputs(ctx, t.ID) // only this caller can read it; after an error, it goes with the job
 		return nil
 	})
+}
+
+// minLinkedBytes is the size from which a hard link saves more than its request costs.
+const minLinkedBytes = 1 << 20
+
+func (s *session) saveReturned(ctx context.Context, f *api.OutputStatus) (path string, _ error) {
+	if path = s.newResultPath(); f.Size >= minLinkedBytes && s.client.LinkBlob(ctx, f.Blob, path) == nil {
+		return path, nil
+	}
+	return s.save(ctx, func(to io.Writer) error { return s.copyReturned(ctx, to, f) })
+}
+
+func (s *session) newResultPath() string {
+	return filepath.Join(s.options.resultsDir, "result-"+rand.Text())
 }
 
 func (s *session) copyReturned(ctx context.Context, to io.Writer, f *api.OutputStatus) error {
@@ -135,7 +149,7 @@ func copyAll(to io.Writer, from io.Reader, size int64) error {
 
 // save writes a new file for the caller, who removes it. It begins again after a restart of the agent.
 func (s *session) save(ctx context.Context, write func(io.Writer) error) (path string, err error) {
-	path = filepath.Join(s.options.resultsDir, "result-"+rand.Text())
+	path = s.newResultPath()
 	err = s.batch.Persist(ctx, func() error {
 		f, err := os.Create(path)
 		if err != nil {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -80,7 +83,7 @@ func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 	item := taskbuild.Item{Task: &t, Defaults: r.Env}
 
 	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
-		content, err := f.upload(ctx, r.Files[name])
+		content, err := f.upload(ctx, name, r.Files[name])
 		if err != nil {
 			return nil, err
 		}
@@ -107,13 +110,13 @@ func addSecrets(t *tasks.Task, secrets map[string]string) {
 }
 
 // upload sends the file of a call to the agent, unless an earlier call has named its path.
-func (f *files) upload(ctx context.Context, path string) (tasks.Content, error) {
+func (f *files) upload(ctx context.Context, name, path string) (tasks.Content, error) {
 	content, known := f.own[path]
 	if known {
 		return content, nil
 	}
 
-	content, err := f.builder.UploadFile(ctx, path)
+	content, err := f.linkOrCopy(ctx, name, path)
 	if err != nil {
 		return content, err
 	}
@@ -123,6 +126,16 @@ func (f *files) upload(ctx context.Context, path string) (tasks.Content, error) 
 	}
 	f.own[path] = content
 	return content, nil
+}
+
+// linkOrCopy shares a large value with the agent if it can. The caller may change other files.
+func (f *files) linkOrCopy(ctx context.Context, name, path string) (tasks.Content, error) {
+	if st, err := os.Stat(path); err == nil && st.Size() >= minLinkedBytes && strings.HasPrefix(name, opaque.PartPrefix) {
+		if hash, size, err := f.client.PutLinkedBlob(ctx, path); err == nil {
+			return tasks.Content{Blob: hash, Size: size}, nil
+		}
+	}
+	return f.builder.UploadFile(ctx, path)
 }
 
 // forget lets the upload of a path expire.

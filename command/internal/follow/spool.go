@@ -7,10 +7,22 @@ import (
 	"encoding/binary"
 	"io"
 	"os"
+	"sync"
+	"sync/atomic"
 )
 
-// maxSpoolBytes is how much of a spool stays in memory.
-const maxSpoolBytes = 256 << 10
+// maxSpoolBytes is how much of each spool stays in memory. A spool of up to maxUnspilledBytes, such as the output for a block
+// of -pipe, needs no file while all of these have less than maxSharedBytes.
+const (
+	maxSpoolBytes     = 256 << 10
+	maxUnspilledBytes = 2 << 20
+	maxSharedBytes    = 32 << 20
+)
+
+var (
+	sharedBytes   atomic.Int64
+	sharedBuffers = sync.Pool{New: func() any { return new([maxUnspilledBytes]byte) }}
+)
 
 // Spool stores records in order: the output of a task, or the values of a source. The last records are in memory, earlier
 // ones in a temporary file. If no file can be written, all stay in memory. The zero spool is empty.
@@ -20,6 +32,8 @@ type Spool struct {
 	file  *os.File // nil: all are in memory
 	size  int64    // of the records in the file
 	full  bool     // no file could be made or written
+
+	shared *[maxUnspilledBytes]byte // has mem, or is nil
 }
 
 // Add appends output to stdout or stderr.
@@ -27,9 +41,23 @@ func (s *Spool) Add(stream string, data []byte) {
 	s.Count++
 	s.mem = binary.AppendUvarint(s.mem, uint64(2*len(data)+StreamIndex(stream)))
 	s.mem = append(s.mem, data...)
-	if len(s.mem) > maxSpoolBytes && !s.full {
+	if len(s.mem) > maxSpoolBytes && !s.full && !s.fitsSharedBuffer() {
 		s.full = s.spill() != nil
 	}
+}
+
+// fitsSharedBuffer moves the records to such a buffer if there is one, and reports whether that has room for more.
+func (s *Spool) fitsSharedBuffer() bool {
+	if len(s.mem) > maxUnspilledBytes-maxSpoolBytes {
+		return false
+	}
+
+	if s.shared == nil && sharedBytes.Load() < maxSharedBytes {
+		sharedBytes.Add(maxUnspilledBytes)
+		s.shared = sharedBuffers.Get().(*[maxUnspilledBytes]byte)
+		s.mem = append(s.shared[:0], s.mem...)
+	}
+	return s.shared != nil
 }
 
 // spill moves the records from memory to the file.
@@ -77,6 +105,10 @@ func (s *Spool) Close() {
 	if s.file != nil {
 		s.file.Close()
 		os.Remove(s.file.Name())
+	}
+	if s.shared != nil {
+		sharedBytes.Add(-maxUnspilledBytes)
+		sharedBuffers.Put(s.shared)
 	}
 	*s = Spool{}
 }

@@ -2,9 +2,11 @@ package mapcmd
 
 import (
 	"context"
+	"io"
 	"maps"
 	"time"
 
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -76,4 +78,14 @@ func (m *mapper) addBlock(item *taskbuild.Item) {
 	t.Metadata = metadata
 
 	item.Stdin = m.o.table.blocks.stdin()
+	if m.reuse == nil && len(item.Files) == 0 { // a key needs the hash
+		item.Store = blockStore{m.Client}
+	}
+}
+
+// blockStore uploads blocks, which need no file and no hash.
+type blockStore struct{ *client.Client }
+
+func (s blockStore) PutBlob(ctx context.Context, r io.Reader) (string, int64, error) {
+	return s.PutBlock(ctx, r)
 }

@@ -12,8 +12,10 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/project"
 
 	"github.com/scagent/scagent/tasks"
@@ -271,6 +273,9 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 		return placeError(name, err)
 	}
 
+	if d.linkValue(root, name, from) {
+		return nil
+	}
 	if in.Blob != "" {
 		budget.EnsureFree(ctx, tree.CopyBytes(from, in.Size))
 	}
@@ -288,6 +293,13 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 		awaitForks()
 	}
 	return nil
+}
+
+// linkValue gives a call one of its arguments without a copy, and reports whether it did. A process only reads such a file.
+func (d *Dir) linkValue(root *os.Root, name string, from io.Reader) bool {
+	cached, isCached := from.(interface{ LinkTo(path string) bool }) // it is not for a process of another user
+	isValue := d.ofCall && strings.HasPrefix(name, opaque.PartPrefix) && path.Base(name) == name
+	return isCached && isValue && cached.LinkTo(filepath.Join(root.Name(), name))
 }
 
 // label names an opened content in the list of the worker's caches, if it is there.

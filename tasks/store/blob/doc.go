@@ -25,7 +25,7 @@
 //     four billion errors of disks and networks, and every forgery by the sender. Therefore such a blob
 //     is available at once only to a Fetch from the same host. A Fetch from another host, Get and
 //     ServeHTTP first compare it with its hash. So a forged blob only reaches callers that fetch from
-//     the forger.
+//     the forger. FromTrustedSender spares these comparisons.
 //
 // # Damage
 //

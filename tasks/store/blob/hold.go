@@ -70,6 +70,14 @@ func (s *Store) releaseLocked(hash string) {
 // Has reports whether the store has a blob.
 func (s *Store) Has(hash string) bool { return s.lookup(hash) != nil }
 
+// SizeOf returns the size of a blob, or 0 if the store lacks it.
+func (s *Store) SizeOf(hash string) int64 {
+	if e := s.lookup(hash); e != nil {
+		return e.size
+	}
+	return 0
+}
+
 // lookup returns the entry for a key of Store.blobs, or nil.
 func (s *Store) lookup(key string) *entry {
 	s.mu.Lock()

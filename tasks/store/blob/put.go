@@ -188,7 +188,9 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	s.lastN++
 	e.path = filepath.Join(s.dir, hash+"-"+strconv.FormatUint(s.lastN, 10))
 	e.size = in.size
-	e.marks = in.sums.known()
+	if e.marks == nil {
+		e.marks = in.sums.known()
+	}
 	if e.cached {
 		e.path += cached
 	}

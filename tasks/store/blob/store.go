@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 	"github.com/scagent/scagent/tasks/taskerr"
@@ -61,6 +62,7 @@ type Store struct {
 
 	freeBytes func(dir string) int64  // tests replace it
 	syncFile  func(path string) error // tests replace it
+	syncDir   func(path string) error // likewise
 
 	links squeeze.Links // to the senders of downloads
 
@@ -83,6 +85,7 @@ type Store struct {
 	removed  *sync.Cond           // on mu; signals that removing is empty, or that trimming has ended
 
 	snapshots []*Snapshot // the open ones
+	lastSyncs *syncGroup
 
 	unusedBytes int64 // total size of the blobs in unused
 	trimDue     bool  // a blob has become unused since the last check of the budget
@@ -154,6 +157,7 @@ func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 	s.startWriting = startWriting
 	s.freeBytes = freeBytes
 	s.syncFile = syncPath
+	s.syncDir = fsutil.SyncDir
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 

@@ -27,18 +27,71 @@ func (s *Store) syncEntry(hash string, e *entry) error {
 		return err
 	}
 
+	var err error
+	if e.staged || e.size > maxGroupedBytes {
+		err = s.syncAlone(hash, e)
+	} else {
+		err = s.syncInGroup(e.path)
+	}
+
+	if err == nil {
+		e.isSynced.Store(true)
+	}
+	return err
+}
+
+func (s *Store) syncAlone(hash string, e *entry) error {
 	if err := s.syncFile(e.path); err != nil {
 		return err
 	}
 	if e.staged {
 		s.seal(hash, e)
 	}
-	if err := fsutil.SyncDir(s.dir); err != nil { // the directory has the name of the file
-		return err
+	return s.syncDir(s.dir) // the directory has the name of the file
+}
+
+// maxGroupedBytes keeps a large file from delaying the syncs of small ones.
+const maxGroupedBytes = 16 << 20
+
+// syncGroup has the files that have come while the group before it was synced.
+type syncGroup struct {
+	paths    []string // Store.mu guards this and hasBegun
+	hasBegun bool
+
+	errs []error
+	done chan struct{}
+}
+
+func (s *Store) syncInGroup(path string) error {
+	s.mu.Lock()
+	before := s.lastSyncs
+	if before == nil || before.hasBegun {
+		s.lastSyncs = &syncGroup{done: make(chan struct{})}
 	}
 
-	e.isSynced.Store(true)
-	return nil
+	g := s.lastSyncs
+	i := len(g.paths)
+	g.paths = append(g.paths, path)
+	s.mu.Unlock()
+
+	if i == 0 {
+		s.syncGroupAfter(g, before)
+	}
+	<-g.done
+	return g.errs[i]
+}
+
+func (s *Store) syncGroupAfter(g, before *syncGroup) {
+	if before != nil {
+		<-before.done
+	}
+
+	s.mu.Lock()
+	g.hasBegun = true
+	s.mu.Unlock()
+
+	g.errs = fsutil.SyncInDir(s.dir, g.paths, s.syncFile, s.syncDir)
+	close(g.done)
 }
 
 func syncPath(path string) error {

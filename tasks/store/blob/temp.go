@@ -50,7 +50,11 @@ func (s *Store) adopt(ctx context.Context, path string, e *entry) (hash string, 
 	if tree.Linked(st) {
 		return s.putFile(ctx, path, st.Size(), e)
 	}
+	return s.moveIn(ctx, path, st, e)
+}
 
+// moveIn is put for a regular file, which it renames if it can.
+func (s *Store) moveIn(ctx context.Context, path string, st fs.FileInfo, e *entry) (hash string, size int64, err error) {
 	in, err := s.begin("")
 	if err != nil {
 		return "", 0, err

@@ -16,6 +16,25 @@ import (
 // SyncAll makes files and directories durable. Concurrent syncs share the work of the disk. It skips paths that are gone,
 // that this user may not open, or whose file system has no syncs.
 func SyncAll(paths []string) error {
+	return cmp.Or(slices.DeleteFunc(syncEach(paths, syncPath), cannotSync)...)
+}
+
+// SyncInDir makes some files of one directory durable, with their names. It returns the error for each. Where it can, it
+// needs one sync for all. Otherwise it calls syncFile for each file and syncDir once.
+func SyncInDir(dir string, paths []string, syncFile, syncDir func(string) error) []error {
+	if isSynced := syncFileSystem(dir, len(paths)); isSynced {
+		return syncEach(paths, checkSynced)
+	}
+
+	errs := syncEach(paths, syncFile)
+	dirErr := syncDir(dir)
+	for i := range errs {
+		errs[i] = cmp.Or(errs[i], dirErr)
+	}
+	return errs
+}
+
+func syncEach(paths []string, syncOne func(string) error) []error {
 	const atOnce = 32
 
 	errs := make([]error, len(paths))
@@ -26,12 +45,12 @@ func SyncAll(paths []string) error {
 		turns <- struct{}{}
 		syncs.Go(func() {
 			defer func() { <-turns }()
-			errs[i] = syncPath(path)
+			errs[i] = syncOne(path)
 		})
 	}
 
 	syncs.Wait()
-	return cmp.Or(slices.DeleteFunc(errs, cannotSync)...)
+	return errs
 }
 
 // SyncWithParents is SyncAll for paths and all directories that they name.

@@ -132,7 +132,7 @@ func (w *writer) encode(calls []call) (pairs []pair, created []sum, err error) {
 				h := sum(sha256.Sum256(r.Value))
 				if w.files[h] == 0 && !slices.Contains(created, h) {
 					created = append(created, h)
-					if err := writeFile(valuePath(w.cfg.Dir, h), r.Value); err != nil {
+					if err := writeValue(w.cfg.Dir, h, r.Value); err != nil {
 						return nil, created, err
 					}
 				}
@@ -145,7 +145,7 @@ func (w *writer) encode(calls []call) (pairs []pair, created []sum, err error) {
 			pairs = append(pairs, p)
 		}
 	}
-	return pairs, created, nil
+	return pairs, created, syncValues(w.cfg.Dir, created)
 }
 
 // write stores pairs in one transaction, and removes value files that no record names any more.

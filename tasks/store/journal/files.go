@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/shirou/gopsutil/v4/disk"
 
 	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
 
 // Names in the directory.
@@ -79,6 +81,41 @@ func writeFile(path string, b []byte) error {
 		return err
 	}
 	return syncName(path)
+}
+
+// writeValue creates a value file. It needs no temporary name, because Open removes a file that no record names.
+func writeValue(dir string, h sum, b []byte) error {
+	if err := fulldisk.Check(dir); err != nil {
+		return err
+	}
+	return os.WriteFile(valuePath(dir, h), b, 0o600)
+}
+
+// syncValues syncs the files of writeValue together.
+func syncValues(dir string, hashes []sum) error {
+	if len(hashes) == 0 {
+		return nil
+	}
+
+	var paths []string
+	for _, h := range hashes {
+		paths = append(paths, valuePath(dir, h))
+	}
+
+	err := cmp.Or(fsutil.SyncInDir(filepath.Join(dir, valuesDir), paths, syncFile, fsutil.SyncDirStrict)...)
+	if err != nil && !noDescriptor(err) {
+		return syncError{err}
+	}
+	return err
+}
+
+func syncFile(path string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return f.Sync()
 }
 
 // syncContents is File.Sync with a syncError.

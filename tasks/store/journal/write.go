@@ -27,11 +27,23 @@ type call struct {
 //
 // The journal stores either all records of a call or none. done must not block, because the writer
 // goroutine calls it. After Close, a separate goroutine calls done.
-func (j *Journal) Write(done func(error), rs ...Record) { j.add(call{rs, done, true}) }
+func (j *Journal) Write(done func(error), rs ...Record) {
+	j.WriteLater(done, rs...)
+	j.Flush()
+}
+
+// WriteLater is Write for records that can share the syncs of the next call. They wait for that, for Flush or for Close.
+func (j *Journal) WriteLater(done func(error), rs ...Record) { j.add(call{rs, done, true}) }
+
+// Flush starts to store the records of WriteLater. It never blocks.
+func (j *Journal) Flush() { j.signal() }
 
 // Try is Write for records that may be rejected: if there is no space for them now, the journal
 // discards them and calls done with ErrFull.
-func (j *Journal) Try(done func(error), rs ...Record) { j.add(call{rs, done, false}) }
+func (j *Journal) Try(done func(error), rs ...Record) {
+	j.add(call{rs, done, false})
+	j.Flush()
+}
 
 func (j *Journal) add(c call) {
 	j.mu.Lock()
@@ -43,9 +55,7 @@ func (j *Journal) add(c call) {
 
 	if closing {
 		go c.done(ErrClosed)
-		return
 	}
-	j.signal()
 }
 
 func (j *Journal) signal() {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/block"
 )
 
 // This is the table of features. A row has a variable only if other code asks for that feature.
@@ -250,11 +251,12 @@ var (
 
 // Release 7.
 var (
-	BatchStarts     = add(&Feature{Since: Seven, Name: "the starts among the events of a batch", Request: []string{"starts"}, Local: true})
-	StoredSummaries = add(&Feature{Since: Seven, Name: "the summary of a -pipe"})
-	Reservations    = add(&Feature{Since: Seven, Name: "attempts that are recorded ahead"})
-	StoredSyntax    = add(&Feature{Since: Seven, Name: "-I and -N in a retry"})
-	NamedResults    = add(&Feature{Since: Seven, Name: "the names of the earlier results in a checkpoint"})
+	BatchStarts      = add(&Feature{Since: Seven, Name: "the starts among the events of a batch", Request: []string{"starts"}, Local: true})
+	StoredSummaries  = add(&Feature{Since: Seven, Name: "the summary of a -pipe"})
+	Reservations     = add(&Feature{Since: Seven, Name: "attempts that are recorded ahead"})
+	RepeatedRequests = add(&Feature{Since: Seven, Name: "a submission that outlasts a change of the leader"})
+	StoredSyntax     = add(&Feature{Since: Seven, Name: "-I and -N in a retry"})
+	NamedResults     = add(&Feature{Since: Seven, Name: "the names of the earlier results in a checkpoint"})
 
 	Projects = add(&Feature{
 		Since:     Seven,
@@ -265,6 +267,12 @@ var (
 		OnWorker:  true,
 	})
 
+	Blocks = add(&Feature{
+		Since:    Seven,
+		Name:     "this block of -pipe",
+		UsedBy:   func(j Job) bool { return j.Task.Stdin != nil && block.IsName(j.Task.Stdin.Blob) },
+		OnWorker: true,
+	})
 	Renewal = add(&Feature{
 		Since:   Seven,
 		Name:    "-renew",

@@ -59,8 +59,10 @@ class Spool:
         with self._lock:
             file = self._by_sample.get(sample)
 
-        if not file or not _has_contents(file, chunks):
-            file = self._store_by_hash(chunks)
+        if sample and not file:  # it is new, and the agent hashes it anyway
+            file = self._store_as(os.urandom(16).hex(), chunks)
+        elif not file or not _has_contents(file, chunks):
+            file = self._store_as(_digest(chunks), chunks)
 
         with self._lock:
             if sample:
@@ -78,12 +80,8 @@ class Spool:
         while total > RECENT_BYTES and len(recent) > MIN_RECENT_FILES:
             total -= recent.popleft().size_bytes
 
-    def _store_by_hash(self, chunks: list[Chunk]) -> File:
-        digest = hashlib.sha256()
-        for chunk in chunks:
-            digest.update(chunk)
-        name = FILE_PREFIX + digest.hexdigest()[:32]
-
+    def _store_as(self, key: str, chunks: list[Chunk]) -> File:
+        name = FILE_PREFIX + key
         with self._lock:
             with contextlib.suppress(OSError):
                 return self._files.get(name) or self._write(name, chunks)
@@ -132,6 +130,13 @@ class Spool:
 
     def close(self) -> None:
         shutil.rmtree(self.dir, ignore_errors=True)
+
+
+def _digest(chunks: list[Chunk]) -> str:
+    digest = hashlib.sha256()
+    for chunk in chunks:
+        digest.update(chunk)
+    return digest.hexdigest()[:32]
 
 
 def _sample(chunks: list[Chunk]) -> bytes:

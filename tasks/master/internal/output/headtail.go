@@ -37,6 +37,9 @@ func (s *headTail) add(b []byte) {
 		b = b[n:]
 	}
 	if n := min(len(b), MaxTailBytes-len(s.tail)); n > 0 {
+		if size := len(s.tail) + n; size > cap(s.tail) { // append would grow it in small steps
+			s.tail = append(make([]byte, 0, min(3*size, MaxTailBytes)), s.tail...)
+		}
 		s.tail = append(s.tail, b[:n]...)
 		b = b[n:]
 	}

@@ -3,9 +3,11 @@ package output
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/crc32"
 	"slices"
 	"sync"
 
+	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/scagent/scagent/tasks"
@@ -13,7 +15,8 @@ import (
 )
 
 // A transcript is a sequence of frames: a byte for the stream, a uvarint for the missing bytes before the data, a uvarint for
-// its length, and the data. It is cut into segments between frames. A stored segment is compressed with Zstandard.
+// its length, and the data. It is cut into segments between frames. A stored segment is compressed with Zstandard,
+// or is quickMark, the CRC-32 of the frames, and a block of S2.
 const (
 	// segmentBytes is the size from which a segment is full.
 	segmentBytes = 2 << 20
@@ -48,6 +51,10 @@ func StoredTranscript(segments []tasks.Content, isCut, hasGaps bool) *Transcript
 }
 
 func (t *Transcript) add(s wire.Stream, cut int64, b []byte) {
+	if t.last == nil && t.full > 0 { // growing would copy each byte four times
+		t.last = make([]byte, 0, segmentBytes+wire.Window/4)
+	}
+
 	t.last = append(t.last, byte(s))
 	t.last = binary.AppendUvarint(t.last, uint64(cut))
 	t.last = binary.AppendUvarint(t.last, uint64(len(b)))
@@ -140,8 +147,36 @@ func Compress(frames []byte) []byte {
 	return stored.Bytes()
 }
 
-// Decompress is the reverse of Compress. It verifies a checksum.
+const quickMark = "S2\x00\x00"
+
+// CompressQuickly is Compress in an eighth of the time, with a larger result. Releases up to 6 cannot read that.
+func CompressQuickly(frames []byte) []byte {
+	const headBytes = len(quickMark) + crc32.Size
+
+	stored := make([]byte, headBytes+s2.MaxEncodedLen(len(frames)))
+	binary.BigEndian.AppendUint32(append(stored[:0], quickMark...), crc32.ChecksumIEEE(frames))
+	return stored[:headBytes+len(s2.Encode(stored[headBytes:], frames))]
+}
+
+func decompressQuick(b []byte) ([]byte, error) {
+	body := b[min(len(b), crc32.Size):]
+	if size, err := s2.DecodedLen(body); err != nil || size > 8*segmentBytes {
+		return nil, s2.ErrCorrupt
+	}
+
+	frames, err := s2.Decode(nil, body)
+	if err == nil && crc32.ChecksumIEEE(frames) != binary.BigEndian.Uint32(b) {
+		return nil, s2.ErrCRC
+	}
+	return frames, err
+}
+
+// Decompress is the reverse of Compress and CompressQuickly. It verifies a checksum.
 func Decompress(stored []byte) ([]byte, error) {
+	if rest, isQuick := bytes.CutPrefix(stored, []byte(quickMark)); isQuick {
+		return decompressQuick(rest)
+	}
+
 	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(8*segmentBytes))
 	if err != nil {
 		return nil, err

@@ -1,0 +1,138 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// Sync returns when a majority has a file on disk. The master calls it before it writes a record that names the file.
+// The error wraps blob.ErrFull if disks are full.
+func (t *Term) Sync(hash string) (err error) {
+	for range maxSyncTries {
+		err = t.spread(hash)
+		if err == nil {
+			t.r.files.mu.Lock()
+			defer t.r.files.mu.Unlock() // see sweep
+			t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash), Value: []byte(hash)})
+			return nil
+		}
+
+		if errors.Is(err, blob.ErrFull) {
+			break
+		}
+		if !wake.Wait(t.ctx, time.After(fetchInterval)) {
+			break
+		}
+	}
+	if t.ctx.Err() != nil {
+		return ErrDeposed
+	}
+	return fmt.Errorf("a majority of the keepers cannot store a file: %w", err)
+}
+
+// spread has all keepers fetch a file from this one, and returns when a majority has it.
+func (t *Term) spread(hash string) (err error) {
+	type answer struct {
+		id  uint64
+		err error
+	}
+
+	needed, stop := context.WithCancel(t.ctx)
+	defer stop()
+
+	st := t.r.current()
+	answers := make(chan answer, len(st.Members))
+	for _, m := range st.Members {
+		t.r.wg.Go(func() { answers <- answer{m.ID, t.store(needed, m, hash)} })
+	}
+
+	has := map[uint64]bool{}
+	for range st.Members {
+		a := <-answers
+		has[a.id] = a.err == nil
+		if err == nil || errors.Is(a.err, blob.ErrFull) {
+			err = a.err
+		}
+		if has[t.r.ID] && st.majority(func(id uint64) bool { return has[id] }) {
+			return nil
+		}
+	}
+	return err
+}
+
+// store returns when a member has a file of this host on its disk. If it is no longer needed before its turn, the member
+// finds it in the list.
+func (t *Term) store(needed context.Context, m member, hash string) error {
+	if m.ID == t.r.ID {
+		return t.Blobs().Sync(hash)
+	}
+
+	turns := t.turnsFor(m.Node, hash)
+	if !wake.TryPut(turns, struct{}{}) {
+		select {
+		case turns <- struct{}{}:
+		case <-needed.Done():
+			return ErrDeposed // otherwise nobody reads the answer
+		}
+	}
+	defer func() { <-turns }()
+
+	if err := t.r.call(t.ctx, http.MethodPost, m.Node, "files/"+hash, nil, nil); err != nil {
+		return errorOn(t.r.nameOf(m.Host), err)
+	}
+	return nil
+}
+
+// majority reports whether something holds for most voters. During a change it must hold for the old and the new ones.
+func (p *position) majority(holds func(id uint64) bool) bool {
+	for _, voters := range [][]uint64{p.Conf.Voters, p.Conf.VotersOutgoing} {
+		against := slices.DeleteFunc(slices.Clone(voters), holds)
+		if len(voters) > 0 && 2*len(against) >= len(voters) {
+			return false
+		}
+	}
+	return true
+}
+
+// A keeper gets few files at a time, so that each finds a connection of an earlier one. A handshake costs more than a small file.
+const (
+	smallFilesAtOnce = 3
+	largeFilesAtOnce = 2
+	largeFileBytes   = 4 << 20
+
+	// Round trips bound the rate of a keeper whose Config.TravelTime exceeds farTravelTime.
+	farFilesAtOnce = 16
+	farTravelTime  = 200 * time.Millisecond
+)
+
+// fileLane names the files that take turns.
+type fileLane struct {
+	node   string
+	atOnce int
+}
+
+// turnsFor returns a channel that has a token for each such file on its way to a node.
+func (t *Term) turnsFor(node, hash string) chan struct{} {
+	lane := fileLane{node, smallFilesAtOnce}
+	if t.Blobs().SizeOf(hash) >= largeFileBytes {
+		lane.atOnce = largeFilesAtOnce
+	} else if t.r.travelTime(node) > farTravelTime {
+		lane.atOnce = farFilesAtOnce
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if t.fileTurns[lane] == nil {
+		t.fileTurns[lane] = make(chan struct{}, lane.atOnce)
+	}
+	return t.fileTurns[lane]
+}

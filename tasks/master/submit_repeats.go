@@ -1,0 +1,81 @@
+package master
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+// ErrRepeated accompanies the DuplicateError for a submission that this master has accepted before, see tasks.Options.Request.
+var ErrRepeated = errors.New("the request was repeated")
+
+// requestAge is how long a request is remembered. Its sender repeats it as soon as the keepers have their next leader.
+const requestAge = time.Hour
+
+type acceptedRequest struct {
+	run tasks.ID
+	at  schedule.Stamp
+}
+
+// requestOf returns the request of a job. Its rounds and the runs of a schedule only inherit that.
+func requestOf(o *tasks.Options) string {
+	if o.Round != nil || isOfSchedule(o) {
+		return ""
+	}
+	return o.Request
+}
+
+// submitOnce calls submit unless a run has that request.
+func (k *keys) submitOnce(ctx context.Context, request string, submit func() (*Run, error)) (*Run, error) {
+	m := k.m
+	release, err := k.claim(ctx, claim{request: request})
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+
+	m.mu.Lock()
+	earlier, isRepeated := k.requests[request]
+	m.mu.Unlock()
+
+	if isRepeated {
+		r, err := m.Run(earlier.run)
+		if err != nil {
+			return nil, err
+		}
+		return r, fmt.Errorf("%w: %w", ErrRepeated, &DuplicateError{r})
+	}
+
+	r, err := submit()
+	if err == nil {
+		m.mu.Lock()
+		k.noteRequestLocked(request, r.id)
+		m.mu.Unlock()
+	}
+	return r, err
+}
+
+func (k *keys) noteRequestLocked(request string, run tasks.ID) {
+	if request == "" {
+		return
+	}
+
+	if k.requests == nil {
+		k.requests = map[string]acceptedRequest{}
+	}
+	k.requests[request] = acceptedRequest{run, schedule.StampOf(time.Now())}
+}
+
+func (k *keys) forgetOldRequestsLocked() {
+	oldest := schedule.StampOf(time.Now().Add(-requestAge))
+	maps.DeleteFunc(k.requests, func(_ string, r acceptedRequest) bool { return r.at < oldest })
+
+	if len(k.requests) == 0 { // a map does not shrink
+		k.requests = nil
+	}
+}

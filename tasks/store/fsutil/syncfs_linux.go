@@ -1,0 +1,80 @@
+package fsutil
+
+import (
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	minFilesForSyncfs = 3
+
+	// bytesPerSync is what a disk writes in the time of one sync, roughly.
+	bytesPerSync = 4 << 20
+)
+
+// syncFileSystem syncs the whole file system of dir, if that costs less than the syncs of some files. It also writes the
+// data of all other programs.
+func syncFileSystem(dir string, files int) (isSynced bool) {
+	if files < minFilesForSyncfs || !syncfsReportsErrors() || unwrittenBytes() > int64(files)*bytesPerSync {
+		return false
+	}
+
+	fd, err := unix.Open(dir, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+
+	// On FUSE and some others, syncfs does less than fsync.
+	known := []uint32{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}
+	var st unix.Statfs_t
+	return unix.Fstatfs(fd, &st) == nil && slices.Contains(known, uint32(st.Type)) && unix.Syncfs(fd) == nil
+}
+
+// syncfsReportsErrors reports whether the kernel is 5.17 or later. Earlier ones hide the errors of the file system's log.
+var syncfsReportsErrors = sync.OnceValue(func() bool {
+	var name unix.Utsname
+	unix.Uname(&name)
+
+	var major, minor int
+	fmt.Sscanf(unix.ByteSliceToString(name.Release[:]), "%d.%d", &major, &minor)
+	return major > 5 || major == 5 && minor >= 17
+})
+
+// unwrittenBytes returns how much of the page cache waits for a disk, or the largest number if that is not known.
+func unwrittenBytes() (n int64) {
+	info, _ := os.ReadFile("/proc/meminfo")
+
+	for _, name := range []string{"\nDirty:", "\nWriteback:"} {
+		_, rest, _ := strings.Cut(string(info), name)
+
+		var kibibytes int64
+		if _, err := fmt.Sscan(rest, &kibibytes); err != nil {
+			return math.MaxInt64
+		}
+		n += kibibytes << 10
+	}
+	return n
+}
+
+// checkSynced returns the error with which the writing of a file has failed. The syncfs of another program may have taken
+// that of the file system. It starts no I/O.
+func checkSynced(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	if err := unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WAIT_BEFORE); err != nil {
+		return &fs.PathError{Op: "sync", Path: path, Err: err}
+	}
+	return nil
+}
