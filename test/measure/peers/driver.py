@@ -125,8 +125,10 @@ def blocks(method: Callable[[range], list[arrays.Array]], count: str) -> float:
     return seconds
 
 
-def graph(method: Callable[[range], float], count: str) -> float:
-    seeds = range(int(count))
+def graph(
+    method: Callable[[range], float], count: str, first_seed: str = "0"
+) -> float:
+    seeds = range(int(first_seed), int(first_seed) + int(count))
     result, seconds = timed(method, seeds)
     assert close([result], [sum(map(block_total, seeds))]), result
     return seconds

@@ -80,6 +80,9 @@ row_tree() {
   narrow 1 100mbit
   step graph graph "$(shrunk 8)"
   say cost "$(cost)"
+
+  step graph graph "$(shrunk 8)" 100 # all workers have the modules now
+  say again "$(cost)"
   widen 1
 }
 
