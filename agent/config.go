@@ -87,7 +87,7 @@ type Config struct {
 	// Slots is how many tasks run at once. Default: the number of CPUs that the agent may use.
 	Slots int
 	// Guest makes tasks yield to the host's own user. Their processes get the lowest priority, and the worker gets no
-	// new tasks while the host is on battery or busy with other programs; see docs/guide/lending.md. Registered
+	// new tasks while the host is on battery or busy with other programs; see docs/operate/lending.md. Registered
 	// functions run inside the agent, and keep its priority. Default: false.
 	Guest bool
 	// TaskEnv has variables for all setups and tasks that run as programs on this host. An entry is NAME=VALUE, or NAME for
@@ -120,13 +120,13 @@ type Config struct {
 	// process. Default: 5s.
 	Grace time.Duration
 	// IdleExit makes the agent leave the pool and close Done when it has had no work for this long, and holds nothing
-	// that is still needed; see docs/reference/scaling.md. Default: 0, it stays.
+	// that is still needed; see docs/operate/borrowed-hosts.md. Default: 0, it stays.
 	IdleExit time.Duration
 
 	// Retain is how long the agent keeps submitted tasks on disk after their run has ended. Only
 	// time in which an agent with this StateDir runs counts. RetainTasks limits their number, and
 	// RetainBytes their size together with their output files. The results of detached jobs wait
-	// longer for their reader, see docs/reference/retention.md.
+	// longer for their reader, see docs/operate/disk.md.
 	// Default: 24h, 100,000, and 10 GiB or a tenth of the free space on
 	// the disk of StateDir at the start, whichever is less, but at least what is stored then.
 	Retain      time.Duration

@@ -19,16 +19,16 @@ process.argv.forEach((val, index) => console.log(index + ': ' + val));
 
 var examples = regexp.MustCompile("(?s)```sh\n(.*?)```\n\n```text\n(.*?)```\n")
 
-// The test runs each example of docs/guide/migrating.md, and compares its output with the page.
+// The test runs each example of docs/guide/node.md, and compares its output with the page.
 func TestExamplesInMigratingPrintWhatThePageSays(t *testing.T) {
 	need(t, "node", "git")
-	doc, err := os.ReadFile("../../docs/guide/migrating.md")
+	doc, err := os.ReadFile("../../docs/guide/node.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	all := examples.FindAllSubmatch(doc, -1)
 	if len(all) < 7 {
-		t.Fatalf("docs/guide/migrating.md has %d examples with their output, want at least 7", len(all))
+		t.Fatalf("docs/guide/node.md has %d examples with their output, want at least 7", len(all))
 	}
 	t.Parallel()
 	master, _ := workers(t, 1)
