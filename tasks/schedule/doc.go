@@ -24,6 +24,27 @@
 // worker, and prefers those whose inputs it holds. A task is skipped a bounded number of times, and only for another task
 // of the same class and priority.
 //
+// # Inputs and results
+//
+// A free worker looks for a task whose inputs it has among the next 64 of equal priority, and in large pools among 256.
+// Without such a task it gets another. About as many later tasks may overtake a task. The 8 largest inputs count.
+//
+// A busy worker fetches the inputs of two queued tasks for each task that it has.
+//
+// A worker gets no more tasks of a list while more of their results wait there than it has slots, with more than 16 MiB
+// together. Single tasks with outputs and equal targets count as one list.
+//
+// # Moves
+//
+// A task whose program has not started moves to an idle worker that would start it in half the remaining time:
+//
+//   - After 2 s of waiting for inputs, it moves to a worker that has them, or that has received files fast enough in
+//     the last 10 minutes.
+//   - Its first move may also lead to a worker of unknown speed, if the rest of the inputs would take 30 times as long
+//     as the task has waited.
+//   - After 10 s of waiting for a setup or an image, it moves to a worker that has prepared them in half the time that
+//     the task has waited.
+//
 // # Files
 //
 //   - class.go: tasks with equal demands share a Class, which knows the workers that match. So the cost of a task

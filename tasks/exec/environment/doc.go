@@ -21,4 +21,6 @@
 //
 // A source that the setup does not see is an environment of its own. Its files are a second layer of the overlay or
 // of the copy.
+//
+// A failed task gets tasks.CauseOverlay if the last 4 KiB of its output have a message that is typical of an overlay.
 package environment

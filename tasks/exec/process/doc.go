@@ -101,6 +101,11 @@
 // (CAP_SYS_RESOURCE), or may not trace, a helper process limits itself and then executes the
 // program. Tracing comes first, because it needs no helper program between the agent and the task.
 //
+// # Samples of memory
+//
+// On Linux, the samples of a task's memory use about 0.5 % of a processor. Without cgroups, all tasks share that
+// budget for finding their processes.
+//
 // # Guests
 //
 // After Nets.Yield, programs get nice 19, the idle class of I/O and the largest oom_score_adj, in the same way as their

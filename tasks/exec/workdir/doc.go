@@ -31,6 +31,11 @@
 // RunAndCollect restores the checkpoint of a task (checkpoint_restore.go), and copies it while the program runs. A copy
 // counts only if no file has changed while it was read (checkpoint_snapshot.go), and if no writer was killed (checkpoint_tornfiles.go).
 //
+// A dropped copy is tried again after a pause of up to 15 s, or longer for large files.
+//
+// A task without outputs reports the first file that it has made or changed (output_newfiles.go). In a directory that the
+// worker does not keep, the search covers the top 32 directories and 1,024 names.
+//
 // Inputs and outputs are files, directories and symbolic links. Outputs that
 // become the inputs of another task are the same tree again. Contents are copied
 // or moved, and only Attempt.Keep may read one into memory.

@@ -7,6 +7,9 @@
 // and ServeHTTP serves it to other nodes. Stage adds the output file of a task without hashing it,
 // under a random name; Receive on another node then computes its hash.
 //
+// An input of up to 64 KiB travels inside its task, and a master sends at most 1 MiB of such tasks ahead. Of the
+// files that the tasks of a list share, at most 1 KiB is inside each task.
+//
 // # Transfers
 //
 // Each blob of at least BulkBytes has a connection of its own (Bulk). Without TLS, and if the system
@@ -48,7 +51,7 @@
 //
 // A download from a peer tests up to five sources further up the chain, or the sender: after 0.3 s, and then
 // up to 8 s apart. A test reads the data of 0.25 s, and at least 512 KiB. The download changes to a source
-// that is ahead and twice as fast. So a slow host delays only itself.
+// that is ahead and twice as fast. So a slow host delays only itself, unless six in a row are slow.
 //
 // # Chunks
 //
@@ -65,6 +68,9 @@
 //
 // FetchVersion takes chunks from the bases that its caller names, on any link.
 // Pull does the same for the keepers. Their Store has no cache, so it keeps hard links as bases (KeepBases).
+//
+// A keeper keeps a base that came at less than 30 MB/s, for an hour after its release. These bases take at most
+// 10 GiB and a tenth of the free space, and are removed first when the disk is full.
 //
 // # Broken downloads
 //

@@ -4,6 +4,10 @@
 // names holders as the sources of downloads. Nobody reports an eviction, so every hint may be wrong. A wrong hint must
 // cost no more than a little time.
 //
+// The Table has up to 8 workers for each of the latest 32,768 contents of at least 128 KiB. A new master learns up to
+// 4,096 contents of a worker when it sends that worker the first task with such an input. A worker that has lost a
+// content costs one request. A silent one costs 1.5 s, once a minute.
+//
 // The hash of a content is the permission to read it, and a download reveals the hash to its source. So a caller notes
 // only a node that already knows the hash, or has named its Key.
 package hints

@@ -5,4 +5,12 @@
 //  3. Lack of bytes removes bulk, delivered before unread, but nothing that cannot help (bulk.go).
 //  4. What a detached job has made waits seven days, and the last run of a schedule waits for the next (job.go).
 //  5. Unfetched files never make room for others; further tasks wait instead.
+//
+// # Output
+//
+// The whole output of all tasks may use the part of the limit of bytes that jobs leave, and at least half of that limit. It
+// must also leave its own size and Reserve free on the disk: of 1,016 MiB of free space, it takes at most 500 MiB.
+//
+// When this share is used up, output that was read or cut is removed to store that of a running task. That stops once the
+// task has half of the share, so an endless task cannot remove the output of all others.
 package rules
