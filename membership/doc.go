@@ -70,6 +70,61 @@
 // gap, a node compares its checksum with those of random members. If a difference lasts, it performs a push/pull, in
 // which two nodes exchange their full state. An overloaded host probes and compares less often (overload.go).
 //
+// # Protocol
+//
+// Gossip is hashicorp/memberlist 0.7, protocol version 5, without its compression and encryption. Its label is
+// scagent/2/ and the name of the cluster.
+//
+// The id of a node is the first 26 characters of the lowercase base32 of the SHA-256 of the node's Ed25519 key. The
+// boot is a base-36 number that grows with each start.
+//
+// Streams are dialled at a node's endpoints, each 150 ms after the one before. Packets go to the first endpoint. In a
+// pool with a secret they go to the source of the node's own packets of the last 30 s, if there are any, which also
+// reaches a node behind NAT.
+//
+// Version 1 of scagent's gossip has the label scagent/ and the name of the cluster. A stream with this label gets a
+// memberlist error that names this node and its version. If another node closes a stream of version 2, this node asks
+// it in version 1 for its members. After an answer, it logs the address, and does not contact it again for 30 s.
+//
+// Only pools with a secret have relays. A packet for a node that others cannot reach goes to both of its relays, with
+// one of these prefixes before the sealed packet:
+//
+//	size  field
+//	1     0x52: for a node that is connected to the receiver
+//	8     tag of that node
+//
+//	1     0x53: for the receiver, passed on by a relay
+//
+// # Formats
+//
+// The layouts are beside their code: metadata (meta.go), user messages (message.go), figures (figures.go), the census
+// (census.go) and the user state of a push/pull (removed.go), which has at most 256 names in its section of type 1.
+// Their varints are unsigned. Package seal describes sealed packets.
+//
+// The traits in the flags of the metadata are: 4 replicated, 8 keeper, 16 its version knows keepers, 32 its version
+// knows removals, 64 it has a new id at each start. A replicated node, the member pool, moves between hosts with its
+// state. Its newest boot represents it, and workers reject links of older ones. A keeper has a replica of it.
+//
+// In a pool of up to nine members, where gossip repeats least, a node also sends each of its own announcements, and the
+// death report of its leave, to every member directly.
+//
+// User messages of gossip travel in packets. They travel in streams to a node that has answered three probes in a row
+// over TCP only. Their types are: 1 direct, 2 broadcast, 3 leave, 4 latest, 5 question for figures, 6 figures.
+//
+// In types 1, 2 and 4, the first byte of the payload says what it is: 1 an announcement of a run, 2 a new secret (only
+// this byte), 3 the head of an event log, 4 a call, 5 a meeting.
+//
+// A node that needs the figures sends type 5 to each worker, at most about once a second. The figures with the highest
+// version count, even against the metadata. While a member without a version of the figures is present, a pool of more
+// than eight announces changes too. Each of its n members then waits n/16 seconds between two announcements. This
+// continues for 10 minutes after the last such member has gone, because a command of such a release, on a host without
+// an agent, sees only the figures that were announced before it joined.
+//
+// The payload of an ack is a census, or empty. In a pool of up to eight, its figures are 1, 0, 0, 0, 0. If its XOR of
+// versions is 0 or missing, only the names are compared. A version is the first 4 bytes of the SHA-256 of the name in
+// gossip and the metadata. For this hash, the metadata ends after the relays, and its busy slots and three load values
+// are 0. Releases up to 4 compare no versions, so they get missed metadata with the next periodic push/pull.
+//
 // # Rest
 //
 // Without news, the rounds of gossip pause (lull.go). The node then wakes for its own probe, and to answer those of

@@ -29,6 +29,31 @@
 // confirms the delivery or, for a request, has the reply. The HTTP connections are separate
 // from the links, so that events do not delay tasks.
 //
+// # Protocol
+//
+// head.go has the layout of a head, which travels as a gossip message after its type 3. event.go has that of an event.
+//
+// A head has the newest events if they take at most 512 bytes together. So it has at most about 600 bytes, and messages
+// of the pool itself go first. The sender also sends it to the members directly, 64 at a time, 50 ms apart. A node asks
+// each new sender, within seconds, to confirm its gossiped message. With more than 32 other members, only the member
+// that joins or returns gets the repetition.
+//
+// GET /scagent/v1/bus/log?boot=B&from=NUMBER[&age=MS] returns the stored events from that number on, without those that
+// are older than age. The body has two uvarints and the events, at most about 1 MiB. The uvarints are the number of the
+// first event that follows (of the next one if none follows) and that of the newest. The status is 410 if the node has
+// restarted since boot B.
+//
+// POST /scagent/v1/bus/event delivers an event to one node (direct.go). The status of the answer is:
+//
+//   - 200: delivered; the body is the reply, encoded like the data of an event
+//   - 400: not an event
+//   - 409: the sender is unknown, or its earlier events did not arrive
+//   - 422: answering failed; the body is the error
+//   - 501: nothing here answers such requests
+//   - 503: too many requests
+//
+// The header Scagent-Lamport has the receiver's Lamport time.
+//
 // # Limits
 //
 // A log has at most 16,384 events, 16 MiB and ten minutes. A node that requests older events

@@ -27,6 +27,68 @@
 // for that. It then removes the files of the dead agent. The state directory has a lock of its own,
 // because the user can name it for any agent.
 //
+// # The state directory
+//
+// Most entries are created at their first use. The files are:
+//
+//	lock                   locked while an agent uses the directory
+//	node.key, boot         the node's key, and the number of its last start
+//	owner.json             the agent that the directory belongs to: {"version":1,"cluster":"prod","name":"n1"}
+//	host ¹                 machine, hardware addresses and host name at the last start:
+//	                       {"machine":"…","cards":["02:…"],"name":"h1"}
+//	names.json ¹           the first host name, and the names that the node has taken from its host:
+//	                       {"machine":"…","hostname":"h1","names":["h1","h2"]}
+//	settings.json ¹        settings that were made at run time, see package state
+//	peers.json ¹           addresses of members, for the next start
+//	secret                 replacements of the secret that the node has learned from the pool
+//	removals.json          removals, and the key of each member until 30 days after it was last seen
+//	keepers.json           the keepers that the node knows
+//	keepers-ended.json     the last 32 sets of keepers that ended on this node:
+//	                       [{"pool":"NODE","epoch":0,"boot":1798588800000}]. An end does not apply to a copy with a
+//	                       later boot of the member pool; older releases omit that field
+//	backup-incomplete      marks a backup that has not finished
+//	api-token              the token of the API over TCP
+//	blobs-senders.json     hosts with slow links, and the blobs from them that can supply chunks
+//
+// The directories are:
+//
+//	journal/NODE              the journal of the node with this id: tasks.db, and large values in values
+//	blobs                     inputs, results and checkpoints
+//	streams                   standard input that tasks read while it arrives
+//	spools                    the output of attempts whose results no master has acknowledged
+//	env, images, git/mirrors  cached directories: setups, layers of images, mirrors of repositories
+//	git/home                  the home directory of git, with its configuration
+//	work/agent-N              the work directories of one start, including those of -keep-failed and the idle ones
+//	                          in laid-out; .brood identifies their processes after a crash
+//	hooks                     the work directories of hooks
+//	backup-tmp                copies of the journal for running backups; each start removes it
+//	reserve                   empty directories, which the agent removes to start on a full disk
+//	pool                      the replica of a keeper
+//	pool-set-aside-TIME-N     a replica that was set aside, with a note in set-aside.json
+//	copy-of-NODE              the former state of a directory that turned out to be a copy of another node's
+//
+// ¹ Fields may be added without a new version.
+//
+// The journal has version 2, and the other files have version 1. An agent starts even if a file is missing or has a
+// newer version than it knows, except for node.key and the journal.
+//
+// # Cached directories
+//
+// Package dircache has the layout of an entry. The packages environment, rootfs and git describe its files in "kept".
+// The size in "ready" is decimal, and "about" is optional: {"label":"npm …","files":5120}. At its start, an agent
+// removes the entries that lack "ready" or have "changing", which exists while git updates a mirror. Two further paths
+// exist:
+//
+//	task  in env: the path at which the setup ran, and at which tasks see it
+//	top   in images: marks the top layer of an image
+//
+// A worker replaces an entry that has lost "ready", "kept" or some of its files. It counts up to 1,000 files before
+// each use. It counts a larger entry after a restart and after a failed task, so a task can meet the damage first. Each
+// count is followed by a pause of 100 times its duration.
+//
+// The setups of release 4 have this format, and stay. Those of -git run again. Its images (images/KEY) and mirrors
+// (git/own, git/uid-N) are removed.
+//
 // # Agents
 //
 // Claim reserves a number and a state directory. Home.Listen creates the socket, and Home.Announce

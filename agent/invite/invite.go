@@ -1,6 +1,3 @@
-// Package invite lets hosts join a secured pool by a code that a user copies. Scagent invite makes an
-// invitation on one node. The other host proves to that node that it has the key of the code, and gets the
-// secret of the pool. It is no part of the stable API.
 package invite
 
 import (

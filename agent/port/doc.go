@@ -22,6 +22,12 @@
 // With Config.TLS, the handshake comes first, and connections without TLS are closed. The answer to
 // plain HTTP is a status 400 with the remedy.
 //
+// The ALPN names are sc-gossip/1, sc-link/1 and http/1.1. A pool with a secret accepts only TLS 1.3 with certificates
+// on both sides; HTTP clients without one can sign their requests. Package secret describes the certificates.
+//
+// A node closes a connection that has not sent its first byte, or not completed its TLS handshake, within 5 s. At most
+// 256 such connections wait at once, 32 from one address.
+//
 // UDP is not sorted: Port.Packets is the socket.
 //
 // # Allowed sources

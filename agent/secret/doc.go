@@ -14,6 +14,8 @@
 //	sck1-…
 //	sck1-… until 2026-11-25T09:00:00Z
 //
+// An agent refuses to start with a version of these texts that it does not know.
+//
 // # Keys
 //
 // The secret is the input of HKDF with SHA-256 (RFC 5869) and the salt "scagent/v1":
@@ -55,4 +57,19 @@
 // secrets, so the new one travels on connections on which both ends prove their node keys, see
 // Keyring.KeyOnlyClient. The new chain does not contain the old secrets, and Chain.Merge ignores every
 // chain that follows from them.
+//
+// # Routes
+//
+// These routes below /scagent/v1/ exist only in pools with a secret:
+//
+//   - GET secret returns the current secrets, as in a secret file. Nodes that may not submit get the worker tokens
+//     instead.
+//   - POST removal passes on a removal. The client sends the server name removal.scagent, and both ends check only the
+//     key in the other's certificate. The request and the answer are JSON: "claims" proves the sender's secrets, and
+//     "grant" has a signed removal with its secret. See removal.go. If the two have no common secret and no grant
+//     applies, "removals" in the answer has the last four removals, without their secrets. Two different removals with a
+//     signature of the same secret show a split.
+//
+// Clients of a tracker without a certificate sign their requests (request.go). The nonce has 32 hexadecimal digits, and
+// ts is in Unix seconds.
 package secret

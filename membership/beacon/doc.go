@@ -17,6 +17,9 @@
 // otherwise the kernel rejects one of the two. It also needs IP_MULTICAST_ALL=0, because otherwise it receives the
 // announcements too.
 //
+// An announcement is one datagram of at most 512 bytes. announcement.go has its layout, and says how it is sealed with
+// the key "discovery" of the secret.
+//
 // # Timing
 //
 // A node announces itself at the start, after 0.25 s and after 1 s. From then on, a pool as a whole sends about one

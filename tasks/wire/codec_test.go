@@ -364,23 +364,6 @@ func TestGoldenFrames(t *testing.T) {
 	}
 }
 
-// The package comment and the protocol page have the same table of frames.
-func TestFrameTablesAreEqual(t *testing.T) {
-	table := func(file, indent, blank string) string {
-		b, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, rest, _ := strings.Cut(string(b), "\n"+indent+"type  name ")
-		lines, _, _ := strings.Cut(rest, "\n"+blank+"\n")
-		return strings.ReplaceAll(lines, "\n"+indent, "\n")
-	}
-	doc, page := table("doc.go", "//\t", "//"), table("../../docs/internals/protocol.md", "    ", "")
-	if doc != page || !strings.Contains(doc, "fault") {
-		t.Errorf("doc.go has the table\n%s\nand docs/internals/protocol.md has\n%s", doc, page)
-	}
-}
-
 func TestMalformedBodiesAreErrors(t *testing.T) {
 	names, frames := goldenFrames()
 	rec := &recorder{}

@@ -57,7 +57,7 @@
 //
 // Integers are big-endian; uvarint and varint are those of encoding/binary. Bytes and text are a
 // uvarint length and the contents. A key is the id of the task (16 bytes) and the number of the
-// attempt (u32). The table of types is also in docs/internals/protocol.md.
+// attempt (u32).
 //
 //	offset  size  field
 //	0       4     n, length of the body in bytes, at most 1 MiB
@@ -138,6 +138,11 @@
 //   - A file is name text, mode uvarint (as io/fs.FileMode) and a content. A content is inline
 //     bytes, blob text and size uvarint.
 //   - A step is a command of a git task: stage and command text, exit varint and signal text.
+//   - Saved results are flags u8 (1: the rest follows, 2: with output, 4: it has a gap, 8: it may repeat, 16: files are
+//     missing), work text, a list of layers, lists of unfinished and of remade names, and the output. A layer or an
+//     output is hash text and size uvarint.
+//   - Saved names are a list with the file names of each layer, then the lost and the outdated file names. File names
+//     are a list of texts, and u8 (1: there are more).
 //   - If more is 1, the list continues in the next frame, which has the same type. The handler
 //     receives the whole list.
 //   - Unknown types are skipped. A body that does not match its type closes the link.
@@ -146,12 +151,173 @@
 // last stamp of the other side, with the time that it was held. Both sides measure the round trip
 // from that.
 //
+// # When frames are sent
+//
+//   - A worker sends "holders" to masters whose attempts wait in its queue, when the owners of its running tasks
+//     change, at most once a second. The master only shows it to people.
+//   - A worker sends "preparing" for a task with a setup or an image, at each step and again on each new link. The age
+//     is the time since the preparation began or, with an empty step, since it ended. The timeout of the offer starts
+//     at that end. On a new link, any other running attempt reports its age in this frame, with an empty step. A wait
+//     for inputs is a step too. It is reported after 250 ms, and then once a second.
+//   - A worker sends "setup log" once for all attempts of a run that wait for a setup: at most 8 KiB twice a second,
+//     and the rest when an attempt stops waiting. It starts again on each new link. These frames do not count against
+//     the window.
+//   - A worker answers "move" with a result that has the code busy and the cause "moved", or not at all. It sends
+//     "speed" before the result of a task with inputs, if it has downloaded any since the last report.
+//   - A worker reports one "checkpoint" of an attempt at a time, and again on each new link. The master fetches the
+//     blob, a tree, by the chunks that its earlier copies lack, and answers when its journal has it. The result of the
+//     attempt waits for the last answer. An attempt that "reattach" omits is stopped, and still reports its copies. It
+//     then ends with the state unknown.
+//   - A master sends "terms" before the first offer on a link, and then before each offer whose terms differ. Without
+//     them, a worker treats no attempt as detached, and each with field 71 as forced.
+//   - With the flag lease, a worker of release 6 keeps an at-most-once attempt for that time without a link. If the
+//     attempt is not detached, that applies only while the stream of its keys is open or, without that stream, if the
+//     link has ended by silence.
+//   - With the flag batch, a worker keeps what the tasks of the run share. That ends with the link, or with an
+//     "announce" that has the id of the run and no spec.
+//   - A worker that was set unavailable, or pauses as a guest, rejects offers that are not forced with the code for
+//     draining, and sets flag 4 of its pings.
+//   - A worker keeps all output of a durable attempt without a terminal until the "ack", in a spool. It continues at
+//     the offset that "reattach" names, also at 0, within the window. The result follows the last byte, unless "cancel"
+//     kills the attempt or calls it superfluous. A detached attempt keeps running meanwhile. An attempt that "reattach"
+//     omits sends nothing from its spool.
+//   - Once a spool has stopped growing, the worker keeps only output without credit, and "state" may name a later
+//     offset. After a time without a link, the output of a detached attempt may then exceed the window, and may have
+//     gaps ("dropped").
+//   - A worker that cannot read a spool closes the link. Its next "state" names the offset behind the spool.
+//
+// A node closes an unused link with code 5 (too many links). The next task opens a new link. Links with a node that
+// accepts no connections stay.
+//
 // # Specs
 //
 // The spec of an offer is a task: a version (u8, now 1), then the fields that are not empty, in
-// growing order. Each has its number (u8), its length (uvarint) and its value. The numbers are in
-// task.go.
+// growing order. Each has its number (u8), its length (uvarint) and its value.
 //
 // A worker cannot run a task with an unknown field below 64. Fields from 64 on are optional, and a
 // worker ignores those that it does not know.
+//
+//	number  field
+//	1       kind
+//	2       name
+//	3       packed
+//	4       argv
+//	5       shell
+//	6       args
+//	7       content
+//	8       interpreter
+//	9       url
+//	10      ref
+//	11      pre
+//	12      post
+//	13      source
+//	14      env
+//	15      dir
+//	16      stdin
+//	17      inputs
+//	18      outputs
+//	19      tree
+//	20      stream of standard input
+//	21      packed, as a content, where it takes more than 512 KiB
+//	22      need: resources as text, such as gpu=1,memory=8000000000
+//	23      uses slot: the worker replaces {%}
+//	24      ship: system and processor of the program that has the function, such as linux/amd64
+//	25      setup
+//	26      image
+//	27      checkpoint
+//	28      function in Python or Node.js
+//	29      patterns of -out-temp
+//	30      timeout of the setup, in nanoseconds
+//	31      each task gets a plain copy of the setup
+//	32      own home
+//	33      entrypoint
+//	34      mounts: pairs of the directory on the worker and the path in the image
+//	35      secret variables, as in env; an announcement does not have them
+//	36      how long the directory stays after a failure, in nanoseconds
+//	37      terminal: rows and columns (2 bytes each), the value of TERM
+//	38      draft, only in journals: reason, standard input, place, user, and a list of path, name and pattern
+//	39      project: path, alias, start, job log, umask, a list of program directories, a list of logs, time
+//	40      only in an offer that would be too long: the lists of the inputs of the task and of its setup, by DEFLATE;
+//	        each input has its time and its holder
+//	64      modification times of the inputs
+//	65      pack outputs
+//	66      no submodules
+//	67      text of the input, for people
+//	68      user who submitted the task, for the worker's log
+//	69      the value of a function may come as a file named "value" if it takes more than 512 KiB
+//	70      the caller waits: the task ends when the caller is gone for longer than the lease
+//	71      only this worker may run the task
+//	72      what the submitter needs to know when it fetches results or runs the task again, in JSON
+//	73      time between SIGTERM and SIGKILL, in nanoseconds
+//	74      files of earlier jobs, each an id and a pattern; the master replaces them by inputs before it sends the task
+//	75      metadata: pairs of name and value, as in env; scagent-sent has the time and the paths of the inputs, in JSON;
+//	        scagent-shell-values has the byte ranges of the quoted values in the shell line, such as "5-10 14-20"
+//	76      how many patterns at the end of field 18 are those of -out-always
+//	77      a byte for each element of field 74: 1 if its files are for the setup
+//	78      the owner of the job, USER@HOST
+//	79      the name of the job
+//	80      a text for each input, then for each of the setup: the id of its holder, or empty
+//	81      for each variant of the image: ENTRYPOINT and CMD (lists of texts), WORKDIR and USER (texts)
+//	82      work text, and the saved results of each copy of field 27
+//	83      the saved names of each copy that has results in field 82
+//
+// The slots of an offer are -1 for no slot and -2 for all, as an i32. A master sends these values and the fields 22 and
+// 23 only to a worker whose document has "resources", an object of amounts by name. Its entry "-slots 0" is always there,
+// and says how many tasks without a slot the worker runs at once.
+//
+// In the fields 25 to 28, a list is a count (uvarint) and its elements.
+//
+//   - 25: flags u8 (1: apart, 2: a tree follows, 4: without the commit), line text, list of the names of the variables
+//     that differ between tasks, list of inputs (a file and its time, i64 Unix ns), tree content. Sent only to a worker
+//     whose document has "setups".
+//   - 26: name and digest text, list of variants: platform text, list of NAME=value texts, list of layers (contents,
+//     the lowest first). Sent only to a worker whose document has one of the platforms in "images".
+//   - 27: list of path texts, interval uvarint (ns; 0: 5 minutes), list of the copies to continue from, the best first:
+//     hash text, size and running time uvarint. Sent only to a worker whose document has "checkpoints".
+//   - 28: file and version text, list of the call's own inputs (texts), list of its own variables (texts). Sent only to
+//     a worker whose document has "python" or "node" in "kinds".
+//
+// The fields 29 to 37 are sent only to a worker whose document has "checkpoints". From release 6 on, the document of
+// each node has its "release", which decides about later fields.
+//
+// # Shipped programs
+//
+// A task with field 24 has one input, the program. A master sends it only to a worker whose document has the same text
+// in "ships". The worker starts the program with the argument "__scagent_shipped", and pipes as standard input and
+// output. The process prints the line "scagent: this process serves calls". From then on both pipes carry frames: a
+// kind (u8), a length (u32) and that many bytes.
+//
+//   - 1, from the worker: a call: a list in msgpack with the fields of request in tasks/runner/shipped/serve.go;
+//     further elements are ignored
+//   - 2, from the worker: the reason to stop the last call (u8)
+//   - 3, from the process: a record of the function's log, in JSON
+//   - 4, from the process: standard error of the attempt, such as the stack of a panic
+//   - 5, from the process: the result: code (u8), encoding (u8), 1 if it must not be retried (u8), 1 if the process
+//     must not be called again (u8), the text after its length (uvarint), and the value
+//
+// # Values of functions
+//
+// The result of a function that failed may have a value in JSON: {"code":"…","details":…,"retry_after_seconds":60}.
+// Each field is optional.
+//
+// Packed arguments and results of functions, and the data of events from Go programs, are msgpack with these
+// extensions:
+//
+//	type  contents
+//	-1    a time, as msgpack defines it
+//	1     the result of MarshalText
+//	2     the result of MarshalJSON
+//	3     a protobuf message
+//
+// # Spools
+//
+// A worker keeps up to 256 KiB of the output of a durable attempt in memory. Earlier output is in a file in the
+// directory "spools", as a sequence of blocks. tasks/worker/output_spoolblock.go has their layout.
+//
+// A spool stops growing at 1 GiB of output, after a failed write, below 64 MiB of free space, or when all spools take a
+// quarter of the space that is free without them. It is then removed as soon as the master has credited its contents,
+// and otherwise at the ack.
+//
+// A journal record of kind 16 names its file in Spool, and has the rest of the output. At its start, a worker removes
+// the files that no record names. Releases up to 5 ignore the field and the directory.
 package wire

@@ -5,7 +5,7 @@
 //
 // It exits with 1 if a task is missing, has not ended two minutes after the last fault, has ended
 // with two different results or with an unexpected failure, or had an attempt that started twice.
-// It also does so if an invariant of docs/internals/checking.md does not hold. To check these, it reads the
+// It also does so if an invariant of test/checking.md does not hold. To check these, it reads the
 // histories of the agents and of the harness (history-harness.jsonl, with the faults and with what
 // the agents left behind), and the truth, to which each task writes a line at its start and at its
 // end. If there is a problem, the directory with all these files and the agents' logs is kept. The

@@ -12,4 +12,18 @@
 //
 // Each step can be repeated: an entry that has left the stage is done, and a marker says that step 3 is. A delivery that
 // changes sent files syncs the stage before step 2, and the changed directories before steps 3 and 5.
+//
+// # Files
+//
+// The commands of a user keep these for -project. CACHE is scagent/projects in the user's cache directory, or else
+// .scagent-cache in the project. HASH stands for the path of the project.
+//
+//   - .scagent-delivery/record in the project: the byte 1, and the changes of one task in msgpack; their files lie
+//     beside it
+//   - CACHE/HASH/delivered-TIME: a line of JSON for each delivered task of the submissions of one minute; it stays for
+//     90 days
+//   - CACHE/HASH/rows-*: rows of delivered tasks that a job log may lack, each as a quoted string; a line of JSON
+//     before a row has the sizes of its unsynced files
+//   - CACHE/HASH/parts: the hashes of the parts that were last sent; without it, all files are read
+//   - CACHE/removed/: removed files, in a directory for each submission
 package inplace

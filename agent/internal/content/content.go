@@ -1,21 +1,3 @@
-// Package content transfers files between the nodes that submit tasks and those that run them.
-//
-// Contents too large to travel inside a task are files named by their hash, see package blob. A node
-// that needs one fetches it over HTTP from the node that has it: a worker fetches the inputs of a
-// task, a master the output files. The master's node computes the hash when it receives the file
-// from the client or from the worker. Live standard input travels in the same way, see package stream.
-//
-// Workers that download the same input form a chain: each gets it from the one that began before it.
-// They report to the master's node, which has their order and knows their progress.
-// A worker reports once a second, and the first answer names its sources. It passes the data on as it
-// arrives, and bypasses a slow source. The first worker that needs an input of up to 4 MiB sends no
-// reports: its request for the data makes it a source, and the master's node refers the next workers to it.
-//
-// Workers that have the input from an earlier task are sources too (holders.go). They follow the chain, and precede
-// the master's node.
-//
-// A content with a Holder stays on the worker that made it. Other workers fetch it there (temp.go), and a master that
-// holds it pins it there (pins.go).
 package content
 
 import (

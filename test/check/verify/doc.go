@@ -1,5 +1,5 @@
 // Package verify checks histories (tasks/observe/history) against the invariants I1 to I21 of
-// docs/internals/checking.md.
+// test/checking.md.
 //
 // It reads one history after the other, and at once checks what a single node can violate. Then it
 // compares what the nodes report about each other. It orders events of one host by their stamps, and

@@ -1,24 +1,3 @@
-// Package record defines what a master stores in its journal, and reads it back.
-//
-// Each record has a kind and an id (record.go). Its value is a version byte and a struct in msgpack. The names of the
-// fields are a part of the format: fields may be added, but not renamed or removed.
-//
-//   - run.go: a submission, the progress of its start, and its totals once it has ended
-//   - change.go: the hold, the priority and the limit that a run got after its submission
-//   - block.go: the tasks of a durable batch
-//   - attempt.go: the newest attempt of a task, with the attempts before it
-//   - pastoutput.go: the output of attempts that did not count
-//   - end.go: results
-//   - extremes.go: the slowest and the largest tasks of a batch
-//   - transcript.go: the whole output of a task whose result has only a part
-//   - delivery.go: the files that a client has received
-//   - note.go: what has happened to the results of an ended run; what stays of a removed job
-//   - reusable.go: a result for later tasks with the same key
-//   - checkpoint.go: the saved copies of the checkpoint of a task
-//   - version.go: the release that a run needs, and the version of its record
-//   - index.go: the index of the tasks that ended without success
-//
-// A Scanner walks the records of one kind. ReadQueue counts the open tasks in a journal that no master uses.
 package record
 
 import (
