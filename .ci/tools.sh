@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # What the gate and the full run share. They run on a machine that has Go, git, gcc and
 # Node, as root, and install the rest. A skipped test is a failure, unless test/tools/again/skips.txt names it.
-export CGO_ENABLED=0 SCAGENT_TEST_NO_SKIP=1
+export CGO_ENABLED=0 SCAGENT_TEST_NO_SKIP=1 SCAGENT_TEST_THOROUGH=1
 
 step() { printf '\n== %s (%ss)\n' "$1" "$SECONDS"; }
 
@@ -64,6 +64,7 @@ install_tools() {
   command -v nft >/dev/null || missing+=(nftables)
   command -v curl >/dev/null || missing+=(curl)
   command -v jq >/dev/null || missing+=(jq)
+  command -v strace >/dev/null || missing+=(strace)
   command -v make >/dev/null || missing+=(make)
   command -v python3 >/dev/null || missing+=(python3)
   /usr/bin/python3 -c 'import cloudpickle' 2>/dev/null || missing+=(python3-cloudpickle)

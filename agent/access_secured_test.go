@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // files gives each agent of a cluster its own secret file, with the secret or, for the
@@ -127,6 +128,7 @@ func TestStrangersAreRejected(t *testing.T) {
 // The secret is replaced under load, and no task fails. A node that was away finds the pool again
 // within the grace time. Nodes that still have the old secret afterwards are rejected.
 func TestRotationUnderLoad(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		old := secret.New()

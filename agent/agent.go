@@ -145,7 +145,7 @@ func New(cfg Config) (*Agent, error) {
 
 // Start opens the agent's port and joins the pool. It returns when others can reach the
 // agent, which may be before it has found others. ctx bounds only the start. If Start fails
-// it closes everything again; otherwise the caller must call Close. Start fails once with
+// it closes everything again; otherwise the caller must call Stop. Start fails once with
 // ErrCopied if the state directory is a copy of another live node's. If the agent finds that node
 // later, see Copied.
 func (a *Agent) Start(ctx context.Context) error {
@@ -182,7 +182,7 @@ func (a *Agent) Start(ctx context.Context) error {
 func (a *Agent) Ready() bool { return a.running() == nil }
 
 // Done returns a channel that is closed when a client has asked the agent to leave, see Leave, after Config.IdleExit, or
-// when the agent must be made again, see Copied. The program should close the agent then.
+// when the agent must be made again, see Copied. The program should stop the agent then.
 func (a *Agent) Done() <-chan struct{} { return a.done }
 
 // Handle registers functions that this node runs for other nodes. It must be called before Start.
@@ -284,7 +284,7 @@ func (a *Agent) Stop(ctx context.Context) error {
 // closeTimeout bounds how long Close waits for runners that ignore their context.
 const closeTimeout = 10 * time.Second
 
-// Close stops everything. It kills the tasks that run here. Of the tasks that were submitted here, it
+// Close is the last step of Stop, which programs should call instead. It kills the tasks that run here. Of the tasks that were submitted here, it
 // cancels those that are not in the journal. Those in the journal continue on other nodes, and the next
 // start restores them. Other members see the node fail unless Leave was called. When Close has returned,
 // nothing of the agent runs except what its error names. It may be called twice.

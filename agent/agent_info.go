@@ -86,6 +86,10 @@ func (a *Agent) Info() api.Info {
 		i.Trust += "; to admit only hosts that you invite: scagent invite"
 	}
 
+	if err := a.JoinError(); err != nil {
+		i.JoinError = err.Error()
+	}
+
 	i.UnavailableUntil = a.unavailableUntil()
 	i.QueuesAside = a.idle.Reasons()
 	i.StaleSecretFile = a.rotation.StaleFile()

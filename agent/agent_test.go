@@ -312,6 +312,7 @@ func TestCommandSurvivesConnectionReset(t *testing.T) {
 }
 
 func TestSixtyFourAgentsFindEachOther(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	rounds := suite.Size(1, 10)
 	if raced && rounds > 2 {

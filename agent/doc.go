@@ -1,15 +1,70 @@
-// Package agent is scagent as a library: a node of the pool inside a program.
+// Package agent makes a Go program a member of a pool. The program can offer its functions to the other members, call
+// theirs, and run commands on them. It needs no server and no database.
+//
+// # The life of an agent
+//
+// Most programs need only [New], [Agent.Handle], [Agent.Start] and [Agent.Stop]:
+//
+//	var resize = tasks.NewFunc("resize", func(ctx context.Context, in Photo) (Photo, error) { … })
+//
+//	cfg := agent.EmbeddedConfig()
+//	cfg.Join = []string{"tracker.host"} // not needed on one LAN
+//
+//	a, err := agent.New(cfg)
+//	err = a.Handle(resize) // before Start, in the programs that run the function
+//	err = a.Start(ctx)
+//	…
+//	err = a.Stop(stopCtx)
+//
+// Start does not wait for other members. [Agent.Members] lists those that the agent has found, and [Agent.JoinError] says why
+// Config.Join has not succeeded yet.
+//
+// Always end an agent with Stop. It lets running tasks finish until its context ends, hands the rest to other workers, and
+// leaves the pool. So give it a new context with a timeout, and not one that a signal has already cancelled. Drain, Leave
+// and Close are the single steps of Stop. A stopped agent cannot start again.
+//
+// # Call, Enqueue or Submit
+//
+// Use [tasks.Func.Call] if the caller waits for the result, as the handler of a request does. It is the fastest of the three.
+// Nothing is stored, and the call ends with its context.
+//
+//	small, err := resize.Call(ctx, a, tasks.Any(), photo)
+//
+// Use [tasks.Func.Enqueue] if the work must be done even if this program stops, as for a mail. It returns when the job is on
+// disk. A job can be unique or delayed, and [Every] repeats one.
+//
+//	job, err := resize.Enqueue(ctx, a, photo, tasks.JobOptions{Key: photo.Name})
+//	small, err := job.Wait(ctx) // optional
+//
+// Use [Agent.Submit] for a command instead of a function, or for one task on several workers. Results arrive as the tasks end.
+//
+//	run, err := a.Submit(ctx, tasks.Submission{Task: task, Target: tasks.All(), Options: tasks.DefaultOptions()})
+//	for result := range run.Results(ctx) { … }
+//
+// With all three, a task whose worker is lost runs again elsewhere. Make functions safe to repeat, or set
+// tasks.CallOptions.AtMostOnce.
+//
+// # Further uses
+//
+//   - [Agent.OpenBatch] runs a long list of tasks with bounded memory.
+//   - [Agent.Jobs] submits commands with files, and follows, retries and fetches jobs as the command line does.
+//   - [Agent.Send] and [Agent.On] pass events between members.
+//   - [RunShipped] sends the program along with its calls, so that plain agents can run its functions.
+//   - Package [github.com/scagent/scagent/agent/agenttest] starts a pool inside a test.
+//
+// The other methods of Agent are for programs that manage a pool, such as the command scagent.
+//
+// # Trust
+//
+// Without a secret, every host on the LAN may call the functions that an agent offers. Set Config.SecretFile to admit only
+// the hosts that have the same file. An agent with [EmbeddedConfig] runs nothing but its own functions.
+package agent
+
+// The rest of this file is for those who change the package.
 //
 // An Agent opens one port (agent/port), connects to other nodes (agent/internal/reach), joins the
 // pool (membership), runs the tasks of other nodes (tasks/worker) and submits tasks to them
 // (tasks/master). It connects these parts (start.go) and owns their lifetimes.
-//
-//	a, err := agent.New(agent.EmbeddedConfig())
-//	…
-//	a.Handle(resize)                  // a function made with tasks.NewFunc
-//	err = a.Start(ctx)
-//	defer a.Close()
-//	out, err := resize.Call(ctx, a, tasks.Any(), in)
 //
 // # The path of a task
 //
@@ -56,10 +111,6 @@
 //
 // access.go sets the rules for connections at the start. access_routes.go lists the routes of the port, each
 // with the nodes that may call it.
-//
-// An agent without a secret runs the tasks of every host on its network. Info has a
-// sentence about who may run tasks, and as which user.
-package agent
 
 // Files are named TOPIC_SUBJECT.go, and tests likewise. TOPIC.go, if it exists, is the place to start.
 //

@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os"
+	"os/signal"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/tasks"
@@ -138,4 +141,91 @@ func ExampleEvery() {
 	second, err := agent.Every(ctx, a, "nightly", "0 3 * * *", cleanUp, 30, tasks.JobOptions{})
 	fmt.Println(second == first, err)
 	// Output: true <nil>
+}
+
+// A service lets its running tasks finish when it is told to stop.
+func ExampleAgent_Stop() {
+	ctx, interrupt := signal.NotifyContext(context.Background(), os.Interrupt)
+
+	a, err := agent.New(alone()) // in a program: agent.EmbeddedConfig()
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := a.Start(ctx); err != nil {
+		log.Fatal(err)
+	}
+
+	interrupt() // in place of ^C
+	select {
+	case <-ctx.Done():
+	case <-a.Done(): // scagent leave
+	}
+
+	stopCtx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	fmt.Println(a.Stop(stopCtx))
+	// Output: <nil>
+}
+
+// A job with a key runs once, however often it is enqueued.
+func Example_enqueue() {
+	welcome := tasks.NewFunc("welcome", func(_ context.Context, user string) (string, error) { return "sent to " + user, nil })
+
+	ctx := context.Background()
+	a, err := agent.New(alone()) // in a program: agent.EmbeddedConfig()
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := a.Handle(welcome); err != nil {
+		log.Fatal(err)
+	}
+	if err := a.Start(ctx); err != nil {
+		log.Fatal(err)
+	}
+	defer a.Stop(ctx)
+
+	for range 2 {
+		job, err := welcome.Enqueue(ctx, a, "user 7", tasks.JobOptions{Key: "welcome/7"})
+		if err != nil {
+			log.Fatal(err)
+		}
+
+		result, err := job.Wait(ctx)
+		fmt.Println(job.Duplicate, result, err)
+	}
+	// Output:
+	// false sent to user 7 <nil>
+	// true sent to user 7 <nil>
+}
+
+// One task runs on every worker that can run it.
+func Example_submit() {
+	version := tasks.NewFunc("version", func(context.Context, struct{}) (string, error) { return "1.4", nil })
+
+	ctx := context.Background()
+	a, err := agent.New(alone()) // in a program: agent.EmbeddedConfig()
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := a.Handle(version); err != nil {
+		log.Fatal(err)
+	}
+	if err := a.Start(ctx); err != nil {
+		log.Fatal(err)
+	}
+	defer a.Stop(ctx)
+
+	task, err := version.Task(struct{}{}) // or a command: tasks.Task{Kind: tasks.Command, Argv: []string{"uptime"}}
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	run, err := a.Submit(ctx, tasks.Submission{Task: task, Target: tasks.All(), Options: tasks.DefaultOptions()})
+	if err != nil {
+		log.Fatal(err)
+	}
+	for result := range run.Results(ctx) {
+		fmt.Println(version.Result(&result))
+	}
+	// Output: 1.4 <nil>
 }

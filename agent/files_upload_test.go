@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/fulldisk"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // uploadKinds submit a task that no worker runs, and return how many runs the keepers must have then.
@@ -133,7 +134,7 @@ func TestSubmissionIsStoredOnceWheneverLeaderIsLost(t *testing.T) {
 	const delay = 10 * time.Millisecond
 
 	for _, kind := range []string{"submit", "batch"} {
-		for hops := time.Duration(3); hops <= 6; hops++ { // from the arrival of the request to that of its answer
+		for _, hops := range []time.Duration{5, 3, 4, 6}[:suite.Seeds(1, 4)] { // from the arrival of the request to that of its answer
 			inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
 				leader := p.leader(p.keep("n1", "n2", "n3"))
 				laptop := local(t, p.Cluster, 4)

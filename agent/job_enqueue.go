@@ -27,10 +27,11 @@ var _ tasks.Queue = (*Agent)(nil)
 
 // Enqueue implements tasks.Queue. Programs use tasks.Func.Enqueue.
 func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (id tasks.ID, duplicate bool, err error) {
-	req, err := a.jobRequest(ctx, t, &o)
+	req, done, err := a.jobRequest(ctx, t, &o)
 	if err != nil {
 		return id, false, err
 	}
+	defer done()
 
 	s, err := a.submitDetached(ctx, req)
 	return s.Run, s.Duplicate, err
@@ -44,29 +45,30 @@ func (q *queue) submitDetached(ctx context.Context, req api.SubmitRequest) (api.
 	})
 }
 
-// jobRequest returns the request for a job.
-func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOptions) (r api.SubmitRequest, err error) {
-	s := tasks.Submission{Task: t}
-	if _, err := a.queue.prepare(tasks.WithMetadata(ctx, o.Metadata), &s); err != nil { // arguments in JSON need no clean-up
-		return r, err
-	}
-
+// jobRequest returns the request for a job. The caller calls done after the submission.
+func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOptions) (r api.SubmitRequest, done func(), err error) {
 	options := o.Options()
 	if err := options.Validate(); err != nil {
-		return r, err
+		return r, nil, err
 	}
 
 	options.WaitWorkers = cmp.Or(o.WaitWorkers, tasks.DetachedWait)
 	options.Key = o.Key
 	options.Start = &tasks.Start{At: o.At}
 
-	r = api.SubmitRequest{
+	target, err := o.Target.OneWorker()
+	if err != nil {
+		return r, nil, err
+	}
+
+	s := tasks.Submission{Task: t}
+	done, err = a.queue.prepare(tasks.WithMetadata(ctx, o.Metadata), &s)
+	return api.SubmitRequest{
 		Task:      api.TaskSpec{Task: s.Task},
+		Target:    target,
 		Options:   schema.OptionsSpecOf(options),
 		Unmatched: true,
-	}
-	r.Target, err = o.Target.OneWorker()
-	return r, err
+	}, done, err
 }
 
 // awaitRetry is the time after which Await asks again for a job whose keeper is away.
@@ -182,10 +184,11 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	}
 
 	o.Key = "every/" + name
-	req, err := a.jobRequest(ctx, t, &o)
+	req, done, err := a.jobRequest(ctx, t, &o)
 	if err != nil {
 		return tasks.ID{}, err
 	}
+	defer done()
 
 	req.Options.Every = schedule
 	req.Task.Task.Metadata = o.Metadata // the trace of ctx is not that of the later calls

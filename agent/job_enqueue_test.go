@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"strings"
 	"sync/atomic"
@@ -356,4 +357,38 @@ func BenchmarkEnqueue(b *testing.B) {
 	for b.Loop() {
 		enqueue(b, a, add, pair{}, tasks.JobOptions{})
 	}
+}
+
+func TestJobTakesLargeArgument(t *testing.T) {
+	t.Parallel()
+	length := tasks.NewFunc("length", func(_ context.Context, s string) (int, error) { return len(s), nil })
+
+	synctest.Test(t, func(t *testing.T) {
+		a := agenttest.New(t, 2, offer(length)...).Agent(1)
+		for _, size := range []int{tasks.MaxValueBytes - 3, tasks.MaxValueBytes - 2, 3 << 20} {
+			job := enqueue(t, a, length, strings.Repeat("x", size), tasks.JobOptions{At: time.Now().Add(time.Second)})
+			if got, err := job.Wait(t.Context()); got != size || err != nil {
+				t.Errorf("Wait = %d, %v; want %d", got, err, size)
+			}
+		}
+	})
+}
+
+func TestKeepersHaveLargeArgumentOfJob(t *testing.T) {
+	t.Parallel()
+	inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+		p.keep("n3")
+		padded := json.RawMessage("1" + strings.Repeat(" ", tasks.MaxValueBytes))
+		task := tasks.Task{Kind: tasks.Function, Name: "nap", Args: []json.RawMessage{padded}}
+
+		id, _, err := p.Agent(4).Enqueue(t.Context(), task, tasks.JobOptions{At: time.Now().Add(5 * time.Second)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.switchOff(4)
+
+		if _, err := nap.Job(p.Agent(2), id).Wait(t.Context()); err != nil {
+			t.Errorf("Wait = %v", err)
+		}
+	})
 }

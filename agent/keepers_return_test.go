@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // replaceAndEnd makes n4 the only keeper, and then ends the keepers. It does not need n1.
@@ -58,6 +59,7 @@ func TestReplacedKeeperLearnsOfEndFromUnknownSuccessor(t *testing.T) {
 }
 
 func TestReplacedKeeperLearnsOfEndAfterPartition(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	inLastingPool(t, 4, func(t *testing.T, p *keptPool) {
 		p.keep("n2", "n1", "n3")

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -255,7 +257,31 @@ func (a *Agent) Join(ctx context.Context, addrs ...string) (int, error) {
 	if err := a.running(); err != nil {
 		return 0, err
 	}
-	return a.pool.Join(ctx, addrs...)
+
+	answered, err := a.pool.Join(ctx, addrs...)
+	if err == nil {
+		a.pool.SettleSeeds()
+	}
+	return answered, err
+}
+
+// JoinError says why no address of Config.Join has answered, and what to do. The agent keeps trying, and works
+// meanwhile with the members that it has. JoinError is nil before the first try has failed, and after one has succeeded.
+func (a *Agent) JoinError() error {
+	if a.running() != nil {
+		return nil
+	}
+
+	for _, f := range a.pool.SeedFailures() {
+		isOfInvitation := slices.Contains(invite.Seeds(nil, a.cfg.SecretFile), f.Seed) && !slices.Contains(a.cfg.Join, f.Seed)
+		if isOfInvitation { // the inviting host may be gone for good
+			continue
+		}
+
+		cause, _, _ := strings.Cut(f.Err.Error(), "\n") // a name may have many addresses
+		return fmt.Errorf("this agent has not joined %s, and keeps trying: %s; see: scagent doctor %s", f.Seed, cause, tasks.QuoteWord(f.Seed))
+	}
+	return nil
 }
 
 // hasWorkerWithout reports whether a present worker is too old for a feature.

@@ -33,7 +33,7 @@ func TestFileWorlds(t *testing.T) {
 	seeds := *simSeeds
 	isUsual := seeds == 0
 	if isUsual {
-		seeds = suite.Size(8, simEnoughSeeds)
+		seeds = suite.Size(suite.Seeds(2, 8), simEnoughSeeds)
 	}
 
 	// The usual run continues until a kill has struck during each step.

@@ -160,6 +160,10 @@ func (s *slowStarts) jobsThatWait() jobChanges {
 			j.Task.Argv = []string{"short"}
 			j.Options.Start = &tasks.Start{Every: "* * * * *", Zone: "CET-1CEST,M3.5.0,M10.5.0/3"}
 		},
+		"large argument": func(j *agent.JobSpec) {
+			j.Target = noWorker
+			j.Task = tasks.Task{Kind: tasks.Function, Name: "f", ArgInBlob: true, Content: &blob}
+		},
 		"setup": func(j *agent.JobSpec) {
 			j.Target = noWorker
 			j.Task.Setup = &tasks.Setup{Line: "true", Timeout: time.Hour, Copy: true}

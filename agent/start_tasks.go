@@ -231,6 +231,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}
 	mc.Hints = &a.contents.Hints
+	mc.HashBlock = a.contents.HashBlock
 	mc.FetchVersion = a.contents.FetchVersion
 	mc.Changed = a.publishTask
 

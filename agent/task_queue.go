@@ -268,19 +268,29 @@ func (q *queue) prepareCall(ctx context.Context, t *tasks.Task) (done func(), er
 	}
 
 	t.FileValue = true
-	if len(t.Packed) <= tasks.MaxValueBytes {
-		return noDone, nil
+	switch {
+	case len(t.Packed) > tasks.MaxValueBytes:
+		return q.moveArgumentsToBlob(ctx, t, t.Packed)
+	case len(t.Args) == 1 && len(t.Args[0]) >= tasks.MaxValueBytes:
+		t.ArgInBlob = true
+		return q.moveArgumentsToBlob(ctx, t, t.Args[0])
 	}
-	if n := len(t.Packed); n > tasks.MaxLargeValueBytes {
+	return noDone, nil
+}
+
+// moveArgumentsToBlob replaces the arguments of a function by a blob with args, their encoding.
+func (q *queue) moveArgumentsToBlob(ctx context.Context, t *tasks.Task, args []byte) (done func(), err error) {
+	if n := len(args); n > tasks.MaxLargeValueBytes {
 		return nil, fmt.Errorf("%w: the arguments of %s take %d bytes, at most %d", tasks.ErrBadTask, t.Name, n, tasks.MaxLargeValueBytes)
 	}
 
-	// Large arguments travel as a blob.
-	hash, size, err := q.PutBlob(ctx, bytes.NewReader(t.Packed))
+	hash, size, err := q.PutBlob(ctx, bytes.NewReader(args))
 	if err != nil {
 		return nil, err
 	}
+
 	t.Packed = nil
+	t.Args = nil
 	t.Content = &tasks.Content{Blob: hash, Size: size}
 	return func() { q.DropBlob(hash) }, nil
 }

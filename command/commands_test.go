@@ -123,3 +123,21 @@ func TestCleanEscapesControlCharacters(t *testing.T) {
 		}
 	}
 }
+
+func TestWordsOfSerfNameTheirEquivalent(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"tags":               "scagent data",
+		"query":              "scagent submit -all",
+		"keygen":             "scagent secret new",
+		"agent -node=a":      "-name NAME",
+		"agent -tag a=b":     "-data KEY=VALUE",
+		"members -tag a=b":   "-where 'data.",
+		"event -node a name": "-on NAME",
+	} {
+		con := cmdtest.NewConsole("")
+		if status := Run(&con.Env, strings.Fields(line)); status == 0 || !strings.Contains(con.Err.String(), want) {
+			t.Errorf("scagent %s = %d, %q; want an error that names %s", line, status, con.Err.String(), want)
+		}
+	}
+}

@@ -56,6 +56,8 @@ func TestHaltCountsInputsThatCannotBeSent(t *testing.T) {
 		u.wantText("output after the halt", u.run(1, "map -halt now,fail=1 -in {} good ::: gone a a"), "")
 
 		// Inputs behind the halt do not count.
+		u.run(1, "map -j 1 -halt soon,fail=1 fail ::: a a a a")
+		u.wantMessage("halted after 1 of 1 tasks failed")
 		u.run(1, "map -j 1 -halt soon,fail=1 -in {} fail ::: a gone gone")
 		u.wantMessage("halted after 1 of 1 tasks failed")
 	})

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 var (
@@ -42,7 +44,7 @@ func keepersOf(seed int) []string {
 // and with which files.
 func TestJobsFollowModel(t *testing.T) {
 	t.Parallel()
-	for i := range cmp.Or(*simSeeds, usualSeeds) {
+	for i := range cmp.Or(*simSeeds, suite.Seeds(3, usualSeeds)) {
 		seed := *simFrom + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()

@@ -10,9 +10,11 @@ import (
 	"path"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
-var projectSeeds = flag.Int("project.seeds", 8, "how many seeds TestRandomChangesArriveAsIfMadeHere runs")
+var projectSeeds = flag.Int("project.seeds", suite.Seeds(2, 8), "how many seeds TestRandomChangesArriveAsIfMadeHere runs")
 
 // drawSteps returns random steps that have succeeded in dir. They stay below one of its directories.
 func drawSteps(random *rand.Rand, dir, below string, count int) (steps []string) {

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // argumentsAndFiles describes what a program sees.
@@ -70,6 +71,7 @@ func (r *recorder) checkRetry(job, retry, newJob string) {
 }
 
 func TestRetryReadsItsLineAsMapDoes(t *testing.T) {
+	suite.Thorough(t)
 	spellings := map[string]*strings.Replacer{
 		"":      strings.NewReplacer(),
 		"-I @":  strings.NewReplacer("{}", "@"),

@@ -37,6 +37,16 @@ func hintForWord(word string) string {
 		return "to stop a job: scagent cancel ID"
 	case "stop":
 		return "to stop a job: scagent cancel ID, and this host's agent: scagent leave"
+	case "tags":
+		return "to set this node's data, which -where selects by: scagent data KEY=VALUE"
+	case "query":
+		return "to run a command on all hosts: scagent submit -all COMMAND, and to ask their hooks: scagent event -request NAME"
+	case "keygen":
+		return "to make the pool's secret: scagent secret new"
+	case "keys":
+		return "to show or replace the pool's secret, see: scagent secret -h"
+	case "reachability", "rtt":
+		return "to check the connections between hosts: scagent doctor, and their speed: scagent bench"
 	case "shell":
 		return "for a shell inside a task: scagent exec ID, and on a worker: scagent submit -tty sh"
 	}

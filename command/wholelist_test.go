@@ -60,7 +60,8 @@ func TestRetryFinishesListOfClosedTerminal(t *testing.T) {
 				p.must(os.WriteFile("list", []byte("a\nb\nc\nd\n"), 0o600))
 				p.must(os.WriteFile("shared", make([]byte, 1<<20), 0o600))
 
-				c := p.open("map -k -j 1 -in shared -in {}:state train {} " + source)
+				// With -json and -halt, no task is sent ahead.
+				c := p.open("map -k -j 1 -json -halt soon,fail=9 -in shared -in {}:state train {} " + source)
 				p.next("a").exit <- 0
 				p.next("b")
 				c.hangUp()

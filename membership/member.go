@@ -91,3 +91,9 @@ func (m *Member) offers(r Role) bool {
 func compareMembers(a, b *Member) int {
 	return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 }
+
+// HasEnded reports whether nobody should miss the member: it has left, or it has failed and cannot return under its id.
+// A worker that has failed is missed in any case.
+func (m *Member) HasEnded() bool {
+	return m.Status == Left || m.Status == Failed && m.Traits.Has(Transient) && m.Slots == 0
+}

@@ -44,7 +44,8 @@ type Pool struct {
 	lull      *lull
 	overload  overload
 	tally     tally
-	seeds     atomic.Pointer[[]seed]    // see SetSeeds
+	seeds     atomic.Pointer[[]seed] // see SetSeeds
+	seedTries seedTries
 	started   atomic.Pointer[time.Time] // when memberlist began to probe; nil before that
 	transport *transport
 	counters  guard.Counters

@@ -40,6 +40,7 @@ func (p *Pool) SetSeeds(addrs []string) error {
 // seedLoop joins the seeds. It begins again when they change, and when no other member is alive any more.
 func (p *Pool) seedLoop() {
 	for p.ctx.Err() == nil {
+		p.seedTries.reset()
 		round, cancel := context.WithCancel(p.ctx)
 		var wg sync.WaitGroup
 		seeds := slices.Clone(*p.seeds.Load())
@@ -70,7 +71,10 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		if found && (!answered || p.numAlive() > before) {
 			p.log.Info("membership: joined", quoted("seed", sd.text), "members", p.numAlive()+1)
 		}
-		answered = answered || found
+		if found {
+			answered = true
+			p.seedTries.succeed()
+		}
 
 		wait := backoff.Jitter(seedRecheckInterval)
 		if !answered || p.numAlive() == 0 { // also if this node has rejected the members at the seed
@@ -82,6 +86,7 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		}
 
 		if !answered && err != nil && ctx.Err() == nil {
+			p.seedTries.fail(sd.text, err)
 			p.log.Warn("membership: seed did not answer, will try again",
 				quoted("seed", sd.text), "in", wait.Round(time.Millisecond), quoted("error", err.Error()))
 		}

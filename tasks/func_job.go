@@ -44,7 +44,7 @@ type Job[Out any] struct {
 // three times, unless AtMostOnce is set.
 //
 // The argument and the result are encoded as encoding/json does, so that the command line and later versions of the
-// program can read them. The argument may take MaxValueBytes.
+// program can read them. Each may take MaxLargeValueBytes.
 func (f Func[In, Out]) Enqueue(ctx context.Context, q Queue, in In, o JobOptions) (Job[Out], error) {
 	job := f.Job(q, ID{})
 	t, err := f.JobTask(in, &o)

@@ -69,6 +69,9 @@ type Task struct {
 	// Packed are the arguments of a function in msgpack, instead of Args. Calls
 	// from Go programs set it.
 	Packed []byte `json:"-"`
+	// ArgInBlob says that Content is the only argument of a function, in JSON, instead of Args. It is for one above
+	// MaxValueBytes.
+	ArgInBlob bool `json:"arg_in_blob,omitempty"`
 
 	// Ship is the Platform of a program that has the function. The program is the only input. An agent adds its
 	// own to a task without inputs.

@@ -90,6 +90,7 @@ func (t *Task) checkFields() error {
 		{t.Name != "", "file, function, python, node", false, "name"},
 		{len(t.Args) > 0, "file, function, js, python, node", false, "args"},
 		{t.Ship != "", "function", false, "ship"},
+		{t.ArgInBlob, "function", false, "arg_in_blob"},
 		{len(t.Packed) > 0, "function", false, "packed"},
 		{t.Content != nil && (t.Kind != Function || t.Content.Blob == ""), "file", true, "content_base64 or blob"}, // two fields in the API
 		{t.Interpreter != "", "file, python, node", false, "interpreter"},
@@ -120,6 +121,10 @@ func (t *Task) checkFields() error {
 }
 
 func (t *Task) checkArgs() error {
+	if t.ArgInBlob && (t.Content == nil || len(t.Args) > 0) {
+		return bad("task.arg_in_blob needs task.blob, and no task.args")
+	}
+
 	size := 0
 	for i, a := range t.Args {
 		size += len(a) + 1

@@ -213,7 +213,7 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 	if d.Beacon != nil {
 		n := 0
 		for _, s := range d.Beacon.Sightings() {
-			if m, ok := d.Pool.Member(s.Node); ok && m.Status.Present() {
+			if m, ok := d.Pool.Member(s.Node); ok && (m.Status.Present() || m.HasEnded()) {
 				continue
 			}
 			at := s.Addr
@@ -231,7 +231,7 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 	for i := range members {
 		m := &members[i]
 		reachedOtherwise := m.Closed || m.Relayed // it accepts no connections
-		if m.Self || m.Status == membership.Left || reachedOtherwise {
+		if m.Self || m.HasEnded() || reachedOtherwise {
 			continue
 		}
 		present := m.Status.Present()

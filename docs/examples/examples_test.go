@@ -196,6 +196,7 @@ func TestProgramInReadmeCompiles(t *testing.T) {
 // TestWordcountWithKilledWorker kills a worker while it counts. The input is a named pipe, so that
 // the test can write text until the worker has some of it, and more after the kill.
 func TestWordcountWithKilledWorker(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	p := newPool(t, "wordcount")
 	p.startNode("-name", "w1")

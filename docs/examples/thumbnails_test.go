@@ -11,11 +11,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestThumbnailsWithKilledWorker kills a worker while it scales images. Each request must still be
 // answered with a scaled image.
 func TestThumbnailsWithKilledWorker(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	p := newPool(t, "thumbnails")
 	web := p.startNode("-name", "web", "-http", "127.0.0.1:0")

@@ -11,6 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/block"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -131,6 +133,9 @@ func (t *task) sendOffer() {
 	if err == nil {
 		spec, err = t.withCheckpoint(spec, w)
 	}
+	if err == nil && !w.Release().Has(release.Blocks) {
+		spec, err = t.run.m.withoutBlock(spec)
+	}
 	if err != nil {
 		t.failUnscheduled(tasks.BadInput, err.Error())
 		return
@@ -178,6 +183,17 @@ func (t *task) sendOffer() {
 		Spec:       spec,
 		Terms:      terms,
 	})
+}
+
+// withoutBlock returns a spec that has a blob in place of a block of -pipe.
+func (m *Master) withoutBlock(spec []byte) ([]byte, error) {
+	what, err := wire.DecodeTask(spec)
+	if err != nil || what.Stdin == nil || !block.IsName(what.Stdin.Blob) || m.cfg.HashBlock == nil {
+		return spec, nil
+	}
+
+	what.Stdin.Blob = m.cfg.HashBlock(what.Stdin.Blob)
+	return specOf(&what)
 }
 
 // addOffered adds the offer of a to the history, after the silent attempts that are its reason.

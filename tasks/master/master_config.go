@@ -87,6 +87,10 @@ type Config struct {
 	// Default: 30s.
 	Grace time.Duration
 
+	// HashBlock returns a hash under which workers can fetch a block of -pipe as a blob. It is called with the Master's lock
+	// held. It may be nil if Contents has no blocks.
+	HashBlock func(name string) string
+
 	// FetchVersion is Contents.Fetch for a copy of a checkpoint, whose hash is known. earlier has the hashes of other
 	// copies, whose chunks need not travel. Default: it fails.
 	FetchVersion func(ctx context.Context, node string, c *tasks.Content, earlier []string) error

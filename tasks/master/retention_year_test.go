@@ -61,6 +61,7 @@ func (j *yearJob) isUnfetched() bool {
 }
 
 func TestYearOnSmallDiskKeepsRulesOfRetention(t *testing.T) {
+	suite.Thorough(t)
 	for seed := range uint64(suite.Size(1, 20)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			y := &year{random: rand.New(rand.NewPCG(seed, 0)), disk: &smallStore{room: yearDiskBytes}, seen: map[string]int{}}

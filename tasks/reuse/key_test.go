@@ -15,7 +15,7 @@ import (
 // Each field of a submission is in one of these lists, or a struct above it is.
 var (
 	inKey = strings.Fields(`
-		Task.Kind Task.Argv Task.Shell Task.Name Task.Args Task.Packed Task.Ship Task.Metadata Task.Content Task.Interpreter
+		Task.Kind Task.Argv Task.Shell Task.Name Task.Args Task.Packed Task.ArgInBlob Task.Ship Task.Metadata Task.Content Task.Interpreter
 		Task.URL Task.Ref Task.Pre Task.Post Task.NoSubmodules Task.Source Task.Callee.File Task.Callee.Version
 		Task.Env Task.SecretEnv Task.Dir Task.Stdin Task.StdinStream Task.Inputs.Name Task.Inputs.Mode Task.Inputs.Content Task.Tree
 		Task.Outputs Task.OutputsAlways Task.OutputsTemp Task.PackOutputs Task.JobInputs.Pattern Task.JobInputs.ForSetup

@@ -137,6 +137,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full := testTask
 	full.OutputsTemp = []string{"*.o"}
 	full.OwnHome = true
+	full.ArgInBlob = true
 	full.Entrypoint = true
 	full.Mounts = []tasks.Mount{{Dir: "/srv/data", Path: "/data"}}
 	full.SecretEnv = map[string]string{"TOKEN": "t"}

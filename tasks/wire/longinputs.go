@@ -42,9 +42,9 @@ func AppendOffered(b []byte, t *tasks.Task) []byte {
 		bare.Setup = &setup
 	}
 
-	b = appendRequiredFields(b, &bare)
+	b = appendLowFields(b, &bare)
 	b = appendBytes(append(b, fieldCompressedInputs), compressed.Bytes())
-	return appendOptionalFields(b, &bare)
+	return appendHighFields(b, &bare)
 }
 
 func appendListedInput(b []byte, in tasks.Input) []byte {

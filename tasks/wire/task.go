@@ -64,6 +64,7 @@ const (
 	fieldProject      = 39
 
 	fieldCompressedInputs = 40 // only in offers, see AppendOffered
+	fieldArgInBlob        = 41
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -106,11 +107,11 @@ const (
 // AppendTask appends the spec of t to b: its encoding for links and journals. Equal tasks have equal
 // specs. AppendTask checks nothing. DecodeTask rejects a spec longer than tasks.MaxSpecBytes.
 func AppendTask(b []byte, t *tasks.Task) []byte {
-	return appendOptionalFields(appendRequiredFields(b, t), t)
+	return appendHighFields(appendLowFields(b, t), t)
 }
 
-// appendRequiredFields appends the version, and the fields below fieldCompressedInputs.
-func appendRequiredFields(b []byte, t *tasks.Task) []byte {
+// appendLowFields appends the version, and the fields below fieldCompressedInputs.
+func appendLowFields(b []byte, t *tasks.Task) []byte {
 	b = append(b, specVersion)
 
 	b = textField(b, fieldKind, string(t.Kind))
@@ -169,8 +170,10 @@ func appendRequiredFields(b []byte, t *tasks.Task) []byte {
 	return b
 }
 
-// appendOptionalFields appends the fields from fieldOptional on, in the order of their numbers.
-func appendOptionalFields(b []byte, t *tasks.Task) []byte {
+// appendHighFields appends the fields above fieldCompressedInputs, in the order of their numbers.
+func appendHighFields(b []byte, t *tasks.Task) []byte {
+	b = flagField(b, fieldArgInBlob, t.ArgInBlob)
+
 	hasTime := func(in tasks.Input) bool { return !in.ModTime.IsZero() }
 	if slices.ContainsFunc(t.Inputs, hasTime) {
 		b = listField(b, fieldInputTimes, t.Inputs, func(b []byte, in tasks.Input) []byte {
@@ -391,6 +394,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Owner = d.rest()
 	case fieldRunName:
 		t.RunName = d.rest()
+	case fieldArgInBlob:
+		t.ArgInBlob = true
 	case fieldFileValue:
 		t.FileValue = true
 	case fieldAwaited:

@@ -22,6 +22,7 @@ func TestWithLastRelease(t *testing.T) {
 
 	for name, test := range map[string]func(*mixedLab){
 		"both versions share a pool":           func(l *mixedLab) { l.checkPool(old, current) },
+		"an old worker takes over a pipe":      func(l *mixedLab) { l.checkPipe(old, current) },
 		"old keepers succeed a current leader": func(l *mixedLab) { l.checkKeepers(current, old) },
 		"current keepers succeed an old one":   func(l *mixedLab) { l.checkKeepers(old, current) },
 		"jobs survive upgrade and rollback":    func(l *mixedLab) { l.checkRestarts(old, current, old) },
@@ -104,6 +105,28 @@ func (l *mixedLab) checkPool(old, current string) {
 
 			l.wantInputIn("a.txt")
 		}
+	}
+}
+
+// checkPipe reads blocks while the pool has only a current worker, and then leaves them to an old one.
+func (l *mixedLab) checkPipe(old, current string) {
+	master := l.install(current, l.all[0], "current")
+
+	cmd := master.host.Command(current, "map", "-addr", "unix://"+master.socket, "-pipe", "-k", "-block", "200k",
+		"-shell", "[ $SCAGENT_NODE = old ] || sleep 9999; cat")
+	text := strings.Repeat("a line of the input\n", 40_000)
+	cmd.Stdin = strings.NewReader(text)
+	pipe := start(l.t, cmd)
+
+	eventually(l.t, patience, "a task runs", func() (bool, any) {
+		list := master.run("tasks").ok(l.t)
+		return strings.Contains(list, "running"), list
+	})
+
+	assemble(l.t, patience, master.agent, l.install(old, l.all[1], "old").agent)
+	master.run("available", "-now", "off").ok(l.t)
+	if got := pipe.await().ok(l.t); got != text {
+		l.t.Errorf("the output has %d bytes, and differs from the %d of the input", len(got), len(text))
 	}
 }
 

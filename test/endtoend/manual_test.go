@@ -17,7 +17,7 @@ import (
 const maxLinesWithNeeds = 10
 
 // pagesWithOwnTests are run by TestRecipesOfTheGuideRun and TestExamplesInMigratingPrintWhatThePageSays.
-var pagesWithOwnTests = []string{"environments.md", "migrating.md"}
+var pagesWithOwnTests = []string{"environments.md", "node.md"}
 
 // helpLeftOut has parts of the examples in the help that the lab cannot run, and the reason for each.
 var helpLeftOut = map[string]string{

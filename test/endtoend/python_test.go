@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // primesExample returns the command line of the example, with a Python that has cloudpickle.
@@ -34,6 +36,7 @@ func TestPythonExampleCountsPrimes(t *testing.T) {
 }
 
 func TestPythonExampleReportsKilledAgent(t *testing.T) {
+	suite.Thorough(t)
 	primes := primesExample(t)
 	t.Parallel()
 

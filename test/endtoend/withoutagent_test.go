@@ -3,9 +3,37 @@
 package endtoend
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
+
+func TestLocalProjectNeedsNoPool(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	line := fmt.Sprintf(`mkdir %[1]s/project && cd %[1]s/project && echo one >a &&
+		%[2]s submit -local -project cp a b &&
+		%[2]s map -local -project mv {} {}.moved ::: a b &&
+		ls && cat b.moved`, l.dir, binary(t))
+
+	l.host().sh(line).want(t, 0, "a.moved\nb.moved\none\n")
+}
+
+func TestDoctorDoesNotMissAgentsOfEndedCommands(t *testing.T) {
+	t.Parallel()
+	hosts := newLab(t).hosts(2)
+	w := hosts[0].agent("-name", "w")
+
+	for range 3 {
+		hosts[1].scagent("submit", "true").ok(t)
+	}
+	eventually(t, patience, "the commands have left", func() (bool, any) { return len(alive(w.members())) == 1, w.members() })
+
+	if r := w.call("doctor"); strings.Contains(r.stdout, "no agent listens") {
+		t.Errorf("%s\nwant no word of the commands", r)
+	}
+}
 
 // Two hosts have workers. On a third host, which has no agent, each command acts as a master
 // itself.

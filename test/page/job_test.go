@@ -14,7 +14,13 @@ func TestJobIsOneThroughItsRetries(t *testing.T) {
 	for _, part := range []struct {
 		name string
 		test func(*cluster, *tab)
-	}{{"map", checkRetriedMap}, {"one task", checkRetriedTask}, {"search", checkFoundSearch}, {"large", checkLargeRetriedJob}} {
+	}{
+		{"map", checkRetriedMap},
+		{"one task", checkRetriedTask},
+		{"mistake", checkCorrectedMistake},
+		{"search", checkFoundSearch},
+		{"large", checkLargeRetriedJob},
+	} {
 		t.Run(part.name, func(t *testing.T) {
 			p, c := &tab{t: t, b: browser.b}, *c
 			c.t = t
@@ -97,6 +103,15 @@ func checkRetriedTask(c *cluster, p *tab) {
 	p.downloaded("big.bin", size)
 	p.counts(".runs .row", "single", 1)
 	p.shoot("task")
+}
+
+func checkCorrectedMistake(c *cluster, p *tab) {
+	c.fail("submit", "-shell", "ehco typo")
+	p.sees("#wrong", "ehco")
+
+	c.run("submit", "-shell", "echo corrected")
+	p.sees("#lately", "ehco")
+	p.lacks("#wrong", "ehco")
 }
 
 func checkFoundSearch(c *cluster, p *tab) {

@@ -39,6 +39,10 @@ if has_plugins; then
   on_pool=(--cores 4 --executor scagent --jobs 32)
 else
   on_pool=(--cores 4 --profile profile)
+
+  # .ci/full prints that file below its table.
+  echo "NOT RUN: the plugin for Snakemake needs version 8, and this is $version; only the profile is tested" |
+    tee -a "${FLAKY_REPORT:-/dev/null}"
 fi
 
 await() { timeout 300 sh -c "until $1; do sleep 0.2; done" >/dev/null 2>&1; }

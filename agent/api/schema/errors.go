@@ -29,6 +29,9 @@ type Error struct {
 
 	// WithKeepers says, with CodeOwnerAway, that the job is or may be with the keepers.
 	WithKeepers bool `json:"with_keepers,omitempty"`
+
+	// NotAccepted says, with CodeNoMajority, that the keepers certainly lack the submitted job.
+	NotAccepted bool `json:"not_accepted,omitempty"`
 }
 
 // ErrorBody is the body of every answer that is an error.

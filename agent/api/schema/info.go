@@ -68,6 +68,9 @@ type Info struct {
 	// not run: the number of tasks, the reason, and the remedy.
 	QueuesAside []string `json:"queues_aside,omitempty"`
 
+	// JoinError says why no address of -join has answered, and what to do.
+	JoinError string `json:"join_error,omitempty"`
+
 	// StaleSecretFile is set while the agent ignores its secret file.
 	StaleSecretFile *StaleSecretFile `json:"stale_secret_file,omitempty"`
 }

@@ -133,6 +133,7 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		Reused:         r.Reused,
 		Cause:          r.Cause,
 		Attempt:        r.Attempt,
+		EarlierStarts:  earlierStarts(r),
 		Waits:          r.Waits,
 		Wait:           r.Wait,
 		Phase:          r.Phase,
@@ -159,6 +160,15 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		FetchingSeconds: r.Cost.OrZero().Fetching.Seconds(),
 		SetupSeconds:    r.Cost.OrZero().Setup.Seconds(),
 	}
+}
+
+func earlierStarts(r *tasks.Result) (n int) {
+	for _, p := range r.Past {
+		if p.N != r.Attempt && !p.Started.IsZero() {
+			n++
+		}
+	}
+	return n
 }
 
 func peakOfSeveral(o *tasks.Outcome) int64 {

@@ -121,7 +121,7 @@ func (b *taskBody) task() (tasks.Task, error) {
 	if t.Content, err = contentOf(b.ContentBase64, b.Blob, "task.content_base64", "task.blob"); err != nil {
 		return t, err
 	}
-	if t.Content != nil && t.Kind == tasks.Function { // only Go programs set it, to packed arguments
+	if t.Content != nil && t.Kind == tasks.Function && !t.ArgInBlob { // only Go programs set it to packed arguments
 		return t, BadTask("task.content_base64 and task.blob are not for functions; leave them out")
 	}
 	t.FileValue = t.Kind == tasks.Function || t.Kind.HasCallee()

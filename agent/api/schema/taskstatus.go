@@ -75,6 +75,10 @@ type TaskStatus struct {
 
 	Checkpoint *CheckpointStatus `json:"checkpoint,omitempty"` // not in events and in lists of tasks
 
+	// EarlierStarts is how often the task had started before this attempt, up to tasks.MaxPast. Attempt also counts
+	// the offers that no worker has started.
+	EarlierStarts int `json:"earlier_starts,omitempty"`
+
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of each attempt, until the task ends; not in events
 	Stopping       bool    `json:"stopping,omitempty"`        // it was cancelled, and has not ended yet; not in events
 

@@ -40,7 +40,7 @@ func newEventStream(w http.ResponseWriter, r *http.Request, events *jobs.Events,
 
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{}) // no deadline: a stream takes as long as its tasks
-	out := bufio.NewWriterSize(w, 128<<10)
+	out := bufio.NewWriterSize(w, 64<<10)
 	return &eventStream{events: events, isRaw: isRaw, beat: beat, rc: rc, out: out, Encoder: encoder(out)}
 }
 

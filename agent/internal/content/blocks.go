@@ -56,6 +56,19 @@ func (s *Store) Put(ctx context.Context, r io.Reader) (name string, size int64, 
 	return s.Blobs.Put(ctx, io.MultiReader(head, r), MaxBytes)
 }
 
+// HashBlock lets a worker that knows no blocks fetch one by the returned hash. Such a worker may join after Put.
+func (s *Store) HashBlock(name string) string { return s.blocks.Hash(name) }
+
+// blobFromBlock stores the block with a hash, if there is one, as a blob until done is called.
+func (s *Store) blobFromBlock(ctx context.Context, hash string) (done func()) {
+	if data, found := s.blocks.WithHash(hash); found {
+		if _, _, err := s.Blobs.Put(ctx, bytes.NewReader(data), MaxBytes); err == nil { // else the request finds no blob
+			return func() { s.Blobs.Withdraw(hash) }
+		}
+	}
+	return func() {}
+}
+
 // Withdraw undoes one Put.
 func (s *Store) Withdraw(name string) {
 	s.blocks.Drop(name)

@@ -287,6 +287,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.serveBlock(w, r, name)
 		return
 	}
+	defer s.blobFromBlock(r.Context(), name)()
 
 	if hash, ok := strings.CutSuffix(name, receiversPath); ok && r.Method == http.MethodPost {
 		s.serveReport(w, r, hash)

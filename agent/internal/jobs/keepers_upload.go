@@ -9,7 +9,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/scagent/scagent/agent/api/schema"
@@ -128,13 +127,11 @@ func (o *Owners) knowsRequests(pool string) bool {
 // mayBeStored reports whether the leader was lost at a time when it could accept the job.
 func mayBeStored(err error) bool {
 	var e *schema.Error
-	if !errors.As(err, &e) || strings.HasPrefix(e.Message, notAcceptedPrefix) {
+	if !errors.As(err, &e) || e.NotAccepted {
 		return false
 	}
 	return e.Code == schema.CodeNoMajority || e.Code == schema.CodeClosing
 }
-
-const notAcceptedPrefix = "the job was not accepted: "
 
 // upload calls send, which submits a job to the keepers. It calls it again if their leader is lost while the files travel.
 func (o *Owners) upload(ctx context.Context, send sendFunc) (*http.Response, error) {
@@ -165,7 +162,12 @@ func (o *Owners) uploadAs(ctx context.Context, request string, send sendFunc) (*
 var errUploadBroken = notAccepted("the keepers lost their leader while its files travelled; submit it again")
 
 func notAccepted(why string) error {
-	return &schema.Error{Code: schema.CodeNoMajority, Message: notAcceptedPrefix + why, Status: http.StatusServiceUnavailable}
+	return &schema.Error{
+		Code:        schema.CodeNoMajority,
+		Message:     "the job was not accepted: " + why,
+		Status:      http.StatusServiceUnavailable,
+		NotAccepted: true,
+	}
 }
 
 // isLeaderLost reports whether a request has failed because the leader is gone or has resigned.

@@ -262,7 +262,7 @@ func TestFileStaysUntilKeeperLearnsOfCommit(t *testing.T) {
 		_, term := c.leader()
 		h := c.followers()[0]
 		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 100)
-		c.must(errors.Join(err, term.store(member{h.replica().ID, h.Host}, hash)))
+		c.must(errors.Join(err, term.store(t.Context(), member{h.replica().ID, h.Host}, hash)))
 		for _, other := range c.hosts {
 			other.kill()
 		}
@@ -352,7 +352,9 @@ func TestSyncWaitsForMajority(t *testing.T) {
 		}
 		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 100)
 		c.must(err)
-		wantError(t, term.Sync(hash), "a majority of the keepers cannot store a file")
+		if err := term.Sync(hash); !errors.Is(err, ErrDeposed) { // so the submitter tries the next leader
+			t.Errorf("Sync without a majority = %v, want ErrDeposed", err)
+		}
 	})
 }
 
@@ -447,7 +449,7 @@ func TestFullDiskOfOtherKeeperIsErrFull(t *testing.T) {
 		c.hosts[1].process.Load().handler = server.Func(func(http.ResponseWriter, *http.Request) error { return fmt.Errorf("store: %w", blob.ErrFull) })
 		c.keep(c.hosts[0])
 		_, term := c.leader()
-		if err := term.store(member{2, c.hosts[1].Host}, "hash"); !errors.Is(err, blob.ErrFull) {
+		if err := term.store(t.Context(), member{2, c.hosts[1].Host}, "hash"); !errors.Is(err, blob.ErrFull) {
 			t.Errorf("store = %v; want ErrFull", err)
 		}
 	})

@@ -204,7 +204,7 @@ func (r *replica) run() {
 		case <-tick.C:
 			tick.Reset(r.currentTick())
 			r.node.Tick()
-			r.journal.Flush()
+			r.flushIfIdle()
 			r.trimTail()
 			r.warnOfOwnRetention(&retention)
 		case <-r.busy:

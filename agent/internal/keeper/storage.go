@@ -106,6 +106,7 @@ type storage struct {
 	journal *journal.Journal
 	stop    func(error) // stops the replica
 	vote    raftpb.HardState
+	savedAt time.Time // of the last entry
 
 	mu      sync.Mutex // guards the fields below
 	state   state
@@ -161,7 +162,7 @@ func (s *storage) setState(st state, rs ...journal.Record) <-chan error {
 }
 
 // setStateLater is setState for records that the log has on disk already. They share the syncs of the next entry, unless a
-// reader or the next tick comes first.
+// reader comes first, or none follows within idleFlushDelay.
 func (s *storage) setStateLater(st state, rs ...journal.Record) <-chan error {
 	b, _ := json.Marshal(&st) // cannot fail for these fields
 	applied := make(chan struct{})
@@ -180,6 +181,15 @@ func (s *storage) setStateLater(st state, rs ...journal.Record) <-chan error {
 		close(applied)
 	}, append(rs, journal.Record{Kind: kindState, Value: b})...)
 	return result
+}
+
+const idleFlushDelay = 2 * time.Second
+
+// flushIfIdle writes the records of setStateLater if no further entry seems to come.
+func (s *storage) flushIfIdle() {
+	if time.Since(s.savedAt) >= idleFlushDelay {
+		s.journal.Flush()
+	}
 }
 
 // storedEntries returns the entries in the journal.
@@ -269,6 +279,7 @@ func (s *storage) save(rd *raft.Ready) error {
 	if err := <-result; err != nil {
 		return err
 	}
+	s.savedAt = time.Now()
 	return s.Append(rd.Entries)
 }
 

@@ -135,6 +135,11 @@ func (c *Connector) logNotJoined(h beacon.Heard, err error) {
 		return
 	}
 
+	// The agent of a short command may have ended since its announcement.
+	if m, known := c.Pool.Member(h.Node); known && m.Traits.Has(membership.Transient) && m.HasEnded() {
+		return
+	}
+
 	c.notJoined.Do(func() {
 		c.Logger.Warn("agent: a node that announced itself was not joined", logs.Quoted("name", h.Name), "addr", h.Addr, "err", err)
 	})

@@ -7,9 +7,10 @@ import { byName, clock, count } from './format.js';
 import { hereCard } from './here.js';
 import { openMember } from './member.js';
 import { progress, runLink, runWords, timeLeft, timeLimit } from './parts.js';
-import { causes, hasProblems, health, isOnTime, takesTasks, waitText } from './rules.js';
+import { causes, hasProblems, health, isOnTime, label, takesTasks, waitText } from './rules.js';
 import { changed, members, now, runs } from './store.js';
 
+const minute = 60e3;
 const day = 86400e3;
 const shown = { ill: 3, failed: 3, open: 4, ended: 4 }; // how many items each list has at most
 const answers = new Map(); // by run: { version, groups }
@@ -60,17 +61,28 @@ function fullPool() {
 	return isFull && el('p', { key: 'full' }, 'All slots are busy. ', el('a', { href: '#/queue' }, 'See who holds them'));
 }
 
+// needsAttention tells whether the failures of a run still matter. They do not once the same job has run again. Nor does a
+// line without a name that failed at once, after another line of its owner has succeeded.
+function needsAttention(r, all) {
+	if (!hasProblems(r) || !r.finished_at) return hasProblems(r);
+
+	const end = Date.parse(r.finished_at);
+	const isMistake = !r.name && end - Date.parse(r.queued_at) < minute;
+	const settles = (later) => label(later) === label(r) || isMistake && later.finished_at && later.done === later.count;
+	return Date.now() - end < day && !all.some((o) => o.owner === r.owner && Date.parse(o.queued_at) > end && settles(o));
+}
+
 export function drawHome(box) {
 	const ill = [...members.values()].map((m) => ({ id: m.id, name: m.name, ...health(m) })).filter((m) => m.rank === 0);
 	ill.sort((a, b) => byName(a.level, b.level) || byName(a.name, b.name));
 	const all = runs ? [...runs.values()] : [];
-	const failed = all.filter((r) => hasProblems(r) && (!r.finished_at || Date.now() - Date.parse(r.finished_at) < day));
+	const failed = all.filter((r) => needsAttention(r, all));
 	const open = all.filter((r) => !r.finished_at);
 	const ended = all.filter((r) => r.finished_at && !failed.includes(r)).sort((a, b) => (a.finished_at < b.finished_at ? 1 : -1));
 	const problem = now.keepers?.problem;
 	const card = (id, title, empty, ...lists) => el('div.card', { id, key: id }, el('h2', title), lists.some(Boolean) ? lists : el('p.note', runs ? empty : 'Loading…'));
 	fill(box,
-		card('wrong', 'Needs attention', 'No host has a problem, and no run has failed in the last day.',
+		card('wrong', 'Needs attention', 'No host has a problem, and no run needs a correction.',
 			problem && el('p.bad', { role: 'alert' }, `Keepers: ${problem}`), items('ill', ill, illHost), items('failed', failed, failedRun)),
 		card('now', 'Running and waiting', 'Nothing that was submitted to this node runs or waits.', fullPool(), items('open', open, openRun)),
 		hereCard(),

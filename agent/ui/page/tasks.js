@@ -147,7 +147,7 @@ const order = (t) => (t.order ??= t.id.slice(8).replace(/\d/g, (d) => String.fro
 const rank = (t) => ({ running: 0, queued: 2 })[t.state] ?? 1; // waiting tasks come last
 
 function render(t, run) {
-	const state = [t.attempt > 1 && t.state !== 'queued' && `attempt ${t.attempt}`, details(t)].filter(Boolean).join(': ');
+	const state = [t.earlier_starts && t.state !== 'queued' && `started ${t.earlier_starts < 20 ? t.earlier_starts + 1 : 'many'} times`, details(t)].filter(Boolean).join(': ');
 	const why = [state, run && usageText(t)].filter(Boolean).join(' · ');
 	return [
 		el('span.state', el(`i.dot.${t.state}`), taskWord(t)),

@@ -36,7 +36,7 @@ export class Timeline {
 		const times = new Map(); // running times of done tasks, by run
 		const workers = new Map(); // the same, by run and worker
 		for (const t of tasks) {
-			if (t.attempt > 1) {
+			if (t.earlier_starts) {
 				for (const a of this.attempts(t)) bars.push({ task: t, worker: a.worker, from: Date.parse(a.started_at), to: Date.parse(a.finished_at), kind: 'again' });
 			}
 			if (!t.started_at || t.state === 'queued' || t.phase) continue;
@@ -177,7 +177,7 @@ export class Timeline {
 			if (b.kind === 'again') g.strokeRect(x + 0.5, y + 0.5, Math.max(2, wide - 1), rowHigh - 3); // an earlier attempt is drawn hollow
 			else g.fillRect(x, y, wide, rowHigh - 2);
 			g.fillStyle = color.text; // red would say that this attempt failed
-			if (b.task.attempt > 1 && b.kind !== 'again') g.fillRect(x, y, 3, rowHigh - 2);
+			if (b.task.earlier_starts && b.kind !== 'again') g.fillRect(x, y, 3, rowHigh - 2);
 		}
 	}
 

@@ -40,6 +40,7 @@ func formatInfo(i *api.Info) string {
 	b.Add("Roles", strings.Join(i.Roles, ", "))
 	b.Add("Address", i.Addr)
 	b.Add("Bound to", i.Bind)
+	b.Add("Join", i.JoinError)
 	b.Add("Posture", i.Posture)
 	b.Add("Trust", i.Trust)
 	b.Add("Access", i.TaskAccess)

@@ -104,10 +104,8 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 			}
 
 			wantsNotes := !o.JSON && !o.Quiet
-			if wantsNotes && last == "" && !temporary {
-				if info, err := cl.Info(ctx); err == nil && info.Trust != "" { // the list is complete without it
-					e.Note("on this node, %s", printable.Text(info.Trust))
-				}
+			if last == "" && !o.Quiet {
+				o.noteAgent(ctx, e, cl)
 			}
 			if wantsNotes && slices.ContainsFunc(members, api.Member.OfKeepers) {
 				noteKeepers(e, ctx, cl)
@@ -122,6 +120,15 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// noteAgent says whom this host's agent trusts, and whether it has failed to join.
+func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
+	info, _ := cl.Info(ctx) // the list is complete without it
+	if info.Trust != "" && !o.JSON && cl.Addr() != client.ThisProcess {
+		e.Note("on this node, %s", printable.Text(info.Trust))
+	}
+	e.NoteJoinError(&info)
 }
 
 // separator is printed between two lists of -watch. On a terminal it clears the screen.

@@ -234,8 +234,8 @@ func (f *Set) unknown(arg string) error {
 	message = "unknown flag " + tasks.Shorten(message, 40)
 
 	switch near := text.Nearest(name, f.Names()); {
-	case f.Others[name] != "":
-		message += "; here it is " + f.Others[name]
+	case f.equivalent(name) != "":
+		message += "; here it is " + f.equivalent(name)
 	case near != "":
 		message += "; did you mean -" + near + "?"
 	case !f.Mixed:

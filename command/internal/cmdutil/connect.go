@@ -3,8 +3,10 @@ package cmdutil
 import (
 	"errors"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Connect finds the agent that a command uses.
@@ -32,3 +34,10 @@ func (e *Env) MayStart(o *Common, err error) bool {
 
 // HasChosenAgent reports whether the user chose an agent.
 func (e *Env) HasChosenAgent(o *Common) bool { return o.Addr != "" || e.Getenv("SCAGENT_ADDR") != "" }
+
+// NoteJoinError tells the user if the agent has not joined the pool that it was started for.
+func (e *Env) NoteJoinError(info *api.Info) {
+	if info.JoinError != "" {
+		e.Inform("%s", printable.Text(info.JoinError))
+	}
+}

@@ -50,12 +50,16 @@ func AgentRelease(ctx context.Context, c *client.Client) (release.Number, error)
 	if err != nil {
 		return release.Any, err
 	}
+	return ReleaseOf(ctx, c, &info), nil
+}
 
+// ReleaseOf is AgentRelease for a caller that has the agent's description.
+func ReleaseOf(ctx context.Context, c *client.Client, info *api.Info) release.Number {
 	peer := release.Peer{Announced: release.Number(info.Release), NamesOwners: info.Owner != ""}
 	if peer == (release.Peer{}) {
 		peer.AcceptsOrigins = acceptsOrigins(ctx, c)
 	}
-	return release.Of(peer), nil
+	return release.Of(peer)
 }
 
 // acceptsOrigins sends a task with an origin. The task has no program, so each agent rejects it at once.

@@ -20,14 +20,14 @@ func TestSpoolUsesTemporaryFile(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	s := &Spool{}
 	var want, got strings.Builder
-	for i := range 200 {
+	for i := range 1000 {
 		stream := []string{Stdout, Stderr}[i%2]
 		data := bytes.Repeat([]byte{byte(i)}, 5000)
 		s.Add(stream, data)
 		fmt.Fprintf(&want, "%s %x\n", stream, data)
 	}
-	if s.file == nil || len(s.mem) > maxSpoolBytes+6000 {
-		t.Fatalf("file %v, %d bytes in memory; want a file and at most about %d", s.file, len(s.mem), maxSpoolBytes)
+	if s.file == nil || len(s.mem) > maxUnspilledBytes {
+		t.Fatalf("file %v, %d bytes in memory; want a file and at most %d", s.file, len(s.mem), maxUnspilledBytes)
 	}
 	for range 2 {
 		got.Reset()
@@ -45,13 +45,13 @@ func TestSpoolUsesTemporaryFile(t *testing.T) {
 func TestSpoolWithoutTemporaryDirectory(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "none"))
 	s := &Spool{}
-	for range 100 {
+	for range 300 {
 		s.Add(Stdout, make([]byte, 10_000))
 	}
 	n := 0
 	s.replay(func(_ string, data []byte) { n += len(data) })
-	if n != 1_000_000 {
-		t.Errorf("replay gave %d bytes, want 1000000", n)
+	if n != 3_000_000 {
+		t.Errorf("replay gave %d bytes, want 3000000", n)
 	}
 }
 

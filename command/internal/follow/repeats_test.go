@@ -131,7 +131,7 @@ func TestOutputIsPrintedAgainWithoutTemporaryFile(t *testing.T) {
 	t.Setenv("TMPDIR", missing)
 	t.Setenv("TMP", missing)
 
-	piece := strings.Repeat("x", maxSpoolBytes+1)
+	piece := strings.Repeat("x", maxUnspilledBytes+1)
 	stdout, stderr := printSteps(Format{}, piece, piece, "lost", piece, piece, "done")
 	if len(stdout) != 4*len(piece) || !strings.Contains(stderr, "cannot be compared") {
 		t.Errorf("the output has %d bytes, and the messages are %q; want both attempts, and a warning", len(stdout), stderr)

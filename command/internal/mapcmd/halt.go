@@ -30,7 +30,7 @@ func (m *mapper) haltMessage() string {
 	if m.o.Halt.Reached(failed, failed+m.tally.Good, m.o.table.total) == "" {
 		return ""
 	}
-	return m.o.Halt.Reached(failed, m.ended, m.o.table.total)
+	return m.o.Halt.Reached(failed, m.ended-m.neverStarted, m.o.table.total)
 }
 
 // whenDue is whenNotFull for the report of a bad input. Inputs are read ahead, so it waits until the task of the input

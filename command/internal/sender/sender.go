@@ -55,6 +55,10 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 
 		c = c.WithSources(o.FileSources()).WithPacking(o.PackingText())
 		c.Notify() // sends nothing: later streams include notices for the user
+
+		info, infoErr := c.Info(ctx) // the submission reports an agent that does not answer
+		e.NoteJoinError(&info)
+
 		if err := o.FindJobs(ctx, e, c); err != nil {
 			return 0, err
 		}
@@ -93,7 +97,12 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 			Out:     follow.NewStreams(e),
 			Hint:    hints.NewMissingFiles(e, o, b.Listing),
 
-			agentRelease: sync.OnceValues(func() (release.Number, error) { return cmdutil.AgentRelease(ctx, c) }),
+			agentRelease: sync.OnceValues(func() (release.Number, error) {
+				if infoErr != nil {
+					return release.Any, infoErr
+				}
+				return cmdutil.ReleaseOf(ctx, c, &info), nil
+			}),
 		})
 	})
 }

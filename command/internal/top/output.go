@@ -311,7 +311,7 @@ func beginAttempt(to *tail, e *api.StreamEvent) {
 	}
 
 	to.reset()
-	to.addRemark(fmt.Sprintf("the task has moved, and this is attempt %d; scagent logs -attempt shows others", e.Attempt))
+	to.addRemark("the task has moved; scagent logs -attempt shows its earlier output")
 }
 
 // writeResult writes how a task ended. If the stream had no output of the task, writeResult first writes

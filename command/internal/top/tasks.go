@@ -198,8 +198,10 @@ func (t *task) detail(now time.Time) string {
 		}
 		text += word + durationText(t.ran(now))
 	}
-	if t.Attempt > 1 {
-		text += fmt.Sprintf(", attempt %d", t.Attempt)
+	if t.EarlierStarts >= tasks.MaxPast {
+		text += ", started many times"
+	} else if t.EarlierStarts > 0 {
+		text += fmt.Sprintf(", started %d times", t.EarlierStarts+1)
 	}
 	return sentences(text, capitalized(t.why), render.UsageLine(t.usage), cmp.Or(t.Command, string(t.Kind)))
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 var update = flag.Bool("update", false, "write the screens in testdata again")
@@ -121,7 +122,7 @@ func failingPool() *model {
 	over := &api.RunOverview{RunSummary: r, Tasks: []api.TaskStatus{
 		{ID: id(3, 1), Run: r.Run, Index: 0, Worker: "n1", Command: "make test", State: tasks.StateDone, StartedAt: ago(time.Hour), FinishedAt: ago(59 * time.Minute)},
 		{ID: id(3, 2), Run: r.Run, Index: 1, Worker: "n2", Command: "make test", State: tasks.StateFailed, ExitCode: 2, LastLine: "make: *** No rule to make target 'test'.  Stop.",
-			StartedAt: ago(time.Hour), FinishedAt: ago(time.Hour - time.Second), Attempt: 3},
+			StartedAt: ago(time.Hour), FinishedAt: ago(time.Hour - time.Second), Attempt: 7, EarlierStarts: 2},
 		{ID: id(3, 3), Run: r.Run, Index: 2, Worker: "n3", Command: "make test", State: tasks.StateLost, StartedAt: ago(time.Hour), FinishedAt: ago(59 * time.Minute)},
 	}}
 	return pool([]api.Member{worker("n1", 0, 4, 0.3), worker("n2", 0, 4, 0), gone, full, out}, []api.RunSummary{r}, over)
@@ -224,6 +225,7 @@ func TestPutEscapesControlCharacters(t *testing.T) {
 }
 
 func TestAnySizeCanBeDrawn(t *testing.T) {
+	suite.Thorough(t)
 	for _, model := range []func() *model{idlePool, busyPool, failingPool} {
 		for _, keys := range [][]string{nil, {"?"}, {"c"}, {"/", "x"}, {"Enter", "Enter"}} {
 			m := model()

@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/test/harness/checkpointtest"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // relay is the worker and the master for the attempts of one task.
@@ -216,7 +217,7 @@ func TestFramesDoNotTravelWithEachCopy(t *testing.T) {
 }
 
 func TestLastAttemptThatHasMadeFileWins(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range uint64(suite.Seeds(2, 10)) {
 		inRelay(t, func(r *relay) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			want := map[string]string{}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // A fileOperation changes the entry at a path. free is another path, which is usually unused. Errors only mean that it does not apply.
@@ -120,7 +121,7 @@ func everythingVisible(top string) (lines []string) {
 }
 
 func TestTaskFindsItsInputsAfterRandomChanges(t *testing.T) {
-	seeds := uint64(18)
+	seeds := uint64(suite.Seeds(3, 18))
 	if n, err := strconv.ParseUint(os.Getenv("LAYOUT_SEEDS"), 10, 64); err == nil {
 		seeds = n
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -93,15 +92,9 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 		return stopped(ctx, nil)
 	}
 
-	args, err := Packed(ctx, a)
+	args, enc, err := arguments(ctx, a)
 	if err != nil {
 		return process.Failure(ctx, err)
-	}
-
-	enc := tasks.Msgpack
-	if args == nil {
-		args = list(t)
-		enc = tasks.JSON
 	}
 
 	handler := h.(tasks.Handler)
@@ -128,42 +121,6 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 		return tasks.Outcome{Value: value, Encoding: enc}
 	}
 	return tasks.Outcome{}
-}
-
-// Packed returns the arguments in msgpack, or nil if they are in JSON. It fetches those that are too large to travel inside
-// the task.
-func Packed(ctx context.Context, a *tasks.Attempt) (b []byte, err error) {
-	if a.Task.Content == nil {
-		return a.Task.Packed, nil
-	}
-	if size := a.Task.Content.Size; size > tasks.MaxLargeValueBytes {
-		return nil, fmt.Errorf("arguments of %s: they take %d bytes, at most %d", a.Task.Name, size, tasks.MaxLargeValueBytes)
-	}
-
-	r, err := a.Open(ctx, a.Task.Content)
-	if err == nil {
-		defer r.Close()
-		b, err = io.ReadAll(r)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("arguments of %s: %w", a.Task.Name, err)
-	}
-	return b, nil
-}
-
-// list returns the arguments as one JSON list, or nil if there are none.
-func list(t *tasks.Task) []byte {
-	if len(t.Args) == 0 {
-		return nil
-	}
-
-	var b []byte
-	for _, arg := range t.Args {
-		b = append(append(b, ','), arg...)
-	}
-
-	b[0] = '[' // in place of the first comma
-	return append(b, ']')
 }
 
 // call calls h. If h panics, call returns the panic as err, and writes the stack to the attempt's

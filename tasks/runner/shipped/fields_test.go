@@ -10,6 +10,7 @@ import (
 func TestTaskOfCallHasItsFields(t *testing.T) {
 	task := taskfields.Full()
 	task.Content = nil // it would replace Packed
+	task.ArgInBlob = false
 
 	input, err := packRequest(t.Context(), &tasks.Attempt{Task: task})
 	if err != nil {

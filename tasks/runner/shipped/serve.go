@@ -37,10 +37,15 @@ func packRequest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 		return nil, err
 	}
 
+	args, err := function.JSONArgs(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+
 	r := &request{
 		Function: a.Task.Name,
 		Packed:   packed,
-		Args:     a.Task.Args,
+		Args:     args,
 		Metadata: a.Task.Metadata,
 		Env:      a.Env,
 		Task:     a.ID[:],

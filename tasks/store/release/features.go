@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/block"
 )
 
 // This is the table of features. A row has a variable only if other code asks for that feature.
@@ -267,11 +266,15 @@ var (
 		OnWorker:  true,
 	})
 
-	Blocks = add(&Feature{
-		Since:    Seven,
-		Name:     "this block of -pipe",
-		UsedBy:   func(j Job) bool { return j.Task.Stdin != nil && block.IsName(j.Task.Stdin.Blob) },
-		OnWorker: true,
+	Blocks = add(&Feature{Since: Seven, Name: "blocks of -pipe without hashes"})
+
+	LargeJobArguments = add(&Feature{
+		Since:     Seven,
+		Name:      "an argument of a job above 512 KiB",
+		Request:   []string{"arg_in_blob"},
+		UsedBy:    func(j Job) bool { return j.Task.ArgInBlob },
+		SpecField: 41,
+		OnWorker:  true,
 	})
 	Renewal = add(&Feature{
 		Since:   Seven,

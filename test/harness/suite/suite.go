@@ -1,5 +1,6 @@
-// Package suite selects the tests of a run. `go test ./...` runs only the fast tests. With
-// SCAGENT_TEST_LONG=1 in the environment it runs all tests, and the fast ones at full size.
+// Package suite selects the tests of a run. `go test ./...` runs the fast tests, which show each behaviour once. With
+// SCAGENT_TEST_THOROUGH=1 in the environment, as in the gate, they have more seeds and combinations. With
+// SCAGENT_TEST_LONG=1 it runs all tests, and the fast ones at full size.
 package suite
 
 import (
@@ -11,6 +12,25 @@ import (
 
 // All reports whether this run has the long tests too.
 func All() bool { return os.Getenv("SCAGENT_TEST_LONG") != "" }
+
+// IsThorough reports whether this run repeats behaviours with many seeds and combinations.
+func IsThorough() bool { return All() || os.Getenv("SCAGENT_TEST_THOROUGH") != "" }
+
+// Thorough skips a test whose behaviour another test shows more cheaply, unless this run is thorough.
+func Thorough(t testing.TB) {
+	t.Helper()
+	if !IsThorough() {
+		t.Skip("a test of the gate: SCAGENT_TEST_THOROUGH=1 runs it")
+	}
+}
+
+// Seeds returns thorough if this run is that, and quick otherwise.
+func Seeds(quick, thorough int) int {
+	if IsThorough() {
+		return thorough
+	}
+	return quick
+}
 
 // Long skips the test unless this run has the long tests.
 func Long(t testing.TB) {

@@ -120,7 +120,6 @@ func Trim(r *tasks.Result) *tasks.Result {
 	r.TempDirs = nil
 	r.TempUsed = ""
 	r.Steps = nil
-	r.Past = nil
 	r.Origin = nil
 	return r
 }
