@@ -388,8 +388,8 @@ func TestTaskEvents(t *testing.T) {
 	})
 }
 
-// docs/guide/events.md: "However many events a sender has, gossip carries one message of at most about 600
-// bytes for it, after the pool's own news".
+// However many events a sender has, gossip carries one message of at most about 600
+// bytes for it, after the pool's own news.
 func TestEventLoopDoesNotDelayPool(t *testing.T) {
 	t.Parallel()
 	took := func(loop bool) (d time.Duration) {

@@ -136,6 +136,7 @@ func TestHostThatTakesOldNameGetsNoJobs(t *testing.T) {
 	inRoamingPool(t, []string{"n4"}, func(t *testing.T, p *roamingPool) {
 		p.run(0, "submit -at +9h -name nightly train")
 		p.run(0, "map -at +9h -name dropped train ::: a b")
+		time.Sleep(time.Second) // a task that is cancelled before it is loaded appears only in its run
 		p.run(0, "cancel dropped")
 		p.restartAs("campus")
 

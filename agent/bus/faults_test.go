@@ -109,7 +109,7 @@ func TestEventToAllCostsItsSizeForEachNode(t *testing.T) {
 	})
 }
 
-// docs/guide/events.md: "The sender repeats the head for half a minute, and whenever a member joins or returns".
+// The sender repeats the head for half a minute, and whenever a member joins or returns.
 func TestHeadsAreRepeatedWhileManyNodesJoin(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
 		w.set(func() { w.deaf = true })
