@@ -3,7 +3,7 @@
 #
 #   PEERS=DIR test/measure/peers/run.sh [ROW...]    rows.sh describes the rows; default: all
 #
-#   PEERS            the conda environment that docs/reference/performance.md#python-functions makes
+#   PEERS            the conda environment that test/measure/README.md#ray-and-dask makes
 #   SCAGENT_PROGRAM  a build of scagent; default: the working tree
 #   TOOLS            default: scagent ray dask
 #   PATIENCE         seconds to wait for a list with a frozen worker; default 20. Ray may need 70, and Dask 600.
