@@ -14,8 +14,11 @@ import (
 // ErrRepeated accompanies the DuplicateError for a submission that this master has accepted before, see tasks.Options.Request.
 var ErrRepeated = errors.New("the request was repeated")
 
-// requestAge is how long a request is remembered. Its sender repeats it as soon as the keepers have their next leader.
-const requestAge = time.Hour
+// A sender repeats its request as soon as the keepers have their next leader.
+const (
+	requestAge        = time.Hour   // how long a request is remembered
+	removedRequestAge = time.Minute // the same if its job was removed, so that the limits of jobs bound the memory
+)
 
 type acceptedRequest struct {
 	run tasks.ID
@@ -73,7 +76,12 @@ func (k *keys) noteRequestLocked(request string, run tasks.ID) {
 
 func (k *keys) forgetOldRequestsLocked() {
 	oldest := schedule.StampOf(time.Now().Add(-requestAge))
-	maps.DeleteFunc(k.requests, func(_ string, r acceptedRequest) bool { return r.at < oldest })
+	oldestRemoved := schedule.StampOf(time.Now().Add(-removedRequestAge))
+
+	maps.DeleteFunc(k.requests, func(_ string, r acceptedRequest) bool {
+		isRemoved := k.m.retention.Item(r.run) == nil && k.m.store.run(r.run) == nil
+		return r.at < oldest || isRemoved && r.at < oldestRemoved
+	})
 
 	if len(k.requests) == 0 { // a map does not shrink
 		k.requests = nil

@@ -3,7 +3,7 @@
 #
 #   test/measure/many-jobs.sh PROGRAM    PROGRAM is a build of scagent
 #
-# It submits STEPS (default 13) times JOBS (default 10,000) detached calls. The memory is resident and anonymous, so it
+# It submits STEPS (default 20) times JOBS (default 10,000) detached calls. The memory is resident and anonymous, so it
 # lacks the mapped pages of the journal. The script needs curl, jq and ip.
 set -euo pipefail
 
@@ -38,7 +38,7 @@ done
 socket=$(./scagent info -json | jq -r .socket)
 job='{"task": {"kind": "function", "name": "scagent.noop"}}'
 
-for step in $(seq "${STEPS:-13}"); do
+for step in $(seq "${STEPS:-20}"); do
 	curl --no-progress-meter --fail --fail-early --parallel --parallel-max 16 --unix-socket "$socket" --json "$job" "http://agent/v1/tasks#[1-$jobs]" >/dev/null
 	./scagent wait -q last >/dev/null
 
