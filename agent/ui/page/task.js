@@ -144,7 +144,7 @@ function about(t, job) {
 			['Owner', t.owner], ['Cancelled by', t.cancelled_by],
 		]),
 		usageCharts(samplesOf(t)),
-		t.attempts && [el('h3', plural(t.attempts.length, 'attempt')), el('ol.attempts', t.attempts.map((a) => el('li', { value: a.attempt }, `on ${a.worker}`,
+		t.attempts && [el('h3', plural(t.attempts.length, 'attempt')), el('ol.attempts', t.attempts.map((a) => el('li', t.attempts.length > 1 ? { value: a.attempt } : {}, `on ${a.worker}`,
 			a.started_at && a.finished_at && `, ${took(seconds(a.started_at, a.finished_at))}`, ': ', a.finished_at ? a.reason ? el('span.bad', cause(a)) : 'done' : 'under way')))],
 	];
 }

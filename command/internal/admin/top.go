@@ -43,5 +43,5 @@ func runTop(e *cmdutil.Env, o *cmdutil.Common, _ []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return cmdutil.ExitOK, top.Watch(ctx, top.Config{Screen: screen, Connect: connect, Explain: jobs.Details, Signals: signals})
+	return cmdutil.ExitOK, top.Watch(ctx, top.Config{Screen: screen, Connect: connect, Explain: jobs.Condition, Signals: signals})
 }

@@ -98,8 +98,14 @@ func (t *TaskTable) hasSeveralOwners() bool {
 	return len(slices.Compact(named)) > 1
 }
 
-// Details returns what a task waits for, its time limit while it runs, or how it failed.
+// Details is Condition with the number of the attempt, which logs -attempt takes.
 func Details(k *api.TaskStatus) string {
+	isRepeated := k.State != tasks.StateQueued && k.Attempt > 1
+	return render.JoinNonEmpty(": ", render.If(isRepeated, fmt.Sprint("attempt ", k.Attempt)), Condition(k))
+}
+
+// Condition returns what a task waits for, its time limit while it runs, or how it failed.
+func Condition(k *api.TaskStatus) string {
 	text := cmp.Or(k.Waits, outcome.WhyCancelled(k))
 	switch {
 	case k.Stopping:
@@ -109,11 +115,7 @@ func Details(k *api.TaskStatus) string {
 	case k.State.Final() && outcome.ExitStatus(k) != cmdutil.ExitOK && !outcome.Cancelled(k): // else the state says it
 		text = outcome.CauseAndLine(k)
 	}
-
-	if k.State == tasks.StateQueued || k.Attempt < 2 {
-		return text
-	}
-	return render.JoinNonEmpty(": ", fmt.Sprint("attempt ", k.Attempt), text)
+	return text
 }
 
 // timeLimit returns the time limit of a task that has not ended; empty: it has none.

@@ -60,3 +60,10 @@ func TestTablesFitTerminal(t *testing.T) {
 		t.Errorf("the table has the command of a task with a name, or a column without inputs:\n%s", text)
 	}
 }
+
+func TestConditionOmitsAttempt(t *testing.T) {
+	moved := api.TaskStatus{State: tasks.StateRunning, Attempt: 4}
+	if got := Condition(&moved); got != "" {
+		t.Errorf("Condition = %q, want nothing for a task that runs", got)
+	}
+}

@@ -179,7 +179,7 @@ func (t *task) cells(now time.Time) []string {
 		lasted = durationText(now.Sub(t.QueuedAt.Time))
 	}
 
-	why := t.why
+	why := render.JoinNonEmpty(": ", t.starts(), t.why)
 	if t.slow {
 		why = "slow: much longer than others"
 	}
@@ -198,10 +198,17 @@ func (t *task) detail(now time.Time) string {
 		}
 		text += word + durationText(t.ran(now))
 	}
-	if t.EarlierStarts >= tasks.MaxPast {
-		text += ", started many times"
-	} else if t.EarlierStarts > 0 {
-		text += fmt.Sprintf(", started %d times", t.EarlierStarts+1)
-	}
+	text = render.JoinNonEmpty(", ", text, t.starts())
 	return sentences(text, capitalized(t.why), render.UsageLine(t.usage), cmp.Or(t.Command, string(t.Kind)))
+}
+
+// starts says how often the task has started, unless this is the first time.
+func (t *task) starts() string {
+	switch {
+	case t.EarlierStarts == 0, t.State == tasks.StateQueued:
+		return ""
+	case t.EarlierStarts >= tasks.MaxPast:
+		return "started many times"
+	}
+	return fmt.Sprintf("started %d times", t.EarlierStarts+1)
 }
