@@ -40,7 +40,8 @@ import (
 )
 
 // Agent is a node of the pool. Its methods may be called from any goroutine;
-// those that need the pool fail before Start and after Close.
+// those that need the pool fail before Start and after Stop. Most programs need only
+// Handle, Start and Stop, and call through a tasks.Func; see the package comment.
 type Agent struct {
 	lifetime
 	events

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -41,8 +42,22 @@ func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (
 func (q *queue) submitDetached(ctx context.Context, req api.SubmitRequest) (api.Submitted, error) {
 	return withJobs(ctx, q, func(ctx context.Context) (api.Submitted, error) {
 		answer, err := q.service.Submit(ctx, jobs.Submission{SubmitRequest: req})
-		return answer.Value, err
+		return answer.Value, explainOldKeepers(err)
 	})
+}
+
+// explainOldKeepers adds the remedy if the leader of the keepers has rejected a field that it does not know.
+func explainOldKeepers(err error) error {
+	var rejected *api.Error
+	if !errors.As(err, &rejected) {
+		return err
+	}
+
+	feature := release.InRequest(rejected.UnknownField)
+	if feature == nil {
+		return err
+	}
+	return fmt.Errorf("%s needs a newer scagent on the keepers; upgrade them, see: scagent keep (%w)", feature.Name, err)
 }
 
 // jobRequest returns the request for a job. The caller calls done after the submission.

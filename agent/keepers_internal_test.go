@@ -1,10 +1,12 @@
 package agent
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
@@ -52,5 +54,14 @@ func TestKeepNamesMembersOfOlderVersions(t *testing.T) {
 	}
 	if _, err := keeperHosts(members, []string{"nas"}); err == nil || !strings.HasSuffix(err.Error(), "upgrade pi, laptop") {
 		t.Errorf("keeperHosts = %v; want an error that names pi and laptop", err)
+	}
+}
+
+func TestJobForOldKeepersNamesUpgrade(t *testing.T) {
+	rejected := &api.Error{Code: api.CodeBadRequest, Message: "unknown field", UnknownField: "arg_in_blob"}
+
+	err := explainOldKeepers(rejected)
+	if !errors.Is(err, rejected) || !strings.Contains(err.Error(), "above 512 KiB needs a newer scagent on the keepers") {
+		t.Errorf("the error is %q, want the feature and the remedy", err)
 	}
 }

@@ -266,7 +266,7 @@ func (a *Agent) Join(ctx context.Context, addrs ...string) (int, error) {
 }
 
 // JoinError says why no address of Config.Join has answered, and what to do. The agent keeps trying, and works
-// meanwhile with the members that it has. JoinError is nil before the first try has failed, and after one has succeeded.
+// meanwhile with the members that it has. Start does not wait for the first try, so ask again after a few seconds.
 func (a *Agent) JoinError() error {
 	if a.running() != nil {
 		return nil
@@ -279,7 +279,7 @@ func (a *Agent) JoinError() error {
 		}
 
 		cause, _, _ := strings.Cut(f.Err.Error(), "\n") // a name may have many addresses
-		return fmt.Errorf("this agent has not joined %s, and keeps trying: %s; see: scagent doctor %s", f.Seed, cause, tasks.QuoteWord(f.Seed))
+		return fmt.Errorf("this agent has not joined %s, and keeps trying (%s); for the cure, run: scagent doctor %s", f.Seed, cause, tasks.QuoteWord(f.Seed))
 	}
 	return nil
 }

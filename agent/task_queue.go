@@ -30,7 +30,7 @@ import (
 
 // ErrNotMaster is returned by submissions to an agent without the role master.
 var ErrNotMaster error = &api.Error{Code: "not_master", Status: http.StatusConflict,
-	Message: "this agent does not have the role master; start it with -role worker,master"}
+	Message: "this agent does not have the role master; add it to its roles, as in -role worker,master"}
 
 // ErrWorkerToken is returned by submissions to an agent that has only a worker token, or a
 // certificate with the same rights.

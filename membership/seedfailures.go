@@ -1,8 +1,8 @@
 package membership
 
 import (
+	"errors"
 	"maps"
-	"slices"
 	"sync"
 )
 
@@ -14,7 +14,26 @@ type SeedFailure struct {
 
 // SeedFailures returns the seeds that were tried in vain. It returns none once any seed has answered, until the seeds
 // change or this node has lost all other members.
-func (p *Pool) SeedFailures() []SeedFailure { return p.seedTries.failures() }
+// While this node is alone, a seed counts from the start of its first try.
+func (p *Pool) SeedFailures() (list []SeedFailure) {
+	errs, succeeded := p.seedTries.results()
+	if succeeded {
+		return nil
+	}
+
+	for _, sd := range *p.seeds.Load() {
+		err, wasTried := errs[sd.text]
+		if !wasTried && p.numAlive() == 0 {
+			err = errNoAnswerYet
+		}
+		if err != nil {
+			list = append(list, SeedFailure{sd.text, err})
+		}
+	}
+	return list
+}
+
+var errNoAnswerYet = errors.New("it has not answered yet")
 
 // SettleSeeds ends the reports of SeedFailures as the answer of a seed does. It is for a user who has named another address.
 func (p *Pool) SettleSeeds() { p.seedTries.succeed() }
@@ -39,21 +58,15 @@ func (t *seedTries) succeed() {
 	t.succeeded = true
 }
 
-func (t *seedTries) fail(seed string, err error) {
+// record notes a try without an answer. err is nil if the seed is this node.
+func (t *seedTries) record(seed string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.errs[seed] = err
 }
 
-func (t *seedTries) failures() (list []SeedFailure) {
+func (t *seedTries) results() (errs map[string]error, succeeded bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.succeeded {
-		return nil
-	}
-
-	for _, seed := range slices.Sorted(maps.Keys(t.errs)) {
-		list = append(list, SeedFailure{seed, t.errs[seed]})
-	}
-	return list
+	return maps.Clone(t.errs), t.succeeded
 }

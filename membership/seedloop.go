@@ -74,6 +74,8 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		if found {
 			answered = true
 			p.seedTries.succeed()
+		} else if ctx.Err() == nil {
+			p.seedTries.record(sd.text, err)
 		}
 
 		wait := backoff.Jitter(seedRecheckInterval)
@@ -86,7 +88,6 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		}
 
 		if !answered && err != nil && ctx.Err() == nil {
-			p.seedTries.fail(sd.text, err)
 			p.log.Warn("membership: seed did not answer, will try again",
 				quoted("seed", sd.text), "in", wait.Round(time.Millisecond), quoted("error", err.Error()))
 		}

@@ -29,3 +29,32 @@ func TestSeedsCanBeReplaced(t *testing.T) {
 		}
 	})
 }
+
+func TestSeedIsReportedDuringItsFirstTry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.start(0, nil)
+		l.net.Cut(testIP(0), testIP(1))
+
+		n := l.start(1, func(c *Config) { c.Seeds = []string{testIP(0)} })
+		if got := n.SeedFailures(); len(got) != 1 || !errors.Is(got[0].Err, errNoAnswerYet) {
+			t.Errorf("SeedFailures = %v, want the silent seed", got)
+		}
+
+		l.net.HealAll()
+		within(t, time.Minute, "the report ends", func() bool { return n.SeedFailures() == nil })
+	})
+}
+
+func TestOwnAddressIsNoFailedSeed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newLab(t).start(0, func(c *Config) { c.Seeds = []string{testIP(0)} })
+		time.Sleep(time.Second)
+
+		if got := n.SeedFailures(); got != nil {
+			t.Errorf("SeedFailures = %v, want none", got)
+		}
+	})
+}

@@ -181,7 +181,11 @@ func (h *Here) peer(p *Peer) api.Finding {
 
 // mismatch returns the finding for nodes that reject each other because of their settings.
 func (h *Here) mismatch(p *Peer) api.Finding {
-	file := cmp.Or(secret.DefaultPath(os.Getenv), "its secret file")
+	byDefault := ""
+	if path := secret.DefaultPath(os.Getenv); path != "" {
+		byDefault = " (by default " + path + ")"
+	}
+
 	switch {
 	case p.Answer.What == Secured || p.Heard == beacon.SecretThere:
 		return finding(api.CauseSecretHere, "run there: scagent invite, and here the line that it prints",
@@ -193,7 +197,7 @@ func (h *Here) mismatch(p *Peer) api.Finding {
 		return finding(api.CauseSecret, "run scagent doctor on that host too; one of the two sees whether the authority, the time or the secret is wrong",
 			"%s and this node do not accept each other's certificates", p)
 	case p.Answer.What == OtherSecret || p.Heard == beacon.OtherSecret:
-		return finding(api.CauseSecret, "write the secret that scagent secret show prints on one of them into "+file+" on the other, and start that agent again",
+		return finding(api.CauseSecret, "copy the -secret-file of one of them"+byDefault+" over that of the other, and start that agent again",
 			"%s has another secret than this node", p)
 	case p.Heard == beacon.OtherVersion:
 		return finding(api.CauseVersion, h.sameVersion(), "%s sends announcements that this version cannot read", p)

@@ -195,7 +195,10 @@ func TestHostsWithTheSecretMeetAcrossNetworks(t *testing.T) {
 		s := four.agent("-name", "four", "-secret-file", other, "-join", at)
 		s.err.await(t, "[WARN]", at, "same secret")
 		a.err.await(t, "[WARN]", "10.77.4.2", "secret")
-		four.scagent("submit", "-addr", "unix://"+s.socket, "-on", "one", "-wait-workers", "100ms", "true").complains(t, 125, `"one"`)
+		r := four.scagent("submit", "-addr", "unix://"+s.socket, "-on", "one", "-wait-workers", "100ms", "true").want(t, 125, "")
+		if words := []string{"has not joined " + at, "same secret", `no worker is named "one"`}; !containsAll(r.stderr, words) {
+			t.Errorf("%s\nwant %q", r, words)
+		}
 		s.call("join", at).complains(t, 1, at, "same secret")
 		if ms := s.members(); len(ms) != 1 {
 			t.Errorf("with another secret it sees %v", ms)

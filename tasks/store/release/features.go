@@ -270,7 +270,7 @@ var (
 
 	LargeJobArguments = add(&Feature{
 		Since:     Seven,
-		Name:      "an argument of a job above 512 KiB",
+		Name:      "an argument above 512 KiB",
 		Request:   []string{"arg_in_blob"},
 		UsedBy:    func(j Job) bool { return j.Task.ArgInBlob },
 		SpecField: 41,
