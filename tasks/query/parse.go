@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -64,11 +65,11 @@ func oneLine(s string) string {
 }
 
 // token matches the parser's message about an unexpected token.
-var token = regexp.MustCompile(`^unexpected token \w+\("(.*)"\)$`)
+var token = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^unexpected token \w+\("(.*)"\)$`) })
 
 // explainSyntax adds a remedy to a message of the parser.
 func explainSyntax(m string) string {
-	if match := token.FindStringSubmatch(m); match != nil {
+	if match := token().FindStringSubmatch(m); match != nil {
 		unexpected := match[1]
 		switch unexpected {
 		case "=":
