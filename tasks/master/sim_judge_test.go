@@ -240,6 +240,9 @@ func (w *world) checkLeftovers() {
 // checkRestart restarts each master, which must return the same results as before.
 func (w *world) checkRestart() {
 	for _, s := range w.masters {
+		s.m.audit() // applies the limits to results that were delivered since, as the restart does
+		synctest.Wait()
+
 		before := s.m.List(tasks.ID{}, nil, 10_000)
 		s.stop()
 		s.start()
