@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
@@ -134,6 +135,8 @@ func TestOldAgentDoesNotMissRetriesOfNewerOne(t *testing.T) {
 func TestOldAgentDoesNotIgnoreCommandsForSchedules(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		id := u.run(0, "submit -every 1h true")
+		synctest.Wait() // an old agent shows a schedule only by the time that it waits for
+
 		current := server.NewHandler(u.backend, server.Options{})
 		waitFields := regexp.MustCompile(`"waits":"[^"]*","wait":\{[^}]*\}\}`)
 		scheduleField := regexp.MustCompile(`,"schedule":(true|\{[^}]*\})`)
