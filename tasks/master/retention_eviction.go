@@ -42,6 +42,15 @@ func (d demand) bytes() int64 {
 	return n
 }
 
+// estimatedShortage is for a journal that does not know its space. Its records are assumed to free none for files.
+func (d demand) estimatedShortage() journal.Shortage {
+	s := journal.Shortage{Bytes: d.bytes()}
+	if d.fileBytes > 0 {
+		s.MinValueBytes = math.MaxInt32
+	}
+	return s
+}
+
 // firstIDs returns the first of some ids, with commas between them.
 func firstIDs(ids []tasks.ID) string {
 	var names []string
@@ -58,7 +67,7 @@ func firstIDs(ids []tasks.ID) string {
 func (rm *room) shortage(d demand) journal.Shortage {
 	j, measured := rm.m.cfg.Journal.(measuredJournal)
 	if !measured {
-		return journal.Shortage{Bytes: d.bytes()}
+		return d.estimatedShortage()
 	}
 
 	s := j.Shortage(d.records, d.fileBytes)
