@@ -38,7 +38,12 @@ func Check(s *tasks.Submission) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%w: -reuse %s", tasks.ErrBadOptions, why)
+
+	option := "-reuse"
+	if o.Renew {
+		option = "-renew"
+	}
+	return fmt.Errorf("%w: %s %s", tasks.ErrBadOptions, option, why)
 }
 
 func isCommit(ref string) bool {

@@ -81,7 +81,13 @@ func (s fileSizes) areReached() bool {
 }
 
 // ForgetRows is called when the job log has these rows, or begins again.
-func ForgetRows(p *tasks.Project) { os.Remove(rowFile(p)) }
+func ForgetRows(p *tasks.Project) {
+	os.Remove(rowFile(p))
+	os.RemoveAll(UnprintedDir(p))
+}
+
+// UnprintedDir returns the directory in which a command may keep the output that belongs to these rows. It need not exist.
+func UnprintedDir(p *tasks.Project) string { return rowFile(p) + ".output" }
 
 func storeRow(c *Changes, written []string) error {
 	if c.JoblogRow == "" || c.HasFailed {

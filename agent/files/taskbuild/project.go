@@ -191,6 +191,9 @@ func (b *Builder) placesInProject(item *Item) (all places) {
 	if b.OutDir != "." {
 		all.set("", b.OutDir)
 	}
+	if b.OutDir != "." && len(item.Task.OutputsTemp) > 0 {
+		all.set(transfer.TempPlace, b.OutDir)
+	}
 	if item.Task.Checkpoint != nil && item.Seq > 0 {
 		all.set(tasks.CheckpointPlace, filepath.Join(b.OutDir, strconv.Itoa(item.Seq)))
 	}

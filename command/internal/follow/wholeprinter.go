@@ -74,19 +74,29 @@ func (p *WholePrinter) Event(label string, e *api.StreamEvent) {
 
 // print gives a task that has ended to the inner printer.
 func (p *WholePrinter) print(t *wholeTask) {
-	e := *t.result
+	t.shown.printTo(p.inner, t.label, t.result)
+	t.shown.spool.Close()
+}
+
+// Preview gives another printer what the inner one will get for a result. It precedes Event for that result.
+func (p *WholePrinter) Preview(to Printer, label string, result *api.StreamEvent) {
+	lists.Entry(p.tasks, result.Index).shown.printTo(to, label, result)
+}
+
+func (a *bufferedAttempt) printTo(p Printer, label string, result *api.StreamEvent) {
+	e := *result
 	e.Type = api.StreamOutput
-	t.shown.spool.replay(func(stream string, data []byte) {
-		cut := &t.shown.cut[StreamIndex(stream)]
+	unsaidCuts := a.cut
+
+	a.spool.replay(func(stream string, data []byte) {
+		cut := &unsaidCuts[StreamIndex(stream)]
 		e.Stream = stream
 		e.DataBase64 = data
 		e.CutBytes = *cut
-		p.inner.Event(t.label, &e)
+		p.Event(label, &e)
 		*cut = 0
 	})
-
-	p.inner.Event(t.label, t.result)
-	t.shown.spool.Close()
+	p.Event(label, result)
 }
 
 // End prints the ended tasks that were waiting for an earlier task.

@@ -9,8 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -36,6 +38,8 @@ type joblog struct {
 
 	project   *tasks.Project // nil without a file or a project
 	delivered map[int]string // see readDelivered; without the rows that the file has
+
+	everDelivered []int // the numbers of all rows of readDelivered, in order
 }
 
 // openJoblog opens the file of -joblog. Without -resume the file is emptied, except with -dry-run, which
@@ -71,6 +75,7 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	l := &joblog{file: f, out: follow.NewJoblog(f), done: newDoneJobs(t, !o.resumeFailed)}
 	l.project = t.common.Project
 	l.delivered = delivered
+	l.everDelivered = slices.Sorted(maps.Keys(delivered))
 	l.stale = newStaleCheck(o, l.done.id)
 	if o.pipe.on {
 		l.blocks = o.table.blocks

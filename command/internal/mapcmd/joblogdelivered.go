@@ -52,7 +52,7 @@ func (l *joblog) writeDelivered() {
 	}
 
 	l.out.WriteString(strings.Join(l.deliveredRows(), ""))
-	l.note(fmt.Sprintf("%d more %s changed the project, and %s not run again; for the output, see: scagent logs",
+	l.note(fmt.Sprintf("%d more %s changed the project, and %s not run again",
 		n, tasks.Plural(n, "task has", "tasks have"), tasks.Plural(n, "does", "do")))
 }
 

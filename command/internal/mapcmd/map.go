@@ -107,6 +107,7 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 	defer m.log.file.Close() // run flushes it
 	m.log.out.SyncResults(m.Env.Stdout, &m.files)
 	m.setPrinter()
+	m.insertSavedOutput()
 
 	if !m.Stop.Submitting(m.Client) {
 		return 0, cmdutil.ErrInterrupted

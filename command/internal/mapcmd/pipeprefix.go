@@ -51,3 +51,8 @@ func (m *mapper) noteDropped() {
 		m.Out.Say("the output ends before the first unfinished block; later blocks that ended and must run again: %d", len(m.prefix.finished))
 	}
 }
+
+// outputHasGap reports whether the output ends before a block that -resume must run.
+func (m *mapper) outputHasGap() bool {
+	return m.prefix != nil && (m.prefix.next < m.sent || !m.allRead)
+}

@@ -42,6 +42,7 @@ type mapper struct {
 	labels    *label.Workers
 	printer   follow.Printer
 	prefix    *prefixPrinter // inside printer; nil unless printsPrefix
+	saved     *savedOutput   // inside printer; nil without a project and a joblog
 	bar       *follow.Bar
 	files     transfer.ResultWriter
 
@@ -143,7 +144,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		Ended:     m.result,
 		HowToKeep: hints.HowToKeep(m.Env, &m.o.Job),
 		Reuses:    m.reuse != nil,
-		Flushed:   m.log.out.Flush,
+		Flushed:   func() error { return cmp.Or(m.saved.removePrinted(), m.log.out.Flush()) },
 		Mu:        wakingLock{&m.progress},
 		Cancel: func(ctx context.Context) error {
 			m.outputFailed.Store(true)
@@ -309,7 +310,10 @@ func (m *mapper) rejected(job *openJob, err error) {
 // deliverFiles writes the files of the current task, and decides whether the joblog gets it.
 func (m *mapper) deliverFiles(ctx context.Context, e *api.StreamEvent) (notes []string, err error) {
 	job, t := m.current, e.Result
-	if len(m.o.Outputs)+len(m.o.each.results) > 0 || m.o.HasProject() {
+	err = m.saveOutput(job, e)
+
+	hasFiles := len(m.o.Outputs)+len(m.o.each.results) > 0 || m.o.HasProject()
+	if hasFiles && err == nil {
 		notes, err = m.WriteResults(ctx, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
 	}
 
@@ -378,6 +382,11 @@ func (m *mapper) close(broken error) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	isPrinted := broken == nil && !m.outputHasGap()
+	if isPrinted {
+		m.failed = cmp.Or(m.failed, m.saved.printRest())
+	}
+
 	if m.bar != nil {
 		m.preparation = ""
 		m.draw()
@@ -405,7 +414,7 @@ func (m *mapper) close(broken error) (int, error) {
 	}
 	m.Out.Flush() // standard error; a failure cannot be reported anywhere
 	follow.NoteChanges(m.Env, &m.files)
-	if broken == nil && m.failed == nil {
+	if isPrinted && m.failed == nil {
 		m.log.forgetDelivered()
 	}
 

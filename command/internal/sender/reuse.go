@@ -111,7 +111,8 @@ func (r *Reuser) SumOf() transfer.SumOfFile {
 
 // Check rejects a job that -reuse cannot know by its contents.
 func (r *Reuser) Check(t *tasks.Task, target tasks.Target) error {
-	return reuse.Check(&tasks.Submission{Task: *t, Target: target, Options: tasks.Options{Start: &tasks.Start{Every: r.o.Every}}})
+	options := tasks.Options{Start: &tasks.Start{Every: r.o.Every}, Renew: r.o.RunOptions.Renew}
+	return reuse.Check(&tasks.Submission{Task: *t, Target: target, Options: options})
 }
 
 // WhyRun returns a line about what has changed since the last such command in this directory, or "". It precedes Describe.

@@ -41,7 +41,7 @@ var tolerances = []struct {
 		return f.symptom == repeatedOutput && f.from == 0 && f.command.isLive() && w.hasFailed(f.task)
 	}},
 	{"-resume prints a task again that had not succeeded", func(w *world, f finding) bool {
-		return f.symptom == repeatedOutput && f.from == 0 && w.resumed != nil && !slices.Contains(w.logged, f.task)
+		return f.symptom == repeatedOutput && f.from == 0 && f.command.isResumed && !slices.Contains(w.logged, f.task)
 	}},
 	{"-json has bounds, and counts the bytes that it cuts", func(w *world, f finding) bool {
 		isCut := f.isBeyondStoredSize(f.size) || w.hasResumedFailures() && f.isBeyondStoredSize(w.bytesAfter(steps-1, f.source))

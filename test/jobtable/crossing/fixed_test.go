@@ -76,6 +76,21 @@ var fixedScenarios = map[string]scenario{
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-k -joblog joblog -resume"},
 		StdoutBytes: 300, Disturbance: killedCommand, Moment: midway,
 	},
+	"-resume prints the output of tasks that have changed the project": {
+		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-project", "-k -joblog joblog -resume"},
+		StdoutBytes: 300, StderrBytes: 300, ResultBytes: 300, Disturbance: killedCommand, Moment: midway,
+	},
+	"-resume prints the blocks that have changed the project": {
+		Verb: mapPipe, Watcher: followed, Course: once, Options: []string{"-project", "-k -joblog joblog -resume"},
+		StdoutBytes: 2 * mib, InputBytes: 300, ResultBytes: 300, Disturbance: killedAgent, Moment: midway,
+	},
+	"temporary files of a project go to -out-dir": {
+		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-project", "-out-temp frames{#}", "-out-dir results"},
+		ResultBytes: 300,
+	},
+	"-renew is refused under its own name": {
+		Verb: submit, Watcher: detachedWait, Course: once, Options: []string{"-all -no-prefix", "-renew"},
+	},
 	"retry knows the -out-dir of a followed submit": {
 		Verb: submit, Watcher: followed, Course: retried, Options: []string{"-out-dir results"}, ResultBytes: 300,
 	},

@@ -37,6 +37,7 @@ type answer struct {
 	behindBar bool // as of screen
 
 	isOfSubmit bool // attach has followed a job of submit
+	isResumed  bool // the output begins with that of an earlier command
 }
 
 func (a answer) ending() string {
@@ -107,6 +108,8 @@ func (w *world) runCommand(stdin io.Reader, args []string) answer {
 	// A goroutine cannot be killed. So it is cut off and interrupted, and its further changes of files are undone.
 	if a.status < 0 {
 		files := value(readTree(w.dir))
+		stdout.isClosed.Store(true)
+		stderr.isClosed.Store(true)
 		disconnect()
 		interrupt(signals, exited)
 		files.restore(w.dir)
@@ -156,9 +159,15 @@ type screen struct {
 	showsBar bool
 
 	behindBar atomic.Bool // text has continued the line of a bar
+
+	isClosed atomic.Bool // its command was killed
 }
 
 func (s *screen) Write(data []byte) (int, error) {
+	if s.isClosed.Load() {
+		return 0, io.ErrClosedPipe
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 

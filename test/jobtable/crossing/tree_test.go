@@ -107,6 +107,7 @@ func (e entry) write(path string) error {
 	case emptyDirectory:
 		return os.MkdirAll(path, 0o755)
 	case symlink:
+		os.Remove(path) // a project may have the link from an earlier run
 		return os.Symlink(e.content, path)
 	case executable:
 		return os.WriteFile(path, []byte(e.content), 0o755)

@@ -71,6 +71,7 @@ func (j *job) canResume() bool { return j.hasAny("-resume", "-resume-failed") }
 
 func (w *world) withResumedOutput(a answer) answer {
 	if w.resumed != nil {
+		a.isResumed = true
 		a.stdout = w.resumed.stdout + a.stdout
 		a.stderr = w.resumed.stderr + a.stderr
 	}
