@@ -391,6 +391,12 @@ func (q *queue) APIFindReusable(ctx context.Context, s tasks.Submission, promise
 	return q.master.FindReusable(ctx, s, promise)
 }
 
+// APIReusable is APIFindReusable without the reason for a miss.
+func (q *queue) APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error) {
+	miss, err := q.APIFindReusable(ctx, s, promise)
+	return miss == nil && err == nil, err
+}
+
 // lookUp asks the master about a task or run that was submitted here.
 func lookUp[T any](q *queue, id tasks.ID, ask func(*master.Master, tasks.ID) (T, error)) (found T, err error) {
 	if err := q.running(); err != nil {
