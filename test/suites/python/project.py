@@ -10,6 +10,10 @@ def intermediate(x: Any) -> Any:
     if socket.gethostname() == "n4":
         Path("/run/has-intermediate").touch()
 
+    # n4 may start slowly. The other workers leave it some blocks.
+    while Path("/run/wait-for-n4").exists():
+        time.sleep(0.1)
+
     time.sleep(0.3)
     return x + 1
 

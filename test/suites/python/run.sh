@@ -108,6 +108,9 @@ nothing_is_in_use() {
 
 # check_lazy PROGRAM is check for a program whose intermediate values stay on the workers.
 check_lazy() {
+  touch "$work"/{2,3}/wait-for-n4
+  { await test -e "$work/4/has-intermediate" && rm "$work"/{2,3}/wait-for-n4; } &
+
   check "$1"
   rm "$work/4/has-intermediate" # fails if host 4 had none
   await nothing_is_in_use
