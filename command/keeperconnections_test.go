@@ -19,7 +19,7 @@ func TestKeepersPassManyFilesOverFewConnections(t *testing.T) {
 		}
 
 		var files []string
-		for i := range 80 {
+		for i := range 240 {
 			name := fmt.Sprint("file", i)
 			p.must(os.WriteFile(name, bytes.Repeat([]byte(name), 20_000), 0o600))
 			files = append(files, name)
@@ -30,6 +30,7 @@ func TestKeepersPassManyFilesOverFewConnections(t *testing.T) {
 		p.run(0, "map -detach -in {} train ::: %s", strings.Join(files, " "))
 		time.Sleep(2 * time.Second)
 
+		// The number depends on how the transfers overlap, and not on the files.
 		if n := dials() - before; n > len(files)/2 {
 			t.Errorf("the keepers have opened %d connections for %d files", n, len(files))
 		}
