@@ -33,7 +33,7 @@ def run(x):
 
 
 def zarr(here: Path, _: Any) -> object:
-    import xarray
+    import xarray  # type: ignore
 
     values = numpy.arange(400.0).reshape(20, 20)
     data = xarray.Dataset({"t": (("x", "y"), values)})
@@ -47,7 +47,7 @@ def zarr(here: Path, _: Any) -> object:
 
 def parquet(here: Path, _: Any) -> object:
     import dask.dataframe
-    import pandas
+    import pandas  # type: ignore
 
     (here / "in").mkdir()
     for part in range(4):
@@ -64,7 +64,7 @@ def parquet(here: Path, _: Any) -> object:
 
 def figures(here: Path, each: Any) -> object:
     def draw(power: int) -> None:
-        from matplotlib import pyplot
+        from matplotlib import pyplot  # type: ignore
 
         pyplot.figure().gca().plot(numpy.arange(5) ** power)
         pyplot.savefig(here / f"{power}.png")
