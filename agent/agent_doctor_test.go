@@ -5,8 +5,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
@@ -39,4 +41,42 @@ func TestDiagnoseFindsUnfitWorker(t *testing.T) {
 			t.Error("Diagnose of an address that cannot be read = nil, want an error")
 		}
 	})
+}
+
+func TestDiagnoseMissesKilledAgentUnlessItBelongedToCommand(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		temporary bool
+		role      membership.Role
+		isMissed  bool
+	}{
+		"agent of a command": {true, membership.RoleMaster, false},
+		"temporary worker":   {true, membership.RoleWorker, true},
+		"permanent master":   {false, membership.RoleMaster, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := agenttest.New(t, 3, agenttest.KeepState(t), func(i int, cfg *agent.Config) {
+					if i != 3 {
+						return
+					}
+					cfg.Roles = []membership.Role{test.role}
+					if test.temporary {
+						cfg.Temporary = true
+						cfg.StateDir = ""
+					}
+				})
+				c.WaitMembers(t)
+				c.Kill(3)
+
+				for _, pause := range []time.Duration{0, time.Minute} { // before and after gossip has noticed it
+					time.Sleep(pause)
+					found, err := c.Agent(1).Diagnose(t.Context(), nil)
+					if isMissed := len(found.Findings) > 0; err != nil || isMissed != test.isMissed {
+						t.Errorf("%v after the kill, Diagnose = %+v, %v; want findings: %v", pause, found.Findings, err, test.isMissed)
+					}
+				}
+			})
+		})
+	}
 }

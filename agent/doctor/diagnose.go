@@ -87,6 +87,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	wg.Go(func() { split = d.findSplit(ctx) })
 	keepers := d.Keepers(ctx)
 	wg.Wait()
+	peers = slices.DeleteFunc(peers, isOfEndedCommand)
 
 	if keepers.Problem != "" {
 		text, remedy, _ := strings.Cut(keepers.Problem, "; ")
@@ -174,6 +175,7 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 				peers[i].Member = true
 				peers[i].Heard = 0
 				peers[i].Reason = p.Reason
+				peers[i].ofCommand = p.ofCommand
 			}
 			peers[i].Name = cmp.Or(peers[i].Name, p.Name)
 			return
@@ -252,7 +254,14 @@ func suspectOf(m *membership.Member) Peer {
 		Member: m.Status.Present(),
 		Failed: m.Status == membership.Failed,
 		Pool:   m.Traits.Has(membership.Replicated),
+
+		ofCommand: m.Traits.Has(membership.Transient) && !m.Traits.Has(membership.Replicated) && m.Slots == 0,
 	}
+}
+
+// isOfEndedCommand reports whether a node was the agent of a command that has ended, although gossip still lists it.
+func isOfEndedCommand(p Peer) bool {
+	return p.ofCommand && !p.Asked && p.Answer.What == Refused
 }
 
 // examine finds out what runs at the address of a node, and which traffic gets there.

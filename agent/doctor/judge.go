@@ -59,6 +59,8 @@ type Peer struct {
 	Pool   bool   // the member pool, which the leader of the keepers runs
 	Reason string // why it gets no tasks, see membership.Member
 
+	ofCommand bool // a temporary agent that only sends tasks
+
 	Heard   beacon.Kind // 0: no announcement was received
 	Answer  Answer
 	Cluster error  // the result of membership.Pool.CheckCluster
