@@ -77,13 +77,17 @@ $(cat "$log")"
 
 docs() {
   local page=$home/scagent/docs/getting-started.md n=0 line block='' how=''
+  local cwd_file=$home/work/cwd # as in a terminal, a block starts in the directory in which the previous one ended
+  (cd "$home/scagent" && "${as_user[@]}" sh -c "pwd >$cwd_file")
+
   while IFS= read -r line; do
     case $how:$line in
       :'```sh run' | :'```sh run until up') how=${line#'```sh '} block='' ;;
       run:'```')
         n=$((n + 1))
         printf '%s' "$block"
-        (cd "$home/scagent" && "${as_user[@]}" "PATH=$home/scagent:$PATH" bash -euc "$block" </dev/null) || fail "this block of getting-started.md failed"
+        (cd "$(cat "$cwd_file")" && "${as_user[@]}" "PATH=$home/scagent:$PATH" bash -euc "${block}pwd >$cwd_file" </dev/null) ||
+          fail "this block of getting-started.md failed"
         how='' ;;
       'run until up:```')
         n=$((n + 1))
