@@ -95,6 +95,10 @@ if [ ! -e "$library" ]; then
   printf '%s\n' 'LIBRARY bcryptprimitives.dll' EXPORTS ProcessPrng=advapi32.SystemFunction036 >"$work/random.def"
   ld -m i386pep --shared -e 0 -o "$library" "$work/random.def"
   perl -0777 -pi -e 's/\xbb\K\x0f(?=\x00\x00\x98)/\x0c/ or die "the program does not set SIO_UDP_NETRESET\n"' "$c/scagent.exe"
+
+  # It also lacks the call with which os.RemoveAll and os.Root delete. Package os has a list of three statuses after which it
+  # uses an older call. In the copy, STATUS_NOT_IMPLEMENTED replaces the last of them, STATUS_NOT_SUPPORTED.
+  perl -0777 -pi -e 's/\x03\0\0\xc0\x0d\0\0\xc0\K\xbb(?=\0\0\xc0)/\x02/ or die "the program lacks the list of statuses\n"' "$c/scagent.exe"
 fi
 
 step pool
@@ -150,6 +154,27 @@ expect 'and none is lost' $'N\nn' cat "$c"/here/{N.txt,n.scagent-2.txt}
 to_linux map -out '{}.1' -out '{}.2:D:\{}.2' -shell 'echo 1 >{}.1; echo 2 >{}.2' ::: r </dev/null 2>&1 | cat || true
 expect 'results go to two drives' $'1\n2' cat "$c/here/r.1" "$work/small/r.2"
 expect 'a full disk gets advice' '*no space left*scagent fetch*' to_linux submit -out big -out-dir 'D:\' -shell 'head -c 2000000 /dev/zero >big'
+
+step projects
+# make_project DIR
+make_project() {
+  mkdir -p "$1/sub"
+  echo kept >"$1/sub/kept"
+  echo old >"$1/edited"
+  echo old >"$1/removed"
+}
+list_project() { (cd "$1" && grep -r '' . | sort); }
+project_to_windows() { (cd "$work/project" && ip netns exec "$lin" "$linux" submit -on win -project -shell "$1"); }
+project_to_linux() { (cd "$c/project" && in_windows 'C:\scagent.exe' submit -on lin -project -shell "$1"); }
+changed=$'./added:kept\n./edited:new\n./sub/kept:kept'
+
+make_project "$work/project"
+expect 'a project runs on Windows' '*done*' project_to_windows 'copy sub\kept added >nul& echo new>edited& del removed& echo done'
+expect 'its changes arrive' "$changed" list_project "$work/project"
+
+make_project "$c/project"
+expect 'a project of Windows runs on Linux' '*done*' project_to_linux 'cp sub/kept added; echo new >edited; rm removed; echo done'
+expect 'its changes arrive' "$changed" list_project "$c/project"
 
 step processes
 ping='ping -n 600 127.0.0.1'
