@@ -205,9 +205,9 @@ func TestTerminalEnds(t *testing.T) {
 	})
 
 	t.Run("after all output", func(t *testing.T) {
-		u := a.inTerminal(t, "submit", "-tty", "seq", "3000")
+		u := a.inTerminal(t, "submit", "-tty", "seq", "-s", "\r", "4000") // on one line, because the emulator scrolls slowly
 		u.ends(0)
-		u.await("3000")
+		u.await("4000")
 	})
 
 	t.Run("by ^C during the setup", func(t *testing.T) {
