@@ -142,3 +142,12 @@ func TestBrokenStreamErrors(t *testing.T) {
 			"scagent: the agent at "+addr+" hung up: unexpected EOF; run "+id+" may go on, see: scagent status "+id+"\n")
 	}
 }
+
+func TestWaitForMany(t *testing.T) {
+	const many = 84 // the command waits for 64 at once
+	_, addr := cmdtest.NewAgent(t, cmdtest.WithSleep(nil))
+	ids := cmdtest.SubmitMany(t, addr, many, "exit", "5")
+	cmdtest.NewConsole("").Want(t, append([]string{"wait", "-q", "-addr", addr}, ids...), many, "", "")
+	more := cmdtest.SubmitMany(t, addr, 30, "exit", "5")
+	cmdtest.NewConsole("").Want(t, append([]string{"wait", "-q", "-addr", addr}, append(ids, more...)...), 101, "", "")
+}

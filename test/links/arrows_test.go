@@ -109,7 +109,7 @@ func TestArrows(t *testing.T) {
 			if imp == onlyMembership && dir != "membership" && dir != "membership/internal/guard" {
 				t.Errorf("%s imports %s: only membership and its guard do", rel, imp)
 			}
-			if strings.HasPrefix(imp, registryLibrary) && !strings.HasPrefix(dir, "agent/files/image") {
+			if strings.HasPrefix(imp, registryLibrary) && !strings.HasPrefix(dir, "agent/files/image") && dir != "test/harness/registrytest" {
 				t.Errorf("%s imports %s: only agent/files/image does, so that embedded agents do not link it", rel, imp)
 			}
 			if strings.HasPrefix(imp, validatingLibrary) {

@@ -19,27 +19,28 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/files/image"
+	"github.com/scagent/scagent/test/harness/registrytest"
 	"github.com/scagent/scagent/test/memnet"
 )
 
 // serve makes every address lead to the registry, on a network in memory. A nil config means plain HTTP.
-func (r *testRegistry) serve(config *tls.Config) *http.Transport {
+func serve(t *testing.T, r *registrytest.Registry, config *tls.Config) *http.Transport {
 	const addr = "10.0.0.1:5000"
 	network := memnet.New()
 	network.SetDelay(time.Microsecond) // so a client has sent its request before the server can close the connection
 	host, client := network.Host("10.0.0.1"), network.Host("10.0.0.2")
 
-	listener, _, err := host.Listen(r.t.Context(), addr)
+	listener, _, err := host.Listen(t.Context(), addr)
 	if err != nil {
-		r.t.Fatal(err)
+		t.Fatal(err)
 	}
 	if config != nil {
 		listener = tls.NewListener(listener, config)
 	}
 
-	server := &http.Server{Handler: r.handler, ErrorLog: log.New(io.Discard, "", 0)}
+	server := &http.Server{Handler: r.Handler, ErrorLog: log.New(io.Discard, "", 0)}
 	go server.Serve(listener)
-	r.t.Cleanup(func() {
+	t.Cleanup(func() {
 		server.Close()
 		host.Kill()
 		client.Kill()
@@ -79,80 +80,80 @@ func wantFailure(t *testing.T, name, want string) {
 }
 
 func TestPlainHTTPNeedsASetting(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		intel := partsOf(amd64, "")
-		digest := r.push(intel)
-		r.serve(nil)
-		wantFailure(t, reference, `speaks plain HTTP; to allow that, add "registry.test" to "insecure-registries"`)
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		intel := registrytest.NewImage(amd64, "")
+		digest := r.Push(intel)
+		serve(t, r, nil)
+		wantFailure(t, registrytest.Reference, `speaks plain HTTP; to allow that, add "registry.test" to "insecure-registries"`)
 
 		file := inHome(".config/containers/registries.conf")
 		writeFile(t, file, "[[registry")
-		wantFailure(t, reference, "ignored: "+file)
+		wantFailure(t, registrytest.Reference, "ignored: "+file)
 
 		writeFile(t, file, "[[registry]]\nlocation = 'registry.test'\ninsecure = true")
-		wantImage(t, reference, digest, intel)
+		wantImage(t, registrytest.Reference, digest, intel)
 	})
 }
 
 func TestCertificateIsCheckedAgainstTheAuthoritiesOfItsRegistry(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		intel := partsOf(amd64, "")
-		digest := r.push(intel)
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		intel := registrytest.NewImage(amd64, "")
+		digest := r.Push(intel)
 		config, certificate, _ := selfSigned(t)
-		r.serve(config).TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+		serve(t, r, config).TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
 
 		file := inHome(".config/containers/certs.d/registry.test/ca.crt")
-		wantFailure(t, reference, "save the certificate of its authority as "+file)
+		wantFailure(t, registrytest.Reference, "save the certificate of its authority as "+file)
 
 		writeFile(t, file, certificate)
-		wantImage(t, reference, digest, intel)
+		wantImage(t, registrytest.Reference, digest, intel)
 		wantFailure(t, "registry.test:5001/app:1", "unknown authority")
 		wantFailure(t, "10.0.0.1:5000/app:1", "use a name that the certificate lists")
 
 		time.Sleep(2 * time.Hour)
-		wantFailure(t, reference, "have the certificate renewed")
+		wantFailure(t, registrytest.Reference, "have the certificate renewed")
 
 		writeFile(t, inHome(".docker/daemon.json"), `{"insecure-registries": ["registry.test"]}`)
-		wantImage(t, reference, digest, intel)
+		wantImage(t, registrytest.Reference, digest, intel)
 	})
 }
 
 func TestClientCertificateIsUsedButNotByAnAgent(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		intel := partsOf(amd64, "")
-		digest := r.push(intel)
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		intel := registrytest.NewImage(amd64, "")
+		digest := r.Push(intel)
 		config, certificate, key := selfSigned(t)
 		config.ClientAuth = tls.RequireAnyClientCert
-		r.serve(config)
+		serve(t, r, config)
 
 		dir := inHome(".docker/certs.d/registry.test")
 		writeFile(t, filepath.Join(dir, "ca.crt"), certificate)
-		wantFailure(t, reference, "put client.cert and client.key into")
+		wantFailure(t, registrytest.Reference, "put client.cert and client.key into")
 
 		writeFile(t, filepath.Join(dir, "client.cert"), certificate)
 		writeFile(t, filepath.Join(dir, "client.key"), key)
-		wantImage(t, reference, digest, intel)
+		wantImage(t, registrytest.Reference, digest, intel)
 
-		_, err := image.Resolve(t.Context(), reference, []string{amd64}, &memoryStore{})
+		_, err := image.Resolve(t.Context(), registrytest.Reference, []string{amd64}, &memoryStore{})
 		wantLine(t, err, "an agent uses no credentials")
 	})
 }
 
 func TestProxyThatRefusesIsNamed(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		r.handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
-		r.serve(nil).Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"})
-		wantFailure(t, reference, "the proxy for registry.test answers 403 Forbidden")
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		r.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
+		serve(t, r, nil).Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"})
+		wantFailure(t, registrytest.Reference, "the proxy for registry.test answers 403 Forbidden")
 	})
 }
 
 func TestRegistryThatNeverAnswersIsNotAPassingFault(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		r.handler = http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { <-req.Context().Done() })
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		r.Handler = http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { <-req.Context().Done() })
 		config, certificate, _ := selfSigned(t)
-		r.serve(config)
+		serve(t, r, config)
 
 		writeFile(t, inHome(".docker/certs.d/registry.test/ca.crt"), certificate)
-		wantFailure(t, reference, "check the name, the port and the network")
+		wantFailure(t, registrytest.Reference, "check the name, the port and the network")
 	})
 }

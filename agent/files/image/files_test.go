@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/registrytest"
 )
 
 // tarOf returns an archive of files, which are contents by names.
@@ -31,49 +33,49 @@ func gzipOf(content string) string {
 }
 
 // layoutOf returns the files of an OCI layout that has one entry, an index, and the parts of some images.
-func layoutOf(index string, images ...parts) map[string]string {
-	files := map[string]string{"index.json": jsonOf(object{"schemaVersion": 2, "manifests": []object{descriptor(indexType, index)}})}
+func layoutOf(index string, images ...registrytest.Image) map[string]string {
+	files := map[string]string{"index.json": registrytest.JSON(object{"schemaVersion": 2, "manifests": []object{registrytest.Descriptor(registrytest.IndexType, index)}})}
 	blobs := []string{index}
 	for _, p := range images {
-		blobs = slices.Concat(blobs, p.layers, []string{p.config, p.manifest})
+		blobs = slices.Concat(blobs, p.Layers, []string{p.Config, p.Manifest})
 	}
 	for _, blob := range blobs {
-		files["blobs/sha256/"+hashOf(blob)] = blob
+		files["blobs/sha256/"+registrytest.Hash(blob)] = blob
 	}
 	return files
 }
 
 // savedOf returns the files of an archive in Docker's own format.
-func savedOf(images ...parts) map[string]string {
+func savedOf(images ...registrytest.Image) map[string]string {
 	files := map[string]string{}
 	var entries []object
 	for _, p := range images {
 		var layers []string
-		for _, layer := range p.layers {
-			name := hashOf(layer) + "/layer.tar"
+		for _, layer := range p.Layers {
+			name := registrytest.Hash(layer) + "/layer.tar"
 			layers = append(layers, name)
 			files[name] = layer
 		}
 
-		config := hashOf(p.config) + ".json"
-		files[config] = p.config
+		config := registrytest.Hash(p.Config) + ".json"
+		files[config] = p.Config
 		entries = append(entries, object{"Config": config, "Layers": layers})
 	}
-	files["manifest.json"] = jsonOf(entries)
+	files["manifest.json"] = registrytest.JSON(entries)
 	return files
 }
 
 func TestArchivesAndLayoutsAreRead(t *testing.T) {
 	t.Chdir(t.TempDir())
-	intel, arm := partsOf(amd64, ""), partsOf(arm64, "")
-	index := indexOf(intel, arm)
-	digest := "sha256:" + hashOf(index)
+	intel, arm := registrytest.NewImage(amd64, ""), registrytest.NewImage(arm64, "")
+	index := registrytest.Index(intel, arm)
+	digest := "sha256:" + registrytest.Hash(index)
 
 	writeFile(t, "saved.tar", tarOf(savedOf(intel)))
-	wantImage(t, "saved.tar", "sha256:"+hashOf(intel.config), intel)
+	wantImage(t, "saved.tar", "sha256:"+registrytest.Hash(intel.Config), intel)
 
 	writeFile(t, "saved.tar.gz", gzipOf(tarOf(savedOf(intel))))
-	wantImage(t, "saved.tar.gz", "sha256:"+hashOf(intel.config), intel)
+	wantImage(t, "saved.tar.gz", "sha256:"+registrytest.Hash(intel.Config), intel)
 
 	writeFile(t, "oci.tar", tarOf(layoutOf(index, intel, arm)))
 	wantImage(t, "oci.tar", digest, intel, arm)
@@ -89,13 +91,13 @@ func TestArchivesAndLayoutsAreRead(t *testing.T) {
 
 func TestBadFilesAreOneLineAndAskNoRegistry(t *testing.T) {
 	t.Chdir(t.TempDir())
-	intel, arm := partsOf(amd64, ""), partsOf(arm64, "")
+	intel, arm := registrytest.NewImage(amd64, ""), registrytest.NewImage(arm64, "")
 	whole := tarOf(savedOf(intel))
 
 	damaged := savedOf(intel)
-	damaged[hashOf(amd64)+"/layer.tar"] = "other"
-	incomplete := layoutOf(indexOf(intel), intel)
-	delete(incomplete, "blobs/sha256/"+hashOf(amd64))
+	damaged[registrytest.Hash(amd64)+"/layer.tar"] = "other"
+	incomplete := layoutOf(registrytest.Index(intel), intel)
+	delete(incomplete, "blobs/sha256/"+registrytest.Hash(amd64))
 
 	for name, content := range map[string]string{
 		"text":           "no archive\n",
@@ -106,14 +108,14 @@ func TestBadFilesAreOneLineAndAskNoRegistry(t *testing.T) {
 		"cut.tgz":        gzipOf(whole)[:100],
 		"damaged.tar":    tarOf(damaged),
 		"incomplete.tar": tarOf(incomplete),
-		"two.tar":        tarOf(savedOf(intel, partsOf(amd64, "2"))),
-		"arm.tar":        tarOf(layoutOf(indexOf(intel, arm), arm)),
+		"two.tar":        tarOf(savedOf(intel, registrytest.NewImage(amd64, "2"))),
+		"arm.tar":        tarOf(layoutOf(registrytest.Index(intel, arm), arm)),
 		"build/file":     "",
 	} {
 		writeFile(t, name, content)
 	}
 
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
 		for name, want := range map[string]string{
 			"text":           "it is not an image",
 			"empty.tar":      "it is not an image",
@@ -135,8 +137,8 @@ func TestBadFilesAreOneLineAndAskNoRegistry(t *testing.T) {
 			wantLine(t, err, want)
 		}
 
-		if len(r.asked) > 0 {
-			t.Errorf("a registry was asked for %v", r.asked)
+		if len(r.Asked) > 0 {
+			t.Errorf("a registry was asked for %v", r.Asked)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package image_test
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,7 @@ func TestPlatformsAreThoseOfTheWorkersThatMatch(t *testing.T) {
 				t.Errorf("Platforms(%+v) = %q, %v; want %q", target, got.Platforms, err, want)
 			}
 		}
-		check(tasks.Target{}, here, "linux/other")
+		check(tasks.Target{}, "linux/"+runtime.GOARCH, "linux/other")
 
 		for name, platform := range map[string]string{"a": amd64, "b": arm64} {
 			b.Update(tasks.Worker{ID: strings.Repeat(name, 32), Boot: "1", Name: name, Slots: 1, Available: true, Known: true,

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/registrytest"
 )
 
 func TestRefusalGivesItsReasonAndAdvisesWaitingOnlyIfThatHelps(t *testing.T) {
@@ -26,15 +28,15 @@ func TestRefusalGivesItsReasonAndAdvisesWaitingOnlyIfThatHelps(t *testing.T) {
 		"maintenance":     {503, "back at noon\nsorry\n", "back at noon", true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withRegistry(t, func(t *testing.T, r *testRegistry) {
-				r.change = func(req *http.Request, _ int, answer *http.Response) {
+			registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+				r.Change = func(req *http.Request, _ int, answer *http.Response) {
 					if req.URL.Path != "/v2/" {
 						answer.StatusCode = c.status
 						answer.Body = io.NopCloser(strings.NewReader(c.body))
 					}
 				}
 
-				_, err := fetch(t, reference, &memoryStore{}, amd64)
+				_, err := fetch(t, registrytest.Reference, &memoryStore{}, amd64)
 				wantLine(t, err, c.want)
 				if advised := strings.Contains(fmt.Sprint(err), "later"); advised != c.passes {
 					t.Errorf("%q advises waiting: %v, want %v", err, advised, c.passes)
@@ -45,11 +47,11 @@ func TestRefusalGivesItsReasonAndAdvisesWaitingOnlyIfThatHelps(t *testing.T) {
 }
 
 func TestRefusalOfAStorageServerNamesItWithoutTheSignature(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		r.push(partsOf(amd64, ""))
-		r.change = func(req *http.Request, _ int, answer *http.Response) {
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		r.Push(registrytest.NewImage(amd64, ""))
+		r.Change = func(req *http.Request, _ int, answer *http.Response) {
 			switch req.URL.Path {
-			case layerPath(baseLayer):
+			case registrytest.LayerPath(registrytest.BaseLayer):
 				answer.StatusCode = http.StatusTemporaryRedirect
 				answer.Header.Set("Location", "https://store.test/layer?signature=secret")
 			case "/layer":
@@ -58,7 +60,7 @@ func TestRefusalOfAStorageServerNamesItWithoutTheSignature(t *testing.T) {
 			}
 		}
 
-		_, err := fetch(t, reference, &memoryStore{}, amd64)
+		_, err := fetch(t, registrytest.Reference, &memoryStore{}, amd64)
 		wantLine(t, err, "store.test (a server of registry.test) answers 403 Forbidden (it says: expired); check that your network")
 	})
 }

@@ -6,10 +6,11 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/registrytest"
 )
 
 // archiveWith writes an OCI archive whose index.json is index, and returns its path.
-func archiveWith(t *testing.T, index string, images ...parts) string {
+func archiveWith(t *testing.T, index string, images ...registrytest.Image) string {
 	files := layoutOf(index, images...)
 	files["index.json"] = index
 
@@ -19,27 +20,27 @@ func archiveWith(t *testing.T, index string, images ...parts) string {
 }
 
 // archiveWithoutPlatforms is archiveWith for an index that only lists manifests.
-func archiveWithoutPlatforms(t *testing.T, images ...parts) string {
+func archiveWithoutPlatforms(t *testing.T, images ...registrytest.Image) string {
 	var entries []object
 	for _, p := range images {
-		entries = append(entries, descriptor(manifestType, p.manifest))
+		entries = append(entries, registrytest.Descriptor(registrytest.ManifestType, p.Manifest))
 	}
-	return archiveWith(t, jsonOf(object{"schemaVersion": 2, "manifests": entries}), images...)
+	return archiveWith(t, registrytest.JSON(object{"schemaVersion": 2, "manifests": entries}), images...)
 }
 
-func artifactOf(configType, kind string) parts {
-	manifest := object{"schemaVersion": 2, "artifactType": kind, "config": descriptor(configType, "{}"), "layers": []object{descriptor(kind, "{}")}}
-	return parts{platform: amd64, config: "{}", manifest: jsonOf(manifest)}
+func artifactOf(configType, kind string) registrytest.Image {
+	manifest := object{"schemaVersion": 2, "artifactType": kind, "config": registrytest.Descriptor(configType, "{}"), "layers": []object{registrytest.Descriptor(kind, "{}")}}
+	return registrytest.Image{Platform: amd64, Config: "{}", Manifest: registrytest.JSON(manifest)}
 }
 
 func TestArtifactsBesideAnImageAreIgnored(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		intel := partsOf(amd64, "")
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		intel := registrytest.NewImage(amd64, "")
 		sbom := artifactOf("application/vnd.oci.empty.v1+json", "application/spdx+json")
 		attestation := artifactOf("application/vnd.oci.image.config.v1+json", "application/vnd.in-toto+json")
 
-		wantImage(t, reference, r.push(sbom, attestation, intel), intel)
-		wantImage(t, archiveWithoutPlatforms(t, sbom, intel, attestation), "sha256:"+hashOf(intel.manifest), intel)
+		wantImage(t, registrytest.Reference, r.Push(sbom, attestation, intel), intel)
+		wantImage(t, archiveWithoutPlatforms(t, sbom, intel, attestation), "sha256:"+registrytest.Hash(intel.Manifest), intel)
 
 		_, err := fetch(t, archiveWithoutPlatforms(t, sbom), &memoryStore{}, amd64)
 		wantLine(t, err, `it is an artifact of type "application/spdx+json"`)
@@ -47,25 +48,25 @@ func TestArtifactsBesideAnImageAreIgnored(t *testing.T) {
 }
 
 func TestLayoutMayListAnIndexAndItsManifests(t *testing.T) {
-	intel := partsOf(amd64, "")
-	file := archiveWithoutPlatforms(t, parts{manifest: indexOf(intel)}, intel)
+	intel := registrytest.NewImage(amd64, "")
+	file := archiveWithoutPlatforms(t, registrytest.Image{Manifest: registrytest.Index(intel)}, intel)
 	if _, err := fetch(t, file, &memoryStore{}, amd64); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestOnly32BitARMKeepsAllLevels(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		intel := partsOf(amd64, "")
-		v5, v7 := partsOf("linux/arm/v5", ""), partsOf("linux/arm/v7", "")
-		images := []parts{v7, v5, partsOf(amd64+"/v3", ""), intel}
-		r.push(images...)
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		intel := registrytest.NewImage(amd64, "")
+		v5, v7 := registrytest.NewImage("linux/arm/v5", ""), registrytest.NewImage("linux/arm/v7", "")
+		images := []registrytest.Image{v7, v5, registrytest.NewImage(amd64+"/v3", ""), intel}
+		r.Push(images...)
 
-		lowest := v5.variant()
+		lowest := v5.Variant()
 		lowest.Platform = "linux/arm"
-		want := []tasks.ImageVariant{intel.variant(), lowest, v5.variant(), v7.variant()}
+		want := []tasks.ImageVariant{intel.Variant(), lowest, v5.Variant(), v7.Variant()}
 
-		for _, name := range []string{reference, archiveWith(t, indexOf(images...), images...)} {
+		for _, name := range []string{registrytest.Reference, archiveWith(t, registrytest.Index(images...), images...)} {
 			got, err := fetch(t, name, &memoryStore{}, amd64, "linux/arm")
 			if err != nil || !reflect.DeepEqual(got.Variants, want) {
 				t.Errorf("%s = %+v, %v\nwant %+v", name, got, err, want)

@@ -1,4 +1,4 @@
-package image_test
+package command_test
 
 import (
 	"bytes"
@@ -25,13 +25,14 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/test/harness/registrytest"
 )
 
-// here is the platform of the images for this host.
-const here = "linux/" + runtime.GOARCH
+// ownPlatform is the platform of the images for this host.
+const ownPlatform = "linux/" + runtime.GOARCH
 
-// user types commands in a pool without workers, whose jobs therefore wait.
-type user struct {
+// imageUser types commands in a pool without workers, whose jobs therefore wait.
+type imageUser struct {
 	t        *testing.T
 	pool     *agenttest.Cluster
 	at       int  // the agent that gets the commands
@@ -39,21 +40,21 @@ type user struct {
 	stderr   string
 }
 
-func newUser(t *testing.T, agents int, options ...any) *user {
+func newImageUser(t *testing.T, agents int, options ...any) *imageUser {
 	onlyMaster := func(_ int, cfg *agent.Config) {
 		cfg.Roles = []membership.Role{membership.RoleMaster}
 		cfg.Logger = log.New(io.Discard, "", 0)
 	}
 
-	u := &user{t: t, at: 1, pool: agenttest.New(t, agents, append(options, agenttest.KeepState(t), onlyMaster)...)}
+	u := &imageUser{t: t, at: 1, pool: agenttest.New(t, agents, append(options, agenttest.KeepState(t), onlyMaster)...)}
 	u.pool.WaitMembers(t)
 	return u
 }
 
-func (u *user) agent() *agent.Agent { return u.pool.Agent(u.at) }
+func (u *imageUser) agent() *agent.Agent { return u.pool.Agent(u.at) }
 
 // run runs a command line, checks whether it succeeds, and returns its standard output.
-func (u *user) run(succeeds bool, line string) string {
+func (u *imageUser) run(succeeds bool, line string) string {
 	u.t.Helper()
 	var stdout, stderr bytes.Buffer
 	env := &command.Env{
@@ -74,7 +75,7 @@ func (u *user) run(succeeds bool, line string) string {
 	return strings.TrimSpace(stdout.String())
 }
 
-func (u *user) wantSaid(want string) {
+func (u *imageUser) wantSaid(want string) {
 	u.t.Helper()
 	if !strings.Contains(u.stderr, want) {
 		u.t.Errorf("standard error is %q; want %q in it", u.stderr, want)
@@ -82,7 +83,7 @@ func (u *user) wantSaid(want string) {
 }
 
 // wantDigest cancels a job, and checks the digest of its image.
-func (u *user) wantDigest(job, want string) {
+func (u *imageUser) wantDigest(job, want string) {
 	u.t.Helper()
 	u.run(true, "cancel "+job)
 	id, err := tasks.ParseID(job)
@@ -99,13 +100,13 @@ func (u *user) wantDigest(job, want string) {
 			s.Task = task
 		}
 	}
-	if got := s.Task.Image; got == nil || got.Digest != want || got.For(here).Env[0] != "FOR="+here {
+	if got := s.Task.Image; got == nil || got.Digest != want || got.For(ownPlatform).Env[0] != "FOR="+ownPlatform {
 		u.t.Errorf("the image of %s is %+v (%v); want the digest %s", job, got, err, want)
 	}
 }
 
 // post sends a request to the HTTP API, and returns the answer.
-func (u *user) post(path, body string) string {
+func (u *imageUser) post(path, body string) string {
 	r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Scagent-Unmatched", "1")
@@ -115,50 +116,50 @@ func (u *user) post(path, body string) string {
 }
 
 func TestLaterSubmissionAsksForNoLayer(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		digest := r.push(partsOf(here, ""), partsOf("linux/other", ""))
-		u := newUser(t, 1)
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		digest := r.Push(registrytest.NewImage(ownPlatform, ""), registrytest.NewImage("linux/other", ""))
+		u := newImageUser(t, 1)
 
-		u.run(false, "submit -dry-run -wait-workers 0 -image "+reference+" true")
+		u.run(false, "submit -dry-run -wait-workers 0 -image "+registrytest.Reference+" true")
 		u.wantSaid("worker")
-		r.wantAsked(0, baseLayer, here)
+		r.WantAsked(0, registrytest.BaseLayer, ownPlatform)
 
 		u.terminal = true
-		u.wantDigest(u.run(true, "submit -detach -image "+reference+" true"), digest)
+		u.wantDigest(u.run(true, "submit -detach -image "+registrytest.Reference+" true"), digest)
 
 		time.Sleep(3 * blob.Grace)
 		u.pool.Kill(1)
 		u.pool.Restart(t, 1)
 		time.Sleep(3 * blob.Grace)
 
-		u.wantDigest(u.run(true, "map -detach -image "+reference+" echo ::: a b"), digest)
-		r.wantAsked(1, baseLayer, here)
-		r.wantAsked(0, "linux/other")
+		u.wantDigest(u.run(true, "map -detach -image "+registrytest.Reference+" echo ::: a b"), digest)
+		r.WantAsked(1, registrytest.BaseLayer, ownPlatform)
+		r.WantAsked(0, "linux/other")
 	})
 }
 
 func TestTerminalShowsTheProgressOfAPull(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		r.push(partsOf(here, ""))
-		u := newUser(t, 1)
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		r.Push(registrytest.NewImage(ownPlatform, ""))
+		u := newImageUser(t, 1)
 
 		u.terminal = true
-		u.run(true, "submit -detach -image "+reference+" true")
+		u.run(true, "submit -detach -image "+registrytest.Reference+" true")
 		u.wantSaid("\rfetches the image: 0 of 2 layers, 0 B of 10 kB\x1b[K\r\x1b[K")
 	})
 }
 
 func TestJobKeepsItsDigestUnlessRetryNamesAnImage(t *testing.T) {
 	for _, line := range []string{"submit -detach -image %s true", "submit -every 1h -image %s true", "map -detach -image %s echo ::: a"} {
-		withRegistry(t, func(t *testing.T, r *testRegistry) {
-			first := r.push(partsOf(here, "1"))
-			u := newUser(t, 1)
-			job := u.run(true, fmt.Sprintf(line, reference))
+		registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+			first := r.Push(registrytest.NewImage(ownPlatform, "1"))
+			u := newImageUser(t, 1)
+			job := u.run(true, fmt.Sprintf(line, registrytest.Reference))
 
-			second := r.push(partsOf(here, "2"))
+			second := r.Push(registrytest.NewImage(ownPlatform, "2"))
 			u.run(true, "cancel "+job)
 			u.wantDigest(u.run(true, "retry "+job), first)
-			u.wantDigest(u.run(true, "retry -image "+reference+" "+job), second)
+			u.wantDigest(u.run(true, "retry -image "+registrytest.Reference+" "+job), second)
 
 			u.run(false, "retry -need gpu=1 "+job)
 			u.wantSaid("sees no GPU")
@@ -167,8 +168,8 @@ func TestJobKeepsItsDigestUnlessRetryNamesAnImage(t *testing.T) {
 }
 
 func TestFlagsThatExcludeAnImageAreRefusedBeforeThePull(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		u := newUser(t, 1)
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		u := newImageUser(t, 1)
 		for line, want := range map[string]string{
 			"submit -image %s -dir /srv true":       "-image and -dir exclude each other",
 			"map -image %s -dir /srv/{} true ::: a": "-image and -dir exclude each other",
@@ -177,20 +178,20 @@ func TestFlagsThatExcludeAnImageAreRefusedBeforeThePull(t *testing.T) {
 			"submit -image %s -need gpu=1 true":     "-image and -need gpu exclude each other",
 			"submit -image %s.tar true":             "no such file",
 		} {
-			u.run(false, fmt.Sprintf(line, reference))
+			u.run(false, fmt.Sprintf(line, registrytest.Reference))
 			u.wantSaid(want)
 		}
 
-		if len(r.asked) > 0 {
-			t.Errorf("the registry was asked for %v", r.asked)
+		if len(r.Asked) > 0 {
+			t.Errorf("the registry was asked for %v", r.Asked)
 		}
 	})
 }
 
 func TestAgentResolvesAReferenceOnlyWithAResolver(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		r.push(partsOf(here, ""))
-		u := newUser(t, 2, func(i int, cfg *agent.Config) {
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		r.Push(registrytest.NewImage(ownPlatform, ""))
+		u := newImageUser(t, 2, func(i int, cfg *agent.Config) {
 			if i == 1 {
 				cfg.ResolveImage = image.Resolve
 			}
@@ -204,10 +205,10 @@ func TestAgentResolvesAReferenceOnlyWithAResolver(t *testing.T) {
 			}
 		}
 
-		check("?dry_run=1", jsonOf(reference), `"workers"`)
-		r.wantAsked(0, baseLayer, here)
-		check("", jsonOf(reference), `"run"`)
-		r.wantAsked(1, baseLayer, here)
+		check("?dry_run=1", registrytest.JSON(registrytest.Reference), `"workers"`)
+		r.WantAsked(0, registrytest.BaseLayer, ownPlatform)
+		check("", registrytest.JSON(registrytest.Reference), `"run"`)
+		r.WantAsked(1, registrytest.BaseLayer, ownPlatform)
 
 		check("", `"/srv/app.tar"`, "is a path")
 		check("", `"registry.test/app:2"`, `"bad_image"`)
@@ -215,45 +216,45 @@ func TestAgentResolvesAReferenceOnlyWithAResolver(t *testing.T) {
 		check("", `{"name":"app"}`, "no variants")
 		check("", `{"name":"app","varients":[]}`, "unknown field")
 
-		object := `{"name":"app","variants":[{"platform":"linux/amd64","layers":[{"blob":"` + hashOf(baseLayer) + `"}]}]}`
+		object := `{"name":"app","variants":[{"platform":"linux/amd64","layers":[{"blob":"` + registrytest.Hash(registrytest.BaseLayer) + `"}]}]}`
 		check("", object, `"run"`)
 
 		u.at = 2
 		check("", object, "task.image.variants[0].layers[0].blob")
-		check("", jsonOf(reference), "this agent does not ask registries")
+		check("", registrytest.JSON(registrytest.Reference), "this agent does not ask registries")
 	})
 }
 
 func TestLayersComeFromTheKeepersInPlaceOfTheRegistry(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		r.push(partsOf(here, ""))
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		r.Push(registrytest.NewImage(ownPlatform, ""))
 		file := filepath.Join(t.TempDir(), "secret")
 		if err := (secret.Chain{{Secret: secret.New()}}).Save(file); err != nil {
 			t.Fatal(err)
 		}
 
-		u := newUser(t, 3, func(_ int, cfg *agent.Config) { cfg.SecretFile = file })
+		u := newImageUser(t, 3, func(_ int, cfg *agent.Config) { cfg.SecretFile = file })
 		if err := u.agent().Keep(t.Context(), api.KeepRequest{Hosts: []string{"n3"}}); err != nil {
 			t.Fatal(err)
 		}
 		u.awaitKeepers()
-		job := u.run(true, "submit -detach -image "+reference+" true")
+		job := u.run(true, "submit -detach -image "+registrytest.Reference+" true")
 
 		u.pool.Kill(1)
 		u.at = 2
 		u.awaitKeepers()
-		u.run(true, "map -detach -image "+reference+" echo ::: a b")
-		r.wantAsked(1, baseLayer, here)
+		u.run(true, "map -detach -image "+registrytest.Reference+" echo ::: a b")
+		r.WantAsked(1, registrytest.BaseLayer, ownPlatform)
 
-		r.push(partsOf(here, "2"))
+		r.Push(registrytest.NewImage(ownPlatform, "2"))
 		u.run(true, "cancel "+job)
-		u.run(true, "retry -image "+reference+" "+job)
-		r.wantAsked(1, baseLayer, here+"2")
+		u.run(true, "retry -image "+registrytest.Reference+" "+job)
+		r.WantAsked(1, registrytest.BaseLayer, ownPlatform+"2")
 	})
 }
 
 // awaitKeepers waits until the agent knows the member that the keepers run.
-func (u *user) awaitKeepers() {
+func (u *imageUser) awaitKeepers() {
 	for range 600 {
 		pool, kept := server.PoolOf(u.agent().Members())
 		if kept && pool.Status == membership.Alive {
@@ -265,15 +266,15 @@ func (u *user) awaitKeepers() {
 }
 
 func TestJobWithoutAWorkerWaitsWithThePlatformOfItsImage(t *testing.T) {
-	withRegistry(t, func(t *testing.T, r *testRegistry) {
-		u := newUser(t, 1)
-		line := `submit -detach -at +1h -where name=="pi" -image ` + reference + " true"
+	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+		u := newImageUser(t, 1)
+		line := `submit -detach -at +1h -where name=="pi" -image ` + registrytest.Reference + " true"
 
-		r.push(partsOf("linux/other", ""))
+		r.Push(registrytest.NewImage("linux/other", ""))
 		u.run(true, line)
-		r.wantAsked(1, "linux/other")
+		r.WantAsked(1, "linux/other")
 
-		r.push(partsOf("windows/other", ""))
+		r.Push(registrytest.NewImage("windows/other", ""))
 		u.run(false, line)
 		u.wantSaid("it is for windows/other")
 	})
@@ -281,16 +282,16 @@ func TestJobWithoutAWorkerWaitsWithThePlatformOfItsImage(t *testing.T) {
 
 func TestStatusShowsImageAndSetup(t *testing.T) {
 	for _, line := range []string{"submit -detach -setup make -image %s true", "map -detach -setup make -image %s echo ::: a b"} {
-		withRegistry(t, func(t *testing.T, r *testRegistry) {
-			digest := r.push(partsOf(here, ""))
-			u := newUser(t, 1)
-			job := u.run(true, fmt.Sprintf(line, reference))
+		registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
+			digest := r.Push(registrytest.NewImage(ownPlatform, ""))
+			u := newImageUser(t, 1)
+			job := u.run(true, fmt.Sprintf(line, registrytest.Reference))
 
 			check := func(when string) {
 				t.Helper()
 				for command, want := range map[string]string{
-					"status ":       fmt.Sprintf("Image:%sDigest:%sSetup:make", reference, digest),
-					"status -json ": fmt.Sprintf(`"image":%q,"image_digest":%q,"setup":"make"`, reference, digest),
+					"status ":       fmt.Sprintf("Image:%sDigest:%sSetup:make", registrytest.Reference, digest),
+					"status -json ": fmt.Sprintf(`"image":%q,"image_digest":%q,"setup":"make"`, registrytest.Reference, digest),
 				} {
 					if got := u.run(true, command+job); !strings.Contains(strings.Join(strings.Fields(got), ""), want) {
 						t.Errorf("%s, %s prints %s; want %s in it", when, command, got, want)
