@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // fileList is a list of tasks for one worker, each with an input and a result of the same size.
@@ -51,6 +52,10 @@ func TestFilesTravelWhileOtherTasksRun(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name == "narrow link" { // it moves 264 MiB
+				suite.Thorough(t)
+			}
+
 			synctest.Test(t, func(t *testing.T) {
 				took := c.list.run(t, c.list.startPool(t))
 

@@ -134,7 +134,7 @@ func TestSubmissionIsStoredOnceWheneverLeaderIsLost(t *testing.T) {
 	const delay = 10 * time.Millisecond
 
 	for _, kind := range []string{"submit", "batch"} {
-		for _, hops := range []time.Duration{5, 3, 4, 6}[:suite.Seeds(1, 4)] { // from the arrival of the request to that of its answer
+		for _, hops := range []time.Duration{5, 3, 4, 6}[:suite.Amount(1, 4)] { // from the arrival of the request to that of its answer
 			inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
 				leader := p.leader(p.keep("n1", "n2", "n3"))
 				laptop := local(t, p.Cluster, 4)

@@ -33,14 +33,14 @@ func TestFileWorlds(t *testing.T) {
 	seeds := *simSeeds
 	isUsual := seeds == 0
 	if isUsual {
-		seeds = suite.Size(suite.Seeds(2, 8), simEnoughSeeds)
+		seeds = suite.Size(suite.Amount(2, 8), simEnoughSeeds)
 	}
 
-	// The usual run continues until a kill has struck during each step.
+	// The run of the gate continues until a kill has struck during each step.
 	strikes := simStrikes{}
 	onlyPipelines := true // -run has selected no other world
 	needsMore := func(done int) bool {
-		if onlyPipelines {
+		if onlyPipelines || !suite.IsThorough() {
 			return false
 		}
 		return isUsual && done < simEnoughSeeds && len(strikes.stepsWithoutKill()) > 0 && !t.Failed()

@@ -15,6 +15,7 @@ import (
 
 // An agent starts on a full disk without losing anything, is unavailable, and recovers when there is room.
 func TestStartOnFullDisk(t *testing.T) {
+	t.Parallel()
 	if os.Geteuid() != 0 {
 		const lacks = "root, who can mount a file system"
 		if os.Getenv("SCAGENT_TEST_NO_SKIP") != "" {
@@ -24,6 +25,7 @@ func TestStartOnFullDisk(t *testing.T) {
 	}
 	for reason, option := range map[string]string{"disk-full": "size=20m", "inodes-full": "nr_inodes=1000"} {
 		t.Run(reason, func(t *testing.T) {
+			t.Parallel() // it waits for the next check of the disk
 			disk := t.TempDir()
 			if err := unix.Mount("agent-test", disk, "tmpfs", 0, option); err != nil {
 				t.Fatalf("mount a tmpfs: %v", err)

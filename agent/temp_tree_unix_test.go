@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
-const manyParts = 8000
+var manyParts = suite.Amount(2000, 8000)
 
 var partTime = time.Unix(900_000_000, 0)
 
@@ -64,7 +65,7 @@ func TestManyTempFilesTravelAsTree(t *testing.T) {
 			t.Errorf("after a fetch: %v", err)
 		}
 
-		if took := time.Since(began); took > 20*time.Second {
+		if took := time.Since(began); took > suite.Amount(5*time.Second, 20*time.Second) {
 			t.Errorf("both transfers took %v, want a few round trips", took)
 		}
 	})

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // wantSaid checks that a command line ends with a status, and prints a text.
@@ -149,7 +152,7 @@ func TestCheckpointSurvivesRestartOfWorkerWhileMasterIsAway(t *testing.T) {
 				time.Sleep(time.Minute)
 				end(p, r)
 				p.Restart(t, r.node)
-				time.Sleep(time.Hour) // files that nobody holds are gone
+				time.Sleep(suite.Amount(2*blob.Grace, time.Hour)) // files that nobody holds are gone
 				p.restartSubmitter()
 
 				p.next("2").exit <- 0

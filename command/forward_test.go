@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Two machines of the network in memory stand for the loopbacks of the worker and of the user's host.
@@ -272,7 +273,7 @@ func TestInterruptedForwardClosesConnectionsAndLeavesTask(t *testing.T) {
 
 		c := l.forward(submitter, "8888")
 		c.dial()
-		time.Sleep(time.Hour)
+		time.Sleep(suite.Amount(10*time.Minute, time.Hour))
 		if len(closed) > 0 {
 			t.Fatal("an idle connection was closed")
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/command"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // endNext lets the next program write a file, unless its name is empty, and exit.
@@ -94,6 +95,8 @@ func TestRetryWaitDoesNotWriteReceivedFilesAgain(t *testing.T) {
 }
 
 func TestSuccessOfPipeOutlastsItsAgent(t *testing.T) {
+	retain := suite.Amount(5*time.Minute, time.Hour)
+
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 		go p.succeed(2)
 		c := p.console(submitter, "a\nb\n")
@@ -107,10 +110,10 @@ func TestSuccessOfPipeOutlastsItsAgent(t *testing.T) {
 		p.wantSaid(1, "logs last", "has not kept the results")
 		p.wantSaid(125, "attach last", "has not kept the results")
 
-		time.Sleep(2 * time.Hour)
+		time.Sleep(2 * retain)
 		p.restartSubmitter()
 		p.run(1, "status last")
-	}, func(_ int, cfg *agent.Config) { cfg.Retain = time.Hour })
+	}, func(_ int, cfg *agent.Config) { cfg.Retain = retain })
 }
 
 func TestRetryWaitAndFetchFailIfUnreceivedFileIsGone(t *testing.T) {

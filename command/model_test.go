@@ -44,7 +44,7 @@ func keepersOf(seed int) []string {
 // and with which files.
 func TestJobsFollowModel(t *testing.T) {
 	t.Parallel()
-	for i := range cmp.Or(*simSeeds, suite.Seeds(3, usualSeeds)) {
+	for i := range cmp.Or(*simSeeds, suite.Amount(3, usualSeeds)) {
 		seed := *simFrom + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
-var projectSeeds = flag.Int("project.seeds", suite.Seeds(2, 8), "how many seeds TestRandomChangesArriveAsIfMadeHere runs")
+var projectSeeds = flag.Int("project.seeds", suite.Amount(2, 8), "how many seeds TestRandomChangesArriveAsIfMadeHere runs")
 
 // drawSteps returns random steps that have succeeded in dir. They stay below one of its directories.
 func drawSteps(random *rand.Rand, dir, below string, count int) (steps []string) {
@@ -44,7 +44,7 @@ func TestRandomChangesArriveAsIfMadeHere(t *testing.T) {
 				p.must(applyStep(local, "mkdir,d"))
 				p.edit("mkdir,d")
 
-				for round := 0; round < 6 && !t.Failed(); round++ {
+				for round := 0; round < suite.Amount(2, 6) && !t.Failed(); round++ {
 					p.edit(strings.Join(drawSteps(random, local, "d", 5), " "))
 
 					line := "submit -project edit " + strings.Join(drawSteps(random, local, "d", 12), " ")

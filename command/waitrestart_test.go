@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // consoleWithFaultAfterEvents returns a console whose agent answers with a fault for some time after the last event of a job.
@@ -64,7 +65,7 @@ func TestInterruptedMapIsNotDoneIfAgentRestartsAfterLastEvent(t *testing.T) {
 		answer http.HandlerFunc
 	}{
 		"agent is back soon":      {10 * time.Second, answerStarting},
-		"agent stays away":        {24 * time.Hour, answerStarting},
+		"agent stays away":        {suite.Amount(time.Hour, 24*time.Hour), answerStarting},
 		"agent has lost the end":  {time.Minute, answerWith(api.RunSummary{Growing: true, Count: 2, Done: 2})},
 		"agent runs a task again": {time.Minute, answerWith(api.RunSummary{Growing: true, Count: 2, Done: 1, Queued: 1})},
 		"agent has lost a result": {time.Minute, answerWith(api.RunSummary{Interrupted: true, Count: 2, Done: 1, Cancelled: 1})},

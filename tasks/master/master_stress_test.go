@@ -58,7 +58,7 @@ func (l *stressLog) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 // from a seed. After the last fault, the results must agree with what ran.
 func TestEveryTaskEndsDespiteFaults(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(suite.Size(suite.Seeds(1, 2), 50))
+	seeds := uint64(suite.Size(suite.Amount(1, 2), 50))
 	if raced {
 		seeds = 1 // the race detector makes each seed many times slower
 	}

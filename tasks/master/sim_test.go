@@ -32,7 +32,7 @@ var (
 func TestWorlds(t *testing.T) {
 	n := *simSeeds
 	if n == 0 {
-		n = suite.Size(40, 3000)
+		n = suite.Size(suite.Amount(10, 40), 3000)
 		if raced || testing.Short() {
 			n = suite.Size(10, 20)
 		}

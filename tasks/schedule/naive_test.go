@@ -347,7 +347,7 @@ func (h *history) run(t *testing.T, seed uint64) int {
 }
 
 func TestNoTaskWaitsBesideFreeWorker(t *testing.T) {
-	for seed := range uint64(suite.Size(600, 3000)) {
+	for seed := range uint64(suite.Size(suite.Amount(50, 600), 3000)) {
 		newHistory(seed, false).run(t, seed)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func owner(name string) func(*Task, *tasks.Submission) {
@@ -113,7 +114,7 @@ func TestWaitingTaskNamesOtherOwners(t *testing.T) {
 }
 
 func TestNoTaskOfSeveralOwnersWaitsBesideFreeWorker(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range uint64(suite.Amount(20, 200)) {
 		h := newHistory(seed, seed%2 == 0)
 		h.owners = 3
 		h.run(t, seed)

@@ -189,7 +189,10 @@ func TestASecondSignalEndsAnAgentAtOnce(t *testing.T) {
 		t.Errorf("%s\nwant status 0", r)
 	}
 	t.Logf("it ends %s after the second signal", a.ended.Sub(begin).Round(time.Millisecond))
-	if r := p.awaitWithoutAgent(); r.status == 0 {
-		t.Errorf("%s\nwant another status", r)
+
+	if suite.IsThorough() {
+		if r := p.awaitWithoutAgent(); r.status == 0 {
+			t.Errorf("%s\nwant another status", r)
+		}
 	}
 }

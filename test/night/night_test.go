@@ -30,7 +30,7 @@ const (
 func TestNights(t *testing.T) {
 	n := *simSeeds
 	if n == 0 {
-		n = suite.Size(suite.Seeds(1, 2), 20)
+		n = suite.Size(suite.Amount(1, 2), 20)
 	}
 
 	var calm, rough figures

@@ -37,7 +37,7 @@ var (
 func TestKeeperWorlds(t *testing.T) {
 	seeds := *simSeeds
 	if seeds == 0 {
-		seeds = suite.Size(suite.Seeds(2, 5), 50)
+		seeds = suite.Size(suite.Amount(2, 5), 50)
 	}
 
 	// A world has few live objects and much garbage.

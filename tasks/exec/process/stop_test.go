@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // eachWay runs a test with marks alone and, where the system has them, with brands and with
@@ -26,6 +27,10 @@ func eachWay(t *testing.T, fn func(t *testing.T, nets *process.Nets)) {
 	t.Run("marks", func(t *testing.T) { fn(t, nil) })
 	for _, way := range process.Ways {
 		t.Run(way, func(t *testing.T) {
+			if way != "cgroups" { // TestNoProcessSurvivesItsTask tries each way
+				suite.Thorough(t)
+			}
+
 			nets, err := process.OpenWay(way, t.TempDir(), nil)
 			if err != nil {
 				t.Skip(err)

@@ -217,7 +217,7 @@ func TestFramesDoNotTravelWithEachCopy(t *testing.T) {
 }
 
 func TestLastAttemptThatHasMadeFileWins(t *testing.T) {
-	for seed := range uint64(suite.Seeds(2, 10)) {
+	for seed := range uint64(suite.Amount(2, 10)) {
 		inRelay(t, func(r *relay) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			want := map[string]string{}

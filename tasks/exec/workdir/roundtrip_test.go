@@ -23,7 +23,7 @@ import (
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
-var trees = flag.Int("trees", suite.Seeds(5, 200), "how many directories go to a worker and back")
+var trees = flag.Int("trees", suite.Amount(5, 200), "how many directories go to a worker and back")
 
 // randomTree makes a directory with files of all kinds.
 type randomTree struct {

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 const makeShared = "mkdir -p a/b && echo old >a/b/shared"
@@ -50,6 +51,9 @@ func TestCallSeesNoFileOfAnotherCall(t *testing.T) {
 	for name, user := range map[string]*process.User{"agent": nil, "nobody": nobody} {
 		for _, place := range []string{"plain", "copy", "overlay"} {
 			t.Run(name+"/"+place, func(t *testing.T) {
+				if user != nil && place != "overlay" {
+					suite.Thorough(t)
+				}
 				if user != nil && os.Geteuid() != 0 {
 					t.Skip("another user needs root")
 				}

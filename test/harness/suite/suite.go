@@ -24,8 +24,8 @@ func Thorough(t testing.TB) {
 	}
 }
 
-// Seeds returns thorough if this run is that, and quick otherwise.
-func Seeds(quick, thorough int) int {
+// Amount returns a number of seeds, a size or a duration: thorough if this run is that, and quick otherwise.
+func Amount[T any](quick, thorough T) T {
 	if IsThorough() {
 		return thorough
 	}
