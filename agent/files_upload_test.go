@@ -157,3 +157,34 @@ func TestSubmissionIsStoredOnceWheneverLeaderIsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestUploadOutlastsOutageOfItsSender(t *testing.T) {
+	t.Parallel()
+	for _, seconds := range []time.Duration{15, 5, 8, 12}[:suite.Amount(1, 4)] {
+		inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+			p.keep("n1", "n2", "n3")
+			p.Net.SetRate(p.Host(4), slowLinkSpeed)
+
+			laptop := local(t, p.Cluster, 4)
+			hash, _, err := laptop.PutBlob(t.Context(), bytes.NewReader(slowFile()))
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			time.AfterFunc(slowFileTime/2, func() {
+				for keeper := 1; keeper <= 3; keeper++ {
+					p.Cut(4, keeper)
+				}
+				time.AfterFunc(seconds*time.Second, p.Net.HealAll)
+			})
+			task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, Inputs: []api.InputSpec{{Name: "data", Blob: hash}}}
+			if _, err := uploadKinds["submit"](t.Context(), laptop, task); err != nil {
+				t.Fatalf("with an outage of %d s: %v", seconds, err)
+			}
+
+			if runs, err := laptop.Runs(t.Context(), 10); len(runs) != 1 {
+				t.Errorf("the keepers have %d runs (%v), want 1", len(runs), err)
+			}
+		})
+	}
+}

@@ -24,3 +24,15 @@ func TestFullKeepersNameTheImageAndTheRemedy(t *testing.T) {
 		t.Errorf("settle = %v; want ErrFull with the name of the image", err)
 	}
 }
+
+func TestFullKeepersSayThatTheDiskIsTheirs(t *testing.T) {
+	ctx, done := new(Owners).WithSender(t.Context(), "laptop", "ann", nil, nil)
+	defer done()
+
+	c := &converter{ctx: ctx, b: fullKeeper{}}
+	err := c.settle(&tasks.Task{Stdin: &tasks.Content{Blob: strings.Repeat("a", 64)}})
+
+	if !errors.Is(err, blob.ErrFull) || !strings.Contains(err.Error(), "on the leader of the keepers") {
+		t.Errorf("settle = %v; want ErrFull with its place", err)
+	}
+}

@@ -18,13 +18,13 @@ type replay struct {
 	err    error  // of source
 }
 
-// open returns a reader of the whole body, or errUploadBroken if its beginning is gone.
+// open returns a reader of the whole body, or notAccepted(uploadBroken) if its beginning is gone.
 func (p *replay) open() (io.Reader, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	if p.read > maxReplayBytes {
-		return nil, errUploadBroken
+		return nil, notAccepted(uploadBroken)
 	}
 	return &replayReader{replay: p}, nil
 }
@@ -42,7 +42,7 @@ func (r *replayReader) Read(b []byte) (n int, err error) {
 	case r.at == r.read:
 		n, err = r.readSourceLocked(b)
 	case r.kept == nil:
-		err = errUploadBroken
+		err = notAccepted(uploadBroken)
 	default:
 		n = copy(b, r.kept[r.at:])
 	}

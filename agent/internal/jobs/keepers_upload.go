@@ -156,10 +156,10 @@ func (o *Owners) uploadAs(ctx context.Context, request string, send sendFunc) (*
 			return nil, notAccepted(err.Error())
 		}
 	}
-	return nil, errUploadBroken
+	return nil, notAccepted(uploadBroken)
 }
 
-var errUploadBroken = notAccepted("the keepers lost their leader while its files travelled; submit it again")
+const uploadBroken = "the connection to the leader of the keepers was lost while its files travelled; submit it again"
 
 func notAccepted(why string) error {
 	return &schema.Error{
@@ -170,7 +170,7 @@ func notAccepted(why string) error {
 	}
 }
 
-// isLeaderLost reports whether a request has failed because the leader is gone or has resigned.
+// isLeaderLost reports whether a request has failed because the leader is gone, has resigned, or cannot reach this node.
 func isLeaderLost(err error) bool {
 	var e *schema.Error
 	return errors.As(err, &e) && e.Status == http.StatusServiceUnavailable

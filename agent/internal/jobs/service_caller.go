@@ -2,6 +2,9 @@ package jobs
 
 import (
 	"context"
+	"errors"
+	"io"
+	"net"
 	"net/http"
 	"net/url"
 
@@ -93,11 +96,23 @@ func (s *sender) copyBlob(ctx context.Context, hash string) error {
 	if err := s.openTicket(ctx); err != nil {
 		return err
 	}
-	if err := s.blobs.Pull(ctx, s.peers.Origin(s.node, content.Path), hash, content.MaxBytes); err != nil {
+
+	err := s.blobs.Pull(ctx, s.peers.Origin(s.node, content.Path), hash, content.MaxBytes)
+	if isConnectionLost(err) { // the ticket is open, so the sender repeats its request
+		return notAccepted(uploadBroken)
+	}
+	if err != nil {
 		return err
 	}
 
 	s.blobs.Hold(hash) // it has just arrived; the other files may take longer than blob.Grace
 	s.fetched = append(s.fetched, hash)
 	return nil
+}
+
+// isConnectionLost reports whether a transfer has failed on the way. It is cancelled when gossip reports its sender as failed.
+func isConnectionLost(err error) bool {
+	var ofRequest *url.Error
+	var ofSocket *net.OpError
+	return errors.As(err, &ofRequest) || errors.As(err, &ofSocket) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.Canceled)
 }

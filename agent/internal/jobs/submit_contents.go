@@ -104,6 +104,9 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 	if errors.Is(err, blob.ErrNotFound) {
 		return &schema.Error{Code: schema.CodeUnknownBlob, Message: fmt.Sprintf("%s is %s, which this agent does not have (any more); send it with PUT /v1/blobs first", field, to.Blob), Status: http.StatusBadRequest}
 	}
+	if err != nil && senderOf(c.ctx) != nil {
+		return fmt.Errorf("%s, on the leader of the keepers: %w", field, err)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", field, err)
 	}
