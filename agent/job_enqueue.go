@@ -57,7 +57,10 @@ func explainOldKeepers(err error) error {
 	if feature == nil {
 		return err
 	}
-	return fmt.Errorf("%s needs a newer scagent on the keepers; upgrade them, see: scagent keep (%w)", feature.Name, err)
+
+	explained := *rejected // withJobs would drop the text of a wrapping error
+	explained.Message = feature.Name + " needs a newer scagent on the keepers; upgrade them, see: scagent keep"
+	return &explained
 }
 
 // jobRequest returns the request for a job. The caller calls done after the submission.

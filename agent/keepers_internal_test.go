@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -60,8 +59,8 @@ func TestKeepNamesMembersOfOlderVersions(t *testing.T) {
 func TestJobForOldKeepersNamesUpgrade(t *testing.T) {
 	rejected := &api.Error{Code: api.CodeBadRequest, Message: "unknown field", UnknownField: "arg_in_blob"}
 
-	err := explainOldKeepers(rejected)
-	if !errors.Is(err, rejected) || !strings.Contains(err.Error(), "above 512 KiB needs a newer scagent on the keepers") {
+	err := api.ErrorOf(explainOldKeepers(rejected)) // as withJobs returns it
+	if err.Code != rejected.Code || !strings.Contains(err.Error(), "above 512 KiB needs a newer scagent on the keepers") {
 		t.Errorf("the error is %q, want the feature and the remedy", err)
 	}
 }
