@@ -194,3 +194,24 @@ func TestScheduleShowsFailuresAfterSuccessAndRestart(t *testing.T) {
 		p.wantLines("status "+id, `Failed run: .* on n\d: exit status 4\nFailed run: .*: exit status 3$`)
 	})
 }
+
+func TestPoolListDoesNotMissKilledCommand(t *testing.T) {
+	const added = 4
+	asCommand := func(i int, cfg *agent.Config) {
+		if i == added {
+			cfg.Temporary = true
+			cfg.StateDir = ""
+		}
+	}
+
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		p.Add(t)
+		p.WaitMembers(t)
+		p.Kill(added)
+		time.Sleep(time.Minute)
+
+		if said := p.wantLines("tasks -pool"); strings.Contains(said, "not answered") {
+			t.Errorf("tasks -pool says %q, want no warning", said)
+		}
+	}, asCommand)
+}

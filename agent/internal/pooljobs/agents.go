@@ -39,7 +39,7 @@ func (s *Service) OfPool(ctx context.Context) (schema.PoolJobs, error) {
 	requests.SetLimit(agentsAtOnce)
 
 	for _, m := range s.Conns.Pool.Members() {
-		if !m.Has(membership.RoleMaster) || m.Status == membership.Left {
+		if !m.Has(membership.RoleMaster) || m.HasEnded() {
 			continue
 		}
 
