@@ -48,11 +48,13 @@ func TestDiagnoseMissesKilledAgentUnlessItBelongedToCommand(t *testing.T) {
 	for name, test := range map[string]struct {
 		temporary bool
 		role      membership.Role
+		isSilent  bool // its host answers no packet
 		isMissed  bool
 	}{
-		"agent of a command": {true, membership.RoleMaster, false},
-		"temporary worker":   {true, membership.RoleWorker, true},
-		"permanent master":   {false, membership.RoleMaster, true},
+		"agent of a command":       {true, membership.RoleMaster, false, false},
+		"command on a silent host": {true, membership.RoleMaster, true, false},
+		"temporary worker":         {true, membership.RoleWorker, false, true},
+		"permanent master":         {false, membership.RoleMaster, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -67,6 +69,10 @@ func TestDiagnoseMissesKilledAgentUnlessItBelongedToCommand(t *testing.T) {
 					}
 				})
 				c.WaitMembers(t)
+				if test.isSilent {
+					c.Cut(1, 3)
+					c.Cut(2, 3)
+				}
 				c.Kill(3)
 
 				for _, pause := range []time.Duration{0, time.Minute} { // before and after gossip has noticed it
@@ -79,4 +85,14 @@ func TestDiagnoseMissesKilledAgentUnlessItBelongedToCommand(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDiagnoseGivesOneCauseForUnknownName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		found, err := agenttest.New(t, 1).Agent(1).Diagnose(t.Context(), []string{"head..lan"}) // no DNS server is asked for it
+		if err != nil || len(found.Findings) != 1 || found.Findings[0].Cause != api.CauseName {
+			t.Errorf("Diagnose = %+v, %v; want only the name as the cause", found.Findings, err)
+		}
+	})
 }

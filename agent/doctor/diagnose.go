@@ -113,12 +113,21 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 		})
 	}
 
+	judged := Judge(here, peers)
+	if slices.ContainsFunc(unresolved, hasCause(api.CauseName)) { // that explains why this node is alone
+		judged = slices.DeleteFunc(judged, hasCause(api.CauseAlone))
+	}
+
 	unresolved = append(unresolved, d.staleSecretFile()...)
-	out.Findings = append(out.Findings, Sort(slices.Concat(unresolved, Judge(here, peers), ofStorage))...)
+	out.Findings = append(out.Findings, Sort(slices.Concat(unresolved, judged, ofStorage))...)
 	out.Findings = withSplit(out.Findings, split)
 	d.warnOfRemoved(out.Findings)
 	out.Checked = append(d.checked(here, peers), out.Checked...)
 	return out, nil
+}
+
+func hasCause(c api.Cause) func(api.Finding) bool {
+	return func(f api.Finding) bool { return f.Cause == c }
 }
 
 // examineHere returns the state of this node.
@@ -260,8 +269,9 @@ func suspectOf(m *membership.Member) Peer {
 }
 
 // isOfEndedCommand reports whether a node was the agent of a command that has ended, although gossip still lists it.
+// A silent one counts too, because nobody can open its random port in advance.
 func isOfEndedCommand(p Peer) bool {
-	return p.ofCommand && !p.Asked && p.Answer.What == Refused
+	return p.ofCommand && !p.Asked && p.Answer.What != Node
 }
 
 // examine finds out what runs at the address of a node, and which traffic gets there.
