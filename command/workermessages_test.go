@@ -88,3 +88,20 @@ func TestSubmitNamesTheWorkersThatItLeavesOut(t *testing.T) {
 	add("c", tasks.Worker{})
 	check("-all -setup make", "a is only running images (add -image); b, c are too old for -setup")
 }
+
+func TestEarlierStartsOmitWorkerThatCouldNotStartTheTask(t *testing.T) {
+	for fault, isCounted := range map[tasks.Fault]bool{tasks.FaultStart: false, tasks.FaultWorker: true} {
+		l := cmdtest.NewResultLab(t, func(_ context.Context, a *tasks.Attempt, _ string) tasks.Outcome {
+			if a.N == 1 {
+				return tasks.Outcome{Code: tasks.Internal, Fault: fault, Text: "the disk is full"}
+			}
+			return tasks.Outcome{}
+		})
+		id, _ := l.RunLine("submit -detach -retry 1 run", 0)
+		l.RunLine("wait "+id, 0)
+
+		if status, _ := l.RunLine("status -json "+id, 0); strings.Contains(status, `"earlier_starts"`) != isCounted {
+			t.Errorf("after the fault %q, the status is %s; want an earlier start: %v", fault, status, isCounted)
+		}
+	}
+}

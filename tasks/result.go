@@ -207,6 +207,7 @@ type PastAttempt struct {
 	Text             string
 	Cause            *Cause `json:",omitempty"`
 	OutputBytes      int64  // how much it has written, if its output is kept; otherwise 0
+	StartFailed      bool   `json:",omitempty"` // the worker could not start the task, so Started is the time of its try
 }
 
 // Err returns nil for a task that is done, and otherwise a *RunError.

@@ -27,6 +27,8 @@ func (a *attempt) addPast(o *tasks.Outcome) {
 		Signal:  o.Signal,
 		Text:    tasks.Line(o.Text),
 		Cause:   o.Cause,
+
+		StartFailed: o.Fault == tasks.FaultStart,
 	}
 	if p.Ended == 0 { // the attempt was lost
 		p.Ended = schedule.StampOf(time.Now())

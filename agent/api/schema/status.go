@@ -164,7 +164,7 @@ func BriefOf(r *tasks.Result) TaskStatus {
 
 func earlierStarts(r *tasks.Result) (n int) {
 	for _, p := range r.Past {
-		if p.N != r.Attempt && !p.Started.IsZero() {
+		if p.N != r.Attempt && !p.Started.IsZero() && !p.StartFailed {
 			n++
 		}
 	}

@@ -74,6 +74,7 @@ type Past struct {
 	Signal, Text   string
 
 	OutputBytes int64        `codec:",omitempty"` // only in results; before the end, the PastOutput has it
+	StartFailed bool         `codec:",omitempty"`
 	Cause       *tasks.Cause `codec:",omitempty"`
 }
 
@@ -93,6 +94,7 @@ func PastAttempts(records []Past) (past []tasks.PastAttempt) {
 			Cause:    cmp.Or(p.Cause, oldtext.Cause(p.Code, p.Text)),
 
 			OutputBytes: p.OutputBytes,
+			StartFailed: p.StartFailed,
 		})
 	}
 	return past
@@ -113,6 +115,7 @@ func pastRecords(past []tasks.PastAttempt) (records []Past) {
 			Cause:   p.Cause,
 
 			OutputBytes: p.OutputBytes,
+			StartFailed: p.StartFailed,
 		})
 	}
 	return records

@@ -110,6 +110,7 @@
 //     to.
 //   - Why is the reason for which the agent has cancelled a batch, and Cause is its code. Results and past attempts
 //     have an optional Cause too. Releases up to 4 skip it, and the cause of their records is read from the text.
+//   - StartFailed marks a past attempt whose worker could not start the task. Releases up to 6 skip it.
 //   - Unfetched says that a task of a detached batch has made files. Without it, they are protected after a restart
 //     only if a later task makes files too.
 //
