@@ -87,12 +87,11 @@ func TestDiagnoseMissesKilledAgentUnlessItBelongedToCommand(t *testing.T) {
 	}
 }
 
+// It runs outside a bubble, because all lookups of a process share the channels of the resolver.
 func TestDiagnoseGivesOneCauseForUnknownName(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		found, err := agenttest.New(t, 1).Agent(1).Diagnose(t.Context(), []string{"head..lan"}) // no DNS server is asked for it
-		if err != nil || len(found.Findings) != 1 || found.Findings[0].Cause != api.CauseName {
-			t.Errorf("Diagnose = %+v, %v; want only the name as the cause", found.Findings, err)
-		}
-	})
+	found, err := agenttest.New(t, 1).Agent(1).Diagnose(t.Context(), []string{"head..lan"}) // a malformed name fails at once
+	if err != nil || len(found.Findings) != 1 || found.Findings[0].Cause != api.CauseName {
+		t.Errorf("Diagnose = %+v, %v; want only the name as the cause", found.Findings, err)
+	}
 }

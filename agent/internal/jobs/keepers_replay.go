@@ -18,7 +18,7 @@ type replay struct {
 	err    error  // of source
 }
 
-// open returns a reader of the whole body, or notAccepted(uploadBroken) if its beginning is gone.
+// open returns a reader of the whole body, or an error if its beginning is gone.
 func (p *replay) open() (io.Reader, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
