@@ -34,19 +34,24 @@ func testJobsOfRelease6(t *testing.T, archive string, agents int) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(beforeTimedJobOfRelease6))
 		s := openStoredJobs(t, dir, agents)
-		s.checkJobsOfRelease5("2027-01-01 08:")
-
-		s.want(s.ids["ordered"], storedResult{output: "a\n"}, storedResult{output: "b\n"})
-		s.checkReuse()
-		s.checkEarlierResults()
-		s.checkJoblog(filepath.Join(dir, "joblog"))
+		s.checkJobsOfRelease6(dir, "2027-01-01 08:")
 		s.checkList()
-
-		s.checkWholeOutput("long")
-		if agents > 1 {
-			s.checkWholeOutput("spooled")
-		}
 	})
+}
+
+// checkJobsOfRelease6 gets the directory of the archive.
+func (s *storedJobs) checkJobsOfRelease6(dir, nextOfSchedule string) {
+	s.checkJobsOfRelease5(nextOfSchedule)
+
+	s.want(s.ids["ordered"], storedResult{output: "a\n"}, storedResult{output: "b\n"})
+	s.checkReuse()
+	s.checkEarlierResults()
+	s.checkJoblog(filepath.Join(dir, "joblog"))
+
+	s.checkWholeOutput("long")
+	if _, hasSpool := s.ids["spooled"]; hasSpool {
+		s.checkWholeOutput("spooled")
+	}
 }
 
 func (s *storedJobs) must(err error) {

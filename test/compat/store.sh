@@ -94,6 +94,25 @@ store_jobs_of_release_6() {
   job ordered map -k -trusted -after "$(id_of timed)" echo ::: a b
 }
 
+store_jobs_of_release_7() (
+  mkdir "$T/project"
+  cd "$T/project"
+  ln -s "$T/archive/ids" ids
+  echo sent >changed
+  echo sent >removed
+
+  job project submit -project -exclude ids -shell 'echo more >>changed; rm removed; echo made >new'
+  job unbuilt submit -project -exclude ids -after "$(id_of timed)" -shell 'cat changed removed >joined'
+  job broken map -project -exclude ids -- sh -c '[ {} = a ] && cp changed {}' ::: a b
+  job renewed submit -renew -- sh -c 'echo renewed $$'
+  job forgotten submit -key build-18 true
+  for name in project broken renewed forgotten; do
+    finish $name
+  done
+
+  sc 1 forget -force "$(id_of forgotten)" >&2
+)
+
 # These jobs stay with n1, even in a pool with keepers.
 store_followed_jobs() {
   sc 1 map -name logged -joblog log -checkpoint state -- sh -c 'cat state 2>/dev/null || { echo half >state; exit 4; }' ::: a >&2 || true
@@ -154,6 +173,7 @@ store_ended_jobs
 store_waiting_jobs
 store_jobs_of_release_5
 store_jobs_of_release_6
+store_jobs_of_release_7
 store_followed_jobs
 store_schedules
 write_archive

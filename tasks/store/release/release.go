@@ -17,14 +17,15 @@ const (
 	Four  Number = 4 // 54a17e2
 	Five  Number = 5 // 3939a02
 	Six   Number = 6 // 9e6bc524
-	Seven Number = 7
+	Seven Number = 7 // 7133ab69
+	Eight Number = 8
 
 	// Deprecated: Use Current. The stable API exposes Number, so the values of its constants cannot change.
 	This = Five
 )
 
 // Current is the release of this program. It has no type, which keeps it out of the stable API.
-const Current = 7
+const Current = 8
 
 // Has reports whether the release has a feature.
 func (n Number) Has(f *Feature) bool { return n >= f.Since }
