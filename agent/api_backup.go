@@ -17,8 +17,8 @@ func (a *Agent) writeBackup(w io.Writer) error {
 		return schema.BadRequest("this agent is temporary, and has no state to back up")
 	}
 
-	source := backup.Source{StateDir: a.home.StateDir, Node: a.id.ID, Journal: a.journal, Blobs: a.contents.Blobs}
-	if err := source.WriteTar(w); err != nil {
+	source := backup.Source{StateDir: a.home.StateDir, Node: a.id.ID, Journal: a.journal, Blobs: a.contents.Blobs, Keeper: a.keeper}
+	if err := source.WriteTar(a.ctx, w); err != nil {
 		a.logger.Warn("agent: backup failed", "err", err) // the client may see only a broken connection
 		return fmt.Errorf("the agent cannot copy its state: %w", err)
 	}

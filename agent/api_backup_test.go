@@ -3,13 +3,17 @@ package agent_test
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/tasks"
 )
 
 // backupCaller is a connection over the socket, of the agent's user if it is true.
@@ -39,9 +43,7 @@ func TestAgentStartsFromBackupOfItsOwner(t *testing.T) {
 			t.Fatal(err)
 		}
 		dir = t.TempDir()
-		if err := backup.Unpack(get(backupCaller(true)).Body, dir); err != nil {
-			t.Fatal(err)
-		}
+		p.backUp(dir)
 
 		p.Kill(1)
 		p.Restart(t, 1)
@@ -53,4 +55,104 @@ func TestAgentStartsFromBackupOfItsOwner(t *testing.T) {
 			t.Errorf("the restored job is %+v, %v; want it done", run, err)
 		}
 	}, func(_ int, cfg *agent.Config) { cfg.StateDir = dir })
+}
+
+// backUp writes a backup of n1 to dir.
+func (p *keptPool) backUp(dir string) {
+	answer := httptest.NewRecorder()
+	request := httptest.NewRequestWithContext(schema.WithUser(p.t.Context(), backupCaller(true)), "GET", "/v1/backup", nil)
+	p.Agent(1).APIHandler().ServeHTTP(answer, request)
+
+	if err := backup.Unpack(answer.Body, dir); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// startsOf returns how often nap has begun with an input.
+func (p *keptPool) startsOf(input int) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.started[input]
+}
+
+func TestBackupHasJobsAndRepeatsNoSingleAttempt(t *testing.T) {
+	const (
+		large = iota - 1 // its value is a file
+		repeatable
+		single
+		scheduled
+	)
+
+	for name, hasKeeper := range map[string]bool{"agent": false, "keeper": true} {
+		dir := t.TempDir()
+		test := func(t *testing.T, p *keptPool) {
+			if hasKeeper {
+				p.keep("n1")
+			}
+
+			submit := func(input int, o api.OptionsSpec) tasks.ID {
+				job, err := local(t, p.Cluster, 1).Submit(t.Context(), api.SubmitRequest{Task: napTask(input), Options: o})
+				if err != nil {
+					t.Fatal(err)
+				}
+				return job.Run
+			}
+			one := 1
+			ended := submit(large, api.OptionsSpec{})
+			submit(repeatable, api.OptionsSpec{At: "+1m"})
+			once := submit(single, api.OptionsSpec{At: "+1m", Attempts: &one})
+			submit(scheduled, api.OptionsSpec{Every: "10m", Attempts: &one})
+			time.Sleep(10 * time.Second)
+
+			dir = t.TempDir()
+			p.backUp(dir)
+			time.Sleep(11 * time.Minute)
+			runsOfSchedule := p.startsOf(scheduled)
+
+			p.Kill(1)
+			p.Restart(t, 1)
+			if hasKeeper {
+				if err := p.Agent(1).Keep(t.Context(), api.KeepRequest{Recover: true}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(time.Minute)
+
+			// The hold outlasts the mark of the backup.
+			p.Kill(1)
+			p.Restart(t, 1)
+			time.Sleep(time.Minute)
+
+			jobs := p.Agent(1).Jobs()
+			var value []byte
+			for task := range jobs.Results(t.Context(), ended) {
+				value = task.Result
+			}
+			if len(value) < 2*tasks.MaxValueBytes {
+				t.Errorf("the unread value has %d bytes, want it whole", len(value))
+			}
+
+			got := []int{p.startsOf(repeatable), p.startsOf(single), p.startsOf(scheduled)}
+			if want := []int{2, 1, runsOfSchedule}; !slices.Equal(got, want) {
+				t.Errorf("the jobs have started %v times, want %v", got, want)
+			}
+			if job, err := jobs.Get(t.Context(), once); err != nil || !strings.Contains(job.Tasks[0].Waits, "since the backup") {
+				t.Errorf("the single attempt is %+v, %v; want it held because of the backup", job, err)
+			}
+
+			if err := jobs.Change(t.Context(), once, tasks.Change{Hold: new(bool)}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Minute)
+
+			got = []int{p.startsOf(single), p.startsOf(scheduled)}
+			if want := []int{2, runsOfSchedule + 1}; !slices.Equal(got, want) {
+				t.Errorf("the released job and the schedule have started %v times, want %v", got, want)
+			}
+		}
+
+		t.Run(name, func(t *testing.T) {
+			inKeptPool(t, 1, test, func(_ int, cfg *agent.Config) { cfg.StateDir = dir })
+		})
+	}
 }

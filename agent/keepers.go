@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/state"
@@ -25,16 +26,13 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// keeperDir is the directory of the replica in the state directory.
-const keeperDir = "pool"
-
 // endPatience is how long Keep waits until this agent has learnt of the end of the keepers.
 const endPatience = 10 * time.Second
 
 // newKeeper returns the part of the agent that can be a keeper, and asks the keepers.
 func (a *Agent) newKeeper() *keeper.Keeper {
 	return keeper.New(keeper.Config{
-		Dir:           a.home.Path(keeperDir),
+		Dir:           a.home.Path(backup.ReplicaDir),
 		Self:          keeper.Host{Node: a.id.ID, Name: a.name},
 		Logger:        a.cfg.Logger,
 		Transport:     a.conns.Keepers,

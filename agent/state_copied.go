@@ -19,6 +19,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/reach"
@@ -170,7 +171,7 @@ func (c *copies) move() error {
 		err = home.WriteOwner(dir, o) // the cluster of the queue
 	}
 
-	for _, name := range []string{hostFile, namesFile, "journal", "blobs", keeperDir, "boot", "node.key"} { // the key last: the rest is useless without it
+	for _, name := range []string{hostFile, namesFile, "journal", "blobs", backup.ReplicaDir, "boot", "node.key"} { // the key last: the rest is useless without it
 		if err == nil {
 			err = os.Rename(c.home.Path(name), filepath.Join(dir, name))
 		}

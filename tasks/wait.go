@@ -15,7 +15,7 @@ const (
 	WaitSchedule  WaitCode = "schedule"   // it is a Schedule, whose next run starts At a time
 	WaitJob       WaitCode = "job"        // the Job with JobName has not ended, or asking about it has failed with Detail
 	WaitJobAnswer WaitCode = "job_answer" // the agent of the Job has not answered yet
-	WaitHeld      WaitCode = "held"       // its Job, which may be a Schedule, is held
+	WaitHeld      WaitCode = "held"       // its Job, which may be a Schedule, is held; Detail says why, unless a user has held it
 	WaitSelection WaitCode = "selection"  // its workers are being selected
 
 	// The agent that keeps the job holds the task back.

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"archive/tar"
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -9,12 +10,17 @@ import (
 	"path"
 	"path/filepath"
 
+	"github.com/scagent/scagent/agent/internal/keeper"
+	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // TempDir is the directory in the state directory with the journals of running backups.
 const TempDir = "backup-tmp"
+
+// ReplicaDir is the directory in the state directory with a keeper's copy of the pool's jobs.
+const ReplicaDir = "pool"
 
 // keyFile is the last file of an archive, so its absence shows that the archive was cut.
 const keyFile = "node.key"
@@ -32,10 +38,11 @@ type Source struct {
 	Node     string
 	Journal  *journal.Journal
 	Blobs    *blob.Store
+	Keeper   *keeper.Keeper // nil if the agent cannot be one
 }
 
 // WriteTar writes the state of one moment as a tar archive. A slow writer delays no job.
-func (s Source) WriteTar(w io.Writer) error {
+func (s Source) WriteTar(ctx context.Context, w io.Writer) error {
 	parent := filepath.Join(s.StateDir, TempDir)
 	if err := os.MkdirAll(parent, 0o700); err != nil {
 		return err
@@ -46,24 +53,32 @@ func (s Source) WriteTar(w io.Writer) error {
 	}
 	defer os.RemoveAll(temp)
 
-	// The snapshot of the blobs begins first, so that it has each blob that a copied record names.
-	blobs := s.Blobs.Snapshot()
-	defer blobs.Close()
-
 	a := &archive{tar: tar.NewWriter(w), stateDir: s.StateDir}
-	defer a.closeSpools()
+	defer a.close()
 
-	if err := s.Journal.Snapshot(filepath.Join(temp, "journal", s.Node), a.openSpools); err != nil {
+	if s.Keeper != nil {
+		a.replica, err = s.Keeper.BeginBackup(ctx, filepath.Join(temp, ReplicaDir), master.BackupMark())
+		if err != nil {
+			return err
+		}
+	}
+
+	// The snapshot of the blobs begins first, so that it has each blob that a copied record names.
+	a.blobs = s.Blobs.Snapshot()
+
+	if err := s.Journal.Snapshot(filepath.Join(temp, "journal", s.Node), a.openSpools, master.BackupMark()); err != nil {
 		return err
 	}
-	return a.write(temp, blobs)
+	return a.write(temp)
 }
 
 // archive is a backup that is being sent.
 type archive struct {
 	tar      *tar.Writer
 	stateDir string
-	spools   []*os.File // open, so that they outlast the acks of their results
+	blobs    *blob.Snapshot
+	spools   []*os.File     // open, so that they outlast the acks of their results
+	replica  *keeper.Backup // nil unless the agent is a keeper
 }
 
 func (a *archive) openSpools() error {
@@ -84,15 +99,21 @@ func (a *archive) openSpools() error {
 	return nil
 }
 
-func (a *archive) closeSpools() {
+func (a *archive) close() {
+	if a.blobs != nil {
+		a.blobs.Close()
+	}
+	if a.replica != nil {
+		a.replica.Blobs.Close()
+	}
 	for _, f := range a.spools {
 		f.Close()
 	}
 }
 
-// write sends all files. temp has the copy of the journal.
-func (a *archive) write(temp string, blobs *blob.Snapshot) error {
-	blobFiles := blobs.Seal()
+// write sends all files. temp has the copies of the journals.
+func (a *archive) write(temp string) error {
+	blobFiles := a.sealBlobs()
 	for _, name := range settingsFiles {
 		if err := a.add(a.stateDir, name); unlessMissing(err) != nil {
 			return err
@@ -109,13 +130,12 @@ func (a *archive) write(temp string, blobs *blob.Snapshot) error {
 		}
 	}
 
-	for _, file := range blobFiles {
-		if err := a.add(a.stateDir, path.Join("blobs", filepath.Base(file))); unlessMissing(err) != nil {
+	for _, name := range blobFiles {
+		if err := a.add(a.stateDir, name); unlessMissing(err) != nil {
 			return err
 		}
 	}
-
-	if err := blobs.Err(); err != nil {
+	if err := a.checkBlobs(); err != nil {
 		return err
 	}
 
@@ -123,6 +143,28 @@ func (a *archive) write(temp string, blobs *blob.Snapshot) error {
 		return err
 	}
 	return a.tar.Close()
+}
+
+// sealBlobs returns the names of the blobs' files in the state directory.
+func (a *archive) sealBlobs() (names []string) {
+	for _, file := range a.blobs.Seal() {
+		names = append(names, path.Join("blobs", filepath.Base(file)))
+	}
+
+	if a.replica != nil {
+		for _, file := range a.replica.Blobs.Seal() {
+			names = append(names, path.Join(ReplicaDir, "blobs", filepath.Base(file)))
+		}
+	}
+	return names
+}
+
+// checkBlobs returns an error if a needed file may have gone before it was sent.
+func (a *archive) checkBlobs() error {
+	if err := a.blobs.Err(); err != nil || a.replica == nil {
+		return err
+	}
+	return a.replica.Err()
 }
 
 func (a *archive) addTree(dir string) error {

@@ -58,7 +58,7 @@ func TestBackupHasFilesThatAreRemovedMeanwhile(t *testing.T) {
 
 	// The job is removed after the first byte.
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(s.WriteTar(w)) }()
+	go func() { w.CloseWithError(s.WriteTar(t.Context(), w)) }()
 	var archive bytes.Buffer
 	io.CopyN(&archive, r, 1)
 
@@ -97,7 +97,7 @@ func TestBackupHasFilesThatAreRemovedMeanwhile(t *testing.T) {
 
 func TestCutBackupIsNotAStateDirectory(t *testing.T) {
 	var archive bytes.Buffer
-	must(t, openSource(t, t.TempDir()).WriteTar(&archive))
+	must(t, openSource(t, t.TempDir()).WriteTar(t.Context(), &archive))
 
 	for _, size := range []int{0, 2048, bytes.LastIndex(archive.Bytes(), []byte("key"))} {
 		dir := t.TempDir()
@@ -129,7 +129,7 @@ func TestFullDiskTakesRemovedFilesFromBackup(t *testing.T) {
 	must(t, err)
 
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(s.WriteTar(w)) }()
+	go func() { w.CloseWithError(s.WriteTar(t.Context(), w)) }()
 	io.CopyN(io.Discard, r, 1)
 
 	s.Blobs.Release(name)
@@ -139,5 +139,28 @@ func TestFullDiskTakesRemovedFilesFromBackup(t *testing.T) {
 	}
 	if _, err := io.Copy(io.Discard, r); err == nil {
 		t.Error("the backup has succeeded without the file")
+	}
+}
+
+func TestTasksOfAnotherUserCanPassThroughBackupOfRoot(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs directories that belong to root: run the tests as root")
+	}
+
+	var archive bytes.Buffer
+	must(t, openSource(t, t.TempDir()).WriteTar(t.Context(), &archive))
+	dir := filepath.Join(t.TempDir(), "backups", "monday")
+	must(t, Unpack(&archive, dir))
+
+	h, err := home.Unlisted(dir)
+	must(t, err)
+	defer h.Release()
+
+	for _, path := range []string{dir, filepath.Dir(dir)} {
+		info, err := os.Stat(path)
+		must(t, err)
+		if info.Mode().Perm() != 0o711 {
+			t.Errorf("%s has mode %v, want that others can only pass through", path, info.Mode())
+		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -44,7 +43,7 @@ func isInside(dir, top string) bool {
 // Unpack writes an archive of WriteTar to a directory that has passed CheckDestination. Until all files are on the disk, the
 // directory has the file home.IncompleteBackup, which stays after an error.
 func Unpack(archive io.Reader, dir string) error {
-	if err := journal.MakeDirs(dir); err != nil {
+	if err := home.MakeStateDir(dir); err != nil {
 		return err
 	}
 	if err := os.Chmod(dir, 0o700); err != nil {

@@ -1,6 +1,7 @@
-// Package backup copies the state directory of a running agent. It is no part of the stable API.
+// Package backup copies the state directory of a running agent. It is not part of the stable API.
 //
 // The agent sends a tar archive (archive.go), and the command unpacks it with the rights of its user (destination.go).
 // The copy has the records of one moment and the files that they name, so an agent starts from it as after a crash.
-// It has no streams of standard input, because these do not outlast a start.
+// On a keeper it also has the pool's jobs. Marks in the journals tell the master and the keeper that they start from a
+// backup, which may lack later events. It has no streams of standard input, because these do not outlast a start.
 package backup

@@ -194,12 +194,30 @@ func (h *Home) lockState() error {
 		return err
 	}
 
+	if err := h.openBackup(); err != nil {
+		return err
+	}
+
 	if h.stateInfo, err = os.Stat(dir); err != nil {
 		return err
 	}
 	h.state, err = takeLock(h.Path("lock"))
 	return err
 }
+
+// openBackup gives a backup, which is private, the mode of a state directory. A backup has a key, and no lock until
+// its first start.
+func (h *Home) openBackup() error {
+	_, noKey := os.Lstat(h.Path("node.key"))
+	_, noLock := os.Lstat(h.Path("lock"))
+	if noKey != nil || noLock == nil || h.env.UID != 0 {
+		return nil
+	}
+	return os.Chmod(h.StateDir, h.env.stateMode())
+}
+
+// MakeStateDir creates a directory and its missing parents, as an agent of this user does for its state.
+func MakeStateDir(dir string) error { return makeDirs(dir, OSEnv().stateMode()) }
 
 // stateMode returns the mode of state directories. Tasks that run as another user than root must
 // reach their work directories.

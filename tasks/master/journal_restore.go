@@ -28,6 +28,9 @@ type restore struct {
 	blocks     []*restoredBlock           // in the order of their ids
 	lostBlock  tasks.ID                   // the last block that cannot be read; its run is unknown
 	over       []*Batch                   // batches that have ended since the last record of theirs
+
+	isBackup      bool
+	backupChanges []journal.Record // see preventRepetition
 }
 
 // logRecovered adds the restored tasks to the history.
@@ -56,6 +59,7 @@ func (m *Master) restoreLocked() error {
 	rs.checkFiles()
 	rs.readEnds()
 	rs.readChanges()
+	rs.readBackupMark()
 	rs.readCheckpoints()
 	rs.readTranscripts()
 	remains := rs.readDeliveries()
@@ -72,6 +76,7 @@ func (m *Master) restoreLocked() error {
 	if err := rs.restoreRuns(); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
+	rs.removeBackupMark()
 	rs.restoreSetupLogs()
 	rs.removeStrayExtremes()
 	rs.removeOrphanedRemains(remains)

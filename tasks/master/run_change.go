@@ -247,7 +247,11 @@ func (r *Run) applyChangeLocked(c record.Change) {
 
 // holdReason returns the reason why the tasks of a held run wait.
 func (r *Run) holdReason() *tasks.Wait {
-	return &tasks.Wait{Code: tasks.WaitHeld, Job: r.id}
+	reason := &tasks.Wait{Code: tasks.WaitHeld, Job: r.id}
+	if r.changeLocked().FromBackup {
+		reason.Detail = "it has -attempts 1, and may have run since the backup that the agent has started from"
+	}
+	return reason
 }
 
 // settingsLocked returns the settings that are in force for r. They are zero if r has ended.
@@ -302,4 +306,5 @@ func (rs *restore) restoreChange(r *Run) {
 	if c, changed := rs.changes[r.id]; changed {
 		r.setChangeLocked(c)
 	}
+	rs.preventRepetition(r)
 }

@@ -35,6 +35,7 @@ const (
 	reasonRecovered = "another keeper was recovered without it"
 	reasonDamaged   = "it is damaged"
 	reasonSalvaged  = "it was salvaged, and may lack jobs"
+	reasonBackup    = "it comes from a backup, and may lack later jobs"
 	reasonRestored  = "it is older than it was, as after a restore from a backup"
 	reasonMissedEnd = "the keepers have ended since it was last used"
 	reasonReplaced  = "the keepers have replaced it since it was last used"
@@ -95,8 +96,8 @@ func (k *Keeper) makeAsideDir(reason string) (string, error) {
 // caller holds k.changing.
 func (k *Keeper) makeWay(epoch uint64) error {
 	if f := k.fault.Load(); f != nil {
-		if errors.Is(f.err, errSalvaged) {
-			return k.setAside(reasonSalvaged)
+		if f.isRecoverable() {
+			return k.setAside(f.err.Error())
 		}
 		return k.setAside(reasonDamaged)
 	}

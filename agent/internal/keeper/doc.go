@@ -29,8 +29,10 @@
 // which others leave. The same happens to a keeper that has lost its disk, or was restored from a backup.
 //
 // A replica that may have the only copy of a job is never deleted, but set aside (aside.go). So is a damaged one, when a
-// leader replaces it (fault.go), and a salvaged one (salvaged.go). A keeper that starts without its replica stays a
-// keeper (nocopy.go). Two sets of keepers that meet both go on, and reports name them (sets.go). A former keeper
+// leader replaces it (fault.go), a salvaged one (salvaged.go) and a backup (backup.go). A keeper that starts without its
+// replica stays a keeper (nocopy.go).
+//
+// Two sets of keepers that meet both go on, and reports name them (sets.go). A former keeper
 // that was off during the end of the keepers learns of it from the last ones (ended.go, witnesses.go).
 //
 // A keeper without a leader asks the members whether its keepers have ended, eight members every 2 s.

@@ -41,9 +41,14 @@ func (f *fault) describe() string {
 	return f.err.Error()
 }
 
+// isRecoverable reports whether the replica can be read, and may only lack jobs.
+func (f *fault) isRecoverable() bool { return mayLackJobs(f.err) }
+
+func mayLackJobs(err error) bool { return errors.Is(err, errSalvaged) || errors.Is(err, errBackup) }
+
 // isLoss reports whether an error means that only a new copy can mend the replica.
 func isLoss(err error) bool {
-	return errors.Is(err, journal.ErrDamaged) || errors.Is(err, errRemoved) || errors.Is(err, errSalvaged)
+	return errors.Is(err, journal.ErrDamaged) || errors.Is(err, errRemoved) || mayLackJobs(err)
 }
 
 // setFault records why the replica is not open. The caller holds k.changing.
@@ -130,7 +135,7 @@ func (k *Keeper) describeCopy(s *status) {
 	switch {
 	case errors.Is(f.err, errRemoved):
 		s.Remedy = "restore the directory from a backup if you have one, and restart its agent"
-	case errors.Is(f.err, errSalvaged):
+	case f.isRecoverable():
 		s.Remedy = "to go on with the jobs that it has, run scagent keep -recover on " + k.cfg.Self.Name
 	case s.Lost:
 		s.Remedy = "stop its agent, and restore a backup or run: scagent journal salvage " + tasks.QuoteWord(k.cfg.Dir)

@@ -132,10 +132,26 @@ func (k *Keeper) Start() error {
 	}
 
 	k.setFault(err)
+	if errors.Is(err, errBackup) {
+		k.log().Warn("keeper: this host has a backup of the pool's jobs. It gets a new copy if the other keepers have a majority; " +
+			"if they are lost, run: scagent keep -recover")
+		return nil
+	}
 	if isLoss(err) {
 		return fmt.Errorf("keeper: %w; this host gets a new copy if the other keepers have a majority, see: scagent keep", err)
 	}
 	return fmt.Errorf("keeper: %w; remove the cause, and restart the agent", err)
+}
+
+// startPatience is longer than an agent delays Start, which it does if its state directory comes from another place.
+const startPatience = 30 * time.Second
+
+// awaitStart waits while this host has a replica that Start has not examined.
+func (k *Keeper) awaitStart(ctx context.Context) {
+	wake.Until(ctx, tickInterval, startPatience, func() bool {
+		_, err := os.Stat(k.cfg.Dir)
+		return err != nil || k.replica.Load() != nil || k.fault.Load() != nil
+	})
 }
 
 // Close stops the keeper. The member pool ends as if it had crashed, and another keeper continues it.

@@ -232,15 +232,22 @@ const recoveredBoot = 1 << 41
 
 // Recover makes this host the only keeper, after the majority was lost for good. Jobs that only the others had are lost.
 func (k *Keeper) Recover(ctx context.Context) error {
+	k.awaitStart(ctx)
+
 	if _, leader := k.report(ctx); leader != "" {
 		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all three again: scagent keep HOST HOST HOST")
+	}
+	if journal.IsBackup(k.journalDir()) {
+		if err := k.checkNoNewerCopy(ctx); err != nil {
+			return err
+		}
 	}
 
 	k.changing.Lock()
 	defer k.changing.Unlock()
 
 	if f := k.fault.Load(); f != nil {
-		if errors.Is(f.err, errSalvaged) {
+		if f.isRecoverable() {
 			return k.open(k.recoverSalvaged)
 		}
 		return fmt.Errorf("the copy of this host cannot be used: %s; see: scagent keep", f.describe())

@@ -24,6 +24,8 @@ func (k *Keeper) openStored(aside func(*storage) error) error {
 		return k.open(aside)
 	case aside != nil:
 		return k.open(k.recoverSalvaged)
+	case journal.IsBackup(k.journalDir()):
+		return errBackup
 	}
 	return k.open(k.prepareSalvaged)
 }

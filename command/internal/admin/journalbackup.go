@@ -2,12 +2,16 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // runBackup copies the state of the running agent to a directory.
@@ -42,12 +46,31 @@ func runBackup(e *cmdutil.Env, o *cmdutil.Common, dir string) error {
 		return err
 	}
 
-	e.Inform("the backup is complete; to use it, start the agent with: -state-dir %s", tasks.QuoteWord(dir))
-	if st, err := os.Stat(info.StateDir); err == nil && st.Mode()&0o001 != 0 && os.Geteuid() == 0 {
-		e.Inform("if its tasks run as another user, first let that user pass through: chmod o+x %s", tasks.QuoteWord(dir))
+	keepers, _ := cl.Keepers(ctx) // the backup is valid without this answer
+	return describeBackup(e, dir, info.ID, &keepers)
+}
+
+// describeBackup says how to use a backup, and whether it has the jobs of the pool.
+func describeBackup(e *cmdutil.Env, dir, node string, keepers *api.Keepers) error {
+	isKeeper := slices.ContainsFunc(keepers.Keepers, func(k api.Keeper) bool { return k.ID == node })
+	_, err := os.Stat(filepath.Join(dir, backup.ReplicaDir))
+	hasPool := err == nil
+
+	start := "start the agent with: -state-dir " + tasks.QuoteWord(dir)
+	switch {
+	case hasPool:
+		e.Inform("the backup is complete, with the jobs of the pool; to use it, %s; if all keepers are lost, then run: scagent keep -recover", start)
+	case isKeeper:
+		return fmt.Errorf("the backup in %s lacks the jobs of the pool, because the agent of this keeper is too old; upgrade and restart it, and make a new backup", dir)
+	default:
+		e.Inform("the backup is complete; to use it, %s", start)
 	}
-	if _, err := os.Stat(filepath.Join(info.StateDir, "pool", "journal")); err == nil {
-		e.Inform("this host is a keeper, and its copy of the pool's jobs is left out; to save that, stop the agent and copy %s", info.StateDir)
+
+	switch {
+	case hasPool && !keepers.Majority:
+		e.Note("this keeper has no leader, so the backup may lack recent jobs; see: scagent keep")
+	case !hasPool && len(keepers.Keepers) > 0:
+		e.Note("the detached jobs of the pool are with its keepers; to save them, run this on %s", printable.Text(keepers.Keepers[0].Name))
 	}
 	return nil
 }

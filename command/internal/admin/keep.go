@@ -137,6 +137,10 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	}
 
 	loss := fmt.Sprintf("the last entry of %s is %d; jobs and results that only the other keepers have will be lost, and jobs that have ended or were cancelled since may run", printable.Text(info.Name), k.Keepers[i].LastEntry)
+	if k.Keepers[i].LastEntry == 0 { // its copy is not open, as after a backup or a salvage
+		loss = fmt.Sprintf("jobs and results that the copy of %s lacks will be lost, and jobs that have ended or were cancelled since may run", printable.Text(info.Name))
+	}
+
 	if o.yes {
 		e.InformOf(loss)
 	} else if !e.InTerminal || !e.Confirm(loss+". Continue with this host alone?") {

@@ -44,6 +44,9 @@ func reason(w *tasks.Wait) string {
 	case tasks.WaitJobAnswer:
 		return job(w) + ": its agent has not answered yet"
 	case tasks.WaitHeld:
+		if w.Detail != "" {
+			return "it is held, because " + w.Detail + "; to run it: scagent change -release " + w.Job.Short()
+		}
 		return "it is held; to continue: scagent change -release " + w.Job.Short()
 	case tasks.WaitSelection:
 		return "its workers are being selected"

@@ -9,13 +9,32 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// salvagedFile marks a journal that Salvage has rebuilt.
+// salvagedFile marks a journal that may lack records. Its text says why. Releases up to 7 do not read the text.
 const salvagedFile = "salvaged"
+
+const (
+	textOfSalvage = "scagent journal salvage has rebuilt this journal, so it may lack records.\n"
+	textOfBackup  = "scagent journal backup has copied this journal, so it may lack later records.\n"
+)
+
+// MarkBackup marks a snapshot as a journal that may lack records. WasSalvaged and IsBackup report that until AcceptSalvaged.
+func MarkBackup(dir string) error {
+	return writeFile(filepath.Join(dir, salvagedFile), []byte(textOfBackup))
+}
+
+// IsBackup reports whether a journal has the mark of MarkBackup.
+func IsBackup(dir string) bool {
+	text, _ := os.ReadFile(filepath.Join(dir, salvagedFile)) // most journals have no mark
+	return string(text) == textOfBackup
+}
 
 // markSalvaged writes the mark. That precedes the new database, so that a crash leaves none without it.
 func markSalvaged(dir string) error {
-	const text = "scagent journal salvage has rebuilt this journal, so it may lack records.\n"
-	if err := writeFile(filepath.Join(dir, salvagedFile), []byte(text)); err != nil {
+	if IsBackup(dir) {
+		return nil
+	}
+
+	if err := writeFile(filepath.Join(dir, salvagedFile), []byte(textOfSalvage)); err != nil {
 		return err
 	}
 	return fsutil.SyncDirStrict(dir)

@@ -10,9 +10,10 @@ import (
 
 // Snapshot writes a journal with the records of one moment to a new directory. That moment follows all earlier calls of
 // Write and Try. Snapshot calls atMoment before any later record is stored, so that function must be brief.
+// The copy also gets the marks, which are small records.
 //
 // Value files become hard links if possible. A write that enlarges the database or removes a value file waits for the copy.
-func (j *Journal) Snapshot(dir string, atMoment func() error) error {
+func (j *Journal) Snapshot(dir string, atMoment func() error, marks ...Record) error {
 	if err := MakeDirs(filepath.Join(dir, valuesDir)); err != nil {
 		return err
 	}
@@ -30,7 +31,7 @@ func (j *Journal) Snapshot(dir string, atMoment func() error) error {
 		}
 
 		resume()
-		return j.copyRecords(records, dir)
+		return j.copyRecords(records, dir, marks)
 	})
 }
 
@@ -46,9 +47,16 @@ func (j *Journal) pauseWriter() (resume func(), err error) {
 }
 
 // copyRecords builds a new database, because the free pages of this one contain deleted records.
-func (j *Journal) copyRecords(records *bbolt.Bucket, dir string) error {
+func (j *Journal) copyRecords(records *bbolt.Bucket, dir string, marks []Record) error {
 	copied := tally{files: map[sum]int{}}
 	_, err := build(dir, j.cfg.Node, func(b *builder) error {
+		for _, mark := range marks {
+			k := keyOf(mark.Kind, mark.ID)
+			if err := b.put(k, newRecord(k, formValue, mark.Value)); err != nil {
+				return err
+			}
+		}
+
 		return records.ForEach(func(k, stored []byte) error {
 			r, err := parseRecord(k, stored)
 			if err != nil {

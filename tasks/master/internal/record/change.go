@@ -15,6 +15,9 @@ type Change struct {
 	Priority *int           `codec:",omitempty"` // nil: as submitted
 	AtOnce   *int           `codec:",omitempty"` // nil: as submitted; 0: no limit
 	Detached bool           `codec:",omitempty"`
+
+	// FromBackup says that the master itself has held the run, because it may have run since a backup.
+	FromBackup bool `codec:",omitempty"`
 }
 
 // With returns the sum of c and a further change at a time.
@@ -24,6 +27,7 @@ func (c Change) With(next tasks.Change, now time.Time) Change {
 			c.Released = schedule.StampOf(now)
 		}
 		c.Held = *next.Hold
+		c.FromBackup = c.FromBackup && c.Held
 	}
 
 	c.Detached = c.Detached || next.Detach

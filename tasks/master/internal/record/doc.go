@@ -36,6 +36,8 @@
 //	11       first task          a block of the tasks of a batch
 //	12       task of a block     the files that are kept for it
 //	13       run                 the sum of its changes
+//	13       zero                marks a backup from which no master has started; releases up to 7 ignore it
+//	                             (tasks/master/journal_backup.go)
 //	14       task                the two copies of its checkpoint, its position in the job, and the tasks that
 //	                             repeat it
 //	15       task                the output of its attempts that did not count

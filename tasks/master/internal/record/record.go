@@ -32,7 +32,7 @@ const (
 	KindBlock journal.Kind = 11 // by its first task: see Block
 	KindFiles journal.Kind = 12 // by task of a block: the files that are kept for it, see File
 
-	KindChange journal.Kind = 13 // by run: see Change
+	KindChange journal.Kind = 13 // by run: see Change; by the zero ID: the journal is an unused backup
 
 	KindCheckpoint  journal.Kind = 14 // by task: see Checkpoint
 	KindPastOutputs journal.Kind = 15 // by task: see PastOutput

@@ -1,0 +1,138 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// The backup of a replica has forgotten its later votes and entries, and does not know who the keepers are by now. So it
+// never opens under its id of Raft, even if it was the only keeper. It is a fault, which a leader mends with a new copy.
+// Without a leader, Recover makes it the only keeper of a new epoch.
+
+var errBackup = errors.New(reasonBackup)
+
+// backupPatience is how long a backup waits for the entries and files that its keeper lacks.
+const backupPatience = 30 * time.Second
+
+// Backup has the files of a replica while they are copied.
+type Backup struct {
+	Blobs *blob.Snapshot
+	r     *replica
+}
+
+// BeginBackup writes the records of the replica and the marks below dir, which stands for Config.Dir. They include all
+// jobs that the leader has accepted before the call. It returns nil if this host is not a keeper. The caller must close
+// the Blobs.
+func (k *Keeper) BeginBackup(ctx context.Context, dir string, marks ...journal.Record) (*Backup, error) {
+	if f := k.fault.Load(); f != nil {
+		return nil, fmt.Errorf("its copy of the pool's jobs cannot be used: %s; see: scagent keep", f.describe())
+	}
+
+	r := k.replica.Load()
+	if r == nil {
+		return nil, k.checkNoKeeper()
+	}
+
+	b := &Backup{Blobs: r.files.store.Snapshot(), r: r}
+	if err := b.copyRecords(ctx, filepath.Join(dir, "journal", Name), marks); err != nil {
+		b.Blobs.Close()
+		return nil, err
+	}
+	return b, nil
+}
+
+// checkNoKeeper returns an error if a host without an open replica is a keeper all the same.
+func (k *Keeper) checkNoKeeper() error {
+	var s status
+	if k.describeCopy(&s); s.HasCopy {
+		return errors.New("its copy of the pool's jobs is not open; see: scagent keep")
+	}
+	return nil
+}
+
+func (b *Backup) copyRecords(ctx context.Context, dir string, marks []journal.Record) error {
+	r := b.r
+	if err := r.catchUp(ctx); err != nil {
+		return err
+	}
+
+	r.awaitApplied()
+	if err := r.journal.Snapshot(dir, r.checkWhole, marks...); err != nil {
+		return err
+	}
+	if err := journal.MarkBackup(dir); err != nil {
+		return err
+	}
+
+	return r.catchUp(ctx) // for the files of the entries that have arrived meanwhile
+}
+
+// Err returns an error if the backup may lack files.
+func (b *Backup) Err() error {
+	if cause := context.Cause(b.r.ctx); cause != nil {
+		return fmt.Errorf("this keeper has stopped meanwhile: %w", cause)
+	}
+	return b.Blobs.Err()
+}
+
+// checkWhole returns an error while the replica receives a copy of all records.
+func (r *replica) checkWhole() error {
+	if st := r.current(); st.Index == 0 || st.Index < st.Whole {
+		return errPartial
+	}
+	return nil
+}
+
+// catchUp waits until the replica has the entries that the leader has applied by now, and their files. Without a leader
+// nothing can arrive, so it does not wait.
+func (r *replica) catchUp(ctx context.Context) error {
+	id := r.leader.Load()
+	if id == raft.None {
+		return nil
+	}
+
+	st := r.current()
+	index := r.statusOf(ctx, st.member(id).Node, 0).Index // 0 if the leader has just failed
+	hasEntries := func() bool { return r.current().Index >= index }
+	if !wake.Until(ctx, entryPatience/10, backupPatience, hasEntries) {
+		return errBehind("entries")
+	}
+
+	awaited := r.files.lacking()
+	hasFiles := func() bool {
+		lacking := r.files.lacking()
+		awaited = slices.DeleteFunc(awaited, func(hash string) bool { return !slices.Contains(lacking, hash) })
+		return len(awaited) == 0
+	}
+	if !wake.Until(ctx, entryPatience, backupPatience, hasFiles) {
+		return errBehind(fmt.Sprint(len(awaited), " ", tasks.Plural(len(awaited), "file", "files")))
+	}
+	return nil
+}
+
+func errBehind(lacks string) error {
+	return fmt.Errorf("this keeper lacks %s of the pool's jobs; back up another keeper, or try again later, see: scagent keep", lacks)
+}
+
+// checkNoNewerCopy returns an error if a keeper answers whose replica is in use, and so newer than a backup.
+func (k *Keeper) checkNoNewerCopy(ctx context.Context) error {
+	v, hosts, _ := k.findLeader(ctx)
+	for _, h := range hosts {
+		s := v.statuses[h.Node]
+		if s.err == nil && s.Last > 0 && s.Failure == "" {
+			return fmt.Errorf("%s has a newer copy than this backup; run this there, or stop its agent if you want the backup", k.nameOf(h))
+		}
+	}
+	return nil
+}
