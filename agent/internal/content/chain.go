@@ -181,11 +181,12 @@ func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string)
 }
 
 // refersToPeers reports whether the caller should get a small blob from other nodes, see blob.PeersHeader.
-func (s *Store) refersToPeers(r *http.Request, hash string) bool {
-	if r.Method != http.MethodGet || r.Header.Get(blob.PeersHeader) == "" {
+func (s *Store) refersToPeers(r *http.Request, name string) bool {
+	if r.Header.Get(blob.PeersHeader) == "" {
 		return false
 	}
 
+	hash, _, _ := strings.Cut(name, "/") // the request may be for ranges
 	m, known := s.Sender(r)
 	if !known || !tasks.IsHash(hash) || !s.Blobs.Has(hash) {
 		return false

@@ -47,8 +47,8 @@
 //     line for each; with &peers=6, of up to six. Without a secret, the header Scagent-Node names the caller.
 //   - The headers Scagent-Holders of that answer name up to three nodes that had the input earlier. Requests to them
 //     have Scagent-Whole: 1, and get 404 unless the contents are complete there.
-//   - For an input of 128 KiB to 4 MiB, a worker first requests the blob with Scagent-Peers: 1. It reports to receivers
-//     only if the answer is 300, which means that other nodes can supply the input.
+//   - For an input of 128 KiB to 4 MiB, a worker first requests the blob or its ranges with Scagent-Peers: 1. It reports to
+//     receivers only if the answer is 300, which means that other nodes can supply the input.
 //   - GET checked returns contents that the node may still be receiving, each chunk when it has matched its mark. The
 //     caller must compare them with the marks of its own master. The only range is bytes=N-. With Scagent-Unchecked: 1,
 //     the node sends the bytes as they arrive. The header Scagent-Has says how many it has.

@@ -136,3 +136,49 @@ func TestSmallFileReachesSixteenHostsAlmostAsFastAsOne(t *testing.T) {
 		}
 	})
 }
+
+func TestAssembledFileLeavesItsSenderOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 2 << 20
+		network := memnet.New()
+		master := newNode(t, network, 100, slowLink)
+
+		var workers []*Store
+		for i := 1; i <= 4; i++ {
+			workers = append(workers, newNode(t, network, i, fastLink))
+		}
+
+		// send returns the time until all workers have the data.
+		send := func(data []byte) time.Duration {
+			hash, _, err := master.Blobs.Put(t.Context(), bytes.NewReader(data), size)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			began := time.Now()
+			var all sync.WaitGroup
+			for _, worker := range workers {
+				all.Go(func() {
+					f, err := worker.Fetch(t.Context(), master.Node, &tasks.Content{Blob: hash, Size: size})
+					if err != nil {
+						t.Errorf("Fetch on %s = %v", worker.Node, err)
+						return
+					}
+					f.Close()
+				})
+			}
+			all.Wait()
+			return time.Since(began)
+		}
+
+		data := make([]byte, size)
+		random := rand.NewChaCha8([32]byte{})
+		random.Read(data)
+		whole := send(data)
+
+		random.Read(data[size/2:])
+		if took, want := send(data), whole*3/4; took > want {
+			t.Errorf("a file with a new half took %v, want at most %v", took, want)
+		}
+	})
+}

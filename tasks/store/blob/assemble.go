@@ -16,6 +16,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
+// minSavedShare is the inverse of the share of a blob that its bases must supply. Unrelated trees share a few bytes too.
+const minSavedShare = 32
+
 // assembly is a plan for a download, with the open bases that it reads.
 type assembly struct {
 	plan  chunk.Plan
@@ -62,7 +65,7 @@ func (d *download) askOutline(ctx context.Context, host string, small func(data 
 }
 
 // plan compares the chunks of the blob with those of the candidates that resemble it. It returns nil if they have
-// nothing in common, and after an error.
+// too little in common, and after an error.
 func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sentBlob) *assembly {
 	bases := d.s.chooseBases(ctx, o, candidates)
 	if len(bases) == 0 {
@@ -92,7 +95,7 @@ func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sent
 	cutting.Wait()
 
 	plan := chunk.NewPlan(list, cut)
-	if _, missing := plan.Missing(); err != nil || missing == o.Size {
+	if _, missing := plan.Missing(); err != nil || o.Size-missing < o.Size/minSavedShare {
 		closeBases(bases)
 		return nil
 	}
@@ -111,6 +114,7 @@ func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers
 
 	if _, missing := a.plan.From(d.size).Missing(); missing < minSharedBytes {
 		peers = nil
+		d.askPeers = nil
 	}
 
 	err = d.receiveFromAny(ctx, peers, func(ctx context.Context, source string) error {
@@ -219,6 +223,10 @@ func (d *download) exchange(ctx context.Context, source, ending string, body []b
 	if packed > 0 {
 		d.s.links.Accept(req)
 	}
+	mayAskPeers := d.askPeers != nil && ending == rangesPath
+	if mayAskPeers {
+		req.Header.Set(PeersHeader, "1")
+	}
 
 	resp, err := d.client.Do(req)
 	if err != nil {
@@ -227,6 +235,9 @@ func (d *download) exchange(ctx context.Context, source, ending string, body []b
 	d.s.links.Unpack(resp, packed)
 	defer resp.Body.Close()
 
+	if resp.StatusCode == http.StatusMultipleChoices && mayAskPeers {
+		return fmt.Errorf("%w: %w", errPermanent, errAskPeers)
+	}
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%w: the answer was %s", errPermanent, resp.Status)
 	}

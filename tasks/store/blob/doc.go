@@ -59,8 +59,8 @@
 // If chunks can save time, Fetch asks for the outline of the blob, and chooses bases among the blobs of the same
 // host (bases.go). It copies the chunks that they have, and gets the rest in one request (assemble.go). These
 // chunks are those of package chunk, and have nothing to do with marks. If the rest is at least 128 KiB, peers
-// supply it as it arrives there, by the rules above. The sender itself supplies a smaller rest, and that of a blob
-// of up to 4 MiB. The guarantees are:
+// supply it as it arrives there, by the rules above. The sender itself supplies a smaller rest. A blob travels whole if
+// its bases have less than a 32nd of it. The guarantees are:
 //
 //   - An assembled blob is compared with its hash. If it differs, or the sender is older, the blob travels whole.
 //   - A blob is a base only for hosts that have named its hash. So a sender learns nothing of the blobs of others.

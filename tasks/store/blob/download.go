@@ -153,15 +153,6 @@ func (d *download) run(ctx context.Context, peers []string) error {
 		}
 	}
 
-	if askPeers := d.askPeers; askPeers != nil {
-		err := d.retry(ctx, func() error { return d.receive(ctx, d.from) })
-		if !errors.Is(err, errAskPeers) {
-			return err
-		}
-		d.askPeers = nil
-		peers = askPeers()
-	}
-
 	return d.receiveFromAny(ctx, peers, d.receiveRest)
 }
 

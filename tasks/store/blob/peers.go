@@ -16,7 +16,7 @@ const maxFailedPeers = 2
 // minSharedBytes is the size of the smallest blob that peers supply. For less, they are not worth the round trips.
 const minSharedBytes = 128 << 10
 
-// PeersHeader is in the first request for a blob of up to a chunk, if peers may supply the blob. A sender that knows
+// PeersHeader is in the first request for the data of a blob of up to a chunk, if peers may supply it. A sender that knows
 // of some answers with the status 300, and the receiver then calls its Report. So a blob that only one node needs
 // costs no report.
 const PeersHeader = "Scagent-Peers"
@@ -69,8 +69,19 @@ func (d *download) notePiece(bytes int64, took time.Duration) {
 // of the blob at the sender or at a peer.
 type receiveFunc func(ctx context.Context, source string) error
 
-// receiveFromAny completes the blob from the peers, and then from the sender.
+// receiveFromAny completes the blob from the peers, and then from the sender. For a small blob it asks the sender first,
+// which may refer it to peers.
 func (d *download) receiveFromAny(ctx context.Context, peers []string, receive receiveFunc) error {
+	fromSender := func() error { return receive(ctx, d.from) }
+
+	if askPeers := d.askPeers; askPeers != nil {
+		if err := d.retry(ctx, fromSender); !errors.Is(err, errAskPeers) {
+			return err
+		}
+		d.askPeers = nil
+		peers = askPeers()
+	}
+
 	d.nearSender = len(peers) < MaxPeers
 
 	hasSwitched := false // the file may have unchecked data of a peer that is no longer in use
@@ -98,7 +109,6 @@ func (d *download) receiveFromAny(ctx context.Context, peers []string, receive r
 		peers = peers[max(faster, 1):]
 	}
 
-	fromSender := func() error { return receive(ctx, d.from) }
 	if hasSwitched {
 		err := d.checkSmall(d.retry(ctx, fromSender))
 		if !errors.Is(err, ErrCorrupt) {
