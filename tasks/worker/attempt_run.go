@@ -232,7 +232,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 	}
 
 	if len(a.task.OutputsTemp) > 0 || opaque.ModeOf(a.task).Holds() {
-		at.KeepTemp = func(path string) (tasks.Content, error) { return w.cfg.KeepTemp(ctx, path) }
+		at.KeepTemp = func(path string) (tasks.Content, error) { return w.keepTemp(ctx, a, path) }
 	}
 
 	if a.task.Stdin != nil {
@@ -267,6 +267,22 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 	w.label(a, o.Temp)
 	w.values.add(budget.RunID{Master: a.master, Run: at.Run}, valuesOf(a.task, &o))
 	return o
+}
+
+// keepTemp stores a temporary file of a program that has ended. A stop comes too late for that, so only a kill interrupts it.
+func (w *Worker) keepTemp(ctx context.Context, a *attempt, path string) (tasks.Content, error) {
+	untilKilled, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+
+	kill := a.kill
+	go func() {
+		select {
+		case <-kill:
+			cancel(context.Cause(ctx))
+		case <-untilKilled.Done():
+		}
+	}()
+	return w.cfg.KeepTemp(untilKilled, path)
 }
 
 // label names the files of an outcome in the list of the caches.

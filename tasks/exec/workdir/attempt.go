@@ -297,7 +297,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 
 	switch {
 	case err != nil:
-		failed := process.Failure(ctx, err)
+		failed := process.Failure(ctx, cmp.Or(context.Cause(ctx), err)) // a stop can break any step
 		out.Code = failed.Code
 		out.Text = failed.Text
 		out.Cause = failed.Cause
