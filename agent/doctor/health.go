@@ -21,12 +21,6 @@ import (
 )
 
 const (
-	// roomEvery is how often the agent checks the free disk space, and tryEvery how often
-	// it starts a test program while tasks cannot start.
-	roomEvery = 5 * time.Second
-	tryEvery  = 30 * time.Second
-	// cacheStep is how many bytes of cached inputs are removed at each check of a full disk.
-	cacheStep = 256 << 20
 	// busyInterval is the shortest time between two updates of the number of busy slots.
 	busyInterval = 100 * time.Millisecond
 	// loadEvery is how often the agent reads the load of the host.
@@ -43,6 +37,7 @@ type Health struct {
 
 	unable wake.Signal // an attempt could not be started
 	busy   wake.Signal // the number of slots in use has changed
+	turned wake.Signal // the same, for WatchFitness
 
 	mu        sync.Mutex // guards the fields below
 	available bool       // what the user has set
@@ -54,7 +49,7 @@ type Health struct {
 
 // NewHealth returns the Health of an agent whose worker is healthy.
 func NewHealth(available bool) *Health {
-	return &Health{available: available, unable: wake.New(), busy: wake.New()}
+	return &Health{available: available, unable: wake.New(), busy: wake.New(), turned: wake.New()}
 }
 
 // Wanted returns the last value of SetAvailable, and whether Drain was called since.
@@ -176,7 +171,10 @@ func (h *Health) describe(here *Here) {
 }
 
 // NoteBusy makes WatchBusy tell the pool how many slots are in use. It does not block.
-func (h *Health) NoteBusy(int) { h.busy.Send() }
+func (h *Health) NoteBusy(int) {
+	h.busy.Send()
+	h.turned.Send()
+}
 
 // WatchBusy tells the pool how many slots are in use when that has changed, at most once per
 // busyInterval, because small tasks change it many thousand times a second.
@@ -193,46 +191,6 @@ func (h *Health) NoteUnable() { h.unable.Send() }
 
 // Beat returns a channel that is ready after at most d, when other periodic work of the agent runs too.
 type Beat func(d time.Duration) <-chan time.Time
-
-// WatchFitness marks the worker as unavailable while this host cannot run tasks. Otherwise
-// the worker would fail each task at once, and get the next one. The first test program
-// starts some seconds after the agent, or when a task could not be started, because many
-// hosts may start at once. shrink removes cached contents from a full disk.
-func (h *Health) WatchFitness(ctx context.Context, beat Beat, shrink func(bytes int64) int64) {
-	room, tried := fitness.Fit, fitness.Fit
-	var last time.Time // start of the last test program
-	try := func() {
-		tried = fitness.Try(ctx, &h.Fitness)
-		last = time.Now()
-	}
-
-	for begun := false; ; begun = true {
-		room = fitness.Room(&h.Fitness, room)
-		if room == fitness.DiskFull {
-			shrink(cacheStep)
-		}
-
-		firstIsDue := last.IsZero() && begun
-		retryIsDue := tried != fitness.Fit && time.Since(last) >= tryEvery
-		if firstIsDue || retryIsDue {
-			try()
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		h.SetUnfit(cmp.Or(room, tried))
-
-		select {
-		case <-beat(roomEvery):
-		case <-h.unable:
-			if time.Since(last) >= time.Second {
-				try()
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
-}
 
 // WatchLoad tells the pool how busy the host is. Load.Others excludes the tasks that run here, because
 // masters know about them. Their share of the load is estimated as the mean number of busy slots,
