@@ -57,7 +57,7 @@ func TestCopyIsKeptWithoutResultsThatLackRoom(t *testing.T) {
 			return nil
 		}
 
-		fetched, err := x.fetch(t.Context(), nil, false)
+		fetched, err := x.fetch(t.Context(), earlierBlobs{}, false)
 		if got := strings.Join(held.names, " "); got != want || err != nil {
 			t.Errorf("without room for %s, fetch holds %q and returns %v; want %q", tooLarge, got, err, want)
 		}

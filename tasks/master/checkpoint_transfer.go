@@ -128,10 +128,7 @@ func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
 
 	for {
 		link := x.link
-		var earlier []string
-		for _, saved := range c.Copies {
-			earlier = append(earlier, saved.Blob)
-		}
+		earlier := earlierBlobsOf(c.Copies)
 
 		m.mu.Unlock()
 		fetched, err := x.fetch(ctx, earlier, c.durable)
@@ -142,6 +139,22 @@ func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
 			return
 		}
 	}
+}
+
+// earlierBlobs has the hashes of the blobs that can supply chunks to the next copy.
+type earlierBlobs struct {
+	states  []string
+	outputs []string
+}
+
+func earlierBlobsOf(copies []record.CheckpointCopy) (e earlierBlobs) {
+	for _, saved := range copies {
+		e.states = append(e.states, saved.Blob)
+		if r := saved.Results; r != nil && r.Output.Bytes != nil {
+			e.outputs = append(e.outputs, r.Output.Bytes.Blob)
+		}
+	}
+	return e
 }
 
 // forgetGone removes the copies that have lost a blob. Otherwise their release would end the hold of that blob when it arrives again.
@@ -167,10 +180,10 @@ func (cs *checkpoints) forgetGone(c *checkpoint) {
 
 // fetch fetches and holds the copy with its results. It leaves out those that have no room, or that the worker wrongly
 // expects here, because the state matters more.
-func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durable bool) (record.CheckpointCopy, error) {
+func (x *checkpointTransfer) fetch(ctx context.Context, earlier earlierBlobs, durable bool) (record.CheckpointCopy, error) {
 	held := record.CheckpointCopy{Blob: x.copy.Blob, Size: x.copy.Size, Ran: x.copy.Ran}
 	results := x.copy.Results
-	if err := x.fetchBlob(ctx, x.copy.Content, earlier, durable); err != nil || results == nil {
+	if err := x.fetchBlob(ctx, x.copy.Content, earlier.states, durable); err != nil || results == nil {
 		return held, err
 	}
 
@@ -180,7 +193,12 @@ func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durabl
 			return true
 		}
 
-		err := x.fetchBlob(ctx, part, nil, durable)
+		var versions []string
+		if output := results.Output.Bytes; output != nil && output.Blob == part.Blob {
+			versions = earlier.outputs
+		}
+
+		err := x.fetchBlob(ctx, part, versions, durable)
 		if err != nil && !errors.Is(err, taskerr.ErrBlobNotFound) && !x.m.cfg.Contents.Full(err) {
 			broken = err
 		}

@@ -59,6 +59,10 @@ type output struct {
 	writtenAt time.Time  // of the last write; zero after the replay of a checkpoint
 	before    uint64     // value of taken at the last call of stalled
 	discarded bool       // all output is discarded; writes succeed
+
+	// These show whether output may wait in the pipes of the program, see AwaitOutput.
+	writeBegan [3]time.Time // by stream; zero between writes
+	delayedAt  time.Time    // the end of the last delayed write
 }
 
 // piece is part of a stream. Records of outcomes have it in msgpack.
@@ -200,7 +204,8 @@ func (o *output) totals() (stdout, stderr int64) {
 
 // write returns when all of p is on its way. It never fails.
 func (o *output) write(s wire.Stream, p []byte) (int, error) {
-	o.setWrittenAt(time.Now())
+	o.beginWrite(s)
+	defer o.endWrite(s)
 
 	n := len(p)
 	for len(p) > 0 {

@@ -1,8 +1,10 @@
 package workdir
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -24,7 +26,10 @@ type ResultSaver interface {
 
 	KeepPart(ctx context.Context, r io.Reader, size int64, last bool) (tasks.Content, error)
 	HasPart(tasks.Content) bool // a part of an earlier copy may be used again
-	KeepOutput(context.Context) (tasks.Content, error)
+	KeepOutput(ctx context.Context, last bool) (tasks.Content, error)
+
+	// AwaitOutput returns when the worker has all that the program had printed a lag before the call.
+	AwaitOutput(ctx context.Context, lag time.Duration)
 
 	// ReplayOutput prints the content of KeepOutput. PrintedAt returns the time of the last output since, or zero.
 	ReplayOutput(context.Context, io.Reader) error
@@ -52,7 +57,7 @@ type carrier struct {
 
 	// These belong to the goroutine that copies.
 	layers  layers
-	unsaved error // why the last copy lacks files
+	unsaved error // why the last copy lacks files or output
 
 	// These belong to the goroutine that runs the program.
 	openAtSignal []string
@@ -262,21 +267,27 @@ func (c *carrier) updateLayers(ctx context.Context, own *ownFiles, last bool) er
 
 func (c *carrier) savedOutput(ctx context.Context, when occasion, stateTime time.Time) tasks.SavedOutput {
 	saved := c.inherited.Output
-	printedAt := c.saver.PrintedAt()
-	if printedAt.IsZero() || stateTime.IsZero() {
+	if stateTime.IsZero() {
 		return saved
 	}
-	if when != afterEnd {
-		return tasks.SavedOutput{HasGap: true}
+
+	// The lines that belong to the state may still be on their way. A later line can only appear twice.
+	if when == whileRunning {
+		sleep(ctx, min(outputLag, time.Until(stateTime.Add(outputLag))))
+		c.saver.AwaitOutput(ctx, outputLag)
+	}
+	if c.saver.PrintedAt().IsZero() {
+		return saved
 	}
 
-	content, err := c.saver.KeepOutput(ctx)
+	content, err := c.saver.KeepOutput(ctx, when == afterEnd)
 	if err != nil {
+		c.unsaved = cmp.Or(c.unsaved, fmt.Errorf("its output: %w", err))
 		return tasks.SavedOutput{HasGap: true}
 	}
 
 	saved.Bytes = &content
-	saved.MayRepeat = saved.MayRepeat || printedAt.After(stateTime.Add(outputLag))
+	saved.MayRepeat = saved.MayRepeat || c.saver.PrintedAt().After(stateTime.Add(outputLag))
 	return saved
 }
 

@@ -46,8 +46,9 @@ func inRelay(t *testing.T, test func(*relay)) {
 	})
 }
 
-func (r *relay) PrintedAt() time.Time         { return time.Time{} }
-func (r *relay) HasPart(c tasks.Content) bool { return r.blobs[c.Blob] != nil }
+func (r *relay) PrintedAt() time.Time                       { return time.Time{} }
+func (r *relay) AwaitOutput(context.Context, time.Duration) {}
+func (r *relay) HasPart(c tasks.Content) bool               { return r.blobs[c.Blob] != nil }
 
 func (r *relay) KeepPart(_ context.Context, from io.Reader, size int64, _ bool) (tasks.Content, error) {
 	if r.maxBytes > 0 && size > r.maxBytes {

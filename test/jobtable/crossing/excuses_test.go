@@ -32,7 +32,7 @@ var excuses = []struct {
 	}},
 }
 
-// tolerances are the differences from the local run that the manual promises. No notice excuses a missing file.
+// tolerances are the differences from the local run that the manual promises. No notice excuses a missing file or line.
 var tolerances = []struct {
 	reason  string
 	applies func(*world, finding) bool
@@ -47,10 +47,10 @@ var tolerances = []struct {
 		isCut := f.isBeyondStoredSize(f.size) || w.hasResumedFailures() && f.isBeyondStoredSize(w.bytesAfter(steps-1, f.source))
 		return f.command.has("-json") && isCut && strings.Contains(f.command.stdout, f.stream+"_cut_bytes")
 	}},
-	{"a notice names logs -attempt where a checkpoint cuts the output at an uncertain place", func(w *world, f finding) bool {
+	{"a notice names logs -attempt where an attempt repeats the lines after a checkpoint", func(w *world, f finding) bool {
 		mayHaveRival := w.hasAny("-hedge") && f.task == firstTask // that starts from a copy of a running program
 		isOrderly := w.suffered(movedTask, stoppedWorker) && !w.hasFailed(f.task) && !mayHaveRival
-		return w.isJumpToCheckpoint(f) && !isOrderly && f.command.says("logs -attempt")
+		return w.repeatsFromCheckpoint(f) && !isOrderly && f.command.says("logs -attempt")
 	}},
 	{"a command that has failed leaves files with the suffix .failed", func(w *world, f finding) bool {
 		hasFailed := w.excuse != "" || w.suffered(cancelAtEnd) || w.Course == retried && w.Watcher == followed
@@ -123,20 +123,10 @@ func (f finding) isBeyondStoredSize(size int) bool {
 	return f.symptom == missingOutput && f.from >= 64*kib-lineBytes && keepsTail
 }
 
-// isJumpToCheckpoint reports whether output continues exactly where an attempt has continued from a checkpoint.
-func (w *world) isJumpToCheckpoint(f finding) bool {
-	var target int
-	switch f.symptom {
-	case missingOutput:
-		target = f.to
-	case repeatedOutput:
-		target = f.from
-	default:
-		return false
-	}
-
-	return w.ledger.has(func(s start) bool {
-		return s.task == f.task && s.savedSteps > 0 && w.bytesAfter(s.savedSteps, f.source) == target
+// repeatsFromCheckpoint reports whether output returns exactly to where an attempt has continued from a checkpoint.
+func (w *world) repeatsFromCheckpoint(f finding) bool {
+	return f.symptom == repeatedOutput && w.ledger.has(func(s start) bool {
+		return s.task == f.task && s.savedSteps > 0 && w.bytesAfter(s.savedSteps, f.source) == f.from
 	})
 }
 

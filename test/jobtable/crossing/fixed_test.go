@@ -30,6 +30,14 @@ var fixedScenarios = map[string]scenario{
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
 		StdoutBytes: 300, Disturbance: movedTask, Moment: midway,
 	},
+	"a task whose worker is cut off keeps the output up to its checkpoint": {
+		Verb: submit, Watcher: attached, Course: once, Options: []string{"-checkpoint state -checkpoint-every 2s"},
+		StdoutBytes: 2 * mib, StderrBytes: 300, Disturbance: longOutage, Moment: midway,
+	},
+	"a task whose worker is killed keeps the output up to its checkpoint": {
+		Verb: mapList, Watcher: detachedWait, Course: once, Options: []string{"-checkpoint state -checkpoint-every 2s"},
+		StdoutBytes: 300, Disturbance: killedWorker, Moment: midway,
+	},
 	"a task that continues from a checkpoint keeps its earlier files": {
 		Verb: submit, Watcher: followed, Course: once, Options: []string{"-checkpoint state"},
 		ResultBytes: 300, Disturbance: movedTask, Moment: midway,
