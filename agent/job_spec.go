@@ -52,7 +52,7 @@ type JobSpec struct {
 type Project struct {
 	Dir      string // in which the tasks start; default: the current directory
 	Root     string // a directory above Dir that travels in its place, as with -project-root
-	MaxBytes int64  // default: 2 GiB
+	MaxBytes int64  // of the project, and if it is set also of the changes of a task; default: 2 GiB
 }
 
 // File is a file or directory of this host for the work directory of a task.

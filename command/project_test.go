@@ -93,12 +93,13 @@ func TestProjectLosesNothing(t *testing.T) {
 			had: "mkdir,real", meanwhile: "link,d,real", line: submit + "write,d/a,1",
 			status: 125, says: "symbolic link", want: "CONFLICT/d/a=1 d->real real/",
 		},
-		"nothing goes into .git":        {had: "write,.git/config write,a", line: submit + "write,.git/config,x rm,a", status: 125, says: ".git"},
-		"a change of a sent .git fails": {had: "write,.git/HEAD", line: "submit -project -in .git edit write,.git/HEAD,x write,a", status: 1, says: ".git/HEAD"},
-		"its index may change":          {had: "write,.git/index", line: "submit -project -in .git edit write,.git/index,x write,a", want: ".git/index= a="},
-		"a failed task changes nothing": {had: "write,a", line: "submit -project -out b edit rm,a write,b fail", status: 1},
-		"except for -out-always":        {had: "write,a", line: "submit -project -out-always b edit rm,a write,b write,c fail", status: 1, want: "a= b="},
-		"-out removes nothing":          {had: "write,d/a", line: "map -project -out d edit rm,d/a write,d/{} write,e ::: b", want: "d/a= d/b="},
+		"nothing goes into .git":          {had: "write,.git/config write,a", line: submit + "write,.git/config,x rm,a", status: 125, says: ".git"},
+		"a change of a sent .git fails":   {had: "write,.git/HEAD", line: "submit -project -in .git edit write,.git/HEAD,x write,a", status: 1, says: ".git/HEAD"},
+		"its index may change":            {had: "write,.git/index", line: "submit -project -in .git edit write,.git/index,x write,a", want: ".git/index= a="},
+		"a failed task changes nothing":   {had: "write,a", line: "submit -project -out b edit rm,a write,b fail", status: 1},
+		"except for -out-always":          {had: "write,a", line: "submit -project -out-always b edit rm,a write,b write,c fail", status: 1, want: "a= b="},
+		"changes above -project-max fail": {had: "write,a", line: "submit -project -project-max 1KiB edit rm,a large,b,x", status: 1, says: "raise -project-max"},
+		"-out removes nothing":            {had: "write,d/a", line: "map -project -out d edit rm,d/a write,d/{} write,e ::: b", want: "d/a= d/b="},
 	})
 }
 

@@ -38,7 +38,7 @@ type Part struct {
 // divide makes the parts. A cut depends only on the entry before it, so an edit leaves the other parts as they are. The
 // weight is a power of two, so it rarely changes.
 func (l *Listing) divide() {
-	total := uint64(l.Bytes) + uint64(len(l.entries))*entryWeight
+	total := uint64(l.Size.Bytes) + uint64(len(l.entries))*entryWeight
 	partWeight := max(minPartWeight, uint64(1)<<bits.Len64(total/usualParts))
 
 	begin := 0

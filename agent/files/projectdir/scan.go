@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,7 +22,7 @@ import (
 // Options decide which files of a project travel.
 type Options struct {
 	Filter   *omit.Filter
-	MaxBytes int64 // default: DefaultMaxBytes
+	MaxBytes int64 // default: project.DefaultMaxBytes
 
 	// Outputs are the files to which this process writes its output.
 	Outputs []fs.FileInfo
@@ -36,8 +37,7 @@ type Options struct {
 type Listing struct {
 	Project *tasks.Project // with SentAt and Logs
 	Parts   []*Part
-	Files   int // without directories
-	Bytes   int64
+	Size    project.Size
 
 	top     string
 	entries []entry // in the order of project.Compare
@@ -64,13 +64,19 @@ func Scan(p tasks.Project, o Options) (*Listing, error) {
 	}
 
 	s := &scanner{Listing: &Listing{Project: &p, top: top}, Options: o}
+	s.tally = tally{start: p.Start, maxBytes: o.MaxBytes}
 	s.walk = o.Filter.Survey(omit.Dir{Path: top, Name: "."})
 	s.cache, _ = os.Stat(CacheDir(top))
 	if err := cmp.Or(s.addEntries("."), s.walk.Err()); err != nil {
 		return nil, explainUnreadable(err)
 	}
-	if err := s.checkSize(cmp.Or(o.MaxBytes, DefaultMaxBytes)); err != nil {
+	if err := s.tally.check(); err != nil {
 		return nil, err
+	}
+
+	s.Size = s.tally.total
+	if s.isUnsorted {
+		slices.SortFunc(s.entries, func(a, b entry) int { return project.Compare(a.name, b.name) })
 	}
 
 	s.report()
@@ -139,47 +145,59 @@ type scanner struct {
 	cache fs.FileInfo   // of CacheDir, or nil
 	above []fs.FileInfo // the directories that are being read
 
+	tally      tally
+	isUnsorted bool // a directory was read in several steps
+
 	outside, irregular tree.NameList // links to data that does not travel; pipes, sockets and devices
 }
 
-// maxScanned ends the scan of a directory that is far too large.
-const maxScanned = 5 * MaxFiles
+// entriesAtOnce bounds the memory for reading a directory.
+const entriesAtOnce = 16 << 10
 
 func (s *scanner) addEntries(dir string) error {
-	self, infos, err := readDir(s.pathOf(dir))
+	f, err := os.Open(s.pathOf(dir) + "/.")           // with the dot, opening a pipe fails and does not block
 	if errors.Is(err, fs.ErrNotExist) && dir != "." { // removed meanwhile
 		return nil
 	}
 	if err != nil {
+		return &fs.PathError{Op: "open", Path: s.pathOf(dir), Err: errors.Unwrap(err)}
+	}
+	defer f.Close()
+
+	self, err := f.Stat()
+	if err != nil {
 		return err
 	}
-
 	s.above = append(s.above, self)
 	defer func() { s.above = s.above[:len(s.above)-1] }()
 
-	prefix := strings.TrimPrefix(dir+"/", "./")
-	for i := 0; i < len(infos) && s.Files < maxScanned; i++ {
-		if err := s.add(prefix+infos[i].Name(), infos[i]); err != nil {
+	for isFirst := true; !s.tally.hasSeenEnough(); isFirst = false {
+		infos, err := f.Readdir(entriesAtOnce)
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return err
+		}
+
+		s.isUnsorted = s.isUnsorted || !isFirst
+		if err := s.addSorted(dir, infos); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readDir returns a directory and its sorted entries.
-func readDir(dir string) (self fs.FileInfo, entries []fs.FileInfo, _ error) {
-	f, err := os.Open(dir + "/.") // with the dot, opening a pipe fails and does not block
-	if err != nil {
-		return nil, nil, &fs.PathError{Op: "open", Path: dir, Err: errors.Unwrap(err)}
-	}
-	defer f.Close()
+func (s *scanner) addSorted(dir string, infos []fs.FileInfo) error {
+	slices.SortFunc(infos, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
 
-	if self, err = f.Stat(); err != nil {
-		return nil, nil, err
+	prefix := strings.TrimPrefix(dir+"/", "./")
+	for i := 0; i < len(infos) && !s.tally.hasSeenEnough(); i++ {
+		if err := s.add(prefix+infos[i].Name(), infos[i]); err != nil {
+			return err
+		}
 	}
-	entries, err = f.Readdir(-1)
-	slices.SortFunc(entries, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
-	return self, entries, err
+	return nil
 }
 
 func (s *scanner) add(name string, info fs.FileInfo) (err error) {
@@ -204,13 +222,16 @@ func (s *scanner) add(name string, info fs.FileInfo) (err error) {
 		s.irregular.Add(name)
 		return nil
 	}
-	s.entries = append(s.entries, e)
 
-	switch {
-	case !e.mode.IsDir():
-		s.Files++
-		s.Bytes += e.stamp.Size
-	case !e.isEmptied:
+	// Of a project that is too large, only the sizes are needed.
+	s.tally.add(&e)
+	if s.tally.fits(s.tally.total) {
+		s.entries = append(s.entries, e)
+	} else {
+		s.entries = nil
+	}
+
+	if e.mode.IsDir() && !e.isEmptied {
 		return s.addEntries(name)
 	}
 	return nil

@@ -6,24 +6,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dustin/go-humanize"
 	"github.com/scagent/scagent/agent/files/omit"
-	"github.com/scagent/scagent/tasks"
-)
-
-// The limits of a project.
-const (
-	DefaultMaxBytes = 2 << 30
-	MaxFiles        = 200_000
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // maxNamed is how many entries an error names.
 const maxNamed = 5
 
+// maxScanned ends the scan of a directory that is far too large.
+const maxScanned = 5 * project.MaxFiles
+
 // TooLargeError is the error for a project above a limit.
 type TooLargeError struct {
-	Bytes           int64
-	HasTooManyFiles bool
+	project.Size
 
 	// Exclude has patterns without whose matches the project fits. It is empty if a few patterns are not enough.
 	Exclude []string
@@ -35,68 +30,73 @@ func (e *TooLargeError) Error() string { return e.text }
 
 // share is the size of an entry with all below it.
 type share struct {
-	name  string
-	files int
-	bytes int64
+	name string
+	project.Size
 }
 
-func (s share) String() string {
-	return fmt.Sprintf("%s in %s %s", humanize.IBytes(uint64(s.bytes)), humanize.Comma(int64(s.files)), tasks.Plural(s.files, "file", "files"))
+// tally counts the entries of a project in constant memory. Each directory must be followed by all that is below it.
+type tally struct {
+	start    string // see tasks.Project
+	maxBytes int64
+
+	total   project.Size
+	current share
+	largest []share // before current, the largest first
 }
 
-// Size describes the files for people, as in "12 MiB in 340 files".
-func (l *Listing) Size() string { return share{files: l.Files, bytes: l.Bytes}.String() }
+// add counts an entry. The directories on the way to the start cannot be left out, so their entries are shares.
+func (t *tally) add(e *entry) {
+	t.total.Add(e.mode.IsDir(), e.stamp.Size)
+	if strings.HasPrefix(t.start+"/", e.name+"/") {
+		return
+	}
 
-func (l *Listing) checkSize(maxBytes int64) error {
-	load := func(s share) float64 { return max(float64(s.files)/MaxFiles, float64(s.bytes)/float64(maxBytes)) }
-	rest := share{files: l.Files, bytes: l.Bytes}
-	if load(rest) <= 1 {
+	if !strings.HasPrefix(e.name, t.current.name+"/") {
+		t.rankCurrent()
+		t.current = share{name: e.name}
+	}
+	t.current.Add(e.mode.IsDir(), e.stamp.Size)
+}
+
+func (t *tally) rankCurrent() {
+	if t.current.name == "" {
+		return
+	}
+
+	t.largest = append(t.largest, t.current)
+	slices.SortStableFunc(t.largest, func(a, b share) int { return cmp.Compare(b.Load(t.maxBytes), a.Load(t.maxBytes)) })
+	t.largest = t.largest[:min(len(t.largest), maxNamed)]
+}
+
+func (t *tally) fits(s project.Size) bool { return s.Load(t.maxBytes) <= 1 }
+
+func (t *tally) hasSeenEnough() bool { return t.total.Files+t.total.Dirs >= maxScanned }
+
+// check returns a *TooLargeError if the entries exceed a limit.
+func (t *tally) check() error {
+	if t.fits(t.total) {
 		return nil
 	}
+	t.rankCurrent()
 
-	shares := l.shares()
-	slices.SortStableFunc(shares, func(a, b share) int { return cmp.Compare(load(b), load(a)) })
-
-	e := &TooLargeError{Bytes: l.Bytes, HasTooManyFiles: l.Files > MaxFiles}
+	e := &TooLargeError{Size: t.total}
+	rest := t.total
 	var largest []string
-	for _, s := range shares[:min(len(shares), maxNamed)] {
-		largest = append(largest, fmt.Sprintf("%.80s (%s)", s.name, s))
-		if load(rest) > 1 {
+	for _, s := range t.largest {
+		largest = append(largest, fmt.Sprintf("%.80s (%s)", s.name, s.Size))
+		if !t.fits(rest) {
 			e.Exclude = append(e.Exclude, "/"+omit.PatternQuoter.Replace(s.name))
-			rest.files -= s.files
-			rest.bytes -= s.bytes
+			rest = rest.Without(s.Size)
 		}
 	}
-	if load(rest) > 1 {
+	if !t.fits(rest) {
 		e.Exclude = nil
 	}
 
-	limit := humanize.IBytes(uint64(maxBytes))
-	if e.HasTooManyFiles {
-		limit = humanize.Comma(MaxFiles) + " files"
-	}
-	size := l.Size()
-	if l.Files >= maxScanned {
+	size := t.total.String()
+	if t.hasSeenEnough() {
 		size = "at least " + size
 	}
-	e.text = fmt.Sprintf("the project has %s, and the limit is %s; the largest parts are %s", size, limit, strings.Join(largest, ", "))
+	e.text = fmt.Sprintf("the project has %s, and the limit is %s; the largest parts are %s", size, t.total.Limit(t.maxBytes), strings.Join(largest, ", "))
 	return e
-}
-
-// shares returns the entries at the top. The directories on the way to the start cannot be left out, so their entries count.
-func (l *Listing) shares() (shares []share) {
-	for _, e := range l.entries {
-		if strings.HasPrefix(l.Project.Start+"/", e.name+"/") {
-			continue
-		}
-		if len(shares) == 0 || !strings.HasPrefix(e.name, shares[len(shares)-1].name+"/") {
-			shares = append(shares, share{name: e.name})
-		}
-
-		if last := &shares[len(shares)-1]; !e.mode.IsDir() {
-			last.files++
-			last.bytes += e.stamp.Size
-		}
-	}
-	return shares
 }

@@ -43,6 +43,10 @@ func (b *Builder) readProject() (err error) {
 		b.Note(dir + " still has files of earlier conflicts; compare them with yours, and then delete it")
 	}
 
+	if b.Project.MaxBytes > 0 {
+		project.SetMaxBytes(&b.Task, b.Project.MaxBytes)
+	}
+
 	b.Task.Project = b.Listing.Project
 	b.parts, err = b.packer.PackProject(b.Listing)
 	return err

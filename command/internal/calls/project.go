@@ -130,7 +130,7 @@ func explainSize(err error) error {
 	}
 	err = fmt.Errorf("%w; flags=[%s] sends less", err, cmp.Or(strings.Join(flags, ", "), `"-gitignore"`))
 
-	if !large.HasTooManyFiles {
+	if !large.HasTooManyEntries() {
 		err = fmt.Errorf(`%w, and flags=["-project-max=%dGiB"] sends all`, err, large.Bytes>>30+1)
 	}
 	return err

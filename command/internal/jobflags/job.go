@@ -7,11 +7,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/files/omit"
-	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
 )
 
@@ -41,7 +41,7 @@ func (o *Job) Defaults() {
 	o.RunOptions.GiveUp = tasks.DefaultGiveUp
 	o.links = "keep"
 	o.OutDir = "."
-	o.projectMax = projectdir.DefaultMaxBytes
+	o.projectMax = project.DefaultMaxBytes
 	o.env = map[string]string{}
 }
 

@@ -34,7 +34,7 @@ func (o *Job) ProjectFlags(f *cmdflag.Set) {
 	f.StartGroup("Your directory")
 	f.Bool(&o.project, "project", "run each task in a copy of the current directory; if it succeeds, its changes arrive here. Implies -trusted")
 	f.Text(&o.projectRoot, "project-root", "send `DIR`, a directory above this one, and start at this place in it. Implies -project")
-	f.Add(&o.projectMax, "project-max", "refuse a project above `SIZE`")
+	f.Add(&o.projectMax, "project-max", "refuse a project above `SIZE`; if it is given, a task whose changes exceed it fails")
 	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which needs no pool")
 }
 
@@ -128,9 +128,14 @@ func OutputFiles(e *cmdutil.Env) (files []fs.FileInfo) {
 }
 
 func (o *Job) setProject(s *taskbuild.Shared) {
-	if o.located != nil {
-		s.Task.Project = o.located
-		s.Project = &taskbuild.Project{MaxBytes: int64(o.projectMax), Outputs: o.ownOutputs}
+	if o.located == nil {
+		return
+	}
+
+	s.Task.Project = o.located
+	s.Project = &taskbuild.Project{Outputs: o.ownOutputs}
+	if o.Flags.IsSet("project-max") {
+		s.Project.MaxBytes = int64(o.projectMax)
 	}
 }
 
@@ -145,7 +150,7 @@ func ExplainSize(e *cmdutil.Env, err error) error {
 	for _, pattern := range large.Exclude {
 		flags = append(flags, "-exclude", pattern)
 	}
-	if !large.HasTooManyFiles && e.Command != "retry" {
+	if !large.HasTooManyEntries() && e.Command != "retry" {
 		remedies = append(remedies, fmt.Sprintf("-project-max %dGiB sends all", large.Bytes>>30+1))
 	}
 

@@ -43,6 +43,6 @@ func WarnOfOpenPool(ctx context.Context, c *client.Client, warn func(string)) {
 // NoteProject says on a terminal what a builder has sent, if it has a project.
 func NoteProject(e *cmdutil.Env, b *taskbuild.Builder) {
 	if b.Listing != nil && e.ErrTerminal {
-		e.InformOf(fmt.Sprintf("sent %s: %s", b.Listing.Project.Path, b.Listing.Size()))
+		e.InformOf(fmt.Sprintf("sent %s: %s", b.Listing.Project.Path, b.Listing.Size))
 	}
 }

@@ -47,6 +47,8 @@ func (c *collector) findChanges() error {
 	p.checkRepositories()
 
 	c.items = slices.DeleteFunc(c.items, p.isAsSent)
+	p.checkSize()
+
 	slices.SortFunc(c.items, func(a, b item) int { return strings.Compare(a.name, b.name) })
 	p.listFormers()
 	c.rankWrittenItems()
@@ -125,6 +127,27 @@ func (p *projectCollector) checkRepositories() {
 			p.lose("the task has changed %q, and nothing returns into .git; run git in your own directory", tasks.Shorten(name, 80))
 			return
 		}
+	}
+}
+
+// checkSize compares the changes with the limits of a project. They only cause a notice, unless the user has chosen a limit.
+func (p *projectCollector) checkSize() {
+	var size project.Size
+	for _, it := range p.items {
+		if st, err := p.stat(it.name); err == nil { // otherwise packing reports it
+			size.Add(st.IsDir(), st.Size())
+		}
+	}
+
+	maxBytes := project.MaxBytesOf(p.a.Task)
+	switch {
+	case size.Load(maxBytes) <= 1:
+	case maxBytes == 0:
+		p.note("its changes have %s, and the limit of a project is %s; the next job must leave them out, with -exclude", size, size.Limit(maxBytes))
+	default:
+		p.lose("its changes have %s, and the limit is %s; raise -project-max, or name fewer results with -out", size, size.Limit(maxBytes))
+		p.items = nil
+		p.removed = nil
 	}
 }
 

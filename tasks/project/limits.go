@@ -1,0 +1,84 @@
+package project
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// The limits of a project, and of the changes of one task.
+const (
+	DefaultMaxBytes = 2 << 30
+	MaxFiles        = 200_000 // and as many directories
+)
+
+// Size is the size of a project, of a part of it, or of the changes of a task.
+type Size struct {
+	Files int // without directories
+	Dirs  int
+	Bytes int64
+}
+
+// Add counts an entry.
+func (s *Size) Add(isDir bool, bytes int64) {
+	if isDir {
+		s.Dirs++
+		return
+	}
+	s.Files++
+	s.Bytes += bytes
+}
+
+// Without returns s less a part of it.
+func (s Size) Without(part Size) Size {
+	return Size{Files: s.Files - part.Files, Dirs: s.Dirs - part.Dirs, Bytes: s.Bytes - part.Bytes}
+}
+
+// Load returns the share that s has of its nearest limit. Above 1 it is too large. maxBytes may be 0 for the default.
+func (s Size) Load(maxBytes int64) float64 {
+	return max(float64(max(s.Files, s.Dirs))/MaxFiles, float64(s.Bytes)/float64(cmp.Or(maxBytes, DefaultMaxBytes)))
+}
+
+// HasTooManyEntries reports whether no limit of bytes admits s.
+func (s Size) HasTooManyEntries() bool { return max(s.Files, s.Dirs) > MaxFiles }
+
+// Limit names the limit that s exceeds, as in "2.0 GiB".
+func (s Size) Limit(maxBytes int64) string {
+	switch {
+	case s.Files > MaxFiles:
+		return humanize.Comma(MaxFiles) + " files"
+	case s.Dirs > MaxFiles:
+		return humanize.Comma(MaxFiles) + " directories"
+	}
+	return humanize.IBytes(uint64(cmp.Or(maxBytes, DefaultMaxBytes)))
+}
+
+// String returns a text such as "12 MiB in 340 files". It names the directories only if they are many.
+func (s Size) String() string {
+	text := fmt.Sprintf("%s in %s %s", humanize.IBytes(uint64(s.Bytes)), humanize.Comma(int64(s.Files)), tasks.Plural(s.Files, "file", "files"))
+	if s.Dirs > MaxFiles/10 {
+		text += fmt.Sprintf(" and %s directories", humanize.Comma(int64(s.Dirs)))
+	}
+	return text
+}
+
+const maxBytesKey = "scagent-project-max"
+
+// SetMaxBytes records a limit that the user has chosen. The worker then fails the task if its changes exceed the limits.
+func SetMaxBytes(t *tasks.Task, maxBytes int64) {
+	metadata := map[string]string{}
+	maps.Copy(metadata, t.Metadata)
+	metadata[maxBytesKey] = strconv.FormatInt(maxBytes, 10)
+	t.Metadata = metadata
+}
+
+// MaxBytesOf returns the limit of SetMaxBytes, or 0.
+func MaxBytesOf(t *tasks.Task) int64 {
+	maxBytes, _ := strconv.ParseInt(t.Metadata[maxBytesKey], 10, 64) // 0 without the key
+	return max(maxBytes, 0)
+}
