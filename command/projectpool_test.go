@@ -54,14 +54,23 @@ type editingHost struct {
 }
 
 func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
-	steps := spec.Argv[1:]
-	if a.Task.Shell != "" {
+	var steps []string
+	var success tasks.Outcome
+	switch {
+	case a.Task.Callee != nil: // its argument has the steps
+		text, _ := tasks.Word(a.Task.Args[0])
+		steps = strings.Fields(text)
+		success = tasks.Outcome{Value: []byte("null"), Encoding: tasks.JSON}
+	case a.Task.Shell != "":
 		steps = strings.Fields(a.Task.Shell)
+	default:
+		steps = spec.Argv[1:]
 	}
 
 	for _, step := range steps {
 		var err error
 		switch step {
+		case "exit", "0": // the setup of calls
 		case "pause":
 			h.pool.meanwhile()
 		case "list":
@@ -75,7 +84,7 @@ func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *pro
 			return (&process.Exit{Status: 1}).Outcome(ctx)
 		}
 	}
-	return tasks.Outcome{}
+	return success
 }
 
 // applyStep changes a directory. A step is VERB,NAME or VERB,NAME,VALUE.
