@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -97,7 +97,7 @@ func (j Jobs) Wait(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
 		}
 
 		job, err := j.Get(ctx, id)
-		if err != nil && !transfer.Restarting(api.ErrorOf(err)) {
+		if err != nil && !jobstream.Restarting(api.ErrorOf(err)) {
 			return job, err
 		}
 		if job.FinishedAt != nil {

@@ -14,7 +14,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -97,7 +98,7 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 	}
 
 	results := j.resumedResults(id, jobs.FollowOptions{Past: true, Muted: true})
-	w := &transfer.ResultWriter{
+	w := &delivery.ResultWriter{
 		Client:       jobContents(j),
 		Dir:          filepath.Clean(dir),
 		Resumer:      results.Resumer,
@@ -111,8 +112,8 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 }
 
 // writeFiles writes the files of each result and then the checkpoints, and returns the first error.
-func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *transfer.Events, w *transfer.ResultWriter) (first error) {
-	fetch := &transfer.Fetch{Job: id, Agent: j.a.service, Results: results, Writer: w, Waiting: j.warn}
+func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Events, w *delivery.ResultWriter) (first error) {
+	fetch := &delivery.Fetch{Job: id, Agent: j.a.service, Results: results, Writer: w, Waiting: j.warn}
 	fetch.Write = func(ctx context.Context, e *api.StreamEvent) error {
 		notes, err := w.WriteResult(ctx, fetch.Layout, e)
 		j.warnAbout(e.Result.ID, notes)
@@ -128,7 +129,7 @@ func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *transfer.Eve
 		return cmp.Or(first, err)
 	}
 
-	err = fetch.WriteCheckpoints(ctx, &tree.NameList{}, func(c transfer.FetchedCheckpoint) {
+	err = fetch.WriteCheckpoints(ctx, &tree.NameList{}, func(c delivery.FetchedCheckpoint) {
 		j.warnAbout(c.Task.ID, c.Notes)
 		first = cmp.Or(first, c.Err)
 	})
@@ -168,22 +169,22 @@ func unlessEOF(err error) error {
 }
 
 // resumedResults returns the results of a job. They continue after a restart of the agent that stores it.
-func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *transfer.Events {
+func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *jobstream.Events {
 	waiting := func(err error) {
 		j.a.logger.Warn("agent: the owner of a job is away", "job", id, logs.Quoted("err", err))
 	}
 
-	open := func(ctx context.Context) (transfer.Stream, error) {
+	open := func(ctx context.Context) (jobstream.Stream, error) {
 		events, err := j.a.service.Follow(ctx, jobs.Job(id), o)
 		if err != nil {
 			return nil, codedError(err)
 		}
 		return jobStream{ctx, events}, nil
 	}
-	return &transfer.Events{Resumer: &transfer.Resumer{Waiting: waiting}, Open: open, Past: o.Past}
+	return &jobstream.Events{Resumer: &jobstream.Resumer{Waiting: waiting}, Open: open, Past: o.Past}
 }
 
-// codedError gives an error of the job service the code by which transfer.Restarting judges it.
+// codedError gives an error of the job service the code by which jobstream.Restarting judges it.
 func codedError(err error) error {
 	if err == nil || err == io.EOF {
 		return err
@@ -196,7 +197,7 @@ func codedError(err error) error {
 	return &coded
 }
 
-// jobStream implements transfer.Stream.
+// jobStream implements jobstream.Stream.
 type jobStream struct {
 	ctx    context.Context
 	events *jobs.Events
@@ -214,7 +215,7 @@ func (s jobStream) Close() error {
 	return nil
 }
 
-// jobContents implements transfer.Store and transfer.Source.
+// jobContents implements transfer.Store and delivery.Source.
 type jobContents struct{ a *Agent }
 
 func (c jobContents) PutBlob(ctx context.Context, r io.Reader) (string, int64, error) {

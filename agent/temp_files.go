@@ -121,7 +121,7 @@ func (b backend) OpenTempTree(ctx context.Context, holder string, hashes []strin
 	return b.contents.OpenTempTree(ctx, holder, hashes)
 }
 
-// GetTempTree implements transfer.TreeSource.
+// GetTempTree implements delivery.TreeSource.
 func (c jobContents) GetTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error) {
 	return c.a.service.OpenTempTree(ctx, task, hashes)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 )
@@ -29,7 +30,7 @@ type Item struct {
 	// Seq is its position in the list, from 1. It is 0 for a single submission.
 	Seq int
 	// Places has the paths here of its named results. OwnPatterns says that it has further results, whose names differ between items.
-	Places      []transfer.Place
+	Places      []delivery.Place
 	OwnPatterns bool
 
 	// Build sets the fields below.

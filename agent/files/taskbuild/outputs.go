@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -111,11 +112,11 @@ func (b *Builder) placesOfSingle(t *tasks.Task) places {
 	case b.OutDir == ".":
 		return nil
 	case len(t.OutputsTemp) > 0:
-		return places{"": b.OutDir, transfer.TempPlace: b.OutDir}
+		return places{"": b.OutDir, delivery.TempPlace: b.OutDir}
 	case b.Detached:
 		return places{"": b.OutDir}
 	case hasOutputs(t):
-		return places{transfer.FollowedPlace: b.OutDir}
+		return places{delivery.FollowedPlace: b.OutDir}
 	}
 	return nil
 }
@@ -144,9 +145,9 @@ func (b *Builder) placesInList(item *Item) (all places) {
 
 	switch {
 	case len(b.Task.OutputsTemp) > 0:
-		all.set(transfer.TempPlace, ownDir())
+		all.set(delivery.TempPlace, ownDir())
 	case len(t.OutputsTemp) > 0 && b.OutDir != ".":
-		all.set(transfer.TempPlace, b.OutDir)
+		all.set(delivery.TempPlace, b.OutDir)
 	}
 
 	if t.Checkpoint != nil {

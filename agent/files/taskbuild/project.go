@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/projectdir"
@@ -196,7 +197,7 @@ func (b *Builder) placesInProject(item *Item) (all places) {
 		all.set("", b.OutDir)
 	}
 	if b.OutDir != "." && len(item.Task.OutputsTemp) > 0 {
-		all.set(transfer.TempPlace, b.OutDir)
+		all.set(delivery.TempPlace, b.OutDir)
 	}
 	if item.Task.Checkpoint != nil && item.Seq > 0 {
 		all.set(tasks.CheckpointPlace, filepath.Join(b.OutDir, strconv.Itoa(item.Seq)))

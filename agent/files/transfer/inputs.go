@@ -187,3 +187,16 @@ func DirsOf(files []InputFile) (dirs []omit.Dir) {
 	}
 	return dirs
 }
+
+// ExplainMissingInput adds advice to the error about a file of -in that looks like ID:PATTERN.
+func ExplainMissingInput(in InputFile, err error) error {
+	job, _, _ := strings.Cut(in.Path, ":")
+	_, notID := tasks.ParseEnding(job)
+	looksLikeID := notID == nil && len(job) >= len(tasks.ID{}.Short())
+	hasColon := in.Name != job
+
+	if !errors.Is(err, fs.ErrNotExist) || !looksLikeID || !hasColon {
+		return err
+	}
+	return fmt.Errorf("%w; if %s is a job whose files the task needs, add -after %s", err, job, job)
+}

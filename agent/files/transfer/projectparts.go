@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // PackProject packs the parts of a project. The returned inputs are complete after SendUploads.
@@ -83,5 +84,5 @@ func Umask() string {
 	if runtime.GOOS == "windows" {
 		return ""
 	}
-	return fmt.Sprintf("%03o", uint32(umask))
+	return fmt.Sprintf("%03o", uint32(fsutil.Umask()))
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
@@ -57,7 +57,7 @@ func TestStoredValueNeedsTrustedWorker(t *testing.T) {
 
 		for state, reason := range map[tasks.State]tasks.Code{tasks.StateDone: tasks.OK, tasks.StateFailed: tasks.Failed} {
 			status := &api.TaskStatus{Kind: tasks.Python, State: state, Reason: reason, Result: []byte("[1]"), TrustedWorker: tc.hasTrust}
-			answer := b.newResultFiles(&transfer.ResultWriter{}).storedAnswer(t.Context(), status)
+			answer := b.newResultFiles(&delivery.ResultWriter{}).storedAnswer(t.Context(), status)
 			if passes := answer.Result != nil; passes != tc.passes {
 				t.Errorf("%+v, %v: the answer is %+v", tc, state, answer)
 			}

@@ -11,20 +11,20 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/inplace"
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 
 // resultFiles writes the files of calls. Only one goroutine may use it.
 type resultFiles struct {
 	*bridge
-	to      *transfer.ResultWriter
-	plan    transfer.Plan
+	to      *delivery.ResultWriter
+	plan    delivery.Plan
 	written map[string]bool // by earlier calls
 }
 
-func (b *bridge) newResultFiles(to *transfer.ResultWriter) *resultFiles {
+func (b *bridge) newResultFiles(to *delivery.ResultWriter) *resultFiles {
 	return &resultFiles{bridge: b, to: to, written: map[string]bool{}}
 }
 
@@ -36,7 +36,7 @@ func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *repl
 	if t.State != tasks.StateDone && len(t.Outputs) == 0 { // its failure explains why files are missing
 		notes = nil
 	}
-	for _, note := range slices.DeleteFunc(notes, transfer.IsAboutMissingOutput) { // a call need not make any
+	for _, note := range slices.DeleteFunc(notes, delivery.IsAboutMissingOutput) { // a call need not make any
 		f.out.noticeOnce(note, cmp.Or(t.Input, "a call")+": "+note)
 	}
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/sender"
@@ -61,9 +61,9 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	s.agentIsCurrent = s.sender.AgentHas(release.Rejoining)
 	s.searches = map[demand]search{}
 	s.prints = newPrints(s.out)
-	s.results = s.newResultFiles(&transfer.ResultWriter{Client: s.client, Dir: s.options.OutDir, Resumer: s.batch.NewResumer()})
+	s.results = s.newResultFiles(&delivery.ResultWriter{Client: s.client, Dir: s.options.OutDir, Resumer: s.batch.NewResumer()})
 	s.results.to.DirIsChosen = s.options.Flags.IsSet("out-dir")
-	s.results.plan = transfer.Plan{Own: true, Sent: s.sender.Builder.Sent}
+	s.results.plan = delivery.Plan{Own: true, Sent: s.sender.Builder.Sent}
 	s.returned.SetLimit(maxDownloads)
 	s.fetched.SetLimit(maxDownloads)
 

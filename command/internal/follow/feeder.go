@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -20,12 +20,12 @@ import (
 //
 // After a restart of the agent it rejoins the batch, and sends the tasks again that the agent has lost.
 type Feeder struct {
-	*transfer.Events
+	*jobstream.Events
 	Run tasks.ID
 
 	client     *client.Client
 	request    api.BatchRequest
-	newResumer func(tasks.ID) *transfer.Resumer
+	newResumer func(tasks.ID) *jobstream.Resumer
 
 	// mu guards the fields below. It is not held over I/O.
 	mu       sync.Mutex
@@ -46,7 +46,7 @@ type fedTask struct {
 }
 
 // OpenFeeder begins a batch.
-func OpenFeeder(ctx context.Context, c *client.Client, r api.BatchRequest, newResumer func(tasks.ID) *transfer.Resumer) (*Feeder, error) {
+func OpenFeeder(ctx context.Context, c *client.Client, r api.BatchRequest, newResumer func(tasks.ID) *jobstream.Resumer) (*Feeder, error) {
 	b, err := c.OpenBatch(ctx, r)
 	if err != nil {
 		return nil, err
@@ -55,8 +55,8 @@ func OpenFeeder(ctx context.Context, c *client.Client, r api.BatchRequest, newRe
 	f := &Feeder{Run: b.Submitted().Run, client: c, request: r, batch: b, open: map[int]*fedTask{}}
 	f.changed.L = &f.mu
 
-	f.Events = &transfer.Events{Stream: fedStream{b, f}, Open: f.rejoin, Interrupts: true}
-	f.Repeats = transfer.Repeats{Output: !r.Kept, Live: true, Forgets: true}
+	f.Events = &jobstream.Events{Stream: fedStream{b, f}, Open: f.rejoin, Interrupts: true}
+	f.Repeats = jobstream.Repeats{Output: !r.Kept, Live: true, Forgets: true}
 	if b.Submitted().Rejoinable {
 		f.newResumer = newResumer
 		f.Resumer = f.NewResumer()
@@ -68,7 +68,7 @@ func OpenFeeder(ctx context.Context, c *client.Client, r api.BatchRequest, newRe
 func (f *Feeder) IsStored() bool { return f.newResumer != nil }
 
 // NewResumer returns what waits for a restart of the agent, or nil if the batch would not outlast that.
-func (f *Feeder) NewResumer() *transfer.Resumer {
+func (f *Feeder) NewResumer() *jobstream.Resumer {
 	if f.newResumer == nil {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (f *Feeder) Persist(ctx context.Context, upload func() error) error {
 		return err
 	}
 
-	for resumer := f.NewResumer(); transfer.IsAgentAway(err); err = upload() {
+	for resumer := f.NewResumer(); jobstream.IsAgentAway(err); err = upload() {
 		if err := resumer.BackOff(ctx, err); err != nil {
 			return err
 		}
@@ -163,7 +163,7 @@ func (f *Feeder) end() {
 }
 
 // rejoin opens the batch again.
-func (f *Feeder) rejoin(ctx context.Context) (transfer.Stream, error) {
+func (f *Feeder) rejoin(ctx context.Context) (jobstream.Stream, error) {
 	f.mu.Lock()
 	f.batch = nil
 	f.rejoins++
@@ -236,7 +236,7 @@ func (s fedStream) Next() (api.StreamEvent, error) {
 		switch {
 		case errors.Is(err, tasks.ErrSealed) && s.f.isComplete(): // the batch had ended before the rejoin
 			return api.StreamEvent{}, io.EOF
-		case e.Error != nil && !(mayRejoin && transfer.Restarting(err)):
+		case e.Error != nil && !(mayRejoin && jobstream.Restarting(err)):
 			s.f.end()
 			return e, nil
 		case err != nil || !mayRejoin || e.Type == api.StreamNotice || s.f.accept(&e):

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -35,7 +35,7 @@ func TestBatchThatEndedDuringRestartIsComplete(t *testing.T) {
 		}))
 		defer c.Close()
 
-		f, err := OpenFeeder(t.Context(), c, api.BatchRequest{}, func(tasks.ID) *transfer.Resumer { return &transfer.Resumer{} })
+		f, err := OpenFeeder(t.Context(), c, api.BatchRequest{}, func(tasks.ID) *jobstream.Resumer { return &jobstream.Resumer{} })
 		if err != nil {
 			t.Fatal(err)
 		}

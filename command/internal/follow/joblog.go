@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
@@ -46,7 +47,7 @@ func NewJoblog(w io.Writer) *Joblog {
 
 // SyncResults delays each row until the output and the files of its task are on the disk. The caller must call Wait at the
 // end. It does nothing unless the joblog is a regular file.
-func (l *Joblog) SyncResults(stdout io.Writer, files *transfer.ResultWriter) {
+func (l *Joblog) SyncResults(stdout io.Writer, files *delivery.ResultWriter) {
 	if regularFile(l.File) == nil {
 		return
 	}
@@ -80,7 +81,7 @@ func (l *Joblog) Event(label string, e *api.StreamEvent) {
 
 // keptBytes returns the size of the output that came inside a result.
 func keptBytes(e *api.StreamEvent) (n int64) {
-	for _, o := range transfer.KeptOutput(e) {
+	for _, o := range jobstream.KeptOutput(e) {
 		n += o.CutBytes + int64(len(o.DataBase64))
 	}
 	return n

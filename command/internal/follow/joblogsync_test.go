@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 )
 
 func TestRowsFollowTheSyncOfTheirGroup(t *testing.T) {
@@ -19,7 +19,7 @@ func TestRowsFollowTheSyncOfTheirGroup(t *testing.T) {
 		}
 		defer file.Close()
 
-		var files transfer.ResultWriter
+		var files delivery.ResultWriter
 		l := NewJoblog(file)
 		l.SyncResults(nil, &files)
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 )
@@ -26,9 +26,9 @@ func CutShort(broken error, run tasks.ID) error {
 const (
 	// RestartPatience is how long the agent of this host, or the agent that owns the tasks,
 	// may take to restart.
-	RestartPatience = transfer.RestartPatience
+	RestartPatience = jobstream.RestartPatience
 	// SayAfter is when a message says that the command waits for the agent.
-	SayAfter = transfer.SayAfter
+	SayAfter = jobstream.SayAfter
 )
 
 // NoteWaiting says that the command waits for an answer about a run. failure is that of the last request.
@@ -44,26 +44,26 @@ func NoteWaiting(e *cmdutil.Env, run tasks.ID, failure error) {
 const SubmitterPatience = 30 * time.Second
 
 // NewResumer returns a Resumer that says when it waits for the agent of a run.
-func NewResumer(e *cmdutil.Env, run tasks.ID, patience time.Duration) *transfer.Resumer {
-	return &transfer.Resumer{Patience: cmp.Or(e.Patience, patience), Waiting: func(err error) { NoteWaiting(e, run, err) }}
+func NewResumer(e *cmdutil.Env, run tasks.ID, patience time.Duration) *jobstream.Resumer {
+	return &jobstream.Resumer{Patience: cmp.Or(e.Patience, patience), Waiting: func(err error) { NoteWaiting(e, run, err) }}
 }
 
 // Opener opens the events of a run or a task, as client.Client.FollowRun does.
 type Opener func(context.Context, tasks.ID) (*client.Stream, error)
 
 // Resumed continues a stream of id after each break, with open.
-func Resumed(e *cmdutil.Env, stream *client.Stream, id tasks.ID, open Opener) *transfer.Events {
-	return &transfer.Events{
+func Resumed(e *cmdutil.Env, stream *client.Stream, id tasks.ID, open Opener) *jobstream.Events {
+	return &jobstream.Events{
 		Resumer:    NewResumer(e, stream.Submitted().Run, RestartPatience),
 		Stream:     stream,
 		Interrupts: true,
-		Open:       func(ctx context.Context) (transfer.Stream, error) { return open(ctx, id) },
+		Open:       func(ctx context.Context) (jobstream.Stream, error) { return open(ctx, id) },
 	}
 }
 
 // Explain returns the error for Job.Broken, which may be nil.
 func Explain(broken error, run tasks.ID) error {
-	if broken == nil || !transfer.Restarting(broken) || cmdutil.HasCode(broken, api.CodeOwnerAway) {
+	if broken == nil || !jobstream.Restarting(broken) || cmdutil.HasCode(broken, api.CodeOwnerAway) {
 		return broken
 	}
 	return CutShort(broken, run)

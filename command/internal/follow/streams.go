@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -111,7 +111,7 @@ func (s *Streams) Remark(label string, t *api.TaskStatus) {
 	s.warnOfSetup(t)
 	if len(t.Temp) > 0 && !s.leftTemp {
 		s.leftTemp = true
-		s.Note("%s", transfer.TempNote(t.Run))
+		s.Note("%s", delivery.TempNote(t.Run))
 	}
 
 	text := noticeWithoutWarning(t)

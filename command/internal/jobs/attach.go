@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
@@ -190,7 +190,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 	a.endings.Report(a.o.Quiet, a.env.Note)
 	follow.NoteChanges(a.env, &a.Fetcher.To)
 	if a.Fetcher.leftTemp {
-		a.env.Inform("%s", transfer.TempNote(a.id))
+		a.env.Inform("%s", delivery.TempNote(a.id))
 	}
 
 	run, err := finalOverview(ctx, a.client, a.Fetcher.To.Resumer, a.id)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -21,7 +21,7 @@ func addCheckpoint(b *render.Fields, t *api.TaskStatus) {
 		return
 	}
 
-	if transfer.HasCheckpoint(*t) {
+	if delivery.HasCheckpoint(*t) {
 		b.Add("Checkpoint", fmt.Sprintf("saved %s ago by attempt %d on %s, after %s of running time (%d bytes)",
 			secondsText(c.AgeSeconds), c.Attempt, c.Worker, secondsText(c.RunningSeconds), c.Size))
 	}
@@ -33,7 +33,7 @@ func addCheckpoint(b *render.Fields, t *api.TaskStatus) {
 }
 
 // canContinue reports whether t has ended, and a retry would start from its checkpoint.
-func canContinue(t api.TaskStatus) bool { return t.State.Final() && transfer.HasCheckpoint(t) }
+func canContinue(t api.TaskStatus) bool { return t.State.Final() && delivery.HasCheckpoint(t) }
 
 // addCheckpoints adds lines about the checkpoints of the tasks of a run.
 func addCheckpoints(b *render.Fields, run tasks.ID, list []api.TaskStatus) {
@@ -41,7 +41,7 @@ func addCheckpoints(b *render.Fields, run tasks.ID, list []api.TaskStatus) {
 	oldest := 0.0
 	problem := ""
 	for _, t := range list {
-		if transfer.HasCheckpoint(t) {
+		if delivery.HasCheckpoint(t) {
 			saved++
 			oldest = max(oldest, t.Checkpoint.AgeSeconds)
 		}
@@ -66,9 +66,9 @@ func secondsText(seconds float64) string {
 
 // fetchCheckpoints writes the checkpoints of a job or a task. listed are the tasks that its status shows. It returns the
 // exit status.
-func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, fetch *transfer.Fetch, listed []api.TaskStatus) int {
+func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, fetch *delivery.Fetch, listed []api.TaskStatus) int {
 	status := cmdutil.ExitOK
-	err := fetch.WriteCheckpoints(ctx, &f.made, func(c transfer.FetchedCheckpoint) {
+	err := fetch.WriteCheckpoints(ctx, &f.made, func(c delivery.FetchedCheckpoint) {
 		f.noteCheckpoint(e, c)
 		if c.Err != nil {
 			status = e.Fail(c.Err)
@@ -90,7 +90,7 @@ func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) er
 	unfinished := slices.DeleteFunc(slices.Clone(listed), func(t api.TaskStatus) bool { return t.State == tasks.StateDone })
 
 	for _, brief := range unfinished[:min(len(unfinished), maxShown)] {
-		if t, err := f.client.Task(ctx, brief.ID); err == nil && transfer.HasCheckpoint(t) {
+		if t, err := f.client.Task(ctx, brief.ID); err == nil && delivery.HasCheckpoint(t) {
 			return cmdutil.OldAgentError{What: "fetching a checkpoint"}
 		}
 	}
@@ -98,7 +98,7 @@ func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) er
 }
 
 // noteCheckpoint prints the notes on a checkpoint and counts its task. It names the age of a job's only checkpoint.
-func (f *Fetcher) noteCheckpoint(e *cmdutil.Env, c transfer.FetchedCheckpoint) {
+func (f *Fetcher) noteCheckpoint(e *cmdutil.Env, c delivery.FetchedCheckpoint) {
 	t := c.Task
 	for _, n := range c.Notes {
 		e.Note("task %s: %s", t.ID.Short(), printable.Text(n))

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
@@ -84,7 +84,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 	f.To.Resumer = results.Resumer
 
-	fetch := &transfer.Fetch{
+	fetch := &delivery.Fetch{
 		Job:     id,
 		Agent:   cl,
 		Results: results,
@@ -130,9 +130,9 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		status = e.Fail(ExplainRemoval(ctx, cl, id, FilesGoneError(gone)))
 	case !f.hasFoundFiles() && status == cmdutil.ExitOK:
 		if f.leftTemp {
-			return 0, errors.New(transfer.TempNote(id))
+			return 0, errors.New(delivery.TempNote(id))
 		}
-		return 0, ExplainRemoval(ctx, cl, id, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made))
+		return 0, ExplainRemoval(ctx, cl, id, delivery.NothingFetched(id, &before.RunSummary, f.To.Only, f.made))
 	case status == cmdutil.ExitOK:
 		f.sendReceipt(ctx, id, &s, &before.RunSummary)
 	}
@@ -143,7 +143,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		e.Inform("fetched %d %s of %d %s", f.To.Moved, tasks.Plural(f.To.Moved, "file", "files"), len(f.tasks), tasks.Plural(len(f.tasks), "task", "tasks"))
 	}
 	if f.leftTemp {
-		e.Inform("%s", transfer.TempNote(id))
+		e.Inform("%s", delivery.TempNote(id))
 	}
 	if missing := missingResults(id, &before.RunSummary); missing != "" {
 		e.Note("%s", missing)
@@ -156,9 +156,9 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 // Fetcher writes the files of tasks.
 type Fetcher struct {
 	o      *FetchOptions
-	To     transfer.ResultWriter
+	To     delivery.ResultWriter
 	client *client.Client
-	layout *transfer.Layout
+	layout *delivery.Layout
 	here   bool // the tasks were submitted on this host
 
 	tasks map[tasks.ID]bool // with files
@@ -209,7 +209,7 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 
 	f := &Fetcher{
 		o:      o,
-		To:     transfer.ResultWriter{Client: cl, Dir: o.OutDir, Elsewhere: true, Only: only},
+		To:     delivery.ResultWriter{Client: cl, Dir: o.OutDir, Elsewhere: true, Only: only},
 		tasks:  map[tasks.ID]bool{},
 		client: cl,
 		here:   strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,
@@ -223,7 +223,7 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 		f.To.Owner.Hosts = nil
 	}
 
-	f.layout = transfer.NewLayout(s, f.allowed)
+	f.layout = delivery.NewLayout(s, f.allowed)
 	return f, nil
 }
 
@@ -245,7 +245,7 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 
 	before := f.To.Moved
 	notes, err := f.To.WriteResult(ctx, f.layout, event)
-	for _, n := range transfer.NotesBeyondError(t, notes) {
+	for _, n := range delivery.NotesBeyondError(t, notes) {
 		e.Note("task %s: %s", t.ID.Short(), n)
 	}
 
@@ -274,5 +274,5 @@ func (f *Fetcher) allowed(at string) (string, error) {
 	if !f.o.Flags.IsSet("out-dir") {
 		return "", fmt.Errorf("a file belongs to %s on the host that submitted its task; fetch it there, or set -out-dir", printable.Text(at))
 	}
-	return transfer.Confine(at), nil
+	return delivery.Confine(at), nil
 }

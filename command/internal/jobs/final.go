@@ -6,15 +6,15 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/tasks"
 )
 
 // finalOverview returns a job after its last event. It waits for an agent that has gone just after that event.
-func finalOverview(ctx context.Context, cl *client.Client, resumer *transfer.Resumer, id tasks.ID) (api.RunOverview, error) {
+func finalOverview(ctx context.Context, cl *client.Client, resumer *jobstream.Resumer, id tasks.ID) (api.RunOverview, error) {
 	for {
 		run, err := cl.Run(ctx, id)
-		if !transfer.IsAgentAway(err) {
+		if !jobstream.IsAgentAway(err) {
 			return run, err
 		}
 		if err := resumer.BackOff(ctx, err); err != nil {

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/agent/files/label"
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
@@ -38,7 +38,7 @@ func TestLogsDoesNotPrintRemovedValueAsNull(t *testing.T) {
 
 func printLogs(s *follow.Streams, e *api.StreamEvent) {
 	l := &logFilter{o: &LogsOptions{Stream: "both"}, labels: label.NewWorkers(&api.Submitted{}), out: s}
-	events := transfer.Repeats{Output: true}
+	events := jobstream.Repeats{Output: true}
 	events.Push(e)
 
 	for e, ok := events.Pop(); ok && l.inspect(&e); e, ok = events.Pop() {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/membership/wake"
@@ -114,7 +114,7 @@ func (p *setupPrinter) follow(ctx context.Context) error {
 		case err == nil:
 			answered = time.Now()
 			prepared = isPreparing(&run)
-		case !transfer.Restarting(err) || time.Since(answered) > follow.RestartPatience:
+		case !jobstream.Restarting(err) || time.Since(answered) > follow.RestartPatience:
 			return err
 		}
 	}

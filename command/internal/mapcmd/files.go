@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
@@ -320,15 +321,15 @@ func (p *perInput) filesOf(in *replacement.Input) ([]transfer.InputFile, error) 
 }
 
 // resultPlaces returns the places of an input's results, except for results of patterns.
-func (p *perInput) resultPlaces(in *replacement.Input, outDir string) []transfer.Place {
-	var list []transfer.Place
-	seen := map[transfer.Place]bool{}
+func (p *perInput) resultPlaces(in *replacement.Input, outDir string) []delivery.Place {
+	var list []delivery.Place
+	seen := map[delivery.Place]bool{}
 	for r, in := range jobflags.EachFile(p.results, in) {
 		if r.IsPattern() {
 			continue
 		}
 
-		at := transfer.Place{Name: path.Clean(filepath.ToSlash(r.From.Fill(in, asIs)))}
+		at := delivery.Place{Name: path.Clean(filepath.ToSlash(r.From.Fill(in, asIs)))}
 		at.Here = at.Name
 		if len(r.To) > 0 {
 			at.Here = r.To.Fill(in, asIs)

@@ -8,20 +8,20 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // writeFiles writes the files of an input's task. Those of -out without replacement strings get a directory.
 func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus) (notes []string, err error) {
-	plan := transfer.Plan{
+	plan := delivery.Plan{
 		Places:   job.places,
 		Outputs:  job.outputs.Globs(outputs.Plain),
 		Always:   job.outputs.Globs(outputs.Always),

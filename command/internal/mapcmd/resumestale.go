@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
@@ -111,7 +112,7 @@ func (s *staleCheck) mayBeOwnResult(file datedFile, in *replacement.Input) bool 
 		return true
 	}
 
-	isItsPlace := func(p transfer.Place) bool { return filepath.Clean(p.Here) == filepath.Clean(file.Path) }
+	isItsPlace := func(p delivery.Place) bool { return filepath.Clean(p.Here) == filepath.Clean(file.Path) }
 	return slices.ContainsFunc(s.o.each.resultPlaces(in, s.o.OutDir), isItsPlace)
 }
 

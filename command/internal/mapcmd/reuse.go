@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
@@ -232,7 +232,7 @@ func (m *mapper) sendShared(ctx context.Context) error {
 	}
 
 	m.sayWhy()
-	if err := m.Builder.UploadDescribed(ctx); transfer.IsAgentAway(err) {
+	if err := m.Builder.UploadDescribed(ctx); jobstream.IsAgentAway(err) {
 		return err
 	} else if err != nil {
 		return flagError{err}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -44,7 +45,7 @@ type mapper struct {
 	prefix    *prefixPrinter // inside printer; nil unless printsPrefix
 	saved     *savedOutput   // inside printer; nil without a project and a joblog
 	bar       *follow.Bar
-	files     transfer.ResultWriter
+	files     delivery.ResultWriter
 
 	feeding     context.Context // ends when no more inputs are needed
 	stopFeeding context.CancelFunc
@@ -92,7 +93,7 @@ type openJob struct {
 	blobs   []string             // uploaded for it
 	outputs outputs.List         // of its task
 	sent    *tasks.Sent          // of its inputs
-	places  []transfer.Place     // of its results
+	places  []delivery.Place     // of its results
 }
 
 func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper {
@@ -102,7 +103,7 @@ func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		taskMaker: newTaskMaker(o, template),
 		labels:    label.NewWorkers(&api.Submitted{}),
 		bar:       newBar(s.Env, o),
-		files:     transfer.ResultWriter{Client: s.Client, Dir: o.OutDir, DirIsChosen: o.Flags.IsSet("out-dir")},
+		files:     delivery.ResultWriter{Client: s.Client, Dir: o.OutDir, DirIsChosen: o.Flags.IsSet("out-dir")},
 		openJobs:  map[int]*openJob{},
 	}
 

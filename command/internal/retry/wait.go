@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
@@ -136,7 +136,7 @@ func (f *roundFollower) fetchOptions() *jobs.FetchOptions {
 }
 
 // separateFromOtherJobs keeps the writer of a job from replacing the files that this command has written for another.
-func (f *roundFollower) separateFromOtherJobs(job tasks.ID, files *transfer.ResultWriter) {
+func (f *roundFollower) separateFromOtherJobs(job tasks.ID, files *delivery.ResultWriter) {
 	if f.written == nil {
 		return
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
@@ -24,7 +24,7 @@ type Candidate struct {
 
 	isExplained bool // its master knows reasons and claims
 	claim       string
-	present     []transfer.PresentFile // that a detached job must get
+	present     []delivery.PresentFile // that a detached job must get
 }
 
 // Find asks the agent for the results of some tasks.
@@ -105,7 +105,7 @@ func (r *Reuser) applyMiss(c *Candidate, miss *schema.ReuseMiss, isDetached bool
 	}
 
 	result := &api.TaskStatus{State: tasks.StateDone, Outputs: miss.Files, Origin: c.Task.Origin}
-	present := transfer.FindPresent(&api.Submitted{}, &api.StreamEvent{Result: result}, r.Sums.Of)
+	present := delivery.FindPresent(&api.Submitted{}, &api.StreamEvent{Result: result}, r.Sums.Of)
 	if len(present) < len(miss.Files) || isDetached && len(present)+len(c.Task.Inputs) > reuse.MaxListedEntries {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -24,7 +25,7 @@ const uploadRenewal = 3 * time.Minute
 // supplyEarlierFiles uploads the results of the jobs of -in ID: that the agent lacks, and that lie here. The new job takes them
 // as soon as it is accepted, and reports any that are still missing.
 func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *client.Client) error {
-	var files []transfer.PresentFile
+	var files []delivery.PresentFile
 	for id, patterns := range o.PatternsByJob() {
 		files = append(files, presentResults(ctx, e, c, id, patterns)...)
 	}
@@ -43,7 +44,7 @@ func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c 
 	return err
 }
 
-func uploadAllOrNone(ctx context.Context, c *client.Client, files []transfer.PresentFile) error {
+func uploadAllOrNone(ctx context.Context, c *client.Client, files []delivery.PresentFile) error {
 	var uploaded []string
 	for _, f := range files {
 		if err := f.Upload(ctx, c); err != nil {
@@ -55,7 +56,7 @@ func uploadAllOrNone(ctx context.Context, c *client.Client, files []transfer.Pre
 	return nil
 }
 
-func renewUploads(ctx context.Context, c *client.Client, files []transfer.PresentFile) {
+func renewUploads(ctx context.Context, c *client.Client, files []delivery.PresentFile) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -72,7 +73,7 @@ func renewUploads(ctx context.Context, c *client.Client, files []transfer.Presen
 }
 
 // presentResults returns the files here of a job of this user that has lost bulk.
-func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id tasks.ID, patterns []string) (files []transfer.PresentFile) {
+func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id tasks.ID, patterns []string) (files []delivery.PresentFile) {
 	if job, err := c.Run(ctx, id); err != nil || job.Removed == nil {
 		return nil
 	}
@@ -103,7 +104,7 @@ func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id ta
 		if schema.HasReuse(t) && t.State == tasks.StateDone { // of other jobs the agent needs all files
 			t.Outputs = slices.DeleteFunc(t.Outputs, func(f schema.OutputStatus) bool { return !mayTake(patterns, f.FullName(), event.Index) })
 		}
-		files = append(files, transfer.FindPresent(&job, &event, known.Of)...)
+		files = append(files, delivery.FindPresent(&job, &event, known.Of)...)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -122,13 +124,13 @@ func (s *Sender) Cancel(ctx context.Context, run tasks.ID) error {
 	return err
 }
 
-// WriteResults is transfer.WriteResults. The files of a detached job stay with the agent too.
+// WriteResults is delivery.WriteResults. The files of a detached job stay with the agent too.
 func (s *Sender) WriteResults(ctx context.Context, t *api.TaskStatus, write func() ([]string, error)) (notes []string, err error) {
 	if s.Stop.Detached() {
 		notes, err = write()
-		notes = transfer.NotesBeyondError(t, notes)
+		notes = delivery.NotesBeyondError(t, notes)
 	} else {
-		notes, err = transfer.WriteResults(ctx, s.Client, t, write)
+		notes, err = delivery.WriteResults(ctx, s.Client, t, write)
 	}
 
 	if err == nil {
@@ -141,11 +143,11 @@ func (s *Sender) WriteResults(ctx context.Context, t *api.TaskStatus, write func
 func (s *Sender) OpenFeeder(ctx context.Context, r api.BatchRequest) (*follow.Feeder, error) {
 	r.Rejoinable = !r.InMemory && s.AgentHas(release.Rejoining)
 	r.Detachable = r.Detachable && r.Rejoinable
-	return follow.OpenFeeder(ctx, s.Client, r, func(run tasks.ID) *transfer.Resumer { return s.NewResumer(run, follow.SubmitterPatience) })
+	return follow.OpenFeeder(ctx, s.Client, r, func(run tasks.ID) *jobstream.Resumer { return s.NewResumer(run, follow.SubmitterPatience) })
 }
 
 // NewResumer returns what waits for the agent of a run that this command has submitted. A signal ends the wait.
-func (s *Sender) NewResumer(run tasks.ID, patience time.Duration) *transfer.Resumer {
+func (s *Sender) NewResumer(run tasks.ID, patience time.Duration) *jobstream.Resumer {
 	r := follow.NewResumer(s.Env, run, patience)
 	r.GivesUp = s.Stop.Signalled
 	return r

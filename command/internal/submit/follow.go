@@ -9,8 +9,9 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/label"
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/hints"
@@ -32,7 +33,7 @@ type follower struct {
 	printer follow.Printer
 	bar     *follow.Bar // the progress of an input
 
-	files transfer.ResultWriter // for all tasks, so that it notices results whose names collide
+	files delivery.ResultWriter // for all tasks, so that it notices results whose names collide
 
 	earlier bool   // -key has selected an earlier job
 	kept    bool   // the keepers have the job
@@ -108,7 +109,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 }
 
 // events returns the events of the job. If that outlasts the agent, so do they.
-func (f *follower) events(stream *client.Stream) *transfer.Events {
+func (f *follower) events(stream *client.Stream) *jobstream.Events {
 	run := stream.Submitted().Run
 	events := follow.Resumed(f.Env, stream, run, func(ctx context.Context, id tasks.ID) (*client.Stream, error) {
 		f.hasRejoined = true
@@ -192,7 +193,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 		return nil, nil
 	}
 
-	plan := transfer.Plan{
+	plan := delivery.Plan{
 		Outputs:  f.o.Outputs,
 		Always:   f.o.Patterns.Globs(outputs.Always),
 		Sent:     f.Builder.Sent,
@@ -212,7 +213,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 
 	notes, err = f.WriteResults(ctx, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
 	if f.earlier {
-		notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)
+		notes, err = delivery.ExplainEarlierFiles(e.Result, notes, err)
 		err = jobs.ExplainRemoval(ctx, f.Client, e.Result.ID, err)
 	}
 
@@ -235,7 +236,7 @@ func (f *follower) result(e follow.Ending) {
 
 // adviseFetch adds to an error about a full disk or a link how to get the files later. An agent in this process ends with the command.
 func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
-	fitsElsewhere := errors.As(err, new(*transfer.NoRoomError)) || errors.Is(err, transfer.ErrLinkNotFollowed)
+	fitsElsewhere := errors.As(err, new(*delivery.NoRoomError)) || errors.Is(err, delivery.ErrLinkNotFollowed)
 	if !fitsElsewhere || f.Client.Addr() == client.ThisProcess {
 		return err
 	}

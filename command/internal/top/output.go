@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -318,7 +318,7 @@ func beginAttempt(to *tail, e *api.StreamEvent) {
 // the output that the agent has stored.
 func writeResult(to *tail, e *api.StreamEvent, written bool) {
 	if !written {
-		for _, o := range transfer.KeptOutput(e) {
+		for _, o := range jobstream.KeptOutput(e) {
 			writeOutput(to, &o)
 		}
 	}

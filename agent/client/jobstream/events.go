@@ -1,0 +1,150 @@
+package jobstream
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"time"
+
+	api "github.com/scagent/scagent/agent/api/schema"
+)
+
+// Stream has the events of a job, as a client.Stream does.
+type Stream interface {
+	Submitted() api.Submitted
+	Next() (api.StreamEvent, error)
+	Close() error
+}
+
+// Events has the events of a job. It opens the stream again after a break, because jobs outlast a restart of their agent.
+// It returns each event once.
+type Events struct {
+	*Resumer   // nil: a break is an error
+	Open       func(context.Context) (Stream, error)
+	Stream     Stream // nil until it is opened, and after a break
+	Past       bool   // the streams end with the events so far
+	Interrupts bool   // the end of the context of Next closes the stream, from another goroutine
+	Repeats
+
+	broken  error       // of the last stream
+	results int         // on the present stream
+	unwatch func() bool // keeps the end of the context from closing that stream
+}
+
+// errHungUp is the error of a stream that ends before its last result.
+var errHungUp = errors.New("the agent hung up")
+
+// Next returns the next new event, or io.EOF after the last.
+func (l *Events) Next(ctx context.Context) (api.StreamEvent, error) {
+	for l.Resumer == nil || l.gaveUp == nil {
+		if e, ok := l.Pop(); ok {
+			return e, nil
+		}
+
+		e, err := l.read(ctx)
+		if err == nil {
+			l.Push(&e)
+			l.noteProgress()
+			continue
+		}
+		if err == io.EOF { // a wrapped one is that of a broken connection
+			return e, io.EOF
+		}
+
+		if l.Stream != nil {
+			l.broken = err
+		}
+		l.Close()
+		if l.Resumer != nil {
+			err = l.BackOff(ctx, err)
+		}
+		if err != nil && Restarting(err) && !isOwnerAway(err) { // the break says more than the requests after it
+			err = cmp.Or(l.broken, err)
+		}
+		if errors.Is(err, io.EOF) { // callers must not mistake it for the end
+			err = errors.New(err.Error())
+		}
+		if err != nil {
+			return e, err
+		}
+	}
+	return api.StreamEvent{}, errors.New("the fetch is not complete; the files are kept, so repeat it later")
+}
+
+func isOwnerAway(err error) bool {
+	var rejected *api.Error
+	return errors.As(err, &rejected) && rejected.Code == api.CodeOwnerAway
+}
+
+// NextResult is Next for the results.
+func (l *Events) NextResult(ctx context.Context) (api.StreamEvent, error) {
+	for {
+		if e, err := l.Next(ctx); err != nil || e.Result != nil {
+			return e, err
+		}
+	}
+}
+
+// noteProgress renews the patience after a new event.
+func (l *Events) noteProgress() {
+	if l.Resumer != nil && len(l.fresh) > 0 {
+		l.Progress()
+	}
+}
+
+// read returns the next event of the stream. After a break it starts again with the first.
+func (l *Events) read(ctx context.Context) (api.StreamEvent, error) {
+	if l.Stream == nil {
+		stream, err := l.Open(ctx)
+		if err != nil {
+			return api.StreamEvent{}, err
+		}
+
+		l.Stream = stream
+		l.results = 0
+		l.Rewind()
+	}
+
+	if l.unwatch == nil && l.Interrupts {
+		stream := l.Stream
+		l.unwatch = context.AfterFunc(ctx, func() { stream.Close() })
+	}
+
+	began := time.Now()
+	e, err := l.Stream.Next()
+	if l.Resumer != nil && time.Since(began) >= SayAfter { // the stream was quiet, and not broken
+		l.Progress()
+	}
+
+	if e.Result != nil {
+		l.results++
+	}
+	if err == io.EOF && !l.Past && l.results < len(l.Stream.Submitted().Tasks) {
+		err = errHungUp
+	}
+	return e, err
+}
+
+// Close ends the present stream. Next opens another one.
+func (l *Events) Close() {
+	if l.unwatch != nil {
+		l.unwatch()
+		l.unwatch = nil
+	}
+	if l.Stream != nil {
+		l.Stream.Close()
+		l.Stream = nil
+	}
+}
+
+// Forget lets the result of a task come once more.
+func (l *Events) Forget(t *api.TaskStatus) { delete(l.ended, seenKey{t.ID, t.Index}) }
+
+// Rest returns another stream with the events so far, except for the tasks whose results l has returned.
+func (l *Events) Rest() *Events {
+	rest := &Events{Resumer: l.Resumer, Open: l.Open, Past: true}
+	rest.ended = maps.Clone(l.ended)
+	return rest
+}

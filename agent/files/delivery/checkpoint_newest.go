@@ -1,0 +1,47 @@
+package delivery
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/rawtext"
+)
+
+// maxCheckpointTries is how often a fetch asks for a checkpoint that newer ones keep replacing.
+const maxCheckpointTries = 5
+
+// HasCheckpoint reports whether a copy of the task's checkpoint is saved.
+func HasCheckpoint(t api.TaskStatus) bool { return t.Checkpoint != nil && t.Checkpoint.Blob != "" }
+
+// writeNewestCheckpoint writes the checkpoint of t. If another one has replaced it meanwhile, it writes that and updates t.
+func (f *Fetch) writeNewestCheckpoint(ctx context.Context, t *api.TaskStatus, made *tree.NameList) (notes []string, err error) {
+	for tries := 1; ; tries++ {
+		notes, err := f.writeCheckpoint(ctx, *t, made)
+		isReplaced := err != nil && api.ErrorOf(err).Code == api.CodeUnknownBlob
+		if !isReplaced || tries == maxCheckpointTries {
+			return notes, err
+		}
+
+		now, err := f.Agent.Checkpoints(ctx, t.ID)
+		if err != nil || len(now) == 0 || !HasCheckpoint(now[0]) { // without one, the task has succeeded
+			return nil, err
+		}
+		*t = now[0]
+	}
+}
+
+func (f *Fetch) writeCheckpoint(ctx context.Context, t api.TaskStatus, made *tree.NameList) (notes []string, err error) {
+	dir, err := f.Layout.allow(filepath.Clean(rawtext.Unescape(t.Checkpoint.Place)))
+	if err != nil {
+		return nil, err
+	}
+	if !filepath.IsAbs(dir) {
+		dir = filepath.Join(f.Writer.Dir, dir)
+	}
+
+	t.Worker = t.Checkpoint.Worker // a task that waits has none
+	dir = filepath.Join(dir, f.Layout.Directory(&api.StreamEvent{Index: t.Index, Result: &t}))
+	return f.Writer.WriteCheckpoint(ctx, &t, dir, made)
+}

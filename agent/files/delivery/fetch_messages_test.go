@@ -1,0 +1,22 @@
+package delivery
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+func TestFetchOfCancelledOrRetriedJobDoesNotAdviseOut(t *testing.T) {
+	for want, run := range map[string]api.RunSummary{
+		"see how it ended": {Count: 1, Cancelled: 1},
+		"newest round":     {Count: 1, Done: 1, Retries: &[]tasks.ID{{}}},
+	} {
+		got := NothingFetched(tasks.ID{}, &run, nil, tree.NameList{}).Error()
+		if !strings.Contains(got, want) || strings.Contains(got, "-out") {
+			t.Errorf("got %q, want %q in it and no -out", got, want)
+		}
+	}
+}

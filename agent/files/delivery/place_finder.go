@@ -1,0 +1,205 @@
+package delivery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// pathFinder finds and makes the directories for one task's results, by the rule in destination.go.
+type pathFinder struct {
+	top string // the output directory, which may be any link
+
+	known    map[destination]directory // only those that exist
+	made     map[string]bool           // by path
+	unlocked map[string]fs.FileMode    // the earlier modes of directories that were read-only
+	notes    []string
+}
+
+// directory is an existing directory. Its paths have no links.
+type directory struct {
+	real   string
+	named  string   // the directory at or above it that confined elements must not leave
+	linked []string // the directories on the way that the user has linked into the results
+
+	returnedLink string // a returned link on the way, as the user names it; empty: there is none
+	isAncestor   bool   // the wanted directory does not exist, and this is the nearest one above it
+}
+
+func newPathFinder(top string) *pathFinder {
+	return &pathFinder{
+		top:      filepath.Clean(top),
+		known:    map[destination]directory{},
+		made:     map[string]bool{},
+		unlocked: map[string]fs.FileMode{},
+	}
+}
+
+// find returns the directory at a destination, or else the nearest one above it. It makes only the output directory.
+func (p *pathFinder) find(at destination) (dir directory, err error) {
+	if dir, isKnown := p.known[at]; isKnown {
+		return dir, nil
+	}
+
+	if at.path == p.top || at.path == filepath.Dir(at.path) {
+		dir, err = openTop(at.path)
+	} else {
+		dir, err = p.findInParent(at)
+	}
+	if err != nil || dir.isAncestor {
+		return dir, err
+	}
+
+	if at.confined == 0 {
+		dir.named = dir.real
+	}
+	p.known[at] = dir
+	return dir, nil
+}
+
+// resolveDetours returns the real path of a directory such as link/../out, which is not where its cleaned name says.
+func resolveDetours(dir string) string {
+	if tree.WithoutDetours(dir) == dir {
+		return dir
+	}
+
+	top, _ := openTop(dir) // the first file reports an error
+	return cmp.Or(top.real, dir)
+}
+
+func openTop(dir string) (directory, error) {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return directory{}, err
+	}
+
+	real, err := tree.RealPath(dir)
+	return directory{real: real, named: real}, err
+}
+
+// findInParent takes the last step of find.
+func (p *pathFinder) findInParent(at destination) (directory, error) {
+	dir, err := p.find(at.parent())
+	if err != nil || dir.isAncestor {
+		return dir, err
+	}
+
+	switch st, err := os.Lstat(at.path); {
+	case errors.Is(err, fs.ErrNotExist):
+		dir.isAncestor = true
+	case err != nil:
+		return dir, err
+	case st.IsDir():
+		dir.real = filepath.Join(dir.real, filepath.Base(at.path))
+	case !isReturnedLink(st):
+		return p.follow(dir, at)
+	case at.returned > 0:
+		dir.isAncestor = true
+	default:
+		return p.followReturned(dir, at)
+	}
+	return dir, nil
+}
+
+// followReturned returns the target of a returned link in dir, below which the user has asked for a result.
+func (p *pathFinder) followReturned(dir directory, link destination) (directory, error) {
+	top, err := p.find(destination{path: p.top})
+	if err != nil {
+		return dir, err
+	}
+
+	target, err := p.follow(dir, link)
+	if err != nil {
+		return dir, err
+	}
+
+	contains := func(bound string) bool { return isWithin(bound, target.real) }
+	if !contains(top.real) && !slices.ContainsFunc(dir.linked, contains) {
+		return dir, returnedLinkError(link.path, "it leads outside")
+	}
+
+	target.returnedLink = link.path
+	return target, nil
+}
+
+func returnedLinkError(link, problem string) error {
+	return fmt.Errorf("%s: a task has returned this symbolic link, and %s; remove it, or make it your own: touch -h %s",
+		link, problem, tasks.QuoteWord(link))
+}
+
+// ErrLinkNotFollowed is the error for a link of the user that a result may not pass.
+var ErrLinkNotFollowed = errors.New("this symbolic link leads outside, and the files are not known to come from your own job on a " +
+	"trusted worker; use another output directory")
+
+// follow returns the target of the user's link in dir.
+func (p *pathFinder) follow(dir directory, link destination) (directory, error) {
+	if st, err := os.Stat(link.path); err != nil || !st.IsDir() {
+		return dir, fmt.Errorf("%s: it is not a directory, nor a link to one; move it away", link.path)
+	}
+
+	target, err := tree.RealPath(link.path)
+	if err != nil {
+		return dir, err
+	}
+	if link.confined > 0 && !isWithin(dir.named, target) {
+		return dir, fmt.Errorf("%s: %w", link.path, ErrLinkNotFollowed)
+	}
+
+	dir.real = target
+	if link.returned > 0 || isWithin(p.top, link.path) {
+		dir.linked = append(slices.Clip(dir.linked), target)
+	}
+	return dir, nil
+}
+
+// make returns the directory at a destination, and makes it if it does not exist.
+func (p *pathFinder) make(at destination) (directory, error) {
+	if dir, err := p.find(at); err != nil || !dir.isAncestor {
+		return dir, err
+	}
+	if _, err := p.make(at.parent()); err != nil {
+		return directory{}, err
+	}
+
+	if st, err := os.Lstat(at.path); err == nil && isReturnedLink(st) {
+		if err := os.Remove(at.path); err != nil {
+			return directory{}, err
+		}
+		p.notes = append(p.notes, "the directory "+at.path+" replaces a symbolic link that an earlier task has returned")
+	}
+
+	if err := os.Mkdir(at.path, 0o777); err != nil && !errors.Is(err, fs.ErrExist) { // another command may have made it
+		return directory{}, err
+	}
+	p.made[at.path] = true
+	return p.find(at)
+}
+
+// modeOf returns the mode that a directory had before unlock. isDir is false if the destination is anything else, even
+// a link to a directory.
+func (p *pathFinder) modeOf(at destination) (mode fs.FileMode, isDir bool) {
+	if dir, err := p.find(at); err != nil || dir.isAncestor {
+		return 0, false
+	}
+
+	st, err := os.Lstat(at.path)
+	if err != nil {
+		return 0, false
+	}
+	return cmp.Or(p.unlocked[at.path], st.Mode()), st.IsDir()
+}
+
+// unlock makes a read-only directory writable.
+func (p *pathFinder) unlock(at destination) {
+	const usable = 0o700
+	if mode, isDir := p.modeOf(at); isDir && mode&usable != usable {
+		p.unlocked[at.path] = mode
+		os.Chmod(at.path, mode|usable) // after an error, the files report it
+	}
+}

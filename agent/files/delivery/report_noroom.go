@@ -1,0 +1,47 @@
+package delivery
+
+import (
+	"fmt"
+	"syscall"
+
+	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// NoRoomError says that files of a task did not fit on a disk here. The other files of the task are complete.
+type NoRoomError struct {
+	names []string // in the work directory of the task
+	cause syscall.Errno
+}
+
+func (e *NoRoomError) Error() string {
+	var list tree.NameList
+	for _, name := range e.names {
+		list.Add(name)
+	}
+	return fmt.Sprintf("write %s: %v", list, e.cause)
+}
+
+func (e *NoRoomError) Unwrap() error { return e.cause }
+
+// add records the file called name if err says that it did not fit, and reports whether it did so.
+func (e *NoRoomError) add(name string, err error) bool {
+	cause := noRoomCause(err)
+	if cause == 0 {
+		return false
+	}
+
+	e.names = append(e.names, name)
+	e.cause = cause
+	return true
+}
+
+// noRoomCause returns the cause of an error for lack of room, and otherwise 0.
+func noRoomCause(err error) syscall.Errno {
+	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
+		if errno.Is(err, cause) {
+			return cause
+		}
+	}
+	return 0
+}

@@ -1,0 +1,55 @@
+package delivery
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// stage makes a temporary directory in dir.
+func (w *ResultWriter) stage(dir string) (string, error) {
+	host, err := os.Hostname()
+	if err != nil {
+		return "", err
+	}
+	ours := tree.TemporaryPrefix + filepath.Base(host) + "-"
+
+	if w.swept == nil {
+		w.swept = map[string]bool{}
+	}
+	if !w.swept[dir] {
+		w.swept[dir] = true
+		sweep(dir, ours)
+	}
+
+	stage, err := os.MkdirTemp(dir, ours+strconv.Itoa(os.Getpid())+"-")
+	if err != nil {
+		return "", fmt.Errorf("into the directory %s: %w", dir, tree.WithoutTemporary(err))
+	}
+	return stage, nil
+}
+
+// sweep removes the temporary directories that killed runs of this host have left in dir. After an
+// error they stay.
+func sweep(dir, ours string) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		rest, ok := strings.CutPrefix(e.Name(), ours)
+		number, _, _ := strings.Cut(rest, "-")
+		if pid, err := strconv.Atoi(number); ok && err == nil && !isRunning(pid) {
+			os.RemoveAll(filepath.Join(dir, e.Name()))
+		}
+	}
+}
+
+// isRunning reports whether there is a process with the number.
+func isRunning(pid int) bool {
+	p, err := os.FindProcess(pid)
+	return err == nil && !errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)
+}

@@ -1,0 +1,75 @@
+package delivery
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+)
+
+// TempPlace is the key in tasks.Origin.Places of the directory for the files of -out-temp. No file has this name.
+const TempPlace = "/temp"
+
+// TempNote says that files of a job have stayed on their workers.
+func TempNote(id tasks.ID) string {
+	return fmt.Sprintf("the files of -out-temp stay on their workers; to get them: scagent fetch %s '*'", id.Short())
+}
+
+// writeTemp writes the files that a task has left on its worker, if a pattern selects them.
+func (w *ResultWriter) writeTemp(ctx context.Context, l *Layout, e *api.StreamEvent) (notes []string, err error) {
+	selected := *e.Result
+	selected.Outputs = nil
+	for _, f := range slices.Concat(selected.TempDirs, selected.Temp) {
+		if len(w.Only) > 0 && w.wants(f.FullName()) {
+			selected.Outputs = append(selected.Outputs, f)
+		}
+	}
+	if len(selected.Outputs) == 0 {
+		return nil, nil
+	}
+
+	sub := ""
+	origin := selected.Origin.Unescaped()
+	if origin.Places[TempPlace] != "" {
+		if sub, err = l.allow(origin.Places[TempPlace]); err != nil {
+			return nil, err
+		}
+	}
+
+	selected.Origin = &tasks.Origin{Outputs: origin.OutputsTemp}
+	return w.Write(ctx, &selected, Plan{Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(&selected), isTemp: true})
+}
+
+// verifiedFile compares a file with its hash before it returns the last bytes. The master only passes the files of -out-temp
+// on, so no other node has compared the data that arrives.
+type verifiedFile struct {
+	io.ReadCloser
+	left int64
+	want string
+	sum  hash.Hash
+}
+
+var errOtherContents = errors.New("its worker has sent other bytes than the task has made")
+
+func newVerifiedFile(r io.ReadCloser, f *api.OutputStatus) *verifiedFile {
+	return &verifiedFile{ReadCloser: r, left: f.Size, want: f.Blob, sum: sha256.New()}
+}
+
+func (f *verifiedFile) Read(p []byte) (int, error) {
+	n, err := f.ReadCloser.Read(p)
+	f.sum.Write(p[:n])
+	f.left -= int64(n)
+
+	if f.left <= 0 && hex.EncodeToString(f.sum.Sum(nil)) != f.want {
+		return 0, errOtherContents
+	}
+	return n, err
+}

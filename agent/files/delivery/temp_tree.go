@@ -1,0 +1,72 @@
+package delivery
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// TreeSource is implemented by a Source that sends many temporary files in one answer.
+type TreeSource interface {
+	GetTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error)
+}
+
+// receiveSmallTemp reads small temporary files as one tree, and returns the outputs that have not arrived. A failure of
+// the transfer is no error, because a request for a single file resumes, or gets the reason.
+func (d *delivery) receiveSmallTemp(ctx context.Context, outputs []api.OutputStatus) (rest []api.OutputStatus, failure error) {
+	isSmall := func(f api.OutputStatus) bool { return f.Type == "" && f.Blob != "" && f.Size <= tree.MaxBlobBytes }
+
+	awaited := map[string][]api.OutputStatus{}
+	for _, f := range outputs {
+		if isSmall(f) {
+			awaited[f.Blob] = append(awaited[f.Blob], f)
+		}
+	}
+
+	source, ok := d.w.Client.(TreeSource)
+	if !ok || len(awaited) == 0 {
+		return outputs, nil
+	}
+	packed, err := source.GetTempTree(ctx, d.task.ID, slices.Sorted(maps.Keys(awaited)))
+	if err != nil {
+		return outputs, nil
+	}
+	defer packed.Close()
+
+	tree.ReadBlobs(packed, func(hash string, data []byte) error {
+		if awaited[hash] == nil || data == nil {
+			return tree.ErrBad
+		}
+
+		failure = d.stageEqual(awaited[hash], data)
+		delete(awaited, hash)
+		return failure
+	})
+
+	hasArrived := func(f api.OutputStatus) bool { return isSmall(f) && awaited[f.Blob] == nil }
+	return slices.DeleteFunc(slices.Clone(outputs), hasArrived), failure
+}
+
+// stageEqual stages files that have the same data.
+func (d *delivery) stageEqual(files []api.OutputStatus, data []byte) error {
+	for _, f := range files {
+		fill := func(to *os.File) error { return tree.CopyExactly(to, bytes.NewReader(data), f.Size) }
+
+		err := tasks.CheckRemoteName(f.FullName())
+		if err == nil {
+			err = d.stageFile(d.add(entryOf(&f)), fill)
+		}
+		if err != nil {
+			return writeError{fmt.Errorf("%s: %w", tasks.Shorten(f.FullName(), 200), err)}
+		}
+	}
+	return nil
+}
