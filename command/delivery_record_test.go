@@ -55,7 +55,9 @@ type resultKind struct {
 
 var resultKinds = []resultKind{
 	{name: "out", flags: "-out notes", ifSent: "-in notes"},
-	{name: "project", flags: "-project", ifNot: "-exclude notes"},
+
+	// Calls in a project need mounts, so the tests of the packages cover them.
+	{name: "project", flags: "-project", ifNot: "-exclude notes", users: []string{"submit", "map", "attach", "fetch", "retry", "go"}},
 	{name: "checkpoint", flags: "-checkpoint notes", ifSent: "-in notes", lastStep: "fail", users: []string{"fetch", "go"}},
 	{name: "temporary", flags: "-out-temp notes", ifSent: "-in notes", patternForFetch: "notes", users: []string{"fetch", "go"}},
 }

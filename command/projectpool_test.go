@@ -70,7 +70,6 @@ func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *pro
 	for _, step := range steps {
 		var err error
 		switch step {
-		case "exit", "0": // the setup of calls
 		case "pause":
 			h.pool.meanwhile()
 		case "list":
