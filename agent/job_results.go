@@ -16,10 +16,11 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // Results yields the result of each task once, as the tasks end. An error ends the sequence. It waits as Wait does.
@@ -98,24 +99,30 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 	}
 
 	results := j.resumedResults(id, jobs.FollowOptions{Past: true, Muted: true})
-	w := &delivery.ResultWriter{
-		Client:       jobContents(j),
-		Dir:          filepath.Clean(dir),
-		Resumer:      results.Resumer,
-		Only:         patterns,
-		ProjectOwner: j.identity(),
-		Written:      map[string]bool{},
-	}
+	written := map[string]tasks.ID{}
+	r := delivery.New(delivery.Config{
+		Agent:   jobContents(j),
+		Purpose: decide.Program,
+		Resumer: results.Resumer,
+		Dir:     filepath.Clean(dir),
+		Only:    patterns,
+		Claims:  written,
+		Job:     delivery.Job{ID: id, User: j.identity()},
+	})
 
-	err = j.do(ctx, func(ctx context.Context) error { return j.writeFiles(ctx, id, results, w) })
-	return slices.Sorted(maps.Keys(w.Written)), err
+	err = j.do(ctx, func(ctx context.Context) error { return j.writeFiles(ctx, id, results, r) })
+	notes, syncErr := r.Finish(ctx, nil)
+	for _, n := range notes {
+		j.warn(n.Text)
+	}
+	return slices.Sorted(maps.Keys(written)), cmp.Or(err, syncErr)
 }
 
 // writeFiles writes the files of each result and then the checkpoints, and returns the first error.
-func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Events, w *delivery.ResultWriter) (first error) {
-	fetch := &delivery.Fetch{Job: id, Agent: j.a.service, Results: results, Writer: w, Waiting: j.warn}
+func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Events, r *delivery.Receiver) (first error) {
+	fetch := &delivery.Fetch{Job: id, Agent: j.a.service, Results: results, Receiver: r, Waiting: j.warn}
 	fetch.Write = func(ctx context.Context, e *api.StreamEvent) error {
-		notes, err := w.WriteResult(ctx, fetch.Layout, e)
+		notes, err := r.ReceiveResult(ctx, e)
 		j.warnAbout(e.Result.ID, notes)
 		return err
 	}
@@ -129,7 +136,7 @@ func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Ev
 		return cmp.Or(first, err)
 	}
 
-	err = fetch.WriteCheckpoints(ctx, &tree.NameList{}, func(c delivery.FetchedCheckpoint) {
+	err = fetch.WriteCheckpoints(ctx, func(c delivery.FetchedCheckpoint) {
 		j.warnAbout(c.Task.ID, c.Notes)
 		first = cmp.Or(first, c.Err)
 	})
@@ -139,9 +146,9 @@ func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Ev
 	return first
 }
 
-func (j Jobs) warnAbout(task tasks.ID, notes []string) {
-	for _, note := range notes {
-		j.warn("task " + task.Short() + ": " + note)
+func (j Jobs) warnAbout(task tasks.ID, notes []note.Note) {
+	for _, n := range notes {
+		j.warn("task " + task.Short() + ": " + n.Text)
 	}
 }
 

@@ -34,7 +34,7 @@ func List(ctx context.Context, packed io.Reader) ([]tasks.OutputFile, error) {
 		case err != nil:
 			return nil, err
 		case note != "":
-			w.Note(note)
+			w.NoteOn(&e, note)
 			continue
 		}
 

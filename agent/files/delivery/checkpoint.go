@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -10,13 +11,13 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// A checkpoint is no result: nobody has asked for it by -out, and its task may have failed. So it replaces only what
-// an earlier fetch of its job has written, and replaces that whole. If anything else is in its way, it gets a
-// directory of its own.
+// A checkpoint replaces an earlier one of its job whole. If anything else is in its way, it gets a directory of its own.
 
 // The names in the temporary directory of a checkpoint.
 const (
@@ -24,13 +25,17 @@ const (
 	replacedName = "old"
 )
 
-// WriteCheckpoint writes the checkpoint of t below dir. It adds all files to made, also those that w does not want.
-func (w *ResultWriter) WriteCheckpoint(ctx context.Context, t *api.TaskStatus, dir string, made *tree.NameList) (notes []string, err error) {
-	if _, err := newPathFinder(w.Dir).make(destination{path: dir}); err != nil {
+// deliverCheckpoint writes the checkpoint of t below dir.
+func (r *Receiver) deliverCheckpoint(ctx context.Context, t *api.TaskStatus, dir string) (notes []note.Note, err error) {
+	if _, err := newPathFinder(r.cfg.Dir).make(destination{path: dir}); err != nil {
 		return nil, writeError{err}
 	}
+	absolute, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
 
-	stage, err := w.stage(dir)
+	stage, err := r.makeTemporaryDir(dir)
 	if err != nil {
 		return nil, writeError{err}
 	}
@@ -42,29 +47,27 @@ func (w *ResultWriter) WriteCheckpoint(ctx context.Context, t *api.TaskStatus, d
 	}
 	defer root.Close()
 
-	c := &stagedCheckpoint{root: root, stage: filepath.Base(stage), made: made}
-	if notes, err = c.unpack(ctx, w, t); err != nil || len(c.files) == 0 {
+	c := &stagedCheckpoint{root: root, stage: filepath.Base(stage), earlier: r.ledger.Checkpoint(t.Run, absolute)}
+	if notes, err = c.unpack(ctx, r, t); err != nil || len(c.files) == 0 {
 		return notes, err
 	}
 
-	earlier := readFetched(t.Run, dir)
-	if taken := slices.IndexFunc(c.tops, func(name string) bool { return !c.mayReplace(name, earlier) }); taken >= 0 {
+	if taken := slices.IndexFunc(c.tops, c.mustStay); taken >= 0 {
 		aside := "checkpoint-" + t.ID.Short()
 		err = c.replace(c.arrived("."), aside)
-		notes = append(notes, "kept "+filepath.Join(dir, c.tops[taken])+"; the checkpoint is in "+filepath.Join(dir, aside))
+		notes = append(notes, note.New(note.Kept, "kept %s; the checkpoint is in %s", filepath.Join(dir, c.tops[taken]), filepath.Join(dir, aside)))
 		dir = filepath.Join(dir, aside)
 	} else {
-		err = c.moveIn(earlier, len(w.Only) == 0)
+		err = c.moveIn(len(r.cfg.Only) == 0)
 	}
+	r.ledger.RecordCheckpoint(t.Run, absolute, c.earlier, c.moved)
 	if err != nil {
 		return nil, err
 	}
 
-	w.Moved += len(c.files)
-	if w.Written != nil {
-		for _, name := range c.files {
-			w.Written[filepath.Join(dir, name)] = true
-		}
+	r.countTask(t.ID)
+	for _, name := range c.files {
+		r.countWritten(filepath.Join(dir, name))
 	}
 	return notes, nil
 }
@@ -76,7 +79,9 @@ type stagedCheckpoint struct {
 
 	tops  []string // its outermost files and directories
 	files []string // those that are wanted
-	made  *tree.NameList
+	moved []string // paths
+
+	earlier map[string]string // see ledger.Ledger.Checkpoint
 }
 
 // arrived returns the path in root of a file of the checkpoint.
@@ -84,15 +89,20 @@ func (c *stagedCheckpoint) arrived(name string) string {
 	return filepath.Join(c.stage, arrivedName, name)
 }
 
-// unpack downloads the checkpoint of t, and leaves the files that w wants.
-func (c *stagedCheckpoint) unpack(ctx context.Context, w *ResultWriter, t *api.TaskStatus) (notes []string, err error) {
+// unpack downloads the checkpoint of t, and leaves the files that r wants.
+func (c *stagedCheckpoint) unpack(ctx context.Context, r *Receiver, t *api.TaskStatus) (notes []note.Note, err error) {
 	copied := &api.TaskStatus{
 		ID:      t.ID,
 		State:   tasks.StateDone,
 		Outputs: []api.OutputStatus{{Name: ".", Type: api.TypeTree, Blob: t.Checkpoint.Blob, Size: t.Checkpoint.Size}},
 	}
-	to := ResultWriter{Client: w.Client, Dir: filepath.Join(c.root.Name(), c.arrived(".")), Elsewhere: w.Elsewhere, Resumer: w.Resumer}
-	if notes, err = to.Write(ctx, copied, Plan{}); err != nil {
+
+	dir := filepath.Join(c.root.Name(), c.arrived("."))
+	to := New(Config{Agent: r.cfg.Agent, Purpose: decide.Fetching, Resumer: r.cfg.Resumer, Dir: dir})
+	to.ledger = ledger.InMemory()
+
+	notes, err = to.deliver(ctx, copied, Plan{})
+	if err := cmp.Or(err, to.Sync()); err != nil {
 		return notes, err
 	}
 
@@ -100,19 +110,19 @@ func (c *stagedCheckpoint) unpack(ctx context.Context, w *ResultWriter, t *api.T
 	for _, f := range copied.Outputs { // the entries of the tree, each directory before its contents
 		name := f.FullName()
 		isDir[name] = f.Type == api.TypeDir
-		local, err := filepath.Rel(to.Dir, to.names.inDir(to.Dir, name, isDir[name]))
+		local, err := filepath.Rel(dir, to.names.inDir(dir, name, isDir[name]))
 		if err != nil {
 			return notes, err
 		}
 
 		if !isDir[name] {
-			c.made.Add(name)
+			r.tally.Made.Add(name)
 		}
 
 		switch {
 		case isDir[name]:
 			err = c.root.Chmod(c.arrived(local), fs.FileMode(f.Mode&0o777|0o700)) // so that it can be moved and removed
-		case w.wants(name):
+		case r.wants(name):
 			c.files = append(c.files, local)
 		default:
 			err = c.root.Remove(c.arrived(local))
@@ -134,17 +144,19 @@ func (c *stagedCheckpoint) has(name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// mayReplace reports whether nothing is lost if the checkpoint takes a name.
-func (c *stagedCheckpoint) mayReplace(name string, earlier *fetchedFiles) bool {
+// mustStay reports whether the checkpoint may not take a name.
+func (c *stagedCheckpoint) mustStay(name string) bool {
 	if c.isBehindReturnedLink(name) {
-		return false
-	}
-	if !c.has(name) {
 		return true
 	}
 
 	here := fingerprint(c.root, name)
-	return here != "" && (here == earlier.byName[name] || here == fingerprint(c.root, c.arrived(name)))
+	holds := map[decide.Fact]bool{
+		decide.Absent:      !c.has(name),
+		decide.AsDelivered: here != "" && here == c.earlier[name],
+		decide.AsArriving:  here != "" && here == fingerprint(c.root, c.arrived(name)),
+	}
+	return decide.Checkpoint(func(f decide.Fact) bool { return holds[f] }).Action != decide.Write
 }
 
 // isBehindReturnedLink reports whether the way to a name has a link that a task has returned.
@@ -158,16 +170,14 @@ func (c *stagedCheckpoint) isBehindReturnedLink(name string) bool {
 }
 
 // moveIn gives the files their own names. If they are the whole checkpoint, the unchanged rest of the earlier one goes.
-func (c *stagedCheckpoint) moveIn(earlier *fetchedFiles, isWhole bool) error {
-	defer earlier.write()
-
-	for name, written := range earlier.byName {
+func (c *stagedCheckpoint) moveIn(isWhole bool) error {
+	for name, written := range c.earlier {
 		isOutdated := isWhole && !slices.Contains(c.tops, name)
-		if isOutdated && fingerprint(c.root, name) == written {
+		if isOutdated && written != "" && fingerprint(c.root, name) == written {
 			if err := c.root.RemoveAll(name); err != nil {
 				return err
 			}
-			delete(earlier.byName, name)
+			delete(c.earlier, name)
 		}
 	}
 
@@ -175,7 +185,7 @@ func (c *stagedCheckpoint) moveIn(earlier *fetchedFiles, isWhole bool) error {
 		if err := c.replace(c.arrived(name), name); err != nil {
 			return err
 		}
-		earlier.remember(c.root, name)
+		c.earlier[name] = fingerprint(c.root, name)
 	}
 	return nil
 }
@@ -193,5 +203,7 @@ func (c *stagedCheckpoint) replace(from, to string) error {
 	if err := c.root.Rename(from, to); err != nil {
 		return err
 	}
+
+	c.moved = append(c.moved, filepath.Join(c.root.Name(), to))
 	return c.root.RemoveAll(replaced)
 }

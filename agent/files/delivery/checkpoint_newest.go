@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
@@ -16,9 +16,9 @@ const maxCheckpointTries = 5
 func HasCheckpoint(t api.TaskStatus) bool { return t.Checkpoint != nil && t.Checkpoint.Blob != "" }
 
 // writeNewestCheckpoint writes the checkpoint of t. If another one has replaced it meanwhile, it writes that and updates t.
-func (f *Fetch) writeNewestCheckpoint(ctx context.Context, t *api.TaskStatus, made *tree.NameList) (notes []string, err error) {
+func (f *Fetch) writeNewestCheckpoint(ctx context.Context, t *api.TaskStatus) (notes []note.Note, err error) {
 	for tries := 1; ; tries++ {
-		notes, err := f.writeCheckpoint(ctx, *t, made)
+		notes, err := f.writeCheckpoint(ctx, *t)
 		isReplaced := err != nil && api.ErrorOf(err).Code == api.CodeUnknownBlob
 		if !isReplaced || tries == maxCheckpointTries {
 			return notes, err
@@ -32,16 +32,16 @@ func (f *Fetch) writeNewestCheckpoint(ctx context.Context, t *api.TaskStatus, ma
 	}
 }
 
-func (f *Fetch) writeCheckpoint(ctx context.Context, t api.TaskStatus, made *tree.NameList) (notes []string, err error) {
-	dir, err := f.Layout.allow(filepath.Clean(rawtext.Unescape(t.Checkpoint.Place)))
+func (f *Fetch) writeCheckpoint(ctx context.Context, t api.TaskStatus) (notes []note.Note, err error) {
+	dir, err := f.Receiver.allow(filepath.Clean(rawtext.Unescape(t.Checkpoint.Place)))
 	if err != nil {
 		return nil, err
 	}
 	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(f.Writer.Dir, dir)
+		dir = filepath.Join(f.Receiver.cfg.Dir, dir)
 	}
 
 	t.Worker = t.Checkpoint.Worker // a task that waits has none
-	dir = filepath.Join(dir, f.Layout.Directory(&api.StreamEvent{Index: t.Index, Result: &t}))
-	return f.Writer.WriteCheckpoint(ctx, &t, dir, made)
+	dir = filepath.Join(dir, f.Receiver.layout.directory(&api.StreamEvent{Index: t.Index, Result: &t}))
+	return f.Receiver.deliverCheckpoint(ctx, &t, dir)
 }

@@ -9,11 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // commit gives the received files their names.
-func (d *delivery) commit() {
+func (d *outputs) commit() {
 	d.committed = true
 
 	isParent := map[string]bool{}
@@ -21,64 +23,21 @@ func (d *delivery) commit() {
 		isParent[path.Dir(f.Name)] = true
 	}
 
-	d.each(d.stageHardLink, func(f *arrival) bool { return f.Same != "" })
+	d.each(d.stageHardLink, isHardLink)
 	d.each(d.makeDirectory, func(f *arrival) bool { return f.Mode.IsDir() && !isParent[f.Name] })
 	d.each(d.move, func(f *arrival) bool { return f.Mode.IsRegular() })
 
 	// Links come last, because each may replace one through which files arrive.
-	d.each(d.moveLink, func(f *arrival) bool { return f.Mode.Type() == fs.ModeSymlink })
-}
-
-// each does a step for the wanted files of a kind.
-func (d *delivery) each(step func(*arrival) error, isOfKind func(*arrival) bool) {
-	for _, f := range d.files {
-		if !f.isWanted || !isOfKind(f) {
-			continue
-		}
-		if err := step(f); err != nil {
-			d.fail(f, err)
-			continue
-		}
-		d.w.noteUnsynced(f.to.path, f.Mode)
-	}
-}
-
-// stageHardLink stages a further name of a received file. On another disk, that is a copy.
-func (d *delivery) stageHardLink(f *arrival) error {
-	same := d.byName[path.Clean(f.Same)]
-	if same == nil || same.staged == "" {
-		return fmt.Errorf("%s: it is a hard link to %.200q, which has not arrived", f.to.path, f.Same)
-	}
-
-	at, err := d.temporaryPath(f)
-	if err != nil {
-		return err
-	}
-	if err := os.Link(same.staged, at); err == nil {
-		f.staged = at
-		return nil
-	}
-
-	content, err := os.Open(same.staged)
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-
-	f.Mode = same.Mode
-	f.ModTime = same.ModTime
-	return d.stageFile(f, func(to *os.File) error {
-		_, err := tree.CopySparse(to, content)
-		return err
-	})
+	d.each(d.moveLink, isSymbolicLink)
 }
 
 // makeDirectory makes an empty directory. Others are made for their contents, which may have places elsewhere.
-func (d *delivery) makeDirectory(f *arrival) error {
+func (d *outputs) makeDirectory(f *arrival) error {
 	if _, err := d.paths.make(f.to); err != nil {
 		return err
 	}
 
+	d.unsynced = append(d.unsynced, f.to.path)
 	if f.isPartial {
 		d.partial = f.to.path
 	}
@@ -86,12 +45,11 @@ func (d *delivery) makeDirectory(f *arrival) error {
 }
 
 // move renames a staged file or link to its destination, unless the file there must stay.
-func (d *delivery) move(f *arrival) error {
-	to := f.to.path
-	if f.staged == "" {
-		return fmt.Errorf("%s: the worker has not sent its content", to)
-	}
-	if d.isPresent(f) {
+func (d *outputs) move(f *arrival) error {
+	switch f.staged {
+	case "":
+		return fmt.Errorf("%s: the worker has not sent its content", f.to.path)
+	case f.to.path: // see keepIfPresent
 		d.countWritten(f)
 		return nil
 	}
@@ -101,74 +59,69 @@ func (d *delivery) move(f *arrival) error {
 		return err
 	}
 
-	if d.guard.keeps(f.Name, f.staged, to) {
-		d.w.Kept++
-		d.notes = append(d.notes, keptNote(to))
-		return nil
-	}
-	if d.w.KeepsNewer && d.findsNewerFile(f) {
-		if f.wouldChangeFile() {
-			d.w.Kept++
-			d.notes = append(d.notes, fmt.Sprintf("kept %s, which is newer than the result; to replace it: scagent fetch %s", to, d.task.ID.Short()))
+	s := d.subjectOf(f)
+	decision := decide.Output(s.holds)
+	switch decision.Action {
+	case decide.Skip:
+		if d.task.Reused {
+			d.countWritten(f)
 		}
 		return nil
+	case decide.Keep:
+		d.keep(f, decision.Reason)
+		return nil
+	case decide.Conflict:
+		return fmt.Errorf("%s: %s; get this one by: scagent fetch -out-dir DIR ID", f.to.path, decision.Reason)
 	}
-	if dir.returnedLink != "" && f.wouldChangeFile() {
+
+	if dir.returnedLink != "" && s.Present != nil && !s.Present.Equals(s.Arriving) {
 		return returnedLinkError(dir.returnedLink, "results would replace files behind it")
 	}
-	if d.w.Taken[to] {
-		return fmt.Errorf("%s: another of these jobs has a result of that name; get this one by: scagent fetch -out-dir DIR ID", to)
-	}
-
-	if d.task.Reused && f.Mode.IsRegular() { // with its old time, make would miss the change
-		os.Chtimes(f.staged, time.Now(), time.Now()) // the rename reports a missing file
-	}
-
-	if err := f.rename(); err != nil {
-		return fmt.Errorf("%s: %w", to, tree.WithoutTemporary(err))
+	if err := d.write(s); err != nil {
+		return fmt.Errorf("%s: %w", f.to.path, tree.WithoutTemporary(err))
 	}
 
 	d.countWritten(f)
 	return nil
 }
 
-func (d *delivery) countWritten(f *arrival) {
-	d.w.Moved++
-	if d.w.Written != nil {
-		d.w.Written[f.to.path] = true
+func (d *outputs) keep(f *arrival, why decide.Reason) {
+	d.r.tally.Kept++
+
+	kept := note.New(note.Kept, "kept %s: it %s", f.to.path, why)
+	if why == decide.Newer {
+		kept = note.New(note.Kept, "kept %s, which %s; to replace it: scagent fetch %s", f.to.path, why, d.task.ID.Short())
 	}
+	d.notes = append(d.notes, kept)
+}
+
+func (d *outputs) write(s *subject) error {
+	if d.task.Reused && s.Mode.IsRegular() { // with its old time, make would miss the change
+		os.Chtimes(s.staged, time.Now(), time.Now()) // the rename reports a missing file
+	}
+
+	if isSymbolicLink(s.arrival) {
+		if s.Present.Equals(s.Arriving) { // a link of the user that was sent with the task stays the user's
+			return nil
+		}
+		os.Remove(s.to.path) // it may be an empty directory
+	}
+	return os.Rename(s.staged, s.to.path)
+}
+
+func (d *outputs) countWritten(f *arrival) {
+	d.r.countWritten(f.to.path)
 	if f.isPartial {
 		d.partial = f.to.path
 	}
-}
-
-// findsNewerFile reports whether the destination was changed after f was made. A task may give a file an old time, so its start counts too.
-func (d *delivery) findsNewerFile(f *arrival) bool {
-	here, err := os.Lstat(f.to.path)
-	return err == nil && here.ModTime().After(f.ModTime) && here.ModTime().After(d.guard.started)
-}
-
-// wouldChangeFile reports whether the destination exists, and differs from the staged file.
-func (f *arrival) wouldChangeFile() bool {
-	_, err := os.Lstat(f.to.path)
-	return err == nil && !sameContent(f.staged, f.to.path)
-}
-
-func (f *arrival) rename() error {
-	if f.Mode.Type() == fs.ModeSymlink {
-		if sameContent(f.staged, f.to.path) { // a link of the user that was sent with the task stays the user's
-			return nil
-		}
-		os.Remove(f.to.path) // it may be an empty directory
+	if !d.isValue(f) {
+		d.unsynced = append(d.unsynced, f.to.path)
 	}
-	return os.Rename(f.staged, f.to.path)
 }
 
 // finish removes the temporary directories, and then gives the task's directories their modes and times.
-func (d *delivery) finish() {
-	for _, stage := range d.stages {
-		os.RemoveAll(stage) // after an error, a later run removes it
-	}
+func (d *outputs) finish() {
+	d.remove()
 
 	// A directory comes after those in it, because its mode may forbid access to them.
 	dirs := slices.DeleteFunc(slices.Clone(d.files), func(f *arrival) bool { return !f.Mode.IsDir() })
@@ -180,7 +133,7 @@ func (d *delivery) finish() {
 
 // finishDirectory sets the mode and the time of a directory. It ignores errors, because results may arrive in the
 // directory of another user.
-func (d *delivery) finishDirectory(f *arrival) {
+func (d *outputs) finishDirectory(f *arrival) {
 	at := f.to.path
 	mode, isDir := d.paths.modeOf(f.to)
 	if !isDir {

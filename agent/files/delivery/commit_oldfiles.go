@@ -1,34 +1,31 @@
 package delivery
 
 import (
-	"fmt"
 	"os"
 	"path"
 	"strings"
 
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // noteOldFiles says once if a returned directory has files here that the task's directory lacked. A later step would
 // take them for results. Only the first task that returns a directory counts, because the others find its files.
-func (d *delivery) noteOldFiles() {
-	w := d.w
-	if w.saidOldFiles || len(w.Only) > 0 {
+func (d *outputs) noteOldFiles() {
+	r := d.r
+	if r.saidOldFiles || len(r.cfg.Only) > 0 {
 		return
 	}
 
 	for _, f := range d.files {
-		if !f.Mode.IsDir() || !f.isWanted || f.isPartial || w.returnedDirs[f.to.path] {
+		if !f.Mode.IsDir() || !f.isWanted || f.isPartial || r.returnedDirs[f.to.path] {
 			continue
 		}
-		if w.returnedDirs == nil {
-			w.returnedDirs = map[string]bool{}
-		}
-		w.returnedDirs[f.to.path] = true
+		r.returnedDirs[f.to.path] = true
 
 		if old := d.oldFilesIn(f); old.Count > 0 {
-			w.saidOldFiles = true
-			d.notes = append(d.notes, fmt.Sprintf("%s keeps older files that the task has not returned: %s; remove them before the job, "+
+			r.saidOldFiles = true
+			d.notes = append(d.notes, note.New(note.Kept, "%s keeps older files that the task has not returned: %s; remove them before the job, "+
 				"or use -project in place of -out, which applies removals too", f.to.path, old))
 			return
 		}
@@ -36,7 +33,7 @@ func (d *delivery) noteOldFiles() {
 }
 
 // oldFilesIn returns the visible entries that a directory has only here.
-func (d *delivery) oldFilesIn(dir *arrival) (old tree.NameList) {
+func (d *outputs) oldFilesIn(dir *arrival) (old tree.NameList) {
 	entries, _ := os.ReadDir(dir.to.path) // it is usually new
 	for _, e := range entries {
 		if d.byName[path.Join(dir.Name, e.Name())] == nil && !strings.HasPrefix(e.Name(), ".") {

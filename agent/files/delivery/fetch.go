@@ -8,8 +8,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // FetchAgent answers the questions of a Fetch. Both client.Client and the job service implement it.
@@ -22,13 +22,12 @@ type FetchAgent interface {
 // Fetch writes the files that a job has made so far, for scagent fetch and for the Go API. Call WriteResults, and after
 // its success WriteCheckpoints. An error for one task does not stop the others.
 type Fetch struct {
-	Job     tasks.ID // or one task
-	Agent   FetchAgent
-	Results *jobstream.Events // of Job
-	Writer  *ResultWriter
-	Layout  *Layout // default: all files stay below the directory of Writer
+	Job      tasks.ID // or one task
+	Agent    FetchAgent
+	Results  *jobstream.Events // of Job
+	Receiver *Receiver
 
-	// Write writes the files of one result with Writer and Layout, and reports their notes.
+	// Write writes the files of one result with Receiver, and reports their notes.
 	Write func(context.Context, *schema.StreamEvent) error
 	// Waiting is called for each new reason to wait for a lost temporary file.
 	Waiting func(why string)
@@ -47,9 +46,9 @@ func (f *Fetch) WriteResults(ctx context.Context, report func(*schema.StreamEven
 			return err
 		}
 
-		if f.Layout == nil { // the checkpoints of a job without results need it too
+		if f.Receiver.layout == nil { // the checkpoints of a job without results need it too
 			job := f.Results.Stream.Submitted()
-			f.Layout = NewLayout(&job, func(at string) (string, error) { return Confine(at), nil })
+			f.Receiver.layout = newLayout(&job)
 		}
 		if err == io.EOF {
 			return nil
@@ -68,13 +67,13 @@ type FetchedCheckpoint struct {
 	Task   *schema.TaskStatus
 	IsOnly bool // no other task of the fetch has a checkpoint
 	Moved  int  // number of files that were written
-	Notes  []string
+	Notes  []note.Note
 	Err    error
 }
 
-// WriteCheckpoints writes each checkpoint into the directory of its task, and calls report for it. made gets the names
-// of all files, even unwanted ones. The returned error is that of Agent.Checkpoints for the job.
-func (f *Fetch) WriteCheckpoints(ctx context.Context, made *tree.NameList, report func(FetchedCheckpoint)) error {
+// WriteCheckpoints writes each checkpoint into the directory of its task, and calls report for it.
+// The returned error is that of Agent.Checkpoints for the job.
+func (f *Fetch) WriteCheckpoints(ctx context.Context, report func(FetchedCheckpoint)) error {
 	saved, err := f.Agent.Checkpoints(ctx, f.Job)
 	if err != nil {
 		return err
@@ -82,8 +81,8 @@ func (f *Fetch) WriteCheckpoints(ctx context.Context, made *tree.NameList, repor
 	saved = slices.DeleteFunc(saved, func(t schema.TaskStatus) bool { return !HasCheckpoint(t) })
 
 	for _, t := range saved {
-		before := f.Writer.Moved
-		notes, err := f.writeNewestCheckpoint(ctx, &t, made)
+		before := f.Receiver.tally.Written
+		notes, err := f.writeNewestCheckpoint(ctx, &t)
 		if err != nil {
 			err = fmt.Errorf("checkpoint of task %s: %w", t.ID.Short(), err)
 		}
@@ -91,7 +90,7 @@ func (f *Fetch) WriteCheckpoints(ctx context.Context, made *tree.NameList, repor
 		report(FetchedCheckpoint{
 			Task:   &t,
 			IsOnly: len(saved) == 1,
-			Moved:  f.Writer.Moved - before,
+			Moved:  f.Receiver.tally.Written - before,
 			Notes:  notes,
 			Err:    err,
 		})

@@ -61,7 +61,7 @@ func (f *Fetch) neededBlobs(ctx context.Context, t *schema.TaskStatus) (blobs []
 
 	for len(blobs) < maxRemakeBlobs {
 		for _, file := range t.Temp {
-			if file.Blob != "" && f.Writer.wants(file.FullName()) {
+			if file.Blob != "" && f.Receiver.wants(file.FullName()) {
 				blobs = append(blobs, file.Blob)
 			}
 		}

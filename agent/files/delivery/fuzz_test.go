@@ -44,7 +44,7 @@ func FuzzOutputs(f *testing.F) {
 			sub = label.NewWorkers(&api.Submitted{}).Directory(&api.StreamEvent{Worker: name, WorkerID: "abcdefghijklmnopqrstuvwxyz"})
 		}
 		defer bounds.Check(t)()
-		w := &ResultWriter{Client: &client.Client{}, Dir: dir}
+		w := newReceiver(t, Config{Agent: &client.Client{}, Dir: dir})
 		if err := writeFiles(t, w, sub, files...); err != nil {
 			if n := len(printable.Text(err.Error())); n == 0 || n > 16<<10 {
 				t.Errorf("%s: the error is %d bytes long: %.200q", text, n, err)

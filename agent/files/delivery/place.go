@@ -5,12 +5,40 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
+// Plan says where the files of one task belong.
+type Plan struct {
+	Places []Place
+	// Sub is the directory for files without a place: absolute, or relative to the output directory.
+	Sub string
+	// ValueFile is the path for the value of a call that has travelled as a file. Empty: it is not written.
+	ValueFile string
+
+	// Outputs and Always are the patterns of -out and -out-always, and Sent has the sources of the inputs. The default of
+	// each is what the result says.
+	Outputs, Always []string
+	Sent            *tasks.Sent
+
+	// Own says that this user has submitted the job. Files from a trusted worker then follow all links of the user.
+	Own bool
+	// Confined says that other files follow no link out of the output directory, even if a pattern names it.
+	Confined bool
+
+	// JoblogRow is for a task whose project has a Joblog, see inplace.DeliveredRows.
+	JoblogRow string
+
+	isTemp bool // the files are those of -out-temp
+}
+
+// Place is the path of a result in the work directory, and its path here.
+type Place struct{ Name, Here string }
+
 // The rule for a symbolic link on the way to a result:
 //
-//   - A link that a task has returned (resultlinks.go) gives way to a later directory of that name. If the user asks for
+//   - A link that a task has returned (place_links.go) gives way to a later directory of that name. If the user asks for
 //     a result below such a link, it leads neither out of the output directory nor to a file that exists.
 //   - A link that the user has made is followed.
 //   - For a worker with only a token, and for the job of another owner, a link in the part of the path that the worker
@@ -29,7 +57,7 @@ func (d destination) parent() destination {
 }
 
 // destinationOf returns the path for the result called name. isPartial says that it has the suffix of a failed task.
-func (d *delivery) destinationOf(name string, isDir bool) (to destination, isPartial bool) {
+func (d *outputs) destinationOf(name string, isDir bool) (to destination, isPartial bool) {
 	below := tree.ArrivalName(name, d.task.State, &d.naming)
 	isPartial = below != name
 	to.returned = countElements(name)
@@ -39,7 +67,7 @@ func (d *delivery) destinationOf(name string, isDir bool) (to destination, isPar
 
 	dir := d.plan.Sub
 	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(d.w.Dir, dir)
+		dir = filepath.Join(d.r.cfg.Dir, dir)
 	}
 
 	if place, found := d.placeOf(name); found {
@@ -51,13 +79,13 @@ func (d *delivery) destinationOf(name string, isDir bool) (to destination, isPar
 		}
 	}
 
-	to.path = filepath.Clean(d.w.names.inDir(dir, below, isDir))
+	to.path = filepath.Clean(d.r.names.inDir(dir, below, isDir))
 	to.confined = d.confinedElements(name, below)
 	return to, isPartial
 }
 
 // placeOf returns the place of a result, or else that of the nearest directory above it.
-func (d *delivery) placeOf(name string) (nearest Place, found bool) {
+func (d *outputs) placeOf(name string) (nearest Place, found bool) {
 	for _, p := range d.plan.Places {
 		covers := name == p.Name || strings.HasPrefix(name, p.Name+"/")
 		if covers && len(p.Name) > len(nearest.Name) {
@@ -69,7 +97,7 @@ func (d *delivery) placeOf(name string) (nearest Place, found bool) {
 }
 
 // confinedElements returns destination.confined for the result called name. below is its path in its place.
-func (d *delivery) confinedElements(name, below string) int {
+func (d *outputs) confinedElements(name, below string) int {
 	switch {
 	case d.plan.Own && d.task.TrustedWorker:
 		return 0

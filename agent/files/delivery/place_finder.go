@@ -9,18 +9,19 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// pathFinder finds and makes the directories for one task's results, by the rule in destination.go.
+// pathFinder finds and makes the directories for one task's results, by the rule in place.go.
 type pathFinder struct {
 	top string // the output directory, which may be any link
 
 	known    map[destination]directory // only those that exist
 	made     map[string]bool           // by path
 	unlocked map[string]fs.FileMode    // the earlier modes of directories that were read-only
-	notes    []string
+	notes    []note.Note
 }
 
 // directory is an existing directory. Its paths have no links.
@@ -171,7 +172,7 @@ func (p *pathFinder) make(at destination) (directory, error) {
 		if err := os.Remove(at.path); err != nil {
 			return directory{}, err
 		}
-		p.notes = append(p.notes, "the directory "+at.path+" replaces a symbolic link that an earlier task has returned")
+		p.notes = append(p.notes, note.New(note.Replaced, "the directory %s replaces a symbolic link that an earlier task has returned", at.path))
 	}
 
 	if err := os.Mkdir(at.path, 0o777); err != nil && !errors.Is(err, fs.ErrExist) { // another command may have made it

@@ -1,67 +1,67 @@
 package delivery
 
 import (
-	"cmp"
-	"context"
+	"fmt"
 	"path/filepath"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // FollowedPlace is the key of tasks.Origin.Places for the -out-dir of a followed submit. No file has this name.
 const FollowedPlace = "/followed"
 
-// Layout decides where the files of a job's tasks belong here.
-type Layout struct {
-	AsFollowed bool // FollowedPlace applies
-
+// layout gives the tasks of a stored job their directories.
+type layout struct {
 	labels  *label.Workers
 	several bool // the files of each task get a directory
-	allow   func(at string) (string, error)
 }
 
-// NewLayout returns the layout of a job. allow returns the path here for a path that the submitter has chosen.
-func NewLayout(s *api.Submitted, allow func(at string) (string, error)) *Layout {
+func newLayout(s *api.Submitted) *layout {
 	forEachWorker := s.Several && len(s.Tasks) > 0 && !s.InBatch
-	return &Layout{labels: label.NewWorkers(s), several: s.JobSeveral || forEachWorker, allow: allow}
+	return &layout{labels: label.NewWorkers(s), several: s.JobSeveral || forEachWorker}
 }
 
-// Directory returns the directory of the task's worker, or "" unless the job is for several workers.
-func (l *Layout) Directory(e *api.StreamEvent) string {
+// directory returns the directory of the task's worker, or "" unless the job is for several workers.
+func (l *layout) directory(e *api.StreamEvent) string {
 	if !l.several {
 		return ""
 	}
 	return l.labels.Directory(e)
 }
 
-// Confine turns a path into one that stays below any directory.
-func Confine(at string) string {
-	if filepath.IsLocal(at) {
-		return at
+// allow returns the path here for one that the submitter has chosen. That of another host stays below the output directory.
+func (r *Receiver) allow(at string) (string, error) {
+	switch {
+	case r.cfg.Job.IsFromHere, filepath.IsLocal(at):
+		return at, nil
+	case r.cfg.Purpose != decide.Program && !r.cfg.DirIsChosen:
+		return "", fmt.Errorf("a file belongs to %s on the host that submitted its task; fetch it there, or set -out-dir", printable.Text(at))
 	}
 
 	at = filepath.Join(string(filepath.Separator), strings.TrimPrefix(at, filepath.VolumeName(at))) // without any ..
-	return at[1:]
+	return at[1:], nil
 }
 
 // planOf returns the plan for the places that a result names.
-func (w *ResultWriter) planOf(l *Layout, e *api.StreamEvent) (Plan, error) {
+func (r *Receiver) planOf(e *api.StreamEvent) (Plan, error) {
 	t := e.Result
 	origin := t.Origin.Unescaped() // an older agent sends none
 	var places []Place
 	sub := "" // for files without a place
 	for name, at := range origin.Places {
-		if name == FollowedPlace && l.AsFollowed {
+		if name == FollowedPlace && r.cfg.Purpose.UsesFollowedPlace(r.cfg.DirIsChosen) {
 			name = ""
 		}
 		if name == tasks.CheckpointPlace || name == TempPlace || name == FollowedPlace {
 			continue
 		}
 
-		switch at, err := l.allow(at); {
+		switch at, err := r.allow(at); {
 		case err != nil:
 			return Plan{}, err
 		case name == "":
@@ -69,29 +69,9 @@ func (w *ResultWriter) planOf(l *Layout, e *api.StreamEvent) (Plan, error) {
 		case filepath.IsAbs(at):
 			places = append(places, Place{Name: name, Here: at})
 		default:
-			places = append(places, Place{Name: name, Here: filepath.Join(w.Dir, at)})
+			places = append(places, Place{Name: name, Here: filepath.Join(r.cfg.Dir, at)})
 		}
 	}
 
-	return Plan{Places: places, Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(t)}, nil
-}
-
-// WriteResult is Write for the places that a result names.
-func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.StreamEvent) (notes []string, err error) {
-	plan, err := w.planOf(l, e)
-	if err != nil {
-		return nil, err
-	}
-	if w.JoblogRow != nil {
-		plan.JoblogRow = w.JoblogRow(e)
-	}
-
-	notes, err = w.Write(ctx, e.Result, plan)
-	tempNotes, tempErr := w.writeTemp(ctx, l, e)
-	return append(notes, tempNotes...), cmp.Or(err, tempErr)
-}
-
-// Owns reports whether a task belongs to w.Owner.
-func (w *ResultWriter) Owns(t *api.TaskStatus) bool {
-	return t.Owner != "" && w.Owner.Owns(t.Owner, w.From)
+	return Plan{Places: places, Sub: filepath.Join(sub, r.layout.directory(e)), Own: r.isOwnPlan(t)}, nil
 }

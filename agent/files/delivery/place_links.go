@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -34,23 +33,21 @@ var markReturned = func(link string, made time.Time) bool {
 }
 
 // moveLink makes a symbolic link at its destination, unless it would lead away from the results.
-func (d *delivery) moveLink(f *arrival) error {
+func (d *outputs) moveLink(f *arrival) error {
 	dir, err := d.paths.make(f.to.parent())
 	if err != nil {
 		return err
 	}
-	if f.staged, err = d.temporaryPath(f); err != nil {
-		return err
-	}
 
 	target := tree.WithoutDetours(filepath.FromSlash(f.Target))
-	if err := os.Symlink(target, f.staged); err != nil {
-		return fmt.Errorf("%s: %w", f.to.path, errors.Unwrap(err))
+	isMarked, err := d.stageLink(f, target)
+	if err != nil {
+		return err
 	}
 
 	// Without the mark, a later run would follow the link, and all links behind it.
 	reaches := filepath.Join(dir.real, target)
-	if isMarked := markReturned(f.staged, f.ModTime); !isMarked {
+	if !isMarked {
 		reaches = resolveDirectory(reaches)
 	}
 
@@ -78,7 +75,7 @@ func resolveDirectory(name string) string {
 }
 
 // linkBounds returns the real paths at or below which the target of a link in dir may be.
-func (d *delivery) linkBounds(dir directory) (bounds []string) {
+func (d *outputs) linkBounds(dir directory) (bounds []string) {
 	add := func(dir, name string) {
 		if resolved, err := tree.RealPath(dir); err == nil {
 			bounds = append(bounds, filepath.Join(resolved, name))

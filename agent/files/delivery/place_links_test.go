@@ -32,8 +32,8 @@ func writeToPlaces(t *testing.T, dir string, task *api.TaskStatus, places ...Pla
 		patterns = append(patterns, p.Name)
 	}
 
-	w := &ResultWriter{Dir: dir}
-	_, err := w.Write(t.Context(), task, Plan{Places: places, Outputs: patterns})
+	w := newReceiver(t, Config{Dir: dir})
+	_, err := w.Receive(t.Context(), task, Plan{Places: places, Outputs: patterns})
 	return err
 }
 
@@ -41,7 +41,7 @@ func TestLinksOfSeveralRunsDoNotCombineToLeadOutside(t *testing.T) {
 	writers := map[string]func(t *testing.T, dir string, task *api.TaskStatus) error{
 		"map": func(t *testing.T, dir string, task *api.TaskStatus) error { return writeToPlaces(t, dir, task) },
 		"submit": func(t *testing.T, dir string, task *api.TaskStatus) error {
-			_, err := (&ResultWriter{Dir: dir}).Write(t.Context(), task, Plan{Confined: true})
+			_, err := newReceiver(t, Config{Dir: dir}).Receive(t.Context(), task, Plan{Confined: true})
 			return err
 		},
 	}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
@@ -20,7 +21,7 @@ var localSystem = runtime.GOOS
 type localNames struct {
 	given  map[string]string    // the local path, by the wanted one
 	owners map[string]nameOwner // by the folded local path
-	notes  []string             // on the names that have changed since takeNotes
+	notes  []note.Note          // on the names that have changed since takeNotes
 }
 
 // nameOwner is the result that has a local path.
@@ -77,7 +78,7 @@ func (n *localNames) local(wanted string, isDir bool) string {
 
 	n.given[wanted] = local
 	if why != "" {
-		n.notes = append(n.notes, fmt.Sprintf("%.200q arrives as %s: %s", wanted, filepath.FromSlash(local), why))
+		n.notes = append(n.notes, note.New(note.Renamed, "%.200q arrives as %s: %s", wanted, filepath.FromSlash(local), why))
 	}
 	return local
 }
@@ -100,7 +101,7 @@ func (n *localNames) inDir(dir, name string, isDir bool) string {
 }
 
 // takeNotes returns a note for each name that has changed since the last call.
-func (n *localNames) takeNotes() []string {
+func (n *localNames) takeNotes() []note.Note {
 	notes := n.notes
 	n.notes = nil
 	return notes

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -67,31 +68,31 @@ func TestResultsGetNamesThatTheSystemAllows(t *testing.T) {
 				t.Skip("the test needs a file system that allows all of its names")
 			}
 			onSystem(t, tt.goos)
-			w := &ResultWriter{Dir: t.TempDir()}
-			notes, err := w.Write(t.Context(), taskWithFiles(tt.files...), Plan{Sub: "w1"})
+			w := newReceiver(t, Config{Dir: t.TempDir()})
+			notes, err := w.Receive(t.Context(), taskWithFiles(tt.files...), Plan{Sub: "w1"})
 			if err != nil || len(notes) != tt.notes {
-				t.Errorf("Write(%q) = %q, %v; want %d notes", tt.files, notes, err, tt.notes)
+				t.Errorf("Write(%q) = %v, %v; want %d notes", tt.files, notes, err, tt.notes)
 			}
-			wantContents(t, filepath.Join(w.Dir, "w1"), tt.want)
+			wantContents(t, filepath.Join(w.cfg.Dir, "w1"), tt.want)
 		})
 	}
 }
 
 func TestResultsOfTwoTasksDoNotCollide(t *testing.T) {
 	onSystem(t, "windows")
-	w := &ResultWriter{Dir: t.TempDir()}
+	w := newReceiver(t, Config{Dir: t.TempDir()})
 
 	var said []string
 	for _, name := range []string{"N.txt", "n.txt", "12:30/log"} {
-		places := []Place{{Name: name, Here: filepath.Join(w.Dir, "out", name)}}
-		notes, err := w.Write(t.Context(), taskWithFiles(name), Plan{Places: places})
+		places := []Place{{Name: name, Here: filepath.Join(w.cfg.Dir, "out", name)}}
+		notes, err := w.Receive(t.Context(), taskWithFiles(name), Plan{Places: places})
 		if err != nil {
 			t.Fatal(err)
 		}
-		said = append(said, notes...)
+		said = append(said, note.Texts(notes)...)
 	}
 
-	wantContents(t, w.Dir, map[string]string{"out/N.txt": "N.txt", "out/n.scagent-2.txt": "n.txt", "out/12%3A30/log": "12:30/log"})
+	wantContents(t, w.cfg.Dir, map[string]string{"out/N.txt": "N.txt", "out/n.scagent-2.txt": "n.txt", "out/12%3A30/log": "12:30/log"})
 	if len(said) != 2 || !strings.Contains(said[0], `N.txt" has the same name`) || !strings.Contains(said[1], "does not allow") {
 		t.Errorf("the notes are %q; want one on the collision and one on the colon", said)
 	}
@@ -122,13 +123,13 @@ func TestResultsFromWindowsGetTheUmask(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	w := &ResultWriter{Dir: t.TempDir()}
+	w := newReceiver(t, Config{Dir: t.TempDir()})
 	err := writeFiles(t, w, "", api.OutputStatus{Type: api.TypeTree, ContentBase64: packed.Bytes()}, api.OutputStatus{Name: "read-only, apart", Mode: 0o444})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for want, e := range entries {
-		if st, err := os.Stat(filepath.Join(w.Dir, e.Name)); err != nil || st.Mode() != want {
+		if st, err := os.Stat(filepath.Join(w.cfg.Dir, e.Name)); err != nil || st.Mode() != want {
 			t.Errorf("%s: %v, %v; want the mode %v", e.Name, st, err, want)
 		}
 	}

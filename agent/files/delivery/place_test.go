@@ -48,8 +48,8 @@ func forEachKindOfPlace(t *testing.T, test func(t *testing.T, dir string, write 
 			}
 
 			test(t, dir, func(task *api.TaskStatus) error {
-				w := &ResultWriter{Dir: dir}
-				_, err := w.Write(t.Context(), task, Plan{Places: places, Outputs: []string{pattern}})
+				w := newReceiver(t, Config{Dir: dir})
+				_, err := w.Receive(t.Context(), task, Plan{Places: places, Outputs: []string{pattern}})
 				return err
 			})
 		})
@@ -128,15 +128,15 @@ func TestLinkWithoutMarkMustNotLeadToDirectoryOutside(t *testing.T) {
 }
 
 func TestOnlyNamesThatMatchPatternsAreWritten(t *testing.T) {
-	w := &ResultWriter{Dir: t.TempDir()}
+	w := newReceiver(t, Config{Dir: t.TempDir()})
 	task := taskWithFiles("a.txt", ".a.txt", "Makefile", "out/.kept", "x/y/b.log", ".git/b.log")
 
-	notes, err := w.Write(t.Context(), task, Plan{Outputs: []string{"*.txt", "out/**", "**/*.log"}})
+	notes, err := w.Receive(t.Context(), task, Plan{Outputs: []string{"*.txt", "out/**", "**/*.log"}})
 
 	if err == nil || len(notes) != 2 {
-		t.Errorf("Write = %q, %v; want three files named", notes, err)
+		t.Errorf("Write = %v, %v; want three files named", notes, err)
 	}
-	wantContents(t, w.Dir, map[string]string{"a.txt": "a.txt", "out/.kept": "out/.kept", "x/y/b.log": "x/y/b.log"})
+	wantContents(t, w.cfg.Dir, map[string]string{"a.txt": "a.txt", "out/.kept": "out/.kept", "x/y/b.log": "x/y/b.log"})
 }
 
 func TestExistingDirectoryKeepsItsMode(t *testing.T) {
@@ -146,7 +146,7 @@ func TestExistingDirectoryKeepsItsMode(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		err := writeFiles(t, &ResultWriter{Dir: dir}, "", api.OutputStatus{Name: "d", Type: api.TypeDir, Mode: sent})
+		err := writeFiles(t, newReceiver(t, Config{Dir: dir}), "", api.OutputStatus{Name: "d", Type: api.TypeDir, Mode: sent})
 
 		if st, _ := os.Stat(dir + "/d"); err != nil || st.Mode().Perm() != want {
 			t.Errorf("after a result with the mode %o, the directory has %v, %v; want %v", sent, st.Mode(), err, want)

@@ -25,14 +25,14 @@ func blobs(t *testing.T, content string) *client.Client {
 	return c
 }
 
-func writeFiles(t *testing.T, w *ResultWriter, sub string, files ...api.OutputStatus) error {
-	_, err := w.Write(t.Context(), &api.TaskStatus{State: tasks.StateDone, Outputs: files}, Plan{Sub: sub})
+func writeFiles(t *testing.T, w *Receiver, sub string, files ...api.OutputStatus) error {
+	_, err := w.Receive(t.Context(), &api.TaskStatus{State: tasks.StateDone, Outputs: files}, Plan{Sub: sub})
 	return err
 }
 
 func TestWriteOutputFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
-	w := &ResultWriter{Client: blobs(t, "large"), Dir: dir}
+	w := newReceiver(t, Config{Agent: blobs(t, "large"), Dir: dir})
 	files := []api.OutputStatus{
 		{Name: "a/b.sh", Mode: 0o4755, Size: 3, ContentBase64: []byte("one")},
 		{Name: "c", Mode: 0o600, Size: 5, Blob: "x"},
@@ -60,7 +60,7 @@ func TestWriteOutputFiles(t *testing.T) {
 
 func TestWriteOutputDirectoriesAndLinks(t *testing.T) {
 	dir := t.TempDir()
-	w := &ResultWriter{Client: blobs(t, ""), Dir: dir}
+	w := newReceiver(t, Config{Agent: blobs(t, ""), Dir: dir})
 	err := writeFiles(t, w, "n1", []api.OutputStatus{
 		{Name: "d", Type: api.TypeDir, Mode: 0o555}, {Name: "d/empty", Type: api.TypeDir, Mode: 0o700},
 		{Name: "d/f", Mode: 0o640, Size: 1, ContentBase64: []byte("x")}, {Name: "d/l", Type: api.TypeSymlink, ContentBase64: []byte("f")},
@@ -90,7 +90,7 @@ func TestOutputsStayInsideDirectory(t *testing.T) {
 	if err := os.Symlink(outside, filepath.Join(dir, "link")); err != nil {
 		t.Fatal(err)
 	}
-	w := &ResultWriter{Client: blobs(t, "12345678"), Dir: dir}
+	w := newReceiver(t, Config{Agent: blobs(t, "12345678"), Dir: dir})
 	for _, f := range []api.OutputStatus{
 		{Name: "../x"}, {Name: "/x"}, {Name: "a/../../x"}, {Name: ""}, {Name: "."}, {Name: "a\x00b"}, {Name: "link/x"}, {Name: "l\x1b"},
 		{Name: "lnk", Type: api.TypeSymlink, ContentBase64: []byte("/etc")}, {Name: "lnk", Type: api.TypeSymlink, ContentBase64: []byte("../x")},

@@ -1,48 +1,38 @@
 package delivery
 
 import (
-	"context"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// dropTimeout bounds a receipt.
-const dropTimeout = 2 * time.Second
-
-// failedNote tells where the result of a failed task is.
-func failedNote(file string) string {
-	return "its result, which may be incomplete, is in " + file
+// noteOfWorker returns a note in a tree. about is the entry that has come with it.
+func noteOfWorker(about *tree.Entry, text string) note.Note {
+	if about.Change == tree.Missing {
+		return note.Note{Code: note.Missing, Pattern: about.Name, Text: text}
+	}
+	if pattern, isMissing := oldtext.MissingOutput(text); isMissing {
+		return note.Note{Code: note.Missing, Pattern: pattern, Text: text}
+	}
+	return note.Note{Code: note.LeftOut, Text: text}
 }
 
-// WriteResults writes the files of a task with write, and sends the agent a receipt when all are complete.
-// Without that, the agent keeps them as long as the task. The notes say which
-// files did not come back. They leave out what the notice of the task says, which the caller prints.
-func WriteResults(ctx context.Context, c *client.Client, t *api.TaskStatus, write func() ([]string, error)) ([]string, error) {
-	stored := slices.ContainsFunc(t.Outputs, func(f api.OutputStatus) bool { return f.Blob != "" })
-	notes, err := write()
-	if err == nil && stored && len(t.Temp) == 0 { // a later job that takes files of -out-temp needs the others too
-		ctx, cancel := context.WithTimeout(ctx, dropTimeout)
-		defer cancel()
-		c.SendReceipt(ctx, t.ID, schema.Receipt{}, true)
-	}
-
-	notes = slices.DeleteFunc(notes, func(note string) bool { return strings.Contains(t.Notice, note) })
-	return NotesBeyondError(t, notes), err
+// NotesBeyondNotice is NotesBeyondError for a caller that also prints the notice of the task.
+func NotesBeyondNotice(t *api.TaskStatus, notes []note.Note) []string {
+	return NotesBeyondError(t, slices.DeleteFunc(notes, func(n note.Note) bool { return strings.Contains(t.Notice, n.Text) }))
 }
 
 // NotesBeyondError returns the notes on the files of a task that its error does not imply, ready to be printed.
-func NotesBeyondError(t *api.TaskStatus, notes []string) (said []string) {
+func NotesBeyondError(t *api.TaskStatus, notes []note.Note) (said []string) {
 	for _, n := range notes {
 		if t.State == tasks.StateDone || !errorImplies(t, n) {
-			said = append(said, printable.Text(n))
+			said = append(said, printable.Text(n.Text))
 		}
 	}
 	return said
@@ -50,17 +40,55 @@ func NotesBeyondError(t *api.TaskStatus, notes []string) (said []string) {
 
 // errorImplies reports whether the error of a failed task contains a note, or is its cause. A missing file
 // of -out-always is always mentioned, because the file of an earlier run may be in its place.
-func errorImplies(t *api.TaskStatus, note string) bool {
-	if strings.Contains(t.Error, note) {
+func errorImplies(t *api.TaskStatus, n note.Note) bool {
+	if strings.Contains(t.Error, n.Text) {
 		return true
 	}
-
-	namesPattern := func(pattern string) bool { return strings.Contains(note, strconv.Quote(pattern)) }
-	if t.Origin != nil && slices.ContainsFunc(t.Origin.OutputsAlways, namesPattern) {
-		return false
-	}
-	return IsAboutMissingOutput(note)
+	return n.Code == note.Missing && !slices.Contains(t.Origin.Unescaped().OutputsAlways, n.Pattern)
 }
 
-// IsAboutMissingOutput reports whether a note says that a pattern has matched no file.
-func IsAboutMissingOutput(note string) bool { return strings.HasSuffix(note, " was not made") }
+// writeError is an error whose text may have names from a worker.
+type writeError struct{ error }
+
+func (e writeError) Error() string { return "write " + printable.Text(e.error.Error()) }
+func (e writeError) Unwrap() error { return e.error }
+
+// failures has the files of a task that have not arrived.
+type failures struct {
+	errs     []error
+	reported map[string]bool // the texts of errs
+	unfit    NoRoomError
+}
+
+// fail leaves a file out.
+func (l *failures) fail(f *arrival, err error) {
+	if !f.isWanted {
+		return
+	}
+	f.isWanted = false
+
+	if isUnfit := l.unfit.add(f.Name, err); isUnfit || l.reported[err.Error()] { // all files below a directory have its error
+		return
+	}
+	if l.reported == nil {
+		l.reported = map[string]bool{}
+	}
+	l.reported[err.Error()] = true
+	l.errs = append(l.errs, writeError{err})
+}
+
+// report returns the first error, and notes for the others.
+func (l *failures) report() (notes []note.Note, first error) {
+	if len(l.unfit.names) > 0 {
+		first = &l.unfit
+	}
+
+	for _, err := range l.errs {
+		if first == nil {
+			first = err
+		} else {
+			notes = append(notes, note.New(note.Unwritten, "%v", err))
+		}
+	}
+	return notes, first
+}

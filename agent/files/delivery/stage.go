@@ -1,72 +1,123 @@
 package delivery
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// receive reads all files of the task into temporary directories.
-func (d *delivery) receive(ctx context.Context) error {
-	outputs := d.task.Outputs
-	if i := slices.IndexFunc(outputs, func(f api.OutputStatus) bool { return f.Type == api.TypeTree }); i >= 0 {
-		if err := d.receiveTree(ctx, &outputs[i]); err != nil {
+// stage receives all files of a task into temporary directories, before any takes its place.
+type stage struct {
+	r      *Receiver
+	task   *api.TaskStatus
+	site   site
+	isTemp bool // the files are those of -out-temp
+
+	files   []*arrival // in the order in which they have arrived
+	byName  map[string]*arrival
+	formers []*tree.Former
+	dirs    map[string]string // temporary directories, by the directory that contains them
+
+	notes []note.Note
+	failures
+}
+
+// site is where the files of a stage will go.
+type site interface {
+	// admit completes an arrival. After an error, the file is left out.
+	admit(f *arrival) error
+	// dirNear returns an existing directory on the disk of a file's destination.
+	dirNear(f *arrival) (string, error)
+}
+
+// arrival is a file, directory or link of a task.
+type arrival struct {
+	tree.Entry
+	isWanted bool   // it is selected, and nothing has failed for it
+	isInTree bool   // otherwise its Change is not known
+	staged   string // its temporary path, once its content is complete
+
+	// Only outside a project:
+	to        destination
+	isPartial bool // it gets the suffix of a failed task
+}
+
+func newStage(r *Receiver, t *api.TaskStatus, s site) *stage {
+	return &stage{r: r, task: t, site: s, byName: map[string]*arrival{}, dirs: map[string]string{}}
+}
+
+// remove removes the temporary directories. After an error, a later run does.
+func (s *stage) remove() {
+	for _, dir := range s.dirs {
+		os.RemoveAll(dir)
+	}
+}
+
+// receive reads the outputs of the task.
+func (s *stage) receive(ctx context.Context) error {
+	outputs := s.task.Outputs
+	if i := slices.IndexFunc(outputs, isTree); i >= 0 {
+		if err := s.receiveTree(ctx, &outputs[i]); err != nil {
 			return err
 		}
 		outputs = slices.Delete(slices.Clone(outputs), i, i+1)
 	}
 
-	if d.plan.isTemp {
+	if s.isTemp {
 		var err error
-		if outputs, err = d.receiveSmallTemp(ctx, outputs); err != nil {
+		if outputs, err = s.receiveSmallTemp(ctx, outputs); err != nil {
 			return err
 		}
 	}
 
 	for i := range outputs {
-		if err := d.receiveSingle(ctx, &outputs[i]); err != nil {
+		if err := s.receiveSingle(ctx, &outputs[i]); err != nil {
 			return writeError{fmt.Errorf("%s: %w", tasks.Shorten(outputs[i].FullName(), 200), err)}
 		}
 	}
 	return nil
 }
 
+func isTree(out api.OutputStatus) bool { return out.Type == api.TypeTree }
+
 // receiveTree reads a tree, and lists its entries as the outputs of the task.
-func (d *delivery) receiveTree(ctx context.Context, packed *api.OutputStatus) error {
-	d.task.Outputs = nil
-	content, err := d.w.openTree(ctx, d.task.ID, packed)
+func (s *stage) receiveTree(ctx context.Context, packed *api.OutputStatus) error {
+	s.task.Outputs = nil
+	content, err := s.r.openTree(ctx, s.task.ID, packed)
 	if err != nil {
 		return err
 	}
 	defer content.Close()
 
-	for r := tree.NewReaderOfSize(content, packed.Size); ctx.Err() == nil; {
-		e, note, err := r.Next()
+	r := tree.NewReaderOfSize(content, packed.Size)
+	r.EachFormer = func(f *tree.Former) { s.formers = append(s.formers, f) }
+
+	for ctx.Err() == nil {
+		e, text, err := r.Next()
 		switch {
 		case err == io.EOF:
 			return nil
 		case err != nil:
 			return writeError{err}
-		case note != "":
-			d.notes = append(d.notes, note)
+		case text != "":
+			s.notes = append(s.notes, noteOfWorker(&e, text))
 			continue
 		}
 
-		if err := d.receiveEntry(r, e); err != nil {
+		if err := s.receiveEntry(r, e); err != nil {
 			return writeError{&tree.PathError{Name: e.Name, Err: err}}
 		}
 	}
@@ -74,25 +125,25 @@ func (d *delivery) receiveTree(ctx context.Context, packed *api.OutputStatus) er
 }
 
 // receiveEntry reads the current entry of a tree.
-func (d *delivery) receiveEntry(r *tree.Reader, e tree.Entry) error {
+func (s *stage) receiveEntry(r *tree.Reader, e tree.Entry) error {
 	if err := tasks.CheckRemotePath(e.Name); err != nil {
 		return err
 	}
 	e.Mode = e.ModeWith(umask)
 
-	d.task.Outputs = append(d.task.Outputs, listedOutput(&e))
+	s.task.Outputs = append(s.task.Outputs, listedOutput(&e))
 
-	f := d.add(e)
-	d.guard.watch(&f.Entry)
+	f := s.add(e)
+	f.isInTree = true
 
 	hasContent := e.Mode.IsRegular() && !e.Apart && e.Same == ""
 	if !hasContent {
 		return nil
 	}
-	if e.Size <= maxComparedBytes && d.mayBePresent(f, e.Size) {
-		return d.receiveUnlessPresent(r, f)
+	if e.Size <= maxComparedBytes && s.mayBePresent(f, e.Size) {
+		return s.receiveUnlessPresent(r, f)
 	}
-	return d.stageFile(f, func(to *os.File) error { return tree.CopyContent(to, r, &e) })
+	return s.stageFile(f, func(to *os.File) error { return tree.CopyContent(to, r, &e) })
 }
 
 // listedOutput describes an entry of a tree without its content.
@@ -103,25 +154,25 @@ func listedOutput(e *tree.Entry) api.OutputStatus {
 }
 
 // receiveSingle reads an output that travels by itself. A tree may have announced it.
-func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) error {
+func (s *stage) receiveSingle(ctx context.Context, out *api.OutputStatus) error {
 	if err := tasks.CheckRemoteName(out.FullName()); err != nil {
 		return err
 	}
 
-	f := d.byName[path.Clean(out.FullName())]
+	f := s.byName[path.Clean(out.FullName())]
 	if f == nil || !f.Apart {
-		f = d.add(entryOf(out))
+		f = s.add(entryOf(out))
 	}
-	if !f.Mode.IsRegular() || !f.isWanted && !d.hasHardLinkTo(f) {
+	if !f.Mode.IsRegular() || !f.isWanted && !s.hasHardLinkTo(f) {
 		return nil
 	}
 
-	if d.mayBePresent(f, out.Size) && d.keepIfPresent(f, digest.OfContent(&tasks.Content{Inline: out.ContentBase64, Blob: out.Blob})) {
+	if s.mayBePresent(f, out.Size) && s.keepIfPresent(f, digest.OfContent(&tasks.Content{Inline: out.ContentBase64, Blob: out.Blob})) {
 		return nil
 	}
 
-	content, err := d.w.openContent(ctx, d.task.ID, out)
-	if err != nil && (d.w.AcceptsPresent || d.task.Reused) && hasContent(f.to.path, out) {
+	content, err := s.r.openContent(ctx, s.task.ID, out)
+	if err != nil && (s.r.cfg.Purpose.AcceptsPresent() || s.task.Reused) && hasContent(f.to.path, out) {
 		content, err = os.Open(f.to.path)
 	}
 	if err != nil {
@@ -129,15 +180,15 @@ func (d *delivery) receiveSingle(ctx context.Context, out *api.OutputStatus) err
 	}
 	defer content.Close()
 
-	if d.plan.isTemp {
+	if s.isTemp {
 		content = newVerifiedFile(content, out)
 	}
-	return d.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, content, out.Size) })
+	return s.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, content, out.Size) })
 }
 
 // hasHardLinkTo reports whether a wanted file is a hard link to a single one. Only the listing of a reused result has such links.
-func (d *delivery) hasHardLinkTo(f *arrival) bool {
-	return d.task.Reused && slices.ContainsFunc(d.files, func(link *arrival) bool { return link.isWanted && link.Same == f.Name })
+func (s *stage) hasHardLinkTo(f *arrival) bool {
+	return s.task.Reused && slices.ContainsFunc(s.files, func(link *arrival) bool { return link.isWanted && link.Same == f.Name })
 }
 
 // hasContent reports whether a regular file here has the bytes of an output.
@@ -168,40 +219,26 @@ func entryOf(out *api.OutputStatus) tree.Entry {
 	return e
 }
 
-// add lists an entry, and finds its destination.
-func (d *delivery) add(e tree.Entry) *arrival {
+// add lists an entry.
+func (s *stage) add(e tree.Entry) *arrival {
 	e.Name = path.Clean(e.Name)
-	f := &arrival{Entry: e, isWanted: d.w.wants(e.Name)}
-	f.to, f.isPartial = d.destinationOf(e.Name, e.Mode.IsDir())
-
-	if d.task.Kind.HasCallee() && e.Name == opaque.ResultName { // it is a value, and no file for the user
-		f.isWanted = d.w.ValueFile != ""
-	} else if !d.wasAskedFor(e.Name) {
-		d.fail(f, fmt.Errorf("%.200q: the worker %s has sent this file, but no output of the job matches it", e.Name, d.task.Worker))
+	f := &arrival{Entry: e, isWanted: s.r.wants(e.Name)}
+	if err := s.site.admit(f); err != nil {
+		s.fail(f, err)
 		return f
 	}
 
-	d.files = append(d.files, f)
-	d.byName[e.Name] = f
-	if e.Mode.IsDir() && e.Mode&0o200 == 0 { // an earlier run may have delivered it so
-		d.paths.unlock(f.to)
-	}
+	s.files = append(s.files, f)
+	s.byName[e.Name] = f
 	return f
-}
-
-// wasAskedFor reports whether a pattern of the job selects a name.
-func (d *delivery) wasAskedFor(name string) bool {
-	asText := string([]rune(name)) // as in the patterns from agents up to release 5, which replace bytes that are not UTF-8
-	selects := func(pattern string) bool { return tree.Selects(pattern, name) || tree.Selects(pattern, asText) }
-	return len(d.patterns) == 0 || slices.ContainsFunc(d.patterns, selects)
 }
 
 // stageFile writes the content of a file to a temporary path. It does so for an unwanted file too, because a wanted one
 // may be a hard link to it. It returns only the errors that end the transfer.
-func (d *delivery) stageFile(f *arrival, fill func(*os.File) error) error {
-	at, err := d.temporaryPath(f)
+func (s *stage) stageFile(f *arrival, fill func(*os.File) error) error {
+	at, err := s.temporaryPath(f)
 	if err != nil {
-		d.fail(f, err)
+		s.fail(f, err)
 		return nil
 	}
 
@@ -215,7 +252,7 @@ func (d *delivery) stageFile(f *arrival, fill func(*os.File) error) error {
 	if noRoomCause(err) == 0 {
 		return err
 	}
-	d.fail(f, err)
+	s.fail(f, err)
 	return nil
 }
 
@@ -238,40 +275,62 @@ func createFile(at string, e *tree.Entry, fill func(*os.File) error) error {
 	return os.Chtimes(at, e.ModTime, e.ModTime)
 }
 
-// temporaryPath returns a free path from which a file can be renamed to its destination.
-func (d *delivery) temporaryPath(f *arrival) (string, error) {
-	dir := f.to.parent()
-	if !f.isWanted {
-		dir = destination{path: d.paths.top}
+// stageHardLink stages a further name of a received file. On another disk, that is a copy.
+func (s *stage) stageHardLink(f *arrival) error {
+	same := s.byName[path.Clean(f.Same)]
+	if same == nil || same.staged == "" || !same.Mode.IsRegular() {
+		return fmt.Errorf("%s: it is a hard link to %.200q, which has not arrived", cmp.Or(f.to.path, f.Name), f.Same)
 	}
 
-	nearest, err := d.paths.find(dir)
+	at, err := s.temporaryPath(f)
 	if err != nil {
-		return "", err
+		return err
+	}
+	if err := os.Link(same.staged, at); err == nil {
+		f.staged = at
+		return nil
 	}
 
-	if d.stages[nearest.real] == "" {
-		stage, err := d.w.stage(nearest.real)
-		if err != nil {
-			return "", err
+	content, err := os.Open(same.staged)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+
+	f.Mode = same.Mode
+	f.ModTime = same.ModTime
+	return s.stageFile(f, func(to *os.File) error {
+		_, err := tree.CopySparse(to, content)
+		return err
+	})
+}
+
+// stageLink stages a symbolic link, and reports whether it has the mark of a returned one.
+func (s *stage) stageLink(f *arrival, target string) (isMarked bool, err error) {
+	if f.staged, err = s.temporaryPath(f); err != nil {
+		return false, err
+	}
+
+	if err := os.Symlink(target, f.staged); err != nil {
+		return false, fmt.Errorf("%s: %w", cmp.Or(f.to.path, f.Name), errors.Unwrap(err))
+	}
+	return markReturned(f.staged, f.ModTime), nil
+}
+
+// each does a step for the wanted files of a kind.
+func (s *stage) each(step func(*arrival) error, isOfKind func(*arrival) bool) {
+	for _, f := range s.files {
+		if !f.isWanted || !isOfKind(f) {
+			continue
 		}
-		d.stages[nearest.real] = stage
+		if err := step(f); err != nil {
+			s.fail(f, err)
+		}
 	}
-	return filepath.Join(d.stages[nearest.real], tree.TemporaryPrefix+rand.Text()), nil
 }
 
-// openContent returns the content of a file.
-func (w *ResultWriter) openContent(ctx context.Context, t tasks.ID, f *api.OutputStatus) (io.ReadCloser, error) {
-	switch {
-	case f.Blob == "":
-		return io.NopCloser(bytes.NewReader(f.ContentBase64)), nil
-	case w.Resumer != nil:
-		return w.Resumer.Download(ctx, func(offset int64) (io.ReadCloser, error) { return w.Client.GetFileFrom(ctx, t, f.Blob, offset) })
-	case w.Elsewhere:
-		return w.Client.GetFileFrom(ctx, t, f.Blob, 0)
-	}
-	return w.Client.GetBlob(ctx, f.Blob)
-}
+func isHardLink(f *arrival) bool     { return f.Same != "" }
+func isSymbolicLink(f *arrival) bool { return f.Mode.Type() == fs.ModeSymlink }
 
 // umask is that of this process. Only tests change it.
 var umask = fsutil.Umask()

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -12,19 +13,39 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// stage makes a temporary directory in dir.
-func (w *ResultWriter) stage(dir string) (string, error) {
+// temporaryPath returns a free path from which a file can be renamed to its destination.
+func (s *stage) temporaryPath(f *arrival) (string, error) {
+	near, err := s.site.dirNear(f)
+	if err != nil {
+		return "", err
+	}
+
+	dir, err := s.dirIn(near)
+	return filepath.Join(dir, tree.TemporaryPrefix+rand.Text()), err
+}
+
+// dirIn returns the temporary directory of s in another one.
+func (s *stage) dirIn(parent string) (string, error) {
+	if s.dirs[parent] == "" {
+		dir, err := s.r.makeTemporaryDir(parent)
+		if err != nil {
+			return "", err
+		}
+		s.dirs[parent] = dir
+	}
+	return s.dirs[parent], nil
+}
+
+// makeTemporaryDir makes a private directory in dir.
+func (r *Receiver) makeTemporaryDir(dir string) (string, error) {
 	host, err := os.Hostname()
 	if err != nil {
 		return "", err
 	}
 	ours := tree.TemporaryPrefix + filepath.Base(host) + "-"
 
-	if w.swept == nil {
-		w.swept = map[string]bool{}
-	}
-	if !w.swept[dir] {
-		w.swept[dir] = true
+	if !r.swept[dir] {
+		r.swept[dir] = true
 		sweep(dir, ours)
 	}
 

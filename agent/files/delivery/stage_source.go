@@ -1,10 +1,12 @@
 package delivery
 
 import (
+	"bytes"
 	"context"
 	"io"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
@@ -15,22 +17,37 @@ type selectingSource interface {
 }
 
 // openTree returns a tree with at least the wanted files. An older agent sends all.
-func (w *ResultWriter) openTree(ctx context.Context, task tasks.ID, packed *schema.OutputStatus) (io.ReadCloser, error) {
-	source, selects := w.Client.(selectingSource)
-	if !selects || len(w.Only) == 0 || packed.Blob == "" {
-		return w.openContent(ctx, task, packed)
+func (r *Receiver) openTree(ctx context.Context, task tasks.ID, packed *schema.OutputStatus) (io.ReadCloser, error) {
+	source, selects := r.cfg.Agent.(selectingSource)
+	if !selects || len(r.cfg.Only) == 0 || packed.Blob == "" {
+		return r.openContent(ctx, task, packed)
 	}
 
 	open := func(offset int64) (io.ReadCloser, error) {
-		return source.GetSelection(ctx, task, schema.SelectionRequest{Blob: packed.Blob, Patterns: rawtext.EscapeAll(w.Only), Offset: offset})
+		return source.GetSelection(ctx, task, schema.SelectionRequest{Blob: packed.Blob, Patterns: rawtext.EscapeAll(r.cfg.Only), Offset: offset})
 	}
 
 	body, err := open(0)
 	switch {
 	case err != nil:
-		return w.openContent(ctx, task, packed)
-	case w.Resumer == nil:
+		return r.openContent(ctx, task, packed)
+	case r.cfg.Resumer == nil:
 		return body, nil
 	}
-	return w.Resumer.Resumed(ctx, body, open), nil
+	return r.cfg.Resumer.Resumed(ctx, body, open), nil
+}
+
+// openContent returns the content of a file.
+func (r *Receiver) openContent(ctx context.Context, task tasks.ID, f *schema.OutputStatus) (io.ReadCloser, error) {
+	open := func(offset int64) (io.ReadCloser, error) { return r.cfg.Agent.GetFileFrom(ctx, task, f.Blob, offset) }
+
+	switch {
+	case f.Blob == "":
+		return io.NopCloser(bytes.NewReader(f.ContentBase64)), nil
+	case r.cfg.Resumer != nil:
+		return r.cfg.Resumer.Download(ctx, open)
+	case r.cfg.Purpose != decide.Following || r.cfg.Followed.IsElsewhere:
+		return open(0)
+	}
+	return r.cfg.Agent.GetBlob(ctx, f.Blob)
 }

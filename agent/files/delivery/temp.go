@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -23,12 +24,12 @@ func TempNote(id tasks.ID) string {
 	return fmt.Sprintf("the files of -out-temp stay on their workers; to get them: scagent fetch %s '*'", id.Short())
 }
 
-// writeTemp writes the files that a task has left on its worker, if a pattern selects them.
-func (w *ResultWriter) writeTemp(ctx context.Context, l *Layout, e *api.StreamEvent) (notes []string, err error) {
+// deliverTemp writes the files that a task has left on its worker, if a pattern selects them.
+func (r *Receiver) deliverTemp(ctx context.Context, e *api.StreamEvent) (notes []note.Note, err error) {
 	selected := *e.Result
 	selected.Outputs = nil
 	for _, f := range slices.Concat(selected.TempDirs, selected.Temp) {
-		if len(w.Only) > 0 && w.wants(f.FullName()) {
+		if len(r.cfg.Only) > 0 && r.wants(f.FullName()) {
 			selected.Outputs = append(selected.Outputs, f)
 		}
 	}
@@ -39,13 +40,13 @@ func (w *ResultWriter) writeTemp(ctx context.Context, l *Layout, e *api.StreamEv
 	sub := ""
 	origin := selected.Origin.Unescaped()
 	if origin.Places[TempPlace] != "" {
-		if sub, err = l.allow(origin.Places[TempPlace]); err != nil {
+		if sub, err = r.allow(origin.Places[TempPlace]); err != nil {
 			return nil, err
 		}
 	}
 
 	selected.Origin = &tasks.Origin{Outputs: origin.OutputsTemp}
-	return w.Write(ctx, &selected, Plan{Sub: filepath.Join(sub, l.Directory(e)), Own: w.Owns(&selected), isTemp: true})
+	return r.deliver(ctx, &selected, Plan{Sub: filepath.Join(sub, r.layout.directory(e)), Own: r.isOwnPlan(&selected), isTemp: true})
 }
 
 // verifiedFile compares a file with its hash before it returns the last bytes. The master only passes the files of -out-temp

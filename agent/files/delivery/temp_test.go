@@ -19,19 +19,19 @@ func (forger) GetBlob(context.Context, string) (io.ReadCloser, error) {
 }
 
 func TestTempFileWithAnotherHashIsNotWritten(t *testing.T) {
-	w := &ResultWriter{Client: forger{}, Dir: t.TempDir(), Only: []string{"*"}}
+	w := newReceiver(t, Config{Agent: forger{}, Dir: t.TempDir(), Only: []string{"*"}, Job: Job{Submitted: &api.Submitted{}}})
 	result := &api.TaskStatus{Temp: []api.OutputStatus{{Name: "part", Mode: 0o644, Size: 6, Blob: strings.Repeat("0", 64)}}}
 
-	_, err := w.WriteResult(t.Context(), &Layout{}, &api.StreamEvent{Result: result})
+	_, err := w.ReceiveResult(t.Context(), &api.StreamEvent{Result: result})
 
-	if written, _ := os.ReadDir(w.Dir); !errors.Is(err, errOtherContents) || len(written) > 0 {
-		t.Errorf("WriteResult = %v, and writes %v; want an error and no file", err, written)
+	if written, _ := os.ReadDir(w.cfg.Dir); !errors.Is(err, errOtherContents) || len(written) > 0 {
+		t.Errorf("ReceiveResult = %v, and writes %v; want an error and no file", err, written)
 	}
 }
 
 func TestPatternSelectsTheFilesBelowADirectory(t *testing.T) {
 	for pattern, want := range map[string]bool{"d": true, "d/": true, "d/e*": true, "e": false, ".*": false} {
-		w := &ResultWriter{Only: []string{pattern}}
+		w := newReceiver(t, Config{Only: []string{pattern}})
 		if got := w.wants("d/e/f"); got != want {
 			t.Errorf("%q selects d/e/f: %v, want %v", pattern, got, want)
 		}

@@ -21,7 +21,7 @@ type TreeSource interface {
 
 // receiveSmallTemp reads small temporary files as one tree, and returns the outputs that have not arrived. A failure of
 // the transfer is no error, because a request for a single file resumes, or gets the reason.
-func (d *delivery) receiveSmallTemp(ctx context.Context, outputs []api.OutputStatus) (rest []api.OutputStatus, failure error) {
+func (s *stage) receiveSmallTemp(ctx context.Context, outputs []api.OutputStatus) (rest []api.OutputStatus, failure error) {
 	isSmall := func(f api.OutputStatus) bool { return f.Type == "" && f.Blob != "" && f.Size <= tree.MaxBlobBytes }
 
 	awaited := map[string][]api.OutputStatus{}
@@ -31,11 +31,11 @@ func (d *delivery) receiveSmallTemp(ctx context.Context, outputs []api.OutputSta
 		}
 	}
 
-	source, ok := d.w.Client.(TreeSource)
+	source, ok := s.r.cfg.Agent.(TreeSource)
 	if !ok || len(awaited) == 0 {
 		return outputs, nil
 	}
-	packed, err := source.GetTempTree(ctx, d.task.ID, slices.Sorted(maps.Keys(awaited)))
+	packed, err := source.GetTempTree(ctx, s.task.ID, slices.Sorted(maps.Keys(awaited)))
 	if err != nil {
 		return outputs, nil
 	}
@@ -46,7 +46,7 @@ func (d *delivery) receiveSmallTemp(ctx context.Context, outputs []api.OutputSta
 			return tree.ErrBad
 		}
 
-		failure = d.stageEqual(awaited[hash], data)
+		failure = s.stageEqual(awaited[hash], data)
 		delete(awaited, hash)
 		return failure
 	})
@@ -56,13 +56,13 @@ func (d *delivery) receiveSmallTemp(ctx context.Context, outputs []api.OutputSta
 }
 
 // stageEqual stages files that have the same data.
-func (d *delivery) stageEqual(files []api.OutputStatus, data []byte) error {
+func (s *stage) stageEqual(files []api.OutputStatus, data []byte) error {
 	for _, f := range files {
 		fill := func(to *os.File) error { return tree.CopyExactly(to, bytes.NewReader(data), f.Size) }
 
 		err := tasks.CheckRemoteName(f.FullName())
 		if err == nil {
-			err = d.stageFile(d.add(entryOf(&f)), fill)
+			err = s.stageFile(s.add(entryOf(&f)), fill)
 		}
 		if err != nil {
 			return writeError{fmt.Errorf("%s: %w", tasks.Shorten(f.FullName(), 200), err)}

@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/local"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -40,9 +43,9 @@ type delivery struct {
 
 	report      Report
 	problems    []string
-	hasConflict bool     // one of the problems is not an error of the disk
-	hasChanged  bool     // a file of the directory
-	provisional []string // see ledgerLine
+	hasConflict bool // one of the problems is not an error of the disk
+	hasChanged  bool // a file of the directory
+	failed      []ledger.FailedFile
 }
 
 // AfterStep is called wherever a kill leaves another state. Only tests change it.
@@ -78,7 +81,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 		}
 
 		outcome = v.outcome()
-		if err := v.note(outcome); err != nil {
+		if err := v.record(outcome); err != nil {
 			return v.report, fmt.Errorf("record the delivery: %w; the next command in the project finishes it", err)
 		}
 	}
@@ -130,7 +133,7 @@ func (v *delivery) sync() error {
 	if !v.needsSyncs() {
 		return nil
 	}
-	return v.disk.syncDirs()
+	return ledger.SyncFiles(v.disk.takeChangedDirs())
 }
 
 func (v *delivery) addProblem(name string, err error) {
@@ -151,7 +154,9 @@ func (v *delivery) outcome() error {
 	text := v.problems[0]
 	if more := len(v.problems) - 1; more > 0 {
 		text += fmt.Sprintf(" (and %d more)", more)
-		v.report.Notes = append(v.report.Notes, v.problems[1:min(len(v.problems), maxProblems)]...)
+		for _, problem := range v.problems[1:min(len(v.problems), maxProblems)] {
+			v.addNote(note.Unwritten, "%s", problem)
+		}
 	}
 	if i := slices.IndexFunc(v.Entries, v.isStaged); i >= 0 {
 		text += "; the task's version is in " + v.shown(path.Join(v.conflictDir(), v.Entries[i].Name))
@@ -166,30 +171,32 @@ func (v *delivery) outcome() error {
 	return errors.New(printable.Text(text))
 }
 
-// note records the delivery. After errors of the disk alone, a later command may try again.
-func (v *delivery) note(outcome error) error {
-	if v.isAside {
-		return nil
-	}
+// record adds the delivery to the ledger. After errors of the disk alone, a later command may try again.
+func (v *delivery) record(outcome error) error {
 	defer AfterStep()
 
 	mustNotRunAgain := outcome == nil && !v.IsPartial || v.hasChanged && v.needsSyncs()
-	if mustNotRunAgain {
+	if mustNotRunAgain && !v.isAside {
 		if err := storeRow(v.Changes, v.report.Written); err != nil {
 			return err
 		}
 	}
 
-	line := ledgerLine{Task: v.Task, Provisional: v.provisional}
-	switch {
-	case v.IsPartial:
-		return nil
-	case v.hasConflict:
-		line.Conflict = outcome.Error()
-	case outcome != nil:
-		return nil
+	done := ledger.Delivery{Project: v.project}
+	if isWhole := !v.IsPartial && (outcome == nil || v.hasConflict); isWhole {
+		done.Task = v.Task
+		done.Failed = v.failed
 	}
-	return v.ledger.add(line)
+	if v.hasConflict {
+		done.Conflict = outcome.Error()
+	}
+
+	if v.needsSyncs() {
+		return v.ledger.RecordNow(done)
+	}
+	done.Unsynced = append(v.disk.takeChangedDirs(), v.report.Written...)
+	v.ledger.Record(done)
+	return nil
 }
 
 func (v *delivery) stagedName(e *Entry) string { return path.Join(v.stage, path.Base(e.Staged)) }
@@ -239,5 +246,5 @@ func (v *delivery) canKeepAs(e *Entry, name string) bool {
 	if here == nil {
 		return err == nil
 	}
-	return v.versionAt(name, here).equals(v.stagedVersion(e))
+	return local.With(v.disk.root, name, here).Equals(v.stagedFile(e))
 }

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/agent/files/delivery/saved"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filelock"
@@ -21,27 +24,28 @@ type Directory struct {
 	isAside bool // it is another directory than the project
 
 	written map[string]bool // by earlier deliveries of this value
-	ledger  ledger
-	trash   *trash
+	ledger  *ledger.Ledger
+	bin     *saved.Bin
 }
 
-// Open returns the directory of a project.
-func Open(p *tasks.Project) *Directory {
+// Open returns the directory of a project. The caller syncs the ledger after the last delivery.
+func Open(p *tasks.Project, l *ledger.Ledger) *Directory {
 	top := filepath.FromSlash(p.Path)
-	return &Directory{top: top, project: p, written: map[string]bool{}, ledger: newLedger(p), trash: newTrash(p)}
+	l.UseProject(top)
+	return &Directory{top: top, project: p, written: map[string]bool{}, ledger: l, bin: saved.NewBin(top, p.SentAt)}
 }
 
 // OpenLater is Open for a further state of the same project. The removed files of both stay in one place.
 func (d *Directory) OpenLater(p *tasks.Project) *Directory {
-	later := Open(p)
-	later.trash = d.trash
+	later := Open(p, d.ledger)
+	later.bin = d.bin
 	return later
 }
 
 // OpenAside returns a directory that only collects new and changed files. They replace those of other jobs, but two
 // tasks can conflict.
-func OpenAside(top string) *Directory {
-	return &Directory{top: top, project: &tasks.Project{}, isAside: true, written: map[string]bool{}}
+func OpenAside(top string, l *ledger.Ledger) *Directory {
+	return &Directory{top: top, project: &tasks.Project{}, isAside: true, written: map[string]bool{}, ledger: l}
 }
 
 // Top returns the path of the directory.
@@ -77,7 +81,7 @@ type Entry struct {
 type Report struct {
 	Written []string // paths of files and links
 	Removed int
-	Notes   []string
+	Notes   []note.Note
 }
 
 // Delivered reports whether the changes of a task have been applied. The error is that of their delivery.
@@ -86,8 +90,11 @@ func (d *Directory) Delivered(task tasks.ID) (bool, error) {
 		return false, nil
 	}
 
-	line, isDelivered := d.ledger.find(task)
-	return isDelivered, line.err()
+	conflict, isDelivered := d.ledger.Applied(task, d.project)
+	if conflict != "" {
+		return true, &ConflictError{conflict}
+	}
+	return isDelivered, nil
 }
 
 // The names in the project, and in the stage.
@@ -125,7 +132,7 @@ func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Repo
 	}
 	defer unlock()
 
-	notes, err := finishLocked(d.top)
+	notes, err := finishLocked(d.top, d.ledger)
 	if err != nil {
 		return Report{Notes: notes}, err
 	}
@@ -145,7 +152,11 @@ func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Repo
 func lock(ctx context.Context, top string) (unlock func(), _ error) {
 	const pause = 5 * time.Millisecond
 
-	f, err := openRecordFile(filepath.Join(projectdir.RecordDir(top), "lock"))
+	dir := projectdir.RecordDir(top)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}

@@ -13,8 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/agent/files/delivery/local"
 	"golang.org/x/text/unicode/norm"
 )
 
@@ -27,7 +26,7 @@ type disk struct {
 	made      map[string]bool            // a disk may store these names in another form
 	removedAt map[string]time.Time       // by folded name
 
-	changedDirs map[string]bool        // since syncDirs
+	changedDirs map[string]bool        // since takeChangedDirs
 	finalModes  map[string]fs.FileMode // of directories, for restoreDirs
 	finalTimes  map[string]time.Time
 }
@@ -66,11 +65,6 @@ func fold(name string) string { return strings.ToUpper(norm.NFC.String(name)) }
 
 func (d *disk) has(name string) bool {
 	_, err := d.root.Lstat(name)
-	return err == nil
-}
-
-func (d *disk) isLink(name string) bool {
-	_, err := d.root.Readlink(name)
 	return err == nil
 }
 
@@ -144,11 +138,6 @@ func (d *disk) namesIn(dir string) map[string]bool {
 	return set
 }
 
-func (d *disk) isStill(name string, before fs.FileInfo) bool {
-	now, err := d.root.Lstat(name)
-	return err == nil && changes.StampOf(now) == changes.StampOf(before)
-}
-
 // openDir makes sure that a directory exists, and that its owner may change its entries.
 func (d *disk) openDir(name string) error {
 	if d.changedDirs[name] {
@@ -191,8 +180,8 @@ func (d *disk) moveIn(staged, name string) error {
 
 	d.made[name] = true
 	err := d.root.Rename(staged, name)
-	if crossesDisks(err) {
-		return move(filepath.Join(d.root.Name(), staged), filepath.Join(d.root.Name(), name))
+	if local.CrossesDisks(err) {
+		return local.Move(filepath.Join(d.root.Name(), staged), filepath.Join(d.root.Name(), name))
 	}
 	return err
 }
@@ -221,14 +210,14 @@ func (d *disk) forget(name string) {
 	delete(d.spellings[path.Dir(name)], path.Base(name))
 }
 
-func (d *disk) syncDirs() error {
-	var dirs []string
+// takeChangedDirs returns the paths of the directories that need a sync.
+func (d *disk) takeChangedDirs() (dirs []string) {
 	for name := range d.changedDirs {
 		dirs = append(dirs, filepath.Join(d.root.Name(), name))
 	}
 
 	clear(d.changedDirs)
-	return fsutil.SyncAll(dirs)
+	return dirs
 }
 
 // restoreDirs sets the final times and modes. It ignores errors, because a directory may belong to another user.

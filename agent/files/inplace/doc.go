@@ -4,10 +4,10 @@
 // these steps, under a lock that all commands of the user share:
 //
 //  1. It adds a record to the stage, and renames that to .scagent-delivery. From then on any command can finish the delivery.
-//  2. It moves each entry to its place, unless that would lose something (placement.go).
-//  3. If all has arrived, it moves the removed files to the user's cache (removal.go, trash.go).
+//  2. It moves each entry to its place, as package decide says (placement.go, facts.go).
+//  3. If all has arrived, it moves the removed files to package saved (removal.go).
 //  4. It places the entries whose names step 3 has freed.
-//  5. It notes the task in a ledger, so that it is delivered once (ledger.go, joblog.go).
+//  5. It notes the task in the ledger, so that it is delivered once (delivery.go, joblog.go).
 //  6. It moves what is left in the stage to .scagent-conflicts.
 //
 // Each step can be repeated: an entry that has left the stage is done, and a marker says that step 3 is. A delivery that
@@ -20,10 +20,7 @@
 //
 //   - .scagent-delivery/record in the project: the byte 1, and the changes of one task in msgpack; their files lie
 //     beside it
-//   - CACHE/HASH/delivered-TIME: a line of JSON for each delivered task of the submissions of one minute; it stays for
-//     90 days
 //   - CACHE/HASH/rows-*: rows of delivered tasks that a job log may lack, each as a quoted string; a line of JSON
 //     before a row has the sizes of its unsynced files
 //   - CACHE/HASH/parts: the hashes of the parts that were last sent; without it, all files are read
-//   - CACHE/removed/: removed files, in a directory for each submission
 package inplace

@@ -13,10 +13,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // A job log gets the row of a task when its output is printed, which may be long after its changes have arrived. So each delivery
@@ -54,7 +54,7 @@ func DeliveredRows(p *tasks.Project) (rows []string, _ error) {
 			}
 		}
 	}
-	return rows, fsutil.SyncWithParents(unsynced)
+	return rows, ledger.SyncFiles(unsynced)
 }
 
 // fileSizes has the new files of a delivery without syncs, by path. A power cut may keep its row and lose their contents.
@@ -99,7 +99,7 @@ func storeRow(c *Changes, written []string) error {
 		sizes, _ := json.Marshal(sizesOf(written)) // it has only texts and numbers
 		entry = string(sizes) + "\n" + entry
 	}
-	return appendLine(rowFile(c.Project), entry, c.needsSyncs())
+	return ledger.AppendLines(rowFile(c.Project), entry, c.needsSyncs())
 }
 
 // NoteRun records that a job has begun with Project.Joblog.

@@ -1,17 +1,15 @@
 package inplace
 
 import (
-	"fmt"
-	"io/fs"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -37,61 +35,46 @@ func (v *delivery) place(e *Entry) error {
 		return v.placeDir(e)
 	}
 
-	arrived := v.stagedVersion(e)
-	if arrived == nil { // before a kill
+	arriving := v.stagedFile(e)
+	if arriving == nil { // before a kill
 		v.hasChanged = true
 		return nil
 	}
-	if slices.Contains(v.project.Logs, e.Name) {
-		v.addNote("%.200q is the output of this command, so the task's version is in %s", e.Name, v.shown(v.conflictDir()))
+	if v.HasFailed {
+		v.failed = append(v.failed, v.failedFile(e.Name, arriving))
+	}
+
+	here, err := v.disk.lookUp(e.Name)
+	if err != nil {
+		return err
+	}
+	if here != nil && here.IsDir() {
+		return &blockedError{e.Name, "is a directory here"}
+	}
+
+	s := v.subjectAt(e.Name, here, arriving)
+	return v.carryOut(decide.Change(s.holds), e, s)
+}
+
+func (v *delivery) carryOut(d decide.Decision, e *Entry, s *subject) error {
+	switch d.Action {
+	case decide.Write:
+		return v.write(e, s)
+	case decide.Refresh:
+		return v.refresh(e, s)
+	case decide.Skip:
+		return v.discard(e)
+	case decide.Save:
+		return v.saveAndWrite(e)
+	case decide.SetAside:
+		v.addNote(note.Kept, "%.200q %s, so the task's version is in %s", e.Name, d.Reason, v.shown(v.conflictDir()))
 		return nil
 	}
-	if v.HasFailed {
-		v.provisional = append(v.provisional, provisionalKey(v.Index, e.Name, arrived.sum()))
-	}
-
-	switch here, err := v.disk.lookUp(e.Name); {
-	case err != nil:
-		return err
-	case here == nil:
-		return v.placeAtFreeName(e, arrived)
-	case here.IsDir():
-		return &blockedError{e.Name, "is a directory here"}
-	default:
-		return v.placeOver(e, arrived, here)
-	}
+	return conflict(d.Reason)
 }
 
-func (v *delivery) addNote(format string, a ...any) {
-	v.report.Notes = append(v.report.Notes, fmt.Sprintf(format, a...))
-}
-
-func (v *delivery) placeAtFreeName(e *Entry, arrived *version) error {
-	switch sent := v.sentVersion(e.Name); {
-	case sent == nil, v.formers[e.Name].Added, v.isInCache(e.Name):
-		return v.moveIn(e)
-	case arrived.equals(sent):
-		return v.discard(e)
-	}
-	return conflict("was removed here since it was sent")
-}
-
-// placeOver decides between an entry and the file or link that has its name.
-func (v *delivery) placeOver(e *Entry, arrived *version, here fs.FileInfo) error {
-	present := v.versionAt(e.Name, here)
-	sent := v.sentVersion(e.Name)
-
-	switch {
-	case arrived.equals(present), arrived.equals(sent):
-		return v.updateMetadata(e, here)
-	case present.equals(sent):
-		return v.replace(e, here)
-	case present.equals(versionOf(v.covered[e.Name])):
-		return v.replaceUnsent(e)
-	case sent == nil && !v.isNewHere(e.Name, here), v.isDispensable(e.Name, here, present):
-		return v.replaceUnsent(e)
-	}
-	return v.conflictWith(e.Name)
+func (v *delivery) addNote(code note.Code, format string, a ...any) {
+	v.report.Notes = append(v.report.Notes, note.New(code, format, a...))
 }
 
 // setsMode reports whether the task has chosen the mode of an entry. Otherwise a change of the mode here stays.
@@ -100,11 +83,11 @@ func (v *delivery) setsMode(e *Entry) bool {
 	return !e.NoPermissions && (former == nil || former.Mode != e.Mode)
 }
 
-// updateMetadata applies an entry that brings no new contents.
-func (v *delivery) updateMetadata(e *Entry, here fs.FileInfo) error {
-	isNew := v.isNewHere(e.Name, here)
+// refresh applies an entry that brings no new contents.
+func (v *delivery) refresh(e *Entry, s *subject) error {
+	isNew := s.isNewHere()
 	v.written[e.Name] = v.written[e.Name] || !isNew
-	if !e.Mode.IsRegular() || !here.Mode().IsRegular() {
+	if !e.Mode.IsRegular() || !s.Present.Mode().IsRegular() {
 		return v.discard(e)
 	}
 
@@ -112,7 +95,7 @@ func (v *delivery) updateMetadata(e *Entry, here fs.FileInfo) error {
 		v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // an error: it belongs to another user
 		v.report.Written = append(v.report.Written, filepath.Join(v.top, e.Name))
 	}
-	if v.setsMode(e) && here.Mode().Perm() != e.Mode {
+	if v.setsMode(e) && s.Present.Mode().Perm() != e.Mode {
 		if err := v.disk.root.Chmod(e.Name, e.Mode); err != nil {
 			return err
 		}
@@ -120,37 +103,25 @@ func (v *delivery) updateMetadata(e *Entry, here fs.FileInfo) error {
 	return v.discard(e)
 }
 
-func (v *delivery) replace(e *Entry, here fs.FileInfo) error {
-	if e.Mode.IsRegular() && here.Mode().IsRegular() && !v.setsMode(e) {
-		if err := v.disk.root.Chmod(v.stagedName(e), here.Mode().Perm()); err != nil {
+func (v *delivery) write(e *Entry, s *subject) error {
+	if s.Present == nil {
+		return v.moveIn(e)
+	}
+
+	if e.Mode.IsRegular() && s.Present.Mode().IsRegular() && !v.setsMode(e) {
+		if err := v.disk.root.Chmod(v.stagedName(e), s.Present.Mode().Perm()); err != nil {
 			return err
 		}
 	}
-
-	if here.Mode().IsRegular() && v.hasWriter(e.Name) {
-		return conflict("is open for writing here, and a new file would not get these writes")
-	}
-	if !v.disk.isStill(e.Name, here) { // reading a large file takes a while
-		return v.conflictWith(e.Name)
+	if !s.Present.IsCurrent() { // reading a large file takes a while
+		return conflict(decide.Edited)
 	}
 	return v.moveIn(e)
 }
 
-func (v *delivery) hasWriter(name string) bool {
-	f, err := v.disk.root.Open(name)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	return fsutil.HasWriter(f)
-}
-
-// replaceUnsent keeps the present file in the trash, because the task has not seen it.
-func (v *delivery) replaceUnsent(e *Entry) error {
-	if !v.isAside && !v.written[e.Name] {
-		if err := v.moveToTrash(e.Name); err != nil {
-			return err
-		}
+func (v *delivery) saveAndWrite(e *Entry) error {
+	if err := v.save(e.Name); err != nil {
+		return err
 	}
 	return v.moveIn(e)
 }

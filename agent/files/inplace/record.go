@@ -1,6 +1,7 @@
 package inplace
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -41,11 +43,11 @@ func writeRecord(stage string, c *Changes) error {
 			files = append(files, filepath.Join(stage, e.Staged))
 		}
 	}
-	return fsutil.SyncAll(append(files, stage))
+	return ledger.SyncFiles(files)
 }
 
 // Finish completes the deliveries that killed commands of this user have left in a directory, or in one above it.
-func Finish(ctx context.Context, dir string) (notes []string, _ error) {
+func Finish(ctx context.Context, dir string) (notes []note.Note, _ error) {
 	dir, err := tree.RealPath(dir)
 	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if !exists(filepath.Join(dir, pendingName)) || !exists(projectdir.RecordDir(dir)) {
@@ -56,7 +58,9 @@ func Finish(ctx context.Context, dir string) (notes []string, _ error) {
 		if err != nil {
 			return notes, err
 		}
-		more, err := finishLocked(dir)
+		l := ledger.Open()
+		more, err := finishLocked(dir, l)
+		err = cmp.Or(err, l.Sync())
 		unlock()
 
 		notes = append(notes, more...)
@@ -73,7 +77,7 @@ func exists(path string) bool {
 }
 
 // finishLocked returns an error only if the delivery is still pending. Its conflicts are among the notes.
-func finishLocked(top string) (notes []string, _ error) {
+func finishLocked(top string, l *ledger.Ledger) (notes []note.Note, _ error) {
 	stage := filepath.Join(top, pendingName)
 	c, err := readRecord(stage)
 	if err != nil {
@@ -84,10 +88,10 @@ func finishLocked(top string) (notes []string, _ error) {
 	}
 
 	c.Project.Path = filepath.ToSlash(top)
-	report, err := Open(c.Project).apply(pendingName, c)
-	notes = append([]string{"finishing the interrupted delivery of task " + c.Task.Short()}, report.Notes...)
+	report, err := Open(c.Project, l).apply(pendingName, c)
+	notes = append([]note.Note{note.New(note.Interrupted, "finishing the interrupted delivery of task %s", c.Task.Short())}, report.Notes...)
 	if err != nil && !exists(stage) {
-		return append(notes, err.Error()), nil
+		return append(notes, note.New(note.Unwritten, "%v", err)), nil
 	}
 	return notes, err
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -86,14 +88,15 @@ func (v *delivery) checkRemoval(f *tree.Former) (isPresent bool, _ error) {
 		return false, nil
 	}
 
-	present := v.versionAt(f.Name, here)
-	switch {
-	case present.equals(v.sentVersion(f.Name)), !here.IsDir() && v.isDispensable(f.Name, here, present):
-		return true, nil
-	case present.equals(versionOf(v.covered[f.Name])):
-		return true, nil
+	d := decide.Decision{Action: decide.Conflict, Reason: decide.Edited}
+	if !here.IsDir() {
+		d = decide.Removal(v.subjectAt(f.Name, here, nil).holds)
 	}
-	return false, fmt.Errorf("%w, and the task has removed it", v.conflictWith(f.Name))
+
+	if d.Action == decide.Conflict {
+		return false, fmt.Errorf("%w, and the task has removed it", conflict(d.Reason))
+	}
+	return true, nil
 }
 
 func (v *delivery) remove(present []*tree.Former) {
@@ -106,7 +109,7 @@ func (v *delivery) remove(present []*tree.Former) {
 			continue
 		}
 
-		if err := v.moveToTrash(f.Name); err != nil {
+		if err := v.save(f.Name); err != nil {
 			v.addProblem(f.Name, err)
 			return
 		}
@@ -114,23 +117,23 @@ func (v *delivery) remove(present []*tree.Former) {
 	}
 
 	if stayed.Count > 0 {
-		v.addNote("the task has removed directories that stay here, because they have files that were not sent: %s", stayed)
+		v.addNote(note.Kept, "the task has removed directories that stay here, because they have files that were not sent: %s", stayed)
 	}
 }
 
-func (v *delivery) moveToTrash(name string) error {
+func (v *delivery) save(name string) error {
 	defer AfterStep()
 
 	if err := v.disk.openDir(path.Dir(name)); err != nil {
 		return err
 	}
 
-	isFirst := !v.trash.isUsed
-	if err := v.trash.take(filepath.Join(v.top, name), name); err != nil {
+	isFirst := !v.bin.IsUsed()
+	if err := v.bin.Take(filepath.Join(v.top, name), filepath.FromSlash(name)); err != nil {
 		return fmt.Errorf("keep it in the cache: %w", err)
 	}
 	if isFirst {
-		v.addNote("the job has removed or replaced files; the old ones stay for 7 days in %s", v.trash.dir)
+		v.addNote(note.Removed, "the job has removed or replaced files; the old ones stay for 7 days in %s", v.bin.Dir())
 	}
 
 	v.hasChanged = true

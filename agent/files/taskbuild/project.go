@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/delivery/saved"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/projectdir"
@@ -39,7 +40,7 @@ func (b *Builder) readProject() (err error) {
 		return err
 	}
 
-	inplace.RemoveExpired(b.located)
+	saved.RemoveExpired(b.located.Path)
 	if dir := inplace.OpenConflicts(b.located); dir != "" {
 		b.Note(dir + " still has files of earlier conflicts; compare them with yours, and then delete it")
 	}
@@ -56,8 +57,8 @@ func (b *Builder) readProject() (err error) {
 func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) {
 	// A task must not get half of an earlier result.
 	notes, err := inplace.Finish(ctx, b.located.Path)
-	for _, note := range notes {
-		b.Note(note)
+	for _, n := range notes {
+		b.Note(n.Text)
 	}
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package transfer
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"testing"
 
@@ -63,4 +64,11 @@ func TestOpenInputIsSentWhileTaskRuns(t *testing.T) {
 		t.Errorf("the stream goes on with %q, want late", got)
 	}
 	end()
+}
+
+// serve serves an API for the test and returns its address.
+func serve(t *testing.T, h http.Handler) string {
+	srv := httptest.NewServer(h)
+	t.Cleanup(srv.Close)
+	return srv.URL
 }

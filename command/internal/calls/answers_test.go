@@ -57,7 +57,7 @@ func TestStoredValueNeedsTrustedWorker(t *testing.T) {
 
 		for state, reason := range map[tasks.State]tasks.Code{tasks.StateDone: tasks.OK, tasks.StateFailed: tasks.Failed} {
 			status := &api.TaskStatus{Kind: tasks.Python, State: state, Reason: reason, Result: []byte("[1]"), TrustedWorker: tc.hasTrust}
-			answer := b.newResultFiles(&delivery.ResultWriter{}).storedAnswer(t.Context(), status)
+			answer := b.newResultFiles(delivery.New(delivery.Config{})).storedAnswer(t.Context(), status)
 			if passes := answer.Result != nil; passes != tc.passes {
 				t.Errorf("%+v, %v: the answer is %+v", tc, state, answer)
 			}

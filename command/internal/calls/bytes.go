@@ -51,7 +51,7 @@ func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 		defer s.project.disk.Unlock()
 
 		answer.Wrote = s.options.HasProject()
-		s.sender.WriteResults(ctx, t, func() ([]string, error) { return nil, s.results.write(ctx, t, answer) })
+		s.results.write(ctx, t, answer)
 		s.ledger.finish(index, answer)
 		return
 	}

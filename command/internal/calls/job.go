@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
@@ -32,7 +33,7 @@ func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 		return err
 	}
 
-	watch, err := jobs.NewWatch(ctx, sender.Env, c, &jobs.FetchOptions{Common: b.options.Common, OutDir: b.options.OutDir}, run.Run)
+	watch, err := jobs.NewWatch(ctx, sender.Env, c, &jobs.FetchOptions{Common: b.options.Common, OutDir: b.options.OutDir}, run.Run, delivery.Config{})
 	if err != nil {
 		return err
 	}
@@ -40,8 +41,7 @@ func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 	b.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Run: run.Run, Calls: run.Count}})
 	b.ledger.accept(&request{End: true})
 
-	watch.Fetcher.To.AcceptsPresent = true
-	files := b.newResultFiles(&watch.Fetcher.To)
+	files := b.newResultFiles(watch.Receiver)
 
 	watch.Printer = nil
 	watch.Inspect = nil
@@ -56,7 +56,10 @@ func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 	}
 
 	defer cmdutil.Background(ctx, func(ctx context.Context) { b.explainWaits(ctx, c, run.Run) })()
-	return watch.Run(ctx)
+	if err := watch.Run(ctx); err != nil {
+		return err
+	}
+	return files.finish(ctx)
 }
 
 // explainEvery is the time between two questions why a sweep waits.
@@ -91,6 +94,6 @@ func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *repl
 
 	f.noticeWarnings(t)
 	f.plan.Own = f.to.Owns(t)
-	f.write(ctx, t, answer) // the answer has an error
+	f.write(ctx, t, answer)
 	return answer
 }

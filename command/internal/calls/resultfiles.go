@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/tasks"
 )
@@ -19,42 +19,52 @@ import (
 // resultFiles writes the files of calls. Only one goroutine may use it.
 type resultFiles struct {
 	*bridge
-	to      *delivery.ResultWriter
+	to      *delivery.Receiver
 	plan    delivery.Plan
 	written map[string]bool // by earlier calls
 }
 
-func (b *bridge) newResultFiles(to *delivery.ResultWriter) *resultFiles {
+func (b *bridge) newResultFiles(to *delivery.Receiver) *resultFiles {
 	return &resultFiles{bridge: b, to: to, written: map[string]bool{}}
 }
 
 // write writes the files of a task, including that of its value. After an error, the answer has that in place of a result.
-func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *reply) error {
-	f.to.ValueFile = filepath.Join(f.options.resultsDir, "result-"+rand.Text())
-	notes, err := f.to.Write(ctx, t, f.plan)
+func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *reply) {
+	f.plan.ValueFile = filepath.Join(f.options.resultsDir, "result-"+rand.Text())
+	notes, err := f.to.Receive(ctx, t, f.plan)
 
 	if t.State != tasks.StateDone && len(t.Outputs) == 0 { // its failure explains why files are missing
 		notes = nil
 	}
-	for _, note := range slices.DeleteFunc(notes, delivery.IsAboutMissingOutput) { // a call need not make any
-		f.out.noticeOnce(note, cmp.Or(t.Input, "a call")+": "+note)
+	for _, n := range notes {
+		if n.Code != note.Missing { // a call need not make any
+			f.out.noticeOnce(n.Text, cmp.Or(t.Input, "a call")+": "+n.Text)
+		}
 	}
 
 	if err != nil {
-		os.Remove(f.to.ValueFile)
+		os.Remove(f.plan.ValueFile)
 		answer.failLastCall(t.Kind, failureOfDelivery(err))
-		return err
+		return
 	}
 
 	hasProject := t.Origin != nil && t.Origin.Project != nil // it has its own rule for conflicts
 	for _, file := range t.Outputs {
 		if isResultFile(file) {
-			answer.File = f.to.ValueFile
+			answer.File = f.plan.ValueFile
 		} else if file.Type != api.TypeDir && t.State == tasks.StateDone && !hasProject {
 			f.noteWritten(file.FullName())
 		}
 	}
-	return nil
+}
+
+// finish returns when the files are on the disk.
+func (f *resultFiles) finish(ctx context.Context) error {
+	notes, err := f.to.Finish(ctx, nil)
+	for _, n := range notes {
+		f.out.noticeOnce(n.Text, n.Text)
+	}
+	return err
 }
 
 func failureOfDelivery(err error) *failure {

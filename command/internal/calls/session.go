@@ -61,8 +61,7 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	s.agentIsCurrent = s.sender.AgentHas(release.Rejoining)
 	s.searches = map[demand]search{}
 	s.prints = newPrints(s.out)
-	s.results = s.newResultFiles(&delivery.ResultWriter{Client: s.client, Dir: s.options.OutDir, Resumer: s.batch.NewResumer()})
-	s.results.to.DirIsChosen = s.options.Flags.IsSet("out-dir")
+	s.results = s.newResultFiles(s.sender.NewReceiver(&s.options.Job, s.options.Flags, delivery.Config{Resumer: s.batch.NewResumer()}))
 	s.results.plan = delivery.Plan{Own: true, Sent: s.sender.Builder.Sent}
 	s.returned.SetLimit(maxDownloads)
 	s.fetched.SetLimit(maxDownloads)
@@ -83,11 +82,12 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	background.Go(func() { s.files.renew(ctx) })
 
 	s.receive(ctx)
+	err = s.results.finish(ctx)
 
 	s.ledger.close()
 	cancel()
 	background.Wait()
-	return nil
+	return err
 }
 
 // feed carries out the requests in their order. After a fatal error the batch stays open, so lists do not show it as done.

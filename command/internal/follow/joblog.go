@@ -9,11 +9,9 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/jobstream"
-	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -30,8 +28,7 @@ type Joblog struct {
 	received map[int]int64     // likewise: bytes of output
 	lines    bytes.Buffer
 
-	syncer   *rowSyncer // nil without SyncResults
-	unsynced []string   // results that the syncer does not have yet
+	syncer *rowSyncer // nil without SyncResults
 }
 
 // JoblogRow has the columns that a result lacks.
@@ -47,13 +44,12 @@ func NewJoblog(w io.Writer) *Joblog {
 
 // SyncResults delays each row until the output and the files of its task are on the disk. The caller must call Wait at the
 // end. It does nothing unless the joblog is a regular file.
-func (l *Joblog) SyncResults(stdout io.Writer, files *delivery.ResultWriter) {
+func (l *Joblog) SyncResults(stdout io.Writer, files Results) {
 	if regularFile(l.File) == nil {
 		return
 	}
 
-	l.syncer = &rowSyncer{file: l.File, stdout: regularFile(stdout), syncPaths: fsutil.SyncWithParents}
-	files.NeedsSync = func(path string) { l.unsynced = append(l.unsynced, path) }
+	l.syncer = &rowSyncer{file: l.File, stdout: regularFile(stdout), results: files}
 }
 
 // Expect is called for a task whose files are here, before its result is printed. Other tasks get no row.
@@ -115,9 +111,8 @@ func (l *Joblog) Flush() error {
 		return cmdutil.WriteError("-joblog: ", err)
 	}
 
-	err := l.syncer.add(rowGroup{rows: l.lines.Bytes(), paths: l.unsynced})
+	err := l.syncer.add(l.lines.Bytes())
 	l.lines.Reset()
-	l.unsynced = nil
 	return cmdutil.WriteError("-joblog: ", err)
 }
 

@@ -9,28 +9,25 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// maxUnsyncedPaths is how many results may wait for the next sync. With more, the follower waits for the disk.
-const maxUnsyncedPaths = 100_000
+// Results has the files of tasks. A delivery.Receiver implements it.
+type Results interface {
+	Sync() error
+	IsSynced() bool
+}
 
 // rowSyncer writes the rows of a joblog when the results of their tasks are on the disk. It syncs in the background, and
 // the rows that arrive meanwhile form the next group.
 type rowSyncer struct {
-	file      io.Writer
-	stdout    *os.File // nil unless it is a regular file
-	syncPaths func([]string) error
-	writer    sync.WaitGroup
+	file    io.Writer
+	stdout  *os.File // nil unless it is a regular file
+	results Results
+	writer  sync.WaitGroup
 
 	// mu guards the fields below. It is not held over I/O.
 	mu        sync.Mutex
-	next      rowGroup
+	next      []byte
 	isWriting bool  // the goroutine of writeGroups exists
 	err       error // no rows are written after it, because a second sync would not report the loss again
-}
-
-// rowGroup has rows, and the results that must be on the disk before them.
-type rowGroup struct {
-	rows  []byte
-	paths []string
 }
 
 // regularFile returns w if it is a regular file, and otherwise nil.
@@ -42,29 +39,25 @@ func regularFile(w io.Writer) *os.File {
 	return f
 }
 
-// add queues rows and their results. It returns the error of an earlier group.
-func (s *rowSyncer) add(g rowGroup) error {
+// add queues rows. It returns the error of an earlier group.
+func (s *rowSyncer) add(rows []byte) error {
 	s.mu.Lock()
 	err := s.err
-	needsNoSync := !s.isWriting && len(g.paths) == 0 && s.stdout == nil
-	isFull := len(s.next.paths) > maxUnsyncedPaths
+	needsNoSync := !s.isWriting && s.stdout == nil && s.results.IsSynced()
 	s.mu.Unlock()
 
 	switch {
 	case err != nil:
 		return err
 	case needsNoSync:
-		_, err := s.file.Write(g.rows)
+		_, err := s.file.Write(rows)
 		return err
-	case isFull:
-		s.writer.Wait()
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	s.next.rows = append(s.next.rows, g.rows...)
-	s.next.paths = append(s.next.paths, g.paths...)
+	s.next = append(s.next, rows...)
 	if !s.isWriting {
 		s.isWriting = true
 		s.writer.Go(s.writeGroups)
@@ -76,28 +69,29 @@ func (s *rowSyncer) writeGroups() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	for len(s.next.rows) > 0 && s.err == nil {
-		g := s.next
-		s.next = rowGroup{}
+	for len(s.next) > 0 && s.err == nil {
+		rows := s.next
+		s.next = nil
 
 		s.mu.Unlock()
-		err := s.write(g)
+		err := s.write(rows)
 		s.mu.Lock()
 		s.err = err
 	}
 	s.isWriting = false
 }
 
-func (s *rowSyncer) write(g rowGroup) error {
-	err := s.syncPaths(g.paths)
-	if err == nil && s.stdout != nil {
-		err = fsutil.SyncOpen(s.stdout)
+func (s *rowSyncer) write(rows []byte) error {
+	if err := s.results.Sync(); err != nil {
+		return fmt.Errorf("%v, so their tasks are not logged", err)
 	}
-	if err != nil {
-		return fmt.Errorf("results have not reached the disk, so their tasks are not logged: %v", err)
+	if s.stdout != nil {
+		if err := fsutil.SyncOpen(s.stdout); err != nil {
+			return fmt.Errorf("the output has not reached the disk, so its tasks are not logged: %v", err)
+		}
 	}
 
-	_, err = s.file.Write(g.rows)
+	_, err := s.file.Write(rows)
 	return err
 }
 

@@ -2,14 +2,20 @@ package follow
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
-
-	"github.com/scagent/scagent/agent/files/delivery"
 )
+
+// slowDisk has results whose syncs end when the test says so.
+type slowDisk struct {
+	hasFiles bool
+	syncs    chan error
+}
+
+func (d *slowDisk) Sync() error    { return <-d.syncs }
+func (d *slowDisk) IsSynced() bool { return !d.hasFiles }
 
 func TestRowsFollowTheSyncOfTheirGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -19,16 +25,10 @@ func TestRowsFollowTheSyncOfTheirGroup(t *testing.T) {
 		}
 		defer file.Close()
 
-		var files delivery.ResultWriter
+		disk := &slowDisk{syncs: make(chan error)}
 		l := NewJoblog(file)
-		l.SyncResults(nil, &files)
+		l.SyncResults(nil, disk)
 
-		var groups [][]string
-		disk := make(chan error)
-		l.syncer.syncPaths = func(paths []string) error {
-			groups = append(groups, paths)
-			return <-disk
-		}
 		wantRows := func(want string) {
 			t.Helper()
 			synctest.Wait()
@@ -40,17 +40,17 @@ func TestRowsFollowTheSyncOfTheirGroup(t *testing.T) {
 		l.WriteString("no files\n")
 		l.Flush()
 		for _, name := range []string{"a", "b", "c"} {
-			files.NeedsSync(name)
+			disk.hasFiles = true
 			l.WriteString(name + "\n")
 			l.Flush()
 			wantRows("no files\n")
 		}
 
-		disk <- nil
-		disk <- errors.New("input/output error")
+		disk.syncs <- nil
+		disk.syncs <- errors.New("input/output error")
 		wantRows("no files\na\n")
-		if err := l.Wait(); err == nil || fmt.Sprint(groups) != "[[a] [b c]]" {
-			t.Errorf("Wait = %v after the syncs %v; want an error after [[a] [b c]]", err, groups)
+		if err := l.Wait(); err == nil {
+			t.Error("Wait reports no error after a failed sync")
 		}
 	})
 }

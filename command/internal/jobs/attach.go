@@ -96,7 +96,7 @@ func Attach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *AttachOpt
 }
 
 func (a *attachment) follow(ctx context.Context) (_ int, err error) {
-	if a.Watch, err = NewWatch(ctx, a.env, a.client, &a.o.FetchOptions, a.id); err != nil {
+	if a.Watch, err = NewWatch(ctx, a.env, a.client, &a.o.FetchOptions, a.id, delivery.Config{}); err != nil {
 		return 0, err
 	}
 	defer a.Source.Close()
@@ -109,7 +109,7 @@ func (a *attachment) follow(ctx context.Context) (_ int, err error) {
 		defer file.Close()
 
 		a.log.File = file
-		a.log.SyncResults(a.env.Stdout, &a.Fetcher.To)
+		a.log.SyncResults(a.env.Stdout, a.Receiver)
 		a.log.WriteString(follow.JoblogHead)
 	}
 
@@ -138,10 +138,9 @@ func (a *attachment) connect() {
 	a.Endings = &a.endings
 	a.Flushed = a.log.Flush
 	a.Printer = a.newPrinter()
-	a.Fetcher.To.AcceptsPresent = true
 
 	a.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
-		err := a.Fetcher.Fetch(ctx, a.env, e)
+		err := Receive(ctx, a.env, a.Receiver, e)
 		if err == nil && !outcome.Cancelled(e.Result) {
 			in := inputOf(e)
 			a.log.Expect(e.Index, follow.JoblogRow{Seq: in.Seq, Command: in.Command})
@@ -188,35 +187,25 @@ var errFilesRemoved = errors.New("the agent has removed files of the job, and at
 // conclude prints the failures, and returns the exit status. It fails unless the user has all that the job has made.
 func (a *attachment) conclude(ctx context.Context) (int, error) {
 	a.endings.Report(a.o.Quiet, a.env.Note)
-	follow.NoteChanges(a.env, &a.Fetcher.To)
-	if a.Fetcher.leftTemp {
+
+	done := a.Receiver.Tally()
+	follow.NoteChanges(a.env, done)
+	if done.LeftTemp {
 		a.env.Inform("%s", delivery.TempNote(a.id))
 	}
 
-	run, err := finalOverview(ctx, a.client, a.Fetcher.To.Resumer, a.id)
+	run, err := finalOverview(ctx, a.client, a.Resumer, a.id)
 	if run.Unsent > 0 && run.Done < run.Count && !run.Found {
 		a.env.Inform("%d more %s never sent; to run all that is left: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
 	}
 
-	switch {
-	case cmdutil.HasCode(a.Unwritten, api.CodeUnknownBlob):
-		return 0, ExplainRemoval(ctx, a.client, a.id, errFilesRemoved)
-	case a.Unwritten != nil:
-		return 0, a.Unwritten
-	case a.Gaps > 0:
-		return 0, ExplainRemoval(ctx, a.client, a.id, a.GapError())
-	case a.values.lostValues > 0:
-		return 0, ExplainRemoval(ctx, a.client, a.id, a.values.lostValuesError())
-	case err != nil && a.IsList: // inputs may be missing
-		return 0, err
+	var received *api.RunSummary
+	err = a.checkComplete(ctx, &run.RunSummary, err)
+	if err == nil && done.Written > 0 && run.Done == run.Count {
+		received = &run.RunSummary
 	}
-
-	if err := checkResultsAreKept(&run.RunSummary, a.Results); err != nil {
+	if err := cmp.Or(err, follow.FinishFiles(ctx, a.env, a.Receiver, received)); err != nil {
 		return 0, err
-	}
-
-	if a.Fetcher.To.Moved > 0 && run.Done == run.Count {
-		a.Fetcher.sendReceipt(ctx, a.id, &a.Submitted, &run.RunSummary)
 	}
 
 	if run.Found {
@@ -226,4 +215,21 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 		return status, nil
 	}
 	return cmdutil.ExitOK, CheckNoInputIsLeft(a.id, &run.RunSummary)
+}
+
+// checkComplete returns an error if the user lacks something that the job has made. runErr says why run is not known.
+func (a *attachment) checkComplete(ctx context.Context, run *api.RunSummary, runErr error) error {
+	switch {
+	case cmdutil.HasCode(a.Unwritten, api.CodeUnknownBlob):
+		return ExplainRemoval(ctx, a.client, a.id, errFilesRemoved)
+	case a.Unwritten != nil:
+		return a.Unwritten
+	case a.Gaps > 0:
+		return ExplainRemoval(ctx, a.client, a.id, a.GapError())
+	case a.values.lostValues > 0:
+		return ExplainRemoval(ctx, a.client, a.id, a.values.lostValuesError())
+	case runErr != nil && a.IsList: // inputs may be missing
+		return runErr
+	}
+	return checkResultsAreKept(run, a.Results)
 }

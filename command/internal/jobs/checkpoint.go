@@ -64,29 +64,26 @@ func secondsText(seconds float64) string {
 	return render.Duration(time.Duration(seconds * float64(time.Second)).Round(time.Second))
 }
 
-// fetchCheckpoints writes the checkpoints of a job or a task. listed are the tasks that its status shows. It returns the
-// exit status.
-func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, fetch *delivery.Fetch, listed []api.TaskStatus) int {
-	status := cmdutil.ExitOK
-	err := fetch.WriteCheckpoints(ctx, &f.made, func(c delivery.FetchedCheckpoint) {
-		f.noteCheckpoint(e, c)
+// writeCheckpoints writes the checkpoints of the job or the task.
+func (f *fetchRun) writeCheckpoints(ctx context.Context) {
+	err := f.WriteCheckpoints(ctx, func(c delivery.FetchedCheckpoint) {
+		noteCheckpoint(f.env, c)
 		if c.Err != nil {
-			status = e.Fail(c.Err)
+			f.status = f.env.Fail(c.Err)
 		}
 	})
 
 	if cmdutil.LacksRoute(err) {
-		err = f.checkOldAgent(ctx, listed)
+		err = f.checkOldAgent(ctx, f.before.Tasks)
 	}
 	if err != nil {
-		return e.Fail(err)
+		f.status = f.env.Fail(err)
 	}
-	return status
 }
 
 // checkOldAgent returns an error if one of the first tasks has a checkpoint. An agent that cannot list checkpoints
 // still passes on the status of a task that a newer one keeps.
-func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) error {
+func (f *fetchRun) checkOldAgent(ctx context.Context, listed []api.TaskStatus) error {
 	unfinished := slices.DeleteFunc(slices.Clone(listed), func(t api.TaskStatus) bool { return t.State == tasks.StateDone })
 
 	for _, brief := range unfinished[:min(len(unfinished), maxShown)] {
@@ -97,18 +94,14 @@ func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) er
 	return nil
 }
 
-// noteCheckpoint prints the notes on a checkpoint and counts its task. It names the age of a job's only checkpoint.
-func (f *Fetcher) noteCheckpoint(e *cmdutil.Env, c delivery.FetchedCheckpoint) {
+// noteCheckpoint prints the notes on a checkpoint. It names the age of a job's only checkpoint.
+func noteCheckpoint(e *cmdutil.Env, c delivery.FetchedCheckpoint) {
 	t := c.Task
 	for _, n := range c.Notes {
-		e.Note("task %s: %s", t.ID.Short(), printable.Text(n))
-	}
-	if c.Moved == 0 {
-		return
+		e.Note("task %s: %s", t.ID.Short(), printable.Text(n.Text))
 	}
 
-	f.tasks[t.ID] = true
-	if c.IsOnly {
+	if c.Moved > 0 && c.IsOnly {
 		e.Inform("the checkpoint of task %s was saved %s ago", t.ID.Short(), secondsText(t.Checkpoint.AgeSeconds))
 	}
 }

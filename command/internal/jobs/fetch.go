@@ -6,24 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"path/filepath"
-	"slices"
-	"strings"
-	"sync"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/received"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
-	"github.com/scagent/scagent/tasks/store/tree"
-	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // FetchCommand is "scagent fetch".
@@ -78,201 +70,108 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	defer results.Close()
 
 	s := stream.Submitted()
-	f, err := NewFetcher(ctx, cl, o, id, &s, operands[1:])
+	files, err := NewReceiver(ctx, cl, o, id, &s, delivery.Config{Purpose: decide.Fetching, Resumer: results.Resumer, Only: operands[1:]})
 	if err != nil {
 		return 0, err
 	}
-	f.To.Resumer = results.Resumer
+	defer files.Sync() // FinishFiles reports its error
 
-	fetch := &delivery.Fetch{
-		Job:     id,
-		Agent:   cl,
-		Results: results,
-		Writer:  &f.To,
-		Layout:  f.layout,
-		Write:   func(ctx context.Context, event *api.StreamEvent) error { return f.Fetch(ctx, e, event) },
-		Waiting: func(why string) { e.Inform("waiting: %s", why) },
+	f := &fetchRun{env: e, client: cl, before: &before, patterns: operands[1:]}
+	f.Fetch = delivery.Fetch{
+		Job:      id,
+		Agent:    cl,
+		Results:  results,
+		Receiver: files,
+		Write:    func(ctx context.Context, event *api.StreamEvent) error { return Receive(ctx, e, files, event) },
+		Waiting:  func(why string) { e.Inform("waiting: %s", why) },
 	}
 
-	status := cmdutil.ExitOK
-	gone := 0
+	if err := f.writeResults(ctx); err != nil {
+		return 0, err
+	}
+	f.writeCheckpoints(ctx)
+	return f.conclude(ctx)
+}
+
+// fetchRun is the state of fetch.
+type fetchRun struct {
+	delivery.Fetch
+	env      *cmdutil.Env
+	client   *client.Client
+	before   *schema.RunOverview // when the command began
+	patterns []string
+
+	status int
+	gone   int // tasks whose files the agent has removed
+}
+
+func (f *fetchRun) writeResults(ctx context.Context) error {
 	hadAllGone := true
 	lastError := ""
-	had := sync.OnceValue(func() received.Set { return received.Since(s.Run) })
 
-	job := &follow.Job{Out: follow.NewStreams(e)}
-	err = fetch.WriteResults(ctx, func(event *api.StreamEvent, err error) {
+	job := &follow.Job{Out: follow.NewStreams(f.env)}
+	err := f.WriteResults(ctx, func(event *api.StreamEvent, err error) {
 		if cmdutil.HasCode(err, api.CodeUnknownBlob) {
-			gone++
-			hadAllGone = hadAllGone && had().Has(event.Result)
+			f.gone++
+			hadAllGone = hadAllGone && f.Receiver.WasDelivered(event.Result)
 		} else if err != nil && err.Error() != lastError {
 			lastError = err.Error()
-			status = e.Fail(err)
+			f.status = f.env.Fail(err)
 		}
 		job.Step(ctx, event) // it prints only remarks, so it cannot fail
 	})
-	err = cmp.Or(err, checkResultsAreKept(&before.RunSummary, job.Results))
 
-	addsToEarlierFetch := hadAllGone && f.To.Moved > 0 && before.Retries != nil
-	if gone > 0 && addsToEarlierFetch {
-		e.Inform("the files of %d %s were fetched before", gone, tasks.Plural(gone, "task", "tasks"))
-		gone = 0
+	addsToEarlierFetch := hadAllGone && f.Receiver.Tally().Written > 0 && f.before.Retries != nil
+	if f.gone > 0 && addsToEarlierFetch {
+		f.env.Inform("the files of %d %s were fetched before", f.gone, tasks.Plural(f.gone, "task", "tasks"))
+		f.gone = 0
 	}
-
-	if err == nil {
-		status = max(status, f.fetchCheckpoints(ctx, e, fetch, before.Tasks))
-	}
-
-	switch {
-	case err != nil:
-		return 0, err
-	case gone > 0:
-		status = e.Fail(ExplainRemoval(ctx, cl, id, FilesGoneError(gone)))
-	case !f.hasFoundFiles() && status == cmdutil.ExitOK:
-		if f.leftTemp {
-			return 0, errors.New(delivery.TempNote(id))
-		}
-		return 0, ExplainRemoval(ctx, cl, id, delivery.NothingFetched(id, &before.RunSummary, f.To.Only, f.made))
-	case status == cmdutil.ExitOK:
-		f.sendReceipt(ctx, id, &s, &before.RunSummary)
-	}
-
-	if f.To.Project.Tasks > 0 {
-		e.Inform("%s", follow.DescribeChanges(&f.To))
-	} else if f.To.Moved > 0 {
-		e.Inform("fetched %d %s of %d %s", f.To.Moved, tasks.Plural(f.To.Moved, "file", "files"), len(f.tasks), tasks.Plural(len(f.tasks), "task", "tasks"))
-	}
-	if f.leftTemp {
-		e.Inform("%s", delivery.TempNote(id))
-	}
-	if missing := missingResults(id, &before.RunSummary); missing != "" {
-		e.Note("%s", missing)
-	} else if before.FinishedAt == nil {
-		e.Note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)
-	}
-	return status, nil
+	return cmp.Or(err, checkResultsAreKept(&f.before.RunSummary, job.Results))
 }
 
-// Fetcher writes the files of tasks.
-type Fetcher struct {
-	o      *FetchOptions
-	To     delivery.ResultWriter
-	client *client.Client
-	layout *delivery.Layout
-	here   bool // the tasks were submitted on this host
+// conclude sends the receipt, prints the counts, and returns the exit status.
+func (f *fetchRun) conclude(ctx context.Context) (int, error) {
+	done := f.Receiver.Tally()
+	var received *api.RunSummary
 
-	tasks map[tasks.ID]bool // with files
-	made  tree.NameList     // all files of the tasks, also those that no pattern selects
+	switch {
+	case f.gone > 0:
+		f.status = f.env.Fail(ExplainRemoval(ctx, f.client, f.Job, FilesGoneError(f.gone)))
+	case f.status != cmdutil.ExitOK:
+	case f.hasFoundFiles(&done):
+		received = &f.before.RunSummary
+	case done.LeftTemp:
+		return 0, errors.New(delivery.TempNote(f.Job))
+	default:
+		return 0, ExplainRemoval(ctx, f.client, f.Job, delivery.NothingFetched(f.Job, &f.before.RunSummary, f.patterns, done.Made))
+	}
 
-	leftTemp      bool // files of -out-temp have stayed on their workers, for lack of a pattern
-	hasLargeValue bool // the agent treats it as a file, but it is not written
-	isOthers      bool // the job belongs to another user
+	if err := follow.FinishFiles(ctx, f.env, f.Receiver, received); err != nil {
+		return 0, err
+	}
+	f.report(done)
+	return f.status, nil
 }
 
 // hasFoundFiles reports whether the job had something to fetch. Tasks may leave a project as it is.
-func (f *Fetcher) hasFoundFiles() bool {
-	p := &f.To.Project
-	return f.To.Moved+f.To.Kept+p.Earlier > 0 || p.Tasks > 0 && len(f.To.Only) == 0
+func (f *fetchRun) hasFoundFiles(done *delivery.Tally) bool {
+	return done.Written+done.Kept+done.Earlier > 0 || done.ProjectTasks > 0 && len(f.patterns) == 0
 }
 
-// hasOnlyCopied reports whether the project still lacks the changes, so the agent must keep them.
-func (f *Fetcher) hasOnlyCopied() bool { return f.To.Project.Tasks > 0 && f.To.DirIsChosen }
-
-// rowForResume returns the row by which the map of a project learns that it must not run a task again, or "".
-func rowForResume(e *api.StreamEvent) string {
-	if origin := e.Result.Origin; origin == nil || origin.Project == nil || origin.Project.Joblog == "" {
-		return ""
+func (f *fetchRun) report(done delivery.Tally) {
+	e := f.env
+	if done.ProjectTasks > 0 {
+		e.Inform("%s", follow.DescribeChanges(done))
+	} else if done.Written > 0 {
+		e.Inform("fetched %d %s of %d %s", done.Written, tasks.Plural(done.Written, "file", "files"), done.Tasks, tasks.Plural(done.Tasks, "task", "tasks"))
+	}
+	if done.LeftTemp {
+		e.Inform("%s", delivery.TempNote(f.Job))
 	}
 
-	in := inputOf(e)
-	return follow.JoblogRow{Seq: in.Seq, Command: in.Command}.Line(e.Result, 0)
-}
-
-// sendReceipt tells the agent that the files were written, if these are all that an ended run has made.
-func (f *Fetcher) sendReceipt(ctx context.Context, id tasks.ID, s *api.Submitted, run *api.RunSummary) {
-	isWholeRun := len(f.To.Only) == 0 && (id == s.Run || !s.Several)
-	switch {
-	case !isWholeRun, run.FinishedAt == nil, f.hasLargeValue, f.hasOnlyCopied():
-	case f.leftTemp: // a later job that takes these files needs the others too
-	default:
-		succeeded := run.Found || run.Done == run.Count
-		f.client.SendReceipt(ctx, s.Run, schema.Receipt{OtherUser: f.isOthers}, succeeded) // after an error, the files stay longer
+	if missing := missingResults(f.Job, &f.before.RunSummary); missing != "" {
+		e.Note("%s", missing)
+	} else if f.before.FinishedAt == nil {
+		e.Note("%d of its tasks had not ended; fetch their files later", f.before.Queued+f.before.Running)
 	}
-}
-
-// NewFetcher returns the fetcher for a task or run. only has patterns of the wanted files; none: all.
-func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id tasks.ID, s *api.Submitted, only []string) (*Fetcher, error) {
-	info, err := cl.Info(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	f := &Fetcher{
-		o:      o,
-		To:     delivery.ResultWriter{Client: cl, Dir: o.OutDir, Elsewhere: true, Only: only},
-		tasks:  map[tasks.ID]bool{},
-		client: cl,
-		here:   strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,
-	}
-
-	f.To.Owner = schema.IdentityOf(&info)
-	f.To.From = s.From
-	f.To.DirIsChosen = o.Flags.IsSet("out-dir")
-	f.To.JoblogRow = rowForResume
-	if !f.here { // an earlier name of this host may be that of another one now
-		f.To.Owner.Hosts = nil
-	}
-
-	f.layout = delivery.NewLayout(s, f.allowed)
-	return f, nil
-}
-
-func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEvent) error {
-	t := event.Result
-	f.hasLargeValue = f.hasLargeValue || len(t.Result) > tasks.MaxValueBytes
-	f.isOthers = t.Owner != "" && !f.To.Owns(t)
-
-	if dropped := outcome.DroppedFiles(t); dropped != "" {
-		return fmt.Errorf("task %s was cancelled, and %s", t.ID.Short(), dropped)
-	}
-	if len(t.Outputs)+len(t.Temp)+len(t.TempDirs) == 0 {
-		return nil
-	}
-
-	if len(t.Temp)+len(t.TempDirs) > 0 && len(f.To.Only) == 0 {
-		f.leftTemp = true
-	}
-
-	before := f.To.Moved
-	notes, err := f.To.WriteResult(ctx, f.layout, event)
-	for _, n := range delivery.NotesBeyondError(t, notes) {
-		e.Note("task %s: %s", t.ID.Short(), n)
-	}
-
-	for _, out := range slices.Concat(t.Outputs, t.Temp) { // the files of a tree have replaced it by now
-		if out.Name == opaque.ResultName {
-			f.hasLargeValue = true
-		} else if out.Type != api.TypeDir {
-			f.made.Add(out.FullName())
-		}
-	}
-	if f.To.Moved > before {
-		f.tasks[t.ID] = true
-	}
-	if err == nil && len(f.To.Only) == 0 && !f.hasOnlyCopied() {
-		received.Add(t)
-	}
-	return err
-}
-
-// allowed returns the path for a file that belongs to a path on the host that submitted its task. On other hosts the path
-// is always below -out-dir, since another host has chosen it.
-func (f *Fetcher) allowed(at string) (string, error) {
-	if f.here || filepath.IsLocal(at) {
-		return at, nil
-	}
-	if !f.o.Flags.IsSet("out-dir") {
-		return "", fmt.Errorf("a file belongs to %s on the host that submitted its task; fetch it there, or set -out-dir", printable.Text(at))
-	}
-	return delivery.Confine(at), nil
 }

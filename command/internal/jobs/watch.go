@@ -1,11 +1,15 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
@@ -17,15 +21,16 @@ import (
 type Watch struct {
 	follow.Job
 	Submitted api.Submitted
-	Fetcher   *Fetcher
-	IsList    bool // the job is one of map
+	Receiver  *delivery.Receiver
+	Resumer   *jobstream.Resumer // of the receiver
+	IsList    bool               // the job is one of map
 	Several   bool
 
 	values *logFilter
 }
 
-// NewWatch opens the events of a run or a task. The caller must call Run.
-func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, id tasks.ID) (*Watch, error) {
+// NewWatch opens the events of a run or a task. It completes the configuration of the receiver. The caller must call Run.
+func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, id tasks.ID, files delivery.Config) (*Watch, error) {
 	cl = cl.WithView(schema.ViewInputs)
 	stream, err := cl.FollowRun(ctx, id)
 	if err != nil {
@@ -34,7 +39,11 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 	s := stream.Submitted()
 	w := &Watch{Submitted: s, IsList: s.Several && len(s.Tasks) == 0, Several: s.Several && id == s.Run || s.JobSeveral}
-	if w.Fetcher, err = NewFollowingFetcher(ctx, e, cl, o, id, &s); err != nil {
+	w.Resumer = follow.NewResumer(e, s.Run, follow.RestartPatience)
+
+	files.Purpose = decide.Attaching
+	files.Resumer = w.Resumer
+	if w.Receiver, err = NewReceiver(ctx, cl, o, id, &s, files); err != nil {
 		stream.Close()
 		return nil, err
 	}
@@ -48,7 +57,7 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	w.Inspect = w.values.inspect
 	w.Label = w.values.label
 	w.Files = func(ctx context.Context, event *api.StreamEvent) ([]string, error) {
-		return nil, w.Fetcher.Fetch(ctx, e, event)
+		return nil, Receive(ctx, e, w.Receiver, event)
 	}
 
 	w.Printer = follow.NewPrinter(follow.Format{JSON: o.JSON, Several: w.Several, Color: e.Color()}, w.Out)
@@ -60,21 +69,10 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	return w, nil
 }
 
-// NewFollowingFetcher returns a fetcher that places files as the command of the job does.
-func NewFollowingFetcher(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, id tasks.ID, s *api.Submitted) (*Fetcher, error) {
-	f, err := NewFetcher(ctx, cl, o, id, s, nil)
-	if err != nil {
-		return nil, err
-	}
-
-	f.layout.AsFollowed = !o.Flags.IsSet("out-dir")
-	f.To.Resumer = follow.NewResumer(e, s.Run, follow.RestartPatience)
-	return f, nil
-}
-
-// Run is follow.Job.Run, and also fails if the events end early.
+// Run is follow.Job.Run, and also fails if the events end early. The files are on the disk when it returns.
 func (w *Watch) Run(ctx context.Context) error {
-	if err := w.Job.Run(ctx); err != nil {
+	err := w.Job.Run(ctx)
+	if err := cmp.Or(err, w.Receiver.Sync()); err != nil {
 		return err
 	}
 	return follow.Explain(w.Broken, w.Submitted.Run)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
@@ -105,7 +106,6 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 		return 0, err
 	}
 	defer m.log.file.Close() // run flushes it
-	m.log.out.SyncResults(m.Env.Stdout, &m.files)
 	m.setPrinter()
 	m.insertSavedOutput()
 
@@ -117,7 +117,13 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 	}
 	defer m.batch.Close()
 
-	m.files.Resumer = m.batch.NewResumer()
+	m.files = m.NewReceiver(&m.o.Job, m.o.Flags, delivery.Config{
+		Resumer:  m.batch.NewResumer(),
+		Followed: delivery.Followed{SumOf: m.o.reuser.SumOf()},
+	})
+	defer m.files.Sync() // close reports its error
+	m.log.out.SyncResults(m.Env.Stdout, m.files)
+
 	m.Stop.Submitted(m.batch.Run)
 	if request.Resumes && !m.batch.IsStored() {
 		m.noteAtOnce("tasks start without their checkpoints; only an agent with a state directory keeps them for -resume")

@@ -35,7 +35,9 @@ func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus
 	if m.o.HasProject() && m.o.joblog != "" {
 		plan.JoblogRow = follow.JoblogRow{Seq: job.Seq, Command: m.template.line(&job.Input)}.Line(t, 0)
 	}
-	return m.files.Write(ctx, t, plan)
+
+	all, err := m.files.Receive(ctx, t, plan)
+	return delivery.NotesBeyondNotice(t, all), err
 }
 
 // noteSavedFiles says where the files of a cancelled task are, or why they could not be written.

@@ -54,7 +54,6 @@ func (m *mapper) prepareReuse(common *tasks.Task) error {
 
 	m.template = newTemplate(m.o, &described)
 	m.taskMaker.template = m.template
-	m.files.SumOf = m.o.reuser.SumOf()
 
 	outputs := common.CollectedOutputs()
 	for _, r := range slices.Concat(m.o.each.results, m.o.each.temp) {

@@ -45,7 +45,7 @@ type mapper struct {
 	prefix    *prefixPrinter // inside printer; nil unless printsPrefix
 	saved     *savedOutput   // inside printer; nil without a project and a joblog
 	bar       *follow.Bar
-	files     delivery.ResultWriter
+	files     *delivery.Receiver
 
 	feeding     context.Context // ends when no more inputs are needed
 	stopFeeding context.CancelFunc
@@ -103,7 +103,6 @@ func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		taskMaker: newTaskMaker(o, template),
 		labels:    label.NewWorkers(&api.Submitted{}),
 		bar:       newBar(s.Env, o),
-		files:     delivery.ResultWriter{Client: s.Client, Dir: o.OutDir, DirIsChosen: o.Flags.IsSet("out-dir")},
 		openJobs:  map[int]*openJob{},
 	}
 
@@ -173,7 +172,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	if m.batch.HasRejoined() {
 		m.locked(func() { m.failed = cmp.Or(m.failed, job.GapError()) })
 	}
-	return m.close(job.Broken)
+	return m.close(ctx, job.Broken)
 }
 
 // wakingLock is the lock of a condition. Its release wakes the waiters.
@@ -315,7 +314,7 @@ func (m *mapper) deliverFiles(ctx context.Context, e *api.StreamEvent) (notes []
 
 	hasFiles := len(m.o.Outputs)+len(m.o.each.results) > 0 || m.o.HasProject()
 	if hasFiles && err == nil {
-		notes, err = m.WriteResults(ctx, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
+		notes, err = m.writeFiles(ctx, job, t)
 	}
 
 	isFinished := err == nil && !outcome.Cancelled(t) // -resume must not skip an input whose files were not written
@@ -379,7 +378,7 @@ func (m *mapper) result(end follow.Ending) {
 
 // close prints the last messages, and returns the exit status or an error of scagent's own. broken is
 // the error that ended the events.
-func (m *mapper) close(broken error) (int, error) {
+func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -414,7 +413,8 @@ func (m *mapper) close(broken error) (int, error) {
 		m.Out.Note("%s", halt)
 	}
 	m.Out.Flush() // standard error; a failure cannot be reported anywhere
-	follow.NoteChanges(m.Env, &m.files)
+	follow.NoteChanges(m.Env, m.files.Tally())
+	m.failed = cmp.Or(m.failed, follow.FinishFiles(ctx, m.Env, m.files, nil))
 	if isPrinted && m.failed == nil {
 		m.log.forgetDelivered()
 	}

@@ -22,8 +22,8 @@ import (
 // finishDeliveries completes what a killed command has left in the current project.
 func finishDeliveries(ctx context.Context, e *cmdutil.Env) error {
 	notes, err := inplace.Finish(ctx, ".")
-	for _, note := range notes {
-		e.InformOf(note)
+	for _, n := range notes {
+		e.InformOf(n.Text)
 	}
 	return err
 }

@@ -3,14 +3,14 @@ package retry
 import (
 	"cmp"
 	"context"
-	"maps"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
-	"github.com/scagent/scagent/command/internal/received"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -33,22 +33,21 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	defer results.Close()
 
 	submitted := stream.Submitted()
-	fetcher, err := jobs.NewFollowingFetcher(ctx, f.env, f.client, f.fetchOptions(), j.id, &submitted)
+	files, err := jobs.NewReceiver(ctx, f.client, f.fetchOptions(), j.id, &submitted, delivery.Config{
+		Purpose:  decide.CatchingUp,
+		Resumer:  follow.NewResumer(f.env, submitted.Run, follow.RestartPatience),
+		Claims:   f.claims,
+		Claimant: j.id,
+	})
 	if err != nil {
 		return err
 	}
-	fetcher.To.KeepsNewer = true
-	fetcher.To.AcceptsPresent = true
-	f.separateFromOtherJobs(j.id, &fetcher.To)
-
-	had := received.Since(firstRunOf(&j.job.RunSummary))
-	maps.Copy(had, f.followed)
 
 	gone, leftOut := 0, 0
 	job := &follow.Job{Source: results, Out: follow.NewStreams(f.env)}
 	job.Inspect = func(e *api.StreamEvent) bool {
 		t := e.Result
-		return t != nil && t.State == tasks.StateDone && !had.Has(t)
+		return t != nil && t.State == tasks.StateDone && !f.followed[cmp.Or(t.Retry, t.ID)] && !files.WasDelivered(t)
 	}
 	job.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
 		if f.o.Flags.IsSet("out-dir") {
@@ -56,7 +55,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 			return nil, nil
 		}
 
-		err := fetcher.Fetch(ctx, f.env, e)
+		err := jobs.Receive(ctx, f.env, files, e)
 		if cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
 			return nil, nil
@@ -64,8 +63,11 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		return nil, err
 	}
 	job.Run(ctx) // it prints no output
+	if err := follow.FinishFiles(ctx, f.env, files, nil); err != nil {
+		return err
+	}
 
-	if n := fetcher.To.Moved; n > 0 {
+	if n := files.Tally().Written; n > 0 {
 		f.env.Inform("fetched %d %s of the tasks of %s that had succeeded before", n, tasks.Plural(n, "file", "files"), j.id.Short())
 	}
 	if leftOut > 0 {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -13,7 +12,6 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/received"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -26,11 +24,11 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 		client:           cl,
 		o:                o,
 		endings:          outcome.Endings{Several: len(rounds) > 1},
-		followed:         received.Set{},
+		followed:         map[tasks.ID]bool{},
 		hasSeveralRounds: len(rounds) > 1,
 	}
 	if len(named) > 1 {
-		f.written = map[tasks.ID]map[string]bool{}
+		f.claims = map[string]tasks.ID{}
 	}
 	stop.Submitting(cl)
 
@@ -124,34 +122,15 @@ type roundFollower struct {
 	hasSeveralRounds bool
 
 	endings    outcome.Endings
-	tally      outcome.Tally                // unlike that of endings, without files that could not be written
-	unwritten  error                        // why a file could not be written
-	written    map[tasks.ID]map[string]bool // the paths of the files of each job; nil if there is only one job
-	followed   received.Set                 // the tasks of the rounds
-	incomplete error                        // why output or the files of earlier successes are missing
+	tally      outcome.Tally       // unlike that of endings, without files that could not be written
+	unwritten  error               // why a file could not be written
+	claims     map[string]tasks.ID // the job of each written file; nil if there is only one job
+	followed   map[tasks.ID]bool   // the tasks of the rounds
+	incomplete error               // why output or the files of earlier successes are missing
 }
 
 func (f *roundFollower) fetchOptions() *jobs.FetchOptions {
 	return &jobs.FetchOptions{Common: f.o.Common, OutDir: f.o.OutDir}
-}
-
-// separateFromOtherJobs keeps the writer of a job from replacing the files that this command has written for another.
-func (f *roundFollower) separateFromOtherJobs(job tasks.ID, files *delivery.ResultWriter) {
-	if f.written == nil {
-		return
-	}
-
-	files.Taken = map[string]bool{}
-	for other, paths := range f.written {
-		if other != job {
-			maps.Copy(files.Taken, paths)
-		}
-	}
-
-	if f.written[job] == nil {
-		f.written[job] = map[string]bool{}
-	}
-	files.Written = f.written[job]
 }
 
 // follow follows one round to its end.
@@ -159,12 +138,10 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 	run := job.round.Run
 	defer cmdutil.Background(ctx, func(ctx context.Context) { jobs.ExplainWait(ctx, f.env, f.client, run) })()
 
-	w, err := jobs.NewWatch(ctx, f.env, f.client, f.fetchOptions(), run)
+	w, err := jobs.NewWatch(ctx, f.env, f.client, f.fetchOptions(), run, delivery.Config{Claims: f.claims, Claimant: job.id})
 	if err != nil {
 		return err
 	}
-
-	f.separateFromOtherJobs(job.id, &w.Fetcher.To)
 
 	f.endings.Several = f.endings.Several || w.Several
 	if w.IsList && f.endings.Causes == nil {
@@ -183,8 +160,8 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 		return err
 	}
 
-	follow.NoteChanges(f.env, &w.Fetcher.To)
+	follow.NoteChanges(f.env, w.Receiver.Tally())
 	f.unwritten = cmp.Or(w.Unwritten, f.unwritten)
 	f.incomplete = cmp.Or(f.incomplete, w.GapError())
-	return nil
+	return follow.FinishFiles(ctx, f.env, w.Receiver, nil)
 }

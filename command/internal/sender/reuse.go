@@ -101,7 +101,7 @@ func cacheFile(e *cmdutil.Env, suffix string) string {
 	return filepath.Join(caches, "scagent", "reuse", fmt.Sprintf("%x.%s", name[:12], suffix))
 }
 
-// SumOf returns what a delivery.ResultWriter needs. r may be nil.
+// SumOf returns what a delivery.Receiver needs. r may be nil.
 func (r *Reuser) SumOf() transfer.SumOfFile {
 	if r == nil {
 		return nil

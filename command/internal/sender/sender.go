@@ -10,15 +10,16 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/command/internal/received"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
 )
@@ -124,19 +125,14 @@ func (s *Sender) Cancel(ctx context.Context, run tasks.ID) error {
 	return err
 }
 
-// WriteResults is delivery.WriteResults. The files of a detached job stay with the agent too.
-func (s *Sender) WriteResults(ctx context.Context, t *api.TaskStatus, write func() ([]string, error)) (notes []string, err error) {
-	if s.Stop.Detached() {
-		notes, err = write()
-		notes = delivery.NotesBeyondError(t, notes)
-	} else {
-		notes, err = delivery.WriteResults(ctx, s.Client, t, write)
-	}
-
-	if err == nil {
-		received.Add(t)
-	}
-	return notes, err
+// NewReceiver returns the receiver for a job that this command has submitted. It completes c.
+func (s *Sender) NewReceiver(o *jobflags.Job, flags *cmdflag.Set, c delivery.Config) *delivery.Receiver {
+	c.Agent = s.Client
+	c.Purpose = decide.Following
+	c.Dir = o.OutDir
+	c.DirIsChosen = flags.IsSet("out-dir")
+	c.Followed.IsDetached = s.Stop.Detached
+	return delivery.New(c)
 }
 
 // OpenFeeder begins a batch, which outlasts a restart of the agent if it can.

@@ -33,7 +33,7 @@ type follower struct {
 	printer follow.Printer
 	bar     *follow.Bar // the progress of an input
 
-	files delivery.ResultWriter // for all tasks, so that it notices results whose names collide
+	files *delivery.Receiver
 
 	earlier bool   // -key has selected an earlier job
 	kept    bool   // the keepers have the job
@@ -57,6 +57,9 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 
 	// One task stands for all while a job for several workers waits for other jobs.
 	mayGrow := f.endings.Several && len(s.Tasks) == 1
+
+	f.files = f.newReceiver(s.Run)
+	defer f.files.Sync() // FinishFiles reports its error
 
 	job := &follow.Job{
 		Source:    f.events(stream),
@@ -90,8 +93,9 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 			f.Out.Note("%s", hint)
 		}
 		f.Out.Flush() // standard error, whose errors cannot be reported
-		follow.NoteChanges(f.Env, &f.files)
+		follow.NoteChanges(f.Env, f.files.Tally())
 	}
+	syncErr := follow.FinishFiles(ctx, f.Env, f.files, nil)
 
 	switch {
 	case f.Stop.Signalled():
@@ -100,6 +104,8 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		return 0, follow.CutShort(job.Broken, s.Run)
 	case !f.endings.Several && job.Unwritten != nil:
 		return 0, job.Unwritten
+	case syncErr != nil:
+		return 0, syncErr
 	case f.hasRejoined && job.Gaps > 0:
 		return 0, job.GapError()
 	case f.o.Halt.What == "success" && f.o.Halt.Reached(0, f.endings.Tally.Good, f.ended) != "":
@@ -118,18 +124,26 @@ func (f *follower) events(stream *client.Stream) *jobstream.Events {
 	events.Output = true
 	events.Live = true
 
-	events.Resumer = nil
-	if !f.rejoins {
-		return events
-	}
-
-	patience := follow.SubmitterPatience
-	if f.kept { // the keepers may be out of reach for longer than a restart takes
-		patience = follow.RestartPatience
-	}
-	events.Resumer = f.NewResumer(run, patience)
-	f.files.Resumer = f.NewResumer(run, patience)
+	events.Resumer = f.newResumer(run)
 	return events
+}
+
+// newResumer returns nil unless the job outlasts the agent.
+func (f *follower) newResumer(run tasks.ID) *jobstream.Resumer {
+	switch {
+	case !f.rejoins:
+		return nil
+	case f.kept: // the keepers may be out of reach for longer than a restart takes
+		return f.NewResumer(run, follow.RestartPatience)
+	}
+	return f.NewResumer(run, follow.SubmitterPatience)
+}
+
+func (f *follower) newReceiver(run tasks.ID) *delivery.Receiver {
+	return f.NewReceiver(&f.o.Job, f.o.Flags, delivery.Config{
+		Resumer:  f.newResumer(run),
+		Followed: delivery.Followed{IsElsewhere: f.earlier || f.kept, SumOf: f.o.reuser.SumOf()},
+	})
 }
 
 func (f *follower) inspect(e *api.StreamEvent) bool {
@@ -204,14 +218,8 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 		plan.Sub = f.labels.Directory(e)
 	}
 
-	files := &f.files
-	files.Client = f.Client
-	files.Dir = f.o.OutDir
-	files.DirIsChosen = f.o.Flags.IsSet("out-dir")
-	files.SumOf = f.o.reuser.SumOf()
-	files.Elsewhere = f.earlier || f.kept
-
-	notes, err = f.WriteResults(ctx, e.Result, func() ([]string, error) { return files.Write(ctx, e.Result, plan) })
+	all, err := f.files.Receive(ctx, e.Result, plan)
+	notes = delivery.NotesBeyondNotice(e.Result, all)
 	if f.earlier {
 		notes, err = delivery.ExplainEarlierFiles(e.Result, notes, err)
 		err = jobs.ExplainRemoval(ctx, f.Client, e.Result.ID, err)

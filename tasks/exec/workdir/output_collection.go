@@ -47,13 +47,17 @@ type Collected struct {
 	explained map[string]bool // missing patterns of which a note says why
 }
 
+// unexplained returns the missing patterns of which no note says why.
+func (c *Collected) unexplained() []string {
+	return slices.DeleteFunc(slices.Clone(c.Missing), func(pattern string) bool { return c.explained[pattern] })
+}
+
+func missingText(pattern string) string { return fmt.Sprintf("output %q was not made", pattern) }
+
 // lines returns a line for each missing output and each note.
-func (c *Collected) lines() []string {
-	var lines []string
-	for _, p := range c.Missing {
-		if !c.explained[p] {
-			lines = append(lines, fmt.Sprintf("output %q was not made", p))
-		}
+func (c *Collected) lines() (lines []string) {
+	for _, pattern := range c.unexplained() {
+		lines = append(lines, missingText(pattern))
 	}
 	return append(lines, c.Notes...)
 }

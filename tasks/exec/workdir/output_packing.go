@@ -43,13 +43,7 @@ func (c *collector) pack() error {
 		}
 	}
 
-	notes := c.out.lines()
-	if c.out.unnoted > 0 {
-		notes = append(notes, fmt.Sprintf("%d more outputs were left out", c.out.unnoted))
-	}
-	for _, n := range notes {
-		p.w.Note(n) // an error: b.Flush returns it again
-	}
+	c.packNotes(p.w)
 
 	out := tasks.OutputFile{Name: ".", Mode: tasks.TreeMode}
 	if err = errors.Join(p.w.Close(), b.Flush(), f.Close()); err == nil {
@@ -61,6 +55,19 @@ func (c *collector) pack() error {
 
 	c.out.Files = append(c.out.Files, out)
 	return nil
+}
+
+// packNotes ignores errors, which the buffer of w returns again.
+func (c *collector) packNotes(w *tree.Writer) {
+	for _, pattern := range c.out.unexplained() {
+		w.NoteOn(&tree.Entry{Name: pattern, Change: tree.Missing}, missingText(pattern))
+	}
+	for _, n := range c.out.Notes {
+		w.Note(n)
+	}
+	if c.out.unnoted > 0 {
+		w.Note(fmt.Sprintf("%d more outputs were left out", c.out.unnoted))
+	}
 }
 
 // treePacker packs the files that a collector has found.

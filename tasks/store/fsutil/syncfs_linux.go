@@ -67,14 +67,21 @@ func unwrittenBytes() (n int64) {
 // checkSynced returns the error with which the writing of a file has failed. The syncfs of another program may have taken
 // that of the file system. It starts no I/O.
 func checkSynced(path string) error {
-	f, err := os.Open(path)
+	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0) // a pipe may have replaced it
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 
-	if err := unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WAIT_BEFORE); err != nil {
+	if err := unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WAIT_BEFORE); err != nil && err != unix.ESPIPE {
 		return &fs.PathError{Op: "sync", Path: path, Err: err}
 	}
 	return nil
+}
+
+// deviceOf returns the file system of a directory, or 0.
+func deviceOf(dir string) uint64 {
+	var st unix.Stat_t
+	unix.Stat(dir, &st)
+	return uint64(st.Dev)
 }

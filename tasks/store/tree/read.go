@@ -105,7 +105,7 @@ func (r *Reader) next() (e Entry, note string, err error) {
 		return e, "", errFormer
 	}
 	if h.Note != "" {
-		return e, h.Note, nil
+		return Entry{Name: h.Name, Change: h.Change}, h.Note, nil
 	}
 
 	e = Entry{

@@ -47,7 +47,7 @@ func (s Selection) Copy(to io.Writer, from io.ReadSeeker) error {
 			return w.Close()
 		case err != nil:
 		case note != "":
-			err = w.Note(note)
+			err = w.NoteOn(&e, note)
 		case !e.Mode.IsRegular() || e.Same != "" || s.Has(name) || linked[name]:
 			err = copyEntry(w, r, &e)
 		default:

@@ -34,6 +34,9 @@ const (
 	ChangeUnknown Change = 0 // the worker has not compared the file, or is of an older version
 	Unchanged     Change = 1 // it is an input, with the content and mode that were sent
 	Changed       Change = 2 // the task has made or changed it
+
+	// Missing comes with a note, and says that no file has matched the pattern in Entry.Name. Releases up to 7 lack it.
+	Missing Change = 6
 )
 
 // head is the encoded form of an entry without its data. Fields are appended, never removed.
@@ -102,7 +105,12 @@ func (w *Writer) head(h *head) error {
 func (w *Writer) Add(e *Entry) error { return w.head(e.head()) }
 
 // Note adds a note on a file that was left out.
-func (w *Writer) Note(text string) error { return w.head(&head{Note: text}) }
+func (w *Writer) Note(text string) error { return w.NoteOn(&Entry{}, text) }
+
+// NoteOn is Note with the Name and the Change of an entry, which Reader.Next returns beside the note.
+func (w *Writer) NoteOn(e *Entry, text string) error {
+	return w.head(&head{Note: text, Name: e.Name, Change: e.Change})
+}
 
 // File adds a file of e.Size bytes with the content of f. If f has more bytes by now, File
 // leaves out the rest. If f has fewer, File adds zeros and reports changed.

@@ -29,8 +29,8 @@ var allowed = []string{
 	// These avoid saying something twice.
 	`strings.HasPrefix(t.Error, words)`,
 	`error.startsWith(words)`,
-	`strings.Contains(t.Error, note)`,
-	`strings.Contains(t.Notice, note)`,
+	`strings.Contains(t.Error, n.Text)`,
+	`strings.Contains(t.Notice, n.Text)`,
 	`strings.Contains(report.Problem, lacksSpace)`,
 	`strings.TrimSuffix(out.Text, remedy)`,
 	`strings.TrimSuffix(t.Error, t.Cause.OrZero().SetupWarning)`,

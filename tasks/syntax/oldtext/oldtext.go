@@ -1,4 +1,4 @@
-// Package oldtext reads facts from the sentences of agents and records up to release 4, which have no fields for them.
+// Package oldtext reads facts from the sentences of older agents and records, mostly up to release 4, which have no fields for them.
 //
 // No other Go code parses those sentences; agent/ui/page/oldtext.js does the same for the web page. The texts here are
 // copies of what those releases wrote, so they stay when today's wording changes. A new fact gets a field, and nothing here.
@@ -161,4 +161,11 @@ func between(text, start, end string) string {
 // LacksEarlierResults reports whether the notice of a task begins with tasks.EarlierResultsMissingText.
 func LacksEarlierResults(notice string) bool {
 	return strings.HasPrefix(notice, "it has continued from a checkpoint that lacks files")
+}
+
+// MissingOutput returns the pattern in the note of a worker up to release 7 which says that no file has matched it.
+func MissingOutput(note string) (pattern string, found bool) {
+	quoted, hasEnd := strings.CutSuffix(strings.TrimPrefix(note, "output "), " was not made")
+	pattern, err := strconv.Unquote(quoted)
+	return pattern, hasEnd && err == nil
 }

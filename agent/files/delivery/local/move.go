@@ -1,4 +1,4 @@
-package inplace
+package local
 
 import (
 	"crypto/rand"
@@ -12,9 +12,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// move renames a file or link. Between two disks it copies, and removes the original when the copy is durable.
-func move(from, to string) error {
-	if err := os.Rename(from, to); !crossesDisks(err) {
+// Move renames a file or link. Between two disks it copies, and removes the original when the copy is durable.
+func Move(from, to string) error {
+	if err := os.Rename(from, to); !CrossesDisks(err) {
 		return err
 	}
 
@@ -30,7 +30,8 @@ func move(from, to string) error {
 	return os.Remove(from)
 }
 
-func crossesDisks(err error) bool {
+// CrossesDisks reports whether a rename has failed because its paths are on two disks.
+func CrossesDisks(err error) bool {
 	const notSameDevice = syscall.Errno(17) // of Windows
 	return errors.Is(err, syscall.EXDEV) || runtime.GOOS == "windows" && errors.Is(err, notSameDevice)
 }

@@ -1,0 +1,43 @@
+package decide
+
+// Fact is a statement about a result and its place. It compares up to four versions of a file: the one that was sent to the
+// task, the last delivered one, the present one, and the arriving one.
+type Fact int8
+
+// The facts. Versions are the same if their contents are.
+const (
+	// The present version.
+	Absent            Fact = iota + 1
+	AsArriving             // it is the arriving one
+	AsSent                 // it is the sent one
+	AsCovered              // it is a file of the project, over which -in has sent another
+	AsDelivered            // it is a result, and has not changed since it arrived
+	HasArrivingMode        // only for -out
+	ChangedSinceSent       // the user or a task has written it since the submission
+	SeemsEdited            // its times say that the user has changed it
+	SeemsResult            // its times say that it has arrived since the submission
+	IsNewer                // than the arriving one
+	IsLinkForFile          // it is a link, and was sent as a file
+	FromFailedAttempt      // an earlier attempt of the same task has returned it
+	FromThisCommand        // another task of this command has returned it
+	OpenForWriting
+
+	// The arriving version.
+	WasSent       // the task has got a version
+	SentBeside    // by -in, so the project may never have had it
+	ArrivesAsSent // the task has not changed it
+	IsReused      // it is an earlier result, by -reuse
+
+	// The place.
+	InCache         // below a CACHEDIR.TAG, by which programs mark files that they can make again
+	IsCommandOutput // this command writes its output or its job log there
+	IsClaimed       // this command has written a result of another job there
+	IsCopy          // it only collects the files of a project, as for fetch -out-dir
+	CatchesUp       // see CatchingUp
+)
+
+// not returns the opposite of a fact.
+func not(f Fact) Fact { return -f }
+
+// Facts reports whether a fact holds. It may read files, so the rules ask for cheap facts first.
+type Facts func(Fact) bool

@@ -1,0 +1,43 @@
+package local
+
+import (
+	"fmt"
+
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Comparison has the versions of one file. Each may be nil.
+type Comparison struct {
+	Sent              *tree.Former
+	Present, Arriving *File
+}
+
+// Holds answers the facts that are the same for all kinds of results.
+func (c *Comparison) Holds(fact decide.Fact) bool {
+	switch fact {
+	case decide.Absent:
+		return c.Present == nil
+	case decide.WasSent:
+		return c.Sent != nil
+	case decide.ArrivesAsSent:
+		return c.Arriving.Is(c.Sent)
+	}
+	return c.Present != nil && c.holdsForPresent(fact)
+}
+
+func (c *Comparison) holdsForPresent(fact decide.Fact) bool {
+	switch fact {
+	case decide.AsArriving:
+		return c.Present.Equals(c.Arriving)
+	case decide.AsSent:
+		return c.Present.Is(c.Sent)
+	case decide.HasArrivingMode:
+		return c.Present.HasMode(c.Arriving.Mode())
+	case decide.IsLinkForFile:
+		return c.Present.IsLink() && c.Sent != nil && c.Sent.Mode.IsRegular()
+	case decide.OpenForWriting:
+		return c.Present.HasWriter()
+	}
+	panic(fmt.Sprint("local: a rule needs the fact ", fact, ", which its kind of result does not answer"))
+}

@@ -1,0 +1,175 @@
+// Package local looks at the files of this host that results may replace. It is not part of the stable API.
+package local
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Disk finds files by name. Both os.Root and Paths implement it.
+type Disk interface {
+	Lstat(name string) (fs.FileInfo, error)
+	Readlink(name string) (string, error)
+	OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error)
+}
+
+// Paths is the Disk whose names are the paths of this host.
+type Paths struct{}
+
+func (Paths) Lstat(name string) (fs.FileInfo, error) { return os.Lstat(name) }
+func (Paths) Readlink(name string) (string, error)   { return os.Readlink(name) }
+
+func (Paths) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
+	return os.OpenFile(name, flag, perm)
+}
+
+// File is a state of a file or link. Its contents are read only if a comparison needs them.
+type File struct {
+	fs.FileInfo
+
+	disk Disk
+	name string
+	sum  string // empty: it is not known
+}
+
+// At returns the file with a name, or nil.
+func At(disk Disk, name string) *File {
+	info, _ := disk.Lstat(name)
+	return With(disk, name, info)
+}
+
+// With is At for a file whose state is known. That may be nil.
+func With(disk Disk, name string, info fs.FileInfo) *File {
+	if info == nil {
+		return nil
+	}
+	return &File{FileInfo: info, disk: disk, name: name}
+}
+
+func (f *File) open(flag int) (*os.File, error) {
+	return f.disk.OpenFile(f.name, flag|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+}
+
+// IsLink reports whether f is a symbolic link.
+func (f *File) IsLink() bool { return f.Mode().Type() == fs.ModeSymlink }
+
+// Sum returns tree.Former.Sum, or "" if the file cannot be read.
+func (f *File) Sum() string {
+	switch {
+	case f.sum != "":
+	case f.IsLink():
+		target, _ := f.disk.Readlink(f.name)
+		f.sum = filepath.ToSlash(target)
+	case f.Mode().IsRegular():
+		f.sum = f.sumOfFirst(f.Size())
+	}
+	return f.sum
+}
+
+func (f *File) sumOfFirst(bytes int64) string {
+	content, err := f.open(os.O_RDONLY)
+	if err != nil {
+		return ""
+	}
+	defer content.Close()
+
+	sum, err := tree.SumOf(io.LimitReader(content, bytes))
+	if err != nil {
+		return ""
+	}
+	return sum
+}
+
+// Is reports whether f has the contents of a sent file. Both may be nil.
+func (f *File) Is(sent *tree.Former) bool {
+	if f == nil || sent == nil || sent.Sum == "" || f.Mode().Type() != sent.Mode.Type() {
+		return false
+	}
+	return (f.IsLink() || f.Size() == sent.Size) && f.Sum() == sent.Sum
+}
+
+// Equals reports whether two files have the same bytes, or two links the same target. Both may be nil.
+func (f *File) Equals(other *File) bool {
+	switch {
+	case f == nil || other == nil || f.Mode().Type() != other.Mode().Type():
+		return false
+	case f.IsLink():
+		return f.Sum() != "" && f.Sum() == other.Sum()
+	}
+	return f.Mode().IsRegular() && f.Size() == other.Size() && f.matches(other, bytes.Equal)
+}
+
+// matches compares the blocks of a regular file with the first ones of another.
+func (f *File) matches(other *File, blocksMatch func(a, b []byte) bool) bool {
+	const blockBytes = 256 << 10
+
+	a, err := f.open(os.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer a.Close()
+
+	b, err := other.open(os.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer b.Close()
+
+	buffer := make([]byte, 2*min(f.Size(), blockBytes))
+	for left := f.Size(); left > 0; left -= blockBytes {
+		n := min(left, blockBytes)
+		_, errA := io.ReadFull(a, buffer[:n])
+		_, errB := io.ReadFull(b, buffer[n:2*n])
+		if errA != nil || errB != nil || !blocksMatch(buffer[:n], buffer[n:2*n]) {
+			return false
+		}
+	}
+	return true
+}
+
+// LastChange returns when the contents, the name or the mode of f last changed.
+func (f *File) LastChange() time.Time { return changes.StampOf(f.FileInfo).LastChange() }
+
+// maxWriteDelay is how far the two times of a file differ after a program has written it.
+const maxWriteDelay = 5 * time.Millisecond
+
+// IsDatedBack reports whether f is older than its last change, as a result is after its arrival.
+func (f *File) IsDatedBack() bool { return f.LastChange().Sub(f.ModTime()) > maxWriteDelay }
+
+// HasTimeOfWrite reports whether both times of f are those of its last write.
+func (f *File) HasTimeOfWrite() bool { return f.LastChange().Sub(f.ModTime()).Abs() <= maxWriteDelay }
+
+// IsCurrent reports whether f is still in this state.
+func (f *File) IsCurrent() bool {
+	now, err := f.disk.Lstat(f.name)
+	return err == nil && changes.StampOf(now) == changes.StampOf(f.FileInfo)
+}
+
+// HasWriter reports whether a program has f open for writing. Only Linux says so.
+func (f *File) HasWriter() bool {
+	if !f.Mode().IsRegular() {
+		return false
+	}
+
+	content, err := f.open(os.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer content.Close()
+	return fsutil.HasWriter(content)
+}
+
+// HasMode reports whether f is a regular file with a mode. Windows has no modes.
+func (f *File) HasMode(mode fs.FileMode) bool {
+	return f.Mode().IsRegular() && (f.Mode() == mode || runtime.GOOS == "windows")
+}

@@ -1,0 +1,39 @@
+// Package note has the remarks of a delivery. It is not part of the stable API.
+package note
+
+import "fmt"
+
+// Note is a remark about the files of a task. Programs read only its Code and Pattern.
+type Note struct {
+	Code    Code
+	Pattern string // of a Missing output
+	Text    string
+}
+
+// Code is the subject of a Note.
+type Code uint8
+
+// The codes.
+const (
+	LeftOut     Code = iota // the worker has left a file out
+	Missing                 // a pattern has matched no file
+	Renamed                 // a result has another name here
+	Unwritten               // a further file has not arrived
+	Interrupted             // the delivery of a killed command is finished
+	Kept                    // a file or directory here stays
+	Removed                 // where the removed files are
+	Replaced                // a file or link here has given way
+)
+
+// New returns a note with a formatted text.
+func New(code Code, format string, a ...any) Note {
+	return Note{Code: code, Text: fmt.Sprintf(format, a...)}
+}
+
+// Texts returns the sentences of notes.
+func Texts(notes []Note) (texts []string) {
+	for _, n := range notes {
+		texts = append(texts, n.Text)
+	}
+	return texts
+}

@@ -1,0 +1,125 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// outputs is the delivery of the files of -out, for one task without a project. It is the site of its stage.
+type outputs struct {
+	*stage
+	plan Plan
+
+	naming   tasks.Origin // has the patterns that decide the names of a failed task's files
+	patterns []string     // of which a name must match one; none: they are not known
+	inputs   sentInputs
+	paths    *pathFinder
+
+	committed bool     // the transfer is complete
+	unsynced  []string // paths
+	partial   string   // the last path that got the suffix of a failed task
+}
+
+func newOutputs(r *Receiver, t *api.TaskStatus, p Plan) *outputs {
+	stored := t.Origin.Unescaped()
+	if p.ValueFile != "" {
+		p.Places = append(slices.Clip(p.Places), Place{Name: opaque.ResultName, Here: p.ValueFile})
+	}
+
+	d := &outputs{
+		plan:     p,
+		naming:   stored,
+		patterns: slices.Concat(p.Outputs, p.Always, stored.Outputs, stored.OutputsAlways),
+		inputs:   sentInputsOf(t, cmp.Or(p.Sent, stored.Sent)),
+		paths:    newPathFinder(r.cfg.Dir),
+	}
+	d.stage = newStage(r, t, d)
+	d.isTemp = p.isTemp
+
+	if p.Outputs != nil {
+		d.naming.Outputs = p.Outputs
+	}
+	if p.Always != nil {
+		d.naming.OutputsAlways = p.Always
+	}
+	return d
+}
+
+func (r *Receiver) deliverOutputs(ctx context.Context, t *api.TaskStatus, p Plan) ([]note.Note, error) {
+	d := newOutputs(r, t, p)
+
+	err := d.receive(ctx)
+	if err == nil {
+		d.noteOldFiles()
+		d.commit()
+	}
+	d.finish()
+	if err != nil {
+		return nil, err
+	}
+
+	failed, err := d.report()
+	d.record(err == nil)
+
+	notes := slices.Concat(r.names.takeNotes(), d.paths.notes, d.notes, failed)
+	if d.partial != "" {
+		notes = append(notes, note.New(note.Renamed, "its result, which may be incomplete, is in %s", d.partial))
+	}
+	return notes, err
+}
+
+func (d *outputs) record(isComplete bool) {
+	done := ledger.Delivery{Unsynced: d.unsynced}
+
+	isWhole := isComplete && len(d.r.cfg.Only) == 0 && !hasProject(d.task)
+	if isWhole && d.task.State == tasks.StateDone {
+		done.Task = idOf(d.task)
+	}
+	d.r.ledger.Record(done)
+}
+
+func (d *outputs) admit(f *arrival) error {
+	f.to, f.isPartial = d.destinationOf(f.Name, f.Mode.IsDir())
+
+	if d.isValue(f) {
+		f.isWanted = d.plan.ValueFile != ""
+	} else if !d.wasAskedFor(f.Name) {
+		return fmt.Errorf("%.200q: the worker %s has sent this file, but no output of the job matches it", f.Name, d.task.Worker)
+	}
+
+	if f.Mode.IsDir() && f.Mode&0o200 == 0 { // an earlier run may have delivered it so
+		d.paths.unlock(f.to)
+	}
+	return nil
+}
+
+// isValue reports whether f is the value of a call, and no file for the user.
+func (d *outputs) isValue(f *arrival) bool {
+	return d.task.Kind.HasCallee() && f.Name == opaque.ResultName
+}
+
+// wasAskedFor reports whether a pattern of the job selects a name.
+func (d *outputs) wasAskedFor(name string) bool {
+	asText := string([]rune(name)) // as in the patterns from agents up to release 5, which replace bytes that are not UTF-8
+	selects := func(pattern string) bool { return tree.Selects(pattern, name) || tree.Selects(pattern, asText) }
+	return len(d.patterns) == 0 || slices.ContainsFunc(d.patterns, selects)
+}
+
+func (d *outputs) dirNear(f *arrival) (string, error) {
+	dir := f.to.parent()
+	if !f.isWanted {
+		dir = destination{path: d.paths.top}
+	}
+
+	nearest, err := d.paths.find(dir)
+	return nearest.real, err
+}

@@ -1,0 +1,89 @@
+package delivery
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/agent/files/inplace"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// projectSite is the site of the changes of one task. They share a temporary directory at the top of the project.
+type projectSite struct {
+	top       string
+	origin    tasks.Origin
+	hasFailed bool
+
+	exists bool
+}
+
+// admit selects only the files of -out-always after a failure. A task may fail after its worker has packed all its changes.
+func (p *projectSite) admit(f *arrival) error {
+	selects := func(pattern string) bool { return tree.Selects(pattern, f.Name) }
+	if p.hasFailed && !slices.ContainsFunc(p.origin.OutputsAlways, selects) {
+		f.isWanted = false
+	}
+	return nil
+}
+
+func (p *projectSite) dirNear(*arrival) (string, error) {
+	if !p.exists {
+		if err := os.MkdirAll(p.top, 0o777); err != nil {
+			return "", err
+		}
+		p.exists = true
+	}
+	return p.top, nil
+}
+
+func (p *projectSite) stageDir(s *stage) (string, error) {
+	top, err := p.dirNear(nil)
+	if err != nil {
+		return "", err
+	}
+	return s.dirIn(top)
+}
+
+// stageChanges receives the changes. It fails unless all have arrived.
+func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Changes, error) {
+	if err := s.receive(ctx); err != nil {
+		return nil, err
+	}
+
+	s.each(s.stageHardLink, isHardLink)
+	s.each(func(f *arrival) error {
+		_, err := s.stageLink(f, filepath.FromSlash(f.Target))
+		return err
+	}, isSymbolicLink)
+
+	c := &inplace.Changes{Task: idOf(s.task), Index: s.task.Index, HasFailed: p.hasFailed, Formers: s.formers}
+	for _, f := range c.Formers {
+		f.Removed = f.Removed && len(p.origin.Outputs) == 0
+	}
+	s.each(func(f *arrival) error { return addEntry(c, f) }, func(*arrival) bool { return true })
+
+	_, err := s.report()
+	if len(s.unfit.names) > 0 {
+		err = fmt.Errorf("%w, so no change of the task was applied", err)
+	}
+	return c, err
+}
+
+func addEntry(c *inplace.Changes, f *arrival) error {
+	entry := inplace.Entry{Name: f.Name, Mode: f.Mode, ModTime: f.ModTime, NoPermissions: f.NoPermissions}
+
+	switch {
+	case f.Mode.IsDir():
+	case f.staged == "":
+		return fmt.Errorf("%s: the worker has not sent its content", f.Name)
+	default:
+		entry.Staged = filepath.Base(f.staged)
+	}
+
+	c.Entries = append(c.Entries, entry)
+	return nil
+}

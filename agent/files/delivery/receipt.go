@@ -1,0 +1,65 @@
+package delivery
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/tasks"
+)
+
+// A receipt lets the agent remove files. Without one, or after an error, it keeps them as long as their job.
+
+// receiptTaker is a Source that takes receipts.
+type receiptTaker interface {
+	SendReceipt(ctx context.Context, id tasks.ID, r schema.Receipt, orDrop bool) (keptFor tasks.ID, err error)
+}
+
+// receiptTimeout bounds the receipt for one task.
+const receiptTimeout = 2 * time.Second
+
+// needsTaskReceipt reports whether a task of a followed job has files that the agent stores.
+func (r *Receiver) needsTaskReceipt(t *api.TaskStatus) bool {
+	isDetached := r.cfg.Followed.IsDetached
+	switch {
+	case r.cfg.Purpose != decide.Following, isDetached != nil && isDetached():
+		return false
+	case len(t.Temp) > 0: // a later job that takes files of -out-temp needs the others too
+		return false
+	}
+	return slices.ContainsFunc(t.Outputs, func(f api.OutputStatus) bool { return f.Blob != "" })
+}
+
+func (r *Receiver) queueTaskReceipt(ctx context.Context, task tasks.ID) {
+	agent, takesReceipts := r.cfg.Agent.(receiptTaker)
+	if !takesReceipts {
+		return
+	}
+
+	r.ledger.Record(ledger.Delivery{Then: func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), receiptTimeout)
+		defer cancel()
+		agent.SendReceipt(ctx, task, schema.Receipt{}, true)
+	}})
+}
+
+// sendRunReceipt sends a receipt if the written files are all that an ended run has made.
+func (r *Receiver) sendRunReceipt(ctx context.Context, run *api.RunSummary) {
+	agent, takesReceipts := r.cfg.Agent.(receiptTaker)
+	job := r.cfg.Job.Submitted
+	isWholeRun := len(r.cfg.Only) == 0 && (r.cfg.Job.ID == job.Run || !job.Several)
+	projectLacksChanges := r.tally.ProjectTasks > 0 && r.cfg.DirIsChosen
+
+	switch {
+	case !takesReceipts, !isWholeRun, run.FinishedAt == nil:
+	case r.hasLargeValue, projectLacksChanges:
+	case r.tally.LeftTemp: // a later job that takes these files needs the others too
+	default:
+		succeeded := run.Found || run.Done == run.Count
+		agent.SendReceipt(ctx, job.Run, schema.Receipt{OtherUser: r.isOthers}, succeeded)
+	}
+}

@@ -1,0 +1,86 @@
+package inplace
+
+import (
+	"io/fs"
+	"path"
+	"slices"
+
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/local"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// subject is a file of the project about which package decide is asked.
+type subject struct {
+	local.Comparison
+	v    *delivery
+	name string
+}
+
+// subjectAt returns the subject with a name. here is its present state, and may be nil like arriving.
+func (v *delivery) subjectAt(name string, here fs.FileInfo, arriving *local.File) *subject {
+	s := &subject{v: v, name: name}
+	s.Sent = v.sentFile(name)
+	s.Present = local.With(v.disk.root, name, here)
+	s.Arriving = arriving
+	return s
+}
+
+// sentFile returns nil unless a file or link was sent under a name.
+func (v *delivery) sentFile(name string) *tree.Former {
+	if f := v.formers[name]; f != nil && !f.Mode.IsDir() {
+		return f
+	}
+	return nil
+}
+
+// stagedFile returns nil for an entry that has left the stage.
+func (v *delivery) stagedFile(e *Entry) *local.File { return local.At(v.disk.root, v.stagedName(e)) }
+
+func (s *subject) holds(fact decide.Fact) bool {
+	v := s.v
+	switch fact {
+	case decide.IsCopy:
+		return v.isAside
+	case decide.IsCommandOutput:
+		return slices.Contains(v.project.Logs, s.name)
+	case decide.InCache:
+		return v.isInCache(s.name)
+	case decide.SentBeside:
+		return s.Sent != nil && s.Sent.Added
+	case decide.AsCovered:
+		return s.Present.Is(v.covered[s.name])
+	case decide.FromThisCommand:
+		return v.written[s.name]
+	case decide.FromFailedAttempt:
+		return !v.isAside && v.ledger.HasFailedFile(v.failedFile(s.name, s.Present), v.project)
+	case decide.ChangedSinceSent:
+		return s.isNewHere()
+	case decide.SeemsResult:
+		return v.written[s.name] || s.isNewHere() && s.Present.IsDatedBack()
+	}
+	return s.Holds(fact)
+}
+
+// isNewHere reports whether the user or a task has written the file since the project was sent.
+func (s *subject) isNewHere() bool {
+	if s.v.written[s.name] || s.v.isAside {
+		return s.v.written[s.name]
+	}
+	return s.Present.LastChange().After(s.v.project.SentAt)
+}
+
+func (v *delivery) failedFile(name string, f *local.File) ledger.FailedFile {
+	return ledger.FailedFile{Index: v.Index, Name: name, Sum: f.Sum()}
+}
+
+func (v *delivery) isInCache(name string) bool {
+	for name != "." {
+		name = path.Dir(name)
+		if tag := path.Join(name, "CACHEDIR.TAG"); v.arriving[tag] || v.disk.has(tag) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,59 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks"
+)
+
+// NewReceiver returns the receiver for a stored task or run. It completes c.
+func NewReceiver(ctx context.Context, cl *client.Client, o *FetchOptions, id tasks.ID, s *api.Submitted, c delivery.Config) (*delivery.Receiver, error) {
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	c.Agent = cl
+	c.Dir = o.OutDir
+	c.DirIsChosen = o.Flags.IsSet("out-dir")
+
+	c.Job = delivery.Job{ID: id, Submitted: s, User: schema.IdentityOf(&info), JoblogRow: rowForResume}
+	c.Job.IsFromHere = strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID
+	if !c.Job.IsFromHere { // an earlier name of this host may be that of another one now
+		c.Job.User.Hosts = nil
+	}
+	return delivery.New(c), nil
+}
+
+// rowForResume returns the row by which the map of a project learns that it must not run a task again, or "".
+func rowForResume(e *api.StreamEvent) string {
+	if origin := e.Result.Origin; origin == nil || origin.Project == nil || origin.Project.Joblog == "" {
+		return ""
+	}
+
+	in := inputOf(e)
+	return follow.JoblogRow{Seq: in.Seq, Command: in.Command}.Line(e.Result, 0)
+}
+
+// Receive writes the files of a result, and prints the notes on them.
+func Receive(ctx context.Context, e *cmdutil.Env, r *delivery.Receiver, event *api.StreamEvent) error {
+	t := event.Result
+	if dropped := outcome.DroppedFiles(t); dropped != "" {
+		return fmt.Errorf("task %s was cancelled, and %s", t.ID.Short(), dropped)
+	}
+
+	notes, err := r.ReceiveResult(ctx, event)
+	for _, n := range delivery.NotesBeyondError(t, notes) {
+		e.Note("task %s: %s", t.ID.Short(), n)
+	}
+	return err
+}

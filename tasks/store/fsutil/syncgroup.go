@@ -1,0 +1,40 @@
+package fsutil
+
+import (
+	"cmp"
+	"path/filepath"
+)
+
+// SyncGroup is SyncWithParents with one sync for all paths of a file system, where that is possible and costs less.
+func SyncGroup(paths []string) error {
+	byDevice := map[uint64][]string{}
+	devices := map[string]uint64{} // by directory
+	for _, path := range paths {
+		dir := filepath.Dir(path)
+		device, isKnown := devices[dir]
+		if !isKnown {
+			device = deviceOf(dir)
+			devices[dir] = device
+		}
+		byDevice[device] = append(byDevice[device], path)
+	}
+
+	var first error
+	for device, paths := range byDevice {
+		first = cmp.Or(first, syncOnDevice(paths, device != 0))
+	}
+	return first
+}
+
+func syncOnDevice(paths []string, isKnownDevice bool) error {
+	if !isKnownDevice || !syncFileSystem(filepath.Dir(paths[0]), len(paths)) {
+		return SyncWithParents(paths)
+	}
+
+	for _, path := range paths {
+		if err := checkSynced(path); err != nil && !cannotSync(err) {
+			return err
+		}
+	}
+	return nil
+}
