@@ -176,7 +176,7 @@ func TestInstallStartsAnAgentOverSSH(t *testing.T) {
 	s := newSite(t, 1)
 	web1 := s.web[0]
 	r := s.install("root@web1")
-	if out := r.ok(t); !containsAll(out, []string{"root@web1: agent ", " is up at 10.77.0.2:44201, version ", "; new: program, service\n"}) || r.stderr != "scagent: the agent is up on 1 of 1 host\n" {
+	if out := r.ok(t); !containsAll(out, []string{"root@web1: agent ", " is up at 10.77.0.2:44201, version ", "; new: program, service\n"}) || r.stderr != "scagent: root@web1: options: none; tasks run as user nobody\nscagent: the agent is up on 1 of 1 host\n" {
 		t.Fatal(r)
 	}
 	pid := web1.sh("cat /run/scagent.pid").ok(t)

@@ -178,3 +178,6 @@ func (o *Options) warnings() (lines []string) {
 	}
 	return lines
 }
+
+// NamesConfig reports whether -config was given. Its files may set any other option.
+func (o *Options) NamesConfig() bool { return len(o.config) > 0 }

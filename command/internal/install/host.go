@@ -44,7 +44,7 @@ type installer struct {
 	programs   []*program
 	secret     string // contents of the secret file; empty: none is installed
 	secretFile string
-	options    []string // of the agents
+	options    optionRules
 }
 
 // installed is the result of an installation. With -json it is a line.
@@ -58,6 +58,10 @@ type installed struct {
 	Error   string   `json:"error"`   // empty if the agent is up
 	Log     []string `json:"log"`     // last lines of the agent, or of the command that failed
 	Note    string   `json:"note"`
+
+	Options       []string `json:"options"`        // of the agent
+	OptionsBefore []string `json:"options_before"` // nil: there was no service, or its options cannot be read
+	RunAs         string   `json:"run_as"`         // the user of tasks; empty: the agent is no worker, or is not up
 }
 
 // String returns a line, and below it the log.
@@ -82,7 +86,7 @@ func (in *installer) lookScript() string {
 
 // install installs on one host.
 func (in *installer) install(ctx context.Context, host string) *installed {
-	r := &installed{Host: host, Changed: []string{}, Log: []string{}}
+	r := &installed{Host: host, Changed: []string{}, Log: []string{}, Options: []string{}}
 	if err := in.installOn(ctx, r); err != nil {
 		r.Error = err.Error()
 	}
@@ -103,7 +107,11 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	if err != nil {
 		return err
 	}
-	pl, err := newPlan(f, p, in.prefix, in.secret, in.options)
+	options, before, err := in.options.forHost(f)
+	if err != nil {
+		return err
+	}
+	pl, err := newPlan(f, p, in.prefix, in.secret, options)
 	if err != nil {
 		return err
 	}
@@ -119,6 +127,8 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 		}
 	}
 
+	r.Options = append(r.Options, options...)
+	r.OptionsBefore = before
 	if out, err = in.run(ctx, r, pl.shell(), strings.NewReader(pl.script())); err != nil {
 		return err
 	}
@@ -131,7 +141,7 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	case r.Up:
 		return nil
 	case pl.manager == "":
-		background := "nohup " + shellLine(append([]string{pl.bin, "agent"}, in.options...)) + " >scagent.log 2>&1 </dev/null &"
+		background := "nohup " + shellLine(append([]string{pl.bin, "agent"}, options...)) + " >scagent.log 2>&1 </dev/null &"
 		return fmt.Errorf("the program is there, but no service manager was found to run it; start the agent with: %s",
 			shellLine(slices.Concat(in.ssh, []string{r.Host, background})))
 	}
@@ -156,6 +166,7 @@ func (r *installed) readOutput(out string) {
 			r.Name = info.Name
 			r.Version = info.Version
 			r.Addr = info.Addr
+			r.RunAs = info.Policy.RunAs
 		}
 	}
 }
@@ -238,6 +249,9 @@ func (in *installer) dryRun(hosts []string) string {
 	b.WriteString(`# For hosts with systemd on which nothing is installed. On other hosts, steps that are done already are
 # left out; scagent install -h lists the files.
 `)
+	if in.options.given == nil {
+		b.WriteString("# A host that has the service keeps its options, instead of getting those below.\n")
+	}
 
 	p := in.programs[0]
 	b.WriteString(describeChoice(in.programs))
@@ -260,7 +274,7 @@ done
 		if len(those) == 0 {
 			continue
 		}
-		pl, err := newPlan(hostFacts{as: as, manager: systemd}, p, in.prefix, secret, in.options)
+		pl, err := newPlan(hostFacts{as: as, manager: systemd}, p, in.prefix, secret, in.options.forNewHost())
 		if err != nil { // impossible without a package
 			return err.Error()
 		}
@@ -318,6 +332,9 @@ type hostFacts struct {
 	manager  string // the service manager; empty: unknown
 	packaged bool   // a package of scagent is installed
 	version  string // of the installed program; empty: none
+
+	hasSecret bool
+	installed string // the text of the service; empty: there is none
 }
 
 // reported matches the lines that a script of install has printed for this command, as a word and the rest. Login
@@ -327,12 +344,17 @@ var reported = text.MustCompile(`(?m)^scagent-install +(\S+) ?(.*?)[ \t\r]*$`)
 // parseFacts reads the output of lookScript.
 func parseFacts(out string) hostFacts {
 	facts := map[string]string{}
+	var service strings.Builder
 	for _, line := range reported.FindAllStringSubmatch(out, -1) {
 		facts[line[1]] = line[2]
+		if line[1] == "service" {
+			service.WriteString(line[2] + "\n")
+		}
 	}
 
 	version, _, _ := strings.Cut(strings.TrimPrefix(facts["version"], "scagent "), " ") // scagent VERSION (…)
 	_, packaged := facts["packaged"]
+	_, hasSecret := facts["secret"]
 	return hostFacts{
 		system:   facts["system"],
 		cpuFlags: facts["flags"],
@@ -340,6 +362,9 @@ func parseFacts(out string) hostFacts {
 		manager:  facts["manager"],
 		packaged: packaged,
 		version:  version,
+
+		hasSecret: hasSecret,
+		installed: service.String(),
 	}
 }
 

@@ -31,7 +31,7 @@ const poolTimeout = 5 * time.Second
 type installOptions struct {
 	cmdutil.Common
 	hosts      []string // without duplicates
-	agent      []string // options of the agents; nil: see poolOptions
+	agent      []string // options of the agents; nil: see optionRules
 	ssh        string
 	binaries   []string
 	prefix     string
@@ -140,7 +140,14 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 		if r.Up {
 			up++
 		}
-		return e.Print(o.JSON, r, r.String())
+		if err := e.Print(o.JSON, r, r.String()); err != nil {
+			return err
+		}
+
+		if settings := r.settings(); settings != "" {
+			e.InformOf(r.Host + ": " + settings)
+		}
+		return nil
 	})
 	if len(unwritten) > 0 {
 		return 0, unwritten[0]
@@ -155,7 +162,9 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 
 // newInstaller reads the files to install.
 func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*installer, error) {
-	in := &installer{ssh: shellwords.Split(o.ssh), prefix: path.Clean(o.prefix), options: o.agent}
+	in := &installer{ssh: shellwords.Split(o.ssh), prefix: path.Clean(o.prefix)}
+	in.options = optionRules{given: o.agent, guest: o.guest}
+
 	for _, path := range o.binaries {
 		programs, err := readPrograms(path)
 		if err != nil {
@@ -180,13 +189,9 @@ func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*inst
 	}
 
 	if o.agent == nil {
-		if in.options, err = poolOptions(ctx, e, o, in.secret != ""); err != nil {
+		if in.options.pool, err = poolOptions(ctx, e, o, in.secret != ""); err != nil {
 			return nil, err
 		}
-	}
-
-	if o.guest && !isGuest(in.options) {
-		in.options = append(slices.Clone(in.options), "-guest")
 	}
 	return in, nil
 }

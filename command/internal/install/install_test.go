@@ -315,7 +315,7 @@ case $stdin in
 	echo "$stdin" >"$0.$host"
 	[ $host = broken ] && { printf 'agent starts\nno room\n' >&2; exit 3; }
 	printf 'scagent-install new %s\n' program secret service
-	echo '{"id":"a","name":"'$host'","version":"v1","addr":"10.0.0.7:44201"}' ;;
+	echo '{"id":"a","name":"'$host'","version":"v1","addr":"10.0.0.7:44201","policy":{"run_as":"root"}}' ;;
 esac
 `
 
@@ -354,7 +354,9 @@ func TestInstallReportsEachHost(t *testing.T) {
 		`web1: agent "web1" is up at 10.0.0.7:44201, version v1; new: program, secret, service`,
 		"windows: a command failed there with exit status 1: 'sh' is not recognized",
 	}
-	if status != 1 || !slices.Equal(lines, want) || c.Err.String() != "scagent: the agent is up on 1 of 8 hosts\n" {
+	const wantErr = "scagent: web1: options: -cluster render -join 10.0.0.1:44201; tasks run as user root\n" +
+		"scagent: the agent is up on 1 of 8 hosts\n"
+	if status != 1 || !slices.Equal(lines, want) || c.Err.String() != wantErr {
 		t.Errorf("install = %d, want 1\nstdout:\n%s\nwant:\n%s\nstderr: %s", status, strings.Join(lines, "\n"), strings.Join(want, "\n"), c.Err.String())
 	}
 

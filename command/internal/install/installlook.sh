@@ -23,5 +23,20 @@ fi
 if [ -e /usr/lib/systemd/system/scagent.service ] || apk info -e scagent >&2; then
 	say packaged
 fi
+if [ $as = user ]; then
+	service=.config/systemd/user/scagent.service secret=.config/scagent/secret
+elif [ -d /run/systemd/system ]; then
+	service=/etc/systemd/system/scagent.service secret=/etc/scagent/secret
+else
+	service=/etc/init.d/scagent secret=/etc/scagent/secret
+fi
+sudo=
+[ $as != sudo ] || sudo='sudo -n'
+$sudo sh -c "test -e $secret" && say secret
+if [ -e $service ]; then
+	say service # even if the file is empty or unreadable
+	$sudo sh -c "sed 's/^/scagent-install service /' $service"
+	echo
+fi
 say version "$($bin version)"
 } </dev/null 2>/dev/null

@@ -1,0 +1,89 @@
+package install
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/shellwords"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// An administrator may have edited a service. Text that the service manager would expand is an error here, because
+// its meaning would change when it is quoted again.
+
+var errNoAgentLine = errors.New(`it has no single line that starts "scagent agent"`)
+
+// installedOptions returns the options of the agent in a service that systemdUnit or openrcScript has made.
+func installedOptions(service string) ([]string, error) {
+	if strings.Contains(service, "\ncommand_args=") {
+		return openrcOptions(service)
+	}
+	return systemdOptions(service)
+}
+
+var (
+	execStart = text.MustCompile(`(?m)^\s*ExecStart *= *(\S+) +agent( .*)?$`)
+
+	// unitWord matches a word of ExecStart, with or without quotes.
+	unitWord = text.MustCompile(`(?:"(?:[^"\\]|\\.)*"|'[^']*'|\S)+`)
+	// literalUnitWord matches a word without specifiers, variables, and escapes other than those of systemdQuote.
+	literalUnitWord = text.MustCompile(`^(?:"(?:[^"\\%$]|\\["\\]|%%|\$\$)*"|'[^'\\%$]*'|[^"'\\%$]|%%|\$\$)+$`)
+)
+
+// systemdOptions is the inverse of systemdUnit.
+func systemdOptions(unit string) ([]string, error) {
+	lines := execStart.FindAllStringSubmatch(strings.ReplaceAll(unit, "\\\n", " "), -1)
+	if len(lines) != 1 || path.Base(lines[0][1]) != "scagent" {
+		return nil, errNoAgentLine
+	}
+
+	options := []string{}
+	for _, word := range unitWord.FindAllString(lines[0][2], -1) {
+		if !literalUnitWord.MatchString(word) {
+			return nil, notLiteral(word)
+		}
+
+		unquoted := shellwords.Split(word)[0] // a shell reads the quotes of a literal word as systemd does
+		options = append(options, strings.NewReplacer("%%", "%", "$$", "$").Replace(unquoted))
+	}
+	return options, nil
+}
+
+var (
+	commandArgs    = text.MustCompile(`(?m)^command_args=(?:'agent( .*)?'|"agent( .*)?")$`)
+	optionVariable = text.MustCompile(`(?m)^(option\d+)=((?:'[^'\n]*'|\\'|[\w@%+=:,./-])+)$`)
+)
+
+// openrcOptions is the inverse of openrcScript.
+func openrcOptions(script string) ([]string, error) {
+	lines := commandArgs.FindAllStringSubmatch(script, -1)
+	if len(lines) != 1 {
+		return nil, errNoAgentLine
+	}
+
+	values := map[string]string{}
+	for _, variable := range optionVariable.FindAllStringSubmatch(script, -1) {
+		values[`"$`+variable[1]+`"`] = shellwords.Split(variable[2])[0]
+	}
+
+	options := []string{}
+	for word := range strings.FieldsSeq(lines[0][1] + lines[0][2]) {
+		value, isVariable := values[word]
+		switch {
+		case isVariable:
+			options = append(options, value)
+		case plainWord.MatchString(word):
+			options = append(options, word)
+		default:
+			return nil, notLiteral(word)
+		}
+	}
+	return options, nil
+}
+
+func notLiteral(word string) error {
+	return fmt.Errorf("only the service manager knows the meaning of %s", tasks.Shorten(word, 80))
+}

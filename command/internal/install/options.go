@@ -1,0 +1,91 @@
+package install
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/command/internal/render"
+)
+
+// optionRules decide which options the agent of a host gets.
+type optionRules struct {
+	given []string // after "--"; nil: there was no "--"
+	pool  []string // see poolOptions
+	guest bool     // -guest is added
+}
+
+// forNewHost returns the options for a host without a service.
+func (r *optionRules) forNewHost() []string {
+	if r.given != nil {
+		return r.withGuest(r.given)
+	}
+	return r.withGuest(r.pool)
+}
+
+// forHost returns the options for a host, and those of its service. before is nil if these are not known.
+func (r *optionRules) forHost(f hostFacts) (options, before []string, err error) {
+	isOfPackage := f.packaged && f.as != "user" // newPlan rejects that
+	if f.installed == "" || isOfPackage {
+		return r.forNewHost(), nil, nil
+	}
+
+	before, err = installedOptions(f.installed)
+	if r.given != nil {
+		return r.forNewHost(), before, nil
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("the options of its service cannot be kept, because %w; name them after --, or end with -- for none", err)
+	}
+
+	options = before
+	if !f.hasSecret {
+		options = r.withJoin(options)
+	}
+	return r.withGuest(options), before, nil
+}
+
+// withJoin adds the pool's -join to the options of a host that gets its first secret. The pool has a -join only
+// with a secret. Options that may name another pool stay as they are.
+func (r *optionRules) withJoin(options []string) []string {
+	kept, err := parseAgentOptions(options)
+	if err != nil {
+		return options
+	}
+
+	pool, _ := parseAgentOptions(r.pool) // joinOptions has made them
+	if len(pool.Join) == 0 || len(kept.Join) > 0 || kept.Cluster != pool.Cluster || kept.NamesConfig() {
+		return options
+	}
+	return slices.Concat(options, []string{"-join", pool.Join[0]})
+}
+
+func (r *optionRules) withGuest(options []string) []string {
+	if !r.guest || isGuest(options) {
+		return options
+	}
+	return slices.Concat(options, []string{"-guest"})
+}
+
+// settings says what has happened to the options, and as which user tasks run. It is empty if there is nothing to say.
+func (r *installed) settings() string {
+	list := func(options []string) string { return cmp.Or(shellLine(options), "none") }
+	isKnown := r.OptionsBefore != nil
+
+	var options string
+	switch {
+	case isKnown && !slices.Equal(r.OptionsBefore, r.Options):
+		options = fmt.Sprintf("options before: %s; now: %s", list(r.OptionsBefore), list(r.Options))
+	case !r.Up:
+		return ""
+	case isKnown:
+		options = "options kept: " + list(r.Options)
+	default:
+		options = "options: " + list(r.Options)
+	}
+
+	if !r.Up {
+		return options
+	}
+	return options + "; " + cmp.Or(render.Prefixed("tasks run as user ", r.RunAs), "it runs no tasks")
+}
