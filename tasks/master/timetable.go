@@ -35,6 +35,7 @@ func (st *start) keepTimes(ctx context.Context, when *tasks.Start) error {
 		ID:       r.id,
 		Every:    when.Every,
 		Times:    times,
+		First:    when.At,
 		Host:     scheduleHost{st},
 		Mu:       &m.mu,
 		Progress: &st.Start,

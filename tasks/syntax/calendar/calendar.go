@@ -119,7 +119,7 @@ func Parse(text, zone string, origin time.Time) (s *Schedule, err error) {
 func (s *Schedule) Next(t time.Time) time.Time {
 	t = cmp.Or(t, s.origin.Add(-1))
 	if s.interval > 0 {
-		return s.origin.Add((t.Sub(s.origin) + s.interval).Truncate(s.interval))
+		return s.nextInterval(t)
 	}
 
 	t = t.In(s.origin.Location())
@@ -127,6 +127,18 @@ func (s *Schedule) Next(t time.Time) time.Time {
 		return s.nextOnClock(t)
 	}
 	return s.nextTimeOfDay(t)
+}
+
+// HasTimesOfDay reports whether the schedule names certain hours. An interval and a schedule of all hours do not.
+func (s *Schedule) HasTimesOfDay() bool { return s.interval == 0 && !s.hourly }
+
+// nextInterval returns the first time after t that is a whole number of intervals before or after the origin.
+func (s *Schedule) nextInterval(t time.Time) time.Time {
+	next := s.origin.Add(t.Sub(s.origin).Truncate(s.interval))
+	if next.After(t) {
+		return next
+	}
+	return next.Add(s.interval)
 }
 
 // nextOnClock returns the first time after t at which the clock matches the fields. It searches each period of a

@@ -88,6 +88,10 @@ type Start struct {
 	LeftOut    int
 	Missed     int `codec:",omitempty"` // times that passed while the schedule could not start a run
 
+	// These two decide what happens when the clock is set, see package timetable.
+	SkippedAt     schedule.Stamp `codec:",omitempty"` // when a time was last missed or left out
+	BeforeSetBack schedule.Stamp `codec:",omitempty"` // Last before it went back, until the clock is there again
+
 	Failed   int               `codec:",omitempty"` // runs
 	Failures []tasks.FailedRun `codec:",omitempty"` // the last of them, the newest first
 }

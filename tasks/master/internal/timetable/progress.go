@@ -35,6 +35,10 @@ const maxMissed = 1000
 
 // countMissedLocked counts the times from due until now, except the last one, for which a run has just started.
 func (s *Schedule) countMissedLocked(due, now time.Time) {
+	if s.hasTimeIn(due, now) {
+		s.Progress.SkippedAt = schedule.StampOf(now)
+	}
+
 	if submitted := s.ID.Time(); due.Before(submitted) {
 		due = s.Times.Next(submitted)
 	}
@@ -46,7 +50,29 @@ func (s *Schedule) countMissedLocked(due, now time.Time) {
 		}
 		s.Progress.Missed++
 	}
+}
 
+// leaveOutLocked passes over the times until now. It counts at most maxMissed, because the clock may have jumped by years.
+func (s *Schedule) leaveOutLocked(now time.Time) {
+	p := s.Progress
+	if !s.hasTimeIn(p.Last.Time(), now) {
+		return
+	}
+
+	at := p.Last.Time()
+	for n := 0; n < maxMissed && s.hasTimeIn(at, now); n++ {
+		at = s.Times.Next(at)
+		p.LeftOut++
+	}
+
+	p.Last = schedule.StampOf(now)
+	p.SkippedAt = p.Last
+}
+
+// hasTimeIn reports whether the schedule has a time after from, and not after to.
+func (s *Schedule) hasTimeIn(from, to time.Time) bool {
+	next := s.Times.Next(from)
+	return !next.IsZero() && !next.After(to)
 }
 
 // awaitsResultLocked reports whether a schedule has started a run whose end it has not noted yet.
@@ -62,6 +88,7 @@ func (s *Schedule) describeLocked() (due time.Time) {
 	released := s.Host.ChangeLocked().Released.Time()
 	if due.Before(released) && !released.After(s.Now()) {
 		s.Progress.Last = schedule.StampOf(released)
+		s.Progress.SkippedAt = s.Progress.Last
 		due = s.Times.Next(released)
 	}
 

@@ -2,6 +2,7 @@
 //
 // A schedule leaves out the times during a hold, and while its last run has not ended. Times that it has missed run once.
 // Each run names its schedule and its time. So a time runs once, even if the agent is killed before the progress is saved.
+// setback.go has the exceptions for a clock that was set back.
 //
 // The progress is a part of the master's record, so the master's lock guards it. A name that ends in Locked needs that lock.
 package timetable
@@ -16,16 +17,12 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // ClockInterval is how often a wait for a time reads the clock, which may have been set.
 const ClockInterval = time.Minute
-
-// maxAhead is how far the last time of a schedule may be in the future. Beyond that, the clock was wrong then.
-const maxAhead = 24 * time.Hour
 
 // The errors of RunNow.
 var (
@@ -68,6 +65,7 @@ type Config struct {
 	ID    tasks.ID
 	Every string
 	Times *calendar.Schedule
+	First time.Time // no run starts before it; may be zero
 
 	Host     Host
 	Mu       sync.Locker
@@ -184,9 +182,7 @@ func (s *Schedule) checkLastRun(ctx context.Context, now time.Time) <-chan struc
 	p := s.Progress
 
 	s.Mu.Lock()
-	if p.Last.Time().After(now.Add(maxAhead)) {
-		p.Last = schedule.StampOf(now)
-	}
+	s.followClockLocked(now)
 	run, awaited := p.LastRun, s.awaitsResultLocked()
 	s.Mu.Unlock()
 
@@ -194,15 +190,12 @@ func (s *Schedule) checkLastRun(ctx context.Context, now time.Time) <-chan struc
 		return nil
 	}
 	state := s.Host.Watch(ctx, run)
-	if state.Result != "" {
-		now = s.Now().Add(-time.Since(state.Finished))
+	if state.Result != "" && state.Finished.Before(now) {
+		now = state.Finished
 	}
 
 	s.Mu.Lock()
-	for due := s.Times.Next(p.Last.Time()); !due.After(now); due = s.Times.Next(due) {
-		p.Last = schedule.StampOf(due)
-		p.LeftOut++
-	}
+	s.leaveOutLocked(now)
 	p.LastResult = state.Result
 	if state.Result == record.ResultFailed {
 		noteFailure(p, state.Failure)
