@@ -137,6 +137,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Runners = a.runners.ByKind
 	cfg.Idle = a.runners.Interpreters
 	cfg.User = nameOf(a.runAs)
+	cfg.NoMemoryLimit = a.runners.NoMemoryLimit
 
 	// The policy of this host.
 	cfg.Check = a.mounts.Check

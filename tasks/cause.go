@@ -64,6 +64,9 @@ type Cause struct {
 	// NoProjectPath says why the task has not seen its Project at the submitter's path. Text does not mention it.
 	NoProjectPath string `json:"no_project_path,omitempty"`
 
+	// NoMemoryLimit says why the memory that the task needs was only reserved, and no limit. Text does not mention it.
+	NoMemoryLimit string `json:"no_memory_limit,omitempty"`
+
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

@@ -132,6 +132,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	}
 
 	a.noteVisit(o)
+	w.noteNoMemoryLimit(a, o)
 	if len(o.Value) > tasks.MaxValueBytes {
 		w.fileValue(o, a.task.Kind)
 	}

@@ -58,7 +58,8 @@ func (h *heard) Output(_ *wire.Link, k wire.Key, _ wire.Stream, b []byte) {
 	h.output[k] += string(b)
 }
 func (h *heard) Result(_ *wire.Link, k wire.Key, o *tasks.Outcome) {
-	h.add("%s", strings.TrimSpace(fmt.Sprintf("result %d %s%s", k.N, o.Code, o.Cause.OrZero().NotReusable)))
+	cause := o.Cause.OrZero()
+	h.add("%s", strings.TrimSpace(fmt.Sprintf("result %d %s%s %s", k.N, o.Code, cause.NotReusable, cause.NoMemoryLimit)))
 }
 func (h *heard) GivenBack(_ *wire.Link, ks []wire.Key) {
 	ns := []uint32{}

@@ -19,6 +19,8 @@ type Listed struct {
 	Slots    int
 	Began    time.Time
 	Stopping bool
+
+	NoMemoryLimit string // see tasks.Cause
 }
 
 // List returns the running attempts of all masters, the oldest first. Its texts come from other nodes.
@@ -37,6 +39,7 @@ func (w *Worker) List() []Listed {
 		if l.Began.IsZero() { // a function in its first millisecond
 			l.Began = now
 		}
+		l.NoMemoryLimit = w.noMemoryLimit(a)
 		list = append(list, l)
 		specs = append(specs, a.task)
 	}

@@ -97,6 +97,9 @@ type Config struct {
 	Retain           time.Duration
 	MaxRetained      int
 	MaxRetainedBytes int
+	// NoMemoryLimit returns why the runner of a kind does not enforce tasks.Attempt.MemoryBytes, or "". It may be nil.
+	NoMemoryLimit func(tasks.Kind) string
+
 	// Clock measures how long outcomes are kept. Default: a clock that starts with New, or
 	// with the newest outcome in the Journal.
 	Clock *uptime.Clock

@@ -11,6 +11,9 @@ type TaskUsage struct {
 	CPUPercent  float64 `json:"cpu_percent"`  // at the moment; 100 is one processor
 	CPUSeconds  float64 `json:"cpu_seconds"`  // so far
 	MemoryBytes int64   `json:"memory_bytes"` // the sum of their resident memory
+
+	// NoMemoryLimit says why the memory that the task needs is only reserved, and no limit.
+	NoMemoryLimit string `json:"no_memory_limit,omitempty"`
 }
 
 // Unmeasured is a reason why a worker gives no figures. The words never change, and later versions may add others.

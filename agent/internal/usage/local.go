@@ -60,8 +60,8 @@ func (s *Service) local(ctx context.Context, ids []tasks.ID) []schema.TaskUsage 
 	}
 
 	usages := process.Measure(ctx)
-	for id, n := range attempts {
-		u, measured := usages.Of(workdir.Marks(&tasks.Attempt{ID: id, N: n}))
+	for id, attempt := range attempts {
+		u, measured := usages.Of(workdir.Marks(&tasks.Attempt{ID: id, N: attempt.Key.N}))
 		if !measured {
 			continue
 		}
@@ -71,21 +71,23 @@ func (s *Service) local(ctx context.Context, ids []tasks.ID) []schema.TaskUsage 
 			CPUPercent:  math.Round(100 * u.CPUs),
 			CPUSeconds:  u.CPUTime.Seconds(),
 			MemoryBytes: u.MemoryBytes,
+
+			NoMemoryLimit: attempt.NoMemoryLimit,
 		})
 	}
 	return list
 }
 
-// newestAttempts returns the number of the newest attempt at each of the tasks that runs here.
-func (s *Service) newestAttempts(ids []tasks.ID) map[tasks.ID]uint32 {
+// newestAttempts returns the newest attempt at each of the tasks that runs here.
+func (s *Service) newestAttempts(ids []tasks.ID) map[tasks.ID]worker.Listed {
 	if s.Worker == nil {
 		return nil
 	}
 
-	attempts := map[tasks.ID]uint32{}
+	attempts := map[tasks.ID]worker.Listed{}
 	for _, l := range s.Worker.List() { // the oldest first
 		if slices.Contains(ids, l.Key.Task) {
-			attempts[l.Key.Task] = l.Key.N
+			attempts[l.Key.Task] = l
 		}
 	}
 	return attempts

@@ -120,6 +120,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 		b.Add("Memory", fmt.Sprintf("%.1f MB at its peak", float64(t.MaxRSSBytes)/1e6)+render.If(t.PeakMemoryBytes > t.MaxRSSBytes, ", in its largest process"))
 	}
 	addReport(b, report, false)
+	addNoMemoryLimit(b, []api.TaskStatus{*t}, render.Usages{t.ID: usage})
 
 	if t.Reused {
 		b.Add("Reused", "the result of an earlier task; this one has not run")
@@ -227,6 +228,7 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 		b.Add("Took", durationText(r.FinishedAt.Sub(r.StartedAt.Time)))
 	}
 	addReport(b, report, true)
+	addNoMemoryLimit(b, r.Tasks, usages)
 	addRemoval(b, r)
 	text := b.String()
 

@@ -33,3 +33,19 @@ func addUsage(b *render.Fields, u *api.TaskUsage) {
 	b.Add("CPU", cpuTime+" so far, "+percent+" now")
 	b.Add("Memory", memory+" now")
 }
+
+// addNoMemoryLimit names the first worker on which the -need memory of one of the tasks is no limit.
+func addNoMemoryLimit(b *render.Fields, list []api.TaskStatus, usages render.Usages) {
+	for i := range list {
+		t := &list[i]
+		why := t.Cause.OrZero().NoMemoryLimit
+		if u := usages[t.ID]; u != nil {
+			why = u.NoMemoryLimit
+		}
+
+		if why != "" {
+			b.Add("No limit", "-need memory is only a reservation on "+t.Worker+": "+why)
+			return
+		}
+	}
+}

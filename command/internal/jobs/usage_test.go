@@ -32,3 +32,21 @@ func TestStatusShowsUsageOfRunningTasks(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusSaysThatNeededMemoryIsNoLimit(t *testing.T) {
+	const want = "-need memory is only a reservation on n1: no cgroup\n"
+	running := api.TaskStatus{State: tasks.StateRunning, Worker: "n1"}
+	ended := api.TaskStatus{State: tasks.StateDone, Worker: "n1", Cause: &tasks.Cause{NoMemoryLimit: "no cgroup"}}
+
+	for task, usage := range map[*api.TaskStatus]*api.TaskUsage{&running: {NoMemoryLimit: "no cgroup"}, &ended: nil} {
+		run := &api.RunOverview{Tasks: []api.TaskStatus{*task}}
+		for _, got := range []string{
+			formatTask(task, run, &schema.Report{}, usage, time.Now(), 0),
+			formatRun(run, &schema.Report{}, nil, render.Usages{task.ID: usage}, time.Now(), 0),
+		} {
+			if !strings.Contains(got, want) {
+				t.Errorf("the status lacks %q:\n%s", want, got)
+			}
+		}
+	}
+}

@@ -111,6 +111,7 @@ type cgroups struct{ dir string }
 func openCgroups() (*cgroups, error)           { return nil, errors.New("cgroups: only linux has them") }
 func (c *cgroups) acquireBelow(string) *cgroup { return nil }
 func (c *cgroups) release(*cgroup)             {}
+func (c *cgroups) noMemoryControl() error      { return errors.New("only Linux has cgroups") }
 func (c *cgroups) close() error                { return nil }
 
 type cgroup struct{}

@@ -159,6 +159,9 @@ func (n *Nets) LowerNewSessions() {}
 // CPUTime returns 0: the processor time of running tasks is not known here.
 func (n *Nets) CPUTime() (used time.Duration, complete bool) { return 0, false }
 
+// NoMemoryLimit returns why Spec.MemoryBytes has no effect.
+func (n *Nets) NoMemoryLimit() error { return errors.New("only Linux has cgroups") }
+
 func (n *Nets) awaitTurn(context.Context, <-chan struct{}) {}
 
 // OpenNets returns empty nets.

@@ -8,8 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,8 +20,6 @@ import (
 
 const (
 	cgroupPrefix = "scagent."
-	// agentCgroup has the agent itself, where the memory of its tasks is controlled.
-	agentCgroup = "agent"
 	// dyingWait is how long killed processes may take to leave a cgroup that is used again.
 	dyingWait = 20 * time.Millisecond
 )
@@ -35,6 +31,8 @@ type cgroups struct {
 	// dir is the parent of the pool's cgroups. Writing 1 to its cgroup.kill kills all their
 	// processes. It is constant.
 	dir string
+	// noMemory says why the cgroups do not control memory; nil: they do. It is constant.
+	noMemory error
 
 	// mu guards the fields below. It is not held over I/O.
 	mu   sync.Mutex
@@ -75,54 +73,12 @@ func openCgroups() (*cgroups, error) {
 		return nil, fmt.Errorf("cgroups: %s: %w", dir, err)
 	}
 
-	controlMemory(base, dir)
+	c.noMemory = controlMemory(base, dir)
 	return c, nil
 }
 
 // baseCgroup returns the cgroup in which the agent was started.
 var baseCgroup = openOnce(ownCgroup)
-
-// controlMemory makes the kernel account the memory of each task, so that the kernel and systemd-oomd
-// kill the task that uses too much, and not the agent with all its tasks. That is impossible while
-// a process is in base itself. So the agent moves to a cgroup below, if systemd has delegated base and
-// no other process is there. Otherwise nothing changes.
-func controlMemory(base, dir string) {
-	if controllers, _ := os.ReadFile(base + "/cgroup.controllers"); !bytes.Contains(controllers, []byte("memory")) {
-		return
-	}
-
-	enable := func(dir string) error {
-		return os.WriteFile(dir+"/cgroup.subtree_control", []byte("+memory"), 0o644)
-	}
-
-	if err := enable(base); err != nil {
-		self := strconv.Itoa(os.Getpid())
-		procs, _ := os.ReadFile(base + "/cgroup.procs")
-		alone := string(procs) == self+"\n"
-		if !alone || !delegated(base) {
-			return
-		}
-
-		os.Mkdir(base+"/"+agentCgroup, 0o755) // an error: it exists, or the next line fails
-		if err := os.WriteFile(base+"/"+agentCgroup+"/cgroup.procs", []byte(self), 0o644); err != nil {
-			return
-		}
-		if err := enable(base); err != nil {
-			return
-		}
-	}
-
-	enable(dir)
-}
-
-// delegated reports whether systemd leaves a cgroup and those below it to the processes in it.
-func delegated(dir string) bool {
-	var value [1]byte
-	return slices.ContainsFunc([]string{"trusted.delegate", "user.delegate"}, func(name string) bool {
-		n, err := unix.Getxattr(dir, name, value[:])
-		return err == nil && string(value[:n]) == "1"
-	})
-}
 
 // makeLocked makes a directory for the cgroups of an agent, and locks it. Before the lock,
 // another agent that starts may remove the directory, because it seems to be that of a dead

@@ -175,7 +175,9 @@ func TestMemoryOfTasksIsControlled(t *testing.T) {
 					t.Skip(err)
 				}
 			}
-			controlMemory(base, tasks)
+			if err := controlMemory(base, tasks); (err == nil) != c.want {
+				t.Errorf("controlMemory = %v; want control: %t", err, c.want)
+			}
 			want := [3]string{}
 			if c.want {
 				want = [3]string{"+memory", strings.TrimSpace(self), "+memory"}

@@ -65,6 +65,9 @@ func (n *Nets) openBrands(u *User, logger *slog.Logger) (err error) {
 // Brood returns the identity of the processes of the tasks.
 func (n *Nets) Brood() Brood { return n.brood }
 
+// NoMemoryLimit returns why Spec.MemoryBytes has no effect, or nil if it is a limit.
+func (n *Nets) NoMemoryLimit() error { return n.cgroups.noMemoryControl() }
+
 // Close kills task processes that still run. The caller must wait until every Run has
 // returned. Close may be called twice.
 func (n *Nets) Close() error {
