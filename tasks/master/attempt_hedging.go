@@ -155,7 +155,7 @@ func (t *task) isStraggler(median time.Duration) bool {
 	if open > 1 || wasHedged || a.hasRun() || median == 0 {
 		return false
 	}
-	return a.ageAt(time.Now()) >= stragglerFactor*median
+	return a.ageAt(a.t.run.m.readClockLocked()) >= stragglerFactor*median
 }
 
 // resumeHedgingLocked starts the search for stragglers of a restored run. The running times from before the restart

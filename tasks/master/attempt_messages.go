@@ -98,9 +98,10 @@ func (a *attempt) begin() {
 	}
 
 	t := a.t
+	now := t.run.m.readClockLocked()
 	a.started = true
 	a.advance(schedule.Started)
-	a.seat.StartedAt = schedule.StampOf(time.Now())
+	a.seat.StartedAt = schedule.StampOf(now)
 	t.StartedAt = cmp.Or(t.StartedAt, a.seat.StartedAt)
 	t.run.begun = true
 	t.showBest()

@@ -62,6 +62,7 @@ func (a *attempt) finishWithResult(o *tasks.Outcome, v life.Verdict) {
 	t := a.t
 	if v.Reason == life.Concluded || v.Reason == life.Retried { // the start may not have been reported
 		t.starts = max(t.starts, 1)
+		t.run.m.endTimeLocked() // an earlier step of the clock must not move this start
 		a.seat.StartedAt = cmp.Or(a.seat.StartedAt, schedule.StampOf(o.Started))
 	}
 

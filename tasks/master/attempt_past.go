@@ -2,7 +2,6 @@ package master
 
 import (
 	"slices"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
@@ -31,7 +30,7 @@ func (a *attempt) addPast(o *tasks.Outcome) {
 		StartFailed: o.Fault == tasks.FaultStart,
 	}
 	if p.Ended == 0 { // the attempt was lost
-		p.Ended = schedule.StampOf(time.Now())
+		p.Ended = schedule.StampOf(t.run.m.readClockLocked())
 		if a.started {
 			p.Started = a.seat.StartedAt
 		}

@@ -42,6 +42,8 @@ func (m *Master) storedRun(id tasks.ID) (*Run, error) {
 	if r.ended < r.count { // it has not ended, or is just being removed
 		return nil, tasks.ErrUnknown
 	}
+
+	r.loadSpan()
 	return r, nil
 }
 

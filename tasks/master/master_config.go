@@ -128,7 +128,7 @@ type Config struct {
 	OwnerRelease func(job tasks.ID) release.Number
 	// WasRemoved reports whether a node was shut out of the pool. Its results are then not reused. It may be nil.
 	WasRemoved func(node string) bool
-	// Now returns the time of the wall clock, for jobs that start at a time. Default: time.Now.
+	// Now returns the time of the wall clock, for jobs that start at a time, and for running times. Default: time.Now.
 	Now func() time.Time
 	// RestoreZone corrects the zone of a stored schedule without tasks.Start.ExactZone, see calendar.RestoreZone.
 	// Default: the stored zone applies.

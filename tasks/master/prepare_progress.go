@@ -90,7 +90,7 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 		p.output = nil
 	}
 
-	since := time.Now().Add(-report.Age)
+	since := m.readClockLocked().Add(-report.Age)
 	a.seat.StartedAt = min(a.seat.StartedAt, schedule.StampOf(since))
 	if report.Step == "" {
 		a.noteSetupTime(since)

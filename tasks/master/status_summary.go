@@ -150,7 +150,10 @@ func (r *Run) summaryLocked() Summary {
 		Growing:  !r.sealed,
 		QueuedAt: r.id.Time(),
 	}
-	r.set.describe(r, &s)
+	if !r.hasEndedLocked() {
+		r.m.readClockLocked()
+	}
+	r.describeLocked(&s)
 
 	s.setSearch(r.Options)
 	s.Settings = r.settingsLocked()

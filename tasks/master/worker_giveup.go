@@ -101,7 +101,8 @@ func (a *attempt) hasOverrun() bool {
 		return false
 	}
 
-	late := time.Since(a.seat.StartedAt.Time()) - limit
+	now := a.t.run.m.readClockLocked()
+	late := now.Sub(a.seat.StartedAt.Time()) - limit
 	return late > 0 && late > a.t.timeToSave()
 }
 

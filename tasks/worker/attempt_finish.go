@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/clockstep"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/taskerr"
@@ -109,6 +110,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	if o.Finished.IsZero() {
 		o.Finished = time.Now()
 	}
+	o.Started = clockstep.Start(o.Started, o.Finished)
 
 	stoppedWithWorker := w.endedWithWorker(a, o) // may wait
 	if stoppedWithWorker {

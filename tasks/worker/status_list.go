@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/clockstep"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -35,7 +36,7 @@ func (w *Worker) List() []Listed {
 			continue
 		}
 
-		l := Listed{Key: a.key, Master: a.masterName, Slots: a.slots, Began: a.began, Stopping: a.stop.hasBegun()}
+		l := Listed{Key: a.key, Master: a.masterName, Slots: a.slots, Began: clockstep.Start(a.began, now), Stopping: a.stop.hasBegun()}
 		if l.Began.IsZero() { // a function in its first millisecond
 			l.Began = now
 		}
