@@ -186,6 +186,9 @@ func (st *start) awaitConditions(ctx context.Context) error {
 	if when.Every != "" {
 		return st.keepTimes(ctx, when)
 	}
+	if !when.Schedule.IsZero() { // its time has come, even if the clock was set back since
+		return nil
+	}
 
 	for now := m.cfg.Now; now().Before(when.At); {
 		at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case

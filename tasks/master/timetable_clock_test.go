@@ -126,3 +126,17 @@ func TestClockThatWasAheadStartsNoRunBeforeFirstTime(t *testing.T) {
 		}
 	})
 }
+
+// The clock may be set back between the submission of a run and its release.
+func TestRunOfScheduleDoesNotWaitForClock(t *testing.T) {
+	var s starts
+	withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
+		daily := b.submit(cmd("x", tasks.Any(), starting(tasks.Start{Every: "24h"}))).ID()
+		b.submit(cmd("x", tasks.Any(), starting(tasks.Start{At: time.Now().Add(5 * time.Hour), Schedule: daily})))
+		time.Sleep(time.Minute)
+
+		if n := len(s.all()); n != 1 {
+			t.Errorf("%d runs have started, want 1", n)
+		}
+	})
+}
