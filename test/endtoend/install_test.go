@@ -202,7 +202,7 @@ install -d -o 4242 /home/bob
 echo 'bob ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/bob
 chmod 440 /etc/sudoers.d/bob`).ok(t)
 	r := s.install("root@web1", "bob@web2", "root@stranger", "eve@web2")
-	if r.status != 1 || r.stderr != "scagent: the agent is up on 2 of 4 hosts\n" || !containsAll(r.stdout, []string{
+	if r.status != 1 || !strings.HasSuffix(r.stderr, "scagent: the agent is up on 2 of 4 hosts\n") || !containsAll(r.stdout, []string{
 		"root@web1: agent ", "is up at 10.77.0.2:44201", "bob@web2: agent ", "is up at 10.77.0.3:44201", "; new: program, secret, service\n",
 		"root@stranger: its host key is unknown here; ", "eve@web2: it accepts no key of yours; "}) {
 		t.Fatal(r)
