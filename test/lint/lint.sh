@@ -22,7 +22,7 @@ python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/inter
 
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
-  .ci/* test/compat/*.sh test/lint/*.sh test/suites/{clients,images,libraries,snakemake,pipe,slurm}.sh \
+  .ci/* test/compat/*.sh test/lint/*.sh test/suites/{clients,images,libraries,machine,snakemake,pipe,slurm}.sh test/suites/machine/*.sh \
   test/measure/{hosts,many-hosts}.sh test/measure/peers/*.sh docs/deploy/worker.sbatch || status=1
 
 flake8 agent/client/python test/measure/peers "${python[@]}" || status=1
