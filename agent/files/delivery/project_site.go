@@ -74,7 +74,7 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 }
 
 func addEntry(c *inplace.Changes, f *arrival) error {
-	entry := inplace.Entry{Name: f.Name, Mode: f.Mode, ModTime: f.ModTime, NoPermissions: f.NoPermissions}
+	entry := inplace.Entry{Name: f.Name, Mode: f.Mode, ModTime: f.ModTime, Size: f.Size, NoPermissions: f.NoPermissions}
 
 	switch {
 	case f.Mode.IsDir():

@@ -34,8 +34,9 @@ const maxProblems = 10
 type delivery struct {
 	*Directory
 	*Changes
-	disk  *disk
-	stage string // its name in the directory
+	disk     *disk
+	stage    string // its name in the directory
+	isSynced bool   // step by step, see Changes.needsSyncs
 
 	formers  map[string]*tree.Former
 	covered  map[string]*tree.Former // by the others
@@ -43,8 +44,9 @@ type delivery struct {
 
 	report      Report
 	problems    []string
-	hasConflict bool // one of the problems is not an error of the disk
-	hasChanged  bool // a file of the directory
+	hasConflict bool     // one of the problems is not an error of the disk
+	hasChanged  bool     // a file of the directory
+	unsynced    []string // paths of files
 	failed      []ledger.FailedFile
 }
 
@@ -58,7 +60,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	}
 	defer root.Close()
 
-	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage}
+	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage, isSynced: c.needsSyncs()}
 	v.formers = map[string]*tree.Former{}
 	v.covered = map[string]*tree.Former{}
 	v.arriving = map[string]bool{}
@@ -130,10 +132,16 @@ func (v *delivery) placeAll(entries []Entry, freed map[string]bool) (waiting []E
 }
 
 func (v *delivery) sync() error {
-	if !v.needsSyncs() {
+	if !v.isSynced {
 		return nil
 	}
-	return ledger.SyncFiles(v.disk.takeChangedDirs())
+	return ledger.SyncFiles(v.takeUnsynced())
+}
+
+func (v *delivery) takeUnsynced() []string {
+	paths := append(v.disk.takeChangedDirs(), v.unsynced...)
+	v.unsynced = nil
+	return paths
 }
 
 func (v *delivery) addProblem(name string, err error) {
@@ -175,7 +183,7 @@ func (v *delivery) outcome() error {
 func (v *delivery) record(outcome error) error {
 	defer AfterStep()
 
-	mustNotRunAgain := outcome == nil && !v.IsPartial || v.hasChanged && v.needsSyncs()
+	mustNotRunAgain := outcome == nil && !v.IsPartial || v.hasChanged && v.isSynced
 	if mustNotRunAgain && !v.isAside {
 		if err := storeRow(v.Changes, v.report.Written); err != nil {
 			return err
@@ -191,10 +199,10 @@ func (v *delivery) record(outcome error) error {
 		done.Conflict = outcome.Error()
 	}
 
-	if v.needsSyncs() {
+	if v.isSynced {
 		return v.ledger.RecordNow(done)
 	}
-	done.Unsynced = append(v.disk.takeChangedDirs(), v.report.Written...)
+	done.Unsynced = v.takeUnsynced()
 	v.ledger.Record(done)
 	return nil
 }

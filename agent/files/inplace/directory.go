@@ -62,6 +62,8 @@ type Changes struct {
 	HasFailed bool // the task; a retry may replace its files
 	IsPartial bool // a later delivery may bring the rest; nothing is removed
 
+	IsLarge bool // Deliver sets it, see addChecksums
+
 	JoblogRow string // with its newline; may be empty
 
 	Project *tasks.Project // Deliver sets it
@@ -69,10 +71,12 @@ type Changes struct {
 
 // Entry is a new or changed file, link or directory.
 type Entry struct {
-	Name    string
-	Mode    fs.FileMode
-	ModTime time.Time
-	Staged  string // its name in the stage; empty for a directory
+	Name     string
+	Mode     fs.FileMode
+	ModTime  time.Time
+	Size     int64
+	Checksum uint64 // Deliver sets it; 0: none
+	Staged   string // its name in the stage; empty for a directory
 
 	NoPermissions bool // see tree.Entry
 }

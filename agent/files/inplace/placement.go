@@ -38,6 +38,7 @@ func (v *delivery) place(e *Entry) error {
 	arriving := v.stagedFile(e)
 	if arriving == nil { // before a kill
 		v.hasChanged = true
+		v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name))
 		return nil
 	}
 	if v.HasFailed {
@@ -91,6 +92,7 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 		return v.discard(e)
 	}
 
+	v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name)) // a killed command may have written it
 	if !isNew {
 		v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // an error: it belongs to another user
 		v.report.Written = append(v.report.Written, filepath.Join(v.top, e.Name))
@@ -133,6 +135,9 @@ func (v *delivery) moveIn(e *Entry) error {
 
 	v.hasChanged = true
 	v.written[e.Name] = true
+	if !v.isSynced {
+		v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name))
+	}
 	v.report.Written = append(v.report.Written, filepath.Join(v.top, e.Name))
 	return nil
 }

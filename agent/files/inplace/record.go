@@ -20,13 +20,17 @@ import (
 // recordVersion is the first byte of a record.
 const recordVersion = 1
 
-// needsSyncs reports whether a power cut during the delivery could lose a sent file.
+// needsSyncs reports whether a power cut during the delivery could lose a sent file, or could go unnoticed.
 func (c *Changes) needsSyncs() bool {
-	return slices.ContainsFunc(c.Formers, func(f *tree.Former) bool { return !f.Mode.IsDir() })
+	return c.IsLarge || slices.ContainsFunc(c.Formers, func(f *tree.Former) bool { return !f.Mode.IsDir() })
 }
 
-// writeRecord completes a stage.
+// writeRecord completes a stage. Its files are then on the disk, or the record has their checksums.
 func writeRecord(stage string, c *Changes) error {
+	if !c.needsSyncs() {
+		c.addChecksums(stage)
+	}
+
 	packed, err := tasks.Pack(c)
 	if err != nil {
 		return err
@@ -88,8 +92,14 @@ func finishLocked(top string, l *ledger.Ledger) (notes []note.Note, _ error) {
 	}
 
 	c.Project.Path = filepath.ToSlash(top)
+	notes = []note.Note{note.New(note.Interrupted, "finishing the interrupted delivery of task %s", c.Task.Short())}
+	if !c.needsSyncs() && c.dropTornFiles(top, stage) {
+		c.IsPartial = true
+		notes = append(notes, note.New(note.Interrupted, "some of its files had not reached the disk; to get them: scagent fetch %s", c.Task.Short()))
+	}
+
 	report, err := Open(c.Project, l).apply(pendingName, c)
-	notes = append([]note.Note{note.New(note.Interrupted, "finishing the interrupted delivery of task %s", c.Task.Short())}, report.Notes...)
+	notes = append(notes, report.Notes...)
 	if err != nil && !exists(stage) {
 		return append(notes, note.New(note.Unwritten, "%v", err)), nil
 	}

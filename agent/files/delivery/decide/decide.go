@@ -72,6 +72,7 @@ var changeRules = []rule{
 
 	{when(AsSent, OpenForWriting), Conflict, Open},
 	{when(AsSent), Write, ""},
+	{when(IsTorn, not(FromThisCommand)), Write, ""},
 
 	{when(IsCopy, not(FromThisCommand)), Write, ""},
 	{when(FromThisCommand, FromFailedAttempt), Write, ""},

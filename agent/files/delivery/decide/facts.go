@@ -16,6 +16,7 @@ const (
 	ChangedSinceSent       // the user or a task has written it since the submission
 	SeemsEdited            // its times say that the user has changed it
 	SeemsResult            // its times say that it has arrived since the submission
+	IsTorn                 // it is what a power cut has left of the arriving one
 	IsNewer                // than the arriving one
 	IsLinkForFile          // it is a link, and was sent as a file
 	FromFailedAttempt      // an earlier attempt of the same task has returned it

@@ -32,6 +32,8 @@ func (c *Comparison) holdsForPresent(fact decide.Fact) bool {
 		return c.Present.Equals(c.Arriving)
 	case decide.AsSent:
 		return c.Present.Is(c.Sent)
+	case decide.IsTorn:
+		return c.Present.isRemnantOf(c.Arriving)
 	case decide.HasArrivingMode:
 		return c.Present.HasMode(c.Arriving.Mode())
 	case decide.IsLinkForFile:

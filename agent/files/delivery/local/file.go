@@ -109,6 +109,23 @@ func (f *File) Equals(other *File) bool {
 	return f.Mode().IsRegular() && f.Size() == other.Size() && f.matches(other, bytes.Equal)
 }
 
+// isRemnantOf reports whether f has the time of another file, and its first bytes or zeros in their place.
+func (f *File) isRemnantOf(whole *File) bool {
+	areRegular := f.Mode().IsRegular() && whole.Mode().IsRegular()
+	if !areRegular || f.Size() > whole.Size() || !f.ModTime().Equal(whole.ModTime()) {
+		return false
+	}
+
+	return f.matches(whole, func(left, wanted []byte) bool {
+		for i, b := range left {
+			if b != 0 && b != wanted[i] {
+				return false
+			}
+		}
+		return true
+	})
+}
+
 // matches compares the blocks of a regular file with the first ones of another.
 func (f *File) matches(other *File, blocksMatch func(a, b []byte) bool) bool {
 	const blockBytes = 256 << 10

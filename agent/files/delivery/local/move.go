@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -25,6 +26,9 @@ func Move(from, to string) error {
 		return tree.WithoutTemporary(err)
 	}
 	if err := os.Rename(temporary, to); err != nil {
+		return err
+	}
+	if err := ledger.SyncFiles([]string{filepath.Dir(to)}); err != nil {
 		return err
 	}
 	return os.Remove(from)
