@@ -7,10 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/scagent/scagent/agent/files/delivery/decide"
-	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -25,10 +23,31 @@ func (d *outputs) commit() {
 
 	d.each(d.stageHardLink, isHardLink)
 	d.each(d.makeDirectory, func(f *arrival) bool { return f.Mode.IsDir() && !isParent[f.Name] })
+	d.syncChangedInputs()
 	d.each(d.move, func(f *arrival) bool { return f.Mode.IsRegular() })
 
 	// Links come last, because each may replace one through which files arrive.
 	d.each(d.moveLink, isSymbolicLink)
+}
+
+// syncChangedInputs syncs the results that will replace their inputs, of which no copy is saved. A power cut could
+// otherwise lose both versions.
+func (d *outputs) syncChangedInputs() {
+	var changed []*arrival
+	var paths []string
+	for _, f := range d.files {
+		mayBeChanged := f.Change != tree.Made && f.Change != tree.Unchanged
+		if f.isWanted && f.staged != "" && mayBeChanged && d.subjectOf(f).isEdit() {
+			changed = append(changed, f)
+			paths = append(paths, f.staged)
+		}
+	}
+
+	if err := ledger.SyncFiles(paths); err != nil {
+		for _, f := range changed {
+			d.fail(f, fmt.Errorf("%s: %w", f.to.path, tree.WithoutTemporary(err)))
+		}
+	}
 }
 
 // makeDirectory makes an empty directory. Others are made for their contents, which may have places elsewhere.
@@ -37,86 +56,11 @@ func (d *outputs) makeDirectory(f *arrival) error {
 		return err
 	}
 
-	d.unsynced = append(d.unsynced, f.to.path)
+	d.done.Unsynced = append(d.done.Unsynced, f.to.path)
 	if f.isPartial {
 		d.partial = f.to.path
 	}
 	return nil
-}
-
-// move renames a staged file or link to its destination, unless the file there must stay.
-func (d *outputs) move(f *arrival) error {
-	switch f.staged {
-	case "":
-		return fmt.Errorf("%s: the worker has not sent its content", f.to.path)
-	case f.to.path: // see keepIfPresent
-		d.countWritten(f)
-		return nil
-	}
-
-	dir, err := d.paths.make(f.to.parent())
-	if err != nil {
-		return err
-	}
-
-	s := d.subjectOf(f)
-	decision := decide.Output(s.holds)
-	switch decision.Action {
-	case decide.Skip:
-		if d.task.Reused {
-			d.countWritten(f)
-		}
-		return nil
-	case decide.Keep:
-		d.keep(f, decision.Reason)
-		return nil
-	case decide.Conflict:
-		return fmt.Errorf("%s: %s; get this one by: scagent fetch -out-dir DIR ID", f.to.path, decision.Reason)
-	}
-
-	if dir.returnedLink != "" && s.Present != nil && !s.Present.Equals(s.Arriving) {
-		return returnedLinkError(dir.returnedLink, "results would replace files behind it")
-	}
-	if err := d.write(s); err != nil {
-		return fmt.Errorf("%s: %w", f.to.path, tree.WithoutTemporary(err))
-	}
-
-	d.countWritten(f)
-	return nil
-}
-
-func (d *outputs) keep(f *arrival, why decide.Reason) {
-	d.r.tally.Kept++
-
-	kept := note.New(note.Kept, "kept %s: it %s", f.to.path, why)
-	if why == decide.Newer {
-		kept = note.New(note.Kept, "kept %s, which %s; to replace it: scagent fetch %s", f.to.path, why, d.task.ID.Short())
-	}
-	d.notes = append(d.notes, kept)
-}
-
-func (d *outputs) write(s *subject) error {
-	if d.task.Reused && s.Mode.IsRegular() { // with its old time, make would miss the change
-		os.Chtimes(s.staged, time.Now(), time.Now()) // the rename reports a missing file
-	}
-
-	if isSymbolicLink(s.arrival) {
-		if s.Present.Equals(s.Arriving) { // a link of the user that was sent with the task stays the user's
-			return nil
-		}
-		os.Remove(s.to.path) // it may be an empty directory
-	}
-	return os.Rename(s.staged, s.to.path)
-}
-
-func (d *outputs) countWritten(f *arrival) {
-	d.r.countWritten(f.to.path)
-	if f.isPartial {
-		d.partial = f.to.path
-	}
-	if !d.isValue(f) {
-		d.unsynced = append(d.unsynced, f.to.path)
-	}
 }
 
 // finish removes the temporary directories, and then gives the task's directories their modes and times.

@@ -42,10 +42,16 @@ type subject struct {
 	local.Comparison
 	*arrival
 	d *outputs
+
+	wasEdit bool // isEdit before the present file has gone
 }
 
 func (d *outputs) subjectOf(f *arrival) *subject {
 	s := &subject{arrival: f, d: d}
+	s.Ledger = d.r.ledger
+	s.Delivery = &d.done
+
+	s.Sent = f.Input
 	s.Present = local.At(local.Paths{}, f.to.path)
 	s.Arriving = local.At(local.Paths{}, f.staged)
 	return s
@@ -59,6 +65,12 @@ func (s *subject) holds(fact decide.Fact) bool {
 		return s.d.r.cfg.Purpose == decide.CatchingUp
 	case decide.IsClaimed:
 		return s.d.r.isClaimed(s.to.path)
+	case decide.WasSent:
+		return s.wasSent()
+	case decide.AsSent:
+		return s.isAsSent()
+	case decide.ChangedSinceSent:
+		return s.Present.LastChange().After(s.d.inputs.At)
 	case decide.ArrivesAsSent:
 		return s.isUnchangedInput()
 	case decide.SeemsEdited:
@@ -67,6 +79,30 @@ func (s *subject) holds(fact decide.Fact) bool {
 		return s.Present != nil && s.Present.ModTime().After(s.ModTime) && s.Present.ModTime().After(s.d.inputs.started)
 	}
 	return s.Holds(fact)
+}
+
+// wasSent asks the sources if the worker is too old to say.
+func (s *subject) wasSent() bool {
+	switch {
+	case s.Sent != nil, s.Change == tree.Unchanged:
+		return true
+	case s.Change == tree.Made, s.Present == nil:
+		return false
+	}
+	return !s.d.inputs.isGuessed && s.isSource()
+}
+
+// isAsSent asks the time if the worker has no sum of the input.
+func (s *subject) isAsSent() bool {
+	if s.Sent != nil && s.Sent.Sum != "" {
+		return s.Present.Is(s.Sent)
+	}
+	return s.wasSent() && s.isSource() && !s.holds(decide.ChangedSinceSent)
+}
+
+// isEdit returns ledger.Maker.IsEdit for the arriving version.
+func (s *subject) isEdit() bool {
+	return s.Present != nil && s.wasSent() && !s.Holds(decide.MadeByJob)
 }
 
 // isUnchangedInput asks the time if the worker does not know: an input has the time of its source, which is before the task began.

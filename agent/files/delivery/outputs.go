@@ -8,7 +8,9 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/agent/files/delivery/saved"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -24,9 +26,11 @@ type outputs struct {
 	inputs   sentInputs
 	paths    *pathFinder
 
-	committed bool     // the transfer is complete
-	unsynced  []string // paths
-	partial   string   // the last path that got the suffix of a failed task
+	committed bool // the transfer is complete
+	done      ledger.Delivery
+	placed    local.Placed
+	decided   note.Decided
+	partial   string // the last path that got the suffix of a failed task
 }
 
 func newOutputs(r *Receiver, t *api.TaskStatus, p Plan) *outputs {
@@ -44,6 +48,7 @@ func newOutputs(r *Receiver, t *api.TaskStatus, p Plan) *outputs {
 	}
 	d.stage = newStage(r, t, d)
 	d.isTemp = p.isTemp
+	d.done = ledger.Delivery{Task: idOf(t), SentAt: d.inputs.At}
 
 	if p.Outputs != nil {
 		d.naming.Outputs = p.Outputs
@@ -70,7 +75,7 @@ func (r *Receiver) deliverOutputs(ctx context.Context, t *api.TaskStatus, p Plan
 	failed, err := d.report()
 	d.record(err == nil)
 
-	notes := slices.Concat(r.names.takeNotes(), d.paths.notes, d.notes, failed)
+	notes := slices.Concat(r.names.takeNotes(), d.paths.notes, d.notes, d.decided.Notes(d.binDir), failed)
 	if d.partial != "" {
 		notes = append(notes, note.New(note.Renamed, "its result, which may be incomplete, is in %s", d.partial))
 	}
@@ -78,14 +83,22 @@ func (r *Receiver) deliverOutputs(ctx context.Context, t *api.TaskStatus, p Plan
 }
 
 func (d *outputs) record(isComplete bool) {
-	done := ledger.Delivery{Unsynced: d.unsynced}
-
-	isWhole := isComplete && len(d.r.cfg.Only) == 0 && !hasProject(d.task)
-	if isWhole && d.task.State == tasks.StateDone {
-		done.Task = idOf(d.task)
-	}
-	d.r.ledger.Record(done)
+	isSuccess := d.task.State == tasks.StateDone && !hasProject(d.task)
+	d.done.IsWhole = isComplete && isSuccess && len(d.r.cfg.Only) == 0
+	d.done.Destination = d.destination()
+	d.done.Results = d.placed.Results(local.Paths{})
+	d.r.ledger.Record(d.done)
 }
+
+// bin returns the bin that all tasks of the receiver share.
+func (d *outputs) bin() *saved.Bin {
+	if d.r.bin == nil {
+		d.r.bin = saved.NewBin(d.r.cfg.Dir, d.inputs.At)
+	}
+	return d.r.bin
+}
+
+func (d *outputs) binDir() string { return d.bin().Dir() }
 
 func (d *outputs) admit(f *arrival) error {
 	f.to, f.isPartial = d.destinationOf(f.Name, f.Mode.IsDir())

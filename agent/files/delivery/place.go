@@ -65,11 +65,7 @@ func (d *outputs) destinationOf(name string, isDir bool) (to destination, isPart
 		to.returned -= strings.Count(name[:tree.Matched(d.patterns, name)], "/")
 	}
 
-	dir := d.plan.Sub
-	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(d.r.cfg.Dir, dir)
-	}
-
+	dir := d.subDir()
 	if place, found := d.placeOf(name); found {
 		dir = place.Here
 		below = strings.TrimPrefix(name[len(place.Name):], "/")
@@ -82,6 +78,44 @@ func (d *outputs) destinationOf(name string, isDir bool) (to destination, isPart
 	to.path = filepath.Clean(d.r.names.inDir(dir, below, isDir))
 	to.confined = d.confinedElements(name, below)
 	return to, isPartial
+}
+
+// subDir returns the directory for the files without a place.
+func (d *outputs) subDir() string {
+	if filepath.IsAbs(d.plan.Sub) {
+		return d.plan.Sub
+	}
+	return filepath.Join(d.r.cfg.Dir, d.plan.Sub)
+}
+
+// destination returns ledger.Delivery.Destination: the absolute path of each pattern of the task.
+func (d *outputs) destination() string {
+	patterns := d.task.Origin.Unescaped().Outputs
+	if len(patterns) == 0 {
+		patterns = []string{"."}
+	}
+
+	var paths []string
+	for _, pattern := range patterns {
+		at := filepath.Join(d.subDir(), pattern)
+		if place, found := d.placeOf(path.Clean(pattern)); found {
+			at = place.Here
+		}
+		paths = append(paths, d.r.absolute(at))
+	}
+	return strings.Join(paths, "\x00")
+}
+
+// absolute returns the same path whatever link has led the shell to the current directory.
+func (r *Receiver) absolute(at string) string {
+	if filepath.IsAbs(at) {
+		return filepath.Clean(at)
+	}
+
+	if r.currentDir == "" {
+		r.currentDir, _ = tree.RealPath(".") // without it, no relative path can be written
+	}
+	return filepath.Join(r.currentDir, at)
 }
 
 // placeOf returns the place of a result, or else that of the nearest directory above it.

@@ -116,7 +116,7 @@ func (r *Receiver) directoryFor(t *api.TaskStatus, p Plan) (_ *inplace.Directory
 
 	switch {
 	case isCopy && !isProject:
-		return r.openAside(dir), true, nil
+		return r.openAside(dir, sent), true, nil
 	case !p.Own && !r.Owns(t):
 		return nil, false, &OtherPlaceError{Path: sent.Path, Owner: cmp.Or(t.Owner, "another user"), Job: t.Run}
 	case !isProject && !isInside:
@@ -159,9 +159,9 @@ func (r *Receiver) openState(sent *tasks.Project) *inplace.Directory {
 	return dir
 }
 
-func (r *Receiver) openAside(dir string) *inplace.Directory {
+func (r *Receiver) openAside(dir string, sent *tasks.Project) *inplace.Directory {
 	if r.asides[dir] == nil {
-		r.asides[dir] = inplace.OpenAside(dir, r.ledger)
+		r.asides[dir] = inplace.OpenAside(dir, sent.SentAt, r.ledger)
 	}
 	return r.asides[dir]
 }

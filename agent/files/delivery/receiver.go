@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/agent/files/delivery/saved"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -65,6 +66,10 @@ type Receiver struct {
 	hasLargeValue bool // the agent treats it as a file, but it is not written
 	isOthers      bool // the job belongs to another user
 
+	bin        *saved.Bin // for the files of -out; nil until it is needed
+	repeats    repeats
+	currentDir string // see absolute
+
 	swept        map[string]bool // directories from which sweep has removed the files of killed runs
 	states       []projectState
 	asides       map[string]*inplace.Directory // by path
@@ -115,7 +120,7 @@ func (r *Receiver) Receive(ctx context.Context, t *api.TaskStatus, p Plan) (note
 	if err == nil && needsReceipt {
 		r.queueTaskReceipt(ctx, t.ID)
 	}
-	return notes, err
+	return r.repeats.filter(notes), err
 }
 
 func (r *Receiver) deliver(ctx context.Context, t *api.TaskStatus, p Plan) ([]note.Note, error) {
@@ -135,7 +140,7 @@ func hasProject(t *api.TaskStatus) bool { return t.Origin != nil && t.Origin.Pro
 // idOf returns the id that a result has in its own round.
 func idOf(t *api.TaskStatus) tasks.ID { return cmp.Or(t.Retry, t.ID) }
 
-// WasDelivered reports whether a command of this user has written the files of a task.
+// WasDelivered reports whether a command of this user has written the files of a task anywhere.
 func (r *Receiver) WasDelivered(t *api.TaskStatus) bool { return r.ledger.Delivered(idOf(t)) }
 
 // Sync returns when all files so far are on the disk.
@@ -154,7 +159,7 @@ func (r *Receiver) Finish(ctx context.Context, received *api.RunSummary) ([]note
 	if received != nil {
 		r.sendRunReceipt(ctx, received)
 	}
-	return nil, nil
+	return r.repeats.summary(), nil
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.

@@ -49,7 +49,21 @@ func (r *Receiver) ReceiveResult(ctx context.Context, e *api.StreamEvent) (notes
 
 	notes, err = r.deliver(ctx, t, plan)
 	tempNotes, tempErr := r.deliverTemp(ctx, e)
-	return append(notes, tempNotes...), cmp.Or(err, tempErr)
+	return r.repeats.filter(append(notes, tempNotes...)), cmp.Or(err, tempErr)
+}
+
+// Lacks reports whether a receiver that is decide.CatchingUp must write the files of a result.
+func (r *Receiver) Lacks(e *api.StreamEvent) bool {
+	return decide.CatchUp(func(decide.Fact) bool { return r.wasDeliveredHere(e) }).Action == decide.Write
+}
+
+func (r *Receiver) wasDeliveredHere(e *api.StreamEvent) bool {
+	t := e.Result
+	plan, err := r.planOf(e)
+	if err != nil || hasProject(t) { // a project has only one destination that counts
+		return r.WasDelivered(t)
+	}
+	return r.ledger.DeliveredTo(idOf(t), newOutputs(r, t, plan).destination())
 }
 
 // countResult is called when the files of a tree have replaced it in t.

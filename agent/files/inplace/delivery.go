@@ -47,7 +47,9 @@ type delivery struct {
 	hasConflict bool     // one of the problems is not an error of the disk
 	hasChanged  bool     // a file of the directory
 	unsynced    []string // paths of files
-	failed      []ledger.FailedFile
+	placed      local.Placed
+	decided     note.Decided
+	done        ledger.Delivery
 }
 
 // AfterStep is called wherever a kill leaves another state. Only tests change it.
@@ -61,6 +63,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	defer root.Close()
 
 	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage, isSynced: c.needsSyncs()}
+	v.done = ledger.Delivery{Task: c.Task, SentAt: d.project.SentAt, Project: d.project}
 	v.formers = map[string]*tree.Former{}
 	v.covered = map[string]*tree.Former{}
 	v.arriving = map[string]bool{}
@@ -78,7 +81,9 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 
 	isDelivered, outcome := d.Delivered(c.Task)
 	if !isDelivered {
-		if err := v.change(); err != nil {
+		err := v.change()
+		v.report.Notes = append(v.report.Notes, v.decided.Notes(v.bin.Dir)...)
+		if err != nil {
 			return v.report, err
 		}
 
@@ -190,11 +195,9 @@ func (v *delivery) record(outcome error) error {
 		}
 	}
 
-	done := ledger.Delivery{Project: v.project}
-	if isWhole := !v.IsPartial && (outcome == nil || v.hasConflict); isWhole {
-		done.Task = v.Task
-		done.Failed = v.failed
-	}
+	done := v.done
+	done.IsWhole = !v.IsPartial && (outcome == nil || v.hasConflict)
+	done.Results = v.placed.Results(v.disk.root)
 	if v.hasConflict {
 		done.Conflict = outcome.Error()
 	}

@@ -25,14 +25,19 @@ type Directory struct {
 
 	written map[string]bool // by earlier deliveries of this value
 	ledger  *ledger.Ledger
-	bin     *saved.Bin
+	bin     *bin
+}
+
+type bin struct {
+	*saved.Bin
+	isMentioned bool
 }
 
 // Open returns the directory of a project. The caller syncs the ledger after the last delivery.
 func Open(p *tasks.Project, l *ledger.Ledger) *Directory {
 	top := filepath.FromSlash(p.Path)
 	l.UseProject(top)
-	return &Directory{top: top, project: p, written: map[string]bool{}, ledger: l, bin: saved.NewBin(top, p.SentAt)}
+	return &Directory{top: top, project: p, written: map[string]bool{}, ledger: l, bin: &bin{Bin: saved.NewBin(top, p.SentAt)}}
 }
 
 // OpenLater is Open for a further state of the same project. The removed files of both stay in one place.
@@ -42,10 +47,17 @@ func (d *Directory) OpenLater(p *tasks.Project) *Directory {
 	return later
 }
 
-// OpenAside returns a directory that only collects new and changed files. They replace those of other jobs, but two
-// tasks can conflict.
-func OpenAside(top string, l *ledger.Ledger) *Directory {
-	return &Directory{top: top, project: &tasks.Project{}, isAside: true, written: map[string]bool{}, ledger: l}
+// OpenAside returns a directory that only collects the new and changed files of a project that was sent at some time.
+// They replace those of other jobs, but two tasks can conflict.
+func OpenAside(top string, sentAt time.Time, l *ledger.Ledger) *Directory {
+	return &Directory{
+		top:     top,
+		project: &tasks.Project{SentAt: sentAt},
+		isAside: true,
+		written: map[string]bool{},
+		ledger:  l,
+		bin:     &bin{Bin: saved.NewBin(top, sentAt)},
+	}
 }
 
 // Top returns the path of the directory.

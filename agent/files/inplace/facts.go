@@ -24,6 +24,8 @@ func (v *delivery) subjectAt(name string, here fs.FileInfo, arriving *local.File
 	s.Sent = v.sentFile(name)
 	s.Present = local.With(v.disk.root, name, here)
 	s.Arriving = arriving
+	s.Ledger = v.ledger
+	s.Delivery = &v.done
 	return s
 }
 
@@ -41,8 +43,6 @@ func (v *delivery) stagedFile(e *Entry) *local.File { return local.At(v.disk.roo
 func (s *subject) holds(fact decide.Fact) bool {
 	v := s.v
 	switch fact {
-	case decide.IsCopy:
-		return v.isAside
 	case decide.IsCommandOutput:
 		return slices.Contains(v.project.Logs, s.name)
 	case decide.InCache:
@@ -51,14 +51,12 @@ func (s *subject) holds(fact decide.Fact) bool {
 		return s.Sent != nil && s.Sent.Added
 	case decide.AsCovered:
 		return s.Present.Is(v.covered[s.name])
-	case decide.FromThisCommand:
-		return v.written[s.name]
 	case decide.FromFailedAttempt:
 		return !v.isAside && v.ledger.HasFailedFile(v.failedFile(s.name, s.Present), v.project)
 	case decide.ChangedSinceSent:
 		return s.isNewHere()
 	case decide.SeemsResult:
-		return v.written[s.name] || s.isNewHere() && s.Present.IsDatedBack()
+		return s.isNewHere() && s.Present.IsDatedBack()
 	}
 	return s.Holds(fact)
 }
@@ -69,6 +67,11 @@ func (s *subject) isNewHere() bool {
 		return s.v.written[s.name]
 	}
 	return s.Present.LastChange().After(s.v.project.SentAt)
+}
+
+// isEdit returns ledger.Maker.IsEdit for the arriving version.
+func (s *subject) isEdit() bool {
+	return s.Sent != nil && s.Present != nil && !s.Holds(decide.MadeByJob)
 }
 
 func (v *delivery) failedFile(name string, f *local.File) ledger.FailedFile {

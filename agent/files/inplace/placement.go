@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks/project"
@@ -37,12 +38,11 @@ func (v *delivery) place(e *Entry) error {
 
 	arriving := v.stagedFile(e)
 	if arriving == nil { // before a kill
-		v.hasChanged = true
-		v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name))
+		v.notePlacedEarlier(e)
 		return nil
 	}
 	if v.HasFailed {
-		v.failed = append(v.failed, v.failedFile(e.Name, arriving))
+		v.done.Failed = append(v.done.Failed, v.failedFile(e.Name, arriving))
 	}
 
 	here, err := v.disk.lookUp(e.Name)
@@ -57,6 +57,15 @@ func (v *delivery) place(e *Entry) error {
 	return v.carryOut(decide.Change(s.holds), e, s)
 }
 
+func (v *delivery) notePlacedEarlier(e *Entry) {
+	v.hasChanged = true
+	v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name))
+
+	if f := local.At(v.disk.root, e.Name); f != nil && f.Size() == e.Size && f.ModTime().Equal(e.ModTime) {
+		v.placed.Add(e.Name, f, v.sentFile(e.Name) != nil)
+	}
+}
+
 func (v *delivery) carryOut(d decide.Decision, e *Entry, s *subject) error {
 	switch d.Action {
 	case decide.Write:
@@ -66,7 +75,7 @@ func (v *delivery) carryOut(d decide.Decision, e *Entry, s *subject) error {
 	case decide.Skip:
 		return v.discard(e)
 	case decide.Save:
-		return v.saveAndWrite(e)
+		return v.saveAndWrite(d, e, s)
 	case decide.SetAside:
 		v.addNote(note.Kept, "%.200q %s, so the task's version is in %s", e.Name, d.Reason, v.shown(v.conflictDir()))
 		return nil
@@ -92,7 +101,12 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 		return v.discard(e)
 	}
 
+	isResult := s.Holds(decide.AsDelivered) || !s.Holds(decide.ArrivesAsSent) // a file that was only touched stays the user's
+	if isResult {
+		v.placed.Add(e.Name, s.Arriving, s.isEdit()) // it counts only if the file has the time of the entry
+	}
 	v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name)) // a killed command may have written it
+
 	if !isNew {
 		v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // an error: it belongs to another user
 		v.report.Written = append(v.report.Written, filepath.Join(v.top, e.Name))
@@ -107,7 +121,7 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 
 func (v *delivery) write(e *Entry, s *subject) error {
 	if s.Present == nil {
-		return v.moveIn(e)
+		return v.moveIn(e, s)
 	}
 
 	if e.Mode.IsRegular() && s.Present.Mode().IsRegular() && !v.setsMode(e) {
@@ -118,23 +132,28 @@ func (v *delivery) write(e *Entry, s *subject) error {
 	if !s.Present.IsCurrent() { // reading a large file takes a while
 		return conflict(decide.Edited)
 	}
-	return v.moveIn(e)
+	return v.moveIn(e, s)
 }
 
-func (v *delivery) saveAndWrite(e *Entry) error {
-	if err := v.save(e.Name); err != nil {
+func (v *delivery) saveAndWrite(d decide.Decision, e *Entry, s *subject) error {
+	if err := v.save(s); err != nil {
 		return err
 	}
-	return v.moveIn(e)
+
+	if isNamed := v.decided.Add(d, e.Name); !isNamed {
+		v.mentionBin()
+	}
+	return v.moveIn(e, s)
 }
 
-func (v *delivery) moveIn(e *Entry) error {
+func (v *delivery) moveIn(e *Entry, s *subject) error {
 	if err := v.disk.moveIn(v.stagedName(e), e.Name); err != nil {
 		return err
 	}
 
 	v.hasChanged = true
 	v.written[e.Name] = true
+	v.placed.Add(e.Name, s.Arriving, s.isEdit())
 	if !v.isSynced {
 		v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name))
 	}

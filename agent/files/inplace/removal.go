@@ -39,12 +39,12 @@ func freedNames(removals []*tree.Former) map[string]bool {
 
 // removeAll removes the entries, or none of them if the delivery has a problem. reusesNames says that others take their names.
 func (v *delivery) removeAll(removals []*tree.Former, reusesNames bool) error {
-	var present []*tree.Former
+	var present []*subject
 	for _, f := range removals {
-		if isPresent, err := v.checkRemoval(f); err != nil {
+		if s, err := v.checkRemoval(f); err != nil {
 			v.addProblem(f.Name, err)
-		} else if isPresent {
-			present = append(present, f)
+		} else if s != nil {
+			present = append(present, s)
 		}
 	}
 	if len(v.problems) > 0 {
@@ -69,50 +69,49 @@ func (v *delivery) removeAll(removals []*tree.Former, reusesNames bool) error {
 	return v.sync()
 }
 
-// checkRemoval returns a conflict if an entry is no longer what was sent. Another task may have made the same change.
-func (v *delivery) checkRemoval(f *tree.Former) (isPresent bool, _ error) {
+// checkRemoval returns what is to be removed, or nil. Another task may have made the same change.
+func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
 	if err := checkName(&Entry{Name: f.Name, Mode: f.Mode}); err != nil {
-		return false, err
+		return nil, err
 	}
 
 	here, err := v.disk.lookUp(f.Name)
 	var blocked *blockedError
 	switch {
 	case errors.As(err, &blocked) && (blocked.why == otherSpelling || v.arriving[blocked.name]):
-		return false, nil
+		return nil, nil
 	case here == nil:
-		return false, err
+		return nil, err
+	case f.Mode.IsDir() && !here.IsDir():
+		return nil, nil
 	case f.Mode.IsDir():
-		return here.IsDir(), nil
+		return v.subjectAt(f.Name, here, nil), nil
 	case here.IsDir() && v.arriving[f.Name]:
-		return false, nil
+		return nil, nil
 	}
 
-	d := decide.Decision{Action: decide.Conflict, Reason: decide.Edited}
-	if !here.IsDir() {
-		d = decide.Removal(v.subjectAt(f.Name, here, nil).holds)
+	s := v.subjectAt(f.Name, here, nil)
+	if d := decide.Removal(s.holds); d.Action == decide.Conflict {
+		return nil, fmt.Errorf("%w, and the task has removed it", conflict(d.Reason))
 	}
-
-	if d.Action == decide.Conflict {
-		return false, fmt.Errorf("%w, and the task has removed it", conflict(d.Reason))
-	}
-	return true, nil
+	return s, nil
 }
 
-func (v *delivery) remove(present []*tree.Former) {
+func (v *delivery) remove(present []*subject) {
 	var stayed tree.NameList
-	for _, f := range present {
-		if f.Mode.IsDir() {
-			if err := v.disk.removeDir(f.Name); err != nil {
-				stayed.Add(f.Name)
+	for _, s := range present {
+		if s.Present.IsDir() {
+			if err := v.disk.removeDir(s.name); err != nil {
+				stayed.Add(s.name)
 			}
 			continue
 		}
 
-		if err := v.save(f.Name); err != nil {
-			v.addProblem(f.Name, err)
+		if err := v.save(s); err != nil {
+			v.addProblem(s.name, err)
 			return
 		}
+		v.mentionBin()
 		v.report.Removed++
 	}
 
@@ -121,22 +120,25 @@ func (v *delivery) remove(present []*tree.Former) {
 	}
 }
 
-func (v *delivery) save(name string) error {
+func (v *delivery) save(s *subject) error {
 	defer AfterStep()
 
-	if err := v.disk.openDir(path.Dir(name)); err != nil {
+	if err := v.disk.openDir(path.Dir(s.name)); err != nil {
 		return err
 	}
-
-	isFirst := !v.bin.IsUsed()
-	if err := v.bin.Take(filepath.Join(v.top, name), filepath.FromSlash(name)); err != nil {
+	if err := v.bin.Take(filepath.Join(v.top, s.name), filepath.FromSlash(s.name)); err != nil {
 		return fmt.Errorf("keep it in the cache: %w", err)
-	}
-	if isFirst {
-		v.addNote(note.Removed, "the job has removed or replaced files; the old ones stay for 7 days in %s", v.bin.Dir())
 	}
 
 	v.hasChanged = true
-	v.disk.forget(name)
+	v.disk.forget(s.name)
 	return nil
+}
+
+// mentionBin says once for a job where its saved files are.
+func (v *delivery) mentionBin() {
+	if !v.bin.isMentioned {
+		v.bin.isMentioned = true
+		v.addNote(note.Removed, "the job has removed or replaced files; the old ones stay for 7 days in %s", v.bin.Dir())
+	}
 }

@@ -43,11 +43,11 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		return err
 	}
 
-	gone, leftOut := 0, 0
+	gone, elsewhere, leftOut := 0, 0, 0
 	job := &follow.Job{Source: results, Out: follow.NewStreams(f.env)}
 	job.Inspect = func(e *api.StreamEvent) bool {
 		t := e.Result
-		return t != nil && t.State == tasks.StateDone && !f.followed[cmp.Or(t.Retry, t.ID)] && !files.WasDelivered(t)
+		return t != nil && t.State == tasks.StateDone && !f.followed[cmp.Or(t.Retry, t.ID)] && f.lacks(files, e)
 	}
 	job.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
 		if f.o.Flags.IsSet("out-dir") {
@@ -56,11 +56,15 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		}
 
 		err := jobs.Receive(ctx, f.env, files, e)
-		if cmdutil.HasCode(err, api.CodeUnknownBlob) {
+		switch {
+		case !cmdutil.HasCode(err, api.CodeUnknownBlob):
+			return nil, err
+		case files.WasDelivered(e.Result):
+			elsewhere++
+		default:
 			gone++
-			return nil, nil
 		}
-		return nil, err
+		return nil, nil
 	}
 	job.Run(ctx) // it prints no output
 	if err := follow.FinishFiles(ctx, f.env, files, nil); err != nil {
@@ -74,8 +78,19 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		f.env.Note("-out-dir has only the files of this retry; for those of %d earlier %s: scagent fetch -out-dir %s %s",
 			leftOut, tasks.Plural(leftOut, "task", "tasks"), tasks.QuoteWord(f.o.OutDir), j.id.Short())
 	}
+	if elsewhere > 0 {
+		f.env.Note("the files of %d earlier %s went to another directory, and the agent has removed them", elsewhere, tasks.Plural(elsewhere, "task", "tasks"))
+	}
 	if gone > 0 {
 		return jobs.ExplainRemoval(ctx, f.client, j.id, jobs.FilesGoneError(gone))
 	}
 	return cmp.Or(job.Unwritten, follow.Explain(job.Broken, submitted.Run))
+}
+
+// lacks reports whether the files of a result are missing. With -out-dir, only those that are nowhere get a notice.
+func (f *roundFollower) lacks(files *delivery.Receiver, e *api.StreamEvent) bool {
+	if f.o.Flags.IsSet("out-dir") {
+		return !files.WasDelivered(e.Result)
+	}
+	return files.Lacks(e)
 }

@@ -14,4 +14,7 @@ func (d *Dir) InputNames() []string { return d.view.inputNames }
 
 // IsUnchangedInput reports whether the file called name is an input that still has its content and mode.
 // It is only for a view with Keep.
-func (d *Dir) IsUnchangedInput(name string) bool { return d.changeOf(name) == tree.Unchanged }
+func (d *Dir) IsUnchangedInput(name string) bool {
+	change, _ := d.changeOf(name)
+	return change == tree.Unchanged
+}

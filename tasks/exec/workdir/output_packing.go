@@ -81,7 +81,10 @@ type treePacker struct {
 func (p *treePacker) add(it *item, i int) error {
 	e := &tree.Entry{Name: it.name, Mode: it.mode, Target: it.target, ModTime: p.times.of(it.time)}
 	if !it.mode.IsDir() {
-		e.Change = p.dir.changeOf(it.name)
+		e.Change, e.Input = p.dir.changeOf(it.name)
+	}
+	if p.a.Task.Project != nil && e.Change == tree.Made { // only its Formers say what was sent
+		e.Change = tree.Changed
 	}
 
 	if it.mode.IsRegular() {

@@ -2,6 +2,7 @@ package workdir
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
 	"io"
 	"io/fs"
 	"os"
@@ -15,7 +16,7 @@ import (
 )
 
 // An output pattern may match an input. The tree of the outputs says whether the task has changed
-// such a file, because the submitter may have edited its own copy meanwhile.
+// such a file, and from what, because the submitter may have edited its own copy meanwhile.
 
 // maxComparedBytes is the size of the largest input whose content is compared. Each is read twice.
 const maxComparedBytes = 64 << 20
@@ -64,23 +65,31 @@ func (d *Dir) rememberInputs(t *tasks.Task, inTree []string) placedInputs {
 	return placed
 }
 
-// changeOf reports whether the task, or its setup, has changed the file called name.
-func (d *Dir) changeOf(name string) tree.Change {
+// changeOf reports whether the task, or its setup, has changed the file called name. input is tree.Entry.Input.
+func (d *Dir) changeOf(name string) (_ tree.Change, input *tree.Former) {
 	before, isInput := d.placed[name]
 	if !isInput && d.view != nil {
 		before, isInput = d.view.setupInput(name)
 	}
 	if !isInput {
-		return tree.Changed
+		return tree.Made, nil
 	}
 
 	switch now := fingerprintOf(d.root, name); {
 	case now != before:
-		return tree.Changed
+		return tree.Changed, before.asSent(name)
 	case now.hash == [sha256.Size]byte{}:
-		return tree.ChangeUnknown
+		return tree.ChangeUnknown, nil
 	}
-	return tree.Unchanged
+	return tree.Unchanged, nil
+}
+
+func (f fingerprint) asSent(name string) *tree.Former {
+	sent := &tree.Former{Name: name, Mode: f.mode, Size: f.size}
+	if f.mode.IsRegular() && f.hash != [sha256.Size]byte{} {
+		sent.Sum = hex.EncodeToString(f.hash[:])
+	}
+	return sent
 }
 
 // fingerprintOf returns as much of the state of a file as can be read.

@@ -35,7 +35,7 @@ func copyEntry(w *Writer, r *Reader, e *Entry) error {
 		h.Data = append(h.Data, s.at, s.n)
 	}
 
-	if err := w.head(h); err != nil {
+	if err := w.headWith(h, e.Input); err != nil {
 		return err
 	}
 	_, err := io.CopyBuffer(writeOnly{w.w}, r, w.buf)

@@ -94,7 +94,7 @@ func (r *Reader) next() (e Entry, note string, err error) {
 		return bad("it has no end")
 	}
 
-	var h head
+	var h longHead
 	if err := tasks.Unpack(b[:n], &h); err != nil {
 		return bad("%v", err)
 	}
@@ -119,6 +119,9 @@ func (r *Reader) next() (e Entry, note string, err error) {
 		Change:  h.Change,
 
 		NoPermissions: h.Mode&noPermissions != 0,
+	}
+	if h.HasInput {
+		e.Input = &Former{Name: h.Name, Mode: fs.FileMode(h.InputMode), Size: h.InputSize, Sum: h.InputSum}
 	}
 	if err := tasks.CheckRemotePath(e.Name); err != nil {
 		return bad("%v", err)

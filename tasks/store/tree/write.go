@@ -21,6 +21,9 @@ type Entry struct {
 	Size    int64  // of a file
 	Apart   bool   // the content of the file is not in the tree
 	Change  Change // of a file or link that a task returns
+	// Input is the state in which a Changed file was sent. It is nil in a project, and from workers up to release 7.
+	// Its Sum may be empty.
+	Input *Former
 
 	// NoPermissions says that the entry comes from a system without permission bits, see ModeWith.
 	NoPermissions bool
@@ -33,10 +36,11 @@ type Change uint8
 const (
 	ChangeUnknown Change = 0 // the worker has not compared the file, or is of an older version
 	Unchanged     Change = 1 // it is an input, with the content and mode that were sent
-	Changed       Change = 2 // the task has made or changed it
+	Changed       Change = 2 // the task has changed it, or may have made it
 
-	// Missing comes with a note, and says that no file has matched the pattern in Entry.Name. Releases up to 7 lack it.
-	Missing Change = 6
+	// Releases up to 7 lack the following ones.
+	Made    Change = 5 // the task has got no file with its name
+	Missing Change = 6 // comes with a note, and says that no file has matched the pattern in Entry.Name
 )
 
 // head is the encoded form of an entry without its data. Fields are appended, never removed.
@@ -53,6 +57,17 @@ type head struct {
 	Data               []int64 // offset and length of each part in turn
 	Note               string  // if not empty, this is no entry but a note on a file that was left out
 	Change             Change
+}
+
+// longHead is the head of an entry with an Input. Other entries keep the short form, and so their bytes.
+type longHead struct {
+	_struct bool `codec:",toarray"` //lint:ignore U1000 msgpack reads the tag
+
+	head
+	InputMode uint32
+	InputSize int64
+	InputSum  string
+	HasInput  bool
 }
 
 const maxHeadBytes = 1 << 20
@@ -89,8 +104,15 @@ func (e *Entry) head() *head {
 	}
 }
 
-func (w *Writer) head(h *head) error {
-	b, err := tasks.Pack(h)
+func (w *Writer) head(h *head) error { return w.headWith(h, nil) }
+
+func (w *Writer) headWith(h *head, input *Former) error {
+	var encoded any = h
+	if input != nil {
+		encoded = &longHead{head: *h, InputMode: uint32(input.Mode), InputSize: input.Size, InputSum: input.Sum, HasInput: true}
+	}
+
+	b, err := tasks.Pack(encoded)
 	if err != nil {
 		return err
 	}
@@ -102,7 +124,7 @@ func (w *Writer) head(h *head) error {
 
 // Add adds an entry without content: a directory, a link, or a file whose content travels
 // apart.
-func (w *Writer) Add(e *Entry) error { return w.head(e.head()) }
+func (w *Writer) Add(e *Entry) error { return w.headWith(e.head(), e.Input) }
 
 // Note adds a note on a file that was left out.
 func (w *Writer) Note(text string) error { return w.NoteOn(&Entry{}, text) }
@@ -124,7 +146,7 @@ func (w *Writer) File(e *Entry, f *os.File) (changed bool, err error) {
 	if !h.Holes {
 		spans = []span{{at: 0, n: e.Size}}
 	}
-	if err := w.head(h); err != nil {
+	if err := w.headWith(h, e.Input); err != nil {
 		return false, err
 	}
 

@@ -32,6 +32,7 @@ type Reason string
 const (
 	Edited       Reason = "was changed here since it was sent"
 	EditedInput  Reason = "was changed here, and the task has not changed the copy that was sent"
+	Unseen       Reason = "was not sent"
 	RemovedHere  Reason = "was removed here since it was sent"
 	LinkForFile  Reason = "is a symbolic link here, and was sent as a file"
 	Newer        Reason = "is newer than the result"
@@ -55,7 +56,17 @@ var outputRules = []rule{
 	{when(CatchesUp, IsNewer, AsArriving), Skip, ""},
 	{when(CatchesUp, IsNewer), Keep, Newer},
 	{when(IsClaimed), Conflict, OfAnotherJob},
-	{when(), Write, ""},
+	{when(Absent), Write, ""},
+	{when(IsDirectory), Write, ""}, // which fails, unless a link replaces an empty one
+	{when(AsArriving), Refresh, ""},
+
+	{when(MadeByJob), Write, ""},
+	{when(AsDelivered, WasSent), Write, ""},
+	{when(IsTorn), Write, ""},
+	{when(AsSent), Write, ""},
+
+	{when(ChangedSinceSent), Save, Edited},
+	{when(), Save, Unseen},
 }
 
 var changeRules = []rule{
@@ -72,28 +83,32 @@ var changeRules = []rule{
 
 	{when(AsSent, OpenForWriting), Conflict, Open},
 	{when(AsSent), Write, ""},
-	{when(IsTorn, not(FromThisCommand)), Write, ""},
+	{when(IsTorn, not(AsDelivered)), Write, ""},
 
-	{when(IsCopy, not(FromThisCommand)), Write, ""},
-	{when(FromThisCommand, FromFailedAttempt), Write, ""},
-	{when(FromThisCommand, InCache), Write, ""},
-	{when(AsCovered), Save, ""},
-	{when(not(WasSent), not(ChangedSinceSent)), Save, ""},
+	{when(AsDelivered, InCache), Write, ""},
+	{when(AsDelivered, FromFailedAttempt), Write, ""},
+	{when(MadeByJob, not(WasSent), not(ChangedSinceSent)), Write, ""},
+	{when(MadeByJob, AsCovered), Write, ""},
+
+	{when(AsCovered), Save, Unseen},
+	{when(not(WasSent), not(ChangedSinceSent)), Save, Unseen},
 	{when(FromFailedAttempt), Save, ""},
 	{when(SeemsResult, InCache), Save, ""},
 
-	{when(FromThisCommand), Conflict, OfOtherTask},
+	{when(AsDelivered), Conflict, OfOtherTask},
 	{when(IsLinkForFile), Conflict, LinkForFile},
 	{when(), Conflict, Edited},
 }
 
 var removalRules = []rule{
+	{when(IsDirectory), Conflict, Edited},
 	{when(AsSent), Write, ""},
 	{when(AsCovered), Write, ""},
 	{when(FromFailedAttempt), Write, ""},
+	{when(AsDelivered, InCache), Write, ""},
 	{when(SeemsResult, InCache), Write, ""},
 
-	{when(FromThisCommand), Conflict, OfOtherTask},
+	{when(AsDelivered), Conflict, OfOtherTask},
 	{when(IsLinkForFile), Conflict, LinkForFile},
 	{when(), Conflict, Edited},
 }
@@ -104,6 +119,12 @@ var checkpointRules = []rule{
 	{when(AsDelivered), Write, ""},
 	{when(AsArriving), Write, ""},
 	{when(), SetAside, ""},
+}
+
+// A delivery counts for its destination only. So after fetch -out-dir, retry -wait still writes the files here.
+var catchUpRules = []rule{
+	{when(WasDeliveredHere), Skip, ""},
+	{when(), Write, ""},
 }
 
 // Output decides for a file or link of -out, -out-always or -out-temp, in a job without a project.
@@ -117,6 +138,9 @@ func Removal(holds Facts) Decision { return first(removalRules, holds) }
 
 // Checkpoint decides for an outermost file or directory of a checkpoint.
 func Checkpoint(holds Facts) Decision { return first(checkpointRules, holds) }
+
+// CatchUp decides for all files of a task that had succeeded before a retry.
+func CatchUp(holds Facts) Decision { return first(catchUpRules, holds) }
 
 func first(rules []rule, holds Facts) Decision {
 	fails := func(f Fact) bool {

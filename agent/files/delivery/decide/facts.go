@@ -8,10 +8,12 @@ type Fact int8
 const (
 	// The present version.
 	Absent            Fact = iota + 1
+	IsDirectory            // only for -out
 	AsArriving             // it is the arriving one
 	AsSent                 // it is the sent one
 	AsCovered              // it is a file of the project, over which -in has sent another
 	AsDelivered            // it is a result, and has not changed since it arrived
+	MadeByJob              // likewise, and it has not begun as a file of the user
 	HasArrivingMode        // only for -out
 	ChangedSinceSent       // the user or a task has written it since the submission
 	SeemsEdited            // its times say that the user has changed it
@@ -20,7 +22,6 @@ const (
 	IsNewer                // than the arriving one
 	IsLinkForFile          // it is a link, and was sent as a file
 	FromFailedAttempt      // an earlier attempt of the same task has returned it
-	FromThisCommand        // another task of this command has returned it
 	OpenForWriting
 
 	// The arriving version.
@@ -30,11 +31,11 @@ const (
 	IsReused      // it is an earlier result, by -reuse
 
 	// The place.
-	InCache         // below a CACHEDIR.TAG, by which programs mark files that they can make again
-	IsCommandOutput // this command writes its output or its job log there
-	IsClaimed       // this command has written a result of another job there
-	IsCopy          // it only collects the files of a project, as for fetch -out-dir
-	CatchesUp       // see CatchingUp
+	InCache          // below a CACHEDIR.TAG, by which programs mark files that they can make again
+	IsCommandOutput  // this command writes its output or its job log there
+	IsClaimed        // this command has written a result of another job there
+	WasDeliveredHere // the ledger has the task with this destination
+	CatchesUp        // see CatchingUp
 )
 
 // not returns the opposite of a fact.

@@ -18,6 +18,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
@@ -52,7 +53,13 @@ func (l *Ledger) UseProject(top string) {
 
 // Delivery is the arrival of the files of one task.
 type Delivery struct {
-	Task tasks.ID // zero: the delivery is not whole, so a later one must bring the rest
+	Task   tasks.ID
+	SentAt time.Time // of its job
+	// IsWhole: no later delivery needs to bring more files of the task.
+	IsWhole bool
+	Results []Result
+
+	Destination string // without a project: a text that stands for the places of the files
 
 	Project  *tasks.Project // nil without one
 	Conflict string         // the error of the delivery
@@ -91,8 +98,10 @@ func (l *Ledger) Sync() error { return l.queue.wait() }
 // IsSynced reports whether Sync would return nil at once.
 func (l *Ledger) IsSynced() bool { return l.queue.isIdle() }
 
-func (d *Delivery) lines() (lines []line) {
-	if len(d.Failed) > 0 {
+func (d *Delivery) lines() []line {
+	lines := d.linesOfResults()
+
+	if d.IsWhole && len(d.Failed) > 0 {
 		failed := line{time: d.Project.SentAt}
 		for _, f := range d.Failed {
 			failed.Keys = append(failed.Keys, f.key(d.Project))
@@ -100,22 +109,33 @@ func (d *Delivery) lines() (lines []line) {
 		lines = append(lines, failed)
 	}
 
-	if !d.Task.IsZero() {
-		lines = append(lines, line{time: d.Task.Time(), Keys: []string{taskKey(d.Task)}, Value: d.Conflict})
+	if d.IsWhole {
+		keys := []string{taskKey(d.Task), destinationKey(d.Task, d.Destination)}
+		lines = append(lines, line{time: d.Task.Time(), Keys: keys, Value: d.Conflict})
 	}
 	return lines
 }
 
 func taskKey(task tasks.ID) string { return keyOf("task", task) }
 
+func destinationKey(task tasks.ID, destination string) string {
+	return keyOf("destination", task, destination)
+}
+
 func (f FailedFile) key(p *tasks.Project) string {
 	return keyOf("failed", p.Path, f.Index, f.Name, f.Sum)
 }
 
-// Delivered reports whether the files of a task without a project have arrived.
+// Delivered reports whether the files of a task have arrived anywhere, without a conflict.
 func (l *Ledger) Delivered(task tasks.ID) bool {
-	_, found := l.find(task.Time(), taskKey(task))
-	return found || l.release7.received(task)
+	conflict, found := l.find(task.Time(), taskKey(task))
+	return found && conflict == "" || l.release7.received(task)
+}
+
+// DeliveredTo is Delivered for one Delivery.Destination. Release 7 has recorded none, so its deliveries count for all.
+func (l *Ledger) DeliveredTo(task tasks.ID, destination string) bool {
+	conflict, found := l.find(task.Time(), destinationKey(task, destination))
+	return found && conflict == "" || l.release7.received(task)
 }
 
 // Applied reports whether the changes of a task have arrived in its project. conflict is the error of their delivery.

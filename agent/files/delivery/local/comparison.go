@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -11,6 +12,9 @@ import (
 type Comparison struct {
 	Sent              *tree.Former
 	Present, Arriving *File
+
+	Ledger   *ledger.Ledger
+	Delivery *ledger.Delivery // to which the arriving version belongs
 }
 
 // Holds answers the facts that are the same for all kinds of results.
@@ -28,10 +32,16 @@ func (c *Comparison) Holds(fact decide.Fact) bool {
 
 func (c *Comparison) holdsForPresent(fact decide.Fact) bool {
 	switch fact {
+	case decide.IsDirectory:
+		return c.Present.IsDir()
 	case decide.AsArriving:
 		return c.Present.Equals(c.Arriving)
 	case decide.AsSent:
 		return c.Present.Is(c.Sent)
+	case decide.AsDelivered:
+		return c.maker() != nil
+	case decide.MadeByJob:
+		return c.maker() != nil && !c.maker().IsEdit
 	case decide.IsTorn:
 		return c.Present.isRemnantOf(c.Arriving)
 	case decide.HasArrivingMode:
@@ -43,3 +53,5 @@ func (c *Comparison) holdsForPresent(fact decide.Fact) bool {
 	}
 	panic(fmt.Sprint("local: a rule needs the fact ", fact, ", which its kind of result does not answer"))
 }
+
+func (c *Comparison) maker() *ledger.Maker { return c.Present.Maker(c.Ledger) }

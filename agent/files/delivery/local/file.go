@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -40,6 +41,9 @@ type File struct {
 	disk Disk
 	name string
 	sum  string // empty: it is not known
+
+	maker      *ledger.Maker
+	knowsMaker bool
 }
 
 // At returns the file with a name, or nil.
@@ -152,6 +156,15 @@ func (f *File) matches(other *File, blocksMatch func(a, b []byte) bool) bool {
 		}
 	}
 	return true
+}
+
+// Maker returns nil unless f is a result that has not changed since it arrived.
+func (f *File) Maker(l *ledger.Ledger) *ledger.Maker {
+	if !f.knowsMaker {
+		f.maker = l.MakerOf(f.FileInfo)
+		f.knowsMaker = true
+	}
+	return f.maker
 }
 
 // LastChange returns when the contents, the name or the mode of f last changed.

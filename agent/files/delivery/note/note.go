@@ -22,7 +22,8 @@ const (
 	Interrupted             // the delivery of a killed command is finished
 	Kept                    // a file or directory here stays
 	Removed                 // where the removed files are
-	Replaced                // a file or link here has given way
+	Saved                   // files here were saved, and then replaced
+	Replaced                // a returned link has given way
 )
 
 // New returns a note with a formatted text.

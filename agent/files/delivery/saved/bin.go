@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/tasks/store/changes"
 )
 
 // Bin has the saved files of one job, under their names in its directory.
@@ -29,6 +30,10 @@ type Bin struct {
 
 // NewBin returns the bin for the results that a job of some time brings to a directory. It makes no file yet.
 func NewBin(top string, sentAt time.Time) *Bin {
+	if absolute, err := filepath.Abs(top); err == nil {
+		top = absolute
+	}
+
 	base := strings.Trim(filepath.Base(top), `/\`)
 	return &Bin{top: top, name: fmt.Sprintf("%s-%.50s", sentAt.UTC().Format("20060102-150405.000"), base)}
 }
@@ -43,9 +48,6 @@ func (b *Bin) Dir() string {
 	}
 	return b.dir
 }
-
-// IsUsed reports whether this value has saved a file.
-func (b *Bin) IsUsed() bool { return b.isUsed }
 
 // Take moves a file or link to the bin. name is a local path.
 func (b *Bin) Take(file, name string) error {
@@ -66,6 +68,7 @@ func (b *Bin) Take(file, name string) error {
 	b.uncounted += info.Size()
 	if !b.isUsed || b.uncounted > maxBytes/100 {
 		b.uncounted = 0
+		RemoveExpired(b.top)
 		b.prune()
 	}
 	b.isUsed = true
@@ -95,4 +98,33 @@ func (b *Bin) isFree(name string) bool {
 
 	_, err := os.Lstat(filepath.Join(b.dir, name))
 	return errors.Is(err, fs.ErrNotExist)
+}
+
+// TakeOrRename is Take for a file that must give way, and may lie anywhere. If the bin cannot take it, it gets another name in
+// its own directory, which is returned. So does an open file on another disk, because a copy would not get the later writes.
+func (b *Bin) TakeOrRename(file string, isOpen bool) (renamed string, _ error) {
+	if !isOpen || b.sharesDiskWith(file) {
+		if err := b.Take(file, b.nameOf(file)); err == nil {
+			return "", nil
+		}
+	}
+
+	dir, name := filepath.Split(file)
+	renamed = fmt.Sprintf("%s%.50s.old-%.6s", dir, name, rand.Text())
+	return renamed, os.Rename(file, renamed)
+}
+
+// nameOf returns the name in the bin for a path.
+func (b *Bin) nameOf(path string) string {
+	path, _ = filepath.Abs(path) // without a current directory, the file cannot be moved either
+	if below, err := filepath.Rel(b.top, path); err == nil && filepath.IsLocal(below) {
+		return below
+	}
+	return strings.TrimLeft(path[len(filepath.VolumeName(path)):], `/\`)
+}
+
+func (b *Bin) sharesDiskWith(path string) bool {
+	cache, errCache := os.Stat(filepath.Dir(filepath.Dir(b.Dir())))
+	info, err := os.Lstat(path)
+	return errCache == nil && err == nil && changes.StampOf(cache).Device == changes.StampOf(info).Device
 }

@@ -1,0 +1,168 @@
+package delivery
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/local"
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// move gives a staged file or link its place, unless the file there must stay.
+func (d *outputs) move(f *arrival) error {
+	switch f.staged {
+	case "":
+		return fmt.Errorf("%s: the worker has not sent its content", f.to.path)
+	case f.to.path: // see keepIfPresent
+		d.countWritten(f)
+		return nil
+	}
+
+	dir, err := d.paths.make(f.to.parent())
+	if err != nil {
+		return err
+	}
+
+	s := d.subjectOf(f)
+	decision := decide.Output(s.holds)
+	switch decision.Action {
+	case decide.Skip:
+		if d.task.Reused {
+			d.countWritten(f)
+		}
+		return nil
+	case decide.Keep:
+		d.keep(f, decision)
+		return nil
+	case decide.Conflict:
+		return fmt.Errorf("%s: %s; get this one by: scagent fetch -out-dir DIR ID", f.to.path, decision.Reason)
+	}
+
+	if dir.returnedLink != "" && s.Present != nil && decision.Action != decide.Refresh {
+		return returnedLinkError(dir.returnedLink, "results would replace files behind it")
+	}
+	if err := d.change(s, decision); err != nil {
+		return fmt.Errorf("%s: %w", f.to.path, tree.WithoutTemporary(err))
+	}
+
+	d.countWritten(f)
+	return nil
+}
+
+func (d *outputs) keep(f *arrival, decision decide.Decision) {
+	d.r.tally.Kept++
+
+	switch isNamed := d.decided.Add(decision, f.to.path); {
+	case isNamed:
+	case decision.Reason == decide.Newer:
+		d.addNote(note.Kept, "kept %s, which %s; to replace it: scagent fetch %s", f.to.path, decision.Reason, d.task.ID.Short())
+	default:
+		d.addNote(note.Kept, "kept %s: it %s", f.to.path, decision.Reason)
+	}
+}
+
+func (d *outputs) addNote(code note.Code, format string, a ...any) {
+	d.notes = append(d.notes, note.New(code, format, a...))
+}
+
+// change carries out a decision after which the place has the result.
+func (d *outputs) change(s *subject, decision decide.Decision) error {
+	dropsFile := decision.Action == decide.Write && s.Present != nil && !s.Present.IsDir()
+	if dropsFile && !s.Present.IsCurrent() { // comparing takes a while
+		decision = decide.Decision{Action: decide.Save, Reason: decide.Edited}
+	}
+	s.wasEdit = s.isEdit()
+
+	switch decision.Action {
+	case decide.Refresh:
+		return d.refresh(s)
+	case decide.Save:
+		if err := d.save(s, decision); err != nil {
+			return err
+		}
+	}
+	return d.write(s)
+}
+
+// refresh gives the present file the mode and the time of the result. A link that was sent stays the user's.
+func (d *outputs) refresh(s *subject) error {
+	if s.Present.IsLink() {
+		return nil
+	}
+
+	hasOtherNames := tree.Linked(s.Present.FileInfo) || tree.Linked(s.Arriving.FileInfo)
+	if !hasOtherNames || s.Present.HasWriter() {
+		if err := d.setMetadata(s); err == nil { // otherwise it belongs to another user
+			d.notePlaced(s)
+			return nil
+		}
+	}
+
+	if err := ledger.SyncFiles([]string{s.staged}); err != nil {
+		return err
+	}
+	return d.write(s)
+}
+
+func (d *outputs) setMetadata(s *subject) error {
+	if !s.Present.HasMode(s.Arriving.Mode()) {
+		if err := os.Chmod(s.to.path, s.Arriving.Mode()); err != nil {
+			return err
+		}
+	}
+
+	if d.task.Reused {
+		return nil
+	}
+	return os.Chtimes(s.to.path, time.Time{}, s.Arriving.ModTime())
+}
+
+func (d *outputs) save(s *subject, decision decide.Decision) error {
+	renamed, err := d.bin().TakeOrRename(s.to.path, decision.Reason == decide.Open)
+	switch {
+	case err != nil:
+		return err
+	case renamed != "":
+		d.addNote(note.Saved, "replaced %s; the old file is %s", s.to.path, renamed)
+	default:
+		d.decided.Add(decision, s.to.path)
+	}
+	return nil
+}
+
+func (d *outputs) write(s *subject) error {
+	if d.task.Reused && s.Mode.IsRegular() { // with its old time, make would miss the change
+		os.Chtimes(s.staged, time.Now(), time.Now()) // the rename reports a missing file
+		s.Arriving = local.At(local.Paths{}, s.staged)
+	}
+
+	if isSymbolicLink(s.arrival) && s.Present != nil && s.Present.IsDir() {
+		os.Remove(s.to.path) // it may be empty
+	}
+	if err := os.Rename(s.staged, s.to.path); err != nil {
+		return err
+	}
+
+	d.notePlaced(s)
+	return nil
+}
+
+func (d *outputs) notePlaced(s *subject) {
+	if !d.isValue(s.arrival) {
+		d.placed.Add(s.to.path, s.Arriving, s.wasEdit)
+	}
+}
+
+func (d *outputs) countWritten(f *arrival) {
+	d.r.countWritten(f.to.path)
+	if f.isPartial {
+		d.partial = f.to.path
+	}
+	if !d.isValue(f) {
+		d.done.Unsynced = append(d.done.Unsynced, f.to.path)
+	}
+}

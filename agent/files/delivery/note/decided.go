@@ -1,0 +1,69 @@
+package note
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// sentence is the note for all files of a task with one decision. Its text gets their names.
+type sentence struct {
+	action decide.Action
+	reason decide.Reason
+	code   Code
+	text   string
+}
+
+var sentences = []sentence{
+	{decide.Save, decide.Edited, Saved, "replaced files that were changed here: %s"},
+	{decide.Save, decide.Unseen, Saved, "replaced files that the task has not seen: %s"},
+}
+
+func (s sentence) decision() decide.Decision {
+	return decide.Decision{Action: s.action, Reason: s.reason}
+}
+
+// Decided collects the files of a task whose decisions the user must know. The zero value is ready.
+type Decided struct {
+	names map[decide.Decision]*tree.NameList
+}
+
+// Add adds a file, and reports whether its decision has a note.
+func (d *Decided) Add(decision decide.Decision, name string) bool {
+	if !slices.ContainsFunc(sentences, func(s sentence) bool { return s.decision() == decision }) {
+		return false
+	}
+
+	if d.names == nil {
+		d.names = map[decide.Decision]*tree.NameList{}
+	}
+	if d.names[decision] == nil {
+		d.names[decision] = &tree.NameList{}
+	}
+	d.names[decision].Add(name)
+	return true
+}
+
+// Notes returns a note for each decision. savedIn returns the directory of the saved files.
+func (d *Decided) Notes(savedIn func() string) (notes []Note) {
+	for _, s := range sentences {
+		names := d.names[s.decision()]
+		if names == nil {
+			continue
+		}
+
+		text := fmt.Sprintf(s.text, names)
+		if s.code == Saved {
+			text += "; the old ones stay for 7 days in " + savedIn()
+		}
+		notes = append(notes, Note{Code: s.code, Text: text})
+	}
+	return notes
+}
+
+// IsDecided reports whether a note has a code that Decided uses.
+func (n Note) IsDecided() bool {
+	return slices.ContainsFunc(sentences, func(s sentence) bool { return s.code == n.Code })
+}

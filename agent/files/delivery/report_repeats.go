@@ -1,0 +1,47 @@
+package delivery
+
+import (
+	"slices"
+
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxDecidedNotes is how many notes of note.Decided a receiver passes on. Each task of a long list may have one.
+const maxDecidedNotes = 100
+
+// repeats limits these notes.
+type repeats struct {
+	said    map[string]bool
+	omitted int
+}
+
+func (r *repeats) filter(notes []note.Note) []note.Note {
+	return slices.DeleteFunc(notes, func(n note.Note) bool { return n.IsDecided() && !r.admits(n) })
+}
+
+func (r *repeats) admits(n note.Note) bool {
+	switch {
+	case r.said[n.Text]:
+		return false
+	case len(r.said) >= maxDecidedNotes:
+		r.omitted++
+		return false
+	case r.said == nil:
+		r.said = map[string]bool{}
+	}
+
+	r.said[n.Text] = true
+	return true
+}
+
+// summary says once how many notes were omitted.
+func (r *repeats) summary() []note.Note {
+	n := r.omitted
+	r.omitted = 0
+
+	if n == 0 {
+		return nil
+	}
+	return []note.Note{note.New(note.Saved, "%d more %s like those above", n, tasks.Plural(n, "task has a notice", "tasks have notices"))}
+}

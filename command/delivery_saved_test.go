@@ -1,0 +1,105 @@
+//go:build linux
+
+package command_test
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func (p *projectPool) wantSaved(want ...string) {
+	p.t.Helper()
+	if got := savedContents(); !slices.Equal(got, want) {
+		p.t.Errorf("the saved versions are %q, want %q", got, want)
+	}
+}
+
+func (p *projectPool) saysNothing(line string) {
+	p.t.Helper()
+	if said := p.run(0, "%s", line); said != "" {
+		p.t.Errorf("scagent %s prints %q, want nothing", line, said)
+	}
+}
+
+func TestSecondAttachSavesEditedResult(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.runDetached("-out notes", "write,notes,its")
+		p.saysNothing("attach -q last")
+		p.saysNothing("attach -q last")
+
+		p.edit("append,notes,+mine")
+		p.says(0, "attach -q last", `replaced files that were changed here: "notes"; the old ones stay for 7 days in /`)
+		p.wantFiles("notes=its")
+		p.wantSaved("its+mine")
+	})
+}
+
+func TestFileOfUserIsSavedAfterTaskHasChangedIt(t *testing.T) {
+	for sending, leaving := range map[string]string{"-project": "-project -exclude notes", "-in notes -out notes": "-out notes"} {
+		for _, step := range []string{"append,notes,", "append,notes,+its"} {
+			inProjectPool(t, func(t *testing.T, p *projectPool) {
+				p.edit("write,notes,mine")
+				p.edit("")
+				p.saysNothing("submit -q " + sending + " edit " + step)
+				before, _ := os.ReadFile("notes")
+
+				p.edit("")
+				p.says(0, "submit -q "+leaving+" edit write,notes,new", `"notes"; the old ones stay`)
+				p.wantSaved(string(before))
+			})
+		}
+	}
+}
+
+func TestExcludedFileBelowInputIsSaved(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,d/notes,mine write,d/other")
+		p.says(0, "submit -q -in d -exclude notes -out d/notes edit write,d/notes,its", `"d/notes"; the old ones stay`)
+		p.wantSaved("mine")
+	})
+}
+
+func TestCopyOfProjectSavesFileInItsWay(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.runDetached("-project", "write,notes,its")
+		p.edit("write,peek/notes,mine")
+
+		p.says(0, "fetch -q -out-dir peek last", `"notes"; the old ones stay`)
+		p.wantFiles("peek/notes=its")
+		p.wantSaved("mine")
+	})
+}
+
+func TestNoticesOfLongListAreLimited(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		var names []string
+		for i := range 103 {
+			names = append(names, strings.Repeat("n", i+1))
+			p.must(os.WriteFile(names[i], []byte("mine"), 0o644))
+		}
+
+		said := p.says(0, "map -q -out {} edit write,{},its ::: "+strings.Join(names, " "), "3 more tasks have notices like those above")
+		if n := strings.Count(said, "the old ones stay"); n != 100 {
+			t.Errorf("%d tasks have a notice, want 100", n)
+		}
+	})
+}
+
+func TestRetryWritesFilesThatWereOnlyFetchedElsewhere(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		id := p.run(0, "map -q -detach -out {1} edit write,{1},{1} {2} ::: a b :::+ mkdir,d fail")
+		p.line("wait %s", id)
+		p.run(0, "fetch -out-dir peek %s", id)
+		p.must(os.RemoveAll("peek"))
+
+		p.run(0, "retry -wait %s -- edit write,{1},{1}", id)
+		p.wantFiles("a=a b=b")
+
+		// Now it counts.
+		p.edit("rm,a")
+		p.run(0, "retry -wait %s", id)
+		p.wantFiles("b=b")
+	})
+}
