@@ -51,6 +51,7 @@ func (d *outputs) subjectOf(f *arrival) *subject {
 	s.Ledger = d.r.ledger
 	s.Delivery = &d.done
 
+	s.Path = d.r.absolute(f.to.path)
 	s.Sent = f.Input
 	s.Present = local.At(local.Paths{}, f.to.path)
 	s.Arriving = local.At(local.Paths{}, f.staged)

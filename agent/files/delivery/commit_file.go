@@ -78,6 +78,8 @@ func (d *outputs) change(s *subject, decision decide.Decision) error {
 	s.wasEdit = s.isEdit()
 
 	switch decision.Action {
+	case decide.Append:
+		return s.Append()
 	case decide.Refresh:
 		return d.refresh(s)
 	case decide.Save:

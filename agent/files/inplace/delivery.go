@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
@@ -41,10 +42,12 @@ type delivery struct {
 	formers  map[string]*tree.Former
 	covered  map[string]*tree.Former // by the others
 	arriving map[string]bool
+	keptDirs map[string]bool // that the task has removed
 
 	report      Report
 	problems    []string
 	hasConflict bool     // one of the problems is not an error of the disk
+	hasRival    bool     // one of the problems is the result of another task
 	hasChanged  bool     // a file of the directory
 	unsynced    []string // paths of files
 	placed      local.Placed
@@ -67,6 +70,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	v.formers = map[string]*tree.Former{}
 	v.covered = map[string]*tree.Former{}
 	v.arriving = map[string]bool{}
+	v.keptDirs = map[string]bool{}
 
 	for _, f := range c.Formers {
 		if v.formers[f.Name] == nil {
@@ -150,6 +154,8 @@ func (v *delivery) takeUnsynced() []string {
 }
 
 func (v *delivery) addProblem(name string, err error) {
+	v.hasRival = v.hasRival || errors.Is(err, conflict(decide.OfOtherTask))
+
 	if errors.As(err, new(conflict)) || errors.As(err, new(*blockedError)) {
 		v.hasConflict = true
 	} else {
@@ -176,6 +182,9 @@ func (v *delivery) outcome() error {
 	}
 	if len(v.removals()) > 0 && v.report.Removed == 0 {
 		text += "; nothing was removed"
+	}
+	if v.hasRival {
+		text += "; " + note.OwnFiles
 	}
 
 	if v.hasConflict {

@@ -3,6 +3,7 @@ package inplace
 import (
 	"io/fs"
 	"path"
+	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/agent/files/delivery/decide"
@@ -24,6 +25,7 @@ func (v *delivery) subjectAt(name string, here fs.FileInfo, arriving *local.File
 	s.Sent = v.sentFile(name)
 	s.Present = local.With(v.disk.root, name, here)
 	s.Arriving = arriving
+	s.Path = filepath.Join(v.top, name)
 	s.Ledger = v.ledger
 	s.Delivery = &v.done
 	return s

@@ -70,7 +70,10 @@ func (v *delivery) carryOut(d decide.Decision, e *Entry, s *subject) error {
 	switch d.Action {
 	case decide.Write:
 		return v.write(e, s)
+	case decide.Append:
+		return v.append(e, s)
 	case decide.Refresh:
+		v.decided.Add(d, e.Name)
 		return v.refresh(e, s)
 	case decide.Skip:
 		return v.discard(e)
@@ -116,6 +119,18 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 			return err
 		}
 	}
+	return v.discard(e)
+}
+
+func (v *delivery) append(e *Entry, s *subject) error {
+	if err := s.Append(); err != nil {
+		return err
+	}
+	AfterStep()
+
+	v.hasChanged = true
+	v.written[e.Name] = true
+	v.report.Written = append(v.report.Written, s.Path)
 	return v.discard(e)
 }
 

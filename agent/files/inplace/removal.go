@@ -82,7 +82,7 @@ func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
 		return nil, nil
 	case here == nil:
 		return nil, err
-	case f.Mode.IsDir() && !here.IsDir():
+	case f.Mode.IsDir() && (!here.IsDir() || v.keptDirs[f.Name]):
 		return nil, nil
 	case f.Mode.IsDir():
 		return v.subjectAt(f.Name, here, nil), nil
@@ -91,10 +91,22 @@ func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
 	}
 
 	s := v.subjectAt(f.Name, here, nil)
-	if d := decide.Removal(s.holds); d.Action == decide.Conflict {
+	switch d := decide.Removal(s.holds); d.Action {
+	case decide.Write:
+		return s, nil
+	case decide.Conflict:
 		return nil, fmt.Errorf("%w, and the task has removed it", conflict(d.Reason))
+	default:
+		v.decided.Add(d, f.Name)
+		v.keepDirsAbove(f.Name)
+		return nil, nil
 	}
-	return s, nil
+}
+
+func (v *delivery) keepDirsAbove(name string) {
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		v.keptDirs[dir] = true
+	}
 }
 
 func (v *delivery) remove(present []*subject) {

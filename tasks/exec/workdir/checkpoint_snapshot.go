@@ -307,7 +307,7 @@ func stateOf(f *os.File, name string) (fileState, error) {
 
 	state := fileState{name: name, info: info, born: birthTime(f)}
 	if time.Since(info.ModTime()) < idleWriterTime && fsutil.HasWriter(f) {
-		state.isLog = isOnlyAppended(info)
+		state.isLog = fsutil.IsOnlyAppended(info)
 		state.isOpen = !state.isLog
 	}
 	return state, nil

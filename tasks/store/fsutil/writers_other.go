@@ -2,7 +2,13 @@
 
 package fsutil
 
-import "os"
+import (
+	"io/fs"
+	"os"
+)
 
 // HasWriter reports false, because this system does not say who has a file open.
 func HasWriter(*os.File) bool { return false }
+
+// IsOnlyAppended reports false, for the same reason.
+func IsOnlyAppended(fs.FileInfo) bool { return false }

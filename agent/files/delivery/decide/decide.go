@@ -14,6 +14,7 @@ const (
 	Refresh                // the present file stays, with the time and the mode of the result
 	Skip                   // the present file stays, and nothing is said
 	Keep                   // the present file stays, with a notice
+	Append                 // the present file gets the bytes that the task has added, once
 	Save                   // the present file is saved, and the result takes its place
 	SetAside               // the present file stays, and the result gets another place, with a notice
 	Conflict               // the present file stays, and the delivery fails
@@ -37,6 +38,7 @@ const (
 	LinkForFile  Reason = "is a symbolic link here, and was sent as a file"
 	Newer        Reason = "is newer than the result"
 	Open         Reason = "is open for writing here, and a new file would not get these writes"
+	SameAddition Reason = "has got the same addition from another task"
 	OwnOutput    Reason = "is the output of this command"
 	OfOtherTask  Reason = "has other contents from another task"
 	OfAnotherJob Reason = "another of these jobs has a result of that name"
@@ -58,7 +60,11 @@ var outputRules = []rule{
 	{when(IsClaimed), Conflict, OfAnotherJob},
 	{when(Absent), Write, ""},
 	{when(IsDirectory), Write, ""}, // which fails, unless a link replaces an empty one
+
+	{when(WasSent, HasAddition), Append, ""},
+	{when(WasSent, OpenForAppending, OnlyExtended), Append, ""},
 	{when(AsArriving), Refresh, ""},
+	{when(OpenForWriting), Save, Open},
 
 	{when(MadeByJob), Write, ""},
 	{when(AsDelivered, WasSent), Write, ""},
@@ -78,10 +84,17 @@ var changeRules = []rule{
 	{when(Absent, ArrivesAsSent), Skip, ""},
 	{when(Absent), Conflict, RemovedHere},
 
+	// Only logs are merged. A task's > and >> look alike afterwards, so for other files that would be a guess.
+	{when(WasSent, HasAddition), Append, ""},
+	{when(WasSent, OpenForAppending, OnlyExtended), Append, ""},
+
+	{when(WasSent, ChangedSinceSent, FromOtherTask, AsArriving, OnlyExtended), Refresh, SameAddition},
 	{when(AsArriving), Refresh, ""},
 	{when(ArrivesAsSent), Refresh, ""},
 
-	{when(AsSent, OpenForWriting), Conflict, Open},
+	{when(not(WasSent), not(ChangedSinceSent), OpenForWriting), SetAside, Open},
+	{when(OpenForWriting), Conflict, Open},
+
 	{when(AsSent), Write, ""},
 	{when(IsTorn, not(AsDelivered)), Write, ""},
 
@@ -102,6 +115,8 @@ var changeRules = []rule{
 
 var removalRules = []rule{
 	{when(IsDirectory), Conflict, Edited},
+	{when(OpenForWriting), Keep, Open},
+
 	{when(AsSent), Write, ""},
 	{when(AsCovered), Write, ""},
 	{when(FromFailedAttempt), Write, ""},

@@ -22,12 +22,16 @@ const (
 	IsNewer                // than the arriving one
 	IsLinkForFile          // it is a link, and was sent as a file
 	FromFailedAttempt      // an earlier attempt of the same task has returned it
+	FromOtherTask          // it is the unchanged result of another task
+	HasAddition            // a delivery of this task has begun to append to it
 	OpenForWriting
+	OpenForAppending // by all its writers
 
 	// The arriving version.
 	WasSent       // the task has got a version
 	SentBeside    // by -in, so the project may never have had it
 	ArrivesAsSent // the task has not changed it
+	OnlyExtended  // it begins with the sent one, and is longer
 	IsReused      // it is an earlier result, by -reuse
 
 	// The place.

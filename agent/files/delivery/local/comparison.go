@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -12,6 +13,7 @@ import (
 type Comparison struct {
 	Sent              *tree.Former
 	Present, Arriving *File
+	Path              string // of the present one; absolute
 
 	Ledger   *ledger.Ledger
 	Delivery *ledger.Delivery // to which the arriving version belongs
@@ -26,6 +28,8 @@ func (c *Comparison) Holds(fact decide.Fact) bool {
 		return c.Sent != nil
 	case decide.ArrivesAsSent:
 		return c.Arriving.Is(c.Sent)
+	case decide.OnlyExtended:
+		return c.Arriving.extends(c.Sent)
 	}
 	return c.Present != nil && c.holdsForPresent(fact)
 }
@@ -42,6 +46,13 @@ func (c *Comparison) holdsForPresent(fact decide.Fact) bool {
 		return c.maker() != nil
 	case decide.MadeByJob:
 		return c.maker() != nil && !c.maker().IsEdit
+	case decide.FromOtherTask:
+		return c.maker() != nil && c.maker().Task != c.Delivery.Task
+	case decide.HasAddition:
+		_, hasBegun := c.Ledger.Addition(c.Delivery.Task, c.Path)
+		return hasBegun && c.Present.Mode().IsRegular() && c.Arriving.extends(c.Sent)
+	case decide.OpenForAppending:
+		return c.Present.HasWriter() && fsutil.IsOnlyAppended(c.Present.FileInfo)
 	case decide.IsTorn:
 		return c.Present.isRemnantOf(c.Arriving)
 	case decide.HasArrivingMode:

@@ -44,6 +44,7 @@ type File struct {
 
 	maker      *ledger.Maker
 	knowsMaker bool
+	hasWriter  *bool // nil: it is not known
 }
 
 // At returns the file with a name, or nil.
@@ -187,6 +188,14 @@ func (f *File) IsCurrent() bool {
 
 // HasWriter reports whether a program has f open for writing. Only Linux says so.
 func (f *File) HasWriter() bool {
+	if f.hasWriter == nil {
+		found := f.findWriter()
+		f.hasWriter = &found
+	}
+	return *f.hasWriter
+}
+
+func (f *File) findWriter() bool {
 	if !f.Mode().IsRegular() {
 		return false
 	}

@@ -8,6 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
+// OwnFiles is the cure for tasks that write the same file.
+const OwnFiles = "give each task a file of its own, as with {#} in its name"
+
 // sentence is the note for all files of a task with one decision. Its text gets their names.
 type sentence struct {
 	action decide.Action
@@ -19,6 +22,9 @@ type sentence struct {
 var sentences = []sentence{
 	{decide.Save, decide.Edited, Saved, "replaced files that were changed here: %s"},
 	{decide.Save, decide.Unseen, Saved, "replaced files that the task has not seen: %s"},
+	{decide.Save, decide.Open, Saved, "replaced files that are open for writing here, so these writes go to the old ones: %s"},
+	{decide.Keep, decide.Open, StaysOpen, "kept files that the task has removed, because they are open for writing here: %s"},
+	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks have made the same addition to %s, and it counts once; " + OwnFiles},
 }
 
 func (s sentence) decision() decide.Decision {

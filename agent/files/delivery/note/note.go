@@ -22,6 +22,8 @@ const (
 	Interrupted             // the delivery of a killed command is finished
 	Kept                    // a file or directory here stays
 	Removed                 // where the removed files are
+	StaysOpen               // an open file is not removed
+	CountsOnce              // several tasks have made the same addition
 	Saved                   // files here were saved, and then replaced
 	Replaced                // a returned link has given way
 )

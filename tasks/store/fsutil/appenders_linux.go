@@ -1,4 +1,4 @@
-package workdir
+package fsutil
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isOnlyAppended reports whether all visible writers of a file have opened it for appending, and there is one.
-func isOnlyAppended(file fs.FileInfo) (found bool) {
+// IsOnlyAppended reports whether all visible writers of a file have opened it for appending, and there is one.
+func IsOnlyAppended(file fs.FileInfo) (found bool) {
 	descriptors, _ := filepath.Glob("/proc/[0-9]*/fd/*") // the pattern is valid
 	for _, link := range descriptors {
 		if !leadsTo(link, file) {

@@ -1,0 +1,81 @@
+package local
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// maxAdditionBytes bounds an addition. It is written in one call, so that no line of another program gets into it.
+const maxAdditionBytes = 256 << 20
+
+// extends reports whether f is a sent file with more bytes at its end.
+func (f *File) extends(sent *tree.Former) bool {
+	if sent == nil || sent.Sum == "" || !sent.Mode.IsRegular() || !f.Mode().IsRegular() {
+		return false
+	}
+
+	added := f.Size() - sent.Size
+	return added > 0 && added <= maxAdditionBytes && f.sumOfFirst(sent.Size) == sent.Sum
+}
+
+// Append adds to the present file what the task has added to the sent one, unless that was done before. The bytes are
+// on the disk when it returns.
+func (c *Comparison) Append() error {
+	task := c.Delivery.Task
+	earlier, hasBegun := c.Ledger.Addition(task, c.Path)
+	if earlier.IsDone {
+		return nil
+	}
+
+	added, err := c.Arriving.readFrom(c.Sent.Size, c.Arriving.Size()-c.Sent.Size)
+	if err != nil {
+		return err
+	}
+
+	if !hasBegun || !c.Present.hasNear(earlier.Offset, added) {
+		if err := c.Ledger.RecordAddition(task, c.Path, ledger.Addition{Offset: c.Present.Size()}); err != nil {
+			return err
+		}
+		if err := c.Present.append(added); err != nil {
+			return err
+		}
+	}
+
+	if err := ledger.SyncFiles([]string{c.Path}); err != nil {
+		return err
+	}
+	return c.Ledger.RecordAddition(task, c.Path, ledger.Addition{IsDone: true})
+}
+
+// readFrom returns at most n bytes of f.
+func (f *File) readFrom(offset, n int64) ([]byte, error) {
+	content, err := f.open(os.O_RDONLY)
+	if err != nil {
+		return nil, err
+	}
+	defer content.Close()
+	return io.ReadAll(io.NewSectionReader(content, offset, n))
+}
+
+// hasNear reports whether f has some bytes at an offset, or after what other programs have written there meanwhile.
+func (f *File) hasNear(offset int64, wanted []byte) bool {
+	const maxWrittenMeanwhile = 16 << 20
+
+	found, _ := f.readFrom(offset, int64(len(wanted))+maxWrittenMeanwhile) // after an error, the append fails too
+	return bytes.Contains(found, wanted)
+}
+
+func (f *File) append(added []byte) error {
+	log, err := f.open(os.O_WRONLY | os.O_APPEND)
+	if err != nil {
+		return err
+	}
+
+	_, err = log.Write(added)
+	return errors.Join(err, log.Close())
+}
