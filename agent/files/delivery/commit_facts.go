@@ -66,6 +66,8 @@ func (s *subject) holds(fact decide.Fact) bool {
 		return s.d.r.cfg.Purpose == decide.CatchingUp
 	case decide.IsClaimed:
 		return s.d.r.isClaimed(s.to.path)
+	case decide.InCache:
+		return isInCache(s.Path)
 	case decide.WasSent:
 		return s.wasSent()
 	case decide.AsSent:
@@ -148,4 +150,13 @@ func (s *subject) isSource() bool {
 		read, err := os.Lstat(filepath.Join(source.Path, filepath.FromSlash(below)))
 		return err == nil && os.SameFile(read, s.Present.FileInfo)
 	})
+}
+
+func isInCache(path string) bool {
+	for dir := filepath.Dir(path); dir != path; path, dir = dir, filepath.Dir(dir) {
+		if _, err := os.Lstat(filepath.Join(dir, local.CacheTag)); err == nil {
+			return true
+		}
+	}
+	return false
 }

@@ -165,3 +165,17 @@ func (r *Receiver) openAside(dir string, sent *tasks.Project) *inplace.Directory
 	}
 	return r.asides[dir]
 }
+
+// noteChangedMeanwhile names the files that look newer than the results for the last state of a project.
+func (r *Receiver) noteChangedMeanwhile() []note.Note {
+	if len(r.states) == 0 {
+		return nil
+	}
+
+	changed := r.states[len(r.states)-1].dir.ChangedMeanwhile()
+	if changed.Count == 0 {
+		return nil
+	}
+	return []note.Note{note.New(note.ChangedMeanwhile, "files have changed here while the job ran: %s; make takes them for newer than "+
+		"its results, so delete those that are built from results, and build them again", changed)}
+}

@@ -159,7 +159,7 @@ func (r *Receiver) Finish(ctx context.Context, received *api.RunSummary) ([]note
 	if received != nil {
 		r.sendRunReceipt(ctx, received)
 	}
-	return r.repeats.summary(), nil
+	return append(r.repeats.summary(), r.noteChangedMeanwhile()...), nil
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -207,6 +208,9 @@ func (v *delivery) record(outcome error) error {
 	done := v.done
 	done.IsWhole = !v.IsPartial && (outcome == nil || v.hasConflict)
 	done.Results = v.placed.Results(v.disk.root)
+	if n := len(done.Results); n > 0 {
+		v.lastArrival = changes.StampOf(done.Results[n-1].FileInfo).LastChange()
+	}
 	if v.hasConflict {
 		done.Conflict = outcome.Error()
 	}

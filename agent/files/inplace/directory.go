@@ -23,9 +23,11 @@ type Directory struct {
 	project *tasks.Project
 	isAside bool // it is another directory than the project
 
-	written map[string]bool // by earlier deliveries of this value
-	ledger  *ledger.Ledger
-	bin     *bin
+	written     map[string]bool // by earlier deliveries of this value
+	lastArrival time.Time       // of a result, by the clock of the disk
+
+	ledger *ledger.Ledger
+	bin    *bin
 }
 
 type bin struct {

@@ -83,7 +83,7 @@ func (v *delivery) failedFile(name string, f *local.File) ledger.FailedFile {
 func (v *delivery) isInCache(name string) bool {
 	for name != "." {
 		name = path.Dir(name)
-		if tag := path.Join(name, "CACHEDIR.TAG"); v.arriving[tag] || v.disk.has(tag) {
+		if tag := path.Join(name, local.CacheTag); v.arriving[tag] || v.disk.has(tag) {
 			return true
 		}
 	}

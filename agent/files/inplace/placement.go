@@ -75,7 +75,8 @@ func (v *delivery) carryOut(d decide.Decision, e *Entry, s *subject) error {
 	case decide.Refresh:
 		v.decided.Add(d, e.Name)
 		return v.refresh(e, s)
-	case decide.Skip:
+	case decide.Skip, decide.Keep:
+		v.decided.Add(d, e.Name)
 		return v.discard(e)
 	case decide.Save:
 		return v.saveAndWrite(d, e, s)

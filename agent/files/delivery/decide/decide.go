@@ -41,6 +41,7 @@ const (
 	SameAddition Reason = "has got the same addition from another task"
 	OwnOutput    Reason = "is the output of this command"
 	OfOtherTask  Reason = "has other contents from another task"
+	OfNewerJob   Reason = "is the result of a newer job"
 	OfAnotherJob Reason = "another of these jobs has a result of that name"
 )
 
@@ -66,6 +67,7 @@ var outputRules = []rule{
 	{when(AsArriving), Refresh, ""},
 	{when(OpenForWriting), Save, Open},
 
+	{when(FromNewerJob, InCache), Keep, OfNewerJob},
 	{when(MadeByJob), Write, ""},
 	{when(AsDelivered, WasSent), Write, ""},
 	{when(IsTorn), Write, ""},
@@ -98,6 +100,7 @@ var changeRules = []rule{
 	{when(AsSent), Write, ""},
 	{when(IsTorn, not(AsDelivered)), Write, ""},
 
+	{when(FromNewerJob, InCache), Keep, OfNewerJob},
 	{when(AsDelivered, InCache), Write, ""},
 	{when(AsDelivered, FromFailedAttempt), Write, ""},
 	{when(MadeByJob, not(WasSent), not(ChangedSinceSent)), Write, ""},
@@ -120,6 +123,7 @@ var removalRules = []rule{
 	{when(AsSent), Write, ""},
 	{when(AsCovered), Write, ""},
 	{when(FromFailedAttempt), Write, ""},
+	{when(FromNewerJob, InCache), Keep, OfNewerJob},
 	{when(AsDelivered, InCache), Write, ""},
 	{when(SeemsResult, InCache), Write, ""},
 

@@ -23,6 +23,7 @@ const (
 	IsLinkForFile          // it is a link, and was sent as a file
 	FromFailedAttempt      // an earlier attempt of the same task has returned it
 	FromOtherTask          // it is the unchanged result of another task
+	FromNewerJob           // likewise, and its job was submitted later
 	HasAddition            // a delivery of this task has begun to append to it
 	OpenForWriting
 	OpenForAppending // by all its writers

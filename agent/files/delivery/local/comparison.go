@@ -9,6 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
+// CacheTag is the file that marks a directory for decide.InCache.
+const CacheTag = "CACHEDIR.TAG"
+
 // Comparison has the versions of one file. Each may be nil.
 type Comparison struct {
 	Sent              *tree.Former
@@ -48,6 +51,8 @@ func (c *Comparison) holdsForPresent(fact decide.Fact) bool {
 		return c.maker() != nil && !c.maker().IsEdit
 	case decide.FromOtherTask:
 		return c.maker() != nil && c.maker().Task != c.Delivery.Task
+	case decide.FromNewerJob:
+		return c.maker() != nil && c.maker().SentAt.After(c.Delivery.SentAt)
 	case decide.HasAddition:
 		_, hasBegun := c.Ledger.Addition(c.Delivery.Task, c.Path)
 		return hasBegun && c.Present.Mode().IsRegular() && c.Arriving.extends(c.Sent)

@@ -24,6 +24,7 @@ var sentences = []sentence{
 	{decide.Save, decide.Unseen, Saved, "replaced files that the task has not seen: %s"},
 	{decide.Save, decide.Open, Saved, "replaced files that are open for writing here, so these writes go to the old ones: %s"},
 	{decide.Keep, decide.Open, StaysOpen, "kept files that the task has removed, because they are open for writing here: %s"},
+	{decide.Keep, decide.OfNewerJob, Superseded, "kept files of a cache that a newer job has made: %s"},
 	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks have made the same addition to %s, and it counts once; " + OwnFiles},
 }
 

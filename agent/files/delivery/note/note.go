@@ -15,17 +15,19 @@ type Code uint8
 
 // The codes.
 const (
-	LeftOut     Code = iota // the worker has left a file out
-	Missing                 // a pattern has matched no file
-	Renamed                 // a result has another name here
-	Unwritten               // a further file has not arrived
-	Interrupted             // the delivery of a killed command is finished
-	Kept                    // a file or directory here stays
-	Removed                 // where the removed files are
-	StaysOpen               // an open file is not removed
-	CountsOnce              // several tasks have made the same addition
-	Saved                   // files here were saved, and then replaced
-	Replaced                // a returned link has given way
+	LeftOut          Code = iota // the worker has left a file out
+	Missing                      // a pattern has matched no file
+	Renamed                      // a result has another name here
+	Unwritten                    // a further file has not arrived
+	Interrupted                  // the delivery of a killed command is finished
+	Kept                         // a file or directory here stays
+	Removed                      // where the removed files are
+	StaysOpen                    // an open file is not removed
+	CountsOnce                   // several tasks have made the same addition
+	Superseded                   // the result of a newer job stays
+	ChangedMeanwhile             // files here are newer than the results
+	Saved                        // files here were saved, and then replaced
+	Replaced                     // a returned link has given way
 )
 
 // New returns a note with a formatted text.

@@ -1,0 +1,71 @@
+package inplace
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/delivery/local"
+	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Results are dated back to the submission, so that make sees a source which was edited meanwhile. But then a target that was
+// built meanwhile, from an older version of a result, looks current. No one time suits both.
+
+// maxSearchedEntries bounds the search, which also enters directories that were not sent.
+const maxSearchedEntries = 400_000
+
+// ChangedMeanwhile returns the files that this user has written between the submission and the last result.
+func (d *Directory) ChangedMeanwhile() (changed tree.NameList) {
+	top, err := os.Stat(d.top)
+	if err != nil || d.lastArrival.IsZero() || d.isAside {
+		return changed
+	}
+
+	searched := 0
+	for dirs := []string{"."}; len(dirs) > 0 && searched < maxSearchedEntries; dirs = dirs[1:] {
+		entries := d.visibleEntries(dirs[0])
+		searched += len(entries)
+
+		for _, e := range entries {
+			switch name := path.Join(dirs[0], e.Name()); {
+			case e.IsDir() && changes.StampOf(e).Device == changes.StampOf(top).Device:
+				dirs = append(dirs, name)
+			case d.wasWrittenMeanwhile(name, e):
+				changed.Add(name)
+			}
+		}
+	}
+	return changed
+}
+
+// visibleEntries omits what programs write for themselves: hidden files, and the compiled modules of Python.
+func (d *Directory) visibleEntries(dir string) []fs.FileInfo {
+	f, err := os.Open(filepath.Join(d.top, dir))
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+
+	entries, _ := f.Readdir(-1) // the others are still worth a look
+	entries = slices.DeleteFunc(entries, func(e fs.FileInfo) bool { return strings.HasPrefix(e.Name(), ".") || e.Name() == "__pycache__" })
+	slices.SortFunc(entries, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
+	return entries
+}
+
+func (d *Directory) wasWrittenMeanwhile(name string, info fs.FileInfo) bool {
+	isInTime := info.ModTime().After(d.project.SentAt) && !info.ModTime().After(d.lastArrival)
+	if !isInTime || !info.Mode().IsRegular() || !local.IsMine(info) {
+		return false
+	}
+	if d.written[name] || slices.Contains(d.project.Logs, name) {
+		return false
+	}
+
+	f := local.With(local.Paths{}, filepath.Join(d.top, name), info)
+	return f.LastChange().After(d.project.SentAt) && f.Maker(d.ledger) == nil && !f.HasWriter() // an open one is a log
+}

@@ -1,0 +1,52 @@
+//go:build linux
+
+package command_test
+
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+func TestFilesThatChangedDuringTheJobAreNamed(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,data,old write,log write,source")
+		log := p.holdOpen("log", forAppending)
+		p.meanwhile = func() {
+			p.edit("write,d/report,old write,.swap")
+			log.WriteString("more")
+		}
+
+		p.says(0, "submit -q -project edit write,data,new pause", `while the job ran: "d/report"; make takes them for newer`)
+		p.saysNothing("submit -q -project edit pause") // it has no results
+		p.saysNothing("submit -q -project edit write,data,newer")
+	})
+}
+
+func TestResultsOfOtherJobsAreNotNamedAsChanged(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		first := p.runDetached("-project", "write,a,1")
+		p.edit("")
+		p.saysNothing("submit -q -project edit write,b,2")
+		p.saysNothing("attach -q " + first)
+	})
+}
+
+func TestOlderJobReplacesNoResultOfNewerOneInCache(t *testing.T) {
+	for _, flags := range []string{"-project", "-out target/lib"} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.edit("write,target/CACHEDIR.TAG write,target/lib,0")
+			older := p.runDetached(flags, "write,target/lib,1")
+			p.edit("")
+			time.Sleep(time.Second)
+			newer := p.runDetached(flags, "write,target/lib,2")
+
+			p.run(0, "attach %s", newer)
+			p.says(0, "attach -q "+older, `kept files of a cache that a newer job has made: "target/lib"`)
+
+			if text, _ := os.ReadFile("target/lib"); string(text) != "2" {
+				t.Errorf("with %s, the cache has the result %q, want 2", flags, text)
+			}
+		})
+	}
+}
