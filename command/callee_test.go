@@ -127,3 +127,34 @@ func TestMapWarnsOnceOfAConvertedInput(t *testing.T) {
 		}
 	}
 }
+
+func TestMapWarnsOnceOfAnInputThatIsBrokenJSON(t *testing.T) {
+	l := newCalleeLab(t)
+
+	for args, want := range map[string]string{
+		"-py f.py:g ::: {} {a} [b":           `input 2, "{a}", is not JSON`,
+		"-q -node f.js ::: [1,":              "unexpected end of JSON input",
+		"-q -detach -py f.py:g ::: [NaN]":    `input 1, "[NaN]"`,
+		"-py f.py:g ::: a ::: [b":            `input 1, "[b"`,
+		"-py f.py:g -text ::: [NaN]":         "",
+		"-py f.py:g ::: a[ [1] {}":           "",
+		"-py f.py:g -colsep , {1} ::: a,[b]": "",
+	} {
+		_, said := l.RunLine("map "+args, 0)
+
+		wantWarnings := min(1, len(want))
+		if !strings.Contains(said, want) || strings.Count(said, "is not JSON") != wantWarnings {
+			t.Errorf("map %s says %q, want %d warnings with %q", args, said, wantWarnings, want)
+		}
+	}
+}
+
+func TestSubmitRejectsAnArgumentThatIsBrokenJSON(t *testing.T) {
+	l := newCalleeLab(t)
+
+	for _, function := range []string{"-py f.py:g", "-node f.js", "-func f", "-js x=>x"} {
+		if _, said := l.RunLine("submit -q "+function+" [NaN]", 125); !strings.Contains(said, `"[NaN]", is not JSON`) {
+			t.Errorf("submit %s says %q, want that the argument is not JSON", function, said)
+		}
+	}
+}

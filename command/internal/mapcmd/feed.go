@@ -171,9 +171,13 @@ func (m *mapper) reportOmitted(hasSeenAll bool) {
 
 // noteAtOnce prints a message about the inputs at once, and not in order with the output of tasks.
 func (m *mapper) noteAtOnce(text string) {
-	if m.o.Quiet {
-		return
+	if !m.o.Quiet {
+		m.warnAtOnce(text)
 	}
+}
+
+// warnAtOnce is noteAtOnce for a message that -q does not hide.
+func (m *mapper) warnAtOnce(text string) {
 	if m.bar != nil {
 		io.WriteString(m.Env.Stderr, "\r\x1b[K")
 	}

@@ -36,6 +36,9 @@ func TestCommandLinesGiveTheirOutputAndStatus(t *testing.T) {
 		{"indexes", []string{"-k", "index"}, "a\nb", 0, "0 [a]\n1 [b]\n", ""},
 		{"a line of the shell", []string{"-k", "-shell", "cat {} | wc"}, "it's\nb c\nplain", 0, "cat 'it'\\''s' | wc\ncat 'b c' | wc\ncat plain | wc\n", ""},
 		{"a function", []string{"-k", "-func", "f"}, "1\n{\"a\": 2}\nword", 0, "1\n{\"a\":2}\n\"word\"\n", "scagent: the input 1" + isConverted},
+		{"broken JSON, quietly", []string{"-q", "-k", "-func", "f"}, "[1]\n[NaN]\n{x", 0, "[1]\n\"[NaN]\"\n\"{x\"\n",
+			`scagent: input 2, "[NaN]", is not JSON, so the function gets it as a string: invalid character 'N' looking for ` +
+				"beginning of value at byte 2; correct it, or add -text to pass all inputs as strings\n"},
 		{"a function's argument", []string{"-k", "-func", "f", "[3]", "{}"}, "1", 0, "[3]\n", ""},
 		{"combinations", []string{"-k", "show", "-{}-", ":::", "a b", "c", ":::", "1"}, "", 0, "[\"-a b 1-\"]\n[\"-c 1-\"]\n", ""},
 		{"a value per argument", []string{"-k", "show", ":::", "a b", "c", ":::", "1"}, "", 0, "[\"a b\" \"1\"]\n[\"c\" \"1\"]\n", ""},

@@ -197,6 +197,8 @@ func (m *mapper) describe(in replacement.Input) describedInput {
 
 // inputTask returns the task of the current input. It has files only if it may run.
 func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, error) {
+	m.brokenJSON.check(m.template, &job.Input, m.warnAtOnce)
+
 	if m.reuse == nil {
 		return m.taskWithFiles(ctx, job)
 	}

@@ -81,6 +81,7 @@ type mapper struct {
 
 	slots       slotCount       // only feed uses it
 	conversions conversionWatch // only taskWithFiles uses it
+	brokenJSON  brokenJSONWatch // only inputTask uses it
 }
 
 // openJob is an input whose task has not ended.
