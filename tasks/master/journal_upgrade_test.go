@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -93,6 +94,8 @@ func TestUnreadableRunIsIgnored(t *testing.T) {
 			withJournals(t, 1, tally.run(time.Minute), func(t *testing.T, b *cluster) {
 				good, newer := b.submit(cmd("good", tasks.Any())), b.submit(cmd("newer", tasks.Any()))
 				b.killMaster()
+				synctest.Wait() // the worker may still start an offer of the killed master
+
 				task := newer.Tasks()[0].ID
 				id := task
 				if kind == record.KindRun {
