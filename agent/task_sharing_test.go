@@ -81,20 +81,23 @@ func TestOwnersGetEqualShares(t *testing.T) {
 				}
 
 				bob := p.clientOf("bob", c.hosts[1])
-				for range suite.Size(200, 1000) {
+				for range suite.Size(300, 1000) {
 					p.submitSingle(bob, singles)
 				}
 				p.submitList(p.clientOf("ann", c.hosts[0]), api.BatchRequest{}, list, 500)
 
 				var every api.BatchRequest
 				every.Options.Every = "10s"
-				p.submitList(p.clientOf("cy", c.hosts[2]), every, schedule, suite.Size(200, 500))
+				p.submitList(p.clientOf("cy", c.hosts[2]), every, schedule, suite.Size(300, 500))
 				time.Sleep(15 * time.Second)
 
 				p.mu.Lock()
 				clear(p.started)
 				p.mu.Unlock()
-				time.Sleep(time.Duration(suite.Size(1, 5)) * time.Minute)
+
+				// Three owners take turns at the fourth slot, and the order of simultaneous ends decides some turns.
+				// That shifts up to ten starts, so each owner needs far more than a hundred.
+				time.Sleep(time.Duration(suite.Size(3, 5)) * time.Minute)
 
 				p.mu.Lock()
 				defer p.mu.Unlock()
