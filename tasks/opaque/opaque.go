@@ -23,8 +23,8 @@ const (
 	// ResultPrefix begins those that are the results of other calls, and have passed through the caller.
 	ResultPrefix = PartPrefix + "result-"
 
-	// UnpackedVariable has UnpackedName at the start of a process. The package for Python may then write the caller's modules
-	// to the work directory. It lists them in that file, with a NUL after each, so that they are no outputs.
+	// UnpackedVariable has UnpackedName at the start of a process. Release 7 of the package for Python then writes the caller's
+	// modules to the work directory. It lists them in that file, with a NUL after each, so that they are no outputs.
 	UnpackedVariable = "SCAGENT_UNPACKED_LIST"
 	UnpackedName     = ".scagent-unpacked"
 )

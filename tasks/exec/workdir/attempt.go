@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/kept"
+	"github.com/scagent/scagent/tasks/opaque"
 )
 
 // Config says where attempts run, as which user, and with which limits.
@@ -67,6 +68,9 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 	if RunsInProject(a.Task) {
 		return RunIn(ctx, cfg, a, View{Sub: ProjectName}, do)
 	}
+	if keepsModulesInTmp(a.Task) {
+		return RunIn(ctx, cfg, a, View{}, do)
+	}
 
 	l, err := cfg.takeLayout(ctx, a, nil)
 	if err != nil {
@@ -101,6 +105,12 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 }
 
 func hasEnvironment(t *tasks.Task) bool { return t.Setup != nil || t.Image != nil }
+
+// keepsModulesInTmp reports whether a task belongs to the package for Python. That writes the caller's modules to TMPDIR,
+// which must then lie outside of the work directory.
+func keepsModulesInTmp(t *tasks.Task) bool {
+	return t.Kind == tasks.Python && t.Callee != nil && opaque.IsPackageFile(t.Callee.File)
+}
 
 // mayUseSpare reports whether a task begins in an empty directory, and gives it back at its end.
 func mayUseSpare(t *tasks.Task) bool {

@@ -21,7 +21,7 @@
 //
 // An attempt with a setup or an image goes to Config.Environments, which calls RunIn. Its
 // work directory shows the files of the setup below its own inputs, see View. TMPDIR is
-// then outside of the work directory.
+// then outside of the work directory. So it is for the package for Python, which keeps the caller's modules there.
 //
 // With Task.KeepFailed, package kept decides when the directory is removed (keepfailed.go).
 //

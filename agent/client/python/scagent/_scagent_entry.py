@@ -8,34 +8,40 @@ from __future__ import annotations
 
 import contextlib
 import importlib.util
+import inspect
 import json
 import os
 import shutil
 import sys
 import zipfile
 from importlib.machinery import ModuleSpec, SourceFileLoader
+from types import CodeType
 from typing import Any, Callable
 
 MODULES = ".scagent-modules"  # as in _worker
 SETTINGS = ".scagent-settings"
 LAYOUT = "layout.json"  # as in _modules
 
-# The variable with which a worker allows files for modules, see tasks/opaque.
-UNPACKED_LIST = "SCAGENT_UNPACKED_LIST"
-
 
 class Loader(SourceFileLoader):
-    """Loads a source from memory, as if it were the file at path."""
+    """Loads a source from memory, as if it were the file at path.
 
-    def __init__(self, name: str, path: str, source: bytes) -> None:
+    Its functions name the file at copy, which exists even if path does not.
+    Numba needs such a file for its cache.
+    """
+
+    def __init__(self, name: str, path: str, source: bytes, copy: str) -> None:
         super().__init__(name, path)
         self._source = source
+        self._copy = copy
 
     def get_data(self, path: str) -> bytes:
         return self._source if path == self.path else super().get_data(path)
 
-    def path_stats(self, path: str) -> dict[str, Any]:
-        raise OSError("a source in memory has no cached bytecode")
+    def get_code(self, fullname: str) -> CodeType:
+        # inspect finds the module of a frame by the name of its file.
+        inspect.modulesbyfile[self._copy] = fullname
+        return self.source_to_code(self._source, self._copy)
 
 
 class Finder:
@@ -44,14 +50,15 @@ class Finder:
     Attributes:
         root: the directory in which the sources appear.
         places: the paths of those that appear elsewhere.
-        archive: a zip in which pkgutil finds them, if they have no files.
+        copies: a directory with files for those that only appear to have one,
+            or else the zip with the sources. pkgutil can list both.
     """
 
     def __init__(self, sources: dict[str, bytes]) -> None:
         self._sources = sources
         self.root = os.getcwd()
         self.places: dict[str, str] = {}
-        self.archive = ""
+        self.copies = ""
 
     def find_spec(
         self, name: str, path: object = None, target: object = None
@@ -64,57 +71,105 @@ class Finder:
 
     def _spec_of(self, name: str, file: str) -> ModuleSpec | None:
         location = self.places.get(file) or join(self.root, file)
-        loader = Loader(name, location, self._sources[file])
+        copy = self._copy_of(file, location)
+
+        loader = Loader(name, location, self._sources[file], copy)
         spec = importlib.util.spec_from_file_location(
             name, location, loader=loader
         )
 
-        if spec and spec.submodule_search_locations and self.archive:
-            packed = os.path.dirname(join(self.archive, file))
-            spec.submodule_search_locations.append(packed)
+        if spec and spec.submodule_search_locations and self.copies:
+            listed = os.path.dirname(join(self.copies, file))
+            if listed not in spec.submodule_search_locations:
+                spec.submodule_search_locations.append(listed)
         return spec
+
+    def _copy_of(self, file: str, location: str) -> str:
+        if not self.copies or os.path.isfile(location):
+            return location
+
+        copy = join(self.copies, file)
+        return copy if os.path.isfile(copy) else location
 
 
 def join(directory: str, name: str) -> str:
     return os.path.normpath(os.path.join(directory, name))
 
 
-def unpack(archive: zipfile.ZipFile, names: list[str], to: str) -> list[str]:
-    """Writes the files whose names are free, and returns these names."""
-    written = []
+def unpack(archive: zipfile.ZipFile, names: list[str]) -> str:
+    """Writes files to a new temporary directory, and returns its path."""
+    import tempfile  # other processes start sooner without it
+
+    directory = tempfile.mkdtemp(prefix="modules-")
     for name in names:
-        path = join(to, name)
-        with contextlib.suppress(OSError):  # an input has the name
-            os.makedirs(os.path.dirname(path), exist_ok=True)
-            with open(path, "xb") as file:
-                written.append(name)
-                file.write(archive.read(name))
-    return written
+        path = join(directory, name)
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "wb") as file:
+            file.write(archive.read(name))
+    return directory
+
+
+def link_inputs(inputs: str, copies: str) -> None:
+    """Shows the inputs beside the copies. They replace data, but no source."""
+    for name in os.listdir(inputs):
+        original = join(inputs, name)
+        link = join(copies, name)
+
+        # Windows may refuse links, and a package may have the name of a file.
+        with contextlib.suppress(OSError):
+            if os.path.isdir(link):
+                link_inputs(original, link)
+                continue
+
+            if os.path.exists(link) and not name.endswith(".py"):
+                os.remove(link)
+            os.symlink(original, link)
+
+
+def packages_with_own_files(names: list[str], inputs: str) -> set[str]:
+    """Returns the packages with data or compiled code that is no input."""
+    return {
+        name.partition("/")[0]
+        for name in names
+        if not name.endswith(".py") and not os.path.exists(join(inputs, name))
+    }
+
+
+def has_temporary_files(work: str) -> bool:
+    """Older workers may put TMPDIR where a recursive glob would find it."""
+    temporary = os.path.realpath(os.environ.get("TMPDIR", work))
+    return (temporary + os.sep).startswith(os.path.realpath(work) + os.sep)
 
 
 def enter_work_directory(
     archive: zipfile.ZipFile, layout: dict[str, Any], finder: Finder
 ) -> None:
+    """Lets modules appear beside the inputs, but adds no file to these."""
     # A child that multiprocessing spawns inherits only the path.
     sys.path.insert(0, os.path.abspath(MODULES))
+    finder.copies = sys.path[0]
 
-    list_name = os.environ.get(UNPACKED_LIST)
-    if not list_name:  # an older worker would take the files for outputs
-        finder.archive = sys.path[0]
-    elif written := unpack(archive, layout["files"], finder.root):
-        with open(list_name, "wb") as file:
-            file.writelines(os.fsencode(name) + b"\0" for name in written)
+    names = layout["files"]
+    if not names or has_temporary_files(finder.root):
+        return
+
+    finder.copies = unpack(archive, names)
+    link_inputs(finder.root, finder.copies)
+    sys.path.insert(1, finder.copies)  # for compiled modules
+
+    # A package finds its own files only if it appears beside them.
+    apart = packages_with_own_files(names, finder.root)
+    for name in archive.namelist():
+        if name.partition("/")[0] in apart:
+            finder.places[name] = join(finder.copies, name)
 
 
 def enter_project(
     archive: zipfile.ZipFile, layout: dict[str, Any], finder: Finder, top: str
 ) -> None:
     """Leaves only the caller's files in the project."""
-    import tempfile  # other processes start sooner without it
-
-    finder.root = tempfile.mkdtemp(prefix="modules-")
+    finder.root = unpack(archive, layout["files"])
     finder.places = {f: join(top, p) for f, p in layout["places"].items()}
-    unpack(archive, layout["files"], finder.root)
 
     archive.close()
     moved = shutil.move(join(top, MODULES), finder.root)
@@ -141,7 +196,6 @@ def start() -> Callable[..., list[object]]:
         else:
             enter_work_directory(archive, layout, finder)
 
-    os.environ.pop(UNPACKED_LIST, None)
     sys.meta_path.insert(0, finder)
     importlib.invalidate_caches()
 

@@ -76,6 +76,8 @@ class VenvTest(Case):
     def test_editable_data_and_own_extensions_have_files(self) -> None:
         self.write("src/tables/__init__.py", "")
         self.write("src/tables/data/a.txt", "42")
+        self.write("src/tables/data/b.txt", "of the package")
+        self.write("input.txt", "input")
         self.install("editable.pth", f"{self.dir}/src")
 
         self.check("""
@@ -85,13 +87,18 @@ class VenvTest(Case):
             import _lsprof, tables
 
             def call():
-                assert _lsprof.__file__.startswith(os.getcwd())
-                data = importlib.resources.files(tables) / "data/a.txt"
-                return data.read_text()
+                assert _lsprof.__file__.startswith(os.environ["TMPDIR"])
+                assert not [n for n in os.listdir() if "_lsprof" in n]
+                assert os.listdir("tables/data") == ["b.txt"]
 
-            with scagent.Executor(environment="mine", local=True) as pool:
-                print(pool.submit(call).result())
-        """, "42\n")
+                data = importlib.resources.files(tables) / "data"
+                return [(data / n).read_text() for n in ("a.txt", "b.txt")]
+
+            inputs = ["input.txt:tables/data/b.txt"]
+            options = dict(environment="mine", inputs=inputs, local=True)
+            with scagent.Executor(**options) as pool:
+                print(*pool.submit(call).result())
+        """, "42 input\n")
 
     @needs_mounts
     def test_environment_lies_beside_a_project(self) -> None:

@@ -258,7 +258,61 @@ class VariablesTest(ProjectCase):
 
 
 class WithoutProjectTest(ProjectCase):
-    def test_modules_have_files_that_are_no_outputs(self) -> None:
+    def test_calls_find_no_modules_among_their_inputs(self) -> None:
+        self.write("p/tables/a.csv", "")
+        self.write("p/tables/b.csv", "")
+        self.write("p/tables/load.py", "")
+        self.write("p/models/net.py", "")
+        self.write("p/helper.py", "")
+
+        self.check("""
+            import helper, models.net, tables.load
+
+            def call():
+                import helper, models.net, tables.load
+                names = sorted(map(str, Path().rglob("*")))
+                os.mkdir("models")
+                return [name for name in names if "scagent" not in name]
+
+            with start(project=False, inputs=["tables/*.csv:tables"]) as pool:
+                print(*pool.submit(call).result())
+        """, "tables tables/a.csv tables/b.csv\n")
+
+    def test_module_reads_inputs_and_writes_outputs_nearby(self) -> None:
+        self.write("p/sim/const", "7")
+        self.write("p/sim/__init__.py", """
+            import pathlib
+            def run():
+                here = pathlib.Path(__file__).parent
+                (here / "made").write_text((here / "const").read_text())
+        """)
+
+        self.check("""
+            import sim
+            files = dict(inputs=["sim/const:sim/const"], outputs=["sim/made"])
+            with start(project=False, **files) as pool:
+                pool.submit(sim.run).result()
+            print(read("sim/made"))
+        """, "7\n")
+
+    def test_code_names_a_file_beside_the_inputs(self) -> None:
+        self.write("p/kernel.py", """
+            import inspect, pathlib
+            def run():
+                file = pathlib.Path(inspect.getfile(run))
+                assert "def run" in file.read_text()
+
+                module = inspect.getmodule(inspect.currentframe())
+                return module.__name__, file.with_name("data").read_text()
+        """)
+
+        self.check("""
+            import kernel
+            with start(project=False, inputs=["data"]) as pool:
+                print(*pool.submit(kernel.run).result())
+        """, "kernel 1\n")
+
+    def test_modules_can_be_listed_and_are_no_outputs(self) -> None:
         self.write("p/steps/__init__.py", "")
         self.write("p/steps/add.py", "")
 
@@ -266,6 +320,7 @@ class WithoutProjectTest(ProjectCase):
             import pkgutil, steps
 
             def call():
+                os.mkdir("steps")
                 write("steps/made")
                 return [m.name for m in pkgutil.iter_modules(steps.__path__)]
 
