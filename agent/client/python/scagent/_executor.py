@@ -15,6 +15,7 @@ from ._bridge import Bridge, Message
 from ._dispatch import Dispatcher
 from ._errors import BrokenPool
 from ._graph import Graph
+from ._iterables import are_passive
 from ._job import Job, hand_over, label_of
 from ._modules import Modules
 from ._options import (
@@ -236,10 +237,14 @@ class Executor(Submitter):
     def detach(self, fn: Callable[..., Any], *iterables: Iterable[Any]) -> Job:
         """Is like map, but the calls need this process no more."""
         self._dispatcher.check_open()
-        frozen = self._codec.freeze_any(fn)
         about = self._describe(fn)
+
+        # A generator may change fn between two items.
+        if are_passive(iterables):
+            fn = self._codec.freeze_any(fn)
+
         calls = [
-            (label_of(about["function"], r), self._codec.encode(frozen, r, {}))
+            (label_of(about["function"], r), self._codec.encode(fn, r, {}))
             for r in zip(*iterables)
         ]
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import concurrent.futures
-import contextlib
 import itertools
 import time
 import types
@@ -15,6 +14,7 @@ from ._bridge import Message
 from ._dispatch import Call, Dispatcher
 from ._graph import Graph
 from ._interrupts import is_from_user
+from ._iterables import are_passive
 from ._pickling import name_of
 from ._sweep import Item, Sweep
 from ._worker import run_batch, run_chunk
@@ -93,17 +93,38 @@ class Submitter(concurrent.futures.Executor):
         """A sweep would bypass the submit of a subclass, or a patched one."""
         return getattr(self.submit, "__func__", None) is not Submitter.submit
 
+    def _try_freeze(self, fn: object) -> Any:
+        try:
+            return self._codec.freeze(fn)
+        except Exception:
+            return fn  # its futures report why it cannot be pickled
+
+    def _pickle_once(self, fn: object) -> Any:
+        if self._is_submit_replaced():
+            return self._try_freeze(fn)
+
+        try:
+            return self._codec.freeze_any(fn)
+        except Exception:
+            return fn  # its futures report why it cannot be pickled
+
     def _sweep(
         self, fn: object, rows: Iterable[Any], timeout: float | None
     ) -> Iterator[Any]:
         deadline = None if timeout is None else time.monotonic() + timeout
         sweep = Sweep(self._dispatcher.stop)
-        sweep.preamble = self._codec.preamble(fn)
+        first = self._try_freeze(fn)
+        sweep.preamble = self._codec.preamble(first)
         sweep.about = self._describe(fn)
 
+        # Short calls refer to the function as the preamble has it.
+        is_unchanged = True
         for row in rows:
             self._dispatcher.ask_for_scan()  # the iterable may write files
-            if segments := self._codec.encode_row(fn, row):
+            is_unchanged = is_unchanged and self._try_freeze(fn) is first
+
+            segments = self._codec.encode_row(first, row)
+            if segments and is_unchanged:
                 sweep.calls.append(self._submit_item(sweep, segments))
             else:
                 sweep.calls.append(self._submit(fn, row, {}, sweep))
@@ -125,12 +146,9 @@ class Submitter(concurrent.futures.Executor):
         if chunksize < 1:
             raise ValueError("chunksize must be >= 1.")
 
-        # If fn cannot be pickled, its futures report that.
-        with contextlib.suppress(Exception):
-            if self._is_submit_replaced():
-                fn = self._codec.freeze(fn)
-            else:
-                fn = self._codec.freeze_any(fn)
+        # A generator may change fn between two items.
+        if are_passive(iterables):
+            fn = self._pickle_once(fn)
 
         is_plain = chunksize == 1 and not options
         if self._may_group and is_plain and not self._is_submit_replaced():

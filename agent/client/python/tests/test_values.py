@@ -167,18 +167,50 @@ class Values(Case):
 
     def test_map_pickles_a_callable_object_once(self) -> None:
         self.check("""
+            import itertools
+
             class Counter(list):
                 def __reduce__(self):
                     print("pickled")
                     return Counter, ()
 
-                def __call__(self, x):
-                    self.append(x)
+                def __call__(self, *row):
+                    self.append(row)
                     return len(self)
 
             with scagent.Executor(1, local=True) as pool:
-                print(*pool.map(Counter(), range(3)))
+                others = [1, 2, 3], "abc", itertools.repeat(0), iter((1, 2, 3))
+                print(*pool.map(Counter(), range(3), *others))
         """, "pickled\n1 1 1\n")
+
+    def test_map_sees_how_an_iterable_changes_its_callable(self) -> None:
+        self.agent("n1")
+        self.check("""
+            import functools, logging; logging.disable()
+            params = {}
+
+            def scale(x, params): return x * params["rate"]
+            def of_global(x): return x * params["rate"]
+            def closure_of(p): return lambda x: x * p["rate"]
+
+            def rates():
+                for params["rate"] in 1, 1, 2, 3, 1:
+                    yield 10
+
+            class Rates(list):
+                def __iter__(self): return rates()
+
+            pool = scagent.Executor()
+            def detach(*args): return pool.detach(*args).results()
+            ways = pool.map, pool.options(retry=1).map, detach
+
+            partial = functools.partial(scale, params=params)
+            for function in partial, of_global, closure_of(params):
+                for way in ways:
+                    for items in rates(), Rates():
+                        got = list(way(function, items))
+                        assert got == [10, 10, 20, 30, 10], (function, got)
+        """)
 
     def test_workers_drop_the_results_of_an_ended_executor(self) -> None:
         self.agent("caller")

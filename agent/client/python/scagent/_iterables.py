@@ -1,0 +1,47 @@
+"""Tells whether reading the iterables of a map can change its callable."""
+
+from __future__ import annotations
+
+import array
+import collections
+import itertools
+import sys
+from collections.abc import Iterable
+from typing import Any
+
+_CONTAINERS: tuple[Iterable[Any], ...] = (
+    [],
+    (),
+    range(0),
+    "",
+    b"",
+    bytearray(),
+    set(),
+    frozenset(),
+    {},
+    {}.keys(),
+    {}.values(),
+    {}.items(),
+    array.array("b"),
+    collections.deque(),
+)
+
+# These yield items without running the program's code. A subclass may run it.
+_PASSIVE_TYPES = frozenset({
+    *(type(container) for container in _CONTAINERS),
+    *(type(iter(container)) for container in _CONTAINERS),
+    itertools.count,
+    itertools.repeat,
+    # These have read their arguments in their constructors.
+    itertools.combinations,
+    itertools.combinations_with_replacement,
+    itertools.permutations,
+    itertools.product,
+})
+
+
+def are_passive(iterables: Iterable[object]) -> bool:
+    """Reports whether the iterables certainly have no side effects."""
+    ndarray = getattr(sys.modules.get("numpy"), "ndarray", None)
+    kinds = map(type, iterables)
+    return all(kind in _PASSIVE_TYPES or kind is ndarray for kind in kinds)
