@@ -67,7 +67,7 @@ func TestATaskOfAKilledWorkerRunsElsewhere(t *testing.T) {
 			assemble(t, patience, master, workers["w1"].up(), workers["w2"].up())
 
 			// The first attempt prints nothing and hangs. The second one succeeds.
-			p := master.begin("submit", "-dir", l.dir, "-shell", noteStart+`test $SCAGENT_ATTEMPT = 1 && sleep 60; echo done by $SCAGENT_ATTEMPT`)
+			p := master.begin("submit", "-dir", l.dir, "-shell", noteStart+`test $SCAGENT_ATTEMPT = 1 && sleep 3600; echo done by $SCAGENT_ATTEMPT`)
 			first := l.starts(t, 1)[0]
 			killed := time.Now()
 			workers[first.worker].signal(syscall.SIGKILL)
@@ -125,7 +125,7 @@ func TestSubmitReportsThatItsAgentWasKilled(t *testing.T) {
 	h := newLab(t).host()
 	m, w, other := h.launch("-name", "m", "-role", "master"), h.launch("-name", "w"), h.launch("-name", "other", "-role", "master")
 	assemble(t, patience, m.up(), w.up(), other.up())
-	p := m.begin("submit", "-shell", "echo started; sleep 60")
+	p := m.begin("submit", "-shell", "echo started; sleep 3600")
 	p.out.await(t, "started")
 	killed := time.Now()
 	m.signal(syscall.SIGKILL)

@@ -57,7 +57,7 @@ func TestDetachedTasksAreFollowedByTheirID(t *testing.T) {
 		t.Errorf("status prints %s", out)
 	}
 
-	run := strings.TrimSuffix(master.call("submit", "-detach", "-all", "sleep", "60").ok(t), "\n")
+	run := strings.TrimSuffix(master.call("submit", "-detach", "-all", "sleep", "3600").ok(t), "\n")
 	both := func(state string) func() (bool, any) {
 		return func() (bool, any) {
 			r := decode[struct{ Tasks []status }](t, master.call("status", "-json", run).ok(t))

@@ -58,7 +58,7 @@ func TestTaskCanBeFollowedFromAnyHost(t *testing.T) {
 				t.Errorf("%s\nwant what submit -json prints", r)
 			}
 
-			run := strings.TrimSpace(a.call("submit", "-all", "-detach", "sleep", "300").ok(t))
+			run := strings.TrimSpace(a.call("submit", "-all", "-detach", "sleep", "3600").ok(t))
 			wait = b.begin("wait", run)
 			eventually(t, patience, "both run", func() (bool, any) {
 				out := b.call("status", run).ok(t)
@@ -77,7 +77,7 @@ func TestTaskCanBeFollowedFromAnyHost(t *testing.T) {
 			b.call("logs", "x").complains(t, 2, "not an id")
 
 			// The host of the task's owner is unreachable for a while.
-			long := strings.TrimSpace(a.call("submit", "-on", "b", "-detach", "-shell", "echo up; exec sleep 300").ok(t))
+			long := strings.TrimSpace(a.call("submit", "-on", "b", "-detach", "-shell", "echo up; exec sleep 3600").ok(t))
 			follow = b.begin("logs", "-f", long)
 			follow.out.await(t, "up")
 			a.signal(syscall.SIGSTOP)

@@ -20,11 +20,11 @@ import (
 )
 
 // patience is how long tests wait for events without a promised time. Only a test that fails waits
-// so long.
-const patience = 30 * time.Second
+// so long. A task that must not end by itself sleeps far longer.
+const patience = 3 * time.Minute
 
 // waitDelay is how long the children of a process may keep its output open after it has ended.
-const waitDelay = patience / 2
+const waitDelay = 15 * time.Second
 
 func TestMain(m *testing.M) {
 	if text := os.Getenv(ordersVariable); text != "" {

@@ -46,7 +46,7 @@ func TestInterruptReachesTheTask(t *testing.T) {
 		eventually(t, 5*time.Second, "the task is gone", func() (bool, any) { return gone(pid), pid })
 	})
 	l.run(t, "a task that waits for room", func(t *testing.T) {
-		busy := master.begin("submit", "-on", "w1", "-slots", "4", "-shell", "echo started; sleep 60")
+		busy := master.begin("submit", "-on", "w1", "-slots", "4", "-shell", "echo started; sleep 3600")
 		busy.out.await(t, "started")
 		p := master.begin("submit", "-on", "w1", "-shell", "touch "+l.dir+"/ran")
 		queued := "curl -sS -f --unix-socket " + master.socket + " 'http://agent/v1/tasks?state=queued'"

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -30,7 +31,7 @@ func TestPortWithoutSecretRejectsRoutedPackets(t *testing.T) {
 	router.sh("ip route add 10.77.0.77/32 via 10.78.0.2 && echo 1 > /proc/sys/net/ipv4/conf/eth0/proxy_arp").ok(t)
 	pool := []*agent{one.agent("-name", "one", "-role", "worker,master,tracker"), two.agent("-name", "two")}
 	assemble(t, patience, pool...)
-	o := orders{Cluster: "default", For: patience}
+	o := orders{Cluster: "default", For: 30 * time.Second}
 	for _, a := range pool {
 		o.Victims = append(o.Victims, a.victim(t))
 	}

@@ -49,7 +49,7 @@ func TestATaskOfASilentWorkerRunsElsewhere(t *testing.T) {
 	assemble(t, patience, all...)
 	var times []time.Duration
 	for range rounds {
-		p := master.begin("submit", "-q", "-dir", l.dir, "-shell", noteStart+`test $SCAGENT_ATTEMPT = 1 && sleep 60; true`)
+		p := master.begin("submit", "-q", "-dir", l.dir, "-shell", noteStart+`test $SCAGENT_ATTEMPT = 1 && sleep 3600; true`)
 		first := l.starts(t, 1)[0]
 		silent := time.Now()
 		workers[first.worker].host.silence()

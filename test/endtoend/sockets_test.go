@@ -143,7 +143,7 @@ func TestSocketsInEachMode(t *testing.T) {
 		l := newLab(t)
 		hosts := l.hosts(2)
 		hosts[0].agent()
-		p := hosts[1].start("submit", "--", "sh", "-c", "echo started; sleep 60")
+		p := hosts[1].start("submit", "--", "sh", "-c", "echo started; sleep 3600")
 		p.out.await(t, "started")
 		wantSockets(t, p, slices.Concat(anyPort, beacons))
 	})

@@ -32,7 +32,7 @@ func TestSubmitEndsAsItsTaskDoes(t *testing.T) {
 		{"no line end", []string{"printf", "x"}, 0, "x", "="},
 		{"killed by a signal", []string{"-shell", "kill -9 $$"}, 137, "", "SIGKILL"},
 		{"terminated", []string{"-shell", "kill $$"}, 143, "", "SIGTERM"},
-		{"timed out", []string{"-timeout", "200ms", "sleep", "60"}, 124, "", "timed out after 200ms"},
+		{"timed out", []string{"-timeout", "200ms", "sleep", "3600"}, 124, "", "timed out after 200ms"},
 		{"no such command", []string{"no-such-command"}, 127, "", "no-such-command"},
 		{"not executable", []string{plain}, 126, "", plain},
 		{"a directory", []string{dir}, 126, "", dir},

@@ -83,7 +83,7 @@ func moveAside() (back func()) {
 var quiet = slog.New(slog.DiscardHandler)
 
 // patience bounds the wait for events that should come at once.
-const patience = 20 * time.Second
+const patience = 3 * time.Minute
 
 // agent is the main function of a small agent. It runs a task that leaves processes behind in several
 // ways, prints that they run, and closes when its input ends.

@@ -24,7 +24,7 @@ import (
 )
 
 // patience is how long tests wait for events without a promised time.
-const patience = 30 * time.Second
+const patience = 3 * time.Minute
 
 // actVariable makes the test program act as a run that will be killed.
 const actVariable = "SCAGENT_CHAOS_TEST_ACT"

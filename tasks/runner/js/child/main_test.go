@@ -23,7 +23,7 @@ import (
 
 // patience is how long tests wait for an event without a promised time. Only a failing
 // test waits that long.
-const patience = 30 * time.Second
+const patience = 3 * time.Minute
 
 func TestMain(m *testing.M) {
 	helpers := map[string]func() int{
