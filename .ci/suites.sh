@@ -111,6 +111,8 @@ suite_vet() {
 }
 
 suite_fuzz() { test/suites/fuzz.sh -j $((4 * $(nproc))) 1m; }
+suite_machine() { install_tools qemu-system-x86 qemu-utils debootstrap e2fsprogs openssh-client && test/suites/machine.sh; }
+suite_repeat() { install_client_tools && SCAGENT_TEST_THOROUGH='' go run ./test/tools/repeat "${REPEAT_TIME:-1h}"; }
 suite_million() { long -v -timeout 4h -run "$long_lists" ./test/endtoend; }
 
 # With 1,000 hosts, the phases after this one are too slow for two cores.
