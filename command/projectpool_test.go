@@ -151,7 +151,8 @@ func filesBelow(dir string) string {
 	return conflictDir.ReplaceAllString(strings.Join(list, " "), "CONFLICT/")
 }
 
-var conflictDir = regexp.MustCompile(`\.scagent-conflicts/\w+/`)
+// conflictDir also matches the entry of that directory, which is private.
+var conflictDir = regexp.MustCompile(`(\.scagent-conflicts/\w+\(700\)/ )?\.scagent-conflicts/\w+/`)
 
 // edit applies steps to the project, in a later tick of the disk's clock than all before.
 func (p *projectPool) edit(steps string) {

@@ -90,7 +90,9 @@ func (d *outputs) finishDirectory(f *arrival) {
 		mode = mode&^fs.ModePerm | f.Mode.Perm()
 	}
 
-	os.Chmod(at, mode)
+	if now, err := os.Lstat(at); err == nil && now.Mode() != mode { // a chmod can clear the set-gid bit
+		os.Chmod(at, mode)
+	}
 	if isNew || d.committed && f.isWanted && !d.task.Reused {
 		os.Chtimes(at, f.ModTime, f.ModTime)
 	}

@@ -77,9 +77,14 @@ func (d *outputs) change(s *subject, decision decide.Decision) error {
 	}
 	s.wasEdit = s.isEdit()
 
-	switch decision.Action {
-	case decide.Append:
+	if decision.Action == decide.Append {
 		return s.Append()
+	}
+	if err := d.fit(s); err != nil {
+		return err
+	}
+
+	switch decision.Action {
 	case decide.Refresh:
 		return d.refresh(s)
 	case decide.Save:
@@ -88,6 +93,14 @@ func (d *outputs) change(s *subject, decision decide.Decision) error {
 		}
 	}
 	return d.write(s)
+}
+
+// fit gives a staged file the group and the ACL of its place.
+func (d *outputs) fit(s *subject) error {
+	if !s.Mode.IsRegular() {
+		return nil
+	}
+	return d.rights.Fit(s.staged, s.to.path, s.Present, s.Sent != nil && s.Sent.Mode != s.Mode)
 }
 
 // refresh gives the present file the mode and the time of the result. A link that was sent stays the user's.
@@ -111,8 +124,8 @@ func (d *outputs) refresh(s *subject) error {
 }
 
 func (d *outputs) setMetadata(s *subject) error {
-	if !s.Present.HasMode(s.Arriving.Mode()) {
-		if err := os.Chmod(s.to.path, s.Arriving.Mode()); err != nil {
+	if staged := local.At(local.Paths{}, s.staged); staged != nil && !s.Present.HasMode(staged.Mode()) {
+		if err := os.Chmod(s.to.path, staged.Mode()); err != nil {
 			return err
 		}
 	}

@@ -28,6 +28,7 @@ type outputs struct {
 
 	committed bool // the transfer is complete
 	done      ledger.Delivery
+	rights    local.Rights
 	placed    local.Placed
 	decided   note.Decided
 	partial   string // the last path that got the suffix of a failed task

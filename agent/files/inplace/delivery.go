@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -51,6 +52,7 @@ type delivery struct {
 	hasRival    bool     // one of the problems is the result of another task
 	hasChanged  bool     // a file of the directory
 	unsynced    []string // paths of files
+	rights      local.Rights
 	placed      local.Placed
 	decided     note.Decided
 	done        ledger.Delivery
@@ -246,6 +248,10 @@ func (v *delivery) clearStage() error {
 			continue
 		}
 
+		if err := v.makeConflictDir(); err != nil {
+			return err
+		}
+
 		name := path.Join(v.conflictDir(), e.Name)
 		if !v.canKeepAs(&e, name) {
 			name = path.Join(v.conflictDir(), rand.Text())
@@ -258,6 +264,17 @@ func (v *delivery) clearStage() error {
 
 	v.disk.root.Remove(path.Join(v.stage, recordName)) // before the marker
 	return v.disk.root.RemoveAll(v.stage)
+}
+
+// makeConflictDir makes a private directory, because the places of its files may be private.
+func (v *delivery) makeConflictDir() error {
+	if err := v.disk.openDir(path.Dir(v.conflictDir())); err != nil {
+		return err
+	}
+	if err := v.disk.root.Mkdir(v.conflictDir(), 0o700); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
 }
 
 // canKeepAs reports whether a name among the conflicts is allowed, and has no other version.

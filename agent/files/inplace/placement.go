@@ -1,6 +1,7 @@
 package inplace
 
 import (
+	"io/fs"
 	"path"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -135,23 +137,37 @@ func (v *delivery) append(e *Entry, s *subject) error {
 	return v.discard(e)
 }
 
-func (v *delivery) write(e *Entry, s *subject) error {
-	if s.Present == nil {
-		return v.moveIn(e, s)
+// fit gives a staged file the rights of its place.
+func (v *delivery) fit(e *Entry, s *subject) error {
+	if !e.Mode.IsRegular() {
+		return nil
+	}
+	if err := v.disk.openDir(path.Dir(e.Name)); err != nil {
+		return err
 	}
 
-	if e.Mode.IsRegular() && s.Present.Mode().IsRegular() && !v.setsMode(e) {
+	if s.Present != nil && s.Present.Mode().IsRegular() && !v.setsMode(e) {
 		if err := v.disk.root.Chmod(v.stagedName(e), s.Present.Mode().Perm()); err != nil {
 			return err
 		}
 	}
-	if !s.Present.IsCurrent() { // reading a large file takes a while
+	return v.rights.Fit(filepath.Join(v.top, v.stagedName(e)), s.Path, s.Present, s.Sent != nil && v.setsMode(e))
+}
+
+func (v *delivery) write(e *Entry, s *subject) error {
+	if err := v.fit(e, s); err != nil {
+		return err
+	}
+	if s.Present != nil && !s.Present.IsCurrent() { // reading a large file takes a while
 		return conflict(decide.Edited)
 	}
 	return v.moveIn(e, s)
 }
 
 func (v *delivery) saveAndWrite(d decide.Decision, e *Entry, s *subject) error {
+	if err := v.fit(e, s); err != nil {
+		return err
+	}
 	if err := v.save(s); err != nil {
 		return err
 	}
@@ -193,7 +209,7 @@ func (v *delivery) placeDir(e *Entry) error {
 	}
 
 	// The usual mode of a new directory is no choice of the task, so the umask applies.
-	isUsual := v.formers[e.Name] == nil && e.Mode.Perm() == tree.ParentMode
+	isUsual := v.formers[e.Name] == nil && (e.Mode.Perm() == tree.ParentMode || e.Mode.Perm() == fs.ModePerm&^fsutil.Umask())
 	if v.setsMode(e) && !isUsual {
 		v.disk.finalModes[e.Name] = e.Mode.Perm()
 	}
