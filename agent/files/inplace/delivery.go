@@ -2,10 +2,8 @@ package inplace
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -41,10 +39,12 @@ type delivery struct {
 	stage    string // its name in the directory
 	isSynced bool   // step by step, see Changes.needsSyncs
 
-	formers  map[string]*tree.Former
-	covered  map[string]*tree.Former // by the others
-	arriving map[string]bool
-	keptDirs map[string]bool // that the task has removed
+	formers    map[string]*tree.Former
+	covered    map[string]*tree.Former // by the others
+	arriving   map[string]bool
+	unstorable map[string]bool // names that this disk rejects
+	conflicts  string          // see conflictDir
+	keptDirs   map[string]bool // that the task has removed
 
 	report      Report
 	problems    []string
@@ -74,6 +74,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	v.covered = map[string]*tree.Former{}
 	v.arriving = map[string]bool{}
 	v.keptDirs = map[string]bool{}
+	v.unstorable = map[string]bool{}
 
 	for _, f := range c.Formers {
 		if v.formers[f.Name] == nil {
@@ -162,6 +163,7 @@ func (v *delivery) addProblem(name string, err error) {
 	if errors.As(err, new(conflict)) || errors.As(err, new(*blockedError)) {
 		v.hasConflict = true
 	} else {
+		v.unstorable[name] = rejectsName(err)
 		err = fmt.Errorf("cannot be changed: %w", tree.WithoutTemporary(err))
 	}
 	v.problems = append(v.problems, fmt.Sprintf("%.200q %v", name, err))
@@ -181,7 +183,7 @@ func (v *delivery) outcome() error {
 		}
 	}
 	if i := slices.IndexFunc(v.Entries, v.isStaged); i >= 0 {
-		text += "; the task's version is in " + v.shown(path.Join(v.conflictDir(), v.Entries[i].Name))
+		text += "; the task's version is in " + v.shown(v.keptName(&v.Entries[i]))
 	}
 	if len(v.removals()) > 0 && v.report.Removed == 0 {
 		text += "; nothing was removed"
@@ -229,8 +231,6 @@ func (v *delivery) stagedName(e *Entry) string { return path.Join(v.stage, path.
 
 func (v *delivery) isStaged(e Entry) bool { return e.Staged != "" && v.disk.has(v.stagedName(&e)) }
 
-func (v *delivery) conflictDir() string { return path.Join(conflictsName, v.Task.Short()) }
-
 // shown returns a path for messages.
 func (v *delivery) shown(name string) string {
 	file := filepath.Join(v.top, name)
@@ -239,53 +239,4 @@ func (v *delivery) shown(name string) string {
 		return below
 	}
 	return file
-}
-
-// clearStage keeps the files that have no place, and removes the stage.
-func (v *delivery) clearStage() error {
-	for _, e := range v.Entries {
-		if !v.isStaged(e) {
-			continue
-		}
-
-		if err := v.makeConflictDir(); err != nil {
-			return err
-		}
-
-		name := path.Join(v.conflictDir(), e.Name)
-		if !v.canKeepAs(&e, name) {
-			name = path.Join(v.conflictDir(), rand.Text())
-		}
-		if err := v.disk.moveIn(v.stagedName(&e), name); err != nil {
-			return fmt.Errorf("keep the task's version of %.200q in %s: %w", e.Name, v.shown(conflictsName), err)
-		}
-		AfterStep()
-	}
-
-	v.disk.root.Remove(path.Join(v.stage, recordName)) // before the marker
-	return v.disk.root.RemoveAll(v.stage)
-}
-
-// makeConflictDir makes a private directory, because the places of its files may be private.
-func (v *delivery) makeConflictDir() error {
-	if err := v.disk.openDir(path.Dir(v.conflictDir())); err != nil {
-		return err
-	}
-	if err := v.disk.root.Mkdir(v.conflictDir(), 0o700); !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return nil
-}
-
-// canKeepAs reports whether a name among the conflicts is allowed, and has no other version.
-func (v *delivery) canKeepAs(e *Entry, name string) bool {
-	if checkName(e) != nil {
-		return false
-	}
-
-	here, err := v.disk.lookUp(name)
-	if here == nil {
-		return err == nil
-	}
-	return local.With(v.disk.root, name, here).Equals(v.stagedFile(e))
 }

@@ -115,22 +115,11 @@ func (d *Directory) Delivered(task tasks.ID) (bool, error) {
 	return isDelivered, nil
 }
 
-// The names in the project, and in the stage.
+// The names in the stage.
 const (
-	pendingName   = tree.TemporaryPrefix + "delivery"
-	conflictsName = tree.TemporaryPrefix + "conflicts"
-
 	recordName = "record"
 	markerName = "removals-done"
 )
-
-// OpenConflicts returns the directory with the versions that earlier deliveries could not place, or "".
-func OpenConflicts(p *tasks.Project) string {
-	if dir := filepath.Join(p.Path, conflictsName); exists(dir) {
-		return dir
-	}
-	return ""
-}
 
 // Deliver applies the changes in a stage, unless that was done before. The caller removes the stage if it is still there.
 func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Report, error) {
@@ -158,10 +147,10 @@ func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Repo
 		return Report{Notes: notes}, err
 	}
 
-	if err := os.Rename(stage, filepath.Join(d.top, pendingName)); err != nil {
+	if err := os.Rename(stage, filepath.Join(d.top, pendingName())); err != nil {
 		return Report{Notes: notes}, err
 	}
-	report, err := d.apply(pendingName, c)
+	report, err := d.apply(pendingName(), c)
 	report.Notes = append(notes, report.Notes...)
 	return report, err
 }

@@ -3,12 +3,13 @@
 // The caller receives the files of one task into a stage, a directory at the top of the project. Directory.Deliver then takes
 // these steps, under a lock that all commands of the user share:
 //
-//  1. It adds a record to the stage, and renames that to .scagent-delivery. From then on any command can finish the delivery.
+//  1. It adds a record to the stage, and renames that to .scagent-delivery-UID. From then on any command of that
+//     user can finish the delivery.
 //  2. It moves each entry to its place, as package decide says (placement.go, facts.go).
 //  3. If all has arrived, it moves the removed files to package saved (removal.go).
 //  4. It places the entries whose names step 3 has freed.
 //  5. It notes the task in the ledger, so that it is delivered once (delivery.go, joblog.go).
-//  6. It moves what is left in the stage to .scagent-conflicts.
+//  6. It moves what is left in the stage to .scagent-conflicts (conflicts.go).
 //
 // Each step can be repeated: an entry that has left the stage is done, and a marker says that step 3 is. A delivery that
 // changes sent files syncs the stage before step 2, and the changed directories before steps 3 and 5. Any other is
@@ -19,8 +20,8 @@
 // The commands of a user keep these for -project. CACHE is scagent/projects in the user's cache directory, or else
 // .scagent-cache in the project. HASH stands for the path of the project.
 //
-//   - .scagent-delivery/record in the project: the byte 1, and the changes of one task in msgpack; their files lie
-//     beside it
+//   - .scagent-delivery-UID/record in the project: the byte 1, and the changes of one task in msgpack; their files lie
+//     beside it. In release 7, the name of the directory lacks the user id.
 //   - CACHE/HASH/rows-*: rows of delivered tasks that a job log may lack, each as a quoted string; a line of JSON
 //     before a row has the sizes of its unsynced files
 //   - CACHE/HASH/parts: the hashes of the parts that were last sent; without it, all files are read

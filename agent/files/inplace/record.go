@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
@@ -19,6 +20,35 @@ import (
 
 // recordVersion is the first byte of a record.
 const recordVersion = 1
+
+// sharedPendingName is the stage that release 7 has applied, for all users.
+const sharedPendingName = tree.TemporaryPrefix + "delivery"
+
+// pendingName returns the name of the stage that is being applied. Each user has one.
+func pendingName() string { return ofThisUser(sharedPendingName) }
+
+func ofThisUser(name string) string {
+	if id := os.Geteuid(); id >= 0 {
+		return fmt.Sprint(name, "-", id)
+	}
+	return name
+}
+
+// pendingIn returns the names of the stages that killed commands of this user have left in a project.
+func pendingIn(top string) (names []string) {
+	if isMine(filepath.Join(top, sharedPendingName)) {
+		names = append(names, sharedPendingName)
+	}
+	if exists(filepath.Join(top, pendingName())) {
+		names = append(names, pendingName())
+	}
+	return slices.Compact(names)
+}
+
+func isMine(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && local.IsMine(info)
+}
 
 // needsSyncs reports whether a power cut during the delivery could lose a sent file, or could go unnoticed.
 func (c *Changes) needsSyncs() bool {
@@ -54,7 +84,7 @@ func writeRecord(stage string, c *Changes) error {
 func Finish(ctx context.Context, dir string) (notes []note.Note, _ error) {
 	dir, err := tree.RealPath(dir)
 	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if !exists(filepath.Join(dir, pendingName)) || !exists(projectdir.RecordDir(dir)) {
+		if len(pendingIn(dir)) == 0 || !exists(projectdir.RecordDir(dir)) {
 			continue
 		}
 
@@ -82,7 +112,17 @@ func exists(path string) bool {
 
 // finishLocked returns an error only if the delivery is still pending. Its conflicts are among the notes.
 func finishLocked(top string, l *ledger.Ledger) (notes []note.Note, _ error) {
-	stage := filepath.Join(top, pendingName)
+	for _, name := range pendingIn(top) {
+		more, err := finishStage(top, name, l)
+		if notes = append(notes, more...); err != nil {
+			return notes, err
+		}
+	}
+	return notes, nil
+}
+
+func finishStage(top, name string, l *ledger.Ledger) (notes []note.Note, _ error) {
+	stage := filepath.Join(top, name)
 	c, err := readRecord(stage)
 	if err != nil {
 		return nil, fmt.Errorf("finish an interrupted delivery: %w", err)
@@ -98,7 +138,7 @@ func finishLocked(top string, l *ledger.Ledger) (notes []note.Note, _ error) {
 		notes = append(notes, note.New(note.Interrupted, "some of its files had not reached the disk; to get them: scagent fetch %s", c.Task.Short()))
 	}
 
-	report, err := Open(c.Project, l).apply(pendingName, c)
+	report, err := Open(c.Project, l).apply(name, c)
 	notes = append(notes, report.Notes...)
 	if err != nil && !exists(stage) {
 		return append(notes, note.New(note.Unwritten, "%v", err)), nil

@@ -1,0 +1,123 @@
+package inplace
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/scagent/scagent/agent/files/delivery/local"
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+const sharedConflictsName = tree.TemporaryPrefix + "conflicts"
+
+// conflictsNameIn returns the directory in a project that has the versions which this user's deliveries could not place.
+func conflictsNameIn(top string) string {
+	if exists(filepath.Join(top, sharedConflictsName)) && !isMine(filepath.Join(top, sharedConflictsName)) {
+		return ofThisUser(sharedConflictsName)
+	}
+	return sharedConflictsName
+}
+
+// OpenConflicts returns that directory if it exists, or else "".
+func OpenConflicts(p *tasks.Project) string {
+	for _, name := range []string{conflictsNameIn(p.Path), ofThisUser(sharedConflictsName)} {
+		if dir := filepath.Join(p.Path, name); exists(dir) {
+			return dir
+		}
+	}
+	return ""
+}
+
+func (v *delivery) conflictDir() string {
+	if v.conflicts == "" {
+		v.conflicts = path.Join(conflictsNameIn(v.top), v.Task.Short())
+	}
+	return v.conflicts
+}
+
+// clearStage keeps the files that have no place, and removes the stage. Whatever fails, the stage no longer blocks others.
+func (v *delivery) clearStage() error {
+	var failure error
+	for i := range v.Entries {
+		if e := &v.Entries[i]; failure == nil && v.isStaged(*e) {
+			failure = v.keep(e)
+			AfterStep()
+		}
+	}
+
+	v.disk.root.Remove(path.Join(v.stage, recordName)) // before the marker
+	if failure == nil {
+		return v.disk.root.RemoveAll(v.stage)
+	}
+
+	aside := fmt.Sprintf("%sunplaced-%s-%s", tree.TemporaryPrefix, v.Task.Short(), shortSum(fmt.Sprint(os.Getpid())))
+	v.addNote(note.Unwritten, "the task's versions are in %s, without their names: %v", v.shown(aside), tree.WithoutTemporary(failure))
+	return v.disk.root.Rename(v.stage, aside)
+}
+
+// keep moves a staged file to a private directory, because its own place may be private.
+func (v *delivery) keep(e *Entry) error {
+	if err := v.disk.openDir(path.Dir(v.conflictDir())); err != nil {
+		return err
+	}
+	if err := v.disk.root.Mkdir(v.conflictDir(), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+
+	if err := v.disk.moveIn(v.stagedName(e), v.keptName(e)); !rejectsName(err) {
+		return err
+	}
+	return v.disk.moveIn(v.stagedName(e), v.substituteName(e))
+}
+
+// keptName returns the name of a staged file among the conflicts.
+func (v *delivery) keptName(e *Entry) string {
+	name := path.Join(v.conflictDir(), e.Name)
+	if checkName(e) != nil || v.unstorable[e.Name] {
+		return v.substituteName(e)
+	}
+
+	here, err := v.disk.lookUp(name)
+	isFree := here == nil && err == nil
+	if isFree || local.With(v.disk.root, name, here).Equals(v.stagedFile(e)) {
+		return name
+	}
+	return v.substituteName(e)
+}
+
+// substituteName returns a name that all disks allow, and that no other version has.
+func (v *delivery) substituteName(e *Entry) string {
+	plain := strings.Map(func(r rune) rune {
+		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' {
+			return r
+		}
+		return '_'
+	}, path.Base(e.Name))
+
+	sum := ""
+	if staged := v.stagedFile(e); staged != nil {
+		sum = staged.Sum()
+	}
+	return path.Join(v.conflictDir(), fmt.Sprintf("%.100s-%s", plain, shortSum(e.Name+"\x00"+sum)))
+}
+
+func shortSum(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return fmt.Sprintf("%x", sum[:6])
+}
+
+// rejectsName reports whether an error may say that a disk does not allow a name. Its drivers differ in that.
+func rejectsName(err error) bool {
+	causes := []error{syscall.EINVAL, syscall.EILSEQ, syscall.ENAMETOOLONG, syscall.EPERM, fs.ErrNotExist}
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
