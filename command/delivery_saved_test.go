@@ -7,6 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/command"
 )
 
 func (p *projectPool) wantSaved(want ...string) {
@@ -101,5 +105,29 @@ func TestRetryWritesFilesThatWereOnlyFetchedElsewhere(t *testing.T) {
 		p.edit("rm,a")
 		p.run(0, "retry -wait %s", id)
 		p.wantFiles("b=b")
+	})
+}
+
+func TestCacheListsAndClearsSavedFiles(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,notes,mine")
+		p.run(0, "submit -project edit rm,notes")
+
+		p.run(0, "cache -clear -on n2")
+
+		withoutAgent := func(line string) string {
+			var out strings.Builder
+			p.runOn(line, func(e *command.Env) {
+				e.FindAgent = func(string) (*client.Client, error) { return nil, home.ErrNoAgent }
+				e.Stdout = &out
+			})
+			return out.String()
+		}
+
+		if listed := withoutAgent("cache -json"); !strings.Contains(listed, `"kind":"saved"`) {
+			t.Errorf("cache prints %q, want the saved file", listed)
+		}
+		withoutAgent("cache -clear")
+		p.wantSaved()
 	})
 }

@@ -76,7 +76,7 @@ func (r *Receiver) deliverOutputs(ctx context.Context, t *api.TaskStatus, p Plan
 	failed, err := d.report()
 	d.record(err == nil)
 
-	notes := slices.Concat(r.names.takeNotes(), d.paths.notes, d.notes, d.decided.Notes(d.binDir), failed)
+	notes := slices.Concat(r.names.takeNotes(), d.paths.notes, d.notes, d.decided.Notes(d.binDir), d.bin().TakeNotes(), failed)
 	if d.partial != "" {
 		notes = append(notes, note.New(note.Renamed, "its result, which may be incomplete, is in %s", d.partial))
 	}

@@ -129,6 +129,10 @@ func (r *Receiver) deliver(ctx context.Context, t *api.TaskStatus, p Plan) ([]no
 	}
 
 	r.cfg.Dir = resolveDetours(r.cfg.Dir)
+	return r.withRoom(t, func() ([]note.Note, error) { return r.deliverOnce(ctx, t, p) })
+}
+
+func (r *Receiver) deliverOnce(ctx context.Context, t *api.TaskStatus, p Plan) ([]note.Note, error) {
 	if hasProject(t) && !hasOnlyValue(t) {
 		return r.deliverChanges(ctx, t, p)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
@@ -120,4 +121,19 @@ func shortSum(text string) string {
 func rejectsName(err error) bool {
 	causes := []error{syscall.EINVAL, syscall.EILSEQ, syscall.ENAMETOOLONG, syscall.EPERM, fs.ErrNotExist}
 	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
+
+// syncUnplaced syncs the files that will go to the conflicts, unless the whole stage is on the disk.
+func (v *delivery) syncUnplaced() error {
+	if v.isSynced || len(v.problems)+len(v.report.Notes) == 0 {
+		return nil
+	}
+
+	var paths []string
+	for _, e := range v.Entries {
+		if v.isStaged(e) {
+			paths = append(paths, filepath.Join(v.top, v.stagedName(&e)))
+		}
+	}
+	return ledger.SyncFiles(paths)
 }

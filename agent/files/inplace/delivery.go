@@ -90,7 +90,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	isDelivered, outcome := d.Delivered(c.Task)
 	if !isDelivered {
 		err := v.change()
-		v.report.Notes = append(v.report.Notes, v.decided.Notes(v.bin.Dir)...)
+		v.report.Notes = append(v.report.Notes, slices.Concat(v.decided.Notes(v.bin.Dir), v.bin.TakeNotes())...)
 		if err != nil {
 			return v.report, err
 		}
@@ -207,6 +207,10 @@ func (v *delivery) record(outcome error) error {
 		if err := storeRow(v.Changes, v.report.Written); err != nil {
 			return err
 		}
+	}
+
+	if err := v.syncUnplaced(); err != nil {
+		return err
 	}
 
 	done := v.done

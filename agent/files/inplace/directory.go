@@ -62,6 +62,9 @@ func OpenAside(top string, sentAt time.Time, l *ledger.Ledger) *Directory {
 	}
 }
 
+// Bin returns the bin for the files that the changes remove or replace.
+func (d *Directory) Bin() *saved.Bin { return d.bin.Bin }
+
 // Top returns the path of the directory.
 func (d *Directory) Top() string { return d.top }
 

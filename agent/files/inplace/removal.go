@@ -138,7 +138,7 @@ func (v *delivery) save(s *subject) error {
 	if err := v.disk.openDir(path.Dir(s.name)); err != nil {
 		return err
 	}
-	if err := v.bin.Take(filepath.Join(v.top, s.name), filepath.FromSlash(s.name)); err != nil {
+	if err := v.bin.Take(filepath.Join(v.top, s.name), filepath.FromSlash(s.name), s.Holds(decide.MadeByJob)); err != nil {
 		return fmt.Errorf("keep it in the cache: %w", err)
 	}
 

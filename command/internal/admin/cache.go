@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/delivery/saved"
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -74,21 +76,30 @@ func runCache(e *cmdutil.Env, o *cacheOptions, _ []string) (int, error) {
 func (o *cacheOptions) requestCaches(ctx context.Context, e *cmdutil.Env) ([]api.HostCache, error) {
 	start := &agentcmd.LocalStart{LocalOptions: o.local, Wait: o.wait, Settle: 2 * agentcmd.SettleTime, AwaitOthers: true}
 	if !o.request.All && len(o.request.On) == 0 {
-		start.Refuse = errors.New("no agent runs on this host; start one, or select other hosts with -on or -all")
+		start.Refuse = errNoLocalAgent
 	}
 
 	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, start)
+	if errors.Is(err, errNoLocalAgent) && len(saved.List()) > 0 {
+		name, _ := os.Hostname() // the table does without it
+		return []api.HostCache{o.withSavedFiles(api.HostCache{Name: name, Entries: []api.CacheEntry{}})}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
 
 	hosts, err := cl.Caches(ctx, o.request)
-	if err != nil || cl.Addr() != client.ThisProcess {
-		return hosts, err
+	if err != nil {
+		return nil, err
 	}
-	return withoutTemporaryAgent(ctx, cl, hosts)
+	if cl.Addr() == client.ThisProcess {
+		return withoutTemporaryAgent(ctx, cl, hosts)
+	}
+	return o.addSavedFiles(ctx, cl, hosts)
 }
+
+var errNoLocalAgent = errors.New("no agent runs on this host; start one, or select other hosts with -on or -all")
 
 func withoutTemporaryAgent(ctx context.Context, cl *client.Client, hosts []api.HostCache) ([]api.HostCache, error) {
 	self, err := cl.Info(ctx)
@@ -129,7 +140,8 @@ func summarizeCache(host api.HostCache, cleared bool) string {
 	}
 
 	cut := render.If(host.Kept.Count > len(host.Entries), fmt.Sprintf("; the largest %d are listed", len(host.Entries)))
-	return fmt.Sprintf("%s keeps %s, with a budget of %s%s", host.Name, formatCacheSum(host.Kept), formatBytes(host.BudgetBytes), cut)
+	budget := render.If(host.ID != "", ", with a budget of "+formatBytes(host.BudgetBytes))
+	return fmt.Sprintf("%s keeps %s%s%s", host.Name, formatCacheSum(host.Kept), budget, cut)
 }
 
 func formatCacheSum(sum api.CacheSum) string {

@@ -26,6 +26,7 @@ const (
 	CountsOnce                   // several tasks have made the same addition
 	Superseded                   // the result of a newer job stays
 	ChangedMeanwhile             // files here are newer than the results
+	Yielded                      // saved files were deleted early
 	Saved                        // files here were saved, and then replaced
 	Replaced                     // a returned link has given way
 )

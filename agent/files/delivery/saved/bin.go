@@ -1,6 +1,7 @@
 // Package saved keeps the files that deliveries have removed or replaced. It is not part of the stable API.
 //
-// They lie in scagent/projects/removed in the user's cache directory, in a bin for each submission.
+// They lie in scagent/projects/removed in the user's cache directory, in a bin for each submission. Beside that directory,
+// removed-results has a list for each bin: the quoted names of the files that a job had made. These are deleted first.
 package saved
 
 import (
@@ -10,12 +11,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Bin has the saved files of one job, under their names in its directory.
@@ -25,7 +29,8 @@ type Bin struct {
 	dir    string // empty: it is not needed yet
 	isUsed bool
 
-	uncounted int64 // bytes since the last prune
+	deletedBins int   // see TakeNotes
+	uncounted   int64 // bytes since the last prune
 }
 
 // NewBin returns the bin for the results that a job of some time brings to a directory. It makes no file yet.
@@ -38,8 +43,10 @@ func NewBin(top string, sentAt time.Time) *Bin {
 	return &Bin{top: top, name: fmt.Sprintf("%s-%.50s", sentAt.UTC().Format("20060102-150405.000"), base)}
 }
 
+const binsName = "removed"
+
 // binsDir returns the directory of all bins. top is as for projectdir.CacheDir.
-func binsDir(top string) string { return filepath.Join(projectdir.CacheDir(top), "removed") }
+func binsDir(top string) string { return filepath.Join(projectdir.CacheDir(top), binsName) }
 
 // Dir returns the path of the bin.
 func (b *Bin) Dir() string {
@@ -49,30 +56,46 @@ func (b *Bin) Dir() string {
 	return b.dir
 }
 
-// Take moves a file or link to the bin. name is a local path.
-func (b *Bin) Take(file, name string) error {
+// Take moves a file or link to the bin. name is a local path. isResult says that a job has made the file.
+func (b *Bin) Take(file, name string, isResult bool) error {
 	info, err := os.Lstat(file)
 	if err != nil {
 		return err
 	}
 
-	to, err := b.freePath(name)
+	to, err := b.moveIn(file, name)
+	if fsutil.NoSpace(err) && b.free(info.Size()) > 0 { // the bin is on another disk
+		to, err = b.moveIn(file, name)
+	}
 	if err != nil {
 		return err
 	}
-	if err := local.Move(file, to); err != nil {
-		return err
+
+	if isResult {
+		b.listResult(to)
 	}
 	os.Chtimes(b.dir, time.Time{}, time.Now()) // its seven days begin again
 
 	b.uncounted += info.Size()
-	if !b.isUsed || b.uncounted > maxBytes/100 {
+	if !b.isUsed || b.uncounted > pruneEveryBytes {
 		b.uncounted = 0
-		RemoveExpired(b.top)
 		b.prune()
 	}
 	b.isUsed = true
 	return nil
+}
+
+func (b *Bin) moveIn(file, name string) (to string, err error) {
+	if to, err = b.freePath(name); err != nil {
+		return "", err
+	}
+	return to, local.Move(file, to)
+}
+
+// listResult ignores errors, because a file without a line only stays longer.
+func (b *Bin) listResult(path string) {
+	name, _ := filepath.Rel(b.dir, path)
+	ledger.AppendLines(resultListOf(b.dir), strconv.Quote(name)+"\n", false)
 }
 
 // freePath returns the path for a name, and makes the directories above it. An earlier version may have taken the name.
@@ -103,8 +126,8 @@ func (b *Bin) isFree(name string) bool {
 // TakeOrRename is Take for a file that must give way, and may lie anywhere. If the bin cannot take it, it gets another name in
 // its own directory, which is returned. So does an open file on another disk, because a copy would not get the later writes.
 func (b *Bin) TakeOrRename(file string, isOpen bool) (renamed string, _ error) {
-	if !isOpen || b.sharesDiskWith(file) {
-		if err := b.Take(file, b.nameOf(file)); err == nil {
+	if !isOpen || b.sharesDiskWith(filepath.Dir(file)) {
+		if err := b.Take(file, b.nameOf(file), false); err == nil {
 			return "", nil
 		}
 	}
@@ -123,8 +146,8 @@ func (b *Bin) nameOf(path string) string {
 	return strings.TrimLeft(path[len(filepath.VolumeName(path)):], `/\`)
 }
 
-func (b *Bin) sharesDiskWith(path string) bool {
+func (b *Bin) sharesDiskWith(dir string) bool {
 	cache, errCache := os.Stat(filepath.Dir(filepath.Dir(b.Dir())))
-	info, err := os.Lstat(path)
+	info, err := os.Stat(dir)
 	return errCache == nil && err == nil && changes.StampOf(cache).Device == changes.StampOf(info).Device
 }

@@ -1,65 +1,128 @@
 package saved
 
 import (
-	"io/fs"
-	"os"
+	"math"
 	"path/filepath"
-	"slices"
 	"time"
+
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks"
+	"github.com/shirou/gopsutil/v4/disk"
 )
 
 // retention is how long a bin stays after its last file.
 const retention = 7 * 24 * time.Hour
 
-// maxBytes bounds all bins of a user. Only tests change it.
-var maxBytes int64 = 10 << 30
+// pruneEveryBytes is how much a bin takes between two checks of the limits.
+const pruneEveryBytes = 100 << 20
+
+// Only tests change these.
+var (
+	// maxBytes bounds all bins of a user. They also take no more than their disk has free.
+	maxBytes int64 = 10 << 30
+	// alwaysAllowedBytes would not help a full disk.
+	alwaysAllowedBytes int64 = 1 << 20
+
+	freeBytes = func(dir string) int64 {
+		u, err := disk.Usage(dir)
+		if err != nil || u.Total == 0 { // some file systems report no sizes
+			return math.MaxInt64
+		}
+		return int64(min(u.Free, math.MaxInt64))
+	}
+)
 
 // RemoveExpired deletes the bins whose time is over. top is as for projectdir.CacheDir.
 func RemoveExpired(top string) {
 	for _, bin := range binsIn(binsDir(top)) {
-		if time.Since(bin.ModTime()) > retention {
-			os.RemoveAll(filepath.Join(binsDir(top), bin.Name()))
+		if time.Since(bin.LastUse) > retention {
+			bin.Remove()
 		}
 	}
 }
 
-// binsIn returns the bins in a directory, the newest first.
-func binsIn(dir string) []fs.FileInfo {
-	f, err := os.Open(dir)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-
-	bins, _ := f.Readdir(-1)
-	slices.SortFunc(bins, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
-	return bins
-}
-
-// prune deletes the oldest other bins above maxBytes.
+// prune enforces the limits.
 func (b *Bin) prune() {
-	all := filepath.Dir(b.dir)
-	total := sizeOf(b.dir)
+	RemoveExpired(b.top)
 
-	for _, bin := range binsIn(all) {
-		dir := filepath.Join(all, bin.Name())
-		if dir == b.dir {
-			continue
-		}
-
-		total += sizeOf(dir)
-		if total > maxBytes {
-			os.RemoveAll(dir)
-		}
+	total := totalBytes(b.all())
+	allowed := max(freeBytes(b.dir), alwaysAllowedBytes)
+	aboveFree := (total - min(total, allowed) + 1) / 2 // what is deleted becomes free
+	if excess := max(total-maxBytes, aboveFree); excess > 0 {
+		b.deleteOldest(excess)
 	}
 }
 
-func sizeOf(dir string) (bytes int64) {
-	filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil && !info.IsDir() {
-			bytes += info.Size()
-		}
-		return nil
-	})
+func (b *Bin) all() []Stored { return binsIn(filepath.Dir(b.Dir())) }
+
+func totalBytes(bins []Stored) (bytes int64) {
+	for _, bin := range bins {
+		bytes += bin.Bytes()
+	}
 	return bytes
+}
+
+// MakeRoom deletes saved files if an existing directory then has room for some bytes. It returns their size.
+func (b *Bin) MakeRoom(dir string, bytes int64) (freed int64) {
+	missing := bytes - freeBytes(dir)
+	if missing <= 0 || !b.sharesDiskWith(dir) {
+		return 0
+	}
+	return b.free(missing)
+}
+
+// MakeMoreRoom is MakeRoom after a write has failed. The disk may then seem to have room, because of a quota.
+func (b *Bin) MakeMoreRoom(dir string, bytes int64) (freed int64) {
+	if freeBytes(dir) < bytes || !b.sharesDiskWith(dir) {
+		return b.MakeRoom(dir, bytes)
+	}
+	return b.free(bytes)
+}
+
+// free deletes some bytes. If the bins have too few, it deletes only results, because the user's files would go in vain.
+func (b *Bin) free(bytes int64) (freed int64) {
+	if totalBytes(b.all()) < bytes {
+		return b.deleteResults(bytes)
+	}
+	return b.deleteOldest(bytes)
+}
+
+// deleteOldest deletes results, and then other bins than b. Those that would hardly help come last.
+func (b *Bin) deleteOldest(bytes int64) (freed int64) {
+	freed = b.deleteResults(bytes)
+
+	for _, minBytes := range []int64{(bytes - freed) / 100, 0} {
+		for _, bin := range b.all() {
+			if freed >= bytes || bin.Dir == b.dir {
+				continue
+			}
+
+			if size := bin.Bytes(); size > minBytes && bin.Remove() == nil {
+				freed += size
+				b.deletedBins++
+			}
+		}
+	}
+	return freed
+}
+
+func (b *Bin) deleteResults(bytes int64) (freed int64) {
+	for _, bin := range b.all() {
+		if freed < bytes {
+			freed += bin.removeResults()
+		}
+	}
+	return freed
+}
+
+// TakeNotes says once if files of the user were deleted before their time.
+func (b *Bin) TakeNotes() []note.Note {
+	n := b.deletedBins
+	b.deletedBins = 0
+
+	if n == 0 {
+		return nil
+	}
+	return []note.Note{note.New(note.Yielded, "for lack of room, the saved files of %d earlier %s were deleted; scagent cache lists the others",
+		n, tasks.Plural(n, "job", "jobs"))}
 }
