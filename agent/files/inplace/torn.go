@@ -43,7 +43,8 @@ func checksumOf(file string) uint64 {
 	return isKnown | uint64(sum.Sum32())
 }
 
-// dropTornFiles removes the files that have lost contents, and reports whether the delivery may lack any.
+// dropTornFiles removes the entries whose files have lost contents, and reports whether the delivery may lack any. The
+// files stay, so that they are found again after a further kill.
 func (c *Changes) dropTornFiles(top, stage string) (isIncomplete bool) {
 	c.Entries = slices.DeleteFunc(c.Entries, func(e Entry) bool {
 		if !e.Mode.IsRegular() || checkName(&e) != nil {
@@ -68,9 +69,6 @@ func (c *Changes) dropTornFiles(top, stage string) (isIncomplete bool) {
 		}
 
 		isIncomplete = true
-		if isStaged {
-			os.Remove(file) // otherwise it goes with the stage
-		}
 		return true
 	})
 	return isIncomplete
