@@ -37,7 +37,7 @@ func (d *outputs) syncChangedInputs() {
 	var paths []string
 	for _, f := range d.files {
 		mayBeChanged := f.Change != tree.Made && f.Change != tree.Unchanged
-		if f.isWanted && f.staged != "" && mayBeChanged && d.subjectOf(f).isEdit() {
+		if f.isWanted && f.staged != "" && mayBeChanged && d.subjectOf(f).replacesFileOfUser() {
 			changed = append(changed, f)
 			paths = append(paths, f.staged)
 		}

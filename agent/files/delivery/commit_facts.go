@@ -100,12 +100,15 @@ func (s *subject) isAsSent() bool {
 	if s.Sent != nil && s.Sent.Sum != "" {
 		return s.Present.Is(s.Sent)
 	}
-	return s.wasSent() && s.isSource() && !s.holds(decide.ChangedSinceSent)
+	return s.Present != nil && s.wasSent() && s.isSource() && !s.holds(decide.ChangedSinceSent)
 }
+
+// replacesFileOfUser reports whether the present file is an input that no job has made.
+func (s *subject) replacesFileOfUser() bool { return !s.Holds(decide.MadeByJob) && s.isAsSent() }
 
 // isEdit returns ledger.Maker.IsEdit for the arriving version.
 func (s *subject) isEdit() bool {
-	return s.Present != nil && s.wasSent() && !s.Holds(decide.MadeByJob)
+	return s.wasSent() && !(s.Holds(decide.MadeByJob) && s.isAsSent())
 }
 
 // isUnchangedInput asks the time if the worker does not know: an input has the time of its source, which is before the task began.

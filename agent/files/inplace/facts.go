@@ -73,7 +73,7 @@ func (s *subject) isNewHere() bool {
 
 // isEdit returns ledger.Maker.IsEdit for the arriving version.
 func (s *subject) isEdit() bool {
-	return s.Sent != nil && s.Present != nil && !s.Holds(decide.MadeByJob)
+	return s.Sent != nil && !(s.Holds(decide.MadeByJob) && s.Holds(decide.AsSent))
 }
 
 func (v *delivery) failedFile(name string, f *local.File) ledger.FailedFile {
