@@ -9,11 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/resume"
-	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/backoff"
 )
 
@@ -29,9 +28,9 @@ var RestartPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: time.Secon
 
 // Restarting reports whether the restart of an agent explains the error.
 func Restarting(err error) bool {
-	var rejected *api.Error
+	var rejected *schema.Error
 	if errors.As(err, &rejected) {
-		return slices.Contains([]string{api.CodeClosing, api.CodeStarting, api.CodeOwnerAway}, rejected.Code)
+		return slices.Contains([]string{schema.CodeClosing, schema.CodeStarting, schema.CodeOwnerAway}, rejected.Code)
 	}
 	return !errors.As(err, new(*home.NoAccessError))
 }
@@ -42,7 +41,7 @@ func IsAgentAway(err error) bool {
 	if errors.As(err, new(*fs.PathError)) && !errors.As(err, new(*client.NoAnswerError)) { // a file of the request cannot be read
 		return false
 	}
-	return (isOfConnection || errors.As(err, new(*api.Error))) && Restarting(err)
+	return (isOfConnection || errors.As(err, new(*schema.Error))) && Restarting(err)
 }
 
 // Resumer repeats the requests of a client while the owner of the job is away, as during a change of the leader of the
@@ -82,7 +81,9 @@ func (r *Resumer) BackOff(ctx context.Context, failure error) error {
 		r.Waiting(failure)
 	}
 
-	if !wake.Wait(ctx, time.After(r.pause)) {
+	select {
+	case <-time.After(r.pause):
+	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 	r.pause = RestartPauses.Next(r.pause)
