@@ -98,7 +98,7 @@ func TestProjectLosesNothing(t *testing.T) {
 		"its index may change":            {had: "write,.git/index", line: "submit -project -in .git edit write,.git/index,x write,a", want: ".git/index= a="},
 		"a failed task changes nothing":   {had: "write,a", line: "submit -project -out b edit rm,a write,b fail", status: 1},
 		"except for -out-always":          {had: "write,a", line: "submit -project -out-always b edit rm,a write,b write,c fail", status: 1, want: "a= b="},
-		"changes above -project-max fail": {had: "write,a", line: "submit -project -project-max 1KiB edit rm,a large,b,x", status: 1, says: "raise -project-max"},
+		"changes above -project-max fail": {had: "write,a", line: "submit -project -project-max 1KiB edit rm,a large,b,x", status: 1, says: "a higher -project-max"},
 		"-out removes nothing":            {had: "write,d/a", line: "map -project -out d edit rm,d/a write,d/{} write,e ::: b", want: "d/a= d/b="},
 	})
 }

@@ -290,7 +290,10 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 			row.Lacks = "the copy of the jobs"
 			here = append(here, h.Name)
 		case !v.Leads:
-			row.Lacks = cmp.Or(s.Failure, "a leader")
+			row.Lacks = "a leader"
+			if s.Failure != "" {
+				row.Lacks = "a working copy: " + s.Failure
+			}
 			here = append(here, h.Name)
 		case h.Node == leader:
 			row.State = api.KeeperLeader

@@ -145,7 +145,7 @@ func (p *projectCollector) checkSize() {
 	case maxBytes == 0:
 		p.note("its changes have %s, and the limit of a project is %s; the next job must leave them out, with -exclude", size, size.Limit(maxBytes))
 	default:
-		p.lose("its changes have %s, and the limit is %s; raise -project-max, or name fewer results with -out", size, size.Limit(maxBytes))
+		p.lose("its changes have %s, and the limit is %s; submit it again with a higher -project-max, or with fewer results", size, size.Limit(maxBytes))
 		p.items = nil
 		p.removed = nil
 	}

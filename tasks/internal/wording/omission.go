@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-const joinedOutputText = "its output begins with that of earlier attempts, so lines that it prints again when it resumes appear twice"
+const joinedOutputText = "its output begins with that of earlier attempts, so lines that it prints again when it resumes appear twice; " +
+	"what it had not flushed at the checkpoint is missing, even within a line"
 
 // IsWhole reports whether a success with a cause has all files and all output of its attempts, each once.
 func IsWhole(c tasks.Cause) bool { return c.Omission == "" || c.Omission == joinedOutputText }
