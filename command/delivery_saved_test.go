@@ -131,3 +131,21 @@ func TestCacheListsAndClearsSavedFiles(t *testing.T) {
 		p.wantSaved()
 	})
 }
+
+func TestBuildThatRemovesItsEarlierResultsSaysNothing(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.run(0, "submit -project edit write,dist/1")
+		p.saysNothing("submit -q -project edit rm,dist write,dist/2")
+	})
+}
+
+func TestResultsAreRecognizedWithoutHome(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		t.Setenv("XDG_CACHE_HOME", "")
+		t.Setenv("HOME", "")
+
+		p.run(0, "submit -out notes edit write,notes,1")
+		p.says(0, "submit -out notes edit write,notes,2", ".scagent-cache")
+		p.saysNothing("submit -q -out notes edit write,notes,3")
+	})
+}

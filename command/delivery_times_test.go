@@ -17,7 +17,7 @@ func TestFilesThatChangedDuringTheJobAreNamed(t *testing.T) {
 			log.WriteString("more")
 		}
 
-		p.says(0, "submit -q -project edit write,data,new pause", `while the job ran: "d/report"; make takes them for newer`)
+		p.says(0, "submit -q -project edit write,data,new pause", `while the job ran: "d/report"; they look newer`)
 		p.saysNothing("submit -q -project edit pause") // it has no results
 		p.saysNothing("submit -q -project edit write,data,newer")
 	})

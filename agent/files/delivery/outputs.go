@@ -85,6 +85,10 @@ func (r *Receiver) deliverOutputs(ctx context.Context, t *api.TaskStatus, p Plan
 
 func (d *outputs) record(isComplete bool) {
 	isSuccess := d.task.State == tasks.StateDone && !hasProject(d.task)
+	if d.bin().IsUsed() {
+		d.r.ledger.UseProject(d.r.cfg.Dir)
+	}
+
 	d.done.IsWhole = isComplete && isSuccess && len(d.r.cfg.Only) == 0
 	d.done.Destination = d.destination()
 	d.done.Results = d.placed.Results(local.Paths{})

@@ -64,9 +64,9 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 
 	c, err := site.stageChanges(ctx, s)
 	if notes = append(notes, s.notes...); err != nil || len(c.Entries)+len(c.Formers) == 0 {
-		return notes, err
+		return notes, cmp.Or(err, site.omission())
 	}
-	c.IsPartial = isCopy || len(r.cfg.Only) > 0
+	c.IsPartial = isCopy || len(r.cfg.Only) > 0 || site.omission() != nil
 	c.JoblogRow = p.JoblogRow
 
 	dir, err := site.stageDir(s)
@@ -77,7 +77,7 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 	report, err := to.Deliver(ctx, dir, c)
 	r.countWritten(report.Written...)
 	r.tally.Removed += report.Removed
-	return append(notes, report.Notes...), err
+	return append(notes, report.Notes...), cmp.Or(err, site.omission())
 }
 
 func isValue(out api.OutputStatus) bool { return out.Name == opaque.ResultName }
@@ -176,6 +176,6 @@ func (r *Receiver) noteChangedMeanwhile() []note.Note {
 	if changed.Count == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.ChangedMeanwhile, "files have changed here while the job ran: %s; make takes them for newer than "+
-		"its results, so delete those that are built from results, and build them again", changed)}
+	return []note.Note{note.New(note.ChangedMeanwhile, "files have changed here while the job ran: %s; they look newer than its results, "+
+		"so if make builds one from these, force that with make -B", changed)}
 }

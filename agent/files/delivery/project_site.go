@@ -2,10 +2,12 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/tasks"
@@ -18,7 +20,8 @@ type projectSite struct {
 	origin    tasks.Origin
 	hasFailed bool
 
-	exists bool
+	exists       bool
+	omittedLinks tree.NameList
 }
 
 // admit selects only the files of -out-always after a failure. A task may fail after its worker has packed all its changes.
@@ -55,10 +58,7 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 	}
 
 	s.each(s.stageHardLink, isHardLink)
-	s.each(func(f *arrival) error {
-		_, err := s.stageLink(f, filepath.FromSlash(f.Target))
-		return err
-	}, isSymbolicLink)
+	s.each(func(f *arrival) error { return p.stageLink(s, f) }, isSymbolicLink)
 
 	c := &inplace.Changes{Task: idOf(s.task), Index: s.task.Index, HasFailed: p.hasFailed, Formers: s.formers}
 	for _, f := range c.Formers {
@@ -71,6 +71,26 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 		err = fmt.Errorf("%w, so no change of the task was applied", err)
 	}
 	return c, err
+}
+
+// stageLink leaves a link out if the disk has none. No later delivery could bring it, so the other changes do not wait.
+func (p *projectSite) stageLink(s *stage, f *arrival) error {
+	_, err := s.stageLink(f, filepath.FromSlash(f.Target))
+	if !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, syscall.EPERM) {
+		return err
+	}
+
+	f.isWanted = false
+	p.omittedLinks.Add(f.Name)
+	return nil
+}
+
+// omission returns the error for the links that stageLink has left out.
+func (p *projectSite) omission() error {
+	if p.omittedLinks.Count == 0 {
+		return nil
+	}
+	return fmt.Errorf("this disk has no symbolic links, so %s did not arrive, and nothing was removed; let the task copy the files instead", p.omittedLinks)
 }
 
 func addEntry(c *inplace.Changes, f *arrival) error {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"os"
+	"path/filepath"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/jobstream"
@@ -12,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/delivery/saved"
 	"github.com/scagent/scagent/agent/files/inplace"
+	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -102,6 +105,9 @@ func New(c Config) *Receiver {
 		returnedDirs: map[string]bool{},
 	}
 
+	if _, err := os.Lstat(filepath.Join(c.Dir, projectdir.OwnCacheName)); err == nil { // an earlier command has saved a file there
+		r.ledger.UseProject(c.Dir)
+	}
 	if c.Job.Submitted != nil {
 		r.layout = newLayout(c.Job.Submitted)
 	}

@@ -311,7 +311,7 @@ func (s *stage) stageLink(f *arrival, target string) (isMarked bool, err error) 
 		return false, err
 	}
 
-	if err := os.Symlink(target, f.staged); err != nil {
+	if err := makeLink(target, f.staged); err != nil {
 		return false, fmt.Errorf("%s: %w", cmp.Or(f.to.path, f.Name), errors.Unwrap(err))
 	}
 	return markReturned(f.staged, f.ModTime), nil
@@ -331,6 +331,9 @@ func (s *stage) each(step func(*arrival) error, isOfKind func(*arrival) bool) {
 
 func isHardLink(f *arrival) bool     { return f.Same != "" }
 func isSymbolicLink(f *arrival) bool { return f.Mode.Type() == fs.ModeSymlink }
+
+// makeLink is os.Symlink. Only tests replace it.
+var makeLink = os.Symlink
 
 // umask is that of this process. Only tests change it.
 var umask = fsutil.Umask()

@@ -123,7 +123,9 @@ func (v *delivery) remove(present []*subject) {
 			v.addProblem(s.name, err)
 			return
 		}
-		v.mentionBin()
+		if !s.Holds(decide.MadeByJob) {
+			v.mentionBin()
+		}
 		v.report.Removed++
 	}
 
@@ -139,7 +141,7 @@ func (v *delivery) save(s *subject) error {
 		return err
 	}
 	if err := v.bin.Take(filepath.Join(v.top, s.name), filepath.FromSlash(s.name), s.Holds(decide.MadeByJob)); err != nil {
-		return fmt.Errorf("keep it in the cache: %w", err)
+		return fmt.Errorf("keep it in the cache, %s: %w", v.bin.Dir(), err)
 	}
 
 	v.hasChanged = true

@@ -117,6 +117,9 @@ func IsReserved(name string) bool {
 	return strings.HasPrefix(strings.ToLower(name), tree.TemporaryPrefix)
 }
 
+// OwnCacheName is the name of CacheDir in a project.
+const OwnCacheName = tree.TemporaryPrefix + "cache"
+
 // CacheDir returns the user's directory for data about projects. A user without a cache directory has one in each project.
 func CacheDir(top string) string {
 	if caches, err := os.UserCacheDir(); err == nil {
@@ -125,7 +128,7 @@ func CacheDir(top string) string {
 			return dir
 		}
 	}
-	return filepath.Join(top, tree.TemporaryPrefix+"cache")
+	return filepath.Join(top, OwnCacheName)
 }
 
 // RecordDir returns the part of CacheDir for one project. It may not exist.

@@ -8,8 +8,9 @@ import (
 
 // Addition is the state of the bytes that a task adds to a file. Unlike a rename, an append cannot be repeated.
 type Addition struct {
-	Offset int64 `json:"offset,omitempty"` // the size of the file just before
-	IsDone bool  `json:"is_done,omitempty"`
+	Offset  int64 `json:"offset,omitempty"`  // the size of the file just before
+	Written int   `json:"written,omitempty"` // bytes that earlier tries have appended
+	IsDone  bool  `json:"is_done,omitempty"`
 }
 
 func additionKey(task tasks.ID, path string) string { return keyOf("addition", task, path) }

@@ -10,11 +10,13 @@ import (
 )
 
 // A result is recognized by its name, its size and its two times. Each write changes these. Inodes are not stable on all disks.
+// On a disk with coarse times, such as exFAT, an edit may keep all four. There the contents count too.
 
 // Result is a file or link as it is just after its arrival.
 type Result struct {
 	fs.FileInfo
-	IsEdit bool // see Maker
+	Sum    string // only if NeedsSum
+	IsEdit bool   // see Maker
 }
 
 // Maker says where a result has come from.
@@ -25,9 +27,15 @@ type Maker struct {
 	IsEdit bool `json:"is_edit,omitempty"`
 }
 
-func resultKey(info fs.FileInfo) (key string, changed time.Time) {
-	stamp := changes.StampOf(info)
-	return keyOf("result", info.Name(), stamp.Size, stamp.Modified, stamp.Changed), stamp.LastChange()
+// NeedsSum reports whether the state of a file could hide an edit. A large one takes longer to write than a tick of the clock.
+func NeedsSum(info fs.FileInfo) bool {
+	const coarseTick, maxBytes = 10 * time.Millisecond, 256 << 20
+	return time.Duration(changes.StampOf(info).LastChange().Nanosecond())%coarseTick == 0 && info.Size() <= maxBytes
+}
+
+func (r Result) key() (key string, changed time.Time) {
+	stamp := changes.StampOf(r.FileInfo)
+	return keyOf("result", r.Name(), stamp.Size, stamp.Modified, stamp.Changed, r.Sum), stamp.LastChange()
 }
 
 func (d *Delivery) linesOfResults() (lines []line) {
@@ -38,7 +46,7 @@ func (d *Delivery) linesOfResults() (lines []line) {
 	positions := map[kind]int{}
 
 	for _, r := range d.Results {
-		key, changed := resultKey(r)
+		key, changed := r.key()
 		k := kind{changed.Truncate(time.Minute).Unix(), r.IsEdit}
 
 		if _, found := positions[k]; !found {
@@ -54,8 +62,8 @@ func (d *Delivery) linesOfResults() (lines []line) {
 }
 
 // MakerOf returns nil unless a file is a result, and has not changed since it arrived.
-func (l *Ledger) MakerOf(info fs.FileInfo) *Maker {
-	key, changed := resultKey(info)
+func (l *Ledger) MakerOf(file Result) *Maker {
+	key, changed := file.key()
 	text, found := l.find(changed, key)
 
 	maker := &Maker{}

@@ -37,11 +37,17 @@ func (c *Comparison) Append() error {
 		return err
 	}
 
-	if !hasBegun || !c.Present.hasNear(earlier.Offset, added) {
-		if err := c.Ledger.RecordAddition(task, c.Path, ledger.Addition{Offset: c.Present.Size()}); err != nil {
+	// A kill or a full disk may have cut an earlier append short.
+	written := 0
+	if hasBegun && earlier.Written <= len(added) {
+		written = earlier.Written + c.Present.countWritten(earlier.Offset, added[earlier.Written:])
+	}
+
+	if written < len(added) {
+		if err := c.Ledger.RecordAddition(task, c.Path, ledger.Addition{Offset: c.Present.Size(), Written: written}); err != nil {
 			return err
 		}
-		if err := c.Present.append(added); err != nil {
+		if err := c.Present.append(added[written:]); err != nil {
 			return err
 		}
 	}
@@ -62,12 +68,24 @@ func (f *File) readFrom(offset, n int64) ([]byte, error) {
 	return io.ReadAll(io.NewSectionReader(content, offset, n))
 }
 
-// hasNear reports whether f has some bytes at an offset, or after what other programs have written there meanwhile.
-func (f *File) hasNear(offset int64, wanted []byte) bool {
+// countWritten returns how many of some bytes f has at an offset, or after what other programs have written there meanwhile.
+func (f *File) countWritten(offset int64, added []byte) (n int) {
 	const maxWrittenMeanwhile = 16 << 20
+	const certainBytes = 64 // fewer may be the beginning of another program's line
 
-	found, _ := f.readFrom(offset, int64(len(wanted))+maxWrittenMeanwhile) // after an error, the append fails too
-	return bytes.Contains(found, wanted)
+	found, _ := f.readFrom(offset, int64(len(added))+maxWrittenMeanwhile) // after an error, the append fails too
+	switch {
+	case bytes.Contains(found, added):
+		return len(added)
+	case bytes.HasPrefix(added, found):
+		return len(found)
+	}
+
+	begin := bytes.Index(found, added[:min(len(added), certainBytes)])
+	for begin >= 0 && begin+n < len(found) && found[begin+n] == added[n] {
+		n++
+	}
+	return n
 }
 
 func (f *File) append(added []byte) error {

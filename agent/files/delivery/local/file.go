@@ -162,10 +162,17 @@ func (f *File) matches(other *File, blocksMatch func(a, b []byte) bool) bool {
 // Maker returns nil unless f is a result that has not changed since it arrived.
 func (f *File) Maker(l *ledger.Ledger) *ledger.Maker {
 	if !f.knowsMaker {
-		f.maker = l.MakerOf(f.FileInfo)
+		f.maker = l.MakerOf(f.asResult())
 		f.knowsMaker = true
 	}
 	return f.maker
+}
+
+func (f *File) asResult() ledger.Result {
+	if ledger.NeedsSum(f.FileInfo) {
+		return ledger.Result{FileInfo: f.FileInfo, Sum: f.Sum()}
+	}
+	return ledger.Result{FileInfo: f.FileInfo}
 }
 
 // LastChange returns when the contents, the name or the mode of f last changed.

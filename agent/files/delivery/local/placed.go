@@ -27,9 +27,10 @@ func (p *Placed) Add(name string, state *File, isEdit bool) {
 // link changes the state of all its names.
 func (p Placed) Results(disk Disk) (results []ledger.Result) {
 	for _, file := range p {
-		info, err := disk.Lstat(file.name)
-		if err == nil && info.Size() == file.size && info.ModTime().Equal(file.modTime) {
-			results = append(results, ledger.Result{FileInfo: info, IsEdit: file.isEdit})
+		if f := At(disk, file.name); f != nil && f.Size() == file.size && f.ModTime().Equal(file.modTime) {
+			result := f.asResult()
+			result.IsEdit = file.isEdit
+			results = append(results, result)
 		}
 	}
 	return results

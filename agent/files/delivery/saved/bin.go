@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // Bin has the saved files of one job, under their names in its directory.
@@ -29,8 +30,8 @@ type Bin struct {
 	dir    string // empty: it is not needed yet
 	isUsed bool
 
-	deletedBins int   // see TakeNotes
-	uncounted   int64 // bytes since the last prune
+	deletedBins tree.NameList // see TakeNotes
+	uncounted   int64         // bytes since the last prune
 }
 
 // NewBin returns the bin for the results that a job of some time brings to a directory. It makes no file yet.
@@ -55,6 +56,9 @@ func (b *Bin) Dir() string {
 	}
 	return b.dir
 }
+
+// IsUsed reports whether this value has saved a file.
+func (b *Bin) IsUsed() bool { return b.isUsed }
 
 // Take moves a file or link to the bin. name is a local path. isResult says that a job has made the file.
 func (b *Bin) Take(file, name string, isResult bool) error {

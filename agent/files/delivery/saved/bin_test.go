@@ -121,3 +121,14 @@ func TestResultsGiveWayBeforeFilesOfUser(t *testing.T) {
 		t.Errorf("the notes are %v, want one about the deleted files", notes)
 	}
 }
+
+func TestFilesOfUserStayWhileTheDiskHasRoom(t *testing.T) {
+	disk := newSmallDisk(t)
+	disk.save(1, false)
+	disk.save(60, false)
+	disk.save(1, false)
+	disk.wantKept(0, 1, 2)
+
+	disk.save(37, false)
+	disk.wantKept(2, 3)
+}

@@ -3,10 +3,11 @@ package saved
 import (
 	"math"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/files/delivery/note"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/shirou/gopsutil/v4/disk"
 )
 
@@ -18,7 +19,7 @@ const pruneEveryBytes = 100 << 20
 
 // Only tests change these.
 var (
-	// maxBytes bounds all bins of a user. They also take no more than their disk has free.
+	// maxBytes bounds all bins of a user.
 	maxBytes int64 = 10 << 30
 	// alwaysAllowedBytes would not help a full disk.
 	alwaysAllowedBytes int64 = 1 << 20
@@ -41,15 +42,21 @@ func RemoveExpired(top string) {
 	}
 }
 
-// prune enforces the limits.
+// prune enforces the limits. Results take no more than the disk has free. The user's files go only if it is nearly full of them.
 func (b *Bin) prune() {
+	const nearlyFull = 10 // the saved files take so many times the free space
 	RemoveExpired(b.top)
 
 	total := totalBytes(b.all())
-	allowed := max(freeBytes(b.dir), alwaysAllowedBytes)
-	aboveFree := (total - min(total, allowed) + 1) / 2 // what is deleted becomes free
-	if excess := max(total-maxBytes, aboveFree); excess > 0 {
-		b.deleteOldest(excess)
+	free := max(freeBytes(b.dir), alwaysAllowedBytes)
+	if total > free {
+		freed := b.deleteResults((total - free + 1) / 2) // what is deleted becomes free
+		total -= freed
+		free += freed
+	}
+
+	if excess := max(total-maxBytes, total/nearlyFull-free); excess > 0 {
+		b.free(excess)
 	}
 }
 
@@ -79,27 +86,24 @@ func (b *Bin) MakeMoreRoom(dir string, bytes int64) (freed int64) {
 	return b.free(bytes)
 }
 
-// free deletes some bytes. If the bins have too few, it deletes only results, because the user's files would go in vain.
+// free deletes results, and then other bins than b, unless these have too few bytes. Those that would hardly help come last.
 func (b *Bin) free(bytes int64) (freed int64) {
-	if totalBytes(b.all()) < bytes {
-		return b.deleteResults(bytes)
-	}
-	return b.deleteOldest(bytes)
-}
-
-// deleteOldest deletes results, and then other bins than b. Those that would hardly help come last.
-func (b *Bin) deleteOldest(bytes int64) (freed int64) {
 	freed = b.deleteResults(bytes)
 
+	others := slices.DeleteFunc(b.all(), func(bin Stored) bool { return bin.Dir == b.dir })
+	if freed >= bytes || freed+totalBytes(others) < bytes {
+		return freed
+	}
+
 	for _, minBytes := range []int64{(bytes - freed) / 100, 0} {
-		for _, bin := range b.all() {
-			if freed >= bytes || bin.Dir == b.dir {
-				continue
+		for _, bin := range others {
+			if freed >= bytes {
+				return freed
 			}
 
 			if size := bin.Bytes(); size > minBytes && bin.Remove() == nil {
 				freed += size
-				b.deletedBins++
+				b.deletedBins.Add(filepath.Base(bin.Dir))
 			}
 		}
 	}
@@ -117,12 +121,11 @@ func (b *Bin) deleteResults(bytes int64) (freed int64) {
 
 // TakeNotes says once if files of the user were deleted before their time.
 func (b *Bin) TakeNotes() []note.Note {
-	n := b.deletedBins
-	b.deletedBins = 0
+	deleted := b.deletedBins
+	b.deletedBins = tree.NameList{}
 
-	if n == 0 {
+	if deleted.Count == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.Yielded, "for lack of room, the saved files of %d earlier %s were deleted; scagent cache lists the others",
-		n, tasks.Plural(n, "job", "jobs"))}
+	return []note.Note{note.New(note.Yielded, "for lack of room, old versions of your files were deleted early, in %s: %s", filepath.Dir(b.Dir()), deleted)}
 }
