@@ -10,13 +10,12 @@ import (
 )
 
 func TestDeliveryOfAnotherUserDoesNotBlock(t *testing.T) {
+	needRoot(t)
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		others := []string{".scagent-delivery", ".scagent-delivery-2002", ".scagent-conflicts"}
 		for _, dir := range others {
 			p.edit("write," + dir + "/record,theirs")
-			if err := os.Chown(dir, 2002, 2002); err != nil {
-				t.Skip("SKIPPED: the test needs root:", err)
-			}
+			p.must(os.Chown(dir, 2002, 2002))
 		}
 
 		p.run(0, "submit -project edit write,a,1")

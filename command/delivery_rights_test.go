@@ -35,16 +35,23 @@ func (p *projectPool) rightsOf(name string) string {
 	return fmt.Sprintf("%v, group %d, ACL %x", info.Mode(), info.Sys().(*syscall.Stat_t).Gid, acl[:max(n, 0)])
 }
 
+func needRoot(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("SKIPPED: only root can give files to others")
+	}
+}
+
 func TestResultGetsTheRightsOfItsPlace(t *testing.T) {
+	needRoot(t)
+	if err := unix.Setxattr(t.TempDir(), "system.posix_acl_default", aclFor(2002), 0); err != nil {
+		t.Skip("SKIPPED: the disk has no ACLs:", err)
+	}
+
 	for _, flags := range []string{"-project", "-in notes -out notes -out lab/new -out team/new"} {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
 			p.edit("mkdir,lab mkdir,team write,notes,a")
-			if err := os.Chown("lab", -1, 2100); err != nil {
-				t.Skip("SKIPPED: the test needs root:", err)
-			}
-			if err := unix.Setxattr("team", "system.posix_acl_default", aclFor(2002), 0); err != nil {
-				t.Skip("SKIPPED: the disk has no ACLs:", err)
-			}
+			p.must(os.Chown("lab", -1, 2100))
+			p.must(unix.Setxattr("team", "system.posix_acl_default", aclFor(2002), 0))
 			p.must(os.Chmod("lab", 0o770|os.ModeSetgid))
 			p.must(os.Chown("notes", -1, 2101))
 			p.must(unix.Setxattr("notes", "system.posix_acl_access", aclFor(2003), 0))
