@@ -34,6 +34,8 @@ type Origin struct {
 
 	// Project is that of the task. Only results have it here.
 	Project *Project `json:"project,omitempty" codec:",omitempty"`
+	// Always is that of the task. Only results have it here.
+	Always bool `json:"always,omitempty" codec:",omitempty"`
 }
 
 // MarshalJSON escapes the texts that are not UTF-8.

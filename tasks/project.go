@@ -87,6 +87,9 @@ func (t *Task) ReturnsFiles() bool {
 
 func (t *Task) checkProject() error {
 	p := t.Project
+	if p == nil && t.Always {
+		return bad("-always needs -project; without a project, use -out-always")
+	}
 	if p == nil {
 		return nil
 	}

@@ -130,6 +130,9 @@ type Task struct {
 	Grace      time.Duration `json:"-"`
 	KeepFailed time.Duration `json:"-"`
 	Need       string        `json:"-"`
+	// Always applies the changes of a Project whatever the exit status. A task that is stopped or killed still changes nothing.
+	Always bool `json:"always,omitempty"`
+
 	// OwnHome gives the task and its setup a HOME apart from the work directory. In an Image, that is the home of
 	// the image's user.
 	OwnHome bool `json:"own_home,omitempty"`

@@ -44,6 +44,8 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 		return
 	}
 
+	t.limitKeptChangesLocked(&o)
+
 	f := &outputFetch{t: t, a: a, w: a.worker(), link: l, boot: l.Peer().Boot, outcome: o}
 	f.isOwnValue = len(o.Outputs) == 1 && o.Outputs[0].Name == opaque.ResultName && !t.run.isDetachedLocked() && !t.run.Options.Reuse
 	f.lost = a.untrackedFiles(&o).Lost

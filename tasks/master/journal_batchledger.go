@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -32,7 +33,7 @@ func (l blockRecords) recordEnd(t *task, r *tasks.Result) {
 	records := l.b.endRecordsLocked(t, r)
 	l.b.stored.item.HasOutput = l.b.stored.item.HasOutput || hasOutput(r)
 
-	if item := l.b.stored.item; len(r.Outputs) > 0 && !item.Unfetched {
+	if item := l.b.stored.item; project.HasResults(r.Outputs) && !item.Unfetched {
 		item.Unfetched = true
 		records = append(records, l.b.runRecordLocked())
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
 )
@@ -153,7 +154,7 @@ func newRetainedItemLocked(r *Run, at time.Duration) *retention.Item {
 		e.Tasks = append(e.Tasks, t.ID)
 		e.HasFailed = e.HasFailed || t.state() != tasks.StateDone
 		e.HasOutput = e.HasOutput || r.isDetachedLocked() && hasOutput(t.result)
-		e.Unfetched = e.Unfetched || r.isDetachedLocked() && len(t.result.Outputs) > 0 && !t.filesGone()
+		e.Unfetched = e.Unfetched || r.isDetachedLocked() && project.HasResults(t.result.Outputs) && !t.filesGone()
 		if t.filesGone() {
 			e.HadFiles = true
 		} else {

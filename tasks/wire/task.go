@@ -65,6 +65,7 @@ const (
 
 	fieldCompressedInputs = 40 // only in offers, see AppendOffered
 	fieldArgInBlob        = 41
+	fieldAppliesAlways    = 42
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -173,6 +174,7 @@ func appendLowFields(b []byte, t *tasks.Task) []byte {
 // appendHighFields appends the fields above fieldCompressedInputs, in the order of their numbers.
 func appendHighFields(b []byte, t *tasks.Task) []byte {
 	b = flagField(b, fieldArgInBlob, t.ArgInBlob)
+	b = flagField(b, fieldAppliesAlways, t.Always)
 
 	hasTime := func(in tasks.Input) bool { return !in.ModTime.IsZero() }
 	if slices.ContainsFunc(t.Inputs, hasTime) {
@@ -396,6 +398,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.RunName = d.rest()
 	case fieldArgInBlob:
 		t.ArgInBlob = true
+	case fieldAppliesAlways:
+		t.Always = true
 	case fieldFileValue:
 		t.FileValue = true
 	case fieldAwaited:

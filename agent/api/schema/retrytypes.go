@@ -21,6 +21,8 @@ type RetryRequest struct {
 	TaskFiles map[uint32]*RetryFiles `json:"task_files,omitempty"`
 	// Project replaces the project of the tasks.
 	Project *RetryProject `json:"project,omitempty"`
+	// Always sets tasks.Task.Always.
+	Always bool `json:"always,omitempty"`
 
 	// Drafts completes the tasks of RetryPreview.Drafts.
 	Drafts map[uint32]DraftFiles `json:"drafts,omitempty"`

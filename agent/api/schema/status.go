@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
@@ -37,7 +38,13 @@ func StatusOf(r *tasks.Result) TaskStatus {
 		if r.Load != nil && i == len(r.Outputs)-1 { // this output is the large result of a function, see JSONValue
 			break
 		}
-		s.Outputs = append(s.Outputs, outputStatusOf(&r.Outputs[i]))
+
+		out := outputStatusOf(&r.Outputs[i])
+		if project.IsKeptChanges(r.Outputs[i]) {
+			s.KeptChanges = &out
+		} else {
+			s.Outputs = append(s.Outputs, out)
+		}
 	}
 	for i := range r.Temp {
 		s.Temp = append(s.Temp, outputStatusOf(&r.Temp[i]))

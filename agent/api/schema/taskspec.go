@@ -227,6 +227,7 @@ type TaskSpec struct {
 	Entrypoint    bool              `json:"entrypoint,omitempty"`
 	Mounts        []tasks.Mount     `json:"mounts,omitempty"`
 	Project       *tasks.Project    `json:"project,omitempty"`
+	Always        bool              `json:"always,omitempty"`
 	OwnHome       bool              `json:"own_home,omitempty"`
 	SecretEnv     map[string]string `json:"secret_env,omitempty"`
 

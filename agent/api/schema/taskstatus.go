@@ -42,7 +42,8 @@ type TaskStatus struct {
 	SystemSeconds  float64         `json:"system_seconds"`
 	MaxRSSBytes    int64           `json:"max_rss_bytes"`
 	Outputs        []OutputStatus  `json:"outputs,omitempty"`
-	Temp           []OutputStatus  `json:"temp,omitempty"` // the files that stay on the worker
+	KeptChanges    *OutputStatus   `json:"kept_changes,omitempty"` // a tree, see project.KeptChanges
+	Temp           []OutputStatus  `json:"temp,omitempty"`         // the files that stay on the worker
 	TempDirs       []OutputStatus  `json:"temp_dirs,omitempty"`
 	TempUsed       []byte          `json:"temp_used,omitempty"` // see tasks.Outcome
 	// Origin says where the files belong on the host of the submitter.

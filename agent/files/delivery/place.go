@@ -30,7 +30,8 @@ type Plan struct {
 	// JoblogRow is for a task whose project has a Joblog, see inplace.DeliveredRows.
 	JoblogRow string
 
-	isTemp bool // the files are those of -out-temp
+	isAlways bool // the task has failed, and all its changes are wanted
+	isTemp   bool // the files are those of -out-temp
 }
 
 // Place is the path of a result in the work directory, and its path here.

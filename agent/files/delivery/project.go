@@ -50,7 +50,7 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 			return notes, err
 		}
 	}
-	if isDelivered, err := to.Delivered(idOf(t)); isDelivered {
+	if isDelivered, err := to.Delivered(idOf(t), p.isAlways); isDelivered {
 		r.tally.Earlier++
 		return notes, err
 	}
@@ -58,11 +58,15 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 		return notes, nil
 	}
 
-	site := &projectSite{top: to.Top(), origin: t.Origin.Unescaped(), hasFailed: t.State != tasks.StateDone}
+	site := &projectSite{top: to.Top(), origin: t.Origin.Unescaped(), hasFailed: t.State != tasks.StateDone, isAlways: p.isAlways}
 	s := newStage(r, t, site)
 	defer s.remove()
 
 	c, err := site.stageChanges(ctx, s)
+	if err == nil && p.isAlways && !isCopy && (t.Reason != tasks.Exit || slices.ContainsFunc(s.notes, isPartialNote)) {
+		refusal, err := r.refusePart(t)
+		return slices.Concat(notes, slices.DeleteFunc(s.notes, isPartialNote), refusal), err
+	}
 	if notes = append(notes, s.notes...); err != nil || len(c.Entries)+len(c.Formers) == 0 {
 		return notes, cmp.Or(err, site.omission())
 	}

@@ -19,6 +19,7 @@ type projectSite struct {
 	top       string
 	origin    tasks.Origin
 	hasFailed bool
+	isAlways  bool
 
 	exists       bool
 	omittedLinks tree.NameList
@@ -27,7 +28,7 @@ type projectSite struct {
 // admit selects only the files of -out-always after a failure. A task may fail after its worker has packed all its changes.
 func (p *projectSite) admit(f *arrival) error {
 	selects := func(pattern string) bool { return tree.Selects(pattern, f.Name) }
-	if p.hasFailed && !slices.ContainsFunc(p.origin.OutputsAlways, selects) {
+	if p.hasFailed && !p.isAlways && !slices.ContainsFunc(p.origin.OutputsAlways, selects) {
 		f.isWanted = false
 	}
 	return nil
@@ -60,7 +61,7 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 	s.each(s.stageHardLink, isHardLink)
 	s.each(func(f *arrival) error { return p.stageLink(s, f) }, isSymbolicLink)
 
-	c := &inplace.Changes{Task: idOf(s.task), Index: s.task.Index, HasFailed: p.hasFailed, Formers: s.formers}
+	c := &inplace.Changes{Task: idOf(s.task), Index: s.task.Index, HasFailed: p.hasFailed, IsAlways: p.isAlways, Formers: s.formers}
 	for _, f := range c.Formers {
 		f.Removed = f.Removed && len(p.origin.Outputs) == 0
 	}

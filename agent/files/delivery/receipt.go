@@ -28,6 +28,8 @@ func (r *Receiver) needsTaskReceipt(t *api.TaskStatus) bool {
 	switch {
 	case r.cfg.Purpose != decide.Following, isDetached != nil && isDetached():
 		return false
+	case keptChangesOf(t) != nil: // they would go too
+		return false
 	case len(t.Temp) > 0: // a later job that takes files of -out-temp needs the others too
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/jobstream"
@@ -37,6 +38,9 @@ type Config struct {
 	DirIsChosen bool
 	Only        []string // patterns of the wanted files; none: all
 
+	// Always applies the kept changes of failed tasks, see project.KeptChanges.
+	Always bool
+
 	// Claims gets the path of each written file, unless it is nil. Receivers that share it do not replace the results of
 	// each other, if they differ in Claimant.
 	Claims   map[string]tasks.ID
@@ -51,6 +55,8 @@ type Config struct {
 type Followed struct {
 	// IsElsewhere: its tasks may belong to another agent of the pool.
 	IsElsewhere bool
+	// EndsWithCommand: no later command can reach it.
+	EndsWithCommand bool
 	// IsDetached reports whether the agent must keep the files by now. nil: it need not.
 	IsDetached func() bool
 	// SumOf saves the reading of files that a reused result may find in its place. It may be nil.
@@ -66,8 +72,9 @@ type Receiver struct {
 	tally   Tally
 	counted map[tasks.ID]bool // in Tally.Tasks
 
-	hasLargeValue bool // the agent treats it as a file, but it is not written
-	isOthers      bool // the job belongs to another user
+	hasLargeValue bool       // the agent treats it as a file, but it is not written
+	keptNote      *note.Note // see noteKeptChanges
+	isOthers      bool       // the job belongs to another user
 
 	bin        *saved.Bin // for the files of -out; nil until it is needed
 	repeats    repeats
@@ -130,6 +137,7 @@ func (r *Receiver) Receive(ctx context.Context, t *api.TaskStatus, p Plan) (note
 }
 
 func (r *Receiver) deliver(ctx context.Context, t *api.TaskStatus, p Plan) ([]note.Note, error) {
+	p.isAlways = r.selectChanges(ctx, t)
 	if len(t.Outputs) == 0 {
 		return nil, nil
 	}
@@ -169,7 +177,7 @@ func (r *Receiver) Finish(ctx context.Context, received *api.RunSummary) ([]note
 	if received != nil {
 		r.sendRunReceipt(ctx, received)
 	}
-	return append(r.repeats.summary(), r.noteChangedMeanwhile()...), nil
+	return slices.Concat(r.repeats.summary(), r.noteChangedMeanwhile(), r.takeKeptNote()), nil
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.

@@ -30,7 +30,7 @@ func (r *Receiver) ReceiveResult(ctx context.Context, e *api.StreamEvent) (notes
 	t := e.Result
 	r.hasLargeValue = r.hasLargeValue || len(t.Result) > tasks.MaxValueBytes
 	r.isOthers = t.Owner != "" && !r.Owns(t)
-	if len(t.Outputs)+len(t.Temp)+len(t.TempDirs) == 0 {
+	if len(t.Outputs)+len(t.Temp)+len(t.TempDirs) == 0 && t.KeptChanges == nil {
 		return nil, nil
 	}
 

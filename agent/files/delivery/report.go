@@ -17,6 +17,9 @@ func noteOfWorker(about *tree.Entry, text string) note.Note {
 	if about.Change == tree.Missing {
 		return note.Note{Code: note.Missing, Pattern: about.Name, Text: text}
 	}
+	if about.Change == tree.Partial {
+		return note.Note{Code: note.Partial, Text: text}
+	}
 	if pattern, isMissing := oldtext.MissingOutput(text); isMissing {
 		return note.Note{Code: note.Missing, Pattern: pattern, Text: text}
 	}

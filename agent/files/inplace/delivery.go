@@ -69,7 +69,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	defer root.Close()
 
 	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage, isSynced: c.needsSyncs()}
-	v.done = ledger.Delivery{Task: c.Task, SentAt: d.project.SentAt, Project: d.project}
+	v.done = ledger.Delivery{Task: c.Task, SentAt: d.project.SentAt, Project: d.project, IsAlways: c.IsAlways}
 	v.formers = map[string]*tree.Former{}
 	v.covered = map[string]*tree.Former{}
 	v.arriving = map[string]bool{}
@@ -87,7 +87,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 		v.arriving[e.Name] = true
 	}
 
-	isDelivered, outcome := d.Delivered(c.Task)
+	isDelivered, outcome := d.Delivered(c.Task, c.IsAlways)
 	if !isDelivered {
 		err := v.change()
 		v.report.Notes = append(v.report.Notes, slices.Concat(v.decided.Notes(v.bin.Dir), v.bin.TakeNotes())...)

@@ -77,6 +77,7 @@ type Changes struct {
 	Formers []*tree.Former
 
 	HasFailed bool // the task; a retry may replace its files
+	IsAlways  bool // these are all changes of the failed task, with its removals
 	IsPartial bool // a later delivery may bring the rest; nothing is removed
 
 	IsLarge bool // Deliver sets it, see addChecksums
@@ -106,12 +107,16 @@ type Report struct {
 }
 
 // Delivered reports whether the changes of a task have been applied. The error is that of their delivery.
-func (d *Directory) Delivered(task tasks.ID) (bool, error) {
+// isAlways is as in Changes.
+func (d *Directory) Delivered(task tasks.ID, isAlways bool) (bool, error) {
 	if d.isAside {
 		return false, nil
 	}
 
 	conflict, isDelivered := d.ledger.Applied(task, d.project)
+	if isAlways {
+		conflict, isDelivered = d.ledger.AppliedAlways(task)
+	}
 	if conflict != "" {
 		return true, &ConflictError{conflict}
 	}
@@ -146,7 +151,7 @@ func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Repo
 	if err != nil {
 		return Report{Notes: notes}, err
 	}
-	if isDelivered, err := d.Delivered(c.Task); isDelivered {
+	if isDelivered, err := d.Delivered(c.Task, c.IsAlways); isDelivered {
 		return Report{Notes: notes}, err
 	}
 

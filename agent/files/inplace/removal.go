@@ -15,7 +15,7 @@ import (
 
 // removals returns the sent entries that are still to be removed, each directory after its entries.
 func (v *delivery) removals() (list []*tree.Former) {
-	if v.IsPartial || v.HasFailed || v.disk.has(path.Join(v.stage, markerName)) {
+	if v.IsPartial || v.HasFailed && !v.IsAlways || v.disk.has(path.Join(v.stage, markerName)) {
 		return nil
 	}
 

@@ -27,6 +27,9 @@ import (
 type Project struct {
 	MaxBytes int64 // see projectdir.Options
 	Outputs  []fs.FileInfo
+
+	// KeepsChanges: a command that fails returns project.KeptChanges.
+	KeepsChanges bool
 }
 
 // readProject lists the project, and packs its parts.
@@ -47,6 +50,10 @@ func (b *Builder) readProject() (err error) {
 
 	if b.Project.MaxBytes > 0 {
 		project.SetMaxBytes(&b.Task, b.Project.MaxBytes)
+	}
+
+	if b.Project.KeepsChanges && b.Task.Callee == nil {
+		project.KeepChanges(&b.Task)
 	}
 
 	b.Task.Project = b.Listing.Project

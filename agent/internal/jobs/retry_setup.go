@@ -28,6 +28,7 @@ func (c *retryChanges) applyShared(t *tasks.Task) error {
 		return err
 	}
 	c.changeVariables(t)
+	t.Always = t.Always || c.Always
 
 	if err := c.changeProject(t); err != nil {
 		return err

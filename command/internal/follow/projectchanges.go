@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -15,7 +16,11 @@ import (
 func FinishFiles(ctx context.Context, e *cmdutil.Env, r *delivery.Receiver, received *api.RunSummary) error {
 	notes, err := r.Finish(ctx, received)
 	for _, n := range notes {
-		e.Note("%s", printable.Text(n.Text))
+		if n.Code == note.KeptChanges { // nothing is lost
+			e.InformOf(printable.Text(n.Text))
+		} else {
+			e.Note("%s", printable.Text(n.Text))
+		}
 	}
 	return err
 }

@@ -24,6 +24,7 @@ type ProjectOptions struct {
 	project     bool
 	projectRoot string
 	projectMax  cmdflag.SizeValue
+	always      bool
 
 	located    *tasks.Project // see LocateProject
 	ownOutputs []fs.FileInfo
@@ -33,6 +34,7 @@ type ProjectOptions struct {
 func (o *Job) ProjectFlags(f *cmdflag.Set) {
 	f.StartGroup("Your directory")
 	f.Bool(&o.project, "project", "run each task in a copy of the current directory; if it succeeds, its changes arrive here. Implies -trusted")
+	f.Bool(&o.always, "always", "apply the changes of a task with -project whatever its exit status")
 	f.Text(&o.projectRoot, "project-root", "send `DIR`, a directory above this one, and start at this place in it. Implies -project")
 	f.Add(&o.projectMax, "project-max", "refuse a project above `SIZE`; if it is given, a task whose changes exceed it fails")
 	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which needs no pool")
@@ -48,6 +50,8 @@ func (o *Job) checkProject() error {
 		return errors.New("-project-root is empty; want a directory above this one")
 	case !o.HasProject() && o.Flags.IsSet("project-max"):
 		return errors.New("-project-max needs -project; without a project, leave it out")
+	case !o.HasProject() && o.always:
+		return errors.New("-always needs -project; without a project, use -out-always")
 	case !o.HasProject():
 		return o.outsideErr
 	case o.projectMax <= 0:
@@ -133,7 +137,8 @@ func (o *Job) setProject(s *taskbuild.Shared) {
 	}
 
 	s.Task.Project = o.located
-	s.Project = &taskbuild.Project{Outputs: o.ownOutputs}
+	s.Task.Always = o.always
+	s.Project = &taskbuild.Project{Outputs: o.ownOutputs, KeepsChanges: true}
 	if o.Flags.IsSet("project-max") {
 		s.Project.MaxBytes = int64(o.projectMax)
 	}

@@ -41,6 +41,7 @@ func attachFlags(o *AttachOptions, f *cmdflag.Set) {
 	f.Bool(&o.Bar, "bar", "show the progress (default: for a list, on a terminal)")
 	f.Text(&o.Joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
 	f.Text(&o.OutDir, "out-dir", "write the files below `DIR`")
+	f.Bool(&o.Always, "always", alwaysUsage)
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

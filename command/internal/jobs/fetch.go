@@ -25,11 +25,15 @@ var FetchCommand = cmdutil.WithAgent(fetchFlags, runFetch)
 type FetchOptions struct {
 	cmdutil.Common
 	OutDir string
+	Always bool
 }
+
+const alwaysUsage = "also apply the changes that failed tasks have made in the project"
 
 func fetchFlags(o *FetchOptions, f *cmdflag.Set) {
 	o.OutDir = "."
 	f.Text(&o.OutDir, "out-dir", "write the files below `DIR`")
+	f.Bool(&o.Always, "always", alwaysUsage)
 	o.Common.Define(f)
 	f.Finish = func(operands []string) error {
 		if err := CheckIDs(operands[:min(len(operands), 1)]); err != nil {
@@ -143,6 +147,7 @@ func (f *fetchRun) conclude(ctx context.Context) (int, error) {
 	case done.LeftTemp:
 		return 0, errors.New(delivery.TempNote(f.Job))
 	default:
+		follow.FinishFiles(ctx, f.env, f.Receiver, nil) // it may name the changes of failed tasks
 		return 0, ExplainRemoval(ctx, f.client, f.Job, delivery.NothingFetched(f.Job, &f.before.RunSummary, f.patterns, done.Made))
 	}
 

@@ -23,6 +23,7 @@ func NewReceiver(ctx context.Context, cl *client.Client, o *FetchOptions, id tas
 	}
 
 	c.Agent = cl
+	c.Always = o.Always
 	c.Dir = o.OutDir
 	c.DirIsChosen = o.Flags.IsSet("out-dir")
 

@@ -34,6 +34,7 @@ type retryOptions struct {
 	jobflags.Job
 	wait         bool
 	sendsProject bool
+	always       bool
 	in, setupIn  []string // the values of -in and -setup-in
 	replaces     bool     // the command or an option of the job is replaced
 }
@@ -50,6 +51,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	ownFlags := f.Names()
 	f.StartGroup("Options that replace those of the job")
 	f.Bool(&o.sendsProject, "project", "send the directory of a job with -project as it is now")
+	f.Bool(&o.always, "always", "apply the changes of a task with a project whatever its exit status")
 	f.Add(cmdflag.FuncValue(o.addRetryInput), "in", "send `FILE|GLOB[:NAME]` as it is now, in place of the job's file of that name; for map also with {} (repeatable)")
 	f.Text(&o.Setup.Line, "setup", "set up with the shell `LINE`; the setup keeps its files")
 	f.Add(cmdflag.FuncValue(o.addSetupInput), "setup-in", "send `FILE|GLOB[:NAME]` as it is now to the setup, in place of its file of that name. A setup that has seen all files of its task then sees only these (repeatable)")
@@ -241,6 +243,7 @@ func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retry
 		Except:    o.Target.Except,
 		Setup:     o.Setup.Line,
 		Clear:     o.cleared(),
+		Always:    o.always,
 		RoundOnly: true,
 	}
 	r.request.SetupTimeoutSeconds = o.Setup.Timeout.Seconds()

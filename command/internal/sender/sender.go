@@ -131,6 +131,7 @@ func (s *Sender) NewReceiver(o *jobflags.Job, flags *cmdflag.Set, c delivery.Con
 	c.Purpose = decide.Following
 	c.Dir = o.OutDir
 	c.DirIsChosen = flags.IsSet("out-dir")
+	c.Followed.EndsWithCommand = s.Client.Addr() == client.ThisProcess
 	c.Followed.IsDetached = s.Stop.Detached
 	return delivery.New(c)
 }

@@ -268,9 +268,13 @@ func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
 // has failed. A program that failed keeps its own failure.
 func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
 	d.hasFailed = kept.IsFailure(out.Code)
-	if a.Task.Project == nil || d.baseline != nil { // neither a setup nor a resident process returns changes
-		collectInto(ctx, a, out, d.Collect)
+	if a.Task.Project != nil && d.baseline == nil { // neither a setup nor a resident process returns changes
+		return
 	}
+
+	changes := d.keepChanges(ctx, a, out.Code) // first, because it moves no file away
+	collectInto(ctx, a, out, d.Collect)
+	out.Outputs = append(out.Outputs, changes...)
 }
 
 func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func(context.Context, *tasks.Attempt) (Collected, error)) {
@@ -292,7 +296,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 	}
 
 	if out.Code != tasks.OK {
-		a = afterFailure(a)
+		a = afterFailure(a, appliesAlways(a.Task, out.Code))
 	}
 
 	got, err := collect(ctx, a)
@@ -330,24 +334,9 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 // hasResults reports whether files are collected after a program has ended with a code.
 func hasResults(t *tasks.Task, code tasks.Code) bool {
 	if t.Project != nil {
-		return code == tasks.OK || len(t.OutputsAlways) > 0
+		return code == tasks.OK || len(t.OutputsAlways) > 0 || appliesAlways(t, code)
 	}
 	return len(t.CollectedOutputs()) > 0
-}
-
-// afterFailure returns the attempt with the patterns that count for a failed program. That is no recipe for temporary
-// files, and changes no project.
-func afterFailure(a *tasks.Attempt) *tasks.Attempt {
-	t := *a.Task
-	t.OutputsTemp = nil
-	if t.Project != nil {
-		t.Outputs = t.OutputsAlways
-		t.OutputsAlways = nil
-	}
-
-	failed := *a
-	failed.Task = &t
-	return &failed
 }
 
 // onlyWarning returns a cause with nothing but the warning of c, or nil.

@@ -139,6 +139,13 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 		}
 	}
 
+	if d.keepsChanges && len(c.items)+len(c.formers) == 0 {
+		return c.out, nil
+	}
+	if d.keepsChanges {
+		c.limitKeptChanges()
+	}
+
 	err = c.keepAll()
 	if c.leavesFiles() {
 		d.returnToOverlay()

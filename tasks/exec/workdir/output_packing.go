@@ -65,6 +65,9 @@ func (c *collector) packNotes(w *tree.Writer) {
 	for _, n := range c.out.Notes {
 		w.Note(n)
 	}
+	if c.out.Incomplete && c.a.Task.Project != nil && (c.dir.keepsChanges || c.a.Task.Always) {
+		w.NotePartial()
+	}
 	if c.out.unnoted > 0 {
 		w.Note(fmt.Sprintf("%d more outputs were left out", c.out.unnoted))
 	}
@@ -139,7 +142,7 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 		return p.w.Add(e)
 	}
 
-	if staysApart(e.Name, st) {
+	if staysApart(e.Name, st) && !p.dir.keepsChanges {
 		out := tasks.OutputFile{Name: e.Name}
 		if err := p.keepFile(&out, i, p.a.Keep); err != nil {
 			return err

@@ -27,14 +27,15 @@ type Dir struct {
 	cfg  *Config       // of Run
 	link string        // of Shortcut to base; empty: none
 
-	carrier  *carrier         // of a task with a checkpoint, or nil
-	placed   placedInputs     // by Place
-	layout   *layout          // may be nil
-	covered  coverage         // by Place, in a project
-	parts    []*tasks.Content // of the project that it began with
-	baseline projectBaseline  // nil: the directory returns no changes
-	view     *view            // of RunIn, or nil
-	ofCall   bool             // it receives the own inputs of a call, while a process runs in it; see Resident
+	carrier      *carrier         // of a task with a checkpoint, or nil
+	keepsChanges bool             // Collect makes project.KeptChanges
+	placed       placedInputs     // by Place
+	layout       *layout          // may be nil
+	covered      coverage         // by Place, in a project
+	parts        []*tasks.Content // of the project that it began with
+	baseline     projectBaseline  // nil: the directory returns no changes
+	view         *view            // of RunIn, or nil
+	ofCall       bool             // it receives the own inputs of a call, while a process runs in it; see Resident
 
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called

@@ -286,6 +286,18 @@ var (
 	_ = add(&Feature{Since: Seven, Name: "-mine under another host name", Request: []string{"owner_hosts", "owner_node"}, Local: true})
 )
 
+// Release 8.
+var (
+	_ = add(&Feature{
+		Since:     Eight,
+		Name:      "-always",
+		Request:   []string{"always"},
+		UsedBy:    func(j Job) bool { return j.Task.Always },
+		SpecField: 42,
+		OnWorker:  true,
+	})
+)
+
 func hasZoneRule(when *tasks.Start) bool {
 	return when != nil && when.Every != "" && strings.Contains(when.Zone, ",")
 }

@@ -41,6 +41,7 @@ const (
 	// Releases up to 7 lack the following ones.
 	Made    Change = 5 // the task has got no file with its name
 	Missing Change = 6 // comes with a note, and says that no file has matched the pattern in Entry.Name
+	Partial Change = 7 // comes with a note, and says that the tree lacks some changes of a failed task
 )
 
 // head is the encoded form of an entry without its data. Fields are appended, never removed.
@@ -132,6 +133,11 @@ func (w *Writer) Note(text string) error { return w.NoteOn(&Entry{}, text) }
 // NoteOn is Note with the Name and the Change of an entry, which Reader.Next returns beside the note.
 func (w *Writer) NoteOn(e *Entry, text string) error {
 	return w.head(&head{Note: text, Name: e.Name, Change: e.Change})
+}
+
+// NotePartial adds the note of Partial.
+func (w *Writer) NotePartial() error {
+	return w.NoteOn(&Entry{Change: Partial}, "only a part of its changes is kept")
 }
 
 // File adds a file of e.Size bytes with the content of f. If f has more bytes by now, File

@@ -63,6 +63,7 @@ type Delivery struct {
 
 	Project  *tasks.Project // nil without one
 	Conflict string         // the error of the delivery
+	IsAlways bool           // the task has failed, and these are all its changes
 	Failed   []FailedFile   // only in a project
 
 	Unsynced []string // paths of the files and directories that have changed
@@ -111,12 +112,17 @@ func (d *Delivery) lines() []line {
 
 	if d.IsWhole {
 		keys := []string{taskKey(d.Task), destinationKey(d.Task, d.Destination)}
+		if d.IsAlways {
+			keys = append(keys, alwaysKey(d.Task))
+		}
 		lines = append(lines, line{time: d.Task.Time(), Keys: keys, Value: d.Conflict})
 	}
 	return lines
 }
 
 func taskKey(task tasks.ID) string { return keyOf("task", task) }
+
+func alwaysKey(task tasks.ID) string { return keyOf("always", task) }
 
 func destinationKey(task tasks.ID, destination string) string {
 	return keyOf("destination", task, destination)
@@ -144,6 +150,11 @@ func (l *Ledger) Applied(task tasks.ID, p *tasks.Project) (conflict string, foun
 		return conflict, true
 	}
 	return l.release7.applied(task, p)
+}
+
+// AppliedAlways is Applied for a delivery with IsAlways, which may follow one without.
+func (l *Ledger) AppliedAlways(task tasks.ID) (conflict string, found bool) {
+	return l.find(task.Time(), alwaysKey(task))
 }
 
 // HasFailedFile reports whether a failed task has returned a version of a file to a project.

@@ -26,6 +26,8 @@ const (
 	CountsOnce                   // several tasks have made the same addition
 	Superseded                   // the result of a newer job stays
 	ChangedMeanwhile             // files here are newer than the results
+	Partial                      // some changes of a failed task are missing
+	KeptChanges                  // the changes of a failed task wait with the job
 	Yielded                      // saved files were deleted early
 	Saved                        // files here were saved, and then replaced
 	Replaced                     // a returned link has given way

@@ -101,6 +101,7 @@ func OriginOf(spec []byte, o *tasks.Outcome) *tasks.Origin {
 		origin.OutputsTemp = what.OutputsTemp
 		origin.Sent = what.Sent()
 		origin.Project = what.Project
+		origin.Always = what.Always
 	}
 	return origin
 }

@@ -1,0 +1,132 @@
+package delivery
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+func isKeptChanges(out api.OutputStatus) bool { return out.Name == project.KeptChanges }
+
+// keptChangesOf returns nil if a task has none. An agent up to release 7 lists them among the outputs.
+func keptChangesOf(t *api.TaskStatus) *api.OutputStatus {
+	if i := slices.IndexFunc(t.Outputs, isKeptChanges); i >= 0 && hasProject(t) {
+		kept := t.Outputs[i]
+		return &kept
+	}
+	return t.KeptChanges
+}
+
+// selectChanges leaves a failed task the outputs that are to be delivered, and reports whether these are all its changes.
+func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus) (isAlways bool) {
+	if !hasProject(t) || t.State == tasks.StateDone {
+		return false
+	}
+
+	kept := keptChangesOf(t)
+	t.Outputs = slices.DeleteFunc(t.Outputs, isKeptChanges)
+	t.KeptChanges = nil
+
+	switch {
+	case kept == nil:
+		return t.Origin.Always && t.Reason == tasks.Exit
+	case !r.cfg.Always:
+		r.noteKeptChanges(ctx, t, kept)
+		return false
+	}
+
+	packed := *kept
+	packed.Name = "."
+	packed.Type = api.TypeTree
+	t.Outputs = []api.OutputStatus{packed}
+	return true
+}
+
+// noteKeptChanges prepares the one note of a job on the changes of its failed tasks.
+func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept *api.OutputStatus) {
+	if r.keptNote != nil {
+		return
+	}
+	names, isPartial := r.listChanges(ctx, t.ID, kept)
+	if names.Count == 0 {
+		return
+	}
+
+	fetch := "scagent fetch -always " + t.Run.Short()
+	if isPartial || t.Reason != tasks.Exit {
+		fetch = "scagent fetch -always -out-dir DIR " + t.Run.Short()
+	}
+
+	ways := "to get such changes, add -always"
+	if !r.cfg.Followed.EndsWithCommand {
+		ways = "to get them: " + fetch + "; or add -always to the job"
+	}
+	r.keptNote = &note.Note{Code: note.KeptChanges, Text: fmt.Sprintf("a failed task has changed %s, but not here; %s", names, ways)}
+}
+
+// listChanges returns the names in kept changes, as far as it can read them. Visible files come first.
+func (r *Receiver) listChanges(ctx context.Context, task tasks.ID, kept *api.OutputStatus) (names tree.NameList, isPartial bool) {
+	content, err := r.openContent(ctx, task, kept)
+	if err != nil {
+		return names, false
+	}
+	defer content.Close()
+
+	var later []string
+	entries := tree.NewReaderOfSize(content, kept.Size)
+	entries.EachFormer = func(f *tree.Former) {
+		if f.Removed && !f.Mode.IsDir() {
+			later = append(later, f.Name)
+		}
+	}
+
+	for e, text, err := entries.Next(); err == nil; e, text, err = entries.Next() {
+		switch {
+		case text != "":
+			isPartial = isPartial || e.Change == tree.Partial
+		case e.Mode.IsDir():
+		case e.Name[0] == '.':
+			later = append(later, e.Name)
+		default:
+			names.Add(e.Name)
+		}
+	}
+
+	for _, name := range later {
+		names.Add(name)
+	}
+	return names, isPartial
+}
+
+func (r *Receiver) takeKeptNote() []note.Note {
+	if r.keptNote == nil || r.keptNote.Text == "" {
+		return nil
+	}
+
+	taken := *r.keptNote
+	r.keptNote.Text = ""
+	return []note.Note{taken}
+}
+
+// refusePart is called for the changes of a failed task that must not be applied in place. Only fetch fails for that.
+func (r *Receiver) refusePart(t *api.TaskStatus) ([]note.Note, error) {
+	why := "only a part of its changes is kept"
+	if t.Reason != tasks.Exit {
+		why = "it was killed"
+	}
+	err := fmt.Errorf("task %s changes nothing here, because %s; to get its files: scagent fetch -always -out-dir DIR %[1]s", t.ID.Short(), why)
+
+	if r.cfg.Purpose == decide.Fetching {
+		return nil, err
+	}
+	return []note.Note{note.New(note.Partial, "%v", err)}, nil
+}
+
+func isPartialNote(n note.Note) bool { return n.Code == note.Partial }

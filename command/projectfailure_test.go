@@ -1,0 +1,107 @@
+//go:build unix
+
+package command_test
+
+import (
+	"strings"
+	"testing"
+)
+
+const failingEdit = "edit write,log,failed rm,old fail"
+
+func TestFailedTaskChangesNothingButKeepsItsChanges(t *testing.T) {
+	for _, flags := range []string{"", "-out-always log"} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.edit("write,old write,log,passed")
+
+			said := p.says(1, "submit -project "+flags+" edit write,new "+failingEdit[len("edit "):], `a failed task has changed "log", "new", "old"`)
+			if !strings.Contains(said, "add -always") || !strings.HasSuffix(filesBelow(p.top), " old=") {
+				t.Errorf("the command prints %q, and leaves %s", said, filesBelow(p.top))
+			}
+
+			p.run(0, "fetch -always -out-dir ../peek last")
+			p.run(0, "fetch -always last")
+			p.wantFiles("log=failed new=")
+
+			p.edit("rm,new")
+			p.run(1, "attach -always last")
+			p.wantFiles("log=failed")
+		})
+	}
+}
+
+func TestKeptChangesAreNoOutputs(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,old")
+		if got := p.line("submit -json -project " + failingEdit); strings.Contains(got.stdout, "outputs") || strings.Contains(got.stdout, "changes") {
+			t.Errorf("submit prints %s, want no files", got.stdout)
+		}
+
+		p.says(1, "fetch last", "a failed task has changed")
+		p.wantFiles("old=")
+	})
+}
+
+func TestAlwaysAppliesTheChangesOfFailedTask(t *testing.T) {
+	for _, lines := range [][]string{
+		{"submit -project -always " + failingEdit},
+		{"map -project -always edit write,{},failed rm,old fail ::: log"},
+		{"submit -project -always -out-always missing " + failingEdit},
+		{"submit -project " + failingEdit, "retry -wait -always last"},
+	} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.edit("write,old write,log,passed")
+			for _, line := range lines {
+				p.run(1, "%s", line)
+			}
+			p.wantFiles("log=failed")
+		})
+	}
+}
+
+func TestRetryReplacesTheChangesOfFailedAttempt(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,old write,log,passed")
+		p.run(1, "submit -project -always "+failingEdit)
+
+		p.run(0, "retry -wait last -- edit write,log,mended rm,old")
+		p.wantFiles("log=mended")
+	})
+}
+
+func TestAlwaysNeedsProject(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.says(125, "submit -always edit", "-always needs -project")
+	})
+}
+
+// Each of its steps writes 16 MiB.
+func largeFiles(names ...string) (steps string) {
+	for _, name := range names {
+		steps += " large," + name + "," + strings.Repeat("x", 16)
+	}
+	return steps
+}
+
+func TestPartOfKeptChangesIsNotAppliedInPlace(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.says(1, "submit -project edit write,log,failed"+largeFiles("a", "b", "c", "d")+" fail", `"a", "b", "c", "log", but`)
+
+		p.says(1, "fetch -always last", "only a part of its changes is kept")
+		p.wantFiles("")
+
+		p.run(0, "fetch -always -out-dir peek last log")
+		p.wantFiles("peek/log=failed")
+	})
+}
+
+func TestJobKeepsLimitedChanges(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.run(2, "map -project -j 1 edit"+largeFiles("{}-a", "{}-b", "{}-c")+" fail ::: 1 2")
+
+		p.says(1, "fetch -always last", "only a part of its changes is kept")
+		if got := filesBelow(p.top); strings.Count(got, "=") != 3 {
+			t.Errorf("the project has %s, want the three files of the first task", got)
+		}
+	})
+}

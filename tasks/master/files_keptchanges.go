@@ -1,0 +1,50 @@
+package master
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// keptChanges counts the project.KeptChanges of a run, since the start of this master.
+type keptChanges struct {
+	total  int64
+	byTask map[tasks.ID]int64 // a later attempt replaces those of an earlier one
+}
+
+// limitKeptChangesLocked replaces the kept changes of an outcome by a note, if they would exceed the limit of the run.
+func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
+	i := slices.IndexFunc(o.Outputs, project.IsKeptChanges)
+	if i < 0 {
+		return
+	}
+
+	extra := t.run.allocExtraLocked()
+	if extra.keptChanges == nil {
+		extra.keptChanges = &keptChanges{byTask: map[tasks.ID]int64{}}
+	}
+	kept := extra.keptChanges
+
+	kept.total -= kept.byTask[t.ID]
+	delete(kept.byTask, t.ID)
+
+	size := o.Outputs[i].Len()
+	if kept.total > 0 && kept.total+size > project.MaxKeptBytes { // the worker limits a single task
+		o.Outputs[i].Content = tasks.Content{Inline: treeWithoutChanges()}
+		return
+	}
+
+	kept.total += size
+	kept.byTask[t.ID] = size
+}
+
+func treeWithoutChanges() []byte {
+	var packed bytes.Buffer
+	w := tree.NewWriter(&packed) // a buffer gives no errors
+	w.NotePartial()
+	w.Close()
+	return packed.Bytes()
+}
