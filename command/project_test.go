@@ -49,7 +49,8 @@ func runProjectCases(t *testing.T, cases map[string]projectCase) {
 
 func TestProjectTravels(t *testing.T) {
 	runProjectCases(t, map[string]projectCase{
-		"without git and bytecode":       {had: "write,a write,.git/HEAD write,d/__pycache__/x", line: "submit -project edit list", says: "[a= d/]"},
+		"with git, without bytecode":     {had: "write,a write,.git/HEAD write,d/__pycache__/x", line: "submit -project edit list", says: "[.git/HEAD= a= d/]"},
+		"without git":                    {had: "write,a write,.git/HEAD", line: "submit -project -exclude .git edit list", says: "[a=]"},
 		"with .git by -in":               {had: "write,a write,.git/HEAD", line: "submit -project -in .git -in a edit list", says: "[.git/HEAD= a=]"},
 		"an excluded directory is empty": {had: "write,d/a", line: "submit -project -exclude d edit list", says: "[d/]"},
 		"an input covers a file":         {had: "write,a,1 write,b,2", line: "submit -project -in b:a edit list", says: "[a=2 b=2]"},
@@ -93,7 +94,9 @@ func TestProjectLosesNothing(t *testing.T) {
 			had: "mkdir,real", meanwhile: "link,d,real", line: submit + "write,d/a,1",
 			status: 125, says: "symbolic link", want: "CONFLICT/d/a=1 d->real real/",
 		},
-		"nothing goes into .git":          {had: "write,.git/config write,a", line: submit + "write,.git/config,x rm,a", status: 125, says: ".git"},
+		"nothing goes into .git":          {had: "write,a", line: submit + "write,.git/config,x rm,a", status: 125, says: ".git"},
+		"a setting of git is dropped":     {had: "write,.git/config write,a", line: submit + "write,.git/config,x write,a,1", want: ".git/config= a=1"},
+		"a moved branch fails":            {had: "write,.git/refs/heads/main", line: submit + "write,.git/refs/heads/main,x write,a", status: 1, says: ".git/refs/heads/main"},
 		"a change of a sent .git fails":   {had: "write,.git/HEAD", line: "submit -project -in .git edit write,.git/HEAD,x write,a", status: 1, says: ".git/HEAD"},
 		"its index may change":            {had: "write,.git/index", line: "submit -project -in .git edit write,.git/index,x write,a", want: ".git/index= a="},
 		"a failed task changes nothing":   {had: "write,a", line: "submit -project -out b edit rm,a write,b fail", status: 1},

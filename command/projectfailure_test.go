@@ -105,3 +105,22 @@ func TestJobKeepsLimitedChanges(t *testing.T) {
 		}
 	})
 }
+
+func TestFailureGetsTheHintThatFits(t *testing.T) {
+	for _, c := range []struct{ had, flags, complaint, want string }{
+		{"write,.git/HEAD", "", "fatal: not a git repository", "../.git lies above the project"},
+		{"write,go.mod", "", "go: go.mod file not found in current directory", "-project-root .."},
+		{"write,node_modules/.bin/jest", "", "sh: 1: jest: not found", "../node_modules/.bin/jest lies above"},
+		{"write,app/venv/bin/pytest", "-exclude venv", "make: venv/bin/pytest: No such file or directory", "which make takes as built"},
+	} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.edit("mkdir,app " + c.had)
+			t.Chdir("app")
+
+			line := append(strings.Fields("submit -project "+c.flags+" edit"), "complain,"+c.complaint)
+			if got := p.scagent(line...); !strings.Contains(got.stderr, c.want) {
+				t.Errorf("after %q, the command prints %q; want %q", c.complaint, got.stderr, c.want)
+			}
+		})
+	}
+}

@@ -103,6 +103,8 @@ func applyStep(dir, step string) error {
 			return err
 		}
 		return os.WriteFile(name, append(old, value...), 0o644)
+	case "complain":
+		return errors.New(words[1])
 	case "mkdir":
 		return os.MkdirAll(name, 0o755)
 	case "rm":

@@ -240,6 +240,7 @@
 //	40      only in an offer that would be too long: the lists of the inputs of the task and of its setup, by DEFLATE;
 //	        each input has its time and its holder
 //	41      field 21 is the only argument, in JSON
+//	42      the changes of the project apply whatever the exit status
 //	64      modification times of the inputs
 //	65      pack outputs
 //	66      no submodules

@@ -53,7 +53,7 @@ func (l *Listing) mayHideWrite(e entry) bool {
 
 	trusted := l.openHashes().trusted
 	if _, isKnown := trusted[e.stamp.Device]; !isKnown {
-		trusted[e.stamp.Device] = fsutil.KeepsChangeTimes(l.pathOf(e.name))
+		trusted[e.stamp.Device] = fsutil.KeepsChangeTimes(l.sourceOf(&e))
 	}
 	return !trusted[e.stamp.Device] || e.stamp.Changed == 0 || !e.stamp.LastChange().Before(l.Project.SentAt)
 }

@@ -38,7 +38,7 @@ type Part struct {
 // divide makes the parts. A cut depends only on the entry before it, so an edit leaves the other parts as they are. The
 // weight is a power of two, so it rarely changes.
 func (l *Listing) divide() {
-	total := uint64(l.Size.Bytes) + uint64(len(l.entries))*entryWeight
+	total := uint64(l.Size.Bytes+l.RepositoryBytes) + uint64(len(l.entries))*entryWeight
 	partWeight := max(minPartWeight, uint64(1)<<bits.Len64(total/usualParts))
 
 	begin := 0
@@ -75,9 +75,12 @@ func (p *Part) Write(to io.Writer) (notes []string, err error) {
 	for _, e := range p.entries {
 		head := &tree.Entry{Name: e.name, Mode: e.mode, ModTime: e.modTime, Target: e.target}
 		isTorn := false
-		if e.mode.IsRegular() {
-			isTorn, err = p.writeFile(w, head)
-		} else {
+		switch {
+		case e.content != nil:
+			err = w.Bytes(head, e.content)
+		case e.mode.IsRegular():
+			isTorn, err = p.writeFile(w, head, p.listing.sourceOf(&e))
+		default:
 			err = w.Add(head)
 		}
 
@@ -95,9 +98,9 @@ func (p *Part) Write(to io.Writer) (notes []string, err error) {
 	return notes, buffered.Flush()
 }
 
-func (p *Part) writeFile(w *tree.Writer, e *tree.Entry) (isTorn bool, _ error) {
-	f, err := os.OpenFile(p.listing.pathOf(e.Name), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
-	if errors.Is(err, fs.ErrNotExist) {                                                // since the scan
+func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, source string) (isTorn bool, _ error) {
+	f, err := os.OpenFile(source, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	if errors.Is(err, fs.ErrNotExist) {                              // since the scan
 		p.isUnsettled.Store(true)
 		return false, nil
 	}

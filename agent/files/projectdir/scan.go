@@ -37,7 +37,9 @@ type Options struct {
 type Listing struct {
 	Project *tasks.Project // with SentAt and Logs
 	Parts   []*Part
-	Size    project.Size
+	Size    project.Size // without the repositories
+
+	RepositoryBytes int64
 
 	top     string
 	entries []entry // in the order of project.Compare
@@ -50,6 +52,10 @@ type entry struct {
 	modTime time.Time
 	stamp   changes.Stamp
 	target  string // of a link
+
+	// Only in a repository:
+	source  string // the path of a file
+	content []byte // replaces that of the file, unless it is nil
 
 	isEmptied bool // a directory whose entries are left out
 }
@@ -80,6 +86,7 @@ func Scan(p tasks.Project, o Options) (*Listing, error) {
 	}
 
 	s.report()
+	s.reportRepositories()
 	s.divide()
 	return s.Listing, nil
 }
@@ -106,10 +113,11 @@ func explainUnreadable(err error) error {
 	return err
 }
 
-// Sends reports whether a file travels, or a directory with its entries. It is false for a link.
+// Sends reports whether a file travels, or a directory with its entries. It is false for a link, and for a
+// repository, of which only a part travels.
 func (l *Listing) Sends(name string) bool {
 	e := l.find(name)
-	return name == "." || e != nil && !e.isEmptied && e.target == ""
+	return name == "." || e != nil && project.RepositoryOf(name) == "" && !e.isEmptied && e.target == ""
 }
 
 // Emptied returns the directories whose entries are left out.
@@ -138,12 +146,20 @@ func (l *Listing) find(name string) *entry {
 
 func (l *Listing) pathOf(name string) string { return filepath.Join(l.top, filepath.FromSlash(name)) }
 
+// SendsRepository reports whether the top of the project has a .git on the worker.
+func (l *Listing) SendsRepository() bool { return l.find(".git") != nil }
+
+func (l *Listing) sourceOf(e *entry) string { return cmp.Or(e.source, l.pathOf(e.name)) }
+
 type scanner struct {
 	*Listing
 	Options
 	walk  *omit.Walk
 	cache fs.FileInfo   // of CacheDir, or nil
 	above []fs.FileInfo // the directories that are being read
+
+	objects        project.Size // of the repositories so far
+	withoutObjects string       // the first repository that is too large
 
 	tally      tally
 	isUnsorted bool // a directory was read in several steps
@@ -206,6 +222,12 @@ func (s *scanner) add(name string, info fs.FileInfo) (err error) {
 	}
 
 	e := entry{name: name, isEmptied: s.walk.Omits(name)}
+	if info.Name() == ".git" {
+		if e.isEmptied || s.Apart[name] {
+			return nil
+		}
+		return s.addRepository(name)
+	}
 	if s.neverTravels(name, info) || e.isEmptied && !info.IsDir() {
 		return nil
 	}
@@ -242,7 +264,7 @@ func isAmong(info fs.FileInfo, files []fs.FileInfo) bool {
 }
 
 func (s *scanner) neverTravels(name string, info fs.FileInfo) bool {
-	if info.Name() == ".git" || info.Name() == project.BytecodeCache {
+	if info.Name() == project.BytecodeCache {
 		return true
 	}
 	if info.IsDir() {

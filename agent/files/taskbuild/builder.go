@@ -91,7 +91,8 @@ type Builder struct {
 	givenTree   *tasks.Content
 	taskFiles   []transfer.InputFile
 
-	setupHasFiles bool // see SetupHasSharedFiles
+	namedRepositories map[string]bool // see findNamedRepositories
+	setupHasFiles     bool            // see SetupHasSharedFiles
 }
 
 // maxRepeatedBytes limits the shared contents inside each task of a list. So few bytes cost less than a request for them.

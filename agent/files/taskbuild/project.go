@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -39,6 +40,7 @@ func (b *Builder) readProject() (err error) {
 	}
 
 	b.located = b.Task.Project
+	b.findNamedRepositories()
 	if b.Listing, err = b.scanProject(context.Background()); err != nil {
 		return err
 	}
@@ -72,8 +74,10 @@ func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) 
 	}
 
 	options := projectdir.Options{Filter: b.Filter, MaxBytes: b.Project.MaxBytes, Outputs: b.Project.Outputs, Note: b.Note}
+	options.Apart = b.namedRepositories
 	if b.Task.Callee == nil { // a warm process restores files from the parts
 		options.Apart = b.filesOfSetup()
+		maps.Copy(options.Apart, b.namedRepositories)
 	}
 
 	located := *b.located
@@ -104,6 +108,16 @@ func (b *Builder) RenewProject(ctx context.Context) (hashes []string, _ error) {
 	b.Task.Project = listing.Project
 	b.Task.Inputs = append(others, parts...)
 	return p.Uploaded, nil
+}
+
+// findNamedRepositories finds each .git that -in sends as it is.
+func (b *Builder) findNamedRepositories() {
+	b.namedRepositories = map[string]bool{}
+	for _, f := range b.Files {
+		if name, _ := projectdir.NameOf(b.located, f.Path); path.Base(name) == ".git" {
+			b.namedRepositories[name] = true
+		}
+	}
 }
 
 // filesOfSetup returns the files of the project that tasks get through their setup, which may change them.

@@ -17,7 +17,7 @@ import (
 // PackProject packs the parts of a project. The returned inputs are complete after SendUploads.
 func (p *Packer) PackProject(l *projectdir.Listing) ([]tasks.Input, error) {
 	inputs := make([]tasks.Input, len(l.Parts))
-	mayBeInline := len(l.Parts) == 1 && l.Size.Bytes <= tasks.MaxInlineBytes && p.InlineLeft > 0
+	mayBeInline := len(l.Parts) == 1 && l.Size.Bytes+l.RepositoryBytes <= tasks.MaxInlineBytes && p.InlineLeft > 0
 
 	for i, part := range l.Parts {
 		inputs[i].Name = project.PartName(i)

@@ -1,6 +1,7 @@
 package hints
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -73,6 +74,12 @@ func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed
 		return
 	}
 
+	if hint := h.aboutEmptiedDir(string(tail), words); hint != "" {
+		h.Said = true
+		out.Note("%s", hint)
+		return
+	}
+
 	for i, w := range words {
 		if w == "" || !isMissing(w, i == 0, e.Result, tail) {
 			continue
@@ -100,7 +107,7 @@ func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed
 	// A script may read files that its command line does not name.
 	hint := h.aboutUnsentFile(string(tail), sent)
 	if hint == "" && h.project != nil {
-		hint = h.aboutFileAbove(string(tail))
+		hint = cmp.Or(h.aboutFileAbove(string(tail)), h.aboutToolsAbove(string(tail), words, e.Result))
 	}
 	if hint != "" && !h.o.Flags.IsSet("dir") {
 		h.Said = true

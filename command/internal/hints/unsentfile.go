@@ -76,6 +76,7 @@ func (h *MissingFiles) isUnsent(file string, sent []transfer.InputFile) bool {
 	if h.project != nil {
 		name, isInside = projectdir.NameOf(h.project.Project, file)
 		isInside = isInside && !h.project.Sends(name) && !h.project.SendsLink(name)
+		isInside = isInside && !(name == ".git" && h.project.SendsRepository())
 	}
 	return isInside && name != "." && !slices.ContainsFunc(sent, func(in transfer.InputFile) bool { return covers(in, name) })
 }

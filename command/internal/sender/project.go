@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
@@ -42,7 +43,14 @@ func WarnOfOpenPool(ctx context.Context, c *client.Client, warn func(string)) {
 
 // NoteProject says on a terminal what a builder has sent, if it has a project.
 func NoteProject(e *cmdutil.Env, b *taskbuild.Builder) {
-	if b.Listing != nil && e.ErrTerminal {
-		e.InformOf(fmt.Sprintf("sent %s: %s", b.Listing.Project.Path, b.Listing.Size))
+	if b.Listing == nil || !e.ErrTerminal {
+		return
 	}
+
+	top := b.Listing.Project.Path
+	line := fmt.Sprintf("sent %s: %s", top, b.Listing.Size)
+	if above := projectdir.RepositoryAbove(top); above != "" {
+		line += fmt.Sprintf("; its repository stays here, because it lies above; to send it: -project-root %s", tasks.QuoteWord(above))
+	}
+	e.InformOf(line)
 }

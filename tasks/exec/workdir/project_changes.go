@@ -113,21 +113,30 @@ func (p *projectCollector) names() []string {
 	return names
 }
 
-// checkRepositories fails a task that has changed a sent .git, because its work tree would arrive without that change.
-// Commands that only read, such as git status, refresh the index.
+// checkRepositories fails a task whose work tree would arrive without a change of its .git that belongs to it.
 func (p *projectCollector) checkRepositories() {
 	for _, name := range p.inGit {
-		wasSent := p.sent[name] != nil || p.sent[project.RepositoryOf(name)] != nil
-		isIndex := path.Base(name) == "index" || strings.HasPrefix(path.Base(name), "sharedindex.")
-		if !wasSent || isIndex {
-			continue
-		}
-
-		if !p.hasSentContents(name) {
+		if p.mattersInRepository(name) && !p.hasSentContents(name) {
 			p.lose("the task has changed %q, and nothing returns into .git; run git in your own directory", tasks.Shorten(name, 80))
 			return
 		}
 	}
+}
+
+// mattersInRepository reports whether a file of a sent .git must not change. That applies to the branches, and to all
+// of a .git that -in has sent. Commands that only read, such as git status, refresh the index.
+func (p *projectCollector) mattersInRepository(name string) bool {
+	repository := project.RepositoryOf(name)
+	sent := cmp.Or(p.sent[name], p.sent[repository])
+	switch {
+	case sent == nil:
+		return false
+	case sent.Added:
+		return path.Base(name) != "index" && !strings.HasPrefix(path.Base(name), "sharedindex.")
+	case p.kinds[name] == changes.Removed && p.kinds[repository+"/packed-refs"] != 0: // as git gc does
+		return false
+	}
+	return name == repository+"/HEAD" || strings.HasPrefix(name, repository+"/refs/heads/")
 }
 
 // checkSize compares the changes with the limits of a project. They only cause a notice, unless the user has chosen a limit.

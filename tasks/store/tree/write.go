@@ -135,6 +135,17 @@ func (w *Writer) NoteOn(e *Entry, text string) error {
 	return w.head(&head{Note: text, Name: e.Name, Change: e.Change})
 }
 
+// Bytes adds a file with a content, which sets its size.
+func (w *Writer) Bytes(e *Entry, content []byte) error {
+	e.Size = int64(len(content))
+	if err := w.Add(e); err != nil {
+		return err
+	}
+
+	_, err := w.w.Write(content)
+	return err
+}
+
 // NotePartial adds the note of Partial.
 func (w *Writer) NotePartial() error {
 	return w.NoteOn(&Entry{Change: Partial}, "only a part of its changes is kept")

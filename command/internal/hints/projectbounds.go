@@ -1,0 +1,91 @@
+package hints
+
+import (
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// searchedAbove has the entries that tools look for in the directories above, each with their complaints about its absence.
+var searchedAbove = []struct {
+	name      string
+	complaint text.Regexp
+}{
+	{".git", text.MustCompile(`(?i)not a git repository|setuptools[-_]scm|\.git can't be found|could not find repository`)},
+	{"go.work", text.MustCompile(`no required module provides|missing go\.sum entry`)},
+	{"go.mod", text.MustCompile(`go\.mod file not found|cannot find main module|does not contain main module`)},
+	{"Cargo.toml", text.MustCompile("could not find `Cargo\\.toml`|failed to find a workspace root")},
+	{"node_modules", text.MustCompile(`Cannot find (module|package)|ERR_MODULE_NOT_FOUND|Unsupported URL Type "workspace:`)},
+	{"package.json", text.MustCompile(`(?i)(could not read|couldn't find a|no) package\.json`)},
+	{"pyproject.toml", text.MustCompile("(?i)(no|not find a) .?pyproject\\.toml|references a workspace")},
+	{"pom.xml", text.MustCompile(`Non-resolvable parent POM`)},
+}
+
+var unfoundProgram = text.MustCompile(`([\w.+-]+): (?:command )?not found`)
+
+// aboutToolsAbove returns advice if a failure is about something that its tool would find above the project. Otherwise it returns "".
+func (h *MissingFiles) aboutToolsAbove(stderr string, words []string, t *api.TaskStatus) string {
+	var wanted []string
+	for _, s := range searchedAbove {
+		if s.complaint.MatchString(stderr) {
+			wanted = append(wanted, s.name)
+		}
+	}
+
+	var programs []string
+	if match := unfoundProgram.FindStringSubmatch(stderr); match != nil {
+		programs = append(programs, match[1])
+	}
+	if t.Reason == tasks.NotFound && len(words) > 0 {
+		programs = append(programs, path.Base(words[0]))
+	}
+	for _, program := range programs {
+		wanted = append(wanted, "node_modules/.bin/"+program, ".venv/bin/"+program, "venv/bin/"+program)
+	}
+
+	for _, name := range wanted {
+		if dir := projectdir.DirAboveWith(h.project.Project.Path, name); dir != "" {
+			dir = fromHere(dir)
+			return fmt.Sprintf("%s lies above the project, and was not sent; to send it too: %s",
+				printable.Text(filepath.Join(dir, name)), h.env.LineWith("-project-root", dir))
+		}
+	}
+	return ""
+}
+
+func fromHere(dir string) string {
+	here, _ := tree.RealPath(".") // without it, Rel fails
+	if relative, err := filepath.Rel(here, dir); err == nil {
+		return relative
+	}
+	return dir
+}
+
+// aboutEmptiedDir returns advice if a failure names a program in a directory that was left out. Otherwise it returns "".
+func (h *MissingFiles) aboutEmptiedDir(stderr string, words []string) string {
+	if h.project == nil {
+		return ""
+	}
+
+	emptied := h.project.Emptied()
+	for _, file := range append(namedPaths(stderr), words[:min(len(words), 1)]...) {
+		name, _ := projectdir.NameOf(h.project.Project, file)
+		i := slices.IndexFunc(emptied, func(dir string) bool { return strings.HasPrefix(name, dir+"/") })
+
+		if isTool := strings.HasSuffix(path.Dir(name), "bin"); i >= 0 && isTool && jobflags.Exists(file) {
+			return printable.Text(fmt.Sprintf("%s was left out, and is an empty directory on the worker, which make takes as built; "+
+				"send it, or make it there with -setup", tasks.Shorten(emptied[i], 200)))
+		}
+	}
+	return ""
+}
