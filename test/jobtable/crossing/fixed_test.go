@@ -19,6 +19,9 @@ var fixedScenarios = map[string]scenario{
 	"the result of a retry on a named worker is reused": {
 		Verb: submit, Watcher: followed, Course: retried, Options: []string{"-on n3 -force", "-reuse"},
 	},
+	"a retry replaces what its failed attempt has left in the project": {
+		Verb: mapList, Watcher: followed, Course: retried, Options: []string{"-project -always"}, ResultBytes: 300,
+	},
 	"the options of a file reach the tasks": {
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-options options.json", "-reuse"}, StdoutBytes: 300,
 	},

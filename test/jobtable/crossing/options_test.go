@@ -83,6 +83,7 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-in project -gitignore", effect: sendsProject("project/ignored")},
 	{flags: "-in project -links copy", effect: sendsProjectWithOuterLink},
 	{flags: "-project-root . -project-max 1GiB", topic: "-project", effect: runsInProject},
+	{flags: "-project -always", topic: "-project", effect: runsInProject},
 	{flags: "-relative", effect: func(j *job) { j.inputName = inputPath }},
 	{flags: "-out-always report{#}", effect: func(j *job) { j.program.writesReport = true }},
 	{flags: "-env COLOUR=red", effect: setsVariable("COLOUR", "red")},
