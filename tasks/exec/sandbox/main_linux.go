@@ -80,6 +80,10 @@ func (o *order) prepare(socket *os.File) (*os.File, error) {
 		return nil, err
 	}
 
+	if !isRoot() && o.Box.Image == nil {
+		adoptSSHSettings() // after an error only ssh fails, and says why
+	}
+
 	enter := o.enterOverlay
 	switch {
 	case o.Box.Image != nil:
