@@ -223,8 +223,8 @@ func (b *boxedProgram) launch(asChild bool) (pid int, err error) {
 		start = b.startChild
 	}
 
-	err = s.startFromPath(func(path string) (err error) {
-		if pid, err = whenNotBusy(func() (int, error) { return start(path) }); err != nil {
+	err = s.startFromPath(func(path string, argv []string) (err error) {
+		if pid, err = whenNotBusy(func() (int, error) { return start(path, argv) }); err != nil {
 			return startError(s, path, err)
 		}
 		return nil
@@ -243,17 +243,17 @@ func (b *boxedProgram) addLoginVariables() {
 }
 
 // execute replaces this process with the program. It returns only with an error.
-func (b *boxedProgram) execute(path string) (int, error) {
+func (b *boxedProgram) execute(path string, argv []string) (int, error) {
 	if err := b.Limits.apply(0, brand{}); err != nil {
 		return 0, err
 	}
 
 	inheritExtraFiles(b.ExtraFiles)
-	return 0, syscall.Exec(path, b.Argv, b.Env)
+	return 0, syscall.Exec(path, argv, b.Env)
 }
 
 // startChild starts the program as a child of process 1, which has no limits itself.
-func (b *boxedProgram) startChild(path string) (int, error) {
+func (b *boxedProgram) startChild(path string, argv []string) (int, error) {
 	attr := &syscall.ProcAttr{Dir: b.Dir, Env: b.Env, Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
 	if b.OnTerminal {
 		attr.Sys = &syscall.SysProcAttr{Setsid: true, Setctty: true}
@@ -262,7 +262,7 @@ func (b *boxedProgram) startChild(path string) (int, error) {
 		attr.Files = helper.WithFile(attr.Files, int(fd), fd)
 	}
 
-	pid, err := startLimited(path, b.Argv, attr, &b.Limits, brand{})
+	pid, err := startLimited(path, argv, attr, &b.Limits, brand{})
 	if err != nil {
 		return 0, err
 	}

@@ -27,7 +27,7 @@ const FirstExtraFile = 5
 // Spec says what to run. Run does not change or keep it.
 type Spec struct {
 	// Argv is the program and its arguments. A program without a slash is looked
-	// up in the PATH of Env; one with a slash is relative to Dir.
+	// up in the PATH of Env; one with a slash is relative to Dir. A text file without #! runs with sh.
 	Argv []string
 	Path string   // the program, if Argv[0] is only its name
 	Env  []string // the whole environment, as NAME=value; nothing is inherited
@@ -40,6 +40,8 @@ type Spec struct {
 	// Box has the mounts that the program sees; nil: those of the host. With a Box, the paths in Argv, Path, Env
 	// and Dir are those inside of it, and an empty Dir is its work directory. It needs Linux and helper processes.
 	Box *sandbox.Box
+	// Protection has directories to which a program without a Box must not write; nil: none. It needs Linux.
+	Protection *sandbox.Protection
 
 	// Stdin is what the program reads; nil is an empty file. An *os.File is passed
 	// on as it is and stays open. Any other reader is copied. If it is an io.Closer,

@@ -170,8 +170,8 @@ func (p *proc) startProgram() error {
 		return p.startBoxed()
 	}
 
-	return p.s.startFromPath(func(path string) error {
-		if err := p.start(func(attr *syscall.ProcAttr) (int, error) { return p.launch(path, attr) }); err != nil {
+	return p.s.startFromPath(func(path string, argv []string) error {
+		if err := p.start(func(attr *syscall.ProcAttr) (int, error) { return p.launch(path, argv, attr) }); err != nil {
 			return startError(p.s, path, err)
 		}
 		return nil
@@ -238,9 +238,11 @@ var hasTerminal = sync.OnceValue(func() bool {
 })
 
 // launch starts the program at path.
-func (p *proc) launch(path string, attr *syscall.ProcAttr) (pid int, err error) {
+func (p *proc) launch(path string, argv []string, attr *syscall.ProcAttr) (pid int, err error) {
 	limits := p.limits()
-	pid, err = whenNotBusy(func() (int, error) { return startMain(path, p.s.Argv, attr, &limits, p.tracking.brand) })
+	start := func() (int, error) { return startMain(path, argv, attr, &limits, p.tracking.brand) }
+
+	pid, err = p.s.Protection.Start(func() (int, error) { return whenNotBusy(start) })
 	if err == nil {
 		p.tracking.nets.guest.lowerSession(pid)
 	}

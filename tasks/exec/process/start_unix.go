@@ -19,10 +19,10 @@ import (
 // startFromPath calls start for the first program in the task's PATH that the task's user may
 // execute. The agent may execute more programs than that user, so each match is tried,
 // as execvp(3) does.
-func (s *Spec) startFromPath(start func(path string) error) error {
+func (s *Spec) startFromPath(start func(path string, argv []string) error) error {
 	name := cmp.Or(s.Path, s.Argv[0])
 	if strings.Contains(name, "/") {
-		return start(name)
+		return s.startFile(name, start)
 	}
 
 	path := lastValue(s.Env, "PATH")
@@ -42,7 +42,7 @@ func (s *Spec) startFromPath(start func(path string) error) error {
 			continue
 		}
 
-		err := start(file)
+		err := s.startFile(file, start)
 		if !errors.Is(err, unix.EACCES) {
 			return err
 		}

@@ -32,6 +32,7 @@ func (v *Visit) In(host *Spec) *Spec {
 		Env:         WithVariables(host.Env, slices.Concat(v.Env, marks)),
 		Dir:         host.Dir,
 		Box:         host.Box,
+		Protection:  host.Protection,
 		Stdin:       v.Stdin,
 		Stdout:      v.Stdout,
 		Stderr:      v.Stderr,

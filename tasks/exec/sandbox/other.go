@@ -20,3 +20,14 @@ func (b *Box) Hold(*User, string) (unmount func(), err error) { return nil, Prob
 func ProbeProject(string, *User, Project) *Unavailable {
 	return &Unavailable{Reason: "that needs Linux"}
 }
+
+// ProbeProtection reports that only Linux has Landlock.
+func ProbeProtection() *Unavailable { return &Unavailable{Reason: "that needs Landlock of Linux"} }
+
+// Start calls start if p is nil, and otherwise reports that only Linux has Landlock.
+func (p *Protection) Start(start func() (pid int, err error)) (pid int, err error) {
+	if p != nil {
+		return 0, ProbeProtection()
+	}
+	return start()
+}
