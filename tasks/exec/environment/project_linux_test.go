@@ -2,6 +2,7 @@ package environment
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -51,11 +52,11 @@ func TestProjectAppearsAtPathOfSubmitter(t *testing.T) {
 
 	for _, at := range []string{host + "/p", host + "/missing/p", "/Missing Users/me/p"} {
 		task := tasks.Task{Project: &tasks.Project{Path: at, Alias: "/missing-alias/p", Umask: "027"}, Setup: &tasks.Setup{Line: "pwd -P >made"}}
-		task.Shell = fmt.Sprintf(`umask; cat made '%s/sent' "$PWD/sent" %s/beside; touch ../x || echo read-only
+		task.Shell = fmt.Sprintf(`umask; cat made '%s/sent' "$PWD/sent" %s/beside
 			grep NoNewPrivs /proc/self/status; grep -q 'alias/p .*nosuid,nodev' /proc/self/mountinfo && echo nosuid`, at, host)
 
 		got, out := runInProject(t, t.TempDir(), task)
-		if want := "0027 " + at + " here here beside read-only NoNewPrivs: 1 nosuid"; got != want {
+		if want := "0027 " + at + " here here beside NoNewPrivs: 1 nosuid"; got != want {
 			t.Errorf("the task prints %q, want %q; its outcome is %+v", got, want, out)
 		}
 	}
@@ -90,5 +91,52 @@ func TestSentFilesAreOldForWorkerWithSlowClock(t *testing.T) {
 
 	if got, _ := runInProject(t, t.TempDir(), tasks.Task{Project: project, Shell: "touch made; find made -newer sent"}); got != "made" {
 		t.Error("a new file is not newer than a sent one")
+	}
+}
+
+func TestDirectoriesAboveProjectStayWritable(t *testing.T) {
+	host := t.TempDir()
+	if err := os.WriteFile(host+"/old", nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	task := tasks.Task{Project: &tasks.Project{Path: host + "/me/p"}, Shell: "mkdir ../cache && mv ../../old ../../new && cat sent"}
+	if got, out := runInProject(t, t.TempDir(), task); got != "here" {
+		t.Fatalf("the task prints %q; its outcome is %+v", got, out)
+	}
+
+	for name, want := range map[string]bool{"me/cache": true, "new": true, "old": false, "me/p": false} {
+		if _, err := os.Stat(host + "/" + name); (err == nil) != want {
+			t.Errorf("%s on the worker: %v; want it to exist: %v", name, err, want)
+		}
+	}
+}
+
+func TestUnmountedTaskCannotWriteToRealDirectory(t *testing.T) {
+	if why := sandbox.ProbeProtection(); why != nil {
+		t.Skip(why)
+	}
+
+	// The project contains the state of the agent, so it is not mounted.
+	host := t.TempDir()
+	at := host + "/p"
+	err := errors.Join(os.MkdirAll(at+"/state", 0o755), os.Mkdir(host+"/beside", 0o755),
+		os.WriteFile(at+"/file", []byte("real"), 0o644), os.Symlink(at, host+"/link"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	writes := fmt.Sprintf(`(cd '%s/link'; echo new >file; touch made; rm file; mkdir dir; mv ../p ../q) 2>/dev/null; true`, host)
+	task := tasks.Task{Project: &tasks.Project{Path: at}, Setup: &tasks.Setup{Line: writes}}
+	task.Shell = writes + fmt.Sprintf(`; ln sent "$TMPDIR/x" && cp sent '%s/beside' && cat sent`, host)
+
+	got, out := runInProject(t, at+"/state", task)
+	if got != "here" || !strings.Contains(out.Cause.OrZero().NoProjectPath, "may not write to "+at) {
+		t.Errorf("the task prints %q; its outcome is %+v with %+v", got, out, out.Cause)
+	}
+
+	entries, _ := os.ReadDir(at)
+	if text, _ := os.ReadFile(at + "/file"); string(text) != "real" || len(entries) != 2 {
+		t.Errorf("the real directory has %v, and its file has %q", entries, text)
 	}
 }

@@ -37,10 +37,15 @@
 //
 // # Projects
 //
-// A Project appears at a path that its submitter has chosen, and nothing is made on the host for that. If the path is missing,
+// A Project appears at a path that its submitter has chosen, and this package makes nothing on the host. If the path is missing,
 // a read-only tmpfs replaces the last existing directory, and gets a mount of each of its entries (standin_linux.go). The
 // stand-in for a directory such as /tmp is writable, and its new files end with the task. Programs cannot gain rights,
 // because set-id programs may trust the files that the project covers.
+//
+// In a user namespace, copies cover the files that the host's settings for ssh include (ssh_linux.go). That applies to
+// overlays too.
+//
+// A host without mounts can still keep a program from writing to the real directory at that path, see Protection.
 //
 // # Joining
 //

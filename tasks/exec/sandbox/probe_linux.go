@@ -177,7 +177,8 @@ func explain(err error, h host) *Unavailable {
 	case noNamespaces && !h.root && h.offSetting != "":
 		return because("user namespaces are turned off", "run the agent as root, or run: sudo sysctl "+h.offSetting)
 	case denied && !h.root && h.appArmor:
-		return because("AppArmor restricts user namespaces", `run the agent as root, or give scagent an AppArmor profile with the rule "userns,"`)
+		return because("AppArmor restricts user namespaces, as on Ubuntu (kernel.apparmor_restrict_unprivileged_userns)",
+			"install the AppArmor profile docs/deploy/scagent.apparmor, or run the agent as root")
 	case inMounts && !noNamespaces && h.fileSystem != "":
 		return because("the state directory is on "+h.fileSystem, "give the agent a -state-dir on a local disk or a volume")
 	case errors.Is(err, unix.ENODEV):

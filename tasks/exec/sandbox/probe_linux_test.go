@@ -20,7 +20,7 @@ func TestFailedProbeNamesCauseAndRemedy(t *testing.T) {
 		host host
 		want string
 	}{
-		{denied, host{appArmor: true}, "AppArmor profile"},
+		{denied, host{appArmor: true}, "AppArmor profile docs/deploy/scagent.apparmor"},
 		{denied, host{appArmor: true, root: true}, "CAP_SYS_ADMIN"},
 		{clone(unix.EPERM), host{container: true, fileSystem: "overlayfs"}, "container forbids mounts"},
 		{fmt.Errorf("%w: %w", errHiddenBinary, denied), host{container: true}, "cannot enter the directory of its program; move"},

@@ -136,7 +136,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 	}
 
 	if a.Task.Project != nil {
-		if err := d.enterProject(a.Task, s); err != nil {
+		if err := d.enterProject(ctx, a.Task, s); err != nil {
 			return unready(ctx, err)
 		}
 		defer kept.Of(ctx, a).CleanUp(s.Box.Close)

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -18,12 +19,16 @@ import (
 // runInProject is Run for a task with a Project. The later steps get a task whose Project has no Path if this worker
 // cannot show that.
 func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
-	return cfg.Projects.CheckPath(ctx, a.Task, func(isShown bool) tasks.Outcome {
+	return cfg.Projects.CheckPath(ctx, a.Task, func(ctx context.Context, isShown bool) tasks.Outcome {
 		release, err := holdSentTrees(ctx, a)
 		if err != nil {
 			return unready(ctx, err)
 		}
 		defer release()
+
+		if isShown && a.Task.Image == nil {
+			defer kept.Of(ctx, a).CleanUp(makeMountPoints(cfg.User, a.Task.Project.Paths()))
+		}
 
 		if hasEnvironment(a.Task) {
 			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
@@ -51,7 +56,7 @@ func forProject(a *tasks.Attempt, isShown bool) *tasks.Attempt {
 func ShowsProject(t *tasks.Task) bool { return t.Project != nil && t.Project.Path != "" }
 
 // enterProject lets the program of s start at the submitter's place in its copy.
-func (d *Dir) enterProject(t *tasks.Task, s *process.Spec) error {
+func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) error {
 	p := t.Project
 	if err := d.makeStart(p); err != nil {
 		return err
@@ -70,6 +75,8 @@ func (d *Dir) enterProject(t *tasks.Task, s *process.Spec) error {
 		s.Box = &sandbox.Box{Dir: d.view.Shown}
 		s.Box.Project = &sandbox.Project{Copy: d.base, Sub: d.view.Sub, Paths: p.Paths(), Umask: p.Umask, Private: d.cfg.Projects.private}
 	}
+	s.Protection = d.guardOriginal(ctx)
+
 	if d.isOfSetup() {
 		return nil
 	}

@@ -30,9 +30,11 @@ type Projects struct {
 	user            *process.User
 	private         []string
 	timesShowWrites func() bool
+	canProtect      func() bool
 
-	mu     sync.Mutex
-	probes map[[2]string]pathProbe // by Path and Alias
+	mu       sync.Mutex
+	searches map[searchKey]*pathSearch
+	probes   map[[2]string]pathProbe // by Path and Alias
 }
 
 type pathProbe struct {
@@ -47,13 +49,15 @@ func NewProjects(root string, u *process.User, private []string) *Projects {
 		user:            u,
 		private:         append([]string{root, shortcutPath(root)}, private...),
 		timesShowWrites: sync.OnceValue(func() bool { return changes.TimesShowWrites(root) }),
+		canProtect:      sync.OnceValue(func() bool { return sandbox.ProbeProtection() == nil }),
+		searches:        map[searchKey]*pathSearch{},
 		probes:          map[[2]string]pathProbe{},
 	}
 }
 
 // CheckPath calls run, unless a task needs the path of its project, and this worker cannot show that. The outcome says why the
-// path was not shown.
-func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(isShown bool) tasks.Outcome) tasks.Outcome {
+// path was not shown, and what that means for a directory that the worker has there.
+func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx context.Context, isShown bool) tasks.Outcome) tasks.Outcome {
 	lack := ps.WhyNotShown(t.Project, t.Image != nil)
 	if lack != nil && project.NeedsPath(t) {
 		if !project.RequiresPath(t) {
@@ -62,14 +66,19 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(isSho
 		return process.Failure(ctx, process.MountFailure((&sandbox.HostDir{Name: t.Project.Path}).Failure(lack)))
 	}
 
-	out := run(lack == nil)
+	var unmounted *original
+	if lack != nil {
+		unmounted = ps.originalOf(t)
+	}
+
+	out := run(withOriginal(ctx, unmounted), lack == nil)
 	if out.Cause.Is(tasks.CauseNoMount) {
 		ps.forget()
 	}
 
 	if lack != nil {
 		cause := out.Cause.OrZero()
-		cause.NoProjectPath = lack.Error()
+		cause.NoProjectPath = lack.Error() + unmounted.remark()
 		out.Cause = &cause
 	}
 	return out
@@ -111,6 +120,10 @@ func (ps *Projects) probeOf(p *tasks.Project) pathProbe {
 
 	try := func() *sandbox.Unavailable {
 		MakeRoot(ps.root) // the probe reports an error
+
+		release := holdMountPoints(ps.user, p.Paths())
+		defer release()
+
 		lack := sandbox.ProbeProject(ps.root, ps.user.InBox(), sandbox.Project{Paths: p.Paths(), Private: ps.private})
 
 		// A shortage passes. The attempt meets it too, and explains it.

@@ -33,7 +33,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if a.Task.Project == nil {
 		return r.run(ctx, a)
 	}
-	return r.cfg.Projects.CheckPath(ctx, a.Task, func(bool) tasks.Outcome { return r.run(ctx, a) })
+	return r.cfg.Projects.CheckPath(ctx, a.Task, func(ctx context.Context, _ bool) tasks.Outcome { return r.run(ctx, a) })
 }
 
 func (r *Runner) run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {

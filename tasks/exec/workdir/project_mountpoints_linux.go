@@ -1,0 +1,178 @@
+package workdir
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// A project is mounted on a directory. If the host lacks it, the sandbox replaces the directory above by a stand-in, where
+// no write reaches the host. So the missing directories are made for real wherever the task's user could make them.
+//
+// Removing a directory detaches the mounts of all tasks on it, and several agents may share a host. Therefore each attempt
+// holds a shared lock on the temporary directories of its path, and the last one removes them if they are empty.
+
+const (
+	// temporaryMode marks a temporary directory, also for other agents and after a crash.
+	temporaryMode = unix.S_ISVTX | 0o755
+
+	// A directory that another attempt is removing is tried again.
+	mountPointTries = 100
+	mountPointPause = 10 * time.Millisecond
+)
+
+// localFileSystems are those on which a lock reaches all users of a directory. Elsewhere a new directory stays.
+var localFileSystems = []uint32{
+	unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC, unix.BCACHEFS_SUPER_MAGIC,
+	unix.TMPFS_MAGIC, unix.RAMFS_MAGIC, unix.OVERLAYFS_SUPER_MAGIC, unix.ECRYPTFS_SUPER_MAGIC, zfsMagic,
+}
+
+const zfsMagic = 0x2fc12fc1
+
+// mountPoints are the temporary directories that an attempt holds, parents first.
+type mountPoints struct {
+	user    *process.User
+	mayMake bool
+	held    []*os.File
+}
+
+// makeMountPoints makes the missing directories of paths, as far as u may, and keeps them until release.
+func makeMountPoints(u *process.User, paths []string) (release func()) {
+	m := &mountPoints{user: u, mayMake: true}
+	m.acquire(paths)
+	return m.release
+}
+
+// holdMountPoints keeps the existing directories of paths until release.
+func holdMountPoints(u *process.User, paths []string) (release func()) {
+	m := &mountPoints{user: u}
+	m.acquire(paths)
+	return m.release
+}
+
+// acquire reports no error, because the sandbox invents the directories that are still missing.
+func (m *mountPoints) acquire(paths []string) {
+	asUser(m.user, func() error {
+		for _, path := range paths {
+			m.acquirePath(path)
+		}
+		return nil
+	})
+}
+
+func (m *mountPoints) acquirePath(path string) {
+	dir := "/"
+	for element := range strings.SplitSeq(path[1:], "/") {
+		dir = filepath.Join(dir, element)
+
+		err := m.acquireDir(dir)
+		for tries := 1; err == unix.EWOULDBLOCK && tries < mountPointTries; tries++ {
+			time.Sleep(mountPointPause)
+			err = m.acquireDir(dir)
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+// acquireDir makes a directory if it is missing, and locks it if it is temporary. The error is EWOULDBLOCK if another
+// attempt is removing it.
+func (m *mountPoints) acquireDir(dir string) error {
+	var named unix.Stat_t
+	err := unix.Lstat(dir, &named)
+	if err == unix.ENOENT && m.mayMake {
+		if err := makeMountPoint(dir); err != nil && err != unix.EEXIST {
+			return err
+		}
+		err = retryIfGone(unix.Lstat(dir, &named))
+	}
+	if err != nil || !isTemporary(&named) {
+		return err
+	}
+
+	fd, err := unix.Open(dir, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return retryIfGone(err)
+	}
+
+	f := os.NewFile(uintptr(fd), dir)
+	if err := lockDir(f, unix.LOCK_SH); err != nil {
+		f.Close()
+		return err
+	}
+
+	m.held = append(m.held, f)
+	return nil
+}
+
+// makeMountPoint makes a directory, which is temporary on a local file system.
+func makeMountPoint(dir string) error {
+	var system unix.Statfs_t
+	if err := unix.Statfs(filepath.Dir(dir), &system); err != nil {
+		return err
+	}
+
+	if !slices.Contains(localFileSystems, uint32(system.Type)) {
+		return unix.Mkdir(dir, 0o755)
+	}
+	return unix.Mkdir(dir, temporaryMode)
+}
+
+// isTemporary reports whether a file is a directory with temporaryMode, less any umask.
+func isTemporary(st *unix.Stat_t) bool {
+	const markBits = unix.S_IFMT | unix.S_ISVTX | 0o022
+	return st.Mode&markBits == unix.S_IFDIR|unix.S_ISVTX
+}
+
+func retryIfGone(err error) error {
+	if err == unix.ENOENT {
+		return unix.EWOULDBLOCK
+	}
+	return err
+}
+
+// lockDir locks an open directory without waiting. The error is also EWOULDBLOCK if the directory has lost its name.
+func lockDir(f *os.File, how int) error {
+	if err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB); err != nil {
+		return err
+	}
+
+	opened, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if named, err := os.Lstat(f.Name()); err != nil || !os.SameFile(opened, named) {
+		return unix.EWOULDBLOCK
+	}
+	return nil
+}
+
+// release removes the directories that are empty, and that no other attempt holds.
+func (m *mountPoints) release() {
+	if len(m.held) == 0 {
+		return
+	}
+
+	asUser(m.user, func() error {
+		for _, f := range slices.Backward(m.held) {
+			if err := lockDir(f, unix.LOCK_EX); err == nil {
+				unix.Rmdir(f.Name()) // an error: a task has left files in it
+			}
+
+			// A child process that is just starting shares the descriptor, so closing it would keep the lock.
+			unix.Flock(int(f.Fd()), unix.LOCK_UN)
+		}
+		return nil
+	})
+
+	for _, f := range m.held {
+		f.Close()
+	}
+}
