@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/policy"
 )
 
@@ -73,7 +74,7 @@ func (a *Agent) imageFindings() []api.Finding {
 	}}
 }
 
-// diagnoseMounts probes again, and adds whether this host has overlays and images.
+// diagnoseMounts probes again, and adds whether this host has overlays and images, and can mount projects.
 func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
 	mounts := a.mounts
 	if mounts == nil { // the remarks tell what a worker would find
@@ -85,6 +86,10 @@ func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
 
 	findings := a.imageFindings()
 	d.Findings = append(d.Findings, findings...)
+
+	if remark := projectRemark(mounts.ProbeProjects(), sandbox.ProbeProtection()); remark != "" {
+		d.Remarks = append(d.Remarks, remark)
+	}
 
 	noOverlays, noImages := mounts.ProbeOverlays(), mounts.NoImages()
 	if noOverlays == nil && noImages == nil {
@@ -100,6 +105,19 @@ func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
 	if noImages != nil && len(findings) == 0 {
 		d.Remarks = append(d.Remarks, "this host runs no tasks with -image: "+noImages.Error())
 	}
+}
+
+// projectRemark says what a host without mounts means for -project. It returns "" if noMount is nil.
+func projectRemark(noMount, noProtection *sandbox.Unavailable) string {
+	if noMount == nil {
+		return ""
+	}
+
+	effect := "tools that have stored the path fail"
+	if noProtection != nil {
+		effect = "tools that have stored the path can change the real directory"
+	}
+	return fmt.Sprintf("this host cannot show a -project at its own path, so %s: %v", effect, noMount)
 }
 
 // taskAccess returns Info.TaskAccess for a worker.

@@ -79,6 +79,11 @@ func (m *Mounts) ProbeOverlays() *sandbox.Unavailable {
 	return sandbox.ProbeOverlay(m.dir, m.user.InBox())
 }
 
+// ProbeProjects tries to mount a project, and returns why that fails, or nil.
+func (m *Mounts) ProbeProjects() *sandbox.Unavailable {
+	return sandbox.ProbeProject(m.dir, m.user.InBox(), sandbox.Project{})
+}
+
 // Describe sets the fields of a document that concern images.
 func (m *Mounts) Describe(d *membership.Document) {
 	d.OnlyImages = m.policy.Images == policy.RequireImages
