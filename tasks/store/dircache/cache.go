@@ -18,6 +18,9 @@ type Config struct {
 	Main string
 	// Budget removes unused entries. nil: they stay.
 	Budget *budget.Budget
+	// Mutable lets holders change the files at any time. The entry is measured after its uses, and counts as
+	// one without files while the directories in Kept are empty.
+	Mutable bool
 	// NoSync lets an entry count before its files are on the disk.
 	NoSync bool
 	// RemoveAll removes a directory. Default: os.RemoveAll.

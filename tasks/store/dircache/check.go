@@ -29,6 +29,9 @@ func (c *Cache) isIntact(e *entry) bool {
 	if c.isDeleted(e) {
 		return false
 	}
+	if c.cfg.Mutable {
+		return true
+	}
 
 	select {
 	case e.turn <- struct{}{}:

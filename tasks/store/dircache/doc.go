@@ -24,4 +24,5 @@
 //
 // A user may delete any file. Acquire replaces an entry that has lost its marker or some of its files. Counting
 // the files of a large entry takes long, so Acquire does that only at the first use after a restart, and after Hold.Suspect.
+// The files of a mutable entry are not counted, see Config.Mutable.
 package dircache

@@ -39,6 +39,8 @@ type entry struct {
 	staysUntil time.Time // see stayTime
 	suspect    bool      // files may be missing
 	nextCount  time.Time // the files are not counted again before this time
+
+	isUnmeasured bool // see Config.Mutable
 }
 
 // Kept returns the directory for the files of the entry in dir.

@@ -78,6 +78,10 @@ func (h *Hold) Change(ctx context.Context, change func() error) error {
 // Release may be called twice.
 func (h *Hold) Release() {
 	h.released.Do(func() {
+		if h.cache.cfg.Mutable {
+			h.cache.noteChanges(h.entry)
+		}
+
 		now := time.Now()
 		os.Chtimes(h.entry.marker(), now, now) // an error: the next agent evicts the entry earlier
 
@@ -100,6 +104,12 @@ func (c *Cache) drop(e *entry) {
 // release ends a use of an entry whose build has succeeded.
 func (c *Cache) release(e *entry) {
 	c.mu.Lock()
+	for e.users == 1 && e.isUnmeasured { // the budget needs the size of each unused entry
+		c.mu.Unlock()
+		c.remeasure(e)
+		c.mu.Lock()
+	}
+
 	e.users--
 	e.used = time.Now()
 	isLast := e.users == 0

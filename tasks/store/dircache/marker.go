@@ -21,7 +21,11 @@ func (c *Cache) seal(e *entry) error {
 	if err != nil {
 		return err
 	}
+	return c.record(e, s)
+}
 
+// record gives an entry its size, also on the disk.
+func (c *Cache) record(e *entry, s size) error {
 	c.mu.Lock()
 	e.size = s
 	c.mu.Unlock()
