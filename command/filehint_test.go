@@ -18,6 +18,8 @@ func TestFileHintAppearsOncePerJob(t *testing.T) {
 		case "prints":
 			io.WriteString(a.Stdout, "result\n")
 			return tasks.Outcome{}
+		case "strays":
+			return tasks.Outcome{Cause: &tasks.Cause{StrayFile: "../out.csv"}}
 		case "fails":
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1, Cause: &tasks.Cause{MissingOutputDir: "small"}}
 		}
@@ -41,6 +43,8 @@ func TestFileHintAppearsOncePerJob(t *testing.T) {
 		want("map -q x ::: a", 0, "a.gz", 0)
 		want("map x ::: prints a", 0, "a.gz", 1)
 		want("map x ::: fails fails", 2, "-relative", 1)
+		want("map x ::: strays strays", 0, "../out.csv", 1)
+		want("submit x strays", 0, "-project-root", 1)
 
 		for _, line := range []string{"submit -detach x a", "map -detach x ::: a b c"} {
 			id := u.run(0, "%s", line)

@@ -67,6 +67,10 @@ type Cause struct {
 	// NoMemoryLimit says why the memory that the task needs was only reserved, and no limit. Text does not mention it.
 	NoMemoryLimit string `json:"no_memory_limit,omitempty"`
 
+	// StrayFile is the first file that a successful task has written outside of its Project. It is a path as the task would
+	// write it, with ~ for HOME. Text does not mention it.
+	StrayFile string `json:"stray_file,omitempty"`
+
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

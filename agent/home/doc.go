@@ -57,6 +57,7 @@
 //	streams                   standard input that tasks read while it arrives
 //	spools                    the output of attempts whose results no master has acknowledged
 //	env, images, git/mirrors  cached directories: setups, layers of images, mirrors of repositories
+//	homes                     cached directories: the caches in HOME of the tasks of projects
 //	git/home                  the home directory of git, with its configuration
 //	work/agent-N              the work directories of one start, including those of -keep-failed and the idle ones
 //	                          in laid-out; .brood identifies their processes after a crash
@@ -74,12 +75,13 @@
 //
 // # Cached directories
 //
-// Package dircache has the layout of an entry. The packages environment, rootfs and git describe its files in "kept".
+// Package dircache has the layout of an entry. The packages environment, rootfs, git and workdir describe its files.
 // The size in "ready" is decimal, and "about" is optional: {"label":"npm …","files":5120}. At its start, an agent
-// removes the entries that lack "ready" or have "changing", which exists while git updates a mirror. Two further paths
+// removes the entries that lack "ready" or have "changing", which exists while git updates a mirror. Three further paths
 // exist:
 //
 //	task  in env: the path at which the setup ran, and at which tasks see it
+//	home  in homes: the path at which tasks see their HOME
 //	top   in images: marks the top layer of an image
 //
 // A worker replaces an entry that has lost "ready", "kept" or some of its files. It counts up to 1,000 files before

@@ -24,7 +24,7 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 		b = appendBytes(b, c.Blob)
 	}
 
-	texts := []string{c.Omission, c.DiscardedFile, c.MissingOutputDir, c.NotReusable, c.NoProjectPath, c.NoMemoryLimit}
+	texts := []string{c.Omission, c.DiscardedFile, c.MissingOutputDir, c.NotReusable, c.NoProjectPath, c.NoMemoryLimit, c.StrayFile}
 	for len(texts) > 0 && texts[len(texts)-1] == "" {
 		texts = texts[:len(texts)-1]
 	}
@@ -70,7 +70,7 @@ func (l *Link) handleCause(b []byte) bool {
 	}
 
 	c := l.cause.facts
-	for _, text := range []*string{&c.Omission, &c.DiscardedFile, &c.MissingOutputDir, &c.NotReusable, &c.NoProjectPath, &c.NoMemoryLimit} {
+	for _, text := range []*string{&c.Omission, &c.DiscardedFile, &c.MissingOutputDir, &c.NotReusable, &c.NoProjectPath, &c.NoMemoryLimit, &c.StrayFile} {
 		if len(d.b) > 0 {
 			*text = field()
 		}

@@ -105,8 +105,9 @@
 //	                          for which its directory is kept (uvarint), and why it is not
 //	                          (text); then optionally an omission, a discarded file, a
 //	                          missing directory, and reasons against reuse, the path of a
-//	                          project and a limit of memory (up to six texts); what follows is
-//	                          ignored: the facts behind the text of the next result
+//	                          project and a limit of memory, and a stray file (up to seven
+//	                          texts); what follows is ignored: the facts behind the text of
+//	                          the next result
 //	55    temp        worker  key, a list with the time of each temporary file of the next result, and
 //	                          one of directories: name, mode, time; what follows is ignored
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for

@@ -9,11 +9,14 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// openCaches creates the caches of images and environments, and adds them to r.Work.
+// openCaches creates the caches of projects, images and environments, and adds them to r.Work.
 func (r *Runners) openCaches(cfg *Config) {
+	r.Work.HomeCaches = workdir.NewHomeCaches(cfg.Home.Path("homes"), cfg.Budget, cfg.Logger)
+
 	r.Images = rootfs.New(rootfs.Config{
 		Dir:       cfg.Home.Path("images"),
 		User:      r.Work.User,
@@ -60,9 +63,10 @@ func systemName() string {
 	return f.Distribution + " " + f.Release
 }
 
-// ClearCaches removes the environments, images and mirrors that are half made or exceed the budget.
+// ClearCaches removes the entries of caches that are half made or exceed the budget.
 func (r *Runners) ClearCaches() {
 	r.Environments.Clear()
 	r.Images.Trim()
 	r.git.Clear()
+	r.Work.HomeCaches.Sweep()
 }

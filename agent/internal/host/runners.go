@@ -154,5 +154,6 @@ func (r *Runners) Close() error {
 	r.Environments.Close()
 	r.Images.Close()
 	r.git.Close()
+	r.Work.HomeCaches.Close()
 	return r.supervisor.Close()
 }

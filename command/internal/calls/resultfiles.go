@@ -90,6 +90,9 @@ func (b *bridge) noticeWarnings(t *api.TaskStatus) {
 	if name := cause.DiscardedFile; name != "" {
 		b.out.noticeOnce("discarded", fmt.Sprintf("%s wrote %s, which was discarded; %s brings it back", cmp.Or(t.Input, "a call"), name, b.outputOption(name)))
 	}
+	if name := cause.StrayFile; name != "" {
+		b.out.noticeOnce("discarded", fmt.Sprintf("%s wrote %s, which is outside of the project and was discarded; write it into the project", cmp.Or(t.Input, "a call"), name))
+	}
 }
 
 // outputOption returns the option of the caller's package that brings a file back.

@@ -2,6 +2,7 @@ package outcome
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -20,9 +21,20 @@ func FileHint(t *api.TaskStatus, howToKeep func(name string) string) string {
 			advice = howToKeep(cause.DiscardedFile)
 		}
 		return fmt.Sprintf("the job has made or changed %s, which was deleted with its work directory; %s", shown(cause.DiscardedFile), advice)
+	case cause.StrayFile != "":
+		return fmt.Sprintf("the job has written %s on %s, outside of the project, so it does not come back; write it into the project%s",
+			printable.Text(tasks.Shorten(cause.StrayFile, 200)), printable.Text(t.Worker), adviceOnRoot(cause.StrayFile))
 	case cause.MissingOutputDir != "":
 		return fmt.Sprintf("the directory %s does not exist on the worker; -relative makes the directories above each -out, or use mkdir -p in the command",
 			shown(cause.MissingOutputDir))
+	}
+	return ""
+}
+
+// adviceOnRoot returns the end of the hint about a stray file, which is empty unless a larger project can contain it.
+func adviceOnRoot(name string) string {
+	if strings.HasPrefix(name, "../") {
+		return ", or send a directory above with -project-root"
 	}
 	return ""
 }

@@ -86,6 +86,7 @@ func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: filepath.Join(d.Scratch(), "image")}
 	s.Box.Image.HostDirs = img.hostDirs
 	s.Box.Image.Private = img.private
+	s.Box.Image.Caches = d.Caches()
 
 	if a.Task.Entrypoint {
 		img.startAsBuilt(a.Task, s)

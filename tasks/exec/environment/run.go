@@ -166,7 +166,9 @@ func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workd
 	a.Preparing("")
 	return workdir.RunIn(ctx, r.work, a, workdir.View{Shown: sandbox.TaskDir, Sub: r.source.Sub}, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		useDirAsTask(s, d.Base())
-		defer kept.Of(ctx, a).CleanUp(s.Box.Close)
+		if !workdir.ShowsProject(a.Task) { // RunIn closes the Box of a project
+			defer kept.Of(ctx, a).CleanUp(s.Box.Close)
+		}
 
 		r.image.enter(a, d, s)
 		return do(d, s)
@@ -219,8 +221,6 @@ func runInMountedCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry
 		}
 		if r.image != nil {
 			useDirAsTask(s, d.Base())
-			defer kept.Of(ctx, a).CleanUp(s.Box.Close)
-
 			r.image.enter(a, d, s)
 			s.Box.Image.Layers = append(s.Box.Image.Layers, e.rootLayer())
 		}

@@ -11,6 +11,9 @@ const Name = "sandbox"
 // TaskDir is the path of the work directory in an image.
 const TaskDir = "/task"
 
+// CachesDir is the path of Image.Caches in an image.
+const CachesDir = "/.scagent-caches"
+
 // LoginVariables describe Image.Login. The Launcher finds them in the environment of the helper process.
 var LoginVariables = []string{"HOME", "USER", "LOGNAME"}
 
@@ -26,7 +29,7 @@ type Box struct {
 	Image   *Image   // nil: the host's root
 	Project *Project // nil: none; it excludes an Overlay
 
-	merged *os.File    // the top directory of the Overlay, as the last program saw it
+	merged *os.File    // the top directory of the Overlay, or with a Project the root, as the last program saw it
 	made   *namespaces // of the last program; nil: it cannot be joined
 	joins  *namespaces // of another Box, see Joined; nil: each program gets new ones
 }
@@ -60,6 +63,8 @@ type Image struct {
 	// Scratch is a directory of this Box alone, on the file system of Upper and outside of it. It holds /tmp.
 	// It is made if it is missing. The caller removes it like Overlay.Work.
 	Scratch string
+	// Caches is a directory that appears at CachesDir, writable. It may be empty.
+	Caches string
 
 	// HostDirs appear in the image. If one cannot, the program does not start, and the error is a *HostDirError.
 	HostDirs []HostDir
@@ -93,6 +98,15 @@ func (b *Box) Merged() string {
 	case b.Overlay == nil:
 		return b.Dir
 	case b.merged == nil:
+		return ""
+	}
+	return descriptorPath(int(b.merged.Fd()))
+}
+
+// Root returns a path at which this process finds the root directory of the last program in a Box with a Project, or "".
+// It is valid as long as that of Merged.
+func (b *Box) Root() string {
+	if b.Project == nil || b.merged == nil {
 		return ""
 	}
 	return descriptorPath(int(b.merged.Fd()))

@@ -44,6 +44,9 @@ func (o *order) enterImage() (merged *os.File, err error) {
 	if err := o.mountSystem(root); err != nil {
 		return nil, err
 	}
+	if err := o.mountCaches(root + CachesDir); err != nil {
+		return nil, err
+	}
 	if merged, err = o.mountTaskDir(root + TaskDir); err != nil {
 		return nil, err
 	}
@@ -177,6 +180,18 @@ func (o *order) mountTaskDir(at string) (merged *os.File, err error) {
 		return nil, err
 	}
 	return os.Open(at)
+}
+
+// mountCaches mounts Image.Caches, if the image has them.
+func (o *order) mountCaches(at string) error {
+	if o.Box.Image.Caches == "" {
+		return nil
+	}
+
+	if err := o.makeDir(at); err != nil {
+		return err
+	}
+	return bind(o.Box.Image.Caches, at, noRightsAttr)
 }
 
 // pivot makes root the root of the namespace, and removes all mounts of the host from it.

@@ -101,6 +101,12 @@ func (o *order) prepare(socket *os.File) (*os.File, error) {
 		return nil, err
 	}
 
+	if o.Box.Project != nil && len(o.Program) > 0 { // for Box.Root
+		if merged, err = os.OpenFile("/", unix.O_PATH, 0); err != nil {
+			return nil, err
+		}
+	}
+
 	if err := o.dropRights(); err != nil {
 		return nil, fmt.Errorf("drop privileges: %w", err)
 	}

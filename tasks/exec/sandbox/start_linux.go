@@ -98,7 +98,7 @@ func (b *Box) mount(o *order, r *Request) (*helperProcess, error) {
 type helperProcess struct {
 	pid    int
 	socket *os.File
-	made   *namespaces // nil without Request.Joinable
+	made   *namespaces // nil without Request.Joinable and without a Project
 }
 
 // startHelper starts a helper process, and sends it the order. It has new namespaces unless the Box joins others.
@@ -144,7 +144,7 @@ func startHelper(o *order, r *Request) (*helperProcess, error) {
 		return nil, fmt.Errorf("%w: %w", errNamespaces, err)
 	}
 
-	if r.Joinable {
+	if r.Joinable || o.Box.Project != nil && o.Box.joins == nil { // Box.Root needs the mounts after the program
 		h.made = o.Box.openNamespaces(h.pid)
 	}
 

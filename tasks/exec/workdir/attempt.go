@@ -34,6 +34,8 @@ type Config struct {
 	Layouts *laidout.Cache
 	// Projects shows a project at the path of its submitter. nil: tasks see it only in their work directories.
 	Projects *Projects
+	// HomeCaches keeps the caches in HOME for the next task of a project. nil: they end with each task.
+	HomeCaches *HomeCaches
 
 	// Shortcut makes the path of TMPDIR short. nil: it is below Root.
 	Shortcut *Shortcut
@@ -136,6 +138,9 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 	}
 
 	if a.Task.Project != nil {
+		d.linkCaches(ctx, a.Task, s)
+		defer d.caches.close()
+
 		if err := d.enterProject(ctx, a.Task, s); err != nil {
 			return unready(ctx, err)
 		}

@@ -34,7 +34,8 @@
 // A dropped copy is tried again after a pause of up to 15 s, or longer for large files.
 //
 // A task without outputs reports the first file that it has made or changed (output_newfiles.go). In a directory that the
-// worker does not keep, the search covers the top 32 directories and 1,024 names.
+// worker does not keep, the search covers the top 32 directories and 1,024 names. A task in a project reports the first
+// file that it has written outside of the project (output_strayfiles.go).
 //
 // Inputs and outputs are files, directories and symbolic links. Outputs that
 // become the inputs of another task are the same tree again. Contents are copied
@@ -56,6 +57,7 @@
 //	resident    the directory of a process that serves many calls
 //	view        prepared files below the inputs
 //	spares      directories that attempts use in turn
+//	home        the caches in HOME that outlast the tasks of a project
 //	env         variables, HOME and TMPDIR
 //	user        the rights and the files of the task's user
 package workdir

@@ -12,10 +12,14 @@ import (
 )
 
 // RunAndExplain is RunAndCollect, and adds to the cause why the submitter may miss files: the task has named no outputs,
-// or has lacked their directory. The text of the outcome stays, because older commands would print it for each task.
+// has lacked their directory, or has written outside of its project. The text of the outcome stays, because older commands
+// would print it for each task.
 func (d *Dir) RunAndExplain(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	t := a.Task
-	if !d.receivesResults(t) || t.Project != nil {
+	if t.Project != nil {
+		return d.runAndFindStrays(t, s, func() tasks.Outcome { return d.RunAndCollect(ctx, a, s, do) })
+	}
+	if !d.receivesResults(t) {
 		return d.RunAndCollect(ctx, a, s, do)
 	}
 	if len(t.CollectedOutputs()) > 0 {

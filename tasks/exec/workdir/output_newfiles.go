@@ -95,6 +95,7 @@ func isCheckpointPath(t *tasks.Task, name string) bool {
 type topWalk struct {
 	root          *os.Root
 	layout        *layout
+	unlisted      string // see Dir
 	queue         []string
 	dirs, entries int // read so far
 }
@@ -105,7 +106,7 @@ func (d *Dir) walkTop() *topWalk {
 	if err != nil {
 		return &topWalk{}
 	}
-	return &topWalk{root: root, layout: d.layout, queue: []string{"."}}
+	return &topWalk{root: root, layout: d.layout, unlisted: d.unlisted, queue: []string{"."}}
 }
 
 func (w *topWalk) add(dir string) { w.queue = append(w.queue, dir) }
@@ -136,7 +137,7 @@ func (w *topWalk) next() (dir string, entries []fs.DirEntry, isWhole bool) {
 		}
 
 		name = path.Join(dir, name)
-		if w.layout.hasFile(name) {
+		if name == w.unlisted || w.layout.hasFile(name) {
 			continue
 		}
 		if info, err := w.root.Lstat(name); err == nil {

@@ -30,10 +30,19 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 			defer kept.Of(ctx, a).CleanUp(makeMountPoints(cfg.User, a.Task.Project.Paths()))
 		}
 
+		caches := cfg.holdCaches(ctx, a)
+		defer kept.Of(ctx, a).CleanUp(caches.release)
+		ctx = caches.addTo(ctx)
+
 		if hasEnvironment(a.Task) {
 			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
 		}
-		return RunIn(ctx, cfg, forProject(a, isShown), View{Sub: ProjectName}, do)
+
+		view := View{Sub: ProjectName}
+		if isShown {
+			view.Shown = caches.home()
+		}
+		return RunIn(ctx, cfg, forProject(a, isShown), view, do)
 	})
 }
 

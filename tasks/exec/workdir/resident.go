@@ -58,11 +58,14 @@ type Resident struct {
 	linked   []io.Closer           // the cached files to which the current call has links
 
 	call      *tasks.Task // the current one
-	discarded string      // its first file that is no output
+	discarded string      // its first file that is no output, or that is outside of its project
 }
 
 // Settle records the files that all calls share. A process with the spec s runs in d. The caller closes the result.
 func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
+	d.caches.keepNew()
+	d.caches.linkMixed()
+
 	home := &area{stored: d.base, seen: d.base, lower: lowerLayers(s), parts: partCopies{}}
 	if home.lower != nil {
 		home.seen = s.Box.Merged()
@@ -101,6 +104,7 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 		return r, nil
 	}
 
+	home.discard = func(name string) { r.discardFromHome(home.storedRoot, name) }
 	if r.project, err = newResidentProject(d, b, ofProject); err != nil {
 		r.Close()
 		return nil, internal("work directory", err)
@@ -275,6 +279,9 @@ func (r *Resident) Reset() error {
 			return err
 		}
 	}
+
+	r.dir.caches.keepNew()
+	defer r.dir.caches.linkMixed()
 	return r.baseline.restore()
 }
 

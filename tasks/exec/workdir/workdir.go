@@ -27,15 +27,18 @@ type Dir struct {
 	cfg  *Config       // of Run
 	link string        // of Shortcut to base; empty: none
 
-	carrier      *carrier         // of a task with a checkpoint, or nil
-	keepsChanges bool             // Collect makes project.KeptChanges
-	placed       placedInputs     // by Place
-	layout       *layout          // may be nil
-	covered      coverage         // by Place, in a project
-	parts        []*tasks.Content // of the project that it began with
-	baseline     projectBaseline  // nil: the directory returns no changes
-	view         *view            // of RunIn, or nil
-	ofCall       bool             // it receives the own inputs of a call, while a process runs in it; see Resident
+	carrier  *carrier         // of a task with a checkpoint, or nil
+	placed   placedInputs     // by Place
+	layout   *layout          // may be nil
+	covered  coverage         // by Place, in a project
+	parts    []*tasks.Content // of the project that it began with
+	baseline projectBaseline  // nil: the directory returns no changes
+	caches   *homeLinks       // may be nil
+	view     *view            // of RunIn, or nil
+	ofCall   bool             // it receives the own inputs of a call, while a process runs in it; see Resident
+	unlisted string           // a name at the top that a topWalk skips; may be empty
+
+	keepsChanges bool // Collect makes project.KeptChanges
 
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called

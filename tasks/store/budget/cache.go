@@ -14,6 +14,7 @@ const (
 	Image  Kind = "image"  // an unpacked image, or a layer of one
 	Mirror Kind = "mirror" // a copy of a git repository
 	Failed Kind = "failed" // the directory of a failed task
+	Home   Kind = "home"   // the caches in HOME of the tasks of a project
 
 	Directory Kind = "directory" // a work directory with its inputs, for the next task
 )

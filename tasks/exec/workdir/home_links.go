@@ -1,0 +1,240 @@
+package workdir
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+)
+
+// cachePlace is a path in HOME that links to the lasting caches.
+type cachePlace struct {
+	inHome string
+	name   string // in the entry
+
+	isLock   bool   // a file that its program makes
+	isCommon bool   // each entry in it is the cache of another program
+	system   string // empty: all
+}
+
+var goModules = cachePlace{inHome: "go/pkg/mod", name: "go"}
+
+var cachePlaces = []cachePlace{
+	{inHome: ".cache", name: "cache", isCommon: true},
+	{inHome: "Library/Caches", name: "library", isCommon: true, system: "darwin"},
+	goModules,
+	{inHome: ".npm", name: "npm"},
+	{inHome: ".gradle/caches", name: "gradle"},
+	{inHome: ".gradle/wrapper", name: "gradle-wrapper"},
+	{inHome: ".cargo/registry", name: "cargo"},
+	{inHome: ".cargo/git", name: "cargo-git"},
+
+	// Tasks that share the downloads of Cargo must share its locks.
+	{inHome: ".cargo/.package-cache", name: "cargo.lock", isLock: true},
+	{inHome: ".cargo/.package-cache-mutate", name: "cargo-mutate.lock", isLock: true},
+}
+
+// homeLinks joins the HOME of one task to the lasting caches. It never replaces a file of a setup, so the task finds
+// those as the setup has left them. An error costs only a cache. The methods do nothing for a nil *homeLinks.
+type homeLinks struct {
+	home, files *os.Root
+	path        string        // of files
+	shown       string        // the same for the task
+	user        *process.User // of the task; may be nil
+
+	mixed []mixedPlace
+}
+
+// mixedPlace is a common place that a setup has made. It gets a link for each cache in it.
+type mixedPlace struct {
+	cachePlace
+	ofSetup []string
+}
+
+// linkCaches links the caches that ctx holds into HOME. A setup gets none, because its files must be complete by themselves.
+func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
+	held := heldCachesOf(ctx)
+	if held == nil || d.isOfSetup() {
+		return
+	}
+
+	l, err := openHomeLinks(d.base, held.files(), d.cfg.User)
+	if err != nil {
+		return
+	}
+	if t.Image != nil {
+		l.shown = sandbox.CachesDir
+	}
+	d.caches = l
+
+	for _, place := range cachePlaces {
+		isLinked := l.linkPlace(place)
+
+		// Go compiles a module again when its path changes, as that of HOME may. An image may bring modules of its own.
+		if isLinked && place == goModules && t.Image == nil && !movesGoModules(t, s.Env) {
+			s.Env = append(s.Env, "GOMODCACHE="+path.Join(l.shown, place.name))
+		}
+	}
+	l.linkMixed()
+}
+
+// movesGoModules reports whether the task or its worker has chosen another place for the modules of Go.
+func movesGoModules(t *tasks.Task, env []string) bool {
+	return HasVariable(t.Env, "HOME") || slices.ContainsFunc(env, func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return name == "GOMODCACHE" || name == "GOPATH" || name == "GOENV"
+	})
+}
+
+// Caches returns the directory that an image must show at sandbox.CachesDir, or "".
+func (d *Dir) Caches() string {
+	if d.caches == nil {
+		return ""
+	}
+	return d.caches.path
+}
+
+func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error) {
+	l = &homeLinks{path: files, shown: files, user: u}
+	if l.home, err = os.OpenRoot(home); err != nil {
+		return nil, err
+	}
+	if l.files, err = os.OpenRoot(files); err != nil {
+		l.home.Close()
+		return nil, err
+	}
+
+	l.give(l.files, ".")
+	return l, nil
+}
+
+// linkPlace reports whether it has made the link of a place.
+func (l *homeLinks) linkPlace(place cachePlace) bool {
+	if place.system != "" && place.system != runtime.GOOS {
+		return false
+	}
+	if !place.isLock && l.mkdirAll(l.files, place.name) != nil {
+		return false
+	}
+
+	// The lock of a setup protects nothing that the task shares.
+	if place.isLock {
+		l.home.Remove(place.inHome)
+	}
+
+	err := l.link(place.inHome, place.name)
+	if errors.Is(err, fs.ErrExist) && place.isCommon {
+		l.mixed = append(l.mixed, mixedPlace{place, namesIn(l.home, place.inHome)})
+	}
+	return err == nil
+}
+
+func (l *homeLinks) link(inHome, name string) error {
+	if err := l.mkdirAll(l.home, path.Dir(inHome)); err != nil {
+		return err
+	}
+	if err := l.home.Symlink(path.Join(l.shown, name), inHome); err != nil {
+		return err
+	}
+	return l.give(l.home, inHome)
+}
+
+// linkMixed links the caches whose names are free in the mixed places.
+func (l *homeLinks) linkMixed() {
+	if l == nil {
+		return
+	}
+
+	for _, place := range l.mixed {
+		for _, name := range namesIn(l.files, place.name) {
+			l.link(path.Join(place.inHome, name), path.Join(place.name, name))
+		}
+	}
+}
+
+// keepNew moves the caches that the task has begun in the mixed places to the lasting ones.
+func (l *homeLinks) keepNew() {
+	if l == nil {
+		return
+	}
+
+	for _, place := range l.mixed {
+		for _, name := range namesIn(l.home, place.inHome) {
+			info, err := l.home.Lstat(path.Join(place.inHome, name))
+			isNew := err == nil && info.Mode().Type() != fs.ModeSymlink && !slices.Contains(place.ofSetup, name)
+			if isNew {
+				l.moveToCaches(place.cachePlace, name) // an error: another task was first
+			}
+		}
+	}
+}
+
+func (l *homeLinks) moveToCaches(place cachePlace, name string) error {
+	from, err := l.home.Open(place.inHome + "/.")
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+
+	to, err := l.files.Open(place.name + "/.")
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+
+	return moveBetween(from, to, name)
+}
+
+// close is called when the programs of the task have ended.
+func (l *homeLinks) close() {
+	if l == nil {
+		return
+	}
+
+	l.keepNew()
+	l.home.Close()
+	l.files.Close()
+}
+
+// mkdirAll makes a directory and those above it, for the task's user.
+func (l *homeLinks) mkdirAll(root *os.Root, dir string) error {
+	if dir == "." {
+		return nil
+	}
+	if err := l.mkdirAll(root, path.Dir(dir)); err != nil {
+		return err
+	}
+
+	if err := root.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return l.give(root, dir)
+}
+
+func (l *homeLinks) give(root *os.Root, name string) error {
+	if l.user == nil {
+		return nil
+	}
+	return root.Lchown(name, int(l.user.UID), int(l.user.GID))
+}
+
+// namesIn returns the sorted names in a directory, up to maxListedEntries. It returns none after an error.
+func namesIn(root *os.Root, dir string) []string {
+	f, err := root.Open(dir + "/.") // with the dot, opening a pipe fails and does not block
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+
+	names, _ := f.Readdirnames(maxListedEntries)
+	slices.Sort(names)
+	return names
+}

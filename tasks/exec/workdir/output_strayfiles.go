@@ -1,0 +1,290 @@
+package workdir
+
+import (
+	"cmp"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/internal/mask"
+	"github.com/scagent/scagent/tasks/store/changes"
+)
+
+// maxLinePaths limits the paths of a line that a strayWatch looks at.
+const maxLinePaths = 64
+
+// systemTrees have files that change without a task, or that the start of an image writes.
+var systemTrees = []string{"/dev", "/etc", "/proc", "/sys"}
+
+// sharedMemory is the part of systemTrees that takes results.
+const sharedMemory = "/dev/shm"
+
+// strayWatch finds a result that a task has written outside of its project. See tasks.Cause.StrayFile.
+type strayWatch struct {
+	dir     *Dir
+	task    *tasks.Task
+	began   time.Time // by the clock of the disk
+	home    *Dir
+	inHome  listing // before the program
+	named   []linePath
+	beside  []string // the names beside the project on the host, before the program
+	layers  []string // of the image, once the program has run
+	hasView bool     // the project is at the submitter's path
+}
+
+// linePath is a path outside the project that the line of a task has.
+type linePath struct {
+	word   string      // as written
+	path   string      // absolute
+	before fs.FileInfo // on the host; nil: it was missing
+}
+
+// runAndFindStrays is RunAndExplain for a task in a project. A Resident looks after each of its calls instead.
+func (d *Dir) runAndFindStrays(t *tasks.Task, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
+	if d.baseline == nil || t.Callee != nil {
+		return run()
+	}
+
+	w := d.watchStrays(t, s)
+	defer w.home.Close()
+
+	out := run()
+	if out.Code == tasks.OK {
+		noteStray(&out, t, w.find(s))
+	}
+	return out
+}
+
+// noteStray names a file in the cause of an outcome, unless the name is empty.
+func noteStray(out *tasks.Outcome, t *tasks.Task, name string) {
+	if name == "" {
+		return
+	}
+
+	cause := out.Cause.OrZero()
+	cause.StrayFile = mask.Text(name, t.SecretEnv)
+	out.Cause = &cause
+}
+
+func (d *Dir) watchStrays(t *tasks.Task, s *process.Spec) *strayWatch {
+	w := &strayWatch{dir: d, task: t, began: d.baseline.time(), hasView: ShowsProject(t)}
+	w.home = &Dir{path: d.base, base: d.base, view: d.view, unlisted: d.view.Sub}
+	w.inHome = w.home.listBeforeProgram(t)
+	w.named = w.pathsInLine(s.Dir)
+
+	if t.Image != nil {
+		return w
+	}
+
+	w.inRoot("/", func(host *os.Root) {
+		for i := range w.named {
+			w.named[i].before, _ = host.Lstat(inTop(w.named[i].path))
+		}
+		if w.hasView {
+			w.beside = namesIn(host, inTop(w.parent()))
+		}
+	})
+	return w
+}
+
+// pathsInLine returns the words of the line that lead out of the project, for a program that starts in start.
+func (w *strayWatch) pathsInLine(start string) (found []linePath) {
+	isSeparator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`"'=<>|&;(),:`, r) }
+	line := w.task.Shell + " " + strings.Join(w.task.Argv, " ")
+
+	// A whole argument may be a path with spaces.
+	for _, word := range slices.Concat(w.task.Argv, strings.FieldsFunc(line, isSeparator)) {
+		at := path.Clean(word)
+		if strings.HasPrefix(at, "../") {
+			at = path.Join(start, at)
+		}
+
+		isKnown := slices.ContainsFunc(found, func(p linePath) bool { return p.path == at })
+		if !isKnown && len(found) < maxLinePaths && w.mayBeStray(at) {
+			found = append(found, linePath{word: word, path: w.withoutLinks(at)})
+		}
+	}
+	return found
+}
+
+func (w *strayWatch) mayBeStray(at string) bool {
+	contains := func(dir string) bool { return strings.HasPrefix(at+"/", dir+"/") }
+	isOfSystem := slices.ContainsFunc(systemTrees, contains) && !contains(sharedMemory)
+	isInProject := contains(w.dir.Shown()) || w.hasView && slices.ContainsFunc(w.task.Project.Paths(), contains)
+	return path.IsAbs(at) && !isOfSystem && !isInProject && !w.isHidden(at)
+}
+
+// isHidden ignores the directories that are above the project too, since the user has chosen to work in them.
+func (w *strayWatch) isHidden(at string) bool {
+	for ; !strings.HasPrefix(w.dir.Shown()+"/", at+"/") && at != "/"; at = path.Dir(at) {
+		if isByproduct(path.Base(at)) {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutLinks resolves the directory of a path on the host, because an os.Root follows no absolute link.
+func (w *strayWatch) withoutLinks(at string) string {
+	dir, err := filepath.EvalSymlinks(path.Dir(at))
+	if err != nil || w.task.Image != nil {
+		return at
+	}
+	return path.Join(dir, path.Base(at))
+}
+
+func (w *strayWatch) parent() string { return path.Dir(w.task.Project.Path) }
+
+// find returns the name of a stray file, or "". The programs of s have ended.
+func (w *strayWatch) find(s *process.Spec) (name string) {
+	root := "/"
+	if s.Box != nil {
+		root = s.Box.Root()
+	}
+	if s.Box != nil && s.Box.Image != nil {
+		w.layers = s.Box.Image.Layers
+	}
+
+	w.inRoot(root, func(view *os.Root) { name = cmp.Or(w.findNamed(view), w.findBeside(view)) })
+	if name != "" {
+		return name
+	}
+
+	return w.findInHome(s)
+}
+
+// findInHome prefers the name that the line has. Without the mount, HOME is the directory above the project.
+func (w *strayWatch) findInHome(s *process.Spec) string {
+	name := w.home.firstNewFile(w.task, s, w.inHome)
+	if name == "" {
+		return ""
+	}
+
+	for _, p := range w.named {
+		if p.path == w.withoutLinks(path.Join(w.dir.Home(), name)) {
+			return p.word
+		}
+	}
+	return "~/" + name
+}
+
+// inRoot calls look with the rights of the task's user, unless root cannot be opened.
+func (w *strayWatch) inRoot(root string, look func(*os.Root)) {
+	opened, err := os.OpenRoot(root)
+	if err != nil {
+		return
+	}
+	defer opened.Close()
+
+	asUser(w.dir.cfg.User, func() error { // an error costs only the notice
+		look(opened)
+		return nil
+	})
+}
+
+func (w *strayWatch) findNamed(view *os.Root) string {
+	for _, p := range w.named {
+		// Others write to a directory that was there, and to the files of other users.
+		after, err := view.Lstat(inTop(p.path))
+		if err != nil || p.before != nil && (after.IsDir() || isSameVersion(p.before, after)) {
+			continue
+		}
+
+		if file := w.firstWritten(view, inTop(p.path)); file != "" {
+			return path.Join(p.word, strings.TrimPrefix(file, inTop(p.path)))
+		}
+	}
+	return ""
+}
+
+// findBeside looks at the new entries of the directory above the project.
+func (w *strayWatch) findBeside(view *os.Root) string {
+	if !w.hasView || w.sharesParent(view) || len(w.beside) == maxListedEntries {
+		return ""
+	}
+
+	for _, name := range namesIn(view, inTop(w.parent())) {
+		at := path.Join(w.parent(), name)
+		if slices.Contains(w.beside, name) || !w.mayBeStray(at) {
+			continue
+		}
+
+		if file := w.firstWritten(view, inTop(at)); file != "" {
+			fromStart, _ := filepath.Rel(path.Join(w.task.Project.Path, w.task.Project.Start), "/"+file) // both are absolute
+			return fromStart
+		}
+	}
+	return ""
+}
+
+// sharesParent reports whether the project lies directly in a directory such as /tmp, whose new files say nothing
+// about the task.
+func (w *strayWatch) sharesParent(view *os.Root) bool {
+	seen, err := view.Stat(inTop(w.parent()))
+	if err != nil || seen.Mode()&fs.ModeSticky == 0 {
+		return false
+	}
+
+	ofHost, err := os.Stat(w.parent())
+	return w.task.Image != nil || err == nil && os.SameFile(seen, ofHost)
+}
+
+// firstWritten returns the first file at or below a path that the task's user has written since the task began, or "".
+func (w *strayWatch) firstWritten(view *os.Root, top string) (found string) {
+	if info, err := view.Lstat(top); err != nil || info.Mode().Type() == fs.ModeSymlink {
+		return ""
+	}
+
+	left := maxListedEntries
+	fs.WalkDir(view.FS(), top, func(name string, e fs.DirEntry, err error) error {
+		switch left--; {
+		case err != nil || left < 0:
+			return fs.SkipAll
+		case e.IsDir() && !w.mayHaveResults("/"+name):
+			return fs.SkipDir
+		case !e.Type().IsRegular() || isByproduct(e.Name()):
+			return nil
+		}
+
+		if info, err := view.Lstat(name); err == nil && w.isWritten(info) && !w.isOfImage(name, info) {
+			found = name
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return found
+}
+
+// mayHaveResults is false for the directories that an image mounts, such as its TMPDIR.
+func (w *strayWatch) mayHaveResults(dir string) bool {
+	isMounted := func(m tasks.Mount) bool { return path.Clean(m.Target()) == dir }
+	isMountPoint := dir == "/tmp" || dir == sandbox.TaskDir || slices.ContainsFunc(w.task.Mounts, isMounted)
+	return w.mayBeStray(dir) && !(w.task.Image != nil && isMountPoint)
+}
+
+func (w *strayWatch) isWritten(info fs.FileInfo) bool {
+	uid := os.Geteuid()
+	if u := w.dir.cfg.User; u != nil {
+		uid = int(u.UID)
+	}
+	return ownedBy(info, &uid) && !changes.StampOf(info).LastChange().Before(w.began)
+}
+
+// isOfImage recognizes a file that was unpacked in the tick of the clock in which the task began.
+func (w *strayWatch) isOfImage(name string, info fs.FileInfo) bool {
+	below := statInLayers(w.layers, name)
+	return below != nil && below.ModTime().Equal(info.ModTime())
+}
+
+func isSameVersion(a, b fs.FileInfo) bool { return changes.StampOf(a) == changes.StampOf(b) }
+
+// inTop returns the name of an absolute path in an os.Root of the top directory.
+func inTop(at string) string { return path.Join(".", at) }
