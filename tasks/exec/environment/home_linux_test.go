@@ -267,7 +267,11 @@ func TestResultBesideProjectIsNamed(t *testing.T) {
 	for name, kind := range workerKinds {
 		t.Run(name, func(t *testing.T) {
 			w := newProjectWorker(t, kind)
-			os.Chmod(filepath.Dir(w.project), os.ModeSticky|0o777)
+			os.Mkdir(w.project, 0o755)
+			os.Chmod(filepath.Dir(w.project), os.ModeSticky|0o755)
+			if u := w.work.User; u != nil {
+				os.Chown(filepath.Dir(w.project), int(u.UID), int(u.GID))
+			}
 			if kind.image {
 				w.project = "/p"
 			}

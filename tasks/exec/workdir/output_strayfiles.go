@@ -228,8 +228,10 @@ func (w *strayWatch) findBeside(view *os.Root) string {
 // sharesParent reports whether the project lies directly in a directory such as /tmp, whose new files say nothing
 // about the task.
 func (w *strayWatch) sharesParent(view *os.Root) bool {
+	const forAll = fs.ModeSticky | 0o007
+
 	seen, err := view.Stat(inTop(w.parent()))
-	if err != nil || seen.Mode()&fs.ModeSticky == 0 {
+	if err != nil || seen.Mode()&forAll != forAll {
 		return false
 	}
 
