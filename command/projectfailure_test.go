@@ -3,8 +3,11 @@
 package command_test
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
 
 const failingEdit = "edit write,log,failed rm,old fail"
@@ -109,6 +112,7 @@ func TestJobKeepsLimitedChanges(t *testing.T) {
 func TestFailureGetsTheHintThatFits(t *testing.T) {
 	for _, c := range []struct{ had, flags, complaint, want string }{
 		{"write,.git/HEAD", "", "fatal: not a git repository", "../.git lies above the project"},
+		{"write,app/.git/HEAD", "-exclude .git", "fatal: not a git repository", "it travels unless"},
 		{"write,go.mod", "", "go: go.mod file not found in current directory", "-project-root .."},
 		{"write,node_modules/.bin/jest", "", "sh: 1: jest: not found", "../node_modules/.bin/jest lies above"},
 		{"write,app/venv/bin/pytest", "-exclude venv", "make: venv/bin/pytest: No such file or directory", "which make takes as built"},
@@ -121,6 +125,18 @@ func TestFailureGetsTheHintThatFits(t *testing.T) {
 			if got := p.scagent(line...); !strings.Contains(got.stderr, c.want) {
 				t.Errorf("after %q, the command prints %q; want %q", c.complaint, got.stderr, c.want)
 			}
+		})
+	}
+}
+
+func TestFailureDoesNotWaitForRoomForItsChanges(t *testing.T) {
+	for node, want := range map[int]string{submitter: "were not kept", 2: "failed"} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			full := filepath.Join(p.stateDir(node), "blobs")
+			defer fulldisk.Free(full)
+			p.meanwhile = func() { fulldisk.Fill(full) }
+
+			p.says(1, "submit -on n3 -project edit large,a,x pause fail", want)
 		})
 	}
 }

@@ -71,6 +71,9 @@ func (f *outputFetch) run(ctx context.Context) {
 	for err != nil && f.awaitWorker(ctx) {
 		err = f.fetchInTurn(ctx)
 	}
+	if err != nil && ctx.Err() == nil && f.dropKeptChanges() {
+		err = f.fetchInTurn(ctx)
+	}
 	eachFile(f.unsynced, f.w.m.cfg.Contents.Release)
 
 	if err == nil {
@@ -211,6 +214,10 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 		}
 		if !m.cfg.Contents.Full(err) {
 			return err
+		}
+
+		if f.dropKeptChanges() {
+			continue
 		}
 
 		made := m.room.free(demand{fileBytes: filesSize(files), hasRun: true})

@@ -41,6 +41,20 @@ func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
 	kept.byTask[t.ID] = size
 }
 
+// dropKeptChanges is called when the files do not arrive, and reports whether it has left out the kept changes. Nobody has asked for
+// them, so they take no room from other jobs, and do not delay or replace the failure of their task.
+func (f *outputFetch) dropKeptChanges() bool {
+	i := slices.IndexFunc(f.outcome.Outputs, project.IsKeptChanges)
+	if i < 0 || f.outcome.Outputs[i].Blob == "" {
+		return false
+	}
+
+	eachFile(f.unsynced, f.w.m.cfg.Contents.Release)
+	f.unsynced = nil
+	f.outcome.Outputs[i].Content = tasks.Content{Inline: treeWithoutChanges()}
+	return true
+}
+
 func treeWithoutChanges() []byte {
 	var packed bytes.Buffer
 	w := tree.NewWriter(&packed) // a buffer gives no errors

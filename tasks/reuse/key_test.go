@@ -20,14 +20,14 @@ var (
 		Task.Env Task.SecretEnv Task.Dir Task.Stdin Task.StdinStream Task.Inputs.Name Task.Inputs.Mode Task.Inputs.Content Task.Tree
 		Task.Outputs Task.OutputsAlways Task.OutputsTemp Task.PackOutputs Task.JobInputs.Pattern Task.JobInputs.ForSetup
 		Task.Setup.Line Task.Setup.Apart Task.Setup.Inputs Task.Setup.Tree Task.Setup.WithoutCommit Task.Setup.TaskEnv Task.Setup.Copy
-		Task.Image.Digest Task.Mounts Task.Terminal Task.Project Task.Checkpoint.Paths Task.OwnHome Task.Entrypoint Task.UsesSlot Task.Origin.On
+		Task.Image.Digest Task.Mounts Task.Terminal Task.Project Task.Always Task.Checkpoint.Paths Task.OwnHome Task.Entrypoint Task.UsesSlot Task.Origin.On
 		Target.On Target.Where Target.Except Target.Trusted Options.Owner Options.FirstHost Options.Need Options.Slots`)
 
 	omitted = strings.Fields(`
 		Task.Callee.OwnInputs Task.Callee.OwnEnv Task.Inputs.ModTime Task.JobInputs.Job Task.Setup.Timeout Task.Image.Name Task.Image.Variants
 		Task.Checkpoint.Every Task.Checkpoint.From Task.Checkpoint.Work Task.Grace Task.KeepFailed Task.Need Task.InputText Task.Draft
 		Task.Origin.Values Task.Origin.Names Task.Origin.Seq Task.Origin.Separate Task.Origin.Places Task.Origin.Outputs
-		Task.Origin.OutputsAlways Task.Origin.OutputsTemp Task.Origin.Sent Task.Origin.Project Task.By Task.Owner Task.RunName Task.FileValue Task.Awaited Task.Bound
+		Task.Origin.OutputsAlways Task.Origin.OutputsTemp Task.Origin.Sent Task.Origin.Project Task.Origin.Always Task.By Task.Owner Task.RunName Task.FileValue Task.Awaited Task.Bound
 		Target.All Target.N Target.Percent Target.Prefer Target.Force Needs Deadline WaitAtMost
 		Options.Name Options.Command Options.Timeout Options.Attempts Options.Retry Options.RetryWait Options.Priority Options.WaitWorkers
 		Options.Expect Options.GiveUp Options.ExpectAll Options.Detached Options.Ephemeral Options.Durable Options.Unmatched Options.Start

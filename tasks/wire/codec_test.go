@@ -145,6 +145,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full.Terminal = &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80}
 	full.Draft = &tasks.Draft{Reason: "r", Stdin: "s", Place: "p", By: "b", Files: []tasks.DraftFile{{Path: "a", Name: "b", Pattern: "c"}}}
 	full.KeepFailed = time.Hour
+	full.Always = true
 	everyFieldSet(t, full)
 
 	configured := tasks.ImageVariant{Entrypoint: []string{"/entry"}, Cmd: []string{"a", ""}, WorkDir: "/app", User: "app"}

@@ -55,6 +55,9 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 		return
 	}
 	names, isPartial := r.listChanges(ctx, t.ID, kept)
+	if names.Count == 0 && isPartial {
+		r.keptNote = &note.Note{Code: note.KeptChanges, Text: "the changes of a failed task were not kept, for lack of room; to get such changes, add -always"}
+	}
 	if names.Count == 0 {
 		return
 	}

@@ -1,6 +1,7 @@
 package omit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,19 @@ func workTreeOf(dir string) string {
 		dir = above
 	}
 	return dir
+}
+
+// GlobalIgnoreFile returns the path of the user's own ignore rules for a work tree. The file need not exist.
+func GlobalIgnoreFile(dir string) string {
+	ctx, cancel := context.WithTimeout(context.Background(), adviceTimeout)
+	defer cancel()
+
+	if file, err := runGit(ctx, dir, "config", "--path", "core.excludesFile"); err == nil {
+		return strings.TrimSpace(file)
+	}
+
+	home, _ := os.UserHomeDir() // without it, there is no such file
+	return filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(home, ".config")), "git", "ignore")
 }
 
 // isIgnoredDir reports whether git ignores a directory below the top of its work tree as a whole.

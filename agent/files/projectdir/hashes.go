@@ -47,7 +47,7 @@ func (l *Listing) SaveHashes() {
 
 // mayHideWrite reports whether a file could change and keep its stamp, as in the tick of the clock in which it was listed.
 func (l *Listing) mayHideWrite(e entry) bool {
-	if !e.mode.IsRegular() {
+	if !e.mode.IsRegular() || e.content != nil {
 		return false
 	}
 
@@ -72,6 +72,7 @@ func (p *Part) fingerprint() string {
 			record = binary.AppendVarint(record, n)
 		}
 		sum.Write(record)
+		sum.Write(e.content)
 	}
 
 	p.print = hex.EncodeToString(sum.Sum(nil))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
@@ -60,6 +61,11 @@ func (s *scanner) addRepository(name string) error {
 		return nil
 	}
 
+	r.addIgnoreRules(name, readSmall(omit.GlobalIgnoreFile(s.pathOf(path.Dir(name)))), sources)
+
+	if readSmall(filepath.Join(sources["objects"], "info", "alternates")) != "" {
+		s.Note(name + " borrows objects from another repository, and these stay here; git repack -a copies them")
+	}
 	if r.isTooLarge() {
 		r.dropObjects(name)
 		s.withoutObjects = cmp.Or(s.withoutObjects, name)
@@ -146,10 +152,14 @@ func (r *repositoryReader) read(name string, sources map[string]string) error {
 			continue
 		}
 
-		if top == "config" || top == "config.worktree" {
+		switch {
+		case top == "config", top == "config.worktree":
 			r.addConfig(path.Join(name, top), sources[top], info)
-		} else if err := r.add(path.Join(name, top), sources[top], info, slices.Contains(objectDirs, top)); err != nil {
-			return err
+		case strings.Contains(top, "config"): // a copy, with the credentials
+		default:
+			if err := r.add(path.Join(name, top), sources[top], info, slices.Contains(objectDirs, top)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -160,9 +170,22 @@ func (r *repositoryReader) addDir(name string) {
 }
 
 func (r *repositoryReader) addConfig(name, source string, info fs.FileInfo) {
-	e := entry{name: name, source: source, mode: 0o644, modTime: info.ModTime(), stamp: changes.StampOf(info)}
-	e.content = []byte(configForWorkers(readSmall(source)))
-	r.entries = append(r.entries, e)
+	r.entries = append(r.entries, entry{name: name, mode: 0o644, modTime: info.ModTime(), content: []byte(configForWorkers(readSmall(source)))})
+}
+
+// addIgnoreRules puts the user's global rules before those of the repository, which take precedence.
+func (r *repositoryReader) addIgnoreRules(name, global string, sources map[string]string) {
+	if global == "" {
+		return
+	}
+
+	rules := entry{name: path.Join(name, "info", "exclude"), mode: 0o644, modTime: repositoryDirTime}
+	rules.content = []byte(global + "\n" + readSmall(filepath.Join(sources["info"], "exclude")) + "\n")
+
+	r.entries = slices.DeleteFunc(r.entries, func(e entry) bool { return e.name == rules.name || e.name == path.Dir(rules.name) })
+	r.addDir(path.Dir(rules.name))
+	r.entries = append(r.entries, rules)
+	slices.SortFunc(r.entries, func(a, b entry) int { return project.Compare(a.name, b.name) })
 }
 
 // add adds a file, or a directory with its files. Locks, links and sockets stay here.

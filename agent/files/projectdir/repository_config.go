@@ -22,7 +22,8 @@ var (
 	sectionHead = text.MustCompile(`^\s*\[\s*([\w-]+)(?:[^\]"]|"(?:[^"\\]|\\.)*")*\]`)
 	keyName     = text.MustCompile(`^\s*([\w-]+)`)
 
-	// A token may stand in place of the user of HTTP. That of SSH is only a name.
+	// A token may stand in a query, or in place of the user of HTTP. That of SSH is only a name.
+	query       = text.MustCompile(`(://[^\s?"]*)\?[^\s"]*`)
 	credentials = text.MustCompile(`(?i)(\bhttps?://)[^/\s]*@|(://)[^/\s:]*:[^/\s]*@`)
 )
 
@@ -45,5 +46,5 @@ func configForWorkers(config string) string {
 			sent.WriteString(line)
 		}
 	}
-	return credentials.ReplaceAllString(sent.String(), "$1$2") + copiedFiles
+	return credentials.ReplaceAllString(query.ReplaceAllString(sent.String(), "$1"), "$1$2") + copiedFiles
 }

@@ -67,12 +67,12 @@ git worktree add -q ../linked main-1`
 
 func TestEachKindOfCheckoutIsRepositoryOnWorker(t *testing.T) {
 	base := t.TempDir()
-	shell(t, base, makeRepositories)
+	shell(t, base, makeRepositories+"; touch private; echo private >../rules; git config core.excludesFile "+base+"/rules")
 
 	main, _ := copyOfProject(t, filepath.Join(base, "main"))
 	linked, _ := copyOfProject(t, filepath.Join(base, "linked"))
 	lib, _ := copyOfProject(t, filepath.Join(base, "main", "lib"))
-	shell(t, base, "rm -rf main lib linked")
+	shell(t, base, "rm -rf main lib linked rules")
 
 	for dir, want := range map[string]string{main: "main-2", filepath.Join(main, "lib"): "lib-1", linked: "main-1", lib: "lib-1"} {
 		if got := shell(t, dir, "git describe --tags --dirty; git status --short"); got != want {
@@ -99,7 +99,7 @@ func TestCredentialsOfGitStayHere(t *testing.T) {
 	got := configForWorkers(`[core]
 	filemode = true
 	# token = SECRET
-[remote "origin"] url = https://SECRET@host/a.git
+[remote "origin"] url = https://SECRET@host/a.git?token=SECRET
 	pushurl = ssh://git@host/a.git
 	proxy = me:SECRET@proxy
 [submodule "lib"]

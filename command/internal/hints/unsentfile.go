@@ -61,6 +61,10 @@ func (h *MissingFiles) aboutUnsentFile(stderr string, sent []transfer.InputFile)
 			continue
 		}
 
+		if file == ".git" && h.project != nil { // -in would send its credentials too
+			return "the repository was not sent; it travels unless -gitignore or -exclude leaves it out"
+		}
+
 		flag := file
 		if h.project == nil && strings.Contains(path.Clean(file), "/") {
 			flag += ":" + file

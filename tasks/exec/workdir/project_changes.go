@@ -123,8 +123,8 @@ func (p *projectCollector) checkRepositories() {
 	}
 }
 
-// mattersInRepository reports whether a file of a sent .git must not change. That applies to the branches, and to all
-// of a .git that -in has sent. Commands that only read, such as git status, refresh the index.
+// mattersInRepository reports whether a file of a sent .git must not change. That applies to the branches and the stash,
+// and to all of a .git that -in has sent. Commands that only read, such as git status, refresh the index.
 func (p *projectCollector) mattersInRepository(name string) bool {
 	repository := project.RepositoryOf(name)
 	sent := cmp.Or(p.sent[name], p.sent[repository])
@@ -136,7 +136,7 @@ func (p *projectCollector) mattersInRepository(name string) bool {
 	case p.kinds[name] == changes.Removed && p.kinds[repository+"/packed-refs"] != 0: // as git gc does
 		return false
 	}
-	return name == repository+"/HEAD" || strings.HasPrefix(name, repository+"/refs/heads/")
+	return name == repository+"/HEAD" || name == repository+"/refs/stash" || strings.HasPrefix(name, repository+"/refs/heads/")
 }
 
 // checkSize compares the changes with the limits of a project. They only cause a notice, unless the user has chosen a limit.
