@@ -140,3 +140,25 @@ func TestFailureDoesNotWaitForRoomForItsChanges(t *testing.T) {
 		})
 	}
 }
+
+func TestFilesOfTaskThatMovedBranchCanBeFetchedAside(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,.git/HEAD,a")
+		if said := p.says(1, "submit -project edit write,.git/HEAD,b write,result,r", "nothing returns into .git"); strings.Contains(said, "upgrade") {
+			t.Errorf("submit blames the worker: %q", said)
+		}
+
+		p.says(1, "fetch -always last", "its results are incomplete")
+		p.run(0, "fetch -always -out-dir ../peek last")
+		if got := filesBelow(filepath.Join(p.top, "../peek")); got != "result=r" {
+			t.Errorf("fetch has written %q, want the result", got)
+		}
+	})
+}
+
+func TestOtherChangeInRepositoryGetsHintForOlderWorkers(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,.git/HEAD")
+		p.says(1, "submit -project -in .git edit write,.git/config", "a worker up to release 7")
+	})
+}

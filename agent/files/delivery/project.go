@@ -21,6 +21,8 @@ type OtherPlaceError struct {
 	Path  string // of the project
 	Owner string // empty: this user
 	Job   tasks.ID
+
+	Always bool // the changes of failed tasks are wanted too
 }
 
 func (e *OtherPlaceError) Error() string {
@@ -28,7 +30,12 @@ func (e *OtherPlaceError) Error() string {
 	if e.Owner != "" {
 		where = "a project of " + printable.Text(e.Owner) + ";"
 	}
-	return fmt.Sprintf("the changes of the job belong to %s get its new and changed files by: scagent fetch -out-dir DIR %s", where, e.Job.Short())
+
+	fetch := "scagent fetch"
+	if e.Always {
+		fetch += " -always"
+	}
+	return fmt.Sprintf("the changes of the job belong to %s get its new and changed files by: %s -out-dir DIR %s", where, fetch, e.Job.Short())
 }
 
 // deliverChanges applies the changes of a task with a project. It receives all of them before it applies any.
@@ -122,9 +129,9 @@ func (r *Receiver) directoryFor(t *api.TaskStatus, p Plan) (_ *inplace.Directory
 	case isCopy && !isProject:
 		return r.openAside(dir, sent), true, nil
 	case !p.Own && !r.Owns(t):
-		return nil, false, &OtherPlaceError{Path: sent.Path, Owner: cmp.Or(t.Owner, "another user"), Job: t.Run}
+		return nil, false, &OtherPlaceError{Path: sent.Path, Owner: cmp.Or(t.Owner, "another user"), Job: t.Run, Always: r.cfg.Always}
 	case !isProject && !isInside:
-		return nil, false, &OtherPlaceError{Path: sent.Path, Job: t.Run}
+		return nil, false, &OtherPlaceError{Path: sent.Path, Job: t.Run, Always: r.cfg.Always}
 	}
 
 	// The job may name a directory that no command would have sent.

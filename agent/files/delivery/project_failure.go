@@ -35,6 +35,8 @@ func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus) (isAlwa
 	t.KeptChanges = nil
 
 	switch {
+	case kept == nil && t.Reason == tasks.Failed: // its program has succeeded, so the worker has collected its changes
+		return r.cfg.Always && r.cfg.Purpose == decide.Fetching
 	case kept == nil:
 		return t.Origin.Always && t.Reason == tasks.Exit
 	case !r.cfg.Always:
@@ -68,7 +70,11 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	}
 
 	ways := "to get such changes, add -always"
-	if !r.cfg.Followed.EndsWithCommand {
+	switch {
+	case r.cfg.Followed.EndsWithCommand:
+	case t.Origin.Always:
+		ways = "to get them: " + fetch
+	default:
 		ways = "to get them: " + fetch + "; or add -always to the job"
 	}
 	r.keptNote = &note.Note{Code: note.KeptChanges, Text: fmt.Sprintf("a failed task has changed %s, but not here; %s", names, ways)}
@@ -121,7 +127,11 @@ func (r *Receiver) takeKeptNote() []note.Note {
 // refusePart is called for the changes of a failed task that must not be applied in place. Only fetch fails for that.
 func (r *Receiver) refusePart(t *api.TaskStatus) ([]note.Note, error) {
 	why := "only a part of its changes is kept"
-	if t.Reason != tasks.Exit {
+	switch t.Reason {
+	case tasks.Exit:
+	case tasks.Failed:
+		why = "its results are incomplete"
+	default:
 		why = "it was killed"
 	}
 	err := fmt.Errorf("task %s changes nothing here, because %s; to get its files: scagent fetch -always -out-dir DIR %[1]s", t.ID.Short(), why)

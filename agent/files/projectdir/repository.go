@@ -29,13 +29,12 @@ var maxObjectBytes int64 = 100 << 20
 // maxObjects bounds their number.
 const maxObjects = project.MaxFiles / 2
 
-// These entries of a repository stay here. They belong to other work trees, or may have addresses with credentials.
-var localEntries = []string{"worktrees", "modules", "logs", "FETCH_HEAD", "gitdir", "commondir", "remotes", "branches"}
+// These entries of a repository stay here. They belong to other work trees, may have addresses with credentials, or repeat
+// the large files of the work tree.
+var localEntries = []string{"worktrees", "modules", "lfs", "logs", "FETCH_HEAD", "gitdir", "commondir", "remotes", "branches"}
 
 // A linked worktree has these entries of its own, and takes none of them from the main one.
-var sharedEntries = []string{"config", "hooks", "info", "lfs", "objects", "packed-refs", "refs", "reftable", "shallow"}
-
-var objectDirs = []string{"objects", "lfs"}
+var sharedEntries = []string{"config", "hooks", "info", "objects", "packed-refs", "refs", "reftable", "shallow"}
 
 // repositoryDirTime is the time of all directories in a repository. Each git status changes the real one, and a part would travel again.
 var repositoryDirTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -157,7 +156,7 @@ func (r *repositoryReader) read(name string, sources map[string]string) error {
 			r.addConfig(path.Join(name, top), sources[top], info)
 		case strings.Contains(top, "config"): // a copy, with the credentials
 		default:
-			if err := r.add(path.Join(name, top), sources[top], info, slices.Contains(objectDirs, top)); err != nil {
+			if err := r.add(path.Join(name, top), sources[top], info, top == "objects"); err != nil {
 				return err
 			}
 		}
@@ -223,11 +222,9 @@ func (r *repositoryReader) isTooLarge() bool {
 	return r.objects.Bytes > r.maxObjects || r.objects.Files > maxObjects
 }
 
-// dropObjects leaves the directories of objects empty. Without them, git would not see a repository.
+// dropObjects leaves the directory of objects empty. Without it, git would not see a repository.
 func (r *repositoryReader) dropObjects(name string) {
-	r.entries = slices.DeleteFunc(r.entries, func(e entry) bool {
-		return slices.ContainsFunc(objectDirs, func(dir string) bool { return strings.HasPrefix(e.name, path.Join(name, dir)+"/") })
-	})
+	r.entries = slices.DeleteFunc(r.entries, func(e entry) bool { return strings.HasPrefix(e.name, name+"/objects/") })
 }
 
 // RepositoryAbove returns the work tree that contains a project without a repository of its own, or "". It could be a project too.

@@ -124,3 +124,11 @@ RET@host/lib
 		t.Errorf("the configuration is\n%swant\n%s", got, want)
 	}
 }
+
+func TestStoreOfLargeFilesStaysHere(t *testing.T) {
+	top := t.TempDir()
+	shell(t, top, "git init -q; mkdir -p .git/lfs/objects; echo large >.git/lfs/objects/a")
+
+	dir, _ := copyOfProject(t, top)
+	shell(t, dir, "test -e .git/HEAD; test ! -e .git/lfs")
+}

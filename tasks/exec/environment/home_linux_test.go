@@ -166,6 +166,13 @@ func TestOnlyCachesInHomeOutlastTaskAndAgent(t *testing.T) {
 	})
 }
 
+func TestTaskCannotLockTheCacheOfLaterOnes(t *testing.T) {
+	w := newProjectWorker(t, workerKind{otherUser: true})
+
+	w.print(`chmod 0 ~/.cache/`)
+	w.want(`stat -c %a ~/.cache/`, "700")
+}
+
 func TestCachesServeOneOwnerAndProject(t *testing.T) {
 	w := newProjectWorker(t, workerKind{})
 	w.print("echo >~/.cache/x")

@@ -216,6 +216,9 @@ func (l *homeLinks) mkdirAll(root *os.Root, dir string) error {
 	if err := root.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
+	if info, err := root.Lstat(dir); err == nil && info.IsDir() && info.Mode()&0o700 != 0o700 { // an earlier task has locked it
+		root.Chmod(dir, info.Mode()|0o700) // otherwise its user fails
+	}
 	return l.give(root, dir)
 }
 

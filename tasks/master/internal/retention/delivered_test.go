@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
 )
@@ -99,6 +100,24 @@ func TestDeliveredFilesStayUntilTheirRoomIsNeeded(t *testing.T) {
 					t.Errorf("the disk has %q, want %q", got, c.want)
 				}
 			})
+		})
+	}
+}
+
+func TestKeptChangesGiveWayAtOnce(t *testing.T) {
+	for name, wantLeft := range map[string]int{project.KeptChanges: 0, "result": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			d := &disk{files: []string{"a"}}
+			d.Store = New(Config{Owner: d, Journal: d, Contents: d, Clock: uptime.New()}, rules.Limits{Age: time.Hour, Tasks: 100, Bytes: 10 * mib})
+
+			e := &Item{ID: tasks.ID{1}, Tasks: []tasks.ID{{1, 1}}, HasFailed: true}
+			e.AddOutputs(e.Tasks[0], []tasks.OutputFile{{Name: name, Content: tasks.Content{Blob: "a", Size: mib}}})
+			d.Add(e, false)
+			d.MakeRoom(rules.Shortage{Bytes: 1}, mib)
+
+			if len(d.files) != wantLeft {
+				t.Errorf("a full disk leaves %d files named %s, want %d", len(d.files), name, wantLeft)
+			}
 		})
 	}
 }

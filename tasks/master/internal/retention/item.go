@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // Item is an item of the retention: a run, or a task outside the journal. A run leaves the
@@ -40,6 +41,8 @@ type Item struct {
 	HasOutput bool // the run is detached, and its tasks have printed or returned something
 	Unfetched bool // the run is detached, its tasks made files, and no client has said that it has them all
 	Spare     bool // a client has its outputs, which stay for a retry; see Run.KeepFetched
+
+	unasked map[tasks.ID]bool // the tasks whose only output is project.KeptChanges
 
 	hasClient bool
 	isFetched bool // its last client has the files
@@ -95,6 +98,23 @@ func (e *Item) AddOutputs(id tasks.ID, files []tasks.OutputFile) {
 			e.AddFile(id, record.File{Blob: f.Blob, Size: f.Size})
 		}
 	}
+
+	if len(files) > 0 && !project.HasResults(files) {
+		if e.unasked == nil {
+			e.unasked = map[tasks.ID]bool{}
+		}
+		e.unasked[id] = true
+	}
+}
+
+// hasWantedFiles reports whether a client may be on its way to some files of the item.
+func (e *Item) hasWantedFiles() bool {
+	for id := range e.Files {
+		if !e.unasked[id] {
+			return !e.isFetched
+		}
+	}
+	return false
 }
 
 // AddInputs adds contents that a task needs when it is run again.

@@ -40,7 +40,7 @@ func (s *Store) factsOf(e *Item, now time.Duration) rules.Run {
 		Age:         now - e.EndedAt,
 		IsInUse:     e.hasClient || s.isNeeded(e),
 		IsLastRun:   !e.Schedule.IsZero() && s.cfg.Owner.IsLastRun(e),
-		HasFiles:    len(e.Files) > 0 && !e.isFetched,
+		HasFiles:    e.hasWantedFiles(),
 		SinceClient: now - e.clientLeftAt,
 		IsUnfetched: e.Unfetched || s.awaitsOwner(e),
 		HasOutput:   e.HasOutput,
