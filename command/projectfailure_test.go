@@ -100,7 +100,7 @@ func TestPartOfKeptChangesIsNotAppliedInPlace(t *testing.T) {
 
 func TestJobKeepsLimitedChanges(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.run(2, "map -project -j 1 edit"+largeFiles("{}-a", "{}-b", "{}-c")+" fail ::: 1 2")
+		p.run(2, "map -project -j 1 edit%s fail ::: 1 2", largeFiles("{}-a", "{}-b", "{}-c"))
 
 		p.says(1, "fetch -always last", "only a part of its changes is kept")
 		if got := filesBelow(p.top); strings.Count(got, "=") != 3 {
