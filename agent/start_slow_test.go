@@ -179,6 +179,7 @@ func (s *slowStarts) jobsThatWait() jobChanges {
 		"python": func(j *agent.JobSpec) {
 			j.Target = noWorker
 			j.Task = tasks.Task{Kind: tasks.Python, Name: "f", Callee: &tasks.Callee{File: "f.py"}, Project: &tasks.Project{Path: "/p"}}
+			j.Task.Always = true
 		},
 		"shipped": func(j *agent.JobSpec) {
 			j.Target = noWorker

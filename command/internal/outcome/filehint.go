@@ -6,14 +6,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
-	"github.com/scagent/scagent/tasks/syntax/text"
-)
-
-// Workers up to release 7 give no cause for a change in a repository.
-var (
-	changeInRepository = text.MustCompile(`nothing returns into \.git`)
-	moveInRepository   = text.MustCompile(`\.git/(HEAD"|refs/stash"|refs/heads/)`)
 )
 
 // FileHint says why the files of a task have not arrived, and which option helps. It is "" if the worker has seen no reason.
@@ -34,7 +28,7 @@ func FileHint(t *api.TaskStatus, howToKeep func(name string) string) string {
 	case cause.MissingOutputDir != "":
 		return fmt.Sprintf("the directory %s does not exist on the worker; -relative makes the directories above each -out, or use mkdir -p in the command",
 			shown(cause.MissingOutputDir))
-	case changeInRepository.MatchString(t.Error) && !moveInRepository.MatchString(t.Error):
+	case oldtext.IsHarmlessChangeInRepository(t.Error):
 		return "without -in .git, such a change of .git fails only on a worker up to release 7; upgrade it, or add -exclude .git"
 	}
 	return ""

@@ -169,3 +169,11 @@ func MissingOutput(note string) (pattern string, found bool) {
 	pattern, err := strconv.Unquote(quoted)
 	return pattern, hasEnd && err == nil
 }
+
+// IsHarmlessChangeInRepository reports whether a task has failed for a change in a .git that moves no branch. Workers up to
+// release 7 fail for each change.
+func IsHarmlessChangeInRepository(failure string) bool {
+	name := between(failure, `the task has changed "`, `"`)
+	movesBranch := strings.HasSuffix(name, ".git/HEAD") || strings.HasSuffix(name, ".git/refs/stash") || strings.Contains(name, ".git/refs/heads/")
+	return strings.Contains(failure, "nothing returns into .git") && !movesBranch
+}
