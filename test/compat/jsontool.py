@@ -12,6 +12,9 @@ from typing import Any
 # The values of these fields are part of the interface.
 NAMED = ("state", "code", "reason", "event", "type", "kind")
 
+# A task has this field only if its start was slow, so no record can expect it.
+OCCASIONAL = {".fetching_seconds num"}
+
 
 def fields(path: str, value: object) -> Iterator[str]:
     if isinstance(value, dict):
@@ -41,7 +44,7 @@ def shape(text: str) -> str:
         found = {field for d in documents(text) for field in fields("", d)}
     except ValueError:
         return text[:300]
-    return "\n".join("@" + field for field in sorted(found))
+    return "\n".join("@" + field for field in sorted(found - OCCASIONAL))
 
 
 def described(document: dict[str, Any]) -> Iterator[str]:
