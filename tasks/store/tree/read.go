@@ -2,15 +2,9 @@ package tree
 
 import (
 	"bufio"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
-	"io/fs"
 	"math"
-	"time"
-
-	"github.com/scagent/scagent/tasks"
 )
 
 // ErrBad is the error for input that is malformed or truncated.
@@ -30,6 +24,8 @@ type Reader struct {
 	buf   []byte
 	left  int64  // bytes of the current entry's content that were not read yet
 	spans []span // the parts of the file that have data; nil if it has no holes
+
+	extent Extent // of the current entry
 }
 
 // NewReader returns a Reader of the tree in r. It buffers r.
@@ -67,93 +63,35 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 var errFormer = errors.New("the head is that of a Former")
 
 func (r *Reader) next() (e Entry, note string, err error) {
-	bad := func(format string, a ...any) (Entry, string, error) {
-		return Entry{}, "", fmt.Errorf("%w: %s", ErrBad, fmt.Sprintf(format, a...))
-	}
-
 	// Skip the unread content of the previous entry.
 	if _, err := io.CopyBuffer(writeOnly{io.Discard}, struct{ io.Reader }{r}, r.buf); err != nil {
-		return bad("%v", err)
+		return e, "", badTree("%v", err)
 	}
 
-	n, err := binary.ReadUvarint(r.r)
-	switch {
-	case err != nil:
-		return bad("it has no end")
-	case n == 0:
-		return e, "", io.EOF
-	case n > maxHeadBytes:
-		return bad("an entry has a head of %d bytes", n)
+	encoded, err := ReadHead(r.r, r.buf)
+	if err != nil {
+		return e, "", err
+	}
+	h, err := ParseHead(encoded)
+	if err != nil {
+		return e, "", err
 	}
 
-	b := r.buf
-	if n > uint64(len(b)) {
-		b = make([]byte, n)
-	}
-	if _, err := io.ReadFull(r.r, b[:n]); err != nil {
-		return bad("it has no end")
-	}
+	r.left = h.DataBytes
+	r.spans = h.spans
+	r.extent = Extent{At: r.extent.End, End: r.extent.End + int64(len(encoded)) + h.DataBytes}
 
-	var h longHead
-	if err := tasks.Unpack(b[:n], &h); err != nil {
-		return bad("%v", err)
+	if h.Former == nil {
+		return h.Entry, h.Note, nil
 	}
-	if f := h.former(); f != nil {
-		if r.EachFormer != nil {
-			r.EachFormer(f)
-		}
-		return e, "", errFormer
+	if r.EachFormer != nil {
+		r.EachFormer(h.Former)
 	}
-	if h.Note != "" {
-		return Entry{Name: h.Name, Change: h.Change}, h.Note, nil
-	}
-
-	e = Entry{
-		Name:    h.Name,
-		Target:  h.Target,
-		Same:    h.Same,
-		Mode:    fs.FileMode(h.Mode) & (fs.ModeType | fs.ModePerm),
-		ModTime: time.Unix(h.Seconds, h.Nanoseconds),
-		Size:    h.Size,
-		Apart:   h.Apart,
-		Change:  h.Change,
-
-		NoPermissions: h.Mode&noPermissions != 0,
-	}
-	if h.HasInput {
-		e.Input = &Former{Name: h.Name, Mode: fs.FileMode(h.InputMode), Size: h.InputSize, Sum: h.InputSum}
-	}
-	if err := tasks.CheckRemotePath(e.Name); err != nil {
-		return bad("%v", err)
-	}
-
-	kind := e.Mode.Type()
-	switch {
-	case kind != 0 && kind != fs.ModeDir && kind != fs.ModeSymlink:
-		return bad("%.80q has the mode %s", e.Name, e.Mode)
-	case e.Size < 0:
-		return bad("%.80q has %d bytes", e.Name, e.Size)
-	case e.Same != "":
-		if err := tasks.CheckRemotePath(e.Same); err != nil {
-			return bad("%v", err)
-		}
-	}
-
-	r.spans = nil
-	if kind != 0 || e.Same != "" || e.Apart {
-		return e, "", nil
-	}
-
-	r.left = e.Size
-	if h.Holes {
-		r.spans, r.left = spansOf(h.Data, e.Size)
-		if r.left < 0 {
-			r.left = 0
-			return bad("%.80q has data where there can be none", e.Name)
-		}
-	}
-	return e, "", nil
+	return e, "", errFormer
 }
+
+// Extent returns the place of the entry that Next returned last.
+func (r *Reader) Extent() Extent { return r.extent }
 
 // File returns the whole content of e, the file that Next returned last, with zeros in its holes.
 func (r *Reader) File(e *Entry) io.Reader {
