@@ -252,6 +252,14 @@ func (c jobContents) GetFileFrom(ctx context.Context, task tasks.ID, hash string
 	return f, nil
 }
 
+// GetProjectFile serves the results of a project.
+func (c jobContents) GetProjectFile(ctx context.Context, task tasks.ID, hash, name string) (io.ReadCloser, error) {
+	if f := c.a.service.OpenKeptResult(ctx, task, hash, name); f != nil {
+		return f, nil
+	}
+	return c.GetFileFrom(ctx, task, hash, 0)
+}
+
 // GetSelection serves a fetch with patterns.
 func (c jobContents) GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error) {
 	return c.a.service.OpenSelection(ctx, task, r)

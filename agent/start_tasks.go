@@ -169,6 +169,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.KeepTemp = a.contents.KeepTemp
 	cfg.GatherTemp = a.contents.GatherTemp
 	cfg.Label = a.contents.Blobs.SetLabel
+	cfg.Relate = a.contents.Blobs.Relate
 	cfg.Holdings = a.contents.Blobs
 	cfg.Evict = a.contents.Blobs.EvictWhenUnused
 	cfg.Store = a.contents.KeepValue

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -37,10 +38,14 @@ type projectPool struct {
 }
 
 func inProjectPool(t *testing.T, test func(*testing.T, *projectPool)) {
+	inProjectPoolWith(t, nil, test)
+}
+
+func inProjectPoolWith(t *testing.T, keepers []string, test func(*testing.T, *projectPool)) {
 	p := &projectPool{}
 	withEditors := func(_ int, cfg *agent.Config) { cfg.Network = editingHost{cfg.Network.(trainingHost).Host, p} }
 
-	inSavingPool(t, nil, func(t *testing.T, s *savingPool) {
+	inSavingPool(t, keepers, func(t *testing.T, s *savingPool) {
 		t.Cleanup(func() { inplace.AfterStep = func() {} })
 		p.savingPool = s
 		p.top, _ = os.Getwd()
@@ -93,10 +98,16 @@ func applyStep(dir, step string) error {
 
 	switch words[0] {
 	case "write":
-		os.MkdirAll(filepath.Dir(name), 0o755) // the next call fails too
-		return os.WriteFile(name, []byte(value), 0o644)
+		return applyWrite(name, []byte(value))
 	case "large":
 		return os.WriteFile(name, bytes.Repeat([]byte(value), 1<<20), 0o644)
+	case "noise": // it depends on the name, and does not compress
+		size, _ := strconv.Atoi(value)
+		noise := make([]byte, size)
+		rand.NewChaCha8(sha256.Sum256([]byte(words[1]))).Read(noise)
+		return applyWrite(name, noise)
+	case "flood":
+		return overflowEvents(dir)
 	case "append":
 		old, err := os.ReadFile(name)
 		if err != nil {
@@ -118,6 +129,27 @@ func applyStep(dir, step string) error {
 		return os.Chmod(name, fs.FileMode(mode))
 	}
 	return errors.New("failed")
+}
+
+func applyWrite(name string, content []byte) error {
+	os.MkdirAll(filepath.Dir(name), 0o755) // the next call fails too
+	return os.WriteFile(name, content, 0o644)
+}
+
+// overflowEvents causes more events in a directory than the kernel queues.
+func overflowEvents(dir string) error {
+	text, _ := os.ReadFile("/proc/sys/fs/inotify/max_queued_events")
+	limit, _ := strconv.Atoi(strings.TrimSpace(string(text))) // other systems have no queue
+
+	// The parent gets an event too, so the kernel joins none.
+	for range limit/2 + 1 {
+		f, err := os.Open(dir)
+		if err != nil {
+			return err
+		}
+		f.Close()
+	}
+	return nil
 }
 
 // filesBelow describes all entries, except for directories that have entries and the usual mode.

@@ -46,7 +46,20 @@ func (c *Client) GetFileFrom(ctx context.Context, task tasks.ID, hash string, of
 	return &body{resp.Body, c, ctx}, nil
 }
 
-// requestFile requests a file of a task. part is nil or a byteRange.
+// projectFile is the value of schema.ProjectFileHeader. As the body of Client.do, it stands for a request without a body.
+type projectFile string
+
+// GetProjectFile is GetFile for an output of a project, with the name of that output. If keepers have the job, the agent asks
+// them only for the bytes that it has not sent itself.
+func (c *Client) GetProjectFile(ctx context.Context, task tasks.ID, hash, name string) (io.ReadCloser, error) {
+	resp, err := c.requestFile(ctx, task, hash, projectFile(name))
+	if err != nil {
+		return nil, err
+	}
+	return &body{resp.Body, c, ctx}, nil
+}
+
+// requestFile requests a file of a task. part is nil, a byteRange or a projectFile.
 func (c *Client) requestFile(ctx context.Context, task tasks.ID, hash string, part any) (*http.Response, error) {
 	resp, err := c.do(ctx, http.MethodGet, "/v1/tasks/"+task.String()+"/files/"+hash, nil, part)
 

@@ -112,6 +112,8 @@ func encodeBody(body any, header http.Header) (io.Reader, error) {
 		}
 	case byteRange:
 		header.Set("Range", string(b))
+	case projectFile:
+		header.Set(schema.ProjectFileHeader, url.PathEscape(string(b)))
 	case *lines:
 		r = b
 		header.Set("Content-Type", schema.NDJSON)

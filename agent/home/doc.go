@@ -48,6 +48,7 @@
 //	                       later boot of the member pool; older releases omit that field
 //	backup-incomplete      marks a backup that has not finished
 //	api-token              the token of the API over TCP
+//	blobs-families.json    the blobs that have versions and results of each project, and can supply its files
 //	blobs-senders.json     hosts with slow links, and the blobs from them that can supply chunks
 //
 // The directories are:

@@ -31,6 +31,10 @@ type outputFetch struct {
 	lost    tasks.FileNames // earlier results that a success must have made again, see checkpoint_olderworkers.go
 	arrived func()          // ends the backlog that the files make at the worker
 
+	spec        []byte // of the task
+	workerSpeed int64
+	kin         resultKin // of these two
+
 	unsynced   []tasks.OutputFile // the files while they are here and held, but not yet durable
 	isOwnValue bool               // the only file is a value that nobody but its waiting caller can read
 	wasFull    bool               // a transfer has met a full disk
@@ -48,6 +52,8 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 
 	f := &outputFetch{t: t, a: a, w: a.worker(), link: l, boot: l.Peer().Boot, outcome: o}
 	f.isOwnValue = len(o.Outputs) == 1 && o.Outputs[0].Name == opaque.ResultName && !t.run.isDetachedLocked() && !t.run.Options.Reuse
+	f.spec = t.Spec
+	f.workerSpeed = f.w.speed()
 	f.lost = a.untrackedFiles(&o).Lost
 	f.arrived = m.sched.Returning(a.seat.Worker, t.Class, filesSize(o.Outputs))
 	m.sched.Free(a.seat)
@@ -102,6 +108,10 @@ func (f *outputFetch) run(ctx context.Context) {
 func (f *outputFetch) fetchInTurn(ctx context.Context) error {
 	if !hasFiles(&f.outcome) {
 		return nil
+	}
+
+	if !f.isOwnValue {
+		f.kin = newResultKin(f.spec, f.workerSpeed)
 	}
 
 	f.w.fetching <- struct{}{}
@@ -359,7 +369,7 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 		defer func() { <-places }()
 
 		name := files[i].Blob
-		if err := f.w.m.cfg.Contents.Fetch(f.withTrust(ctx, &files[i]), f.w.ID, &files[i].Content); err != nil {
+		if err := f.w.m.cfg.Contents.Fetch(f.contextFor(ctx, &files[i]), f.w.ID, &files[i].Content); err != nil {
 			err = fmt.Errorf("output %q: %w", files[i].Name, err)
 			firstErr.CompareAndSwap(nil, &err)
 			return
@@ -398,4 +408,9 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 		}
 	}
 	return *err
+}
+
+// contextFor returns the context for the transfer of a file.
+func (f *outputFetch) contextFor(ctx context.Context, file *tasks.OutputFile) context.Context {
+	return f.withTrust(f.kin.addTo(ctx, file), file)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/hints"
 	"github.com/scagent/scagent/tasks/wire"
@@ -22,6 +23,8 @@ type placing struct {
 	schedule.Files
 	lacksJobFiles bool // the files of earlier jobs are not among them yet
 	hasHeld       bool // see opaque.AddHeld
+
+	resultsKey hints.Key // stands among the files for the results that a project has; zero without one
 }
 
 // describeFiles notes the inputs of t, if their holders matter.
@@ -35,6 +38,21 @@ func (t *task) describeFiles(what *tasks.Task) {
 	if hasJobFiles := len(what.JobInputs) > 0; hasJobFiles || len(files) > 0 {
 		t.allocExtra().placing = &placing{Files: schedule.Files{List: files}, lacksJobFiles: hasJobFiles}
 	}
+
+	if what.Project != nil && len(files) > 0 && !t.run.FromInputs() { // a list needs all workers
+		t.extra.placing.addResultsOf(what)
+	}
+}
+
+// addResultsOf prefers the worker with the latest results of a project. No worker has the parts that now contain these.
+func (p *placing) addResultsOf(what *tasks.Task) {
+	p.resultsKey = resultsKey(project.Family(what))
+
+	results := schedule.File{Key: p.resultsKey}
+	for _, part := range project.AllParts(what) {
+		results.Bytes += part.Size
+	}
+	p.List = append(p.List, results)
 }
 
 // placingFiles returns the largest inputs of a task. It leaves out setups, images and shipped programs, since a worker
@@ -116,18 +134,25 @@ func (a *attempt) noteInputsHeld(o *tasks.Outcome) {
 	}
 
 	for _, f := range files.List {
-		a.t.run.m.cfg.Hints.Note(f.Key, a.worker().ID)
+		if f.Key != a.t.extra.placing.resultsKey {
+			a.t.run.m.cfg.Hints.Note(f.Key, a.worker().ID)
+		}
 	}
 }
 
 // noteResultHeld lets the worker cache an output file that has arrived as c, and that it knows by name.
 func (f *outputFetch) noteResultHeld(name string, c *tasks.Content) {
-	if c.Size < hints.MinBytes || f.t.Class.Kind() == tasks.Function { // a function returns only its value
+	isOfProject := f.kin.family != ""
+	isWorthKeeping := c.Size >= hints.MinBytes || isOfProject
+	if !isWorthKeeping || f.t.Class.Kind() == tasks.Function { // a function returns only its value
 		return
 	}
 
 	m := f.w.m
 	m.cfg.Hints.Note(hints.KeyOf(c.Blob), f.w.ID)
+	if isOfProject {
+		m.noteLatestResults(f.kin.family, f.w.ID)
+	}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,6 +1,6 @@
 // Package project has the rules on which the submitter and the worker of a tasks.Project agree. It is not part of the stable API.
 //
-// The files of a project travel as a few trees, its parts. Each is an input with a reserved name. Together they have the
+// The files of a project are stored as a few trees, its parts; package listing lets only their new files travel. Each is an input with a reserved name. Together they have the
 // entries in the order of Compare, without hard links. So an edit changes one part, and a worker finds a sent file
 // without reading the others. The other inputs of the task cover the entries of the parts.
 //
@@ -9,6 +9,7 @@
 package project
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -49,6 +50,28 @@ func Divide(t *tasks.Task) (parts []*tasks.Content, others []tasks.Input) {
 	return parts, others
 }
 
+// AllParts returns the parts of a task and those of its setup.
+func AllParts(t *tasks.Task) []*tasks.Content {
+	parts, _ := Divide(t)
+	if t.Setup == nil {
+		return parts
+	}
+
+	ofSetup, _ := Divide(&tasks.Task{Project: t.Project, Inputs: t.Setup.Inputs})
+	return append(parts, ofSetup...)
+}
+
+// Family names all versions of the project of a task, and their results. A host looks among these for the files that it needs.
+func Family(t *tasks.Task) string { return t.Owner + "\n" + t.Project.Path }
+
+// ResultName returns the path of an output in its project, or "" for the tree that has the smaller files.
+func ResultName(f *tasks.OutputFile) string {
+	if f.Mode == tasks.TreeMode || IsKeptChanges(*f) {
+		return ""
+	}
+	return f.Name
+}
+
 // StartOf returns the directory in the work directory in which any task starts, or "".
 func StartOf(t *tasks.Task) string {
 	if t.Project == nil {
@@ -59,7 +82,18 @@ func StartOf(t *tasks.Task) string {
 
 // Compare orders names as a walk of sorted directories does.
 func Compare(a, b string) int {
-	return strings.Compare(strings.ReplaceAll(a, "/", "\x00"), strings.ReplaceAll(b, "/", "\x00"))
+	for i := range min(len(a), len(b)) {
+		switch {
+		case a[i] == b[i]:
+		case a[i] == '/':
+			return -1
+		case b[i] == '/':
+			return 1
+		default:
+			return cmp.Compare(a[i], b[i])
+		}
+	}
+	return cmp.Compare(len(a), len(b))
 }
 
 // RepositoryOf returns the beginning of a name up to its first .git, or "".

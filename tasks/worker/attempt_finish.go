@@ -19,6 +19,7 @@ import (
 // attempt to run, or nil.
 func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	w.complete(a, o)
+	w.relateResults(a.task, o.Outputs)
 	result, files := w.encode(a.key, o)
 	record := w.recordOf(a, o, files)
 	w.audit(a, o)

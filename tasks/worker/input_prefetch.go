@@ -35,7 +35,7 @@ func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
 		return
 	}
 	if err := w.cfg.Check(&t); err == nil {
-		w.inputs.Want(k, prefetch.Announced, singleInputsOf(&t))
+		w.inputs.Want(k, prefetch.Announced, singleInputsOf(&t), kinOf(&t))
 	}
 }
 
@@ -67,7 +67,7 @@ func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
 
 	if cs := singleInputsOf(a.task); len(cs) > 0 {
 		a.wantsInputs = true
-		w.inputs.Want(a.inputsKey(), u, cs)
+		w.inputs.Want(a.inputsKey(), u, cs, kinOf(a.task))
 	}
 }
 

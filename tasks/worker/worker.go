@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/histogram"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
@@ -127,6 +128,8 @@ type Config struct {
 	Release func(c *tasks.Content)
 	// Label names a blob of Keep or KeepTemp in the list of the caches. It may be nil.
 	Label func(blob, name string)
+	// Relate adds a blob of Keep to a family, see blob.Store.Relate. It may be nil.
+	Relate func(family string, m blob.Member)
 	// KeepTemp takes over a file that stays on this worker, see tasks.Task.OutputsTemp.
 	KeepTemp func(ctx context.Context, path string) (tasks.Content, error)
 	// GatherTemp fetches many small inputs with holders at once, so that Open finds them. It may be nil.

@@ -67,6 +67,9 @@ type BatchRequest struct {
 // ClientHaltHeader has the ClientHalt of a BatchRequest. Older agents ignore it.
 const ClientHaltHeader = "Scagent-Client-Halt"
 
+// ProjectFileHeader has the name of an output of a project, in the request for that file. It is escaped like CommandHeader.
+const ProjectFileHeader = "Scagent-Project-File"
+
 // CommandHeader has the Command of a BatchRequest, escaped as a part of the path of a URL.
 const CommandHeader = "Scagent-Command"
 

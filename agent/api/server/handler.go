@@ -197,7 +197,7 @@ func (h *handler) owned() []route {
 		{"POST", "/v1/tasks/{id}/temp", owner(h.tempTree), nil},
 		{"POST", "/v1/tasks/{id}/selection", owner(h.selection), nil},
 		{"POST", "/v1/tasks/{id}/receipt", owner(h.receipt), []string{schema.JobParameter}},
-		{"GET", "/v1/tasks/{id}/files/{hash}", owner(h.file), nil},
+		{"GET", "/v1/tasks/{id}/files/{hash}", h.keptResultOr(owner(h.file)), nil},
 		{"GET", "/v1/tasks/{id}/outputs", owner(h.archive), []string{schema.JobParameter}},
 		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{schema.JobParameter, schema.FetchedParameter}},
 		{"GET", "/v1/runs/{id}", owner(h.run), []string{schema.JobParameter}},

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -115,6 +116,25 @@ func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 	}
 	serveBlob(w, r, hash, f)
 	return nil
+}
+
+// keptResultOr answers a request with schema.ProjectFileHeader here, if that saves most of the transfer. Otherwise it calls next.
+func (h *handler) keptResultOr(next Func) Func {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		name, nameErr := url.PathUnescape(r.Header.Get(schema.ProjectFileHeader))
+		id, idErr := tasks.ParseID(r.PathValue("id"))
+		if name == "" || nameErr != nil || idErr != nil {
+			return next(w, r)
+		}
+
+		hash := r.PathValue("hash")
+		f := h.jobs.OpenKeptResult(r.Context(), id, hash, name)
+		if f == nil {
+			return next(w, r)
+		}
+		serveBlob(w, r, hash, f)
+		return nil
+	}
 }
 
 func (h *handler) dropFiles(w http.ResponseWriter, r *http.Request, id tasks.ID) error {

@@ -56,7 +56,7 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	if r.keptNote != nil {
 		return
 	}
-	names, isPartial := r.listChanges(ctx, t.ID, kept)
+	names, isPartial := r.listChanges(ctx, t, kept)
 	if names.Count == 0 && isPartial {
 		r.keptNote = &note.Note{Code: note.KeptChanges, Text: "the changes of a failed task were not kept, for lack of room; to get such changes, add -always"}
 	}
@@ -81,7 +81,7 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 }
 
 // listChanges returns the names in kept changes, as far as it can read them. Visible files come first.
-func (r *Receiver) listChanges(ctx context.Context, task tasks.ID, kept *api.OutputStatus) (names tree.NameList, isPartial bool) {
+func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names tree.NameList, isPartial bool) {
 	content, err := r.openContent(ctx, task, kept)
 	if err != nil {
 		return names, false

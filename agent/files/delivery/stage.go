@@ -96,7 +96,7 @@ func isTree(out api.OutputStatus) bool { return out.Type == api.TypeTree }
 // receiveTree reads a tree, and lists its entries as the outputs of the task.
 func (s *stage) receiveTree(ctx context.Context, packed *api.OutputStatus) error {
 	s.task.Outputs = nil
-	content, err := s.r.openTree(ctx, s.task.ID, packed)
+	content, err := s.r.openTree(ctx, s.task, packed)
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (s *stage) receiveSingle(ctx context.Context, out *api.OutputStatus) error 
 		return nil
 	}
 
-	content, err := s.r.openContent(ctx, s.task.ID, out)
+	content, err := s.r.openContent(ctx, s.task, out)
 	if err != nil && (s.r.cfg.Purpose.AcceptsPresent() || s.task.Reused) && hasContent(f.to.path, out) {
 		content, err = os.Open(f.to.path)
 	}

@@ -16,15 +16,20 @@ type selectingSource interface {
 	GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error)
 }
 
+// projectSource is a Source that needs only the new bytes of a project's results.
+type projectSource interface {
+	GetProjectFile(ctx context.Context, task tasks.ID, hash, name string) (io.ReadCloser, error)
+}
+
 // openTree returns a tree with at least the wanted files. An older agent sends all.
-func (r *Receiver) openTree(ctx context.Context, task tasks.ID, packed *schema.OutputStatus) (io.ReadCloser, error) {
+func (r *Receiver) openTree(ctx context.Context, task *schema.TaskStatus, packed *schema.OutputStatus) (io.ReadCloser, error) {
 	source, selects := r.cfg.Agent.(selectingSource)
 	if !selects || len(r.cfg.Only) == 0 || packed.Blob == "" {
 		return r.openContent(ctx, task, packed)
 	}
 
 	open := func(offset int64) (io.ReadCloser, error) {
-		return source.GetSelection(ctx, task, schema.SelectionRequest{Blob: packed.Blob, Patterns: rawtext.EscapeAll(r.cfg.Only), Offset: offset})
+		return source.GetSelection(ctx, task.ID, schema.SelectionRequest{Blob: packed.Blob, Patterns: rawtext.EscapeAll(r.cfg.Only), Offset: offset})
 	}
 
 	body, err := open(0)
@@ -38,8 +43,13 @@ func (r *Receiver) openTree(ctx context.Context, task tasks.ID, packed *schema.O
 }
 
 // openContent returns the content of a file.
-func (r *Receiver) openContent(ctx context.Context, task tasks.ID, f *schema.OutputStatus) (io.ReadCloser, error) {
-	open := func(offset int64) (io.ReadCloser, error) { return r.cfg.Agent.GetFileFrom(ctx, task, f.Blob, offset) }
+func (r *Receiver) openContent(ctx context.Context, task *schema.TaskStatus, f *schema.OutputStatus) (io.ReadCloser, error) {
+	open := func(offset int64) (io.ReadCloser, error) {
+		if source, canCompare := r.cfg.Agent.(projectSource); canCompare && hasProject(task) && offset == 0 {
+			return source.GetProjectFile(ctx, task.ID, f.Blob, f.FullName())
+		}
+		return r.cfg.Agent.GetFileFrom(ctx, task.ID, f.Blob, offset)
+	}
 
 	switch {
 	case f.Blob == "":

@@ -142,7 +142,7 @@ func (s *Store) fetchBlob(ctx context.Context, node string, c *tasks.Content) (*
 func (s *Store) at(node string, c *tasks.Content) (client *http.Client, url string) {
 	client = s.Client
 	if c.Size >= blob.BulkBytes {
-		client = s.Bulk
+		client = &http.Client{Transport: blob.Split{Bulk: s.Bulk.Transport, Other: s.Client.Transport}}
 	}
 	return client, "http://" + node + Path + c.Blob
 }

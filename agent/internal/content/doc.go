@@ -63,6 +63,8 @@
 //   - GET chunks returns the size and the XXH64 (u64) of each chunk. A size of 0 has no sum, and is a keep-alive.
 //   - POST ranges has, for each range, its distance from the end of the previous one and its size. The answer has their
 //     bytes.
+//   - GET listing returns the names and hashes of the files in the contents, see tasks/store/listing. Since release 8.
+//   - POST filechunks has ranges as above. The answer has a list of chunks for each. Since release 8.
 //
 // # Compression
 //

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -20,7 +21,8 @@ const maxInlineTotal = 4 * tasks.MaxInlineBytes
 type converter struct {
 	ctx    context.Context
 	b      Backend
-	inline int // total size of the contents that stay inside the task
+	inline int  // total size of the contents that stay inside the task
+	isPart bool // the present content is a part of a project
 
 	held map[string]int64 // the sizes of blobs that cannot expire, by hash
 }
@@ -56,10 +58,12 @@ func (c *converter) files(inputs []tasks.Input, tree *tasks.Content, prefix stri
 	}
 	for i := range inputs {
 		at := fmt.Sprintf("%sinputs[%d].", prefix, i)
+		c.isPart = project.IsPart(inputs[i])
 		if err := c.content(&inputs[i].Content, at+"content_base64", at+"blob"); err != nil {
 			return err
 		}
 	}
+	c.isPart = false
 	return nil
 }
 
@@ -95,7 +99,7 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 
 	f, size, err := c.b.OpenBlob(to.Blob)
 	if s := senderOf(c.ctx); s != nil && errors.Is(err, blob.ErrNotFound) {
-		if err = s.copyBlob(c.ctx, to.Blob); err == nil {
+		if err = s.copyBlob(c.transferContext(), to.Blob); err == nil {
 			f, size, err = c.b.OpenBlob(to.Blob)
 			s.noteCopied(to.Blob, size)
 		}
@@ -114,4 +118,12 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 	f.Close()
 	to.Size = size
 	return nil
+}
+
+// transferContext lets the keepers take the files of a project from its earlier versions and results.
+func (c *converter) transferContext() context.Context {
+	if !c.isPart {
+		return c.ctx
+	}
+	return blob.WithKin(c.ctx, blob.Kin{Family: "projects"}) // keepers have only one family
 }

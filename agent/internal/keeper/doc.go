@@ -62,7 +62,7 @@
 //   - POST copy: a snapshot message and then all records, in the same frames; see copy.go
 //   - GET files/SHA256: a file of the replica, or 507 if it has more bytes than the header Scagent-Room says
 //   - POST files/SHA256: fetch this file from the caller
-//   - GET files/SHA256/outline, GET …/chunks, POST …/ranges: parts of a file, as for blobs (package content)
+//   - GET files/SHA256/outline, …/chunks, …/listing, POST …/ranges, …/filechunks: parts of a file, as for blobs (package content)
 //
 // The first three have JSON bodies. The others need the header Scagent-Keeper: the SHA-256, in hexadecimal digits, of
 // the key of the member pool and the time of the last recovery in 8 bytes (Unix milliseconds, or 0).

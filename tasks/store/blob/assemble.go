@@ -22,11 +22,21 @@ const minSavedShare = 32
 // assembly is a plan for a download, with the open bases that it reads.
 type assembly struct {
 	plan  chunk.Plan
-	bases []base
+	close func() // closes the bases
+
+	// These come with a listing.
+	hash string // as the sender has computed it
+	done func() // is called if the blob is right; may be nil
 }
 
 // planFetch returns the assembly for a Fetch from a host, or nil if the blob should travel whole.
 func (d *download) planFetch(ctx context.Context, host string) *assembly {
+	if k := kinOf(ctx); k != nil {
+		if a, err := d.planByListing(ctx, k); err == nil && len(d.s.relatives(k)) > 0 {
+			return a
+		}
+	}
+
 	if !d.s.senders.chunksPay(host, d.total-d.size) {
 		return nil
 	}
@@ -99,14 +109,14 @@ func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sent
 		closeBases(bases)
 		return nil
 	}
-	return &assembly{plan, bases}
+	return &assembly{plan: plan, close: func() { closeBases(bases) }}
 }
 
 // assemble completes the blob by a plan, compares it with its hash, and closes the bases. It continues after the data
 // that the file has. If it returns false without an error, the caller must download the blob: d.sums is then empty.
 // The missing parts come from the peers, and then from the sender.
 func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers []string) (complete bool, err error) {
-	defer closeBases(a.bases)
+	defer a.close()
 
 	if err := d.resume(ctx); err != nil {
 		return false, err
@@ -131,6 +141,9 @@ func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers
 	}
 
 	d.sums.check() // reports the progress
+	if a.done != nil {
+		a.done()
+	}
 	return true, nil
 }
 

@@ -23,9 +23,12 @@ const (
 	maxSearches    = 8
 )
 
-// UseChunks lets downloads over slow links take chunks from blobs that came from the same host. It must be called
-// before the store is used.
-func (s *Store) UseChunks() { s.senders = loadSenders(s.dir + sendersFile) }
+// UseChunks lets downloads over slow links take chunks from blobs that came from the same host, and makes the store remember
+// families. It must be called before the store is used.
+func (s *Store) UseChunks() {
+	s.senders = loadSenders(s.dir + sendersFile)
+	s.families = loadFamilies(s.dir + familiesFile)
+}
 
 // base is an open blob that may have chunks of a new one. It is not held, and may be damaged.
 type base struct {
@@ -68,11 +71,12 @@ func (s *Store) copyingLocked(hash string) <-chan struct{} {
 	return nil
 }
 
-// openBase opens a candidate. If wait is true, it first waits for a copy that is being made for the cache.
-func (s *Store) openBase(ctx context.Context, b sentBlob, wait bool) (base, bool) {
+// pathOfBase returns the path of a candidate, or "". If wait is true, it first waits for a copy that is being made for the cache.
+func (s *Store) pathOfBase(ctx context.Context, hash string, wait bool) string {
 	s.mu.Lock()
-	copied := s.copyingLocked(b.Hash)
+	copied := s.copyingLocked(hash)
 	s.mu.Unlock()
+
 	if copied != nil && wait {
 		select {
 		case <-copied:
@@ -80,14 +84,18 @@ func (s *Store) openBase(ctx context.Context, b sentBlob, wait bool) (base, bool
 		}
 	}
 
-	var path string
-	if s.kept != nil {
-		path = s.kept.path(b.Hash)
-	} else if e := s.lookup(b.Hash); e != nil {
-		path = e.path
+	if e := s.lookup(hash); e != nil {
+		return e.path
 	}
+	if s.kept != nil {
+		return s.kept.path(hash)
+	}
+	return ""
+}
 
-	f, err := os.Open(path)
+// openBase opens the file of pathOfBase.
+func (s *Store) openBase(ctx context.Context, b sentBlob, wait bool) (base, bool) {
+	f, err := os.Open(s.pathOfBase(ctx, b.Hash, wait))
 	if err != nil {
 		return base{}, false
 	}

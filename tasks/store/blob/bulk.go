@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path"
 
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
@@ -55,6 +56,17 @@ func (t *Bulk) RoundTrip(req *http.Request) (*http.Response, error) {
 	body.plain = len(resp.TransferEncoding) == 0
 	resp.Body = body
 	return resp, nil
+}
+
+// Split is an http.RoundTripper that uses Bulk only for the whole data of a blob. Its other requests save a handshake.
+type Split struct{ Bulk, Other http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t Split) RoundTrip(req *http.Request) (*http.Response, error) {
+	if ending := "/" + path.Base(req.URL.Path); chunkMethods[ending] != "" {
+		return t.Other.RoundTrip(req)
+	}
+	return t.Bulk.RoundTrip(req)
 }
 
 // bulkBody is the body of an answer, and its connection.

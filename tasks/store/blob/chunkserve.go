@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/listing"
 )
 
 // Endings of the URL path of a blob, for a transfer by chunks. Package chunk has the formats.
@@ -15,13 +16,14 @@ const (
 	outlinePath = "/outline" // GET: its outline; for a blob below chunk.MinBytes, its size and its data
 	chunksPath  = "/chunks"  // GET: the list of its chunks
 	rangesPath  = "/ranges"  // POST: the bytes of the ranges that the request lists
+
+	listingPath    = "/listing"    // GET: its listing, see package listing
+	fileChunksPath = "/filechunks" // POST: the list of chunks for each range that the request lists
 )
 
 const (
 	// paddingInterval is the time between two signs of life while a blob is being cut.
 	paddingInterval = fetchIdle / 6
-	// listTime is how long a list of chunks stays in memory, for further receivers.
-	listTime = 10 * time.Second
 )
 
 // chunkMethods has the method for each ending.
@@ -29,13 +31,16 @@ var chunkMethods = map[string]string{
 	outlinePath: http.MethodGet,
 	chunksPath:  http.MethodGet,
 	rangesPath:  http.MethodPost,
+
+	listingPath:    http.MethodGet,
+	fileChunksPath: http.MethodPost,
 }
 
 // ServeChunks answers a request of a transfer by chunks. The ending is the part of the URL path after the hash. The
 // caller chooses whether to compress the answer. A damaged blob counts as missing, and is not repaired.
 func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending string) {
 	if chunkMethods[ending] != r.Method {
-		http.Error(w, "want GET of outline or chunks, or POST of ranges", http.StatusNotFound)
+		http.Error(w, "want GET of outline, chunks or listing, or POST of ranges or filechunks", http.StatusNotFound)
 		return
 	}
 
@@ -61,7 +66,11 @@ func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending
 	case outlinePath:
 		serveOutline(w, data)
 	case chunksPath:
-		serveList(w, r, s.listOf(hash))
+		serveWhenDone(w, r, s.describe(hash, ending, listChunks))
+	case listingPath:
+		serveWhenDone(w, r, s.describe(hash, ending, listFiles))
+	case fileChunksPath:
+		serveChunksOfFiles(w, r, data)
 	case rangesPath:
 		serveRanges(w, r, data)
 	}
@@ -84,7 +93,7 @@ func serveOutline(w http.ResponseWriter, data *io.SectionReader) {
 	w.Write(o.Encode())
 }
 
-func serveList(w http.ResponseWriter, r *http.Request, l *chunkList) {
+func serveWhenDone(w http.ResponseWriter, r *http.Request, l *description) {
 	for {
 		select {
 		case <-l.done:
@@ -99,8 +108,30 @@ func serveList(w http.ResponseWriter, r *http.Request, l *chunkList) {
 	}
 }
 
-// acceptRanges reads the ranges of a request, and sets the length of the answer. It answers a bad request itself.
-func acceptRanges(w http.ResponseWriter, r *http.Request, blobSize int64) (ranges []chunk.Range, ok bool) {
+func serveChunksOfFiles(w http.ResponseWriter, r *http.Request, data *io.SectionReader) {
+	files, ok := readRanges(w, r, data.Size())
+	if !ok {
+		return
+	}
+
+	lists := &description{done: make(chan struct{})}
+	go func() {
+		defer close(lists.done)
+		for _, f := range files {
+			list := listChunks(r.Context(), io.NewSectionReader(data, f.At, f.Size), listing.Sum{})
+			if list == nil {
+				return
+			}
+			lists.encoded = append(lists.encoded, list...)
+		}
+	}()
+
+	serveWhenDone(w, r, lists)
+	<-lists.done
+}
+
+// readRanges reads the ranges of a request. It answers a bad request itself.
+func readRanges(w http.ResponseWriter, r *http.Request, blobSize int64) (ranges []chunk.Range, ok bool) {
 	// On a slow link, many ranges can take longer than the server allows for other requests.
 	control := http.NewResponseController(w)
 	control.SetReadDeadline(time.Now().Add(fetchIdle))
@@ -110,6 +141,14 @@ func acceptRanges(w http.ResponseWriter, r *http.Request, blobSize int64) (range
 		return nil, false
 	}
 	control.SetReadDeadline(time.Time{})
+	return ranges, true
+}
+
+// acceptRanges is readRanges for an answer with their bytes, whose length it sets.
+func acceptRanges(w http.ResponseWriter, r *http.Request, blobSize int64) (ranges []chunk.Range, ok bool) {
+	if ranges, ok = readRanges(w, r, blobSize); !ok {
+		return nil, false
+	}
 
 	var size int64
 	for _, r := range ranges {
@@ -135,47 +174,4 @@ func serveRanges(w http.ResponseWriter, r *http.Request, data *io.SectionReader)
 		}
 		pieces.Put(&b)
 	}
-}
-
-// chunkList is the list of the chunks of a blob, which all receivers share.
-type chunkList struct {
-	done    chan struct{} // closed when encoded is set
-	encoded []byte        // empty after an error
-}
-
-// listOf returns the list of a blob, and starts to compute it if needed.
-func (s *Store) listOf(hash string) *chunkList {
-	l := &chunkList{done: make(chan struct{})}
-	if other, exists := s.lists.LoadOrStore(hash, l); exists {
-		return other.(*chunkList)
-	}
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed() {
-		close(l.done)
-		return l
-	}
-
-	s.wg.Go(func() {
-		l.encoded = s.cut(hash)
-		close(l.done)
-		time.AfterFunc(listTime, func() { s.lists.Delete(hash) })
-	})
-	return l
-}
-
-// cut returns the encoded list of a blob. After an error it returns nothing, and the receivers ask for the whole blob.
-func (s *Store) cut(hash string) []byte {
-	f, e, err := s.open(hash, trustOfSender)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-
-	chunks, err := chunk.Cut(s.ctx, io.NewSectionReader(f, 0, e.size), chunk.GrainFor(e.size))
-	if err != nil {
-		return nil
-	}
-	return chunk.EncodeList(chunks)
 }

@@ -72,6 +72,14 @@
 // A keeper keeps a base that came at less than 30 MB/s, for an hour after its release. These bases take at most
 // 10 GiB and a tenth of the free space, and are removed first when the disk is full.
 //
+// # Listings
+//
+// With WithKin, a download asks for the listing of its blob, on any link (bylisting.go, package listing). It copies the files
+// that the blobs of its family have, or the bases that its caller names. Of large files with an earlier version it copies the
+// equal chunks. The rest comes in one request, as above. A family has the versions and the results of one project (family.go).
+// Its members are not held, and one that a new blob supersedes leaves it. Keepers use all their bases, and keep each blob of a family
+// as one.
+//
 // # Broken downloads
 //
 // A download reconnects by itself. If it gives up, is cancelled or ends with the agent, its data stays
@@ -117,6 +125,7 @@
 //	DIR/marks-NAME       its marks, after Sync
 //	DIR/incoming-NAME-N  an incomplete download of the blob with this hash or name
 //	DIR/incoming-N       another incomplete blob; Open removes it
+//	DIR-families.json    the members of each family
 //	DIR-senders.json     the hosts on slow links, and the hashes of their blobs
 //	DIR-bases/HASH       a base of KeepBases
 package blob

@@ -46,6 +46,7 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 			s.holdLocked(hash, e, 1)
 			s.mu.Unlock()
 			s.senders.note(u.Host, hash, e.size)
+			s.noteKin(kinOf(ctx), hash)
 
 			h, err := s.heldIntact(hash, e)
 			if !errors.Is(err, ErrNotFound) {
@@ -92,6 +93,7 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 				return nil, err
 			}
 			s.senders.note(u.Host, hash, size)
+			s.noteKin(kinOf(ctx), hash)
 
 			if h, err := s.held(hash, e); !errors.Is(err, ErrNotFound) {
 				return h, err
@@ -224,22 +226,66 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 		return "", err
 	}
 	defer func() { d.end(err) }()
-
 	d.original = !isValue(ctx)
+
 	if d.size > 0 { // else the download does not wait until the sender has read the file
-		err = d.askMarks(ctx)
+		if err := d.askMarks(ctx); err != nil {
+			return "", err
+		}
 	}
-	if err == nil {
-		err = d.run(ctx, nil)
-	}
-	if err == nil {
-		err = d.checkSum(ctx)
+
+	complete, err := d.receiveByListing(ctx)
+	if err == nil && !complete {
+		err = d.receiveStaged(ctx)
 	}
 	if err != nil {
 		return "", err
 	}
 
 	hash = d.sums.hash()
-	_, err = d.commit(hash, &entry{holds: 1, verified: true})
-	return hash, err
+	if _, err := d.commit(hash, &entry{holds: 1, verified: true}); err != nil {
+		return hash, err
+	}
+	s.noteKin(kinOf(ctx), hash)
+	return hash, nil
+}
+
+// receiveByListing is assemble for a staged blob, if that has relatives here.
+func (d *download) receiveByListing(ctx context.Context) (complete bool, err error) {
+	k := kinOf(ctx)
+	if k == nil || d.total == 0 {
+		return false, nil
+	}
+	if k.OnlyOnSlowLink && !d.s.senders.chunksPay(d.host(), d.total-d.size) {
+		return false, nil
+	}
+
+	a, _ := d.planByListing(ctx, k)
+	if a == nil {
+		return false, nil
+	}
+	return d.assemble(ctx, a, a.hash, nil)
+}
+
+// receiveStaged downloads the rest of a staged blob, and measures the link if later ones may depend on that.
+func (d *download) receiveStaged(ctx context.Context) error {
+	missing := d.total - d.size
+	began := time.Now()
+	if err := d.run(ctx, nil); err != nil {
+		return err
+	}
+
+	if kinOf(ctx) != nil && missing >= BulkBytes { // smaller ones share the link
+		d.s.senders.measure(d.host(), missing, time.Since(began))
+	}
+	return d.checkSum(ctx)
+}
+
+// host returns that of the sender.
+func (d *download) host() string {
+	u, err := url.Parse(d.from)
+	if err != nil {
+		return ""
+	}
+	return u.Host
 }

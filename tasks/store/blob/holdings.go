@@ -39,11 +39,19 @@ func (s *Store) CacheResult(name, hash string) {
 	s.mu.Lock()
 	result := s.blobs[name]
 	isWanted := result != nil && result.staged && s.lacksLocked(hash)
+	var kin *Kin
+	if result != nil {
+		kin = result.kin
+	}
 	s.lastN++
 	path := filepath.Join(s.dir, fmt.Sprintf("%s-%d%s", hash, s.lastN, cached))
 	s.mu.Unlock()
 
-	if !isWanted || !tasks.IsHash(hash) {
+	if !tasks.IsHash(hash) {
+		return
+	}
+	s.noteKin(kin, hash)
+	if !isWanted {
 		return
 	}
 	if err := os.Link(result.path, path); err != nil {

@@ -1,6 +1,8 @@
 package blob
 
 import (
+	"context"
+	"crypto/rand"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,7 +10,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/chunk"
 )
 
 const (
@@ -30,13 +31,14 @@ type keptBases struct {
 
 type keptBase struct {
 	sentBlob
+	name string    // see Member; it is not stored
 	seen time.Time // the last time that the store was known to have the blob, or the opening of the store
 }
 
 // KeepBases is UseChunks for a store without a cache, all of whose senders may read each other's blobs. A blob that
-// Pull has copied over a slow link then stays as a base for all of them, until TrimBases or Shrink removes it.
+// has come with a Kin.Family or over a slow link then stays as a base for all of them, until TrimBases or Shrink removes it.
 func (s *Store) KeepBases() {
-	s.UseChunks()
+	s.senders = loadSenders(s.dir + sendersFile)
 	k := &keptBases{dir: s.dir + basesDir}
 	s.kept = k
 
@@ -45,7 +47,7 @@ func (s *Store) KeepBases() {
 	for _, f := range files {
 		st, err := f.Info()
 		if err == nil && tasks.IsHash(f.Name()) {
-			k.bases = append(k.bases, keptBase{sentBlob{f.Name(), st.Size()}, time.Now()})
+			k.bases = append(k.bases, keptBase{sentBlob: sentBlob{f.Name(), st.Size()}, seen: time.Now()})
 			written[f.Name()] = st.ModTime()
 		}
 	}
@@ -94,10 +96,11 @@ func (s *Store) TrimBases(limit int64) (freed int64) {
 func (k *keptBases) path(hash string) string { return filepath.Join(k.dir, hash) }
 
 // add keeps the file of a blob. If that fails, as on a file system without hard links, the next version travels whole.
-func (k *keptBases) add(hash string, e *entry) {
-	if k == nil || e.size < chunk.MinBytes {
+func (k *keptBases) add(m Member, e *entry) {
+	if k == nil {
 		return
 	}
+	hash := m.Hash
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -111,7 +114,7 @@ func (k *keptBases) add(hash string, e *entry) {
 	if err := os.Link(e.path, k.path(hash)); err != nil {
 		return
 	}
-	k.bases = append(k.bases, keptBase{sentBlob{hash, e.size}, time.Now()})
+	k.bases = append(k.bases, keptBase{sentBlob: sentBlob{hash, e.size}, name: m.Name, seen: time.Now()})
 }
 
 // list returns the bases, the latest one first.
@@ -126,4 +129,34 @@ func (k *keptBases) list() (blobs []sentBlob) {
 		blobs = append(blobs, b.sentBlob)
 	}
 	return blobs
+}
+
+// members is list for a transfer by listing.
+func (k *keptBases) members() (members []Member) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	for _, b := range slices.Backward(k.bases) {
+		members = append(members, Member{b.Hash, b.name})
+	}
+	return members
+}
+
+// restoreKept is Put for a blob that has stayed as a base. It reports whether that was there, and intact.
+func (s *Store) restoreKept(ctx context.Context, hash string) bool {
+	if s.kept == nil || s.Has(hash) { // a damaged blob shares its file with its base
+		return false
+	}
+
+	link := filepath.Join(s.dir, incoming+rand.Text())
+	if err := os.Link(s.kept.path(hash), link); err != nil {
+		return false
+	}
+	defer os.Remove(link)
+
+	found, _, err := s.putLinked(ctx, link, &entry{verified: true, puts: 1})
+	if err == nil && found != hash {
+		s.Withdraw(found)
+	}
+	return found == hash && err == nil
 }

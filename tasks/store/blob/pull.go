@@ -40,6 +40,11 @@ func (s *Store) Pull(ctx context.Context, from *Origin, hash string, limit int64
 		return notFound(hash)
 	}
 
+	if restored := s.restoreKept(ctx, hash); restored {
+		s.noteKin(kinOf(ctx), hash)
+		return nil
+	}
+
 	d, err := s.beginDownload(&http.Client{Transport: from}, "http://"+from.Host+from.Path+hash, hash, 0)
 	if err != nil {
 		return err
@@ -65,9 +70,10 @@ func (s *Store) Pull(ctx context.Context, from *Origin, hash string, limit int64
 		return err
 	}
 
-	if s.senders.isSlow(from.Host) {
-		s.kept.add(hash, e)
+	if s.senders.isSlow(from.Host) && e.size >= chunk.MinBytes {
+		s.kept.add(Member{Hash: hash}, e)
 	}
+	s.noteKin(kinOf(ctx), hash)
 	return nil
 }
 
@@ -80,6 +86,12 @@ type pull struct {
 
 // run completes the blob.
 func (p *pull) run(ctx context.Context) error {
+	if k := kinOf(ctx); k != nil && p.size == 0 {
+		if complete, err := p.runByListing(ctx, k); complete || err != nil {
+			return err
+		}
+	}
+
 	mayHaveBases := p.s.HasBases() && p.s.senders.chunksPay(p.origin.Host, measuredBytes) // the size is unknown
 	if p.size > 0 || mayHaveBases {
 		complete, err := p.runByChunks(ctx, p.once)
@@ -99,6 +111,19 @@ func (p *pull) run(ctx context.Context) error {
 		return nil
 	}
 	return cmp.Or(again, err)
+}
+
+// runByListing is runByChunks for a blob with relatives.
+func (p *pull) runByListing(ctx context.Context, k *Kin) (complete bool, err error) {
+	a, _ := p.planByListing(ctx, k)
+	if a == nil {
+		return false, nil
+	}
+	if p.total > p.limit { // the sender has the better message
+		a.close()
+		return false, nil
+	}
+	return p.assemble(ctx, a, p.name, nil)
 }
 
 // once is download.retry with one try.
@@ -129,15 +154,25 @@ func (p *pull) runByChunks(ctx context.Context, try func(context.Context, func()
 
 	var a *assembly
 	if p.s.senders.chunksPay(host, p.total-p.size) {
-		a = p.plan(ctx, o, p.s.candidates(host, p.total))
+		a = p.planByOutline(ctx, o)
 	}
 	if a == nil && p.size == 0 {
 		return false, nil
 	}
 	if a == nil {
-		a = &assembly{plan: chunk.WholePlan(p.total)}
+		a = &assembly{plan: chunk.WholePlan(p.total), close: func() {}}
 	}
 	return p.assemble(ctx, a, p.name, nil)
+}
+
+// planByOutline returns the assembly for a blob, or nil. A tree may have files of any base.
+func (p *pull) planByOutline(ctx context.Context, o *chunk.Outline) *assembly {
+	if o.IsTree && kinOf(ctx) == nil {
+		if a, err := p.planByListing(ctx, &Kin{}); err == nil {
+			return a
+		}
+	}
+	return p.plan(ctx, o, p.s.candidates(p.origin.Host, p.total))
 }
 
 // receiveWhole makes one request for the whole blob. It reports whether the body broke off.

@@ -35,7 +35,11 @@ func (s *Store) Renew(hash string) (size int64, err error) {
 
 // PutRetained is Put for a file that later jobs may send again. When the blob would be removed, it enters the cache instead.
 func (s *Store) PutRetained(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
-	return s.put(ctx, r, limit, &entry{verified: true, isRetained: true, puts: 1})
+	hash, size, err = s.put(ctx, r, limit, &entry{verified: true, isRetained: true, puts: 1})
+	if err == nil {
+		s.families.add(OwnFamily, Member{Hash: hash})
+	}
+	return hash, size, err
 }
 
 // PutAgain is PutRetained for a blob that the store still has. It returns the errors of Get.
@@ -54,5 +58,6 @@ func (s *Store) PutAgain(hash string) (size int64, err error) {
 		return 0, notFound(hash)
 	}
 	s.mergeLocked(hash, e, &entry{isRetained: true, puts: 1})
+	s.families.add(OwnFamily, Member{Hash: hash})
 	return size, nil
 }

@@ -14,9 +14,9 @@ import (
 
 // Speeds in bytes a second.
 const (
-	// chunkSpeed is about how fast two nodes cut a blob, and the receiver copies and hashes it. A faster link carries
+	// ChunkSpeed is about how fast two nodes cut a blob, and the receiver copies and hashes it. A faster link carries
 	// whole blobs.
-	chunkSpeed = 150e6
+	ChunkSpeed = 150e6
 	// slowSpeed is the speed of a link beside which a local copy of a blob costs nothing that matters.
 	slowSpeed = 30e6
 )
@@ -31,23 +31,18 @@ const (
 
 	maxSenders      = 16
 	maxBlobsOfAHost = 1024
-	// saveDelay is how long a change of the senders waits for further ones before it is written.
-	saveDelay = time.Second
 	// sendersFile follows the name of the directory of the store.
 	sendersFile = "-senders.json"
 )
 
-// senders remembers the hosts whose links are slower than chunkSpeed, and the blobs that came from them. The methods
+// senders remembers the hosts whose links are slower than ChunkSpeed, and the blobs that came from them. The methods
 // of a nil *senders do nothing, and report no slow link.
 type senders struct {
-	path   string     // constant
-	saving sync.Mutex // held while the file is written; lock order: saving, then mu
+	file delayedFile
 
-	// mu guards the fields below. It is not held over I/O.
+	// mu guards byHost. It is not held over I/O.
 	mu     sync.Mutex
 	byHost map[string]*sender
-	save   *time.Timer // nil while the file is up to date
-	closed bool
 }
 
 // sender is a host on a slow link.
@@ -67,7 +62,9 @@ type sentBlob struct {
 
 // loadSenders reads the file of an earlier store. Without a valid file, the next blobs travel whole.
 func loadSenders(path string) *senders {
-	ss := &senders{path: path}
+	ss := &senders{}
+	ss.file = delayedFile{path: path, encode: ss.encode}
+
 	b, _ := os.ReadFile(path)
 	if err := json.Unmarshal(b, &ss.byHost); err != nil || ss.byHost == nil {
 		ss.byHost = map[string]*sender{}
@@ -89,7 +86,7 @@ func seconds(s float64) time.Duration { return time.Duration(min(s, 1e9) * float
 
 // saving returns how much time chunks can save at best.
 func (h *sender) saving(size int64) time.Duration {
-	return h.timeFor(size) - seconds(float64(size)/chunkSpeed) - chunkRoundTrips*h.roundTrip
+	return h.timeFor(size) - seconds(float64(size)/ChunkSpeed) - chunkRoundTrips*h.roundTrip
 }
 
 // measure records the time that size bytes from a host took.
@@ -111,7 +108,7 @@ func (ss *senders) measure(host string, size int64, took time.Duration) {
 	h.Seconds = weight*h.Seconds + took.Seconds()
 	h.roundTrip -= h.roundTrip / 4 // so a time that was too long does not prevent its own correction
 
-	isFast := h.Seconds < h.Bytes/chunkSpeed+minSaving.Seconds()
+	isFast := h.Seconds < h.Bytes/ChunkSpeed+minSaving.Seconds()
 	if isFast && ss.byHost[host] == nil {
 		return
 	}
@@ -121,7 +118,7 @@ func (ss *senders) measure(host string, size int64, took time.Duration) {
 		byUse := func(a, b string) int { return ss.byHost[a].Used.Compare(ss.byHost[b].Used) }
 		delete(ss.byHost, slices.MinFunc(slices.Collect(maps.Keys(ss.byHost)), byUse))
 	}
-	ss.changedLocked()
+	ss.file.changed()
 }
 
 // noteRoundTrip records the time of a small request to a host.
@@ -166,7 +163,7 @@ func (ss *senders) note(host, hash string, size int64) {
 
 	surplus := max(len(h.Blobs)+1-maxBlobsOfAHost, 0)
 	h.Blobs = append(slices.Delete(h.Blobs, 0, surplus), b)
-	ss.changedLocked()
+	ss.file.changed()
 }
 
 // ask returns the answer of a question about a host, or false if its link is not known as slow.
@@ -202,40 +199,15 @@ func (ss *senders) blobsOf(host string) (blobs []sentBlob) {
 	return blobs
 }
 
-func (ss *senders) changedLocked() {
-	if ss.save == nil && !ss.closed {
-		ss.save = time.AfterFunc(saveDelay, ss.write)
-	}
-}
-
-// write brings the file up to date. The file only saves time, so write neither syncs it nor reports errors.
-func (ss *senders) write() {
-	ss.saving.Lock()
-	defer ss.saving.Unlock()
-
+func (ss *senders) encode() ([]byte, error) {
 	ss.mu.Lock()
-	if ss.save == nil {
-		ss.mu.Unlock()
-		return
-	}
-	ss.save.Stop()
-	ss.save = nil
-	b, err := json.Marshal(ss.byHost)
-	ss.mu.Unlock()
-
-	if err == nil {
-		os.WriteFile(ss.path, b, 0o600)
-	}
+	defer ss.mu.Unlock()
+	return json.Marshal(ss.byHost)
 }
 
 // close writes the last changes.
 func (ss *senders) close() {
-	if ss == nil {
-		return
+	if ss != nil {
+		ss.file.close()
 	}
-
-	ss.mu.Lock()
-	ss.closed = true
-	ss.mu.Unlock()
-	ss.write()
 }

@@ -66,9 +66,11 @@ type Store struct {
 
 	links squeeze.Links // to the senders of downloads
 
-	senders *senders   // nil without UseChunks
-	kept    *keptBases // nil without KeepBases
-	lists   sync.Map   // *chunkList by hash: those that are being computed, or were computed within listTime
+	senders  *senders   // nil without UseChunks
+	families *families  // likewise
+	kept     *keptBases // nil without KeepBases
+	indexes  indexes
+	lists    sync.Map // *description by descriptionKey: those that are being computed, or were computed within listTime
 
 	expectsSync  atomic.Bool                   // see ExpectSync
 	startWriting func(f *os.File, at, n int64) // tests replace it
@@ -116,6 +118,7 @@ type entry struct {
 
 	kind    budget.Kind // of a cached blob; empty: an input
 	label   string      // see Held.SetLabel
+	kin     *Kin        // of a staged blob, see Relate; may be nil
 	lastUse time.Time   // the last change of its holds
 
 	isRetained bool // it was put, and enters the cache when it expires; see PutRetained
@@ -258,6 +261,7 @@ func (s *Store) Close() error {
 	s.wg.Wait()
 	s.Settle()
 	s.senders.close()
+	s.families.close()
 	return nil
 }
 

@@ -46,6 +46,25 @@ func NewPlan(chunks []Chunk, bases []Base) Plan {
 	return p
 }
 
+// Copy appends a range of a base.
+func (p Plan) Copy(base io.ReaderAt, r Range) Plan {
+	if r.Size == 0 {
+		return p
+	}
+	return p.add(piece{r, base})
+}
+
+// Join appends the plan for a part of the content that begins at an offset.
+func (p Plan) Join(part Plan, at int64) Plan {
+	for _, next := range part {
+		if next.base == nil {
+			next.At += at
+		}
+		p = p.add(next)
+	}
+	return p
+}
+
 // WholePlan returns the plan that takes all of a content from the sender.
 func WholePlan(size int64) Plan { return Plan{{Range: Range{0, size}}} }
 

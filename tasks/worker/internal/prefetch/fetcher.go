@@ -30,6 +30,9 @@ type Cache interface {
 // OpenFunc opens a content, which it fetches from a node unless the Cache has it.
 type OpenFunc func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
 
+// ContextFunc returns the context for the download of a content.
+type ContextFunc func(context.Context, *tasks.Content) context.Context
+
 // Urgency says how soon the inputs of a task are needed.
 type Urgency int
 
@@ -68,6 +71,7 @@ const (
 type input struct {
 	node    string        // constant
 	content tasks.Content // constant
+	context ContextFunc   // constant
 
 	wishes  int // how many have it
 	state   state
@@ -109,7 +113,7 @@ func New(cache Cache, open OpenFunc) *Fetcher {
 }
 
 // Want adds a task with its inputs, or raises its urgency. It does not block.
-func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content) {
+func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content, contextOf ContextFunc) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -122,7 +126,7 @@ func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content) {
 	case u != Running && len(f.lines[Queued])+len(f.lines[Announced]) >= maxWaiting:
 		return
 	default:
-		w = &wish{inputs: f.missingLocked(k.Node, contents)}
+		w = &wish{inputs: f.missingLocked(k.Node, contents, contextOf)}
 	}
 	if len(w.inputs) == 0 {
 		return
@@ -135,7 +139,7 @@ func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content) {
 }
 
 // missingLocked returns the inputs for the contents that the cache lacks, or has only for other tasks to come.
-func (f *Fetcher) missingLocked(node string, contents []tasks.Content) (inputs []*input) {
+func (f *Fetcher) missingLocked(node string, contents []tasks.Content, contextOf ContextFunc) (inputs []*input) {
 	for _, c := range contents {
 		in := f.inputs[c.Blob]
 		if in == nil && f.cache.Has(c.Blob) {
@@ -143,7 +147,7 @@ func (f *Fetcher) missingLocked(node string, contents []tasks.Content) (inputs [
 		}
 
 		if in == nil {
-			in = &input{node: node, content: c}
+			in = &input{node: node, content: c, context: contextOf}
 			f.inputs[c.Blob] = in
 		}
 		in.wishes++

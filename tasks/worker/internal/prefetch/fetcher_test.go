@@ -107,7 +107,7 @@ func keyOf(name string) Key { return Key{Task: tasks.ID{name[0]}} }
 // want adds tasks with one large input each.
 func (r rig) want(u Urgency, names ...string) {
 	for _, name := range names {
-		r.f.Want(keyOf(name), u, []tasks.Content{{Blob: name, Size: large}})
+		r.f.Want(keyOf(name), u, []tasks.Content{{Blob: name, Size: large}}, sameContext)
 	}
 	synctest.Wait()
 }
@@ -189,7 +189,7 @@ func TestSmallInputsShareRoundTrips(t *testing.T) {
 		}
 
 		start := time.Now()
-		r.f.Want(keyOf("a"), Running, small)
+		r.f.Want(keyOf("a"), Running, small, sameContext)
 		for _, c := range small {
 			r.run(c.Blob, c.Size)
 		}
@@ -255,3 +255,5 @@ func TestRunnerRepeatsFailedDownload(t *testing.T) {
 		r.hasAfter(0, "a b")
 	})
 }
+
+func sameContext(ctx context.Context, _ *tasks.Content) context.Context { return ctx }

@@ -1,0 +1,43 @@
+package jobs
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// OpenKeptResult opens a result of a project whose job the keepers have. Only the files travel that this agent lacks in the
+// projects that it has sent. name is that of the output. The result is nil if the caller must use OpenFile.
+func (svc *Service) OpenKeptResult(ctx context.Context, task tasks.ID, hash, name string) io.ReadSeekCloser {
+	o := svc.cfg.Owners()
+	if o == nil || o.Blobs == nil || o.Keeping == nil {
+		return nil
+	}
+
+	pool, _ := o.poolOf(o.Members())
+	if pool.ID == "" || pool.ID == o.Self || !o.poolOwns(task) {
+		return nil
+	}
+
+	ctx, cancel := o.WhilePresent(ctx, pool.ID)
+	defer cancel()
+
+	client := &http.Client{Transport: o.Pool.Transport}
+	kin := blob.Kin{Family: blob.OwnFamily, Name: name}
+	if isTree := name == "."; isTree {
+		kin.Name = ""
+	}
+	if err := o.Blobs.Complete(ctx, client, "http://"+pool.ID+content.Path+hash, hash, kin); err != nil {
+		return nil
+	}
+
+	f, _, err := o.Blobs.Get(hash)
+	if err != nil {
+		return nil
+	}
+	return f
+}

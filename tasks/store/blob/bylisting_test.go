@@ -1,0 +1,108 @@
+package blob
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"testing"
+	"testing/synctest"
+
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+const listedFiles, listedFileBytes = 100, 10_000
+
+// packedDir returns a tree whose contents do not depend on the name of its directory.
+func packedDir(dir string) []byte {
+	var packed bytes.Buffer
+	w := tree.NewWriter(&packed)
+	noise := rand.NewChaCha8([32]byte{})
+
+	for i := range listedFiles {
+		content := make([]byte, listedFileBytes)
+		noise.Read(content)
+		w.Bytes(&tree.Entry{Name: fmt.Sprint(dir, "/", i), Mode: 0o644}, content)
+	}
+	w.Close()
+	return packed.Bytes()
+}
+
+// fetchIn is fetch for a member of a family.
+func (l *meteredLink) fetchIn(t *testing.T, to *Store, k Kin, b []byte) (path string) {
+	t.Helper()
+	hash := mustPut(t, l.from, b)
+	l.reset()
+
+	h, err := to.Fetch(WithKin(t.Context(), k), &http.Client{Transport: l}, "http://host"+Path+hash, hash, int64(len(b)), nil)
+	if err != nil {
+		t.Fatalf("Fetch = %v", err)
+	}
+	defer h.Close()
+
+	if got, err := io.ReadAll(h); err != nil || !bytes.Equal(got, b) {
+		t.Fatalf("Fetch returned other data: %d bytes, %v", len(got), err)
+	}
+	return h.Name()
+}
+
+func TestFamilyOutlastsARestart(t *testing.T) {
+	inBubble(t, func(t *testing.T, l *meteredLink) {
+		dir := t.TempDir() + "/blobs"
+		s := openWithChunks(t, dir)
+		l.fetchIn(t, s, Kin{Family: "a"}, packedDir("old"))
+		s.Close()
+
+		l.fetchIn(t, openWithChunks(t, dir), Kin{Family: "a"}, packedDir("new"))
+		l.wantRequests(t, listingPath)
+		l.wantBytes(t, 0, 100*listedFiles)
+	})
+}
+
+func TestTreeTravelsWholeWithoutUsableRelatives(t *testing.T) {
+	for name, prepare := range map[string]func(l *meteredLink, k *Kin, earlier string){
+		"another family": func(_ *meteredLink, k *Kin, _ string) { k.Family = "b" },
+		"older sender":   func(l *meteredLink, _ *Kin, _ string) { l.isOld = true },
+		"deleted base":   func(_ *meteredLink, _ *Kin, earlier string) { os.Remove(earlier) },
+		"wrong listing": func(l *meteredLink, _ *Kin, _ string) {
+			l.alter = func(ending string, body []byte) {
+				if ending == listingPath {
+					copy(body[bytes.Index(body, []byte("new/")):], "bad/")
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, l *meteredLink) {
+				s := mustOpen(t, t.TempDir()+"/blobs")
+				s.families = loadFamilies(s.dir + familiesFile)
+
+				k := Kin{Family: "a"}
+				earlier := l.fetchIn(t, s, k, packedDir("old"))
+				prepare(l, &k, earlier)
+
+				l.fetchIn(t, s, k, packedDir("new"))
+				l.wantBytes(t, listedFiles*listedFileBytes, 2*listedFiles*listedFileBytes)
+			})
+		})
+	}
+}
+
+func TestFirstVersionOfAProjectNeedsNoListing(t *testing.T) {
+	inBubble(t, func(t *testing.T, l *meteredLink) {
+		s := mustOpen(t, t.TempDir()+"/blobs")
+		s.families = loadFamilies(s.dir + familiesFile)
+
+		first, second := packedDir("a"), packedDir("b")
+		k := Kin{Family: "a", Siblings: []string{mustPut(t, l.from, first), mustPut(t, l.from, second)}}
+		l.fetchIn(t, s, k, first)
+		l.fetchIn(t, s, k, second)
+		l.wantRequests(t)
+	})
+}
+
+func inBubble(t *testing.T, test func(*testing.T, *meteredLink)) {
+	synctest.Test(t, func(t *testing.T) { test(t, newMeteredLink(t)) })
+}

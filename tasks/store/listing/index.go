@@ -1,0 +1,90 @@
+package listing
+
+import (
+	"context"
+	"hash/maphash"
+	"io"
+	"path"
+	"sync"
+
+	"github.com/scagent/scagent/tasks/store/chunk"
+)
+
+// Index has the files of a local blob. It takes less memory than a listing, and hashes a file only when its sum is needed. It is
+// safe for concurrent use.
+type Index struct {
+	files []indexedFile // constant, apart from the sums
+	mu    sync.Mutex    // guards the sums; it is held while a file is hashed
+}
+
+type indexedFile struct {
+	chunk.Range
+	names
+	sum Sum // zero: it is not hashed yet
+}
+
+// names has the hashes of a file's path and of the last element of that. They only guide the search.
+type names struct{ path, base uint64 }
+
+var seed = maphash.MakeSeed()
+
+func namesOf(name string) names {
+	return names{path: maphash.String(seed, name), base: maphash.String(seed, path.Base(name))}
+}
+
+// NewIndex reads the heads of a blob. If that is not a tree, it is one file with the given name and sum.
+func NewIndex(blob *io.SectionReader, name string, sum Sum) *Index {
+	l := outline(blob)
+	if !l.isTree() {
+		l.Files[0].Sum = sum
+	}
+	return l.Index(name)
+}
+
+// Index is NewIndex for the blob that l describes.
+func (l *Listing) Index(name string) *Index {
+	x := &Index{files: make([]indexedFile, len(l.Files))}
+	for i, f := range l.Files {
+		x.files[i] = indexedFile{Range: f.Range, names: l.namesOf(i, name), sum: f.Sum}
+	}
+	return x
+}
+
+func (l *Listing) namesOf(file int, nameOfBlob string) names {
+	if !l.isTree() {
+		return namesOf(nameOfBlob)
+	}
+	return namesOf(l.Files[file].Name)
+}
+
+// Len returns the number of files.
+func (x *Index) Len() int { return len(x.files) }
+
+// MayResemble reports whether a file has a name or a size.
+func (x *Index) MayResemble(name string, size int64) bool {
+	wanted := namesOf(name)
+	for i := range x.files {
+		if f := &x.files[i]; f.base == wanted.base || f.Size == size {
+			return true
+		}
+	}
+	return false
+}
+
+// knownSum returns the sum of a file, or zero if it was not hashed yet.
+func (x *Index) knownSum(f *indexedFile) Sum {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return f.sum
+}
+
+// sumOf returns the sum of a file of the blob, or zero if it cannot be read.
+func (x *Index) sumOf(ctx context.Context, blob io.ReaderAt, f *indexedFile) Sum {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	if f.sum == (Sum{}) {
+		f.sum, _ = sumOf(ctx, blob, f.Range)
+	}
+	return f.sum
+}

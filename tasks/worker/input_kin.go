@@ -1,0 +1,44 @@
+package worker
+
+import (
+	"context"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// withKin returns the context for the download of an input. A part of a project takes its files from earlier parts and results.
+func withKin(ctx context.Context, t *tasks.Task, c *tasks.Content) context.Context {
+	if t.Project == nil {
+		return ctx
+	}
+
+	var parts []string
+	for _, part := range project.AllParts(t) {
+		parts = append(parts, part.Blob)
+	}
+	if !slices.Contains(parts, c.Blob) {
+		return ctx
+	}
+	return blob.WithKin(ctx, blob.Kin{Family: project.Family(t), Siblings: parts})
+}
+
+// kinOf is withKin for package prefetch.
+func kinOf(t *tasks.Task) func(context.Context, *tasks.Content) context.Context {
+	return func(ctx context.Context, c *tasks.Content) context.Context { return withKin(ctx, t, c) }
+}
+
+// relateResults keeps the results of a project for its next version, which has these files.
+func (w *Worker) relateResults(t *tasks.Task, files []tasks.OutputFile) {
+	if t.Project == nil || w.cfg.Relate == nil {
+		return
+	}
+
+	for i := range files {
+		if f := &files[i]; f.Blob != "" {
+			w.cfg.Relate(project.Family(t), blob.Member{Hash: f.Blob, Name: project.ResultName(f)})
+		}
+	}
+}
