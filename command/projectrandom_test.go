@@ -3,14 +3,17 @@
 package command_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -44,10 +47,20 @@ func TestRandomChangesArriveAsIfMadeHere(t *testing.T) {
 				p.must(applyStep(local, "mkdir,d"))
 				p.edit("mkdir,d")
 
+				// The worker keeps the directory of such a project, and watches it.
+				for step := range strings.FieldsSeq(noiseSteps("lib", laidout.MinWatchedEntries*(seed%2), 10)) {
+					p.must(errors.Join(applyStep(local, step), applyStep(p.top, step)))
+				}
+
 				for round := 0; round < suite.Amount(2, 6) && !t.Failed(); round++ {
 					p.edit(strings.Join(drawSteps(random, local, "d", 5), " "))
 
-					line := "submit -project edit " + strings.Join(drawSteps(random, local, "d", 12), " ")
+					steps := drawSteps(random, local, "d", 12)
+					if round%2 == 1 {
+						steps = slices.Insert(steps, random.IntN(len(steps)), "flood")
+					}
+
+					line := "submit -project -on n2 edit " + strings.Join(steps, " ")
 					t.Log(line)
 					if wasKilled := p.runUntilStep(random.IntN(25), line); wasKilled {
 						p.runUntilStep(random.IntN(25), "attach last")

@@ -155,5 +155,6 @@ func (r *Runners) Close() error {
 	r.Images.Close()
 	r.git.Close()
 	r.Work.HomeCaches.Close()
+	r.Work.Layouts.Close()
 	return r.supervisor.Close()
 }

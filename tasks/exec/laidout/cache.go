@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"sync"
 	"time"
-	"weak"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -28,9 +27,13 @@ const (
 	maxUnusedDirs    = 64
 	maxUnusedEntries = 500_000
 
-	// recheckTime is how long a comparison holds for the next task of the same list.
+	// recheckTime is how long a scan holds for the next task of the same list.
 	recheckTime = time.Second
 )
+
+// MinWatchedEntries is the size of the smallest directory that the kernel watches. Scanning fewer costs less than ending a
+// watch. Only tests change it.
+var MinWatchedEntries = 256
 
 // Config configures a Cache.
 type Config struct {
@@ -60,12 +63,14 @@ type Cache struct {
 	cfg         Config      // constant
 	trustsTimes func() bool // constant
 
+	lists shared[List]
+	bases shared[Plan]
+
 	// mu guards the fields below, and the idle directories. It is not held over I/O.
 	mu         sync.Mutex
 	dirs       []*Dir      // the last one that was returned comes last
 	holds      map[Job]int // a list keeps its directories in use between its tasks
 	misses     map[Job]int // see maxMisses
-	lists      map[listKey]weak.Pointer[List]
 	lastNumber int
 }
 
@@ -81,7 +86,7 @@ type usage struct {
 
 // New returns a Cache under its budget. It makes nothing on disk.
 func New(cfg Config) *Cache {
-	c := &Cache{cfg: cfg, holds: map[Job]int{}, misses: map[Job]int{}, lists: map[listKey]weak.Pointer[List]{}}
+	c := &Cache{cfg: cfg, holds: map[Job]int{}, misses: map[Job]int{}}
 	c.trustsTimes = sync.OnceValue(func() bool { return changes.TimesShowWrites(filepath.Dir(cfg.Dir)) })
 	cfg.Budget.Add(c)
 	return c
@@ -100,12 +105,12 @@ func (c *Cache) Helps(job Job) bool {
 
 // Take returns a directory for a plan, or nil if the plan is too small. The caller must call Return or Abandon.
 func (c *Cache) Take(job Job, plan *Plan) *Dir {
-	weight := weightOf(plan.entries)
-	if weight < minWeight {
+	if plan.weight < minWeight {
 		return nil
 	}
 
-	d, last := c.choose(usage{job: job, label: plan.label(), weight: weight, takenAt: time.Now()}, plan)
+	d, last := c.choose(usage{job: job, label: plan.label(), weight: plan.weight, takenAt: time.Now()}, plan)
+	previous := d.plan
 	d.plan = plan
 	d.isSealed = false
 
@@ -116,12 +121,13 @@ func (c *Cache) Take(job Job, plan *Plan) *Dir {
 	}
 
 	err := d.edit(func(e *editor) error {
-		if last.job != job || time.Since(last.returnedAt) > recheckTime {
+		isRecent := last.job == job && time.Since(last.returnedAt) <= recheckTime
+		if !isRecent || d.snapshot.IsWatched() {
 			if err := e.repair(); err != nil {
 				return err
 			}
 		}
-		return e.prepare()
+		return e.prepare(previous)
 	})
 	if err != nil {
 		d.reset()
@@ -164,13 +170,13 @@ func (c *Cache) similarLocked(job Job, plan *Plan) *Dir {
 		}
 
 		var named int64
-		for name := range plan.entries {
-			if e := d.has[name]; e != nil {
+		for wanted := range plan.all {
+			if e := d.has[wanted.Name]; e != nil {
 				named += e.weight()
 			}
-		}
-		if 2*named >= d.use.weight {
-			return d
+			if 2*named >= d.use.weight {
+				return d
+			}
 		}
 	}
 	return nil
@@ -190,11 +196,10 @@ func (c *Cache) tallyLocked(job Job, isUseful bool) {
 
 // addIdle makes a repaired directory available. ctx is that of its attempt.
 func (c *Cache) addIdle(ctx context.Context, d *Dir) {
-	weight := weightOf(d.has)
 
 	c.mu.Lock()
 	job := d.use.job
-	d.use.weight = weight
+	d.use.weight = d.weight
 	d.use.isIdle = true
 	d.use.returnedAt = time.Now()
 	c.forgetLocked(d)
@@ -213,4 +218,20 @@ func (c *Cache) forget(d *Dir) {
 
 func (c *Cache) forgetLocked(d *Dir) {
 	c.dirs = slices.DeleteFunc(c.dirs, func(other *Dir) bool { return other == d })
+}
+
+// Close ends the watches of the idle directories. No attempt may run any more. c may be nil.
+func (c *Cache) Close() {
+	if c == nil {
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for _, d := range c.dirs {
+		if d.use.isIdle {
+			d.snapshot.Close()
+		}
+	}
 }

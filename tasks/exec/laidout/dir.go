@@ -3,10 +3,13 @@ package laidout
 import (
 	"context"
 	"errors"
+	"iter"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // Dir is a laid-out directory. From Take until Return or Abandon it belongs to one goroutine.
@@ -17,8 +20,11 @@ type Dir struct {
 
 	path      string // where it is now; empty: it is not made yet
 	plan      *Plan
-	has       map[string]*Entry // the entries on the disk
-	opened    map[string]bool   // the directories that lack their mode, time and owner
+	has       map[string]*Entry  // the entries on the disk
+	weight    int64              // of has
+	pending   map[string]bool    // includes each name for which has and the plan differ
+	missing   map[*List][]*Entry // of Missing; nil until its first call after MoveTo
+	opened    map[string]bool    // the directories that lack their mode, time and owner
 	snapshot  *changes.Snapshot
 	traces    []string // that repair has found
 	isSealed  bool
@@ -33,6 +39,7 @@ func (d *Dir) MoveTo(path string) (moved bool) {
 		d.reset()
 	}
 	d.path = path
+	d.missing = nil
 	return moved
 }
 
@@ -40,14 +47,45 @@ func (d *Dir) idlePath() string { return filepath.Join(d.cache.cfg.Dir, d.name) 
 
 // reset removes the files of an idle directory, and forgets all entries.
 func (d *Dir) reset() {
+	if d.snapshot != nil {
+		d.snapshot.Close()
+	}
 	if d.path == d.idlePath() {
 		d.cache.removeFiles(d)
 	}
 
 	d.path = ""
 	d.has = map[string]*Entry{}
+	d.weight = 0
 	d.snapshot = changes.New(d.cache.trustsTimes())
 	d.opened = map[string]bool{}
+
+	d.pending = map[string]bool{}
+	if d.plan != nil {
+		d.addPending(d.plan.all)
+	}
+}
+
+// addPending notes those of some entries for which the disk and the plan differ.
+func (d *Dir) addPending(entries iter.Seq[*Entry]) {
+	for e := range entries {
+		if d.has[e.Name] != d.plan.entry(e.Name) {
+			d.pending[e.Name] = true
+		}
+	}
+}
+
+// set records an entry on the disk, or its absence for nil.
+func (d *Dir) set(name string, e *Entry) {
+	if had := d.has[name]; had != nil {
+		d.weight -= had.weight()
+		delete(d.has, name)
+	}
+
+	if e != nil {
+		d.weight += e.weight()
+		d.has[name] = e
+	}
 }
 
 // Lacks reports whether the caller must write an entry of the plan.
@@ -56,11 +94,34 @@ func (d *Dir) Lacks(name string) bool { return d.has[name] == nil }
 // HasFile reports whether a regular file was laid out under a name.
 func (d *Dir) HasFile(name string) bool { return !d.Lacks(name) && d.has[name].Mode.IsRegular() }
 
-// LacksEntry reports whether e is a part of the plan, and the caller must write it.
-func (d *Dir) LacksEntry(e *Entry) bool { return d.Lacks(e.Name) && d.plan.entries[e.Name] == e }
+// Missing returns the places and the size of the entries of a list that the caller must write.
+func (d *Dir) Missing(list *List) (extents []tree.Extent, bytes int64) {
+	if d.missing == nil {
+		d.missing = map[*List][]*Entry{}
+		for name := range d.pending {
+			if e := d.plan.entry(name); e != nil && d.Lacks(name) {
+				d.missing[e.list] = append(d.missing[e.list], e)
+			}
+		}
+	}
+
+	for _, e := range d.missing[list] {
+		extents = append(extents, e.extent)
+		bytes += e.Bytes
+	}
+	sortExtents(extents)
+	return extents, bytes
+}
+
+// HasTimesAfter reports whether an entry of the plan was modified after t.
+func (d *Dir) HasTimesAfter(t time.Time) bool { return d.plan.newest.After(t) }
 
 // Seal completes the directory when the caller has written the missing entries. No program may run in it before.
 func (d *Dir) Seal() error {
+	if d.snapshot.Len() == 0 && len(d.pending) >= MinWatchedEntries {
+		d.snapshot.Watch(d.path)
+	}
+
 	err := d.edit(func(e *editor) error { return e.complete() })
 	if errors.Is(err, errUnrecorded) { // it still serves this attempt
 		return nil
@@ -126,6 +187,7 @@ func (d *Dir) moveToCache() bool {
 
 // Abandon leaves the directory to its attempt.
 func (d *Dir) Abandon() {
+	d.plan = nil
 	d.reset()
 	d.cache.forget(d)
 }
@@ -134,7 +196,7 @@ func (d *Dir) Abandon() {
 func (d *Dir) isUsefulFor(p *Plan) bool {
 	var weight int64
 	for name, e := range d.has {
-		if e.serves(p.entries[name]) {
+		if e.serves(p.entry(name)) {
 			weight += e.weight()
 		}
 		if weight >= minWeight {

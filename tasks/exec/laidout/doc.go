@@ -11,6 +11,9 @@
 //
 // So the same steps repair a directory after a task, and bring it to the next version of its inputs.
 //
+// A task pays for what it touches. The entries that tasks share are planned once (Plan.SetBase), and each step visits only the
+// names that differ (Dir.pending). On Linux, the kernel reports what a task has touched, see package changes.
+//
 // A directory serves one owner. After any doubt it is removed, such as after an error, or if a process may still use it. The
 // records are only in memory, and the directories lie among the other work directories. So no later agent uses them.
 package laidout

@@ -81,29 +81,22 @@ func (e *editor) noteTrace(c changes.Change) {
 }
 
 // prepare removes the entries that do not serve the plan, and opens the directories of the missing ones.
-func (e *editor) prepare() error {
-	unwanted := map[string]bool{}
-	for name, entry := range e.has {
-		if !entry.serves(e.plan.entries[name]) {
-			unwanted[name] = true
-		}
-	}
-	if len(unwanted) == 0 && len(e.has) == len(e.plan.entries) {
-		return e.openDir(".")
+func (e *editor) prepare(previous *Plan) error {
+	if previous.base == e.plan.base {
+		e.addPending(maps.Values(previous.entries))
+		e.addPending(maps.Values(e.plan.entries))
+	} else {
+		e.addPending(previous.all)
+		e.addPending(e.plan.all)
 	}
 
-	for name, wanted := range e.plan.entries {
-		if wanted.Linked && (unwanted[name] || e.Lacks(name)) {
-			e.addLinked(unwanted)
-			break
-		}
-	}
-	if err := e.remove(unwanted, nil); err != nil {
+	if err := e.remove(e.unwanted(), nil); err != nil {
 		return err
 	}
 
-	for name := range e.plan.entries {
-		if !e.Lacks(name) || e.Lacks(parentOf(name)) {
+	for name := range e.pending {
+		isMissing := e.Lacks(name) && e.plan.entry(name) != nil
+		if !isMissing || e.Lacks(parentOf(name)) {
 			continue
 		}
 		if err := e.openDir(parentOf(name)); err != nil {
@@ -111,6 +104,29 @@ func (e *editor) prepare() error {
 		}
 	}
 	return e.openDir(".")
+}
+
+// unwanted returns the entries that do not serve the plan.
+func (e *editor) unwanted() map[string]bool {
+	unwanted := map[string]bool{}
+	needsLinked := false
+
+	for name := range e.pending {
+		had, wanted := e.has[name], e.plan.entry(name)
+		if had != nil && had.serves(wanted) {
+			continue
+		}
+
+		if had != nil {
+			unwanted[name] = true
+		}
+		needsLinked = needsLinked || wanted != nil && wanted.Linked
+	}
+
+	if needsLinked {
+		e.addLinked(unwanted)
+	}
+	return unwanted
 }
 
 // addLinked adds all files with several names. The names of a file can only be written together.
@@ -140,14 +156,35 @@ func (e *editor) remove(present, absent map[string]bool) error {
 		}
 	}
 
+	hasDirs := false
+	for name := range present {
+		hasDirs = hasDirs || !e.Lacks(name) && e.has[name].Mode.IsDir()
+		e.forget(name)
+	}
+	for name := range absent {
+		e.forget(name)
+	}
+	if !hasDirs {
+		return nil
+	}
+
 	for name := range e.has {
-		if absent[name] || isWithin(name, present) {
-			delete(e.has, name)
-			delete(e.opened, name)
-			e.snapshot.Forget(name)
+		if isWithin(name, present) {
+			e.forget(name)
 		}
 	}
 	return nil
+}
+
+func (e *editor) forget(name string) {
+	if e.Lacks(name) {
+		return
+	}
+
+	e.set(name, nil)
+	e.pending[name] = true
+	delete(e.opened, name)
+	e.snapshot.Forget(name)
 }
 
 // isWithin reports whether a set has a name, or a directory above it.
@@ -183,11 +220,12 @@ func (e *editor) complete() error {
 	}
 
 	var files []string // that need a new record
-	for name, wanted := range e.plan.entries {
-		had := e.has[name]
-		if had != wanted {
-			e.has[name] = wanted
+	for name := range e.pending {
+		had, wanted := e.has[name], e.plan.entry(name)
+		if wanted == nil {
+			continue
 		}
+		e.set(name, wanted)
 		isCurrent := had != nil && had.Mode == wanted.Mode && had.ModTime.Equal(wanted.ModTime) && !wanted.ModTime.IsZero()
 
 		switch {
@@ -205,6 +243,8 @@ func (e *editor) complete() error {
 			return err
 		}
 	}
+
+	e.pending = map[string]bool{}
 	return e.closeDirs(files)
 }
 

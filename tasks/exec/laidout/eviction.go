@@ -91,6 +91,7 @@ func (c *Cache) Remove(name string) (freed int64) {
 	c.forgetLocked(d)
 	c.mu.Unlock()
 
+	d.snapshot.Close()
 	c.removeFiles(d)
 	return d.use.weight
 }

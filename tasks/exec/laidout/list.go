@@ -1,15 +1,15 @@
 package laidout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/maphash"
 	"io"
 	"io/fs"
-	"maps"
 	"path"
 	"path/filepath"
-	"weak"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -38,13 +38,14 @@ func sumOf(parts ...any) uint64 { return maphash.String(seed, fmt.Sprintf("%#v",
 func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub string) (*List, error) {
 	list := &List{}
 	links := map[string][]string{} // the further names of files
+	linkExtents := map[string]tree.Extent{}
 	buffer := make([]byte, min(source.Len()+1, 64<<10))
 
 	for r := tree.NewReaderOfSize(from, source.Len()); ctx.Err() == nil; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:
-			return list, list.addLinks(links)
+			return list, list.addLinks(links, linkExtents)
 		case err != nil:
 			return nil, err
 		case note != "":
@@ -63,10 +64,14 @@ func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub st
 		}
 
 		entry := Entry{Name: path.Join(sub, e.Name), Mode: e.Mode, ModTime: e.ModTime, Bytes: n, Content: sum.Sum64()}
+		entry.list = list
+		entry.extent = r.Extent()
+
 		switch {
 		case e.Same != "":
 			first := path.Join(sub, e.Same)
 			links[first] = append(links[first], entry.Name)
+			linkExtents[entry.Name] = entry.extent
 		case e.Apart:
 			list.Apart = append(list.Apart, entry)
 		default:
@@ -77,7 +82,7 @@ func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub st
 }
 
 // addLinks adds the further names of files.
-func (l *List) addLinks(links map[string][]string) error {
+func (l *List) addLinks(links map[string][]string, extents map[string]tree.Extent) error {
 	var further []Entry
 	for _, entries := range [][]Entry{l.Entries, l.Apart} {
 		for i := range entries {
@@ -91,7 +96,11 @@ func (l *List) addLinks(links map[string][]string) error {
 			first.Linked = true
 			first.Content = sumOf(first.Content, first.Name, names)
 			for _, name := range names {
-				further = append(further, Entry{Name: name, Mode: first.Mode, ModTime: first.ModTime, Content: first.Content, Linked: true})
+				link := *first
+				link.Name = name
+				link.Bytes = 0
+				link.extent = extents[name]
+				further = append(further, link)
 			}
 		}
 	}
@@ -115,7 +124,7 @@ func ListDir(ctx context.Context, dir, version string, isCopied func(fs.FileInfo
 			return err
 		}
 
-		e := Entry{Name: filepath.ToSlash(at[len(dir)+1:]), Mode: info.Mode() & (fs.ModeType | fs.ModePerm), ModTime: info.ModTime(), Content: content}
+		e := Entry{Name: filepath.ToSlash(at[len(dir)+1:]), Mode: info.Mode() & (fs.ModeType | fs.ModePerm), ModTime: info.ModTime(), Content: content, list: list}
 		switch {
 		case info.IsDir(), e.Mode.Type() == fs.ModeSymlink:
 		case !isCopied(info):
@@ -138,28 +147,29 @@ func ListDir(ctx context.Context, dir, version string, isCopied func(fs.FileInfo
 	return list, err
 }
 
-// listKey names a list. Masters share none, because a worker does not check each hash that a master names.
-type listKey struct{ master, source string }
-
-// List returns the list of a source. It calls read unless a plan still has that list.
-func (c *Cache) List(job Job, source string, read func() (*List, error)) (*List, error) {
-	key := listKey{job.Master, source}
-
-	c.mu.Lock()
-	list := c.lists[key].Value()
-	c.mu.Unlock()
-	if list != nil {
-		return list, nil
+// Extents returns the places of some entries in the tree of l, in ascending order. The list and the names must be sorted by compare.
+func (l *List) Extents(names []string, compare func(a, b string) int) (extents []tree.Extent) {
+	if len(l.Entries) == 0 {
+		return nil
 	}
 
-	list, err := read()
-	if err != nil {
-		return nil, err
+	begin, _ := slices.BinarySearchFunc(names, l.Entries[0].Name, compare)
+	last := l.Entries[len(l.Entries)-1].Name
+	for _, name := range names[begin:] {
+		if compare(name, last) > 0 {
+			break
+		}
+
+		i, found := slices.BinarySearchFunc(l.Entries, name, func(e Entry, name string) int { return compare(e.Name, name) })
+		if found {
+			extents = append(extents, l.Entries[i].extent)
+		}
 	}
 
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	maps.DeleteFunc(c.lists, func(_ listKey, p weak.Pointer[List]) bool { return p.Value() == nil })
-	c.lists[key] = weak.Make(list)
-	return list, nil
+	sortExtents(extents)
+	return extents
+}
+
+func sortExtents(extents []tree.Extent) {
+	slices.SortFunc(extents, func(a, b tree.Extent) int { return cmp.Compare(a.At, b.At) })
 }

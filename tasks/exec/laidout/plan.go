@@ -21,6 +21,9 @@ type Entry struct {
 	Bytes   int64
 	Content uint64 // equal for equal contents or targets; 0: the entry is made again for each attempt
 	Linked  bool   // a file with several names; Content covers these names
+
+	list   *List       // nil if it is in none
+	extent tree.Extent // in the tree of that list, if there is one
 }
 
 // weight estimates both the space of an entry and the work of making it.
@@ -45,9 +48,38 @@ func (e *Entry) takesNewTime() bool { return e.Mode.Type() != fs.ModeSymlink && 
 var ErrAmbiguous = errors.New("the entries are ambiguous")
 
 // Plan has the entries of a work directory. It keeps the pointers that it gets, and does not change their entries.
+//
+// The tasks of a list share most entries. These are in a base, so that a task costs only as much as its own ones.
 type Plan struct {
-	entries map[string]*Entry
-	lists   []*List // see Cache.List
+	entries map[string]*Entry // they cover those of the base
+	base    *Plan             // may be nil
+	lists   []*List           // see Cache.List
+
+	merged map[string]bool // the directories of Merge
+	totals
+}
+
+// totals describes the entries of a plan with those of its base.
+type totals struct {
+	weight    int64
+	files     int
+	firstFile string
+	newest    time.Time
+}
+
+func (t *totals) add(e *Entry) {
+	t.weight += e.weight()
+	if e.ModTime.After(t.newest) {
+		t.newest = e.ModTime
+	}
+	if e.Mode.IsDir() {
+		return
+	}
+
+	t.files++
+	if t.firstFile == "" || e.Name < t.firstFile {
+		t.firstFile = e.Name
+	}
 }
 
 // NewPlan returns the plan of an empty directory, which will get the entries of some lists.
@@ -57,9 +89,76 @@ func NewPlan(lists []*List) *Plan {
 		room += len(l.Entries)
 	}
 
-	p := &Plan{entries: make(map[string]*Entry, room), lists: lists}
-	p.entries["."] = &Entry{Name: ".", Mode: fs.ModeDir | 0o700}
+	p := &Plan{entries: make(map[string]*Entry, room), lists: lists, merged: map[string]bool{}}
+	p.put(&Entry{Name: ".", Mode: fs.ModeDir | 0o700})
 	return p
+}
+
+func (p *Plan) put(e *Entry) {
+	if earlier := p.entries[e.Name]; earlier != nil { // a directory
+		p.weight -= earlier.weight()
+	}
+	p.entries[e.Name] = e
+	p.totals.add(e)
+}
+
+// entry returns nil for a name that the plan lacks.
+func (p *Plan) entry(name string) *Entry {
+	if e := p.entries[name]; e != nil || p.base == nil {
+		return e
+	}
+	return p.base.entries[name]
+}
+
+// all yields each entry.
+func (p *Plan) all(yield func(*Entry) bool) {
+	for _, e := range p.entries {
+		if !yield(e) {
+			return
+		}
+	}
+	if p.base == nil {
+		return
+	}
+
+	for name, e := range p.base.entries {
+		if p.entries[name] == nil && !yield(e) {
+			return
+		}
+	}
+}
+
+// SetBase completes p as if the entries of base were added now, by the same methods. It reports false and changes nothing if one
+// plan has a directory where the other has a file. base must have no base, and must not change afterwards.
+func (p *Plan) SetBase(base *Plan) bool {
+	for name, own := range p.entries {
+		if below := base.entries[name]; below != nil && below.Mode.IsDir() != own.Mode.IsDir() {
+			return false
+		}
+	}
+
+	p.base = base
+	p.totals = base.totals
+	for name, own := range p.entries {
+		below := base.entries[name]
+		if base.merged[name] {
+			own = mergeDirs(own, below)
+			p.entries[name] = own
+		}
+
+		p.totals.add(own)
+		if below != nil {
+			p.weight -= below.weight()
+		}
+		if below != nil && !below.Mode.IsDir() {
+			p.files--
+		}
+	}
+	return true
+}
+
+func mergeDirs(earlier, later *Entry) *Entry {
+	return &Entry{Name: later.Name, Mode: later.Mode, ModTime: cmp.Or(later.ModTime, earlier.ModTime)}
 }
 
 // Add adds an entry and the directories above it. Only a directory may occur twice, and the later one counts.
@@ -74,11 +173,10 @@ func (p *Plan) Add(e *Entry) error {
 		if !earlier.Mode.IsDir() || !e.Mode.IsDir() {
 			return ErrAmbiguous
 		}
-		p.entries[e.Name] = &Entry{Name: e.Name, Mode: e.Mode, ModTime: cmp.Or(e.ModTime, earlier.ModTime)}
+		p.put(mergeDirs(earlier, e))
 		return nil
 	}
-	p.entries[e.Name] = e
-
+	p.put(e)
 	switch parent := p.entries[parentOf(e.Name)]; {
 	case parent == nil:
 		return p.Add(&Entry{Name: parentOf(e.Name), Mode: fs.ModeDir | tree.ParentMode})
@@ -90,19 +188,40 @@ func (p *Plan) Add(e *Entry) error {
 
 // AddBelow adds an entry unless an earlier one covers it. Its directory must come first.
 func (p *Plan) AddBelow(e *Entry) error {
-	parent := p.entries[parentOf(e.Name)]
-	if p.entries[e.Name] != nil || parent == nil || !parent.Mode.IsDir() {
+	if p.entries[e.Name] != nil {
 		return nil
+	}
+
+	above := parentOf(e.Name)
+	for p.entries[above] == nil {
+		above = parentOf(above)
+	}
+
+	switch {
+	case !p.entries[above].Mode.IsDir():
+		return nil
+	case above != parentOf(e.Name):
+		return ErrAmbiguous
 	}
 	return p.Add(e)
 }
 
 // Merge is AddBelow, but a directory sets the mode and the time of an earlier one.
 func (p *Plan) Merge(e *Entry) error {
-	if earlier := p.entries[e.Name]; earlier != nil && earlier.Mode.IsDir() && e.Mode.IsDir() {
-		return p.Add(e)
+	if !e.Mode.IsDir() {
+		return p.AddBelow(e)
 	}
-	return p.AddBelow(e)
+
+	add := p.AddBelow
+	if earlier := p.entries[e.Name]; earlier != nil && earlier.Mode.IsDir() {
+		add = p.Add
+	}
+	err := add(e)
+
+	if added := p.entries[e.Name]; added != nil && added.Mode.IsDir() {
+		p.merged[e.Name] = true
+	}
+	return err
 }
 
 // parentOf is a faster path.Dir for clean names.
@@ -113,30 +232,11 @@ func parentOf(name string) string {
 	return "."
 }
 
-func weightOf(entries map[string]*Entry) (bytes int64) {
-	for _, e := range entries {
-		bytes += e.weight()
-	}
-	return bytes
-}
-
 // label describes the plan to people, by its first name.
 func (p *Plan) label() string {
-	first, files := "", 0
-	for name, e := range p.entries {
-		if e.Mode.IsDir() {
-			continue
-		}
-
-		files++
-		if first == "" || name < first {
-			first = name
-		}
-	}
-
-	first = tasks.Shorten(tasks.Line(first), 60)
-	if files > 1 {
-		return fmt.Sprintf("%s and %d more", first, files-1)
+	first := tasks.Shorten(tasks.Line(p.firstFile), 60)
+	if p.files > 1 {
+		return fmt.Sprintf("%s and %d more", first, p.files-1)
 	}
 	return first
 }

@@ -30,10 +30,11 @@ type layout struct {
 	dir *laidout.Dir // nil: the attempt gets none
 	sub string       // see View.Sub
 
-	tree   *laidout.List   // empty without a tree
-	parts  []*laidout.List // of a project
-	below  []*laidout.List
-	source io.Closer // keeps the tree in the worker's cache until it is unpacked; may be nil
+	tree          *laidout.List   // empty without a tree
+	parts         []*laidout.List // of a project
+	below         []*laidout.List
+	sharedSources []string  // of parts and below
+	source        io.Closer // keeps the tree in the worker's cache until it is unpacked; may be nil
 }
 
 // takeLayout returns the layout for an attempt in a view, which may be nil. The caller calls end or abandon.
@@ -63,7 +64,7 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 	if err := cmp.Or(l.listTree(ctx, c, job, a.Task.Tree, source), l.listParts(ctx, c, job, a), l.listBelow(ctx, c, job, view.Below)); err != nil {
 		return l, nil
 	}
-	if plan, err := l.plan(a.Task, v == nil); err == nil {
+	if plan, err := l.plan(c, job, a.Task, v == nil); err == nil {
 		l.dir = c.Layouts.Take(job, plan)
 	}
 	return l, nil
@@ -95,43 +96,86 @@ func (l *layout) listBelow(ctx context.Context, c *Config, job laidout.Job, dirs
 			return err
 		}
 		l.below = append(l.below, list)
+		l.sharedSources = append(l.sharedSources, version)
 	}
 	return nil
 }
 
 // plan returns what Place would make in a new directory.
-func (l *layout) plan(t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
+func (l *layout) plan(c *Config, job laidout.Job, t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
+	plan, err := l.planOwn(t, hasTmp)
+	if err != nil || len(l.sharedSources) == 0 {
+		return plan, err
+	}
+
+	base, err := c.Layouts.Base(job, fmt.Sprintf("%q %q", l.sub, l.sharedSources), l.planShared)
+	if err == nil && plan.SetBase(base) {
+		return plan, nil
+	}
+	return plan, l.addShared(plan)
+}
+
+// planOwn returns a plan with the tree and the separate inputs of a task.
+func (l *layout) planOwn(t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
 	_, separate := project.Divide(t)
 	inputs, err := l.entriesOf(separate)
 	if err != nil {
 		return nil, err
 	}
 
-	var fixed []laidout.Entry
+	fixed := l.subEntry()
 	if hasTmp {
 		fixed = append(fixed, laidout.Entry{Name: tmpName, Mode: fs.ModeDir | 0o700})
 	}
-	if l.sub != "" {
-		fixed = append(fixed, laidout.Entry{Name: l.sub, Mode: fs.ModeDir | tree.ParentMode})
+
+	plan := laidout.NewPlan([]*laidout.List{l.tree})
+	return plan, addEach(plan.Add, fixed, l.tree.Entries, inputs)
+}
+
+// planShared returns a plan with only the parts of a project and the prepared files.
+func (l *layout) planShared() (*laidout.Plan, error) {
+	plan := laidout.NewPlan(slices.Concat(l.parts, l.below))
+	if err := addEach(plan.Add, l.subEntry()); err != nil {
+		return nil, err
+	}
+	return plan, l.addShared(plan)
+}
+
+// subEntry returns the directory of View.Sub, if there is one.
+func (l *layout) subEntry() []laidout.Entry {
+	if l.sub == "" {
+		return nil
+	}
+	return []laidout.Entry{{Name: l.sub, Mode: fs.ModeDir | tree.ParentMode}}
+}
+
+func (l *layout) addShared(plan *laidout.Plan) error {
+	for _, list := range l.parts {
+		if len(list.Apart) > 0 {
+			return laidout.ErrAmbiguous
+		}
+		if err := addEach(plan.Merge, list.Entries); err != nil {
+			return err
+		}
 	}
 
-	plan := laidout.NewPlan(slices.Concat([]*laidout.List{l.tree}, l.parts, l.below))
-	for _, entries := range [][]laidout.Entry{fixed, l.tree.Entries, inputs} {
-		for i := range entries {
-			err = cmp.Or(err, plan.Add(&entries[i]))
-		}
-	}
-	for _, list := range l.parts {
-		for i := range list.Entries {
-			err = cmp.Or(err, plan.Merge(&list.Entries[i]))
-		}
-	}
 	for _, list := range l.below {
-		for i := range list.Entries {
-			err = cmp.Or(err, plan.AddBelow(&list.Entries[i]))
+		if err := addEach(plan.AddBelow, list.Entries); err != nil {
+			return err
 		}
 	}
-	return plan, err
+	return nil
+}
+
+func addEach(add func(*laidout.Entry) error, lists ...[]laidout.Entry) error {
+	for _, entries := range lists {
+		for i := range entries {
+			if err := add(&entries[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // entriesOf describes inputs. The tree has the times and the further names of those that have travelled apart from it.
@@ -199,14 +243,10 @@ func (l *layout) lacksBelow() bool {
 		return true
 	}
 
-	for _, list := range l.below {
-		for i := range list.Entries {
-			if l.dir.LacksEntry(&list.Entries[i]) {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(l.below, func(list *laidout.List) bool {
+		missing, _ := l.dir.Missing(list)
+		return len(missing) > 0
+	})
 }
 
 // eachPresent calls do for the entries of the tree that are already there, apart from those that are inputs too.

@@ -47,6 +47,7 @@ func newLayoutHost(t testing.TB, disk string, u *process.User) *layoutHost {
 	h := &layoutHost{t: t, perList: 8, project: top + "/project", budget: budget.New(budget.Config{Dir: top, Bytes: 1 << 30})}
 	h.cfg = &workdir.Config{Root: top + "/work", User: u}
 	h.cfg.Layouts = workdir.NewLayouts(h.cfg.Root, u, h.budget)
+	t.Cleanup(h.cfg.Layouts.Close)
 	h.must(workdir.MakeRoot(h.cfg.Root))
 
 	h.writeProject(h.project, "a", "a/b", "c")

@@ -1,6 +1,7 @@
 package workdir_test
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -8,11 +9,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -126,8 +129,10 @@ func TestTaskFindsItsInputsAfterRandomChanges(t *testing.T) {
 		seeds = n
 	}
 
-	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runRandomTasks(t, seed) })
+	for _, detection := range []string{"scan", "events", "overflow"} {
+		for seed := range seeds {
+			t.Run(fmt.Sprint(detection, "-", seed), func(t *testing.T) { runRandomTasks(t, seed, detection) })
+		}
 	}
 	if os.Getuid() == 0 {
 		asNobody(t, "")
@@ -135,8 +140,14 @@ func TestTaskFindsItsInputsAfterRandomChanges(t *testing.T) {
 }
 
 // runRandomTasks compares the directory of each task with a new one.
-func runRandomTasks(t *testing.T, seed uint64) {
+func runRandomTasks(t *testing.T, seed uint64, detection string) {
 	r := rand.New(rand.NewPCG(seed, 0))
+
+	if detection != "scan" {
+		usual := laidout.MinWatchedEntries
+		laidout.MinWatchedEntries = 0
+		defer func() { laidout.MinWatchedEntries = usual }()
+	}
 
 	var user *process.User
 	if os.Getuid() == 0 && r.IntN(2) == 0 {
@@ -159,8 +170,27 @@ func runRandomTasks(t *testing.T, seed uint64) {
 			if got := everythingVisible(dir); !slices.Equal(got, want) {
 				t.Fatalf("task %d finds %q, want %q", step, linesOnlyIn(got, want), linesOnlyIn(want, got))
 			}
+			if detection == "overflow" && step%5 == 0 {
+				overflowEvents(h, dir)
+			}
 			editAtRandom(r, dir, taskEdits)
 		})
+	}
+}
+
+// overflowEvents causes more events in a directory than the kernel queues.
+func overflowEvents(h *layoutHost, dir string) {
+	text, err := os.ReadFile("/proc/sys/fs/inotify/max_queued_events")
+	h.must(err)
+	limit, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	h.must(err)
+
+	// The directory above gets an event too, so the kernel joins none.
+	below := filepath.Join(dir, cmp.Or(h.view, &workdir.View{}).Sub, "a")
+	for range limit/2 + 1 {
+		if fd, err := unix.Open(below, unix.O_RDONLY, 0); err == nil {
+			unix.Close(fd)
+		}
 	}
 }
 

@@ -39,7 +39,8 @@ func (d *Dir) recordProject(p *tasks.Project) (projectBaseline, error) {
 	}
 
 	hasNewTimes := false
-	if now.Before(p.SentAt) {
+	mayHaveFuture := !d.layout.isKept() || d.layout.dir.HasTimesAfter(now)
+	if now.Before(p.SentAt) && mayHaveFuture {
 		if hasNewTimes, err = moveIntoPast(d.root, now); err != nil {
 			return nil, err
 		}

@@ -41,7 +41,7 @@ func (c *collector) findChanges() error {
 	p.dropUntouchedMatches()
 	p.addTouchedParents()
 
-	if p.sent, err = findSent(c.ctx, c.a, p.names()); err != nil {
+	if p.sent, err = findSent(c.ctx, c.a, c.dir.layout, p.names()); err != nil {
 		return err
 	}
 	p.checkRepositories()

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"path"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
@@ -62,28 +64,40 @@ func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *tree.Unpacke
 	}
 
 	for i, part := range parts {
-		missingBytes, isComplete := d.layout.lackOfPart(i, part)
-		if isComplete {
-			continue
+		var missing []tree.Extent
+		missingBytes := part.Len()
+		if l := d.layout; l.isKept() {
+			if missing, missingBytes = l.dir.Missing(l.parts[i]); missing == nil {
+				continue
+			}
 		}
 		budget.EnsureFree(ctx, missingBytes)
 
-		if err := unpackPart(ctx, a, u, part); err != nil {
+		if err := unpackPart(ctx, a, u, part, missing); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func unpackPart(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, part *tasks.Content) error {
+// unpackPart reads only some entries of a part, or all for nil.
+func unpackPart(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, part *tasks.Content, only []tree.Extent) error {
 	r, err := openContent(ctx, a, part, projectContents)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 
-	err = u.Unpack(ctx, r, ".")
+	err = u.Unpack(ctx, extract(r, only), ".")
 	return cmp.Or(context.Cause(ctx), treeError(err))
+}
+
+// extract is tree.Extract, but nil selects all entries.
+func extract(from io.Reader, only []tree.Extent) io.Reader {
+	if only == nil {
+		return from
+	}
+	return tree.Extract(from, only)
 }
 
 func listPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content, sub string) (*laidout.List, error) {
@@ -100,27 +114,31 @@ func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *t
 	parts, _ := project.Divide(a.Task)
 	for _, part := range parts {
 		read := func() (*laidout.List, error) { return listPart(ctx, a, part, l.sub) }
-		list, err := c.Layouts.List(job, fmt.Sprint(laidout.ContentOf(part), "/", l.sub), read)
+		source := fmt.Sprint(laidout.ContentOf(part), "/", l.sub)
+		list, err := c.Layouts.List(job, source, read)
 		if err != nil {
 			return err
 		}
 		l.parts = append(l.parts, list)
+		l.sharedSources = append(l.sharedSources, source)
 	}
 	return nil
 }
 
-// lackOfPart returns the size of the missing entries of the part with an index.
-func (l *layout) lackOfPart(index int, part *tasks.Content) (bytes int64, isComplete bool) {
+// extentsOf returns the places of some names in each part of the task itself. It returns nil if the parts were not listed.
+func (l *layout) extentsOf(names []string) (byPart [][]tree.Extent) {
 	if !l.isKept() {
-		return part.Len(), false
+		return nil
 	}
 
-	isComplete = true
-	for _, e := range l.parts[index].Entries {
-		if l.dir.Lacks(e.Name) {
-			bytes += e.Bytes
-			isComplete = false
-		}
+	inLayout := make([]string, len(names))
+	for i, name := range names {
+		inLayout[i] = path.Join(l.sub, name)
 	}
-	return bytes, isComplete
+	slices.SortFunc(inLayout, project.Compare)
+
+	for _, list := range l.parts {
+		byPart = append(byPart, list.Extents(inLayout, project.Compare))
+	}
+	return byPart
 }

@@ -9,7 +9,10 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
@@ -35,30 +38,44 @@ func partsOf(t *tasks.Task) (all []*tasks.Content) {
 	return all
 }
 
+// maxOpenings is how many parts are fetched at once. After a build, each needs a few round trips and few bytes.
+const maxOpenings = 8
+
 // holdSentTrees keeps the trees of an attempt in the cache. Its end needs them, and the master may be away by then.
 func holdSentTrees(ctx context.Context, a *tasks.Attempt) (release func(), _ error) {
-	var held []io.Closer
-	release = func() {
-		for _, content := range held {
-			content.Close()
-		}
-	}
-
+	trees := partsOf(a.Task)
 	for _, layer := range sentLayers(a.Task) {
-		trees, _ := project.Divide(layer)
 		if layer.Tree != nil {
 			trees = append(trees, layer.Tree)
 		}
+	}
 
-		for _, packed := range trees {
-			r, err := openContent(ctx, a, packed, projectContents)
-			if err != nil {
-				release()
-				return nil, err
+	held := make([]io.ReadCloser, len(trees))
+	release = func() {
+		for _, content := range held {
+			if content != nil {
+				content.Close()
 			}
-			label(r, "a part of "+path.Base(a.Task.Project.Path))
-			held = append(held, r)
 		}
+	}
+
+	var openings errgroup.Group
+	var hasFailed atomic.Bool
+	openings.SetLimit(maxOpenings)
+	for i := 0; i < len(trees) && !hasFailed.Load(); i++ {
+		openings.Go(func() (err error) {
+			if held[i], err = openContent(ctx, a, trees[i], projectContents); err != nil {
+				hasFailed.Store(true)
+				return err
+			}
+			label(held[i], "a part of "+path.Base(a.Task.Project.Path))
+			return nil
+		})
+	}
+
+	if err := openings.Wait(); err != nil {
+		release()
+		return nil, err
 	}
 	return release, nil
 }
@@ -74,13 +91,15 @@ type sentEntry struct {
 type sentSearch struct {
 	ctx    context.Context
 	a      *tasks.Attempt
+	layout *layout // may be nil
+
 	wanted map[string]bool // not found in the parts yet
 	found  map[string]*sentEntry
 }
 
 // findSent returns those of some entries that were sent with an attempt.
-func findSent(ctx context.Context, a *tasks.Attempt, names []string) (map[string]*sentEntry, error) {
-	s := &sentSearch{ctx: ctx, a: a, wanted: map[string]bool{}, found: map[string]*sentEntry{}}
+func findSent(ctx context.Context, a *tasks.Attempt, l *layout, names []string) (map[string]*sentEntry, error) {
+	s := &sentSearch{ctx: ctx, a: a, layout: l, wanted: map[string]bool{}, found: map[string]*sentEntry{}}
 	for _, name := range names {
 		s.wanted[name] = true
 	}
@@ -92,7 +111,12 @@ func findSent(ctx context.Context, a *tasks.Attempt, names []string) (map[string
 		if err := s.searchTree(layer.Tree); err != nil {
 			return nil, err
 		}
-		if err := s.searchParts(parts); err != nil {
+
+		search := s.searchParts
+		if layer == a.Task && l.isKept() && len(l.parts) == len(parts) {
+			search = s.searchListedParts
+		}
+		if err := search(parts); err != nil {
 			return nil, err
 		}
 	}
@@ -148,7 +172,7 @@ func (s *sentSearch) searchTree(packed *tasks.Content) error {
 		return err
 	}
 
-	firsts, err := findSent(s.ctx, s.a, slices.Collect(maps.Values(firstNames)))
+	firsts, err := findSent(s.ctx, s.a, s.layout, slices.Collect(maps.Values(firstNames)))
 	for name, first := range firstNames {
 		if firsts[first] != nil {
 			link := *firsts[first]
@@ -158,6 +182,21 @@ func (s *sentSearch) searchTree(packed *tasks.Content) error {
 		}
 	}
 	return err
+}
+
+// searchListedParts reads only the wanted entries.
+func (s *sentSearch) searchListedParts(parts []*tasks.Content) error {
+	add := func(r *tree.Reader, e *tree.Entry) error { return s.addIfWanted(r, e, false) }
+
+	for i, extents := range s.layout.extentsOf(slices.Collect(maps.Keys(s.wanted))) {
+		if extents == nil {
+			continue
+		}
+		if err := s.readOnly(parts[i], extents, parts[i].Len(), add); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *sentSearch) searchParts(parts []*tasks.Content) error {
@@ -209,13 +248,18 @@ func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (e
 
 // read calls do for each entry of a tree, until do returns io.EOF. It expects to read about so many bytes.
 func (s *sentSearch) read(packed *tasks.Content, bytes int64, do func(*tree.Reader, *tree.Entry) error) error {
+	return s.readOnly(packed, nil, bytes, do)
+}
+
+// readOnly is read for some entries, or for all if only is nil.
+func (s *sentSearch) readOnly(packed *tasks.Content, only []tree.Extent, bytes int64, do func(*tree.Reader, *tree.Entry) error) error {
 	from, err := openContent(s.ctx, s.a, packed, projectContents)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
 
-	for r := tree.NewReaderOfSize(from, bytes); s.ctx.Err() == nil; {
+	for r := tree.NewReaderOfSize(extract(from, only), bytes); s.ctx.Err() == nil; {
 		e, note, err := r.Next()
 		if err == nil && note == "" {
 			err = do(r, &e)

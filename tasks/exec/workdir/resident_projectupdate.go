@@ -140,7 +140,7 @@ func (r *Resident) writeMissing(ctx context.Context, a *tasks.Attempt, parts []*
 		if !needed[laidout.ContentOf(part)] {
 			continue
 		}
-		if err := unpackPart(ctx, a, u, part); err != nil {
+		if err := unpackPart(ctx, a, u, part, nil); err != nil {
 			return err
 		}
 	}

@@ -32,46 +32,85 @@ func (s *Snapshot) Compare(root *os.Root) ([]Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	top, err := root.Lstat(".")
-	if err != nil {
-		return nil, err
-	}
 
-	s.comparisons++
-	c := &comparison{Snapshot: s, now: now}
-	if err := c.visit(root, ".", top); err != nil {
-		return nil, err
-	}
-
-	for name, r := range s.records {
-		if r.seenIn != s.comparisons {
-			c.add(name, Removed)
+	s.watch.drain(true)
+	c := &comparison{Snapshot: s, root: root, now: now}
+	if err := c.compareSuspects(root); err != nil {
+		if err := c.scan(); err != nil {
+			s.Close()
+			return nil, err
 		}
 	}
+
+	if w := s.watch; w != nil {
+		for _, change := range c.found {
+			w.suspects[change.Name] = true
+		}
+		w.drain(false)
+	}
+
 	slices.SortFunc(c.found, func(a, b Change) int { return strings.Compare(a.Name, b.Name) })
 	return c.found, nil
 }
 
 type comparison struct {
 	*Snapshot
+	root  *os.Root
 	now   time.Time // at its start
 	found []Change
 }
 
 func (c *comparison) add(name string, kind Kind) { c.found = append(c.found, Change{name, kind}) }
 
+// scan compares all entries.
+func (c *comparison) scan() error {
+	c.found = nil
+	c.scans++
+	if w := c.watch; w != nil {
+		w.hasDoubt = false
+		clear(w.suspects)
+	}
+
+	top, err := c.root.Lstat(".")
+	if err != nil {
+		return err
+	}
+	if err := c.visit(c.root, ".", top); err != nil {
+		return err
+	}
+
+	for name, r := range c.records {
+		if r.seenIn != c.scans {
+			c.add(name, Removed)
+		}
+	}
+	return nil
+}
+
 // visit compares an entry of parent, and all below it.
 func (c *comparison) visit(parent *os.Root, name string, info fs.FileInfo) error {
+	c.compareEntry(parent, name, info)
+	if !info.IsDir() || !c.IsDir(name) {
+		return nil
+	}
+
+	c.startWatching(c.root, name, c.records[name]) // it may have been removed and made again
+	return c.visitEntries(parent, name)
+}
+
+// compareEntry compares an entry of parent, without those below it.
+func (c *comparison) compareEntry(parent *os.Root, name string, info fs.FileInfo) {
+	c.watch.noteRead()
+
 	r := c.records[name]
 	if r == nil {
 		c.add(name, Created)
-		return nil
+		return
 	}
-	r.seenIn = c.comparisons
+	r.seenIn = c.scans
 
 	present := stateOf(info)
-	staysDir := info.IsDir() && r.state.mode.IsDir()
-	if staysDir {
+	if info.IsDir() && r.state.mode.IsDir() {
 		present.modified = r.state.modified
 	}
 
@@ -83,11 +122,6 @@ func (c *comparison) visit(parent *os.Root, name string, info fs.FileInfo) error
 	case !c.needsSum(r, c.now):
 		r.sum = 0
 	}
-
-	if staysDir {
-		return c.visitEntries(parent, name)
-	}
-	return nil
 }
 
 func (r *record) hasSumOf(parent *os.Root, name string) bool {

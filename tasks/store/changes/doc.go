@@ -9,5 +9,14 @@
 //   - A file was recorded in the tick of the clock in which it was written, so another write could get the same time.
 //   - The entry is a directory, whose time changes with its entries too. Its sum covers only the attributes.
 //
+// A Stamp is that state for callers that keep their own records.
+//
 // Reading a file is no change, although it may set the time of the last access.
+//
+// # Watching
+//
+// After Snapshot.Watch, Linux reports which entries were opened, made, removed or changed, and a comparison reads only these. It
+// scans the whole directory after any doubt: if the queue of events has overflowed, a mount has changed, or a directory was removed
+// or replaced. Files with several names are always compared, and so are those beyond half of the user's limit of watches
+// (fs.inotify.max_user_watches).
 package changes

@@ -17,13 +17,15 @@ const (
 type Snapshot struct {
 	trustsTimes bool
 	records     map[string]*record
-	comparisons int
+	scans       int
+	watch       *watch // nil: each comparison is a scan
 }
 
 type record struct {
 	state  state
 	sum    uint64 // 0: the state decides
-	seenIn int    // the last comparison that has found the entry
+	seenIn int    // the last scan that has found the entry
+	watch  watchID
 }
 
 // New returns an empty snapshot. trustsTimes comes from TimesShowWrites.
@@ -42,6 +44,10 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 	parents := &parentDirs{root: root}
 	defer parents.close()
 
+	s.watch.drain(true)
+	defer func() { s.watch.drain(false) }()
+
+	var newDirs []string // to the watch
 	hasWaited := false
 	for _, name := range names {
 		dir, err := parents.open(name)
@@ -62,13 +68,26 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 			}
 		}
 
+		if earlier := s.records[name]; earlier != nil {
+			r.watch = earlier.watch
+		}
 		s.records[name] = r
+
+		s.watch.noteRead()
+		if isNew := s.startWatching(root, name, r); isNew && info.IsDir() {
+			newDirs = append(newDirs, name)
+		}
+
 		if !s.needsSum(r, now) {
 			continue
 		}
 		if r.sum, err = sumOf(dir, path.Base(name), r.state.mode); err != nil {
 			s.Forget(name)
 		}
+	}
+
+	for _, dir := range newDirs {
+		s.suspectUnrecorded(root, dir)
 	}
 	return nil
 }
@@ -79,7 +98,13 @@ func (s *Snapshot) needsSum(r *record, now time.Time) bool {
 }
 
 // Forget removes an entry, but not those below it.
-func (s *Snapshot) Forget(name string) { delete(s.records, name) }
+func (s *Snapshot) Forget(name string) {
+	s.watch.forget(name, s.records[name])
+	delete(s.records, name)
+}
+
+// Scans returns how many comparisons have read all entries.
+func (s *Snapshot) Scans() int { return s.scans }
 
 // Len returns the number of recorded entries.
 func (s *Snapshot) Len() int { return len(s.records) }

@@ -1,0 +1,18 @@
+//go:build !linux
+
+package changes
+
+// Only Linux reports changes. Other systems scan.
+
+type watchID int32
+
+const noWatch watchID = 0
+
+type notifier struct{}
+
+func newNotifier(string) *notifier { return nil }
+
+func (*notifier) add(string, bool) watchID           { return noWatch }
+func (*notifier) remove(watchID)                     {}
+func (*notifier) read(func(event)) (isComplete bool) { return false }
+func (*notifier) close()                             {}
