@@ -161,7 +161,7 @@ func (d *Dir) Return(ctx context.Context) (traces []string) {
 
 // reclaim removes the traces of a task.
 func (d *Dir) reclaim() error {
-	isUsed, isUnknown := d.processes.findSurvivors(d.path)
+	isUsed, isUnknown := d.processes.findSurvivors(d.path, d.cache.cfg.User)
 	if isUsed {
 		return errors.New("a process still uses the directory")
 	}

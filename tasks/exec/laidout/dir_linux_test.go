@@ -85,7 +85,7 @@ func TestStartingProcessOfAnotherTaskIsNoSurvivor(t *testing.T) {
 	defer fork.Wait()
 	defer fork.Process.Kill()
 
-	if isUsed, _ := before.findSurvivors(dir); isUsed {
+	if isUsed, _ := before.findSurvivors(dir, nil); isUsed {
 		t.Error("a child with the name of this process counts as a survivor")
 	}
 }

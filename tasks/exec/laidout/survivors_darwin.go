@@ -1,12 +1,17 @@
 package laidout
 
-import "golang.org/x/sys/unix"
+import (
+	"slices"
+
+	"github.com/scagent/scagent/tasks/exec/process"
+	"golang.org/x/sys/unix"
+)
 
 // A process that leaves its group survives its task. It, or one of its ancestors, is then a child of process 1.
 const isSupported = true
 
-// processList has the children of process 1 before a task. It is nil if they cannot be listed.
-type processList map[int32]bool
+// processList has the children of process 1, with their real, effective and saved users. It is nil if they cannot be listed.
+type processList map[int32][]uint32
 
 func listProcesses() processList {
 	all, err := unix.SysctlKinfoProcSlice("kern.proc.all")
@@ -16,18 +21,19 @@ func listProcesses() processList {
 
 	list := processList{}
 	for i := range all {
-		if all[i].Eproc.Ppid == 1 {
-			list[all[i].Proc.P_pid] = true
+		if p := &all[i].Eproc; p.Ppid == 1 {
+			list[all[i].Proc.P_pid] = []uint32{p.Pcred.P_ruid, p.Ucred.Uid, p.Pcred.P_svuid}
 		}
 	}
 	return list
 }
 
-// findSurvivors takes any new child of process 1 for a user of the directory. This system does not show its open files.
-func (before processList) findSurvivors(string) (isUsed, isUnknown bool) {
+// findSurvivors assumes that a new child of process 1 uses the directory if it has the task's user. This system does not show its
+// open files. A nil user is the agent's own.
+func (before processList) findSurvivors(_ string, user *process.User) (isUsed, isUnknown bool) {
 	now := listProcesses()
-	for pid := range now {
-		if !before[pid] {
+	for pid, users := range now {
+		if before[pid] == nil && slices.Contains(users, userID(user)) {
 			return true, false
 		}
 	}

@@ -9,50 +9,123 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 // Package process kills all processes of a task that it can find. Others may survive, such as one that a service has started for
 // the task. With an open file or directory, it could reach the next task.
 const isSupported = true
 
-// processList has the processes that ran before a task. It is nil if they cannot be listed.
-type processList map[string]bool
+// outsideNamespace is the id that /proc shows for a parent or a group in another namespace.
+const outsideNamespace = "0"
+
+// processList has the processes that ran before a task.
+type processList struct {
+	pids    map[string]bool // nil: they cannot be listed
+	counter *pidCounter     // nil unless /proc hides processes
+}
 
 func listProcesses() processList {
+	var list processList
+	if _, isShown := readStat("1"); !isShown {
+		list.counter = readPIDCounter()
+	}
+
+	list.pids = listPIDs()
+	return list
+}
+
+func listPIDs() map[string]bool {
 	names := namesIn("/proc")
 	if len(names) == 0 {
 		return nil
 	}
 
-	list := make(processList, len(names))
+	pids := make(map[string]bool, len(names))
 	for _, name := range names {
 		if name[0] >= '1' && name[0] <= '9' {
-			list[name] = true
+			pids[name] = true
 		}
 	}
-	return list
+	return pids
 }
 
-// findSurvivors reports whether a process that has started since the list uses a directory, or does not show what it uses.
-func (before processList) findSurvivors(dir string) (isUsed, isUnknown bool) {
-	now := listProcesses()
+// findSurvivors examines the processes that have started since the list. isUsed: one of them uses the directory. isUnknown: one
+// of them may come from the task, and does not show what it uses. A nil user is the agent's own.
+func (before processList) findSurvivors(dir string, user *process.User) (isUsed, isUnknown bool) {
+	now := listPIDs()
 	dir, err := filepath.EvalSymlinks(dir)
-	if before == nil || !now["1"] || err != nil { // the option hidepid hides the processes of others
+	if before.pids == nil || now == nil || err != nil {
 		isUnknown = true
 	}
 
 	for pid := range now {
-		if before[pid] || isOwnFork(pid) {
+		if before.pids[pid] || isOwnFork(pid) {
 			continue
 		}
 
 		if _, err := os.Readlink("/proc/" + pid + "/cwd"); errors.Is(err, fs.ErrPermission) {
-			isUnknown = isUnknown || isStranger(pid)
+			isUnknown = isUnknown || before.mayComeFromTask(pid, userID(user))
 		} else if uses("/proc/"+pid, dir+"/") {
 			return true, false
 		}
 	}
+
+	if before.counter != nil && !isUnknown {
+		isUnknown = before.counter.mayHaveHiddenSurvivor()
+	}
 	return false, isUnknown
+}
+
+// mayComeFromTask reports whether a new process may have got into the directory of a task that ran as uid.
+//
+// The mode of the directory admits only that user. A process of another user must have inherited its way in, as from sudo. So
+// it descends from a process of the task's user, or process 1 has adopted it.
+func (before processList) mayComeFromTask(pid string, uid uint32) bool {
+	if !isStranger(pid) {
+		return false
+	}
+
+	for at := pid; at != outsideNamespace; {
+		if hasUser(at, uid) {
+			return true
+		}
+		if before.pids[at] {
+			return false
+		}
+
+		stat, exists := readStat(at)
+		if !exists { // the end of an ancestor has just made it an orphan
+			return at != pid
+		}
+		if stat.parent == "1" && before.lacksGroup(stat.group) {
+			return true
+		}
+		at = stat.parent
+	}
+	return false
+}
+
+// lacksGroup reports whether a process group may be newer than the list, as all groups of the task are.
+func (before processList) lacksGroup(group string) bool {
+	return group != outsideNamespace && !before.pids[group]
+}
+
+// hasUser reports whether uid is the real, effective, saved or file system user of a process.
+func hasUser(pid string, uid uint32) bool {
+	return slices.Contains(fieldsAfter("Uid:", "/proc/"+pid+"/status"), strconv.FormatUint(uint64(uid), 10))
+}
+
+// fieldsAfter returns the fields of the first line of a file that begins with a label, or nil.
+func fieldsAfter(label, file string) []string {
+	text, _ := os.ReadFile(file)
+	for line := range strings.Lines(string(text)) {
+		if rest, found := strings.CutPrefix(line, label); found {
+			return strings.Fields(rest)
+		}
+	}
+	return nil
 }
 
 // isOwnFork reports whether this process has started another one that has not yet executed its program. Until then, that has the
@@ -68,8 +141,8 @@ func isOwnFork(pid string) bool {
 }
 
 type processStat struct {
-	name, parent   string
-	isKernelThread bool
+	name, parent, group string
+	isKernelThread      bool
 }
 
 func readStat(pid string) (_ processStat, exists bool) {
@@ -83,7 +156,12 @@ func readStat(pid string) (_ processStat, exists bool) {
 	}
 
 	flags, _ := strconv.ParseUint(fields[6], 10, 64)
-	return processStat{name: string(text[begin+1 : end]), parent: fields[1], isKernelThread: flags&kernelThread != 0}, true
+	return processStat{
+		name:           string(text[begin+1 : end]),
+		parent:         fields[1],
+		group:          fields[2],
+		isKernelThread: flags&kernelThread != 0,
+	}, true
 }
 
 // isStranger reports whether a process runs, and descends neither from this one nor from a thread of the kernel.

@@ -2,7 +2,11 @@
 
 package laidout
 
-import "runtime"
+import (
+	"runtime"
+
+	"github.com/scagent/scagent/tasks/exec/process"
+)
 
 // On Windows no process leaves the job of its task, and a directory with open files cannot move. Other systems keep no directories.
 const isSupported = runtime.GOOS == "windows"
@@ -11,4 +15,6 @@ type processList struct{}
 
 func listProcesses() processList { return processList{} }
 
-func (processList) findSurvivors(string) (isUsed, isUnknown bool) { return false, false }
+func (processList) findSurvivors(string, *process.User) (isUsed, isUnknown bool) {
+	return false, false
+}
