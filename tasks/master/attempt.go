@@ -37,6 +37,8 @@ type attemptExtra struct {
 	transcript  *transcript    // nil before its first output, or if its run has none
 	restarting  bool           // see awaitRestart
 
+	windowGrowth uint64 // its part of Master.windowGrowth
+
 	stopFetch    context.CancelFunc // cancels the transfer of its files; nil unless they travel
 	fetchesSaved bool               // it was stopped, so its files are what it has saved
 	stalled      bool               // the transfer broke off, and waits for the worker
@@ -167,6 +169,7 @@ func (a *attempt) close() {
 func (a *attempt) release() {
 	m := a.t.run.m
 	a.dropPreparation()
+	a.releaseWindow()
 	if x := a.transcript(); x != nil && !x.isKept {
 		m.dropTranscriptLocked(x)
 	}

@@ -128,7 +128,13 @@ func (a *attempt) updateWindow() {
 	}
 
 	taken := a.takeOutput()
-	if l := a.worker().link; l != nil && taken-o.Credited >= least {
+	l := a.worker().link
+	if l == nil {
+		return
+	}
+
+	a.growWindow(l, taken)
+	if taken-o.Credited >= least {
 		l.SendWindow(a.key(), uint32(taken-o.Credited))
 		o.Credited = taken
 	}

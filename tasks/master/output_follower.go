@@ -44,7 +44,7 @@ type Event struct {
 }
 
 // Follower receives all output and the results of the tasks of a run. The events of each task are in
-// order. While the follower of a submission does not call Next, tasks that write more than wire.Window bytes have to wait.
+// order. While the follower of a submission does not call Next, tasks that write more than their window have to wait.
 // Later followers of a stored run delay no task. Only
 // one goroutine at a time may use a Follower, which must be closed.
 type Follower struct {

@@ -209,6 +209,7 @@ func (m *Master) upLocked(l *wire.Link) {
 	w.resendStops(l)
 	for a := range w.attempts() {
 		a.sendDetach()
+		a.sendWindowSize(l)
 	}
 
 	if m.contact.InDoubt() {

@@ -323,6 +323,7 @@ func goldenFrames() (names []string, frames [][]byte) {
 		{"preparing", appendPreparing(nil, k, Preparation{Step: "sets up", Age: 40 * time.Second})},
 		{"setup log", appendSetupLog(nil, k, tasks.SetupLog{ID: 7, State: tasks.SetupStateDone, Offset: 9, Output: []byte("ok")})},
 		{"phase", appendPhase(nil, k, testProspect)},
+		{"widen", appendKeyed(nil, typeWiden, k, 0, 8, 0, 0)},
 		{"move", appendMove(nil, k)},
 		{"checkpoint", appendKeyed(nil, typeCheckpoint, k, appendCheckpointCopy(nil, testCopy)...)},
 		{"saved", appendKeyed(nil, typeCheckpointAnswer, k, append([]byte{byte(CheckpointKept)}, testCopy.Blob...)...)},

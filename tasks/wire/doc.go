@@ -75,6 +75,7 @@
 //	                          at most once, 2: durable), timeout u64 (ns), spec (the rest)
 //	17    grant       master  key
 //	18    window      master  key, n u32: n more bytes of output may be sent
+//	61    widen       master  key, size u32: the window of the attempt on this link
 //	19    ack         master  more u8, keys
 //	20    recall      master  more u8, keys
 //	21    cancel      master  key, reason u8
@@ -169,6 +170,10 @@
 //     blob, a tree, by the chunks that its earlier copies lack, and answers when its journal has it. The result of the
 //     attempt waits for the last answer. An attempt that "reattach" omits is stopped, and still reports its copies. It
 //     then ends with the state unknown.
+//   - The window of an attempt is 256 KiB on each new link. A master sends "widen" with twice the size when its readers
+//     have taken a whole window within two round trips, and repeats the last size after "reattach". A window has at most
+//     4 MiB, and all windows of a master or of a worker grow by at most 32 MiB together. A worker may use less than the
+//     size, and releases up to 7 skip the frame. So a master sends "window" at the latest when it has taken 192 KiB.
 //   - A master sends "terms" before the first offer on a link, and then before each offer whose terms differ. Without
 //     them, a worker treats no attempt as detached, and each with field 71 as forced.
 //   - With the flag lease, a worker of release 6 keeps an at-most-once attempt for that time without a link. If the

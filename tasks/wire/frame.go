@@ -71,6 +71,7 @@ const (
 	typeTerms    frameType = 26
 	typeDetach   frameType = 28
 	typeAnnounce frameType = 42
+	typeWiden    frameType = 61
 
 	// From a worker.
 	typeAccept    frameType = 32
@@ -154,10 +155,6 @@ type Held struct {
 	Received uint64
 	Taken    uint64 // the part of Received that no longer counts against the window
 }
-
-// Window is how many bytes of output, of both streams together, a worker may send for an
-// attempt before the master has sent a window frame.
-const Window = 256 << 10
 
 // AttemptState is the worker's answer to Reattach for one attempt.
 type AttemptState struct {

@@ -37,6 +37,7 @@ type Link struct {
 	traffic *counters    // Hub.traffic, unless the link is to this node itself
 	heard   atomic.Int64 // hub clock of the last read
 	rtt     atomic.Int64 // nanoseconds, smoothed; 0: none yet
+	minRTT  atomic.Int64 // nanoseconds; 0: none yet
 	used    atomic.Bool  // since the last tick, see noteUse
 	ticker  *time.Timer  // calls tick
 	onBeat  bool         // its pings follow Config.UntilBeat; constant
@@ -144,6 +145,9 @@ func (l *Link) Err() error {
 
 // RTT returns the smoothed round-trip time, or 0 if it is not known yet.
 func (l *Link) RTT() time.Duration { return time.Duration(l.rtt.Load()) }
+
+// MinRTT returns the shortest round-trip time so far, or 0 if none is known yet.
+func (l *Link) MinRTT() time.Duration { return time.Duration(l.minRTT.Load()) }
 
 // LastHeard returns when something was last received.
 func (l *Link) LastHeard() time.Time { return l.hub.epoch.Add(time.Duration(l.heard.Load())) }

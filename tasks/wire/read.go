@@ -158,6 +158,10 @@ func (l *Link) handleFromMaster(t frameType, b []byte, to FromMaster) bool {
 		to.Grant(l, d.key())
 	case typeWindow:
 		to.Window(l, d.key(), d.u32())
+	case typeWiden:
+		if h, ok := to.(WidenHandler); ok {
+			h.Widen(l, d.key(), d.u32())
+		}
 	case typeCancel:
 		to.Cancel(l, d.key(), tasks.StopReason(d.u8()))
 	case typeAck:
@@ -339,6 +343,10 @@ func (l *Link) handlePing(b []byte) bool {
 	validEcho := p.echo != 0 && p.echo <= uint64(now) && p.echoAge <= uint64(now)-p.echo
 	if validEcho {
 		rtt := max(now-time.Duration(p.echo+p.echoAge), 1)
+		if least := l.MinRTT(); least == 0 || rtt < least {
+			l.minRTT.Store(int64(rtt))
+		}
+
 		if old := l.RTT(); old != 0 {
 			rtt = old + (rtt-old)/8 // as TCP does, RFC 6298
 		}

@@ -46,6 +46,7 @@ var frameTypes = [256]struct {
 	typeTerms:    {right: Submit},
 	typeDetach:   {Submit, keyBytes + 8},
 	typeAnnounce: {right: Submit},
+	typeWiden:    {Submit, keyBytes + 4},
 
 	typeAccept:    {Work, keyBytes + 1},
 	typeReject:    {right: Work},

@@ -17,7 +17,7 @@ const maxPiece = 32 << 10
 // it returns several times, and reads nothing.
 const maxUnacknowledged = 8 << 20
 
-// output sends the output of an attempt to its master. When wire.Window bytes are
+// output sends the output of an attempt to its master. When the bytes of its window are
 // unacknowledged, a writer waits for the master, so a slow reader delays only this attempt.
 // Unacknowledged bytes are kept. They are sent again on a new link, except those that the master
 // has received. A nil output is that of an attempt that has written nothing.
@@ -51,6 +51,7 @@ type output struct {
 	keepsAll  bool       // acknowledged output stays
 	replaying bool       // the link began with a backlog, which send passes to it as the window allows
 	blocked   bool       // the piece before next waits for room on link
+	window    uint64     // from wire.Window to wire.MaxWindow, see Widen
 	keptFrom  uint64     // offset of the first byte in kept
 	taken     uint64     // bytes that the master has acknowledged
 	next      uint64     // offset of the first byte that was not passed to link; at least taken
@@ -85,7 +86,7 @@ func (p *piece) trim(offset uint64) {
 }
 
 func newOutput(k wire.Key, l *wire.Link, discarded bool) *output {
-	o := &output{key: k, sending: make(chan struct{}, 1), link: l, discarded: discarded}
+	o := &output{key: k, sending: make(chan struct{}, 1), link: l, window: wire.Window, discarded: discarded}
 	o.changed.L = &o.mu
 	return o
 }
@@ -161,7 +162,7 @@ func (o *output) mustWaitLocked() bool {
 }
 
 // fullLocked reports whether the window is full.
-func (o *output) fullLocked() bool { return o.written-o.taken >= wire.Window }
+func (o *output) fullLocked() bool { return o.written-o.taken >= o.window }
 
 // mayRunAheadLocked reports whether output beyond the window goes to the spool.
 func (o *output) mayRunAheadLocked() bool {
@@ -251,7 +252,7 @@ func (o *output) put(s wire.Stream, p []byte) int {
 	case overflows:
 		o.overflow.add(s, o.byStream[s], p[:n])
 	default:
-		n = min(n, int(wire.Window-(o.written-o.taken)))
+		n = min(n, int(o.window-(o.written-o.taken)))
 		o.keepLocked(piece{Stream: s, B: bytes.Clone(p[:n])})
 	}
 
@@ -412,6 +413,7 @@ func (o *output) resume(l *wire.Link, h wire.Held) {
 	defer o.mu.Unlock()
 
 	o.link = l
+	o.window = wire.Window // the master may have restarted
 	o.keepOverflowLocked()
 
 	// A master acknowledges no output of an attempt that it has not named, so a replay would never end.

@@ -95,7 +95,7 @@ func (o *output) awaitCredit() {
 }
 
 // creditLocked returns how many more bytes fit into the window.
-func (o *output) creditLocked() int { return int(wire.Window - min(wire.Window, o.next-o.taken)) }
+func (o *output) creditLocked() int { return int(o.window - min(o.window, o.next-o.taken)) }
 
 // removeSpoolLocked gives up the output before the kept pieces.
 func (o *output) removeSpoolLocked() {

@@ -18,6 +18,7 @@ import (
 type Attempt struct {
 	N          uint32
 	Transcript *Transcript // may be nil
+	Window     Window
 
 	streams  [3]headTail // by wire.Stream
 	order    order
