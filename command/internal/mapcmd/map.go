@@ -27,6 +27,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 	o.stdinAgain = secondReader(e.Stdin)
 	stdinAhead := secondReader(e.Stdin)
+	stdinForCost := secondReader(e.Stdin)
 	err := o.openSources(transfer.WithLateEnd(e.Stdin), e.InformOf)
 	defer o.table.closeUnread()
 	if err != nil {
@@ -45,6 +46,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		return 0, jobflags.ExplainSize(e, err)
 	}
 	common := &o.builder.Task
+	o.noteProjectCost(e, stdinForCost)
 
 	template := newTemplate(o, common)
 	if template.unappended {

@@ -1,0 +1,32 @@
+package projectdir
+
+import "github.com/scagent/scagent/tasks/project"
+
+// Entry describes a file, a directory or a link that travels.
+type Entry struct {
+	Name   string
+	Bytes  int64  // of a file
+	Target string // of a link
+	IsDir  bool
+
+	InRepository bool // it is a .git, or lies in one
+}
+
+// Entries yields all that travels. A directory precedes its entries.
+func (l *Listing) Entries(yield func(Entry) bool) {
+	for _, e := range l.entries {
+		described := Entry{
+			Name:         e.name,
+			Target:       e.target,
+			IsDir:        e.mode.IsDir(),
+			InRepository: project.RepositoryOf(e.name) != "",
+		}
+		if e.mode.IsRegular() {
+			described.Bytes = e.stamp.Size
+		}
+
+		if !yield(described) {
+			return
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package hints
+
+import (
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxSpelledPaths is the number of paths that are shown one by one.
+const maxSpelledPaths = 3
+
+// AsShellWords returns words that a shell expands to the given ones. Many paths become a pattern again, where one matches
+// exactly these.
+func AsShellWords(words []string) []string {
+	sameKind := func(a, b string) bool { return path.Ext(a) == path.Ext(b) }
+	sameTop := func(a, b string) bool { return topOf(a) == topOf(b) }
+	sameDir := func(a, b string) bool { return path.Dir(a) == path.Dir(b) }
+
+	return asPatterns(words, sameKind, sameTop, sameDir)
+}
+
+func topOf(name string) string {
+	top, _, _ := strings.Cut(name, "/")
+	return top
+}
+
+// asPatterns looks for one pattern. Without one, it divides the words by the first of the rules, and tries each part.
+func asPatterns(words []string, rules ...func(a, b string) bool) (shown []string) {
+	if pattern, found := shellPatternOf(words); found {
+		return []string{pattern}
+	}
+	if len(rules) == 0 {
+		return lists.Map(words, tasks.QuoteWord)
+	}
+
+	for len(words) > 0 {
+		n := 1
+		for n < len(words) && rules[0](words[0], words[n]) {
+			n++
+		}
+
+		shown = append(shown, asPatterns(words[:n], rules[1:]...)...)
+		words = words[n:]
+	}
+	return shown
+}
+
+// shellPatternOf returns a quoted pattern that matches exactly the paths, in their order.
+func shellPatternOf(paths []string) (pattern string, found bool) {
+	if len(paths) <= maxSpelledPaths || !hasOrderOfShell(paths) {
+		return "", false
+	}
+
+	split := lists.Map(paths, func(p string) []string { return strings.Split(p, "/") })
+	if slices.ContainsFunc(split, func(elements []string) bool { return len(elements) != len(split[0]) }) {
+		return "", false
+	}
+
+	var forShell, forGlob []string
+	for i := range split[0] {
+		fixed := fixedParts(lists.Map(split, func(elements []string) string { return elements[i] }))
+		forShell = append(forShell, strings.Join(lists.Map(fixed, quoteUnlessEmpty), "*"))
+		forGlob = append(forGlob, strings.Join(lists.Map(fixed, omit.PatternQuoter.Replace), "*"))
+	}
+
+	matches := expand(forGlob)
+	cleaned := lists.Map(paths, path.Clean)
+	slices.Sort(matches)
+	slices.Sort(cleaned)
+	return strings.Join(forShell, "/"), slices.Equal(matches, cleaned)
+}
+
+// hasOrderOfShell reports whether paths are sorted by their bytes or, as in most locales, without regard to case and punctuation.
+func hasOrderOfShell(paths []string) bool {
+	collated := func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}
+
+	return slices.IsSorted(paths) ||
+		slices.IsSorted(lists.Map(paths, strings.ToLower)) ||
+		slices.IsSorted(lists.Map(paths, func(p string) string { return strings.Map(collated, p) }))
+}
+
+// fixedParts returns the name if all are equal. Otherwise it returns the texts before and after a star.
+func fixedParts(names []string) []string {
+	first := names[0]
+	if !slices.ContainsFunc(names, func(name string) bool { return name != first }) {
+		return []string{first}
+	}
+
+	suffix := path.Ext(first)
+	if slices.ContainsFunc(names, func(name string) bool { return path.Ext(name) != suffix }) {
+		suffix = ""
+	}
+	return []string{"", suffix}
+}
+
+func quoteUnlessEmpty(text string) string {
+	if text == "" {
+		return ""
+	}
+	return tasks.QuoteWord(text)
+}
+
+// expand returns the clean paths that the elements of a pattern match in a shell, where a star skips hidden names.
+func expand(elements []string) []string {
+	pattern := path.Clean(strings.Join(elements, "/"))
+	matches, _ := filepath.Glob(filepath.FromSlash(pattern)) // the pattern is valid
+	cleanElements := strings.Split(pattern, "/")
+
+	isHidden := func(match string) bool {
+		for i, name := range strings.Split(match, "/") {
+			if strings.HasPrefix(name, ".") && strings.HasPrefix(cleanElements[i], "*") {
+				return true
+			}
+		}
+		return false
+	}
+	return slices.DeleteFunc(lists.Map(matches, filepath.ToSlash), isHidden)
+}

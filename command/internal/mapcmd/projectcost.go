@@ -1,0 +1,211 @@
+package mapcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/shellwords"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+const (
+	// minCostlyInputBytes is the size from which inputs in a project get a notice. It takes 7 s at 20 Mbit/s.
+	minCostlyInputBytes = 16 << 20
+
+	// maxCheckedInputs bounds the delay of the first task. A longer list gets no notice.
+	maxCheckedInputs = 500_000
+)
+
+// fileColumn is a replacement string whose values are entries of the project, for all inputs.
+type fileColumn struct {
+	text  string
+	word  replacement.Word
+	names map[string]bool
+}
+
+// noteProjectCost prints a notice if the inputs are most of a large project, because each worker then receives all of
+// them. It precedes the upload. stdin is from secondReader.
+func (o *mapOptions) noteProjectCost(e *cmdutil.Env, stdin io.Reader) {
+	listing := o.builder.Listing
+	if listing == nil || listing.Size.Bytes < minCostlyInputBytes || o.Local.Private || e.Quiet {
+		return
+	}
+
+	columns := o.findFileColumns(stdin)
+	inputs := hints.NewProjectInputs(listing, o.namesOfSingleTasks(columns))
+	inputBytes := inputs.Bytes()
+	if inputBytes < minCostlyInputBytes || inputBytes <= listing.Size.Bytes/2 {
+		return
+	}
+
+	cost := fmt.Sprintf("each worker needs the whole project before its first task: %s, of which the inputs are %s",
+		humanize.IBytes(uint64(listing.Size.Bytes+listing.RepositoryBytes)), humanize.IBytes(uint64(inputBytes)))
+	e.Inform("%s; if a task reads only its own input, %s", cost, o.adviceOnInputs(e, inputs, columns))
+}
+
+// findFileColumns reads the inputs ahead. It returns nothing for a list that cannot be read twice.
+func (o *mapOptions) findFileColumns(stdin io.Reader) []*fileColumn {
+	if o.array != nil || !o.hasFiniteList() {
+		return nil
+	}
+
+	// The reader of the tasks prints all notes and errors.
+	table, err := newTable(o, stdin, func(string) {})
+	defer table.closeUnread()
+	if err != nil {
+		return nil
+	}
+	table.command = o.table.command
+
+	listing := o.builder.Listing
+	here := filepath.Join(filepath.FromSlash(listing.Project.Path), filepath.FromSlash(listing.Project.Start))
+	columns := o.allColumns()
+
+	for in, err := range table.inputs {
+		if err != nil || in.Seq > maxCheckedInputs {
+			return nil
+		}
+
+		// -in would fail the task of a value that is not a file.
+		var left []*fileColumn
+		for _, c := range columns {
+			if areSent := c.add(&in, listing, here); areSent {
+				left = append(left, c)
+			}
+		}
+
+		columns = left
+		if len(columns) == 0 {
+			return nil
+		}
+	}
+	return columns
+}
+
+// allColumns returns the replacement string for the whole input, and then one for each of its values.
+func (o *mapOptions) allColumns() (columns []*fileColumn) {
+	texts := []string{o.wholeInput()}
+	if p := o.syntax().Parser(); p.Left != "" {
+		for i := range o.width() {
+			texts = append(texts, p.Left+strconv.Itoa(i+1)+p.Right)
+		}
+	}
+
+	for _, text := range texts {
+		columns = append(columns, &fileColumn{text: text, word: o.parseWord(text), names: map[string]bool{}})
+	}
+	return columns
+}
+
+func (o *mapOptions) wholeInput() string { return cmp.Or(o.standIn, "{}") }
+
+// add records the values of an input, and reports whether the project has all of them. Relative paths begin at here.
+func (c *fileColumn) add(in *replacement.Input, listing *projectdir.Listing, here string) (areSent bool) {
+	for _, value := range c.word.Arguments(in) {
+		file := value
+		if !filepath.IsAbs(file) {
+			file = filepath.Join(here, file)
+		}
+
+		name, isInside := projectdir.NameOf(listing.Project, file)
+		if value == "" || !isInside || name == "." || !listing.Sends(name) {
+			return false
+		}
+		c.names[name] = true
+	}
+	return true
+}
+
+// namesOfSingleTasks returns the entries of the columns, except those that the command names for all tasks.
+func (o *mapOptions) namesOfSingleTasks(columns []*fileColumn) map[string]bool {
+	names := map[string]bool{}
+	for _, c := range columns {
+		maps.Copy(names, c.names)
+	}
+
+	for _, word := range slices.Concat(o.Operands, shellwords.Split(o.Shell), []string{o.Script}) {
+		_, valueOfOption, _ := strings.Cut(word, "=")
+		for _, file := range []string{word, valueOfOption} {
+			name, _ := projectdir.NameOf(o.builder.Listing.Project, file)
+			delete(names, name)
+		}
+	}
+	return names
+}
+
+// adviceOnInputs says how each task gets only its own input.
+func (o *mapOptions) adviceOnInputs(e *cmdutil.Env, inputs *hints.ProjectInputs, columns []*fileColumn) string {
+	if columns[0].text == o.wholeInput() { // it covers the others
+		columns = columns[:1]
+	}
+
+	var sendOwn []string
+	for _, c := range columns {
+		isGiven := slices.ContainsFunc(o.each.files, func(f jobflags.InputPath) bool { return f.Flag == c.text })
+		if !isGiven {
+			sendOwn = append(sendOwn, "-in", c.text)
+		}
+	}
+
+	// A further -in would make map append an input that only a flag has used so far.
+	changesCommand := len(sendOwn) > 0 && o.each.passesInput(o.width())
+
+	exclude := inputs.ExcludeFlags(o.flagsToSend)
+	if exclude == nil || changesCommand {
+		return fmt.Sprintf("leave the inputs out with -exclude, and send each with -in %s", hints.QuoteFlag(columns[0].text))
+	}
+
+	advice := "this line sends each task its own"
+	if slices.ContainsFunc(o.sources, source.isStdin) {
+		advice += ", given the same standard input"
+	}
+	return advice + ":\n  " + lineWithInputs(e, slices.Concat(exclude, sendOwn))
+}
+
+// flagsToSend returns the flags that send a file of the project to all tasks.
+func (o *mapOptions) flagsToSend(name string) []string {
+	project := o.builder.Listing.Project
+
+	// The script of -file travels by itself, and a worker refuses a second file of its name.
+	if script, _ := projectdir.NameOf(project, o.Script); script == name {
+		return nil
+	}
+
+	start := cmp.Or(project.Start, ".")
+	file, _ := filepath.Rel(filepath.FromSlash(start), filepath.FromSlash(name)) // both are relative
+	return []string{"-in", file}
+}
+
+// lineWithInputs is Env.LineWith for a line whose inputs a shell may have expanded.
+func lineWithInputs(e *cmdutil.Env, flags []string) string {
+	isMark := func(word string) bool { return slices.Contains(sourceMarks, word) }
+	untilMark := func(words []string) int {
+		if i := slices.IndexFunc(words, isMark); i >= 0 {
+			return i
+		}
+		return len(words)
+	}
+
+	command := e.Args[:untilMark(e.Args)]
+
+	var lists []string
+	for rest := e.Args[len(command):]; len(rest) > 0; {
+		values := rest[1:][:untilMark(rest[1:])]
+		lists = append(lists, rest[0])
+		lists = append(lists, hints.AsShellWords(values)...)
+		rest = rest[1+len(values):]
+	}
+	return e.LineOf(flags, command, lists)
+}
