@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Hosts for many-hosts.sh and peers/run.sh: network namespaces on one bridge, without a default route.
+# Hosts for the measurements: network namespaces on one bridge, without a default route.
 # Host I is the namespace nI, has the address 10.77.0.I, and is the port vI of the bridge.
 
 checkout=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
@@ -75,6 +75,19 @@ on() (exec_on "$@")
 # These print the bytes of host I, as its port counts them.
 received() { cat "/sys/class/net/v$1/statistics/tx_bytes"; }
 sent() { cat "/sys/class/net/v$1/statistics/rx_bytes"; }
+
+# make_files DIR COUNT BYTES
+make_files() {
+  mkdir "$1"
+  head -c $(($2 * $3)) /dev/urandom | split -d -a 6 -b "$3" - "$1/"
+}
+
+# processor_ticks PID prints the processor time of a process and its ended children, in hundredths of a second.
+processor_ticks() {
+  local stat
+  read -ra stat <"/proc/$1/stat"
+  echo $((stat[13] + stat[14] + stat[15] + stat[16]))
+}
 
 now_ms() { date +%s%3N; }
 

@@ -63,12 +63,6 @@ row_slow_disk() {
 
 syncs=fsync,fdatasync,syncfs
 
-# make_files DIR COUNT BYTES
-make_files() {
-  mkdir "$1"
-  head -c $(($2 * $3)) /dev/urandom | split -d -a 6 -b "$3" - "$1/"
-}
-
 # start_pool SLOTS [OPTION OF STRACE...]
 start_pool() {
   local agent=("$program" agent -secret-file "$tmp/secret" -no-multicast)
@@ -95,10 +89,9 @@ settle() { on 1 "$program" submit true </dev/null; }
 
 # counters prints milliseconds of processor time, bytes written, bytes on the link, and syncs. This shell has those of the commands.
 counters() {
-  local pid stat written=0 ticks=0
+  local pid written=0 ticks=0
   for pid in $$ "${agents[@]}"; do
-    read -ra stat <"/proc/$pid/stat"
-    ticks=$((ticks + stat[13] + stat[14] + stat[15] + stat[16]))
+    ticks=$((ticks + $(processor_ticks "$pid")))
     written=$((written + $(sed -n 's/^write_bytes: //p' "/proc/$pid/io")))
   done
   echo $((10 * ticks)) $written $(($(received 1) + $(received 2))) "$(grep -cE 'sync(fs)?\(' "$tmp/syncs")"
