@@ -7,7 +7,8 @@
 #   ROUNDS    the builds take turns this often, and the table has the medians; default 5
 #
 # A submitter and a worker with two slots share a secret. Processor time and written bytes are those of all processes, and the
-# syncs those of the submitter's agent. The script needs ip, strace and GNU parallel.
+# syncs those of the submitter's agent. strace slows a program, so it counts them in a further round that gives no other figure.
+# The script needs ip, strace and GNU parallel. The row slow_disk also needs go and Linux 5.19.
 # shellcheck disable=SC2317 # the rows are called by name
 set -u
 . "$(dirname "$0")/hosts.sh"
@@ -57,18 +58,28 @@ row_pipe() {
 # Eight slots, and syncs of 20 ms. The ideal is 5 s.
 row_slow_disk() {
   stop_pool
-  start_pool 8 -e "inject=$syncs:delay_exit=20000"
+  start_pool 8 20ms
   measure "800 tasks of 50 ms, slow disk" "$program" map -array 1-800 sleep 0.05
+
+  stop_pool
+  start_pool 2
 }
 
 syncs=fsync,fdatasync,syncfs
 
-# start_pool SLOTS [OPTION OF STRACE...]
+# start_pool SLOTS [DELAY OF EACH SYNC]
 start_pool() {
-  local agent=("$program" agent -secret-file "$tmp/secret" -no-multicast)
+  local agent=("$program" agent -secret-file "$tmp/secret" -no-multicast) delay=${2-} wrapper=()
 
-  exec_on 1 strace -D -f -qq --seccomp-bpf -e signal=none -e "trace=$syncs" "${@:2}" -o "$tmp/syncs" \
-    "${agent[@]}" -state-dir "$tmp/state1/s" -role master 2>/dev/null &
+  if [ "$round_kind" = syncs ]; then
+    wrapper=(strace -D -f -qq --seccomp-bpf -e signal=none -e "trace=$syncs" -o "$tmp/trace")
+    [ -z "$delay" ] || wrapper+=(-e "inject=$syncs:delay_enter=$delay")
+  elif [ -n "$delay" ]; then
+    wrapper=("$tmp/slowsync" "$delay")
+  fi
+
+  : >"$tmp/trace"
+  exec_on 1 "${wrapper[@]}" "${agent[@]}" -state-dir "$tmp/state1/s" -role master 2>/dev/null &
   agents=($!)
   await 30 on 1 "$program" info || die "$program has not started"
 
@@ -94,7 +105,7 @@ counters() {
     ticks=$((ticks + $(processor_ticks "$pid")))
     written=$((written + $(sed -n 's/^write_bytes: //p' "/proc/$pid/io")))
   done
-  echo $((10 * ticks)) $written $(($(received 1) + $(received 2))) "$(grep -cE 'sync(fs)?\(' "$tmp/syncs")"
+  echo $((10 * ticks)) $written $(($(received 1) + $(received 2))) "$(grep -cE 'sync(fs)?\(' "$tmp/trace")"
 }
 
 # measure TITLE COMMAND...
@@ -110,33 +121,13 @@ measure() {
   settle
   read -ra after <<<"$(counters)"
   echo $took $((after[0] - before[0])) $((after[1] - before[1])) $((after[2] - before[2])) $((after[3] - before[3])) \
-    >>"$tmp/results/$1|$(basename "$program")"
+    >>"$tmp/$round_kind/$1|$(basename "$program")"
 }
 
-# median FILE COLUMN
-median() { cut -d ' ' -f "$2" "$1" | sort -n | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'; }
+# run_round times|syncs runs all rows with each build.
+run_round() {
+  local round_kind=$1 program row
 
-print_table() {
-  local file format='%-30s %-26s %7s %7s %11s %8s %6s\n'
-  cd "$tmp/results" || exit
-
-  # shellcheck disable=SC2059 # the format is constant
-  printf "$format" shape program ms "CPU ms" "written KB" "link KB" syncs
-  for file in *; do
-    # shellcheck disable=SC2059
-    printf "$format" "${file%|*}" "${file#*|}" "$(median "./$file" 1)" "$(median "./$file" 2)" \
-      $(($(median "./$file" 3) / 1000)) $(($(median "./$file" 4) / 1000)) "$(median "./$file" 5)"
-  done
-}
-
-SCAGENT_PROGRAM=${1:?name a build of scagent} isolate "$@"
-mapfile -t programs < <(realpath "$@")
-make_lan 2
-make_secret
-mkdir "$tmp/results"
-seq 10000000 | head -c 50000000 >"$tmp/text"
-
-for _ in $(seq "$ROUNDS"); do
   for program in "${programs[@]}"; do
     start_pool 2
     for row in $ROWS; do
@@ -146,5 +137,37 @@ for _ in $(seq "$ROUNDS"); do
     done
     stop_pool
   done
+}
+
+# median FILE COLUMN
+median() { cut -d ' ' -f "$2" "$1" | sort -n | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'; }
+
+print_table() {
+  local file format='%-30s %-26s %7s %7s %11s %8s %6s\n'
+  cd "$tmp/times" || exit
+
+  # shellcheck disable=SC2059 # the format is constant
+  printf "$format" shape program ms "CPU ms" "written KB" "link KB" syncs
+  for file in *; do
+    # shellcheck disable=SC2059
+    printf "$format" "${file%|*}" "${file#*|}" "$(median "./$file" 1)" "$(median "./$file" 2)" \
+      $(($(median "./$file" 3) / 1000)) $(($(median "./$file" 4) / 1000)) "$(median "../syncs/$file" 5)"
+  done
+}
+
+SCAGENT_PROGRAM=${1:?name a build of scagent} isolate "$@"
+mapfile -t programs < <(realpath "$@")
+make_lan 2
+make_secret
+mkdir "$tmp/times" "$tmp/syncs"
+seq 10000000 | head -c 50000000 >"$tmp/text"
+
+if [[ $ROWS = *slow_disk* ]]; then
+  CGO_ENABLED=0 go build -C "$checkout" -buildvcs=false -o "$tmp/slowsync" ./test/measure/slowsync || exit
+fi
+
+for _ in $(seq "$ROUNDS"); do
+  run_round times
 done
+run_round syncs
 print_table
