@@ -297,7 +297,7 @@ func (c *checkpointer) stateTime(now snapshot) (at time.Time) {
 	}
 
 	for _, f := range state.files {
-		if !f.info.IsDir() && f.info.ModTime().After(at) {
+		if !f.Mode.IsDir() && f.info.ModTime().After(at) {
 			at = f.info.ModTime()
 		}
 	}

@@ -145,7 +145,7 @@ func (e *earlierFiles) besides(own ownFiles) madeFiles {
 
 func (o *ownFiles) hides(name string) bool {
 	for at := name; at != "."; at = path.Dir(at) {
-		if f, exists := o.complete[at]; exists && (at == name || !f.info.IsDir()) {
+		if f, exists := o.complete[at]; exists && (at == name || !f.Mode.IsDir()) {
 			return true
 		}
 	}
@@ -162,7 +162,7 @@ func (d *Dir) addEarlierFiles(ctx context.Context, root *os.Root) error {
 
 	e := &c.earlier
 	for name, f := range e.besides(c.final) {
-		if !f.info.IsDir() && !slices.Contains(c.final.unfinished, name) {
+		if !f.Mode.IsDir() && !slices.Contains(c.final.unfinished, name) {
 			root.Remove(filepath.FromSlash(name)) // most do not exist
 		}
 	}

@@ -48,7 +48,7 @@ func (ls layers) record(r *tasks.CheckpointResults, wanted madeFiles) {
 func (ls layers) find(f madeFile) (i int, found bool) {
 	for i, l := range slices.Backward(ls) {
 		if packed, exists := l.files[f.name]; exists {
-			return i, packed.equal(f.fileState)
+			return i, packed.equal(f.scannedFile)
 		}
 	}
 	return 0, false
@@ -57,7 +57,7 @@ func (ls layers) find(f madeFile) (i int, found bool) {
 // names returns the names of the files that are not directories, in any order.
 func (files madeFiles) names() (names []string) {
 	for name, f := range files {
-		if !f.info.IsDir() {
+		if !f.Mode.IsDir() {
 			names = append(names, name)
 		}
 	}
@@ -69,8 +69,8 @@ func (files madeFiles) bytes() (n int64) {
 	const entryBytes = 100
 	for _, f := range files {
 		n += entryBytes
-		if f.info.Mode().IsRegular() {
-			n += f.info.Size()
+		if f.Mode.IsRegular() {
+			n += f.Size
 		}
 	}
 	return n
@@ -125,11 +125,11 @@ func (l layer) current(wanted, covered madeFiles) madeFiles {
 	current := madeFiles{}
 	for name, f := range l.files {
 		now, exists := wanted[name]
-		if !exists || now.info.Mode().Type() != f.info.Mode().Type() {
+		if !exists || now.Mode.Type() != f.Mode.Type() {
 			return nil
 		}
 
-		if _, isCovered := covered[name]; !isCovered && f.equal(now.fileState) {
+		if _, isCovered := covered[name]; !isCovered && f.equal(now.scannedFile) {
 			current[name] = f
 		}
 	}
@@ -141,7 +141,7 @@ func (files madeFiles) pack(to io.Writer) error {
 	links := tree.Links{}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		f := files[name]
-		if err := f.from.packEntry(w, links, f.fileState); err != nil {
+		if err := f.from.packEntry(w, links, f.scannedFile); err != nil {
 			return err
 		}
 	}

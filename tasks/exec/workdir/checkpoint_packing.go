@@ -30,15 +30,15 @@ func (c checkpointFiles) pack(to io.Writer, s snapshot) error {
 	return w.Close()
 }
 
-func (c checkpointFiles) hasChanged(scanned fileState) bool {
+func (c checkpointFiles) hasChanged(scanned scannedFile) bool {
 	now, err := c.state(scanned.name)
 	return err != nil || !scanned.isBeginningOf(now)
 }
 
-func (c checkpointFiles) packEntry(w *tree.Writer, links tree.Links, f fileState) error {
-	e := &tree.Entry{Name: f.name, Mode: f.info.Mode() & (fs.ModeType | fs.ModePerm), ModTime: f.info.ModTime(), Target: filepath.ToSlash(f.target)}
+func (c checkpointFiles) packEntry(w *tree.Writer, links tree.Links, f scannedFile) error {
+	e := &tree.Entry{Name: f.name, Mode: f.Mode & (fs.ModeType | fs.ModePerm), ModTime: f.info.ModTime(), Target: filepath.ToSlash(f.target)}
 	if e.Mode.IsRegular() {
-		e.Size = f.info.Size()
+		e.Size = f.Size
 		e.Same = links.First(f.info, f.name)
 	}
 
@@ -49,7 +49,7 @@ func (c checkpointFiles) packEntry(w *tree.Writer, links tree.Links, f fileState
 }
 
 // packFile adds a regular file, which must be as it was scanned before and after that.
-func (c checkpointFiles) packFile(w *tree.Writer, e *tree.Entry, scanned fileState) error {
+func (c checkpointFiles) packFile(w *tree.Writer, e *tree.Entry, scanned scannedFile) error {
 	torn := &beingWrittenError{e.Name}
 
 	f, before, err := c.open(e.Name)

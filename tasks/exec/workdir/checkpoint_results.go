@@ -69,7 +69,7 @@ type carrier struct {
 type madeFiles map[string]madeFile
 
 type madeFile struct {
-	fileState
+	scannedFile
 	from *checkpointFiles
 }
 
@@ -114,13 +114,13 @@ func (c *carrier) scan(ctx context.Context) ownFiles {
 	}
 
 	saved := c.files.tops()
-	visit := func(f fileState, err error) error {
+	visit := func(f scannedFile, err error) error {
 		given, wasGiven := c.given[f.name]
 		isSaved := slices.ContainsFunc(saved, func(top string) bool { return strings.HasPrefix(f.name+"/", top+"/") })
 
 		switch {
 		case isSaved, errors.Is(err, fs.ErrNotExist):
-		case err == nil && wasGiven && f.equal(given.fileState):
+		case err == nil && wasGiven && f.equal(given.scannedFile):
 		case err != nil, f.isOpen:
 			own.setUnfinished(f.name)
 		default:
@@ -152,7 +152,7 @@ func (c checkpointFiles) tops() []string {
 }
 
 // walkMatches calls walk for each match of an output pattern, and reports whether there is one.
-func (c checkpointFiles) walkMatches(ctx context.Context, pattern string, visit func(fileState, error) error) (found bool) {
+func (c checkpointFiles) walkMatches(ctx context.Context, pattern string, visit func(scannedFile, error) error) (found bool) {
 	glob := tree.Glob{
 		Stat: func(name string) (fs.FileInfo, error) { return c.root.Lstat(filepath.FromSlash(name)) },
 		List: func(dir string) ([]fs.DirEntry, error) { return readDir(c.root, dir+"/.") },
@@ -227,7 +227,7 @@ func (c *carrier) doubtful(own ownFiles, stateTime time.Time) []string {
 
 	names := slices.Clone(own.growing)
 	for name, f := range own.complete {
-		if at := f.info.ModTime(); !f.info.IsDir() && at.After(stateTime) && !at.After(time.Now()) {
+		if at := f.info.ModTime(); !f.Mode.IsDir() && at.After(stateTime) && !at.After(time.Now()) {
 			names = append(names, name)
 		}
 	}
@@ -258,7 +258,7 @@ func (c *carrier) updateLayers(ctx context.Context, own *ownFiles, last bool) er
 
 		own.setUnfinished(busy.name)
 		for name, f := range own.complete {
-			if c.files.hasChanged(f.fileState) {
+			if c.files.hasChanged(f.scannedFile) {
 				own.setUnfinished(name)
 			}
 		}
@@ -300,7 +300,7 @@ func (c *carrier) describe(own ownFiles) *tasks.CheckpointResults {
 	for name, f := range own.complete {
 		_, wasLost := slices.BinarySearch(r.Lost.Names, name)
 		wasMade := wasLost || c.earlier.made[name].from != nil || slices.Contains(r.Unfinished, name)
-		if wasMade && !f.info.IsDir() {
+		if wasMade && !f.Mode.IsDir() {
 			remade = append(remade, name)
 		}
 	}

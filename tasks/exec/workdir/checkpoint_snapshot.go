@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
@@ -63,16 +64,18 @@ func (e *beingWrittenError) Error() string {
 // snapshot is the state of the files of a checkpoint, without their contents.
 type snapshot struct {
 	at    time.Time
-	files []fileState // a directory comes before its contents
+	files []scannedFile // a directory comes before its contents
 
 	hasFiles bool   // a path has more than empty directories
 	missing  string // a path that has no more than that
 }
 
-// fileState is the state of a file, a directory or a symbolic link.
-type fileState struct {
+// scannedFile is a file, a directory or a symbolic link, as a scan has found it.
+type scannedFile struct {
+	changes.Stamp
+	info fs.FileInfo // unlike the stamp, it has the identity on Windows too, and times of any year
+
 	name   string
-	info   fs.FileInfo
 	born   time.Time // tells two files apart that had one inode; zero: unknown
 	target string    // of a link
 	isOpen bool      // a process has it open for writing, and has written lately
@@ -80,21 +83,18 @@ type fileState struct {
 }
 
 // isSameFile reports whether both are states of one file, and not of two that had one name.
-func (f fileState) isSameFile(other fileState) bool {
+func (f scannedFile) isSameFile(other scannedFile) bool {
 	return f.name == other.name && os.SameFile(f.info, other.info) && f.born.Equal(other.born)
 }
 
-// equal reports whether nothing shows a change. The time of a directory does not count, because temporary files change it.
-func (f fileState) equal(other fileState) bool {
-	if !f.isSameFile(other) || f.info.Mode() != other.info.Mode() {
-		return false
-	}
-	return f.info.IsDir() || f.info.Size() == other.info.Size() && f.info.ModTime().Equal(other.info.ModTime())
+// equal reports whether nothing shows a change.
+func (f scannedFile) equal(other scannedFile) bool {
+	return f.isSameFile(other) && f.LooksUnchanged(other.Stamp)
 }
 
 // isBeginningOf reports whether a later state of a file still has the bytes of f.
-func (f fileState) isBeginningOf(later fileState) bool {
-	hasGrown := f.isSameFile(later) && later.info.Size() >= f.info.Size()
+func (f scannedFile) isBeginningOf(later scannedFile) bool {
+	hasGrown := f.isSameFile(later) && later.Size >= f.Size
 	return f.equal(later) || f.isLog && hasGrown
 }
 
@@ -107,18 +107,18 @@ func (s snapshot) withoutLogs(in ...snapshot) snapshot {
 		}
 	}
 
-	s.files = slices.DeleteFunc(slices.Clone(s.files), func(f fileState) bool { return isLog[f.name] })
+	s.files = slices.DeleteFunc(slices.Clone(s.files), func(f scannedFile) bool { return isLog[f.name] })
 	return s
 }
 
 func (s snapshot) equal(other snapshot) bool {
-	return slices.EqualFunc(s.files, other.files, fileState.equal)
+	return slices.EqualFunc(s.files, other.files, scannedFile.equal)
 }
 
 // hasFilesAt reports whether there is more than empty directories at a name.
 func (s snapshot) hasFilesAt(name string) bool {
-	return slices.ContainsFunc(s.files, func(f fileState) bool {
-		return !f.info.IsDir() && strings.HasPrefix(f.name+"/", name+"/")
+	return slices.ContainsFunc(s.files, func(f scannedFile) bool {
+		return !f.Mode.IsDir() && strings.HasPrefix(f.name+"/", name+"/")
 	})
 }
 
@@ -133,8 +133,8 @@ func (s snapshot) missingPath() error {
 // size returns the bytes of all files.
 func (s snapshot) size() (n int64) {
 	for _, f := range s.files {
-		if f.info.Mode().IsRegular() {
-			n += f.info.Size()
+		if f.Mode.IsRegular() {
+			n += f.Size
 		}
 	}
 	return n
@@ -153,23 +153,23 @@ func (s snapshot) openFile() string {
 // isSettled reports whether each later write changes the state. The times in a simulation, which are ahead of its clock,
 // never settle.
 func (s snapshot) isSettled() bool {
-	return !slices.ContainsFunc(s.files, func(f fileState) bool { return s.at.Sub(f.info.ModTime()) < settleTime })
+	return !slices.ContainsFunc(s.files, func(f scannedFile) bool { return s.at.Sub(f.info.ModTime()) < settleTime })
 }
 
 // isQuiet reports whether the program is probably not between two files of one state.
 func (s snapshot) isQuiet() bool {
-	isFresh := func(f fileState) bool { return !f.isLog && s.at.Sub(f.info.ModTime()).Abs() < quietTime }
+	isFresh := func(f scannedFile) bool { return !f.isLog && s.at.Sub(f.info.ModTime()).Abs() < quietTime }
 	return len(s.files) == 1 || !slices.ContainsFunc(s.files, isFresh)
 }
 
 // rewrites reports whether a file of an earlier snapshot was changed in place.
 func (s snapshot) rewrites(earlier snapshot) bool {
-	before := map[string]fileState{}
+	before := map[string]scannedFile{}
 	for _, f := range earlier.files {
 		before[f.name] = f
 	}
 
-	return slices.ContainsFunc(s.files, func(f fileState) bool {
+	return slices.ContainsFunc(s.files, func(f scannedFile) bool {
 		old, existed := before[f.name]
 		return existed && f.isSameFile(old) && !f.equal(old)
 	})
@@ -216,7 +216,7 @@ func (c checkpointFiles) scan(ctx context.Context) (snapshot, error) {
 
 // add adds a file, a link, or a directory with everything in it.
 func (c checkpointFiles) add(ctx context.Context, s *snapshot, name string) error {
-	return c.walk(ctx, name, func(f fileState, err error) error {
+	return c.walk(ctx, name, func(f scannedFile, err error) error {
 		s.files = append(s.files, f)
 		return err
 	})
@@ -224,21 +224,21 @@ func (c checkpointFiles) add(ctx context.Context, s *snapshot, name string) erro
 
 // walk calls visit with a name and everything below it, until that returns an error. It leaves out pipes, sockets and devices.
 // With an error, visit gets only the name.
-func (c checkpointFiles) walk(ctx context.Context, name string, visit func(fileState, error) error) error {
+func (c checkpointFiles) walk(ctx context.Context, name string, visit func(scannedFile, error) error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 
 	var entries []fs.DirEntry
 	state, err := c.state(name)
-	if err == nil && state.info.IsDir() {
+	if err == nil && state.Mode.IsDir() {
 		entries, err = readDir(c.root, name+"/.") // opening a pipe fails then, and does not block
 	}
 
 	if err != nil {
-		return visit(fileState{name: name}, err)
+		return visit(scannedFile{name: name}, err)
 	}
-	if state.info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 {
+	if state.Mode.Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 {
 		return nil
 	}
 	if err := visit(state, nil); err != nil {
@@ -254,7 +254,7 @@ func (c checkpointFiles) walk(ctx context.Context, name string, visit func(fileS
 }
 
 // state returns the state of a name. It follows no link.
-func (c checkpointFiles) state(name string) (state fileState, err error) {
+func (c checkpointFiles) state(name string) (state scannedFile, err error) {
 	if err := tasks.CheckPath(name); err != nil {
 		return state, err
 	}
@@ -263,8 +263,9 @@ func (c checkpointFiles) state(name string) (state fileState, err error) {
 	if state.info, err = c.root.Lstat(filepath.FromSlash(name)); err != nil {
 		return state, err
 	}
+	state.Stamp = changes.StampOf(state.info)
 
-	switch state.info.Mode().Type() {
+	switch state.Mode.Type() {
 	case fs.ModeSymlink:
 		state.target, err = c.readLink(name)
 	case 0:
@@ -277,16 +278,16 @@ func (c checkpointFiles) state(name string) (state fileState, err error) {
 }
 
 // open opens a regular file of the task's user, and returns its state.
-func (c checkpointFiles) open(name string) (*os.File, fileState, error) {
+func (c checkpointFiles) open(name string) (*os.File, scannedFile, error) {
 	f, err := c.root.OpenFile(filepath.FromSlash(name), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
 	if err != nil {
-		return nil, fileState{}, err
+		return nil, scannedFile{}, err
 	}
 
 	state, err := stateOf(f, name)
 	switch {
 	case err != nil:
-	case !state.info.Mode().IsRegular():
+	case !state.Mode.IsRegular():
 		err = &beingWrittenError{name}
 	case !ownedBy(state.info, c.user):
 		err = fmt.Errorf("%.200q belongs to another user", name)
@@ -295,17 +296,17 @@ func (c checkpointFiles) open(name string) (*os.File, fileState, error) {
 	}
 
 	f.Close()
-	return nil, fileState{}, err
+	return nil, scannedFile{}, err
 }
 
 // stateOf returns the state of an open file.
-func stateOf(f *os.File, name string) (fileState, error) {
+func stateOf(f *os.File, name string) (scannedFile, error) {
 	info, err := f.Stat()
 	if err != nil {
-		return fileState{}, err
+		return scannedFile{}, err
 	}
 
-	state := fileState{name: name, info: info, born: birthTime(f)}
+	state := scannedFile{Stamp: changes.StampOf(info), info: info, name: name, born: birthTime(f)}
 	if time.Since(info.ModTime()) < idleWriterTime && fsutil.HasWriter(f) {
 		state.isLog = fsutil.IsOnlyAppended(info)
 		state.isOpen = !state.isLog

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/store/changes"
 )
 
 // CompareInputs returns the sorted names at which the inputs in a View.InputList differ from a work tree of git.
@@ -21,16 +23,16 @@ func CompareInputs(inputList string, treeDirs []string, workTree string) (differ
 
 	inputs := readInputList(inputList)
 	for _, dir := range treeDirs {
-		inputs[dir] = fingerprint{mode: fs.ModeDir}
+		inputs[dir] = hashedFile{Stamp: changes.Stamp{Mode: fs.ModeDir}}
 	}
 
 	for name, input := range inputs {
 		switch {
 		case !exists(root, name):
-			if dir := path.Dir(name); inputs[dir].mode.IsDir() && exists(root, dir) {
+			if dir := path.Dir(name); inputs[dir].Mode.IsDir() && exists(root, dir) {
 				differing = append(differing, name)
 			}
-		case input.mode.IsDir():
+		case input.Mode.IsDir():
 			differing = append(differing, inputs.missingIn(root, name)...)
 		case !input.hasContentOf(root, name):
 			differing = append(differing, name)
@@ -64,10 +66,10 @@ func (p placedInputs) missingIn(root *os.Root, dir string) (names []string) {
 }
 
 // hasContentOf compares an input with a file. It follows a link if the submitter has done so.
-func (f fingerprint) hasContentOf(root *os.Root, name string) bool {
-	other := fingerprintOf(root, name)
-	if f.mode.IsRegular() && other.mode.Type() == fs.ModeSymlink {
+func (f hashedFile) hasContentOf(root *os.Root, name string) bool {
+	other := readHashedFile(root, name)
+	if f.Mode.IsRegular() && other.Mode.Type() == fs.ModeSymlink {
 		return f.hash == hashOf(root, filepath.FromSlash(name))
 	}
-	return f.size == other.size && f.hash == other.hash
+	return f.Size == other.Size && f.hash == other.hash
 }

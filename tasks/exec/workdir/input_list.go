@@ -12,7 +12,7 @@ import (
 func writeInputList(path string, placed placedInputs) error {
 	var list []byte
 	for name, state := range placed {
-		list = fmt.Appendf(list, "%d %d %s %s\x00", uint32(state.mode), state.size, hex.EncodeToString(state.hash[:]), name)
+		list = fmt.Appendf(list, "%d %d %s %s\x00", uint32(state.Mode), state.Size, hex.EncodeToString(state.hash[:]), name)
 	}
 	return os.WriteFile(path, list, 0o600)
 }
@@ -23,9 +23,9 @@ func readInputList(path string) placedInputs {
 
 	placed := placedInputs{}
 	for record := range strings.SplitSeq(string(list), "\x00") {
-		var state fingerprint
+		var state hashedFile
 		var hash []byte
-		_, err := fmt.Sscanf(record, "%d %d %x", &state.mode, &state.size, &hash)
+		_, err := fmt.Sscanf(record, "%d %d %x", &state.Mode, &state.Size, &hash)
 		copy(state.hash[:], hash)
 
 		if fields := strings.SplitN(record, " ", 4); err == nil && len(fields) == 4 {
@@ -36,7 +36,7 @@ func readInputList(path string) placedInputs {
 }
 
 // setupInput returns the state that an input of the setup had before the setup ran.
-func (v *view) setupInput(name string) (state fingerprint, isInput bool) {
+func (v *view) setupInput(name string) (state hashedFile, isInput bool) {
 	if v.setupInputs == nil {
 		v.setupInputs = readInputList(v.InputList)
 	}

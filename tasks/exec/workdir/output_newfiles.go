@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/changes"
 )
 
 // New files are found by their names, and changed ones by their sizes and times. Only the top of a tree is read, so its size does
@@ -24,13 +25,13 @@ const (
 type listing map[string]listed
 
 type listed struct {
-	isUnread       bool // a directory that may have further entries
-	size, modified int64
+	changes.Stamp
+	isUnread bool // a directory that may have further entries
 }
 
-func listedOf(e fs.DirEntry) listed {
+func stampOfEntry(e fs.DirEntry) changes.Stamp {
 	info, _ := e.Info() // topWalk has read it
-	return listed{isUnread: e.IsDir(), size: info.Size(), modified: info.ModTime().UnixNano()}
+	return changes.StampOf(info)
 }
 
 // listBeforeProgram returns the files that a task begins with.
@@ -50,7 +51,7 @@ func (d *Dir) listBeforeProgram(t *tasks.Task) listing {
 		before[dir] = listed{}
 		for _, e := range entries {
 			name := path.Join(dir, e.Name())
-			before[name] = listedOf(e)
+			before[name] = listed{Stamp: stampOfEntry(e), isUnread: e.IsDir()}
 			if e.IsDir() {
 				w.add(name)
 			}
@@ -76,7 +77,7 @@ func (d *Dir) firstNewFile(t *tasks.Task, s *process.Spec, before listing) strin
 			case e.IsDir():
 				w.add(name)
 			case !e.Type().IsRegular():
-			case existed && earlier != listedOf(e), !existed && !d.isInLowerLayer(s, name):
+			case existed && !earlier.HasSameSizeAndTime(stampOfEntry(e)), !existed && !d.isInLowerLayer(s, name):
 				return name
 			}
 		}

@@ -286,7 +286,9 @@ func (w *strayWatch) isOfImage(name string, info fs.FileInfo) bool {
 	return below != nil && below.ModTime().Equal(info.ModTime())
 }
 
-func isSameVersion(a, b fs.FileInfo) bool { return changes.StampOf(a) == changes.StampOf(b) }
+func isSameVersion(a, b fs.FileInfo) bool {
+	return changes.StampOf(a).IsSameVersion(changes.StampOf(b))
+}
 
 // inTop returns the name of an absolute path in an os.Root of the top directory.
 func inTop(at string) string { return path.Join(".", at) }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -21,15 +22,19 @@ import (
 // maxComparedBytes is the size of the largest input whose content is compared. Each is read twice.
 const maxComparedBytes = 64 << 20
 
-// fingerprint is the state of a file or symbolic link.
-type fingerprint struct {
-	mode fs.FileMode
-	size int64
+// hashedFile is a file or symbolic link whose content decides whether it has changed. View.InputList stores only the mode and the
+// size of its stamp.
+type hashedFile struct {
+	changes.Stamp
 	hash [sha256.Size]byte // of the content, or the target of a link; zero: it was not read
 }
 
+func (f hashedFile) equal(other hashedFile) bool {
+	return f.HasSameModeAndSize(other.Stamp) && f.hash == other.hash
+}
+
 // placedInputs has the inputs that may be outputs too, by name, as they were before the task ran.
-type placedInputs map[string]fingerprint
+type placedInputs map[string]hashedFile
 
 // remembers reports whether the input called name may be in the tree of the task's outputs. Each input
 // of a setup or of a resident process may be an output of a later task.
@@ -60,7 +65,7 @@ func (d *Dir) rememberInputs(t *tasks.Task, inTree []string) placedInputs {
 
 	placed := placedInputs{}
 	for _, name := range names {
-		placed[name] = fingerprintOf(d.root, name)
+		placed[name] = readHashedFile(d.root, name)
 	}
 	return placed
 }
@@ -75,8 +80,8 @@ func (d *Dir) changeOf(name string) (_ tree.Change, input *tree.Former) {
 		return tree.Made, nil
 	}
 
-	switch now := fingerprintOf(d.root, name); {
-	case now != before:
+	switch now := readHashedFile(d.root, name); {
+	case !now.equal(before):
 		return tree.Changed, before.asSent(name)
 	case now.hash == [sha256.Size]byte{}:
 		return tree.ChangeUnknown, nil
@@ -84,23 +89,25 @@ func (d *Dir) changeOf(name string) (_ tree.Change, input *tree.Former) {
 	return tree.Unchanged, nil
 }
 
-func (f fingerprint) asSent(name string) *tree.Former {
-	sent := &tree.Former{Name: name, Mode: f.mode, Size: f.size}
-	if f.mode.IsRegular() && f.hash != [sha256.Size]byte{} {
+func (f hashedFile) asSent(name string) *tree.Former {
+	sent := &tree.Former{Name: name, Mode: f.Mode, Size: f.Size}
+	if f.Mode.IsRegular() && f.hash != [sha256.Size]byte{} {
 		sent.Sum = hex.EncodeToString(f.hash[:])
 	}
 	return sent
 }
 
-// fingerprintOf returns as much of the state of a file as can be read.
-func fingerprintOf(root *os.Root, name string) fingerprint {
+// readHashedFile returns as much of the state of a file as can be read.
+func readHashedFile(root *os.Root, name string) hashedFile {
 	name = filepath.FromSlash(name)
 	st, err := root.Lstat(name)
 	if err != nil {
-		return fingerprint{}
+		return hashedFile{}
 	}
 
-	state := fingerprint{mode: st.Mode(), size: st.Size()}
+	state := hashedFile{Stamp: changes.StampOf(st)}
+	state.Size = st.Size() // View.InputList has the size of a directory too
+
 	switch {
 	case st.Mode().Type() == fs.ModeSymlink:
 		if target, err := root.Readlink(name); err == nil {

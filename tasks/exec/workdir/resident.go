@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/store/changes"
 )
 
 // IsOwnInput reports whether the input called name belongs to one call alone.
@@ -54,8 +55,8 @@ type Resident struct {
 	placed   placedInputs     // of the current call
 	spoiled  error            // see CleanForNextCall
 	parts    partCopies
-	unpacked map[string]entryState // see opaque.UnpackedName
-	linked   []io.Closer           // the cached files to which the current call has links
+	unpacked map[string]changes.Stamp // see opaque.UnpackedName
+	linked   []io.Closer              // the cached files to which the current call has links
 
 	call      *tasks.Task // the current one
 	discarded string      // its first file that is no output, or that is outside of its project

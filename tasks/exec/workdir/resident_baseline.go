@@ -33,35 +33,7 @@ type area struct {
 type knownDir struct {
 	area    *area
 	name    string
-	entries map[string]entryState
-}
-
-// entryState changes when a file is written. That of a directory has only its mode.
-type entryState struct {
-	mode     fs.FileMode
-	size     int64
-	modified int64
-
-	// Only a project has these.
-	changed int64
-	inode   uint64
-}
-
-func entryStateOf(st fs.FileInfo) entryState {
-	if st.IsDir() {
-		return entryState{mode: st.Mode()}
-	}
-	return entryState{mode: st.Mode(), size: st.Size(), modified: st.ModTime().UnixNano()}
-}
-
-func (a *area) stateOf(st fs.FileInfo) entryState {
-	state := entryStateOf(st)
-	if a.unsettled != nil {
-		stamp := changes.StampOf(st)
-		state.changed = stamp.Changed
-		state.inode = stamp.Inode
-	}
-	return state
+	entries map[string]changes.Stamp
 }
 
 // baseline is the state of the files of a resident process before its first call.
@@ -99,7 +71,7 @@ func (b *baseline) record() (err error) {
 		files, _ := dir.list() // after an error, a comparison fails too
 
 		for _, st := range files {
-			dir.entries[st.Name()] = dir.area.stateOf(st)
+			dir.entries[st.Name()] = changes.StampOf(st)
 			if st.IsDir() {
 				b.add(dir.area, filepath.Join(dir.name, st.Name()))
 			}
@@ -110,7 +82,7 @@ func (b *baseline) record() (err error) {
 
 // add adds a directory without entries.
 func (b *baseline) add(a *area, name string) *knownDir {
-	dir := &knownDir{area: a, name: name, entries: map[string]entryState{}}
+	dir := &knownDir{area: a, name: name, entries: map[string]changes.Stamp{}}
 	b.dirs = append(b.dirs, dir)
 
 	watched := b.notifier.watch(filepath.Join(a.stored, name), dir)
@@ -197,7 +169,7 @@ func (b *baseline) restoreDir(dir *knownDir) error {
 		switch before, shared := dir.entries[st.Name()]; {
 		case !shared:
 			err = b.removeNew(dir, st)
-		case before != entryStateOf(st):
+		case !before.LooksUnchanged(changes.StampOf(st)):
 			dir.discard(st)
 			err = sharedFileChanged(filepath.Join(dir.name, st.Name()))
 		default:
@@ -229,7 +201,7 @@ func (b *baseline) removeNew(dir *knownDir, st fs.FileInfo) error {
 		return sharedFileChanged(name)
 	}
 
-	dir.entries[st.Name()] = entryStateOf(st)
+	dir.entries[st.Name()] = changes.StampOf(st)
 	return b.restoreDir(b.add(a, name))
 }
 

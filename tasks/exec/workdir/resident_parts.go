@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/store/changes"
 )
 
 // A part is a large argument that calls only read, see package opaque. A process that may read the cache gets a link to the
@@ -22,7 +23,7 @@ type partCopies map[string]partCopy
 
 type partCopy struct {
 	blob  string
-	state entryState
+	stamp changes.Stamp
 }
 
 func isPart(in *tasks.Input) bool {
@@ -33,7 +34,7 @@ func isPart(in *tasks.Input) bool {
 func (r *Resident) removeOtherParts(t *tasks.Task) {
 	for name, kept := range r.parts {
 		isNeeded := slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return in.Name == name && in.Blob == kept.blob })
-		if st, err := r.work.Lstat(name); isNeeded && err == nil && entryStateOf(st) == kept.state {
+		if st, err := r.work.Lstat(name); isNeeded && err == nil && kept.stamp.LooksUnchanged(changes.StampOf(st)) {
 			continue
 		}
 
@@ -100,7 +101,7 @@ func (r *Resident) noteCopies(placed []tasks.Input) {
 			continue
 		}
 		if st, err := r.work.Lstat(in.Name); err == nil {
-			r.parts[in.Name] = partCopy{in.Blob, entryStateOf(st)}
+			r.parts[in.Name] = partCopy{in.Blob, changes.StampOf(st)}
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (w *projectWatch) had(name string) bool {
 
 // eachUnsettled calls do with the present entries of each directory that may have changed, from the top down. One that is gone
 // shows in the directory above it.
-func (w *projectWatch) eachUnsettled(do func(name string, now map[string]entryState)) error {
+func (w *projectWatch) eachUnsettled(do func(name string, now map[string]changes.Stamp)) error {
 	w.baseline.poll()
 
 	byLength := func(a, b *knownDir) int {
@@ -79,12 +79,12 @@ func (w *projectWatch) isRealDir(name string) bool {
 	return true
 }
 
-func (w *projectWatch) list(dir *knownDir) (map[string]entryState, error) {
+func (w *projectWatch) list(dir *knownDir) (map[string]changes.Stamp, error) {
 	files, err := dir.list()
 
-	now := make(map[string]entryState, len(files))
+	now := make(map[string]changes.Stamp, len(files))
 	for _, st := range files {
-		now[st.Name()] = w.area.stateOf(st)
+		now[st.Name()] = changes.StampOf(st)
 	}
 	return now, err
 }
@@ -92,7 +92,7 @@ func (w *projectWatch) list(dir *knownDir) (map[string]entryState, error) {
 // look returns the changes since settle.
 func (w *projectWatch) look() ([]changes.Change, error) {
 	kinds := map[string]changes.Kind{}
-	err := w.eachUnsettled(func(dir string, now map[string]entryState) { w.compareDir(dir, now, kinds) })
+	err := w.eachUnsettled(func(dir string, now map[string]changes.Stamp) { w.compareDir(dir, now, kinds) })
 
 	var found []changes.Change
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {
@@ -101,7 +101,7 @@ func (w *projectWatch) look() ([]changes.Change, error) {
 	return found, err
 }
 
-func (w *projectWatch) compareDir(dir string, now map[string]entryState, kinds map[string]changes.Kind) {
+func (w *projectWatch) compareDir(dir string, now map[string]changes.Stamp, kinds map[string]changes.Kind) {
 	before := w.dirs[dir].entries
 	for base := range now {
 		if _, had := before[base]; !had {
@@ -111,7 +111,7 @@ func (w *projectWatch) compareDir(dir string, now map[string]entryState, kinds m
 
 	for base, old := range before {
 		present, exists := now[base]
-		if present == old {
+		if present.IsUnchanged(old) {
 			continue
 		}
 
@@ -123,8 +123,8 @@ func (w *projectWatch) compareDir(dir string, now map[string]entryState, kinds m
 
 		// A renamed directory reports nothing about its entries.
 		if below := w.dirs[name]; below != nil {
-			var entries map[string]entryState
-			if present.mode.IsDir() {
+			var entries map[string]changes.Stamp
+			if present.Mode.IsDir() {
 				entries, _ = w.list(below) // the copy of the results reports an error
 			}
 			w.compareDir(name, entries, kinds)
@@ -144,10 +144,10 @@ func (w *projectWatch) settle() error {
 	return err
 }
 
-func (w *projectWatch) adopt(name string, now map[string]entryState) {
+func (w *projectWatch) adopt(name string, now map[string]changes.Stamp) {
 	dir := w.dirs[name]
 	for base, old := range dir.entries {
-		if old.mode.IsDir() && now[base] != old {
+		if old.Mode.IsDir() && !now[base].IsUnchanged(old) {
 			w.forget(path.Join(name, base))
 		}
 	}
@@ -157,7 +157,7 @@ func (w *projectWatch) adopt(name string, now map[string]entryState) {
 	dir.entries = now
 
 	for base, present := range now {
-		if !present.mode.IsDir() {
+		if !present.Mode.IsDir() {
 			continue
 		}
 		if below := path.Join(name, base); w.dirs[below] == nil {
@@ -176,7 +176,7 @@ func (w *projectWatch) forget(name string) {
 
 	delete(w.dirs, name)
 	for base, old := range dir.entries {
-		if old.mode.IsDir() {
+		if old.Mode.IsDir() {
 			w.forget(path.Join(name, base))
 		}
 	}

@@ -6,18 +6,61 @@ import (
 	"time"
 )
 
-// Stamp is the part of an entry's state that each write or replacement changes, if the file system keeps change times.
+// Stamp is the state of a file, a directory or a symbolic link, without its contents. Each write or replacement changes it, if the
+// file system keeps change times.
+//
+// Compare stamps with their methods, which differ in the fields that count:
+//
+//	                    Mode  Size  Modified  Changed  Inode  Device
+//	HasSameModeAndSize  x     x
+//	HasSameSizeAndTime        x     x
+//	LooksUnchanged      x     x     files
+//	IsUnchanged         x     x     files     x        x
+//	IsSameVersion             x     x         x        x      x
 type Stamp struct {
-	Size, Modified int64
-	Changed        int64 // 0 for a directory, and if the system does not say it
-	Device, Inode  uint64
+	Mode     fs.FileMode
+	Size     int64 // StampOf gives 0 for a directory
+	Modified int64 // in Unix nanoseconds
+	Changed  int64 // likewise; 0 for a directory, and if the system does not report it
+
+	Device, Inode uint64 // 0 if the system does not report them
 }
 
 // StampOf returns the stamp in the result of Lstat.
 func StampOf(info fs.FileInfo) Stamp {
 	s := stateOf(info)
-	return Stamp{Size: s.size, Modified: s.modified, Changed: s.changed, Device: s.device, Inode: s.inode}
+	return Stamp{Mode: s.mode, Size: s.size, Modified: s.modified, Changed: s.changed, Device: s.device, Inode: s.inode}
 }
 
 // LastChange returns the change time, or else the modification time.
 func (s Stamp) LastChange() time.Time { return time.Unix(0, cmp.Or(s.Changed, s.Modified)) }
+
+// HasSameModeAndSize is for callers that compare the contents too.
+func (s Stamp) HasSameModeAndSize(other Stamp) bool {
+	return s.Mode == other.Mode && s.Size == other.Size
+}
+
+// HasSameSizeAndTime reports whether no write shows. A new mode does not count.
+func (s Stamp) HasSameSizeAndTime(other Stamp) bool {
+	return s.Size == other.Size && s.Modified == other.Modified
+}
+
+// LooksUnchanged reports whether neither a write nor a new mode shows. It accepts a copy that has kept the modification time.
+// The time of a directory does not count, because temporary files change it.
+func (s Stamp) LooksUnchanged(other Stamp) bool {
+	if s.Mode != other.Mode {
+		return false
+	}
+	return s.Mode.IsDir() || s.HasSameSizeAndTime(other)
+}
+
+// IsUnchanged is LooksUnchanged, but also detects a replacement, and a write that has restored the modification time.
+func (s Stamp) IsUnchanged(other Stamp) bool {
+	return s.LooksUnchanged(other) && s.Changed == other.Changed && s.Inode == other.Inode
+}
+
+// IsSameVersion reports whether both stamps are of one entry, with no write between them. A new entry in a directory is a write.
+func (s Stamp) IsSameVersion(other Stamp) bool {
+	isSameEntry := s.Device == other.Device && s.Inode == other.Inode
+	return isSameEntry && s.HasSameSizeAndTime(other) && s.Changed == other.Changed
+}

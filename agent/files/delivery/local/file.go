@@ -190,7 +190,7 @@ func (f *File) HasTimeOfWrite() bool { return f.LastChange().Sub(f.ModTime()).Ab
 // IsCurrent reports whether f is still in this state.
 func (f *File) IsCurrent() bool {
 	now, err := f.disk.Lstat(f.name)
-	return err == nil && changes.StampOf(now) == changes.StampOf(f.FileInfo)
+	return err == nil && changes.StampOf(now).IsSameVersion(changes.StampOf(f.FileInfo))
 }
 
 // HasWriter reports whether a program has f open for writing. Only Linux says so.
