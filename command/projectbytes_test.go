@@ -105,6 +105,22 @@ func TestChangedBlockTravelsAlone(t *testing.T) {
 	})
 }
 
+func TestRenamedFileWithAnEditTravelsAsADifference(t *testing.T) {
+	inEachProjectPool(t, func(p *projectPool, job, cheap func(string)) {
+		p.edit("noise,log,4000000")
+		job("mkdir,a")
+
+		p.edit("mv,log,log.1 append,log.1,here")
+		cheap("mv,log.1,log.2 append,log.2,there")
+
+		local := p.t.TempDir()
+		for step := range strings.FieldsSeq("noise,log,4000000 mkdir,a mv,log,log.2 append,log.2,herethere") {
+			p.must(applyStep(local, step))
+		}
+		p.wantFiles(filesBelow(local))
+	})
+}
+
 func TestNextBuildGoesToTheWorkerWithTheResults(t *testing.T) {
 	for _, worker := range []string{"n2", "n3"} {
 		t.Run(worker, func(t *testing.T) {

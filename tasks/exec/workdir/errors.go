@@ -2,7 +2,10 @@ package workdir
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
@@ -15,6 +18,9 @@ func internal(what string, err error) error {
 	text := fmt.Sprintf("%s: %v", what, err)
 	if errno.DiskFull(err) {
 		text = what + ": the disk of the work directories is full"
+	}
+	if errors.Is(err, fs.ErrPermission) && os.Geteuid() > 0 {
+		text += "; this worker is not root, so the owner must be able to read each file and directory (chmod -R u+rX)"
 	}
 	return &process.Error{Code: tasks.Internal, Text: text, Err: err}
 }

@@ -43,6 +43,8 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 	d.total = l.Size
 
 	matching := listing.Match(ctx, l, k.Name, relatives.bases)
+	matching.GuessEarlier(relatives.bases, d.guessedBytes())
+
 	a := &assembly{plan: matching.Plan(d.askChunksOfChanged(ctx, matching)), hash: hex.EncodeToString(l.Sum[:]), close: relatives.close}
 	if _, missing := a.plan.Missing(); !isWorthAssembling(l, missing) {
 		relatives.close()
@@ -61,6 +63,16 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 		}
 	}
 	return a, nil
+}
+
+// guessedBytes returns the size of the files that may be cut on a guess. A fast link carries them sooner than they are cut.
+func (d *download) guessedBytes() int64 {
+	const onFastLink = 16 << 20
+
+	if d.s.senders.chunksPay(d.host(), d.total) {
+		return d.total
+	}
+	return onFastLink
 }
 
 // mayHave reports whether a listing could find something. name is empty for a tree, and size is 0 if it is unknown.

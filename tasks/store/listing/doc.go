@@ -7,7 +7,8 @@
 //
 //  1. The sender makes the Listing of a blob. Any blob that is not a tree counts as one file.
 //  2. The receiver looks for the files in its own blobs, the bases (Match). It hashes only files of the right size.
-//  3. If it has earlier versions of large files, it asks for the chunks of these files, see package chunk.
+//  3. If it has earlier versions of large files, it asks for the chunks of these files, see package chunk. It recognizes them by
+//     their names, or else by their sizes.
 //  4. It makes a plan, and asks for all that is missing in one request. The result has the bytes of the sender's blob, and the
 //     receiver compares it with that hash.
 //

@@ -60,11 +60,11 @@ func (l *Listing) namesOf(file int, nameOfBlob string) names {
 // Len returns the number of files.
 func (x *Index) Len() int { return len(x.files) }
 
-// MayResemble reports whether a file has a name or a size.
+// MayResemble reports whether a file has a name, or about a size.
 func (x *Index) MayResemble(name string, size int64) bool {
 	wanted := namesOf(name)
 	for i := range x.files {
-		if f := &x.files[i]; f.base == wanted.base || f.Size == size {
+		if f := &x.files[i]; f.base == wanted.base || f.Size == size || isNear(f.Size, size) {
 			return true
 		}
 	}
