@@ -25,6 +25,10 @@ type Attempt struct {
 	Env         map[string]string // variables that name its resources; the task's own replace them
 	MemoryBytes int64             // that are reserved for it; 0: none
 
+	// MayDecline lets the runner of a shell line return it unstarted if a program is missing, see Cause.MissingProgram.
+	// The master then offers the task again.
+	MayDecline bool
+
 	Node             string // name of the worker
 	Caller, CallerID string // name and id of the node that submitted the task
 	Logger           *slog.Logger

@@ -71,6 +71,12 @@ type Cause struct {
 	// write it, with ~ for HOME. Text does not mention it.
 	StrayFile string `json:"stray_file,omitempty"`
 
+	// MissingProgram is a program of the shell line that the submitter has and the worker lacks. The line has run without it,
+	// unless the worker has declined the attempt, see Attempt.MayDecline.
+	MissingProgram string `json:"missing_program,omitempty"`
+	// Builds identifies the worker's files of the task's programs, as in "jq=HASH sort=HASH". Text does not mention it.
+	Builds string `json:"builds,omitempty"`
+
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

@@ -167,6 +167,7 @@ func (t *task) sendOffer() {
 	}
 
 	terms := t.terms()
+	terms.MayDecline = t.mayDecline(w)
 	a.leased = terms.Lease > 0
 
 	a.addOffered(spec)

@@ -40,6 +40,9 @@ func (a *attempt) rateWorker(o *tasks.Outcome) {
 	case o.Code == tasks.OK:
 		sched.Succeeded(a.seat)
 		r.noteSuccessLocked(o)
+	case life.IsDeclined(o):
+		a.noteDeclined()
+		return
 	case r.FromInputs() && lacksProgram(o):
 		sched.Suspect(a.seat)
 	case o.Cause.Is(opaque.CauseNoModule):

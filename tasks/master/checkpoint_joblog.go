@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/wire"
@@ -63,6 +64,8 @@ func workDigest(spec []byte, edits ...func(*tasks.Task)) string {
 	t.KeepFailed = 0
 	t.Awaited = false
 	t.Bound = false
+	delete(t.Metadata, taskmeta.Programs)
+	delete(t.Metadata, taskmeta.ReportBuilds)
 
 	if t.Checkpoint != nil {
 		t.Checkpoint = &tasks.Checkpoint{Paths: t.Checkpoint.Paths}

@@ -31,6 +31,8 @@ func (t *task) keepForReuse(r *tasks.Result) {
 	cause := r.Cause.OrZero()
 	switch {
 	case cause.NotReusable != "":
+	case cause.MissingProgram != "":
+		cause.NotReusable = r.Worker + " lacks " + cause.MissingProgram
 	case t.worker() == nil || t.worker().Release() < release.Reuse.Since:
 		cause.NotReusable = r.Worker + " is too old for -reuse"
 	case !isWhole || !wording.IsWhole(cause) || r.Fault != 0:

@@ -56,6 +56,7 @@ func sorted(texts []string) []string { return slices.Sorted(slices.Values(texts)
 var incidentalMetadata = []string{
 	tasks.TraceParent, tasks.TraceState, taskmeta.Sent, taskmeta.GitRefs,
 	taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
+	taskmeta.Programs, taskmeta.ReportBuilds,
 }
 
 // withoutIncidentals removes what only names, schedules or delivers a task. So a new field is part of the key by default.

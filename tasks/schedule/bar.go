@@ -195,7 +195,7 @@ func (s *Scheduler) isBarred(t *Task, w *Worker) bool {
 		if o == nil || !t.Class.fits[o.index].idle || t.Elsewhere(o.ID) {
 			continue
 		}
-		if _, barred := bs.on(o); !barred && t.avoided[o.ID] < Unable {
+		if _, barred := bs.on(o); !barred && !s.IsUnable(t, o) {
 			return true // o may do better
 		}
 	}

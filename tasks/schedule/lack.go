@@ -1,10 +1,10 @@
 package schedule
 
-// lacks has the workers that cannot load a function of one run: by the function, and by the id of the worker, its boot.
+// lacks has the workers that lack a function or a program of one run: by its name, and by the id of the worker, its boot.
 type lacks map[string]map[string]string
 
 // Lacks makes the tasks of t's run with the program of t avoid its worker, as if it had been Unable to start each of them.
-// A success of the program there ends that, and so does a restart of the worker.
+// A success of a function there ends that, and so does a restart of the worker.
 func (s *Scheduler) Lacks(t *Task) {
 	if s.lacks[t.Group] == nil {
 		s.lacks[t.Group] = lacks{}
@@ -24,6 +24,9 @@ func (s *Scheduler) lacking(t *Task) map[string]string {
 	}
 	return s.lacks[t.Group][*t.Program]
 }
+
+// IsUnable reports whether w is known to be unable to start t.
+func (s *Scheduler) IsUnable(t *Task, w *Worker) bool { return s.aversion(t, w) >= Unable }
 
 // aversion returns why t should not go to w, or 0.
 func (s *Scheduler) aversion(t *Task, w *Worker) Aversion {

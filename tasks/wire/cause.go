@@ -13,6 +13,14 @@ func namesBlob(c *tasks.Cause) bool {
 	return c.Is(tasks.CauseTempLost) || c.Is(tasks.CauseTempUnreachable)
 }
 
+// laterTexts returns the optional texts at the end of the frame, in their order.
+func laterTexts(c *tasks.Cause) []*string {
+	return []*string{
+		&c.Omission, &c.DiscardedFile, &c.MissingOutputDir, &c.NotReusable, &c.NoProjectPath, &c.NoMemoryLimit, &c.StrayFile,
+		&c.MissingProgram, &c.Builds,
+	}
+}
+
 // appendCause appends the frame of a cause, with the fields that a worker sets.
 func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 	b, at := begin(b, typeCause)
@@ -24,8 +32,8 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 		b = appendBytes(b, c.Blob)
 	}
 
-	texts := []string{c.Omission, c.DiscardedFile, c.MissingOutputDir, c.NotReusable, c.NoProjectPath, c.NoMemoryLimit, c.StrayFile}
-	for len(texts) > 0 && texts[len(texts)-1] == "" {
+	texts := laterTexts(c)
+	for len(texts) > 0 && *texts[len(texts)-1] == "" {
 		texts = texts[:len(texts)-1]
 	}
 
@@ -41,7 +49,7 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 		b = appendBytes(b, string(c.NotKept))
 	}
 	for _, text := range texts {
-		b = appendBytes(b, tasks.Cut(text, MaxTextBytes))
+		b = appendBytes(b, tasks.Cut(*text, MaxTextBytes))
 	}
 	return end(b, at)
 }
@@ -69,8 +77,7 @@ func (l *Link) handleCause(b []byte) bool {
 		l.cause.facts.NotKept = tasks.NotKept(field())
 	}
 
-	c := l.cause.facts
-	for _, text := range []*string{&c.Omission, &c.DiscardedFile, &c.MissingOutputDir, &c.NotReusable, &c.NoProjectPath, &c.NoMemoryLimit, &c.StrayFile} {
+	for _, text := range laterTexts(l.cause.facts) {
 		if len(d.b) > 0 {
 			*text = field()
 		}

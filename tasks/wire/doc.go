@@ -80,7 +80,7 @@
 //	20    recall      master  more u8, keys
 //	21    cancel      master  key, reason u8
 //	22    reattach    master  more u8, for each attempt: key, received, taken u64 (bytes of output)
-//	26    terms       master  flags u8 (1: forced, 2: detached, 4: batch, 8: lease),
+//	26    terms       master  flags u8 (1: forced, 2: detached, 4: batch, 8: lease, 16: may decline),
 //	                          give-up u64 (ns; 0: the default), with flag 8: lease u64 (ns);
 //	                          what follows is ignored: applies to all later offers on the link
 //	28    detach      master  key, lease u64 (ns): the attempt is detached from now on
@@ -106,7 +106,8 @@
 //	                          for which its directory is kept (uvarint), and why it is not
 //	                          (text); then optionally an omission, a discarded file, a
 //	                          missing directory, and reasons against reuse, the path of a
-//	                          project and a limit of memory, and a stray file (up to seven
+//	                          project and a limit of memory, a stray file, a missing program
+//	                          of a shell line, and the builds of programs (up to nine
 //	                          texts); what follows is ignored: the facts behind the text of
 //	                          the next result
 //	55    temp        worker  key, a list with the time of each temporary file of the next result, and

@@ -14,6 +14,8 @@ type Terms struct {
 	Batch    bool          // further tasks of the run may follow, until the master withdraws the id of the run
 	GiveUp   time.Duration // how long the master waits for a silent worker; 0: the default
 	Lease    time.Duration // how long an at-most-once attempt runs without a link; 0: the lease of the worker
+
+	MayDecline bool // see tasks.Attempt
 }
 
 // The flags of terms. A receiver ignores others.
@@ -22,6 +24,7 @@ const (
 	flagDetached = 1 << 1
 	flagBatch    = 1 << 2
 	flagLease    = 1 << 3
+	flagDecline  = 1 << 4
 )
 
 // appendChangedTermsLocked appends a terms frame if the other node has other terms. The caller holds mu.
@@ -36,7 +39,10 @@ func (l *Link) appendChangedTermsLocked(b []byte, t Terms) []byte {
 
 func appendTerms(b []byte, t Terms) []byte {
 	b, at := begin(b, typeTerms)
-	b = append(b, flagIf(t.Forced, flagForced)|flagIf(t.Detached, flagDetached)|flagIf(t.Batch, flagBatch)|flagIf(t.Lease > 0, flagLease))
+	flags := flagIf(t.Forced, flagForced) | flagIf(t.Detached, flagDetached) | flagIf(t.Batch, flagBatch)
+	flags |= flagIf(t.Lease > 0, flagLease) | flagIf(t.MayDecline, flagDecline)
+
+	b = append(b, flags)
 	b = binary.BigEndian.AppendUint64(b, uint64(max(t.GiveUp, 0)))
 	if t.Lease > 0 {
 		b = binary.BigEndian.AppendUint64(b, uint64(t.Lease))
@@ -53,6 +59,7 @@ func decodeTerms(b []byte, t *Terms) bool {
 	t.Forced = flags&flagForced != 0
 	t.Detached = flags&flagDetached != 0
 	t.Batch = flags&flagBatch != 0
+	t.MayDecline = flags&flagDecline != 0
 	t.GiveUp = time.Duration(d.u64())
 
 	t.Lease = 0

@@ -197,6 +197,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		Kill:     a.kill,
 		Timeout:  timeout,
 	}
+	at.MayDecline = a.terms.MayDecline && !a.hasLiveInput()
 
 	if p := a.preparation; p != nil && a.hasEnvironment() {
 		at.Preparing = p.report

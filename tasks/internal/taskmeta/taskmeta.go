@@ -19,5 +19,11 @@ const (
 	ResultHere = "scagent-result-here" // a digest of the files of an earlier result, which the submitter has
 )
 
+// These belong to package programs. They do not change what a task computes.
+const (
+	Programs     = "scagent-programs" // those of the shell line that the submitter has, separated by spaces
+	ReportBuilds = "scagent-report-builds"
+)
+
 // RemovedSecret stands for the value of a secret variable that an agent no longer stores. No release runs a task with it.
 const RemovedSecret = "\x00"

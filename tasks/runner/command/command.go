@@ -6,22 +6,69 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/programs"
 )
 
 // Runner runs commands. It may be used by any number of goroutines.
-type Runner struct{ cfg workdir.Config } // constant
+type Runner struct {
+	cfg    workdir.Config // constant
+	builds builds
+}
 
 // New returns a Runner. It makes nothing on disk.
 func New(cfg workdir.Config) *Runner { return &Runner{cfg: cfg} }
 
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
-	return workdir.Run(ctx, &r.cfg, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
-		s.Door = process.DoorOf(ctx)
-		ex, err := process.Run(ctx, s)
-		if err != nil {
-			return process.Failure(ctx, err)
+	if programs.HasRequest(a.Task) && seesHost(a.Task) {
+		return r.checkAndRun(ctx, a)
+	}
+	return workdir.Run(ctx, &r.cfg, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome { return run(ctx, s) })
+}
+
+// checkAndRun is Run for a task whose submitter asks about its programs.
+func (r *Runner) checkAndRun(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	var missing string
+	var files []programFile
+
+	out := workdir.Run(ctx, &r.cfg, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		host := search{task: a.Task, dir: d, spec: s}
+		lacked := host.firstMissing()
+		if lacked != "" && a.MayDecline {
+			return declined(lacked)
 		}
-		return ex.Outcome(ctx)
+		files = host.hostFiles()
+
+		out := run(ctx, s)
+		if lacked != "" { // the line may have installed it
+			missing = host.firstMissing()
+		}
+		return out
 	})
+
+	// The hashes come last, so that they do not count against the timeout.
+	if out.Fault != tasks.FaultStart && out.Code != tasks.Cancelled {
+		notePrograms(&out, missing, r.builds.describe(files))
+	}
+	return out
+}
+
+func run(ctx context.Context, s *process.Spec) tasks.Outcome {
+	s.Door = process.DoorOf(ctx)
+	ex, err := process.Run(ctx, s)
+	if err != nil {
+		return process.Failure(ctx, err)
+	}
+	return ex.Outcome(ctx)
+}
+
+func notePrograms(out *tasks.Outcome, missing, builds string) {
+	if missing == "" && builds == "" {
+		return
+	}
+
+	cause := out.Cause.OrZero()
+	cause.MissingProgram = missing
+	cause.Builds = builds
+	out.Cause = &cause
 }

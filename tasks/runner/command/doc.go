@@ -4,4 +4,6 @@
 // Each attempt has a new work directory and a clean environment (package workdir), and its own
 // process tree (package process). When Run returns, the processes have ended, the outputs are
 // collected, and the directory is removed.
+//
+// programs.go and builds.go are the worker's side of package programs.
 package command

@@ -288,6 +288,8 @@ var (
 
 // Release 8.
 var (
+	ProgramHints = add(&Feature{Since: Eight, Name: "hints about the programs of a task"})
+
 	_ = add(&Feature{
 		Since:     Eight,
 		Name:      "-always",

@@ -12,6 +12,9 @@ var NeverStarted = tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before 
 // IsSuccess reports whether an outcome ends its task as done, whatever the facts.
 func IsSuccess(o *tasks.Outcome) bool { return o.Code == tasks.OK && o.Fault == 0 }
 
+// IsDeclined reports whether a worker has returned a shell line because it lacks a program, see tasks.Attempt.MayDecline.
+func IsDeclined(o *tasks.Outcome) bool { return !hasRun(o) && o.Cause.OrZero().MissingProgram != "" }
+
 // AfterOutcome decides about a result whose files have arrived. The first rule that applies counts.
 func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 	switch {
@@ -38,6 +41,9 @@ func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 
 	case o.Code == tasks.Busy && f.Rejects < MaxRejects:
 		return Verdict{Reason: Exhausted, Uncounted: true, Delay: Backoff(f.Rejects)}
+
+	case IsDeclined(o): // even without another worker, because the line then runs without its program
+		return Verdict{Reason: Unable, Outcome: o, Uncounted: true, Avoid: schedule.Unable}
 
 	case !hasRun(o):
 		return elsewhere(Unable, o, f)

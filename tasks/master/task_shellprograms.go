@@ -1,0 +1,26 @@
+package master
+
+import (
+	"bytes"
+
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+// mayDecline reports whether w may return t because it lacks a program of the shell line, see package programs.
+// A task comes back to such a worker only if no better one is left, and then it must run.
+func (t *task) mayDecline(w *worker) bool {
+	if t.Bound != nil || !bytes.Contains(t.Spec, []byte(taskmeta.Programs)) {
+		return false
+	}
+
+	sched := t.run.m.sched
+	return !sched.IsUnable(&t.Task, &w.Worker) && sched.HasWorker(&t.Task, schedule.Refused, &w.Worker)
+}
+
+// noteDeclined keeps the other tasks of the run from the worker of a, which lacks a program of their line.
+func (a *attempt) noteDeclined() {
+	if a.t.Program != nil {
+		a.t.run.m.sched.Lacks(a.seat)
+	}
+}

@@ -1,0 +1,101 @@
+package master
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+func lineWithJQ(target tasks.Target, change ...func(*tasks.Options)) tasks.Submission {
+	s := cmd("", target, change...)
+	s.Task = tasks.Task{Kind: tasks.Command, Shell: "jq . | sort"}
+	s.Task.Metadata = map[string]string{taskmeta.Programs: "jq"}
+	return s
+}
+
+func withoutJQ(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	cause := &tasks.Cause{MissingProgram: "jq"}
+	if a.MayDecline {
+		return tasks.Outcome{Code: tasks.NotFound, Exit: 127, Fault: tasks.FaultStart, Cause: cause}
+	}
+
+	time.Sleep(time.Second)
+	return tasks.Outcome{Cause: cause}
+}
+
+func TestShellLineWaitsForBusyWorkerWithItsProgram(t *testing.T) {
+	inBubble(t, 3, withoutJQ, func(t *testing.T, b *cluster) {
+		b.add("w9", succeedAfter(time.Minute))
+
+		s := lineWithJQ(tasks.Any(), func(o *tasks.Options) { o.Attempts = 1 })
+		for _, r := range b.followCopies(40, &s).results {
+			if r.State != tasks.StateDone || r.Worker != "w9" {
+				t.Fatalf("a task is %s on %s, want done on w9", r.State, r.Worker)
+			}
+		}
+	})
+}
+
+func TestShellLineUsesAllWorkersIfNoneHasItsProgram(t *testing.T) {
+	inBubble(t, 3, withoutJQ, func(t *testing.T, b *cluster) {
+		s := lineWithJQ(tasks.Any())
+		start := time.Now()
+
+		for _, r := range b.followCopies(60, &s).results {
+			if r.State != tasks.StateDone {
+				t.Fatalf("a task is %s on %s, want done", r.State, r.Worker)
+			}
+		}
+		if took := time.Since(start); took > 12*time.Second {
+			t.Errorf("60 tasks of a second took %v on 6 slots", took)
+		}
+	})
+}
+
+func TestShellLineStaysOnWorkerWithItsProgramAfterExit127(t *testing.T) {
+	inBubble(t, 1, withoutJQ, func(t *testing.T, b *cluster) {
+		b.add("w9", exitWith(127))
+
+		s := lineWithJQ(tasks.Any())
+		for _, r := range b.followCopies(40, &s).results {
+			if r.Worker != "w9" {
+				t.Fatalf("a task is %s on %s, want it on w9", r.State, r.Worker)
+			}
+		}
+	})
+}
+
+func TestOnlyWorkerRunsShellLineInFirstAttempt(t *testing.T) {
+	inBubble(t, 1, withoutJQ, func(t *testing.T, b *cluster) {
+		if r := b.wait(b.submit(lineWithJQ(tasks.Any())))[0]; r.State != tasks.StateDone || r.Attempt != 1 {
+			t.Errorf("the task is %s in attempt %d, want done in attempt 1", r.State, r.Attempt)
+		}
+	})
+}
+
+func TestResultWithoutItsProgramIsNotKeptForReuse(t *testing.T) {
+	withJournals(t, 1, withoutJQ, func(t *testing.T, b *cluster) {
+		b.announceRelease()
+
+		for range 2 {
+			r := b.wait(b.submit(lineWithJQ(tasks.Any(), reusing)))[0]
+			if why := r.Cause.OrZero().NotReusable; r.Reused || why != r.Worker+" lacks jq" {
+				t.Errorf("reused: %t, not reusable: %q; want a run that lacks jq", r.Reused, why)
+			}
+		}
+	})
+}
+
+func TestExpectedProgramsDoNotSeparateTaskFromItsCheckpoint(t *testing.T) {
+	task := lineWithJQ(tasks.Any()).Task
+	with := workDigest(wire.AppendTask(nil, &task))
+
+	task.Metadata = nil
+	if without := workDigest(wire.AppendTask(nil, &task)); with != without {
+		t.Errorf("the digest is %s with expected programs, and %s without", with, without)
+	}
+}

@@ -1,0 +1,52 @@
+package programs
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
+)
+
+// Expect records programs of the shell line that its worker should have. It does not change other copies of t.
+func Expect(t *tasks.Task, names []string) {
+	set(t, taskmeta.Programs, strings.Join(names, " "))
+}
+
+// Expected returns the programs of Expect. It omits those that the line no longer calls, because a retry may replace it.
+func Expected(t *tasks.Task) []string {
+	recorded := strings.Fields(t.Metadata[taskmeta.Programs])
+	if len(recorded) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(InLine(t.Shell), func(name string) bool { return !slices.Contains(recorded, name) })
+}
+
+// AskForBuilds makes the worker set tasks.Cause.Builds. It does not change other copies of t.
+func AskForBuilds(t *tasks.Task) { set(t, taskmeta.ReportBuilds, "1") }
+
+// HasRequest reports whether the submitter has called Expect or AskForBuilds.
+func HasRequest(t *tasks.Task) bool {
+	return t.Metadata[taskmeta.Programs] != "" || t.Metadata[taskmeta.ReportBuilds] != ""
+}
+
+// ToIdentify returns the programs whose builds the worker reports.
+func ToIdentify(t *tasks.Task) []string {
+	switch {
+	case t.Metadata[taskmeta.ReportBuilds] == "":
+		return nil
+	case t.Shell != "":
+		return InLine(t.Shell)
+	case len(t.Argv) > 0 && plainName.MatchString(t.Argv[0]):
+		return t.Argv[:1]
+	}
+	return nil
+}
+
+func set(t *tasks.Task, key, value string) {
+	metadata := map[string]string{}
+	maps.Copy(metadata, t.Metadata)
+	metadata[key] = value
+	t.Metadata = metadata
+}
