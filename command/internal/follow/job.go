@@ -49,6 +49,9 @@ type Job struct {
 	Ended   func(Ending)
 	Reuses  bool // the job is known to have -reuse
 
+	// HasImage says that the job is known to have an image, which the results of a batch may not name.
+	HasImage bool
+
 	// HowToKeep is as for outcome.FileHint.
 	HowToKeep func(name string) string
 
@@ -67,9 +70,10 @@ type Job struct {
 	Results   int   // that it has handled
 	Gaps      int   // tasks whose output lacks bytes
 
-	hasGap map[tasks.ID]bool
-	hinter fileHinter
-	reuse  reuseCount
+	hasGap   map[tasks.ID]bool
+	hinter   fileHinter
+	reuse    reuseCount
+	programs programWatch
 }
 
 // Ending is the result of a task with the outcome of Job.Files.
@@ -173,6 +177,7 @@ func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error
 
 	j.Mu.Lock()
 	j.Printer.End()
+	j.programs.reportBuilds(j.Out)
 	j.reuse.report(j.Out, j.Reuses)
 	j.Mu.Unlock()
 
@@ -183,6 +188,9 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 	j.Mu.Lock()
 	defer j.Mu.Unlock()
 
+	if e.Result != nil {
+		j.programs.takeBuilds(e.Result)
+	}
 	if j.Inspect != nil && !j.Inspect(e) {
 		return
 	}
@@ -215,6 +223,9 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 	}
 	if e.Result != nil {
 		j.hinter.result(j.Out, e.Result, j.HowToKeep)
+	}
+	if e.Result != nil && j.Printer != nil && !j.HasImage {
+		j.programs.noteMissing(j.Out, e.Result)
 	}
 }
 

@@ -72,6 +72,9 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 			s.Client = s.Client.WithSyntax(o.syntaxText())
 		}
 
+		s.ExpectPrograms(common, template.lineWithoutInputs())
+		s.AskForBuilds(common)
+
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
 		if o.reuser != nil {
 			if err := m.prepareReuse(common); err != nil {

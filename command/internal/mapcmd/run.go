@@ -145,6 +145,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		Ended:     m.result,
 		HowToKeep: hints.HowToKeep(m.Env, &m.o.Job),
 		Reuses:    m.reuse != nil,
+		HasImage:  m.o.ImageName() != "",
 		Flushed:   func() error { return cmp.Or(m.saved.removePrinted(), m.log.out.Flush()) },
 		Mu:        wakingLock{&m.progress},
 		Cancel: func(ctx context.Context) error {

@@ -100,6 +100,23 @@ func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {
 	return &t
 }
 
+// lineWithoutInputs returns the line of -shell with a variable in place of each replacement string, or "".
+func (p *taskTemplate) lineWithoutInputs() string {
+	if p.common.Shell == "" {
+		return ""
+	}
+
+	var line strings.Builder
+	for _, part := range p.words[0] {
+		if part.Of == nil {
+			line.WriteString(part.Text)
+		} else {
+			line.WriteString("${input}")
+		}
+	}
+	return line.String()
+}
+
 // arguments returns the words of a command, or the arguments of a file.
 func (p *taskTemplate) arguments(in *replacement.Input) []string {
 	all := make([]string, 0, len(p.words))

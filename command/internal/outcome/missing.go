@@ -26,7 +26,7 @@ type missingProgram struct {
 }
 
 // shellComplaint matches the messages of shells and env about a program, and captures its name.
-var shellComplaint = text.MustCompile(`(?:^|: )['‘]?([^\s:'‘’]+)['’]?: (?:(?:command )?not found|No such file or directory|Permission denied)`)
+var shellComplaint = text.MustCompile(`(?:^|: |execute |run command )['‘]?([^\s:'‘’]+)['’]?: (?:(?:command )?not found|No such file or directory|Permission denied)`)
 
 // add counts the end of a task on a host.
 func (m *missingProgram) add(host string, t *api.TaskStatus) {
@@ -80,11 +80,15 @@ func (m *missingProgram) line() string {
 		return fmt.Sprintf("the image %s lacks %s; use an image that has it", printable.Text(m.image), cmp.Or(name, "a program"))
 	}
 
-	hosts := strings.Join(m.hosts[:min(len(m.hosts), maxMissingHosts)], ", ")
-	if more := len(m.hosts) - maxMissingHosts; more > 0 {
-		hosts += fmt.Sprintf(" and %d more", more)
-	}
-
 	check := tasks.QuoteWord("command -v " + cmp.Or(name, "NAME"))
-	return fmt.Sprintf("%s is missing on %s; to use only hosts that have it, add: -setup %s", cmp.Or(name, "a program"), hosts, check)
+	return fmt.Sprintf("%s is missing on %s; to use only hosts that have it, add: -setup %s", cmp.Or(name, "a program"), joinHosts(m.hosts), check)
+}
+
+// joinHosts lists the first few hosts, and counts the others.
+func joinHosts(hosts []string) string {
+	list := strings.Join(hosts[:min(len(hosts), maxMissingHosts)], ", ")
+	if more := len(hosts) - maxMissingHosts; more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	return list
 }

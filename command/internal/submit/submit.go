@@ -79,6 +79,10 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 			return 0, err
 		}
 
+		if !req.Target.Several() {
+			s.ExpectPrograms(t, t.Shell)
+		}
+
 		needsFetch := o.Detach || len(t.OutputsTemp) > 0
 		placesLost := s.FitToAgent(t)
 		if placesLost && needsFetch {

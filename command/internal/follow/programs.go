@@ -1,0 +1,47 @@
+package follow
+
+import (
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks"
+)
+
+// programWatch writes what the results of a job say about the programs of its workers.
+type programWatch struct {
+	saidMissing bool
+	builds      outcome.Builds
+}
+
+// takeBuilds moves the builds out of a result, so that -json prints no cause for an ordinary success.
+func (w *programWatch) takeBuilds(t *api.TaskStatus) {
+	cause := t.Cause.OrZero()
+	if cause.Builds == "" {
+		return
+	}
+	w.builds.Add(t)
+
+	cause.Builds = ""
+	t.Cause = &cause
+	if cause == (tasks.Cause{}) {
+		t.Cause = nil
+	}
+}
+
+// noteMissing writes the first outcome.ProgramHint of a job. It does not wait for the end, so the user can stop a long job.
+func (w *programWatch) noteMissing(out *Streams, t *api.TaskStatus) {
+	if w.saidMissing {
+		return
+	}
+
+	if hint := outcome.ProgramHint(t); hint != "" {
+		w.saidMissing = true
+		out.Note("%s", hint)
+	}
+}
+
+// reportBuilds is called after the last result.
+func (w *programWatch) reportBuilds(out *Streams) {
+	if line := w.builds.Line(); line != "" {
+		out.Note("%s", line)
+	}
+}

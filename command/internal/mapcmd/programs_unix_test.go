@@ -1,0 +1,33 @@
+//go:build unix
+
+package mapcmd
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/store/release"
+)
+
+func TestLineExpectsItsProgramsThatThisHostHas(t *testing.T) {
+	lab := cmdtest.NewResultLab(t, func(_ context.Context, a *tasks.Attempt, _ string) tasks.Outcome {
+		fmt.Fprint(a.Stdout, programs.Expected(a.Task))
+		return tasks.Outcome{}
+	})
+	lab.Self.Release = release.Current
+
+	for line, want := range map[string]string{
+		"submit -shell cat|absent-tool|sort": "[cat sort]",
+		"submit -all -no-prefix -shell cat":  "[]\n[]",
+		"map -reuse -shell cat|wc ::: a":     "[cat wc]",
+		"map -shell cat|{}|sort ::: wc":      "[cat sort]",
+	} {
+		if got, _ := lab.RunLine(line, 0); got != want {
+			t.Errorf("%s: the expected programs are %s, want %s", line, got, want)
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package sender
+
+import (
+	"os/exec"
+	"runtime"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/store/release"
+)
+
+// ExpectPrograms makes t prefer workers with those programs of a shell line that this host has. Other words may be
+// anything, such as builtins of another shell.
+func (s *Sender) ExpectPrograms(t *tasks.Task, line string) {
+	if runtime.GOOS == "windows" { // a line from Windows is not in the language of sh
+		return
+	}
+
+	names := slices.DeleteFunc(programs.InLine(line), func(name string) bool {
+		_, err := exec.LookPath(name)
+		return err != nil
+	})
+	if len(names) > 0 && s.mayAskAboutPrograms(t) {
+		programs.Expect(t, names)
+	}
+}
+
+// AskForBuilds makes the workers of a project report which builds of its programs they have.
+func (s *Sender) AskForBuilds(t *tasks.Task) {
+	if t.Project != nil && s.mayAskAboutPrograms(t) {
+		programs.AskForBuilds(t)
+	}
+}
+
+// mayAskAboutPrograms is false for an older agent, which would make the request a part of the key of -reuse.
+func (s *Sender) mayAskAboutPrograms(t *tasks.Task) bool {
+	return t.Kind == tasks.Command && t.Image == nil && s.AgentHas(release.ProgramHints)
+}
