@@ -2,6 +2,7 @@ package agent
 
 import (
 	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
@@ -11,6 +12,7 @@ import (
 // helpers are the helper processes of an agent, by name.
 var helpers = map[string]func() int{
 	scriptsHelper:       scriptsMain,
+	lazyfs.Name:         lazyfs.Main,
 	process.LimitedName: process.LimitedMain,
 	rootfs.Name:         rootfs.Main,
 	sandbox.Name:        process.SandboxMain,

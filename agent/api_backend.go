@@ -35,6 +35,14 @@ func (b backend) WithdrawInvitation(id string) (api.OpenInvitation, error) {
 	return b.invitations.Withdraw(id)
 }
 
+// PackSize returns the size of a blob without reading it, or 0.
+func (b backend) PackSize(hash string) int64 {
+	if store := b.layerCache(); store != nil {
+		return store.SizeOf(hash)
+	}
+	return 0
+}
+
 // layerCache returns the store for the layers of images, or nil while the agent does not run.
 func (a *Agent) layerCache() *blob.Store {
 	if a.running() != nil {
@@ -47,6 +55,7 @@ func (a *Agent) layerCache() *blob.Store {
 func (a *Agent) apiOptions() server.Options {
 	return server.Options{
 		Ready:     a.Ready,
+		Temporary: a.cfg.Temporary,
 		Metrics:   metricsHandler(&a.parts, a.Ready),
 		Elsewhere: a.elsewhere,
 		Keeping:   a,

@@ -40,6 +40,7 @@ func hostTaskOf(l *worker.Listed, usages process.Usages) api.HostTask {
 		Slots:     l.Slots,
 		StartedAt: l.Began.UTC(),
 		Stopping:  l.Stopping,
+		Waiting:   l.Waiting,
 	}
 
 	u, measured := usages.Of(workdir.Marks(&tasks.Attempt{ID: l.Key.Task, N: l.Key.N}))
@@ -53,4 +54,18 @@ func hostTaskOf(l *worker.Listed, usages process.Usages) api.HostTask {
 	t.CPUSeconds = &seconds
 	t.MemoryBytes = &u.MemoryBytes
 	return t
+}
+
+// waitHere is jobs.Owners.WaitHere.
+func (a *Agent) waitHere(id tasks.ID) string {
+	if a.worker == nil {
+		return ""
+	}
+
+	for _, l := range a.worker.List() {
+		if l.Waiting != "" && (l.Key.Task == id || l.Run == id) {
+			return "; it waits on this host, because " + l.Waiting
+		}
+	}
+	return ""
 }

@@ -18,6 +18,7 @@ func (a *Agent) newJobService() *jobs.Service {
 		Locate:       a.locate,
 		Owners:       func() *jobs.Owners { return (*jobs.Owners)(a.runningOwners()) },
 		Layers:       a.layerCache,
+		Temporary:    a.cfg.Temporary,
 		ResolveImage: a.cfg.ResolveImage,
 	})
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/master"
@@ -123,6 +124,8 @@ func (a *Agent) hostConfig() *host.Config {
 		Resources: a.cfg.Resources,
 		Logger:    a.logger,
 		Budget:    a.budget,
+
+		OpenSnapshot: func(master, listing string) lazyfs.Source { return a.contents.OpenSnapshot(master, listing) },
 	}
 }
 
@@ -305,6 +308,7 @@ func (a *Agent) openOwners(context.Context) error {
 		Pool:         server.Peers{Transport: a.conns.Keepers},
 		TravelTime:   a.conns.TravelTime,
 		Removed:      a.hostRemovals().RemovedOwner,
+		WaitHere:     a.waitHere,
 		Blobs:        a.contents.Blobs,
 	}
 	if a.term != nil {

@@ -63,6 +63,8 @@ type Attempt struct {
 	// WatchSetup shows the output of a setup to the master, until stop is called. read returns the output so far,
 	// which must not change afterwards. WatchSetup is set with Preparing.
 	WatchSetup func(read func() SetupLog) (stop func())
+	// WatchWait names the function that says what the running program waits for, or "". It is set with Preparing.
+	WatchWait func(read func() string)
 	// Timeout is the time limit of the task on this worker. 0: none.
 	Timeout time.Duration
 	// SetupTimeout is the time limit of its setup on this worker. 0: the setup has Timeout for itself.

@@ -19,6 +19,7 @@ const (
 	CauseRoomMade      CauseCode = "room_made"      // the same, and the worker has emptied its caches since
 	CauseOverlay       CauseCode = "overlay"        // the failure looks like an effect of its overlay, see Setup.Copy
 	CauseResultsLost   CauseCode = "results_lost"   // the program has succeeded, but files of earlier attempts are gone from its checkpoint
+	CauseUnreadFile    CauseCode = "unread_file"    // the attempt is lost, because a file of a snapshot did not arrive
 
 	CauseTempLost        CauseCode = "temp_lost"        // the holder of an input no longer has it, see Content.Holder
 	CauseTempUnreachable CauseCode = "temp_unreachable" // the holder of an input does not answer

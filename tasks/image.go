@@ -9,8 +9,14 @@ import (
 // MaxLayers is the highest number of layers of an image for one platform.
 const MaxLayers = 128
 
+// MaxSnapshotLayers is MaxLayers for a snapshot.
+const MaxSnapshotLayers = 4096
+
 // NotInImageText stands between a program and the name of the image in the text of an outcome with the code NotFound.
 const NotInImageText = ": no such program in the image "
+
+// WholeSnapshotStep begins the step in which a worker without FUSE receives a snapshot. The sizes follow.
+const WholeSnapshotStep = "has no FUSE, so it receives all files of the image mine that it lacks: "
 
 // EntrypointAdvice is the text for Cause.WithoutEntrypoint.
 const EntrypointAdvice = "if it needs the image's ENTRYPOINT or WORKDIR, add -entrypoint"
@@ -29,6 +35,10 @@ type ImageVariant struct {
 	Env      []string  // NAME=value; the task's own variables replace them
 	Layers   []Content // blobs, the lowest first: tar archives, plain or compressed with gzip or zstd
 
+	// Snapshot says that the image has the programs of its submitter. Layers are then its listing and its packs, of which a worker
+	// fetches only the files that tasks read. Such a task runs only on trusted workers.
+	Snapshot bool
+
 	// These fields are from the configuration of the image. They count only for a task with Entrypoint or OwnHome, and
 	// other tasks may arrive without them.
 	Entrypoint []string
@@ -45,6 +55,11 @@ func (i *Image) For(platform string) *ImageVariant {
 		}
 	}
 	return nil
+}
+
+// IsSnapshot reports whether an image, which may be nil, has the programs of its submitter.
+func (i *Image) IsSnapshot() bool {
+	return i != nil && slices.ContainsFunc(i.Variants, func(v ImageVariant) bool { return v.Snapshot })
 }
 
 // CheckNeed returns an error if a task cannot have the resources of an Options.Need.
@@ -67,6 +82,9 @@ func (i *Image) validate() error {
 	if len(i.Variants) == 0 {
 		return fmt.Errorf("image %s has no variant; want one for each platform", i.Name)
 	}
+	if i.IsSnapshot() && len(i.Variants) > 1 {
+		return fmt.Errorf("image %s is a snapshot with %d variants; want one", i.Name, len(i.Variants))
+	}
 
 	for n := range i.Variants {
 		v := &i.Variants[n]
@@ -81,8 +99,13 @@ func (v *ImageVariant) validate() error {
 	if v.Platform == "" {
 		return errors.New("the platform is missing; want one such as linux/amd64")
 	}
-	if len(v.Layers) == 0 || len(v.Layers) > MaxLayers {
-		return fmt.Errorf("it has %d layers; want 1 to %d", len(v.Layers), MaxLayers)
+
+	maxLayers := MaxLayers
+	if v.Snapshot {
+		maxLayers = MaxSnapshotLayers
+	}
+	if len(v.Layers) == 0 || len(v.Layers) > maxLayers {
+		return fmt.Errorf("it has %d layers; want 1 to %d", len(v.Layers), maxLayers)
 	}
 
 	for _, entry := range v.Env {

@@ -19,7 +19,12 @@ func (c *Client) Platforms(ctx context.Context, target tasks.Target) (schema.Pla
 // HasLayer reports whether the agent has the layer of an image, and makes it keep the layer for the next minutes.
 // The agent copies a layer that only the keepers have.
 func (c *Client) HasLayer(ctx context.Context, hash string) (bool, error) {
-	err := c.call(ctx, http.MethodPost, "/v1/layers/"+hash, nil)
+	return c.keepsBlob(ctx, "/v1/layers/"+hash)
+}
+
+// keepsBlob posts to a route that keeps a blob, and reports whether the agent has that.
+func (c *Client) keepsBlob(ctx context.Context, route string) (bool, error) {
+	err := c.call(ctx, http.MethodPost, route, nil)
 
 	var refusal *schema.Error
 	if errors.As(err, &refusal) && refusal.Code == schema.CodeUnknownBlob {

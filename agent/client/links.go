@@ -58,3 +58,24 @@ func (c *Client) PutLinkedBlob(ctx context.Context, path string) (hash string, s
 	}
 	return hash, size, err
 }
+
+// KeepPack implements schema.PackStore. Its link is symbolic, because the file may be on another file system.
+func (c *Client) KeepPack(ctx context.Context, hash, path string) (bool, error) {
+	route := "/v1/packs/" + hash
+	if has, err := c.keepsBlob(ctx, route); has || err != nil || path == "" {
+		return has, err
+	}
+
+	info, err := c.Info(ctx)
+	if err != nil || !filepath.IsAbs(info.StateDir) {
+		return false, err
+	}
+
+	link := filepath.Join(info.StateDir, "blobs", schema.LinkPrefix+rand.Text())
+	if err := os.Symlink(path, link); err != nil {
+		return false, nil // the agent is that of another user or host
+	}
+	defer os.Remove(link)
+
+	return c.withHeader(schema.LinkHeader, filepath.Base(link)).keepsBlob(ctx, route)
+}

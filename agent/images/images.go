@@ -14,6 +14,8 @@ import (
 
 // Named is an image as scagent submit -image names it: a reference in a registry, an archive of docker save, or a
 // directory with an OCI layout. Registries get the credentials of docker login or podman login.
+//
+// Named("mine") is a snapshot of the programs of this host, which must run Linux.
 type Named string
 
 // Fetch implements agent.ImageSource.

@@ -107,6 +107,11 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	p.step = tasks.Line(report.Step)
 	p.since = since
 	p.Prospect = report.Prospect
+
+	if strings.HasPrefix(p.step, tasks.WholeSnapshotStep) {
+		const remedy = "; with /dev/fuse it would fetch only what its tasks read"
+		a.t.run.noticeLocked(tasks.WholeSnapshotStep, a.worker().Info.Name+" "+p.step+remedy)
+	}
 }
 
 // noteSetupTime notes how long the worker has needed for the setup and the image of a, which were ready at a time.

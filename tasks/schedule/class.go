@@ -90,7 +90,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		where:    t.Where,
 		prefer:   t.Prefer,
 		force:    t.Force,
-		trusted:  t.Trusted || sub.Task.Project != nil,
+		trusted:  t.Trusted || sub.Task.Project != nil || sub.Task.Image.IsSnapshot(),
 		callee:   calleeKeyOf(&sub.Task),
 		once:     sub.Options.AtMostOnce(),
 		slots:    sub.Options.Slots,

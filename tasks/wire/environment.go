@@ -161,6 +161,15 @@ func (d *decoder) imageConfig(image *tasks.Image) {
 	}
 }
 
+// markSnapshot marks the image of an earlier field as a snapshot.
+func (d *decoder) markSnapshot(image *tasks.Image) {
+	if image == nil || len(image.Variants) != 1 {
+		d.fail()
+		return
+	}
+	image.Variants[0].Snapshot = true
+}
+
 func appendMount(b []byte, m tasks.Mount) []byte {
 	b = appendBytes(b, m.Dir)
 	return appendBytes(b, m.Target())

@@ -66,6 +66,7 @@ const (
 	fieldCompressedInputs = 40 // only in offers, see AppendOffered
 	fieldArgInBlob        = 41
 	fieldAppliesAlways    = 42
+	fieldSnapshot         = 43 // fieldImage is a snapshot
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -175,6 +176,7 @@ func appendLowFields(b []byte, t *tasks.Task) []byte {
 func appendHighFields(b []byte, t *tasks.Task) []byte {
 	b = flagField(b, fieldArgInBlob, t.ArgInBlob)
 	b = flagField(b, fieldAppliesAlways, t.Always)
+	b = flagField(b, fieldSnapshot, t.Image.IsSnapshot())
 
 	hasTime := func(in tasks.Input) bool { return !in.ModTime.IsZero() }
 	if slices.ContainsFunc(t.Inputs, hasTime) {
@@ -365,6 +367,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Draft = d.draft()
 	case fieldProject:
 		t.Project = d.project()
+	case fieldSnapshot:
+		d.markSnapshot(t.Image)
 	case fieldImageConfig:
 		d.imageConfig(t.Image)
 	case fieldCompressedInputs:

@@ -203,6 +203,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		at.Preparing = p.report
 		at.Entering = p.enter
 		at.WatchSetup = p.watchSetup
+		at.WatchWait = p.watchWait
 	}
 	if s := a.task.Setup; s != nil && s.Timeout > 0 {
 		at.SetupTimeout = w.withinMaxRun(s.Timeout)

@@ -24,6 +24,8 @@ type preparation struct {
 	entered   time.Time     // when the phase began
 	setupTime time.Duration // constant after the runner has returned
 
+	waitReason func() string // see tasks.Attempt.WatchWait; may be nil
+
 	feeds       []*setupFeed    // of the setups for which it has waited
 	hasReported bool            // the runner has called report
 	finished    bool            // the runner has returned
@@ -117,6 +119,13 @@ func (p *preparation) enter(phase tasks.Phase) {
 	defer p.a.w.mu.Unlock()
 	p.phase = phase
 	p.entered = time.Now()
+}
+
+// watchWait is tasks.Attempt.WatchWait.
+func (p *preparation) watchWait(read func() string) {
+	p.a.w.mu.Lock()
+	defer p.a.w.mu.Unlock()
+	p.waitReason = read
 }
 
 // report is tasks.Attempt.Preparing.

@@ -21,6 +21,9 @@ type Listed struct {
 	Began    time.Time
 	Stopping bool
 
+	Run     tasks.ID
+	Waiting string // what its program waits for; usually empty
+
 	NoMemoryLimit string // see tasks.Cause
 }
 
@@ -28,6 +31,7 @@ type Listed struct {
 func (w *Worker) List() []Listed {
 	var list []Listed
 	var specs []*tasks.Task
+	waitReasons := map[int]func() string{}
 	now := time.Now()
 
 	w.mu.Lock()
@@ -41,6 +45,10 @@ func (w *Worker) List() []Listed {
 			l.Began = now
 		}
 		l.NoMemoryLimit = w.noMemoryLimit(a)
+		l.Run = a.run
+		if p := a.preparation; p != nil && p.waitReason != nil {
+			waitReasons[len(list)] = p.waitReason
+		}
 		list = append(list, l)
 		specs = append(specs, a.task)
 	}
@@ -52,6 +60,9 @@ func (w *Worker) List() []Listed {
 		list[i].Name = tasks.Line(t.RunName)
 		list[i].Command = t.Line()
 		list[i].Kind = t.Kind
+	}
+	for i, read := range waitReasons {
+		list[i].Waiting = tasks.Line(read())
 	}
 
 	slices.SortFunc(list, func(a, b Listed) int {

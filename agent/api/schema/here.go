@@ -17,6 +17,7 @@ type HostTask struct {
 	Slots     int        `json:"slots"`
 	StartedAt time.Time  `json:"started_at"`
 	Stopping  bool       `json:"stopping,omitempty"`
+	Waiting   string     `json:"waiting,omitempty"` // why its program cannot go on
 
 	// The figures of the task's processes. They are absent for functions, before the program starts, and on other
 	// systems than Linux.

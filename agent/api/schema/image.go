@@ -28,6 +28,9 @@ type ImageVariantSpec struct {
 	Env      []string    `json:"env,omitempty"` // NAME=value
 	Layers   []LayerSpec `json:"layers"`        // the lowest first
 
+	// Snapshot says that Layers are the listing and the packs of -image mine.
+	Snapshot bool `json:"snapshot,omitempty"`
+
 	// The configuration of the image, as in tasks.ImageVariant.
 	Entrypoint []string `json:"entrypoint,omitempty"`
 	Cmd        []string `json:"cmd,omitempty"`
@@ -79,6 +82,7 @@ func ImageSpecOf(image *tasks.Image) *ImageSpec {
 	s := &ImageSpec{Name: image.Name, Digest: image.Digest}
 	for _, v := range image.Variants {
 		variant := ImageVariantSpec{Platform: v.Platform, Env: v.Env, Entrypoint: v.Entrypoint, Cmd: v.Cmd, WorkDir: v.WorkDir, User: v.User}
+		variant.Snapshot = v.Snapshot
 		for _, layer := range v.Layers {
 			variant.Layers = append(variant.Layers, LayerSpec{Blob: layer.Blob})
 		}
@@ -96,7 +100,7 @@ func (s *ImageSpec) WithoutConfig() *ImageSpec {
 
 	plain := &ImageSpec{Name: s.Name, Digest: s.Digest}
 	for _, v := range s.Variants {
-		plain.Variants = append(plain.Variants, ImageVariantSpec{Platform: v.Platform, Env: v.Env, Layers: v.Layers})
+		plain.Variants = append(plain.Variants, ImageVariantSpec{Platform: v.Platform, Env: v.Env, Layers: v.Layers, Snapshot: v.Snapshot})
 	}
 	return plain
 }
@@ -110,6 +114,7 @@ func (s *ImageSpec) Image() *tasks.Image {
 	image := &tasks.Image{Name: s.Name, Digest: s.Digest}
 	for _, v := range s.Variants {
 		variant := tasks.ImageVariant{Platform: v.Platform, Env: v.Env, Entrypoint: v.Entrypoint, Cmd: v.Cmd, WorkDir: v.WorkDir, User: v.User}
+		variant.Snapshot = v.Snapshot
 		for _, layer := range v.Layers {
 			variant.Layers = append(variant.Layers, tasks.Content{Blob: layer.Blob})
 		}
@@ -163,6 +168,13 @@ type LayerStore interface {
 	HasLayer(ctx context.Context, hash string) (bool, error)
 	// PutLayer stores a layer of the given size. If r fails, it stores nothing.
 	PutLayer(ctx context.Context, r io.Reader, size int64) (hash string, err error)
+}
+
+// PackStore is a LayerStore that keeps the packs of a snapshot without reading them.
+type PackStore interface {
+	// KeepPack is HasLayer for a pack. If the store lacks it, it shares the file at path if it can. That may be empty, and the
+	// file must never change.
+	KeepPack(ctx context.Context, hash, path string) (bool, error)
 }
 
 // ImageResolver fetches the image that a reference in a registry names, for those of the platforms that it has.

@@ -52,6 +52,8 @@ type Options struct {
 	Owners func() *Owners
 	// Layers returns the store in whose cache the layers of images and large inputs stay, or nil. Default: they are ordinary blobs.
 	Layers func() *blob.Store
+	// Temporary says that no later agent opens that store.
+	Temporary bool
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is refused.
 	ResolveImage schema.ImageResolver
 	// AwaitFigures updates the busy slots and the load of the members, for /v1/members. Default: no call.
@@ -134,6 +136,7 @@ func (h *handler) routes() []route {
 		{"PUT", "/v1/trees", h.putTree, nil},
 		{"PUT", "/v1/layers", h.putLayer, nil},
 		{"POST", "/v1/layers/{hash}", h.renewLayer, nil},
+		{"POST", "/v1/packs/{hash}", h.keepPack, nil},
 		{"POST", "/v1/platforms", withBody(h, h.platforms), nil},
 		{"POST", "/v1/tasks/{id}/exec", h.withID(h.exec), nil},
 		{"POST", "/v1/tasks/{id}/forward", h.withID(h.forward), nil},
@@ -243,6 +246,7 @@ func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.H
 	h.jobs = jobs.New(b, jobs.Config{
 		Owners:       func() *jobs.Owners { return h.o.Owners().locator() },
 		Layers:       o.Layers,
+		Temporary:    o.Temporary,
 		ResolveImage: o.ResolveImage,
 	})
 

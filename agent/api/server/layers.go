@@ -21,6 +21,12 @@ func (h *handler) renewLayer(w http.ResponseWriter, r *http.Request) error {
 	return renewBlob(w, r, h.jobs.RenewLayer)
 }
 
+func (h *handler) keepPack(w http.ResponseWriter, r *http.Request) error {
+	return renewBlob(w, r, func(_ context.Context, hash string) (int64, error) {
+		return h.jobs.KeepPack(hash, r.Header.Get(schema.LinkHeader))
+	})
+}
+
 // renewBlob answers a request that keeps a stored content with renew.
 func renewBlob(w http.ResponseWriter, r *http.Request, renew func(context.Context, string) (int64, error)) error {
 	hash := r.PathValue("hash")

@@ -7,6 +7,8 @@
 // Files are archives of docker save and podman save, OCI archives, each also compressed with gzip, and directories
 // with an OCI layout.
 //
+// The name mine stands for the programs of this host, see package mine.
+//
 // A registry is trusted as Docker and podman trust it on this host; package trust reads their settings.
 //
 // go-containerregistry parses references and manifests, finds credentials and logs in. No other package imports it.

@@ -14,13 +14,15 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/mine"
 	"github.com/scagent/scagent/tasks"
 )
 
 // Source is an image that has not been read yet.
 type Source struct {
 	name      string         // as the user typed it
-	reference name.Reference // nil: name is a path
+	reference name.Reference // nil: name is a path, or isMine
+	isMine    bool
 
 	// Anonymous forbids the use of the user's credentials.
 	Anonymous bool
@@ -29,6 +31,8 @@ type Source struct {
 	Transport http.RoundTripper
 	// Progress is called while layers are copied, by one goroutine at a time. It may be nil.
 	Progress func(Progress)
+	// Mine chooses the files of the image mine.
+	Mine mine.Options
 }
 
 // registryPrefix marks a reference that would otherwise count as a path.
@@ -39,6 +43,9 @@ var archiveEndings = []string{".tar", ".tar.gz", ".tgz", ".tar.xz", ".tar.bz2", 
 
 // Parse returns the source for a reference or a path. It asks no registry. A missing file is an error.
 func Parse(text string) (*Source, error) {
+	if IsMine(text) {
+		return &Source{name: text, isMine: true}, nil
+	}
 	if !hasFormOfPath(text) && !isHere(text) {
 		return ParseReference(text)
 	}
@@ -52,6 +59,9 @@ func Parse(text string) (*Source, error) {
 	}
 	return &Source{name: text}, nil
 }
+
+// IsMine reports whether a name stands for the programs of this host. A file or an OCI layout with that name has precedence.
+func IsMine(text string) bool { return text == mine.Name && !isHere(text) }
 
 // ParseReference is Parse for a text that must not name a file.
 func ParseReference(text string) (*Source, error) {
@@ -109,6 +119,10 @@ func (s *Source) Fetch(ctx context.Context, platforms []string, to schema.LayerS
 }
 
 func (s *Source) fetch(ctx context.Context, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+	if s.isMine { // the master leaves out the workers of other platforms
+		return mine.Fetch(ctx, s.Mine, to)
+	}
+
 	from, err := s.open(ctx)
 	if err != nil {
 		return nil, err

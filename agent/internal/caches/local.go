@@ -4,6 +4,7 @@ package caches
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -51,10 +52,10 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Service) local(clears bool) schema.HostCache {
 	var cache schema.HostCache
 	if clears {
-		cache.Removed = sumOf(s.Budget.Clear())
+		cache.Removed = sumOf(joinPrograms(s.Budget.Clear()))
 	}
 
-	kept := s.Budget.Entries()
+	kept := joinPrograms(s.Budget.Entries())
 	cache.Kept = sumOf(kept)
 	cache.BudgetBytes = s.Budget.Limit()
 
@@ -71,6 +72,32 @@ func (s *Service) local(clears bool) schema.HostCache {
 		})
 	}
 	return cache
+}
+
+// joinPrograms makes one entry of the many files of snapshots.
+func joinPrograms(entries []budget.Entry) (joined []budget.Entry) {
+	all := budget.Entry{Kind: budget.Program}
+	count := 0
+
+	for _, e := range entries {
+		if e.Kind != budget.Program {
+			joined = append(joined, e)
+			continue
+		}
+
+		count++
+		all.Bytes += e.Bytes
+		all.InUse = all.InUse || e.InUse && !e.Brief
+		if e.LastUse.After(all.LastUse) {
+			all.LastUse = e.LastUse
+		}
+	}
+
+	if count == 0 {
+		return joined
+	}
+	all.Label = fmt.Sprintf("%d %s of -image mine", count, tasks.Plural(count, "file", "files"))
+	return append(joined, all)
 }
 
 func sumOf(entries []budget.Entry) schema.CacheSum {

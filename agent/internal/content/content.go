@@ -51,6 +51,8 @@ type Store struct {
 
 	silent   silentHolders
 	chains   chains
+	askers   askers
+	arrivals arrivals
 	wanted   wanted
 	pins     pins
 	blocks   block.Store
@@ -285,6 +287,10 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, Path)
 	if block.IsName(name) {
 		s.serveBlock(w, r, name)
+		return
+	}
+	if name == packedName && r.Method == http.MethodPost {
+		s.servePacked(w, r)
 		return
 	}
 	defer s.blobFromBlock(r.Context(), name)()

@@ -66,6 +66,13 @@
 //   - GET listing returns the names and hashes of the files in the contents, see tasks/store/listing. Since release 8.
 //   - POST filechunks has ranges as above. The answer has a list of chunks for each. Since release 8.
 //
+// # Files of a snapshot
+//
+// POST blob/packed has a list of files in JSON, each with its hash and its place in a pack (packed.go). The answer has a line of JSON
+// for each, in any order. Its frame follows from a node that has the pack, and its data from one that has the file or is fetching it.
+// A master refers a worker to one that has asked for the file before, and tells it what other tasks of the job have waited for. The
+// worker compares each file with its hash, and asks the master for those that another worker has not supplied. Since release 8.
+//
 // # Compression
 //
 // With Accept-Encoding: scagent-zstd, contents arrive in blocks. Scagent-Plain-Length replaces Content-Length, and

@@ -23,6 +23,9 @@ func (r *Runners) openCaches(cfg *Config) {
 		Budget:    cfg.Budget,
 		Temporary: cfg.Temporary,
 		Logger:    cfg.Logger,
+
+		OpenSnapshot: cfg.OpenSnapshot,
+		Unmounted:    cfg.Network != port.Machine,
 	})
 
 	ec := environment.Config{
@@ -39,6 +42,9 @@ func (r *Runners) openCaches(cfg *Config) {
 	if cfg.Network == port.Machine {
 		ec.Images = r.Images
 		ec.Overlays = func() bool { return r.hasOverlays(cfg) }
+	}
+	if readsSnapshots(cfg.Network) {
+		ec.Images = r.Images
 	}
 	if host, ok := cfg.Network.(programHost); ok {
 		ec.RunProgram = host.RunProgram

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -29,6 +30,9 @@ type Config struct {
 	TaskEnv   []string        // NAME=VALUE or NAME, for all tasks
 
 	Budget *budget.Budget // of all caches
+
+	// OpenSnapshot is rootfs.Config.OpenSnapshot.
+	OpenSnapshot func(master, listing string) lazyfs.Source
 
 	Logger *slog.Logger
 }

@@ -24,12 +24,15 @@ type Mounts struct {
 	user    *process.User // of the tasks; nil: the agent's own
 	machine bool          // false: a test network, where waiting for a process would stop the clock
 
+	simulated bool // the test network runs snapshots
+
 	noImages atomic.Pointer[sandbox.Unavailable] // nil: the host can run images
 }
 
 // NewMounts returns the Mounts of a host whose tasks run as user. dir is a directory in the state directory.
 func NewMounts(cfg *Config, dir string, user *process.User) *Mounts {
 	m := &Mounts{policy: cfg.Policy, dir: dir, user: user, machine: cfg.Network == port.Machine}
+	m.simulated = readsSnapshots(cfg.Network)
 	m.noImages.Store(m.evidentLack())
 	return m
 }
@@ -46,6 +49,8 @@ func (m *Mounts) evidentLack() *sandbox.Unavailable {
 		return &sandbox.Unavailable{Reason: "its policy allows no programs", Remedy: "to allow them, add the kind command to -allow"}
 	case runtime.GOOS != "linux":
 		return sandbox.ProbeImage(m.dir, nil) // it only names the reason there
+	case m.simulated:
+		return nil
 	case err != nil:
 		return &sandbox.Unavailable{Reason: "this program has no helper processes", Remedy: "call agent.RunHelper first thing in main"}
 	case !m.machine:
@@ -57,7 +62,7 @@ func (m *Mounts) evidentLack() *sandbox.Unavailable {
 // ProbeImages tries to start a process in an image, and stores the result. It reports whether the result is
 // final. It is not while the host lacks disk space, memory or processes.
 func (m *Mounts) ProbeImages() (final bool) {
-	if m.evidentLack() != nil {
+	if m.evidentLack() != nil || m.simulated {
 		return true
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -13,6 +14,13 @@ import (
 // clock of a synctest bubble.
 type programHost interface {
 	RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome
+}
+
+// readsSnapshots reports whether the programs of a test network can run in a snapshot. They read its files through
+// environment.ViewOf.
+func readsSnapshots(n port.Network) bool {
+	host, ok := n.(interface{ ReadsSnapshots() bool })
+	return ok && host.ReadsSnapshots()
 }
 
 // hostRunner runs commands on a programHost. Their work directories and files are real.

@@ -73,6 +73,7 @@ type fullBackend struct {
 	tokenBackend
 	silenceBackend
 	releaseBackend
+	packBackend
 
 	// A missing part is nil here. Its method below returns an error, so an operation fails before it has any effect.
 	shared    sharedBackend
@@ -89,6 +90,7 @@ func adaptBackend(b Backend) *fullBackend {
 		tokenBackend:   extension[tokenBackend](b, backendDefaults{}),
 		silenceBackend: extension[silenceBackend](b, backendDefaults{}),
 		releaseBackend: extension[releaseBackend](b, backendDefaults{}),
+		packBackend:    extension[packBackend](b, backendDefaults{}),
 
 		shared:    extension[sharedBackend](b, nil),
 		attempt:   extension[attemptBackend](b, nil),

@@ -102,14 +102,19 @@ func (c *converter) image(t *tasks.Task) (err error) {
 
 	t.Image = schema.ImageSpecOf(image).Image() // a copy, because other tasks may share the layers
 	for i, variant := range t.Image.Variants {
+		check := c.blob
+		if variant.Snapshot {
+			check = c.pack
+		}
+
 		for n := range variant.Layers {
 			layer := &variant.Layers[n]
 			if images.dryRun && tasks.IsHash(layer.Blob) {
 				layer.Size = 1
 				continue
 			}
-			if err := c.blob(layer, fmt.Sprintf("task.image.variants[%d].layers[%d].blob", i, n)); err != nil {
-				return explainFullKeepers(err, image.Name)
+			if err := check(layer, fmt.Sprintf("task.image.variants[%d].layers[%d].blob", i, n)); err != nil {
+				return explainFullKeepers(err, image.Name, c.smallerSnapshot(&variant))
 			}
 		}
 	}
@@ -117,11 +122,11 @@ func (c *converter) image(t *tasks.Task) (err error) {
 }
 
 // explainFullKeepers names the image in place of the field if a layer did not fit. Only keepers copy a layer during its check.
-func explainFullKeepers(err error, image string) error {
+func explainFullKeepers(err error, image, furtherRemedy string) error {
 	if !errors.Is(err, blob.ErrFull) {
 		return err
 	}
-	return fmt.Errorf("the keepers have no room for the image %s: %w, or add: -keep here", tasks.Line(image), errors.Unwrap(err))
+	return fmt.Errorf("the keepers have no room for the image %s: %w, or add: -keep here%s", tasks.Line(image), errors.Unwrap(err), furtherRemedy)
 }
 
 // checkBeforePull returns an error if a task is invalid with any image.

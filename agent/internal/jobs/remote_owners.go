@@ -54,6 +54,8 @@ type Owners struct {
 	Present func() iter.Seq[*membership.Member]
 	// Removed returns the name of the owner of a task if that host was removed from the pool. It may be nil.
 	Removed func(task tasks.ID) (name string, removed bool)
+	// WaitHere continues a sentence if a task, or one of a run, waits on this node's worker. It may be nil.
+	WaitHere func(tasks.ID) string
 	// Sender returns the member that sends a request.
 	Sender func(*http.Request) (m membership.Member, ok bool)
 
@@ -130,7 +132,11 @@ func (o *Owners) away(id tasks.ID, status int, why string) error {
 	}
 
 	name := ownerName(each(o.Members(), func(m membership.Member) schema.Member { return schema.Member{ID: m.ID, Name: m.Name} }), id)
-	return &schema.Error{Code: schema.CodeOwnerAway, Status: status, Message: fmt.Sprintf("task %s was submitted by node %s, which %s", id, name, why)}
+	text := fmt.Sprintf("task %s was submitted by node %s, which %s", id, name, why)
+	if o.WaitHere != nil {
+		text += o.WaitHere(id)
+	}
+	return &schema.Error{Code: schema.CodeOwnerAway, Status: status, Message: text}
 }
 
 // checkRemoved returns an error if the owner of a task was removed from the pool. The task is unknown then, so that clients

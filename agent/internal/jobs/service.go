@@ -22,6 +22,8 @@ type Config struct {
 	Owners func() *Owners
 	// Layers returns the store in whose cache the layers of images and large inputs stay, or nil. Default: they are ordinary blobs.
 	Layers func() *blob.Store
+	// Temporary says that no later agent opens that store.
+	Temporary bool
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is rejected.
 	ResolveImage schema.ImageResolver
 }

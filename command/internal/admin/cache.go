@@ -12,7 +12,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/delivery/saved"
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -80,9 +79,9 @@ func (o *cacheOptions) requestCaches(ctx context.Context, e *cmdutil.Env) ([]api
 	}
 
 	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, start)
-	if errors.Is(err, errNoLocalAgent) && len(saved.List()) > 0 {
+	if errors.Is(err, errNoLocalAgent) && len(ownFiles(e)) > 0 {
 		name, _ := os.Hostname() // the table does without it
-		return []api.HostCache{o.withSavedFiles(api.HostCache{Name: name, Entries: []api.CacheEntry{}})}, nil
+		return []api.HostCache{o.withOwnFiles(e, api.HostCache{Name: name, Entries: []api.CacheEntry{}})}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -96,7 +95,7 @@ func (o *cacheOptions) requestCaches(ctx context.Context, e *cmdutil.Env) ([]api
 	if cl.Addr() == client.ThisProcess {
 		return withoutTemporaryAgent(ctx, cl, hosts)
 	}
-	return o.addSavedFiles(ctx, cl, hosts)
+	return o.addOwnFiles(ctx, e, cl, hosts)
 }
 
 var errNoLocalAgent = errors.New("no agent runs on this host; start one, or select other hosts with -on or -all")

@@ -47,6 +47,9 @@ type LocalStart struct {
 	Refuse      error         // not nil: start no agent, and return this error
 }
 
+// SecretFile returns the file of the secret that such an agent would use, or "".
+func (o *LocalOptions) SecretFile(e *cmdutil.Env) string { return secret.Find(o.secretFile, e.Getenv) }
+
 // StartLocal starts an agent in this process that submits tasks and runs none. It has no socket and leaves
 // nothing on disk. With -join, Settle or AwaitOthers, StartLocal waits for other members before it returns. Otherwise
 // the submission waits for the workers that it needs. The caller must call leave.
@@ -61,7 +64,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 	cfg.Multicast = !o.NoMulticast
 	cfg.Join = o.Join
 	cfg.Insecure = o.insecure
-	cfg.SecretFile = secret.Find(o.secretFile, e.Getenv)
+	cfg.SecretFile = o.SecretFile(e)
 	cfg.Bind = anyPort(o.Bind)
 	cfg.Advertise = o.advertise
 	cfg.Iface = o.iface

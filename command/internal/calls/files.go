@@ -38,6 +38,8 @@ type files struct {
 	mu     sync.Mutex     // guards needed
 	needed map[string]int // the number of uploads that later calls may name, by hash
 	layers []string       // hashes of the image; constant
+
+	hasPacks bool // the image is a snapshot; constant
 }
 
 // newFiles takes over the uploads of a sender.
@@ -54,6 +56,7 @@ func newFiles(s *sender.Sender, exclude []string) *files {
 
 	f.keep(s.Builder.TakeUploads()...)
 
+	f.hasPacks = common.Image.IsSnapshot()
 	if common.Image != nil {
 		for _, variant := range common.Image.Variants {
 			for _, layer := range variant.Layers {
@@ -173,8 +176,16 @@ func (f *files) neededHashes() []string {
 // renew makes the agent keep the uploads until ctx ends. The request for layers does that for any content.
 func (f *files) renew(ctx context.Context) {
 	for wake.Wait(ctx, time.After(renewEvery)) {
-		for _, hash := range append(f.neededHashes(), f.layers...) {
+		for _, hash := range f.neededHashes() {
 			f.client.HasLayer(ctx, hash) // the next call that names a lost upload reports it
+		}
+
+		for _, hash := range f.layers {
+			if f.hasPacks {
+				f.client.KeepPack(ctx, hash, "")
+			} else {
+				f.client.HasLayer(ctx, hash)
+			}
 		}
 	}
 }

@@ -30,6 +30,7 @@ var borrowedFlags = []string{
 	"git", "ref", "in", "exclude", "gitignore", "links", "env", "image", "setup", "setup-in", "prefer", "except", "trusted", "wait-workers",
 	"relative", "secret-env", "own-home", "entrypoint", "mount", "setup-timeout", "setup-copy", "force", "out", "out-always", "out-dir",
 	"halt", "pause", "after", "after-any", "at", "key", "keep", "project", "project-root", "project-max",
+	"image-in", "image-exclude",
 }
 
 func defineFlags(o *options, f *cmdflag.Set) {

@@ -48,6 +48,8 @@ type Env struct {
 	FindAgent func(addr string) (*client.Client, error) // overrides client.Find unless nil
 
 	Listen func(network, addr string) (net.Listener, error) // overrides net.Listen in forward unless nil
+
+	SystemDirs []string // overrides those of -image mine unless nil
 }
 
 // NewEnv returns the Env of this process.

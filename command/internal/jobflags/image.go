@@ -23,27 +23,33 @@ type imageOption struct {
 	source  *image.Source // OpenImage sets it
 	fetched *tasks.Image  // empty from OpenImage until FetchImage; the tasks share it
 
+	include, exclude []string // for the image mine
+
 	entrypoint bool
 	mounts     []tasks.Mount
 }
 
-// ImageFlag defines -image.
+// ImageFlag defines -image, and the flags that choose its files.
 func (o *Environment) ImageFlag(f *cmdflag.Set) {
-	f.Text(&o.image.name, "image", "run in the container image `REF|FILE.tar`, from a registry or from docker save. This command fetches it once, with your credentials; workers need Linux, but no registry and no Docker")
+	f.Text(&o.image.name, "image", "run in the image `mine|REF|FILE.tar`: the programs of this host, or a container image from a registry or from docker save. This command fetches that once, with your credentials; workers need Linux, but no registry and no Docker")
+	o.mineFlags(f)
 }
 
 // ImageName returns the value of -image.
 func (o *Environment) ImageName() string { return o.image.name }
 
+// SendsPrograms reports whether the image has the programs of this host.
+func (o *Environment) SendsPrograms() bool { return image.IsMine(o.image.name) }
+
 // CheckImage rejects flags that exclude -image.
 func (o *Job) CheckImage() error {
-	if !o.Flags.IsSet("image") {
-		return nil
+	if err := o.checkMine(); err != nil || !o.Flags.IsSet("image") {
+		return err
 	}
 
 	switch functions := o.Flags.Given("js", "func"); {
 	case o.image.name == "":
-		return errors.New("-image is empty; want a reference in a registry, or a file")
+		return errors.New("-image is empty; want mine, a reference in a registry, or a file")
 	case len(functions) > 0:
 		return fmt.Errorf("-image and %s exclude each other: a function runs in the agent; use a command", functions[0])
 	case o.Flags.IsSet("dir"):
@@ -94,6 +100,16 @@ func (o *Job) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Client) 
 		line.draw("reads the image")
 		defer line.draw("")
 		source.Progress = line.update
+	}
+
+	if o.SendsPrograms() {
+		if err := checkAgentSendsPrograms(ctx, c); err != nil {
+			return err
+		}
+
+		var removeBar func()
+		source.Mine, removeBar = o.mineOptions(e)
+		defer removeBar()
 	}
 
 	var layers api.LayerStore

@@ -41,7 +41,7 @@ func hereTable(list []api.HostTask, now time.Time) render.Table {
 	table := render.Table{{"OWNER", "FROM", "NAME", "STATE", "AGE", "CPU", "MEMORY"}}
 	for i := range list {
 		t := &list[i]
-		state := cmp.Or(render.If(t.Stopping, "stopping"), "running")
+		state := cmp.Or(render.If(t.Stopping, "stopping"), render.If(t.Waiting != "", "waiting"), "running")
 		cpu, memory := render.Usage(t)
 		table = append(table, []string{
 			cmp.Or(t.Owner, "-"), t.From, cmp.Or(t.Name, t.Command, string(t.Kind)), state, ageText(now.Sub(t.StartedAt)), cpu, memory,

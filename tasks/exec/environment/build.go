@@ -149,12 +149,13 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		defer workdir.RemoveAll(e.files()) // an error: keepFiles fails
 	}
 
-	img := b.recipe.image
+	img, release := b.recipe.image.forSetup(&b.attempt)
+	defer release()
 	if img != nil {
 		view.Shown = sandbox.TaskDir
 	}
 
-	return runStep(ctx, b.recipe.setupWork(), &b.attempt, view, func(d *workdir.Dir, s *process.Spec) error {
+	return runStep(ctx, b.recipe.setupWork(ctx), &b.attempt, view, func(d *workdir.Dir, s *process.Spec) error {
 		if img != nil {
 			useDirAsTask(s, e.task())
 			defer s.Box.Close()
@@ -163,7 +164,15 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		}
 
 		s.Limits.Output = 0 // the build keeps only the end
-		return e.recordProducts(d, func() error { return resultOf(c.runProgram(ctx, b, s), &b.output, img, s.Env) })
+		run := img.running(ctx, &b.attempt, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome { return c.runProgram(ctx, b, s) })
+
+		return e.recordProducts(d, func() error {
+			out := run(d, s)
+			if out.Cause.Is(tasks.CauseUnreadFile) { // the setup is not at fault
+				return outcomeError{out}
+			}
+			return resultOf(out, &b.output, img, s.Env)
+		})
 	})
 }
 

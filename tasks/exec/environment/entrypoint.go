@@ -12,7 +12,7 @@ import (
 
 // loginOf returns the user of an image whose home a task and its setup get, or "". See sandbox.Image.Login.
 func loginOf(t *tasks.Task, v *tasks.ImageVariant) string {
-	if !t.HasOwnHome() {
+	if !t.HasOwnHome() || v.Snapshot { // a snapshot has the submitter's HOME
 		return ""
 	}
 	return cmp.Or(v.User, "0")
@@ -59,7 +59,7 @@ func (img *image) startAsBuilt(t *tasks.Task, s *process.Spec) {
 // Only tasks with their own home bring the image's configuration, so the advice cannot depend on that.
 func advisingEntrypoint(t *tasks.Task, do func(*workdir.Dir, *process.Spec) tasks.Outcome) func(*workdir.Dir, *process.Spec) tasks.Outcome {
 	takesOption := t.Kind == tasks.Command || t.Kind == tasks.File
-	if t.Entrypoint || !takesOption {
+	if t.Entrypoint || !takesOption || t.Image.IsSnapshot() {
 		return do
 	}
 

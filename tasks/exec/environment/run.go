@@ -78,10 +78,10 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		}
 		defer func() { img.release(out, remains) }()
 
-		do = advisingEntrypoint(a.Task, do)
+		do = img.running(ctx, own, advisingEntrypoint(a.Task, do))
 		r.image = img
 		r.work = workInImage(r.work)
-		r.work.Env = img.usableVariables(r.work.Env, a.Task.Mounts)
+		r.work.Env = img.usableVariables(ctx, r.work.Env, a.Task.Mounts)
 	}
 
 	if r.image != nil && a.Task.Setup == nil && source.Fill == nil {

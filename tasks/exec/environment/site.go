@@ -1,6 +1,7 @@
 package environment
 
 import (
+	"context"
 	"maps"
 	"os"
 	"path/filepath"
@@ -47,10 +48,10 @@ func networkVariables() map[string]string {
 func hasLogin(proxy string) bool { return strings.Contains(proxy, "@") }
 
 // setupWork returns r.work with the variables for the network.
-func (r *recipe) setupWork() *workdir.Config {
+func (r *recipe) setupWork(ctx context.Context) *workdir.Config {
 	env := networkVariables()
 	if r.image != nil {
-		env = r.image.usableVariables(env, r.attempt.Task.Mounts)
+		env = r.image.usableVariables(ctx, env, r.attempt.Task.Mounts)
 	}
 
 	maps.DeleteFunc(env, func(name, _ string) bool { return workdir.HasVariable(r.work.Env, name) })
@@ -62,13 +63,13 @@ func (r *recipe) setupWork() *workdir.Config {
 }
 
 // usableVariables returns the variables of the worker without those that the image sets, and without paths that it lacks.
-func (img *image) usableVariables(ofWorker map[string]string, mounts []tasks.Mount) map[string]string {
+func (img *image) usableVariables(ctx context.Context, ofWorker map[string]string, mounts []tasks.Mount) map[string]string {
 	if len(ofWorker) == 0 {
 		return ofWorker
 	}
 
 	ofImage := variablesByName(img.variant.Env)
-	isVisible := func(path string) bool { return isMounted(mounts, path) || img.hasPath(path) }
+	isVisible := func(path string) bool { return isMounted(mounts, path) || img.hasPath(ctx, path) }
 
 	env := maps.Clone(ofWorker)
 	maps.DeleteFunc(env, func(name, value string) bool {
@@ -95,7 +96,11 @@ func isMounted(mounts []tasks.Mount, path string) bool {
 }
 
 // hasPath reports whether the image has a file, a directory or a link at an absolute path.
-func (img *image) hasPath(path string) bool {
+func (img *image) hasPath(ctx context.Context, path string) bool {
+	if img.View != nil {
+		return img.View.Has(ctx, path)
+	}
+
 	for _, layer := range slices.Backward(img.Layers()) {
 		root, err := os.OpenRoot(layer)
 		if err != nil {

@@ -3,6 +3,7 @@ package process
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ type boxedError struct {
 }
 
 // startBoxed starts the program in the Box of the Spec.
-func (p *proc) startBoxed() error {
+func (p *proc) startBoxed(ctx context.Context) error {
 	// Through /proc/self/fd, the program could open a file of the host again, also for writing.
 	if file, ok := p.s.Stdin.(*os.File); ok && p.s.Box.Image != nil {
 		piped := *p.s
@@ -48,9 +49,12 @@ func (p *proc) startBoxed() error {
 		p.s = &piped
 	}
 
-	err := p.start(p.launchBoxed)
+	err := p.start(func(attr *syscall.ProcAttr) (int, error) { return p.launchBoxed(ctx, attr) })
 	if err == nil {
 		return nil
+	}
+	if errors.Is(err, sandbox.ErrInterrupted) {
+		return context.Cause(ctx)
 	}
 
 	var refused *sandbox.Refused
@@ -99,10 +103,11 @@ func (s *Spec) explainInBox(e *boxedError) (string, *tasks.Cause) {
 }
 
 // launchBoxed starts the helper process, and returns its id when the program runs.
-func (p *proc) launchBoxed(attr *syscall.ProcAttr) (pid int, err error) {
+func (p *proc) launchBoxed(ctx context.Context, attr *syscall.ProcAttr) (pid int, err error) {
 	s := p.s
 	r := &sandbox.Request{Files: attr.Files, Sys: *attr.Sys, Home: lastValue(s.Env, "HOME")}
 	r.Joinable = s.Door != nil
+	r.Interrupt = ctx.Done()
 	r.Program = encode(&boxedProgram{
 		Argv:       s.Argv,
 		Env:        s.Env,

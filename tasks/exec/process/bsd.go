@@ -158,7 +158,7 @@ func (p *proc) endMeasuring()      {}
 
 type boxInit struct{}
 
-func (p *proc) startBoxed() error                                   { return errors.ErrUnsupported }
+func (p *proc) startBoxed(context.Context) error                    { return errors.ErrUnsupported }
 func (p *proc) program() int                                        { return p.pid }
 func (p *proc) awaitMain()                                          { waitExit(p.pid) }
 func (p *proc) killInImage()                                        {}

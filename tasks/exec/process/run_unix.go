@@ -57,7 +57,7 @@ type proc struct {
 // the output.
 func run(ctx context.Context, s *Spec) (Exit, error) {
 	p := &proc{s: s}
-	if err := p.startProgram(); err != nil {
+	if err := p.startProgram(ctx); err != nil {
 		s.closeStdin()
 		return Exit{}, err
 	}
@@ -165,9 +165,9 @@ func (p *proc) awaitOthers(ctx context.Context) bool {
 }
 
 // startProgram finds and starts the program. In a Box, the helper process finds it.
-func (p *proc) startProgram() error {
+func (p *proc) startProgram(ctx context.Context) error {
 	if p.s.Box != nil {
-		return p.startBoxed()
+		return p.startBoxed(ctx)
 	}
 
 	return p.s.startFromPath(func(path string, argv []string) error {

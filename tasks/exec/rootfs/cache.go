@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -41,6 +42,10 @@ type Config struct {
 	// Temporary says that no later agent uses Dir, so that layers need no sync.
 	Temporary bool
 
+	// OpenSnapshot and Unmounted are Open and Unmounted of lazyfs.Config.
+	OpenSnapshot func(master, listing string) lazyfs.Source
+	Unmounted    bool
+
 	Logger *slog.Logger // nil: none
 }
 
@@ -58,6 +63,7 @@ type Cache struct {
 	uid, gid int        // the owner of the files
 	apply    applyLayer // tests replace it
 	dirs     *dircache.Cache
+	views    *lazyfs.Views
 	format   func() string // of the layers
 }
 
@@ -81,6 +87,8 @@ func New(cfg Config) *Cache {
 	if u := Owner(cfg.User); u != nil {
 		c.uid, c.gid = int(u.UID), int(u.GID)
 	}
+
+	c.views = lazyfs.New(lazyfs.Config{Open: cfg.OpenSnapshot, UID: c.uid, GID: c.gid, Budget: cfg.Budget, Unmounted: cfg.Unmounted})
 	return c
 }
 
@@ -126,5 +134,8 @@ func (c *Cache) Stats() Stats {
 // Trim removes the incomplete layers of earlier agents and the images of release 4, and applies the budget.
 func (c *Cache) Trim() { c.dirs.Sweep() }
 
-// Close waits for the removal of layers. No call of Acquire may run any more.
-func (c *Cache) Close() { c.dirs.Close() }
+// Close ends the views, and waits for the removal of layers. No call of Acquire may run any more.
+func (c *Cache) Close() {
+	c.views.Close()
+	c.dirs.Close()
+}

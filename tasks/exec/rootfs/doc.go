@@ -20,6 +20,13 @@
 // All files get one owner, who can read them and write to the directories. Devices, named pipes, set-id bits
 // and extended attributes are left out. The last could direct the overlay that is mounted on the image.
 //
+// # Snapshots
+//
+// Package lazyfs shows a snapshot without unpacking it. On a host without FUSE, each of its parts is an entry of the cache, and a
+// layer. A new entry links the unchanged files of the previous one with its path, which kept/versions lists.
+//
+// # Libraries
+//
 // The unpacker of moby has no hook for these rules or for limits, so a second pass would have to rewrite each
 // archive. It also adds seven modules, among them a logging library. This package uses archive/tar directly.
 package rootfs

@@ -13,7 +13,9 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
@@ -28,6 +30,9 @@ func topMark(dir string) string   { return filepath.Join(dir, "top") }
 type Image struct {
 	// Label is the name of the image without its digest.
 	Label string
+
+	Listing *catalog.Listing // of a snapshot; otherwise nil
+	View    *lazyfs.Use      // has the files of a snapshot, which then has no layers; may be nil
 
 	holds []*dircache.Hold // the lowest layer first
 }
@@ -49,6 +54,9 @@ func (img *Image) Suspect() {
 
 // Release ends the use of the image. More images share the lower layers, so these count as used last.
 func (img *Image) Release() {
+	if img.View != nil {
+		img.View.Close()
+	}
 	for _, h := range slices.Backward(img.holds) {
 		h.Release()
 	}
@@ -62,9 +70,14 @@ func (img *Image) isDeleted() bool { return slices.ContainsFunc(img.holds, (*dir
 // to the caller. If the image cannot be unpacked, the error is a *process.Error with the code SetupFailed.
 // process.Failure gives the outcome for any error.
 func (c *Cache) Acquire(ctx context.Context, a *tasks.Attempt, v *tasks.ImageVariant) (*Image, error) {
-	img, err := c.holdLayers(ctx, a, v)
+	acquire := c.holdLayers
+	if v.Snapshot {
+		acquire = c.acquireSnapshot
+	}
+
+	img, err := acquire(ctx, a, v)
 	if errors.Is(err, dircache.ErrDamaged) {
-		img, err = c.holdLayers(ctx, a, v)
+		img, err = acquire(ctx, a, v)
 	}
 
 	switch {

@@ -55,7 +55,7 @@ type Image struct {
 	Login string
 	// WorkDir is a directory in the image that is made if it is missing. It may be empty.
 	WorkDir string
-	// Layers has at least one directory. A later one covers the earlier ones. Their files belong to the task's user.
+	// Layers has at least one directory, unless there is a View. A later one covers the earlier ones. Their files belong to the task's user.
 	Layers []string
 	// Upper receives the changes to the root, and can be a layer of later boxes. It is made if it is missing.
 	// Nothing syncs it. Empty: a directory in Scratch.
@@ -70,7 +70,28 @@ type Image struct {
 	HostDirs []HostDir
 	// Private has the files and directories of the host that HostDirs must not show, see CheckExposure.
 	Private []string
+
+	// KeepsTmp lets the entries of the image's /tmp appear in that of the Box.
+	KeepsTmp bool
+	// InProject has directories of the image that appear although the Project covers them. That must have their mount points.
+	InProject []string
+	// HomeLinks are paths in Request.Home that lead to the same paths in TaskDir, unless the image has them.
+	HomeLinks []string
+
+	view View
 }
+
+// View is a file system that the agent supplies as the lowest layer of an Image.
+type View interface {
+	// Attach learns of a helper process, and returns a mount for it that is attached nowhere.
+	Attach(helper int) (*os.File, error)
+}
+
+// SetView gives the image a View.
+func (i *Image) SetView(v View) { i.view = v }
+
+// View returns that of SetView, or nil.
+func (i *Image) View() View { return i.view }
 
 // Tmp returns the directory of the host that programs see at /tmp.
 func (i *Image) Tmp() string { return i.Scratch + "/tmp" }

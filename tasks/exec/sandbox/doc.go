@@ -23,7 +23,8 @@
 //	/sys     read-only
 //	/dev     null, zero, full, random, urandom and tty; shm and pts are the image's own
 //
-// Image.HostDirs adds read-only directories of the host.
+// Image.HostDirs adds read-only directories of the host. The image of a snapshot may have a View as its lowest layer, and keeps
+// its own files in /tmp and in the project (snapshot_linux.go).
 //
 // A link or file at a path of the table, or at /proc, is replaced. /etc gets copies of the host's resolv.conf and hosts,
 // and entries for the task's user in passwd and group. The program has no capabilities, cannot gain any, and never

@@ -59,9 +59,14 @@ func (o *order) enterImage() (merged *os.File, err error) {
 
 // mountRoot mounts the layers of the image at root.
 func (o *order) mountRoot(root string) error {
+	lower, err := o.layersWithView()
+	if err != nil {
+		return err
+	}
+
 	image := o.Box.Image
 	layers := Overlay{
-		Lower: image.Layers,
+		Lower: lower,
 		Upper: cmp.Or(image.Upper, image.Scratch+"/upper"),
 		Work:  image.Scratch + "/work",
 	}
@@ -108,11 +113,7 @@ func (o *order) giveToUser(path string) error {
 
 // mountSystem mounts /tmp, /proc, /sys and /dev.
 func (o *order) mountSystem(root string) error {
-	tmp := o.Box.Image.Tmp()
-	if err := os.MkdirAll(tmp, fs.ModeSticky|0o777); err != nil {
-		return err
-	}
-	if err := bind(tmp, root+"/tmp", noRightsAttr); err != nil {
+	if err := o.mountTmp(root + "/tmp"); err != nil {
 		return err
 	}
 

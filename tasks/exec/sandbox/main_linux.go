@@ -25,13 +25,14 @@ func Main(launch Launcher) int {
 
 	socket := os.NewFile(socketFile, "sandbox")
 	var o order
-	namespace, err := receive(socket, &o)
+	attached, err := receive(socket, &o)
 	if err != nil {
 		return failedStatus
 	}
 	if o.JoinOwner {
-		return joinOwner(socket, namespace)
+		return joinOwner(socket, attached)
 	}
+	o.view = attached
 
 	file, err := o.prepare(socket)
 	if err != nil {
@@ -58,6 +59,7 @@ func Main(launch Launcher) int {
 	file.Close() // an error: it is nil
 	if o.Box.Image != nil {
 		o.Box.Image.makeOwnDirs()
+		o.Box.Image.linkHome(o.Home)
 		return serveAsInit(socket, o.Program, launch)
 	}
 
@@ -97,7 +99,7 @@ func (o *order) prepare(socket *os.File) (*os.File, error) {
 		return nil, err
 	}
 
-	if err := o.showProject(); err != nil {
+	if err := keepVisible(o.Box.inProject(), o.showProject); err != nil {
 		return nil, err
 	}
 

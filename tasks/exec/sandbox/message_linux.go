@@ -31,6 +31,8 @@ type order struct {
 	JoinOwner bool     // the order comes with a namespace, see joinOwner
 	Join      bool     // an empty answer follows for each namespace to join, with its file
 	Login     []string // with Join: answer.Login of the helper that has made them
+
+	view *os.File // the mount of Image.View, which comes with the order
 }
 
 // answer is a message from the helper process. The first answer reports the mounts, and carries the merged

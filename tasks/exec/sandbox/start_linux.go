@@ -21,6 +21,9 @@ const reportWait = time.Second
 
 var errRootInImage = errors.New("a task in an image never runs as root")
 
+// ErrInterrupted is the error of Start after Request.Interrupt.
+var ErrInterrupted = errors.New("the start was interrupted")
+
 // Request says what to start in a Box.
 type Request struct {
 	Program []byte // for the Launcher of Main
@@ -28,6 +31,9 @@ type Request struct {
 	Home    string // the user's directory in /etc/passwd of an image
 
 	Joinable bool // further programs may run beside this one, see Box.Joined
+
+	// Interrupt ends a start in an image with a View, which waits for the files that it reads. It may be nil.
+	Interrupt <-chan struct{}
 
 	// Files are the standard three, and any from the number 5 on. Sys has the process group and the cgroup, and no Credential.
 	Files []uintptr
@@ -52,7 +58,7 @@ func (b *Box) Start(r *Request) (*Init, error) {
 		return nil, err
 	}
 
-	pidfd, err := h.await()
+	pidfd, err := h.awaitUnless(b.interruptOf(r))
 	executed := !b.HasInit() && errors.Is(err, io.EOF)
 	switch {
 	case executed:
@@ -87,7 +93,7 @@ func (b *Box) mount(o *order, r *Request) (*helperProcess, error) {
 	}
 	b.made = h.made
 
-	if b.merged, err = h.await(); err != nil {
+	if b.merged, err = h.awaitUnless(b.interruptOf(r)); err != nil {
 		h.abort()
 		return nil, err
 	}
@@ -148,11 +154,18 @@ func startHelper(o *order, r *Request) (*helperProcess, error) {
 		h.made = o.Box.openNamespaces(h.pid)
 	}
 
+	view, err := o.Box.attachView(h.pid)
+	if err != nil {
+		h.abort()
+		return nil, err
+	}
+	defer view.Close() // an error: it is nil
+
 	// An error: the helper has ended, which await reports.
 	if joined := o.Box.joins; joined != nil {
 		joined.sendOrder(h.socket, o)
 	} else {
-		send(h.socket, o, nil)
+		send(h.socket, o, view)
 	}
 	return h, nil
 }
@@ -178,6 +191,38 @@ func (h *helperProcess) await() (*os.File, error) {
 		h.made.login = a.Login
 	}
 	return file, nil
+}
+
+// interruptOf returns nil for a start that cannot take long.
+func (b *Box) interruptOf(r *Request) <-chan struct{} {
+	if b.Image == nil || b.Image.view == nil {
+		return nil
+	}
+	return r.Interrupt
+}
+
+// awaitUnless is await that gives up when a channel is closed. The caller then aborts the process.
+func (h *helperProcess) awaitUnless(interrupt <-chan struct{}) (file *os.File, err error) {
+	if interrupt == nil {
+		return h.await()
+	}
+
+	answered := make(chan struct{})
+	go func() {
+		file, err = h.await()
+		close(answered)
+	}()
+
+	select {
+	case <-answered:
+		return file, err
+	case <-interrupt:
+	}
+
+	unix.Shutdown(int(h.socket.Fd()), unix.SHUT_RD)
+	<-answered
+	file.Close() // an error: it is nil
+	return nil, ErrInterrupted
 }
 
 // abort kills the helper process.

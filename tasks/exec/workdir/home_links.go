@@ -102,6 +102,20 @@ func (d *Dir) Caches() string {
 	return d.caches.path
 }
 
+// CachePlaces returns the paths in HOME that lead to the lasting caches.
+func (d *Dir) CachePlaces() (names []string) {
+	if d.caches == nil {
+		return nil
+	}
+
+	for _, place := range cachePlaces {
+		if place.system == "" || place.system == runtime.GOOS {
+			names = append(names, place.inHome)
+		}
+	}
+	return names
+}
+
 func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error) {
 	l = &homeLinks{path: files, shown: files, user: u}
 	if l.home, err = os.OpenRoot(home); err != nil {

@@ -85,13 +85,18 @@ func (h *home) call(ctx context.Context, w *children.Warm, a *tasks.Attempt, inp
 
 	watch := environment.WatchOverlay(h.spec)
 	if watch == nil {
-		return withException(w.Call(ctx, a, input))
+		return withException(h.send(ctx, w, a, input))
 	}
 
 	watched := *a
 	watched.Stdout = watch.Tee(a.Stdout)
 	watched.Stderr = watch.Tee(a.Stderr)
-	return withException(watch.Explain(a.Task, w.Call(ctx, &watched, input)))
+	return withException(watch.Explain(a.Task, h.send(ctx, w, &watched, input)))
+}
+
+// send is Warm.Call, whose result counts only if the process could read all files of its image.
+func (h *home) send(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) tasks.Outcome {
+	return environment.GuardReads(ctx, a, h.spec, func() tasks.Outcome { return w.Call(ctx, a, input) })
 }
 
 // workFor shows the load of the process as that of a.

@@ -111,6 +111,9 @@ func (k *key) addEnvironment(a *tasks.Attempt) {
 	if t.Image != nil {
 		k.addImage(t.Image)
 	}
+	if t.Image.IsSnapshot() {
+		k.addTexts(a.CallerID) // the process fetches its files there
+	}
 	if t.Setup != nil {
 		k.addSetup(t.Setup)
 	}

@@ -96,7 +96,7 @@ func (r *Runner) load(ctx context.Context, a *tasks.Attempt, h *home, g *childre
 	fields := []string{filepath.Join(h.dir.Shown(), callee.File), callee.File, callee.Version}
 
 	shutDoor := h.admitVisits(ctx, a)
-	out := w.Call(ctx, a, []byte(strings.Join(fields, separator)))
+	out := h.send(ctx, w, a, []byte(strings.Join(fields, separator)))
 	shutDoor()
 
 	out.Value = nil

@@ -120,6 +120,7 @@
 //
 //	DIR/HASH-N           a blob; N distinguishes it from an old file that is still being removed
 //	DIR/HASH-N-cached    a fetched blob
+//	DIR/HASH-N-program-cached  the same, for a file of a snapshot
 //	DIR/staged-NAME      a staged blob
 //	DIR/temp-HASH        the label of a blob that came from KeepTemp
 //	DIR/marks-NAME       its marks, after Sync

@@ -16,7 +16,7 @@ func (s *Store) Inventory(most int) (keys []hints.Key) {
 	defer s.mu.Unlock()
 
 	add := func(hash string) {
-		if len(keys) < most && s.blobs[hash].size >= hints.MinBytes {
+		if e := s.blobs[hash]; len(keys) < most && e.size >= hints.MinBytes && e.kind != budget.Program {
 			keys = append(keys, hints.KeyOf(hash))
 		}
 	}

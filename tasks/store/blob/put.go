@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // Blobs are copied in pieces. A second goroutine hashes them, and is at most maxQueuedPieces behind.
@@ -190,6 +192,9 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	e.size = in.size
 	if e.marks == nil {
 		e.marks = in.sums.known()
+	}
+	if e.kind == budget.Program {
+		e.path += program
 	}
 	if e.cached {
 		e.path += cached

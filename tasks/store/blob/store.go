@@ -31,6 +31,7 @@ const (
 	staged        = "staged-"   // see Stage
 	marksOfStaged = "marks-"    // see seal
 	cached        = "-cached"   // fetched
+	program       = "-program"  // before cached: a file of a snapshot
 )
 
 var (
@@ -212,6 +213,7 @@ func (s *Store) loadLocked() error {
 func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	path := filepath.Join(s.dir, f.Name())
 	name, fetched := strings.CutSuffix(f.Name(), cached)
+	name, isProgram := strings.CutSuffix(name, program)
 	name, part := strings.CutPrefix(name, incoming)
 	hash, number, _ := strings.Cut(name, "-")
 	n, err := strconv.ParseUint(number, 10, 63)
@@ -244,6 +246,9 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 
 	s.lastN = max(s.lastN, n)
 	e := &entry{path: path, size: st.Size(), cached: fetched}
+	if isProgram {
+		e.kind = budget.Program
+	}
 	s.startGraceLocked(hash, e)
 	if fetched { // the cache removes the oldest first
 		e.since = st.ModTime()

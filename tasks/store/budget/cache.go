@@ -17,6 +17,7 @@ const (
 	Home   Kind = "home"   // the caches in HOME of the tasks of a project
 
 	Directory Kind = "directory" // a work directory with its inputs, for the next task
+	Program   Kind = "program"   // a file of a snapshot that a task has read
 )
 
 // Entry is a file or a directory of a cache.

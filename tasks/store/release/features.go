@@ -298,6 +298,14 @@ var (
 		SpecField: 42,
 		OnWorker:  true,
 	})
+	_ = add(&Feature{
+		Since:     Eight,
+		Name:      "-image mine",
+		Request:   []string{"snapshot"},
+		UsedBy:    func(j Job) bool { return j.Task.Image.IsSnapshot() },
+		SpecField: 43,
+		OnWorker:  true,
+	})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

@@ -7,7 +7,7 @@ const RESERVED = new Set(['addr', 'at', 'job', 'key', 'local', 'node', 'on', 'py
 /** These mean the same to `scagent submit`. Others concern a job of many calls, or collide with a target or a result. */
 const FOR_ALL_TASKS = new Set([
   ...['in', 'exclude', 'gitignore', 'links', 'relative'],
-  ...['env', 'secret-env', 'own-home', 'image', 'mount'],
+  ...['env', 'secret-env', 'own-home', 'image', 'image-in', 'image-exclude', 'mount'],
   ...['setup', 'setup-in', 'setup-timeout', 'setup-copy'],
   ...['prefer', 'except', 'trusted', 'wait-workers', 'give-up'],
   ...['timeout', 'grace', 'attempts', 'retry', 'retry-wait', 'keep-failed'],

@@ -61,7 +61,8 @@ class Executor(Submitter):
         inputs: files, directories and globs for the work directory.
         setup: a shell line that each worker runs once. Its .venv is used.
         setup_inputs: the files that the setup sees. Default: the inputs.
-        image: a container image in which the calls run.
+        image: a container image in which the calls run, or "mine" for the
+            programs of this host, with this Python.
         where: a query that selects workers, such as "facts.cpus >= 8".
         need: resources that each call holds, such as {"gpu": 1}.
         env: environment variables of the calls.
@@ -123,7 +124,7 @@ class Executor(Submitter):
             "exclude": [],
             "in": inputs,
             "out": outputs,
-            "interpreter": interpreter,
+            "interpreter": interpreter or _own_python(image, setup),
             "slots": slots,
             "setup": setup,
             "setup-in": setup_inputs,
@@ -295,6 +296,12 @@ class _View(Submitter):
     def __init__(self, executor: Executor, lazy: bool, about: Message) -> None:
         super().__init__(executor._graph, lazy, {**executor._about, **about})
         self._executor = executor
+
+
+def _own_python(image: str | None, setup: str | None) -> str | None:
+    """Returns this Python if the image has it, and no setup brings another."""
+    is_mine = image == "mine" and not os.path.isfile(image)
+    return sys.executable if is_mine and not setup else None
 
 
 def _job_name() -> str:

@@ -30,6 +30,9 @@ func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 	case o.Fault == tasks.FaultStopped && !f.Options.AtMostOnce():
 		return interruption(stoppedOutcome(o), f)
 
+	case o.Cause.Is(tasks.CauseUnreadFile) && f.HasAttemptsLeft && !f.Options.AtMostOnce():
+		return Verdict{Reason: Lost, Outcome: o, Uncounted: f.SavedCheckpoint, Delay: Backoff(f.Losses)}
+
 	case roomWasMade(o) && mayRepeatWithRoom(o, f):
 		return Verdict{Reason: RoomMade, Outcome: o, Uncounted: !hasRun(o)}
 

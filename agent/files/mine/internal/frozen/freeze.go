@@ -1,0 +1,149 @@
+package frozen
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/mine/internal/survey"
+	"github.com/scagent/scagent/tasks/store/catalog"
+)
+
+// stampGrain is the coarsest clock of a file system. A file that was changed later than that before a scan may change again
+// without a new stamp.
+const stampGrain = 2 * time.Second
+
+// LargestCount is how many directories a message names.
+const LargestCount = 4
+
+// Snapshot is a frozen survey.
+type Snapshot struct {
+	Listing catalog.Listing
+	Digest  string            // of the files and the variables; times and the caches of Python do not count
+	Files   map[string]string // the path of each pack, by its hash
+}
+
+// Meter learns of the progress. Calls of Done come from several goroutines.
+type Meter interface {
+	// Begin announces the bytes that have to be read.
+	Begin(bytes int64)
+	Done(bytes int64)
+}
+
+// Freeze stores what has changed in the files of a survey. On a full disk the error is syscall.ENOSPC.
+func (s *Store) Freeze(ctx context.Context, found *survey.Survey, m Meter) (*Snapshot, error) {
+	fingerprints := fingerprintsOf(found)
+	states := make([]*state, len(found.Parts))
+	updates := map[int]*update{}
+	var unreadBytes int64
+
+	for i, part := range found.Parts {
+		dir := partDirOf(s.dir, part.Path)
+		if states[i] = dir.currentState(fingerprints[i]); states[i] != nil {
+			os.Chtimes(dir.file("state"), time.Time{}, time.Now()) // after an error, the part is frozen again in a month
+			continue
+		}
+
+		updates[i] = planUpdate(dir, part, found.Began)
+		unreadBytes += updates[i].unreadBytes()
+	}
+
+	s.removeUnused()
+	if err := checkRoom(s.dir, updates); err != nil {
+		return nil, err
+	}
+	m.Begin(unreadBytes)
+
+	for i := range found.Parts {
+		if u := updates[i]; u != nil {
+			var err error
+			if states[i], err = u.run(ctx, fingerprints[i], packBytesFor(found), m); err != nil {
+				return nil, err
+			}
+			delete(updates, i) // its index takes memory
+		}
+	}
+	return snapshotOf(s.dir, found, states), nil
+}
+
+// Find returns the snapshot of a survey if the store in a directory has all of it, and otherwise nil. It changes nothing.
+func Find(dir string, found *survey.Survey) *Snapshot {
+	var states []*state
+	for i, fingerprint := range fingerprintsOf(found) {
+		st := partDirOf(dir, found.Parts[i].Path).currentState(fingerprint)
+		if st == nil {
+			return nil
+		}
+		states = append(states, st)
+	}
+	return snapshotOf(dir, found, states)
+}
+
+// currentState returns the state of the part if it has a fingerprint, and otherwise nil.
+func (d partDir) currentState(fingerprint string) *state {
+	if st := d.readState(); st != nil && st.Fingerprint == fingerprint && fingerprint != "" {
+		return st
+	}
+	return nil
+}
+
+func snapshotOf(store string, found *survey.Survey, states []*state) *Snapshot {
+	snap := &Snapshot{Files: map[string]string{}}
+	snap.Listing.Largest = found.Largest(LargestCount)
+
+	digest := sha256.New()
+	fmt.Fprintf(digest, "%q\n", found.Env)
+	for i, st := range states {
+		fmt.Fprintln(digest, st.Digest)
+		snap.Listing.Parts = append(snap.Listing.Parts, st.Part)
+		for _, pack := range st.Part.Packs {
+			snap.Files[pack.Hash] = partDirOf(store, found.Parts[i].Path).file(pack.Hash)
+		}
+	}
+
+	snap.Digest = fmt.Sprintf("sha256:%x", digest.Sum(nil))
+	return snap
+}
+
+func fingerprintsOf(found *survey.Survey) []string {
+	fingerprints := make([]string, len(found.Parts))
+
+	var parts sync.WaitGroup
+	for i, part := range found.Parts {
+		parts.Go(func() { fingerprints[i] = fingerprintOf(part, found.Began) })
+	}
+	parts.Wait()
+	return fingerprints
+}
+
+// fingerprintOf hashes all names and stamps of a part. It returns "" if a stamp is too new.
+func fingerprintOf(part *survey.Part, scanned time.Time) string {
+	h := sha256.New()
+	isSettled := true
+	var b []byte
+
+	part.Root.Walk("", func(_ string, e *survey.Entry) {
+		isSettled = isSettled && !isTooNew(e, scanned)
+
+		b = append(append(b[:0], e.Name...), 0)
+		b = append(append(b, e.Target...), 0)
+		for _, n := range []int64{int64(e.Mode), e.Size, e.Modified, e.Changed, int64(e.Inode), int64(len(e.Children))} {
+			b = binary.AppendVarint(b, n)
+		}
+		h.Write(b)
+	})
+
+	if !isSettled {
+		return ""
+	}
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+func isTooNew(e *survey.Entry, scanned time.Time) bool {
+	return e.Mode.IsRegular() && scanned.Sub(e.LastChange()).Abs() < stampGrain
+}

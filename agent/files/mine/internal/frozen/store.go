@@ -1,0 +1,181 @@
+package frozen
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/tasks/store/filelock"
+	"github.com/scagent/scagent/tasks/store/fsutil"
+)
+
+// version changes with the format of the state, the index or the catalogs.
+const version = 1
+
+const (
+	// keepTime is how long a part outlasts its last use.
+	keepTime = 30 * 24 * time.Hour
+	// lockPause is the time between two tries to lock the store.
+	lockPause = 50 * time.Millisecond
+)
+
+// Store is a locked store.
+type Store struct {
+	dir  string
+	lock *os.File
+}
+
+// Open locks the store in a directory, which it makes if necessary. If another command has the lock, it calls waiting, unless that is nil.
+func Open(ctx context.Context, dir string, waiting func()) (*Store, error) {
+	s, err := TryOpen(dir)
+	if errors.Is(err, filelock.ErrLocked) && waiting != nil {
+		waiting()
+	}
+
+	for errors.Is(err, filelock.ErrLocked) {
+		if !wake.Wait(ctx, time.After(lockPause)) {
+			return nil, context.Cause(ctx)
+		}
+		s, err = TryOpen(dir)
+	}
+	return s, err
+}
+
+// TryOpen is Open that returns filelock.ErrLocked instead of waiting.
+func TryOpen(dir string) (*Store, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+
+	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := filelock.TryLock(lock); err != nil {
+		lock.Close()
+		return nil, err
+	}
+	return &Store{dir: dir, lock: lock}, nil
+}
+
+// Close unlocks the store. Another command may then remove the packs.
+func (s *Store) Close() { filelock.Release(s.lock) }
+
+// state describes the frozen copy of a part.
+type state struct {
+	Version     int          `json:"version"`
+	Fingerprint string       `json:"fingerprint"` // empty: the stamps were too new to rely on
+	Digest      string       `json:"digest"`      // see digestOf
+	Part        catalog.Part `json:"part"`
+}
+
+// partDir is the directory of a part.
+type partDir string
+
+func partDirOf(store, path string) partDir {
+	key := sha256.Sum256([]byte(path))
+	return partDir(filepath.Join(store, fmt.Sprintf("%x", key[:12])))
+}
+
+func (d partDir) file(name string) string { return filepath.Join(string(d), name) }
+
+// readState returns nil unless the state is readable and has its packs.
+func (d partDir) readState() *state {
+	var st state
+	b, _ := os.ReadFile(d.file("state")) // an error: it is no JSON
+	if err := json.Unmarshal(b, &st); err != nil || st.Version != version {
+		return nil
+	}
+
+	for _, pack := range st.Part.Packs {
+		if !d.has(pack) {
+			return nil
+		}
+	}
+	return &st
+}
+
+func (d partDir) has(pack catalog.Pack) bool {
+	info, err := os.Stat(d.file(pack.Hash))
+	return err == nil && info.Size() == pack.Size
+}
+
+func (d partDir) writeState(st *state) error {
+	b, err := json.Marshal(st)
+	if err != nil {
+		return err
+	}
+	return d.write("state", b)
+}
+
+func (d partDir) write(name string, b []byte) error {
+	return fsutil.WriteAtomically(d.file(name), b, fsutil.WriteOptions{})
+}
+
+// removeOthers removes all files but the state, the index and some packs. After an error, the next change tries again.
+func (d partDir) removeOthers(packs map[int]catalog.Pack) {
+	needed := map[string]bool{"state": true, "index": true}
+	for _, pack := range packs {
+		needed[pack.Hash] = true
+	}
+
+	entries, _ := os.ReadDir(string(d))
+	for _, e := range entries {
+		if !needed[e.Name()] {
+			os.Remove(d.file(e.Name()))
+		}
+	}
+}
+
+// Kept describes the directory of a part.
+type Kept struct {
+	Dir     string
+	Path    string // that it has frozen; empty if the copy is incomplete
+	Bytes   int64
+	LastUse time.Time
+}
+
+// List returns the parts in the store in a directory. It needs no lock.
+func List(dir string) (parts []Kept) {
+	entries, _ := os.ReadDir(dir) // an error: there is no store
+	for _, e := range entries {
+		if e.IsDir() {
+			parts = append(parts, partDir(filepath.Join(dir, e.Name())).describe())
+		}
+	}
+	return parts
+}
+
+func (d partDir) describe() Kept {
+	k := Kept{Dir: string(d)}
+	if st := d.readState(); st != nil {
+		k.Path = st.Part.Path
+	}
+
+	files, _ := os.ReadDir(string(d)) // an error: it counts as empty
+	for _, f := range files {
+		if info, err := f.Info(); err == nil {
+			k.Bytes += info.Size()
+			if info.ModTime().After(k.LastUse) {
+				k.LastUse = info.ModTime()
+			}
+		}
+	}
+	return k
+}
+
+// removeUnused removes the parts that no snapshot has had for keepTime.
+func (s *Store) removeUnused() {
+	for _, k := range List(s.dir) {
+		if time.Since(k.LastUse) > keepTime {
+			os.RemoveAll(k.Dir) // the next snapshot tries again
+		}
+	}
+}

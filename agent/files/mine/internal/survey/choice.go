@@ -1,0 +1,216 @@
+package survey
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// SystemDirs have the programs of a Linux system, and what these read.
+var SystemDirs = []string{
+	"/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32", "/usr", "/etc", "/opt", "/nix/store", "/gnu/store",
+	"/var/cache/fontconfig", "/var/lib/ghostscript", "/var/lib/texmf",
+}
+
+// Wish says whose programs are wanted. Its paths are absolute.
+type Wish struct {
+	Env      map[string]string // of the user
+	System   []string          // usually SystemDirs
+	Programs []string          // that a task names by their paths
+
+	Include, Exclude []string
+	Project          string   // travels by itself; may be empty
+	Private          []string // further files that must stay
+}
+
+// reach says which files below a directory are taken. A higher one replaces a lower one.
+type reach int
+
+const (
+	programFiles reach = iota + 1 // the files in the directory itself that are programs, or that every user may read
+	publicFiles                   // those that every user may read
+	allFiles
+)
+
+// choice has the paths that a snapshot takes. None has a symbolic link before its last element.
+type choice struct {
+	*Wish
+	home, project string
+
+	roots   map[string]reach
+	singles map[string]bool // files and symbolic links, and directories without their entries
+	skipped map[string]bool // by the roots above them; a root below one counts
+	asked   map[string]bool // Wish.Include
+
+	examined map[string]bool // directories of programs
+}
+
+func choose(w *Wish) (*choice, error) {
+	c := &choice{
+		Wish:     w,
+		roots:    map[string]reach{},
+		singles:  map[string]bool{},
+		skipped:  map[string]bool{},
+		asked:    map[string]bool{},
+		examined: map[string]bool{},
+	}
+
+	c.project = realPath(w.Project)
+	if c.home = c.trace(w.Env["HOME"]); c.home != "" {
+		c.singles[c.home] = true
+	}
+
+	for _, dir := range w.System {
+		c.addRoot(c.trace(dir), publicFiles)
+	}
+	c.addInstallations()
+
+	for _, path := range w.Include {
+		if err := c.include(path); err != nil {
+			return nil, err
+		}
+	}
+
+	c.skipped[c.project] = true
+	c.skipped[c.home] = true
+	for _, path := range slices.Concat(w.Exclude, w.Private, c.privatePaths()) {
+		c.exclude(path)
+	}
+	return c, nil
+}
+
+func (c *choice) addRoot(dir string, r reach) {
+	if isDir(dir) && !c.isTooWide(dir) {
+		c.roots[dir] = max(c.roots[dir], r)
+	}
+}
+
+// isTooWide reports whether a directory is or contains the home directory or ~/.local.
+func (c *choice) isTooWide(dir string) bool {
+	if slices.Contains(c.System, dir) { // a scan skips a home in it
+		return false
+	}
+	return dir == "/" || c.home != "" && isWithin(filepath.Join(c.home, ".local"), dir)
+}
+
+func (c *choice) include(path string) error {
+	real := c.trace(path)
+	switch {
+	case real == "":
+		return fmt.Errorf("-image-in %s: there is no such file or directory", path)
+	case c.isTooWide(real):
+		return fmt.Errorf("-image-in %s: the home directory and ~/.local never travel as a whole; name the directories that the programs need", path)
+	case c.isOfAgent(real):
+		return fmt.Errorf("-image-in %s: it belongs to an agent, and has its keys; leave it out", path)
+	}
+
+	c.asked[real] = true
+	if isDir(real) {
+		c.roots[real] = allFiles
+		c.examinePrograms(filepath.Join(real, "bin"))
+	} else {
+		c.singles[real] = true
+	}
+	return nil
+}
+
+// exclude leaves out a path, apart from the paths of Wish.Include in it. A link stands for its target too.
+func (c *choice) exclude(path string) {
+	asNamed := filepath.Join(realPath(filepath.Dir(path)), filepath.Base(path))
+
+	for _, excluded := range []string{asNamed, realPath(path)} {
+		if !filepath.IsAbs(excluded) {
+			continue
+		}
+
+		isLeftOut := func(p string) bool { return isWithin(p, excluded) && !c.asked[p] }
+		maps.DeleteFunc(c.roots, func(p string, _ reach) bool { return isLeftOut(p) })
+		maps.DeleteFunc(c.singles, func(p string, _ bool) bool { return isLeftOut(p) })
+		c.skipped[excluded] = true
+	}
+}
+
+// reachAbove returns the reach with which the scan of a root above a path arrives there, or 0.
+func (c *choice) reachAbove(path string) reach {
+	for at := path; at != "/" && !c.skipped[at]; at = filepath.Dir(at) {
+		r := c.roots[filepath.Dir(at)]
+		if r > programFiles || r == programFiles && at == path && !isDir(path) {
+			return r
+		}
+	}
+	return 0
+}
+
+// outerRoots returns the roots that no scan of another one reaches.
+func (c *choice) outerRoots() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.roots)), func(dir string) bool { return c.reachAbove(dir) != 0 })
+}
+
+// maxLinks is how many symbolic links a path may have, as in Linux.
+const maxLinks = 40
+
+// trace returns an existing path without symbolic links, or "". It takes the links on the way.
+func (c *choice) trace(path string) string {
+	if !filepath.IsAbs(path) {
+		return ""
+	}
+
+	var links []string
+	at, rest := "/", strings.Split(path, "/")
+	for len(rest) > 0 && len(links) <= maxLinks {
+		next := filepath.Join(at, rest[0])
+		rest = rest[1:]
+
+		target, err := os.Readlink(next)
+		if err != nil {
+			at = next
+			continue
+		}
+
+		links = append(links, next)
+		rest = append(strings.Split(target, "/"), rest...)
+		if filepath.IsAbs(target) {
+			at = "/"
+		}
+	}
+
+	if _, err := os.Lstat(at); err != nil || len(rest) > 0 || isVolatile(at) {
+		return ""
+	}
+	for _, link := range links {
+		c.singles[link] = true
+	}
+	return at
+}
+
+// isVolatile reports whether the sandbox of a worker supplies a path.
+func isVolatile(path string) bool {
+	return isWithin(path, "/proc") || isWithin(path, "/sys") || isWithin(path, "/dev")
+}
+
+// realPath returns a path without symbolic links, or "" if it does not exist.
+func realPath(path string) string {
+	if !filepath.IsAbs(path) {
+		return ""
+	}
+	real, _ := filepath.EvalSymlinks(path)
+	return real
+}
+
+// isWithin reports whether path is dir or below it. Both are clean, and dir may be empty.
+func isWithin(path, dir string) bool {
+	return dir == "/" || dir != "" && strings.HasPrefix(path+"/", dir+"/")
+}
+
+func isDir(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.IsDir()
+}
+
+func exists(elements ...string) bool {
+	_, err := os.Stat(filepath.Join(elements...))
+	return err == nil
+}

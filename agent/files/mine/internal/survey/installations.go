@@ -1,0 +1,238 @@
+package survey
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// userLibraries are patterns below the home directory in which interpreters look by themselves.
+var userLibraries = []string{
+	".local/lib/python*", "R/*-library", "perl5/lib", "perl5/bin", ".gem/ruby", ".local/share/gem", ".node_modules",
+}
+
+// libraryVariables name directories with packages, or whole installations.
+var libraryVariables = []string{
+	"R_HOME", "R_LIBS", "R_LIBS_USER", "R_LIBS_SITE", "PERL5LIB", "GEM_HOME", "GEM_PATH", "NODE_PATH", "JAVA_HOME", "GOROOT",
+}
+
+// manager is a program that starts others, which it keeps in a directory of its own.
+type manager struct {
+	variable string // names that directory
+	inHome   string // its default
+}
+
+var managers = map[string]manager{
+	"rustup": {"RUSTUP_HOME", ".rustup"},
+	"uv":     {"UV_PYTHON_INSTALL_DIR", ".local/share/uv/python"},
+	"volta":  {"VOLTA_HOME", ".volta"},
+}
+
+// downloads are the directories of an installation that its programs do not need. The environments of conda are installations of
+// their own.
+var downloads = map[string][]string{
+	"conda-meta": {"pkgs", "envs", "conda-bld"},
+	"toolchains": {"downloads", "tmp"},
+	"shims":      {"cache", "downloads", "sources"},
+}
+
+// projectEnvironments are found by the tools that run in a project, without PATH.
+var projectEnvironments = []string{".venv", "venv", "node_modules"}
+
+var (
+	shebang      = text.MustCompile(`^#![ \t]*(/\S+)`)
+	venvHome     = text.MustCompile(`(?m)^home = ([^\r\n]+)`)
+	windowsDrive = text.MustCompile(`^/mnt/[a-z]/`) // WSL adds these to PATH
+)
+
+// addInstallations takes the programs that the user can start, and what these need.
+func (c *choice) addInstallations() {
+	for _, dir := range filepath.SplitList(c.Env["PATH"]) {
+		if !windowsDrive.MatchString(dir) {
+			c.addProgramDir(c.trace(dir))
+		}
+	}
+	for _, program := range c.Programs {
+		c.addProgram(program)
+	}
+
+	for _, name := range projectEnvironments {
+		if dir := c.trace(filepath.Join(c.project, name)); isEnvironment(dir) {
+			c.addInstallation(dir)
+		}
+	}
+	c.addLibraries()
+}
+
+func (c *choice) addLibraries() {
+	for _, pattern := range userLibraries {
+		c.addMatches(c.home, pattern)
+	}
+	c.addMatches(c.Env["PYTHONUSERBASE"], "lib/python*")
+
+	for _, name := range libraryVariables {
+		for _, dir := range filepath.SplitList(c.Env[name]) {
+			c.addInstallation(c.trace(dir))
+		}
+	}
+
+	for _, dir := range filepath.SplitList(c.Env["LD_LIBRARY_PATH"]) {
+		if dir = c.trace(dir); !isWithin(dir, c.project) {
+			c.addRoot(dir, programFiles)
+		}
+	}
+}
+
+func (c *choice) addMatches(dir, pattern string) {
+	if !filepath.IsAbs(dir) {
+		return
+	}
+
+	matches, _ := filepath.Glob(filepath.Join(dir, pattern)) // an error: dir looks like a bad pattern
+	for _, match := range matches {
+		c.addInstallation(c.trace(match))
+	}
+}
+
+// addProgramDir takes a directory of PATH, with its installation if it has one.
+func (c *choice) addProgramDir(dir string) {
+	if dir == "" || c.isTooWide(dir) {
+		return
+	}
+
+	if taken := c.addInstallation(installationOf(dir)); !taken && !isWithin(dir, c.project) {
+		c.addRoot(dir, programFiles)
+	}
+	c.examinePrograms(dir)
+}
+
+// addProgram takes a program with its installation, or else alone.
+func (c *choice) addProgram(path string) {
+	if path = c.trace(path); path == "" || isDir(path) {
+		return
+	}
+
+	taken := c.addInstallation(installationOf(filepath.Dir(path)))
+	if taken || c.singles[path] || isWithin(path, c.project) || c.reachAbove(path) != 0 || !isProgram(path) {
+		return
+	}
+
+	c.singles[path] = true
+	c.addProgram(findInHead(path, shebang))
+}
+
+// addInstallation reports whether it has taken a directory, which may be empty.
+func (c *choice) addInstallation(dir string) bool {
+	isShared := slices.Contains([]string{"/usr", "/usr/local", "/opt", "/var", "/tmp"}, dir)
+	isOfProject := isWithin(c.project, dir) || isWithin(dir, c.project) && !isEnvironment(dir)
+	if !isDir(dir) || isShared || isOfProject || c.isTooWide(dir) {
+		return false
+	}
+	if c.roots[dir] == allFiles {
+		return true
+	}
+	c.roots[dir] = allFiles
+
+	for mark, names := range downloads {
+		for _, name := range names {
+			if exists(dir, mark) {
+				c.skipped[filepath.Join(dir, name)] = true
+			}
+		}
+	}
+
+	if exists(dir, "shims") {
+		c.addPublicFile(filepath.Join(c.home, ".tool-versions"))
+	}
+	c.addProgramDir(c.trace(findInHead(filepath.Join(dir, "pyvenv.cfg"), venvHome)))
+	c.examinePrograms(filepath.Join(dir, "bin"))
+	return true
+}
+
+// installationOf returns the installation to which a directory of programs belongs, or "".
+func installationOf(dir string) string {
+	if above, _, found := strings.Cut(dir+"/", "/node_modules/"); found {
+		if _, isRelease := strings.CutSuffix(above, "/lib"); !isRelease || !exists(above, "../bin/node") {
+			return filepath.Join(above, "node_modules")
+		}
+		return filepath.Dir(above)
+	}
+
+	parent := filepath.Dir(dir)
+	hasBeside := func(name string) bool { return name != filepath.Base(dir) && exists(parent, name) }
+	if filepath.Base(dir) == "shims" || isEnvironment(parent) || slices.ContainsFunc([]string{"lib", "lib64", "libexec"}, hasBeside) {
+		return parent
+	}
+	return ""
+}
+
+// isEnvironment reports whether a package manager has filled a directory.
+func isEnvironment(dir string) bool {
+	return dir != "" && (filepath.Base(dir) == "node_modules" || exists(dir, "pyvenv.cfg") || exists(dir, "conda-meta"))
+}
+
+// examinePrograms takes the targets of the links in a directory, and the interpreters of its scripts.
+func (c *choice) examinePrograms(dir string) {
+	if c.examined[dir] {
+		return
+	}
+	c.examined[dir] = true
+
+	isOfDistribution := c.reachAbove(dir) == publicFiles && !isWithin(dir, "/usr/local")
+	entries, _ := os.ReadDir(dir) // an error: the user cannot list these programs either
+
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		c.addManaged(e.Name())
+
+		switch {
+		case e.Type() == os.ModeSymlink:
+			c.addProgram(path)
+		case e.Type().IsRegular() && !isOfDistribution:
+			c.addProgram(findInHead(path, shebang))
+		}
+	}
+}
+
+// addManaged takes the directory of a program that is one of the managers.
+func (c *choice) addManaged(program string) {
+	m, isManager := managers[program]
+	if !isManager {
+		return
+	}
+
+	dir := c.Env[m.variable]
+	if dir == "" {
+		dir = filepath.Join(c.home, m.inHome)
+	}
+	c.addInstallation(c.trace(dir))
+}
+
+func isProgram(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
+}
+
+// findInHead returns the group of a pattern in the beginning of a regular file, or "".
+func findInHead(file string, pattern text.Regexp) string {
+	const headBytes = 1024
+
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+
+	head, _ := io.ReadAll(io.LimitReader(f, headBytes)) // an error: nothing matches
+	if match := pattern.FindSubmatch(head); match != nil {
+		return string(match[1])
+	}
+	return ""
+}

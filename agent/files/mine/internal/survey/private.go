@@ -1,0 +1,103 @@
+package survey
+
+import (
+	"cmp"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// credentialNames are files and directories that may have passwords or keys, wherever they are.
+var credentialNames = setOf(
+	".netrc", "netrc", ".env", ".pgpass", ".my.cnf", ".git-credentials", ".git",
+	"pip.conf", ".pypirc", "uv.toml", ".condarc", "condarc", ".mambarc", ".Renviron",
+	".npmrc", "npmrc", ".yarnrc", ".yarnrc.yml", "credentials.toml",
+	".ssh", "id_rsa", "id_ecdsa", "id_ed25519", ".gnupg", ".aws", ".azure", ".docker", ".kube",
+)
+
+// credentialEndings are such files whose names alone say nothing.
+var credentialEndings = setOf(".cargo/credentials", ".gem/credentials", "gem/credentials", "conda-meta/state", ".m2/settings.xml")
+
+// hostFiles have credentials, or describe this host. The sandbox supplies those that a task needs.
+var hostFiles = []string{
+	"/etc/apt/apt.conf", "/etc/apt/apt.conf.d", "/etc/apt/auth.conf", "/etc/apt/auth.conf.d", "/etc/environment", "/etc/gitconfig",
+	"/etc/ssl/private", "/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/gshadow-", "/etc/rancher", "/etc/kubernetes",
+	"/etc/adjtime", "/etc/hostname", "/etc/hosts", "/etc/ld.so.preload", "/etc/machine-id", "/etc/resolv.conf",
+}
+
+func setOf(words ...string) map[string]bool {
+	set := map[string]bool{}
+	for _, word := range words {
+		set[word] = true
+	}
+	return set
+}
+
+// isCredential reports whether the entry of a directory is a known file of credentials.
+func isCredential(dir, name string) bool {
+	return credentialNames[name] || credentialEndings[filepath.Base(dir)+"/"+name]
+}
+
+// privatePaths returns the paths that no root takes.
+func (c *choice) privatePaths() []string { return slices.Concat(hostFiles, c.agentDirs()) }
+
+// agentDirs returns the usual directories of agents and commands.
+func (c *choice) agentDirs() []string {
+	inHome := func(variable, usual string) string {
+		return filepath.Join(cmp.Or(c.Env[variable], filepath.Join(c.home, usual)), "scagent")
+	}
+	return []string{
+		"/etc/scagent", "/var/lib/scagent", "/run/scagent",
+		inHome("XDG_STATE_HOME", ".local/state"), inHome("XDG_CONFIG_HOME", ".config"), inHome("XDG_CACHE_HOME", ".cache"),
+	}
+}
+
+func (c *choice) isOfAgent(path string) bool {
+	for at := path; at != "/"; at = filepath.Dir(at) {
+		if exists(at, stateMark) && exists(at, "boot") {
+			return true
+		}
+	}
+	return slices.ContainsFunc(slices.Concat(c.Private, c.agentDirs()), func(dir string) bool { return isWithin(path, realPath(dir)) })
+}
+
+// stateMark is the key in the state directory of an agent.
+const stateMark = "node.key"
+
+// isStateDir recognizes the state directory of an agent by its entries.
+func isStateDir(entries []fs.FileInfo) bool {
+	has := func(name string) bool {
+		return slices.ContainsFunc(entries, func(e fs.FileInfo) bool { return e.Name() == name })
+	}
+	return has(stateMark) && has("boot")
+}
+
+// isPublic reports whether every user may read an entry of a directory that is open to all.
+func isPublic(mode fs.FileMode) bool {
+	if mode.IsDir() {
+		return mode&0o005 == 0o005
+	}
+	return mode&0o004 != 0
+}
+
+// addPublicFile takes a regular file that is no credential, if every user may read it. The home directory itself may be closed.
+func (c *choice) addPublicFile(path string) {
+	real := realPath(path)
+	if info, err := os.Lstat(real); err != nil || !info.Mode().IsRegular() || isWithin(real, "/run") || isWithin(real, "/tmp") {
+		return
+	}
+
+	for at := real; at != "/"; at = filepath.Dir(at) {
+		info, err := os.Lstat(at)
+		isClosed := err != nil || !isPublic(info.Mode()) || c.skipped[at]
+		isOwnHome := at == c.home && filepath.Dir(path) == at
+		if isClosed && !isOwnHome || isCredential(filepath.Dir(at), filepath.Base(at)) {
+			return
+		}
+	}
+
+	if real = c.trace(path); real != "" {
+		c.singles[real] = true
+	}
+}

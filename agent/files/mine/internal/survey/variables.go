@@ -1,0 +1,41 @@
+package survey
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// settings are the variables that choose programs and their language. They have no secrets.
+var settings = setOf(
+	"PATH", "HOME", "LANG", "LANGUAGE", "TZ", "LD_LIBRARY_PATH", "PYTHONUSERBASE", "PYTHONNOUSERSITE", "CONDA_DEFAULT_ENV",
+	"PYENV_VERSION", "RBENV_VERSION", "NODENV_VERSION", "RUSTUP_TOOLCHAIN",
+)
+
+// shellVariables may name a path in an installation by chance.
+var shellVariables = setOf("PWD", "OLDPWD", "TMPDIR", "_", "PYTHONPATH")
+
+// variables returns those that tasks get, as NAME=value.
+func (c *choice) variables() (env []string) {
+	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
+		value := c.Env[name]
+		isSetting := settings[name] || strings.HasPrefix(name, "LC_") || slices.Contains(libraryVariables, name)
+		isOwn := shellVariables[name] || strings.HasPrefix(name, "SCAGENT_")
+
+		if value != "" && !isOwn && (isSetting || c.isInInstallation(value)) {
+			env = append(env, name+"="+value)
+		}
+	}
+	return env
+}
+
+// isInInstallation reports whether a value is an existing path in an installation, such as that of VIRTUAL_ENV or GDAL_DATA.
+func (c *choice) isInInstallation(value string) bool {
+	if strings.ContainsRune(value, filepath.ListSeparator) {
+		return false
+	}
+
+	path := realPath(value)
+	return path != "" && (c.roots[path] == allFiles || c.reachAbove(path) == allFiles)
+}

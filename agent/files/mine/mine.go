@@ -1,0 +1,217 @@
+// Package mine makes the image of -image mine: a snapshot of the user's programs on this host. It is not part of the stable API.
+//
+// Package survey finds the files, package frozen keeps their compressed copy in the user's cache directory, and package catalog
+// has the format. The agent shares the packs of that copy by hard links, so a later change here does not reach a job.
+package mine
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/mine/internal/frozen"
+	"github.com/scagent/scagent/agent/files/mine/internal/survey"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/tasks/taskerr"
+)
+
+// Name stands for this image.
+const Name = "mine"
+
+// Options choose the files of a snapshot. The zero value takes the programs of this process's user. Paths may be relative.
+type Options struct {
+	Include, Exclude []string
+	Programs         []string // that the tasks name by their paths
+	Project          string   // travels by itself
+	Private          []string // files with secrets
+
+	Getenv func(string) string // Default: os.Getenv
+	System []string            // Default: the usual directories of Linux
+
+	// Progress is called while files are frozen, by one goroutine at a time. Waiting is called if another command does that.
+	Progress func(Progress)
+	Waiting  func()
+	// Found receives the directories of the snapshot.
+	Found func(parts, largest []catalog.DirSize)
+}
+
+// CheckHost returns an error if this host cannot send its programs.
+func CheckHost() error { return checkSystem(runtime.GOOS) }
+
+func checkSystem(goos string) error {
+	if goos != "linux" {
+		return fmt.Errorf("the programs of this host are for %s, and only Linux can send its own; use -setup or a container image", goos)
+	}
+	return nil
+}
+
+// Fetch freezes the programs, and gives the store their packs. With a nil store it changes nothing, and the image has no layers that exist.
+func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, error) {
+	if err := CheckHost(); err != nil {
+		return nil, err
+	}
+	if o.Getenv == nil {
+		o.Getenv = os.Getenv
+	}
+
+	dir := storeDir(o.Getenv)
+	if dir == "" {
+		return nil, errors.New("there is no directory for its frozen copy; set HOME or XDG_CACHE_HOME")
+	}
+
+	found, err := survey.Take(ctx, o.wish())
+	if err != nil {
+		return nil, err
+	}
+	o.report(found)
+
+	if to == nil {
+		return imageOf(cmp.Or(frozen.Find(dir, found), &frozen.Snapshot{Digest: unknownDigest}), found.Env), nil
+	}
+
+	image, err := o.freeze(ctx, dir, found, to)
+	if errno.DiskFull(err) {
+		return nil, fmt.Errorf("the disk of %s has no room for its frozen copy; set XDG_CACHE_HOME to another disk, or %s", dir, remedyFor(found))
+	}
+	return image, err
+}
+
+// unknownDigest matches that of no earlier job.
+var unknownDigest = "sha256:" + strings.Repeat("0", 64)
+
+func (o *Options) wish() *survey.Wish {
+	w := &survey.Wish{
+		Env:      map[string]string{},
+		System:   o.System,
+		Programs: absolute(o.Programs...),
+		Include:  absolute(o.Include...),
+		Exclude:  absolute(o.Exclude...),
+		Private:  absolute(o.Private...),
+		Project:  strings.Join(absolute(o.Project), ""),
+	}
+	if w.System == nil {
+		w.System = survey.SystemDirs
+	}
+
+	for _, entry := range append(os.Environ(), "HOME=", "PATH=") {
+		name, _, _ := strings.Cut(entry, "=")
+		w.Env[name] = o.Getenv(name)
+	}
+	return w
+}
+
+// absolute leaves out empty paths.
+func absolute(paths ...string) (result []string) {
+	for _, path := range paths {
+		if abs, err := filepath.Abs(path); err == nil && path != "" {
+			result = append(result, abs)
+		}
+	}
+	return result
+}
+
+func (o *Options) report(found *survey.Survey) {
+	const largestCount = 8
+
+	if o.Found == nil {
+		return
+	}
+
+	var parts []catalog.DirSize
+	for _, p := range found.Parts {
+		parts = append(parts, catalog.DirSize{Path: p.Path, Bytes: p.Root.Bytes()})
+	}
+	o.Found(parts, found.Largest(largestCount))
+}
+
+func remedyFor(found *survey.Survey) string {
+	return catalog.Remedy(found.Largest(frozen.LargestCount))
+}
+
+// freeze keeps the lock until the agent has the packs, which another command could replace.
+func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, to schema.LayerStore) (*tasks.Image, error) {
+	if len(found.Parts) > catalog.MaxParts {
+		return nil, fmt.Errorf("it would have %d installations, and the limit is %d; shorten PATH", len(found.Parts), catalog.MaxParts)
+	}
+
+	store, err := frozen.Open(ctx, dir, o.Waiting)
+	if err != nil && ctx.Err() == nil {
+		return nil, fmt.Errorf("%w; set XDG_CACHE_HOME to a directory for its frozen copy", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer store.Close()
+
+	snap, err := store.Freeze(ctx, found, &meter{report: o.Progress})
+	if err != nil {
+		return nil, err
+	}
+
+	err = handOver(ctx, snap, to)
+	if isFull(err) {
+		return nil, fmt.Errorf("the agent has no room for it; free some space in its state directory, or %s", remedyFor(found))
+	}
+	return imageOf(snap, found.Env), err
+}
+
+func imageOf(snap *frozen.Snapshot, env []string) *tasks.Image {
+	encoded := snap.Listing.Encode()
+	layers := []tasks.Content{{Blob: fmt.Sprintf("%x", sha256.Sum256(encoded)), Size: int64(len(encoded))}}
+
+	variant := tasks.ImageVariant{Platform: tasks.Platform, Env: env, Layers: append(layers, snap.Listing.Packs()...), Snapshot: true}
+	return &tasks.Image{Name: Name, Digest: snap.Digest, Variants: []tasks.ImageVariant{variant}}
+}
+
+// handOver gives a store the packs and the listing.
+func handOver(ctx context.Context, snap *frozen.Snapshot, to schema.LayerStore) error {
+	for _, pack := range snap.Listing.Packs() {
+		if err := handOverPack(ctx, pack, snap.Files[pack.Blob], to); err != nil {
+			return err
+		}
+	}
+
+	encoded := snap.Listing.Encode()
+	_, err := to.PutLayer(ctx, bytes.NewReader(encoded), int64(len(encoded)))
+	return err
+}
+
+func handOverPack(ctx context.Context, pack tasks.Content, path string, to schema.LayerStore) error {
+	has := to.HasLayer
+	if sharing, ok := to.(schema.PackStore); ok {
+		has = func(ctx context.Context, hash string) (bool, error) { return sharing.KeepPack(ctx, hash, path) }
+	}
+	if isKept, err := has(ctx, pack.Blob); isKept || err != nil {
+		return err
+	}
+
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	hash, err := to.PutLayer(ctx, f, pack.Size)
+	if err == nil && hash != pack.Blob {
+		os.Remove(path) // so its files are frozen again
+		return errors.New("its frozen copy was damaged; submit the job again")
+	}
+	return err
+}
+
+// isFull reports whether an agent lacks space.
+func isFull(err error) bool {
+	var refusal *schema.Error
+	return errors.Is(err, taskerr.ErrStoreFull) || errors.As(err, &refusal) && refusal.Status == http.StatusInsufficientStorage
+}

@@ -1,0 +1,229 @@
+package content
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/catalog"
+)
+
+const (
+	// masterSilence and peerSilence are how long a sender may send nothing.
+	masterSilence = 30 * time.Second
+	peerSilence   = 2 * keepAliveInterval
+)
+
+var errSilent = errors.New("the sender is silent")
+
+// packedFetch is one try to fetch some files.
+type packedFetch struct {
+	run       tasks.ID
+	isAwaited bool // by a task
+	check     bool // see packedRequest
+}
+
+// fetch ends the arrival of each file. It asks the master, then the workers that it names, and for the rest the master again.
+func (r *SnapshotReader) fetch(f *packedFetch, files []*arrival) {
+	first := packedRequest{MayRefer: !f.check, Check: f.check}
+	if f.isAwaited {
+		first.Job = f.run.String() + " " + r.listing
+		first.Hints = r.hintCount(f.run)
+	}
+
+	byPeer := map[string][]*arrival{}
+	err := r.ask(r.master, first, files, func(line packedLine) {
+		if line.Form == asElsewhere {
+			byPeer[line.Node] = append(byPeer[line.Node], files[line.File])
+		} else if len(line.Hints) > 0 {
+			r.noteHints(f.run, first.Hints+len(line.Hints))
+			r.FetchAhead(f.run, line.Hints)
+		}
+	})
+
+	var peers sync.WaitGroup
+	for node, referred := range byPeer {
+		peers.Go(func() { r.askPeer(node, referred) })
+	}
+	peers.Wait()
+
+	r.fail(files, cmp.Or(err, blob.ErrNotFound)) // those that have not arrived
+}
+
+func (r *SnapshotReader) askPeer(node string, files []*arrival) {
+	ignore := func(packedLine) {}
+
+	if !r.s.silent.has(node) {
+		if err := r.ask(node, packedRequest{}, files, ignore); err != nil && !isOwnFailure(r.ctx, err) {
+			r.s.silent.add(node)
+		}
+	}
+
+	rest := slices.DeleteFunc(files, func(a *arrival) bool { return a.ended.Err() != nil })
+	if len(rest) == 0 {
+		return
+	}
+	if err := r.ask(r.master, packedRequest{}, rest, ignore); err != nil {
+		r.fail(rest, err)
+	}
+}
+
+func (r *SnapshotReader) hintCount(run tasks.ID) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.hints[run]
+}
+
+func (r *SnapshotReader) noteHints(run tasks.ID, count int) {
+	const maxRuns = 1000
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.hints) == maxRuns {
+		clear(r.hints)
+	}
+	r.hints[run] = max(r.hints[run], count)
+}
+
+// ask makes one request, and stores the files that come. It passes the lines without data to other.
+func (r *SnapshotReader) ask(node string, req packedRequest, files []*arrival, other func(packedLine)) error {
+	for _, a := range files {
+		req.Files = append(req.Files, a.Packed)
+	}
+
+	ctx, cancel := context.WithCancelCause(r.ctx)
+	defer cancel(nil)
+
+	patience, headPatience := peerSilence, holderTimeout
+	if node == r.master {
+		patience, headPatience = masterSilence, masterSilence
+	}
+	silence := time.AfterFunc(headPatience, func() { cancel(errSilent) })
+	defer silence.Stop()
+
+	body, err := r.s.requestPacked(ctx, node, &req)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	defer body.Close()
+
+	answer := bufio.NewReaderSize(&watchedReader{body, silence, patience}, 64<<10)
+	for {
+		line, err := readLine(answer)
+		switch {
+		case err == io.EOF:
+			return nil
+		case err == nil && (line.File < 0 || line.File >= len(files)):
+			err = errors.New("the answer names an unknown file")
+		case err == nil && (line.Form == asFrame || line.Form == asPlain):
+			err = r.store(ctx, files[line.File], line.Form, answer)
+		case err == nil:
+			other(line)
+		}
+
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+	}
+}
+
+// requestPacked returns the body of the answer. A node cannot dial itself.
+func (s *Store) requestPacked(ctx context.Context, node string, req *packedRequest) (io.ReadCloser, error) {
+	if node == s.Node {
+		body, w := io.Pipe()
+		a := &packedAnswer{s: s, req: req, refer: neverRefer, to: bufio.NewWriterSize(w, 64<<10), flush: func() error { return nil }}
+		go func() { w.CloseWithError(a.write(ctx)) }()
+		return body, nil
+	}
+
+	encoded, _ := json.Marshal(req) // the type causes no error
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+Path+packedName, bytes.NewReader(encoded))
+	if err != nil {
+		return nil, err
+	}
+
+	res, err := named{s.Client.Transport, s.Node}.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	if res.StatusCode != http.StatusOK {
+		res.Body.Close()
+		return nil, fmt.Errorf("the answer was %s", res.Status)
+	}
+	return res.Body, nil
+}
+
+// store reads the bytes of a file from an answer, and ends its arrival if they are right.
+func (r *SnapshotReader) store(ctx context.Context, a *arrival, form packedForm, answer io.Reader) error {
+	take := func(data io.Reader) error {
+		hash, size, err := r.s.Blobs.TakeProgram(blob.WithSize(ctx, a.Size), data, a.Size)
+		switch {
+		case errors.Is(err, blob.ErrTooLarge):
+			return catalog.ErrDamaged
+		case err != nil:
+			return err
+		case hash != a.Hash || size != a.Size:
+			r.s.Blobs.Release(hash)
+			r.s.Blobs.Evict(hash)
+			return catalog.ErrDamaged
+		}
+
+		r.keep(hash)
+		r.s.arrivals.finish(a, errArrived)
+		return nil
+	}
+
+	if form == asPlain {
+		return take(&exactReader{answer, a.Size})
+	}
+	return catalog.Decompress(&exactReader{answer, a.Stored}, take)
+}
+
+// errBrokenOff is not io.ErrUnexpectedEOF, which a decoder takes for a short frame.
+var errBrokenOff = errors.New("the answer has broken off")
+
+// exactReader reads a number of bytes, and fails if fewer come.
+type exactReader struct {
+	from io.Reader
+	left int64
+}
+
+func (r *exactReader) Read(p []byte) (int, error) {
+	if r.left == 0 {
+		return 0, io.EOF
+	}
+
+	n, err := r.from.Read(p[:min(int64(len(p)), r.left)])
+	r.left -= int64(n)
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		err = errBrokenOff
+	}
+	if r.left == 0 {
+		return n, nil
+	}
+	return n, err
+}
+
+// watchedReader runs a timer while it waits.
+type watchedReader struct {
+	from     io.Reader
+	silence  *time.Timer
+	patience time.Duration
+}
+
+func (r *watchedReader) Read(p []byte) (int, error) {
+	r.silence.Reset(r.patience)
+	defer r.silence.Stop()
+	return r.from.Read(p)
+}

@@ -1,0 +1,79 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/catalog"
+)
+
+// The layers of a snapshot are accepted without a comparison with their hashes, see blob.Store.OpenUnchecked.
+
+// packBackend is the extension of a Backend for that.
+type packBackend interface {
+	// PackSize returns the size of a blob, or 0 if the agent lacks it.
+	PackSize(hash string) int64
+}
+
+func (backendDefaults) PackSize(string) int64 { return 0 }
+
+// KeepPack returns the size of a pack, and keeps it for the next minutes. link is the value of schema.LinkHeader.
+func (svc *Service) KeepPack(hash, link string) (size int64, err error) {
+	store := svc.cfg.Layers()
+	switch {
+	case store == nil:
+		return 0, blob.ErrNotFound
+	case link == "":
+		return store.KeepUnchecked(hash)
+	case !strings.HasPrefix(link, schema.LinkPrefix) || filepath.Base(link) != link:
+		return 0, schema.BadRequest("the header %s is %.80q; want the name of a link among the blobs", schema.LinkHeader, link)
+	}
+	return store.AdoptLinked(hash, link, svc.cfg.Temporary)
+}
+
+// KeepPack implements schema.PackStore for a caller in this process.
+func (l layerStore) KeepPack(_ context.Context, hash, path string) (bool, error) {
+	_, err := l.svc.KeepPack(hash, "")
+	if store := l.svc.cfg.Layers(); errors.Is(err, blob.ErrNotFound) && store != nil && path != "" {
+		_, err = store.Adopt(hash, path, l.svc.cfg.Temporary)
+	}
+
+	if errors.Is(err, blob.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// pack is blob for a layer of a snapshot.
+func (c *converter) pack(to *tasks.Content, field string) error {
+	if sizer, ok := c.b.(packBackend); ok && tasks.IsHash(to.Blob) {
+		if to.Size = sizer.PackSize(to.Blob); to.Size > 0 {
+			return nil
+		}
+	}
+	return c.blob(to, field)
+}
+
+// smallerSnapshot returns the further remedy for a snapshot that does not fit, or "".
+func (c *converter) smallerSnapshot(v *tasks.ImageVariant) string {
+	if !v.Snapshot {
+		return ""
+	}
+
+	f, _, err := c.b.OpenBlob(v.Layers[0].Blob)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+
+	l, err := catalog.ReadListing(f)
+	if err != nil {
+		return ""
+	}
+	return "; or " + catalog.Remedy(l.Largest)
+}

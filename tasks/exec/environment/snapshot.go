@@ -1,0 +1,170 @@
+package environment
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/lazyfs"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/tasks/taskerr"
+)
+
+// This file has what a snapshot needs beyond other images.
+
+// enterSnapshot completes enter. The files of a snapshot have the submitter's paths, which the mounts of a task may cover.
+func (img *image) enterSnapshot(d *workdir.Dir, box *sandbox.Image) {
+	box.KeepsTmp = true
+	box.HomeLinks = d.CachePlaces()
+	if img.View != nil {
+		box.SetView(img.View)
+	}
+}
+
+// running wraps the function that runs programs in the image, after enter. img may be nil.
+func (img *image) running(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) func(*workdir.Dir, *process.Spec) tasks.Outcome {
+	if img == nil || img.Listing == nil {
+		return do
+	}
+
+	return func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		removeMountPoints := img.showInstallationsInProject(a.Task, s.Box)
+		defer removeMountPoints()
+
+		return GuardReads(ctx, a, s, func() tasks.Outcome { return do(d, s) })
+	}
+}
+
+// forSetup returns the image for a setup, which may outlast the attempt that has brought it. img may be nil.
+func (img *image) forSetup(a *tasks.Attempt) (_ *image, release func()) {
+	if img == nil || img.View == nil {
+		return img, func() {}
+	}
+
+	unpacked := *img.Image
+	unpacked.View = img.View.Another(a)
+
+	own := *img
+	own.Image = &unpacked
+	return &own, unpacked.View.Close
+}
+
+// GuardReads runs a program of s, or a call in it. If a file of its image did not arrive, the attempt is lost, whatever
+// the outcome of run.
+func GuardReads(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
+	use := ViewOf(s)
+	if use == nil {
+		return run()
+	}
+
+	use.WorkFor(a)
+	out := run()
+
+	err := use.Failure()
+	wasStopped := ctx.Err() != nil && out.Code != tasks.OK
+	if err == nil || wasStopped {
+		return out
+	}
+
+	lost := unreadOutcome(a, err)
+	lost.Started, lost.Finished = out.Started, out.Finished
+	return lost
+}
+
+// ViewOf returns the files that a program of s fetches on demand, or nil.
+func ViewOf(s *process.Spec) *lazyfs.Use {
+	if s.Box == nil || s.Box.Image == nil {
+		return nil
+	}
+
+	use, _ := s.Box.Image.View().(*lazyfs.Use)
+	return use
+}
+
+func unreadOutcome(a *tasks.Attempt, err error) tasks.Outcome {
+	out := tasks.Outcome{Code: tasks.Lost, Fault: tasks.FaultWorker, Cause: &tasks.Cause{Code: tasks.CauseUnreadFile}}
+	reason := err.Error()
+
+	switch {
+	case errors.Is(err, taskerr.ErrStoreFull), errno.DiskFull(err):
+		out.Code = tasks.Internal
+		out.Cause.Code = tasks.CauseDiskFull
+		reason = "the disk of this worker's state directory is full"
+	case errors.Is(err, taskerr.ErrBlobNotFound):
+		reason = a.Caller + " no longer has the snapshot; submit the job again"
+	case errors.Is(err, catalog.ErrDamaged):
+		reason = "its frozen copy is damaged; run scagent cache -clear on the submitting host, and submit the job again"
+	}
+
+	out.Text = tasks.Line(fmt.Sprintf("a file of the image did not arrive: %s", reason))
+	return out
+}
+
+// showInstallationsInProject lets the installations appear that lie in the project and have not travelled with it, such as .venv.
+// Their mount points exist only while the program runs, so they are no changes of the project.
+func (img *image) showInstallationsInProject(t *tasks.Task, box *sandbox.Box) (removeMountPoints func()) {
+	if box.Project == nil {
+		return func() {}
+	}
+	project, err := os.OpenRoot(filepath.Join(box.Dir, box.Project.Sub))
+	if err != nil { // the sandbox reports that
+		return func() {}
+	}
+
+	var made []string
+	for _, part := range img.Listing.Parts {
+		name := nameInProject(t.Project, part.Path)
+		if name == "" || !isMissingOrEmpty(project, name) {
+			continue
+		}
+
+		made = append(made, makeDirs(project, name)...)
+		box.Image.InProject = append(box.Image.InProject, part.Path)
+	}
+
+	return func() {
+		for _, name := range slices.Backward(made) {
+			project.Remove(name) // an error: the task has put files there
+		}
+		project.Close()
+	}
+}
+
+// nameInProject returns the relative name of a path below the project, or "".
+func nameInProject(p *tasks.Project, at string) string {
+	for _, top := range p.Paths() {
+		if name, isBelow := strings.CutPrefix(at, top+"/"); isBelow && filepath.IsLocal(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+func isMissingOrEmpty(root *os.Root, name string) bool {
+	entries, err := fs.ReadDir(root.FS(), name)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0
+}
+
+// makeDirs returns the directories that it has made for a path, parents first. The sandbox reports a missing one.
+func makeDirs(root *os.Root, name string) (made []string) {
+	if name == "." {
+		return nil
+	}
+
+	made = makeDirs(root, path.Dir(name))
+	if err := root.Mkdir(name, 0o755); err == nil {
+		made = append(made, name)
+	}
+	return made
+}

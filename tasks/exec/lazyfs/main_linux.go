@@ -1,0 +1,111 @@
+package lazyfs
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"os/signal"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/store/catalog"
+)
+
+// socketFile is the server's end of the link.
+const socketFile = 3
+
+// mountPoint exists on each host that runs images, and no user removes it. Only the server's namespace has the mount.
+const mountPoint = "/sys"
+
+// Main is the server. It ends with its link.
+func Main() int {
+	signal.Ignore(unix.SIGTERM, unix.SIGINT, unix.SIGHUP)      // tasks read files while their agent stops
+	os.WriteFile("/proc/self/comm", []byte("scagent-view"), 0) // an error: ps shows exe
+
+	agent, err := newLink(os.NewFile(socketFile, "view"))
+	if err != nil {
+		return 1
+	}
+
+	err = mountAndServe(agent)
+	agent.serve(func(request *message) message {
+		switch {
+		case err != nil:
+			return message{Failure: err.Error(), NoFUSE: isLasting(err)}
+		case request.Kind == askMount:
+			return cloneMount()
+		}
+		return message{}
+	})
+	return 0
+}
+
+func mountAndServe(agent *link) error {
+	var o order
+	if err := json.NewDecoder(os.Stdin).Decode(&o); err != nil {
+		return err
+	}
+	l, err := catalog.ReadListing(bytes.NewReader(o.Listing))
+	if err != nil {
+		return err
+	}
+	root, err := l.Root()
+	if err != nil {
+		return err
+	}
+
+	device, err := mount()
+	if err != nil {
+		return err
+	}
+
+	s, err := fuse.NewServer(newFileSystem(agent, root, &o), fmt.Sprintf("/dev/fd/%d", device), &fuse.MountOptions{
+		MaxBackground:        64,
+		MaxWrite:             maxReadBytes,
+		EnableSymlinkCaching: true,
+		DisableXAttrs:        true,
+		DisableReadDirPlus:   true,
+		Logger:               log.New(io.Discard, "", 0),
+		PanicHandler:         func(any) fuse.Status { os.Exit(1); return fuse.EIO }, // no program may go on after an error
+	})
+	if err != nil {
+		return err
+	}
+
+	go func() {
+		s.Serve()
+		os.Exit(1)
+	}()
+	return nil
+}
+
+// mount returns the descriptor of the device.
+func mount() (device int, err error) {
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
+		return 0, os.NewSyscallError("mount", err)
+	}
+	if device, err = unix.Open(devicePath, unix.O_RDWR|unix.O_CLOEXEC, 0); err != nil {
+		return 0, os.NewSyscallError("open "+devicePath, err)
+	}
+
+	// The tasks of root run as another user. In a user namespace, allow_other would keep out the tasks, which have their own.
+	options := fmt.Sprintf("fd=%d,rootmode=40000,user_id=%d,group_id=%d,max_read=%d", device, os.Geteuid(), os.Getegid(), maxReadBytes)
+	if os.Geteuid() == 0 {
+		options += ",allow_other"
+	}
+
+	err = unix.Mount("scagent", mountPoint, "fuse", unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, options)
+	return device, os.NewSyscallError("mount fuse", err)
+}
+
+func cloneMount() message {
+	fd, err := unix.OpenTree(unix.AT_FDCWD, mountPoint, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
+	if err != nil {
+		return message{Failure: os.NewSyscallError("open_tree", err).Error()}
+	}
+	return message{file: os.NewFile(uintptr(fd), "view")}
+}

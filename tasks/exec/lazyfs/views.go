@@ -1,0 +1,208 @@
+package lazyfs
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/catalog"
+)
+
+// Name is the name of the helper process that runs Main.
+const Name = "view"
+
+// idleTime is how long a view outlasts its last use.
+const idleTime = 2 * time.Minute
+
+// ErrNoFUSE is wrapped by the error of Use on a host that cannot mount a view.
+var ErrNoFUSE = errors.New("has no FUSE")
+
+// Source fetches the contents of one snapshot from one master. It is safe for concurrent use.
+type Source interface {
+	// Path returns the path of a file with a content, which stays until Close. It waits through an outage.
+	Path(ctx context.Context, run tasks.ID, c catalog.Packed) (string, error)
+	// FetchAhead does not block.
+	FetchAhead(run tasks.ID, contents []catalog.Packed)
+	// IsAway reports whether the pool misses the master.
+	IsAway() bool
+	Close()
+}
+
+// Config configures Views.
+type Config struct {
+	// Open returns the source of a snapshot, which the hash of its listing names.
+	Open func(master, listing string) Source
+	// UID and GID own all files.
+	UID, GID int
+	// Budget ends idle views when the disk is full.
+	Budget *budget.Budget
+	// Unmounted is for a test network. Views then have no server, and their programs call Use.ReadFile.
+	Unmounted bool
+}
+
+// Views are the views of a worker. They are safe for concurrent use.
+type Views struct {
+	cfg Config
+
+	mu     sync.Mutex // held while a server starts
+	open   map[viewKey]*view
+	noFUSE error // why the first server could not mount
+}
+
+type viewKey struct{ master, listing string }
+
+// New returns Views. It starts nothing.
+func New(cfg Config) *Views { return &Views{cfg: cfg, open: map[viewKey]*view{}} }
+
+// Use returns a use of the snapshot of an attempt. hash is that of the listing.
+func (vs *Views) Use(a *tasks.Attempt, hash string, l *catalog.Listing) (*Use, error) {
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+
+	key := viewKey{a.CallerID, hash}
+	v := vs.open[key]
+	if v == nil || v.isBroken() {
+		var err error
+		if v, err = vs.startLocked(key, l); err != nil {
+			return nil, err
+		}
+		vs.open[key] = v
+	}
+
+	v.holds++
+	u := v.newUse()
+	u.WorkFor(a)
+	return u, nil
+}
+
+func (vs *Views) startLocked(key viewKey, l *catalog.Listing) (*view, error) {
+	if vs.noFUSE != nil {
+		return nil, vs.noFUSE
+	}
+	if !vs.cfg.Unmounted {
+		if err := checkDevice(); err != nil {
+			return nil, err
+		}
+	}
+
+	root, err := l.Root()
+	if err != nil {
+		return nil, err
+	}
+
+	v := &view{views: vs, key: key, root: root, source: vs.cfg.Open(key.master, key.listing), uses: map[*Use]bool{}}
+	v.ctx, v.cancel = context.WithCancel(context.Background())
+	if vs.cfg.Unmounted {
+		return v, nil
+	}
+
+	if v.server, err = startServer(v, &order{Listing: l.Encode(), UID: vs.cfg.UID, GID: vs.cfg.GID}); err != nil {
+		v.cancel()
+		v.source.Close()
+	}
+	if errors.Is(err, ErrNoFUSE) {
+		vs.noFUSE = err
+	}
+	return v, err
+}
+
+// release ends one hold of a view, and with the last one the view.
+func (vs *Views) release(v *view) {
+	vs.mu.Lock()
+	v.holds--
+	isLast := v.holds == 0
+	if isLast && vs.open[v.key] == v {
+		delete(vs.open, v.key)
+	}
+	vs.mu.Unlock()
+
+	if isLast {
+		v.close()
+	}
+}
+
+// Close ends all views. No task may run any more.
+func (vs *Views) Close() {
+	vs.mu.Lock()
+	open := vs.open
+	vs.open = map[viewKey]*view{}
+	vs.mu.Unlock()
+
+	for _, v := range open {
+		v.close()
+	}
+}
+
+// order is the standard input of the server.
+type order struct {
+	Listing  []byte
+	UID, GID int
+}
+
+// server is the agent's side of the process that serves a view.
+type server interface {
+	// cloneMount returns a copy of the mount that is attached nowhere.
+	cloneMount() (*os.File, error)
+	// ping returns an error unless the server still answers.
+	ping() error
+	// close ends the process, and waits for that.
+	close()
+}
+
+// view is one snapshot of one master.
+type view struct {
+	views  *Views
+	key    viewKey
+	root   *catalog.Node
+	source Source
+	server server // nil with Config.Unmounted
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	holds   int // guarded by Views.mu
+	closing sync.Once
+
+	mu      sync.Mutex // guards the fields below, and those of each Use
+	uses    map[*Use]bool
+	failure error    // the server has ended
+	lastRun tasks.ID // of the latest attempt
+}
+
+func (v *view) isBroken() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.failure != nil
+}
+
+// failAll records a failure that may have reached any task.
+func (v *view) failAll(err error, isFinal bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	if isFinal {
+		v.failure = err
+	}
+	for u := range v.uses {
+		u.failLocked(err)
+	}
+}
+
+func (v *view) currentRun() tasks.ID {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.lastRun
+}
+
+func (v *view) close() {
+	v.closing.Do(func() {
+		v.cancel()
+		if v.server != nil {
+			v.server.close()
+		}
+		v.source.Close()
+	})
+}

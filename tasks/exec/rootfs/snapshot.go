@@ -1,0 +1,36 @@
+package rootfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/lazyfs"
+	"github.com/scagent/scagent/tasks/store/catalog"
+)
+
+// acquireSnapshot returns a view of a snapshot or, on a host without FUSE, its unpacked parts.
+func (c *Cache) acquireSnapshot(ctx context.Context, a *tasks.Attempt, v *tasks.ImageVariant) (*Image, error) {
+	l, err := readListing(ctx, a, &v.Layers[0])
+	if err != nil {
+		return nil, err
+	}
+
+	img := &Image{Label: tasks.OneLine(a.Task.Image.Name, 100), Listing: l}
+	img.View, err = c.views.Use(a, v.Layers[0].Blob, l)
+	if errors.Is(err, lazyfs.ErrNoFUSE) {
+		err = c.holdParts(ctx, a, img, err)
+	}
+	return img, err
+}
+
+func readListing(ctx context.Context, a *tasks.Attempt, listing *tasks.Content) (*catalog.Listing, error) {
+	r, err := a.Open(ctx, listing)
+	if err != nil {
+		return nil, fetchError{fmt.Errorf("fetch the listing of the image: %w", err)}
+	}
+	defer r.Close()
+
+	return catalog.ReadListing(r)
+}

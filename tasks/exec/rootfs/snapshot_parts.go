@@ -1,0 +1,65 @@
+package rootfs
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/tasks/store/dircache"
+)
+
+// Without FUSE, each part of a snapshot is a layer. So a change in one installation leaves the others as they are.
+
+// partKey covers all files of a part, because its top catalog has the hashes of the others.
+func (c *Cache) partKey(p *catalog.Part) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "part 1 %d:%d\n%s", c.uid, c.gid, p.Top)))
+}
+
+// holdParts gives an image the layers of its snapshot. noFUSE says why it needs them.
+func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image, noFUSE error) error {
+	entries := c.dirs.Entries()
+
+	missing := catalog.Listing{Parts: slices.DeleteFunc(slices.Clone(img.Listing.Parts), func(p catalog.Part) bool {
+		return slices.ContainsFunc(entries, func(e budget.Entry) bool { return strings.HasPrefix(e.Key, c.partKey(&p)) })
+	})}
+	packed, unpacked := missing.Sizes()
+	cost := fmt.Sprintf("%s%s, which take %s unpacked", tasks.WholeSnapshotStep, humanize.Bytes(uint64(packed)), humanize.Bytes(uint64(unpacked)))
+
+	for _, p := range slices.Backward(img.Listing.Parts) { // the first part covers the others
+		u := &partUnpacking{cache: c, attempt: a, part: &p, label: img.Label + ", " + tasks.OneLine(p.Path, 200), step: cost}
+
+		hold, err := c.dirs.Acquire(ctx, &dircache.Request{
+			Key:     c.partKey(&p),
+			Label:   u.label,
+			Build:   u.run,
+			Retries: func(err error, _ bool) bool { return isFetchError(err) },
+			Report:  a.Preparing,
+		})
+		if err != nil {
+			img.Suspect()
+			img.Release()
+			return explainRoom(err, noFUSE, img.Listing)
+		}
+		img.holds = append(img.holds, hold)
+	}
+
+	markAsTop(img.holds[0]) // the single files, which differ most often
+	return nil
+}
+
+// explainRoom replaces the error of a full disk by one that names the remedies.
+func explainRoom(err, noFUSE error, l *catalog.Listing) error {
+	if !dircache.IsFull(err) {
+		return err
+	}
+
+	_, unpacked := l.Sizes()
+	return fmt.Errorf("this worker %v, and no room for all %s; give it /dev/fuse, or %s", noFUSE, humanize.Bytes(uint64(unpacked)), catalog.Remedy(l.Largest))
+}

@@ -1,0 +1,297 @@
+package rootfs
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/tasks/store/dircache"
+)
+
+// packsAtOnce lets one pack arrive while others are unpacked.
+const packsAtOnce = 3
+
+// versionsFile has the fileVersion of each file of a part.
+func versionsFile(dir string) string { return filepath.Join(dircache.Kept(dir), "versions") }
+
+// fileVersion hashes the path, the content, the mode and the time of a file.
+type fileVersion [16]byte
+
+// partUnpacking is the work on one part. Its catalogs have only plain names, each once, so no path leads through a link, and the
+// agent can write the files itself.
+type partUnpacking struct {
+	cache       *Cache
+	attempt     *tasks.Attempt
+	part        *catalog.Part
+	label, step string
+}
+
+// partTree is one try at it.
+type partTree struct {
+	*partUnpacking
+	root string
+	used usage
+
+	earlierRoot string               // of an entry with an earlier state of the part
+	earlier     map[fileVersion]bool // its files
+	versions    []byte
+
+	byPack map[int][]placedEntry // the files that are still missing
+	dirs   []placedEntry
+
+	mu    sync.Mutex
+	packs map[string]packFile // the open ones, by hash
+}
+
+type placedEntry struct {
+	path string // from the root
+	*catalog.Entry
+}
+
+type packFile interface {
+	io.ReaderAt
+	io.Closer
+}
+
+func (u *partUnpacking) run(ctx context.Context, b *dircache.Build) error {
+	b.SetStep(u.step)
+
+	t := &partTree{partUnpacking: u, root: rootDir(b.Dir()), byPack: map[int][]placedEntry{}, packs: map[string]packFile{}}
+	defer t.closePacks()
+	t.findEarlier()
+
+	if t.earlier == nil && u.cache.cfg.Budget != nil && !u.cache.cfg.Budget.CanFree(u.part.Bytes) {
+		return syscall.ENOSPC
+	}
+
+	top, err := catalog.Decode(u.part.Top)
+	if err != nil {
+		return err
+	}
+	if err := u.cache.makeRoot(t.root); err != nil {
+		return err
+	}
+	if err := t.layOut(ctx, "", top); err != nil {
+		return err
+	}
+	if err := t.extractAll(ctx); err != nil {
+		return err
+	}
+
+	for _, dir := range t.dirs { // last, because each new file changes the time
+		os.Chtimes(t.root+dir.path, time.Time{}, time.Unix(0, dir.Modified)) // a time that the system cannot store is dropped
+	}
+	return os.WriteFile(versionsFile(b.Dir()), t.versions, 0o600)
+}
+
+// findEarlier looks for the latest entry with the same label. It is not held: after its removal, the packs supply the files.
+func (t *partTree) findEarlier() {
+	var latest time.Time
+	var dir string
+	for _, e := range t.cache.dirs.Entries() {
+		if e.Label == t.label && e.LastUse.After(latest) {
+			latest, dir = e.LastUse, filepath.Join(t.cache.cfg.Dir, e.Key)
+		}
+	}
+
+	versions, err := os.ReadFile(versionsFile(dir))
+	if dir == "" || err != nil || len(versions)%len(fileVersion{}) != 0 {
+		return
+	}
+
+	t.earlierRoot = rootDir(dir)
+	t.earlier = map[fileVersion]bool{}
+	for v := range slices.Chunk(versions, len(fileVersion{})) {
+		t.earlier[fileVersion(v)] = true
+	}
+}
+
+// layOut makes the directories and links below a directory, and notes the files.
+func (t *partTree) layOut(ctx context.Context, dir string, entries []catalog.Entry) error {
+	for i := range entries {
+		e := placedEntry{dir + "/" + entries[i].Name, &entries[i]}
+		if err := cmp.Or(context.Cause(ctx), t.count(e.Entry)); err != nil {
+			return err
+		}
+
+		var err error
+		switch {
+		case e.Mode.IsDir():
+			err = t.makeDir(ctx, e)
+		case e.Mode.IsRegular():
+			t.noteFile(e)
+		default:
+			err = t.give(e.path, os.Symlink(e.Target, t.root+e.path))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *partTree) count(e *catalog.Entry) error {
+	t.used.Files++
+	t.used.Bytes += e.Content.Size
+
+	if cfg := &t.cache.cfg; t.used.Files > cfg.ImageFiles || t.used.Bytes > cfg.ImageBytes {
+		return fmt.Errorf("%.200s is too large for a worker without FUSE; leave out directories with -image-exclude", t.part.Path)
+	}
+	return nil
+}
+
+// give hands a new entry to the owner of images, unless making it has failed.
+func (t *partTree) give(path string, made error) error {
+	if made != nil || t.cache.uid == os.Geteuid() {
+		return made
+	}
+	return os.Lchown(t.root+path, t.cache.uid, t.cache.gid)
+}
+
+func (t *partTree) makeDir(ctx context.Context, dir placedEntry) error {
+	if err := t.give(dir.path, os.Mkdir(t.root+dir.path, 0o700)); err != nil {
+		return err
+	}
+	if err := os.Chmod(t.root+dir.path, dir.Mode.Perm()|0o700); err != nil {
+		return err
+	}
+	t.dirs = append(t.dirs, dir)
+
+	entries, err := t.part.EntriesOf(dir.Entry, func(c catalog.Packed) ([]byte, error) {
+		var b bytes.Buffer
+		err := t.extract(ctx, &b, dir.Content.Pack, &c)
+		return b.Bytes(), err
+	})
+	if err != nil {
+		return err
+	}
+	return t.layOut(ctx, dir.path, entries)
+}
+
+// noteFile links the same file of the earlier entry, or leaves it to extractAll.
+func (t *partTree) noteFile(e placedEntry) {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d:%d %x %o %d %s", t.cache.uid, t.cache.gid, e.Content.Sum, e.Mode, e.Modified, e.path))
+	version := fileVersion(sum[:])
+	t.versions = append(t.versions, version[:]...)
+
+	if t.earlier[version] && isUnchanged(t.earlierRoot+e.path, e.Entry) && os.Link(t.earlierRoot+e.path, t.root+e.path) == nil {
+		return
+	}
+	t.byPack[e.Content.Pack] = append(t.byPack[e.Content.Pack], e)
+}
+
+func isUnchanged(path string, e *catalog.Entry) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.Mode().IsRegular() && info.Size() == e.Content.Size && info.ModTime().UnixNano() == e.Modified
+}
+
+func (t *partTree) extractAll(ctx context.Context) error {
+	packs, ctx := errgroup.WithContext(ctx)
+	packs.SetLimit(packsAtOnce)
+
+	for number, files := range t.byPack {
+		packs.Go(func() error {
+			defer t.closePack(t.part.Packs[number].Hash)
+
+			buffered := bufio.NewWriterSize(nil, 256<<10)
+			for _, e := range files {
+				if err := t.writeFile(ctx, e, buffered); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return packs.Wait()
+}
+
+func (t *partTree) writeFile(ctx context.Context, e placedEntry, buffered *bufio.Writer) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+
+	f, err := os.OpenFile(t.root+e.path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+
+	buffered.Reset(f)
+	if c := t.part.Locate(&e.Content); c.Size > 0 {
+		err = t.extract(ctx, buffered, e.Content.Pack, &c)
+	}
+	if err := cmp.Or(err, buffered.Flush(), f.Chmod(e.Mode.Perm()|0o400), f.Close()); err != nil {
+		return err
+	}
+
+	os.Chtimes(t.root+e.path, time.Time{}, time.Unix(0, e.Modified)) // a time that the system cannot store is dropped
+	return t.give(e.path, nil)
+}
+
+func (t *partTree) extract(ctx context.Context, to io.Writer, number int, c *catalog.Packed) error {
+	pack, err := t.openPack(ctx, number)
+	if err != nil {
+		return err
+	}
+	return catalog.Extract(to, pack, c)
+}
+
+// openPack downloads a pack if necessary. One goroutine at a time uses each pack.
+func (t *partTree) openPack(ctx context.Context, number int) (packFile, error) {
+	pack, isListed := t.part.Packs[number]
+	if !isListed {
+		return nil, fmt.Errorf("%w: it lacks pack %d", catalog.ErrBad, number)
+	}
+
+	t.mu.Lock()
+	f := t.packs[pack.Hash]
+	t.mu.Unlock()
+	if f != nil {
+		return f, nil
+	}
+
+	r, err := t.attempt.Open(ctx, &tasks.Content{Blob: pack.Hash, Size: pack.Size})
+	if err != nil {
+		return nil, fetchError{fmt.Errorf("fetch a pack of the image: %w", err)}
+	}
+	f, isFile := r.(packFile)
+	if !isFile {
+		r.Close()
+		return nil, errors.New("a pack of the image is not a file")
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.packs[pack.Hash] = f
+	return f, nil
+}
+
+func (t *partTree) closePack(hash string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if f := t.packs[hash]; f != nil {
+		f.Close()
+		delete(t.packs, hash)
+	}
+}
+
+func (t *partTree) closePacks() {
+	for hash := range t.packs {
+		t.closePack(hash)
+	}
+}

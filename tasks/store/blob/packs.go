@@ -1,0 +1,121 @@
+package blob
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
+)
+
+// The packs of a snapshot take minutes to hash, and a job reads a hundredth of them. Their readers compare each file with its own
+// hash, so the functions of this file do not hash a pack. All other uses of a blob still do.
+
+// KeepUnchecked is Renew without a comparison.
+func (s *Store) KeepUnchecked(hash string) (size int64, err error) {
+	f, size, err := s.OpenUnchecked(hash)
+	if err != nil {
+		return 0, err
+	}
+	f.Close()
+
+	if err := s.Hold(hash); err != nil {
+		return 0, err
+	}
+	time.AfterFunc(s.grace, func() { s.Release(hash) })
+	return size, nil
+}
+
+// OpenUnchecked is Get without a comparison.
+func (s *Store) OpenUnchecked(hash string) (f *os.File, size int64, err error) {
+	s.mu.Lock()
+	e := s.blobs[hash]
+	isUsable := e != nil && !e.staged && !e.damaged
+	if isUsable {
+		e.passed = true
+	}
+	s.mu.Unlock()
+	if !isUsable {
+		return nil, 0, notFound(hash)
+	}
+
+	f, err = os.Open(e.path)
+	if os.IsNotExist(err) {
+		s.drop(hash, e)
+		return nil, 0, notFound(hash)
+	}
+	return f, e.size, err
+}
+
+// Adopt makes a file a blob without a copy, and believes its hash until the first comparison. The file must never change. If
+// it is on another file system, the error is ErrNotFound. A Store that no later agent opens can then keep the file open instead.
+func (s *Store) Adopt(hash, file string, isTemporary bool) (size int64, err error) {
+	if !tasks.IsHash(hash) {
+		return 0, notFound(hash)
+	}
+
+	s.mu.Lock()
+	s.lastN++
+	e := &entry{path: filepath.Join(s.dir, hash+"-"+strconv.FormatUint(s.lastN, 10))}
+	s.mu.Unlock()
+
+	err = os.Link(file, e.path)
+	if err != nil && isTemporary {
+		err = s.linkToOpenFile(file, e.path)
+	}
+	if err != nil {
+		return 0, notFound(hash)
+	}
+
+	info, err := os.Stat(e.path)
+	if err != nil || !info.Mode().IsRegular() {
+		os.Remove(e.path)
+		return 0, notFound(hash)
+	}
+	e.size = info.Size()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed() {
+		return 0, ErrClosed
+	}
+
+	if s.blobs[hash] != nil {
+		s.removeLaterLocked(e.path)
+		return e.size, nil
+	}
+	s.startGraceLocked(hash, e)
+	s.addLocked(hash, e)
+	return e.size, nil
+}
+
+// linkToOpenFile makes a symbolic link that leads to a file until the Store closes, also if the file loses its name.
+func (s *Store) linkToOpenFile(file, link string) error {
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+
+	context.AfterFunc(s.ctx, func() { f.Close() })
+	return os.Symlink(fmt.Sprintf("/proc/self/fd/%d", f.Fd()), link)
+}
+
+// AdoptLinked is Adopt for the target of a symbolic link that a client has made in the directory of the Store. Such a client
+// has the rights of the agent.
+func (s *Store) AdoptLinked(hash, name string, isTemporary bool) (size int64, err error) {
+	file, err := os.Readlink(filepath.Join(s.dir, name))
+	if err != nil {
+		return 0, notFound(hash)
+	}
+	return s.Adopt(hash, file, isTemporary)
+}
+
+// TakeProgram is TakeCached for a file of a snapshot.
+func (s *Store) TakeProgram(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
+	return s.put(ctx, r, limit, &entry{verified: true, cached: true, holds: 1, kind: budget.Program})
+}

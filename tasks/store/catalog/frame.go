@@ -1,0 +1,95 @@
+package catalog
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// windowBytes bounds the memory for one frame.
+const windowBytes = 4 << 20
+
+// ErrDamaged means that a frame does not give its content.
+var ErrDamaged = errors.New("a file of the snapshot is damaged")
+
+var encoders = sync.Pool{New: func() any {
+	e, _ := zstd.NewWriter(nil, // the options cause no error
+		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(windowBytes))
+	return e
+}}
+
+var decoders = sync.Pool{New: func() any {
+	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowBytes)) // likewise
+	return d
+}}
+
+// Compress writes data as one frame, and returns the size of the data.
+func Compress(frame io.Writer, data io.Reader) (size int64, err error) {
+	e := encoders.Get().(*zstd.Encoder)
+	defer encoders.Put(e)
+
+	e.Reset(frame)
+	if size, err = e.ReadFrom(data); err != nil {
+		return 0, err
+	}
+	return size, e.Close()
+}
+
+// Decompress calls use with the data of a frame. Reading it fails with an error of the frame's reader, or with ErrDamaged.
+func Decompress(frame io.Reader, use func(data io.Reader) error) error {
+	d := decoders.Get().(*zstd.Decoder)
+	defer decoders.Put(d)
+	defer d.Reset(nil)
+
+	source := &notingReader{from: frame}
+	if err := d.Reset(source); err != nil {
+		return ErrDamaged
+	}
+	return use(dataReader{d, source})
+}
+
+// notingReader remembers its error, which the decoder does not tell from its own.
+type notingReader struct {
+	from io.Reader
+	err  error
+}
+
+func (r *notingReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	if err != io.EOF {
+		r.err = err
+	}
+	return n, err
+}
+
+type dataReader struct {
+	decoder *zstd.Decoder
+	source  *notingReader
+}
+
+func (r dataReader) Read(p []byte) (int, error) {
+	n, err := r.decoder.Read(p)
+	switch {
+	case err == nil, err == io.EOF:
+		return n, err
+	case r.source.err != nil:
+		return n, r.source.err
+	}
+	return n, ErrDamaged
+}
+
+// Extract writes a content of a pack, and compares it with its hash.
+func Extract(to io.Writer, pack io.ReaderAt, c *Packed) error {
+	return Decompress(io.NewSectionReader(pack, c.At, c.Stored), func(data io.Reader) error {
+		h := sha256.New()
+		size, err := io.Copy(io.MultiWriter(to, h), io.LimitReader(data, c.Size))
+		if err == nil && (size != c.Size || hex.EncodeToString(h.Sum(nil)) != c.Hash) {
+			return ErrDamaged
+		}
+		return err
+	})
+}

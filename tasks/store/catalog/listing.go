@@ -1,0 +1,128 @@
+package catalog
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// version is that of the format.
+const version = 1
+
+// MaxParts is below the number of layers that an overlay can have.
+const MaxParts = 400
+
+// Listing describes a snapshot.
+type Listing struct {
+	Parts   []Part    `json:"parts"`
+	Largest []DirSize `json:"largest,omitempty"` // for messages
+}
+
+// Part is a tree from the root directory down.
+type Part struct {
+	Path  string       `json:"path"` // the directory that has all its files
+	Top   []byte       `json:"top"`  // the catalog of the root directory
+	Packs map[int]Pack `json:"packs,omitempty"`
+	Bytes int64        `json:"bytes"` // of its files
+}
+
+// Pack is a blob with contents.
+type Pack struct {
+	Hash string `json:"hash"`
+	Size int64  `json:"size"`
+}
+
+// DirSize is the size of the files below a directory.
+type DirSize struct {
+	Path  string `json:"path"`
+	Bytes int64  `json:"bytes"`
+}
+
+// Packed is a Content for hosts that do not have its listing.
+type Packed struct {
+	Hash string `json:"hash"`
+	Size int64  `json:"size"`
+
+	Pack   string `json:"pack"` // its hash; empty if the part lacks that pack
+	At     int64  `json:"at"`
+	Stored int64  `json:"stored"`
+}
+
+// Locate returns a content of the part with the hash of its pack.
+func (p *Part) Locate(c *Content) Packed {
+	return Packed{Hash: hex.EncodeToString(c.Sum[:]), Size: c.Size, Pack: p.Packs[c.Pack].Hash, At: c.At, Stored: c.Stored}
+}
+
+type versioned struct {
+	Version int `json:"version"`
+	*Listing
+}
+
+// Encode returns the blob of the listing.
+func (l *Listing) Encode() []byte {
+	b, _ := json.Marshal(versioned{version, l}) // the types cause no error
+	return b
+}
+
+// ReadListing reads the result of Listing.Encode.
+func ReadListing(r io.Reader) (*Listing, error) {
+	b, err := io.ReadAll(io.LimitReader(r, MaxBytes))
+	if err != nil {
+		return nil, err
+	}
+
+	v := versioned{Listing: &Listing{}}
+	switch err := json.Unmarshal(b, &v); {
+	case err != nil:
+		return nil, fmt.Errorf("%w: %v", ErrBad, err)
+	case v.Version != version:
+		return nil, fmt.Errorf("%w: it has version %d, and this agent reads version %d", ErrBad, v.Version, version)
+	case len(v.Parts) == 0 || len(v.Parts) > MaxParts:
+		return nil, fmt.Errorf("%w: it has %d parts; want 1 to %d", ErrBad, len(v.Parts), MaxParts)
+	}
+
+	for _, pack := range v.Packs() {
+		if !tasks.IsHash(pack.Blob) || pack.Size <= 0 {
+			return nil, fmt.Errorf("%w: a pack has no hash or no size", ErrBad)
+		}
+	}
+	return v.Listing, nil
+}
+
+// Packs returns the blob of each pack.
+func (l *Listing) Packs() (packs []tasks.Content) {
+	for _, p := range l.Parts {
+		for _, number := range slices.Sorted(maps.Keys(p.Packs)) {
+			packs = append(packs, tasks.Content{Blob: p.Packs[number].Hash, Size: p.Packs[number].Size})
+		}
+	}
+	return packs
+}
+
+// Sizes returns the bytes of all packs, and those of all files.
+func (l *Listing) Sizes() (packed, unpacked int64) {
+	for _, pack := range l.Packs() {
+		packed += pack.Size
+	}
+	for _, p := range l.Parts {
+		unpacked += p.Bytes
+	}
+	return packed, unpacked
+}
+
+// Remedy says how a snapshot with these largest directories becomes smaller.
+func Remedy(largest []DirSize) string {
+	var dirs []string
+	for _, d := range largest {
+		dirs = append(dirs, fmt.Sprintf("%s (%s)", tasks.OneLine(d.Path, 80), humanize.Bytes(uint64(d.Bytes))))
+	}
+	return "leave out directories with -image-exclude; the largest are " + strings.Join(dirs, ", ")
+}
