@@ -2,6 +2,7 @@ package survey
 
 import (
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,11 +33,11 @@ var managers = map[string]manager{
 	"volta":  {"VOLTA_HOME", ".volta"},
 }
 
-// downloads are the directories of an installation that its programs do not need. The environments of conda are installations of
-// their own.
-var downloads = map[string][]string{
+// unneeded has patterns for the directories of an installation that its programs do not need, by an entry that marks its kind.
+// The environments of conda are installations of their own. The manuals of Rust have 50,000 files, and each job would scan them.
+var unneeded = map[string][]string{
 	"conda-meta": {"pkgs", "envs", "conda-bld"},
-	"toolchains": {"downloads", "tmp"},
+	"toolchains": {"downloads", "tmp", "toolchains/*/share/doc"},
 	"shims":      {"cache", "downloads", "sources"},
 }
 
@@ -88,14 +89,22 @@ func (c *choice) addLibraries() {
 }
 
 func (c *choice) addMatches(dir, pattern string) {
-	if !filepath.IsAbs(dir) {
-		return
-	}
-
-	matches, _ := filepath.Glob(filepath.Join(dir, pattern)) // an error: dir looks like a bad pattern
-	for _, match := range matches {
+	for _, match := range matchesIn(dir, pattern) {
 		c.addInstallation(c.trace(match))
 	}
+}
+
+// matchesIn returns the paths below a directory that match a pattern. dir may be empty.
+func matchesIn(dir, pattern string) (paths []string) {
+	if !filepath.IsAbs(dir) {
+		return nil
+	}
+
+	names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns of this file cause no error
+	for _, name := range names {
+		paths = append(paths, filepath.Join(dir, name))
+	}
+	return paths
 }
 
 // addProgramDir takes a directory of PATH, with its installation if it has one.
@@ -135,15 +144,9 @@ func (c *choice) addInstallation(dir string) bool {
 	if c.roots[dir] == allFiles {
 		return true
 	}
-	c.roots[dir] = allFiles
 
-	for mark, names := range downloads {
-		for _, name := range names {
-			if exists(dir, mark) {
-				c.skipped[filepath.Join(dir, name)] = true
-			}
-		}
-	}
+	c.roots[dir] = allFiles
+	c.skipUnneeded(dir)
 
 	if exists(dir, "shims") {
 		c.addPublicFile(filepath.Join(c.home, ".tool-versions"))
@@ -151,6 +154,20 @@ func (c *choice) addInstallation(dir string) bool {
 	c.addProgramDir(c.trace(findInHead(filepath.Join(dir, "pyvenv.cfg"), venvHome)))
 	c.examinePrograms(filepath.Join(dir, "bin"))
 	return true
+}
+
+func (c *choice) skipUnneeded(dir string) {
+	for mark, patterns := range unneeded {
+		if !exists(dir, mark) {
+			continue
+		}
+
+		for _, pattern := range patterns {
+			for _, match := range matchesIn(dir, pattern) {
+				c.skipped[match] = true
+			}
+		}
+	}
 }
 
 // installationOf returns the installation to which a directory of programs belongs, or "".

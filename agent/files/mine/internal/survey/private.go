@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // credentialNames are files and directories that may have passwords or keys, wherever they are.
@@ -17,7 +18,7 @@ var credentialNames = setOf(
 )
 
 // credentialEndings are such files whose names alone say nothing.
-var credentialEndings = setOf(".cargo/credentials", ".gem/credentials", "gem/credentials", "conda-meta/state", ".m2/settings.xml")
+var credentialEndings = []string{"/.cargo/credentials", "gem/credentials", "/conda-meta/state", "/.m2/settings.xml"}
 
 // hostFiles have credentials, or describe this host. The sandbox supplies those that a task needs.
 var hostFiles = []string{
@@ -34,9 +35,10 @@ func setOf(words ...string) map[string]bool {
 	return set
 }
 
-// isCredential reports whether the entry of a directory is a known file of credentials.
-func isCredential(dir, name string) bool {
-	return credentialNames[name] || credentialEndings[filepath.Base(dir)+"/"+name]
+// isCredential reports whether a path is that of a known file of credentials.
+func isCredential(path string) bool {
+	hasEnding := func(ending string) bool { return strings.HasSuffix(path, ending) }
+	return credentialNames[filepath.Base(path)] || slices.ContainsFunc(credentialEndings, hasEnding)
 }
 
 // privatePaths returns the paths that no root takes.
@@ -92,7 +94,7 @@ func (c *choice) addPublicFile(path string) {
 		info, err := os.Lstat(at)
 		isClosed := err != nil || !isPublic(info.Mode()) || c.skipped[at]
 		isOwnHome := at == c.home && filepath.Dir(path) == at
-		if isClosed && !isOwnHome || isCredential(filepath.Dir(at), filepath.Base(at)) {
+		if isClosed && !isOwnHome || isCredential(at) {
 			return
 		}
 	}

@@ -106,10 +106,11 @@ func (s *scan) fill(ctx context.Context, dir *Entry, path string, r reach) {
 		return
 	}
 
+	dir.Children = make([]*Entry, 0, len(infos))
 	for _, info := range infos {
 		at := path + "/" + info.Name()
 		own := max(r, s.roots[at])
-		if !s.takes(path, info, own) {
+		if s.skipped[at] || isCredential(at) || !own.takes(info.Mode()) {
 			continue
 		}
 
@@ -133,10 +134,12 @@ func IsUnavailable(err error) bool {
 }
 
 func readDir(path string) ([]fs.FileInfo, error) {
-	f, err := os.Open(path + "/.") // with the dot, opening a pipe fails and does not block
+	// os.Open makes four further system calls. With the dot, opening a pipe fails and does not block.
+	fd, err := syscall.Open(path+"/.", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 	if err != nil {
-		return nil, err
+		return nil, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
+	f := os.NewFile(uintptr(fd), path)
 	defer f.Close()
 
 	infos, err := f.Readdir(-1)
@@ -144,15 +147,9 @@ func readDir(path string) ([]fs.FileInfo, error) {
 	return infos, err
 }
 
-// takes reports whether a scan with a reach takes the entry of a directory.
-func (s *scan) takes(dir string, info fs.FileInfo, r reach) bool {
-	mode := info.Mode()
-	path := dir + "/" + info.Name()
-
-	switch {
-	case s.skipped[path], isCredential(dir, info.Name()):
-		return false
-	case s.roots[dir] == programFiles && r == programFiles:
+// takes reports whether a scan takes an entry with a mode.
+func (r reach) takes(mode fs.FileMode) bool {
+	if r == programFiles {
 		return !mode.IsDir() && (isPublic(mode) || mode&0o111 != 0)
 	}
 	return r == allFiles || isPublic(mode)
@@ -194,7 +191,7 @@ func (c *choice) singlesPart() *Part {
 
 	for _, path := range slices.Sorted(maps.Keys(c.singles)) {
 		info, err := os.Lstat(path)
-		isTaken := c.reachAbove(path) != 0 || isCredential(filepath.Dir(path), filepath.Base(path))
+		isTaken := c.reachAbove(path) != 0 || isCredential(path)
 		if err != nil || isTaken && !c.asked[path] {
 			continue
 		}
