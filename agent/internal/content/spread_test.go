@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -133,6 +134,44 @@ func TestSmallFileReachesSixteenHostsAlmostAsFastAsOne(t *testing.T) {
 		const size = 2 << 20
 		if took, want := spread(t, size, 16), timeOfOne(size)*5/2; took > want {
 			t.Errorf("sixteen workers took %v, want at most %v", took, want)
+		}
+	})
+}
+
+func TestManyFilesLeaveANarrowSenderAboutOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, count = 1 << 20, 10
+		network := memnet.New()
+		master := newNode(t, network, 100, slowLink)
+
+		var files []tasks.Content
+		random := rand.NewChaCha8([32]byte{})
+		for range count {
+			hash, _, err := master.Blobs.Put(t.Context(), io.LimitReader(random, size), size)
+			if err != nil {
+				t.Fatal(err)
+			}
+			files = append(files, tasks.Content{Blob: hash, Size: size})
+		}
+
+		var all sync.WaitGroup
+		for i := 1; i <= 4; i++ {
+			worker := newNode(t, network, i, fastLink)
+			all.Go(func() {
+				for _, file := range files {
+					f, err := worker.Fetch(t.Context(), master.Node, &file)
+					if err != nil {
+						t.Errorf("Fetch on %s = %v", worker.Node, err)
+						return
+					}
+					f.Close()
+				}
+			})
+		}
+		all.Wait()
+
+		if sent := network.Traffic(master.Node).Sent.StreamBytes; sent > count*size*12/10 {
+			t.Errorf("the master has sent %d bytes for files of %d", sent, count*size)
 		}
 	})
 }

@@ -24,6 +24,10 @@ const (
 	trialTimeout = time.Second
 	// minGain is how many times as fast as the present source another one must be.
 	minGain = 2
+
+	// A sender that has lost a trial gets no other for lostTrialTime, unless the downloads become maxSlowdown times as slow.
+	lostTrialTime = time.Minute
+	maxSlowdown   = 4
 )
 
 // roundPauses precede the rounds.
@@ -67,7 +71,7 @@ func (d *download) findFaster(ctx context.Context, peers []string, start int64) 
 			first = 1
 		}
 		for i := first; i <= round && i < len(sources); i++ {
-			result := d.try(ctx, sources[i], speed)
+			result := d.tryUnlessKnown(ctx, sources[i], speed)
 			if result == isFaster {
 				return i
 			}
@@ -100,6 +104,31 @@ func (d *download) awaitData(ctx context.Context, size int64) {
 func (d *download) arrived() int64 {
 	arrived, _ := d.s.progress(d.passed, true)
 	return arrived
+}
+
+// lostTrial is the last trial that a sender has lost.
+type lostTrial struct {
+	at    time.Time
+	speed float64 // of the download that won
+}
+
+// tryUnlessKnown is try that spares a sender the trials for each of many blobs. Its link is often the narrow one.
+func (d *download) tryUnlessKnown(ctx context.Context, url string, speed float64) trial {
+	if url != d.from {
+		return d.try(ctx, url, speed)
+	}
+
+	if known, found := d.s.lostTrials.Load(d.host()); found {
+		if lost := known.(lostTrial); time.Since(lost.at) < lostTrialTime && speed*maxSlowdown > lost.speed {
+			return notFaster
+		}
+	}
+
+	result := d.try(ctx, url, speed)
+	if result == notFaster && ctx.Err() == nil {
+		d.s.lostTrials.Store(d.host(), lostTrial{time.Now(), speed})
+	}
+	return result
 }
 
 // try reads the next bytes of the blob from a source, and drops them. speed is that of the download, in bytes a second.

@@ -51,7 +51,8 @@
 //
 // A download from a peer tests up to five sources further up the chain, or the sender: after 0.3 s, and then
 // up to 8 s apart. A test reads the data of 0.25 s, and at least 512 KiB. The download changes to a source
-// that is ahead and twice as fast. So a slow host delays only itself, unless six in a row are slow.
+// that is ahead and twice as fast. So a slow host delays only itself, unless six in a row are slow. A sender that has lost a test gets
+// no other for a minute, unless the downloads become four times as slow.
 //
 // # Chunks
 //

@@ -67,6 +67,8 @@ type Store struct {
 
 	links squeeze.Links // to the senders of downloads
 
+	lostTrials sync.Map // lostTrial by host
+
 	senders  *senders   // nil without UseChunks
 	families *families  // likewise
 	kept     *keptBases // nil without KeepBases
