@@ -176,6 +176,11 @@ func (s *slowStarts) jobsThatWait() jobChanges {
 			j.Task.OwnHome = true
 			j.Task.Mounts = []tasks.Mount{{Dir: "/data", Path: "/data"}}
 		},
+		"snapshot": func(j *agent.JobSpec) {
+			variant := tasks.ImageVariant{Platform: "linux/amd64", Layers: []tasks.Content{blob}, Snapshot: true}
+			j.Target = noWorker
+			j.Task.Image = &tasks.Image{Name: "mine", Variants: []tasks.ImageVariant{variant}}
+		},
 		"python": func(j *agent.JobSpec) {
 			j.Target = noWorker
 			j.Task = tasks.Task{Kind: tasks.Python, Name: "f", Callee: &tasks.Callee{File: "f.py"}, Project: &tasks.Project{Path: "/p"}}

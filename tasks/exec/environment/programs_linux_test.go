@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
@@ -16,7 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	helpers := map[string]func() int{sandbox.Name: process.SandboxMain, rootfs.Name: rootfs.Main}
+	helpers := map[string]func() int{sandbox.Name: process.SandboxMain, rootfs.Name: rootfs.Main, lazyfs.Name: lazyfs.Main}
 	helper.Serve(helpers)
 	helper.Offer(helpers)
 	os.Exit(m.Run())

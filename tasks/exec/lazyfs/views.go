@@ -34,7 +34,7 @@ type Source interface {
 
 // Config configures Views.
 type Config struct {
-	// Open returns the source of a snapshot, which the hash of its listing names.
+	// Open returns the source of a snapshot, which the hash of its listing names. nil: there are no views.
 	Open func(master, listing string) Source
 	// UID and GID own all files.
 	UID, GID int
@@ -82,6 +82,9 @@ func (vs *Views) Use(a *tasks.Attempt, hash string, l *catalog.Listing) (*Use, e
 func (vs *Views) startLocked(key viewKey, l *catalog.Listing) (*view, error) {
 	if vs.noFUSE != nil {
 		return nil, vs.noFUSE
+	}
+	if vs.cfg.Open == nil {
+		return nil, ErrNoFUSE
 	}
 	if !vs.cfg.Unmounted {
 		if err := checkDevice(); err != nil {

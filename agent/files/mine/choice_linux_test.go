@@ -1,0 +1,187 @@
+package mine_test
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/test/harness/snapshottest"
+)
+
+// wantFiles writes files, and checks that a snapshot has all but those whose line begins with a minus.
+func wantFiles(t *testing.T, h *snapshottest.Host, lines ...string) {
+	t.Helper()
+
+	var want []string
+	for _, line := range lines {
+		line, isLeftOut := strings.CutPrefix(line, "- ")
+		h.Write(line)
+		if !isLeftOut {
+			want = append(want, strings.Fields(line)[0])
+		}
+	}
+
+	image, _ := h.Freeze()
+	slices.Sort(want)
+	if got := slices.Sorted(maps.Keys(h.Files(image))); !slices.Equal(got, want) {
+		t.Errorf("the snapshot has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestSnapshotHasTheInstallationsOfPath(t *testing.T) {
+	for name, c := range map[string]struct {
+		path  string // below the home directory
+		files []string
+	}{
+		"venv with the Python of uv": {"work/env/bin", []string{
+			"home/me/work/env/pyvenv.cfg 644 home = $ROOT/home/me/.local/share/uv/python/3.13/bin",
+			"home/me/work/env/bin/python -> $ROOT/home/me/.local/share/uv/python/3.13/bin/python",
+			"home/me/work/env/lib/numpy.py 600 ",
+			"home/me/.local/share/uv/python/3.13/bin/python 755 ",
+			"home/me/.local/share/uv/python/3.13/lib/os.py 644 ",
+			"- home/me/work/thesis 644 ",
+		}},
+		"environment of conda": {"conda/envs/a/bin conda/condabin", []string{
+			"home/me/conda/conda-meta/history 644 ",
+			"home/me/conda/condabin/conda 755 ",
+			"home/me/conda/envs/a/conda-meta/history 644 ",
+			"home/me/conda/envs/a/bin/python 755 ",
+			"- home/me/conda/envs/a/conda-meta/state 644 a token",
+			"- home/me/conda/envs/b/bin/python 755 ",
+			"- home/me/conda/pkgs/archive 644 ",
+		}},
+		"nvm": {".nvm/versions/node/v22/bin", []string{
+			"home/me/.nvm/versions/node/v22/bin/node 755 ",
+			"home/me/.nvm/versions/node/v22/bin/npm -> ../lib/node_modules/npm/cli.js",
+			"home/me/.nvm/versions/node/v22/lib/node_modules/npm/cli.js 755 ",
+			"- home/me/.nvm/versions/node/v22/etc/npmrc 644 a token",
+			"- home/me/.nvm/versions/node/v20/bin/node 755 ",
+		}},
+		"pyenv": {".pyenv/shims", []string{
+			"home/me/.pyenv/shims/python 755 ",
+			"home/me/.pyenv/versions/3.12/bin/python 755 ",
+			"- home/me/.pyenv/.git/config 644 ",
+		}},
+		"rustup": {".cargo/bin", []string{
+			"home/me/.cargo/bin/rustup 755 ",
+			"home/me/.rustup/toolchains/stable/bin/rustc 755 ",
+			"- home/me/.rustup/toolchains/stable/share/doc/index.html 644 ",
+			"- home/me/.cargo/credentials.toml 644 ",
+		}},
+		"pipx": {".local/bin", []string{
+			"home/me/.local/bin/black -> $ROOT/home/me/.local/share/pipx/venvs/black/bin/black",
+			"home/me/.local/share/pipx/venvs/black/bin/black 755 ",
+			"home/me/.local/share/pipx/venvs/black/pyvenv.cfg 644 ",
+			"home/me/.local/lib/python3.11/site-packages/mine.py 644 ",
+			"- home/me/.local/share/keyrings/login 644 ",
+		}},
+		"script with its interpreter": {"bin", []string{
+			"home/me/bin -> dotfiles/bin",
+			"home/me/dotfiles/bin/total 700 #!$ROOT/srv/perl/bin/perl -w",
+			"srv/perl/bin/perl 755 ",
+			"srv/perl/lib/strict.pm 644 ",
+			"- home/me/dotfiles/bin/private 600 ",
+			"- home/me/dotfiles/bin/below/file 644 ",
+			"- home/me/dotfiles/bashrc 644 ",
+		}},
+		"libraries of the user": {"", []string{
+			"home/me/R/x86_64-pc-linux-gnu-library/4.2/ggplot2/R 644 ",
+			"home/me/perl5/lib/perl5/JSON.pm 644 ",
+			"- home/me/R/analysis.R 644 ",
+		}},
+		"home directory in PATH": {". .local", []string{"- home/me/run 755 ", "- home/me/.local/run 755 "}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := snapshottest.NewHost(t)
+			for dir := range strings.FieldsSeq(c.path) {
+				h.Env["PATH"] += ":$ROOT/home/me/" + dir
+			}
+			wantFiles(t, h, c.files...)
+		})
+	}
+}
+
+func TestNothingPrivateTravelsUnasked(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Env["PATH"] += ":$ROOT/usr/tool/bin"
+	h.Write("etc/closed/file 644 ")
+	if err := os.Chmod(h.Root+"/etc/closed", 0o750); err != nil {
+		t.Fatal(err)
+	}
+
+	wantFiles(t, h,
+		"etc/fonts.conf 644 ",
+		"etc/to-private -> $ROOT/home/me/key",
+		"usr/tool/bin/tool 700 ",
+		"usr/tool/lib/data 600 ",
+		"- home/me/key 600 ",
+		"- etc/password 640 ",
+		"- etc/pip.conf 644 ",
+		"- usr/tool/.netrc 644 ",
+		"- usr/tool/lib/.npmrc 644 ",
+		"- usr/tool/state/node.key 600 ",
+		"- usr/tool/state/boot 600 ",
+	)
+}
+
+func TestFlagsAddAndLeaveOutPaths(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Options.Include = []string{"$ROOT/home/me/models", "$ROOT/home/me/.netrc", "$ROOT/usr/share/fonts"}
+	h.Options.Exclude = []string{"$ROOT/usr/share", "$ROOT/home/me/models/old"}
+
+	wantFiles(t, h,
+		"home/me/models/new 600 ",
+		"home/me/.netrc 600 ",
+		"usr/share/fonts/serif 644 ",
+		"- home/me/models/old/first 644 ",
+		"- usr/share/doc/README 644 ",
+	)
+}
+
+func TestHomeAndStateAreRefusedAsAdditions(t *testing.T) {
+	for path, want := range map[string]string{
+		"home/me":                        "never travel as a whole",
+		"home/me/.local":                 "never travel as a whole",
+		"home/me/.local/state/scagent/1": "belongs to an agent",
+		"absent":                         "no such file",
+	} {
+		h := snapshottest.NewHost(t)
+		h.Write("home/me/.local/state/scagent/1/node.key 600 ")
+		h.Options.Include = []string{"$ROOT/" + path}
+
+		if _, err := h.Fetch(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("-image-in %s gives %v, want %q", path, err, want)
+		}
+	}
+}
+
+func TestProjectSuppliesOnlyItsEnvironments(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Options.Project = "$ROOT/usr/src/app"
+	h.Env["PATH"] += ":$ROOT/usr/src/app/build/bin"
+
+	wantFiles(t, h,
+		"usr/src/app/.venv/pyvenv.cfg 644 ",
+		"usr/src/app/node_modules/left-pad/index.js 644 ",
+		"- usr/src/app/main.py 644 ",
+		"- usr/src/app/build/bin/app 755 ",
+		"- usr/src/app/build/lib/app.so 755 ",
+	)
+}
+
+func TestTasksGetOnlyTheVariablesThatChoosePrograms(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Write("env/pyvenv.cfg 644 ", "env/bin/python 755 ", "env/share/gdal/data 644 ")
+	maps.Copy(h.Env, map[string]string{
+		"PATH": "$ROOT/env/bin", "VIRTUAL_ENV": "$ROOT/env", "GDAL_DATA": "$ROOT/env/share/gdal", "LC_TIME": "de_DE",
+		"TOKEN": "secret", "NOTES": "$ROOT/home/me/notes", "PWD": "$ROOT/env",
+	})
+
+	image, _ := h.Freeze()
+	want := h.Expand("GDAL_DATA=$ROOT/env/share/gdal HOME=$ROOT/home/me LC_TIME=de_DE PATH=$ROOT/env/bin VIRTUAL_ENV=$ROOT/env")
+	if got := strings.Join(image.Variants[0].Env, " "); got != want {
+		t.Errorf("the variables are %s, want %s", got, want)
+	}
+}
