@@ -5,6 +5,7 @@ package crossing
 import (
 	"flag"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ var (
 	simSeeds = flag.Int("sim.seeds", suite.Amount(3, 12), "how many seeds run")
 	simFrom  = flag.Int("sim.from", 1, "the first seed")
 	simLog   = flag.Bool("sim.log", false, "print each story, with the logs of the agents")
+	simWith  = flag.String("sim.with", "", "the flags of an option that each scenario has")
 )
 
 // TestCrossing plays the scenarios of some seeds. The seed does not decide the order of goroutines.
@@ -28,9 +30,16 @@ func TestCrossing(t *testing.T) {
 			t.Parallel()
 
 			s := drawScenario(seed)
+			if *simWith != "" {
+				s = drawScenarioWith(seed, optionOf(*simWith))
+			}
+			if outline(s).hasAny("-image") && runtime.GOOS != "linux" {
+				t.Skip("only Linux can send its programs")
+			}
+
 			counts.add(seed, s, check(t, s))
 			if t.Failed() {
-				t.Logf("repeat it with -run TestCrossing -sim.from %d -sim.seeds 1 -sim.log", seed)
+				t.Logf("repeat it with -run TestCrossing -sim.from %d -sim.seeds 1 -sim.with %q -sim.log", seed, *simWith)
 			}
 		})
 	}

@@ -13,7 +13,7 @@ import (
 
 // exemptions are the flags that cannot take part, by reason.
 var exemptions = map[string]string{
-	"the worker runs a real process, which stops the simulated clock": "-file -node -js -git -ref -no-submodules -pre -post -image -entrypoint -mount",
+	"the worker runs a real process, which stops the simulated clock": "-file -node -js -git -ref -no-submodules -pre -post -entrypoint -mount",
 	"a Go function has no work directory for the program":             "-func",
 	"a terminal changes the bytes":                                    "-tty",
 	"no task runs":                                                    "-dry-run",

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
@@ -61,7 +62,8 @@ func (h host) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Sp
 	}
 
 	s := &start{task: in.name, worker: a.Node, run: a.Run.String(), savedSteps: p.savedSteps(in)}
-	in.beforeStep = func(step int) error { return h.passStep(ctx, in.name, step) }
+	in.passStep = func(step int, read func() error) error { return h.passStep(ctx, in.name, step, read) }
+	in.readLibrary = func(name string) (string, error) { return h.job.readFromSnapshot(ctx, spec, name) }
 	h.ledger.begin(s)
 	given, err := p.run(in)
 	h.ledger.end(s, given, err)
@@ -75,15 +77,23 @@ func (h host) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Sp
 	return outcome
 }
 
-func (h host) passStep(ctx context.Context, task string, step int) error {
+func (h host) passStep(ctx context.Context, task string, step int, read func() error) error {
 	length := fastStep
 	if task == firstTask || task == earlierTask {
 		length = slowStep
 	}
 
+	end := time.After(length)
+
+	// Two moments of a disturbance are the middle of a step. The answer to the read is on its way then.
+	wake.Wait(ctx, time.After(length/2-3*linkDelay/2))
+	if err := read(); err != nil {
+		return err
+	}
+
 	// The signal of that cancel finds a program that has just exited.
 	finishesAnyway := h.job.Disturbance == cancelAtEnd && task == firstTask && step == steps
-	if isOver := wake.Wait(ctx, time.After(length)); !isOver && !finishesAnyway {
+	if isOver := wake.Wait(ctx, end); !isOver && !finishesAnyway {
 		return context.Cause(ctx)
 	}
 
@@ -147,6 +157,9 @@ func invocationOf(args []string, spec *process.Spec, exit *process.Exit) invocat
 	}
 	if spec.Dir != in.workDir {
 		in.directory = spec.Dir
+	}
+	if environment.ViewOf(spec) != nil {
+		in.workDir = spec.Box.Dir
 	}
 	return in
 }

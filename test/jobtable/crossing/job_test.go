@@ -23,6 +23,7 @@ type job struct {
 	inputs      []string
 	hasList     bool // the inputs are not arguments
 	replacement string
+	root        string // has the directories of the user's programs
 
 	// What tasks get
 	sent        tree
@@ -37,6 +38,7 @@ type job struct {
 	blockBytes  int
 	blockLines  int
 	header      string
+	choosesDirs bool // of the snapshot
 
 	// Where tasks run, and where their files go
 	onEachWorker bool

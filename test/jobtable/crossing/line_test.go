@@ -13,7 +13,7 @@ func (j *job) commandLine(earlier string) []string {
 	line := slices.Concat(strings.Fields(string(j.Verb)), j.wayFlags(earlier), j.fileFlags())
 	for _, flags := range j.Options {
 		if flags != "-shell" { // it comes last, with the command
-			line = append(line, strings.Fields(flags)...)
+			line = append(line, strings.Fields(strings.ReplaceAll(flags, "ROOT", j.root))...)
 		}
 	}
 	line = append(line, j.operands()...)

@@ -9,7 +9,7 @@ import (
 
 // option is one use of a flag, with the further flags that it needs.
 type option struct {
-	flags  string     // for submit, {#} stands for the names of all tasks
+	flags  string     // for submit, {#} stands for the names of all tasks; ROOT stands for job.root
 	only   []verb     // nil: all
 	topic  string     // a scenario has one option of a topic; default: its first flag
 	effect func(*job) // states the meaning for a local run; nil: the bytes stay the same
@@ -91,6 +91,8 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-options options.json", effect: setsVariableInFile},
 	{flags: "-dir /", effect: func(j *job) { j.directory = "/" }},
 	{flags: "-own-home"},
+	{flags: "-image mine", effect: sendsPrograms},
+	{flags: "-image mine -image-in ROOT/" + addedDir + " -image-exclude ROOT/" + excludedDir, effect: sendsChosenPrograms},
 	{flags: "-setup prepare -setup-in recipe -setup-timeout 1m -setup-copy", effect: setsUpFromRecipe},
 	{flags: "-stdin", only: ofSubmit, effect: streamsStdin},
 	{flags: "-stdin " + inputPath, only: ofMap, effect: func(j *job) { j.taskStdin = j.input() }},

@@ -30,6 +30,7 @@ func runLocally(t *testing.T, j *job) expectation {
 		in := localInvocation(task, dir)
 		in.variables = j.variables
 		in.directory = j.directory
+		in.readLibrary = j.readLibraryLocally
 		in.stdout = &stdout
 		in.stderr = &stderr
 		given := value(j.program.run(in))
@@ -67,13 +68,13 @@ func furnish(dir string, j *job, t task) {
 
 func localInvocation(t task, dir string) invocation {
 	return invocation{
-		name:       t.name,
-		args:       t.args,
-		workDir:    dir,
-		stdin:      strings.NewReader(t.stdin),
-		stdout:     io.Discard,
-		stderr:     io.Discard,
-		beforeStep: func(int) error { return nil },
+		name:     t.name,
+		args:     t.args,
+		workDir:  dir,
+		stdin:    strings.NewReader(t.stdin),
+		stdout:   io.Discard,
+		stderr:   io.Discard,
+		passStep: func(_ int, read func() error) error { return read() },
 	}
 }
 

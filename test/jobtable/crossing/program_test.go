@@ -40,6 +40,8 @@ type program struct {
 	savesState   bool
 	writesReport bool
 	returnsValue bool
+
+	readsLibraries bool
 }
 
 // invocation is the surroundings of one run of the program, on a worker or locally.
@@ -53,7 +55,10 @@ type invocation struct {
 	stdout    io.Writer
 	stderr    io.Writer
 
-	beforeStep func(step int) error // lets time pass; an error ends the program
+	// passStep lets time pass, and calls read meanwhile. An error ends the program.
+	passStep func(step int, read func() error) error
+	// readLibrary returns "" for a file that it cannot read, and an error only if the program is stopped meanwhile.
+	readLibrary func(name string) (string, error)
 }
 
 // run returns all that the program was given: its files, and the rest under names in brackets.
@@ -65,7 +70,12 @@ func (p program) run(in invocation) (given tree, err error) {
 	stdout := p.lines(in.name, "out", p.stdoutBytes)
 	stderr := p.lines(in.name, "err", p.stderrBytes)
 	for step := p.savedSteps(in) + 1; step <= steps; step++ {
-		if err := in.beforeStep(step); err != nil {
+		var libraries string
+		read := func() (err error) {
+			libraries, err = p.loadLibraries(in, step)
+			return err
+		}
+		if err := in.passStep(step, read); err != nil {
 			return nil, err
 		}
 
@@ -73,10 +83,13 @@ func (p program) run(in invocation) (given tree, err error) {
 		io.WriteString(in.stdout, partOf(stdout, step))
 		io.WriteString(in.stderr, partOf(stderr, step))
 
-		if err := p.filesOf(in.name, step).write(in.workDir); err != nil {
+		if err := p.filesOf(in.name, step, libraries).write(in.workDir); err != nil {
 			return nil, err
 		}
 		if err := p.save(in, step); err != nil {
+			return nil, err
+		}
+		if err := p.handOverFiles(in.workDir); err != nil {
 			return nil, err
 		}
 	}
@@ -129,9 +142,9 @@ func partOf(lines []string, step int) string {
 
 func frameName(task string, step int) string { return fmt.Sprintf("frames%s/%d", task, step) }
 
-func (p program) filesOf(name string, step int) tree {
+func (p program) filesOf(name string, step int, libraries string) tree {
 	frame := frameName(name, step)
-	files := tree{frame: file(content(frame, 50, p.binary))}
+	files := tree{frame: file(libraries + content(frame, 50, p.binary))}
 	if step < steps {
 		return files
 	}

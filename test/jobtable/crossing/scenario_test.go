@@ -111,9 +111,10 @@ type scenario struct {
 }
 
 // drawScenario returns the scenario of a seed. The first option goes round, so that few seeds reach each.
-func drawScenario(seed int) scenario {
+func drawScenario(seed int) scenario { return drawScenarioWith(seed, options[seed%len(options)]) }
+
+func drawScenarioWith(seed int, first option) scenario {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
-	first := options[seed%len(options)]
 	mayBeRefused := random.IntN(8) == 0
 
 	for {
@@ -196,7 +197,9 @@ func (s scenario) isPlayable() bool {
 	switch {
 	case s.Watcher == followed && j.hasAny("-every", "-at", "-keep"):
 		return false
-	case s.ResultBytes == 0 && j.hasAny("-out-dir", "-out-always", "-out-temp"):
+	case s.ResultBytes == 0 && j.hasAny("-out-dir", "-out-always", "-out-temp", "-image"):
+		return false
+	case j.hasAny("-image") && (j.hasSetup || j.inProject): // these need real mounts
 		return false
 	case s.Verb == mapPipe && s.Course == retried && !j.canResume(): // retry has no blocks
 		return false

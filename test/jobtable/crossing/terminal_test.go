@@ -88,6 +88,8 @@ func (w *world) runCommand(stdin io.Reader, args []string) answer {
 		Getenv:    func(name string) string { return map[string]string{"TOKEN": token, "XDG_CACHE_HOME": w.cache}[name] },
 		Signals:   func(bool) (<-chan os.Signal, func()) { return signals, func() {} },
 		FindAgent: func(string) (*client.Client, error) { return w.connect(alive), nil },
+
+		SystemDirs: w.systemDirs(),
 	}
 	exited := make(chan int)
 	go func() { exited <- command.Run(env, args) }()

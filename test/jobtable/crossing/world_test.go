@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // world plays one scenario. The user has the goroutine of the test, and the disturbance has its own.
@@ -55,6 +57,11 @@ func play(t *testing.T, s scenario) verdict {
 	w.want = runLocally(t, w.job)
 	w.pool = newPool(t, w.job, w.ledger)
 	must(w.userFiles().write(w.dir))
+	if w.program.readsLibraries {
+		w.cache = t.TempDir()
+		w.root = suite.DirForSnapshot(t)
+		must(w.libraries().write(w.root))
+	}
 
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
