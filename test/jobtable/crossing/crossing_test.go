@@ -29,10 +29,7 @@ func TestCrossing(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 
-			s := drawScenario(seed)
-			if *simWith != "" {
-				s = drawScenarioWith(seed, optionOf(*simWith))
-			}
+			s := scenarioOfSeed(seed)
 			if outline(s).hasAny("-image") && runtime.GOOS != "linux" {
 				t.Skip("only Linux can send its programs")
 			}
@@ -43,6 +40,14 @@ func TestCrossing(t *testing.T) {
 			}
 		})
 	}
+}
+
+// scenarioOfSeed is drawScenario with the option of -sim.with, if any.
+func scenarioOfSeed(seed int) scenario {
+	if *simWith == "" {
+		return drawScenario(seed)
+	}
+	return drawScenarioWith(seed, optionOf(*simWith))
 }
 
 func TestKnownFaultsStillOccur(t *testing.T) {

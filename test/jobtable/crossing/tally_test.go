@@ -62,7 +62,7 @@ func (c *tally) report(t *testing.T) {
 	for _, outcome := range slices.Sorted(maps.Keys(c.outcomes)) {
 		seeds := c.outcomes[outcome]
 		first := slices.Min(seeds)
-		s := drawScenario(first)
+		s := scenarioOfSeed(first)
 		t.Logf("%4d %s\nseed %d, %s: %s", len(seeds), outcome, first, s.Disturbance, forShell(outline(s).commandLine("ID")))
 	}
 
