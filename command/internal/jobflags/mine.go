@@ -106,7 +106,20 @@ func (o *Job) namedPrograms(home string) []string {
 	return slices.DeleteFunc(words, func(word string) bool { return !strings.Contains(word, "/") })
 }
 
-// describeSnapshot writes the directories of a dry run. Standard output has the workers.
+// ListPrograms writes the directories of -image mine for a dry run that asks no agent.
+func (o *Job) ListPrograms(e *cmdutil.Env) error {
+	if !o.SendsPrograms() {
+		return nil
+	}
+
+	options, _ := o.mineOptions(e) // a dry run draws no bar
+	if _, err := mine.Fetch(context.Background(), options, nil); err != nil {
+		return fmt.Errorf("image %s: %w", mine.Name, err)
+	}
+	return nil
+}
+
+// describeSnapshot writes the directories of a dry run. Standard output has the workers or the lines.
 func describeSnapshot(e *cmdutil.Env, parts, largest []catalog.DirSize) {
 	var total int64
 	for _, p := range parts {

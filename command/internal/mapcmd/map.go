@@ -53,6 +53,9 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		e.InformOf(unappendedText)
 	}
 	if o.DryRun && o.reuser == nil {
+		if err := o.ListPrograms(e); err != nil {
+			return 0, err
+		}
 		return printLines(e, o, template, o.table.inputs, func() bool { return false })
 	}
 	if err := o.PinCommit(common, e.InformOf); err != nil {
