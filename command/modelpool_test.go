@@ -41,6 +41,8 @@ type pool struct {
 	keepers []string
 	api     http.Handler // of the submitter
 
+	adjustEnv func(*command.Env) // of each command; may be nil
+
 	// mu guards the fields below.
 	mu       sync.Mutex
 	programs []*program // that run
@@ -157,6 +159,9 @@ func (p *pool) scagent(args ...string) answer {
 		Signals: func(bool) (<-chan os.Signal, func()) { return nil, func() {} },
 	}
 	env.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(p.api), nil }
+	if p.adjustEnv != nil {
+		p.adjustEnv(env)
+	}
 
 	status := command.Run(env, args)
 	return answer{status, stdout.String(), stderr.String()}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // upgrade makes a worker current. The other workers of a cluster are as those of the oldest release.
@@ -67,6 +68,31 @@ func TestWorkersThatAreTooOldAreNamed(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSnapshotLeavesOutOlderWorkersAndOtherArchitectures(t *testing.T) {
+	inBubble(t, 3, new(starts).run, func(t *testing.T, b *cluster) {
+		describe := func(name, platform string, number release.Number) {
+			info := b.workers[name].info()
+			info.Images = platform
+			info.Release = uint8(number)
+			b.m.Update(info)
+		}
+		describe("w1", "linux/amd64", release.Eight)
+		describe("w2", "linux/amd64", release.Seven)
+		describe("w3", "linux/arm64", release.Eight)
+
+		layers := []tasks.Content{{Blob: strings.Repeat("a", 64), Size: 1}}
+		s := cmd("x", tasks.Target{All: true})
+		s.Task.Image = &tasks.Image{Name: "mine", Variants: []tasks.ImageVariant{{Platform: "linux/amd64", Layers: layers, Snapshot: true}}}
+		got := b.submit(s).LeftOut()
+
+		for _, want := range []string{"w2 is too old for -image mine", "on linux/arm64 (the image is for linux/amd64)"} {
+			if !strings.Contains(got, want) {
+				t.Errorf("LeftOut = %q, want %q in it", got, want)
+			}
+		}
+	})
 }
 
 func TestWorkersLeftOutAtStartSurviveRestart(t *testing.T) {

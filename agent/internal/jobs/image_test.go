@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
 // fullKeeper is a backend that cannot store the layer that it is asked for.
@@ -22,6 +25,43 @@ func TestFullKeepersNameTheImageAndTheRemedy(t *testing.T) {
 
 	if !errors.Is(err, blob.ErrFull) || !strings.HasPrefix(err.Error(), "the keepers have no room for the image any: ") {
 		t.Errorf("settle = %v; want ErrFull with the name of the image", err)
+	}
+}
+
+// listingKeeper has room only for the listing of a snapshot.
+type listingKeeper struct {
+	Backend
+	path string // its base is the hash
+}
+
+func (k listingKeeper) OpenBlob(hash string) (io.ReadSeekCloser, int64, error) {
+	if hash != filepath.Base(k.path) {
+		return nil, 0, blob.ErrFull
+	}
+
+	f, err := os.Open(k.path)
+	return f, 1, err
+}
+
+func TestFullKeepersNameTheLargestDirectoriesOfSnapshot(t *testing.T) {
+	listingHash := strings.Repeat("a", 64)
+	keeper := listingKeeper{path: filepath.Join(t.TempDir(), listingHash)}
+	listing := catalog.Listing{
+		Parts:   []catalog.Part{{Path: "/"}},
+		Largest: []catalog.DirSize{{Path: "/opt/cuda", Bytes: 5e9}, {Path: "/usr/share", Bytes: 2e9}},
+	}
+	if err := os.WriteFile(keeper.path, listing.Encode(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	layers := []tasks.Content{{Blob: listingHash, Size: 1}, {Blob: strings.Repeat("b", 64), Size: 1}}
+	image := &tasks.Image{Name: "mine", Variants: []tasks.ImageVariant{{Platform: tasks.Platform, Layers: layers, Snapshot: true}}}
+	c := &converter{ctx: t.Context(), b: keeper}
+	err := c.settle(&tasks.Task{Image: image})
+
+	const want = "-image-exclude; the largest are /opt/cuda (5.0 GB), /usr/share (2.0 GB)"
+	if !errors.Is(err, blob.ErrFull) || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("settle = %v; want ErrFull with %q", err, want)
 	}
 }
 
