@@ -86,6 +86,26 @@ func TestSnapshotHasTheInstallationsOfPath(t *testing.T) {
 			"- home/me/dotfiles/bin/below/file 644 ",
 			"- home/me/dotfiles/bashrc 644 ",
 		}},
+		"script with the Python of a venv": {"bin", []string{
+			"home/me/bin/report 755 #!$ROOT/home/me/envs/report/bin/python",
+			"home/me/envs/report/pyvenv.cfg 644 ",
+			"home/me/envs/report/bin/python -> $ROOT/usr/bin/python3",
+			"home/me/envs/report/lib/tabulate.py 644 ",
+			"usr/bin/python3 755 ",
+		}},
+		"link to a script among sources": {"bin", []string{
+			"home/me/bin/deploy -> $ROOT/home/me/app/scripts/deploy",
+			"home/me/app/scripts/deploy 755 ",
+			"- home/me/app/lib/model.rb 644 ",
+			"- home/me/app/.env.local 644 ",
+		}},
+		"repository with bin and lib": {"app/bin", []string{
+			"home/me/app/bin/rails 755 ",
+			"home/me/app/lib/model.rb 644 ",
+			"- home/me/app/lib/token 600 ",
+			"- home/me/app/.git/config 644 ",
+			"- home/me/app/db/customers.sqlite 644 ",
+		}},
 		"libraries of the user": {"", []string{
 			"home/me/R/x86_64-pc-linux-gnu-library/4.2/ggplot2/R 644 ",
 			"home/me/perl5/lib/perl5/JSON.pm 644 ",
@@ -123,6 +143,17 @@ func TestNothingPrivateTravelsUnasked(t *testing.T) {
 		"- usr/tool/lib/.npmrc 644 ",
 		"- usr/tool/state/node.key 600 ",
 		"- usr/tool/state/boot 600 ",
+	)
+}
+
+func TestPythonPathTravelsWithItsPublicFiles(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Env["PYTHONPATH"] = "$ROOT/home/me/src"
+
+	wantFiles(t, h,
+		"home/me/src/tools/plot.py 644 ",
+		"- home/me/src/tools/token 600 ",
+		"- home/me/src/.envrc 644 ",
 	)
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/files/mine"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Host is a directory that stands for the root of a submitter. Its system is usr and etc, and its home is home/me.
@@ -33,8 +34,8 @@ type Host struct {
 }
 
 // NewHost returns a host without files.
-func NewHost(t testing.TB) *Host {
-	root, err := filepath.EvalSymlinks(t.TempDir())
+func NewHost(t *testing.T) *Host {
+	root, err := filepath.EvalSymlinks(suite.DirForSnapshot(t))
 	if err != nil {
 		t.Fatal(err)
 	}

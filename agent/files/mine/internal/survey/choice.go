@@ -23,6 +23,7 @@ type Wish struct {
 
 	Include, Exclude []string
 	Project          string   // travels by itself; may be empty
+	WorkDir          string   // of the user
 	Private          []string // further files that must stay
 }
 
@@ -38,7 +39,7 @@ const (
 // choice has the paths that a snapshot takes. None has a symbolic link before its last element.
 type choice struct {
 	*Wish
-	home, project string
+	home, project, workDir string
 
 	roots   map[string]reach
 	singles map[string]bool // files and symbolic links, and directories without their entries
@@ -59,6 +60,7 @@ func choose(w *Wish) (*choice, error) {
 	}
 
 	c.project = realPath(w.Project)
+	c.workDir = realPath(w.WorkDir)
 	if c.home = c.trace(w.Env["HOME"]); c.home != "" {
 		c.singles[c.home] = true
 	}
@@ -99,6 +101,8 @@ func (c *choice) isTooWide(dir string) bool {
 func (c *choice) include(path string) error {
 	real := c.trace(path)
 	switch {
+	case isVolatile(realPath(path)):
+		return fmt.Errorf("-image-in %s: each task has its own /dev, /proc and /sys; copy it to another place", path)
 	case real == "":
 		return fmt.Errorf("-image-in %s: there is no such file or directory", path)
 	case c.isTooWide(real):

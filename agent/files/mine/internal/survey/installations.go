@@ -21,6 +21,9 @@ var libraryVariables = []string{
 	"R_HOME", "R_LIBS", "R_LIBS_USER", "R_LIBS_SITE", "PERL5LIB", "GEM_HOME", "GEM_PATH", "NODE_PATH", "JAVA_HOME", "GOROOT",
 }
 
+// libraryDirs lie beside the programs of an installation.
+var libraryDirs = []string{"lib", "lib64", "libexec"}
+
 // manager is a program that starts others, which it keeps in a directory of its own.
 type manager struct {
 	variable string // names that directory
@@ -81,9 +84,14 @@ func (c *choice) addLibraries() {
 		}
 	}
 
-	for _, dir := range filepath.SplitList(c.Env["LD_LIBRARY_PATH"]) {
-		if dir = c.trace(dir); !isWithin(dir, c.project) {
-			c.addRoot(dir, programFiles)
+	c.addSearchPath("LD_LIBRARY_PATH", programFiles)
+	c.addSearchPath("PYTHONPATH", publicFiles) // it often names the user's sources
+}
+
+func (c *choice) addSearchPath(variable string, r reach) {
+	for _, dir := range filepath.SplitList(c.Env[variable]) {
+		if dir = c.trace(dir); !isWithin(dir, c.project) && !isWithin(c.project, dir) {
+			c.addRoot(dir, r)
 		}
 	}
 }
@@ -113,19 +121,38 @@ func (c *choice) addProgramDir(dir string) {
 		return
 	}
 
-	if taken := c.addInstallation(installationOf(dir)); !taken && !isWithin(dir, c.project) {
+	if taken := c.addInstallationOf(dir); !taken && !isWithin(dir, c.project) {
 		c.addRoot(dir, programFiles)
 	}
 	c.examinePrograms(dir)
 }
 
+// addInstallationOf reports whether it has taken the installation of a directory of programs.
+func (c *choice) addInstallationOf(dir string) bool {
+	top := installationOf(dir)
+
+	// Sources have bin and lib too, beside the user's work.
+	isOfSources := exists(top, ".git") || isWithin(c.workDir, top)
+	if top == "" || !isOfSources || isEnvironment(top) || exists(top, "shims") {
+		return c.addInstallation(top)
+	}
+
+	if c.mayBeInstallation(top) {
+		for _, name := range append([]string{filepath.Base(dir)}, libraryDirs...) {
+			c.addRoot(c.trace(filepath.Join(top, name)), publicFiles)
+		}
+	}
+	return false
+}
+
 // addProgram takes a program with its installation, or else alone.
 func (c *choice) addProgram(path string) {
+	c.addEnvironmentsOnTheWay(path)
 	if path = c.trace(path); path == "" || isDir(path) {
 		return
 	}
 
-	taken := c.addInstallation(installationOf(filepath.Dir(path)))
+	taken := c.addInstallationOf(filepath.Dir(path))
 	if taken || c.singles[path] || isWithin(path, c.project) || c.reachAbove(path) != 0 || !isProgram(path) {
 		return
 	}
@@ -134,11 +161,34 @@ func (c *choice) addProgram(path string) {
 	c.addProgram(findInHead(path, shebang))
 }
 
-// addInstallation reports whether it has taken a directory, which may be empty.
-func (c *choice) addInstallation(dir string) bool {
+// addEnvironmentsOnTheWay takes those with a link that leads to a program. The python of a venv is such a link.
+func (c *choice) addEnvironmentsOnTheWay(path string) {
+	for range maxLinks {
+		target, err := os.Readlink(path)
+		if err != nil {
+			return
+		}
+
+		dir := c.trace(filepath.Dir(path))
+		if above := filepath.Dir(dir); dir != "" && isEnvironment(above) {
+			c.addInstallation(above)
+		}
+
+		if path = target; !filepath.IsAbs(target) {
+			path = filepath.Join(dir, target)
+		}
+	}
+}
+
+func (c *choice) mayBeInstallation(dir string) bool {
 	isShared := slices.Contains([]string{"/usr", "/usr/local", "/opt", "/var", "/tmp"}, dir)
 	isOfProject := isWithin(c.project, dir) || isWithin(dir, c.project) && !isEnvironment(dir)
-	if !isDir(dir) || isShared || isOfProject || c.isTooWide(dir) {
+	return isDir(dir) && !isShared && !isOfProject && !c.isTooWide(dir)
+}
+
+// addInstallation reports whether it has taken a directory, which may be empty.
+func (c *choice) addInstallation(dir string) bool {
+	if !c.mayBeInstallation(dir) {
 		return false
 	}
 	if c.roots[dir] == allFiles {
@@ -179,9 +229,10 @@ func installationOf(dir string) string {
 		return filepath.Dir(above)
 	}
 
-	parent := filepath.Dir(dir)
-	hasBeside := func(name string) bool { return name != filepath.Base(dir) && exists(parent, name) }
-	if filepath.Base(dir) == "shims" || isEnvironment(parent) || slices.ContainsFunc([]string{"lib", "lib64", "libexec"}, hasBeside) {
+	parent, name := filepath.Dir(dir), filepath.Base(dir)
+	hasLibraries := slices.ContainsFunc(libraryDirs, func(other string) bool { return other != name && exists(parent, other) })
+	isForPrograms := strings.HasSuffix(name, "bin") || name == "libexec"
+	if name == "shims" || isEnvironment(parent) || isForPrograms && hasLibraries {
 		return parent
 	}
 	return ""

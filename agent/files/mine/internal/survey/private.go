@@ -11,7 +11,7 @@ import (
 
 // credentialNames are files and directories that may have passwords or keys, wherever they are.
 var credentialNames = setOf(
-	".netrc", "netrc", ".env", ".pgpass", ".my.cnf", ".git-credentials", ".git",
+	".netrc", "netrc", ".env", ".envrc", "master.key", ".pgpass", ".my.cnf", ".git-credentials", ".git",
 	"pip.conf", ".pypirc", "uv.toml", ".condarc", "condarc", ".mambarc", ".Renviron",
 	".npmrc", "npmrc", ".yarnrc", ".yarnrc.yml", "credentials.toml",
 	".ssh", "id_rsa", "id_ecdsa", "id_ed25519", ".gnupg", ".aws", ".azure", ".docker", ".kube",
@@ -38,7 +38,8 @@ func setOf(words ...string) map[string]bool {
 // isCredential reports whether a path is that of a known file of credentials.
 func isCredential(path string) bool {
 	hasEnding := func(ending string) bool { return strings.HasSuffix(path, ending) }
-	return credentialNames[filepath.Base(path)] || slices.ContainsFunc(credentialEndings, hasEnding)
+	name := filepath.Base(path)
+	return credentialNames[name] || strings.HasPrefix(name, ".env.") || slices.ContainsFunc(credentialEndings, hasEnding)
 }
 
 // privatePaths returns the paths that no root takes.

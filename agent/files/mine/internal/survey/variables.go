@@ -9,12 +9,12 @@ import (
 
 // settings are the variables that choose programs and their language. They have no secrets.
 var settings = setOf(
-	"PATH", "HOME", "LANG", "LANGUAGE", "TZ", "LD_LIBRARY_PATH", "PYTHONUSERBASE", "PYTHONNOUSERSITE", "CONDA_DEFAULT_ENV",
+	"PATH", "HOME", "LANG", "LANGUAGE", "TZ", "LD_LIBRARY_PATH", "PYTHONPATH", "PYTHONUSERBASE", "PYTHONNOUSERSITE", "CONDA_DEFAULT_ENV",
 	"PYENV_VERSION", "RBENV_VERSION", "NODENV_VERSION", "RUSTUP_TOOLCHAIN",
 )
 
 // shellVariables may name a path in an installation by chance.
-var shellVariables = setOf("PWD", "OLDPWD", "TMPDIR", "_", "PYTHONPATH")
+var shellVariables = setOf("PWD", "OLDPWD", "TMPDIR", "_")
 
 // variables returns those that tasks get, as NAME=value.
 func (c *choice) variables() (env []string) {
