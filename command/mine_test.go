@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -43,12 +42,6 @@ type minePool struct {
 }
 
 func inMinePool(t *testing.T, keepers []string, test func(*testing.T, *minePool), options ...any) {
-	// The pooled decoders of package catalog have channels, which must not reach another bubble. Two collections empty a sync.Pool.
-	t.Cleanup(func() {
-		runtime.GC()
-		runtime.GC()
-	})
-
 	p := &minePool{system: suite.DirForSnapshot(t), cache: t.TempDir()}
 	configure := func(i int, cfg *agent.Config) {
 		cfg.Network = loadingHost{cfg.Network.(trainingHost), p}
@@ -295,10 +288,7 @@ func TestUnreadFileLosesSingleAttemptAlthoughProgramSucceeds(t *testing.T) {
 				p.wantText(got.stderr, "a file of the image did not arrive", fault.message)
 				p.wantStarts(1)
 
-				// The remedy of the message works.
-				if name == "damaged" {
-					p.run(0, "cache -clear")
-				}
+				// The next job freezes the damaged files again.
 				p.wantText(p.run(0, "submit -image mine load a"), p.loaded("a"))
 			})
 		})

@@ -114,6 +114,8 @@ func (s *Source) Fetch(ctx context.Context, platforms []string, to schema.LayerS
 		return image, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
+	case s.name == mine.Name && !s.isMine:
+		return nil, fmt.Errorf("image %s: the file with that name in this directory: %w; for the programs of this host, rename it", s.name, err)
 	}
 	return nil, fmt.Errorf("image %s: %w", s.name, err)
 }

@@ -81,11 +81,16 @@ func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, 
 	}
 
 	image, err := o.freeze(ctx, dir, found, to)
+	if errors.Is(err, errDamaged) {
+		image, err = o.freeze(ctx, dir, found, to)
+	}
 	if errno.DiskFull(err) {
 		return nil, fmt.Errorf("the disk of %s has no room for its frozen copy; set XDG_CACHE_HOME to another disk, or %s", dir, remedyFor(found))
 	}
 	return image, err
 }
+
+var errDamaged = errors.New("its frozen copy is damaged; remove it with: scagent cache -clear")
 
 // unknownDigest matches that of no earlier job.
 var unknownDigest = "sha256:" + strings.Repeat("0", 64)
@@ -99,6 +104,7 @@ func (o *Options) wish() *survey.Wish {
 		Exclude:  absolute(o.Exclude...),
 		Private:  absolute(o.Private...),
 		Project:  strings.Join(absolute(o.Project), ""),
+		WorkDir:  strings.Join(absolute("."), ""),
 	}
 	if w.System == nil {
 		w.System = survey.SystemDirs
@@ -205,7 +211,7 @@ func handOverPack(ctx context.Context, pack tasks.Content, path string, to schem
 	hash, err := to.PutLayer(ctx, f, pack.Size)
 	if err == nil && hash != pack.Blob {
 		os.Remove(path) // so its files are frozen again
-		return errors.New("its frozen copy was damaged; submit the job again")
+		return errDamaged
 	}
 	return err
 }

@@ -77,7 +77,11 @@ func (m *missingProgram) line() string {
 
 	name := printable.Text(tasks.Shorten(m.name, 80))
 	if m.image != "" {
-		return fmt.Sprintf("the image %s lacks %s; use an image that has it", printable.Text(m.image), cmp.Or(name, "a program"))
+		remedy := "use an image that has it"
+		if m.image == "mine" {
+			remedy = "put it on your PATH, or add it with -image-in"
+		}
+		return fmt.Sprintf("the image %s lacks %s; %s", printable.Text(m.image), cmp.Or(name, "a program"), remedy)
 	}
 
 	check := tasks.QuoteWord("command -v " + cmp.Or(name, "NAME"))

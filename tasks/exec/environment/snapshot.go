@@ -98,11 +98,9 @@ func unreadOutcome(a *tasks.Attempt, err error) tasks.Outcome {
 
 	switch {
 	case errors.Is(err, taskerr.ErrStoreFull), errno.DiskFull(err):
-		out.Code = tasks.Internal
-		out.Cause.Code = tasks.CauseDiskFull
 		reason = "the disk of this worker's state directory is full"
 	case errors.Is(err, taskerr.ErrBlobNotFound):
-		reason = a.Caller + " no longer has the snapshot; submit the job again"
+		reason = a.Caller + " no longer has the snapshot, or it was damaged; run scagent cache -clear on the submitting host, and submit the job again"
 	case errors.Is(err, catalog.ErrDamaged):
 		reason = "its frozen copy is damaged; run scagent cache -clear on the submitting host, and submit the job again"
 	}

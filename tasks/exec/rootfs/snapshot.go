@@ -20,7 +20,7 @@ func (c *Cache) acquireSnapshot(ctx context.Context, a *tasks.Attempt, v *tasks.
 	img := &Image{Label: tasks.OneLine(a.Task.Image.Name, 100), Listing: l}
 	img.View, err = c.views.Use(a, v.Layers[0].Blob, l)
 	if errors.Is(err, lazyfs.ErrNoFUSE) {
-		err = c.holdParts(ctx, a, img, err)
+		err = c.holdParts(ctx, a, img)
 	}
 	return img, err
 }

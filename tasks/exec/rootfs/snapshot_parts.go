@@ -22,8 +22,8 @@ func (c *Cache) partKey(p *catalog.Part) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "part 1 %d:%d\n%s", c.uid, c.gid, p.Top)))
 }
 
-// holdParts gives an image the layers of its snapshot. noFUSE says why it needs them.
-func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image, noFUSE error) error {
+// holdParts gives an image the layers of its snapshot.
+func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image) error {
 	entries := c.dirs.Entries()
 
 	missing := catalog.Listing{Parts: slices.DeleteFunc(slices.Clone(img.Listing.Parts), func(p catalog.Part) bool {
@@ -45,7 +45,7 @@ func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image, noF
 		if err != nil {
 			img.Suspect()
 			img.Release()
-			return explainRoom(err, noFUSE, img.Listing)
+			return explainRoom(err, img.Listing)
 		}
 		img.holds = append(img.holds, hold)
 	}
@@ -54,12 +54,13 @@ func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image, noF
 	return nil
 }
 
-// explainRoom replaces the error of a full disk by one that names the remedies.
-func explainRoom(err, noFUSE error, l *catalog.Listing) error {
+// explainRoom replaces the error of a full disk by one that names the remedies. It must fit into one line.
+func explainRoom(err error, l *catalog.Listing) error {
 	if !dircache.IsFull(err) {
 		return err
 	}
 
 	_, unpacked := l.Sizes()
-	return fmt.Errorf("this worker %v, and no room for all %s; give it /dev/fuse, or %s", noFUSE, humanize.Bytes(uint64(unpacked)), catalog.Remedy(l.Largest))
+	largest := l.Largest[:min(len(l.Largest), 1)]
+	return fmt.Errorf("no FUSE, and no room for all %s; %s", humanize.Bytes(uint64(unpacked)), catalog.Remedy(largest))
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // packsAtOnce lets one pack arrive while others are unpacked.
@@ -265,6 +266,9 @@ func (t *partTree) openPack(ctx context.Context, number int) (packFile, error) {
 	}
 
 	r, err := t.attempt.Open(ctx, &tasks.Content{Blob: pack.Hash, Size: pack.Size})
+	if errors.Is(err, taskerr.ErrBlobNotFound) {
+		return nil, fetchError{errors.New("the snapshot is lost or damaged; run scagent cache -clear on the submitting host, and submit the job again")}
+	}
 	if err != nil {
 		return nil, fetchError{fmt.Errorf("fetch a pack of the image: %w", err)}
 	}

@@ -62,7 +62,12 @@ func (s *Store) Adopt(hash, file string, isTemporary bool) (size int64, err erro
 	s.mu.Lock()
 	s.lastN++
 	e := &entry{path: filepath.Join(s.dir, hash+"-"+strconv.FormatUint(s.lastN, 10))}
+	wasDamaged := s.damaged[hash]
 	s.mu.Unlock()
+
+	if wasDamaged { // the file may be the damaged one, which an upload shows
+		return 0, notFound(hash)
+	}
 
 	err = os.Link(file, e.path)
 	if err != nil && isTemporary {

@@ -22,11 +22,6 @@ var encoders = sync.Pool{New: func() any {
 	return e
 }}
 
-var decoders = sync.Pool{New: func() any {
-	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowBytes)) // likewise
-	return d
-}}
-
 // Compress writes data as one frame, and returns the size of the data.
 func Compress(frame io.Writer, data io.Reader) (size int64, err error) {
 	e := encoders.Get().(*zstd.Encoder)
@@ -41,14 +36,15 @@ func Compress(frame io.Writer, data io.Reader) (size int64, err error) {
 
 // Decompress calls use with the data of a frame. Reading it fails with an error of the frame's reader, or with ErrDamaged.
 func Decompress(frame io.Reader, use func(data io.Reader) error) error {
-	d := decoders.Get().(*zstd.Decoder)
-	defer decoders.Put(d)
-	defer d.Reset(nil)
-
 	source := &notingReader{from: frame}
-	if err := d.Reset(source); err != nil {
-		return ErrDamaged
+
+	// Decoders are not pooled, because they have channels, which cannot pass from one synctest bubble to the next.
+	d, err := zstd.NewReader(source, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowBytes))
+	if err != nil {
+		return err
 	}
+	defer d.Close()
+
 	return use(dataReader{d, source})
 }
 

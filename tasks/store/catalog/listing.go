@@ -124,5 +124,5 @@ func Remedy(largest []DirSize) string {
 	for _, d := range largest {
 		dirs = append(dirs, fmt.Sprintf("%s (%s)", tasks.OneLine(d.Path, 80), humanize.Bytes(uint64(d.Bytes))))
 	}
-	return "leave out directories with -image-exclude; the largest are " + strings.Join(dirs, ", ")
+	return "leave out directories with -image-exclude; the largest " + tasks.Plural(len(dirs), "is ", "are ") + strings.Join(dirs, ", ")
 }

@@ -2,6 +2,7 @@
 'use strict';
 
 const fs = require('node:fs');
+const path = require('node:path');
 
 const { Bridge } = require('./bridge');
 const { BYTES_FILE, CALL_FILE, writeChunks } = require('./call.cjs');
@@ -32,6 +33,16 @@ const duration = (ms) => (ms === undefined ? undefined : `${ms}ms`);
 
 /** @param {object} [values] */
 const pairs = (values = {}) => Object.entries(values).map(([name, value]) => `${name}=${value}`);
+
+/**
+ * Returns a search path whose first `node` is the running one.
+ * @param {string} [searchPath]
+ */
+function withOwnNode(searchPath = '') {
+  const own = path.dirname(process.execPath);
+  const first = searchPath.split(path.delimiter).find((dir) => fs.existsSync(path.join(dir, 'node')));
+  return first === own ? searchPath : [own, searchPath].filter(Boolean).join(path.delimiter);
+}
 
 /**
  * @param {any} status a line of `scagent submit -json`
@@ -155,7 +166,11 @@ class Submitter {
   #start(args) {
     if (this.#isClosed) throw new ScagentError('closed', 'the master is closed');
 
-    const child = new Child(args, { env: { ...process.env, ...this.#api.env } });
+    /** @type {NodeJS.ProcessEnv} */
+    const env = { ...process.env, ...this.#api.env };
+    if (this.#config.image === 'mine') env.PATH = withOwnNode(env.PATH);
+
+    const child = new Child(args, { env });
     this.#children.add(child);
     child.ended.then(() => this.#children.delete(child));
     return child;

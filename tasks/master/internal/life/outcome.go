@@ -31,7 +31,7 @@ func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 		return interruption(stoppedOutcome(o), f)
 
 	case o.Cause.Is(tasks.CauseUnreadFile) && f.HasAttemptsLeft && !f.Options.AtMostOnce():
-		return Verdict{Reason: Lost, Outcome: o, Uncounted: f.SavedCheckpoint, Delay: Backoff(f.Losses)}
+		return afterUnreadFile(o, f)
 
 	case roomWasMade(o) && mayRepeatWithRoom(o, f):
 		return Verdict{Reason: RoomMade, Outcome: o, Uncounted: !hasRun(o)}
@@ -52,6 +52,15 @@ func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 		return elsewhere(Unable, o, f)
 	}
 	return failure(o, f)
+}
+
+// afterUnreadFile repeats an attempt that has lacked a file of its snapshot. Its worker may be the cause, as with a full disk.
+func afterUnreadFile(o *tasks.Outcome, f Facts) Verdict {
+	v := Verdict{Reason: Lost, Outcome: o, Uncounted: f.SavedCheckpoint, Delay: Backoff(f.Losses)}
+	if f.HasOtherWorker {
+		v.Avoid = schedule.Unable
+	}
+	return v
 }
 
 // elsewhere moves the task to another worker at once, which is no retry. Without such a worker the failure counts.
