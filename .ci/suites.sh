@@ -27,6 +27,7 @@ suite_page() { install_programs chromium firefox-esr && test/suites/page.sh; }
 suite_python() { install_python_libraries && test/suites/python/run.sh; }
 suite_environments() { test/suites/python/environments.sh; }
 suite_images() { install_tools podman runc python3-pip python3-venv && test/suites/images.sh; }
+suite_mine() { install_everyday_programs && test/suites/mine.sh; }
 suite_snakemake() { install_tools snakemake procps && test/suites/snakemake.sh; }
 suite_slurm() { install_tools slurmctld slurmd slurm-client munge && test/suites/slurm.sh; }
 suite_pipe() { install_tools parallel time && test/suites/pipe.sh; }

@@ -134,6 +134,13 @@ install_jupyter() {
   [ -x "$SCAGENT_TEST_JUPYTER" ] || micromamba create -q -y -p "$dir" -c conda-forge jupyter_server ipykernel websocket-client
 }
 
+# install_everyday_programs installs the Debian packages that test/suites/mine/lines.sh needs, and busybox for its workers.
+install_everyday_programs() {
+  local packages=(busybox-static ffmpeg g++ imagemagick pandoc procps python3-numpy python3-venv r-base-core xz-utils)
+  [ -x /usr/bin/javac ] || packages+=(default-jdk-headless)
+  install_tools "${packages[@]}"
+}
+
 check_format() {
   local unformatted
   unformatted=$(git ls-files '*.go' | xargs -r gofmt -l)

@@ -11,6 +11,7 @@ die() {
 
 # isolate ARG... starts the script again in namespaces of its own, and returns only there. All hosts and processes end
 # with these namespaces. It sets tmp to a new directory, and scagent to SCAGENT_PROGRAM or a build of the working tree.
+# If the script has a function download, that runs first, while there is still a network.
 isolate() {
   if [ $$ = 1 ] && [ -n "${MEASURE_DIR-}" ]; then
     tmp=$MEASURE_DIR
@@ -30,6 +31,10 @@ isolate() {
     cp "$SCAGENT_PROGRAM" "$tmp/scagent" || exit
   else
     CGO_ENABLED=0 go build -C "$checkout" -buildvcs=false -trimpath -ldflags='-s -w' -o "$tmp/scagent" . || exit
+  fi
+
+  if declare -F download >/dev/null; then
+    download || exit
   fi
 
   MEASURE_DIR=$tmp unshare --net --pid --mount-proc --kill-child bash "$0" "$@"
@@ -98,6 +103,17 @@ await() {
     [ "$(now_ms)" -le "$deadline" ] || return 1
     sleep 0.1
   done
+}
+
+# check NAME FIGURE LIMIT prints a verdict, and sets missed if the figure is above the limit.
+check() {
+  local verdict=reached
+  if [ "$2" -gt "$3" ]; then
+    verdict=MISSED
+    # shellcheck disable=SC2034 # the script exits with it
+    missed=1
+  fi
+  echo "    $1: $2; target $3, $verdict"
 }
 
 # narrow I RATE limits each direction of host I to a rate such as 100mbit.

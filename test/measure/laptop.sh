@@ -235,16 +235,6 @@ measure_rsync() {
   measure "  rsync" sh -ec "$copy ../peer/ $host:$dir/; $ssh $host 'cd $dir && $1'; $copy $host:$dir/ ../peer/"
 }
 
-# check NAME FIGURE LIMIT
-check() {
-  local verdict=reached
-  if [ "$2" -gt "$3" ]; then
-    verdict=MISSED
-    missed=1
-  fi
-  echo "    $1: $2; target $3, $verdict"
-}
-
 for row; do
   declare -F "row_$row" >/dev/null || die "there is no row $row; want some of: ${all_rows[*]}"
 done
