@@ -36,9 +36,13 @@ func (a *Agent) publicServer() *http.Server {
 	s.Handle(bus.Path, reach.Members, a.bus.Handler(a.conns.Proven).ServeHTTP)
 
 	// Tasks of this node, and the copies of keepers.
-	if a.term != nil {
+	switch {
+	case a.term != nil:
 		s.Handle(server.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.contents.Blobs, a.Ready).ServeHTTP)
-	} else {
+	case a.siblingsOfHost != nil:
+		takesJobs := a.owners.PoolHandler(backend{a}, a.contents.Blobs, a.Ready)
+		s.Handle(server.PoolPrefix, reach.Submitters, a.siblingsOfHost.route(a.conns.Sender, takesJobs, a.owners.Handler(backend{a})))
+	default:
 		owned := a.owners.Handler(backend{a}).ServeHTTP
 		s.Handle(server.OwnedTasks, reach.Submitters, owned)
 		s.Handle(server.OwnedRuns, reach.Submitters, owned)

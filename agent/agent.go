@@ -66,7 +66,10 @@ type Agent struct {
 	keeperMemory *keeperMemory  // nil if keeper is
 	fence        fence
 	term         *keeper.Term // not nil in the member pool, see runPool
-	host         *Agent       // that runs the member pool
+	host         *Agent       // that runs the member pool, or a caretaker
+
+	siblings       *siblings // nil unless the agent is a copy of a program
+	siblingsOfHost *siblings // the same, or for a caretaker those of its host
 
 	changedRetention atomic.Pointer[keeper.Retention] // nil before SetRetain
 
@@ -164,7 +167,7 @@ func (a *Agent) Start(ctx context.Context) error {
 	close(a.opened)
 	if err != nil && a.state.Load() == starting {
 		a.Close()
-		return err
+		return a.cfg.withFields(err)
 	}
 	if !a.state.CompareAndSwap(starting, up) { // Close was called during the start, and closes the parts now
 		return ErrClosed
@@ -276,6 +279,9 @@ func (a *Agent) Stop(ctx context.Context) error {
 		cancel()
 	}
 
+	a.warnOfWaitingJobs()
+	a.siblings.close()
+
 	bye, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	a.Leave(bye) // members that miss the announcement detect the failure
@@ -301,6 +307,7 @@ func (a *Agent) Close() error {
 	a.history.Add(history.Event{Name: history.Stopping})
 	a.cancel()
 	a.cancelReturn()
+	a.siblings.close()
 	if a.keeper != nil {
 		a.keeper.Close()
 	}

@@ -112,7 +112,11 @@ func (d *ownDocument) mayRun(runAs *process.User) string {
 // warnTrust warns that others may run more than registered functions here, because a program that
 // embeds an agent may not expect that.
 func warnTrust(logger *log.Logger, trust string) {
-	text := "agent: " + trust + "; agent.EmbeddedConfig serves registered functions alone"
+	warnAloud(logger, "agent: "+trust+"; agent.EmbeddedConfig serves registered functions alone")
+}
+
+// warnAloud writes a warning to the default logger of slog if the agent has no log.
+func warnAloud(logger *log.Logger, text string) {
 	if logger.Writer() == io.Discard {
 		slog.Default().Warn(text)
 		return

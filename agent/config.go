@@ -146,6 +146,10 @@ type Config struct {
 
 	// StateDir keeps the node's key and files. Default: see package home.
 	StateDir string
+	// Program names this program, for an agent without StateDir. Its copies on a host keep their state apart from that of other
+	// programs, share keys and schedules, and take over each other's jobs. Empty: the agent behaves as scagent agent does.
+	// Default: the import path of the main package, or else the name of the executable without a version at its end.
+	Program string
 	// Temporary agents have no socket, and do not count in the numbering of the host's agents. Without StateDir they
 	// use a new directory that Close removes, and keep no jobs on disk.
 	Temporary bool
@@ -194,6 +198,7 @@ func DefaultConfig() Config {
 	return Config{
 		Roles:       []membership.Role{membership.RoleWorker, membership.RoleMaster},
 		Cluster:     "default",
+		Program:     programName(),
 		Version:     Version(),
 		Multicast:   true,
 		Profile:     membership.ProfileLAN,

@@ -118,6 +118,7 @@ package agent
 //	config   Config and its checks
 //	build    the parts that a small build leaves out
 //	start    the steps of a start
+//	program  an agent in a user's program: its copies on a host, the caretakers of their jobs, its errors
 //	state    the state directory: copies of it, earlier names of the host
 //	access   who may connect: the routes of the port, invitations, removals
 //	pool     the members, this node's document, the load of workers, benchmarks

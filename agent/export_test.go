@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/reach"
@@ -25,6 +26,16 @@ func init() {
 		if host, ok := a.cfg.Network.(interface{ AfterStep() }); ok {
 			host.AfterStep()
 		}
+	}
+}
+
+// A Config.Network with the method HomeEnv determines where an agent without a state directory gets one.
+func init() {
+	homeEnv = func(c *Config) *home.Env {
+		if host, ok := c.Network.(interface{ HomeEnv() *home.Env }); ok {
+			return host.HomeEnv()
+		}
+		return nil
 	}
 }
 

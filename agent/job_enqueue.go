@@ -30,7 +30,7 @@ var _ tasks.Queue = (*Agent)(nil)
 func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (id tasks.ID, duplicate bool, err error) {
 	req, done, err := a.jobRequest(ctx, t, &o)
 	if err != nil {
-		return id, false, err
+		return id, false, a.cfg.withFields(err)
 	}
 	defer done()
 
@@ -38,12 +38,19 @@ func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (
 	return s.Run, s.Duplicate, err
 }
 
-// submitDetached submits a job to the keepers if there are any, or else to this agent.
-func (q *queue) submitDetached(ctx context.Context, req api.SubmitRequest) (api.Submitted, error) {
-	return withJobs(ctx, q, func(ctx context.Context) (api.Submitted, error) {
-		answer, err := q.service.Submit(ctx, jobs.Submission{SubmitRequest: req})
-		return answer.Value, explainOldKeepers(err)
+// submitDetached submits a job to the keepers if there are any, or else to this agent or the copy of its program that has the keys.
+func (a *Agent) submitDetached(ctx context.Context, req api.SubmitRequest) (api.Submitted, error) {
+	const maxTries = 5
+
+	s, err := withJobs(ctx, &a.queue, func(ctx context.Context) (api.Submitted, error) {
+		for try := 1; ; try++ {
+			answer, err := a.service.Submit(ctx, jobs.Submission{SubmitRequest: req})
+			if try == maxTries || req.Options.Key == "" || !a.siblings.mayRepeat(err) || ctx.Err() != nil {
+				return answer.Value, explainOldKeepers(err)
+			}
+		}
 	})
+	return s, a.cfg.withFields(err)
 }
 
 // explainOldKeepers adds the remedy if the leader of the keepers has rejected a field that it does not know.
@@ -184,12 +191,15 @@ func (q *queue) firstResult(ctx context.Context, id tasks.ID) (*api.TaskStatus, 
 	})
 }
 
+// scheduleKeyPrefix precedes the name of a schedule in its key.
+const scheduleKeyPrefix = "every/"
+
 // Every has the pool call a function at the times of a schedule: a duration such as 15m, or the five fields of cron, in
 // the zone of this host. The first time is o.At if that is to come. A time is left out while the last call has not ended.
 //
 // The schedule is a job, see tasks.Func.Enqueue, and goes on until it is cancelled with scagent cancel. Programs call
 // Every at each start. The schedule of that name then stays as it is, or is replaced if anything else differs. With
-// keepers the pool has one schedule of a name, whichever programs call Every. Without keepers each agent has its own.
+// keepers the pool has one schedule of a name, whichever programs call Every. Without keepers each host has its own, see Config.Program.
 // o.Key must be empty.
 func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f tasks.Func[In, Out], in In, o tasks.JobOptions) (tasks.ID, error) {
 	if name == "" || schedule == "" || o.Key != "" {
@@ -201,7 +211,7 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 		return tasks.ID{}, err
 	}
 
-	o.Key = "every/" + name
+	o.Key = scheduleKeyPrefix + name
 	req, done, err := a.jobRequest(ctx, t, &o)
 	if err != nil {
 		return tasks.ID{}, err
@@ -228,22 +238,22 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 }
 
 // ensureSchedule submits a schedule. A schedule with the same key stays if it has the same name, and is replaced otherwise.
-func (q *queue) ensureSchedule(ctx context.Context, req api.SubmitRequest) (tasks.ID, error) {
+func (a *Agent) ensureSchedule(ctx context.Context, req api.SubmitRequest) (tasks.ID, error) {
 	for {
-		s, err := q.submitDetached(ctx, req)
+		s, err := a.submitDetached(ctx, req)
 		if err != nil || !s.Duplicate {
 			return s.Run, err
 		}
 
-		old, err := q.overviewOf(ctx, s.Run)
+		old, err := a.overviewOf(ctx, s.Run)
 		if err != nil || old.Name == req.Options.Name {
 			return s.Run, err
 		}
 
-		if _, err := q.cancelWith(ctx, s.Run, tasks.StopCancel); err != nil {
+		if _, err := a.cancelWith(ctx, s.Run, tasks.StopCancel); err != nil {
 			return tasks.ID{}, err
 		}
-		if _, err := q.firstResult(ctx, s.Run); err != nil { // its key is free when it has ended
+		if _, err := a.firstResult(ctx, s.Run); err != nil { // its key is free when it has ended
 			return tasks.ID{}, err
 		}
 	}

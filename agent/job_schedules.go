@@ -30,6 +30,9 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first m
 	if j.a.term != nil {
 		to = tasks.Where(`"master" in role`)
 	}
+	if j.a.isCaretaker() {
+		to = tasks.On(j.a.host.id.ID)
+	}
 
 	data := ScheduleFailure{
 		Schedule: schedule.Short(),

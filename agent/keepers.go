@@ -278,23 +278,8 @@ func (a *Agent) yieldToNewerKeeper(ctx context.Context) error {
 
 // poolAgentConfig returns the configuration of the member pool. It has the port after that of this agent.
 func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
-	c := DefaultConfig()
+	c := a.guestConfig()
 	c.Name = keeper.Name
-	c.Roles = []membership.Role{membership.RoleMaster}
-	c.Temporary = true
-	c.Multicast = false
-	c.NoRelay = true
-
-	c.Cluster = a.cfg.Cluster
-	c.Version = a.cfg.Version
-	c.Profile = a.cfg.Profile
-	c.Lease = a.cfg.Lease
-	c.FixedLease = a.cfg.FixedLease
-	c.SecretFile = a.cfg.SecretFile
-	c.Network = a.cfg.Network
-	c.Iface = a.cfg.Iface
-	c.Logger = a.cfg.Logger
-
 	c.Retain = s.Retain
 	c.RetainTasks = s.RetainTasks
 	c.RetainBytes = s.RetainBytes
@@ -309,11 +294,6 @@ func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 		}
 	}
 
-	// It joins the pool through its host.
-	c.Join = []string{own.String()}
-	if own.Addr().IsUnspecified() {
-		c.Join = []string{netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), own.Port()).String()}
-	}
 	return c
 }
 

@@ -53,6 +53,7 @@ func (a *Agent) buildSteps() []step {
 		a.openOwners,
 		a.findIdleQueues,
 		a.openHub,
+		a.openSiblings,
 
 		// The parts that find other nodes: start_pool.go.
 		a.openPool,
@@ -73,6 +74,7 @@ func (a *Agent) startSteps() []step {
 		a.startTasks,
 		a.startQueue,
 		a.startAPI,
+		a.startSiblings,
 		a.watchNetwork,
 		a.watchIdleness,
 

@@ -11,6 +11,9 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 )
 
+// homeEnv returns the home.Env of an agent, or nil for that of the process. Only tests change it.
+var homeEnv = func(*Config) *home.Env { return nil }
+
 // openHome claims the state directory.
 func (a *Agent) openHome(context.Context) (err error) {
 	switch {
@@ -22,11 +25,14 @@ func (a *Agent) openHome(context.Context) (err error) {
 		a.home, err = home.Unlisted(a.cfg.StateDir)
 	default:
 		a.home, err = home.Claim(home.Options{
+			Env:      homeEnv(&a.cfg),
 			StateDir: a.cfg.StateDir,
 			Group:    a.cfg.APIGroup,
-			Owner:    &home.Owner{Cluster: a.cfg.Cluster, Name: a.cfg.Name},
+			Owner:    a.cfg.owner(),
 			Distance: distance,
 			Queued:   state.CountQueued,
+			Fit:      a.fitOf,
+			IsHere:   isHere,
 		})
 	}
 	return err

@@ -314,6 +314,13 @@ func readHostID(stateDir string) (h hostID, ok bool) {
 	return h, ok
 }
 
+// isHere reports whether a state directory was last used on this host, or not at all.
+func isHere(stateDir string) bool {
+	before, wasUsed := readHostID(stateDir)
+	now := hostIDOf(stateDir)
+	return !wasUsed || before.same(&now)
+}
+
 // distance is lower for a state directory that this agent should rather use. Hosts can share a home
 // directory, so those that this host has used under its name come first, and then those of this machine.
 func distance(stateDir string) (d int) {

@@ -25,7 +25,7 @@ type hostNames struct {
 
 // rememberNames restores the names of this host, and adds the present one.
 func (a *Agent) rememberNames(context.Context) error {
-	if a.cfg.Temporary {
+	if a.cfg.Temporary || a.isCaretaker() {
 		return nil
 	}
 

@@ -32,6 +32,11 @@ type Options struct {
 	// Queued returns the number of queued tasks in a state directory. A directory with tasks of
 	// another cluster than Owner's is not used. Default: no directory has queued tasks.
 	Queued func(stateDir string) (int, error)
+
+	// Fit judges a directory that names no program, for an Owner that is one. Default: HasNoJobs.
+	Fit func(stateDir string) Fit
+	// IsHere reports whether a directory was last used on this host. Default: all were.
+	IsHere func(stateDir string) bool
 }
 
 // errNumber is the error for a number that another agent has.
@@ -51,7 +56,11 @@ func Claim(o Options) (*Home, error) {
 		return nil, err
 	}
 
-	h := &Home{group: o.Group, gid: gid, env: env, dir: dir}
+	h := &Home{group: o.Group, gid: gid, env: env, dir: dir, isHere: o.IsHere}
+	if h.isHere == nil {
+		h.isHere = func(string) bool { return true }
+	}
+
 	if o.StateDir != "" {
 		err = h.take(&o, o.StateDir, 1, maxN)
 	} else {
@@ -91,16 +100,24 @@ func (h *Home) takeNumbered(o *Options) error {
 		return errors.New("HOME is not set, so there is no place for the agent's state; set HOME or give -state-dir")
 	}
 
-	inUse := func(err error) bool { return errors.Is(err, filelock.ErrLocked) || errors.Is(err, errNumber) }
+	inUse := func(err error) bool {
+		return errors.Is(err, filelock.ErrLocked) || errors.Is(err, errNumber) || errors.Is(err, errForeign)
+	}
+
 	for _, n := range ownedBy(base, o) {
-		if err := h.take(o, filepath.Join(base, strconv.Itoa(n)), n, maxN); !inUse(err) {
+		dir := numbered(base, n)
+		err := h.take(o, dir, n, maxN)
+		if errors.Is(err, filelock.ErrLocked) && o.Owner.isProgram() && isCaredFor(dir) {
+			err = h.takeFromCaretaker(o, dir, n)
+		}
+		if !inUse(err) {
 			return err
 		}
 	}
 
 	// Without such a directory, the state directory and the socket get the same number.
 	for n := 1; n <= maxN; n++ {
-		err := h.take(o, filepath.Join(base, strconv.Itoa(n)), n, n)
+		err := h.take(o, numbered(base, n), n, n)
 		var queue *queueError
 		if errors.As(err, &queue) {
 			h.Passed = append(h.Passed, err)
@@ -121,6 +138,7 @@ func (h *Home) take(o *Options, stateDir string, n, last int) (err error) {
 	h.StateDir = stateDir
 	defer func() {
 		if err != nil {
+			h.program = nil
 			h.releaseLocks()
 		}
 	}()

@@ -16,6 +16,8 @@
 // different agent has taken this one. An agent never uses a directory with queued tasks of another
 // cluster.
 //
+// A program that embeds an agent uses only directories that name it, or none of the programs (program.go).
+//
 // Root's state directories are below /var/lib/scagent, and the other three files are in
 // /run/scagent. For other users they are in $XDG_STATE_HOME/scagent (~/.local/state/scagent) and
 // $XDG_RUNTIME_DIR/scagent. If XDG_RUNTIME_DIR is not set or belongs to another user,
@@ -33,7 +35,10 @@
 //
 //	lock                   locked while an agent uses the directory
 //	node.key, boot         the node's key, and the number of its last start
-//	owner.json             the agent that the directory belongs to: {"version":1,"cluster":"prod","name":"n1"}
+//	owner.json             the agent that the directory belongs to: {"version":1,"cluster":"prod","name":"n1","program":"scagent"}
+//	keys.json              marks the directory that has the jobs with keys of all copies of its program
+//	contact.json           how these copies reach its agent: {"node":"…","addr":"127.0.0.1:44201"}
+//	caretaker, wanted      locked while a running copy has taken over the directory, and while a new one waits for it
 //	host ¹                 machine, hardware addresses and host name at the last start:
 //	                       {"machine":"…","cards":["02:…"],"name":"h1"}
 //	names.json ¹           the first host name, and the names that the node has taken from its host:

@@ -30,6 +30,10 @@ type Home struct {
 
 	stateInfo fs.FileInfo // of StateDir
 
+	program    *Owner            // without a name; nil unless the home is that of a copy of a program
+	isHere     func(string) bool // see Options
+	startsHere sync.Map          // the ProgramDir.LastStart of other directories of this host, by their paths
+
 	mu         sync.Mutex // guards the fields below
 	n          int        // the current number: N, unless another agent has taken that, see Mend
 	number     *lock      // of n

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -23,6 +24,9 @@ const ownerVersion = 1
 type Owner struct {
 	Cluster string `json:"cluster"`
 	Name    string `json:"name"` // as configured; empty: that of the host
+
+	// Program names the program that embeds the agent, or is Command. It is empty up to release 7.
+	Program string `json:"program,omitempty"`
 }
 
 // ReadOwner returns the agent that a state directory belongs to. ok is false if the directory does
@@ -46,37 +50,56 @@ func WriteOwner(stateDir string, o Owner) error {
 	return nil
 }
 
-// ownedBy returns the numbers of the state directories in base that belong to Options.Owner, in the
-// order in which that agent should try them.
+// ownedBy returns the numbers of the state directories in base that Options.Owner may have had before, in the order in which
+// that agent should try them. A program prefers those with its name, and may have had others.
 func ownedBy(base string, o *Options) (numbers []int) {
 	if o.Owner == nil {
 		return nil
 	}
 
+	ranks := map[int][]int{}
+	for _, n := range numbersIn(base) {
+		dir := numbered(base, n)
+		was, ok := ReadOwner(dir)
+		isOfProgram := o.Owner.isProgram() && was.withoutName() == o.Owner.withoutName()
+		hasName := was.Cluster == o.Owner.Cluster && was.Name == o.Owner.Name
+		if !ok || !hasName && !isOfProgram {
+			continue
+		}
+
+		rank := []int{0, 0, int(o.fitOf(dir, was))}
+		if !hasName {
+			rank[0] = 1
+		}
+		if o.Distance != nil {
+			rank[1] = o.Distance(dir)
+		}
+
+		if Fit(rank[2]) != IsForeign {
+			ranks[n] = rank
+			numbers = append(numbers, n)
+		}
+	}
+
+	slices.SortStableFunc(numbers, func(a, b int) int { return slices.Compare(ranks[a], ranks[b]) })
+	return numbers
+}
+
+// numbersIn returns the numbers of the state directories in base, in ascending order.
+func numbersIn(base string) (numbers []int) {
 	entries, _ := os.ReadDir(base) // after an error, base does not exist yet, or its first use by Claim fails
 	for _, e := range entries {
 		n, err := strconv.Atoi(e.Name())
-		if err != nil || !isAgentNumber(n) {
-			continue
-		}
-		if strconv.Itoa(n) != e.Name() { // such as 01
-			continue
-		}
-		if was, ok := ReadOwner(filepath.Join(base, e.Name())); ok && was == *o.Owner {
+		if err == nil && isAgentNumber(n) && strconv.Itoa(n) == e.Name() { // not such as 01
 			numbers = append(numbers, n)
 		}
 	}
 
 	slices.Sort(numbers)
-	if o.Distance != nil {
-		distance := map[int]int{}
-		for _, n := range numbers {
-			distance[n] = o.Distance(filepath.Join(base, strconv.Itoa(n)))
-		}
-		slices.SortStableFunc(numbers, func(a, b int) int { return distance[a] - distance[b] })
-	}
 	return numbers
 }
+
+func numbered(base string, n int) string { return filepath.Join(base, strconv.Itoa(n)) }
 
 // queueError is the error for a state directory that has, or may have, queued tasks of another
 // cluster.
@@ -95,6 +118,9 @@ func (e *queueError) Error() string {
 	return fmt.Sprintf("the state directory %s %s; an agent with -cluster %s can use it, and one of another cluster needs its own, see -state-dir", e.stateDir, what, tasks.QuoteWord(e.cluster))
 }
 
+// errForeign is the error for a free state directory of another program.
+var errForeign = errors.New("the state directory belongs to another program")
+
 // takeOwnership records that the locked state directory belongs to Options.Owner. It returns an
 // error if that agent must not use it.
 func (h *Home) takeOwnership(o *Options) error {
@@ -103,7 +129,20 @@ func (h *Home) takeOwnership(o *Options) error {
 	}
 
 	was, ok := ReadOwner(h.StateDir)
-	if ok && was == *o.Owner {
+	if o.StateDir == "" && o.fitOf(h.StateDir, was) == IsForeign {
+		return errForeign
+	}
+
+	owner := *o.Owner
+	if owner.isProgram() && o.fitOf(h.StateDir, was) == MayBeShared {
+		owner.Program = ""
+	}
+	if owner.isProgram() {
+		program := owner.withoutName()
+		h.program = &program
+	}
+
+	if ok && was == owner {
 		return nil // a file of a newer version stays as it is
 	}
 
@@ -115,9 +154,9 @@ func (h *Home) takeOwnership(o *Options) error {
 	}
 
 	h.Moved = moved && o.StateDir == ""
-	err := WriteOwner(h.StateDir, *o.Owner)
+	err := WriteOwner(h.StateDir, owner)
 	if fsutil.NoSpace(err) { // Mend tries again
-		h.unrecorded = o.Owner
+		h.unrecorded = &owner
 		err = nil
 	}
 	return err

@@ -75,3 +75,6 @@ type KeptQueue = record.Queue
 // ReadQueue reads the tasks that have not ended from a journal that no Master uses. It does not
 // change the journal.
 func ReadQueue(j journal.Reader) (KeptQueue, error) { return record.ReadQueue(j) }
+
+// Uses says what the runs in a journal are for.
+type Uses = record.Uses

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -150,6 +151,26 @@ func (k *keys) holder(o *tasks.Options) (*Run, error) {
 		return nil, err
 	}
 	return r, nil
+}
+
+// HoldsKey reports whether a job keeps other submissions from using a key.
+func (m *Master) HoldsKey(key string) bool {
+	holder, _ := m.keys.holder(&tasks.Options{Key: key}) // a submission reports the error
+	return holder != nil
+}
+
+// KeysWithPrefix returns the newest run of each key that begins with a text.
+func (m *Master) KeysWithPrefix(prefix string) map[string]tasks.ID {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	runs := map[string]tasks.ID{}
+	for key, run := range m.keys.runs {
+		if strings.HasPrefix(key, prefix) {
+			runs[key] = run
+		}
+	}
+	return runs
 }
 
 // ignoreUnknown returns nil for the error about a run that was removed, and any other error as it is.

@@ -66,7 +66,7 @@ func (o *Owners) get(ctx context.Context, node, path string, timeout time.Durati
 	return o.Pool.Call(ctx, http.MethodGet, node, OwnedPrefix+path, nil, out)
 }
 
-// poolFor returns the id of the member pool if a new detached job belongs to it, or else "". o may be nil.
+// poolFor returns the id of the member pool if a new detached job belongs to it, else that of Owners.KeyOwner, or "". o may be nil.
 func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (string, error) {
 	if o == nil || options.Keep == schema.KeepHere {
 		return "", nil
@@ -76,10 +76,24 @@ func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (stri
 	if err != nil {
 		return "", &schema.Error{Code: schema.CodeNoMajority, Message: fmt.Sprintf("the job was not accepted: %v; to keep it on this host, add: -keep here", err), Status: http.StatusServiceUnavailable}
 	}
-	if pool == "" {
-		return "", nil
+
+	switch {
+	case pool != "":
+		return pool, o.checkLeaderReads(pool, options)
+	case options.Key != "" && o.KeyOwner != nil:
+		return o.KeyOwner(ctx, options.Key)
 	}
-	return pool, o.checkLeaderReads(pool, options)
+	return "", nil
+}
+
+// TakesJobs reports whether a member accepts the jobs of this node, as the member pool does.
+func (o *Owners) TakesJobs(ctx context.Context, node string) bool {
+	ctx, cancel := context.WithTimeout(ctx, poolTimeout)
+	defer cancel()
+
+	// Without a secret only the header says who asks.
+	peers := Peers{Transport: o.Pool.Transport, Header: http.Header{AskerHeader: {o.Self}}}
+	return node != "" && peers.Call(ctx, http.MethodGet, node, OwnedPrefix+"/v1/ready", nil, nil) == nil
 }
 
 // submitToPool sends a submission to the member pool, and returns the answer if it is a success.

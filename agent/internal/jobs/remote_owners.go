@@ -54,6 +54,8 @@ type Owners struct {
 	Present func() iter.Seq[*membership.Member]
 	// Removed returns the name of the owner of a task if that host was removed from the pool. It may be nil.
 	Removed func(task tasks.ID) (name string, removed bool)
+	// KeyOwner returns the node that gets a new job with a key in a pool without keepers, or "" for this one. It may be nil.
+	KeyOwner func(ctx context.Context, key string) (node string, err error)
 	// WaitHere continues a sentence if a task, or one of a run, waits on this node's worker. It may be nil.
 	WaitHere func(tasks.ID) string
 	// Sender returns the member that sends a request.

@@ -78,12 +78,16 @@ func readQueues(stateDir, open string) (map[string]master.KeptQueue, error) {
 			return err
 		})
 
-		absent := errors.Is(readErr, fs.ErrNotExist) && !errors.Is(readErr, journal.ErrDamaged)
-		if readErr != nil && !absent {
+		if readErr != nil && !isAbsent(readErr) {
 			err = errors.Join(err, fmt.Errorf("journal of node %s: %w", e.Name(), readErr))
 		}
 	}
 	return queues, err
+}
+
+// isAbsent reports whether a directory has no journal yet.
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) && !errors.Is(err, journal.ErrDamaged)
 }
 
 // CountQueued returns the number of queued tasks in a state directory that no agent uses.

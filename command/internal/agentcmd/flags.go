@@ -43,7 +43,7 @@ var RoleNames = []string{"worker", "master", "tracker"}
 
 // Flags defines the flags.
 func Flags(o *Options, f *cmdflag.Set) {
-	o.Config = agent.DefaultConfig()
+	o.Config = commandConfig()
 	o.relay = "on"
 	o.logLevel = "INFO"
 	o.logFormat = "text"
@@ -181,3 +181,10 @@ func (o *Options) warnings() (lines []string) {
 
 // NamesConfig reports whether -config was given. Its files may set any other option.
 func (o *Options) NamesConfig() bool { return len(o.config) > 0 }
+
+// commandConfig returns the default configuration of an agent that is not embedded in a user's program.
+func commandConfig() agent.Config {
+	cfg := agent.DefaultConfig()
+	cfg.Program = ""
+	return cfg
+}

@@ -58,7 +58,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 		return nil, nil, errors.New("-no-multicast finds no member without -join; add the address of a member")
 	}
 
-	cfg := agent.DefaultConfig()
+	cfg := commandConfig()
 	cfg.Roles = []membership.Role{membership.RoleMaster}
 	cfg.Temporary = true
 	cfg.Multicast = !o.NoMulticast

@@ -55,7 +55,7 @@ func newPrivateAgent(e *cmdutil.Env, o *LocalOptions, secretFile string) (*agent
 		return nil, err
 	}
 
-	cfg := agent.DefaultConfig()
+	cfg := commandConfig()
 	cfg.Temporary = true
 	cfg.Multicast = false
 	cfg.Bind = "127.0.0.1:0"

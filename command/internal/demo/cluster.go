@@ -51,6 +51,7 @@ func (d *demo) close() {
 // start starts an agent that joins the others.
 func (d *demo) start(ctx context.Context, name string, role membership.Role, data string) (*agent.Agent, error) {
 	cfg := agent.DefaultConfig()
+	cfg.Program = ""
 	cfg.Name = name
 	cfg.Roles = []membership.Role{role}
 	cfg.Data = json.RawMessage(data)

@@ -1,0 +1,48 @@
+package state
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// readUses returns what the jobs in a state directory are for. No agent uses it. A journal that cannot be read counts as one
+// with other jobs.
+func readUses(stateDir string) (uses master.Uses) {
+	entries, _ := os.ReadDir(filepath.Join(stateDir, "journal")) // an error: it has no jobs
+	for _, e := range entries {
+		if err := journal.View(filepath.Join(stateDir, "journal", e.Name()), uses.Read); err != nil && !isAbsent(err) {
+			uses.HasOthers = true
+		}
+	}
+	return uses
+}
+
+// HasJobs reports whether a state directory that no agent uses has jobs, also ended ones.
+func HasJobs(stateDir string) bool {
+	uses := readUses(stateDir)
+	return !uses.IsEmpty()
+}
+
+// FitOf judges by its jobs whether a state directory was that of a program with some functions.
+func FitOf(stateDir string, functions []string) home.Fit {
+	uses := readUses(stateDir)
+
+	switch {
+	case slices.ContainsFunc(functions, func(name string) bool { return uses.Functions[name] }):
+		return home.HasItsJobs
+	case uses.IsEmpty():
+		return home.HasNoJobs
+	case !uses.HasOthers:
+		return home.HasFunctions
+	}
+
+	if queued, err := CountQueued(stateDir); queued > 0 || err != nil {
+		return home.MayBeShared
+	}
+	return home.IsForeign
+}

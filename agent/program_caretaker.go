@@ -1,0 +1,196 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/state"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/observe/logs"
+)
+
+// caretaker is a second agent in this process, which runs the master of a stopped copy of the program. It has the identity of that
+// copy, so the ids of the jobs stay valid, and their attempts on other workers go on. It ends when a new copy wants the directory,
+// so a program has only as many directories as it had copies at once.
+type caretaker struct {
+	dir     home.ProgramDir
+	agent   *Agent
+	release func()
+}
+
+// isDone reports whether the caretaker should end.
+func (c *caretaker) isDone() bool {
+	select {
+	case <-c.agent.Done():
+		return true
+	default:
+	}
+	return c.dir.IsWanted() || !c.dir.HasKeys && len(c.agent.master.Runs(1)) == 0
+}
+
+// needsCare reports whether a directory without an agent has jobs of this program. It reads the journal once after each use.
+func (s *siblings) needsCare(d home.ProgramDir) bool {
+	if last, isPassed := s.passed[d.Path]; isPassed && last == d.LastStart() {
+		return false
+	}
+
+	isNeeded := state.HasJobs(d.Path)
+	if isNeeded && d.IsLegacy {
+		isNeeded = s.a.fitOf(d.Path) == home.HasItsJobs
+	}
+
+	if !isNeeded && !d.InUse() {
+		s.passed[d.Path] = d.LastStart()
+	}
+	return isNeeded
+}
+
+func (a *Agent) fitOf(stateDir string) home.Fit { return state.FitOf(stateDir, a.functions.Names()) }
+
+func (s *siblings) caretakerOf(dir string) *caretaker {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.caretakers[dir]
+}
+
+func (s *siblings) startCaretaker(d home.ProgramDir) {
+	release, err := d.Care()
+	if err != nil { // another copy was first
+		return
+	}
+	if d.IsWanted() {
+		release()
+		return
+	}
+
+	c := &caretaker{dir: d, release: release}
+	if err := s.start(c); err != nil {
+		release()
+		s.noteFailure(d, err)
+		return
+	}
+	s.a.logger.Info("agent: this copy of the program takes over the jobs of a stopped one", "dir", d.Path)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.caretakers[d.Path] = c
+}
+
+func (s *siblings) start(c *caretaker) (err error) {
+	if c.agent, err = New(s.a.caretakerConfig(c.dir)); err != nil {
+		return err
+	}
+
+	c.agent.host = s.a
+	if err := c.agent.Start(s.ctx); err != nil {
+		return err
+	}
+
+	if c.dir.IsLegacy {
+		s.a.home.Adopt(c.dir) // after an error, its jobs identify it again
+	}
+	return nil
+}
+
+// noteFailure warns unless the directory has an agent now. Only a job with a key makes this copy try again.
+func (s *siblings) noteFailure(d home.ProgramDir, err error) {
+	if d.InUse() || s.ctx.Err() != nil {
+		return
+	}
+
+	if _, wasTried := s.passed[d.Path]; !wasTried {
+		s.a.logger.Warn("agent: the jobs of a stopped copy of this program wait for its next start", "dir", d.Path, logs.Quoted("err", err))
+	}
+	s.passed[d.Path] = d.LastStart()
+}
+
+// endCaretakers ends those that a function selects.
+func (s *siblings) endCaretakers(ends func(*caretaker) bool) {
+	s.mu.Lock()
+	all := slices.Collect(maps.Values(s.caretakers))
+	s.mu.Unlock()
+
+	for _, c := range all {
+		if !ends(c) {
+			continue
+		}
+
+		s.mu.Lock()
+		delete(s.caretakers, c.dir.Path)
+		s.mu.Unlock()
+		c.end(s.a.ctx)
+	}
+}
+
+// caretakerLeaveTimeout is short, because a copy may be waiting. The id returns with that copy.
+const caretakerLeaveTimeout = 200 * time.Millisecond
+
+func (c *caretaker) end(ctx context.Context) {
+	bye, cancel := context.WithTimeout(ctx, caretakerLeaveTimeout)
+	defer cancel()
+
+	c.agent.Leave(bye) // members that miss the announcement detect the failure
+	if err := c.agent.Close(); err != nil {
+		c.agent.logger.Warn("agent: a caretaker has not closed cleanly", logs.Quoted("err", err))
+	}
+	c.release()
+}
+
+// caretakerConfig returns the configuration of a master that joins the pool through this agent.
+func (a *Agent) caretakerConfig(d home.ProgramDir) Config {
+	c := a.guestConfig()
+	c.Name = fmt.Sprintf("%.50s-jobs-%d", a.name, d.N)
+	c.StateDir = d.Path
+	c.Insecure = a.cfg.Insecure
+	c.CacheBytes = a.cfg.CacheBytes
+
+	own := a.retention()
+	c.Retain = own.Age
+	c.RetainTasks = own.Tasks
+	c.RetainBytes = own.Bytes
+
+	c.Bind = netip.AddrPortFrom(a.port.Addr().Addr(), 0).String()
+	if at, _ := a.cfg.advertise(a.port.Addr()); a.cfg.Advertise != "" { // New has checked it
+		c.Advertise = at.Addr().String()
+	}
+	return c
+}
+
+// guestConfig returns the configuration of a further master in this process, without its name and address.
+func (a *Agent) guestConfig() Config {
+	c := DefaultConfig()
+	c.Program = ""
+	c.Roles = []membership.Role{membership.RoleMaster}
+	c.Temporary = true
+	c.Multicast = false
+	c.NoRelay = true
+	c.Join = []string{a.ownSeed()}
+
+	c.Cluster = a.cfg.Cluster
+	c.Version = a.cfg.Version
+	c.Profile = a.cfg.Profile
+	c.Lease = a.cfg.Lease
+	c.FixedLease = a.cfg.FixedLease
+	c.SecretFile = a.cfg.SecretFile
+	c.Network = a.cfg.Network
+	c.Iface = a.cfg.Iface
+	c.Logger = a.cfg.Logger
+	return c
+}
+
+// ownSeed returns the address at which agents of this host join this one.
+func (a *Agent) ownSeed() string {
+	own := a.port.Addr()
+	if own.Addr().IsUnspecified() {
+		return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), own.Port()).String()
+	}
+	return own.String()
+}
+
+// isCaretaker reports whether the agent runs the jobs of a stopped copy of its program.
+func (a *Agent) isCaretaker() bool { return a.host != nil && a.term == nil }

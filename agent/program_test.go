@@ -1,0 +1,403 @@
+package agent_test
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/port/memnet"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+)
+
+// programHost is a host on which copies of programs start and stop. Each has its own address, so that it can be killed alone.
+type programHost struct {
+	t       *testing.T
+	net     *memnet.Network
+	env     *home.Env
+	started int
+
+	mu   sync.Mutex
+	runs map[string][]tasks.ID // by program and argument
+	log  strings.Builder
+}
+
+func newProgramHost(t *testing.T) *programHost {
+	h := &programHost{t: t, net: memnet.New(), env: home.OSEnv(), runs: map[string][]tasks.ID{}}
+	h.env.Root = shortTempDir(t)
+	h.env.NoSockets = true
+	h.env.Getenv = func(name string) string {
+		return map[string]string{"HOME": h.env.Root, "LOCALAPPDATA": h.env.Root}[name]
+	}
+
+	t.Cleanup(func() {
+		time.Sleep(time.Minute) // memberlist ends its last probes after Close
+		if t.Failed() {
+			t.Log(h.log.String())
+		}
+	})
+	return h
+}
+
+// shortTempDir is t.TempDir without the name of the test, because the path of a socket is limited.
+func shortTempDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("", "host")
+	if err == nil {
+		err = os.Mkdir(filepath.Join(dir, "tmp"), 0o700)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+func (h *programHost) Write(line []byte) (int, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return fmt.Fprintf(&h.log, "%s %s", time.Now().Format("15:04:05.000"), line)
+}
+
+func (h *programHost) logged(text string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return strings.Contains(h.log.String(), text)
+}
+
+// runsOf returns the tasks that have run for an argument, each once.
+func (h *programHost) runsOf(program, argument string) []tasks.ID {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Compact(slices.Clone(h.runs[program+" "+argument]))
+}
+
+// hostWithHome gives agents their home.Env.
+type hostWithHome struct {
+	*memnet.Host
+	env *home.Env
+}
+
+func (h hostWithHome) HomeEnv() *home.Env { return h.env }
+
+// programCopy is a running copy of a program, which has one function.
+type programCopy struct {
+	*agent.Agent
+	program string
+	remind  tasks.Func[string, int]
+	network *memnet.Host
+}
+
+func (h *programHost) config(program string) agent.Config {
+	h.started++
+	addr := fmt.Sprintf("10.0.0.%d", h.started)
+
+	cfg := agent.EmbeddedConfig()
+	cfg.Program = program
+	cfg.Multicast = false
+	cfg.Bind = addr + ":44201"
+	cfg.Network = hostWithHome{h.net.Host(addr), h.env}
+	cfg.Logger = log.New(h, fmt.Sprintf("%s-%d ", program, h.started), 0)
+	return cfg
+}
+
+func (h *programHost) start(program string) *programCopy {
+	h.t.Helper()
+	cfg := h.config(program)
+
+	c := &programCopy{program: program, network: cfg.Network.(hostWithHome).Host}
+	c.remind = tasks.NewFunc(program+".remind", func(ctx context.Context, argument string) (int, error) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.runs[program+" "+argument] = append(h.runs[program+" "+argument], tasks.FromContext(ctx).Task)
+		fmt.Fprintln(&h.log, time.Now().Format(time.TimeOnly), "test: has run", argument)
+		return len(argument), nil
+	})
+
+	var err error
+	if c.Agent, err = agent.New(cfg); err != nil {
+		h.t.Fatal(err)
+	}
+	h.t.Cleanup(func() { c.Close() })
+
+	if err := errors.Join(c.Handle(c.remind), c.Start(h.t.Context())); err != nil {
+		h.t.Fatal(err)
+	}
+	return c
+}
+
+func (c *programCopy) enqueue(t *testing.T, argument, key string, delay time.Duration) tasks.Job[int] {
+	t.Helper()
+	job, err := c.remind.Enqueue(t.Context(), c.Agent, argument, tasks.JobOptions{Key: key, At: time.Now().Add(delay)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return job
+}
+
+func (c *programCopy) stop(t *testing.T) {
+	t.Helper()
+	if err := c.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (c *programCopy) kill() {
+	c.network.Kill()
+	c.Close()
+}
+
+// stateDirs returns the numbered state directories.
+func (h *programHost) stateDirs() (dirs []string) {
+	filepath.WalkDir(h.env.Root, func(path string, _ os.DirEntry, _ error) error {
+		if filepath.Base(path) == "owner.json" {
+			dirs = append(dirs, filepath.Dir(path))
+		}
+		return nil
+	})
+	return dirs
+}
+
+// makeLegacy makes the state directories look like those of release 7.
+func (h *programHost) makeLegacy() {
+	for _, dir := range h.stateDirs() {
+		owner, _ := home.ReadOwner(dir)
+		owner.Program = ""
+		if err := home.WriteOwner(dir, owner); err != nil {
+			h.t.Fatal(err)
+		}
+
+		os.Remove(filepath.Join(dir, "keys.json"))
+		os.Remove(filepath.Join(dir, "contact.json"))
+	}
+}
+
+func TestNextVersionRunsTheJobsOfTheOneThatItOverlaps(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		old := h.start("shop")
+		job := old.enqueue(t, "ann", "", time.Minute)
+
+		next := h.start("shop")
+		old.stop(t)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		if n, err := next.remind.Job(next.Agent, job.ID).Wait(ctx); n != 3 || err != nil {
+			t.Errorf("Wait = %d, %v; want 3", n, err)
+		}
+		if h.logged("until this program starts again") {
+			t.Error("Stop has warned although a copy was running")
+		}
+	})
+}
+
+func TestStopWarnsOfJobsThatNothingWillRun(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		h.start("mail")
+
+		shop := h.start("shop")
+		shop.enqueue(t, "ann", "", time.Hour)
+		shop.stop(t)
+
+		if !h.logged("1 job waits in ") {
+			t.Error("Stop has not warned")
+		}
+	})
+}
+
+func TestProgramsKeepTheirIdentitiesInAnyOrderOfStarts(t *testing.T) {
+	t.Parallel()
+	for _, isOfRelease7 := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newProgramHost(t)
+			ids := map[string]string{}
+			for _, c := range []*programCopy{h.start("shop"), h.start("mail")} {
+				ids[c.program] = c.Self().ID
+				c.enqueue(t, "ann", "welcome", time.Hour)
+				c.stop(t)
+			}
+			if isOfRelease7 {
+				h.makeLegacy()
+			}
+
+			for _, c := range []*programCopy{h.start("mail"), h.start("shop")} {
+				if c.Self().ID != ids[c.program] || !c.enqueue(t, "ann", "welcome", 0).Duplicate {
+					t.Errorf("%s has lost its identity or its key; release 7: %v", c.program, isOfRelease7)
+				}
+			}
+		})
+	}
+}
+
+func TestJobsThatRelease7HasStrandedRun(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		first, second := h.start("shop"), h.start("shop")
+		first.enqueue(t, "ann", "", time.Minute)
+		second.enqueue(t, "bob", "", time.Minute)
+		first.kill()
+		second.kill()
+		h.makeLegacy()
+
+		h.start("shop")
+		time.Sleep(2 * time.Minute)
+		if ann, bob := h.runsOf("shop", "ann"), h.runsOf("shop", "bob"); len(ann) != 1 || len(bob) != 1 {
+			t.Errorf("the jobs have run %d and %d times", len(ann), len(bob))
+		}
+	})
+}
+
+func TestCopiesShareOneSchedule(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		deploy := func() *programCopy {
+			c := h.start("shop")
+			if _, err := agent.Every(t.Context(), c.Agent, "report", "1m", c.remind, "report", tasks.JobOptions{}); err != nil {
+				t.Fatal(err)
+			}
+			return c
+		}
+
+		running := deploy()
+		for range 4 {
+			time.Sleep(20 * time.Second)
+			next := deploy()
+			time.Sleep(47 * time.Second)
+			running.stop(t)
+			running = next
+		}
+
+		if n := len(h.runsOf("shop", "report")); n != 4 {
+			t.Errorf("the schedule has run %d times in 268 s, want 4", n)
+		}
+		if dirs := h.stateDirs(); len(dirs) != 2 {
+			t.Errorf("two copies at once have the directories %v", dirs)
+		}
+	})
+}
+
+func TestErrorsOfProgramNameFieldsOfConfig(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		cfg := h.config("shop")
+		cfg.Roles = []membership.Role{membership.RoleWorker}
+
+		a, _ := agent.New(cfg)
+		defer a.Close()
+		if err := a.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		_, err := add.Enqueue(t.Context(), a, pair{}, tasks.JobOptions{})
+		if !errors.Is(err, agent.ErrNotMaster) || !strings.Contains(err.Error(), "Config.Roles") {
+			t.Errorf("Enqueue = %v, want ErrNotMaster with Config.Roles", err)
+		}
+
+		// The home directory is a file, which stops root too.
+		h = newProgramHost(t)
+		for _, name := range []string{"var", ".local"} {
+			os.WriteFile(filepath.Join(h.env.Root, name), nil, 0o600)
+		}
+
+		homeless, _ := agent.New(h.config("shop"))
+		if err := homeless.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "Config.StateDir") {
+			t.Errorf("Start = %v, want an error with Config.StateDir", err)
+		}
+	})
+}
+
+func TestEachJobRunsOnceWhileCopiesOfTwoProgramsAreReplaced(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(*programSeeds) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { replaceCopies(t, rand.New(rand.NewPCG(seed, 0))) })
+		})
+	}
+}
+
+var programSeeds = flag.Int("program.seeds", 4, "seeds of the test that replaces copies of programs")
+
+func replaceCopies(t *testing.T, random *rand.Rand) {
+	const maxCopies = 3
+
+	h := newProgramHost(t)
+	programs := []string{"shop", "mail"}
+	copies := map[string][]*programCopy{}
+	accepted := map[[2]string]tasks.ID{}
+
+	for step := range 60 {
+		program := programs[random.IntN(2)]
+		running := copies[program]
+		action := random.IntN(10)
+
+		if len(running) == 0 || action < 2 && len(running) < maxCopies {
+			fmt.Fprintln(h, "test: start", program)
+			copies[program] = append(running, h.start(program))
+			continue
+		}
+
+		i := random.IntN(len(running))
+		c := running[i]
+		fmt.Fprintln(h, "test: action", action, "in", program, c.Self().AddrPort)
+
+		switch action {
+		case 2:
+			c.stop(t)
+			copies[program] = slices.Delete(running, i, i+1)
+		case 3:
+			c.kill()
+			copies[program] = slices.Delete(running, i, i+1)
+		case 4:
+			time.Sleep(time.Duration(random.Int64N(int64(20 * time.Second))))
+		default:
+			argument, key := fmt.Sprint("job ", step), ""
+			if action > 5 {
+				argument = fmt.Sprint("key ", random.IntN(6))
+				key = argument
+			}
+
+			job := c.enqueue(t, argument, key, time.Duration(random.IntN(3))*15*time.Second)
+			if first, isKnown := accepted[[2]string{program, argument}]; isKnown && (first != job.ID || !job.Duplicate) {
+				t.Errorf("%s has accepted %s again: %s after %s", program, key, job.ID, first)
+			}
+			accepted[[2]string{program, argument}] = job.ID
+		}
+	}
+
+	for _, program := range programs {
+		if len(copies[program]) == 0 {
+			h.start(program)
+		}
+	}
+	time.Sleep(2 * time.Minute)
+
+	for job := range accepted {
+		if runs := h.runsOf(job[0], job[1]); len(runs) != 1 {
+			t.Errorf("%s of %s has run as the tasks %v, want one", job[1], job[0], runs)
+		}
+	}
+	if dirs := h.stateDirs(); len(dirs) > 2*maxCopies {
+		t.Errorf("the programs have the directories %v", dirs)
+	}
+}
