@@ -262,21 +262,22 @@ func (a *Agent) Leave(ctx context.Context) error {
 	return err
 }
 
-// stopTimeout is how long Stop waits for interrupted tasks, and for the announcement that
-// the agent leaves.
-const stopTimeout = time.Second
+const (
+	// stopTimeout is how long Stop waits for interrupted programs, and for the announcement that the agent leaves.
+	stopTimeout = time.Second
+	// functionStopTimeout is how long it waits for interrupted functions.
+	functionStopTimeout = 500 * time.Millisecond
+)
 
-// Stop ends the agent in order. It drains the worker until ctx ends, and interrupts the
-// tasks that are left, which then run elsewhere. It leaves the pool and closes the agent.
-// The error is that of Close.
+// Stop ends the agent in order. It drains the worker until ctx ends, and interrupts the tasks that are left, which then run
+// elsewhere. It leaves the pool and closes the agent. Functions get half a second to return, and programs a second and their grace.
+// The error is that of Close. It names each function that still runs.
 func (a *Agent) Stop(ctx context.Context) error {
 	a.BeginStop()
 
 	err := a.Drain(ctx)
-	if err != nil && a.running() == nil {
-		end, cancel := context.WithTimeout(context.Background(), stopTimeout+a.LongestGrace())
-		a.Interrupt(end) // Close kills the tasks that are left
-		cancel()
+	if err != nil && a.running() == nil && a.worker != nil {
+		a.interruptBriefly()
 	}
 
 	a.warnOfWaitingJobs()
@@ -286,6 +287,20 @@ func (a *Agent) Stop(ctx context.Context) error {
 	defer cancel()
 	a.Leave(bye) // members that miss the announcement detect the failure
 	return a.Close()
+}
+
+// interruptBriefly stops the tasks that run here. Close kills the programs that are left.
+func (a *Agent) interruptBriefly() {
+	patience := stopTimeout
+	if a.worker.RunsOnlyFunctions() {
+		patience = functionStopTimeout
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), patience+a.LongestGrace())
+	defer cancel()
+	if err := a.Interrupt(ctx); err != nil {
+		a.worker.AbandonFunctions()
+	}
 }
 
 // closeTimeout bounds how long Close waits for runners that ignore their context.

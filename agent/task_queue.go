@@ -26,6 +26,7 @@ import (
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/worker"
 )
 
 // ErrNotMaster is returned by submissions to an agent without the role master.
@@ -81,6 +82,8 @@ func (q *queue) Submit(ctx context.Context, s tasks.Submission) (*master.Run, er
 		return nil, err
 	}
 	defer done()
+
+	borrowSlots(ctx, &s.Task)
 	defer q.figures.prepare(ctx, &s.Target)()
 	return q.master.Submit(ctx, s)
 }
@@ -99,6 +102,8 @@ func (q *queue) SubmitMany(ctx context.Context, ss []tasks.Submission) ([]*maste
 			return nil, fmt.Errorf("submission %d: %w", i, err)
 		}
 		defer done()
+
+		borrowSlots(ctx, &ss[i].Task)
 		defer q.figures.prepare(ctx, &ss[i].Target)()
 	}
 
@@ -113,6 +118,8 @@ func (q *queue) SubmitFollowed(ctx context.Context, s tasks.Submission) (*master
 		return nil, nil, err
 	}
 	defer done()
+
+	borrowSlots(ctx, &s.Task)
 	defer q.figures.prepare(ctx, &s.Target)()
 	return q.master.SubmitFollowed(ctx, s)
 }
@@ -148,13 +155,14 @@ func (b *Batch) AddAt(ctx context.Context, index uint32, t *tasks.Task) (tasks.I
 // prepare is Agent.prepare for one task of the batch. It copies only the few tasks that it changes.
 func (b *Batch) prepare(ctx context.Context, t *tasks.Task) (ready *tasks.Task, needs []string, done func(), err error) {
 	needsNoCopy := len(t.Packed) <= tasks.MaxValueBytes && t.Ship == "" && b.q.cfg.Propagate == nil && tasks.Metadata(ctx) == nil
-	if needsNoCopy {
+	if needsNoCopy && worker.CallDepth(ctx) == 0 {
 		needs, err = b.q.needs(t)
 		return t, needs, noDone, err
 	}
 
 	s := tasks.Submission{Task: *t}
 	done, err = b.q.prepare(ctx, &s)
+	borrowSlots(ctx, &s.Task)
 	return &s.Task, s.Needs, done, err
 }
 
@@ -231,8 +239,18 @@ func (q *queue) call(ctx context.Context, t *tasks.Task, target *tasks.Target, o
 		return err
 	}
 
+	defer borrowSlots(ctx, &s.Task)()
 	*res, err = q.master.Call(ctx, s)
 	return err
+}
+
+// borrowSlots lets a task use the slots of the function that submits it, if ctx is that of a function. Without a call of giveBack
+// the loan lasts until the function returns, because nothing tells when it waits for a run.
+func borrowSlots(ctx context.Context, t *tasks.Task) (giveBack func()) {
+	if t.Depth = worker.CallDepth(ctx); t.Depth == 0 {
+		return noDone
+	}
+	return worker.Lend(ctx)
 }
 
 // submissions reuses the memory of calls, of which a program can make 100,000 a second.

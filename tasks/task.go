@@ -169,6 +169,8 @@ type Task struct {
 	Awaited bool `json:"-"`
 	// Bound says that only this worker may run the task. Agents set it.
 	Bound bool `json:"-"`
+	// Depth is the number of functions that wait for the task, each for the next. They lend it their slots. Agents set it.
+	Depth int `json:"-"`
 }
 
 // AllOutputs returns the patterns of all files to return: Outputs, and then OutputsAlways.

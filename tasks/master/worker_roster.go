@@ -33,6 +33,7 @@ func (ro *roster) ensureLocked(node string) *worker {
 		w = &worker{m: ro.m, fetching: make(chan struct{}, maxFetches)}
 		w.ID = node
 		w.Owner = w
+		w.IsLocal = node == ro.m.cfg.Node
 		w.Info.ID = node
 		ro.workers[node] = w
 		ro.m.sched.Add(&w.Worker)

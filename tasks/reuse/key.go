@@ -72,6 +72,7 @@ func withoutIncidentals(t tasks.Task) tasks.Task {
 	t.KeepFailed = 0
 	t.FileValue = false
 	t.Awaited = false
+	t.Depth = 0
 	t.Bound = false
 
 	// The options have these two.

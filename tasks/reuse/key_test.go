@@ -27,7 +27,7 @@ var (
 		Task.Callee.OwnInputs Task.Callee.OwnEnv Task.Inputs.ModTime Task.JobInputs.Job Task.Setup.Timeout Task.Image.Name Task.Image.Variants
 		Task.Checkpoint.Every Task.Checkpoint.From Task.Checkpoint.Work Task.Grace Task.KeepFailed Task.Need Task.InputText Task.Draft
 		Task.Origin.Values Task.Origin.Names Task.Origin.Seq Task.Origin.Separate Task.Origin.Places Task.Origin.Outputs
-		Task.Origin.OutputsAlways Task.Origin.OutputsTemp Task.Origin.Sent Task.Origin.Project Task.Origin.Always Task.By Task.Owner Task.RunName Task.FileValue Task.Awaited Task.Bound
+		Task.Origin.OutputsAlways Task.Origin.OutputsTemp Task.Origin.Sent Task.Origin.Project Task.Origin.Always Task.By Task.Owner Task.RunName Task.FileValue Task.Awaited Task.Bound Task.Depth
 		Target.All Target.N Target.Percent Target.Prefer Target.Force Needs Deadline WaitAtMost
 		Options.Name Options.Command Options.Timeout Options.Attempts Options.Retry Options.RetryWait Options.Priority Options.WaitWorkers
 		Options.Expect Options.GiveUp Options.ExpectAll Options.Detached Options.Ephemeral Options.Durable Options.Unmatched Options.Start

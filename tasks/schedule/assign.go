@@ -411,7 +411,7 @@ const maxCompared = 16
 func (s *Scheduler) pick(t *Task) (best *Worker) {
 	c := t.Class
 	left := len(c.ready)
-	hasPreference := c.prefer != nil || c.prefersWarm() || c.key.checkpoint
+	hasPreference := c.prefer != nil || c.prefersWarm() || c.key.checkpoint || c.isNested()
 	if left > maxCompared && !hasPreference {
 		left = 2
 	}
@@ -438,6 +438,9 @@ func (s *Scheduler) pick(t *Task) (best *Worker) {
 
 // prefers reports whether tasks of c go to w rather than to o.
 func (c *Class) prefers(w, o *Worker) bool {
+	if a, b := c.startRank(w), c.startRank(o); a != b {
+		return a > b
+	}
 	if a, b := c.fits[w.index].score, c.fits[o.index].score; a != b {
 		return a > b
 	}

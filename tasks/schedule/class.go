@@ -66,6 +66,7 @@ type key struct {
 	usesSlot                              bool
 	returnsFiles                          bool // a backlog of files must not delay tasks without any
 	slots                                 int  // as in tasks.Options
+	depth                                 int  // as in tasks.Task
 	need, ship                            string
 
 	checkpoint  bool             // the tasks have a checkpoint
@@ -94,6 +95,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		callee:   calleeKeyOf(&sub.Task),
 		once:     sub.Options.AtMostOnce(),
 		slots:    sub.Options.Slots,
+		depth:    sub.Task.Depth,
 		need:     sub.Options.Need,
 		usesSlot: sub.Task.UsesSlot,
 	}

@@ -9,7 +9,7 @@
 //
 // A worker that has room gets the first task, in this order, that it may run:
 //
-//  1. the highest priority
+//  1. the highest priority, after the calls for which functions wait, see nested.go
 //  2. the owner who holds the fewest slots, see share.go
 //  3. a task that only this worker may run
 //  4. the run whose turn it is: of the runs of an owner, none gets a second turn while another waits
@@ -52,6 +52,7 @@
 //   - share.go: the slots that owners hold, and their order.
 //   - room.go: the room of a worker, with more tasks than slots if they are short.
 //   - needs.go: resources such as GPUs, and tasks with no slot or all.
+//   - nested.go: calls that borrow the slots of the functions that wait for them.
 //   - environment.go: setups and images.
 //   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.

@@ -86,13 +86,13 @@ const maxPassed = 1000
 // find returns the index at which the level of t is or would be, and whether it is there.
 func (q *queue) find(t *Task) (int, bool) {
 	if len(q.levels) == 1 { // the usual case
-		if l := &q.levels[0]; l.priority == t.Group.rank() && l.owner == t.Class.key.owner {
+		if l := &q.levels[0]; l.priority == t.rank() && l.owner == t.Class.key.owner {
 			return 0, true
 		}
 	}
 
 	return slices.BinarySearchFunc(q.levels, t, func(l level, t *Task) int {
-		return cmp.Or(cmp.Compare(l.priority, t.Group.rank()), cmp.Compare(l.owner, t.Class.key.owner))
+		return cmp.Or(cmp.Compare(l.priority, t.rank()), cmp.Compare(l.owner, t.Class.key.owner))
 	})
 }
 
@@ -113,7 +113,7 @@ func (l *list) lastOlderThan(t *Task) (last *Task) {
 func (q *queue) add(t *Task, again bool) {
 	i, there := q.find(t)
 	if !there {
-		q.levels = slices.Insert(q.levels, i, level{priority: t.Group.rank(), owner: t.Class.key.owner})
+		q.levels = slices.Insert(q.levels, i, level{priority: t.rank(), owner: t.Class.key.owner})
 	}
 
 	l := &q.levels[i]

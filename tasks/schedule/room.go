@@ -31,7 +31,11 @@ func (w *Worker) hasRoom(c *Class) bool {
 	}
 
 	slots := c.slotsOn(w)
-	return w.whole == 0 && w.slotsBefore(c)+slots <= w.Info.Slots+slots*max(w.ahead(c), w.standby(c))
+	room := w.Info.Slots + slots*max(w.ahead(c), w.standby(c))
+	if c.isNested() {
+		return w.slotsFromDepth(c.key.depth)+slots <= room
+	}
+	return w.whole == 0 && w.slotsBefore(c)+slots <= room
 }
 
 // hasFreeSlots reports whether the tasks of all masters leave enough slots of w for a task of c.
@@ -95,6 +99,9 @@ func (s *Scheduler) use(w *Worker, t *Task, n int) {
 		w.slots += n * c.slotsOn(w)
 	}
 	t.occupy(w, n)
+	if t.Class.isNested() {
+		w.useNested(t.Class, n)
+	}
 	if t.Class.resources != nil {
 		w.resources.Add(t.Class.resources, n)
 	}

@@ -185,7 +185,7 @@ func (s *Scheduler) hasItsShare(t *Task, w *Worker) bool {
 // competes reports whether an owner has a queued task with the priority of t.
 func (s *Scheduler) competes(sh *share, t *Task) bool {
 	return slices.ContainsFunc(s.classes, func(c *Class) bool {
-		return c.share == sh && c.queue.n > 0 && c.queue.first().Group.rank() == t.Group.rank()
+		return c.share == sh && c.queue.n > 0 && c.queue.first().rank() == t.rank()
 	})
 }
 
@@ -218,7 +218,7 @@ func (s *Scheduler) needsRoomByOwner(w *Worker) bool {
 
 		t := c.queue.first()
 		first = cmp.Or(first, t)
-		if t.Group.rank() != first.Group.rank() {
+		if t.rank() != first.rank() {
 			return false
 		}
 	}
@@ -240,7 +240,7 @@ func (t *Task) claims(w *Worker) bool { return w.claimant == t && w.savesFor == 
 
 // mustRespect reports whether t has to leave the room of w to the task for which w saves it, also in its own turn.
 func (t *Task) mustRespect(saved *Task, w *Worker) bool {
-	isRival := t.Class.share != saved.Class.share && t.Group.rank() == saved.Group.rank()
+	isRival := t.Class.share != saved.Class.share && t.rank() == saved.rank()
 	return isRival && saved.claims(w)
 }
 

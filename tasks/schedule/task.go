@@ -79,12 +79,15 @@ func (s Stamp) Time() time.Time {
 func (t *Task) Queued() bool { return t.queued }
 
 // rank is the priority by which tasks are ordered. Tasks without a slot are first, because they never wait for one.
-func (g *Group) rank() int {
-	priority := g.Priority()
-	if g.Options.Slots == tasks.NoSlot {
-		return priority + 1<<16
+// The deepest calls of functions follow, see nested.go.
+func (t *Task) rank() int {
+	const highestTier = 1 << 14 // so that a rank fits into 32 bits
+
+	tier := min(t.Class.key.depth, highestTier-1)
+	if t.Group.Options.Slots == tasks.NoSlot {
+		tier = highestTier
 	}
-	return priority
+	return tier<<16 + t.Group.Priority()
 }
 
 // waits reports whether t was sent to a worker, may wait there, and may go to another one.
@@ -108,8 +111,8 @@ func (t *Task) before(o *Task, w *Worker) bool {
 	}
 
 	switch a, b := t.Group, o.Group; {
-	case a.rank() != b.rank():
-		return a.rank() > b.rank()
+	case t.rank() != o.rank():
+		return t.rank() > o.rank()
 	case turn != 0:
 		return turn < 0
 	case t.Bound != nil || o.Bound != nil:

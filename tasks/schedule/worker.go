@@ -19,6 +19,7 @@ type Worker struct {
 	ID       string
 	Owner    any // the caller's value that embeds the Worker
 	Info     tasks.Worker
+	IsLocal  bool          // it is the master's own node
 	Listed   bool          // a member of the pool; false once it left or failed
 	Draining bool          // it accepts no new tasks
 	Linked   bool          // there is a connection
@@ -39,6 +40,7 @@ type Worker struct {
 	tasks        list            // assigned or sent, and not ended, in the order of their assignment
 	queue        queue           // of tasks that only this worker may run
 	slots, whole int             // how many slots its tasks take, and how many of them take all
+	nested       map[int]taken   // the same for the calls of functions, by their depth
 	resources    tasks.Resources // that its tasks take
 	others       int             // slots that tasks of other masters use or wait for, as of its last report
 	due          bool            // in Scheduler.dueWorkers

@@ -49,7 +49,7 @@ var testTask = tasks.Task{
 		{Name: "in", Mode: 0o600, ModTime: time.Unix(1_700_000_000, 1), Content: tasks.Content{Inline: []byte("x")}},
 		{Name: "big", Content: tasks.Content{Blob: strings.Repeat("f", 64), Size: 9}},
 	},
-	Outputs: []string{"*.log"}, Tree: &tasks.Content{Inline: []byte("tree")}, PackOutputs: true, NoSubmodules: true, StdinStream: "stream", InputText: "a.log", By: "ann", FileValue: true, Awaited: true, Bound: true,
+	Outputs: []string{"*.log"}, Tree: &tasks.Content{Inline: []byte("tree")}, PackOutputs: true, NoSubmodules: true, StdinStream: "stream", InputText: "a.log", By: "ann", FileValue: true, Awaited: true, Bound: true, Depth: 2,
 	Origin: &tasks.Origin{Values: []string{"a", "b"}, Places: map[string]string{"x": "y"}},
 	Grace:  30 * time.Second, JobInputs: []tasks.JobInput{{Job: tasks.ID{0: 1, 15: 2}, Pattern: "part-*"}},
 	Need: "gpu=1", UsesSlot: true,
@@ -73,6 +73,7 @@ func earlierTask() *tasks.Task {
 	t := testTask
 	t.Tree, t.StdinStream, t.PackOutputs, t.NoSubmodules = nil, "", false, false
 	t.InputText, t.By, t.FileValue, t.Awaited, t.Bound, t.Origin = "", "", false, false, false, nil
+	t.Depth = 0
 	t.Grace, t.JobInputs = 0, nil
 	t.Need, t.UsesSlot = "", false
 	t.Ship, t.Metadata = "", nil

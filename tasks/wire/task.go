@@ -97,6 +97,7 @@ const (
 	fieldImageConfig  = 81
 	fieldSavedResults = 82
 	fieldSavedNames   = 83
+	fieldDepth        = 84
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -215,7 +216,11 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 	b = holdersField(b, t)
 	b = imageConfigField(b, t.Image)
 	b = savedResultsField(b, t.Checkpoint)
-	return savedNamesField(b, t.Checkpoint)
+	b = savedNamesField(b, t.Checkpoint)
+	if t.Depth > 0 {
+		b = appendBytes(append(b, fieldDepth), binary.AppendUvarint(nil, uint64(t.Depth)))
+	}
+	return b
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -408,6 +413,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.FileValue = true
 	case fieldAwaited:
 		t.Awaited = true
+	case fieldDepth:
+		t.Depth = int(d.uvarint(math.MaxInt32))
 	case fieldBound:
 		t.Bound = true
 	case fieldOrigin:

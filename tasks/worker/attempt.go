@@ -31,6 +31,8 @@ type attempt struct {
 	whole              bool // it takes all slots
 
 	phase       wire.AttemptPhase
+	isAbandoned bool // see AbandonFunctions
+	loans       int  // calls for which its function waits, see Lend
 	stop        stop
 	suspicion   suspicion              // see BeginStop
 	wantsInputs bool                   // Worker.inputs knows it
@@ -45,8 +47,9 @@ type attempt struct {
 	sentOn      *wire.Link             // the last link on which the outcome was sent
 	out         atomic.Pointer[output] // nil until it writes; most functions never do
 
-	missingTemp atomic.Pointer[tasks.TempError] // for an input that its holder has not supplied
-	gathered    atomic.Bool                     // see Worker.gatherTemp
+	hasGoroutine atomic.Bool                     // Worker.run has begun
+	missingTemp  atomic.Pointer[tasks.TempError] // for an input that its holder has not supplied
+	gathered     atomic.Bool                     // see Worker.gatherTemp
 
 	began       time.Time       // when it started; for registered functions, sendStarted sets it
 	kill        chan struct{}   // closed once; see tasks.Attempt; nil for registered functions

@@ -18,6 +18,7 @@ type runContext struct {
 
 	deadline time.Time     // zero: none; constant while the attempt runs, like timeout
 	timeout  time.Duration // that ends at the deadline
+	attempt  *attempt      // likewise constant; see Lend
 }
 
 // standard returns the same context as one of package context, and makes it at the first call.
@@ -84,4 +85,10 @@ func timedOut(cause error) bool {
 
 func (c *runContext) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZero() }
 func (c *runContext) Done() <-chan struct{}       { return c.standard().Done() }
-func (c *runContext) Value(key any) any           { return c.standard().Value(key) } // context.Cause needs it too
+
+func (c *runContext) Value(key any) any {
+	if key == (attemptKey{}) && c.attempt != nil {
+		return c.attempt
+	}
+	return c.standard().Value(key) // context.Cause needs it
+}

@@ -57,7 +57,7 @@ func (w *Worker) readyLocked(a *attempt) {
 		w.started.Reset(startedDelay)
 	}
 
-	if a.task.Kind != tasks.Function || a.task.Ship != "" {
+	if !a.isRegisteredFunction() {
 		a.kill = make(chan struct{})
 		a.began = time.Now()
 	}
@@ -97,23 +97,32 @@ func (w *Worker) start(a *attempt) {
 	select {
 	case w.handover <- a:
 	default:
-		w.wg.Go(func() { w.runAll(a) })
+		w.wg.Add(1)
+		go w.runAll(a)
 	}
 }
 
 // runAll runs a, and then queued attempts. If no other goroutine is idle, it then waits for more from start.
 func (w *Worker) runAll(a *attempt) {
+	isAbandoned := false // AbandonFunctions has removed this goroutine from Worker.wg
 	defer func() {
 		if a != nil { // the runner has ended this goroutine (runtime.Goexit), so another one continues
 			outcome := &tasks.Outcome{Code: tasks.Panic, Text: "panic: the function ended its goroutine", Started: time.Now()}
 			w.start(w.finish(a, outcome))
+			isAbandoned = a.isAbandoned
+		}
+		if !isAbandoned {
+			w.wg.Done()
 		}
 	}()
 
 	var forRunner runnerView
 	for a != nil {
-		a = w.run(a, &forRunner)
-		if a == nil {
+		next := w.run(a, &forRunner)
+		isAbandoned = a.isAbandoned
+
+		a = next
+		if a == nil && !isAbandoned {
 			forRunner = runnerView{} // so that the task does not stay in memory
 			a = w.awaitHandover()
 		}
@@ -141,6 +150,8 @@ var ended error = &tasks.StopError{Reason: tasks.StopSuperfluous}
 // run runs an attempt and reports its outcome. It returns the next attempt to run, or nil. The runner gets
 // the attempt in forRunner, which the next run on this goroutine uses again.
 func (w *Worker) run(a *attempt, forRunner *runnerView) *attempt {
+	a.hasGoroutine.Store(true)
+	a.ctx.attempt = a
 	defer a.ctx.stop(ended)
 
 	timeout := w.withinMaxRun(a.timeout)

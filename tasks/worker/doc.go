@@ -17,7 +17,7 @@
 // The name of a file begins with its topic, if that has several files:
 //
 //	attempt     the run of one attempt, its stop and its outcome; scagent exec
-//	slots       the queue, the shares of owners, resources
+//	slots       the queue, the shares of owners, resources, loans to the calls of functions
 //	input       fetching inputs, ahead of time or on demand
 //	prepare     the time before a program starts
 //	output      standard output and error; the spool
@@ -79,5 +79,5 @@
 //
 // Each running attempt has a goroutine, which afterwards runs the next queued attempt. Messages are
 // handled on the goroutine of their link, and never block. Close waits for all goroutines, except for a
-// runner that ignores its context. Its error then names the task.
+// runner that ignores its context. Its error then names the task, and the function if it is one.
 package worker

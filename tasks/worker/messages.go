@@ -136,7 +136,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 		w.queue.push(a)
 		w.watchHoldersLocked()
 		w.wantInputsLocked(a, prefetch.Queued)
-		if w.queue.needy > 0 { // attempts that wait for resources may leave slots free for this one
+		if w.queue.needy > 0 || a.task.Depth > 0 { // slots may be free behind attempts that wait for resources, or lent
 			w.startQueuedLocked()
 		}
 		return false
@@ -157,7 +157,7 @@ func (w *Worker) refusalLocked(a *attempt, skipsQueue bool, err error) (tasks.Co
 		return tasks.Draining, unavailableText
 	case unfit != "":
 		return tasks.Refused, unfit
-	case !skipsQueue && w.queue.len() >= w.cfg.MaxQueued:
+	case !skipsQueue && w.queue.len() >= w.cfg.MaxQueued && !w.canBorrowLocked(a):
 		return tasks.Busy, fmt.Sprintf("%d attempts wait already", w.queue.len())
 	case err != nil:
 		return tasks.Refused, fmt.Sprintf("the task cannot be read: %v", err)

@@ -27,9 +27,9 @@ func (w *Worker) LongestGrace() time.Duration {
 }
 
 // graceLocked returns how long a worker that ends must wait for a. The default grace counts only
-// for an attempt that a cancellation or its time limit has stopped, because the others run again.
+// for a program that a cancellation or its time limit has stopped, because the others run again.
 func (a *attempt) graceLocked() time.Duration {
-	if !a.stop.hasBegun() || a.stop.isForWorker() {
+	if !a.stop.hasBegun() || a.stop.isForWorker() || a.isRegisteredFunction() {
 		return a.task.Grace
 	}
 

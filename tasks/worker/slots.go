@@ -80,6 +80,7 @@ func (w *Worker) enterLocked(a *attempt) (starts bool) {
 
 // leaveLocked releases the slots of a, and calls fillLocked.
 func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
+	w.endLoansLocked(a)
 	w.busy -= a.slots
 	w.holders--
 	w.queue.accounts.leave(a)
@@ -120,6 +121,10 @@ func (w *Worker) fillLocked() (first *attempt) {
 func (w *Worker) nextLocked() *attempt {
 	free := max(0, w.cfg.Slots-w.busy)
 	w.queue.sort()
+	if borrower := w.nextBorrowerLocked(); borrower != nil {
+		return borrower
+	}
+
 	if w.queue.needy == 0 {
 		return w.queue.pop(free)
 	}

@@ -8,6 +8,7 @@ type queue struct {
 	lanes    []*lane  // after sort, the first is next
 	n        int      // attempts in all lanes
 	needy    int      // those that need resources
+	nested   int      // those for which a function waits
 	claimant *attempt // see claim
 	accounts accounts
 }
@@ -27,6 +28,7 @@ func (q *queue) len() int { return q.n }
 func (q *queue) push(a *attempt) {
 	q.n++
 	q.needy += min(1, len(a.needs))
+	q.nested += min(1, a.task.Depth)
 	a.account.attempts++
 
 	for _, l := range q.lanes {
@@ -117,6 +119,7 @@ func (q *queue) remove(a *attempt) {
 		if j := slices.Index(l.waiting, a); j >= 0 {
 			q.n--
 			q.needy -= min(1, len(a.needs))
+			q.nested -= min(1, a.task.Depth)
 			a.account.attempts--
 			copy(l.waiting[1:], l.waiting[:j]) // it is mostly the first of many
 			l.waiting[0] = nil

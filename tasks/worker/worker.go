@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -223,6 +224,7 @@ type Worker struct {
 	outbox    outbox
 	stats     counters
 	busy      int // slots in use
+	lent      lentSlots
 	holders   int // attempts that have their slots, also those that need none
 	resources resources
 	reported  int // the last argument of Config.Busy
@@ -249,6 +251,7 @@ func New(cfg Config) (*Worker, error) {
 		failed:     kept.NewStore(cfg.Budget),
 		cfg:        cfg,
 		attempts:   map[wire.Key]*attempt{},
+		lent:       lentSlots{},
 		setupFeeds: map[feedKey]*setupFeed{},
 		handover:   make(chan *attempt),
 		quit:       make(chan struct{}),
@@ -426,17 +429,10 @@ func (w *Worker) Close(ctx context.Context) error {
 	}()
 	select {
 	case <-done:
-		return nil
+		return w.errStillRunning()
 	case <-ctx.Done():
+		return cmp.Or(w.errStillRunning(), errors.New("worker: its goroutines have not ended in time"))
 	}
-
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	var stuck []string
-	for _, a := range w.attempts {
-		stuck = append(stuck, a.key.Task.String())
-	}
-	return fmt.Errorf("worker: %d runners have not returned after they were stopped: tasks %v", len(stuck), stuck)
 }
 
 // Outcomes returns how many outcomes wait for the acks of their masters.

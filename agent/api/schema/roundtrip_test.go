@@ -154,7 +154,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 
 	onlyInGo := []string{"Packed"}
 	fromOptions := []string{"Grace", "KeepFailed", "Need", "Owner", "RunName"}
-	setByAgents := []string{"Awaited", "Bound", "By", "FileValue"}
+	setByAgents := []string{"Awaited", "Bound", "By", "Depth", "FileValue"}
 	fill(t, &want, slices.Concat(onlyInGo, fromOptions, setByAgents)...)
 	fill(t, want.Setup)
 	fill(t, want.Callee)

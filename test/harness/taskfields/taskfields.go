@@ -41,7 +41,7 @@ var rows = map[string]Derived{
 	"Argv Ship Content Interpreter URL Ref Pre Post Source Callee": copies,
 	"Dir Stdin StdinStream Terminal JobInputs PackOutputs":         copies,
 	"Image OwnHome Entrypoint Need UsesSlot ArgInBlob Always":      copies,
-	"InputText Origin Draft By Owner RunName Awaited Bound":        copies,
+	"InputText Origin Draft By Owner RunName Awaited Bound Depth":  copies,
 }
 
 // Full returns a task in which no field is zero. It is not valid.
