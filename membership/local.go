@@ -152,7 +152,7 @@ func (p *Pool) showSelf() {
 	p.changeRoster(func(r *roster) { r.dirty[p.config.ID] = struct{}{} })
 }
 
-// announceLoop gossips changed metadata, at most once per updateInterval.
+// announceLoop gossips changed metadata, at most once per updateInterval, until this node leaves.
 func (p *Pool) announceLoop() {
 	for {
 		select {
@@ -167,6 +167,11 @@ func (p *Pool) announceLoop() {
 			if !p.figuresAreDue() {
 				continue
 			}
+		}
+
+		// memberlist forgets its own node some time after Leave, and UpdateNode then panics.
+		if p.phase.Load() >= phaseLeaving {
+			return
 		}
 
 		next := time.Now().Add(updateInterval)
