@@ -38,19 +38,30 @@ type mail struct {
 
 func newMail(p *Pool) *mail {
 	seen, _ := lru.New(maxSeen) // fails only without a size
-	numNodes := func() int { return p.numAlive() + 1 }
-	m := &mail{
+	return &mail{
 		pool:   p,
-		queue:  &memberlist.TransmitLimitedQueue{NumNodes: numNodes, RetransmitMult: retransmitMult},
-		latest: &memberlist.TransmitLimitedQueue{NumNodes: numNodes, RetransmitMult: retransmitMult},
+		queue:  newBroadcastQueue(p),
+		latest: newBroadcastQueue(p),
 		inbox:  make(chan userMessage, maxInbox),
 		seen:   seen,
 	}
+}
 
-	// A queue restarts its numbering when its only broadcast is replaced. Two broadcasts may then have the
-	// same number, and one of them is lost. This one fits into no packet, so it stays in the queue.
-	m.latest.QueueBroadcast(newBroadcast(make([]byte, 1<<16)))
-	return m
+// placeholder is a message that fits into no packet.
+var placeholder [1 << 16]byte
+
+// newBroadcastQueue returns a queue that is never empty.
+//
+// memberlist restarts the numbering of a queue whenever it is empty, even for the moment in which it sends or replaces
+// its only broadcast. Two broadcasts may then have the same number, and one of them is lost. The placeholder is never
+// sent, so it stays in the queue, and Prune would drop it last.
+func newBroadcastQueue(p *Pool) *memberlist.TransmitLimitedQueue {
+	q := &memberlist.TransmitLimitedQueue{
+		NumNodes:       func() int { return p.numAlive() + 1 },
+		RetransmitMult: retransmitMult,
+	}
+	q.QueueBroadcast(newBroadcast(placeholder[:]))
+	return q
 }
 
 // markSeen records the id of a broadcast and reports whether it was new.
@@ -64,7 +75,7 @@ func (m *mail) markSeen(id messageID) bool {
 func (m *mail) broadcast(encoded []byte) (sent <-chan struct{}) {
 	b := newBroadcast(encoded)
 	m.queue.QueueBroadcast(b)
-	m.queue.Prune(maxOutbox)
+	m.queue.Prune(maxOutbox + 1) // and the placeholder
 	m.pool.lull.end()
 	return b.sent
 }
