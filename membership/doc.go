@@ -72,7 +72,8 @@
 //
 // # Protocol
 //
-// Gossip is hashicorp/memberlist 0.7, protocol version 5, without its compression and encryption. Its label is
+// Gossip is hashicorp/memberlist 0.7, protocol version 2, without its compression and encryption. A node announces that
+// it understands versions 1 to 5, so memberlist also uses TCP pings, nacks and checksums. The label of gossip is
 // scagent/2/ and the name of the cluster.
 //
 // The id of a node is the first 26 characters of the lowercase base32 of the SHA-256 of the node's Ed25519 key. The
