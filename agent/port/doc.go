@@ -52,7 +52,7 @@
 // Machine opens real sockets. They send with TTL and hop limit 255, so that the receiver can detect
 // routers (RFC 5082; see ArrivalHops for TCP). The TCP port is the lock: it is bound first, and its
 // owner also owns the UDP port of the same number. The UDP socket receives only from multicast
-// groups that it has joined itself.
+// groups that it has joined itself. Open also sets that TTL on the UDP socket of another Network (own.go).
 //
 // The beacon of every agent on the host listens on a multicast group at the same UDP port. Linux
 // and BSD allow such a socket beside one that is bound to 0.0.0.0 or [::] only if both have

@@ -10,10 +10,15 @@ import (
 	"syscall"
 )
 
-// Network opens sockets. It is Machine, or a host of package memnet.
+// Network opens sockets. It is Machine, a host of package memnet, or a program's own.
+//
+// In a pool without a secret, nodes accept only packets and connections that were sent with the TTL 255. Open sets it
+// on a UDP socket that has the method SyscallConn. Dial must set it before it connects, as the Dial of Machine does. A
+// program with its own listener therefore embeds Machine, and replaces only Listen.
 type Network interface {
 	// Listen opens TCP and UDP with the same port number at addr, "ip:port". Port 0 means any
-	// number that is free for both. The error for a taken one is syscall.EADDRINUSE.
+	// number that is free for both. The error for a taken one is syscall.EADDRINUSE. Open
+	// rejects sockets with different numbers.
 	Listen(ctx context.Context, addr string) (net.Listener, net.PacketConn, error)
 
 	// Dial connects to addr, "ip:port", over TCP.

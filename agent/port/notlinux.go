@@ -26,6 +26,8 @@ func packetHops([]byte) int { return fullHops }
 // system does not report.
 func ArrivalHops(net.Conn) (hops int, known bool) { return 0, false }
 
+func sendingHops(net.Conn) (hops int, known bool) { return 0, false }
+
 func synIsMissing(net.Conn) bool { return false }
 
 func kernelDrops(syscall.Conn) uint64 { return 0 }

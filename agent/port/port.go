@@ -67,6 +67,9 @@ type Config struct {
 
 func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
+// hasSecret reports whether all connections must use TLS.
+func (c *Config) hasSecret() bool { return c.TLS != nil && c.OptionalTLS == nil }
+
 const (
 	// maxStrangers is how many connections may wait for their first byte or the end of their
 	// handshake. If there are more, some are closed, see Crowd.
@@ -90,6 +93,7 @@ type Port struct {
 	strangers *Crowd
 	refusals  rate.Sometimes // limits log lines about refused connections
 	unproved  rate.Sometimes // limits log lines about nodes without the secret
+	lowHops   sync.Once      // limits the log line of checkDialed
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -114,7 +118,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 	tcp, packets, err := config.listen(ctx, bind)
 	if isTaken(err) && !config.Strict && bind.Port() != 0 {
 		free := netip.AddrPortFrom(bind.Addr(), 0)
-		tcp, packets, err = config.Network.Listen(ctx, free.String())
+		tcp, packets, err = config.openSockets(ctx, free.String())
 		if err == nil {
 			config.log().Info("port: taken, another is used", "taken", bind, "used", tcp.Addr())
 		}
@@ -137,8 +141,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 		p.listeners[i] = newListener(tcp.Addr())
 	}
 
-	hasSecret := config.TLS != nil && config.OptionalTLS == nil
-	if config.Network == Machine && bind.Addr().IsUnspecified() && hasSecret {
+	if config.Network == Machine && bind.Addr().IsUnspecified() && config.hasSecret() {
 		p.reserved = reservePort(ctx, p.Addr().Port())
 	}
 
@@ -150,7 +153,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 func (c *Config) listen(ctx context.Context, bind netip.AddrPort) (net.Listener, net.PacketConn, error) {
 	until := time.Now().Add(c.Patience)
 	for {
-		tcp, packets, err := c.Network.Listen(ctx, bind.String())
+		tcp, packets, err := c.openSockets(ctx, bind.String())
 		if !c.Strict || !isTaken(err) || time.Now().After(until) {
 			return tcp, packets, err
 		}
@@ -213,7 +216,13 @@ func (p *Port) Packets() net.PacketConn {
 // Dial connects to addr, "ip:port", over TCP. The caller owns the connection, and its first byte
 // determines the Sort.
 func (p *Port) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return p.config.Network.Dial(ctx, addr)
+	c, err := p.config.Network.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+
+	p.checkDialed(c)
+	return c, nil
 }
 
 // Addr returns the bound address. Its IP address may be unspecified; OwnAddrs returns those

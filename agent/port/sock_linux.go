@@ -1,6 +1,7 @@
 package port
 
 import (
+	"encoding/binary"
 	"net"
 	"os"
 	"syscall"
@@ -90,6 +91,26 @@ func ArrivalHops(c net.Conn) (hops int, known bool) {
 		return int(headers[hopLimitOffset]), true
 	}
 	return 0, false
+}
+
+// sendingHops returns the TTL or hop limit with which c sends. known is false if c is not a socket of the system.
+func sendingHops(c net.Conn) (hops int, known bool) {
+	socket, ok := c.(syscall.Conn)
+	if !ok {
+		return 0, false
+	}
+
+	level, option := unix.IPPROTO_IP, unix.IP_TTL
+	if addrPortOf(c.RemoteAddr()).Addr().Unmap().Is6() {
+		level, option = unix.IPPROTO_IPV6, unix.IPV6_UNICAST_HOPS
+	}
+
+	var value [4]byte
+	n, err := getsockopt(socket, level, option, value[:])
+	if err != nil || n != len(value) {
+		return 0, false
+	}
+	return int(binary.NativeEndian.Uint32(value[:])), true
 }
 
 // synIsMissing reports whether the system should have kept the first packet of c, but did not: it

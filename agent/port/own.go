@@ -1,0 +1,85 @@
+package port
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"syscall"
+)
+
+// A Network other than Machine may return sockets of the system, such as those of net.Listen. They have the system's
+// default TTL. Nodes with Config.DirectOnly take that for the work of a router, and drop what such sockets send.
+
+// openSockets opens the sockets of Config.Network at addr, and prepares them for gossip.
+func (c *Config) openSockets(ctx context.Context, addr string) (net.Listener, net.PacketConn, error) {
+	tcp, packets, err := c.Network.Listen(ctx, addr)
+	if err != nil || c.Network == Machine {
+		return tcp, packets, err
+	}
+
+	if err := c.adopt(tcp, packets); err != nil {
+		if tcp != nil {
+			tcp.Close()
+		}
+		if packets != nil {
+			packets.Close()
+		}
+		return nil, nil, err
+	}
+	return tcp, packets, nil
+}
+
+// adopt checks the sockets of a Network other than Machine, and makes them send packets with the full TTL.
+func (c *Config) adopt(tcp net.Listener, packets net.PacketConn) error {
+	if tcp == nil || packets == nil {
+		return errors.New("Config.Network must return both a TCP listener and a UDP socket")
+	}
+
+	// A node announces one port, so no probe would reach a UDP socket at another.
+	tcpAddr := addrPortOf(tcp.Addr())
+	udpAddr := addrPortOf(packets.LocalAddr())
+	if udpAddr.IsValid() && udpAddr.Port() != tcpAddr.Port() {
+		return fmt.Errorf("Config.Network has opened TCP port %d and UDP port %d; open UDP at the address of the listener",
+			tcpAddr.Port(), udpAddr.Port())
+	}
+
+	socket, ok := packets.(syscall.Conn)
+	if !ok {
+		// Beside a listener of the system, this is a wrapper and not a network in memory.
+		if _, isOfSystem := tcp.(syscall.Conn); isOfSystem && !c.hasSecret() {
+			c.log().Warn("port: the UDP socket of Config.Network has no method SyscallConn, so nodes without a secret may drop its packets; " +
+				"add the method, or use a secret")
+		}
+		return nil
+	}
+
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+
+	network := "udp4"
+	if udpAddr.Addr().Unmap().Is6() {
+		network = "udp6"
+	}
+	return control(setHops)(network, udpAddr.String(), raw)
+}
+
+// checkDialed warns once if Config.Network dials with another TTL than the full one. The Port cannot correct that,
+// because the receiver judges the first packet of a connection.
+func (p *Port) checkDialed(c net.Conn) {
+	if p.config.Network == Machine || p.config.hasSecret() {
+		return
+	}
+
+	hops, known := sendingHops(c)
+	if !known || hops == fullHops {
+		return
+	}
+
+	p.lowHops.Do(func() {
+		p.config.log().Warn("port: Config.Network dials with a TTL below 255, so nodes without a secret may refuse its connections; "+
+			"dial with the Network of DefaultConfig, or use a secret", "ttl", hops)
+	})
+}
