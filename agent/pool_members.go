@@ -22,6 +22,9 @@ import (
 
 // Members returns a copy of the member list, sorted by name; nil before Start. In a pool of more than eight members
 // it first asks the workers for Busy and Load, at most once a second, and waits a round trip for the answers.
+//
+// The list includes members that have recently left or failed, see Member.Status. To follow the present members, use
+// WatchMembers.
 func (a *Agent) Members() []membership.Member {
 	a.awaitFigures(a.ctx)
 	return a.KnownMembers()

@@ -23,12 +23,18 @@ type view struct {
 
 	olderGone time.Time // when a member last ceased to count in numOlder
 
+	watchers map[*watcher]struct{} // see Pool.Watch
+
 	numPresent atomic.Int32 // members that are present, this node included
 	numOlder   atomic.Int32 // those of them that cannot ask for figures
 }
 
 func newView() *view {
-	return &view{byID: make(map[string]*Member), byStatus: make(map[Status]int)}
+	return &view{
+		byID:     make(map[string]*Member),
+		byStatus: make(map[Status]int),
+		watchers: make(map[*watcher]struct{}),
+	}
 }
 
 // find returns a member, also if it was removed.
@@ -62,6 +68,9 @@ func (v *view) set(id string, m *Member) bool {
 		v.byID[id] = m
 	}
 	v.recordLocked(old, m)
+	for w := range v.watchers {
+		w.note(id, old, m)
+	}
 
 	// A member that stays present must not change the counts even briefly, because readers have no lock.
 	present, older := countsOf(m)
@@ -127,7 +136,10 @@ func countsOf(m *Member) (present, older int32) {
 func (v *view) members() []*Member {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	return v.membersLocked()
+}
 
+func (v *view) membersLocked() []*Member {
 	if v.sorted == nil {
 		v.sorted = make([]*Member, 0, len(v.byID))
 		for _, m := range v.byID {
