@@ -105,7 +105,7 @@ func (r *SnapshotReader) ask(node string, req packedRequest, files []*arrival, o
 	ctx, cancel := context.WithCancelCause(r.ctx)
 	defer cancel(nil)
 
-	patience, headPatience := peerSilence, holderTimeout
+	patience, headPatience := peerSilence, keepAliveInterval
 	if node == r.master {
 		patience, headPatience = masterSilence, masterSilence
 	}
