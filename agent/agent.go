@@ -174,6 +174,7 @@ func (a *Agent) Start(ctx context.Context) error {
 	}
 
 	a.planStoredReturn()
+	a.warnOfOpenListener()
 
 	runsForeignCode := slices.ContainsFunc(a.document.Kinds, func(k string) bool { return k != string(tasks.Function) })
 	if runsForeignCode && !a.cfg.TellsTrust {

@@ -115,6 +115,15 @@ func warnTrust(logger *log.Logger, trust string) {
 	warnAloud(logger, "agent: "+trust+"; agent.EmbeddedConfig serves registered functions alone")
 }
 
+// warnOfOpenListener says that a program's own listener accepts more hosts than the default one.
+func (a *Agent) warnOfOpenListener() {
+	isOpen := !a.cfg.onRealNetwork() && a.cfg.SecretFile == "" && !a.cfg.Insecure
+	if isOpen && a.host == nil && a.port.IsOfSystem() && !a.port.Addr().Addr().IsLoopback() {
+		warnAloud(a.cfg.Logger, "agent: with an own Config.Network and no secret, each host that reaches the listener may join, "+
+			"also beyond the LAN; set Config.SecretFile, or Config.Insecure if that is intended")
+	}
+}
+
 // warnAloud writes a warning to the default logger of slog if the agent has no log.
 func warnAloud(logger *log.Logger, text string) {
 	if logger.Writer() == io.Discard {

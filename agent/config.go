@@ -158,7 +158,7 @@ type Config struct {
 	// package history. It grows without limit. Default: none.
 	History string
 
-	// Network and BeaconNetwork replace the machine's, for tests.
+	// Network and BeaconNetwork replace the machine's, for tests or for a program's own listener, see port.Network.
 	Network       port.Network
 	BeaconNetwork beacon.Network
 
@@ -172,7 +172,7 @@ type Config struct {
 	Propagate func(ctx context.Context, metadata map[string]string)
 
 	// OnEvent is called when a member joins, leaves or changes, in order, one call at a
-	// time. A panic in it is logged.
+	// time. A panic in it is logged. To follow the present members, use Agent.WatchMembers.
 	OnEvent func(membership.Event)
 
 	// Logger receives the log in lines that begin with a level, such as [INFO], by which a filter
@@ -241,7 +241,7 @@ func (c *Config) check() error {
 	case c.IdleExit < 0:
 		return fmt.Errorf("agent: IdleExit is %v; want above 0, or 0 to stay", c.IdleExit)
 	case c.Network == nil:
-		return fmt.Errorf("agent: Network is nil; want port.Machine or a network for tests")
+		return fmt.Errorf("agent: Network is nil; want that of DefaultConfig, or one that embeds it")
 	case c.Logger == nil:
 		return fmt.Errorf("agent: Logger is nil; start from DefaultConfig")
 	case !utf8.Valid(c.Data):

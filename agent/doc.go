@@ -16,7 +16,7 @@
 //	…
 //	err = a.Stop(stopCtx)
 //
-// Start does not wait for other members. [Agent.Members] lists those that the agent has found, and [Agent.JoinError] says why
+// Start does not wait for other members. [Agent.WatchMembers] follows those that the agent finds, and [Agent.JoinError] says why
 // Config.Join has not succeeded yet.
 //
 // Always end an agent with Stop. It lets running tasks finish until its context ends, hands the rest to other workers, and

@@ -2,8 +2,10 @@ package agent_test
 
 import (
 	"context"
+	"log"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,5 +59,38 @@ func TestGossipOfOwnListenerReachesOpenPool(t *testing.T) {
 	// The data would also arrive over TCP, some seconds later.
 	if n := c.Agent(1).PortStats().PacketsRefused[port.RefusedHops]; n > 0 {
 		t.Errorf("n1 has dropped %d packets of n2 for their TTL", n)
+	}
+}
+
+// wideListener is on the loopback interface, and claims to listen on all.
+type wideListener struct{ *net.TCPListener }
+
+func (l wideListener) Addr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4zero, Port: l.TCPListener.Addr().(*net.TCPAddr).Port}
+}
+
+type ownWideListener struct{ ownListener }
+
+func (n ownWideListener) Listen(ctx context.Context, addr string) (net.Listener, net.PacketConn, error) {
+	tcp, packets, err := n.ownListener.Listen(ctx, addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	return wideListener{tcp.(*net.TCPListener)}, packets, nil
+}
+
+func TestOwnListenerWithoutSecretGetsWarning(t *testing.T) {
+	t.Parallel()
+	var logged strings.Builder
+
+	c := agenttest.Loopback(t, 1, func(_ int, cfg *agent.Config) {
+		cfg.Network = ownWideListener{ownListener{cfg.Network}}
+		cfg.Advertise = "127.0.0.1"
+		cfg.Logger = log.New(&logged, "", 0)
+	})
+	c.Kill(1)
+
+	if !strings.Contains(logged.String(), "also beyond the LAN") {
+		t.Errorf("the log has no warning: %s", &logged)
 	}
 }

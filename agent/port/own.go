@@ -66,6 +66,12 @@ func (c *Config) adopt(tcp net.Listener, packets net.PacketConn) error {
 	return control(setHops)(network, udpAddr.String(), raw)
 }
 
+// IsOfSystem reports whether the listener is a socket of the system, and not one of a network in memory or of a library.
+func (p *Port) IsOfSystem() bool {
+	_, isOfSystem := p.tcp.(syscall.Conn)
+	return isOfSystem
+}
+
 // checkDialed warns once if Config.Network dials with another TTL than the full one. The Port cannot correct that,
 // because the receiver judges the first packet of a connection.
 func (p *Port) checkDialed(c net.Conn) {
