@@ -389,27 +389,6 @@ func TestAgentThatIsNotUpAnswersThatItIsUnavailable(t *testing.T) {
 	}
 }
 
-func TestAnnouncedWorkersDialTheMaster(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.New(t, 6)
-		c.WaitMembers(t)
-		time.Sleep(5 * time.Second) // bubble time: an agent that has just joined announces nothing
-		start := time.Now()
-		run, err := c.Agent(1).Submit(t.Context(), submission(tasks.Task{Kind: tasks.Function, Name: "scagent.noop"}, tasks.All()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		rs, _ := run.Wait(t.Context())
-		if d := time.Since(start); len(rs) != 6 || d > 50*time.Millisecond {
-			t.Errorf("%d results after %v, want 6 within 50ms, before the master itself dials a worker", len(rs), d)
-		}
-		if n := c.Agent(1).Info().Counters; n["links_accepted"] != 5 || n["links_dialed"] != 0 { // the link to itself counts as neither
-			t.Errorf("%d links were accepted and %d dialled, want 5 and 0", n["links_accepted"], n["links_dialed"])
-		}
-	})
-}
-
 func TestAnnouncedHostIsExternal(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

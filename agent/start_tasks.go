@@ -242,7 +242,7 @@ func (a *Agent) masterConfig() master.Config {
 
 	// Other nodes. The hub and the pool open after the master.
 	mc.Links = links(func(ctx context.Context, node string) (*wire.Link, error) { return a.hub.Connect(ctx, node) })
-	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
+	mc.Announce = func(run tasks.ID, node string) { a.conns.Announce(run, node) }
 	mc.AskMounts = a.askMounts
 	mc.AskProjectPath = a.askProjectPath
 	mc.Offline = port.WatchOffline(a.cfg.Network, a.port.Addr().Addr())
@@ -360,6 +360,7 @@ func (a *Agent) openHub(context.Context) (err error) {
 			return a.conns.Dial(ctx, port.SortLink, node)
 		},
 		Called:    func(node string, token [16]byte) { a.conns.Called(node, token) },
+		Opened:    func(node string) { a.conns.LinkOpened(node) },
 		UntilBeat: func(d time.Duration) time.Duration { return a.pool.UntilBeat(d) }, // the pool opens later
 	}
 

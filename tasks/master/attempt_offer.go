@@ -41,7 +41,7 @@ func (m *Master) scheduleLocked() {
 		case schedule.Assign:
 			// Without a usable link the task stays assigned, and worker.offerAssigned offers it later.
 			if w.link == nil {
-				w.dial()
+				w.dialFor(taskOf(a.Task).run)
 			} else if !w.reattaching {
 				taskOf(a.Task).offer()
 			}

@@ -62,6 +62,9 @@
 //
 // # Delivery
 //
+// The master dials a worker when it assigns a task to it and has no link. At the same time it announces the run to that
+// worker by gossip, once (worker_links.go). The offer waits only for the link, whichever node opens it.
+//
 // Each try to run a task is an attempt. Its number is higher than that of the attempt before. An attempt is open from
 // its offer until its result arrives, its agent is known to have ended, or the master gives it up (attempt.go,
 // attempt_outcome.go, attempt_loss.go, worker_giveup.go). The master dials again at once when a link breaks

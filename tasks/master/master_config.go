@@ -28,13 +28,9 @@ type Config struct {
 	Name  string // of this node, for messages; may be empty
 	Links Links
 
-	// Announce asks nodes by gossip to dial this one for a run. It must not block. It
-	// returns false if they were not asked; they are dialled then. Default: it returns
-	// false.
-	Announce func(run tasks.ID, nodes []string) bool
-	// AnnounceWait is how long announced nodes have to dial this one before they are
-	// dialled. Default: 150ms.
-	AnnounceWait time.Duration
+	// Announce tells a worker by gossip that this node dials it for a run. It must not block.
+	// Default: it does nothing.
+	Announce func(run tasks.ID, node string)
 
 	// Contents stores the inputs and outputs that tasks name by hash. Default: NoContents.
 	Contents Contents
@@ -142,7 +138,6 @@ func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		AnnounceWait: 150 * time.Millisecond,
 		Lease:        3 * time.Second,
 		DocumentWait: 2 * time.Second,
 		MaxQueued:    2_000_000,
@@ -152,7 +147,7 @@ func DefaultConfig() Config {
 		MaxRetained:  100_000,
 		RetainBytes:  10 << 30,
 		Grace:        30 * time.Second,
-		Announce:     func(tasks.ID, []string) bool { return false },
+		Announce:     func(tasks.ID, string) {},
 		Failed:       func(string) bool { return true },
 		Contents:     NoContents{},
 		FetchVersion: func(context.Context, string, *tasks.Content, []string) error { return errNoContents },

@@ -172,9 +172,9 @@ func TestTaskMovesIfWorkerFailsDuringFetch(t *testing.T) {
 	})
 }
 
-func TestCancelDuringAnnounceWait(t *testing.T) {
+func TestCancelDuringSharedDial(t *testing.T) {
 	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
-		b.m.cfg.Announce = func(tasks.ID, []string) bool { return true } // the packet is lost
+		b.net.SetDelay(10 * time.Millisecond)
 		r1 := b.submit(cmd("x", tasks.On("w1", "w2"), func(o *tasks.Options) { o.Slots = 2 }))
 		r2 := b.submit(cmd("y", tasks.On("w1")))
 		r1.Cancel(tasks.StopCancel)

@@ -241,7 +241,7 @@ func (in *intake) acceptLocked(subs []submission, beforeStartLocked func(*Run)) 
 		in.m.acceptRoundLocked(n.run)
 
 		beforeStartLocked(n.run)
-		in.queueRunLocked(n.run, n.bound)
+		in.queueRunLocked(n.run)
 	}
 }
 
@@ -308,8 +308,8 @@ func (in *intake) historySubmittedLocked(n submission) {
 	}
 }
 
-// queueRunLocked queues the tasks of a new run, as far as they may start. bound has their workers, if they are bound.
-func (in *intake) queueRunLocked(r *Run, bound []*schedule.Worker) {
+// queueRunLocked queues the tasks of a new run, as far as they may start.
+func (in *intake) queueRunLocked(r *Run) {
 	for _, t := range r.tasks {
 		if t.phase == life.Accepting { // otherwise it was cancelled meanwhile
 			t.start()
@@ -317,9 +317,6 @@ func (in *intake) queueRunLocked(r *Run, bound []*schedule.Worker) {
 	}
 
 	r.beginLocked()
-	if len(bound) > 1 {
-		in.m.roster.announceLocked(r.id, bound)
-	}
 }
 
 // latest has the options and the program of the last submission. Equal ones in a row share one copy, since there may

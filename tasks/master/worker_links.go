@@ -44,7 +44,7 @@ type connection struct {
 	link        *wire.Link // nil while there is none
 	boot        string     // the start of the agent that the newest link led to
 	reattaching bool       // the agent was restarted, and has not yet reported which attempts it still has
-	dialling    bool       // a goroutine dials it, or it was asked to dial this node
+	dialling    bool       // a goroutine dials it
 	dialErr     error      // error of the last dial; nil while there is a link
 
 	linkedAt   time.Time // when the newest link opened
@@ -124,6 +124,31 @@ func (w *worker) dial() {
 		w.watchAway(time.Now())
 		w.connect(0, time.Now().Add(dialTimeout), func(error) bool { return false })
 	}
+}
+
+// dialFor dials w for a task of r, and announces r to w by gossip. Runs that need w during that dial share it and its
+// announcement, and a repeated dial does not announce r again. So there are never more announcements than dials.
+func (w *worker) dialFor(r *Run) {
+	m := w.m
+	if !w.isIdle() {
+		return
+	}
+
+	w.dial()
+	if !w.dialling || w.ID == m.cfg.Node {
+		return
+	}
+
+	extra := r.allocExtraLocked()
+	if extra.announcedTo[w] {
+		return
+	}
+	if extra.announcedTo == nil {
+		extra.announcedTo = map[*worker]bool{}
+	}
+	extra.announcedTo[w] = true
+
+	m.wg.Go(func() { m.cfg.Announce(r.id, w.ID) }) // a thousand packets would hold the lock for too long
 }
 
 // connect dials w after a delay. It dials again until w answers or the time is over, as long as again returns true

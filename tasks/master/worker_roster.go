@@ -160,38 +160,3 @@ func (ro *roster) suggestNameLocked(name string) string {
 	}
 	return "there " + tasks.Plural(len(names), "is ", "are ") + strings.Join(names, ", ") + more
 }
-
-// announceLocked asks workers without a link to dial this node. After a while it dials those that
-// have not done so. So a run for a thousand nodes needs one broadcast, and not a thousand dials at
-// once.
-func (ro *roster) announceLocked(run tasks.ID, bound []*schedule.Worker) {
-	m := ro.m
-	var ws []*worker
-	var nodes []string
-	for _, b := range bound {
-		if w := ownerOf(b); w.isIdle() && w.ID != m.cfg.Node {
-			ws = append(ws, w)
-			nodes = append(nodes, w.ID)
-		}
-	}
-
-	if len(ws) == 0 || !m.cfg.Announce(run, nodes) {
-		return
-	}
-
-	for _, w := range ws {
-		w.dialling = true
-	}
-	m.after(m.cfg.AnnounceWait, func() {
-		for _, w := range ws {
-			w.dialling = false
-			if w.link != nil {
-				continue
-			}
-			if assigned, _ := w.Len(); assigned > 0 {
-				w.dial()
-			}
-			m.sched.Wake(&w.Worker)
-		}
-	})
-}

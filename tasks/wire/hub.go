@@ -53,6 +53,10 @@ type Config struct {
 	// not block. nil: such requests are ignored.
 	Called func(node string, token [16]byte)
 
+	// Opened is called for each new link, before Events.Up, also on a node without Events. It must
+	// not block, and may be nil.
+	Opened func(node string)
+
 	Master FromWorker // nil: frames from workers are ignored
 	Worker FromMaster // nil: frames from masters are ignored
 	Events Events     // may be nil

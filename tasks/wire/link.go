@@ -227,6 +227,9 @@ func (l *Link) run() {
 	if !l.workerEnd {
 		h.cfg.log().Info("wire: link up",
 			"node", peer.Node, logs.Quoted("name", peer.Name), "boot", peer.Boot, "addr", l.RemoteAddr(), "dialed", l.dialed)
+		if h.cfg.Opened != nil {
+			h.cfg.Opened(peer.Node)
+		}
 		h.cfg.Events.Up(l)
 	}
 	close(l.ready)

@@ -11,68 +11,98 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// An announcement asks members to dial a master that has a run for many nodes. It is a
-// gossip user message:
+// An announcement tells a worker that a master has a run for it, and no link. The worker then dials
+// the master, unless the master's own dial succeeds first. It is a gossip user message:
 //
 //	offset  size  field
 //	0       1     type, MessageAnnounce
 //	1       16    run
 //	17      16    first 16 bytes of the master's node id, decoded from base32
 //	33      5·n   first 5 bytes of the id of each addressed node; n = 0: every worker
+//
+// A master addresses one node, and appends dialMark. Up to release 7, a master may address many nodes
+// in a broadcast, and dials only after 150 ms. Workers of these releases read the mark as another node.
 const (
 	announceMaster = 17 // offset of the master's id
 	announceHead   = 33
-	announceNodes  = 180                   // per message, which must stay below 1,000 bytes
-	announceDirect = 64                    // up to this many nodes get one packet each
 	announceTries  = 3                     // dials per announcement
 	announceAgain  = 20 * time.Millisecond // mean wait before another try
-	announceAge    = 2 * time.Second       // until other members know an agent that has joined
+
+	// dialMark is the last entry of the addressed nodes if the master is already dialling.
+	dialMark = "\x00\x00\x00\x00\x00"
+	// headStart is how long a worker waits for that dial, so that a link usually costs one
+	// handshake. The distance of the master extends it.
+	headStart = 100 * time.Millisecond
+	// overtakenBy is how long before an announcement the link of the same dial may have opened.
+	overtakenBy = time.Second
 
 	maxDials = 64 // concurrent dials that other nodes have caused
 )
 
-// Announce asks nodes to connect to this one, which has a run for them. It sends nothing and
-// reports false shortly after the agent has joined, when others do not know its address yet.
-func (c *Connector) Announce(run [16]byte, nodes []string) bool {
-	if time.Since(c.started) < announceAge {
-		return false
+// Announce tells a worker that this node dials it for a run. It sends one packet, which may get lost.
+func (c *Connector) Announce(run [16]byte, node string) {
+	msg := slices.Concat([]byte{MessageAnnounce}, run[:], nodeBytes(c.ID, 16), nodeBytes(node, nodePrefixBytes), []byte(dialMark))
+	if err := c.Pool.Send(node, msg); err != nil {
+		c.Logger.Debug("agent: announcement not sent", "node", node, "err", err)
 	}
-
-	send := func(msg []byte, _ []string) error { return c.Pool.Broadcast(msg) }
-	parts := slices.Chunk(nodes, announceNodes)
-	switch {
-	case len(nodes) <= announceDirect:
-		send = func(msg []byte, to []string) error { return c.Pool.Send(to[0], msg) }
-		parts = slices.Chunk(nodes, 1)
-	case len(nodes) > 4*announceNodes: // some needless dials cost less than many broadcasts
-		parts = slices.Values([][]string{nil})
-	}
-
-	for part := range parts {
-		msg := slices.Concat([]byte{MessageAnnounce}, run[:], nodeBytes(c.ID, 16))
-		for _, n := range part {
-			msg = append(msg, nodeBytes(n, nodePrefixBytes)...)
-		}
-		if err := send(msg, part); err != nil {
-			c.Logger.Debug("agent: announcement not sent", "err", err)
-		}
-	}
-	return true
 }
+
+// LinkOpened records a new link to a node, which settles the announcements of that node.
+func (c *Connector) LinkOpened(node string) { c.linked.Put(node, struct{}{}) }
 
 // onAnnouncement dials the master of an announced run, if this node is a worker that the
 // announcement is addressed to.
 func (c *Connector) onAnnouncement(msg []byte) {
-	if !c.Pool.Self().Has(membership.RoleWorker) || !c.isAddressed(msg[announceHead:]) {
+	self := c.Pool.Self()
+	addressed := msg[announceHead:]
+	if !self.Has(membership.RoleWorker) || !c.isAddressed(addressed) {
 		return
 	}
 
+	master, ok := c.otherMemberWithPrefix(msg[announceMaster:announceHead])
+	if !ok {
+		return
+	}
+
+	masterDials := bytes.HasSuffix(addressed, []byte(dialMark))
+	if masterDials && c.isClosed(master) {
+		return // a dial from here could not be faster
+	}
+
+	// The master's dial cannot reach a node that accepts no connections.
+	expectsDial := masterDials && !self.Closed && !self.Relayed
+
+	// If too many dials are running, the master's own dial opens the link.
+	c.spawn(func(ctx context.Context) {
+		if expectsDial {
+			if needed := c.awaitDial(ctx, master); !needed {
+				return
+			}
+		}
+		c.dialAnnounced(ctx, master)
+	})
+}
+
+// otherMemberWithPrefix returns the id of the other present member whose decoded id begins with prefix.
+func (c *Connector) otherMemberWithPrefix(prefix []byte) (node string, ok bool) {
 	for m := range c.Pool.Present() {
-		if !m.Self && bytes.Equal(nodeBytes(m.ID, 16), msg[announceMaster:announceHead]) {
-			c.spawn(func(ctx context.Context) { c.dialAnnounced(ctx, m.ID) }) // the master dials the worker itself after a while
-			return
+		if !m.Self && bytes.Equal(nodeBytes(m.ID, len(prefix)), prefix) {
+			return m.ID, true
 		}
 	}
+	return "", false
+}
+
+// awaitDial gives the dial of a master its head start, and reports whether this node still needs to dial. A link
+// that has already closed counts too, because the master of a short command has ended by then.
+func (c *Connector) awaitDial(ctx context.Context, master string) (needed bool) {
+	wait := headStart + c.TravelTime(master)
+	if !wake.Wait(ctx, time.After(wait)) {
+		return false
+	}
+
+	_, linked := c.linked.Get(master, overtakenBy+wait)
+	return !linked
 }
 
 // spawn calls f in a goroutine, unless too many dials are running. See Config.Spawn.

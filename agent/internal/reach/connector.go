@@ -76,6 +76,7 @@ type Connector struct {
 	outside   atomic.Pointer[outside]
 	probing   atomic.Int32                        // tests that this node makes for others
 	probed    membership.Recent[string, struct{}] // the nodes that it has tested
+	linked    membership.Recent[string, struct{}] // the nodes to which a link has opened
 	wg        sync.WaitGroup                      // the dials
 }
 

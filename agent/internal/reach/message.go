@@ -7,7 +7,7 @@ import (
 
 // The first byte of a gossip user message is its type. Numbers are appended and never reused.
 const (
-	MessageAnnounce = 1 // a run waits for workers, see announce.go
+	MessageAnnounce = 1 // a run needs a link to a worker, see announce.go
 	MessageRotated  = 2 // there may be a newer secret
 	MessageBus      = 3 // package bus defines the other bytes
 	MessageCall     = 4 // a request for a connection, see below
