@@ -73,8 +73,8 @@ package agent
 // The command line enters through the local API: the handler of POST /v1/tasks (agent/api/server/tasks.go) calls the same
 // methods. start_tasks.go connects the master and the worker to the links.
 //
-// Members of the pool become workers of the master (pool_members.go). Tasks for many nodes
-// are announced by gossip (agent/internal/reach). Large contents travel over HTTP on the same
+// Members of the pool become workers of the master (pool_members.go). A run is announced by
+// gossip to the workers without a link (agent/internal/reach). Large contents travel over HTTP on the same
 // port (agent/internal/content).
 //
 // # Parts

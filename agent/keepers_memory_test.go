@@ -189,9 +189,12 @@ func TestTwoSetsOfKeepersAreReportedAndHideNoJob(t *testing.T) {
 
 		for i := 1; i <= third; i++ {
 			c := local(t, p.Cluster, i)
-			if runs, err := c.Runs(t.Context(), 10); len(runs) != 2 {
-				t.Errorf("n%d lists %d runs, %v; want 2", i, len(runs), err)
-			}
+			p.await(func() error { // a member pool is alive a moment before it answers
+				if runs, err := c.Runs(t.Context(), 10); len(runs) != 2 {
+					return fmt.Errorf("n%d lists %d runs, %v; want 2", i, len(runs), err)
+				}
+				return nil
+			})
 			if id, err := c.FindID(t.Context(), first.Run.Short()); id != first.Run {
 				t.Errorf("n%d finds %s, %v; want %s", i, id, err, first.Run)
 			}
