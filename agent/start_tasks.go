@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -131,6 +132,7 @@ func (a *Agent) hostConfig() *host.Config {
 
 func (a *Agent) workerConfig() worker.Config {
 	cfg := worker.DefaultConfig()
+	cfg.Node = a.id.ID
 	cfg.Name = a.name
 	cfg.Slots = a.cfg.Slots
 	cfg.Lease = a.cfg.Lease
@@ -305,7 +307,7 @@ func (a *Agent) openOwners(context.Context) error {
 		WhilePresent: a.conns.WhilePresent,
 		Sender:       a.conns.Sender,
 		MayAsk:       a.access.CheckSubmit,
-		Pool:         server.Peers{Transport: a.conns.Keepers},
+		Pool:         server.Peers{Transport: a.conns.Keepers, Header: http.Header{server.AskerHeader: {a.id.ID}}},
 		TravelTime:   a.conns.TravelTime,
 		Removed:      a.hostRemovals().RemovedOwner,
 		WaitHere:     a.waitHere,

@@ -223,3 +223,28 @@ func TestStopReturnsInTimeAndNamesFunctionThatIgnoresItsContext(t *testing.T) {
 		})
 	}
 }
+
+func TestFunctionCanCallOthersWhileItsAgentStops(t *testing.T) {
+	t.Parallel()
+	for _, node := range []string{"", "n1"} {
+		synctest.Test(t, func(t *testing.T) {
+			a := agenttest.New(t, 1, withRelay(tasks.CallOptions{})).Agent(1)
+
+			var calls sync.WaitGroup
+			for range 2 {
+				calls.Go(func() {
+					if _, err := relayCall.Call(t.Context(), a, tasks.Any(), hop{[]string{node, node}}); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			time.Sleep(time.Second / 2)
+
+			began := time.Now()
+			if err := a.Stop(t.Context()); err != nil || time.Since(began) > 6*time.Second {
+				t.Errorf("Stop = %v after %v, want it to end with the calls", err, time.Since(began))
+			}
+			calls.Wait()
+		})
+	}
+}

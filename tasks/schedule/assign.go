@@ -168,11 +168,16 @@ func (s *Scheduler) SetApart(t *Task, worker string) {
 // isOpen reports whether w gets tasks that other workers may run too.
 func (s *Scheduler) isOpen(w *Worker) bool { return w.Listed && !w.Draining && !s.paused(w) }
 
+// isOpenFor is isOpen for the tasks of a class.
+func (s *Scheduler) isOpenFor(w *Worker, c *Class) bool {
+	return w.Listed && (!w.Draining || w.hasCallerOf(c)) && !s.paused(w)
+}
+
 func (s *Scheduler) paused(w *Worker) bool { return s.Suspended || s.now.Before(w.PausedUntil) }
 
 // mayRun reports whether w may run t, apart from its room.
 func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
-	if s.isSuspended(t) || !s.isOpen(w) {
+	if s.isSuspended(t) || !s.isOpenFor(w, t.Class) {
 		return false
 	}
 	if !t.Class.fits[w.index].now || s.Avoids(t, w) {
@@ -272,10 +277,11 @@ func (s *Scheduler) leavesRoom(t *Task, w *Worker) bool {
 
 // nextBound returns the first of the tasks that only w may run, and refuses those that need more than w has.
 func (s *Scheduler) nextBound(w *Worker) *Task {
-	if w.Draining {
+	t := w.firstBound()
+	if t != nil && w.Draining && !w.hasCallerOf(t.Class) {
 		return nil
 	}
-	t := w.firstBound()
+
 	for t != nil && w.neverFits(t.Class) {
 		s.dequeue(t)
 		s.act(Action{Kind: Refuse, Task: t, Worker: w})
@@ -419,7 +425,7 @@ func (s *Scheduler) pick(t *Task) (best *Worker) {
 	for i := len(c.ready) - 1; i >= 0 && left > 0; i-- {
 		c.swapReady(i, s.Random.IntN(i+1))
 		w := c.ready[i]
-		if !s.isOpen(w) || !w.hasRoom(c) {
+		if !s.isOpenFor(w, c) || !w.hasRoom(c) {
 			c.unready(w)
 			continue
 		}

@@ -21,11 +21,11 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 		return tasks.Mismatch{Code: tasks.MismatchNotNamed}
 	case w.Named(c.except):
 		return tasks.Mismatch{Code: tasks.MismatchExcepted}
-	case !w.Info.Available && !k.force:
+	case !w.Info.Available && !k.force && !w.hasCallerOf(c):
 		return tasks.Mismatch{Code: tasks.MismatchUnavailable, Detail: w.Info.Reason}
 	case !w.Admits(c):
 		return tasks.Mismatch{Code: tasks.MismatchUnavailable}
-	case w.Draining:
+	case w.Draining && !w.hasCallerOf(c):
 		return tasks.Mismatch{Code: tasks.MismatchDraining}
 	case k.trusted && w.isUntrusted():
 		return tasks.Mismatch{Code: tasks.MismatchUntrusted}

@@ -11,6 +11,10 @@ type taken struct{ slots, whole int }
 // isNested reports whether functions wait for the tasks of c.
 func (c *Class) isNested() bool { return c.key.depth > 0 }
 
+// hasCallerOf reports whether the function that waits for a task of c runs on w. That function must be able to finish, so w
+// accepts the task even while it drains or is unavailable.
+func (w *Worker) hasCallerOf(c *Class) bool { return w.IsLocal && c.isNested() }
+
 // useNested counts n tasks of c, which may be negative.
 func (w *Worker) useNested(c *Class, n int) {
 	now := w.nested[c.key.depth]
@@ -43,7 +47,7 @@ func (w *Worker) slotsFromDepth(least int) (slots int) {
 // startRank is higher for a worker that is more likely to start a nested task at once. The function that waits runs on the local one.
 func (c *Class) startRank(w *Worker) int {
 	switch {
-	case !c.isNested(), w.hasFreeSlots(c):
+	case !c.isNested(), w.hasFreeSlots(c) && w.Info.Available && !w.Draining:
 		return 2
 	case w.IsLocal:
 		return 1

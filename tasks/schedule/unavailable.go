@@ -4,7 +4,7 @@ package schedule
 func (c *Class) Forced() bool { return c.key.force }
 
 // Admits reports whether w accepts tasks of c, as far as Worker.Unavailable is concerned.
-func (w *Worker) Admits(c *Class) bool { return !w.Unavailable || c.Forced() }
+func (w *Worker) Admits(c *Class) bool { return !w.Unavailable || c.Forced() || w.hasCallerOf(c) }
 
 // firstAdmitted returns the first task in the queue of w that w admits, or nil.
 func (w *Worker) firstAdmitted() *Task {

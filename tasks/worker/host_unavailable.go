@@ -49,7 +49,9 @@ func (w *Worker) rejectExcludedLocked() {
 }
 
 // excludesLocked reports whether a must not start, because the worker is unavailable.
-func (w *Worker) excludesLocked(a *attempt) bool { return w.onlyForcedLocked() && !a.mayBeForced() }
+func (w *Worker) excludesLocked(a *attempt) bool {
+	return w.onlyForcedLocked() && !a.mayBeForced() && !w.hasCallerLocked(a)
+}
 
 // mayBeForced reports whether a may start on an unavailable worker. An older master does not say which tasks are forced,
 // but only a task that names its worker can be.

@@ -151,7 +151,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 func (w *Worker) refusalLocked(a *attempt, skipsQueue bool, err error) (tasks.Code, string) {
 	unfit := w.unfitLocked(a)
 	switch {
-	case w.rejectsAllLocked():
+	case w.rejectsAllLocked() && !w.hasCallerLocked(a):
 		return tasks.Draining, "the worker is draining"
 	case w.excludesLocked(a):
 		return tasks.Draining, unavailableText

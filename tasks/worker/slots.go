@@ -96,7 +96,7 @@ func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
 // fillLocked starts queued attempts in the free slots, except for the first one, which the
 // caller must start.
 func (w *Worker) fillLocked() (first *attempt) {
-	for !w.draining {
+	for !w.closed { // while the worker drains, its queue has only the calls of its own functions
 		next := w.nextLocked()
 		if next == nil {
 			break

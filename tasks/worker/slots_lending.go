@@ -62,6 +62,11 @@ func (w *Worker) endLoansLocked(a *attempt) {
 	}
 }
 
+// hasCallerLocked reports whether a function of this node waits for a. It must be able to finish while the worker drains.
+func (w *Worker) hasCallerLocked(a *attempt) bool {
+	return a.task.Depth > 0 && a.master == w.cfg.Node && !w.closed
+}
+
 // lentSlots has the slots of the functions that wait, by their depth.
 type lentSlots map[int]int
 

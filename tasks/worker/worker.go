@@ -44,6 +44,7 @@ type IdleProcesses interface {
 
 // Config configures a Worker. Start from DefaultConfig; New copies it.
 type Config struct {
+	Node    string // id of this node; may be empty
 	Name    string // name of this node, for SCAGENT_NODE
 	User    string // the user that tasks run as, for the log
 	Slots   int    // attempts that run at once. Default: 1
@@ -329,7 +330,9 @@ func (w *Worker) Drain(ctx context.Context) error {
 	w.draining = true
 	w.forgetAnnouncedLocked("")
 	for _, a := range slices.Collect(w.queue.each) {
-		w.rejectQueuedLocked(a, tasks.Draining, "the worker is draining")
+		if !w.hasCallerLocked(a) {
+			w.rejectQueuedLocked(a, tasks.Draining, "the worker is draining")
+		}
 	}
 
 	defer context.AfterFunc(ctx, func() {
