@@ -63,7 +63,12 @@ func (c *Config) adopt(tcp net.Listener, packets net.PacketConn) error {
 	if udpAddr.Addr().Unmap().Is6() {
 		network = "udp6"
 	}
-	return control(setHops)(network, udpAddr.String(), raw)
+
+	options := setHops
+	if udpAddr.Addr().IsUnspecified() { // the beacon needs that port too
+		options = sharedPacketOptions
+	}
+	return control(options)(network, udpAddr.String(), raw)
 }
 
 // IsOfSystem reports whether the listener is a socket of the system, and not one of a network in memory or of a library.
