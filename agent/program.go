@@ -105,21 +105,25 @@ func (c *Config) withFields(err error) error {
 // keepHereAdvice ends an error about the keepers. A job of Enqueue has no such option.
 const keepHereAdvice = "; to keep it on this host, add: -keep here"
 
-// warnOfWaitingJobs says that Stop leaves jobs which only the next start runs.
+// warnOfWaitingJobs says that Stop leaves jobs which only the next start runs. Of several copies, the last one says that for all.
 func (a *Agent) warnOfWaitingJobs() {
-	if a.cfg.Program == "" || a.running() != nil || a.journal == nil || a.siblings.hasRunningCopy() {
+	if a.cfg.Program == "" || a.running() != nil || a.journal == nil {
 		return
 	}
 
 	open := 0
 	for _, owner := range a.siblings.agentsOr(a) {
-		all, _ := owner.master.Keeps()
-		_, inMemory := owner.master.Unsettled()
-		open += max(all-inMemory, 0)
+		open += owner.master.StoredOpenRuns()
+	}
+
+	place := a.home.StateDir
+	if a.siblings != nil {
+		place = filepath.Dir(place)
+		open = a.home.HandOver(open)
 	}
 
 	if open > 0 {
 		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %d %s in %s until this program starts again on this host; keepers would run them meanwhile",
-			open, tasks.Plural(open, "job waits", "jobs wait"), a.home.StateDir))
+			open, tasks.Plural(open, "job waits", "jobs wait"), place))
 	}
 }

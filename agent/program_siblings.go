@@ -42,6 +42,8 @@ type siblings struct {
 	looking chan struct{}     // a lock that is held during look; a synctest bubble cannot wait for a mutex
 	passed  map[string]string // directories that need no caretaker, with their home.ProgramDir.LastStart; looking guards it
 
+	joins map[string]*joinTries // by directory; looking guards it
+
 	known sync.Map // the ids of nodes that are siblings
 
 	mu         sync.Mutex
@@ -58,11 +60,12 @@ func (a *Agent) openSiblings(context.Context) error {
 		return nil
 	}
 
-	s := &siblings{a: a, looking: make(chan struct{}, 1), passed: map[string]string{}, caretakers: map[string]*caretaker{}}
+	s := &siblings{a: a, looking: make(chan struct{}, 1), passed: map[string]string{}, joins: map[string]*joinTries{}, caretakers: map[string]*caretaker{}}
 	s.ctx, s.cancel = context.WithCancel(a.ctx)
 	a.siblings = s
 	a.siblingsOfHost = s
 	a.owners.KeyOwner = s.keyOwner
+	a.owners.Siblings = s.presentNodes
 	return nil
 }
 
@@ -72,6 +75,7 @@ func (a *Agent) startSiblings(context.Context) error {
 		return nil
 	}
 
+	home.ProgramDir{Path: a.home.StateDir}.TakeOver()
 	if err := a.home.WriteContact(home.Contact{Node: a.id.ID, Addr: a.ownSeed()}); err != nil {
 		a.logger.Warn("agent: other copies of this program may not find this one", logs.Quoted("err", err))
 	}
@@ -115,16 +119,47 @@ func (s *siblings) look(needsKeys bool) {
 	s.cancelDoubledSchedules()
 }
 
+// joinTries spaces the tries to join one start of a copy, which may have another secret.
+type joinTries struct {
+	start string
+	wait  time.Duration
+	next  time.Time
+}
+
 // join makes the agent of a directory a member, unless it is one.
 func (s *siblings) join(d home.ProgramDir) {
 	contact, isKnown := d.Contact()
 	if m, _ := s.a.pool.Member(contact.Node); !isKnown || d.IsLegacy || m.Status == membership.Alive {
+		delete(s.joins, d.Path)
+		return
+	}
+
+	tries := s.joins[d.Path]
+	if start := d.LastStart() + contact.Addr; tries == nil || tries.start != start {
+		tries = &joinTries{start: start, wait: siblingInterval / 10}
+		s.joins[d.Path] = tries
+	}
+	if time.Now().Before(tries.next) {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(s.ctx, joinTimeout)
 	defer cancel()
 	s.a.pool.Join(ctx, contact.Addr) // an error: it is starting or stopping
+
+	tries.next = time.Now().Add(tries.wait)
+	tries.wait = min(2*tries.wait, siblingPatience/2)
+}
+
+// presentNodes returns the other agents of the program that are members.
+func (s *siblings) presentNodes() (nodes []string) {
+	for _, d := range s.a.home.ProgramDirs() {
+		contact, _ := d.Contact()
+		if m, isMember := s.a.pool.Member(contact.Node); isMember && !d.IsLegacy && !m.Self && m.Status.Present() && d.InUse() {
+			nodes = append(nodes, m.ID)
+		}
+	}
+	return nodes
 }
 
 func (s *siblings) findKeys() (home.ProgramDir, error) {
@@ -177,7 +212,7 @@ func (s *siblings) keyOwner(ctx context.Context, key string) (node string, err e
 	})
 	if !found {
 		text := fmt.Sprintf("the job was not accepted: the copy of this program that has the keys, in %s, does not answer; "+
-			"give the copies the same secret, or each its own Config.StateDir", keys.Path)
+			"check that its process runs, that it has the same secret, and that the network of this host is up", keys.Path)
 		return "", &api.Error{Code: api.CodeOwnerAway, Status: http.StatusBadGateway, Message: text, NotAccepted: true}
 	}
 	return node, nil
@@ -241,13 +276,6 @@ func (s *siblings) agentsOr(a *Agent) []*Agent {
 		agents = append(agents, c.agent)
 	}
 	return agents
-}
-
-// hasRunningCopy reports whether another copy takes over when this one stops.
-func (s *siblings) hasRunningCopy() bool {
-	return s != nil && slices.ContainsFunc(s.a.home.ProgramDirs(), func(d home.ProgramDir) bool {
-		return d.Path != s.a.home.StateDir && d.HasCopy()
-	})
 }
 
 // isSibling reports whether a node is the agent of one of the program's directories.

@@ -401,3 +401,58 @@ func replaceCopies(t *testing.T, random *rand.Rand) {
 		t.Errorf("the programs have the directories %v", dirs)
 	}
 }
+
+func TestCopiesListEachOthersJobs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		old, next := h.start("shop"), h.start("shop")
+		old.enqueue(t, "ann", "welcome", time.Hour)
+		next.enqueue(t, "bob", "", time.Hour)
+
+		for _, change := range []func(){func() {}, old.kill} {
+			change()
+			time.Sleep(15 * time.Second)
+
+			if jobs, err := next.Jobs().List(t.Context(), agent.JobFilter{}); len(jobs) != 2 || err != nil {
+				t.Errorf("List returns %d jobs, %v; want 2", len(jobs), err)
+			}
+		}
+	})
+}
+
+func TestCopiesThatStopTogetherWarn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		copies := []*programCopy{h.start("shop"), h.start("shop")}
+		copies[0].enqueue(t, "ann", "", time.Hour)
+
+		var stops sync.WaitGroup
+		for _, c := range copies {
+			stops.Go(func() { c.Stop(t.Context()) })
+		}
+		stops.Wait()
+
+		if !h.logged("1 job waits in ") {
+			t.Error("no copy has warned")
+		}
+	})
+}
+
+func TestStopDoesNotWarnOfCalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		c := h.start("shop")
+
+		go tasks.NewFunc[int, int]("absent", nil).Call(t.Context(), c.Agent, tasks.Any(), 0)
+		go c.remind.With(tasks.CallOptions{Need: "absent=1"}).Call(t.Context(), c.Agent, tasks.Any(), "")
+		time.Sleep(time.Second)
+		c.stop(t)
+
+		if h.logged("until this program starts again") {
+			t.Error("Stop has warned")
+		}
+	})
+}

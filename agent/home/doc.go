@@ -38,6 +38,7 @@
 //	owner.json             the agent that the directory belongs to: {"version":1,"cluster":"prod","name":"n1","program":"scagent"}
 //	keys.json              marks the directory that has the jobs with keys of all copies of its program
 //	contact.json           how these copies reach its agent: {"node":"…","addr":"127.0.0.1:44201"}
+//	left.json              the number of open jobs that a copy has left at its stop
 //	caretaker, wanted      locked while a running copy has taken over the directory, and while a new one waits for it
 //	host ¹                 machine, hardware addresses and host name at the last start:
 //	                       {"machine":"…","cards":["02:…"],"name":"h1"}

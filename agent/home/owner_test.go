@@ -71,7 +71,7 @@ func TestClaimMarksStateOfEarlierVersion(t *testing.T) {
 	old := claim(t, Options{Env: e})
 	old.Release()
 	h, dir := claimFor(t, e, "prod", "n1")
-	if o, ok := ReadOwner(h.StateDir); dir != "1" || !ok || o != (Owner{"prod", "n1"}) {
+	if o, ok := ReadOwner(h.StateDir); dir != "1" || !ok || o != (Owner{Cluster: "prod", Name: "n1"}) {
 		t.Errorf("got state %s, which is now that of %+v, %v; want 1, and the agent's", dir, o, ok)
 	}
 }

@@ -20,6 +20,7 @@ const Command = "scagent"
 const (
 	keysName      = "keys.json" // marks the directory with the keys; it has the Owner without a name
 	contactName   = "contact.json"
+	leftName      = "left.json" // the number of open jobs, from the stop of a copy until the next use of its directory
 	caretakerName = "caretaker" // locked by a caretaker
 	wantedName    = "wanted"    // locked by a copy that waits for the caretaker to end
 	keysLockName  = "keys.lock" // beside the state directories; locked while keysName is written
@@ -156,8 +157,25 @@ func (h *Home) BelongsToProgram() bool { return h.program != nil }
 // InUse reports whether a copy or a caretaker has the directory.
 func (d ProgramDir) InUse() bool { return isLocked(d.Path, "lock") }
 
-// HasCopy reports whether a copy of the program runs in the directory.
-func (d ProgramDir) HasCopy() bool { return !d.IsLegacy && d.InUse() && !isCaredFor(d.Path) }
+// HandOver records that this copy stops with some open jobs. It returns how many all copies leave, or 0 if one continues.
+func (h *Home) HandOver(open int) (left int) {
+	WriteJSON(h.Path(leftName), open) // after an error, a copy that stops at the same time does not warn
+
+	for _, d := range h.ProgramDirs() {
+		var others int
+		switch {
+		case d.Path == h.StateDir, d.IsLegacy:
+		case ReadJSON(filepath.Join(d.Path, leftName), &others):
+			open += others
+		case d.InUse() && !isCaredFor(d.Path):
+			return 0
+		}
+	}
+	return open
+}
+
+// TakeOver ends HandOver for a directory whose jobs have an agent again.
+func (d ProgramDir) TakeOver() { os.Remove(filepath.Join(d.Path, leftName)) }
 
 // IsWanted reports whether a copy that is starting waits for the directory.
 func (d ProgramDir) IsWanted() bool { return isLocked(d.Path, wantedName) }

@@ -26,6 +26,27 @@ func (m *Master) Keeps() (open, unfetched int) {
 	return m.figures.open() + m.waiting, unfetched
 }
 
+// StoredOpenRuns returns how many runs a restart would continue.
+func (m *Master) StoredOpenRuns() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	open := map[*Run]bool{}
+	note := func(r *Run) {
+		if r.storesFirst && !r.hasEndedLocked() {
+			open[r] = true
+		}
+	}
+
+	for _, r := range m.runs {
+		note(r)
+	}
+	for _, t := range m.tasks { // m.runs lacks most runs of one task
+		note(t.run)
+	}
+	return len(open)
+}
+
 // Unsettled returns how many tasks workers have, and how many open runs are only in memory, so that a restart
 // would lose them.
 func (m *Master) Unsettled() (sent, memory int) {

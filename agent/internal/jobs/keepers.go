@@ -88,12 +88,15 @@ func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (stri
 
 // TakesJobs reports whether a member accepts the jobs of this node, as the member pool does.
 func (o *Owners) TakesJobs(ctx context.Context, node string) bool {
-	ctx, cancel := context.WithTimeout(ctx, poolTimeout)
-	defer cancel()
+	return node != "" && o.get(ctx, node, "/v1/ready", poolTimeout, nil) == nil
+}
 
-	// Without a secret only the header says who asks.
-	peers := Peers{Transport: o.Pool.Transport, Header: http.Header{AskerHeader: {o.Self}}}
-	return node != "" && peers.Call(ctx, http.MethodGet, node, OwnedPrefix+"/v1/ready", nil, nil) == nil
+// siblings returns Owners.Siblings. o may be nil.
+func (o *Owners) siblings() []string {
+	if o == nil || o.Siblings == nil {
+		return nil
+	}
+	return o.Siblings()
 }
 
 // submitToPool sends a submission to the member pool, and returns the answer if it is a success.
@@ -131,18 +134,20 @@ func askPools[T any](ctx context.Context, o *Owners, path string) (answers []T) 
 	return answers
 }
 
-// listOfPool joins the lists of each member pool. The list is incomplete if keepers do not answer. If they reject a
+// listOfPool joins the lists of each member pool and sibling. The list is incomplete if one does not answer. If they reject a
 // parameter that is not optional, that is the error, because the list would silently lack their jobs.
 func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Values) (all List[T], err error) {
 	pools := o.presentPools()
 	all.Incomplete = len(pools) == 0 && o.hasKeepers()
 
-	for _, pool := range pools {
+	for _, pool := range append(pools, o.siblings()...) {
 		list, err := queryList[T](ctx, o, pool, path, query)
 		if schema.UnknownParameter(err) != "" {
 			return all, o.attribute(err, pool)
 		}
 
+		if err != nil {
+		}
 		all.Incomplete = all.Incomplete || err != nil
 		all.Items = append(all.Items, list...)
 	}

@@ -56,6 +56,8 @@ type Owners struct {
 	Removed func(task tasks.ID) (name string, removed bool)
 	// KeyOwner returns the node that gets a new job with a key in a pool without keepers, or "" for this one. It may be nil.
 	KeyOwner func(ctx context.Context, key string) (node string, err error)
+	// Siblings returns the nodes whose jobs count as those of this one in lists: the copies of a program. It may be nil.
+	Siblings func() []string
 	// WaitHere continues a sentence if a task, or one of a run, waits on this node's worker. It may be nil.
 	WaitHere func(tasks.ID) string
 	// Sender returns the member that sends a request.
