@@ -24,9 +24,9 @@ def settle(future: Target, answer: Message, codec: Decoder) -> None:
     worker = answer.get("worker", "")
     if "error" in answer:
         failure = answer["error"]
-        future.set_exception(
-            TaskError(failure["message"], failure["reason"], worker)
-        )
+        loss = TaskError(failure["message"], failure["reason"], worker)
+        codec.notices.report_loss(loss)
+        future.set_exception(loss)
         return
 
     _, outcome, pickled, *details = answer["result"]

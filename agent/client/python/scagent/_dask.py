@@ -36,6 +36,7 @@ def get(
     lazy = _view_of(pool, lazy=True)
     lazy._scans = False  # one scan serves the whole graph
     pool._dispatcher.ask_for_scan()
+    pool._codec.settings.refresh()
 
     tasks = _tasks_of(graph)
     with observing(tasks, callbacks) as observer:

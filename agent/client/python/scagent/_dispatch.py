@@ -18,6 +18,8 @@ from ._bridge import Bridge, Message
 from ._errors import BrokenPool
 from ._interrupts import is_from_user, is_interactive
 from ._lanes import Lanes
+from ._log import Log
+from ._notices import warn
 from ._pickling import Codec, Pickled, ResultInput
 from ._prints import Printer
 from ._spool import File, Spool
@@ -430,7 +432,8 @@ class Dispatcher:
         return message
 
     def _receive(self) -> None:
-        printer = Printer()
+        log = Log(self.codec.modules.project, self.codec.notices)
+        printer = Printer(log)
         try:
             while (message := self._bridge.receive()) is not None:
                 if "id" in message:
@@ -502,6 +505,9 @@ class Dispatcher:
             self._pending.clear()
             self._lanes = Lanes()
             self.close()
+
+        if calls:
+            warn(f"all open calls have failed: {error}")
 
         for call in calls:
             if not call.done():

@@ -30,6 +30,7 @@ from ._options import (
     values_of,
     words_of,
 )
+from ._outside import OutsidePaths
 from ._pickling import Codec
 from ._project import Choice, Project, project_of
 from ._spool import File, Spool
@@ -157,6 +158,14 @@ class Executor(Submitter):
                     environment, options, further, spool.dir, codec
                 )
 
+            # The calls of a private agent share this disk.
+            if self._project and not local:
+                mounts = values_of(further, "mount")
+                codec.outside = OutsidePaths(
+                    self._project, mounts, codec.notices
+                )
+
+            codec.settings.refresh()
             segments: list[str] = []
             files: set[File] = set()
             if initializer is not None:
@@ -238,6 +247,7 @@ class Executor(Submitter):
     def detach(self, fn: Callable[..., Any], *iterables: Iterable[Any]) -> Job:
         """Is like map, but the calls need this process no more."""
         self._dispatcher.check_open()
+        self._codec.settings.refresh()
         about = self._describe(fn)
 
         # A generator may change fn between two items.

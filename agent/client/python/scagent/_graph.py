@@ -287,6 +287,8 @@ class Node:
             else:
                 self._accept(answer, list(held))
         except BaseException as error:
+            if isinstance(error, TaskError):
+                self.graph.dispatcher.codec.notices.report_loss(error)
             self._fail(error)
 
     def _differs_from(self, answer: Message) -> bool:

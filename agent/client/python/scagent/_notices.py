@@ -9,6 +9,11 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+from ._errors import TaskError
+
+# The program has asked for these ends of a call.
+INTENDED = "cancelled", "timeout"
+
 PROGRESS_SECONDS = 5
 QUIET_SECONDS = 2  # a cached environment is ready sooner
 
@@ -22,6 +27,7 @@ class Notices:
 
     def __init__(self) -> None:
         self.shows_progress = False
+        self.reports_losses = False
         self._topics: set[object] = set()
         self._next_progress: float | None = None
         self._subject = ""
@@ -34,6 +40,11 @@ class Notices:
     def once(self, topic: str, text: str) -> None:
         if self._is_new(topic):
             warn(text)
+
+    def report_loss(self, error: TaskError) -> None:
+        """Nobody may read the future, as with the callbacks of Optuna."""
+        if self.reports_losses and error.reason not in INTENDED:
+            warn(f"a call has failed: {error}")
 
     def expect_environment(self, size_bytes: int) -> None:
         self.shows_progress = True

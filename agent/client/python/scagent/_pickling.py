@@ -17,11 +17,14 @@ from typing import IO, Any
 import cloudpickle
 
 from . import _state
+from ._culprit import explain
 from ._dask_worker import checked_store, is_store
 from ._files import read_buffers
 from ._modules import Modules
 from ._notices import Notices
+from ._outside import OutsidePaths
 from ._segments import LARGE_BYTES, Cutter
+from ._settings import Settings
 from ._sink import Sink
 from ._spool import File, Spool
 from ._versions import (
@@ -107,15 +110,25 @@ class Codec(Decoder):
     def __init__(self, spool: Spool, modules: Modules) -> None:
         super().__init__()
         self.modules = modules
+        self.notices.reports_losses = True
+        self.settings = Settings(self.notices.once)
+        self.outside: OutsidePaths | None = None
 
         self._call_cutter = Cutter(spool, LARGE_BYTES)
         self._definition_cutter = Cutter(spool, INLINE_DEFINITION_BYTES)
         self._definitions: dict[bytes, Definition] = {}
 
-    def encode(
-        self, function: object, args: object, kwargs: object
-    ) -> Pickled:
-        return self.pickle((self.freeze(function), args, kwargs))
+    def encode(self, function: object, args: Any, kwargs: Any) -> Pickled:
+        if self.outside:
+            self.outside.check((*args, *kwargs.values()))
+
+        try:
+            call = self.freeze(function), args, kwargs
+            snapshot = self.settings.snapshot
+            return self.pickle((snapshot, *call) if snapshot else call)
+        except Exception as error:
+            explain(error, (function, args, kwargs), self.pickle)
+            raise
 
     def encode_row(
         self, function: object, row: tuple[Any, ...]
@@ -138,17 +151,30 @@ class Codec(Decoder):
         elif not is_importable(function) or _has_modules_by_value():
             return None
 
+        if self.outside:
+            self.outside.check(row)
+
         data = pickle.dumps((function, row, {}))
         return [binascii.b2a_base64(data, newline=False).decode()]
 
     def preamble(self, function: object) -> tuple[list[str], ...]:
         """Returns further segments for the first call of each group.
 
-        They define the function, in the place of the values of futures.
+        They have the settings and define the function, in the place of the
+        values of futures.
         """
-        if type(function) is not Definition or _files(function.segments):
+        parts: dict[int, object] = {}
+        if self.settings.snapshot:
+            parts[1] = self.settings.snapshot
+        if type(function) is Definition and not _files(function.segments):
+            parts[0] = function
+
+        if not parts:
             return ()
-        return (self.pickle({0: function}).segments,)
+
+        # A group has no files, however many settings there are.
+        data = pickle.dumps(parts)
+        return ([binascii.b2a_base64(data, newline=False).decode()],)
 
     def pickle(self, value: object) -> Pickled:
         pickled = Pickled(self, [], set(), {})

@@ -11,6 +11,7 @@ import io
 import sys
 
 from ._bridge import Message
+from ._log import Log, has_unfinished_record
 
 # A longer line is written in parts, to bound the memory.
 MAX_LINE_CHARS = 16 << 20
@@ -25,7 +26,9 @@ _STREAM_ERRORS = OSError, ValueError, AttributeError
 class Printer:
     """Only one thread may use it."""
 
-    def __init__(self) -> None:
+    def __init__(self, log: Log) -> None:
+        self._log = log
+
         # The text that waits for the end of its line, by task and stream.
         self._open_lines: dict[tuple[int, str], io.StringIO] = {}
 
@@ -36,7 +39,7 @@ class Printer:
 
         for name in ("stdout", "stderr"):
             if name in message:
-                _write(name, message[name])
+                self._write(name, message[name])
 
     def _add_piece(self, piece: Message, text: str) -> None:
         """Writes or keeps the text. Only a person sees an abandoned line."""
@@ -45,13 +48,23 @@ class Printer:
         line = self._open_lines.pop(key, io.StringIO())
         line.write(text)
 
-        if _is_terminal(name) or _is_notebook(name):
-            _write(name, line.getvalue())
+        is_watched = _is_terminal(name) or _is_notebook(name)
+        if is_watched and not has_unfinished_record(line.getvalue()):
+            self._write(name, line.getvalue())
             _flush(name)
         elif piece["state"] == "ended" or line.tell() > MAX_LINE_CHARS:
-            _write(name, line.getvalue())
+            self._write(name, line.getvalue())
         elif piece["state"] == "open":
             self._open_lines[key] = line
+
+    def _write(self, name: str, text: str) -> None:
+        """Standard error also carries the log of the calls."""
+        parts = self._log.split(text) if name == "stderr" else [text]
+        for position, part in enumerate(parts):
+            if position % 2:
+                self._log.receive(part)
+            elif part:
+                _write(name, part)
 
 
 def _is_terminal(name: str) -> bool:

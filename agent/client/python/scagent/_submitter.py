@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import itertools
+import operator
 import time
 import types
 from collections.abc import Iterable, Iterator
@@ -16,6 +18,7 @@ from ._graph import Graph
 from ._interrupts import is_from_user
 from ._iterables import are_passive
 from ._pickling import name_of
+from ._repeats import rows_of
 from ._sweep import Item, Sweep
 from ._worker import run_batch, run_chunk
 
@@ -66,6 +69,9 @@ class Submitter(concurrent.futures.Executor):
         self, fn: object, args: object, kwargs: object, sweep: Sweep | None
     ) -> Any:
         self._dispatcher.check_open()
+        if self._scans and not sweep:
+            self._codec.settings.refresh()
+
         try:
             pickled = self._codec.encode(fn, args, kwargs)
         except Exception as error:
@@ -112,7 +118,8 @@ class Submitter(concurrent.futures.Executor):
         self, fn: object, rows: Iterable[Any], timeout: float | None
     ) -> Iterator[Any]:
         deadline = None if timeout is None else time.monotonic() + timeout
-        sweep = Sweep(self._dispatcher.stop)
+        sweep = Sweep()
+        self._codec.settings.refresh()
         first = self._try_freeze(fn)
         sweep.preamble = self._codec.preamble(first)
         sweep.about = self._describe(fn)
@@ -146,36 +153,62 @@ class Submitter(concurrent.futures.Executor):
         if chunksize < 1:
             raise ValueError("chunksize must be >= 1.")
 
-        # A generator may change fn between two items.
-        if are_passive(iterables):
+        with _stop_on_interrupt(self._dispatcher):
+            values = self._map(fn, iterables, timeout, chunksize, options)
+        return _interruptible(self._dispatcher, values)
+
+    def _map(
+        self,
+        fn: Callable[..., T],
+        iterables: tuple[Iterable[Any], ...],
+        timeout: float | None,
+        chunksize: int,
+        options: dict[str, Any],
+    ) -> Iterator[T]:
+        # A generator may change fn or an argument between two items.
+        is_passive = are_passive(iterables)
+        if is_passive:
             fn = self._pickle_once(fn)
+
+        rows: Iterator[Any] = zip(*iterables)
+        if is_passive and chunksize == 1 and not self._is_submit_replaced():
+            rows = rows_of(iterables, self._codec)
 
         is_plain = chunksize == 1 and not options
         if self._may_group and is_plain and not self._is_submit_replaced():
-            return self._sweep(fn, zip(*iterables), timeout)
+            return self._sweep(fn, rows, timeout)
 
         options["timeout"] = timeout
         if chunksize == 1:
-            values = super().map(fn, *iterables, **options)
-            return _stop_on_interrupt(self._dispatcher, values)
+            return super().map(fn, *_columns(rows, len(iterables)), **options)
 
-        rows = zip(*iterables)
         chunks = iter(lambda: list(itertools.islice(rows, chunksize)), [])
         functions = itertools.repeat(fn)
         results = super().map(run_chunk, functions, chunks, **options)
-        values = (value for chunk in results for value in chunk)
-        return _stop_on_interrupt(self._dispatcher, values)
+        return (value for chunk in results for value in chunk)
 
 
-def _stop_on_interrupt(
-    dispatcher: Dispatcher, results: Iterator[T]
-) -> Iterator[T]:
+def _columns(rows: Iterator[Any], count: int) -> list[Iterator[Any]]:
+    """Is the reverse of zip, and reads one row at a time."""
+    copies = itertools.tee(rows, count)
+    return [map(operator.itemgetter(i), c) for i, c in enumerate(copies)]
+
+
+@contextlib.contextmanager
+def _stop_on_interrupt(dispatcher: Dispatcher) -> Iterator[None]:
     try:
-        yield from results
+        yield
     except KeyboardInterrupt as interrupt:
         if is_from_user(interrupt):
             dispatcher.stop()
         raise
+
+
+def _interruptible(
+    dispatcher: Dispatcher, results: Iterator[T]
+) -> Iterator[T]:
+    with _stop_on_interrupt(dispatcher):
+        yield from results
 
 
 def _is_of_dask_scheduler(fn: object) -> bool:

@@ -7,7 +7,7 @@ import concurrent.futures
 import threading
 import time
 from collections.abc import Iterator
-from typing import Any, Callable
+from typing import Any
 
 GROUP_SECONDS = 0.01
 MAX_GROUP_CALLS = 256
@@ -16,13 +16,12 @@ _PENDING, _RETURNED, _RAISED = range(3)
 
 
 class Sweep:
-    def __init__(self, interrupted: Callable[[], None]) -> None:
+    def __init__(self) -> None:
         self.changed = threading.Condition()
         self.group_calls = 1
         self.about: dict[str, Any] = {}
         self.preamble: tuple[list[str], ...] = ()
         self.calls: collections.deque[Any] = collections.deque()  # or futures
-        self._interrupted = interrupted
 
     def record(self, sent: int, finished: int, seconds: float) -> None:
         """Fits the size of groups to the answer for one."""
@@ -31,13 +30,9 @@ class Sweep:
         self.group_calls = max(1, min(limit, fitting, MAX_GROUP_CALLS))
 
     def wait(self, item: Item, timeout: float | None) -> None:
-        try:
-            with self.changed:
-                if not self.changed.wait_for(item.done, timeout):
-                    raise concurrent.futures.TimeoutError
-        except KeyboardInterrupt:
-            self._interrupted()
-            raise
+        with self.changed:
+            if not self.changed.wait_for(item.done, timeout):
+                raise concurrent.futures.TimeoutError
 
     def results(self, deadline: float | None) -> Iterator[Any]:
         try:

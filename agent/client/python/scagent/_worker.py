@@ -21,15 +21,16 @@ import pickle
 import sys
 import time
 import traceback
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from importlib.machinery import ModuleSpec
 from typing import Any, Callable
 
 import cloudpickle
 
-from . import _files, _state
+from . import _files, _settings, _state
 from ._inventory import Inventory
 from ._mappings import Mappings
+from ._records import Relay
 from ._sink import MIN_BUFFER_BYTES, Sink
 
 # The names of the shared inputs in the work directory.
@@ -95,13 +96,19 @@ class Worker:
         # Without a spec, a spawned child would run the caller's script.
         sys.modules["__main__"].__spec__ = ModuleSpec("__main__", None)
 
+        project = self._directory if settings["project"] else None
+        relay = Relay(project, has_caller=not settings["detached"])
+        relay.install()
+
         call = None
+        relay.is_initializing = True
         try:
             if initializer:
-                call = _state.load(initializer)
+                call = _load_call(initializer)
                 _initialize(*call)
         except BaseException as error:
             self._broken = error, call is not None
+        relay.is_initializing = False
 
     def call(self, *args: Any) -> list[object]:
         if isinstance(args[0], list):  # an older worker knows no groups
@@ -189,7 +196,14 @@ def _fail(outcome: str, error: BaseException, is_loaded: bool) -> _Failure:
     return failure
 
 
-def _load_call(segments: tuple[Any, ...]) -> Any:
+def _load_call(segments: Sequence[Any]) -> Any:
+    """A call may begin with the settings of the script."""
+    call = _load_with_futures(segments)[-3:]
+    _settings.apply()
+    return call
+
+
+def _load_with_futures(segments: Sequence[Any]) -> Any:
     """The last segment may be a list: a pickle with the values of futures."""
     if isinstance(segments[-1], str):
         return _state.load(segments)

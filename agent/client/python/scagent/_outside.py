@@ -1,0 +1,78 @@
+"""Warns of arguments that name a place of this host outside the project."""
+
+from __future__ import annotations
+
+import itertools
+import os
+import sys
+from collections.abc import Iterable
+from pathlib import PurePath
+
+from ._notices import Notices
+from ._project import Project
+
+# Each host has its own.
+SYSTEM = "/bin/", "/dev/", "/etc/", "/lib/", "/proc/", "/sys/", "/usr/"
+
+# Each possible path costs system calls.
+MAX_EXAMINED = 1000
+MAX_CHILDREN = 16
+MAX_DEPTH = 3
+
+
+class OutsidePaths:
+    """Examines the arguments of one executor.
+
+    Args:
+        mounts: the values of -mount, which calls can reach.
+    """
+
+    def __init__(
+        self, project: Project, mounts: list[str], notices: Notices
+    ) -> None:
+        self._project = project
+        self._notices = notices
+        self._left = MAX_EXAMINED
+
+        shown = [part for mount in mounts for part in mount.split(":")]
+        others = [os.path.join(p, "") for p in (sys.prefix, *shown) if p]
+        self._reachable = (*SYSTEM, *others)
+
+    def check(self, values: Iterable[object], depth: int = 0) -> None:
+        for value in itertools.islice(values, MAX_CHILDREN):
+            if self._left <= 0:
+                return
+
+            if isinstance(value, (str, PurePath)):
+                self._check_text(str(value))
+            elif depth == MAX_DEPTH:
+                continue
+            elif type(value) is dict:
+                self.check(value.values(), depth + 1)
+            elif type(value) is list or type(value) is tuple:
+                self.check(value, depth + 1)
+
+    def _check_text(self, text: str) -> None:
+        if not os.path.isabs(text) or len(text) > 4096 or "\0" in text:
+            return
+
+        self._left -= 1
+        if os.path.join(text, "").startswith(self._reachable):
+            return
+        if not _is_of_host(text) or self._project.name_of(text):
+            return
+
+        self._left = 0
+        self._notices.once(
+            "outside",
+            f"the argument {text} is outside the project; unless the workers "
+            "share this disk, calls cannot read it, and what they write there "
+            "does not arrive; use a path in the project",
+        )
+
+
+def _is_of_host(path: str) -> bool:
+    """A text such as /index.html is more likely a part of a URL."""
+    parent = os.path.dirname(path.rstrip(os.sep))
+    is_at_top = parent == os.path.dirname(parent)
+    return bool(parent) and os.path.isdir(path if is_at_top else parent)

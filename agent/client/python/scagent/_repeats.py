@@ -1,0 +1,70 @@
+"""Pickles a large object once if many calls of one map get it."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import itertools
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from ._pickling import Codec
+from ._worker import SCALARS
+
+# Each object costs a further pickle if it turns out to be small.
+MAX_EXAMINED = 64
+
+Row = tuple[Any, ...]
+
+
+def rows_of(iterables: Sequence[Iterable[Any]], codec: Codec) -> Iterator[Row]:
+    """Is zip, but replaces such objects by the result of put.
+
+    No code of the program may run while the iterables are read.
+    """
+    if not any(map(_may_repeat, iterables)):
+        return zip(*iterables)
+    return map(_Freezer(codec).replace, zip(*iterables))
+
+
+def _may_repeat(iterable: Iterable[Any]) -> bool:
+    return type(iterable) in (itertools.repeat, list, tuple)
+
+
+class _Freezer:
+    def __init__(self, codec: Codec) -> None:
+        self._codec = codec
+
+        # By id. The objects stay alive, so that no other gets their id.
+        self._seen: collections.OrderedDict[int, object]
+        self._seen = collections.OrderedDict()
+        self._frozen: dict[int, tuple[object, object]] = {}
+
+    def replace(self, row: Row) -> Row:
+        ids = [id(value) for value in row if type(value) not in SCALARS]
+
+        # A call may rely on the identity of two arguments.
+        if not ids or len(set(ids)) < len(ids):
+            return row
+        return tuple(map(self._replace_one, row))
+
+    def _replace_one(self, value: object) -> object:
+        key = id(value)
+        if key in self._seen and len(self._frozen) < MAX_EXAMINED:
+            self._frozen[key] = value, self._freeze(self._seen.pop(key))
+
+        if key in self._frozen:
+            return self._frozen[key][1]
+
+        if type(value) not in SCALARS:
+            self._seen[key] = value
+            if len(self._seen) > MAX_EXAMINED:
+                self._seen.popitem(last=False)
+        return value
+
+    def _freeze(self, value: object) -> object:
+        with contextlib.suppress(Exception):  # its calls report the error
+            pickled = self._codec.pickle(value)
+            if pickled.files and not pickled.futures:
+                return pickled
+        return value

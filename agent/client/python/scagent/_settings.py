@@ -1,0 +1,368 @@
+"""The settings of Python and its libraries that a script gives its calls.
+
+The caller reads those that differ from their defaults. A worker process sets
+each when it changes, so what an initializer or a call sets there stays.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import logging
+import pickle
+import sys
+import threading
+import warnings
+from collections.abc import Mapping
+from typing import Any, Callable, NamedTuple
+
+import cloudpickle
+
+from . import _records
+from ._imports import after_import
+
+Values = dict[str, Any]
+
+
+class Library(NamedTuple):
+    """read returns all settings of the module, and write sets one."""
+
+    read: Callable[[Any], Mapping[str, Any]]
+    write: Callable[[Any, str, Any], object]
+    defaults: Callable[[Any], Mapping[str, Any]]
+    is_per_thread: bool = False
+
+
+DECIMAL = {
+    "prec": 28,
+    "rounding": "ROUND_HALF_EVEN",
+    "Emin": -999999,
+    "Emax": 999999,
+    "capitals": 1,
+    "clamp": 0,
+    "traps": {"DivisionByZero", "InvalidOperation", "Overflow"},
+}
+
+
+def _read_decimal(decimal: Any) -> Values:
+    context = decimal.getcontext()
+    values = {name: getattr(context, name) for name in DECIMAL}
+    values["traps"] = {s.__name__ for s, on in context.traps.items() if on}
+    return values
+
+
+def _write_decimal(decimal: Any, name: str, value: Any) -> None:
+    context = decimal.getcontext()
+    if name == "traps":
+        value = {s: s.__name__ in value for s in context.traps}
+    setattr(context, name, value)
+
+
+class _NamedCategory(type):
+    """Stands for a class of warnings, whose module may not be imported."""
+
+    names: tuple[str, str]
+
+    def __subclasscheck__(cls, other: type) -> bool:
+        return cls.names in map(_names_of, other.__mro__)
+
+
+def _names_of(category: type) -> tuple[str, str]:
+    if isinstance(category, _NamedCategory):
+        return category.names
+    return category.__module__, category.__qualname__
+
+
+# Action, message, category, module and line, as in warnings.filters.
+FILTERS = [
+    ("default", None, ("builtins", "DeprecationWarning"), "__main__", 0),
+    ("ignore", None, ("builtins", "DeprecationWarning"), None, 0),
+    ("ignore", None, ("builtins", "PendingDeprecationWarning"), None, 0),
+    ("ignore", None, ("builtins", "ImportWarning"), None, 0),
+    ("ignore", None, ("builtins", "ResourceWarning"), None, 0),
+]
+
+
+def _read_warnings(module: Any) -> Values:
+    filters = [(*f[:2], _names_of(f[2]), *f[3:]) for f in module.filters]
+    return {"filters": filters}
+
+
+def _write_warnings(module: Any, _: str, filters: list[Any]) -> None:
+    module.resetwarnings()  # it also forgets which warnings were shown
+    for action, message, names, *rest in filters:
+        category = _NamedCategory(names[1], (Warning,), {"names": names})
+        module.filters.append((action, message, category, *rest))
+
+
+DISABLED = "logging.disable"
+
+
+def _read_levels(module: Any) -> Values:
+    manager = module.root.manager
+    levels = {"": module.root.level, DISABLED: manager.disable}
+    for name, logger in list(manager.loggerDict.items()):
+        if getattr(logger, "level", 0):
+            levels[name] = logger.level
+    return levels
+
+
+def _write_level(module: Any, name: str, level: int | None) -> None:
+    if name == DISABLED:
+        module.disable(level)
+    else:
+        module.getLogger(name).setLevel(level or module.NOTSET)
+
+
+NUMPY_ERRORS = {
+    "divide": "warn",
+    "over": "warn",
+    "under": "ignore",
+    "invalid": "warn",
+}
+NUMPY_PRINTING = {
+    "precision": 8,
+    "threshold": 1000,
+    "edgeitems": 3,
+    "linewidth": 75,
+    "suppress": False,
+    "nanstr": "nan",
+    "infstr": "inf",
+    "sign": "-",
+    "floatmode": "maxprec",
+    "legacy": False,
+    "formatter": None,  # it is last, because each other option resets it
+}
+
+
+def _read_numpy(numpy: Any) -> Values:
+    printing = numpy.get_printoptions()
+    return {**numpy.geterr(), **{n: printing[n] for n in NUMPY_PRINTING}}
+
+
+def _write_numpy(numpy: Any, name: str, value: Any) -> None:
+    setter = numpy.seterr if name in NUMPY_ERRORS else numpy.set_printoptions
+    setter(**{name: value})
+
+
+def _read_pandas(pandas: Any) -> Values:
+    """get_option would warn of each deprecated option."""
+    values = {}
+    groups = [("", pandas._config.config._global_config)]
+    for prefix, group in groups:
+        for name, value in group.items():
+            if type(value) is dict:
+                groups.append((f"{prefix}{name}.", value))
+            else:
+                values[prefix + name] = value
+    return values
+
+
+def _defaults_of_pandas(pandas: Any) -> Values:
+    options = pandas._config.config._registered_options
+    return {name: option.defval for name, option in options.items()}
+
+
+# These depend on the screen of a host.
+OF_SCREEN = "backend", "backend_fallback", "interactive"
+
+
+def _read_parameters(parameters: Any) -> Values:
+    """To look up the backend would choose one."""
+    if isinstance(parameters, dict):
+        values = dict(dict.items(parameters))
+    else:
+        values = {n: parameters[n] for n in parameters if n != "backend"}
+
+    for name in OF_SCREEN:
+        values.pop(name, None)
+    return values
+
+
+# By the name of the module. Each counts only if the script has imported it.
+LIBRARIES = {
+    "sys": Library(
+        lambda module: {"recursion": module.getrecursionlimit()},
+        lambda module, _, limit: module.setrecursionlimit(limit),
+        lambda _: {"recursion": 1000},
+    ),
+    "warnings": Library(
+        _read_warnings, _write_warnings, lambda _: {"filters": FILTERS}
+    ),
+    "logging": Library(
+        _read_levels, _write_level, lambda _: {"": 30, DISABLED: 0}
+    ),
+    "decimal": Library(
+        _read_decimal, _write_decimal, lambda _: DECIMAL, is_per_thread=True
+    ),
+    "numpy": Library(
+        _read_numpy,
+        _write_numpy,
+        lambda _: {**NUMPY_ERRORS, **NUMPY_PRINTING},
+        is_per_thread=True,
+    ),
+    "pandas": Library(
+        _read_pandas,
+        lambda module, name, value: module.set_option(name, value),
+        _defaults_of_pandas,
+    ),
+    "matplotlib": Library(
+        lambda module: _read_parameters(module.rcParams),
+        lambda module, name, value: module.rcParams.update({name: value}),
+        lambda module: _read_parameters(module.rcParamsDefault),
+    ),
+    "sklearn": Library(
+        lambda module: dict(module.get_config()),
+        lambda module, name, value: module.set_config(**{name: value}),
+        lambda module: dict(module._config._global_config),
+        is_per_thread=True,
+    ),
+}
+
+# The pickle of each changed setting, by module and name.
+Changes = dict[str, dict[str, bytes]]
+
+
+class Snapshot(NamedTuple):
+    """Unpickles as a request to the worker process, see apply."""
+
+    pickled: bytes
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _request, (self.pickled,)
+
+
+class Settings:
+    """Follows the settings for the calls of one executor.
+
+    Attributes:
+        snapshot: None as long as all settings have had their defaults.
+    """
+
+    def __init__(self, warn_once: Callable[[str, str], None]) -> None:
+        self.snapshot: Snapshot | None = None
+        self._warn_once = warn_once
+        self._thread = threading.current_thread()
+        self._lock = threading.Lock()
+        self._values: dict[str, Mapping[str, Any]] = {}
+        self._changes: Changes = {}
+        self._log: _records.CallerLog | None = None
+
+    def refresh(self) -> None:
+        """Other threads have their own settings, and keep the script's."""
+        threads = self._thread, threading.main_thread()
+        is_of_script = threading.current_thread() in threads
+
+        with self._lock:
+            before = dict(self._changes), self._log
+            for name, library in LIBRARIES.items():
+                module = sys.modules.get(name)
+                if module and (is_of_script or not library.is_per_thread):
+                    # The module may be half imported, or be another one.
+                    with contextlib.suppress(Exception):
+                        self._read(name, library, module)
+
+            self._log = _records.describe_caller()
+            if before != (self._changes, self._log):
+                pickled = pickle.dumps((self._changes, self._log))
+                self.snapshot = Snapshot(pickled)
+
+    def _read(self, name: str, library: Library, module: object) -> None:
+        values = library.read(module)
+        if _equal(values, self._values.get(name)):
+            return
+
+        self._values[name] = values
+        defaults = library.defaults(module)
+        changes = {
+            key: pickled
+            for key, value in values.items()
+            if not _equal(value, defaults.get(key))
+            if (pickled := self._pickle(f"{key} of {name}", value))
+        }
+
+        self._changes.pop(name, None)
+        if changes:
+            self._changes[name] = changes
+
+    def _pickle(self, setting: str, value: object) -> bytes:
+        try:
+            return bytes(cloudpickle.dumps(value))
+        except Exception as error:
+            self._warn_once(
+                setting,
+                f"calls do not get the setting {setting}: {error}; "
+                "set it in an initializer",
+            )
+            return b""
+
+
+def _equal(one: Any, other: Any) -> bool:
+    try:
+        return bool(one is other or one == other)
+    except Exception:  # such as an array
+        return False
+
+
+# The rest runs in a worker process.
+
+_pickled = b""
+_wanted: Changes = {}
+_applied: Changes = {}
+_is_due = False
+
+
+def _request(pickled: bytes) -> None:
+    """Runs before the function is loaded, whose imports may open a log."""
+    global _pickled, _wanted, _is_due
+    if pickled != _pickled:
+        _pickled = pickled
+        _wanted, _records.caller_log = pickle.loads(pickled)
+        _is_due = True
+
+
+def apply() -> None:
+    """Runs after these imports, as the settings of a script do."""
+    global _is_due
+    if not _is_due:
+        return
+
+    _is_due = False
+    for name in {*_wanted, *_applied}:
+        after_import(name, functools.partial(_apply_to, name))
+
+
+def _apply_to(name: str) -> None:
+    library = LIBRARIES[name]
+    module = sys.modules[name]
+    wanted = _wanted.get(name, {})
+    before = _applied.get(name, {})
+    _applied[name] = wanted
+
+    for key in {**before, **wanted}:
+        if before.get(key) == wanted.get(key):
+            continue
+
+        try:
+            if key in wanted:
+                value = pickle.loads(wanted[key])
+            else:
+                value = library.defaults(module).get(key)
+            _write_quietly(name, key, value)
+        except Exception as error:  # this host may have another version
+            logging.getLogger("scagent").warning(
+                "scagent: calls do not get the setting %s of %s: %s",
+                key, name, error,
+            )
+
+
+def _write_quietly(name: str, key: str, value: object) -> None:
+    """The script has already seen the warning for a deprecated setting."""
+    write = LIBRARIES[name].write
+    if name == "warnings":
+        write(warnings, key, value)
+        return
+
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        write(sys.modules[name], key, value)
