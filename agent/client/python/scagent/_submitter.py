@@ -120,6 +120,13 @@ class Submitter(concurrent.futures.Executor):
         deadline = None if timeout is None else time.monotonic() + timeout
         sweep = Sweep()
         self._codec.settings.refresh()
+        sweep.calls.extend(self._submit_rows(sweep, fn, rows))
+        return sweep.results(deadline)
+
+    def _submit_rows(
+        self, sweep: Sweep, fn: object, rows: Iterable[Any]
+    ) -> Iterator[Any]:
+        """Submits one row at each step, and yields its item or future."""
         first = self._try_freeze(fn)
         sweep.preamble = self._codec.preamble(first)
         sweep.about = self._describe(fn)
@@ -132,10 +139,9 @@ class Submitter(concurrent.futures.Executor):
 
             segments = self._codec.encode_row(first, row)
             if segments and is_unchanged:
-                sweep.calls.append(self._submit_item(sweep, segments))
+                yield self._submit_item(sweep, segments)
             else:
-                sweep.calls.append(self._submit(fn, row, {}, sweep))
-        return sweep.results(deadline)
+                yield self._submit(fn, row, {}, sweep)
 
     def map(
         self,

@@ -53,7 +53,7 @@ class Sweep:
 class Item:
     """A call with the methods of a future, at a tenth of its size."""
 
-    __slots__ = "sweep", "index", "segments", "_state", "_outcome"
+    __slots__ = "sweep", "index", "segments", "_state", "_outcome", "_notify"
 
     def __init__(self, sweep: Sweep, index: int, segments: list[str]) -> None:
         self.sweep = sweep
@@ -61,6 +61,15 @@ class Item:
         self.segments = tuple(segments)
         self._state = _PENDING
         self._outcome: Any = None
+        self._notify: Callable[[Item], object] | None = None
+
+    def add_done_callback(self, notify: Callable[[Item], object]) -> None:
+        """Sets the only callback. It runs under locks, and must not block."""
+        with self.sweep.changed:
+            if self.done():
+                notify(self)
+            else:
+                self._notify = notify
 
     def done(self) -> bool:
         return self._state >= _RETURNED
@@ -96,3 +105,6 @@ class Item:
                 self._outcome = outcome
                 self._state = state
                 self.sweep.changed.notify_all()
+                if self._notify:
+                    self._notify(self)
+                    self._notify = None
