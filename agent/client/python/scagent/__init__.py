@@ -13,19 +13,27 @@ its log back to _log.
 import importlib
 from typing import TYPE_CHECKING, Any
 
-__all__ = ["BrokenPool", "Executor", "Job", "TaskError", "register_joblib"]
+__all__ = [
+    "BrokenPool",
+    "Executor",
+    "Job",
+    "Pool",
+    "TaskError",
+    "register_joblib",
+]
 
 if TYPE_CHECKING:
     from ._errors import BrokenPool, TaskError
     from ._executor import Executor
     from ._job import Job
+    from ._pool import Pool
 else:
     # Each worker process imports this package, and needs none of these names.
     def __getattr__(name):
         if name not in __all__:
             raise AttributeError(f"module 'scagent' has no attribute {name!r}")
 
-        modules = {"Executor": "._executor", "Job": "._job"}
+        modules = {"Executor": "._executor", "Job": "._job", "Pool": "._pool"}
         module = modules.get(name, "._errors")
         return getattr(importlib.import_module(module, __name__), name)
 
