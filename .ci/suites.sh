@@ -24,7 +24,7 @@ suite_packages() { with_packages_except '/test/endtoend|/test/chaos|/test/compat
 suite_chaos() { install_scikit_learn && long ./test/chaos/...; }
 suite_compat() { long ./test/compat; }
 suite_page() { install_programs chromium firefox-esr && test/suites/page.sh; }
-suite_python() { install_python_libraries && test/suites/python/run.sh; }
+suite_python() { install_python_libraries && test/suites/python/run.sh && cpython_pool; }
 suite_environments() { test/suites/python/environments.sh; }
 suite_images() { install_tools podman runc python3-pip python3-venv && test/suites/images.sh; }
 suite_mine() { install_everyday_programs && test/suites/mine.sh; }
@@ -43,6 +43,22 @@ suite_versions() {
   clients_with python=3.14 nodejs=24 joblib cloudpickle ipython=9 || status=1
   return $status
 }
+
+# cpython_pool runs CPython's tests of multiprocessing.Pool. It uses Debian's Python, whose tests are a package.
+cpython_pool() (
+  version=$(/usr/bin/python3 -c 'import sys; print("%d.%d" % sys.version_info[:2])') || exit
+  install_tools "libpython$version-testsuite" || exit
+
+  dir=$(mktemp -d) || exit
+  trap 'rm -rf "$dir"' EXIT
+  chmod 755 "$dir"
+
+  if [ -z "${SCAGENT_PROGRAM-}" ]; then
+    export SCAGENT_PROGRAM=$dir/scagent
+    go build -o "$SCAGENT_PROGRAM" . || exit
+  fi
+  PYTHONPATH=$PWD/agent/client/python timeout 10m /usr/bin/python3 -B test/suites/python/cpython_pool.py
+)
 
 # clients_with PACKAGE... runs the tests of both packages in an environment from conda-forge.
 # It is not in the cache, because tasks may run as a user who cannot read the home directory.
