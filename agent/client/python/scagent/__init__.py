@@ -7,7 +7,8 @@ On the caller, _executor turns a call into bytes with _pickling, _segments and
 _modules. _dispatch queues it for _bridge, which runs the scagent program. On
 a worker, _scagent_entry installs the caller's modules, and _worker makes the
 call with the state in _state and the _settings of the script. _records takes
-its log back to _log.
+its log back to _log. _pool puts the methods of multiprocessing.Pool on an
+executor.
 """
 
 import importlib

@@ -176,7 +176,7 @@ class Pool:
         result: AsyncResult[list[T]] = AsyncResult(
             self, chunksize > 1, list, callback, error_callback
         )
-        sweep = Sweep(self._dispatcher.stop)
+        sweep = Sweep()
         calls = self._calls(sweep, func, map(tuple, items), chunksize)
         self._register(result)
 
@@ -216,7 +216,7 @@ class Pool:
 
         results: IMapIterator[T]
         results = IMapIterator(self, chunksize > 1, is_ordered)
-        sweep = Sweep(self._dispatcher.stop)
+        sweep = Sweep()
         calls = self._calls(sweep, func, zip(iterable), chunksize)
         self._register(results)
 
@@ -229,6 +229,7 @@ class Pool:
     ) -> Iterator[AnyCall]:
         """Pickles func now. Each step of the result submits one call."""
         executor = self._executor
+        executor._codec.settings.refresh()
         frozen = executor._pickle_once(func)
 
         if chunksize > 1:

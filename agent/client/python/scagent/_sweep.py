@@ -7,7 +7,7 @@ import concurrent.futures
 import threading
 import time
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Callable
 
 GROUP_SECONDS = 0.01
 MAX_GROUP_CALLS = 256

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -16,6 +17,7 @@ from typing import Callable
 from scagent._bridge import find_program
 
 PACKAGE = Path(__file__).resolve().parent.parent
+LOSS = re.compile(r"scagent: (a call has|all open calls have) failed: .*\n")
 
 needs_mounts = unittest.skipIf(
     subprocess.call("unshare -rm true 2>/dev/null", shell=True),
@@ -68,8 +70,10 @@ class Case(unittest.TestCase):
         self.assertEqual(process.returncode, 0, output)
         return output
 
-    def check(self, script: str, want: str = "") -> None:
-        self.assertEqual(self.output(script), want)
+    def check(self, script: str, want: str = "", losses: int = 0) -> None:
+        """losses is the number of failures that the logger must report."""
+        output, count = LOSS.subn("", self.output(script))
+        self.assertEqual((output, count), (want, losses))
 
     def scagent(self, *args: str) -> str:
         command = [find_program(), *args]

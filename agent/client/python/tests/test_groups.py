@@ -84,6 +84,7 @@ class Groups(Case):
                 print(last, "3" in str(error))
             """,
             "776 True\n",
+            losses=1,
         )
 
     def test_map_keeps_no_result_that_it_has_yielded(self) -> None:

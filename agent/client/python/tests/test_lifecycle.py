@@ -103,7 +103,7 @@ class EndTest(Case):
                 pool._dispatcher._bridge._process.kill()
             errors = {type(future.exception(0)) for future in futures}
             assert errors == {scagent.BrokenPool}, errors
-        """)
+        """, losses=1)
 
     def test_fatal_answer_breaks_the_executor_and_names_options(self) -> None:
         program = self.write("program", """\

@@ -93,7 +93,7 @@ class FilesTest(ProjectCase):
                 with open("data", "a"):
                     print(pool.submit(add_cell, 0).exception().reason)
             print(*(read("rows") + read("logs/a")).split(), read("data"))
-        """, "conflict\n0 1 2 0 1 2 111\n")
+        """, "conflict\n0 1 2 0 1 2 111\n", losses=1)
 
     def test_graph_with_a_path_that_stays_here_gets_a_warning(self) -> None:
         self.write("p/raw/a", "")
@@ -125,7 +125,7 @@ class FilesTest(ProjectCase):
                     done.extend(pool.map(call, range(200)))
                 except scagent.TaskError as error:
                     print(len(done), error.reason, read("data"))
-        """, "150 conflict 100\n")
+        """, "150 conflict 100\n", losses=1)
 
     def test_call_sees_the_files_of_the_futures_that_it_takes(self) -> None:
         self.check("""

@@ -35,6 +35,10 @@ class Settings(Case):
             ):
                 with scagent.Executor(local=True) as pool:
                     assert set(use(pool)) == {want}
+
+            with scagent.Pool(local=True) as pool:
+                sys.setrecursionlimit(6000)
+                assert pool.map(look, [0]) == [(50, 6000, logging.DEBUG)]
         """)
 
     def test_later_change_arrives_and_ends(self) -> None:

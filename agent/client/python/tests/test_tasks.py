@@ -84,7 +84,7 @@ class TaskTest(Case):
             waiting = licensed.map(wait_for, [os.path.abspath("go")] * 20)
             pool.submit(os.mkdir, os.path.abspath("go")).result()
             assert len(list(waiting)) == 20
-        """)
+        """, losses=1)
         self.assertEqual(self.scagent("tasks").count("main.py"), 1)
 
     def test_flags_hedge_a_call_before_the_shutdown(self) -> None:

@@ -151,6 +151,7 @@ class Values(Case):
                 print(pool.submit(len, unused).result())
             """,
             "temp_changed\n200000\n",
+            losses=1,
         )
 
     def test_dask_graph_gives_local_result(self) -> None:
