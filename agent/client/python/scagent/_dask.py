@@ -35,6 +35,7 @@ def get(
 ) -> Any:
     lazy = _view_of(pool, lazy=True)
     lazy._scans = False  # one scan serves the whole graph
+    lazy._may_group = pool._may_group
     pool._dispatcher.ask_for_scan()
     pool._codec.settings.refresh()
 

@@ -32,6 +32,9 @@ class Observer:
         names = [getattr(h, "__qualname__", "") for h in self._hooks(POSTTASK)]
         self._needs_results = any(name not in IGNORE_RESULTS for name in names)
 
+    def has_callbacks(self) -> bool:
+        return bool(self._callbacks)
+
     def _hooks(self, kind: int) -> list[Any]:
         return [hooks[kind] for hooks in self._callbacks if hooks[kind]]
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import collections
 import weakref
 from concurrent.futures import Future
-from typing import Any
+from typing import Any, NamedTuple
 
 import dask.core
 import dask.order
 
 from ._dask_callbacks import Observer
-from ._dask_worker import run_dask_task
+from ._dask_worker import run_dask_chain, run_dask_task
 from ._submitter import Submitter
 
 
@@ -55,6 +55,31 @@ class Plan:
             stages[key] = stage + changes_side
         return sorted(stages, key=stages.__getitem__)
 
+    def users(self) -> collections.Counter[Any]:
+        """Counts how often each result is needed."""
+        users = collections.Counter(self.wanted)
+        for needed in self.dependencies.values():
+            users.update(needed)
+        return users
+
+    def links(self) -> set[Any]:
+        """Returns the tasks whose only user needs nothing else."""
+        users = self.users()
+        return {
+            dependency
+            for key, needed in self.dependencies.items()
+            if len(needed) == 1 and key not in self.here
+            for dependency in needed
+            if users[dependency] == 1 and dependency not in self.here
+        }
+
+
+class Chain(NamedTuple):
+    """Tasks with their keys, and the values that the first one needs."""
+
+    steps: list[tuple[Any, Any]]
+    values: dict[Any, Any]
+
 
 class Run:
     def __init__(self, lazy: Submitter, plan: Plan, observer: Observer):
@@ -65,9 +90,12 @@ class Run:
         self._open: weakref.WeakSet[Future[Any]] = weakref.WeakSet()
 
         # A result stays only until its last user has run.
-        self._users = collections.Counter(plan.wanted)
-        for needed in plan.dependencies.values():
-            self._users.update(needed)
+        self._users = plan.users()
+
+        # A linear chain is one call. Callbacks and limits need single tasks.
+        may_join = lazy._may_group and not observer.has_callbacks()
+        self._links = plan.links() if may_join else set()
+        self._chains: dict[Any, Chain] = {}  # unsent, by their last task
 
     def compute(self) -> Any:
         self._observer.begin(self._plan.dependencies)
@@ -80,31 +108,51 @@ class Run:
             raise
         finally:
             self._futures.clear()
+            self._chains.clear()
             for future in list(self._open):
                 future.cancel()
 
     def _start(self, key: Any) -> None:
-        task = self._plan.tasks[key]
         needed = self._plan.dependencies[key]
 
-        future: Future[Any]
         if key in self._plan.here:
-            values = {k: self._result(k) for k in needed}
-            future = Future()
-            future.set_result(run_dask_task(task, values))
-            self._lazy._dispatcher.ask_for_scan()
+            self._keep(key, self._run_here(key))
+        elif key in self._links:
+            self._chains[key] = self._chain_to(key)
         else:
-            values = {k: self._argument(k) for k in needed}
-            future = self._lazy.submit(run_dask_task, task, values)
-            self._open.add(future)
+            self._keep(key, self._send(self._chain_to(key)))
 
-        self._futures[key] = future
-        self._observer.watch(key, future)
-
-        for dependency in needed:
+        for dependency in needed - self._links:
             self._users[dependency] -= 1
             if not self._users[dependency]:
                 del self._futures[dependency]
+
+    def _keep(self, key: Any, future: Future[Any]) -> None:
+        self._futures[key] = future
+        self._observer.watch(key, future)
+
+    def _run_here(self, key: Any) -> Future[Any]:
+        values = {k: self._result(k) for k in self._plan.dependencies[key]}
+
+        future: Future[Any] = Future()
+        future.set_result(run_dask_task(self._plan.tasks[key], values))
+        self._lazy._dispatcher.ask_for_scan()
+        return future
+
+    def _chain_to(self, key: Any) -> Chain:
+        needed = self._plan.dependencies[key]
+        if links := needed & self._links:
+            chain = self._chains.pop(links.pop())
+        else:
+            chain = Chain([], {k: self._argument(k) for k in needed})
+
+        chain.steps.append((key, self._plan.tasks[key]))
+        return chain
+
+    def _send(self, chain: Chain) -> Future[Any]:
+        future = self._lazy.submit(run_dask_chain, chain.steps, chain.values)
+        self._open.add(future)
+        return future
 
     def _argument(self, key: Any) -> Any:
         future = self._futures[key]

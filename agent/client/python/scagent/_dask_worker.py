@@ -31,6 +31,15 @@ def run_dask_task(task: Any, values: dict[Any, Any]) -> Any:
     return run_dask_batch(dask.core._execute_task, task, values)
 
 
+def run_dask_chain(
+    steps: list[tuple[Any, Any]], values: dict[Any, Any]
+) -> Any:
+    """Gives each task the result of the one before, under its key."""
+    for key, task in steps:
+        values = {key: run_dask_task(task, values)}
+    return values[key]
+
+
 def run_dask_batch(function: Callable[..., Any], *args: Any) -> Any:
     token = _is_single_task.set(True)
     try:

@@ -93,3 +93,23 @@ class DaskTest(Case):
                 dask.delayed(lambda: path)().compute()
         """)
         self.assertRegex(output, "^quiet\n.*a.zarr.*project=True\n$")
+
+    def test_linear_chain_is_one_call(self) -> None:
+        self.output("""
+            @dask.delayed
+            def step(*earlier):
+                return set().union(*earlier, [os.environ["SCAGENT_TASK_ID"]])
+
+            def chain(value):
+                for _ in range(10): value = step(value)
+                return value
+
+            assert len(chain(step()).compute()) == 1
+
+            root = step()
+            assert len(chain(step(chain(root), chain(root))).compute()) == 4
+
+            middle = chain(step())
+            first, both = dask.compute(middle, chain(middle))
+            assert (len(first), len(both)) == (1, 2)
+        """)
