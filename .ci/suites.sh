@@ -24,7 +24,7 @@ suite_packages() { with_packages_except '/test/endtoend|/test/chaos|/test/compat
 suite_chaos() { install_scikit_learn && long ./test/chaos/...; }
 suite_compat() { long ./test/compat; }
 suite_page() { install_programs chromium firefox-esr && test/suites/page.sh; }
-suite_python() { install_python_libraries && test/suites/python/run.sh && cpython_pool; }
+suite_python() { install_python_libraries && test/suites/python/run.sh && python_extras; }
 suite_environments() { test/suites/python/environments.sh; }
 suite_images() { install_tools podman runc python3-pip python3-venv && test/suites/images.sh; }
 suite_mine() { install_everyday_programs && test/suites/mine.sh; }
@@ -44,8 +44,9 @@ suite_versions() {
   return $status
 }
 
-# cpython_pool runs CPython's tests of multiprocessing.Pool. It uses Debian's Python, whose tests are a package.
-cpython_pool() (
+# python_extras runs the package's test that needs the libraries, and CPython's tests of multiprocessing.Pool. These use Debian's
+# Python, whose tests are a package.
+python_extras() (
   version=$(/usr/bin/python3 -c 'import sys; print("%d.%d" % sys.version_info[:2])') || exit
   install_tools "libpython$version-testsuite" || exit
 
@@ -57,6 +58,7 @@ cpython_pool() (
     export SCAGENT_PROGRAM=$dir/scagent
     go build -o "$SCAGENT_PROGRAM" . || exit
   fi
+  env -C agent/client/python timeout 10m "$SCAGENT_TEST_PYTHON" -B -m unittest -k settings_of_libraries tests.test_script || exit
   PYTHONPATH=$PWD/agent/client/python timeout 10m /usr/bin/python3 -B test/suites/python/cpython_pool.py
 )
 
