@@ -168,7 +168,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 func TestImageConfigTravelsOnlyWhereItCounts(t *testing.T) {
 	var configured tasks.ImageVariant
 	fill(t, &configured, "Layers")
-	plain := tasks.ImageVariant{Platform: configured.Platform, Env: configured.Env}
+	plain := tasks.ImageVariant{Platform: configured.Platform, Env: configured.Env, Snapshot: configured.Snapshot}
 
 	for task, want := range map[*tasks.Task]tasks.ImageVariant{{}: plain, {OwnHome: true}: configured, {Entrypoint: true}: configured} {
 		task.Kind = tasks.Command

@@ -314,7 +314,7 @@ func TestFormBodiesAreRejected(t *testing.T) {
 			continue
 		}
 		status, code := 415, "bad_content_type"
-		if r.Method == "DELETE" || slices.Contains([]string{"/v1/leave", "/v1/drain", "/v1/layers/{hash}", "/v1/blobs/{hash}"}, r.Pattern) { // these accept no body
+		if r.Method == "DELETE" || slices.Contains([]string{"/v1/leave", "/v1/drain", "/v1/layers/{hash}", "/v1/packs/{hash}", "/v1/blobs/{hash}"}, r.Pattern) { // these accept no body
 			status, code = 400, "bad_request"
 		}
 		path := strings.NewReplacer("{id}", tasks.ID{1}.String(), "{hash}", strings.Repeat("0", 64)).Replace(r.Pattern)
