@@ -10,7 +10,7 @@ import (
 // poolAgentConfig starts from the defaults, because the member pool must not get the listeners, hooks and state of its host.
 func TestEachConfigFieldIsClassedForPool(t *testing.T) {
 	ofHost := strings.Fields("Cluster Version Profile Lease FixedLease SecretFile Network Iface Logger")
-	own := strings.Fields("Name Roles Temporary Multicast NoRelay Retain RetainTasks RetainBytes Bind Advertise Join")
+	own := strings.Fields("Name Program Roles Temporary Multicast NoRelay Retain RetainTasks RetainBytes Bind Advertise Join")
 	defaults := strings.Fields(`
 		NewSecretFile PKI Insecure BeaconNetwork
 		Policy Slots Guest TaskEnv Resources CacheBytes Unavailable Data KeepSettings Grace IdleExit

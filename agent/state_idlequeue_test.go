@@ -119,7 +119,7 @@ func TestQueueOfOtherClusterKeepsState(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "-cluster prod") {
+	if err := a.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "Config.Cluster prod") {
 		t.Errorf("Start in another cluster = %v; want that it is refused, and what to do", err)
 	}
 }
