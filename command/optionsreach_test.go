@@ -67,6 +67,7 @@ func TestOptionsFileNamesWhatIsOutside(t *testing.T) {
 		{`"task": "task.json"`, "submit", "sends key.txt -> HOME/secret"},
 		{`"out": "x", "out-dir": "~/new"`, "submit x", "writes HOME/new"},
 		{`"image": "~/secret"`, "map x ::: 1", "sends HOME/secret"},
+		{`"image": "mine", "image-in": "~/secret", "image-exclude": "/usr"`, "map x ::: 1", "sends HOME/secret"},
 		{`"stdin": "~/secret"`, "map x ::: 1", "sends HOME/secret"},
 		{`"a": "~/secret"`, "map x", "sends HOME/secret"},
 
