@@ -6,19 +6,16 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // This file has what an agent inside a user's program says differently from the command scagent.
-
-// versionEnding matches the end of a file name such as shop-v1.2.exe.
-var versionEnding = text.MustCompile(`([-_.]v?[0-9][0-9.]*)?(\.exe)?$`)
 
 // programName returns the default of Config.Program.
 func programName() string {
@@ -37,6 +34,7 @@ func programNameOf(importPath, file string) string {
 		return importPath
 	}
 
+	versionEnding := regexp.MustCompile(`([-_.]v?[0-9][0-9.]*)?(\.exe)?$`) // as in shop-v1.2.exe
 	return versionEnding.ReplaceAllString(filepath.Base(file), "")
 }
 
@@ -50,7 +48,7 @@ func (c *Config) owner() *home.Owner {
 }
 
 // fieldsForFlags rewrites the remedies of errors for a program, which has no such flags.
-var fieldsForFlags = strings.NewReplacer(
+var fieldsForFlags = []string{
 	"-state-dir", "Config.StateDir",
 	"-cluster", "Config.Cluster",
 	"-run-as", "Config.Policy.RunAs",
@@ -60,7 +58,7 @@ var fieldsForFlags = strings.NewReplacer(
 	"-secret-file", "Config.SecretFile",
 	"-role", "Config.Roles",
 	"-key", "Key",
-)
+}
 
 // reworded is an error with another text.
 type reworded struct {
@@ -80,7 +78,7 @@ func (c *Config) withFields(err error) error {
 	words := strings.SplitAfter(err.Error(), " ")
 	for i, word := range words {
 		if strings.HasPrefix(word, "-") { // a path may have such a text inside
-			words[i] = fieldsForFlags.Replace(word)
+			words[i] = strings.NewReplacer(fieldsForFlags...).Replace(word)
 		}
 	}
 

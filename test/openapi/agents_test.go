@@ -286,6 +286,7 @@ func (r *tour) files() {
 
 	layer := ask[schema.Blob](r, "PUT /v1/layers", "layer").Blob
 	r.ok("POST /v1/layers/"+layer, "")
+	r.ok("POST /v1/packs/"+layer, "")
 	r.ok("POST /v1/platforms", `{"target":{}}`)
 	r.ok("POST /v1/tasks?dry_run=1", `{"task":{"kind":"command","argv":["true"],"setup":"make","setup_inputs":[{"name":"Makefile"}],
 		"image":{"name":"app:1","variants":[{"platform":"linux/amd64","layers":[{"blob":"`+layer+`"}]}]}}}`)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,16 +20,16 @@ import (
 // searchedAbove has the entries that tools look for in the directories above, each with their complaints about its absence.
 var searchedAbove = []struct {
 	name      string
-	complaint text.Regexp
+	complaint string // a regular expression
 }{
-	{".git", text.MustCompile(`(?i)not a git repository|setuptools[-_]scm|\.git can't be found|could not find repository`)},
-	{"go.work", text.MustCompile(`no required module provides|missing go\.sum entry`)},
-	{"go.mod", text.MustCompile(`go\.mod file not found|cannot find main module|does not contain main module`)},
-	{"Cargo.toml", text.MustCompile("could not find `Cargo\\.toml`|failed to find a workspace root")},
-	{"node_modules", text.MustCompile(`Cannot find (module|package)|ERR_MODULE_NOT_FOUND|Unsupported URL Type "workspace:`)},
-	{"package.json", text.MustCompile(`(?i)(could not read|couldn't find a|no) package\.json`)},
-	{"pyproject.toml", text.MustCompile("(?i)(no|not find a) .?pyproject\\.toml|references a workspace")},
-	{"pom.xml", text.MustCompile(`Non-resolvable parent POM`)},
+	{".git", `(?i)not a git repository|setuptools[-_]scm|\.git can't be found|could not find repository`},
+	{"go.work", `no required module provides|missing go\.sum entry`},
+	{"go.mod", `go\.mod file not found|cannot find main module|does not contain main module`},
+	{"Cargo.toml", "could not find `Cargo\\.toml`|failed to find a workspace root"},
+	{"node_modules", `Cannot find (module|package)|ERR_MODULE_NOT_FOUND|Unsupported URL Type "workspace:`},
+	{"package.json", `(?i)(could not read|couldn't find a|no) package\.json`},
+	{"pyproject.toml", "(?i)(no|not find a) .?pyproject\\.toml|references a workspace"},
+	{"pom.xml", `Non-resolvable parent POM`},
 }
 
 var unfoundProgram = text.MustCompile(`([\w.+-]+): (?:command )?not found`)
@@ -37,7 +38,7 @@ var unfoundProgram = text.MustCompile(`([\w.+-]+): (?:command )?not found`)
 func (h *MissingFiles) aboutToolsAbove(stderr string, words []string, t *api.TaskStatus) string {
 	var wanted []string
 	for _, s := range searchedAbove {
-		if s.complaint.MatchString(stderr) {
+		if regexp.MustCompile(s.complaint).MatchString(stderr) {
 			wanted = append(wanted, s.name)
 		}
 	}

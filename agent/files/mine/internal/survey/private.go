@@ -10,12 +10,12 @@ import (
 )
 
 // credentialNames are files and directories that may have passwords or keys, wherever they are.
-var credentialNames = setOf(
+var credentialNames = []string{
 	".netrc", "netrc", ".env", ".envrc", "master.key", ".pgpass", ".my.cnf", ".git-credentials", ".git",
 	"pip.conf", ".pypirc", "uv.toml", ".condarc", "condarc", ".mambarc", ".Renviron",
 	".npmrc", "npmrc", ".yarnrc", ".yarnrc.yml", "credentials.toml",
 	".ssh", "id_rsa", "id_ecdsa", "id_ed25519", ".gnupg", ".aws", ".azure", ".docker", ".kube",
-)
+}
 
 // credentialEndings are such files whose names alone say nothing.
 var credentialEndings = []string{"/.cargo/credentials", "gem/credentials", "/conda-meta/state", "/.m2/settings.xml"}
@@ -27,19 +27,11 @@ var hostFiles = []string{
 	"/etc/adjtime", "/etc/hostname", "/etc/hosts", "/etc/ld.so.preload", "/etc/machine-id", "/etc/resolv.conf",
 }
 
-func setOf(words ...string) map[string]bool {
-	set := map[string]bool{}
-	for _, word := range words {
-		set[word] = true
-	}
-	return set
-}
-
 // isCredential reports whether a path is that of a known file of credentials.
 func isCredential(path string) bool {
 	hasEnding := func(ending string) bool { return strings.HasSuffix(path, ending) }
 	name := filepath.Base(path)
-	return credentialNames[name] || strings.HasPrefix(name, ".env.") || slices.ContainsFunc(credentialEndings, hasEnding)
+	return slices.Contains(credentialNames, name) || strings.HasPrefix(name, ".env.") || slices.ContainsFunc(credentialEndings, hasEnding)
 }
 
 // privatePaths returns the paths that no root takes.

@@ -8,20 +8,20 @@ import (
 )
 
 // settings are the variables that choose programs and their language. They have no secrets.
-var settings = setOf(
+var settings = []string{
 	"PATH", "HOME", "LANG", "LANGUAGE", "TZ", "LD_LIBRARY_PATH", "PYTHONPATH", "PYTHONUSERBASE", "PYTHONNOUSERSITE", "CONDA_DEFAULT_ENV",
 	"PYENV_VERSION", "RBENV_VERSION", "NODENV_VERSION", "RUSTUP_TOOLCHAIN",
-)
+}
 
 // shellVariables may name a path in an installation by chance.
-var shellVariables = setOf("PWD", "OLDPWD", "TMPDIR", "_")
+var shellVariables = []string{"PWD", "OLDPWD", "TMPDIR", "_"}
 
 // variables returns those that tasks get, as NAME=value.
 func (c *choice) variables() (env []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
 		value := c.Env[name]
-		isSetting := settings[name] || strings.HasPrefix(name, "LC_") || slices.Contains(libraryVariables, name)
-		isOwn := shellVariables[name] || strings.HasPrefix(name, "SCAGENT_")
+		isSetting := slices.Contains(settings, name) || strings.HasPrefix(name, "LC_") || slices.Contains(libraryVariables, name)
+		isOwn := slices.Contains(shellVariables, name) || strings.HasPrefix(name, "SCAGENT_")
 
 		if value != "" && !isOwn && (isSetting || c.isInInstallation(value)) {
 			env = append(env, name+"="+value)
