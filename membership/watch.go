@@ -27,7 +27,7 @@ const (
 )
 
 // Change is one step of a watch of the members. The changes of one member begin with MemberJoined, continue with any
-// number of MemberChanged, and end with MemberLeft or MemberFailed. They begin anew if the member comes back.
+// number of MemberChanged, and end with MemberLeft or MemberFailed. They begin again if the member comes back.
 type Change struct {
 	Kind   ChangeKind
 	Member Member // after the change; Member.Status.Present says whether it belongs to the pool now

@@ -127,7 +127,7 @@ func (h *Home) isOfThisHost(d ProgramDir) bool {
 	return isHere
 }
 
-// KeysDir returns the directory that has the keys of the program. If there is none, that is this home's from now on.
+// KeysDir returns the directory that has the keys of the program. Without one, this home takes them.
 func (h *Home) KeysDir() (ProgramDir, error) {
 	hasKeys := func(d ProgramDir) bool { return d.HasKeys }
 	if dirs := h.ProgramDirs(); slices.ContainsFunc(dirs, hasKeys) {

@@ -7,7 +7,7 @@ import (
 )
 
 // A function that waits for a call lends its slots to tasks of a greater depth (tasks.Task.Depth), whichever function has made them.
-// The deepest call therefore always finds a slot, also if the functions of two nodes call each other. Tasks of the same depth
+// The deepest call therefore always finds a slot, even if the functions of two nodes call each other. Tasks of the same depth
 // get none, so the slots still bound the outer functions.
 //
 // Worker.busy counts both a lender and its borrower. A lender continues at once after its call, even if the call of another

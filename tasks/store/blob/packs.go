@@ -99,7 +99,7 @@ func (s *Store) Adopt(hash, file string, isTemporary bool) (size int64, err erro
 	return e.size, nil
 }
 
-// linkToOpenFile makes a symbolic link that leads to a file until the Store closes, also if the file loses its name.
+// linkToOpenFile makes a symbolic link that leads to a file until the Store closes, even if the file loses its name.
 func (s *Store) linkToOpenFile(file, link string) error {
 	f, err := os.Open(file)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 // maxBufferedBytes is the size of the largest file that is compressed in memory.
 const maxBufferedBytes = 8 << 20
 
-// reader adds files to the packs. The hash is always that of the stored bytes, also if a file changes meanwhile. It belongs to
+// reader adds files to the packs. The hash is always that of the stored bytes, even if a file changes meanwhile. It belongs to
 // one goroutine.
 type reader struct {
 	packs *packWriter
