@@ -60,12 +60,17 @@ func (d *download) findFaster(ctx context.Context, peers []string, start int64) 
 	for round := 1; ; round++ {
 		wait := roundPauses.Nth(round)
 		before := d.arrived()
+		d.ownWork.Store(0)
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return 0
 		}
 		speed := float64(max(d.arrived()-before, 1)) / wait.Seconds()
+
+		if d.isOwnBottleneck(wait) {
+			continue
+		}
 
 		if first >= len(sources) {
 			first = 1
@@ -81,6 +86,12 @@ func (d *download) findFaster(ctx context.Context, peers []string, start int64) 
 			}
 		}
 	}
+}
+
+// isOwnBottleneck reports whether this host has spent so much of a round on the data that no source could gain enough.
+// A trial would suggest otherwise, because it drops its data.
+func (d *download) isOwnBottleneck(round time.Duration) bool {
+	return time.Duration(d.ownWork.Load())*minGain > round
 }
 
 // awaitData waits until the file has grown beyond size, for at most startTimeout.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"hash"
 	"net/http"
 	"slices"
 	"testing"
@@ -67,3 +68,36 @@ func TestWrongSmallBlobOfAPeerIsReplaced(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowReceiverStaysWithItsPeer(t *testing.T) {
+	withMaster(t, func(t *testing.T, l *lan, master *node) {
+		peer := l.node("peer")
+		hash := mustPut(t, peer.Store, large())
+		size := int64(len(large()))
+
+		d, err := l.node("worker").beginDownload(l.client, master.url(hash), hash, size)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer d.discard()
+
+		d.sums.sha = slowHash{d.sums.sha}
+		d.offer(&transfer{size: size, grown: make(chan struct{})})
+		if err := d.run(t.Context(), []string{peer.url(hash)}); err != nil {
+			t.Fatalf("the download has failed: %v", err)
+		}
+		if len(master.ranges) > 0 {
+			t.Errorf("the sender was asked for the ranges %q, want none", master.ranges)
+		}
+	})
+}
+
+// slowHash takes a second for each megabyte. It cannot be rewound.
+type slowHash struct{ hash.Hash }
+
+func (h slowHash) Write(b []byte) (int, error) {
+	time.Sleep(time.Duration(len(b)) * time.Microsecond)
+	return h.Hash.Write(b)
+}
+
+func (h slowHash) Clone() (hash.Cloner, error) { return h, nil }

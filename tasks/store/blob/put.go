@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -77,6 +78,8 @@ type inbound struct {
 
 	source   *putReader // nil unless the data comes from Put or Take
 	original bool       // it is not for the cache
+
+	ownWork atomic.Int64 // nanoseconds of writing and hashing; any goroutine may use it
 }
 
 // begin creates an incomplete blob. The name of its file has the given prefix.
@@ -106,6 +109,8 @@ func (in *inbound) copy(ctx context.Context, r io.Reader, limit int64) error {
 func (in *inbound) copyPiece(r io.Reader, size, limit int64) (add func(), err error) {
 	// One byte more than the limit shows whether r has more.
 	b, err := readPiece(r, min(size-in.size%size, limit-in.size+1))
+	defer in.noteWorkSince(time.Now())
+
 	if in.size+int64(len(b)) > limit {
 		b, err = b[:0], ErrTooLarge
 	} else if failed := in.write(b, limit-in.size); failed != nil {
@@ -119,6 +124,8 @@ func (in *inbound) copyPiece(r io.Reader, size, limit int64) (add func(), err er
 	}, err
 }
 
+func (in *inbound) noteWorkSince(began time.Time) { in.ownWork.Add(int64(time.Since(began))) }
+
 // pump appends pieces with next until that returns io.EOF or fails, and adds them to in.sums meanwhile.
 // The blob has at most limit bytes. At most queued pieces wait for their hash.
 func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func() (add func(), err error)) error {
@@ -128,7 +135,9 @@ func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func(
 	defer close(queue)
 	summing.Go(func() {
 		for add := range queue {
+			began := time.Now()
 			add()
+			in.noteWorkSince(began)
 		}
 	})
 
