@@ -43,6 +43,7 @@ def _find(parts: list[Part], pickle: Callable[[object], object]) -> str:
         return False
 
     place = ""
+    shared_type = ""
     seen = set()
     for _ in range(MAX_DEPTH):
         unseen = (p for p in parts if id(p[1]) not in seen)
@@ -52,9 +53,18 @@ def _find(parts: list[Part], pickle: Callable[[object], object]) -> str:
 
         step, value = culprit
         place = place + step if step[0] in ".[" else step
+        if type(value).__module__.startswith("multiprocessing."):
+            shared_type = type(value).__name__
+            break
+
         seen.add(id(value))
         parts = list(itertools.islice(_parts_of(value), MAX_CHILDREN))
 
+    if shared_type:
+        return (
+            f"it is {place}, and hosts cannot share a {shared_type} of "
+            "multiprocessing; return results from the calls instead"
+        )
     if place.startswith("the global"):
         return f"it is {place}; make it in the function, or in an initializer"
     return place and f"it is {place}"

@@ -1,15 +1,18 @@
-"""Warns of arguments that name a place of this host outside the project."""
+"""Warns of calls that name a place of this host outside the project."""
 
 from __future__ import annotations
 
+import functools
 import itertools
 import os
 import sys
+import types
 from collections.abc import Iterable
 from pathlib import PurePath
 
 from ._notices import Notices
 from ._project import Project
+from ._versions import closure_of, globals_of
 
 # Each host has its own.
 SYSTEM = "/bin/", "/dev/", "/etc/", "/lib/", "/proc/", "/sys/", "/usr/"
@@ -21,7 +24,7 @@ MAX_DEPTH = 3
 
 
 class OutsidePaths:
-    """Examines the arguments of one executor.
+    """Examines the functions and arguments of one executor.
 
     Args:
         mounts: the values of -mount, which calls can reach.
@@ -33,6 +36,7 @@ class OutsidePaths:
         self._project = project
         self._notices = notices
         self._left = MAX_EXAMINED
+        self._examined: set[types.CodeType] = set()
 
         shown = [part for mount in mounts for part in mount.split(":")]
         others = [os.path.join(p, "") for p in (sys.prefix, *shown) if p]
@@ -45,12 +49,27 @@ class OutsidePaths:
 
             if isinstance(value, (str, PurePath)):
                 self._check_text(str(value))
-            elif depth == MAX_DEPTH:
+            elif depth >= MAX_DEPTH:
                 continue
+            elif isinstance(value, types.FunctionType):
+                self._check_function(value, depth + 1)
+            elif type(value) is functools.partial:
+                self.check((value.func, value.args, value.keywords), depth + 1)
             elif type(value) is dict:
                 self.check(value.values(), depth + 1)
             elif type(value) is list or type(value) is tuple:
                 self.check(value, depth + 1)
+
+    def _check_function(self, f: types.FunctionType, depth: int) -> None:
+        """Examines the globals and defaults of the user's function, once."""
+        code = f.__code__
+        if code in self._examined or "-packages" in code.co_filename:
+            return
+        self._examined.add(code)
+
+        named = [v for n, v in globals_of(f).items() if n != "__file__"]
+        for value in (*named, *closure_of(f), *(f.__defaults__ or ())):
+            self.check([value], depth)
 
     def _check_text(self, text: str) -> None:
         if not os.path.isabs(text) or len(text) > 4096 or "\0" in text:
@@ -65,7 +84,7 @@ class OutsidePaths:
         self._left = 0
         self._notices.once(
             "outside",
-            f"the argument {text} is outside the project; unless the workers "
+            f"the path {text} is outside the project; unless the workers "
             "share this disk, calls cannot read it, and what they write there "
             "does not arrive; use a path in the project",
         )

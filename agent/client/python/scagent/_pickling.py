@@ -120,7 +120,7 @@ class Codec(Decoder):
 
     def encode(self, function: object, args: Any, kwargs: Any) -> Pickled:
         if self.outside:
-            self.outside.check((*args, *kwargs.values()))
+            self.outside.check((function, *args, *kwargs.values()))
 
         try:
             call = self.freeze(function), args, kwargs
@@ -198,6 +198,9 @@ class Codec(Decoder):
         An object may have state, like the bound method of a model, so each
         call unpickles its own copy.
         """
+        if self.outside:
+            self.outside.check([function])
+
         owner = getattr(function, "__self__", None)
         is_builtin = isinstance(owner, types.ModuleType)
         if issubclass(type(function), DEFINITION_TYPES) or is_builtin:
