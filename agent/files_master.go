@@ -23,6 +23,9 @@ func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content
 	if master.FetchesOwnValue(ctx) {
 		ctx = blob.AsValue(ctx)
 	}
+	if master.FetchesFinalValue(ctx) && m.term == nil { // the keepers compare their copies by hash
+		ctx = blob.WithoutHash(ctx)
+	}
 
 	if master.NeedsTrustedSender(ctx) {
 		return m.ReceiveTrusted(ctx, node, c)

@@ -28,7 +28,6 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 	"github.com/scagent/scagent/tasks/wire"
@@ -38,17 +37,17 @@ import (
 // openContents opens the store of the files of tasks.
 func (a *Agent) openContents(context.Context) (err error) {
 	a.contents = &content.Store{
-		Node:         a.id.ID,
-		Client:       a.conns.Client,
-		Bulk:         a.conns.Bulk,
-		Trusted:      a.conns.Keepers,
-		HasOldWorker: func() bool { return a.hasWorkerWithout(release.Blocks) },
-		Request:      a.conns.Request,
-		Sender:       a.conns.Sender,
-		Member:       func(node string) (membership.Member, bool) { return a.pool.Member(node) },
-		Logger:       a.logger,
+		Node:    a.id.ID,
+		Client:  a.conns.Client,
+		Bulk:    a.conns.Bulk,
+		Trusted: a.conns.Keepers,
+		Request: a.conns.Request,
+		Sender:  a.conns.Sender,
+		Member:  func(node string) (membership.Member, bool) { return a.pool.Member(node) },
+		Logger:  a.logger,
 
-		WhilePresent: a.conns.WhilePresent,
+		WhilePresent:     a.conns.WhilePresent,
+		HasWorkerWithout: a.hasWorkerWithout,
 	}
 
 	// The member pool has its files and its clock with the keepers.
@@ -98,6 +97,8 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	a.runners.Interpreters.KeepValuesIn(a.contents.InProcess)
+
 	a.document.Setups = true
 	a.document.Checkpoints = true
 	a.document.Kinds = words[string](a.runners.Kinds())
@@ -176,7 +177,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Label = a.contents.Blobs.SetLabel
 	cfg.Relate = a.contents.Blobs.Relate
 	cfg.Holdings = a.contents.Blobs
-	cfg.Evict = a.contents.Blobs.EvictWhenUnused
+	cfg.Evict = a.contents.EvictValues
 	cfg.Store = a.contents.KeepValue
 	cfg.Release = a.contents.Release
 	cfg.Sync = a.contents.Sync

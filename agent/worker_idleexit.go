@@ -117,7 +117,7 @@ func (a *Agent) currentUse() agentUse {
 		use.duty = "the agent is not up"
 	case a.pool.Self().Traits.Has(membership.Keeper):
 		use.duty = "this host is a keeper"
-	case a.contents.Blobs.HoldsTemp():
+	case a.contents.HoldsTemp():
 		use.duty = "files of -out-temp are new or in use"
 	}
 	return use

@@ -307,7 +307,7 @@ type measuredContents interface {
 // durable task. After an error it may be called again; files that only lack the sync do not travel twice.
 func (f *outputFetch) storeFiles(ctx context.Context) error {
 	if f.isOwnValue {
-		ctx = context.WithValue(ctx, ownValueKey{}, true)
+		ctx = context.WithValue(ctx, ownValueKey{}, ownValue{isOfGroup: isGroup(f.spec)})
 	}
 
 	if f.unsynced == nil {
@@ -330,6 +330,19 @@ func (f *outputFetch) storeFiles(ctx context.Context) error {
 }
 
 type ownValueKey struct{}
+
+type ownValue struct{ isOfGroup bool }
+
+func isGroup(spec []byte) bool {
+	what, err := wire.DecodeTask(spec)
+	return err == nil && opaque.IsGroup(&what)
+}
+
+// FetchesFinalValue is FetchesOwnValue for a value that no task will name, because the calls of a group have no futures.
+func FetchesFinalValue(ctx context.Context) bool {
+	v, _ := ctx.Value(ownValueKey{}).(ownValue)
+	return v.isOfGroup
+}
 
 // FetchesOwnValue reports whether Contents.Fetch gets a value that is removed at once, and never synced.
 func FetchesOwnValue(ctx context.Context) bool { return ctx.Value(ownValueKey{}) != nil }
@@ -375,7 +388,9 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 			return
 		}
 
-		f.noteResultHeld(name, &files[i].Content)
+		if !FetchesFinalValue(ctx) {
+			f.noteResultHeld(name, &files[i].Content)
+		}
 		fetched[i] = true
 	}
 

@@ -2,6 +2,7 @@ package master
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
@@ -42,6 +43,22 @@ func (t *task) describeFiles(what *tasks.Task) {
 	if what.Project != nil && len(files) > 0 && !t.run.FromInputs() { // a list needs all workers
 		t.extra.placing.addResultsOf(what)
 	}
+}
+
+// describeSiblings follows describeFiles. The label is hashed, so that it cannot stand for a content.
+func (t *task) describeSiblings(what *tasks.Task) {
+	label := opaque.SiblingsOf(what)
+	if label == "" {
+		return
+	}
+
+	extra := t.allocExtra()
+	if extra.placing == nil {
+		extra.placing = &placing{}
+	}
+
+	sum := sha256.Sum256([]byte(t.run.id.String() + label))
+	extra.placing.AddSiblings(hints.Key(sum[:]))
 }
 
 // addResultsOf prefers the worker with the latest results of a project. No worker has the parts that now contain these.

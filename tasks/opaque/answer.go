@@ -41,3 +41,8 @@ func FailIfRaised(o *tasks.Outcome) {
 func IsPackageFile(name string) bool {
 	return strings.HasPrefix(name, ".scagent-") || name == "_scagent_entry.py"
 }
+
+// IsOfPythonPackage reports whether t is a call of the package for Python.
+func IsOfPythonPackage(t *tasks.Task) bool {
+	return t.Kind == tasks.Python && t.Callee != nil && IsPackageFile(t.Callee.File)
+}

@@ -37,6 +37,7 @@ func (s *Scheduler) Take(t *Task, w *Worker) {
 // assign gives the queued task t to w.
 func (s *Scheduler) assign(t *Task, w *Worker) {
 	s.settleAnnouncement(t, w)
+	s.attractSiblings(t, w)
 	s.dequeue(t)
 	s.turn = max(s.turn, t.Group.turn())
 	t.Group.setTurn(s.turn + 1)

@@ -29,6 +29,22 @@ type File struct {
 type Files struct {
 	List   []File
 	passed int // how many later tasks have overtaken the task
+
+	siblings hints.Key // zero: none
+}
+
+// AddSiblings lets the tasks with the same key prefer one worker. The key counts as an input, which a worker holds as soon as
+// it gets one of them.
+func (f *Files) AddSiblings(key hints.Key) {
+	f.siblings = key
+	f.List = append(f.List, File{Key: key, Bytes: minSavedBytes})
+}
+
+// attractSiblings is called when t goes to w.
+func (s *Scheduler) attractSiblings(t *Task, w *Worker) {
+	if files := s.filesOf(t); files != nil && files.siblings != (hints.Key{}) {
+		s.Hints.Note(files.siblings, w.ID)
+	}
 }
 
 // affinity says how well a queued task suits a worker. More is better.

@@ -120,3 +120,24 @@ func TestNewInputsKeepTheirOrder(t *testing.T) {
 	wantSteps(t, b.finish(1), "w1 gets L 1, w1 expects L 4")
 	wantSteps(t, b.finish(0), "w0 gets L 0, w0 expects L 5")
 }
+
+// siblingOf gives a task the key of a family.
+func (b *placed) siblingOf(family byte) func(*Task, *tasks.Submission) {
+	return func(t *Task, _ *tasks.Submission) {
+		b.files[t] = &Files{}
+		b.files[t].AddSiblings(hints.Key{family})
+	}
+}
+
+func TestSiblingsShareAWorkerUnlessAnotherWouldIdle(t *testing.T) {
+	b := newBusy()
+	for i, family := range []byte("aabb") {
+		b.queue(fmt.Sprint("L ", i), b.siblingOf(family))
+	}
+	b.steps()
+
+	wantSteps(t, b.finish(0), "w0 gets L 0")
+	wantSteps(t, b.finish(1), "w1 gets L 2")
+	wantSteps(t, b.finish(1), "w1 gets L 3")
+	wantSteps(t, b.finish(1), "w1 gets L 1")
+}

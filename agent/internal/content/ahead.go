@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
+	"github.com/scagent/scagent/tasks/store/inprocess"
 )
 
 // Cache is the cache of a store in a directory, as a worker needs it for the inputs that it fetches ahead.
@@ -13,15 +14,16 @@ type Cache struct {
 	Dir string
 
 	blocks *block.Store
+	values *inprocess.Table
 }
 
 // Cache returns the contents of this node for its worker. dir is that of the blobs.
-func (s *Store) Cache(dir string) Cache { return Cache{s.Blobs, dir, &s.blocks} }
+func (s *Store) Cache(dir string) Cache { return Cache{s.Blobs, dir, &s.blocks, s.InProcess} }
 
-// Has reports whether a blob or a block is here.
+// Has reports whether a blob, a block or a value in a process is here.
 func (c Cache) Has(name string) bool {
 	_, isBlock := c.blocks.Get(name)
-	return isBlock || c.Store.Has(name)
+	return isBlock || c.values.ProcessOf(name) != nil || c.Store.Has(name)
 }
 
 // Evict removes a blob or a block that is not in use.

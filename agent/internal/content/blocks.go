@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -37,7 +38,7 @@ func AsBlock(ctx context.Context) context.Context { return context.WithValue(ctx
 
 // Put stores the upload of a client.
 func (s *Store) Put(ctx context.Context, r io.Reader) (name string, size int64, err error) {
-	if ctx.Value(blockKey{}) == nil || s.HasOldWorker() {
+	if ctx.Value(blockKey{}) == nil || s.HasWorkerWithout(release.Blocks) {
 		return s.Blobs.Put(ctx, r, MaxBytes)
 	}
 

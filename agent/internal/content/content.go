@@ -19,6 +19,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/block"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/inprocess"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 	"github.com/scagent/scagent/tasks/store/stream"
 )
@@ -44,8 +46,10 @@ type Store struct {
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Member is the method of membership.Pool.
 	Member func(node string) (membership.Member, bool)
-	// HasOldWorker reports whether a worker of the pool knows no blocks.
-	HasOldWorker func() bool
+	// HasWorkerWithout reports whether a worker of the pool lacks a feature.
+	HasWorkerWithout func(*release.Feature) bool
+
+	InProcess *inprocess.Table // set by Open
 
 	Hints hints.Table // shared with the master of this node
 
@@ -71,16 +75,18 @@ func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 	s.wanted.open()
 
 	s.Streams, err = stream.Open(filepath.Join(stateDir, "streams"))
-	if err != nil || s.borrowed {
-		return err
-	}
-
-	s.Blobs, err = blob.OpenWithBudget(filepath.Join(stateDir, "blobs"), b)
 	if err != nil {
 		return err
 	}
 
-	s.Blobs.UseChunks()
+	if !s.borrowed {
+		if s.Blobs, err = blob.OpenWithBudget(filepath.Join(stateDir, "blobs"), b); err != nil {
+			return err
+		}
+		s.Blobs.UseChunks()
+	}
+
+	s.InProcess = inprocess.NewTable(s.Blobs, func() bool { return s.HasWorkerWithout(release.UnhashedValues) })
 	return nil
 }
 
@@ -300,7 +306,10 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	if hash, _, _ := strings.Cut(name, "/"); r.Header.Get(wholeHeader) != "" && !s.Blobs.Has(hash) {
+	hash, _, _ := strings.Cut(name, "/")
+	s.writeOut(hash)
+
+	if r.Header.Get(wholeHeader) != "" && !s.Blobs.Has(hash) {
 		http.Error(w, "no such blob", http.StatusNotFound)
 		return
 	}

@@ -27,6 +27,7 @@
 //
 // A worker fetches an input with a holder from that node, as it would from its master.
 //
+//   - A value that has stayed in its process becomes a blob with the first request for its name (inprocess.go). Since release 8.
 //   - The master passes GET blob/SHA256 for such an input on to the holder. It adds ?intact, so that the holder first
 //     checks its copy.
 //   - POST blob/tree with {"blobs":[HASH…],"only_names":BOOL} returns a tree of the intact blobs of up to 1 MiB, named

@@ -78,6 +78,7 @@ func (s *Store) changePins(c *pinChange) error {
 	for _, hash := range c.Remove {
 		delete(hashes, hash)
 	}
+	s.InProcess.Drop(c.Remove)
 
 	delete(p.byMaster, c.Master)
 	if len(hashes) > 0 {

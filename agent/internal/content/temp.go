@@ -66,7 +66,7 @@ func (s *Store) fetchVerified(ctx context.Context, node string, c *tasks.Content
 	ctx, cancel := s.WhilePresent(ctx, node)
 	defer cancel()
 
-	if c.Size > minUnhashedBytes && node == c.Holder && node != s.Node && !s.Blobs.Has(c.Blob) && s.isTrusted(ctx, node) {
+	if s.trustWouldSaveHash(node, c) && s.isTrusted(ctx, node) {
 		ctx = blob.FromTrustedSender(ctx)
 	}
 
@@ -79,6 +79,16 @@ func (s *Store) fetchVerified(ctx context.Context, node string, c *tasks.Content
 		return nil, err
 	}
 	return f, nil
+}
+
+// trustWouldSaveHash reports whether a large content is about to be downloaded from its holder, and hashed.
+func (s *Store) trustWouldSaveHash(node string, c *tasks.Content) bool {
+	if c.Size <= minUnhashedBytes || blob.IsUnhashed(c.Blob) {
+		return false
+	}
+
+	isRemoteHolder := node == c.Holder && node != s.Node
+	return isRemoteHolder && !s.Blobs.Has(c.Blob)
 }
 
 // isTrusted reports whether a node proves more than a worker token. Any answer does, because Store.Trusted dials no other node.
@@ -102,6 +112,7 @@ func (s *Store) isTrusted(ctx context.Context, node string) bool {
 // openOrFetch is fetchBlob, but sends no request to this node.
 func (s *Store) openOrFetch(ctx context.Context, node string, c *tasks.Content) (*blob.Held, error) {
 	if node == s.Node {
+		s.writeOut(c.Blob)
 		return s.Blobs.UseTemp(ctx, c.Blob)
 	}
 	return s.fetchBlob(ctx, node, c)

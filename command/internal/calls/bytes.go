@@ -31,6 +31,13 @@ func (s *session) askForBytes(t *tasks.Task, r *request) {
 	default:
 		opaque.Ask(t, opaque.Return, r.Held)
 	}
+
+	if r.SingleUse {
+		opaque.MarkSingleUse(t)
+	}
+	if r.Siblings != "" {
+		opaque.SetSiblings(t, r.Siblings)
+	}
 }
 
 func isResultFile(f api.OutputStatus) bool { return f.Name == opaque.ResultName }

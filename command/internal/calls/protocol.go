@@ -33,6 +33,9 @@ type request struct {
 	Env      map[string]string `json:"env,omitzero"`     // for its process, unless -env has them
 	Secrets  map[string]string `json:"secrets,omitzero"` // likewise
 
+	SingleUse bool   `json:"single_use,omitzero"` // see opaque.MarkSingleUse
+	Siblings  string `json:"siblings,omitzero"`   // see opaque.SetSiblings
+
 	Inputs []string `json:"inputs,omitzero"`
 	Forget string   `json:"forget,omitzero"`
 	Drop   tasks.ID `json:"drop,omitzero"`
@@ -121,6 +124,9 @@ type ready struct {
 	Calls     int      `json:"calls,omitempty"`      // with -job
 	LacksPath bool     `json:"lacks_path,omitempty"` // no worker can show the path of the project
 	Emptied   []string `json:"emptied,omitempty"`    // its directories that are left out
+
+	HashSeed     string `json:"hash_seed,omitempty"`     // see opaque.HashSeed
+	AcceptsHints bool   `json:"accepts_hints,omitempty"` // a call may have single_use and siblings
 }
 
 // failure is the error of a call, or of the whole command.

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -69,6 +70,10 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	run := s.batch.Run
 	stop.Submitted(run)
 	first := &ready{Protocol: protocolVersion, Run: run, Slots: slots, LacksPath: s.project.lacksPath}
+	if s.options.resultsDir != "" {
+		first.HashSeed = opaque.HashSeed(run)
+		first.AcceptsHints = true
+	}
 	if listing := s.sender.Builder.Listing; listing != nil {
 		first.Emptied = listing.Emptied()
 	}

@@ -94,7 +94,7 @@ func write(w io.Writer, b []byte) {
 	}
 }
 
-// call returns the result of a call. When it returns, the process can be called again, or has exited.
+// call returns the result of a call. When it returns, the process can be called again, is spent, or has exited.
 func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 	c.calls++
 
@@ -111,7 +111,12 @@ func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 		if !watcher.Stop() {
 			<-unwatched // a later stop would hit the next call
 		}
-		if !c.reusableAfter(r) {
+
+		switch {
+		case c.reusableAfter(r):
+		case r != nil && c.warm != nil:
+			c.warm.isSpent = true
+		default:
 			c.kill()
 			<-c.exited
 		}

@@ -24,17 +24,30 @@ func (s *warmSet) add() {
 
 // Take returns the idle interpreter with this key that was used last, or nil.
 func (p *Pool) Take(key string) *Warm {
+	return p.TakeBest(key, func(*Warm) int64 { return 0 })
+}
+
+// TakeBest is Take among the interpreters with the highest score. score must not block.
+func (p *Pool) TakeBest(key string, score func(*Warm) int64) (best *Warm) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	for i, w := range slices.Backward(p.warm.idle) {
-		if w.Key == key && w.Alive() {
-			p.warm.idle = slices.Delete(p.warm.idle, i, i+1)
-			p.warm.add()
-			return w
+	var highest int64
+	for _, w := range slices.Backward(p.warm.idle) {
+		if w.Key != key || !w.Alive() {
+			continue
+		}
+		if s := score(w); best == nil || s > highest {
+			best = w
+			highest = s
 		}
 	}
-	return nil
+
+	if best != nil {
+		p.warm.idle = slices.DeleteFunc(p.warm.idle, func(w *Warm) bool { return w == best })
+		p.warm.add()
+	}
+	return best
 }
 
 // Keep makes the process idle. It ends the process if that is not possible.

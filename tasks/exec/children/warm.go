@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -14,7 +15,8 @@ import (
 )
 
 // Warm is the process of an interpreter. Its standard output and error belong to the current call. Its last two
-// arguments name the pipes for frames, first the one that it reads: descriptors on Unix, and paths on Windows.
+// arguments name the pipes for frames, first the one that it reads: descriptors on Unix, and paths on Windows. The
+// descriptors of Spec.ExtraFiles precede them.
 //
 // The caller of Start or Take owns the process until it calls Keep or End.
 type Warm struct {
@@ -22,11 +24,14 @@ type Warm struct {
 	Key string
 	// Home is the caller's state for the process. It is closed after the exit, unless it is nil.
 	Home interface{ Close() }
+	// BeforeEnd is called before the Pool ends the process, which may have exited already. It may be nil.
+	BeforeEnd func()
 
 	pool           *Pool
 	proc           *proc
 	stdout, stderr *relay
 	usage          usage
+	isSpent        bool           // it makes no further call, but runs until End
 	ended          sync.WaitGroup // counts the end after an eviction
 }
 
@@ -40,7 +45,11 @@ const (
 	peakMemoryBytes
 )
 
-// Start starts an interpreter, and does not wait for it. The Spec of g has its directory and its standard input.
+// FirstExtraFile is the descriptor of the first of Spec.ExtraFiles in an interpreter. The pipes for frames have the two before it.
+const FirstExtraFile = process.FirstExtraFile + 2
+
+// Start starts an interpreter, and does not wait for it. The Spec of g has its directory and its standard input. Its
+// ExtraFiles are closed after the exit.
 func (p *Pool) Start(g *Program) (*Warm, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,7 +57,7 @@ func (p *Pool) Start(g *Program) (*Warm, error) {
 	frames, errFrames := openFramePipes()
 	stdout, theirStdout, errStdout := os.Pipe()
 	stderr, theirStderr, errStderr := os.Pipe()
-	theirs := append([]*os.File{theirStdout, theirStderr}, frames.theirs...)
+	theirs := slices.Concat([]*os.File{theirStdout, theirStderr}, frames.theirs, g.Spec.ExtraFiles)
 	if err := errors.Join(errFrames, errStdout, errStderr, p.ctx.Err()); err != nil {
 		closeAll(frames.in, frames.out, stdout, stderr)
 		closeAll(theirs...)
@@ -56,8 +65,8 @@ func (p *Pool) Start(g *Program) (*Warm, error) {
 	}
 
 	spec := g.Spec
-	spec.Argv = slices.Concat(spec.Argv, frames.names)
-	spec.ExtraFiles = frames.theirs
+	spec.Argv = slices.Concat(spec.Argv, descriptorsOf(spec.ExtraFiles), frames.names)
+	spec.ExtraFiles = slices.Concat(frames.theirs, spec.ExtraFiles)
 	spec.Stdout = theirStdout
 	spec.Stderr = theirStderr
 	if u := spec.User; u != nil { // only the owner can open /dev/stdout; after an error the descriptors still work
@@ -75,6 +84,13 @@ func (p *Pool) Start(g *Program) (*Warm, error) {
 	p.warm.add()
 	p.runLocked(w.proc, &spec, theirs...)
 	return w, nil
+}
+
+func descriptorsOf(extra []*os.File) (names []string) {
+	for i := range extra {
+		names = append(names, strconv.Itoa(FirstExtraFile+i))
+	}
+	return names
 }
 
 // framePipes carry the frames of an interpreter.
@@ -141,7 +157,7 @@ func (c *proc) stopBySignal(ctx context.Context, call *Call) {
 func (w *Warm) PeakMemoryBytes() int64 { return w.usage[peakMemoryBytes] }
 
 // Alive reports whether the process can be called again.
-func (w *Warm) Alive() bool { return w.proc.ctx.Err() == nil }
+func (w *Warm) Alive() bool { return !w.isSpent && w.proc.ctx.Err() == nil }
 
 // End kills the process, waits for its exit, and closes its Home.
 func (w *Warm) End() {
@@ -153,6 +169,10 @@ func (w *Warm) End() {
 }
 
 func (w *Warm) end() {
+	if w.BeforeEnd != nil {
+		w.BeforeEnd()
+	}
+
 	w.proc.close()
 	<-w.proc.exited
 

@@ -110,9 +110,7 @@ func hasEnvironment(t *tasks.Task) bool { return t.Setup != nil || t.Image != ni
 
 // keepsModulesInTmp reports whether a task belongs to the package for Python. That writes the caller's modules to TMPDIR,
 // which must then lie outside of the work directory.
-func keepsModulesInTmp(t *tasks.Task) bool {
-	return t.Kind == tasks.Python && t.Callee != nil && opaque.IsPackageFile(t.Callee.File)
-}
+func keepsModulesInTmp(t *tasks.Task) bool { return opaque.IsOfPythonPackage(t) }
 
 // mayUseSpare reports whether a task begins in an empty directory, and gives it back at its end.
 func mayUseSpare(t *tasks.Task) bool {

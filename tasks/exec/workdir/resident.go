@@ -293,12 +293,20 @@ func (r *Resident) CleanForNextCall() bool {
 		return false
 	}
 
-	if r.project != nil {
-		if found, err := r.project.results(); err != nil || len(found) > 0 {
-			return false
-		}
+	if r.HasChangedProject() {
+		return false
 	}
 
 	r.spoiled = r.Reset()
 	return r.spoiled == nil
+}
+
+// HasChangedProject reports whether the current call has changes for its submitter. An error counts as a change.
+func (r *Resident) HasChangedProject() bool {
+	if r.project == nil {
+		return false
+	}
+
+	found, err := r.project.results()
+	return err != nil || len(found) > 0
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -104,6 +105,19 @@ func (r *Resident) noteCopies(placed []tasks.Input) {
 			r.parts[in.Name] = partCopy{in.Blob, changes.StampOf(st)}
 		}
 	}
+}
+
+// WriteResultFile writes the file of an opaque result, as if the current call had done so.
+func (r *Resident) WriteResultFile(value io.Reader) error {
+	return asUser(r.spec.User, func() error {
+		f, err := r.work.OpenFile(opaque.ResultName, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+		if err != nil {
+			return err
+		}
+
+		_, err = io.Copy(f, value)
+		return errors.Join(err, f.Close())
+	})
 }
 
 // withResultFile returns a with the file of an opaque result among its outputs, if its call has written one.

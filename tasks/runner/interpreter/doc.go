@@ -12,6 +12,8 @@
 //
 // With a project, a process serves one run. It outlasts changes to the project's files, which return and are then undone.
 //
+// A value of a graph may stay in its process, and the call that needs it prefers that process (values.go).
+//
 // # Loops
 //
 // The interpreter reads loop.py or loop.cjs from its standard input, which is empty afterwards. The loop speaks the frames

@@ -28,6 +28,8 @@ type home struct {
 	units []string          // see unitsOf
 	door  process.Door      // to the process
 
+	values *valuePipes // nil if the process keeps no values
+
 	task atomic.Pointer[[]string] // the marks of the latest call
 
 	leave chan struct{}
@@ -72,6 +74,8 @@ func (r *Runner) enter(ctx context.Context, a *tasks.Attempt) (*home, tasks.Outc
 	if opaque.IsPackageFile(a.Task.Callee.File) {
 		h.spec.Env = append(h.spec.Env, opaque.UnpackedVariable+"="+opaque.UnpackedName)
 	}
+
+	r.addHashSeed(h, a)
 
 	h.spec.Door = &h.door
 	h.spec.MeasuredAs = func() []string { return *h.task.Load() }

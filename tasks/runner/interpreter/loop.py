@@ -188,19 +188,22 @@ def is_machinery(file: str) -> bool:
     return file.startswith(("<scagent>", "<frozen importlib"))
 
 
-def failure(code: int, line: str) -> bytearray:
+def head_with_text(code: int, line: str) -> bytearray:
     text = line.encode(errors="replace")[:MAX_TEXT_BYTES]
     length = [len(text) & 0x7F | 0x80, len(text) >> 7]  # a varint
     return bytearray([code, 0, 0, 0, *length]) + text
 
 
 def head_for(value: Any) -> bytearray:
-    """A value of the package scagent may describe an exception."""
-    if not hasattr(type(value), "scagent_failure"):
+    """The package scagent may describe an exception, or a kept value."""
+    if hasattr(type(value), "scagent_failure"):
+        text, has_started = value.scagent_failure
+        head = head_with_text(FAILED if has_started else NOT_FOUND, text)
+    elif hasattr(type(value), "scagent_kept_bytes"):
+        head = head_with_text(OK, str(value.scagent_kept_bytes))
+    else:
         return bytearray([OK, JSON, 0, 0, 0])
 
-    text, has_started = value.scagent_failure
-    head = failure(FAILED if has_started else NOT_FOUND, text)
     head[ENCODING_OFFSET] = JSON
     return head
 
@@ -211,11 +214,11 @@ def answer(step: Callable[[list[bytes]], Any], request: bytes) -> bytearray:
         value = step(request.split(b"\0", 2))
         return head_for(value) + encode(value)
     except Failure as error:
-        return failure(error.code, str(error))
+        return head_with_text(error.code, str(error))
     except (SystemExit, KeyboardInterrupt):
         raise
     except BaseException as error:
-        return failure(FAILED, report(error))
+        return head_with_text(FAILED, report(error))
 
 
 def usage() -> bytes:
@@ -294,6 +297,11 @@ def serve(calls: BinaryIO, answers: BinaryIO) -> None:
 
 
 if __name__ == "__main__":
+    if hidden := os.environ.pop("SCAGENT_HIDE", None):
+        os.environ.pop(hidden, None)
+    for descriptor in sys.argv[1:-2]:
+        os.set_inheritable(int(descriptor), False)
+
     serve(
         open(open_pipe(sys.argv[-2]), "rb"),
         open(open_pipe(sys.argv[-1]), "wb"),

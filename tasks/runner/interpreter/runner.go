@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/runner/git"
+	"github.com/scagent/scagent/tasks/store/inprocess"
 )
 
 // Runner calls functions in Python and Node.js. It is safe for concurrent use.
@@ -20,6 +21,7 @@ type Runner struct {
 	processes *children.Pool
 	git       *git.Runner
 	trees     treeIndexes
+	values    *inprocess.Table // may be nil
 }
 
 // New returns a Runner. Its processes and their directories end with the pool.
@@ -37,7 +39,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 }
 
 func (r *Runner) run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
-	a = withSeparableInputs(a)
+	a = r.withSeedAsOwnVariable(withSeparableInputs(a))
 	input, err := encodeCall(a)
 	if err != nil {
 		return process.Failure(ctx, err)
@@ -55,33 +57,54 @@ func (r *Runner) run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) 
 	defer func() { release(ctx, w, a, &out) }()
 
 	h := w.Home.(*home)
-	if err := h.files.Place(ctx, a, ownInTree); err != nil {
+	needsFiles, taken, err := r.takeKept(ctx, a, h)
+	if err != nil {
+		return process.Failure(ctx, err)
+	}
+	defer h.freeTaken(taken, &out)
+
+	if err := h.files.Place(ctx, needsFiles, ownInTree); err != nil {
 		return process.Failure(ctx, err)
 	}
 	if ctx.Err() != nil {
 		return process.Failure(ctx, ctx.Err())
 	}
 
-	if opaque.IsGroup(a.Task) {
+	out = r.callAndCollect(ctx, w, a, input)
+	addUsage(&out, &load)
+	return out
+}
+
+// callAndCollect makes the call of a in w, whose directory has its inputs.
+func (r *Runner) callAndCollect(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) (out tasks.Outcome) {
+	h := w.Home.(*home)
+
+	var keptValue *tasks.Content
+	switch {
+	case opaque.IsGroup(a.Task):
 		out = h.callGroup(ctx, w, a)
-	} else {
+	case h.values != nil && opaque.MayStayInProcess(a.Task):
+		out, keptValue = r.callAndKeep(ctx, w, a, input)
+	default:
 		out = h.call(ctx, w, a, input)
 	}
 
 	out = h.dir.WithWarnings(out)
 	h.files.CollectInto(ctx, a, &out)
+	if keptValue != nil {
+		r.publishKept(h, keptValue, &out)
+	}
+
 	if !hasValue(&out) {
 		out.Value = nil
 		out.Encoding = tasks.NoValue
 	}
-
-	addUsage(&out, &load)
 	return out
 }
 
 // acquire returns an idle process, or else a new one with the outcome of its load. After a failure the process is nil.
 func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*children.Warm, tasks.Outcome) {
-	w := r.processes.Take(key)
+	w := r.processes.TakeBest(key, func(w *children.Warm) int64 { return r.keptBytes(a.Task, w.Home.(*home)) })
 	if w == nil {
 		return r.start(ctx, a, key)
 	}
@@ -181,7 +204,7 @@ func (r *Runner) EndIdle() { r.processes.Evict(func(*children.Warm) bool { retur
 func (r *Runner) MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64) {
 	var key string
 	if a.Task.Callee != nil {
-		key, _, _ = r.keyOf(ctx, withSeparableInputs(a)) // Run reports the error
+		key, _, _ = r.keyOf(ctx, r.withSeedAsOwnVariable(withSeparableInputs(a))) // Run reports the error
 	}
 
 	units := unitsOf(a)

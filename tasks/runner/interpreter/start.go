@@ -83,7 +83,7 @@ func (r *Runner) loadInFirstFitting(ctx context.Context, a *tasks.Attempt, h *ho
 
 // load starts one interpreter, and has it load the task's file.
 func (r *Runner) load(ctx context.Context, a *tasks.Attempt, h *home, g *children.Program) (*children.Warm, tasks.Outcome) {
-	w, err := r.processes.Start(g)
+	w, err := r.startProcess(a, h, g)
 	if err != nil {
 		out := process.Failure(ctx, err)
 		if process.Exhausted(err) {

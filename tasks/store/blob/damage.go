@@ -75,6 +75,9 @@ func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) e
 	if e.staged {
 		return s.verifyStaged(hash, e, f, trust)
 	}
+	if IsUnhashed(hash) {
+		return s.checkSum(hash, e, f)
+	}
 
 	e.verifying.Lock()
 	defer e.verifying.Unlock()

@@ -29,6 +29,7 @@
 //     is available at once only to a Fetch from the same host. A Fetch from another host, Get and
 //     ServeHTTP first compare it with its hash. So a forged blob only reaches callers that fetch from
 //     the forger. FromTrustedSender spares these comparisons.
+//   - The value of a call that has a single reader gets a random name, and has only checksums (unhashed.go).
 //
 // # Damage
 //
@@ -52,7 +53,8 @@
 // A download from a peer tests up to five sources further up the chain, or the sender: after 0.3 s, and then
 // up to 8 s apart. A test reads the data of 0.25 s, and at least 512 KiB. The download changes to a source
 // that is ahead and twice as fast. So a slow host delays only itself, unless six in a row are slow. A sender that has lost a test gets
-// no other for a minute, unless the downloads become four times as slow.
+// no other for a minute, unless the downloads become four times as slow. A download makes no test while it spends
+// more than half of its time on writing and hashing, because no source could then be twice as fast.
 //
 // # Chunks
 //

@@ -152,6 +152,10 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 	t.path = d.path
 	s.mu.Unlock()
 
+	if IsUnhashed(hash) {
+		return d.fetchUnhashed(ctx, t)
+	}
+
 	if t.size > chunkBytes {
 		if err := d.askMarks(ctx); err != nil {
 			return nil, err
@@ -227,6 +231,9 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 	}
 	defer func() { d.end(err) }()
 	d.original = !isValue(ctx)
+	if !needsHash(ctx) {
+		d.sums.sha = nil
+	}
 
 	if d.size > 0 { // else the download does not wait until the sender has read the file
 		if err := d.askMarks(ctx); err != nil {
@@ -242,7 +249,7 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 		return "", err
 	}
 
-	hash = d.sums.hash()
+	hash = d.sums.nameForStore()
 	if _, err := d.commit(hash, &entry{holds: 1, verified: true}); err != nil {
 		return hash, err
 	}

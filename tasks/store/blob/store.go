@@ -233,6 +233,10 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 		return nil // not a file of a Store
 	}
 
+	if IsUnhashed(hash) && (fetched || part) { // its checksum is gone, and its caller can make it again
+		return os.Remove(path)
+	}
+
 	if part {
 		hash = incoming + hash
 		n = 0
@@ -250,6 +254,9 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	e := &entry{path: path, size: st.Size(), cached: fetched}
 	if isProgram {
 		e.kind = budget.Program
+	}
+	if IsUnhashed(hash) {
+		s.trustUnhashed(e)
 	}
 	s.startGraceLocked(hash, e)
 	if fetched { // the cache removes the oldest first

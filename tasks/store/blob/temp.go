@@ -33,12 +33,16 @@ func (s *Store) KeepTemp(ctx context.Context, path string) (hash string, size in
 
 	os.WriteFile(s.tempMarkerOf(hash), nil, 0o600) // without it, the next Open loads an ordinary cached blob
 
+	s.markTemp(hash)
+	return hash, size, nil
+}
+
+func (s *Store) markTemp(hash string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e := s.blobs[hash]; e != nil {
 		s.markTempLocked(hash, e)
 	}
-	return hash, size, nil
 }
 
 // adopt is put for a file. It copies a file of another file system, and one that could be changed by another name.
@@ -70,12 +74,14 @@ func (s *Store) moveIn(ctx context.Context, path string, st fs.FileInfo, e *entr
 	if in.f, err = os.OpenFile(in.path, os.O_RDWR, 0); err != nil {
 		return "", 0, s.writeError(err)
 	}
+
+	in.sums = newSums(needsHash(ctx))
 	if err := in.sums.read(ctx, io.LimitReader(in.f, st.Size())); err != nil {
 		return "", 0, err
 	}
 
 	in.size = in.sums.size
-	hash = in.sums.hash()
+	hash = in.sums.nameForStore()
 	_, err = in.commit(hash, e)
 	return hash, in.size, err
 }

@@ -288,7 +288,8 @@ var (
 
 // Release 8.
 var (
-	ProgramHints = add(&Feature{Since: Eight, Name: "hints about the programs of a task"})
+	ProgramHints   = add(&Feature{Since: Eight, Name: "hints about the programs of a task"})
+	UnhashedValues = add(&Feature{Since: Eight, Name: "values of calls without hashes"})
 
 	_ = add(&Feature{
 		Since:     Eight,

@@ -11,7 +11,8 @@ import dask
 import dask.core
 
 from ._dask_callbacks import observing
-from ._dask_run import Plan, Run
+from ._dask_plan import Plan
+from ._dask_run import Run
 from ._dask_survey import LocalPaths, Survey, UnsentPaths
 from ._dask_worker import TargetInMemory, run_dask_batch
 from ._executor import Executor, _View
@@ -20,9 +21,6 @@ from ._executor import Executor, _View
 SHUFFLE = "dataframe.shuffle.method"
 DISK_SHUFFLE_PREFIX = "zpartd-"
 BAG_BARRIER_PREFIX = "groupby-barrier-"
-
-# Older versions choose partitions by hash(), so all processes must agree.
-HASH_SEED = {"PYTHONHASHSEED": "1"}
 
 
 def prefer_task_shuffle() -> None:
@@ -63,7 +61,8 @@ def submit_batch(pool: Executor, function: Any, *args: Any) -> Future[Any]:
 
 
 def _view_of(pool: Executor, lazy: bool) -> _View:
-    env = {**pool._about.get("env", {}), **HASH_SEED}
+    # Older versions choose partitions by hash(), so all processes must agree.
+    env = {**pool._about.get("env", {}), "PYTHONHASHSEED": pool._hash_seed}
     return _View(pool, lazy, {"env": env})
 
 

@@ -30,7 +30,7 @@ class Observer:
         self._tasks = tasks
 
         names = [getattr(h, "__qualname__", "") for h in self._hooks(POSTTASK)]
-        self._needs_results = any(name not in IGNORE_RESULTS for name in names)
+        self.needs_results = any(name not in IGNORE_RESULTS for name in names)
 
     def has_callbacks(self) -> bool:
         return bool(self._callbacks)
@@ -85,7 +85,7 @@ class Observer:
 
         def report(done: Future[Any]) -> None:
             has_failed = done.cancelled() or done.exception() is not None
-            is_needed = has_failed or self._needs_results
+            is_needed = has_failed or self.needs_results
             ended.put((key, done if is_needed else None))
 
         if self._is_open(key):

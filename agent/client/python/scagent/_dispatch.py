@@ -148,6 +148,7 @@ class Dispatcher:
     ) -> None:
         self.broken: BrokenPool | None = None
         self._bridge = bridge
+        self.accepts_hints = "accepts_hints" in bridge.ready
         self.spool = spool
         self.codec = codec
         self._variables = variables

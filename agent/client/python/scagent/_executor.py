@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import os
 import pickle
 import sys
@@ -33,6 +34,7 @@ from ._options import (
 from ._outside import OutsidePaths
 from ._pickling import Codec
 from ._project import Choice, Project, project_of
+from ._repeats import freeze_repeated
 from ._spool import File, Spool
 from ._submitter import Submitter
 from ._variables import Variables
@@ -168,18 +170,20 @@ class Executor(Submitter):
             codec.settings.refresh()
             segments: list[str] = []
             files: set[File] = set()
-            if initializer is not None:
+            if initializer is not None and not _sets_lock_of_tqdm(initializer):
                 pickled = codec.encode(initializer, tuple(initargs), {})
                 segments, files = pickled.segments, pickled.files
 
             words = flags_of(options) + further
-            bridge = _connect(words, self._project, local, remedy)
+            with codec.notices.reading_image(image):
+                bridge = _connect(words, self._project, local, remedy)
         except BaseException:
             spool.close()
             raise
 
         self._inputs = values_of(words, "in", "setup-in")
         self._lacks_path = "lacks_path" in bridge.ready
+        self._hash_seed = bridge.ready.get("hash_seed", "1")
         self._emptied: list[str] = bridge.ready.get("emptied", [])
 
         given = values_of(words, "env", "secret-env")
@@ -250,13 +254,15 @@ class Executor(Submitter):
         self._codec.settings.refresh()
         about = self._describe(fn)
 
-        # A generator may change fn between two items.
+        # A generator may change fn or an argument between two items.
+        rows, arguments = itertools.tee(zip(*iterables))
         if are_passive(iterables):
             fn = self._codec.freeze_any(fn)
+            arguments = freeze_repeated(arguments, self._codec)
 
         calls = [
-            (label_of(about["function"], r), self._codec.encode(fn, r, {}))
-            for r in zip(*iterables)
+            (label_of(about["function"], row), self._codec.encode(fn, a, {}))
+            for row, a in zip(rows, arguments)
         ]
 
         settings = pickle.dumps({**self._settings, "detached": True})
@@ -306,6 +312,13 @@ class _View(Submitter):
     def __init__(self, executor: Executor, lazy: bool, about: Message) -> None:
         super().__init__(executor._graph, lazy, {**executor._about, **about})
         self._executor = executor
+
+
+def _sets_lock_of_tqdm(initializer: object) -> bool:
+    """That lock guards the terminal, to which only the caller writes."""
+    tqdm = getattr(sys.modules.get("tqdm.std"), "tqdm", None)
+    function = getattr(initializer, "__func__", None)
+    return tqdm is not None and function is tqdm.set_lock.__func__
 
 
 def _own_python(image: str | None, setup: str | None) -> str | None:

@@ -70,17 +70,23 @@ def joined(chunks: Iterable[Chunk]) -> io.BufferedReader:
     return io.BufferedReader(_Joined(chunks))
 
 
+def result_chunks(pickled: list[Chunk], buffers: list[Chunk]) -> list[Chunk]:
+    """Returns the contents of the file of a result."""
+    parts = [pickled, *([buffer] for buffer in buffers)]
+    sizes = [sum(map(len, part)) for part in parts]
+    head = struct.pack(f">{len(sizes) + 1}Q", len(sizes), *sizes)
+
+    chunks: list[Chunk] = [head]
+    for part, size_before in zip(parts, [len(head), *sizes]):
+        chunks += [bytes(-size_before % ALIGNMENT), *part]
+    return chunks
+
+
 def write_result(
     path: str, pickled: list[Chunk], buffers: list[Chunk]
 ) -> None:
-    parts = [pickled, *([buffer] for buffer in buffers)]
-    sizes = [sum(map(len, part)) for part in parts]
-
     with open(path, "wb") as file:
-        file.write(struct.pack(f">{len(sizes) + 1}Q", len(sizes), *sizes))
-        for part in parts:
-            file.write(bytes(-file.tell() % ALIGNMENT))
-            file.writelines(part)
+        file.writelines(result_chunks(pickled, buffers))
 
 
 def _locate_parts(file: io.BufferedReader) -> list[slice]:

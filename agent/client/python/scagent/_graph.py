@@ -163,6 +163,7 @@ class Node:
         self.graph = graph
         self._files = pickled.files
         self._about = pickled.about
+        self._has_single_user = bool(pickled.about.get("single_use"))
         self._lazy = isinstance(future, LazyCall)
         self._parents = {
             number: self._parent_for(parent)
@@ -313,12 +314,21 @@ class Node:
         while self._used and not self._uses:
             self._used.pop()._uses -= 1
 
+        # A file outlasts its process, and any worker can read it.
+        self._about.pop("single_use", None)
+
         self.graph.dispatcher.request({"drop": lost["held"]["task"]})
         self.made = Call(self.graph.dispatcher)
         self.graph.later(self.begin)
 
+    def _contradicts_a_use(self, answer: Message) -> bool:
+        """A single user runs again too, and its own result is compared."""
+        if self._has_single_user or not self._uses:
+            return False
+        return "held" in answer and self._differs_from(answer)
+
     def _accept(self, answer: Message, used: list[Node]) -> None:
-        if "held" in answer and self._uses and self._differs_from(answer):
+        if self._contradicts_a_use(answer):
             raise TaskError(
                 "a lost result was made again with other bytes, after a call "
                 "had used it; seed the function, or do not make it lazy",

@@ -7,6 +7,7 @@ import logging
 import threading
 import time
 from collections.abc import Iterator
+from contextlib import AbstractContextManager
 from typing import Any
 
 from ._errors import TaskError
@@ -49,6 +50,15 @@ class Notices:
     def expect_environment(self, size_bytes: int) -> None:
         self.shows_progress = True
         self._subject = f"your environment ({size_bytes / 1e6:.0f} MB): "
+
+    def reading_image(self, image: str | None) -> AbstractContextManager[None]:
+        """A first snapshot or download may take minutes."""
+        if not image:
+            return contextlib.nullcontext()
+
+        self.shows_progress = True
+        self._subject = f"the image {image}: "
+        return self.waiting("this host reads it")
 
     def progress(self, text: str) -> None:
         if not self.shows_progress:

@@ -26,6 +26,7 @@ from ._pool_results import (
     Collector,
     IMapIterator,
 )
+from ._repeats import freeze_repeated
 from ._sweep import Sweep
 from ._worker import run_chunk
 
@@ -176,8 +177,11 @@ class Pool:
         result: AsyncResult[list[T]] = AsyncResult(
             self, chunksize > 1, list, callback, error_callback
         )
-        sweep = Sweep()
-        calls = self._calls(sweep, func, map(tuple, items), chunksize)
+        rows: Rows = map(tuple, items)
+        if chunksize == 1:
+            rows = freeze_repeated(rows, self._executor._codec)
+
+        calls = self._calls(Sweep(), func, rows, chunksize)
         self._register(result)
 
         if items:

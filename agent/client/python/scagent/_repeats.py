@@ -24,7 +24,12 @@ def rows_of(iterables: Sequence[Iterable[Any]], codec: Codec) -> Iterator[Row]:
     """
     if not any(map(_may_repeat, iterables)):
         return zip(*iterables)
-    return map(_Freezer(codec).replace, zip(*iterables))
+    return freeze_repeated(zip(*iterables), codec)
+
+
+def freeze_repeated(rows: Iterable[Row], codec: Codec) -> Iterator[Row]:
+    """Is rows_of for rows that exist already."""
+    return map(_Freezer(codec).replace, rows)
 
 
 def _may_repeat(iterable: Iterable[Any]) -> bool:

@@ -18,7 +18,7 @@ import types
 from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
 
-from . import _files
+from . import _files, _kept
 
 # A segment of a pickle is base64, or the name of an input with this prefix.
 FILE_PREFIX = ".scagent-part-"
@@ -124,9 +124,14 @@ def _substitute(module_name: str, qualname: str, pickled: bytes) -> object:
 
 
 def load_result(name: str, originals: dict[int, object]) -> Any:
-    """Returns the result of another call, which is an input."""
-    pickled, *buffers = _files.map_result(path_of(name))
-    unpickler = ResultUnpickler(_files.joined([pickled]), buffers=buffers)
+    """Returns the result of another call, from this process or an input."""
+    value = _kept.take(name.removeprefix(FILE_PREFIX))
+    if not value:
+        pickled, *buffers = _files.map_result(path_of(name))
+        value = _kept.Value([pickled], [*buffers])
+
+    file = _files.joined(value.pickled)
+    unpickler = ResultUnpickler(file, buffers=value.buffers)
     unpickler.originals = originals
     return unpickler.load()
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import copy
 import itertools
 import operator
 import time
@@ -38,6 +39,15 @@ class Submitter(concurrent.futures.Executor):
         self._codec = graph.dispatcher.codec
         self._lazy = lazy
         self._about = about  # further fields for the message of each call
+
+    def _with_hints(self, **hints: object) -> Submitter:
+        """Returns a copy whose calls have hints, if the program knows them."""
+        if not self._dispatcher.accepts_hints:
+            return self
+
+        hinted = copy.copy(self)
+        hinted._about = {**self._about, **hints}
+        return hinted
 
     def _describe(self, fn: object, args: Any = ()) -> Message:
         if fn is run_chunk:
@@ -127,6 +137,9 @@ class Submitter(concurrent.futures.Executor):
         self, sweep: Sweep, fn: object, rows: Iterable[Any]
     ) -> Iterator[Any]:
         """Submits one row at each step, and yields its item or future."""
+        if self._codec.outside:
+            self._codec.outside.check([fn])
+
         first = self._try_freeze(fn)
         sweep.preamble = self._codec.preamble(first)
         sweep.about = self._describe(fn)

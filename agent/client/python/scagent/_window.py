@@ -2,7 +2,8 @@
 
 A call that was sent counts as running, and its future cannot be cancelled. So
 the window is one more than there are slots, as in ProcessPoolExecutor. Short
-calls widen it, because the workers would otherwise wait for round trips.
+calls widen it, because the workers would otherwise wait for round trips. So
+does a graph, so that a free worker can choose the call whose inputs it has.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ MAX_AHEAD = 2048
 class Window:
     def __init__(self, slots: int, limit: int | None) -> None:
         self.slots = slots
+        self.graphs: set[object] = set()  # the running ones
         self._limit = limit
 
         # The durations of the latest calls that fit into AHEAD_SECONDS.
@@ -26,7 +28,8 @@ class Window:
         return self._limit or max(self.slots, 1)
 
     def size(self) -> int:
-        return self.workers() + 1 + len(self._latest)
+        choices = self.workers() if self.graphs else 0
+        return self.workers() + 1 + max(len(self._latest), choices)
 
     def record(self, seconds: float) -> None:
         """Notes how long a call took on its worker."""

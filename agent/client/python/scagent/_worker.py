@@ -5,9 +5,9 @@ task, and the segments of its pickle.
 
 An answer is [microseconds, RETURNED, pickle] or [microseconds, RAISED or
 BROKEN, pickle, traceback, summary]. The pickle is base64, and empty if the
-exception cannot be pickled. A large result is in a file, and the answer has
-the tokens that it refers to in place of the pickle. A report of _inventory
-may follow a result.
+exception cannot be pickled. A large result is in a file or in _kept, and the
+answer has the tokens that it refers to in place of the pickle. A report of
+_inventory may follow a result.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from typing import Any, Callable
 
 import cloudpickle
 
-from . import _files, _settings, _state
+from . import _files, _kept, _settings, _state
 from ._inventory import Inventory
 from ._mappings import Mappings
 from ._records import Relay
@@ -115,7 +115,7 @@ class Worker:
             return [self.call(*args[0])]
 
         start = time.perf_counter_ns()
-        answer = self._run_as(*args)
+        answer = _kept.seal(self._run_as(*args))
         answer.insert(0, (time.perf_counter_ns() - start) // 1000)
 
         if self._mappings:
@@ -297,7 +297,9 @@ def _encode(value: object, path: str | None) -> str | list[int]:
     size = sum(map(len, sink.chunks + sink.buffers))
     if path and size >= MIN_BUFFER_BYTES:
         try:
-            _files.write_result(path, sink.chunks, sink.buffers)
+            has_stayed = _kept.keep(_kept.Value(sink.chunks, sink.buffers))
+            if not has_stayed:
+                _files.write_result(path, sink.chunks, sink.buffers)
             return list(pickler.tokens)
         except OSError as error:
             with contextlib.suppress(OSError):

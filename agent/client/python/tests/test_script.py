@@ -263,6 +263,60 @@ class Messages(Case):
         self.assertTrue(output.startswith("so far\n"), output)
         self.assertEqual(output.count("is outside the project"), 1, output)
 
+        output = self.output("""
+            import functools
+            OUT = os.path.abspath("plots")
+            os.chdir("project")
+
+            def save(): return OUT
+            for draw in (
+                lambda x: save(),
+                lambda x, into=OUT: into,
+                functools.partial(max, OUT),
+            ):
+                with scagent.Pool(project=True) as pool:
+                    pool.map(draw, "ab")
+        """)
+        self.assertEqual(output.count("plots is outside"), 3, output)
+
+    def test_lock_of_multiprocessing_is_explained(self) -> None:
+        output = self.output("""
+            import multiprocessing
+            try: scagent.Pool(1, id, [multiprocessing.Lock()], local=True)
+            except RuntimeError as error: print(error)
+        """)
+        self.assertIn("argument 1, and hosts cannot share a Lock", output)
+
+    def test_lock_of_tqdm_stays_here(self) -> None:
+        self.write("tqdm/__init__.py", "from .std import tqdm")
+        self.write("tqdm/std.py", """
+            class tqdm:
+                @classmethod
+                def set_lock(cls, lock): pass
+        """)
+        self.check("""
+            from multiprocessing import RLock
+            from tqdm import tqdm
+            with scagent.Pool(1, tqdm.set_lock, [RLock()], local=True) as pool:
+                print(pool.map(abs, [-1]))
+        """, "[1]\n")
+
+    def test_slow_reading_of_an_image_is_shown(self) -> None:
+        program = self.write("slow", """\
+            #!/bin/sh
+            until [ -s log ]; do sleep 0.1; done
+        """)
+        program.chmod(0o755)
+        self.env["SCAGENT_PROGRAM"] = str(program)
+
+        output = self.output("""
+            import logging
+            logging.basicConfig(filename="log")
+            try: scagent.Executor(image="mine")
+            except scagent.BrokenPool: print(open("log").read())
+        """)
+        self.assertIn("the image mine: this host reads it", output)
+
 
 class Maps(Case):
     def test_interrupt_stops_all_calls_with_large_arguments(self) -> None:
@@ -289,6 +343,7 @@ class Maps(Case):
         """, "1\n")
 
     def test_repeated_object_is_pickled_a_fixed_number_of_times(self) -> None:
+        self.agent("n1")
         self.check("""
             import itertools
             data = os.urandom(200_000)
@@ -317,4 +372,17 @@ class Maps(Case):
                     ):
                         few = count(pool, 3, repeated)
                         assert count(pool, 20, repeated) == few
+
+            import logging; logging.disable()  # detach has a notice
+            def count_of(send, calls):
+                before = pickles
+                send(range(calls), [Large()] * calls)
+                return pickles - before
+
+            with scagent.Pool() as pool, scagent.Executor() as executor:
+                for send in (
+                    lambda *columns: pool.starmap(change, zip(*columns)),
+                    lambda *columns: executor.detach(change, *columns),
+                ):
+                    assert count_of(send, 20) == count_of(send, 3)
         """)

@@ -1,0 +1,88 @@
+package interpreter
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+)
+
+// valuePipes lead to the thread of a process that serves its values, see _kept.py. A request is a line:
+//
+//	send NAME   the answer is the byte 1 and the value, or the byte 0 if the process lacks it
+//	free NAME   has no answer
+type valuePipes struct {
+	requests *os.File
+	answers  *os.File
+	theirs   []*os.File // the other ends, in this order
+
+	reading sync.Mutex // held during Read
+}
+
+// lastReadsTimeout bounds the wait for all values of a process that is about to end.
+const lastReadsTimeout = 30 * time.Second
+
+var errValueIsGone = errors.New("its process no longer has the value")
+
+func openValuePipes() (*valuePipes, error) {
+	theirRequests, requests, errRequests := os.Pipe()
+	answers, theirAnswers, errAnswers := os.Pipe()
+
+	p := &valuePipes{requests: requests, answers: answers, theirs: []*os.File{theirRequests, theirAnswers}}
+	if err := errors.Join(errRequests, errAnswers); err != nil {
+		p.close()
+		return nil, fmt.Errorf("open the pipes for values: %w", err)
+	}
+	return p, nil
+}
+
+// Read implements inprocess.Process. It waits while a call holds the lock of the interpreter.
+func (p *valuePipes) Read(name string, size int64, use func(io.Reader) error) error {
+	p.reading.Lock()
+	defer p.reading.Unlock()
+
+	if _, err := fmt.Fprintln(p.requests, "send", name); err != nil {
+		return err
+	}
+
+	var found [1]byte
+	if _, err := io.ReadFull(p.answers, found[:]); err != nil {
+		return err
+	}
+	if found[0] == 0 {
+		return errValueIsGone
+	}
+
+	value := &io.LimitedReader{R: p.answers, N: size}
+	if err := use(value); err != nil {
+		io.Copy(io.Discard, value) // the next answer follows; after an error the next Read fails too
+		return err
+	}
+	if value.N > 0 {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+
+// Free implements inprocess.Process.
+func (p *valuePipes) Free(name string) {
+	go fmt.Fprintln(p.requests, "free", name) // close ends a write that the process does not read
+}
+
+// endReadsAfter makes all calls of Read fail after a time.
+func (p *valuePipes) endReadsAfter(d time.Duration) {
+	deadline := time.Now().Add(d)
+	p.requests.SetDeadline(deadline)
+	p.answers.SetDeadline(deadline)
+}
+
+// close may be called twice.
+func (p *valuePipes) close() {
+	p.requests.Close()
+	p.answers.Close()
+	for _, f := range p.theirs {
+		f.Close()
+	}
+}

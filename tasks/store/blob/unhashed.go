@@ -1,0 +1,96 @@
+package blob
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+)
+
+// A value with a single reader needs no hash: no other blob shares its contents, and no peer supplies them. Such a blob has a
+// random name, and is compared only with its checksums.
+
+// unhashedPrefix is too long for any content to have such a hash.
+const unhashedPrefix = "ba5e0000000000000000"
+
+// NewUnhashedName returns a random name that looks like a hash.
+func NewUnhashedName() string {
+	var random [32 - len(unhashedPrefix)/2]byte
+	rand.Read(random[:])
+	return unhashedPrefix + hex.EncodeToString(random[:])
+}
+
+// IsUnhashed reports whether a name is from NewUnhashedName.
+func IsUnhashed(name string) bool { return strings.HasPrefix(name, unhashedPrefix) }
+
+type withoutHashKey struct{}
+
+// WithoutHash is AsValue for a value that no task will name. Receive and TakeStaged then return an unhashed name.
+func WithoutHash(ctx context.Context) context.Context {
+	return context.WithValue(AsValue(ctx), withoutHashKey{}, true)
+}
+
+func needsHash(ctx context.Context) bool { return ctx.Value(withoutHashKey{}) == nil }
+
+// nameForStore returns the hash of the data, or an unhashed name if that was not computed.
+func (s *sums) nameForStore() string {
+	if s.sha == nil {
+		return NewUnhashedName()
+	}
+	return s.hash()
+}
+
+// trustUnhashed accepts a blob of WithoutHash from a previous agent. A crash of the machine may have damaged it, but has
+// ended its reader too.
+func (s *Store) trustUnhashed(e *entry) {
+	e.verified = true
+	e.marks = sync.OnceValues(func() ([]byte, error) { return s.marksOf(e.path) })
+}
+
+// KeepUnhashed is KeepTemp for size bytes of r, under a name from NewUnhashedName. It asks for no room on a full disk, because
+// the budget would wait for the end of the process that writes r.
+func (s *Store) KeepUnhashed(name string, r io.Reader, size int64) error {
+	f, err := s.create(s.dir, incoming)
+	if err != nil {
+		return s.writeError(err)
+	}
+
+	in := &inbound{s: s, f: f, path: f.Name(), sums: newSums(false), size: size}
+	defer in.discard()
+
+	if err := in.sums.read(s.ctx, io.TeeReader(io.LimitReader(r, size), f)); err != nil {
+		return s.writeError(err)
+	}
+	if in.sums.size != size {
+		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, size, in.sums.size)
+	}
+
+	if _, err := in.commit(name, &entry{verified: true, cached: true, holds: 1}); err != nil {
+		return err
+	}
+	defer s.Release(name)
+
+	s.markTemp(name)
+	return nil
+}
+
+// fetchUnhashed completes the download of t from its sender alone.
+func (d *download) fetchUnhashed(ctx context.Context, t *transfer) (*entry, error) {
+	if err := d.askMarks(ctx); err != nil {
+		return nil, err
+	}
+	if d.sums.want == nil {
+		return nil, notFound(d.name)
+	}
+
+	d.sums.sha = nil
+	if err := d.run(ctx, nil); err != nil {
+		return nil, err
+	}
+
+	t.entry.verified = true
+	return d.commit(d.name, t.entry)
+}

@@ -1,0 +1,168 @@
+// Package inprocess tracks the values that have stayed in the processes that made them. It is not part of the stable API.
+//
+// A value of a graph that only one call needs stays in its Python process. Masters and callers see a temporary file with an
+// unhashed name, see package blob. If that call runs in the same process, it takes the value, and no file is ever written.
+// The value is written out to the store when another process or host asks for it, and before its process ends gracefully.
+//
+// A value is lost if its process crashes, or if the disk has no room for it. The caller then repeats the call, as after the loss
+// of a worker.
+package inprocess
+
+import (
+	"io"
+	"sync"
+)
+
+// maxBytesPerProcess bounds the values of one process. Further ones are ordinary files.
+const maxBytesPerProcess = 256 << 20
+
+// Process has values in its memory.
+type Process interface {
+	// Read calls use with the bytes of a value.
+	Read(name string, size int64, use func(io.Reader) error) error
+	// Free releases the memory of a value. It does not block.
+	Free(name string)
+}
+
+// Files is the store to which values are written out.
+type Files interface {
+	KeepUnhashed(name string, r io.Reader, size int64) error
+}
+
+// Table has the values in the processes of a worker. It is safe for concurrent use.
+type Table struct {
+	files        Files
+	hasOldWorker func() bool
+
+	mu     sync.Mutex // guards the maps; it is not held over I/O
+	values map[string]*value
+	bytes  map[Process]int64
+}
+
+type value struct {
+	process Process
+	size    int64
+	leaves  sync.Once // by Take or WriteOut
+}
+
+// NewTable returns an empty table. hasOldWorker reports whether a worker of the pool would reject an unhashed name.
+func NewTable(files Files, hasOldWorker func() bool) *Table {
+	return &Table{
+		files:        files,
+		hasOldWorker: hasOldWorker,
+		values:       map[string]*value{},
+		bytes:        map[Process]int64{},
+	}
+}
+
+// FreeBytes returns the size of the largest value that p may keep now.
+func (t *Table) FreeBytes(p Process) int64 {
+	if t.hasOldWorker() {
+		return 0
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return maxBytesPerProcess - t.bytes[p]
+}
+
+// Add notes that p has kept a value.
+func (t *Table) Add(name string, size int64, p Process) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.values[name] = &value{process: p, size: size}
+	t.bytes[p] += size
+}
+
+// ProcessOf returns the process that has a value, or nil.
+func (t *Table) ProcessOf(name string) Process {
+	if v := t.lookup(name); v != nil {
+		return v.process
+	}
+	return nil
+}
+
+// IsEmpty reports whether no process has a value.
+func (t *Table) IsEmpty() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.values) == 0
+}
+
+// Take gives a value to the next call of p, and reports whether p had it. That call may change it, so the table forgets it.
+func (t *Table) Take(name string, p Process) (taken bool) {
+	if t.ProcessOf(name) == p {
+		t.remove(name, func(*value) { taken = true })
+	}
+	return taken
+}
+
+// WriteOut moves a value to the store, if a process has it. After an error the value is lost.
+func (t *Table) WriteOut(name string) (err error) {
+	t.remove(name, func(v *value) {
+		err = v.process.Read(name, v.size, func(r io.Reader) error { return t.files.KeepUnhashed(name, r, v.size) })
+		v.process.Free(name)
+	})
+	return err
+}
+
+// WriteOutAll moves the values of p to the store, as far as that is possible.
+func (t *Table) WriteOutAll(p Process) {
+	for _, name := range t.namesIn(p) {
+		t.WriteOut(name) // the call that needs the value reports its loss
+	}
+}
+
+// Drop frees values that no call needs. It ignores other names, and does not wait for a WriteOut.
+func (t *Table) Drop(names []string) {
+	for _, name := range names {
+		if v := t.forget(name); v != nil {
+			v.process.Free(name)
+		}
+	}
+}
+
+// remove calls last with a value, and then forgets it. A concurrent caller only waits for that.
+func (t *Table) remove(name string, last func(*value)) {
+	if v := t.lookup(name); v != nil {
+		v.leaves.Do(func() { last(v) })
+		t.forget(name)
+	}
+}
+
+// forget returns nil if the table lacks the value.
+func (t *Table) forget(name string) *value {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	v := t.values[name]
+	if v == nil {
+		return nil
+	}
+
+	delete(t.values, name)
+	t.bytes[v.process] -= v.size
+	if t.bytes[v.process] == 0 {
+		delete(t.bytes, v.process)
+	}
+	return v
+}
+
+func (t *Table) lookup(name string) *value {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.values[name]
+}
+
+func (t *Table) namesIn(p Process) (names []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for name, v := range t.values {
+		if v.process == p {
+			names = append(names, name)
+		}
+	}
+	return names
+}
