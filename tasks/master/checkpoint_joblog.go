@@ -4,12 +4,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -56,25 +55,7 @@ func workDigest(spec []byte, edits ...func(*tasks.Task)) string {
 		edit(&t)
 	}
 
-	t.Origin = nil
-	t.Draft = nil
-	t.RunName = ""
-	t.Need = ""
-	t.Grace = 0
-	t.KeepFailed = 0
-	t.Awaited = false
-	t.Bound = false
-	delete(t.Metadata, taskmeta.Programs)
-	delete(t.Metadata, taskmeta.ReportBuilds)
-
-	if t.Checkpoint != nil {
-		t.Checkpoint = &tasks.Checkpoint{Paths: t.Checkpoint.Paths}
-	}
-
-	for i := range t.Inputs {
-		t.Inputs[i].ModTime = time.Time{}
-		t.Inputs[i].Holder = ""
-	}
+	t = reuse.WorkOf(t)
 	return fmt.Sprintf("%x", sha256.Sum256(wire.AppendTask(nil, &t)))
 }
 

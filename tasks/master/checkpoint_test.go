@@ -71,7 +71,37 @@ func TestRetryOnOneWorkerDoesSameWork(t *testing.T) {
 	digest := func(t tasks.Task) string { return workDigest(wire.AppendTask(nil, &t), anyUser) }
 
 	first := digest(tasks.Task{Shell: "a"})
-	if digest(tasks.Task{Shell: "a", Bound: true, By: "root"}) != first || digest(tasks.Task{Shell: "b"}) == first {
+	if digest(tasks.Task{Shell: "a", Bound: true, By: "root", Depth: 1}) != first || digest(tasks.Task{Shell: "b"}) == first {
 		t.Error("want a digest that depends on the command, and not on the worker or the user")
+	}
+}
+
+// Checkpoints store the digest, so it must stay that of release 7.
+func TestWorkDigestIsAsStored(t *testing.T) {
+	task := tasks.Task{
+		Kind:       tasks.Python,
+		Name:       "train",
+		InputText:  "a.csv",
+		By:         "ann",
+		Owner:      "ann@n1",
+		RunName:    "sweep",
+		Need:       "gpu=1",
+		Grace:      time.Minute,
+		FileValue:  true,
+		Metadata:   map[string]string{tasks.TraceParent: "trace", "scagent-sent": "sources", "scagent-occurrence": "1", "own": "x"},
+		Inputs:     []tasks.Input{{Name: "a.csv", ModTime: time.Unix(1e9, 0)}},
+		JobInputs:  []tasks.JobInput{{Job: tasks.ID{1}, Pattern: "*"}},
+		Callee:     &tasks.Callee{File: "train.py", OwnInputs: []string{"a.csv"}},
+		Setup:      &tasks.Setup{Line: "make", Timeout: time.Hour},
+		Image:      &tasks.Image{Name: "python", Digest: "sha256:1"},
+		Checkpoint: &tasks.Checkpoint{Paths: []string{"state"}, Every: time.Hour},
+	}
+
+	spec := wire.AppendTask(nil, &task)
+	if _, err := wire.DecodeTask(spec); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := workDigest(spec), "babfd82e0715161ddb2c88c5d85666575186cb279c46b0c50dbf4a3f6919e1d2"; got != want {
+		t.Errorf("workDigest = %s, want %s", got, want)
 	}
 }
