@@ -25,14 +25,6 @@ type options struct {
 	job        string
 }
 
-// borrowedFlags are the flags that calls shares with submit, apart from whole groups.
-var borrowedFlags = []string{
-	"git", "ref", "in", "exclude", "gitignore", "links", "env", "image", "setup", "setup-in", "prefer", "except", "trusted", "wait-workers",
-	"relative", "secret-env", "own-home", "entrypoint", "mount", "setup-timeout", "setup-copy", "force", "out", "out-always", "out-dir",
-	"halt", "pause", "after", "after-any", "at", "key", "keep", "project", "project-root", "project-max",
-	"image-in", "image-exclude",
-}
-
 func defineFlags(o *options, f *cmdflag.Set) {
 	o.Defaults()
 	f.Finish = o.check
@@ -42,10 +34,10 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	f.Text(&o.resultsDir, "results", "let functions return bytes, and write these to files in `DIR`")
 	f.Bool(&o.streams, "stream", "pass on what calls print while they run")
 	f.Text(&o.job, "job", "make no calls, and give the answers of the detached job `ID`")
-	o.borrowFlags(f)
-	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name, id or pattern (repeatable)")
+	f.Words(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, id or pattern (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which talks to no other host")
+	o.borrowFlags(f)
 
 	f.StartGroup("Limits and retries")
 	f.Int(&o.AtOnce, "j", "run at most `N` calls at once; with -local, the agent has N slots")
@@ -56,21 +48,25 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	o.Local.Define(f)
 }
 
-// borrowFlags defines borrowedFlags.
-func (o *options) borrowFlags(f *cmdflag.Set) {
-	all := cmdflag.New(func(o *options, all *cmdflag.Set) {
-		o.ProjectFlags(all)
-		o.GitFlags(all)
-		o.WithFlags(all, "")
-		o.ChooseFlags(all)
-		o.PaceFlags(all, "calls")
-		o.StartFlags(all)
-		o.DetachFlag(all)
-	}, o)
+// defineSharedFlags defines the groups of submit from which calls has only some flags.
+func defineSharedFlags(o *options, f *cmdflag.Set) {
+	o.ProjectFlags(f)
+	o.GitFlags(f)
+	o.WithFlags(f, "")
+	o.ChooseFlags(f)
+	o.PaceFlags(f, "calls")
+	o.StartFlags(f)
+	o.DetachFlag(f)
+}
 
-	for _, name := range borrowedFlags {
-		flag := all.Std.Lookup(name)
-		f.Add(flag.Value, name, flag.Usage)
+// borrowFlags defines those of the shared flags that calls has, unless f has its own.
+func (o *options) borrowFlags(f *cmdflag.Set) {
+	for _, group := range cmdflag.New(defineSharedFlags, o).Groups {
+		for _, flag := range group.Flags {
+			if isFlagOfCalls(flag.Name) && f.Std.Lookup(flag.Name) == nil {
+				f.Add(flag.Value, flag.Name, flag.Usage)
+			}
+		}
 	}
 }
 

@@ -1,18 +1,7 @@
 // Checks the option flags. The program checks the values, and rejects unknown flags.
 'use strict';
 
-/** These would change where tasks go, or how their answers return. */
-const RESERVED = new Set(['addr', 'at', 'job', 'key', 'local', 'node', 'on', 'py', 'results', 'stream']);
-
-/** These mean the same to `scagent submit`. Others concern a job of many calls, or collide with a target or a result. */
-const FOR_ALL_TASKS = new Set([
-  ...['in', 'exclude', 'gitignore', 'links', 'relative'],
-  ...['env', 'secret-env', 'own-home', 'image', 'image-in', 'image-exclude', 'mount'],
-  ...['setup', 'setup-in', 'setup-timeout', 'setup-copy'],
-  ...['prefer', 'except', 'trusted', 'wait-workers', 'give-up'],
-  ...['timeout', 'grace', 'attempts', 'retry', 'retry-wait', 'keep-failed'],
-  ...['priority', 'slots', 'need', 'name'],
-]);
+const { FOR_ALL_TASKS, RESERVED } = require('./flagscopes');
 
 /** @param {string[]} words */
 function namesOf(words) {
