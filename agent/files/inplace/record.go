@@ -94,7 +94,7 @@ func Finish(ctx context.Context, dir string) (notes []note.Note, _ error) {
 		}
 		l := ledger.Open()
 		more, err := finishLocked(dir, l)
-		err = cmp.Or(err, l.Sync())
+		err = cmp.Or(err, l.Sync()) // the deliveries before an error count too
 		unlock()
 
 		notes = append(notes, more...)

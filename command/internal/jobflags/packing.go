@@ -1,7 +1,6 @@
 package jobflags
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/scagent/scagent/agent/files/omit"
@@ -26,18 +25,26 @@ func (o *Files) PackLike(job omit.Record, hasProject bool, in, setupIn []string)
 	*o = Files{Relative: job.Relative, Exclude: o.Exclude, omit: omit.New(o.Exclude, job)}
 	o.project = hasProject
 
-	var err error
-	for _, value := range in {
-		err = cmp.Or(err, o.addInputTo(&o.Inputs, value))
-	}
-	for _, value := range setupIn {
-		err = cmp.Or(err, o.addInputTo(&o.SetupInputs, value))
-	}
-
+	err := o.addAllInputs(in, setupIn)
 	if err != nil && o.Relative {
 		return fmt.Errorf("the job was submitted with -relative: %w", err)
 	}
 	return err
+}
+
+func (o *Files) addAllInputs(in, setupIn []string) error {
+	for _, value := range in {
+		if err := o.addInputTo(&o.Inputs, value); err != nil {
+			return err
+		}
+	}
+
+	for _, value := range setupIn {
+		if err := o.addInputTo(&o.SetupInputs, value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Packing returns the record of how a job is packed. shared has the files that all its tasks get.

@@ -35,14 +35,18 @@ func (r *Resident) setAsideOpenFiles(name string) error {
 
 	check(name, fs.FileInfoToDirEntry(info))
 	if info.IsDir() {
-		err = walkBelow(r.work, name, check)
+		if err := walkBelow(r.work, name, check); err != nil {
+			return err
+		}
 	}
 
 	for _, file := range needed {
-		err = cmp.Or(err, r.work.Rename(file, waitingName(len(r.project.waiting))))
+		if err := r.work.Rename(file, waitingName(len(r.project.waiting))); err != nil {
+			return err
+		}
 		r.project.waiting = append(r.project.waiting, file)
 	}
-	return err
+	return nil
 }
 
 func waitingName(index int) string { return waitingPrefix + strconv.Itoa(index) }

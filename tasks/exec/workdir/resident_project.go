@@ -1,7 +1,6 @@
 package workdir
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -41,6 +40,10 @@ func newResidentProject(d *Dir, b *baseline, a *area) (*residentProject, error) 
 
 	found, err := d.baseline.compare()
 	d.baseline = nil
+	if err != nil {
+		return nil, err
+	}
+
 	for _, change := range found {
 		if change.Kind == changes.Touched || path.Base(change.Name) == project.BytecodeCache {
 			continue
@@ -51,7 +54,9 @@ func newResidentProject(d *Dir, b *baseline, a *area) (*residentProject, error) 
 			addEntry := func(name string, _ fs.DirEntry) {
 				p.ofLoad = append(p.ofLoad, changes.Change{Name: name, Kind: changes.Created})
 			}
-			err = cmp.Or(err, walkBelow(a.storedRoot, change.Name, addEntry))
+			if err := walkBelow(a.storedRoot, change.Name, addEntry); err != nil {
+				return nil, err
+			}
 		}
 	}
 
@@ -59,7 +64,7 @@ func newResidentProject(d *Dir, b *baseline, a *area) (*residentProject, error) 
 	for _, change := range p.ofLoad {
 		p.madeByLoad[change.Name] = change.Kind == changes.Created
 	}
-	return p, err
+	return p, nil
 }
 
 // placeInProject is Place. The baseline of the call includes its own inputs, so they return only if it changes them.
