@@ -37,8 +37,8 @@ func commandGroups() []commandGroup {
 			{name: "submit", synopsis: "run a task on one, some or all workers, and wait for it", action: submit.Command},
 			{name: "map", synopsis: "run one command per input over all workers", action: mapcmd.Command},
 			{name: "tasks", synopsis: "list the tasks of this agent, or with -pool who holds the slots (alias: ps)", action: jobs.TasksCommand},
-			{name: "status", synopsis: "show one task or run", action: jobs.StatusCommand},
-			{name: "logs", synopsis: "print the output of a task or run; -f follows it", action: jobs.LogsCommand},
+			{name: "status", synopsis: "show one task or job", action: jobs.StatusCommand},
+			{name: "logs", synopsis: "print the output of a task or job; -f follows it", action: jobs.LogsCommand},
 			{name: "cancel", synopsis: "stop running tasks, and drop queued ones", action: jobs.CancelCommand},
 			{name: "members", synopsis: "list the members of the pool", action: admin.MembersCommand},
 			{name: "top", synopsis: "show the pool live in the terminal", action: admin.TopCommand},
@@ -46,7 +46,7 @@ func commandGroups() []commandGroup {
 		{title: "More on jobs", commands: []subcommand{
 			{name: "attach", synopsis: "follow a job from its beginning: output, files and exit status", action: jobs.AttachCommand},
 			{name: "wait", synopsis: "wait for tasks, and exit as submit would", action: jobs.WaitCommand},
-			{name: "fetch", synopsis: "bring back the files that a detached run has made", action: jobs.FetchCommand},
+			{name: "fetch", synopsis: "bring back the files that a detached job has made", action: jobs.FetchCommand},
 			{name: "retry", synopsis: "repeat the tasks of a job that did not succeed", action: retry.Command},
 			{name: "change", synopsis: "hold or release a job, or change its priority or its limit", action: jobs.ChangeCommand},
 			{name: "forget", synopsis: "remove ended jobs with their files", action: jobs.ForgetCommand},
@@ -54,7 +54,7 @@ func commandGroups() []commandGroup {
 			{name: "forward", synopsis: "forward a port of a running task to this host", action: jobs.ForwardCommand},
 		}},
 		{title: "Setting up a pool", commands: []subcommand{
-			{name: "demo", synopsis: "run a task of every kind on a small cluster inside this process", action: demo.Command(Run)},
+			{name: "demo", synopsis: "run commands, files and functions on a small cluster inside this process", action: demo.Command(Run)},
 			{name: "agent", synopsis: "run an agent in the foreground", action: agentcmd.AgentCommand},
 			{name: "invite", synopsis: "print the line that adds another host to the pool", action: admin.InviteCommand},
 			{name: "join", synopsis: "join a pool by an invitation, or at an address", action: admin.JoinCommand},

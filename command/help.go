@@ -98,6 +98,7 @@ type option struct {
 func optionOf(fl *flag.Flag) option {
 	o := option{Name: fl.Name}
 	o.Value, o.Text = flag.UnquoteUsage(fl)
+	o.Text = strings.TrimPrefix(o.Text, o.Value+": ") // see cmdflag.Set.Add
 
 	defaultIsZero := slices.Contains([]string{"", "false", "0", "0s"}, fl.DefValue)
 	if !defaultIsZero && !strings.Contains(o.Text, "(default") {

@@ -91,3 +91,18 @@ func TestWordsOfOtherToolsSuggestCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestOptionsReadAsSentences(t *testing.T) {
+	t.Parallel()
+	for _, c := range commands() {
+		for _, g := range c.manual().Flags.Groups {
+			for _, fl := range g.Flags {
+				o := optionOf(fl)
+				hasSyntax := strings.ContainsAny(o.Value, "|[,:=") && strings.Contains(o.Text, o.Value)
+				if hasSyntax || strings.HasPrefix(o.Text, o.Value+" ") {
+					t.Errorf("%s -%s: %q has its placeholder; write \"`%s`: \" before a sentence", c.name, o.Name, o.Text, o.Value)
+				}
+			}
+		}
+	}
+}

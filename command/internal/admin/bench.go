@@ -35,7 +35,7 @@ func benchFlags(o *benchOptions, f *cmdflag.Set) {
 	r.Inflight = api.DefaultBenchInflight
 	r.Size = api.DefaultBenchSizeBytes
 
-	f.Words(&r.Only, "only", "measure only the groups `GROUP,…`: "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
+	f.Words(&r.Only, "only", "`GROUP,…`: measure only these groups, out of "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
 	f.Int(&r.N, "n", "measure each figure with `N` tasks, and fanout with N runs; not for payloads (default: as many as fit into one or two seconds)")
 	f.Int(&r.Inflight, "inflight", "run `N` tasks at once for throughput and command")
 	f.Add((*cmdflag.SizeValue)(&r.Size), "size", "use payloads of `BYTES`, such as 1000000, 64KiB, 64MiB or 1GiB")

@@ -33,7 +33,7 @@ type cacheOptions struct {
 func cacheFlags(o *cacheOptions, f *cmdflag.Set) {
 	o.wait = 3 * time.Second
 	f.Bool(&o.request.Clear, "clear", "remove the entries that are not in use")
-	f.Words(&o.request.On, "on", "select the hosts `NAME,…`, by name, id or pattern (repeatable)")
+	f.Words(&o.request.On, "on", "`NAME,…`: select these hosts, by name, id or pattern (repeatable)")
 	f.Bool(&o.request.All, "all", "select all hosts")
 	o.Common.Define(f)
 	o.local.Define(f)

@@ -44,9 +44,9 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 
 	f.StartGroup("Receivers")
 	f.Bool(&o.target.All, "all", "send to all members, which is the default")
-	f.Words(&o.target.On, "on", "send to the members `NAME,…`, by name or id (repeatable)")
+	f.Words(&o.target.On, "on", "`NAME,…`: send to these members, by name or id (repeatable)")
 	f.Text(&o.target.Where, "where", "send to the members that match `EXPR`, see: scagent help query")
-	f.Words(&o.target.Except, "except", "do not send to the members `NAME,…` (repeatable)")
+	f.Words(&o.target.Except, "except", "`NAME,…`: do not send to these members (repeatable)")
 	f.StartGroup("Replies")
 	f.Bool(&o.send.Request, "request", "wait for replies, and print them")
 	f.Duration(&o.timeout, "timeout", "wait for replies for at most `DURATION`")

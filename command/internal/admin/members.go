@@ -46,8 +46,8 @@ type membersOptions struct {
 func membersFlags(o *membersOptions, f *cmdflag.Set) {
 	o.wait = 3 * time.Second
 	f.Add(cmdflag.FuncValue(func(s string) (err error) { o.where, err = query.Compile(s); return err }), "where", "list only members that match `EXPR`, see: scagent help query")
-	f.Words(&o.roles, "role", "list only members with one of the roles `ROLE,…`", agentcmd.RoleNames...)
-	f.Words(&o.statuses, "status", "list only members with one of the statuses `STATUS,…`", "alive", "suspect", "failed", "left", "external")
+	f.Words(&o.roles, "role", "`ROLE,…`: list only members with one of these roles", agentcmd.RoleNames...)
+	f.Words(&o.statuses, "status", "`STATUS,…`: list only members with one of these statuses", "alive", "suspect", "failed", "left", "external")
 	f.Bool(&o.resources, "resources", "print the resources of each member: memory, GPUs and named resources")
 	f.Bool(&o.watch, "watch", "print the list again when it changes, until ^C")
 	o.Common.Define(f)

@@ -31,7 +31,7 @@ type secretOptions struct {
 
 func secretFlags(o *secretOptions, f *cmdflag.Set) {
 	f.Bool(&o.now, "now", "with rotate: reject the old secret at once; then you must copy the new one to all nodes")
-	f.Text(&o.file, "secret-file", "`FILE` with the secret (default: $SCAGENT_SECRET_FILE, else /etc/scagent/secret for root, ~/.config/scagent/secret for others)")
+	f.Text(&o.file, "secret-file", "use `FILE` for the secret (default: $SCAGENT_SECRET_FILE, else /etc/scagent/secret for root, ~/.config/scagent/secret for others)")
 	f.Finish = func(operands []string) error { return checkSecretOperands(operands, o.now) }
 }
 

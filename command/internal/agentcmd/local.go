@@ -207,11 +207,11 @@ var localFlags = []string{"join", "cluster", "secret-file", "insecure", "bind", 
 func (o *LocalOptions) Define(f *cmdflag.Set) {
 	f.StartGroup("Only where no agent runs")
 	f.Words(&o.Join, "join", "join the pool at `ADDR` (repeatable)")
-	f.Text(&o.Cluster, "cluster", "`NAME` of the cluster (default: default)")
-	f.Text(&o.secretFile, "secret-file", "`FILE` with the cluster's secret")
+	f.Text(&o.Cluster, "cluster", "use the cluster `NAME` (default: default)")
+	f.Text(&o.secretFile, "secret-file", "read the cluster's secret from `FILE`")
 	f.Bool(&o.insecure, "insecure", "without a secret, accept hosts outside the LAN too; each of them can then run tasks")
-	f.Text(&o.Bind, "bind", "listen at `ADDR[:PORT]`")
-	f.Text(&o.advertise, "advertise", "`ADDR[:PORT]` at which other nodes reach this one")
+	f.Text(&o.Bind, "bind", "`ADDR[:PORT]`: listen at this address")
+	f.Text(&o.advertise, "advertise", "`ADDR[:PORT]`: tell other nodes to reach this one at this address")
 	f.Text(&o.iface, "iface", "use the network interface `NAME`")
 	f.Bool(&o.NoMulticast, "no-multicast", "do not look for other nodes by multicast")
 }

@@ -56,7 +56,8 @@ func New[O any](define func(*O, *Set), o *O) *Set {
 // StartGroup starts a new group in the help.
 func (f *Set) StartGroup(title string) { f.Groups = append(f.Groups, Group{Title: title}) }
 
-// Add defines a flag. Usage names the value in back quotes, as in package flag.
+// Add defines a flag. Usage names the value in back quotes, as in package flag. A value that is not a single word
+// would garble the sentence, so it stands before it: "`N|all`: use N slots, or all of them".
 func (f *Set) Add(v flag.Value, name, usage string) {
 	f.Std.Var(v, name, usage)
 

@@ -22,7 +22,7 @@ func (o *Common) Define(f *cmdflag.Set) {
 func (o *Common) DefineAddr(f *cmdflag.Set) {
 	o.Flags = f
 	f.StartGroup("Common")
-	f.Text(&o.Addr, "addr", "`ADDRESS` of the agent's API, unix:///PATH or http://127.0.0.1:PORT (default: SCAGENT_ADDR, else this user's agent, else the system's)")
+	f.Text(&o.Addr, "addr", "use the agent's API at `ADDRESS`: unix:///PATH or http://127.0.0.1:PORT (default: SCAGENT_ADDR, else this user's agent, else the system's)")
 }
 
 // Report prints the outcome of a command: v with -json, else a message unless -q is set.

@@ -13,8 +13,8 @@ import (
 
 // CalleeFlags defines -py, -node and -interpreter.
 func (o *Program) CalleeFlags(f *cmdflag.Set) {
-	f.Text(&o.python, "py", "call the Python function `FILE:FUNCTION` in a process that stays warm. FILE is sent; arguments and results are JSON, as for -js")
-	f.Text(&o.node, "node", "like -py, for the function `FILE[:EXPORT]` of a module for Node.js; without EXPORT, its default export")
+	f.Text(&o.python, "py", "`FILE:FUNCTION`: call this Python function in a process that stays warm. FILE is sent; arguments and results are JSON, as for -js")
+	f.Text(&o.node, "node", "`FILE[:EXPORT]`: call this function of a module for Node.js, as -py does; without EXPORT, call its default export")
 	f.Text(&o.interpreter, "interpreter", "run the file with `PROGRAM`")
 }
 

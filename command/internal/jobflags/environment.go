@@ -36,7 +36,7 @@ func (o *Environment) setDir(dir string) error {
 // inImageFlags defines the flags that need -image.
 func (o *Environment) inImageFlags(f *cmdflag.Set) {
 	f.Bool(&o.image.entrypoint, "entrypoint", "run as docker run does: pass the command to the image's ENTRYPOINT, in its WORKDIR, with -own-home. -image without a command implies it, and runs the image's CMD")
-	f.Add(cmdflag.FuncValue(o.addMount), "mount", "mount the worker's directory `DIR[:PATH]` read-only in the image; workers without DIR get no task (repeatable)")
+	f.Add(cmdflag.FuncValue(o.addMount), "mount", "`DIR[:PATH]`: mount the worker's directory DIR read-only in the image, at PATH if that is given; workers without DIR get no task (repeatable)")
 }
 
 // addMount reads DIR[:PATH].

@@ -31,7 +31,7 @@ type imageOption struct {
 
 // ImageFlag defines -image, and the flags that choose its files.
 func (o *Environment) ImageFlag(f *cmdflag.Set) {
-	f.Text(&o.image.name, "image", "run in the image `mine|REF|FILE.tar`: the programs of this host, or a container image from a registry or from docker save. This command fetches that once, with your credentials; workers need Linux, but no registry and no Docker")
+	f.Text(&o.image.name, "image", "`mine|REF|FILE.tar`: run with the programs of this host (mine), or in a container image from a registry or from docker save. This command fetches that once, with your credentials; workers need Linux, but no registry and no Docker")
 	o.mineFlags(f)
 }
 

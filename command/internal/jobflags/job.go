@@ -48,11 +48,11 @@ func (o *Job) Defaults() {
 // WithFlags defines the flags for a task's files, variables and directory. each says where the
 // files of several tasks go.
 func (o *Job) WithFlags(f *cmdflag.Set, each string) {
-	f.Add(cmdflag.FuncValue(o.AddInput), "in", "copy the files or directories `FILE|GLOB[:NAME]` into the work directory; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
+	f.Add(cmdflag.FuncValue(o.AddInput), "in", "`FILE|GLOB[:NAME]`: copy these files or directories into the work directory; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
 	f.Bool(&o.Relative, "relative", "keep the relative path of each -in and -setup-in without a NAME, and make the directories above each -out on the worker")
 	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the project and the directories of -in: a name at any depth, or with a slash a path from the top, in which ** stands for any directories (repeatable)")
 	f.Bool(&o.gitignore, "gitignore", "leave out .git and the files that git ignores in the project and the directories of -in; needs git on this host")
-	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of the project or a directory of -in; copy sends the files that they point to")
+	f.Choice(&o.links, "links", "`keep|copy`: keep the symbolic links that point out of the project or a directory of -in, or copy the files that they point to")
 	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Plain)), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). The files of a failed task get the suffix .failed")
 	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Always)), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
 	f.Add(cmdflag.FuncValue(o.outputAdder(outputs.Temp)), "out-temp", "leave the files that match `GLOB` on the worker, for later jobs with -in ID:GLOB. If they are lost, the task runs again (repeatable)")

@@ -31,8 +31,8 @@ func (o *Limits) HowFlags(f *cmdflag.Set) {
 	f.Duration(&o.RunOptions.KeepFailed, "keep-failed", "keep the directory of a failed task on its worker for `DURATION`, to enter it with scagent exec; 0 keeps none")
 	f.Duration(&o.RunOptions.GiveUp, "give-up", "wait up to `DURATION` for a worker that is away, if no other may run the task; without -detach, the default for a failed worker is 1m")
 	f.Int(&o.RunOptions.Priority, "priority", "start tasks with a larger `N` first")
-	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "use `N|all` slots of the worker; with 0 the task starts at once, even if all slots are busy (default: 1)")
-	f.Add(cmdflag.ResourcesValue{To: &o.need}, "need", "wait for `NAME=N` of a worker's resources and hold them, such as gpu=1 or memory=8GB (repeatable)")
+	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "`N|all`: use N slots of the worker, or all of them; with 0 the task starts at once, even if all slots are busy (default: 1)")
+	f.Add(cmdflag.ResourcesValue{To: &o.need}, "need", "`NAME=N`: wait for this amount of a worker's resource and hold it, such as gpu=1 or memory=8GB (repeatable)")
 	f.Text(&o.RunOptions.Name, "name", "show `NAME` in lists instead of the command; your commands also accept it as the id of the job")
 }
 
@@ -57,7 +57,7 @@ func (o *Limits) PaceFlags(f *cmdflag.Set, what string) {
 	}
 
 	f.Add(cmdflag.FuncValue(setHalt), "halt",
-		"start no more "+what+" after N failures, `now|soon,fail=N|N%`: now stops running tasks, soon lets them end. success=N and done=N count successful and ended tasks instead. N% is a share of all "+what+" (default: never)")
+		"`now|soon,fail=N|N%`: start no more "+what+" after N failures. With now, running tasks are stopped; with soon, they may end. success=N and done=N count successful and ended tasks instead. N% is a share of all "+what+" (default: never)")
 	f.Duration(&o.Pause, "pause", "wait `DURATION` after the end of a task before the next starts in its place; without -j, one task runs at a time")
 }
 

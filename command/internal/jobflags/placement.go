@@ -17,7 +17,7 @@ type Placement struct {
 // ChooseFlags defines the flags of submit and map that choose among the workers.
 func (o *Job) ChooseFlags(f *cmdflag.Set) {
 	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true, or has a larger value")
-	f.Words(&o.Target.Except, "except", "do not run on the workers `NAME,…` (repeatable)")
+	f.Words(&o.Target.Except, "except", "`NAME,…`: do not run on these workers (repeatable)")
 	f.Bool(&o.Target.Trusted, "trusted", "do not run on hosts that have only a worker token")
 	f.Bool(&o.Target.Force, "force", "with -on, also use workers that were set unavailable")
 	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` while no worker matches a new task")

@@ -28,7 +28,7 @@ const gitTimeout = 10 * time.Second
 
 // GitFlags defines -git and the flags that go with it.
 func (o *Program) GitFlags(f *cmdflag.Set) {
-	f.Text(&o.Git, "git", "run the command inside the repository `URL|USER/REPO`")
+	f.Text(&o.Git, "git", "`URL|USER/REPO`: run the command inside this repository")
 	f.Text(&o.ref, "ref", "check out the branch, tag or commit `REF`")
 	f.Bool(&o.noSubs, "no-submodules", "do not fetch the submodules of the repository")
 	f.List(&o.pre, "pre", "run the shell `LINE` before the command (repeatable)")

@@ -28,7 +28,7 @@ var (
 // setupFlags defines the flags of a setup.
 func (o *Job) setupFlags(f *cmdflag.Set) {
 	f.Text(&o.Setup.Line, "setup", "run the shell `LINE` once on each worker, such as 'npm ci'; each task starts in its own copy of the directory in which LINE has run. Workers on which it fails get no tasks. To read its output: scagent logs -stream setup")
-	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "give the setup only `FILE|GLOB[:NAME]`, which may be a directory, so that it runs again only when these change; tasks get them too (repeatable; default: all -in that the tasks share, and the commit of -git)")
+	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "`FILE|GLOB[:NAME]`: give the setup only these files or directories, so that it runs again only when they change; tasks get them too (repeatable; default: all -in that the tasks share, and the commit of -git)")
 	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION` (default: that of -timeout)")
 	f.Bool(&o.Setup.copy, "setup-copy", "give each task a plain copy of the setup in place of an overlay; slower, but ssh, set-id programs and docker run -v work in it")
 }

@@ -54,17 +54,17 @@ func (o *Job) LastingFlag() string {
 // StartFlags defines the flags of Start.
 func (o *Job) StartFlags(f *cmdflag.Set) {
 	f.StartGroup("When")
-	f.Words(&o.after, "after", "start when the tasks or runs `ID,…` have ended with 0; if one has not, this job is cancelled. An ID may be last, or the -name of a job. -in ID:GLOB gives it their files (repeatable)")
-	f.Words(&o.afterAny, "after-any", "start when the tasks or runs `ID,…` have ended in any way (repeatable)")
-	f.Text(&o.At, "at", "start at `TIME|+DURATION`, such as 22:00, 2026-12-24T06:00 or +2h, in the time zone of this host. Implies -detach")
-	f.Text(&o.Every, "every", "repeat the job at `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A run is skipped if the previous one has not ended. Implies -detach")
+	f.Words(&o.after, "after", "`ID,…`: start when these tasks or jobs have ended with 0; if one has not, this job is cancelled. An ID may be last, or the -name of a job. -in ID:GLOB gives it their files (repeatable)")
+	f.Words(&o.afterAny, "after-any", "`ID,…`: start when these tasks or jobs have ended in any way (repeatable)")
+	f.Text(&o.At, "at", "`TIME|+DURATION`: start at this time in the zone of this host, such as 22:00 or 2026-12-24T06:00, or after this delay, such as +2h. Implies -detach")
+	f.Text(&o.Every, "every", "`DURATION|'CRON'`: repeat the job at this interval, such as 15m, or at these times, such as '0 2 * * 1-5'. A run is skipped if the previous one has not ended. Implies -detach")
 	f.Text(&o.RunOptions.Key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
 }
 
 // DetachFlag defines -detach and -keep.
 func (o *Start) DetachFlag(f *cmdflag.Set) {
 	f.Bool(&o.Detach, "detach", "print the id, and do not wait for the end; tasks start only while this host is on, unless the pool has keepers. Files of -out are kept for 7 days: scagent fetch ID")
-	f.Choice(&o.keepAt, "keep", "keep a detached job `here`, on this host, even if the pool has keepers")
+	f.Choice(&o.keepAt, "keep", "`here`: keep a detached job on this host, even if the pool has keepers")
 }
 
 // CheckStart checks the flags of Start. The agent checks times and ids.

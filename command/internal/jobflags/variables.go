@@ -12,7 +12,7 @@ import (
 
 // EnvFlags defines -env and -secret-env.
 func (o *Environment) EnvFlags(f *cmdflag.Set) {
-	f.Add(cmdflag.FuncValue(o.addEnv), "env", "set the environment variable `K=V|K`; K alone gets its value from the environment of this command, so that process lists do not show it (repeatable)")
+	f.Add(cmdflag.FuncValue(o.addEnv), "env", "`K=V|K`: set the environment variable K to V; K alone gets its value from the environment of this command, so that process lists do not show it (repeatable)")
 	f.List(&o.secretNames, "secret-env", "pass the variable `K` of this command, such as a token, to the setup and the task. A new value needs no new setup, and errors show *** in its place (repeatable)")
 }
 

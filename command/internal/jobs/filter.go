@@ -22,8 +22,8 @@ type listFilter struct {
 }
 
 func (l *listFilter) define(f *cmdflag.Set) {
-	f.Add(cmdflag.FuncValue(l.setOwner), "owner", "list only the jobs of `USER[@HOST]`")
-	f.Add(cmdflag.FuncValue(l.setSince), "since", "leave out what has ended before `TIME|DURATION`, such as 18:00, 2026-12-24 or 12h")
+	f.Add(cmdflag.FuncValue(l.setOwner), "owner", "`USER[@HOST]`: list only the jobs of this user")
+	f.Add(cmdflag.FuncValue(l.setSince), "since", "`TIME|DURATION`: leave out jobs that have ended before this time, such as 18:00 or 2026-12-24, or longer ago, such as 12h")
 }
 
 func (l *listFilter) setOwner(s string) error {

@@ -33,8 +33,8 @@ type LogsOptions struct {
 func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 	o.Stream = "both"
 	f.Bool(&o.follow, "f", "continue with new output until the tasks end")
-	f.Add(cmdflag.FuncValue(o.setAttempt), "attempt", "print the output of attempt `N`, which may be an earlier one; for a run, print it for each task that has this attempt")
-	f.Choice(&o.Stream, "stream", "print only one stream, both, or the output of the setups: `stdout|stderr|both|setup`")
+	f.Add(cmdflag.FuncValue(o.setAttempt), "attempt", "print the output of attempt `N`, which may be an earlier one; for a job, print it for each task that has this attempt")
+	f.Choice(&o.Stream, "stream", "`stdout|stderr|both|setup`: print one stream, both, or the output of the setups")
 	f.Bool(&o.noPrefix, "no-prefix", "print no names before the lines of several tasks")
 	o.Common.Define(f)
 

@@ -38,10 +38,10 @@ type tasksOptions struct {
 
 func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 	o.limit = 50
-	f.Words(&o.states, "state", "list only tasks in one of the states `STATE,…`: queued, running, done, failed, cancelled, lost", lists.Convert[string](states)...)
+	f.Words(&o.states, "state", "`STATE,…`: list only tasks in these states, out of queued, running, done, failed, cancelled, lost", lists.Convert[string](states)...)
 	f.Bool(&o.mine, "mine", "list only the jobs that this user has submitted on this host")
 	o.filter.define(f)
-	f.Int(&o.limit, "limit", "list at most `N` tasks or runs: the newest, or with -after the first")
+	f.Int(&o.limit, "limit", "list at most `N` tasks or jobs: the newest, or with -after the first")
 	f.Add(cmdflag.FuncValue(func(s string) error {
 		o.after = s
 		return CheckIDs([]string{s})

@@ -79,7 +79,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.FileFlag(f)
 	o.GitFlags(f)
 	o.CalleeFlags(f)
-	f.Text(&o.JS, "js", "call the JavaScript function `SOURCE|@FILE`. An input that is JSON is passed as that value, any other input as a string. Whole numbers too large for JavaScript, such as 9007199254740993, are passed as strings too")
+	f.Text(&o.JS, "js", "`SOURCE|@FILE`: call this JavaScript function. An input that is JSON is passed as that value, any other input as a string. Whole numbers too large for JavaScript, such as 9007199254740993, are passed as strings too")
 	f.Text(&o.Function, "func", "call the Go function `NAME`. An input that is JSON is passed as that value, any other input as a string")
 	f.Bool(&o.asText, "text", "with -py, -node, -js or -func, pass all inputs as strings")
 
@@ -91,7 +91,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 		a, err := parseArray(s)
 		o.array = &a
 		return err
-	}), "array", "the inputs are the numbers `A-B[:STEP]`. Each is in SCAGENT_INDEX, and is not appended to the command. With -detach, a range or the combinations of several sources may give at most 10,000,000 tasks")
+	}), "array", "`A-B[:STEP]`: use the numbers from A to B as inputs. Each is in SCAGENT_INDEX, and is not appended to the command. With -detach, a range or the combinations of several sources may give at most 10,000,000 tasks")
 	o.shape.define(f)
 	o.pipe.define(f)
 
@@ -110,7 +110,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.PaceFlags(f, "tasks")
 
 	f.StartGroup("Where (default: all workers)")
-	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
+	f.Words(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	o.ChooseFlags(f)
 
@@ -127,7 +127,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	}
 
 	f.StartGroup("Limits, retries and detaching")
-	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "limit the tasks that run at once, on all workers together, to `N|N%`, a number or a share of the slots that these workers have at the start. 100% or more means no limit")
+	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "`N|N%`: run at most N tasks at once on all workers together, or use this share of the slots that these workers have at the start. 100% or more means no limit")
 	o.HowFlags(f)
 	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle and no task waits, start a task a second time on another host if it has taken three times the median, or if its worker is silent. The first success counts")
 	o.DetachFlag(f)

@@ -41,19 +41,19 @@ func Flags(o *Options, f *cmdflag.Set) {
 	o.FileFlag(f)
 	o.CalleeFlags(f)
 	o.GitFlags(f)
-	f.Text(&o.JS, "js", "run the JavaScript function `SOURCE|@FILE`; arguments are JSON")
+	f.Text(&o.JS, "js", "`SOURCE|@FILE`: run this JavaScript function; arguments are JSON")
 	f.Text(&o.Function, "func", "call the Go function `NAME`; arguments are JSON")
 	f.Text(&o.task, "task", "submit the task object in `FILE`, - for standard input. Inputs without content are read from files beside FILE. Outputs come back as with -out. Options override its fields")
 
 	f.StartGroup("Where (default: any one worker)")
-	f.Words(&o.Target.On, "on", "run on the workers `NAME,…`, by name or id, or by patterns such as web[1-20] and db* (repeatable)")
+	f.Words(&o.Target.On, "on", "`NAME,…`: run on these workers, by name or id, or by patterns such as web[1-20] and db* (repeatable)")
 	f.Bool(&o.Target.All, "all", "run on all available workers")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	one := false
 	f.Bool(&one, "one", "run on only one of these workers")
-	f.Add(cmdflag.FuncValue(o.setCount), "n", "run on only `N|N%` of these workers")
+	f.Add(cmdflag.FuncValue(o.setCount), "n", "`N|N%`: run on only this number or share of these workers")
 	o.ChooseFlags(f)
-	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match; all: fail if a worker that would match is listed as failed, left in the last 10 minutes, or is too old for the task")
+	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match. With all, fail if a worker that would match is listed as failed, left in the last 10 minutes, or is too old for the task")
 	f.Bool(&o.DryRun, "dry-run", "only print which workers would get the task, and why the others would not")
 
 	f.StartGroup("Files and environment")
@@ -70,7 +70,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	o.DetachFlag(f)
 
 	f.StartGroup("Host by host, with several targets")
-	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "limit the hosts that run the task at once to `N|N%`; they start in the order of their names or of -on")
+	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "`N|N%`: run the task on at most this number or share of the hosts at once; they start in the order of their names or of -on")
 	o.PaceFlags(f, "hosts")
 	o.StartFlags(f)
 
