@@ -70,8 +70,9 @@ package agent
 //
 //	Submit (task_queue.go) ─▶ tasks/master ─▶ link (tasks/wire) ─▶ tasks/worker ─▶ tasks/runner
 //
-// The command line enters through the local API: the handler of POST /v1/tasks (agent/api/server/tasks.go) calls the same
-// methods. start_tasks.go connects the master and the worker to the links.
+// The command line enters through the local API: the handler of POST /v1/tasks (agent/api/server/submit.go) calls the job
+// service (agent/internal/jobs), which passes the job to the keepers or to this queue. start_tasks.go connects the master
+// and the worker to the links.
 //
 // Members of the pool become workers of the master (pool_members.go). A run is announced by
 // gossip to the workers without a link (agent/internal/reach). Large contents travel over HTTP on the same
@@ -95,7 +96,7 @@ package agent
 //
 // # Jobs and keepers
 //
-// Func.Enqueue and Every submit through the local API inside the process (job_enqueue.go), so their jobs
+// Func.Enqueue and Every submit through the job service (job_enqueue.go), so their jobs
 // reach the keepers as those of the command line do.
 //
 // The keepers run a further member together, named pool. It is an ordinary Agent with the role master,

@@ -206,7 +206,7 @@ var (
 )
 
 func compareWithRecord(t *testing.T, file, got string) {
-	if flag.Lookup("update").Value.String() == "true" { // reference_test.go defines it
+	if flag.Lookup("update").Value.String() == "true" { // help_reference_test.go defines it
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
 		}

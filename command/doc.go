@@ -10,27 +10,35 @@
 //
 //	agentcmd   agent, config; the agent that a command starts for itself
 //	submit     submit
-//	mapcmd     map, built on submit
-//	retry      retry, built on submit, mapcmd and jobs
-//	jobs       tasks, status, logs, attach, wait, fetch, cancel, change
+//	mapcmd     map
+//	retry      retry
+//	calls      the child process of the packages for Python and Node.js
+//	jobs       tasks, status, logs, attach, wait, fetch, cancel, change, forget, exec, forward
 //	admin      members, join, invite, keep, secret, event, doctor, ui and the other commands for a pool
 //	install    install
 //	top        the screen of top
 //	demo       demo
 //
-// They share these packages, of which none imports a command:
+// submit, mapcmd, retry and calls do not import each other. The commands share these packages:
 //
-//	transfer   uploads inputs and writes the files that tasks return
-//	follow     reads and prints the events of a run
+//	jobflags   the flags of the commands that start jobs
+//	sender     their connection to the agent
+//	hints      advice about common mistakes
+//	outside    the paths of a job that leave the current directory
+//	follow     reads and prints the events of a job
 //	outcome    exit statuses and messages for tasks that have ended
+//	console    the local terminal of -tty and exec
 //	cmdutil    Env, Action, the common options, signals
 //	cmdflag    flags and the types of their values
-//	render, printable, shellwords, lists
+//	flagfile   the files of -config and -options
+//	render, shellwords, lists
 //	           helpers for text and slices
 //	cmdtest    helpers for tests
 //
+// Files travel by the packages below agent/files, which the Go API uses too.
+//
 // This package has the commands that need the whole table: help, completion and man. It has
-// version too. Its tests run whole command lines.
+// version too.
 //
 // # Help
 //
@@ -44,4 +52,27 @@
 // ends with 0, with 1 if it failed, or with 2 if it was called wrongly. cmdutil has the other
 // statuses, most of them for submit, map and wait. printable.Text escapes text from other nodes, so
 // that it cannot control the terminal. Only the output of tasks is printed unchanged.
+//
+// # Tests
+//
+// The tests of this package run whole command lines. A file is named after the file that it tests, or TOPIC_SUBJECT_test.go:
+//
+//	fixture      helpers of all tests
+//	agent        one agent: its start, configuration and disk
+//	pool         the commands about members
+//	keepers      jobs that the pool keeps
+//	submit, map  these commands
+//	table        the tables of map
+//	input        files on their way to a task
+//	environment  setups and images
+//	project      -project
+//	checkpoint   -checkpoint
+//	delivery     results on their way into a directory
+//	fetch, retry these commands
+//	job          listing, awaiting, changing and cancelling jobs
+//	output       the printed text of tasks
+//	message      hints and notices
+//	session      exec and forward
+//	compat       older agents, and the requests that they rely on
+//	model        random commands, compared with a model of jobs
 package command

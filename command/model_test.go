@@ -38,7 +38,7 @@ func keepersOf(seed int) []string {
 }
 
 // TestJobsFollowModel runs random command lines on a pool in memory, and kills the submitting agent in between. After
-// each step it compares the pool with the reference model in modelrules_test.go.
+// each step it compares the pool with the reference model in model_rules_test.go.
 //
 // The program of a task runs until a step ends it. So the model knows exactly which programs must run after each step,
 // and with which files.

@@ -2,4 +2,11 @@
 // the stable API.
 //
 // A Packer puts small inputs into a task and uploads the others. Package delivery brings the results back.
+//
+// Files are named TOPIC_SUBJECT.go, and tests likewise.
+//
+//	input  finding and reading the local files
+//	pack   the Packer: single files, trees and the parts of a project
+//	sent   the record of sent files, which a retry compares
+//	stdin  standard input
 package transfer

@@ -186,7 +186,7 @@ func TestRequestsAreAsRecorded(t *testing.T) {
 		r.recordGoJobs(&got)
 	})
 
-	if flag.Lookup("update").Value.String() == "true" { // reference_test.go defines it
+	if flag.Lookup("update").Value.String() == "true" { // help_reference_test.go defines it
 		cmdtest.WriteText(t, golden, got.String())
 	}
 	recorded, err := os.ReadFile(golden)
