@@ -171,7 +171,7 @@ func (a *attempt) factsOf(o *tasks.Outcome) life.Facts {
 	}
 
 	f := a.facts()
-	f.HasOtherWorker = a.hasOtherWorker(schedule.Unable)
+	f.HasOtherWorker = a.hasOtherWorker(schedule.Unable) && !a.t.hasLostHeldInput(o)
 	f.HasFiles = hasFiles(o)
 	f.LacksRepository = a.lacksRepository(o)
 	f.Overtaken = a.wasOvertaken()

@@ -62,3 +62,9 @@ func (t *task) describeHeld() {
 func (t *task) hasHeldInputs() bool {
 	return t.extra != nil && t.extra.placing != nil && t.extra.placing.hasHeld
 }
+
+// hasLostHeldInput reports whether the caller has to make an input of t again. No other worker could run t, and its own
+// failure would hide this cause.
+func (t *task) hasLostHeldInput(o *tasks.Outcome) bool {
+	return t.hasHeldInputs() && o.Cause.Is(tasks.CauseTempLost)
+}

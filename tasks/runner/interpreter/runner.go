@@ -78,6 +78,7 @@ func (r *Runner) run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) 
 // callAndCollect makes the call of a in w, whose directory has its inputs.
 func (r *Runner) callAndCollect(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) (out tasks.Outcome) {
 	h := w.Home.(*home)
+	r.writeOutUnlessLazy(a.Task, h)
 
 	var keptValue *tasks.Content
 	switch {

@@ -125,6 +125,13 @@ func (h *home) freeTaken(names []string, out *tasks.Outcome) {
 	}
 }
 
+// writeOutUnlessLazy saves the values of a graph from an unrelated call, which may crash or hold the lock of the interpreter.
+func (r *Runner) writeOutUnlessLazy(t *tasks.Task, h *home) {
+	if h.values != nil && !opaque.ModeOf(t).Holds() {
+		r.values.WriteOutAll(h.values)
+	}
+}
+
 // callAndKeep is home.call for a value that may stay in the process. It returns that value, or else nil.
 func (r *Runner) callAndKeep(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) (tasks.Outcome, *tasks.Content) {
 	h := w.Home.(*home)

@@ -2,7 +2,8 @@
 //
 // A value of a graph that only one call needs stays in its Python process. Masters and callers see a temporary file with an
 // unhashed name, see package blob. If that call runs in the same process, it takes the value, and no file is ever written.
-// The value is written out to the store when another process or host asks for it, and before its process ends gracefully.
+// The value is written out to the store when another process or host asks for it. That also happens before its process ends
+// gracefully, or makes a call outside of a graph.
 //
 // A value is lost if its process crashes, or if the disk has no room for it. The caller then repeats the call, as after the loss
 // of a worker.
@@ -27,6 +28,7 @@ type Process interface {
 // Files is the store to which values are written out.
 type Files interface {
 	KeepUnhashed(name string, r io.Reader, size int64) error
+	FreeDiskBytes() int64
 }
 
 // Table has the values in the processes of a worker. It is safe for concurrent use.
@@ -55,15 +57,21 @@ func NewTable(files Files, hasOldWorker func() bool) *Table {
 	}
 }
 
-// FreeBytes returns the size of the largest value that p may keep now.
+// FreeBytes returns the size of the largest value that p may keep now. The disk must have room for all values.
 func (t *Table) FreeBytes(p Process) int64 {
 	if t.hasOldWorker() {
 		return 0
 	}
 
+	onDisk := t.files.FreeDiskBytes() / 2 // running tasks need the other half
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return maxBytesPerProcess - t.bytes[p]
+
+	for _, kept := range t.bytes {
+		onDisk -= kept
+	}
+	return max(0, min(onDisk, maxBytesPerProcess-t.bytes[p]))
 }
 
 // Add notes that p has kept a value.

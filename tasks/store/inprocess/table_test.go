@@ -20,7 +20,10 @@ func (p *fakeProcess) Free(name string) { p.freed = append(p.freed, name) }
 type fakeFiles struct {
 	written []string
 	err     error
+	free    int64
 }
+
+func (f *fakeFiles) FreeDiskBytes() int64 { return f.free }
 
 func (f *fakeFiles) KeepUnhashed(_ string, r io.Reader, _ int64) error {
 	data, _ := io.ReadAll(r)
@@ -30,7 +33,7 @@ func (f *fakeFiles) KeepUnhashed(_ string, r io.Reader, _ int64) error {
 
 // newFilled returns a table in which one process has the values a, b and c.
 func newFilled() (*Table, *fakeProcess, *fakeFiles) {
-	files := &fakeFiles{}
+	files := &fakeFiles{free: 1 << 40}
 	p := &fakeProcess{}
 
 	table := NewTable(files, func() bool { return false })
@@ -77,8 +80,17 @@ func TestValueWithoutRoomOnDiskIsLostAndFreed(t *testing.T) {
 }
 
 func TestNoValueStaysBesideOlderWorker(t *testing.T) {
-	table := NewTable(&fakeFiles{}, func() bool { return true })
+	table := NewTable(&fakeFiles{free: 1 << 40}, func() bool { return true })
 	if free := table.FreeBytes(&fakeProcess{}); free != 0 {
 		t.Errorf("FreeBytes = %d, want 0", free)
+	}
+}
+
+func TestAllValuesFitIntoHalfOfFreeDisk(t *testing.T) {
+	table, _, files := newFilled()
+	files.free = 10
+
+	if free := table.FreeBytes(&fakeProcess{}); free != 2 {
+		t.Errorf("FreeBytes beside 3 kept bytes = %d, want 2", free)
 	}
 }

@@ -89,5 +89,6 @@ class Run:
 
     def _gather(self, keys: Any) -> Any:
         if isinstance(keys, list):
-            return tuple(map(self._gather, keys))
+            # With map, the StopIteration of a task would end the results.
+            return tuple([self._gather(key) for key in keys])
         return self._result(keys)

@@ -314,6 +314,8 @@ class Node:
         while self._used and not self._uses:
             self._used.pop()._uses -= 1
 
+        self.graph.dispatcher.codec.notices.report_remake(lost["worker"])
+
         # A file outlasts its process, and any worker can read it.
         self._about.pop("single_use", None)
 

@@ -45,7 +45,12 @@ class Notices:
     def report_loss(self, error: TaskError) -> None:
         """Nobody may read the future, as with the callbacks of Optuna."""
         if self.reports_losses and error.reason not in INTENDED:
-            warn(f"a call has failed: {error}")
+            place = f" (on {error.worker})" if error.worker else ""
+            warn(f"a call has failed: {error}{place}")
+
+    def report_remake(self, worker: str) -> None:
+        if self._is_new(("remake", worker)):
+            warn(f"{worker} has lost results of calls, so these run again")
 
     def expect_environment(self, size_bytes: int) -> None:
         self.shows_progress = True

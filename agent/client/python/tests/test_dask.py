@@ -113,3 +113,11 @@ class DaskTest(Case):
             first, both = dask.compute(middle, chain(middle))
             assert (len(first), len(both)) == (1, 2)
         """)
+
+    def test_stop_iteration_of_a_task_is_raised(self) -> None:
+        self.check("""
+            def stop(): raise StopIteration
+
+            try: print(pool.get({"a": (abs, 1), "b": (stop,)}, ["a", "b"]))
+            except StopIteration: print("raised")
+        """, "raised\n")

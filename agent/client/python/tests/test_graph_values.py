@@ -37,6 +37,31 @@ def total(graph, pool):
     return set(graph.compute(scheduler=pool.get).tolist())
 """
 
+# One worker waits, until the process of the other has a value and crashes.
+CRASH = """
+import threading
+pool = scagent.Executor()
+
+@delayed
+def wait_for_crash():
+    while not runs("crash"): time.sleep(0.01)
+    return 0
+
+@delayed
+def middle(a, b):
+    count_run("middle")
+    return a + b
+
+def crash():
+    while not runs("middle"): time.sleep(0.01)
+    %s.submit(os._exit, 1).exception()
+    count_run("crash")
+
+threading.Thread(target=crash).start()
+graph = add(middle(block(1), block(2)), wait_for_crash())
+print(total(graph, pool), runs("middle"))
+"""
+
 
 class GraphValuesTest(Case):
     def output(self, script: str) -> str:
@@ -110,29 +135,16 @@ class GraphValuesTest(Case):
 
     def test_values_of_a_crashed_process_are_made_again(self) -> None:
         self.agent("n1", "-slots", "1")
-        self.check("""
-            pool = scagent.Executor()
+        self.agent("n2", "-slots", "1")
 
-            # The caller stays here, and does not send the last call.
-            class CrashBeforeUse:
-                def __reduce__(self):
-                    if count_run("crash") == 1:
-                        while not runs("middle"): time.sleep(0.01)
-                        pool.submit(os._exit, 1).exception()
-                    return int, ()
+        notice = r"scagent: n\d has lost results of calls, so these run again"
+        output = self.output(CRASH % "pool.options(lazy=True)")
+        self.assertRegex(output, notice + r"\n\{3} 2\n$")
 
-            @delayed
-            def middle(a, b):
-                count_run("middle")
-                return a + b
-
-            first = middle(block(1), block(2))
-            graph = add(first, block(4), CrashBeforeUse())
-
-            import scagent._dask
-            scagent._dask._examine = lambda *_: []  # it pickles all tasks
-            print(total(graph, pool), runs(1), runs("middle"))
-        """, "{7} 2 2\n", losses=1)
+    def test_crash_of_an_unrelated_call_loses_no_value(self) -> None:
+        self.agent("n1", "-slots", "1")
+        self.agent("n2", "-slots", "1")
+        self.check(CRASH % "pool", "{3} 1\n", losses=1)
 
     @needs_mounts
     def test_call_that_changes_the_project_returns_its_value(self) -> None:
