@@ -84,6 +84,19 @@
 // An at-most-once task is offered, accepted and granted before it starts. Without the grant it cannot
 // have run.
 //
+// # Checkpoints
+//
+// The progress of a copy is the running time of its attempt, plus the progress of the copy from which that attempt started.
+// A copy replaces the best one only if it has at least as much. For example, attempt 2 starts from a copy with 60 minutes,
+// and saves after 10 more, so its copy has 70. Attempt 1 was only cut off, and returns with a copy of 75 minutes, which
+// wins.
+//
+// The replaced copy is kept too, in case the best one is damaged. Of a copy of at least 128 KiB, the worker sends only the
+// parts that these two lack. To other keepers and to the next worker, a copy travels as inputs do.
+//
+// The next attempt starts when the last copy has arrived. A late copy is accepted as long as its task has not succeeded and
+// the job is kept. It does not restart a running attempt.
+//
 // # Persistence
 //
 // With a Journal, everything that must survive a restart is on disk before it takes effect

@@ -29,7 +29,13 @@
 // A free worker looks for a task whose inputs it has among the next 64 of equal priority, and in large pools among 256.
 // Without such a task it gets another. About as many later tasks may overtake a task. The 8 largest inputs count.
 //
+// The master remembers which workers have a file of at least 128 KiB, and other workers get it from them. A restarted
+// agent, a new leader of the keepers and a temporary master lack that knowledge, so the inputs of their first tasks may
+// travel again.
+//
 // A busy worker fetches the inputs of two queued tasks for each task that it has.
+// These tasks stay queued, so an idle worker gets them at once. The inputs of tasks that -j holds back are not fetched
+// ahead.
 //
 // A worker gets no more tasks of a list while more of their results wait there than it has slots, with more than 16 MiB
 // together. Single tasks with outputs and equal targets count as one list.

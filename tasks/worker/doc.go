@@ -35,6 +35,8 @@
 // no message waits behind them.
 //
 // The copies of a checkpoint travel in the same way while the attempt runs, and its outcome waits for the last one (checkpoint.go).
+// An agent that stops waits for that copy up to 30 s beyond the grace of the task. Without a link, the worker keeps the
+// newest copy. If the job does not survive a restart of its master, the copy stays only as long as an outcome.
 //
 // # The user of the host
 //

@@ -16,4 +16,20 @@
 //
 // A directory serves one owner. After any doubt it is removed, such as after an error, or if a process may still use it. The
 // records are only in memory, and the directories lie among the other work directories. So no later agent uses them.
+//
+// # When inputs are written again
+//
+// A directory is reused only through the same master, and while the disk has space for another copy. It is removed after a
+// task that was stopped or killed. Inputs are written for each task if they lie on top of an overlay or a new clone, and on
+// the BSDs. An interpreter that stays running between calls keeps its own directory.
+//
+// After each task, the worker examines the processes that have started meanwhile. To renew a directory, it moves all files
+// to new directories, which cuts such a process off.
+//
+//   - On Linux, the directory is removed if a new process uses it.
+//   - It is renewed if a new process does not show its open files, and has the task's user, descends from a process of that
+//     user, or has detached itself, like a daemon that sudo has started.
+//   - With hidepid, it is also renewed if the worker cannot tell which process ids are new. That happens with subset=pid,
+//     and if the host has used half of kernel.pid_max during the task.
+//   - On macOS, it is removed if a new child of process 1 has the task's user.
 package laidout

@@ -31,8 +31,6 @@
 // RunAndCollect restores the checkpoint of a task (checkpoint_restore.go), and copies it while the program runs. A copy
 // counts only if no file has changed while it was read (checkpoint_snapshot.go), and if no writer was killed (checkpoint_tornfiles.go).
 //
-// A dropped copy is tried again after a pause of up to 15 s, or longer for large files.
-//
 // A task without outputs reports the first file that it has made or changed (output_newfiles.go). In a directory that the
 // worker does not keep, the search covers the top 32 directories and 1,024 names. A task in a project reports the first
 // file that it has written outside of the project (output_strayfiles.go).
@@ -45,6 +43,30 @@
 // write outside of the directory. The agent uses an os.Root. An input link that leads
 // outside is an error, and such an output link is left out with a note. Only outputs in
 // Task.Dir come from elsewhere. They are read with the rights of the task's user.
+//
+// # Copies of a checkpoint
+//
+// If no path has a file, nothing is saved, and an earlier copy stays. If a path is or passes a symbolic link, the link and
+// its target are saved, each under its own name. An absolute target inside the work directory becomes relative, because the
+// next attempt has another directory.
+//
+// While the program runs, a copy is dropped in these cases. The next try follows within 15 s, or later for large files.
+//
+//   - A file changed while the copy was made. A single file may be replaced by a rename meanwhile. Added files wait for the
+//     next copy.
+//   - A process has a file open for writing, other than appending, and has written to it in the last minute. Only Linux
+//     shows that, and not on network file systems.
+//   - The checkpoint has several files, and one changed in the last second. This delays a copy by about 5 s at most.
+//
+// The last copy depends on how the program ends:
+//
+//   - After status 0, it is saved only if an output is missing or unreadable. If the outputs do not reach the agent, as on
+//     a full disk, the next attempt starts from the copy before.
+//   - After another status, or if a stopped program exits by itself, it is saved unless the status is 137 or a process with
+//     an open file of the checkpoint had to be killed.
+//   - If the worker's SIGTERM or SIGINT ends the program, it is saved unless a file was open for writing, or was last
+//     changed in place before the signal.
+//   - After any other signal, and after a stop on Windows, it is not saved.
 //
 // # Topics
 //

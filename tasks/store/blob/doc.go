@@ -10,6 +10,13 @@
 // An input of up to 64 KiB travels inside its task, and a master sends at most 1 MiB of such tasks ahead. Of the
 // files that the tasks of a list share, at most 1 KiB is inside each task.
 //
+// If the tasks of a map share a directory, and the input of a task is a directory too, the shared files are packed again
+// for that task in these cases:
+//
+//   - The job has -reuse, or -in ID:PATTERN, or both -checkpoint and -joblog.
+//   - The directory of the input has links, or more than 1,000 entries.
+//   - The shared directory is so small that another copy costs less than sending the other files one by one.
+//
 // # Transfers
 //
 // Each blob of at least BulkBytes has a connection of its own (Bulk). Without TLS, and if the system
@@ -47,6 +54,8 @@
 // with the sender. After a wrong chunk, it does so at the last good one. Meanwhile the Store passes the data
 // on to other nodes as it arrives, in pieces of about 5 ms and at least 32 KiB. They check it themselves.
 //
+// The peers of a worker are in its /24 network, or else in its /16 (IPv6: /64 and /48).
+//
 // A blob of up to a chunk has no marks, and is compared with its hash. Fetch asks the sender for it, and
 // the sender may refer it to peers (PeersHeader).
 //
@@ -63,7 +72,7 @@
 // host (bases.go). It copies the chunks that they have, and gets the rest in one request (assemble.go). These
 // chunks are those of package chunk, and have nothing to do with marks. If the rest is at least 128 KiB, peers
 // supply it as it arrives there, by the rules above. The sender itself supplies a smaller rest. A blob travels whole if
-// its bases have less than a 32nd of it. The guarantees are:
+// its bases have less than a 32nd of it, or if that is faster, as above about 150 MB/s. The guarantees are:
 //
 //   - An assembled blob is compared with its hash. If it differs, or the sender is older, the blob travels whole.
 //   - A blob is a base only for hosts that have named its hash. So a sender learns nothing of the blobs of others.
@@ -86,9 +95,13 @@
 // # Broken downloads
 //
 // A download reconnects by itself. If it gives up, is cancelled or ends with the agent, its data stays
-// for Grace, unless the space is needed. The next Fetch or Receive of the blob compares this data with
+// for Grace (10 minutes), unless the space is needed. The next Fetch or Receive of the blob compares this data with
 // the marks, and continues at the last good chunk. Pull continues after the last byte, and begins again
 // if the result has another hash.
+//
+// The receiver waits 30 s for the sender. For a result that another worker could make again, the master waits at most as
+// long as the attempt and its transfer have taken. So a short task soon starts elsewhere, and a long one keeps its result
+// through a restart of the worker.
 //
 // # Retention
 //

@@ -5,7 +5,8 @@
 //
 // The time is not enough in three cases. The snapshot then also has a sum of the contents and the extended attributes:
 //
-//   - The file system does not note every write, see TimesShowWrites.
+//   - The file system does not note every write, see TimesShowWrites. That applies to Windows and tmpfs, and usually not
+//     to ext4, XFS, Btrfs, F2FS, ZFS, overlayfs, APFS and HFS+.
 //   - A file was recorded in the tick of the clock in which it was written, so another write could get the same time.
 //   - The entry is a directory, whose time changes with its entries too. Its sum covers only the attributes.
 //

@@ -8,6 +8,26 @@
 //
 // Unfetched files never make room for others; further tasks wait instead.
 //
+// # Exceptions
+//
+// Above a limit, the oldest job is removed first, with these exceptions:
+//
+//   - The record of the newest job stays, whatever its size.
+//   - Failed jobs stay longest, as long as they take at most half of the limit.
+//   - If large records exceed the size limit, much smaller ones stay, because their removal would free little.
+//
+// A fetch does not shorten the time for which files stay in these cases:
+//
+//   - It comes from another user or host. The files stay for ReaderAge, unless the disk is full.
+//   - Their job has not succeeded, so a retry may need them.
+//   - A later job has them as inputs, and has not succeeded. That job may belong to any master, but must be submitted
+//     before the fetch. While its master is away, it counts as running.
+//
+// In the last two cases, the files survive a full disk only if such a later job was open at the fetch.
+//
+// Delivered results never take more space on a keeper than remains free: at most 3 GiB, if 6 GiB would be free without
+// them.
+//
 // # Output
 //
 // The whole output of all tasks may use the part of the limit of bytes that jobs leave, and at least half of that limit. It
