@@ -20,10 +20,12 @@ const examplePatience = 10 * time.Minute
 
 // exampleFiles are the files that the examples of the manual name.
 var exampleFiles = map[string]string{
+	"Makefile":     "hello: hello.c\n\t$(CC) -o hello hello.c\n",
 	"benchmark.sh": "#!/bin/sh\necho 1 s\n",
 	"convert":      "#!/bin/sh\necho converted \"$@\"\n",
 	"data.csv":     "2,b\n1,a\n",
 	"fit.py":       "print('fitted')\n",
+	"hello.c":      "#include <stdio.h>\nint main(void) { puts(\"hello\"); }\n",
 	"logs/1.log":   "one\n",
 	"logs/2.log":   "two\n",
 	"names.txt":    "ann\nbob\n",
@@ -125,6 +127,8 @@ func (p *examplePool) provideNpmPackages(project string) {
 
 // runExamples runs blocks of command lines in order, on a new pool.
 func runExamples(t *testing.T, blocks ...[]string) {
+	need(t, "make", "cc")
+
 	var keepers []string
 	for _, line := range slices.Concat(blocks...) {
 		if match := namesKeepers.FindStringSubmatch(line); match != nil {

@@ -13,4 +13,14 @@
 //	pipe    the blocks of -pipe
 //	joblog  writing and reading -joblog
 //	resume  finding the inputs that a joblog has, and their changed files
+//
+// # Heuristics
+//
+// A wrong separator or a title above the header is recognized by the command. It has {Sample}, for example, and the table has Sample
+// in another place than a column's name. The search for the header covers 50 rows.
+//
+// A file of a skipped input counts as changed if it is newer than the start of its task, by the worker's clock. A file in a directory
+// or at a path of -out is exempt if it was written while a logged task ran, because it may be a result.
+//
+// ^C also ends the program that writes a pipe. So map, like submit, waits up to 0.1 s for a signal before it accepts the end of a pipe.
 package mapcmd
