@@ -33,6 +33,18 @@ func TestFailedTaskChangesNothingButKeepsItsChanges(t *testing.T) {
 	}
 }
 
+func TestTaskThatTimesOutKeepsItsChangesOutsideOfProject(t *testing.T) {
+	for _, flags := range []string{"", "-always", "-out model"} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.says(124, "submit -project -timeout 1s "+flags+" edit write,model,saved hang", `a failed task has changed "model"`)
+			p.says(1, "fetch -always last", "it has timed out")
+
+			p.run(0, "fetch -always -out-dir peek last")
+			p.wantFiles("peek/model=saved")
+		})
+	}
+}
+
 func TestKeptChangesAreNoOutputs(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,old")

@@ -77,6 +77,9 @@ func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *pro
 		switch step {
 		case "pause":
 			h.pool.meanwhile()
+		case "hang":
+			<-ctx.Done()
+			return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)
 		case "list":
 			fmt.Fprintln(a.Stdout, "["+filesBelow(spec.Dir)+"]")
 		default:

@@ -71,8 +71,10 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 
 	ways := "to get such changes, add -always"
 	switch {
+	case r.cfg.Followed.EndsWithCommand && t.Reason != tasks.Exit: // -always would not apply them
+		ways = "to get such files, name them with -out-always"
 	case r.cfg.Followed.EndsWithCommand:
-	case t.Origin.Always:
+	case t.Origin.Always || t.Reason != tasks.Exit:
 		ways = "to get them: " + fetch
 	default:
 		ways = "to get them: " + fetch + "; or add -always to the job"
@@ -131,6 +133,8 @@ func (r *Receiver) refusePart(t *api.TaskStatus) ([]note.Note, error) {
 	case tasks.Exit:
 	case tasks.Failed:
 		why = "its results are incomplete"
+	case tasks.Timeout:
+		why = "it has timed out"
 	default:
 		why = "it was killed"
 	}

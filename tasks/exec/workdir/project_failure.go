@@ -35,8 +35,17 @@ func afterFailure(a *tasks.Attempt, wantsAll bool) *tasks.Attempt {
 // keepChanges returns project.KeptChanges if a program has failed and has changed something. Its failure stays the
 // outcome, so an error only loses the changes.
 func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code) []tasks.OutputFile {
-	hasEndedItself := code == tasks.Exit || code == tasks.Signalled
-	if !project.KeepsChanges(a.Task) || !hasEndedItself || appliesAlways(a.Task, code) {
+	if !project.KeepsChanges(a.Task) || appliesAlways(a.Task, code) {
+		return nil
+	}
+
+	switch {
+	case code == tasks.Exit, code == tasks.Signalled:
+	case code == tasks.Timeout && wantsSavedFiles(ctx, a): // ctx has ended too
+		var cancel context.CancelFunc
+		ctx, cancel = untilKilled(ctx, a)
+		defer cancel()
+	default:
 		return nil
 	}
 
