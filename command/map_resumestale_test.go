@@ -119,3 +119,17 @@ func TestResumeDoesNotNameResults(t *testing.T) {
 		})
 	}
 }
+
+func TestResumeNamesChangedFilesOfProjectThatItsLineNames(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		const line = "map -project -joblog log -resume x script {} ::: a b"
+		p.edit("a b script notes")
+		go p.succeed(2)
+		p.run(0, line)
+
+		p.edit("b script notes")
+		if got, want := namedAsChanged(p.run(0, line)), "b, script; to run them again"; !strings.HasPrefix(got, want) {
+			t.Errorf("map says %q, want %q", got, want)
+		}
+	})
+}

@@ -52,6 +52,27 @@ func (s *staleCheck) addSkipped(in *replacement.Input) {
 			s.own.add(file)
 		}
 	}
+
+	for _, file := range s.namedInProject(in) {
+		if s.isNewer(file, start) {
+			s.own.add(file)
+		}
+	}
+}
+
+// namedInProject returns the files of a project that an input or its command line names. Results do not look changed, because
+// they have the time of their submission.
+func (s *staleCheck) namedInProject(in *replacement.Input) (files []datedFile) {
+	if !s.o.HasProject() {
+		return nil
+	}
+
+	for _, word := range append(s.times.id.words(in), in.Text) {
+		if st, err := os.Stat(word); err == nil && st.Mode().IsRegular() {
+			files = append(files, datedFile{Path: word, ModTime: st.ModTime()})
+		}
+	}
+	return slices.DeleteFunc(files, s.isJoblog)
 }
 
 // changedShared checks the files that all tasks get.
@@ -133,12 +154,17 @@ func (s *staleCheck) report(note func(string)) {
 		return
 	}
 
-	flag := "-resume"
-	if s.o.resumeFailed {
-		flag = "-resume-failed"
+	note(fmt.Sprintf("inputs are skipped although their files have changed since they ran: %s; %s", strings.Join(parts, ", "), s.remedy()))
+}
+
+func (s *staleCheck) remedy() string {
+	switch {
+	case s.o.HasProject(): // it excludes -reuse
+		return "to run them again, remove their lines from the log"
+	case s.o.resumeFailed:
+		return "to run what has changed, use -reuse instead of -resume-failed"
 	}
-	note(fmt.Sprintf("inputs are skipped although their files have changed since they ran: %s; to run what has changed, use -reuse instead of %s",
-		strings.Join(parts, ", "), flag))
+	return "to run what has changed, use -reuse instead of -resume"
 }
 
 // changedFiles is a set of paths.
