@@ -141,6 +141,11 @@ class GraphValuesTest(Case):
         output = self.output(CRASH % "pool.options(lazy=True)")
         self.assertRegex(output, notice + r"\n\{3} 2\n$")
 
+        # Another worker would lack the value too, and might hide that cause.
+        tasks = self.scagent("status", "-json", "last")
+        self.assertRegex(tasks, r'"attempts?": ?1')
+        self.assertNotRegex(tasks, r'"attempts?": ?2')
+
     def test_crash_of_an_unrelated_call_loses_no_value(self) -> None:
         self.agent("n1", "-slots", "1")
         self.agent("n2", "-slots", "1")

@@ -235,3 +235,19 @@ class Values(Case):
             while large_files():
                 time.sleep(0.01)
         """)
+
+    def test_worker_caches_only_results_that_have_a_future(self) -> None:
+        self.agent("n1")
+        self.agent("n2")
+        self.check("""
+            import glob
+            def cached():
+                files = glob.glob("n2/blobs/*-cached")
+                return {os.path.getsize(f) // 1_000_000 for f in files} - {0}
+
+            with scagent.Executor(where='name == "n2"') as pool:
+                assert list(pool.map(bytes, [2_000_000])) == [bytes(2_000_000)]
+                pool.submit(bytes, 3_000_000).result()
+                while 3 not in cached(): time.sleep(0.01)
+                print(cached())
+        """, "{3}\n")
