@@ -85,7 +85,7 @@ func (m *missingProgram) line() string {
 	}
 
 	check := tasks.QuoteWord("command -v " + cmp.Or(name, "NAME"))
-	return fmt.Sprintf("%s is missing on %s; to use only hosts that have it, add: -setup %s", cmp.Or(name, "a program"), joinHosts(m.hosts), check)
+	return fmt.Sprintf("%s is missing on %s; if other hosts have it, choose them by: -setup %s", cmp.Or(name, "a program"), joinHosts(m.hosts), check)
 }
 
 // joinHosts lists the first few hosts, and counts the others.

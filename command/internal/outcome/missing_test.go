@@ -10,7 +10,7 @@ import (
 )
 
 func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
-	const tool = "tool is missing on n1, n2; to use only hosts that have it, add: -setup 'command -v tool'"
+	const tool = "tool is missing on n1, n2; if other hosts have it, choose them by: -setup 'command -v tool'"
 	exited := func(status int, line string) api.TaskStatus {
 		return api.TaskStatus{Reason: tasks.Exit, ExitCode: status, LastLine: line}
 	}
@@ -24,7 +24,7 @@ func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
 		"env":            {exited(127, "/usr/bin/env: ‘tool’: No such file or directory"), tool},
 		"not executable": {exited(126, "sh: 1: tool: Permission denied"), tool},
 		"command":        {api.TaskStatus{Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "tool"}}, tool},
-		"no message":     {exited(127, ""), "a program is missing on n1, n2; to use only hosts that have it, add: -setup 'command -v NAME'"},
+		"no message":     {exited(127, ""), "a program is missing on n1, n2; if other hosts have it, choose them by: -setup 'command -v NAME'"},
 		"unsent script":  {exited(127, "sh: 1: ./tool: not found"), ""},
 		"other status":   {exited(1, "cat: tool: No such file or directory"), ""},
 	} {
