@@ -96,9 +96,8 @@ type option struct {
 }
 
 func optionOf(fl *flag.Flag) option {
-	o := option{Name: fl.Name}
-	o.Value, o.Text = flag.UnquoteUsage(fl)
-	o.Text = strings.TrimPrefix(o.Text, o.Value+": ") // see cmdflag.Set.Add
+	value, usage := flag.UnquoteUsage(fl)
+	o := option{Name: fl.Name, Value: value, Text: strings.TrimPrefix(usage, value+": ")} // see cmdflag.Set.Add
 
 	defaultIsZero := slices.Contains([]string{"", "false", "0", "0s"}, fl.DefValue)
 	if !defaultIsZero && !strings.Contains(o.Text, "(default") {
