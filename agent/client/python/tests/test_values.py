@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+import re
+
 from .support import Case
+
+# The name of the worker is that of this host.
+REMAKE = re.compile(r"scagent: \S+ has lost results of calls, .*")
 
 # Each result has a file in the state directory of the private agent.
 LOSE = """
@@ -14,6 +19,9 @@ LOSE = """
 
 
 class Values(Case):
+    def output(self, script: str) -> str:
+        return REMAKE.sub("notice", super().output(script))
+
     def test_each_call_has_own_copy_and_sees_mutation(self) -> None:
         self.check(
             """
@@ -135,7 +143,7 @@ class Values(Case):
                 lose()
                 print(len(last.result()))
             """,
-            "made\nmade\n" + "made\nmade\n400000\n" * 2,
+            "made\nmade\nnotice\n" + "made\nmade\n400000\n" * 2,
         )
 
     def test_versions_of_lost_result_are_not_mixed(self) -> None:
@@ -150,7 +158,7 @@ class Values(Case):
                 print(pool.submit(len, used).exception().reason)
                 print(pool.submit(len, unused).result())
             """,
-            "temp_changed\n200000\n",
+            "notice\ntemp_changed\n200000\n",
             losses=1,
         )
 
