@@ -94,11 +94,11 @@ func Finish(ctx context.Context, dir string) (notes []note.Note, _ error) {
 		}
 		l := ledger.Open()
 		more, err := finishLocked(dir, l)
-		err = cmp.Or(err, l.Sync()) // the deliveries before an error count too
+		syncErr := l.Sync() // the deliveries before an error count too
 		unlock()
 
 		notes = append(notes, more...)
-		if err != nil {
+		if err := cmp.Or(err, syncErr); err != nil {
 			return notes, err
 		}
 	}

@@ -18,7 +18,11 @@ type valuePipes struct {
 	answers  *os.File
 	theirs   []*os.File // the other ends, in this order
 
-	reading sync.Mutex // held during Read
+	reading sync.Mutex // held during Read, because the answers share a pipe
+
+	mu       sync.Mutex // guards isClosed, and the start of freeing
+	isClosed bool
+	freeing  sync.WaitGroup
 }
 
 // lastReadsTimeout bounds the wait for all values of a process that is about to end.
@@ -68,7 +72,12 @@ func (p *valuePipes) Read(name string, size int64, use func(io.Reader) error) er
 
 // Free implements inprocess.Process.
 func (p *valuePipes) Free(name string) {
-	go fmt.Fprintln(p.requests, "free", name) // close ends a write that the process does not read
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if !p.isClosed {
+		p.freeing.Go(func() { fmt.Fprintln(p.requests, "free", name) }) // it fails only if the process ends
+	}
 }
 
 // endReadsAfter makes all calls of Read fail after a time.
@@ -78,11 +87,16 @@ func (p *valuePipes) endReadsAfter(d time.Duration) {
 	p.answers.SetDeadline(deadline)
 }
 
-// close may be called twice.
+// close ends the writes of Free, and waits for them. It may be called twice.
 func (p *valuePipes) close() {
+	p.mu.Lock()
+	p.isClosed = true
+	p.mu.Unlock()
+
 	p.requests.Close()
 	p.answers.Close()
 	for _, f := range p.theirs {
 		f.Close()
 	}
+	p.freeing.Wait()
 }
