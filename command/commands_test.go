@@ -67,7 +67,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"members -role boss", 2, "scagent members: -role is \"boss\"; want one of worker, master, tracker (see: scagent members -h)\n"},
 		{"members x", 2, "scagent members: unexpected argument \"x\"; want none (see: scagent members -h)\n"},
 		{"available maybe", 2, "scagent available: want on or off (see: scagent available -h)\n"},
-		{"cancel", 2, "scagent cancel: want at least one id of a task or a run; scagent tasks lists the ids (see: scagent cancel -h)\n"},
+		{"cancel", 2, "scagent cancel: want at least one id of a task or a job; scagent tasks lists the ids (see: scagent cancel -h)\n"},
 		{"invite -for 0s", 2, "scagent invite: -uses is 1 and -for is 0s; want at least 1 and 1s (see: scagent invite -h)\n"},
 		{"join", 2, "scagent join: want at least one address (see: scagent join -h)\n"},
 		{"data {", 2, "scagent data: \"{\": want KEY=VALUE, JSON or @FILE (see: scagent data -h)\n"},

@@ -43,7 +43,7 @@ func TestChangeRejectsBadInput(t *testing.T) {
 	a.run("change -j -1 "+id, 2, "or 0 for no limit")
 
 	waitFor(t, func() bool { return len(backend.Tasks(tasks.ID{}, nil, 1)) > 0 })
-	a.run("change -hold "+backend.Tasks(tasks.ID{}, nil, 1)[0].ID.String(), 1, "give the id of the run, "+id)
+	a.run("change -hold "+backend.Tasks(tasks.ID{}, nil, 1)[0].ID.String(), 1, "give the id of the job, "+id)
 }
 
 func TestChangeAsksToRestartOlderAgent(t *testing.T) {

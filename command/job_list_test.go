@@ -80,13 +80,13 @@ func TestIDCommandsUsageErrors(t *testing.T) {
 		{"tasks -state open", 2, `scagent tasks: -state is "open"; want one of queued, running, done, failed, cancelled, lost (see: scagent tasks -h)`},
 		{"tasks -limit 0", 2, `scagent tasks: -limit is 0; want 1 to 10000 (see: scagent tasks -h)`},
 		{"tasks -limit 10001", 2, `scagent tasks: -limit is 10001; want 1 to 10000 (see: scagent tasks -h)`},
-		{"logs", 2, `scagent logs: want one id of a task or a run; scagent tasks lists the ids (see: scagent logs -h)`},
-		{"logs " + id + " " + id, 2, `scagent logs: want one id of a task or a run; scagent tasks lists the ids (see: scagent logs -h)`},
+		{"logs", 2, `scagent logs: want one id of a task or a job; scagent tasks lists the ids (see: scagent logs -h)`},
+		{"logs " + id + " " + id, 2, `scagent logs: want one id of a task or a job; scagent tasks lists the ids (see: scagent logs -h)`},
 		{"logs -stream all " + id, 2, `scagent logs: -stream is "all"; want one of stdout, stderr, both, setup (see: scagent logs -h)`},
-		{"wait", 125, `scagent wait: want at least one id of a task or a run; scagent tasks lists the ids (see: scagent wait -h)`},
+		{"wait", 125, `scagent wait: want at least one id of a task or a job; scagent tasks lists the ids (see: scagent wait -h)`},
 		{"wait -timeout soon " + id, 125, `scagent wait: -timeout is "soon"; want a duration such as 500ms, 10s, 5m or 24h (see: scagent wait -h)`},
-		{"status", 2, `scagent status: want at least one id of a task or a run; scagent tasks lists the ids (see: scagent status -h)`},
-		{"cancel", 2, `scagent cancel: want at least one id of a task or a run; scagent tasks lists the ids (see: scagent cancel -h)`},
+		{"status", 2, `scagent status: want at least one id of a task or a job; scagent tasks lists the ids (see: scagent status -h)`},
+		{"cancel", 2, `scagent cancel: want at least one id of a task or a job; scagent tasks lists the ids (see: scagent cancel -h)`},
 	} {
 		cmdtest.NewConsole("").Want(t, strings.Fields(c.args), c.status, "", c.want+"\n")
 	}

@@ -139,7 +139,7 @@ func TestBrokenStreamErrors(t *testing.T) {
 		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "", "scagent: the owner is away\n")
 		addr, id = hangUp(t, api.CodeClosing)
 		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "",
-			"scagent: the agent at "+addr+" hung up: unexpected EOF; run "+id+" may go on, see: scagent status "+id+"\n")
+			"scagent: the agent at "+addr+" hung up: unexpected EOF; job "+id+" may go on, see: scagent status "+id+"\n")
 	}
 }
 

@@ -25,9 +25,9 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 		want string
 	}{
 		{"submit is not accepted", "/v1/tasks", []string{"submit"}, "may have the task"},
-		{"submit is not stopped", "/cancel", []string{"submit"}, "cannot stop run"},
+		{"submit is not stopped", "/cancel", []string{"submit"}, "cannot stop job"},
 		{"map is not accepted", "/v1/batches", []string{"map"}, "may have the task"},
-		{"map is not stopped", "/cancel", []string{"map", "-lb"}, "cannot stop run"},
+		{"map is not stopped", "/cancel", []string{"map", "-lb"}, "cannot stop job"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			reached := make(chan struct{}, 10)

@@ -272,7 +272,7 @@ func TestBrokenStreamIsReported(t *testing.T) {
 	con := cmdtest.NewConsole("")
 	con.Env.Patience = time.Millisecond
 	con.Want(t, []string{"submit", "-addr", addr, "x"}, 125, "begun",
-		"scagent: the agent hung up; run "+id.String()+" may go on, see: scagent status "+id.String()+"\n")
+		"scagent: the agent hung up; job "+id.String()+" may go on, see: scagent status "+id.String()+"\n")
 }
 
 func TestSubmitWithoutAgentAtAddress(t *testing.T) {

@@ -48,7 +48,7 @@ func (a *attempt) noticeSetupFailure(failure *setupFailure) {
 	r := a.t.run
 	w := a.worker()
 	send := func() {
-		r.noticeLocked("setup "+w.ID, fmt.Sprintf("%s gets no more tasks of this run: %s", w.Info.Name, failure.text))
+		r.noticeLocked("setup "+w.ID, fmt.Sprintf("%s gets no more tasks of this job: %s", w.Info.Name, failure.text))
 	}
 
 	if len(failure.output) == 0 && r.extra.environment.preparesOn(w) {

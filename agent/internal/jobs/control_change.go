@@ -28,7 +28,7 @@ func (svc *Service) change(ctx context.Context, id tasks.ID, c tasks.Change) (no
 		return none, svc.unknown(id, err)
 	}
 	if id != run.ID() && run.Several() {
-		return none, schema.BadRequest("%s is one task of a job, and a change applies to all of them; give the id of the run, %s", id.Short(), run.ID())
+		return none, schema.BadRequest("%s is one task of a job, and a change applies to all of them; give the id of the job, %s", id.Short(), run.ID())
 	}
 
 	if err := run.Change(ctx, c); err != nil {

@@ -249,8 +249,8 @@ func (i *Interrupter) cancel(reason tasks.StopReason, timeout time.Duration) err
 func (i *Interrupter) sayNotStopped(err error) {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		i.env.Note("cannot stop run %s: the agent does not answer", i.run)
+		i.env.Note("cannot stop job %s: the agent does not answer", i.run)
 	case err != nil:
-		i.env.Note("cannot stop run %s: %s", i.run, printable.Text(err.Error()))
+		i.env.Note("cannot stop job %s: %s", i.run, printable.Text(err.Error()))
 	}
 }

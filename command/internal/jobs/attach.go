@@ -47,7 +47,7 @@ func attachFlags(o *AttachOptions, f *cmdflag.Set) {
 	f.Finish = func(operands []string) error {
 		switch {
 		case len(operands) != 1:
-			return errors.New("want one id of a task or a run; scagent tasks lists the ids")
+			return errors.New("want one id of a task or a job; scagent tasks lists the ids")
 		case o.Lines && (o.Keep || o.JSON):
 			return errors.New("-lb excludes -k and -json, which print whole tasks")
 		}

@@ -24,7 +24,7 @@ const (
 // CheckIDs returns an error unless there is at least one operand, and each can be an id or a name.
 func CheckIDs(operands []string) error {
 	if len(operands) == 0 {
-		return errors.New("want at least one id of a task or a run; scagent tasks lists the ids")
+		return errors.New("want at least one id of a task or a job; scagent tasks lists the ids")
 	}
 
 	for _, word := range operands {

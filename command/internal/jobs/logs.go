@@ -40,7 +40,7 @@ func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 
 	f.Finish = func(operands []string) error {
 		if len(operands) != 1 {
-			return errors.New("want one id of a task or a run; scagent tasks lists the ids")
+			return errors.New("want one id of a task or a job; scagent tasks lists the ids")
 		}
 		if o.follow && o.attempt > 0 {
 			return errors.New("-f and -attempt exclude each other; -f follows a task through its attempts")

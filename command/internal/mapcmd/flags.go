@@ -231,7 +231,7 @@ func (o *mapOptions) checkInputs() error {
 	case o.lines && (o.JSON || o.JSONStream):
 		return errors.New("-lb and -json exclude each other")
 	case o.Detach && len(following) > 0:
-		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run; scagent attach follows it", o.LastingFlag(), following[0])
+		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the job; scagent attach follows it", o.LastingFlag(), following[0])
 	case o.RunOptions.Key != "" && (o.resume || o.resumeFailed):
 		return errors.New("-key and -resume exclude each other: a key stands for the whole list; scagent retry runs what is left")
 	case o.DryRun && (o.JSON || o.JSONStream):

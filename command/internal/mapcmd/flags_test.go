@@ -181,7 +181,7 @@ func TestMapUsageErrors(t *testing.T) {
 		{"", "there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js or -func"},
 		{"::: a", "there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js or -func"},
 		{"-all x", "-all is for submit; map gives each input to one worker"},
-		{"-detach -joblog l x", "-detach and -joblog exclude each other: the command prints only the id of the run; scagent attach follows it"},
+		{"-detach -joblog l x", "-detach and -joblog exclude each other: the command prints only the id of the job; scagent attach follows it"},
 		{"-all x", "-all is for submit; map gives each input to one worker"},
 		{"-n=2 x", "-n is for submit; map gives each input to one worker"},
 		{"-expect=2 x", "-expect is for submit; map gives each input to one worker"},
