@@ -30,6 +30,7 @@ func TestExplain(t *testing.T) {
 		{"one of one", `data.gpu`, []string{`{}`}, `0 of 1 worker matches: 1 has no data.gpu`},
 		{"all miss", `data.gpu == "a100"`, strings.Split(strings.Repeat(`{} `, 11)+`{}`, " "), `0 of 12 workers match: 12 have no data.gpu`},
 		{"false and missing", `data.gpu == "a100"`, []string{`{}`, `{"gpu":"b"}`, `{"gpu":"c"}`}, `0 of 3 workers match: 2 have data.gpu == "a100" false, 1 has no data.gpu`},
+		{"has", `has(data.gpu)`, []string{`{}`}, `0 of 1 worker matches: 1 has no data.gpu`},
 		{"some match", `data.gpu == "a100"`, []string{`{}`, `{"gpu":"a100"}`}, `1 of 2 workers match: 1 has no data.gpu`},
 		{"not fetched", `data.gpu == "a100"`, []string{``, `{}`, `{}`}, `0 of 3 workers match: 2 have no data.gpu, 1 document not fetched yet`},
 		{"not fetched, several clauses", `data.a and facts.cpus == 2`, []string{``, ``}, `0 of 2 workers match: 2 documents not fetched yet`},
