@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/internal/giturl"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -32,6 +33,9 @@ func (t *Task) Validate() error {
 		return err
 	}
 
+	if giturl.HasCredentials(t.URL) {
+		return bad("the URL of the repository %v", giturl.ErrCredentials)
+	}
 	if t.InputText != Line(t.InputText) {
 		return bad("input_text is %.80q; want one line of at most %d bytes", t.InputText, MaxLineBytes)
 	}

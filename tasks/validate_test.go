@@ -29,6 +29,8 @@ func TestValidateRejectsBadTask(t *testing.T) {
 		{"huge argument", Task{Kind: Command, Argv: []string{strings.Repeat("x", MaxArgvBytes)}}, "is 131072 bytes long"},
 		{"no function", Task{Kind: Function}, "function's name"},
 		{"git without a command", Task{Kind: Git, URL: "u/r"}, "argv or shell"},
+		{"git with a password", Task{Kind: Git, URL: "ssh://me:secret@host/r", Shell: "x"}, "has credentials"},
+		{"git with a token", Task{Kind: Git, URL: "https://token@host/r", Shell: "x"}, "has credentials"},
 		{"git without a repository", Task{Kind: Git, Argv: []string{"x"}}, "task.url is missing; a git needs it"},
 		{"file without content", Task{Kind: File, Name: "x"}, "content_base64 or blob is missing"},
 		{"a field of another kind", cmd(func(t *Task) { t.Source = "x" }), "task.source means nothing for a command, only for js"},

@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/tasks/internal/giturl"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -110,10 +111,6 @@ func parseURL(s string) (scheme, host string, err error) {
 	host = u.Hostname()
 	file := u.Scheme == schemeFile
 
-	// Only ssh needs a user name. In other URLs, the user name is often a token.
-	_, hasPassword := u.User.Password()
-	hasCredentials := hasPassword || u.User != nil && u.Scheme != "ssh"
-
 	switch {
 	case !strings.HasPrefix(s, u.Scheme+":"): // url.Parse converts the scheme to lower case
 		err = errors.New("has a scheme in capitals, which git does not know")
@@ -125,8 +122,8 @@ func parseURL(s string) (scheme, host string, err error) {
 		err = errors.New("has no host")
 	case !file && !safeHost(host):
 		err = errors.New("has an invalid host")
-	case hasCredentials:
-		err = errors.New("has credentials, which everyone who sees the task would see; use ssh with a key of the worker's")
+	case giturl.HasCredentials(s):
+		err = giturl.ErrCredentials
 	case u.User != nil && !userName.MatchString(u.User.Username()):
 		err = errors.New("has an invalid user name")
 	case strings.Trim(u.Path, "/") == "":
