@@ -248,3 +248,21 @@ func TestFunctionCanCallOthersWhileItsAgentStops(t *testing.T) {
 		})
 	}
 }
+
+func TestCallOfFunctionPassesTaskThatWaitsForItsDrainingWorker(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := agenttest.New(t, 1, withRelay(tasks.CallOptions{})).Agent(1)
+
+		// Two functions take the slots, and the third waits.
+		for range 3 {
+			go relayCall.Call(t.Context(), a, tasks.On("n1"), hop{[]string{"n1", "n1"}})
+		}
+		time.Sleep(time.Second / 2)
+
+		began := time.Now()
+		if err := a.Drain(t.Context()); err != nil || time.Since(began) > 6*time.Second {
+			t.Errorf("Drain = %v after %v, want it to end with the calls", err, time.Since(began))
+		}
+	})
+}

@@ -57,6 +57,7 @@ type connection struct {
 	stopped          bool      // its agent has been stopped in an orderly way since the last link opened
 	warned           bool      // the log has said that the worker is not reached, since the last link opened
 	watching         bool      // a timer runs, see watchAway
+	watchingDrain    bool      // a timer runs, see watchDraining
 }
 
 // open takes a new link into use.

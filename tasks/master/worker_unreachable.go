@@ -185,3 +185,21 @@ func (w *worker) setDraining(draining bool) {
 
 	w.m.sched.Changed(&w.Worker)
 }
+
+// watchDraining ends the overdue tasks of a draining worker, for as long as tasks wait for it. It does not pause w, because the
+// functions that run there need their own calls to start.
+func (w *worker) watchDraining() {
+	_, queued := w.Len()
+	isAwaited := w.link != nil && w.Draining && queued > 0
+	if !isAwaited || w.watchingDrain {
+		return
+	}
+
+	w.failOverdue(errDraining)
+
+	w.watchingDrain = true
+	w.m.after(awayInterval, func() {
+		w.watchingDrain = false
+		w.resume()
+	})
+}
