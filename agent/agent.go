@@ -264,7 +264,7 @@ func (a *Agent) Leave(ctx context.Context) error {
 }
 
 const (
-	// stopTimeout is how long Stop waits for interrupted programs, and for the announcement that the agent leaves.
+	// stopTimeout is how long Stop waits for interrupted programs, for results, and for the announcement that the agent leaves.
 	stopTimeout = time.Second
 	// functionStopTimeout is how long it waits for interrupted functions.
 	functionStopTimeout = 500 * time.Millisecond
@@ -280,6 +280,9 @@ func (a *Agent) Stop(ctx context.Context) error {
 	if err != nil && a.running() == nil && a.worker != nil {
 		a.interruptBriefly()
 	}
+	if err == nil && a.master != nil {
+		a.awaitOwnResults(ctx)
+	}
 
 	a.warnOfWaitingJobs()
 	a.siblings.close()
@@ -288,6 +291,13 @@ func (a *Agent) Stop(ctx context.Context) error {
 	defer cancel()
 	a.Leave(bye) // members that miss the announcement detect the failure
 	return a.Close()
+}
+
+// awaitOwnResults lets the last results of the drained worker reach the callers on this node.
+func (a *Agent) awaitOwnResults(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+	defer cancel()
+	a.master.AwaitLocalResults(ctx)
 }
 
 // interruptBriefly stops the tasks that run here. Close kills the programs that are left.
