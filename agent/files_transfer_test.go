@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // With the delay of transferPool, a connection carries a file of fileBytes in about 5 s.
@@ -221,6 +222,7 @@ func TestTransfersContinueAfterARestart(t *testing.T) {
 		{"result/worker", worker, worker},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			suite.ThoroughUnless(t, c.restarted != c.sender)
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				p := transferPool(t, 1)

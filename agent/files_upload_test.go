@@ -69,6 +69,7 @@ func TestUploadContinuesWithNextLeader(t *testing.T) {
 		"retry":                {"retry", (*keptPool).Kill, slowFileTime / 2},
 	} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, name == "killed")
 			inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
 				leader := p.leader(p.keep("n1", "n2", "n3"))
 				for i := 1; i <= 4; i++ {

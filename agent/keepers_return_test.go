@@ -41,6 +41,7 @@ func TestReplacedKeeperLearnsOfEndFromUnknownSuccessor(t *testing.T) {
 		"former keeper is lost": {3},
 	} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, lost == nil)
 			inLastingPool(t, 4, func(t *testing.T, p *keptPool) {
 				p.keep("n1", "n2", "n3")
 				p.Kill(1)

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func wantSlotsWanted(t *testing.T, a *agent.Agent, labels string, want int) {
@@ -30,7 +31,7 @@ func inPoolWithoutWorkers(t *testing.T, test func(*testing.T, *agent.Agent)) {
 }
 
 func TestSlotsWantedCountTasksThatCouldStart(t *testing.T) {
-	const many = 25_000 // some stay on disk
+	many := suite.Amount(100, 25_000) // of 25,000, some stay on disk
 	for name, c := range map[string]struct {
 		count   int
 		options tasks.Options

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // moveApart gives all hosts a round trip, and closes their connections.
@@ -26,6 +27,7 @@ func TestDistantSubmitterIsServedByKeepers(t *testing.T) {
 	}
 	for roundTrip, profile := range profiles {
 		t.Run(fmt.Sprint(roundTrip), func(t *testing.T) {
+			suite.ThoroughUnless(t, profile == membership.ProfileLAN)
 			withProfile := func(_ int, cfg *agent.Config) { cfg.Profile = profile }
 			inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
 				p.keep("n3")

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestForceLeaveRemovesMemberEverywhere(t *testing.T) {
@@ -53,7 +54,7 @@ func TestFailedWorkerIsNamedUntilForceLeave(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, after := range []time.Duration{time.Minute, 50 * time.Minute} {
+		for _, after := range []time.Duration{time.Minute, suite.Amount(10*time.Minute, 50*time.Minute)} {
 			c.Kill(3)
 			time.Sleep(after)
 			for _, target := range []tasks.Target{tasks.All(), tasks.Where("slots > 0")} {

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // programHost is a host on which copies of programs start and stop. Each has its own address, so that it can be killed alone.
@@ -336,7 +337,7 @@ func TestEachJobRunsOnceWhileCopiesOfTwoProgramsAreReplaced(t *testing.T) {
 	}
 }
 
-var programSeeds = flag.Int("program.seeds", 4, "seeds of the test that replaces copies of programs")
+var programSeeds = flag.Int("program.seeds", suite.Amount(1, 4), "seeds of the test that replaces copies of programs")
 
 func replaceCopies(t *testing.T, random *rand.Rand) {
 	const maxCopies = 3

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestRetryWarnsOfInputThatCheckpointReplaces(t *testing.T) {
@@ -81,6 +83,7 @@ func TestRetryContinuesFromCopyThatArrivesAfterEndOfTask(t *testing.T) {
 		"restarts":           {"-on n2", []step{cancel, save, restartBoth}, "late"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, name == "cancel")
 			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 				id := p.detach(c.flags)
 				r := p.next("")

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The file testdata/deliveries.txt records what happens to the file "notes", for each user of the receiver, each kind of
@@ -176,6 +177,7 @@ func (p *projectPool) enterState(kind *resultKind, state localState) (flags stri
 }
 
 func TestDeliveriesAreAsRecorded(t *testing.T) {
+	suite.Thorough(t)
 	var record strings.Builder
 	for _, kind := range resultKinds {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {

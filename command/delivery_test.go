@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // deliveryPool has three agents. n3 has only a worker token.
@@ -134,6 +135,7 @@ func forEachWriter(t *testing.T, test func(*deliveryPool, deliverer)) {
 
 	for name, line := range lines {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, name == "submit" || name == "fetch")
 			inDeliveryPool(t, func(p *deliveryPool) {
 				test(p, func(flags, pattern, steps string) error {
 					_, err := p.try(1, line(p, flags, pattern, steps))

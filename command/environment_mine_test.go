@@ -354,6 +354,7 @@ func TestUpgradeDuringJobHasNoEffectOnIt(t *testing.T) {
 func TestKeepersSupplySnapshotAfterSubmitterHasGone(t *testing.T) {
 	for name, losesLeader := range map[string]bool{"same leader": false, "new leader": true} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, !losesLeader)
 			inMinePool(t, []string{"n4", "n5", "n6"}, func(t *testing.T, p *minePool) {
 				id := p.detachLoad("", "1m a")
 				if losesLeader {
@@ -373,6 +374,7 @@ func TestKeepersSupplySnapshotAfterSubmitterHasGone(t *testing.T) {
 func TestRetryKeepsSnapshot(t *testing.T) {
 	for name, keepers := range map[string][]string{"here": nil, "keepers": {"n4"}} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, keepers == nil)
 			inMinePool(t, keepers, func(t *testing.T, p *minePool) {
 				old := p.loaded("a")
 				id := p.detachLoad("", "5s a")

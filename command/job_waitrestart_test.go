@@ -74,6 +74,7 @@ func TestInterruptedMapIsNotDoneIfAgentRestartsAfterLastEvent(t *testing.T) {
 	for name, fault := range faults {
 		for _, follower := range []string{"wait", "attach"} {
 			t.Run(follower+", "+name, func(t *testing.T) {
+				suite.ThoroughUnless(t, follower == "wait")
 				synctest.Test(t, func(t *testing.T) {
 					c, _ := newFilterPool(t, echoLine)
 					con := slowMapConsole(c, 0)

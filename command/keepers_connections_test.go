@@ -7,9 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestKeepersPassManyFilesOverFewConnections(t *testing.T) {
+	suite.Thorough(t)
 	inSavingPool(t, []string{"n4", "n5", "n6"}, func(t *testing.T, p *savingPool) {
 		dials := func() (n int) {
 			for i := 4; i <= 6; i++ {

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // writer is the program of an attempt, which prints what the test gives it.
@@ -141,6 +142,7 @@ func TestOlderAttemptWinsWithAllOfItsLongOutput(t *testing.T) {
 	} {
 		for _, line := range c.lines {
 			t.Run(c.name+"/"+line, func(t *testing.T) {
+				suite.ThoroughUnless(t, line == c.lines[0])
 				got := followWriters(t, line, olderWins(before, c.second, rest))
 				warns := strings.Contains(got.stderr, "ignore") || strings.Contains(got.stderr, "cut out")
 				if got.status != 0 || got.stdout != whole || warns {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // smallChange is the most that a job may cost on the submitter's link if it has few new bytes. The projects have 6 MB or more.
@@ -37,6 +39,7 @@ func noiseSteps(dir string, count, size int) string {
 func inEachProjectPool(t *testing.T, test func(p *projectPool, job, cheap func(steps string))) {
 	for name, keepers := range map[string][]string{"followed": nil, "keepers": {"n4", "n5", "n6"}} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, keepers == nil)
 			inProjectPoolWith(t, keepers, func(t *testing.T, p *projectPool) {
 				job := func(steps string) (sent, received int) {
 					if keepers == nil {

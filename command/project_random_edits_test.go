@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // In this test, the user and the tasks write words that occur only once: <m1> is mine, and <t2> that of a task.
@@ -215,7 +217,7 @@ func TestNoEditIsLostWhileJobsRun(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			inProjectPool(t, func(t *testing.T, p *projectPool) {
 				u := &editingUser{projectPool: p, random: rand.New(rand.NewPCG(uint64(seed), 1)), disk: p.withVolatileDisk()}
-				for round := 0; round < 12 && !t.Failed(); round++ {
+				for round := 0; round < suite.Amount(4, 12) && !t.Failed(); round++ {
 					u.runRound()
 				}
 			})

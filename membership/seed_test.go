@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestParseSeed(t *testing.T) {
@@ -210,7 +212,7 @@ func TestJoin(t *testing.T) {
 // A pool that was partitioned for an hour reunites within 30 s after the partition heals.
 func TestPartitionHeals(t *testing.T) {
 	t.Parallel()
-	for _, cut := range []time.Duration{20 * time.Second, time.Hour} {
+	for _, cut := range []time.Duration{20 * time.Second, suite.Amount(10*time.Minute, time.Hour)} {
 		t.Run(cut.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := newLab(t)

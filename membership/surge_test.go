@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // costs returns the push/pulls that the nodes have started and the packets that they have received, as means.
@@ -22,6 +24,7 @@ func TestCommonStartIsCheap(t *testing.T) {
 	const count = 64
 	for name, gap := range map[string]time.Duration{"at once": 0, "one after the other": 50 * time.Millisecond} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, gap == 0)
 			synctest.Test(t, func(t *testing.T) {
 				l := newLab(t)
 				l.net.SetDelay(200 * time.Microsecond)

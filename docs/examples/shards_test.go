@@ -7,11 +7,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestShards checks that nodes agree on the owners, that only workers own keys, and that the keys of a worker move
 // when it leaves.
 func TestShards(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	p := newPool(t, "shards")
 	w1 := p.startNode("-name", "w1")

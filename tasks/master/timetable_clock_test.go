@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // wrongClock is a wall clock that a test can set. The clock of the bubble stands for the monotonic one.
@@ -46,6 +47,7 @@ func TestScheduleContinuesAfterClockIsSet(t *testing.T) {
 	} {
 		for _, restarts := range []bool{false, true} {
 			t.Run(c.name, func(t *testing.T) {
+				suite.ThoroughUnless(t, !restarts)
 				var s starts
 				withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
 					clock := b.withWrongClock()

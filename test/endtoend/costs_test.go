@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The tests in this file bound counts that the load of the machine does not change. test/measure/shapes.sh has the times.
@@ -90,6 +92,7 @@ func (l *costLab) costOf(t *testing.T, line string) costs {
 }
 
 func TestDataIsSentAndWrittenOnce(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	l := newCostLab(t)
 
@@ -131,6 +134,7 @@ with scagent.Executor() as pool: assert %s'`, dir, condition)
 }
 
 func TestInputsOfTaskShareSyncs(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	l := newCostLab(t)
 

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // apiUser is a user of the HTTP API on a host of its own.
@@ -78,6 +80,7 @@ func TestExamplesOfHTTPAPIPrintWhatThePageSays(t *testing.T) {
 }
 
 func TestNodeExampleDoesWhatSuperclusterShows(t *testing.T) {
+	suite.Thorough(t)
 	need(t, "node", "git")
 	t.Parallel()
 

@@ -24,6 +24,7 @@ func primesExample(t *testing.T) string {
 }
 
 func TestPythonExampleCountsPrimes(t *testing.T) {
+	suite.Thorough(t)
 	primes := primesExample(t)
 	t.Parallel()
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // largeText returns n bytes that do not compress.
@@ -20,6 +21,7 @@ func largeText(n int) string {
 func inEachPlace(t *testing.T, check func(*column)) {
 	for _, where := range []place{thisAgent, anotherAgent, keepers} {
 		t.Run(string(where), func(t *testing.T) {
+			suite.ThoroughUnless(t, where == thisAgent)
 			synctest.Test(t, func(t *testing.T) {
 				c := newColumn(t, where)
 				c.user = commandUser{c.pool.Agent(1).APIHandler()}

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // user uses one interface of one agent. A method without an error ends the cell if it fails.
@@ -75,9 +76,13 @@ func TestJobsBehaveAlike(t *testing.T) {
 	useRegistry(t)
 	t.Setenv("TOKEN", token)
 
+	// A fast run has each interface and each place once.
+	quickPlaces := map[string]place{"command": thisAgent, "HTTP": anotherAgent, "Go": keepers}
+
 	for _, where := range []place{thisAgent, anotherAgent, keepers} {
 		for name, newUser := range interfaces {
 			t.Run(name+"/"+string(where), func(t *testing.T) {
+				suite.ThoroughUnless(t, where == quickPlaces[name])
 				synctest.Test(t, func(t *testing.T) {
 					c := newColumn(t, where)
 					c.user = newUser(t, c.pool.Agent(1))

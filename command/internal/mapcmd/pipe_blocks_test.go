@@ -11,6 +11,7 @@ import (
 	"testing/iotest"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // blocksOf returns the name and the content of each block.
@@ -106,7 +107,7 @@ type endlessLine struct{}
 func (endlessLine) Read(p []byte) (int, error) { return len(p), nil }
 
 func TestEndlessLineIsRefusedWithTheMemoryOfOneBlock(t *testing.T) {
-	for _, options := range []pipeOptions{{blockBytes: 1 << 20}, {lines: 1}} {
+	for _, options := range []pipeOptions{{blockBytes: 1 << 20}, {lines: 1}}[:suite.Amount(1, 2)] {
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)

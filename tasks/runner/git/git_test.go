@@ -68,7 +68,7 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 		defer os.RemoveAll(patternDir)
-		return suite.Run(m)
+		return suite.RunInMemory(m)
 	}())
 }
 

@@ -51,9 +51,7 @@ func TestCallSeesNoFileOfAnotherCall(t *testing.T) {
 	for name, user := range map[string]*process.User{"agent": nil, "nobody": nobody} {
 		for _, place := range []string{"plain", "copy", "overlay"} {
 			t.Run(name+"/"+place, func(t *testing.T) {
-				if user != nil && place != "overlay" {
-					suite.Thorough(t)
-				}
+				suite.ThoroughUnless(t, user == nil || place == "overlay")
 				if user != nil && os.Geteuid() != 0 {
 					t.Skip("another user needs root")
 				}

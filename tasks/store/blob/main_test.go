@@ -6,4 +6,4 @@ import (
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
-func TestMain(m *testing.M) { suite.Run(m) }
+func TestMain(m *testing.M) { suite.RunInMemory(m) }

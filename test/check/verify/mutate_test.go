@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/check/histories"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The mutators panic if the material lacks the event that they need.
@@ -376,7 +377,7 @@ func TestCheckDetectsEachInvariant(t *testing.T) {
 			caught[i] = true
 		}
 		t.Run(c.name, func(t *testing.T) {
-			for seed := range uint64(10) {
+			for seed := range suite.Amount[uint64](2, 10) {
 				m := brief(seed)
 				if c.calm {
 					m = calm(seed)

@@ -24,6 +24,14 @@ func Thorough(t testing.TB) {
 	}
 }
 
+// ThoroughUnless is Thorough for the subtests that repeat one behaviour. A fast run has only those that are typical.
+func ThoroughUnless(t testing.TB, isTypical bool) {
+	t.Helper()
+	if !isTypical {
+		Thorough(t)
+	}
+}
+
 // Amount returns a number of seeds, a size or a duration: thorough if this run is that, and quick otherwise.
 func Amount[T any](quick, thorough T) T {
 	if IsThorough() {

@@ -5,6 +5,8 @@ package crossing
 import (
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // fixedScenarios are combinations that few seeds draw, and that each run plays.
@@ -129,6 +131,7 @@ var fixedScenarios = map[string]scenario{
 }
 
 func TestFixedScenariosMatchLocalRun(t *testing.T) {
+	suite.Thorough(t)
 	for name, s := range fixedScenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func (w *world) wantSummary(runs, summary, line string) {
@@ -54,7 +56,7 @@ func TestFailedRenewalLeavesNoResult(t *testing.T) {
 }
 
 func TestResultThatLiesHereNeedsNoRoomAtAgent(t *testing.T) {
-	for _, verb := range []string{"submit", "submit -detach"} {
+	for _, verb := range []string{"submit", "submit -detach"}[:suite.Amount(1, 2)] {
 		for _, size := range []int{300 * kib, mib + 1} { // inside a tree, and apart
 			withUser(t, 0, func(t *testing.T, w *world) {
 				first := verb + " -reuse -name first -in a -out-dir made -out b convert a b"

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The test runs the real `go test`, because the format of its events belongs to the release of Go.
@@ -32,6 +34,7 @@ func TestVerdictOnRealRuns(t *testing.T) {
 		{name: "an exit hides later tests", tests: "FailsOnce|Exits", wantError: "as a whole"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			suite.ThoroughUnless(t, c.wantError == "")
 			t.Setenv("SAMPLE_MARK", filepath.Join(t.TempDir(), "mark"))
 			var output, report strings.Builder
 			g := gate{out: &output, report: &report, secondRuns: secondRuns, strict: !c.lenient}
