@@ -52,6 +52,14 @@ func TestProgramThatOnlyThisHostHasIsNamedOnce(t *testing.T) {
 		"other status":     {task: exited(1, "wc: cat: No such file or directory")},
 		"image of a task":  {task: notFound(tasks.Cause{Code: tasks.CauseNoProgram, Program: "cat", Image: "a:1"})},
 		"image of a batch": {task: exited(127, "sh: 1: cat: not found"), hasImage: true},
+		"#! line": {
+			task: api.TaskStatus{Reason: tasks.NotExecutable, ExitCode: 126, Cause: &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: "cat"}},
+			want: hint,
+		},
+		"library": {
+			task: exited(127, "./sim: error while loading shared libraries: libgsl.so.27: cannot open shared object file"),
+			want: "scagent: libgsl.so.27 is missing on n1" + adviceOnImage,
+		},
 		"pipe": {
 			task: api.TaskStatus{State: tasks.StateDone, Cause: &tasks.Cause{MissingProgram: "cat"}},
 			want: "scagent: cat is missing on n1, where the line has run without it" + adviceOnImage,

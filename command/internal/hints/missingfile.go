@@ -105,7 +105,7 @@ func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed
 	}
 
 	// A script may read files that its command line does not name.
-	hint := h.aboutUnsentFile(string(tail), sent)
+	hint := cmp.Or(h.aboutUnsentFile(string(tail), sent), h.aboutInterpreter(string(tail), sent, e.Result))
 	if hint == "" && h.project != nil {
 		hint = cmp.Or(h.aboutFileAbove(string(tail)), h.aboutToolsAbove(string(tail), words, e.Result))
 	}

@@ -1,15 +1,18 @@
 package hints
 
 import (
+	"os/exec"
+	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// ForCommandLine returns advice if the user gave a whole shell line as the name of the program, or a pattern of
+// ForCommandLine returns advice if the user gave something else as the name of the program, or a pattern of
 // -in without quotes, or has not sent a file that the setup needs; else it is empty.
 func ForCommandLine(o *jobflags.Job, t *api.TaskStatus) string {
 	if t.Reason == tasks.SetupFailed {
@@ -24,7 +27,31 @@ func ForCommandLine(o *jobflags.Job, t *api.TaskStatus) string {
 	}
 
 	if len(o.Operands) != 1 || !strings.ContainsAny(o.Operands[0], " |;&<>") {
-		return ""
+		return aboutFirstWord(t.Cause.OrZero().Program)
 	}
 	return "this was taken as the name of one program; to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(o.Operands[0]))
+}
+
+var (
+	assignment    = text.MustCompile(`^[A-Za-z_]\w*=`)
+	shellBuiltins = []string{".", "cd", "eval", "exec", "export", "set", "source", "ulimit", "umask"}
+)
+
+// aboutFirstWord returns advice if the word that a worker has not found is no program in the PATH of this host either.
+func aboutFirstWord(word string) string {
+	shown := printable.Text(tasks.QuoteWord(word))
+	switch {
+	case assignment.MatchString(word):
+		return "only a shell sets a variable before a command; use: -env " + shown
+	case slices.Contains(shellBuiltins, word):
+		return shown + " is a command of the shell; to run a shell line, use: -shell 'LINE'"
+	case !canRun(word) && canRun("./"+word):
+		return "this directory is not in the PATH; write: ./" + shown
+	}
+	return ""
+}
+
+func canRun(name string) bool {
+	_, err := exec.LookPath(name)
+	return err == nil
 }

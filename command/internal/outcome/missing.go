@@ -41,6 +41,9 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	}
 
 	name := programOf(t)
+	if name == "" && t.Reason != tasks.Exit {
+		return // the worker has given another reason
+	}
 	if strings.Contains(name, "/") && !strings.HasPrefix(name, "/") {
 		return // a file of the work directory is missing on all hosts alike
 	}
@@ -54,6 +57,10 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 
 // programOf returns the program that the worker or a shell could not start, or "".
 func programOf(t *api.TaskStatus) string {
+	if t.Cause.Is(tasks.CauseNoInterpreter) {
+		return t.Cause.Program
+	}
+
 	// A name with spaces is a command line that lacks -shell.
 	if t.Cause.Is(tasks.CauseNoProgram) && !strings.Contains(t.Cause.Program, " ") {
 		return t.Cause.Program

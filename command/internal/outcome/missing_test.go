@@ -24,6 +24,8 @@ func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
 		"env":            {exited(127, "/usr/bin/env: ‘tool’: No such file or directory"), tool},
 		"not executable": {exited(126, "sh: 1: tool: Permission denied"), tool},
 		"command":        {api.TaskStatus{Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "tool"}}, tool},
+		"interpreter":    {api.TaskStatus{Reason: tasks.NotExecutable, Cause: &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: "tool"}}, tool},
+		"shell line":     {api.TaskStatus{Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "ls | wc"}}, ""},
 		"no message":     {exited(127, ""), "a program is missing on n1, n2; if other hosts have it, choose them by: -setup 'command -v NAME'"},
 		"unsent script":  {exited(127, "sh: 1: ./tool: not found"), ""},
 		"other status":   {exited(1, "cat: tool: No such file or directory"), ""},

@@ -12,38 +12,42 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // canSendPrograms says whether this host has -image mine.
 const canSendPrograms = runtime.GOOS == "linux"
 
-// adviceOnPrograms returns the end of a message about the programs of workers.
-func adviceOnPrograms() string {
+// AdviceOnPrograms returns the end of a message about the programs of workers.
+func AdviceOnPrograms() string {
 	if !canSendPrograms {
 		return ""
 	}
 	return "; to run with the programs of this host, add -image mine"
 }
 
-// ProgramHint says that the worker of a task lacks a program which this host has. Otherwise it is "".
+// missingLibrary matches the message of the loader of glibc, and captures the name of the library.
+var missingLibrary = text.MustCompile(`error while loading shared libraries: ([^\s:]+): cannot open`)
+
+// ProgramHint says that the worker of a task lacks a library, or a program which this host has. Otherwise it is "".
 func ProgramHint(t *api.TaskStatus) string {
 	worker := printable.Text(t.Worker)
 	if name := t.Cause.OrZero().MissingProgram; name != "" {
-		return fmt.Sprintf("%s is missing on %s, where the line has run without it%s", shownProgram(name), worker, adviceOnPrograms())
+		return fmt.Sprintf("%s is missing on %s, where the line has run without it%s", shownProgram(name), worker, AdviceOnPrograms())
 	}
 
-	if !canSendPrograms || ExitStatus(t) != cmdutil.ExitNotFound || !usesProgramsOfWorker(t) {
+	isNotFound := ExitStatus(t) == cmdutil.ExitNotFound || t.Cause.Is(tasks.CauseNoInterpreter)
+	if !canSendPrograms || !isNotFound || !usesProgramsOfWorker(t) {
 		return ""
 	}
 
 	name := programOf(t)
-	if t.Cause.Is(tasks.CauseNoInterpreter) {
-		name = t.Cause.Program
-	}
-	if !isProgramHere(name) {
+	if library := missingLibrary.FindStringSubmatch(t.LastLine); library != nil {
+		name = library[1]
+	} else if !isProgramHere(name) {
 		return ""
 	}
-	return fmt.Sprintf("%s is missing on %s%s", shownProgram(name), worker, adviceOnPrograms())
+	return fmt.Sprintf("%s is missing on %s%s", shownProgram(name), worker, AdviceOnPrograms())
 }
 
 func usesProgramsOfWorker(t *api.TaskStatus) bool {
@@ -104,7 +108,7 @@ func (b *Builds) Line() string {
 	if len(mixed) == 0 {
 		return ""
 	}
-	return "the tasks have run different builds of " + strings.Join(mixed, " and of ") + adviceOnPrograms()
+	return "the tasks have run different builds of " + strings.Join(mixed, " and of ") + AdviceOnPrograms()
 }
 
 func describeBuilds(byBuild map[string][]string) string {

@@ -12,9 +12,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// headBytes is how much of a file decides whether it is text.
-const headBytes = 256
-
 // startFile calls start for the program at path. If the kernel rejects it and it is a text file without #!, sh runs it,
 // as in a shell.
 func (s *Spec) startFile(path string, start func(path string, argv []string) error) error {

@@ -109,7 +109,7 @@ func startError(s *Spec, path string, err error) error {
 		e.Text = fmt.Sprintf("start %s: limits cannot be set where programs may not be traced (%v)", path, err)
 	case errors.Is(err, syscall.ENOENT) && serr == nil:
 		e.Code = tasks.NotExecutable
-		e.Text = path + ": the interpreter that it names is not here"
+		e.Text, e.Cause = explainMissingInterpreter(path, InterpreterOf(at))
 	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
 		e.Code = tasks.NotFound
 		e.Text = path + ": no such program"
@@ -139,4 +139,16 @@ func startError(s *Spec, path string, err error) error {
 		e.Text = fmt.Sprintf("start %s: %v", path, err)
 	}
 	return e
+}
+
+// explainMissingInterpreter returns the text and the cause for the file at path. interpreter is "" if it is not known.
+func explainMissingInterpreter(path, interpreter string) (string, *tasks.Cause) {
+	text := path + ": the interpreter that it names is not here"
+	switch {
+	case interpreter == "":
+		return text, nil
+	case strings.HasSuffix(interpreter, "\r"):
+		return text + ", because its #! line ends with CRLF; save the file with LF", nil
+	}
+	return fmt.Sprintf("%s: %q", text, interpreter), &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: interpreter}
 }

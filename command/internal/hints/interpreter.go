@@ -1,0 +1,39 @@
+package hints
+
+import (
+	"cmp"
+	"fmt"
+	"os/exec"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// unstartedFile matches what shells and make say about a file whose interpreter is missing. Most blame the file itself.
+var unstartedFile = text.MustCompile(`(\S*/[^\s:]+): (?:not found|cannot execute: required file|\S+: bad interpreter)|make\S*: (\S*/[^\s:]+): No such file`)
+
+// aboutInterpreter returns advice if a task could not start a file that it was sent. Otherwise it returns "".
+func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile, t *api.TaskStatus) string {
+	match := unstartedFile.FindStringSubmatch(stderr)
+	if match == nil || h.o.Flags.IsSet("image") {
+		return ""
+	}
+
+	file := cmp.Or(match[1], match[2])
+	isInProject := h.project != nil && jobflags.StaysInside(file) && !h.isUnsent(file, sent)
+	if !isInProject && !jobflags.IsSent(file, sent) {
+		return ""
+	}
+
+	interpreter := process.InterpreterOf(file)
+	_, err := exec.LookPath(interpreter)
+	if err != nil || interpreter == "/bin/sh" { // a worker that runs shell lines has that one
+		return ""
+	}
+	return printable.Text(fmt.Sprintf("%s needs %s, which %s may lack%s", file, interpreter, t.Worker, outcome.AdviceOnPrograms()))
+}
