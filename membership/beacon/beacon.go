@@ -115,7 +115,7 @@ type Beacon struct {
 	mu        sync.Mutex
 	own       announcement // the last one of this node
 	stats     Stats
-	sightings []Sighting          // the latest of each node, the oldest first
+	sightings []storedSighting    // the latest of each node, the oldest first
 	externals map[string]external // the services of sc-discovery hosts by id, at most maxExternals
 }
 

@@ -124,7 +124,7 @@ func (r *receiver) receiveOther(a *announcement, from netip.Addr, addr netip.Add
 
 	known := b.cfg.Known(a.node)
 	if !known {
-		b.addSighting(Sighting{Kind: Stranger, From: from, Node: a.node, Name: a.name, Addr: addr})
+		b.addSighting(Sighting{Kind: Stranger, From: from, Node: a.node, Name: a.name, Addr: addr}, nil)
 	}
 
 	overdue := l != nil && l.isOverdue(now)

@@ -31,6 +31,19 @@ type Sighting struct {
 	At         time.Time // time of the last announcement
 }
 
+// storedSighting is a sighting with the datagram that was rejected, if any.
+type storedSighting struct {
+	Sighting
+	datagram string
+}
+
+// repeats reports whether s is the link-local copy of another sighting. A node sends each announcement over IPv4 and IPv6, and
+// nothing else shows that two sealed ones have the same sender.
+func (s storedSighting) repeats(other storedSighting) bool {
+	isSame := s.datagram != "" && s.datagram == other.datagram
+	return isSame && s.From.IsLinkLocalUnicast() && !other.From.IsLinkLocalUnicast()
+}
+
 const (
 	sightingAge  = time.Minute // lifetime after the last announcement
 	maxSightings = 64
@@ -43,19 +56,25 @@ func (b *Beacon) Sightings() []Sighting {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	list := slices.DeleteFunc(slices.Clone(b.sightings), func(s Sighting) bool { return now.Sub(s.At) >= sightingAge })
+	var list []Sighting
+	for _, s := range b.sightings {
+		if now.Sub(s.At) < sightingAge && !slices.ContainsFunc(b.sightings, s.repeats) {
+			list = append(list, s.Sighting)
+		}
+	}
+
 	slices.SortStableFunc(list, func(a, b Sighting) int { return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.Node, b.Node)) })
 	return list
 }
 
 // addSighting records a sighting. It replaces that of the same node or, if there are too many, the
 // oldest one.
-func (b *Beacon) addSighting(s Sighting) {
+func (b *Beacon) addSighting(s Sighting, rejected []byte) {
 	s.At = time.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	b.sightings = slices.DeleteFunc(b.sightings, func(o Sighting) bool {
+	b.sightings = slices.DeleteFunc(b.sightings, func(o storedSighting) bool {
 		replaced := o.From == s.From && o.Node == s.Node && o.Kind == s.Kind
 		expired := s.At.Sub(o.At) >= sightingAge
 		return replaced || expired
@@ -64,7 +83,7 @@ func (b *Beacon) addSighting(s Sighting) {
 	if len(b.sightings) == maxSightings {
 		b.sightings = slices.Delete(b.sightings, 0, 1)
 	}
-	b.sightings = append(b.sightings, s)
+	b.sightings = append(b.sightings, storedSighting{s, string(rejected)})
 }
 
 // reject counts a datagram that decode rejected with err. If it is an announcement, reject records a sighting.
@@ -98,6 +117,6 @@ func (b *Beacon) reject(p Packet, err error) outcome {
 		s.Addr = a.addr
 	}
 
-	b.addSighting(s)
+	b.addSighting(s, p.Data)
 	return b.drop(counter)
 }

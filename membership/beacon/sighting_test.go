@@ -81,3 +81,26 @@ func TestEchoedAnnouncementsAreCounted(t *testing.T) {
 		t.Errorf("stats after one through a network interface: %+v, want Echoed 1", s)
 	}
 }
+
+func TestAnnouncementOverBothFamiliesIsOneSighting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestReceiver(t, keyA)
+		announce := func(node string, sources ...string) {
+			data := testCodec(t, "default", keyB).encode(&announcement{node: node, boot: "1", seq: 1})
+			for _, from := range sources {
+				l.receive(Packet{Data: data, From: netip.MustParseAddr(from), TTL: 255})
+			}
+		}
+		announce("n2", "10.0.0.2", "fe80::2%eth0")
+		announce("n3", "fe80::3%eth0", "10.0.0.3")
+		announce("n4", "fe80::4%eth0")
+
+		var got []string
+		for _, s := range l.b.Sightings() {
+			got = append(got, s.From.String())
+		}
+		if want := []string{"10.0.0.2", "10.0.0.3", "fe80::4%eth0"}; !slices.Equal(got, want) {
+			t.Errorf("the sightings are from %v, want %v", got, want)
+		}
+	})
+}
