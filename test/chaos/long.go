@@ -177,10 +177,10 @@ func (r *runner) collect(ctx context.Context, job *longJob) error {
 	}
 
 	state := steps.Begin(job.input)
-	var lines strings.Builder
+	var lines []string
 	for range r.stepsPerTask() {
 		state = state.Next()
-		lines.WriteString(state.Line())
+		lines = append(lines, state.Line())
 	}
 
 	if _, err := r.desk().Run(ctx, "fetch", "-out-dir", job.id, job.id); err != nil {
@@ -198,11 +198,8 @@ func (r *runner) collect(ctx context.Context, job *longJob) error {
 	if err != nil {
 		return err
 	}
-	resumed := job.checkpoint && job.status.Attempt > 1 && strings.HasSuffix(lines.String(), "\n"+output)
-	if output != lines.String() && !resumed {
-		return fmt.Errorf("its output of %d lines is not that of its steps", strings.Count(output, "\n"))
-	}
-	return nil
+	hasNotice := strings.Contains(job.status.Cause.OrZero().Omission, "may repeat lines")
+	return checkOutput(output, lines, job.checkpoint && hasNotice)
 }
 
 // awaitLastStep waits until no attempt takes steps, so that the stop of the agents hides none that outlives its task.
