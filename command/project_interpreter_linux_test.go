@@ -30,3 +30,19 @@ func TestSentScriptThatIsNotFoundNamesItsInterpreter(t *testing.T) {
 		}
 	})
 }
+
+func TestSentScriptWithWindowsLineEndsIsExplained(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.must(os.WriteFile("sim", []byte("#!/bin/sh\r\n"), 0o755))
+
+		for _, complaint := range []string{
+			"sh: 1: ./sim: not found",
+			`/usr/bin/env: 'bash\r': No such file or directory`,
+			"env: can't execute 'bash\r': No such file or directory",
+		} {
+			if got := p.scagent("submit", "-project", "edit", "complain,"+complaint); !strings.Contains(got.stderr, "CRLF") {
+				t.Errorf("after %q, the command prints %q", complaint, got.stderr)
+			}
+		}
+	})
+}

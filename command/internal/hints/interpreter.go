@@ -3,7 +3,7 @@ package hints
 import (
 	"cmp"
 	"fmt"
-	"os/exec"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -17,10 +17,17 @@ import (
 // unstartedFile matches what shells and make say about a file whose interpreter is missing. Most blame the file itself.
 var unstartedFile = text.MustCompile(`(\S*/[^\s:]+): (?:not found|cannot execute: required file|\S+: bad interpreter)|make\S*: (\S*/[^\s:]+): No such file`)
 
+// nameWithReturn matches what env says about a #! line that ends with CRLF.
+var nameWithReturn = text.MustCompile(`env: .*(\r|\\r)['’]?: No such file`)
+
 // aboutInterpreter returns advice if a task could not start a file that it was sent. Otherwise it returns "".
 func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile, t *api.TaskStatus) string {
+	if nameWithReturn.MatchString(stderr) {
+		return aboutLineEnds("a script")
+	}
+
 	match := unstartedFile.FindStringSubmatch(stderr)
-	if match == nil || h.o.Flags.IsSet("image") {
+	if match == nil {
 		return ""
 	}
 
@@ -31,9 +38,17 @@ func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile
 	}
 
 	interpreter := process.InterpreterOf(file)
-	_, err := exec.LookPath(interpreter)
-	if err != nil || interpreter == "/bin/sh" { // a worker that runs shell lines has that one
+	switch {
+	case strings.HasSuffix(interpreter, "\r"):
+		return aboutLineEnds(file)
+	case interpreter == "/bin/sh": // a worker that runs shell lines has that one
+		return ""
+	case h.o.ImageName() != "" || !canRun(interpreter):
 		return ""
 	}
 	return printable.Text(fmt.Sprintf("%s needs %s, which %s may lack%s", file, interpreter, t.Worker, outcome.AdviceOnPrograms()))
+}
+
+func aboutLineEnds(script string) string {
+	return "the #! line of " + printable.Text(script) + " ends with CRLF; save the file with LF"
 }
