@@ -194,10 +194,7 @@ func formatMembers(members []api.Member, width int) string {
 		note := func(text string) { notes += printable.Text(fmt.Sprintf("%s at %s: %s", m.Name, addr, text)) + "\n" }
 		fits := !strings.Contains(m.Reason, " ") // into the table
 
-		// The last announcement of a member outlasts it. The tasks of a failed one may still run.
-		if m.Status == "left" {
-			m.Busy = 0
-		}
+		// The last announcement of a member outlasts it. Its slots stay as they were, because its tasks may still run.
 		if m.Status == "left" || m.Status == "failed" {
 			m.Available = false
 		}

@@ -89,7 +89,7 @@ func TestLongNamesAreCutOnlyOnTerminal(t *testing.T) {
 }
 
 func TestMemberThatIsGoneIsNotAvailable(t *testing.T) {
-	for status, want := range map[string]string{"left": "0/2 no", "failed": "1/2 no", "suspect": "1/2 yes"} {
+	for status, want := range map[string]string{"left": "1/2 no", "failed": "1/2 no", "suspect": "1/2 yes"} {
 		table := formatMembers([]api.Member{{Roles: []string{"worker"}, Status: status, Available: true, Slots: 2, Busy: 1}}, 0)
 		if !strings.Contains(strings.Join(strings.Fields(table), " "), want) {
 			t.Errorf("the table lacks %q:\n%s", want, table)
