@@ -25,7 +25,7 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 	}{
 		{"no terminal", "laptop", "", false, 1, false, []string{"will be removed", "add: -yes", "older version cannot receive the new secret: old; upgrade"}},
 		{"declined", "laptop", "n\n", false, 1, false, []string{"[y/N]", "nothing was changed"}},
-		{"confirmed", "laptop", "y\n", false, 0, true, []string{"on its return", "has the new secret"}},
+		{"confirmed", "laptop", "y\n", false, 0, true, []string{"or worker token on its return", "has the new secret"}},
 		{"yes", "-yes laptop", "", false, 0, true, []string{"a job of laptop: backup; to end it: scagent cancel", "old; copy the secret file"}},
 		{"unconfirmed member", "-yes laptop", "", true, 1, true, []string{"not confirmed it: nas (disk full)"}},
 		{"repeated", "gone", "", false, 0, true, []string{"laptop is removed already"}},

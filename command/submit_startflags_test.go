@@ -41,6 +41,7 @@ func TestJobStartsAfterAnotherOrSaysWhyNot(t *testing.T) {
 	a.run("map -on w2 -after "+good+" x ::: 1 2", 0, "w2\nw2\n")
 	why := "not started: it waited for " + bad[18:]
 	a.run("submit -after "+good+","+bad+" x", cmdutil.ExitCancelled, why)
+	a.run("submit -after "+bad+" x", cmdutil.ExitCancelled, "see: scagent status "+bad[18:])
 	a.run("map -after "+bad+" x ::: 1 2", cmdutil.ExitCancelled, why)
 	a.run("wait "+a.run("map -detach -after "+bad+" x ::: 1 2", 0, ""), cmdutil.ExitCancelled, why)
 }

@@ -199,7 +199,8 @@ func (h *Here) mismatch(p *Peer) api.Finding {
 		return finding(api.CauseSecret, "run scagent doctor on that host too; one of the two sees whether the authority, the time or the secret is wrong",
 			"%s and this node do not accept each other's certificates", p)
 	case p.Answer.What == OtherSecret || p.Heard == beacon.OtherSecret:
-		return finding(api.CauseSecret, "copy the -secret-file of one of them"+byDefault+" over that of the other, and start that agent again",
+		return finding(api.CauseSecret, "copy the -secret-file with the current secret"+byDefault+" over the other, and start that agent again; "+
+			"a host with a worker token needs only the output of: scagent secret token",
 			"%s has another secret than this node", p)
 	case p.Heard == beacon.OtherVersion:
 		return finding(api.CauseVersion, h.sameVersion(), "%s sends announcements that this version cannot read", p)

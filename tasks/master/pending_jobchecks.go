@@ -58,6 +58,8 @@ func (s *Summary) checkSuccess(id tasks.ID) error {
 	switch {
 	case s.Found || s.Search && s.Open():
 		return nil
+	case bad > 0 && s.Open():
+		return fmt.Errorf("%s, of which %d %s did not end with 0 so far", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
 	case bad > 0:
 		return fmt.Errorf("%s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
 	case s.Interrupted:

@@ -101,6 +101,7 @@ func TestDrainedWorkerFinishesItsTasksAndTakesNoOthers(t *testing.T) {
 	drain := ws[0].begin("drain")
 	eventually(t, patience, "the master knows", func() (bool, any) { m := master.member("w1"); return !m.Available, m })
 	master.call("submit", "-all", "--", "echo", "hi").want(t, 0, "w2: hi\n")
+	master.call("submit", "-on", "w1", "-wait-workers", "100ms", "true").complains(t, 125, "w1", "drain")
 	master.call("submit", "-on", "w1", "-force", "-wait-workers", "100ms", "true").complains(t, 125, "w1", "draining")
 	select {
 	case <-drain.done:

@@ -115,7 +115,7 @@ func prospectOfHost(h api.KnownHost) string {
 	case h.Outdated:
 		return "is cut off: older version"
 	case !h.Present:
-		return "gets the new secret on its return; last seen " + h.LastSeen.Local().Format(time.DateTime)
+		return "gets the new secret or worker token on its return; last seen " + h.LastSeen.Local().Format(time.DateTime)
 	case h.Token:
 		return "gets the new worker token"
 	}

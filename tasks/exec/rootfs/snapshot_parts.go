@@ -30,7 +30,7 @@ func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image) err
 		return slices.ContainsFunc(entries, func(e budget.Entry) bool { return strings.HasPrefix(e.Key, c.partKey(&p)) })
 	})}
 	packed, unpacked := missing.Sizes()
-	cost := fmt.Sprintf("%s%s, which take %s unpacked", tasks.WholeSnapshotStep, humanize.Bytes(uint64(packed)), humanize.Bytes(uint64(unpacked)))
+	cost := fmt.Sprintf("%sup to %s, which take %s unpacked", tasks.WholeSnapshotStep, humanize.Bytes(uint64(packed)), humanize.Bytes(uint64(unpacked)))
 
 	for _, p := range slices.Backward(img.Listing.Parts) { // the first part covers the others
 		u := &partUnpacking{cache: c, attempt: a, part: &p, label: img.Label + ", " + tasks.OneLine(p.Path, 200), step: cost}
