@@ -39,7 +39,7 @@ func main() {
 	}
 }
 
-// check returns the type errors of the packages that match the patterns, sorted.
+// check returns the type errors of the packages that match the patterns and of their dependencies, sorted.
 func check(patterns []string) ([]string, error) {
 	arch, err := goCommand("env", "GOARCH")
 	if err != nil {
@@ -73,12 +73,12 @@ type listed struct {
 	Dir        string
 	GoFiles    []string
 	ImportMap  map[string]string // from the path in the source to ImportPath, where they differ
-	DepOnly    bool              // it matches no pattern
+	Standard   bool
 }
 
 // list returns the packages, their tests and all dependencies. Each follows its own dependencies.
 func list(patterns []string) ([]listed, error) {
-	args := []string{"list", "-deps", "-test", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly"}
+	args := []string{"list", "-deps", "-test", "-json=ImportPath,Dir,GoFiles,ImportMap,Standard"}
 	out, err := goCommand(append(args, patterns...)...)
 	if err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ type checker struct {
 	faults  []string
 }
 
-// check checks a package, or only its declarations if it is a dependency.
+// check checks a package, or only its declarations if it is of the standard library.
 func (c *checker) check(p listed) error {
 	files, err := c.parse(p)
 	if err != nil {
@@ -132,7 +132,7 @@ func (c *checker) check(p listed) error {
 
 	config := types.Config{
 		Sizes:            c.sizes,
-		IgnoreFuncBodies: p.DepOnly,
+		IgnoreFuncBodies: p.Standard,
 		Importer:         importer{checked: c.checked, paths: p.ImportMap},
 		Error:            func(err error) { c.faults = append(c.faults, err.Error()) },
 	}
