@@ -50,7 +50,7 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	a.result = result
 	a.files = files
 	a.checkpoints.endLocked(o)
-	if a.stop.isGivenUp() && w.closed {
+	if w.closed && (a.stop.isGivenUp() || a.isIncompleteSuccess(o)) { // Close may have come since complete
 		a.stop.add(byDrop, tasks.StopKill)
 	}
 
@@ -113,6 +113,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	}
 	o.Started = clockstep.Start(o.Started, o.Finished)
 
+	w.revokeIncompleteSuccess(a, o)
 	stoppedWithWorker := w.endedWithWorker(a, o) // may wait
 	if stoppedWithWorker {
 		w.interrupted(a, o)

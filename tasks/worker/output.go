@@ -60,6 +60,7 @@ type output struct {
 	writtenAt time.Time  // of the last write; zero after the replay of a checkpoint
 	before    uint64     // value of taken at the last call of stalled
 	discarded bool       // all output is discarded; writes succeed
+	hasLoss   bool       // some bytes were discarded before they were sent
 
 	// These show whether output may wait in the pipes of the program, see AwaitOutput.
 	writeBegan [3]time.Time // by stream; zero between writes
@@ -233,6 +234,7 @@ func (o *output) put(s wire.Stream, p []byte) int {
 	}
 
 	if o.discarded {
+		o.hasLoss = true
 		o.byStream[s] += int64(len(p))
 		return len(p)
 	}
@@ -439,6 +441,10 @@ func (o *output) discard() {
 }
 
 func (o *output) discardLocked() {
+	if o.next < o.written || o.overflow != nil && !o.overflow.isEmpty() {
+		o.hasLoss = true
+	}
+
 	o.discarded = true
 	o.keepsAll = false
 	o.overflow = nil
