@@ -126,16 +126,17 @@ type ruleset struct {
 }
 
 func newRuleset() (*ruleset, error) {
-	attr := unix.LandlockRulesetAttr{Access_fs: fileWrites | dirWrites}
+	// The kernel accepts the first field of unix.LandlockRulesetAttr alone. Its name differs between versions of that package.
+	var rights uint64 = fileWrites | dirWrites
 	if landlockVersion() < landlockWithTruncate {
-		attr.Access_fs &^= unix.LANDLOCK_ACCESS_FS_TRUNCATE
+		rights &^= unix.LANDLOCK_ACCESS_FS_TRUNCATE
 	}
 
-	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)), unsafe.Sizeof(attr), 0)
+	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&rights)), unsafe.Sizeof(rights), 0)
 	if errno != 0 {
 		return nil, os.NewSyscallError("landlock_create_ruleset", errno)
 	}
-	return &ruleset{fd: int(fd), rights: attr.Access_fs}, nil
+	return &ruleset{fd: int(fd), rights: rights}, nil
 }
 
 // allow permits writes to a file, or below a directory. It follows no link, which could lead to a protected directory.
