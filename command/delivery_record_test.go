@@ -91,16 +91,6 @@ var deliveryUsers = []struct {
 	{"go", (*projectPool).fetchInGo},
 }
 
-func (p *projectPool) line(format string, a ...any) answer {
-	return p.scagent(strings.Fields(fmt.Sprintf(format, a...))...)
-}
-
-func (p *projectPool) runDetached(flags, steps string) (id string) {
-	id = p.run(0, "submit -q -detach %s edit %s", flags, steps)
-	p.line("wait %s", id)
-	return id
-}
-
 // call returns the reason of the call's error as the output, and its notices as the messages.
 func (p *projectPool) call(_ *resultKind, flags, steps string) answer {
 	module := filepath.Join(p.dir, "f.py")

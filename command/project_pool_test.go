@@ -253,3 +253,13 @@ func (p *projectPool) runUntilStep(steps int, line string) (wasKilled bool) {
 	running.Wait()
 	return steps < 0
 }
+
+func (p *projectPool) line(format string, a ...any) answer {
+	return p.scagent(strings.Fields(fmt.Sprintf(format, a...))...)
+}
+
+func (p *projectPool) runDetached(flags, steps string) (id string) {
+	id = p.run(0, "submit -q -detach %s edit %s", flags, steps)
+	p.line("wait %s", id)
+	return id
+}
