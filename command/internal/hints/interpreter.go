@@ -3,6 +3,7 @@ package hints
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
@@ -11,22 +12,21 @@ import (
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/syntax/printable"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // unstartedFile matches what shells and make say about a file whose interpreter is missing. Most blame the file itself.
-var unstartedFile = text.MustCompile(`(\S*/[^\s:]+): (?:not found|cannot execute: required file|\S+: bad interpreter)|make\S*: (\S*/[^\s:]+): No such file`)
+const unstartedFile = `(\S*/[^\s:]+): (?:not found|cannot execute: required file|\S+: bad interpreter)|make\S*: (\S*/[^\s:]+): No such file`
 
 // nameWithReturn matches what env says about a #! line that ends with CRLF.
-var nameWithReturn = text.MustCompile(`env: .*(\r|\\r)['’]?: No such file`)
+const nameWithReturn = `env: .*(\r|\\r)['’]?: No such file`
 
 // aboutInterpreter returns advice if a task could not start a file that it was sent. Otherwise it returns "".
 func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile, t *api.TaskStatus) string {
-	if nameWithReturn.MatchString(stderr) {
+	if regexp.MustCompile(nameWithReturn).MatchString(stderr) {
 		return aboutLineEnds("a script")
 	}
 
-	match := unstartedFile.FindStringSubmatch(stderr)
+	match := regexp.MustCompile(unstartedFile).FindStringSubmatch(stderr)
 	if match == nil {
 		return ""
 	}

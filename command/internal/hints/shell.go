@@ -2,6 +2,7 @@ package hints
 
 import (
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,7 +10,6 @@ import (
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // ForCommandLine returns advice if the user gave something else as the name of the program, or a pattern of
@@ -32,16 +32,15 @@ func ForCommandLine(o *jobflags.Job, t *api.TaskStatus) string {
 	return "this was taken as the name of one program; to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(o.Operands[0]))
 }
 
-var (
-	assignment    = text.MustCompile(`^[A-Za-z_]\w*=`)
-	shellBuiltins = []string{".", "cd", "eval", "exec", "export", "set", "source", "ulimit", "umask"}
-)
+const assignment = `^[A-Za-z_]\w*=`
+
+var shellBuiltins = []string{".", "cd", "eval", "exec", "export", "set", "source", "ulimit", "umask"}
 
 // aboutFirstWord returns advice if the word that a worker has not found is no program in the PATH of this host either.
 func aboutFirstWord(word string) string {
 	shown := printable.Text(tasks.QuoteWord(word))
 	switch {
-	case assignment.MatchString(word):
+	case regexp.MustCompile(assignment).MatchString(word):
 		return "only a shell sets a variable before a command; use: -env " + shown
 	case slices.Contains(shellBuiltins, word):
 		return shown + " is a command of the shell; to run a shell line, use: -shell 'LINE'"

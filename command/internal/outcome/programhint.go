@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -12,7 +13,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // canSendPrograms says whether this host has -image mine.
@@ -27,7 +27,7 @@ func AdviceOnPrograms() string {
 }
 
 // missingLibrary matches the message of the loader of glibc, and captures the name of the library.
-var missingLibrary = text.MustCompile(`error while loading shared libraries: ([^\s:]+): cannot open`)
+const missingLibrary = `error while loading shared libraries: ([^\s:]+): cannot open`
 
 // ProgramHint says that the worker of a task lacks a library, or a program which this host has. Otherwise it is "".
 func ProgramHint(t *api.TaskStatus) string {
@@ -42,7 +42,7 @@ func ProgramHint(t *api.TaskStatus) string {
 	}
 
 	name := programOf(t)
-	if library := missingLibrary.FindStringSubmatch(t.LastLine); library != nil {
+	if library := regexp.MustCompile(missingLibrary).FindStringSubmatch(t.LastLine); library != nil {
 		name = library[1]
 	} else if !isProgramHere(name) {
 		return ""
