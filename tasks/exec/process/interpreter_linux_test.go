@@ -40,9 +40,13 @@ func TestMissingInterpreterOfScriptIsNamed(t *testing.T) {
 
 func TestMissingLoaderOfProgramIsNamed(t *testing.T) {
 	program, err := os.ReadFile("/bin/true")
-	loader := process.InterpreterOf("/bin/true")
-	if err != nil || loader == "" {
+	if err != nil || !bytes.Contains(program, []byte(".interp\x00")) {
 		t.Skip("/bin/true is not dynamically linked")
+	}
+
+	loader := process.InterpreterOf("/bin/true")
+	if _, err := os.Stat(loader); err != nil {
+		t.Fatalf("InterpreterOf = %q, want an existing file", loader)
 	}
 
 	absent := "/no" + loader[len("/no"):]
