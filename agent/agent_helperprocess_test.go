@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // lateProgram sends a mail before it calls RunHelper.
@@ -44,6 +46,7 @@ func main() {
 
 // A helper is a second process of the same program, and must not run its main.
 func TestHelperDoesNotRunProgramAgain(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	dir := t.TempDir()
 	source, program, mail := filepath.Join(dir, "main.go"), filepath.Join(dir, "program"), filepath.Join(dir, "mail")

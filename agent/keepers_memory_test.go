@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // inLastingPool is inKeptPool with agents that keep their state over a restart.
@@ -60,6 +61,7 @@ func TestHostThatStartsBeforeKeepersRejectsJobs(t *testing.T) {
 }
 
 func TestHostRemembersKeepersThatAreNoLongerListed(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	inLastingPool(t, 2, func(t *testing.T, p *keptPool) {
 		p.keep("n2")

@@ -33,7 +33,7 @@ func TestFileWorlds(t *testing.T) {
 	seeds := *simSeeds
 	isUsual := seeds == 0
 	if isUsual {
-		seeds = suite.Size(suite.Amount(2, 8), simEnoughSeeds)
+		seeds = suite.Size(suite.Amount(1, 8), simEnoughSeeds)
 	}
 
 	// The run of the gate continues until a kill has struck during each step.

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // stepPause is longer than the timers that a restore sets for its next step.
@@ -36,6 +37,7 @@ func TestStoredJobsSurviveSlowStart(t *testing.T) {
 	})
 
 	t.Run("of the next leader", func(t *testing.T) {
+		suite.Thorough(t)
 		withSlowStarts(t, 5, func(s *slowStarts) {
 			leader := s.leader(s.keep("n3", "n4", "n5"))
 			s.storeJobs()

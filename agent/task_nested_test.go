@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // hop is the argument of a function that calls itself on each of some nodes in turn. An empty name stands for any.
@@ -67,7 +68,7 @@ func TestFunctionLendsItsSlotToItsCalls(t *testing.T) {
 				defer cancel()
 
 				var calls sync.WaitGroup
-				for i := range 80 {
+				for i := range suite.Amount(12, 80) {
 					route := c.routes[i%len(c.routes)]
 					options := c.options
 					options.Priority = i % 3

@@ -71,6 +71,7 @@ func TestOwnersGetEqualShares(t *testing.T) {
 		{"keepers", [3]int{3, 3, 4}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			suite.ThoroughUnless(t, !c.keepers)
 			if competing := !c.keepers && c.hosts[0] != c.hosts[2]; competing {
 				suite.Long(t) // the shares differ by a few tasks, which is too much for a short count
 			}

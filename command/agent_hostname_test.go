@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // roamingPool is a pool in which the submitter, and each agent after n4, takes the name of its host.
@@ -66,6 +67,7 @@ func TestRenamedHostKeepsJobsAndResults(t *testing.T) {
 	for way, rename := range renamings {
 		for place, keepers := range map[string][]string{"agent": nil, "keepers": {"n4"}} {
 			t.Run(way+"/"+place, func(t *testing.T) {
+				suite.ThoroughUnless(t, keepers == nil)
 				inRoamingPool(t, keepers, func(t *testing.T, p *roamingPool) {
 					const sweep = "map -q -detach -reuse -name sweep train ::: a"
 					p.run(0, sweep)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestExplicitLeaseKeepsItsTiming(t *testing.T) {
@@ -21,6 +22,7 @@ func TestExplicitLeaseKeepsItsTiming(t *testing.T) {
 		{name: "with keepers", keepers: []string{"n4"}, fixed: true, want: 3 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			suite.ThoroughUnless(t, c.keepers == nil)
 			setLease := func(_ int, cfg *agent.Config) {
 				cfg.FixedLease = c.fixed
 				if c.lease != 0 {

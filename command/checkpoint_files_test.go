@@ -142,6 +142,7 @@ func TestCheckpointSurvivesRestartOfWorkerWhileMasterIsAway(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, name == "killed")
 			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 				id := p.detach("-on n2 -retry 1")
 				r := p.next("")

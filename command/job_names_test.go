@@ -4,12 +4,17 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // withAndWithoutKeepers runs a test in both kinds of pool.
 func withAndWithoutKeepers(t *testing.T, test func(*testing.T, *savingPool)) {
 	t.Run("agent", func(t *testing.T) { inSavingPool(t, nil, test) })
-	t.Run("keepers", func(t *testing.T) { inSavingPool(t, []string{"n4"}, test) })
+	t.Run("keepers", func(t *testing.T) {
+		suite.Thorough(t)
+		inSavingPool(t, []string{"n4"}, test)
+	})
 }
 
 // submitNamed submits a job that stays open.

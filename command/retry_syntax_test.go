@@ -36,6 +36,7 @@ func argumentsAndFiles(_ context.Context, _ *tasks.Attempt, spec *process.Spec) 
 func withFileRecorders(t *testing.T, test func(*testing.T, *recorder)) {
 	for name, keepers := range map[string][]string{"here": nil, "keepers": {"n4"}} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, keepers == nil)
 			withRecorder(t, keepers, func(t *testing.T, r *recorder) {
 				r.describe = argumentsAndFiles
 				test(t, r)

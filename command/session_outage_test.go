@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // unplug cuts the host of an agent off.
@@ -81,6 +82,7 @@ func (p *savingPool) replaceOwner() {
 func TestDetachedSingleAttemptOutlastsOutageAndItsMaster(t *testing.T) {
 	for name, keepers := range map[string][]string{"restart": nil, "new leader": {"n4", "n5", "n6"}} {
 		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, keepers == nil)
 			inSavingPool(t, keepers, func(t *testing.T, p *savingPool) {
 				id := p.run(0, "submit -q -detach -attempts 1 -on n2 train")
 				program := p.next("")

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // terminal is a command that runs in the background.
@@ -80,7 +81,7 @@ func TestRunningAttemptBecomesDetached(t *testing.T) {
 	for line, away := range map[string]time.Duration{
 		"submit -attempts 1 train":    time.Minute,
 		"map -attempts 1 train ::: a": time.Minute,
-		"submit train":                time.Hour,
+		"submit train":                suite.Amount(10*time.Minute, time.Hour),
 	} {
 		t.Run(line, func(t *testing.T) {
 			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {

@@ -241,6 +241,7 @@ func TestWordcountWithKilledWorker(t *testing.T) {
 
 // TestChat checks that lines arrive once, in order, and only in their room.
 func TestChat(t *testing.T) {
+	suite.Thorough(t)
 	t.Parallel()
 	p := newPool(t, "chat")
 	ann := p.startNode("-name", "ann")

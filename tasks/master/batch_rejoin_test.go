@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // restartRejoinable kills the master while two of the four tasks of a rejoinable batch run.
@@ -73,6 +74,7 @@ func TestJobThatNeedsItsClientIsNotDetached(t *testing.T) {
 }
 
 func TestEndlessListIsNotHandedOver(t *testing.T) {
+	suite.Thorough(t)
 	withJournals(t, 1, new(startCounter).run(time.Second), func(t *testing.T, b *cluster) {
 		o := durableOptions(false)
 		o.Rejoinable = true

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // newLargeCluster returns a master with n workers of two slots on links in memory. Tasks end only
@@ -212,6 +213,7 @@ func heap() uint64 {
 const maxTaskBytes = 416
 
 func TestQueuedTaskMemory(t *testing.T) {
+	suite.Thorough(t)
 	if raced {
 		t.Skip("the race detector takes memory of its own")
 	}

@@ -3,6 +3,7 @@
 package endtoend
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestJavaScriptFunctionsRun(t *testing.T) {
@@ -98,13 +101,14 @@ func TestDirectoryIsSentAndReturned(t *testing.T) {
 		}
 		return string(out)
 	}
-	tree(`mkdir -p dir/empty dir/deep/er && cd dir && i=0 && while [ $i -lt 2000 ]; do echo "file $i" > deep/f$i; i=$((i+1)); done
+	files := suite.Amount(200, 2000)
+	tree(`mkdir -p dir/empty dir/deep/er && cd dir && i=0 && while [ $i -lt ` + fmt.Sprint(files) + ` ]; do echo "file $i" > deep/f$i; i=$((i+1)); done
 		head -c 3000000 /dev/urandom > deep/er/large; chmod 755 deep/f7; chmod 400 deep/f8; ln -s deep/f7 link; ln -s ../f8 deep/er/up; chmod 555 deep/er`)
 	const list = `find . -printf '%p %m %l\n' | sort; find . -type f | sort | xargs sha256sum`
 	out := filepath.Join(l.dir, "out")
 	begin := time.Now()
-	master.call("submit", "-in", l.dir+"/dir", "-out", "dir/**", "-out-dir", out, "--", "sh", "-c", "find dir -type f | wc -l").want(t, 0, "2001\n")
-	t.Logf("2,001 files went along and came back in %v", time.Since(begin))
+	master.call("submit", "-in", l.dir+"/dir", "-out", "dir/**", "-out-dir", out, "--", "sh", "-c", "find dir -type f | wc -l").want(t, 0, fmt.Sprintln(files+1))
+	t.Logf("%d files went along and came back in %v", files+1, time.Since(begin))
 	if went, came := tree("cd dir && "+list), tree("cd out/dir && "+list); went != came {
 		t.Errorf("what came back differs:\n%.2000s\nfrom what went:\n%.2000s", came, went)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // details are behaviours that only Go or only HTTP has.
@@ -172,6 +173,7 @@ var details = []struct {
 func TestDetailsOfOneInterface(t *testing.T) {
 	for _, where := range []place{thisAgent, keepers} {
 		t.Run(string(where), func(t *testing.T) {
+			suite.ThoroughUnless(t, where == thisAgent)
 			synctest.Test(t, func(t *testing.T) {
 				c := newColumn(t, where)
 				u := goUser{t.Context(), c.receiver.Jobs()}

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestDirectoriesCountForTheLimit(t *testing.T) {
@@ -43,6 +44,7 @@ func TestTallyKeepsOnlyTheLargestShares(t *testing.T) {
 }
 
 func TestDirectoryThatIsReadInStepsIsListedInOrder(t *testing.T) {
+	suite.Thorough(t)
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		t.Setenv(name, t.TempDir())
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func gzipped(b []byte) []byte {
@@ -84,6 +85,7 @@ func TestUpperLayersChangeLowerOnes(t *testing.T) {
 }
 
 func TestImageWithTheMostLayers(t *testing.T) {
+	suite.Thorough(t)
 	c := realCache(t, Config{})
 
 	var layers [][]byte

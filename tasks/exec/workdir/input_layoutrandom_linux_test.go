@@ -124,7 +124,7 @@ func everythingVisible(top string) (lines []string) {
 }
 
 func TestTaskFindsItsInputsAfterRandomChanges(t *testing.T) {
-	seeds := uint64(suite.Amount(3, 18))
+	seeds := uint64(suite.Amount(1, 18))
 	if n, err := strconv.ParseUint(os.Getenv("LAYOUT_SEEDS"), 10, 64); err == nil {
 		seeds = n
 	}

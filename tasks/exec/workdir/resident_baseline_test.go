@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestBaselineIsRestoredWithoutNotifications(t *testing.T) {
@@ -35,6 +37,7 @@ func TestBaselineIsRestoredWithoutNotifications(t *testing.T) {
 }
 
 func TestEachCallIsUndoneInMoreDirectoriesThanAreWatched(t *testing.T) {
+	suite.Thorough(t)
 	dir := t.TempDir()
 	for i := range 8300 {
 		os.MkdirAll(filepath.Join(dir, "data", fmt.Sprint(i)), 0o755)

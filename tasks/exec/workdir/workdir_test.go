@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // attempt returns an attempt at a task; Open serves the named blobs and Keep
@@ -350,11 +351,8 @@ func TestMarkBeginsAnEntryOfTheEnvironment(t *testing.T) {
 }
 
 func TestRemoveManyFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("20,000 files")
-	}
 	d := mustCreate(t, attempt(&tasks.Task{}, nil))
-	for i := range 20 {
+	for i := range suite.Amount(2, 20) {
 		sub := filepath.Join(d.Path(), fmt.Sprint(i))
 		if err := os.Mkdir(sub, 0o755); err != nil {
 			t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // residentBytes returns how much of a mapped file is in the memory of this process.
@@ -27,6 +29,7 @@ func residentBytes(t *testing.T, path string) int {
 }
 
 func TestPagesThatWereReadDoNotStayInMemory(t *testing.T) {
+	suite.Thorough(t)
 	const records, size = 24_000, 1800 // two on a page
 	cfg := smallConfig(t.TempDir())
 	cfg.FileBytes = size

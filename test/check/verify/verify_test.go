@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func source(name string, b []byte) Source {
@@ -71,7 +72,7 @@ func (r *Report) text(t testing.TB) string {
 }
 
 func TestCorrectHistoriesHaveNoViolation(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range suite.Amount[uint64](3, 20) {
 		m := generate(seed)
 		if r := check(t, m); !r.OK() || r.Tasks < 50 || r.Lost == 0 || r.Cancelled == 0 || r.Failed == 0 || r.Duplicates != 3 || r.Torn != 1 || r.Cut != 2 {
 			t.Fatalf("seed %d, %d events:\n%s", seed, len(m.events), r.text(t))

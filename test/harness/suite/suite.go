@@ -16,7 +16,8 @@ func All() bool { return os.Getenv("SCAGENT_TEST_LONG") != "" }
 // IsThorough reports whether this run repeats behaviours with many seeds and combinations.
 func IsThorough() bool { return All() || os.Getenv("SCAGENT_TEST_THOROUGH") != "" }
 
-// Thorough skips a test whose behaviour another test shows more cheaply, unless this run is thorough.
+// Thorough skips a test unless this run is thorough. It suits a test that repeats what a cheaper one shows, reaches a large
+// limit, or builds a program.
 func Thorough(t testing.TB) {
 	t.Helper()
 	if !IsThorough() {

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	simSeeds = flag.Int("sim.seeds", suite.Amount(3, 12), "how many seeds run")
+	simSeeds = flag.Int("sim.seeds", suite.Amount(1, 12), "how many seeds run")
 	simFrom  = flag.Int("sim.from", 1, "the first seed")
 	simLog   = flag.Bool("sim.log", false, "print each story, with the logs of the agents")
 	simWith  = flag.String("sim.with", "", "the flags of an option that each scenario has")
