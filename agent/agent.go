@@ -214,7 +214,7 @@ func (a *Agent) Use(m ...tasks.Middleware) error {
 	return nil
 }
 
-// Drain makes the worker reject new tasks, and waits until the running tasks have ended. It
+// Drain makes the worker reject new tasks, and waits until the running tasks have ended and their files were fetched. It
 // returns the error of ctx if that ends first. SetAvailable(true) or a restart ends the draining.
 func (a *Agent) Drain(ctx context.Context) error {
 	if err := a.running(); err != nil {

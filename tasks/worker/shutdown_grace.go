@@ -10,7 +10,7 @@ import (
 )
 
 // A stopped attempt may save its state during its grace. A worker that ends waits for that, and
-// for the transfer of the saved files.
+// for the transfer of all results.
 
 // LongestGrace returns the longest time that an attempt may take to end when it is stopped.
 func (w *Worker) LongestGrace() time.Duration {
@@ -58,6 +58,12 @@ func (a *attempt) deliversSavedFilesLocked() bool {
 	return hasSaved && a.link != nil
 }
 
+// deliversLocked reports whether a connected master has yet to get files or output of a.
+func (a *attempt) deliversLocked() bool {
+	hasFiles := len(a.files) > 0 || a.checkpoints.waitsLocked()
+	return hasFiles && a.link != nil || a.out.Load().isReplaying()
+}
+
 // drainedLocked reports whether the worker can end without a loss.
 func (w *Worker) drainedLocked() bool {
 	if w.holders > 0 {
@@ -65,7 +71,7 @@ func (w *Worker) drainedLocked() bool {
 	}
 
 	for _, a := range w.attempts {
-		if a.deliversSavedFilesLocked() || a.out.Load().isReplaying() {
+		if a.deliversLocked() {
 			return false
 		}
 	}

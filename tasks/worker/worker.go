@@ -321,7 +321,7 @@ func (w *Worker) Load() wire.Load {
 }
 
 // Drain stops accepting attempts and rejects the queued ones. It returns when all attempts
-// with slots have ended and masters have the spooled output and the files of stopped attempts, or with an error
+// with slots have ended and connected masters have the spooled output and the files, or with an error
 // when ctx ends. It returns ErrResumed if Resume is called meanwhile.
 func (w *Worker) Drain(ctx context.Context) error {
 	w.mu.Lock()
@@ -350,7 +350,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 	case w.holders > 0:
 		return fmt.Errorf("drain: %d slots are still in use: %w", w.busy, context.Cause(ctx))
 	case !w.drainedLocked():
-		return fmt.Errorf("drain: the output of a task or the files of a stopped one are still being fetched: %w", context.Cause(ctx))
+		return fmt.Errorf("drain: the output or the files of a task are still being fetched: %w", context.Cause(ctx))
 	}
 	return nil
 }

@@ -245,7 +245,7 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 	p.agent.BeginStop()
 	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
 		p.log().Warn("agent: tasks still run after the drain timeout, and are interrupted to run elsewhere",
-			"timeout", p.options.drainTimeout)
+			"timeout", p.options.drainTimeout, "cause", err)
 		patience := interruptTimeout
 		if p.manager != nil {
 			patience = interruptTimeoutManaged
