@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 )
@@ -87,6 +89,8 @@ func (d *volatileDisk) failAfter(syncs int) {
 // cutPower drops the contents that were not synced, and turns the power on again. The record of a pending delivery
 // stays, which is the harder case.
 func (d *volatileDisk) cutPower() {
+	time.Sleep(time.Second) // a killed command leaves its delayed sync, which must meet the failed disk
+	synctest.Wait()
 	d.failAfter(-1)
 
 	d.eachFile(func(path string, info fs.FileInfo) {
