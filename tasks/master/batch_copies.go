@@ -32,13 +32,13 @@ func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error
 		return err
 	}
 
-	kind, needs := t.Kind, block.NeedsOf(n)
+	old, needs := t, block.NeedsOf(n)
 	if changes.Input != nil {
 		if err := changes.Input(block.Indexes[n], &t); err != nil {
 			return err
 		}
 	}
-	if t.Kind != kind { // the interpreter was that of the replaced program
+	if t.Kind != old.Kind || t.Content != old.Content { // the interpreter was that of the replaced program
 		needs = nil
 	}
 

@@ -97,6 +97,8 @@ type RetryPreview struct {
 	UsesImageConfig bool `json:"uses_image_config,omitempty"`
 	// PickledCode says that the tasks are calls of the package for Python, whose function and modules no file replaces.
 	PickledCode bool `json:"pickled_code,omitempty"`
+	// Script is the name of the file that tasks of the kind file run. Only a separate input with this name replaces it.
+	Script string `json:"script,omitempty"`
 }
 
 // Fit returns a new image, which may be nil, without the parts that the tasks do not use and older agents reject.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -33,6 +34,22 @@ func (b *Builder) isScript(path, name string) bool {
 	found, err := os.Stat(path)
 	script, err2 := os.Stat(b.Script)
 	return err == nil && err2 == nil && os.SameFile(found, script)
+}
+
+// withScriptApart adds the script with a name to files, if only one of their directories has it.
+func (b *Builder) withScriptApart(files []transfer.InputFile, name string) []transfer.InputFile {
+	isScript := func(in transfer.InputFile) bool { return in.Name == name }
+	if name == "" || slices.ContainsFunc(files, isScript) {
+		return files
+	}
+
+	for _, dir := range files {
+		source := b.sourceWithin(dir, name)
+		if st, err := os.Stat(source); err == nil && st.Mode().IsRegular() {
+			return append(files, transfer.InputFile{Path: source, Name: name})
+		}
+	}
+	return files
 }
 
 // placeCode finds Code among the files that the task gets anyway. If it is not there, placeCode
@@ -95,4 +112,10 @@ func pathBelow(top, file string) (below string, isInside bool) {
 
 	below, err := filepath.Rel(top, file)
 	return filepath.ToSlash(below), err == nil && filepath.IsLocal(below)
+}
+
+// isSamePath reports whether two paths differ only in their spelling.
+func isSamePath(a, b string) bool {
+	below, _ := pathBelow(a, b)
+	return below == "."
 }

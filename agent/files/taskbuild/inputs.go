@@ -51,7 +51,7 @@ func (b *Builder) expand(all []transfer.InputFile, note func(string)) ([]transfe
 			case !ok:
 				list = append(list, f)
 				paths[f.Name] = filepath.Clean(f.Path)
-			case path != filepath.Clean(f.Path):
+			case !isSamePath(path, f.Path):
 				return nil, fmt.Errorf("%s and %s both get the name %s; give one another with FILE:NAME", path, f.Path, f.Name)
 			}
 		}

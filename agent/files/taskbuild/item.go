@@ -27,6 +27,9 @@ type Item struct {
 	ByHash    bool           // no file travels inside the task
 	Store     transfer.Store // nil: that of Builder.Upload
 
+	// Script is the name of the file that a retried task runs. Files may have a new version, also within a directory.
+	Script string
+
 	// Seq is its position in the list, from 1. It is 0 for a single submission.
 	Seq int
 	// Places has the paths here of its named results. OwnPatterns says that it has further results, whose names differ between items.
@@ -51,7 +54,7 @@ func (b *Builder) Build(ctx context.Context, item *Item) error {
 		return b.finish(item, nil)
 	}
 
-	p := &transfer.Packer{InlineLeft: b.packer.InlineLeft, Note: b.Note}
+	p := &transfer.Packer{InlineLeft: b.packer.InlineLeft, Note: b.Note, Script: item.Script}
 	switch {
 	case item.ByHash:
 		p.InlineLeft = 0
@@ -130,6 +133,7 @@ func (b *Builder) readItemFiles(item *Item, p *transfer.Packer) error {
 		return err
 	}
 	files = slices.DeleteFunc(files, b.isRedundant)
+	files = b.withScriptApart(files, item.Script)
 	item.Files = files
 
 	t := item.Task

@@ -38,6 +38,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 			return fmt.Errorf("%s is not a regular file", in.Path)
 		case !st.IsDir() && in.Name == ".":
 			return fmt.Errorf("%s is a file, which cannot be named \".\"; want -in FILE:NAME", in.Path)
+		case in.Name == p.Script && !st.IsDir():
 		case NeedsTree(in) || len(all) > MaxSeparateFiles || joined[in]:
 			inTree = append(inTree, in)
 			continue
@@ -45,9 +46,15 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 
 		*into.Inputs = append(*into.Inputs, tasks.Input{Name: in.Name})
 		to := &(*into.Inputs)[len(*into.Inputs)-1]
-		if st, err = p.PackFile(in.Path, &to.Content); err != nil {
+		if in.Name == p.Script {
+			err = p.PackScript(in.Path, &to.Content)
+		} else {
+			st, err = p.PackFile(in.Path, &to.Content)
+		}
+		if err != nil {
 			return err
 		}
+
 		to.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
 		to.ModTime = st.ModTime()
 	}

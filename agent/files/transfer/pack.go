@@ -42,6 +42,9 @@ type Packer struct {
 
 	Cache *FileCache // nil: each file is uploaded
 
+	// Script is the name of an input that the task runs. It never travels in the tree, and is converted as by PackScript.
+	Script string
+
 	// With JoinsSmallFiles, many small files travel in the tree. So they take one upload, and one hash in each task.
 	JoinsSmallFiles bool
 

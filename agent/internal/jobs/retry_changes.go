@@ -107,6 +107,7 @@ func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c
 		return schema.BadRequest("task_files are for the tasks of a batch; use files")
 	}
 
+	old := s.Task
 	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
 	if c.Argv != nil {
 		setCommand(&s.Task, rawtext.UnescapeAll(c.Argv))
@@ -114,6 +115,7 @@ func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c
 	if err := svc.changeTask(ctx, &s.Task, nil, c); err != nil {
 		return filesGone(err)
 	}
+	svc.renewInterpreter(s, &old)
 
 	s.Options.Detached = true
 	s.Options.Owner = retryOwner(ctx, &s.Options)

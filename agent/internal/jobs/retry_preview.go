@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -47,7 +48,7 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 	}
 	if errors.Is(err, master.ErrNothingToRepeat) && !withInputs {
 		if run, _ := svc.runOf(id); run != nil && run.Every() != "" { // no task of a schedule fails, but a retry runs it
-			return schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing, Syntax: run.Options.Syntax, UsesImageConfig: true}, nil
+			return previewSchedule(run), nil
 		}
 	}
 	if err != nil {
@@ -63,6 +64,7 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 		preview.Checkpoint = appendCheckpointPaths(preview.Checkpoint, &t)
 		preview.UsesImageConfig = preview.UsesImageConfig || t.HasOwnHome()
 		preview.Project = t.Project
+		preview.Script = cmp.Or(preview.Script, fileRunBy(&t))
 		preview.PickledCode = t.Kind == tasks.Python && opaque.ModeOf(&t) != ""
 		if t.Draft.LacksFiles() && t.Draft.By == user && len(preview.Drafts) < maxDrafts {
 			preview.Drafts[index] = *t.Draft
@@ -73,6 +75,18 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 	}
 	preview.Files = sent.list
 	return preview, again.Err
+}
+
+// previewSchedule is previewRetry for the schedule of a batch.
+func previewSchedule(run *master.Run) schema.RetryPreview {
+	preview := schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing, Syntax: run.Options.Syntax, UsesImageConfig: true}
+	for result := range run.Each() {
+		if t, _, found := run.StoredTask(result.ID); found {
+			preview.Script = fileRunBy(&t)
+			break
+		}
+	}
+	return preview
 }
 
 // previewRun is previewRetry for a job that is not a batch.
@@ -87,6 +101,7 @@ func (svc *Service) previewRun(id tasks.ID) (none schema.RetryPreview, _ error) 
 	preview := schema.RetryPreview{Files: sent.list, Packing: s.Options.Packing, Checkpoint: appendCheckpointPaths(nil, &s.Task)}
 	preview.UsesImageConfig = s.Task.HasOwnHome()
 	preview.Project = s.Task.Project
+	preview.Script = fileRunBy(&s.Task)
 	return preview, filesGone(err)
 }
 

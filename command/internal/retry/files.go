@@ -61,9 +61,9 @@ func (o *retryOptions) divideIn(syntax replacement.Syntax) (shared, perInput []s
 }
 
 // packShared adds the files that are for all tasks to the request.
-func (r *retrier) packShared(ctx context.Context, request *api.RetryRequest) (err error) {
+func (r *retrier) packShared(ctx context.Context, preview *api.RetryPreview, request *api.RetryRequest) (err error) {
 	if len(r.o.Inputs) > 0 {
-		if request.Files, err = r.packFiles(ctx, "-in", taskbuild.Item{Files: r.o.Inputs}); err != nil {
+		if request.Files, err = r.packFiles(ctx, "-in", taskbuild.Item{Files: r.o.Inputs, Script: preview.Script}); err != nil {
 			return err
 		}
 	}

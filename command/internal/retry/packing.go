@@ -77,7 +77,7 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 		return nil, err
 	}
 
-	if err := r.packShared(ctx, request); err != nil {
+	if err := r.packShared(ctx, preview, request); err != nil {
 		return nil, err
 	}
 	shared := r.sent

@@ -1,0 +1,50 @@
+package jobs
+
+import (
+	"io"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/file"
+)
+
+// fileRunBy returns the name of the script of t, or "" for a task of another kind.
+func fileRunBy(t *tasks.Task) string {
+	if t.Kind != tasks.File {
+		return ""
+	}
+	return t.Name
+}
+
+// renewInterpreter makes s need the interpreter of its script instead of that of the old task. Other needs stay.
+func (svc *Service) renewInterpreter(s *tasks.Submission, old *tasks.Task) {
+	if s.Task.Content == old.Content {
+		return
+	}
+
+	if before, found := svc.interpreterOf(old); found {
+		s.Needs = slices.DeleteFunc(slices.Clone(s.Needs), func(name string) bool { return name == before })
+	}
+	if now, found := svc.interpreterOf(&s.Task); found {
+		s.Needs = append(slices.Clip(s.Needs), now)
+	}
+}
+
+// interpreterOf is file.Interpreter for a task of any kind. It finds none in a script that it cannot read.
+func (svc *Service) interpreterOf(t *tasks.Task) (name string, found bool) {
+	if t.Kind != tasks.File || t.Content == nil {
+		return "", false
+	}
+
+	script, err := openContent(svc.backend, t.Content)
+	if err != nil {
+		return "", false
+	}
+	defer script.Close()
+
+	head, err := io.ReadAll(io.LimitReader(script, file.HeadBytes))
+	if err != nil {
+		return "", false
+	}
+	return file.Interpreter(t.Name, head, t.Interpreter)
+}
