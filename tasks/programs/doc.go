@@ -1,9 +1,9 @@
 // Package programs names the programs that a command needs from its worker. It is not part of the stable API.
 //
 // A shell starts even if a program of its line is missing, and a pipe hides that failure. So the submitter finds the
-// programs of the line ([InLine]), and records those that it has itself ([Expect]). A worker that lacks one declines the
-// task if the master allows that, see tasks.Attempt.MayDecline. Otherwise it runs the line, and reports the program in
-// tasks.Cause.MissingProgram.
+// programs of the line and of its scripts' #! lines ([Needed]), and records those that it has itself ([Expect]).
+// A worker that lacks one declines the task if the master allows that, see tasks.Attempt.MayDecline.
+// Otherwise it runs the line, and reports the program in tasks.Cause.MissingProgram.
 //
 // On request ([AskForBuilds]) a worker also reports which builds of the programs it has.
 //

@@ -36,7 +36,10 @@ var barriers = strings.Fields(`. [ [[ alias case command eval exit function hash
 
 // InLine returns the programs that a line for sh calls by plain words, each once. In doubt it omits a word: it skips
 // commands that are joined by ||, and stops at a condition, a function, a here-document or a change of PATH.
-func InLine(line string) []string {
+func InLine(line string) []string { return slices.DeleteFunc(commandWords(line), isScript) }
+
+// commandWords is InLine with the relative paths.
+func commandWords(line string) []string {
 	s := scanner{atCommand: true}
 	for _, t := range token.FindAllString(line, -1) {
 		s.read(t)
@@ -121,7 +124,8 @@ func (s *scanner) command(name string) {
 		s.depth = max(s.depth-1, 0)
 	case slices.Contains(barriers, name):
 		s.stopped = true
-	case !s.stopped && plainName.MatchString(name) && !slices.Contains(builtins, name):
+	case s.stopped, slices.Contains(builtins, name):
+	case plainName.MatchString(name), isScript(name):
 		s.list = append(s.list, name)
 	}
 }

@@ -44,7 +44,7 @@ func TestReplacedLineExpectsOnlyProgramsThatItCalls(t *testing.T) {
 	task := tasks.Task{Shell: "cat x | sort"}
 	Expect(&task, []string{"jq", "sort"})
 
-	if got := strings.Join(Expected(&task), " "); got != "sort" {
+	if got := strings.Join(Expected(&task, func(string) string { return "" }), " "); got != "sort" {
 		t.Errorf("Expected = %q, want sort", got)
 	}
 }

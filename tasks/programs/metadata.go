@@ -9,18 +9,19 @@ import (
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
-// Expect records programs of the shell line that its worker should have. It does not change other copies of t.
+// Expect records those programs of Needed that the worker should have. It does not change other copies of t.
 func Expect(t *tasks.Task, names []string) {
 	set(t, taskmeta.Programs, strings.Join(names, " "))
 }
 
 // Expected returns the programs of Expect. It omits those that the line no longer calls, because a retry may replace it.
-func Expected(t *tasks.Task) []string {
+// locate is that of Needed.
+func Expected(t *tasks.Task, locate func(script string) string) []string {
 	recorded := strings.Fields(t.Metadata[taskmeta.Programs])
 	if len(recorded) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(InLine(t.Shell), func(name string) bool { return !slices.Contains(recorded, name) })
+	return slices.DeleteFunc(Needed(t.Shell, t.Argv, locate), func(name string) bool { return !slices.Contains(recorded, name) })
 }
 
 // AskForBuilds makes the worker set tasks.Cause.Builds. It does not change other copies of t.

@@ -18,7 +18,7 @@ import (
 const unstartedFile = `(\S*/[^\s:]+): (?:not found|cannot execute: required file|\S+: bad interpreter)|make\S*: (\S*/[^\s:]+): No such file`
 
 // nameWithReturn matches what env says about a #! line that ends with CRLF.
-const nameWithReturn = `env: .*(\r|\\r)['’]?: No such file`
+const nameWithReturn = `env: .*(\r|\\r)['’]?: (No such file|Permission denied)`
 
 // aboutInterpreter returns advice if a task could not start a file that it was sent. Otherwise it returns "".
 func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile, t *api.TaskStatus) string {
@@ -42,6 +42,8 @@ func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile
 	case strings.HasSuffix(interpreter, "\r"):
 		return aboutLineEnds(file)
 	case interpreter == "/bin/sh": // a worker that runs shell lines has that one
+		return ""
+	case interpreter == t.Cause.OrZero().MissingProgram: // outcome.ProgramHint names it
 		return ""
 	case h.o.ImageName() != "" || !canRun(interpreter):
 		return ""

@@ -47,6 +47,9 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	if strings.Contains(name, "/") && !strings.HasPrefix(name, "/") {
 		return // a file of the work directory is missing on all hosts alike
 	}
+	if strings.HasSuffix(name, `\r`) || strings.Contains(t.LastLine, " ': ") {
+		return // a #! line ends with CRLF; env has escaped the CR, or LastLine has a space for it
+	}
 
 	m.name = cmp.Or(m.name, name)
 	m.image = cmp.Or(m.image, t.Image)

@@ -28,6 +28,8 @@ func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
 		"shell line":     {api.TaskStatus{Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "ls | wc"}}, ""},
 		"no message":     {exited(127, ""), "a program is missing on n1, n2; if other hosts have it, choose them by: -setup 'command -v NAME'"},
 		"unsent script":  {exited(127, "sh: 1: ./tool: not found"), ""},
+		"CRLF":           {exited(127, `env: ‘sh\r’: No such file or directory`), ""},
+		"CRLF, busybox":  {exited(127, tasks.Line("env: can't execute 'sh\r': No such file or directory")), ""},
 		"other status":   {exited(1, "cat: tool: No such file or directory"), ""},
 	} {
 		var s Summary

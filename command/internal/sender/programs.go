@@ -2,6 +2,7 @@ package sender
 
 import (
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 
@@ -10,14 +11,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// ExpectPrograms makes t prefer workers with those programs of a shell line that this host has. Other words may be
-// anything, such as builtins of another shell.
+// ExpectPrograms makes t prefer workers with those programs of a shell line or a script that this host has. Other words
+// may be anything, such as builtins of another shell.
 func (s *Sender) ExpectPrograms(t *tasks.Task, line string) {
 	if runtime.GOOS == "windows" { // a line from Windows is not in the language of sh
 		return
 	}
 
-	names := slices.DeleteFunc(programs.InLine(line), func(name string) bool {
+	names := slices.DeleteFunc(programs.Needed(line, t.Argv, filepath.FromSlash), func(name string) bool {
 		_, err := exec.LookPath(name)
 		return err != nil
 	})

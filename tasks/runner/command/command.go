@@ -40,7 +40,7 @@ func (r *Runner) checkAndRun(ctx context.Context, a *tasks.Attempt) tasks.Outcom
 		files = host.hostFiles()
 
 		out := run(ctx, s)
-		if lacked != "" { // the line may have installed it
+		if lacked != "" && a.Task.Shell != "" { // only a line runs without its program, and it may have installed that
 			missing = host.firstMissing()
 		}
 		return out

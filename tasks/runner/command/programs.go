@@ -29,12 +29,18 @@ func seesHost(t *tasks.Task) bool { return t.Image == nil && t.Setup == nil }
 
 // firstMissing returns an expected program that the task would not find, or "".
 func (s search) firstMissing() string {
-	for _, name := range programs.Expected(s.task) {
+	for _, name := range programs.Expected(s.task, s.locateScript) {
 		if _, found := s.find(name); !found {
 			return name
 		}
 	}
 	return ""
+}
+
+// locateScript returns where the agent finds a relative path of the task, or "" if that leaves the work directory.
+func (s search) locateScript(name string) string {
+	own, _ := s.inWorkDir(filepath.Join(s.spec.Dir, name))
+	return own
 }
 
 // hostFiles returns the files of this host whose builds the submitter asks for.

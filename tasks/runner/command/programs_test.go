@@ -32,6 +32,30 @@ func TestLineWithMissingProgramRunsUnlessItMayBeDeclined(t *testing.T) {
 	}
 }
 
+func TestScriptWithoutItsInterpreterIsDeclined(t *testing.T) {
+	for _, c := range []struct {
+		task          tasks.Task
+		first, lacked string
+	}{
+		{tasks.Task{Shell: "./run | cat"}, "#!/absent/tool -e", "/absent/tool"},
+		{tasks.Task{Shell: "./run | cat"}, "#!/usr/bin/env -S absent-tool -e", "absent-tool"},
+		{tasks.Task{Argv: []string{"./run"}}, "#!/usr/bin/env absent-tool", "absent-tool"},
+		{tasks.Task{Shell: "./run || true"}, "#!/absent/tool", ""},
+		{tasks.Task{Shell: "./run | cat"}, "#!/bin/sh", ""}, // a retry has replaced the script
+	} {
+		c.task.Inputs = []tasks.Input{{Name: "run", Mode: 0o755, Content: tasks.Content{Inline: []byte(c.first + "\n")}}}
+		programs.Expect(&c.task, []string{"/absent/tool", "absent-tool"})
+
+		f := newFixture(t, workdir.Config{}, c.task)
+		f.attempt.MayDecline = true
+		out := f.run(t.Context())
+
+		if got := out.Cause.OrZero().MissingProgram; got != c.lacked || (out.Fault == tasks.FaultStart) != (got != "") {
+			t.Errorf("%s with %s: the outcome is %+v for the lack of %q, want that of %q", c.task.Line(), c.first, out, got, c.lacked)
+		}
+	}
+}
+
 func TestProgramInPathOfTaskIsNotMissing(t *testing.T) {
 	task := tasks.Task{
 		Shell:  "own-tool",
