@@ -36,7 +36,7 @@ func (b *Builder) isScript(path, name string) bool {
 	return err == nil && err2 == nil && os.SameFile(found, script)
 }
 
-// withScriptApart adds the script with a name to files, if only one of their directories has it.
+// withScriptApart adds the script to files as an entry of its own, if it lies in one of their directories.
 func (b *Builder) withScriptApart(files []transfer.InputFile, name string) []transfer.InputFile {
 	isScript := func(in transfer.InputFile) bool { return in.Name == name }
 	if name == "" || slices.ContainsFunc(files, isScript) {

@@ -38,7 +38,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 			return fmt.Errorf("%s is not a regular file", in.Path)
 		case !st.IsDir() && in.Name == ".":
 			return fmt.Errorf("%s is a file, which cannot be named \".\"; want -in FILE:NAME", in.Path)
-		case in.Name == p.Script && !st.IsDir():
+		case in.Name == p.Script && !st.IsDir(): // the agent does not look for it in the tree
 		case NeedsTree(in) || len(all) > MaxSeparateFiles || joined[in]:
 			inTree = append(inTree, in)
 			continue

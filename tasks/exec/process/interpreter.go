@@ -13,7 +13,7 @@ import (
 const headBytes = 256
 
 // InterpreterOf returns the program that the kernel starts for a file: that of a script's #! line, or the loader of a
-// dynamically linked program. It returns "" if there is none. If the line ends with CRLF, the name may end with CR.
+// dynamically linked program. It returns "" if there is none. For "#!/bin/sh\r\n" it returns "/bin/sh\r".
 func InterpreterOf(path string) string {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
 	if err != nil {
