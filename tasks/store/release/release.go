@@ -18,14 +18,15 @@ const (
 	Five  Number = 5 // 3939a02
 	Six   Number = 6 // 9e6bc524
 	Seven Number = 7 // 7133ab69
-	Eight Number = 8
+	Eight Number = 8 // 59aa6e19
+	Nine  Number = 9
 
 	// Deprecated: Use Current. The stable API exposes Number, so the values of its constants cannot change.
 	This = Five
 )
 
 // Current is the release of this program. It has no type, which keeps it out of the stable API.
-const Current = 8
+const Current = 9
 
 // Has reports whether the release has a feature.
 func (n Number) Has(f *Feature) bool { return n >= f.Since }
