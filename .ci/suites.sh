@@ -1,10 +1,24 @@
 # shellcheck shell=bash
-# The suites of .ci/full. Each runs in a subshell of its own.
+# shellcheck disable=SC2034,SC2154 # .ci/full reads the lists, and .ci/tools.sh sets raced
+# The suites of .ci/full. suite_NAME runs in a subshell of its own, beside other suites, and repeats nothing of the gate.
+# prepare_NAME installs its tools before any suite runs. It runs again in that subshell, where it only sets variables.
+
+# These suites start real processes, and wait much of their time. In each list, the longest come first.
+waiting=(hosts chaos versions page mine python environments service platforms snakemake slurm images oracle pipe users)
+# These start real processes too, but keep the processors busy.
+busy=(packages container unprivileged race release)
+# These only compute, so they can run at the lowest priority.
+computed=(worlds transfers keepers model crossing nights scale api tracing vet workflows)
+# These run only on request, and alone. The gate has compat.
+extra=(compat fuzz million seeds thousand machine repeat)
+
+# prepare_machine also compiles the program, because suites that start together would each do that.
+prepare_machine() { install_tools && go build ./...; }
 
 # Tests of ./test/endtoend with very long lists. Their time depends on how fast the disk syncs.
 long_lists='TestMillion|TestFetchBringsAllFilesAfterKilledAgent|TestJobsSurviveLossOfEveryKeeper'
 
-long() { SCAGENT_TEST_LONG=1 again go test -vet=off -count 1 -timeout 60m "$@"; }
+long() { SCAGENT_TEST_LONG=1 again go test -vet=off -count 1 -timeout 2h "$@"; }
 
 # with_packages_except PATTERN COMMAND... appends the other packages to a command.
 with_packages_except() {
@@ -19,22 +33,54 @@ simulate() {
   GOGC=400 go test -vet=off -count 1 -timeout 3h "$@"
 }
 
-suite_hosts() { install_client_tools && install_from_conda uv && install_jupyter && long -skip "$long_lists" ./test/endtoend; }
+prepare_hosts() { install_client_tools && install_from_conda uv && install_jupyter; }
+suite_hosts() { long -skip "$long_lists|^TestWithLastRelease$" ./test/endtoend; }
+
 suite_packages() { with_packages_except '/test/endtoend|/test/chaos|/test/compat' long; }
-suite_chaos() { install_scikit_learn && long ./test/chaos/...; }
+
+prepare_chaos() { install_scikit_learn; }
+suite_chaos() { long ./test/chaos/...; }
+
 suite_compat() { long ./test/compat; }
-suite_page() { install_programs chromium firefox-esr && test/suites/page.sh; }
-suite_python() { install_python_libraries && test/suites/python/run.sh && python_extras; }
+
+prepare_page() { install_programs chromium firefox-esr; }
+suite_page() { test/suites/page.sh; }
+
+prepare_python() { install_python_libraries && install_tests_of_python; }
+suite_python() { test/suites/python/run.sh && python_extras; }
+
 suite_environments() { test/suites/python/environments.sh; }
-suite_images() { install_tools podman runc python3-pip python3-venv && test/suites/images.sh; }
-suite_mine() { install_everyday_programs && test/suites/mine.sh; }
-suite_snakemake() { install_tools snakemake procps && test/suites/snakemake.sh; }
-suite_slurm() { install_tools slurmctld slurmd slurm-client munge && test/suites/slurm.sh; }
-suite_pipe() { install_tools parallel time && test/suites/pipe.sh; }
+
+prepare_images() { install_tools podman runc python3-pip python3-venv; }
+suite_images() { test/suites/images.sh; }
+
+prepare_mine() { install_everyday_programs; }
+suite_mine() { test/suites/mine.sh; }
+
+prepare_snakemake() { install_tools snakemake procps; }
+suite_snakemake() { test/suites/snakemake.sh; }
+
+prepare_slurm() { install_tools slurmctld slurmd slurm-client munge; }
+suite_slurm() { test/suites/slurm.sh; }
+
+prepare_pipe() { install_tools parallel time; }
+suite_pipe() { test/suites/pipe.sh; }
+
+prepare_oracle() { install_client_tools; }
+suite_oracle() { timeout --foreground 1h test/suites/oracle.sh; }
+
 suite_users() { test/suites/userbuild.sh; }
-suite_service() { install_tools mmdebstrap systemd-container && install_from_conda goreleaser && test/suites/service.sh; }
-suite_platforms() { install_tools qemu-user wine wine64 binutils && GOGC=400 test/suites/platforms.sh; }
-suite_release() { install_tools unzip && install_client_tools && install_from_conda goreleaser && GOGC=400 test/suites/release.sh; }
+suite_container() { test/suites/strangers.sh container; }
+suite_unprivileged() { test/suites/strangers.sh user; }
+
+prepare_service() { install_tools mmdebstrap systemd-container && install_from_conda goreleaser; }
+suite_service() { test/suites/service.sh; }
+
+prepare_platforms() { install_tools qemu-user wine wine64 binutils; }
+suite_platforms() { GOGC=400 test/suites/platforms.sh; }
+
+prepare_release() { install_tools unzip && install_client_tools && install_from_conda goreleaser; }
+suite_release() { GOGC=400 test/suites/release.sh; }
 
 # The oldest and the newest versions that the packages support.
 suite_versions() {
@@ -47,16 +93,13 @@ suite_versions() {
 # python_extras runs the package's test that needs the libraries, and CPython's tests of multiprocessing.Pool. These use Debian's
 # Python, whose tests are a package.
 python_extras() (
-  version=$(/usr/bin/python3 -c 'import sys; print("%d.%d" % sys.version_info[:2])') || exit
-  install_tools "libpython$version-testsuite" || exit
-
   dir=$(mktemp -d) || exit
   trap 'rm -rf "$dir"' EXIT
   chmod 755 "$dir"
 
   if [ -z "${SCAGENT_PROGRAM-}" ]; then
     export SCAGENT_PROGRAM=$dir/scagent
-    go build -o "$SCAGENT_PROGRAM" . || exit
+    test/tools/build.sh "$SCAGENT_PROGRAM" || exit
   fi
   env -C agent/client/python timeout 10m "$SCAGENT_TEST_PYTHON" -B -m unittest -k settings_of_libraries tests.test_script || exit
   PYTHONPATH=$PWD/agent/client/python timeout 10m /usr/bin/python3 -B test/suites/python/cpython_pool.py
@@ -74,8 +117,8 @@ clients_with() (
   test/suites/clients.sh "$dir/conda"
 )
 
+prepare_workflows() { install_programs shellcheck && install_from_conda actionlint; }
 suite_workflows() {
-  install_from_conda actionlint
   if command -v actionlint >/dev/null; then
     actionlint
   else
@@ -84,8 +127,7 @@ suite_workflows() {
 }
 
 # The agents of test/chaos are separate processes, which are built without -race.
-# One thread, as in .ci/run: the race detector crashes if two threads fire timers of a synctest bubble.
-suite_race() { CGO_ENABLED=1 with_packages_except /test/chaos again go test -vet=off -count 1 -race -cpu 1 -timeout 60m; }
+suite_race() { with_packages_except "/test/chaos|^($(go list "${raced[@]}" | paste -s -d '|'))\$" race; }
 
 # transfers SEEDS, and likewise the others
 transfers() { simulate ./agent -cpu 1 -run 'TestFileWorlds$' -sim.seeds "$1"; }
@@ -106,10 +148,10 @@ suite_crossing() { crossing 500; }
 suite_scale() { scale 10,100; }
 suite_tracing() { cd docs/examples/tracing && go test ./... && go run .; }
 
-# The program in test/compat stands for the first release.
+# The program in test/compat stands for the first release, and the gate has the last one.
 suite_api() {
   local commit
-  for commit in $(tail -n +2 test/releases.txt); do
+  for commit in $(sed '1d;$d' test/releases.txt); do
     RELEASE=$commit test/lint/apicheck.sh || return
   done
 }
@@ -117,12 +159,10 @@ suite_api() {
 suite_vet() {
   local os module
   export GOGC=400
-  check_format && test/lint/lint.sh && go tool staticcheck ./... && go vet -tags scagent_small ./agent || return
-  go vet ./... || return
+  go vet -tags scagent_small ./agent || return
 
-  # With -trimpath, these share their compiled packages with the suite release.
   for os in darwin windows; do
-    GOOS=$os go build -trimpath -o /dev/null . && GOOS=$os go vet -trimpath ./... || return
+    GOOS=$os go build -o /dev/null . && GOOS=$os go vet ./... || return
   done
   for module in test/tools/apicheck test/measure/bench test/page docs/examples/tracing; do
     (cd "$module" && go mod tidy -diff && go vet ./...) || return
@@ -130,8 +170,13 @@ suite_vet() {
 }
 
 suite_fuzz() { test/suites/fuzz.sh -j $((4 * $(nproc))) 1m; }
-suite_machine() { install_tools qemu-system-x86 qemu-utils debootstrap e2fsprogs openssh-client && test/suites/machine.sh; }
-suite_repeat() { install_client_tools && SCAGENT_TEST_THOROUGH='' go run ./test/tools/repeat "${REPEAT_TIME:-1h}"; }
+
+prepare_machine() { install_tools qemu-system-x86 qemu-utils debootstrap e2fsprogs openssh-client; }
+suite_machine() { test/suites/machine.sh; }
+
+prepare_repeat() { install_client_tools; }
+suite_repeat() { SCAGENT_TEST_THOROUGH='' go run ./test/tools/repeat "${REPEAT_TIME:-1h}"; }
+
 suite_million() { long -v -timeout 4h -run "$long_lists" ./test/endtoend; }
 
 # With 1,000 hosts, the phases after this one are too slow for two cores.

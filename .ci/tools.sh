@@ -1,12 +1,25 @@
 # shellcheck shell=bash
 # What the gate and the full run share. They run on a machine that has Go, git, gcc and
 # Node, as root, and install the rest. A skipped test is a failure, unless test/tools/again/skips.txt names it.
-export CGO_ENABLED=0 SCAGENT_TEST_NO_SKIP=1 SCAGENT_TEST_THOROUGH=1
+. test/tools/buildsetting.sh
+export SCAGENT_TEST_NO_SKIP=1 SCAGENT_TEST_THOROUGH=1
+
+ci_cache=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci
+
+# The gate runs these packages with the race detector, and the full run all others.
+raced=(./agent/bus ./agent/internal/keeper ./agent/secret ./membership/... ./tasks ./tasks/master ./tasks/store/blob
+  ./tasks/wire ./tasks/worker ./test/memnet)
+# The job service has few tests of its own. Those of the handlers and of the table of jobs drive it.
+raced+=(./agent/internal/jobs ./agent/api/server ./test/jobtable)
 
 step() { printf '\n== %s (%ss)\n' "$1" "$SECONDS"; }
 
 # again COMMAND... runs go test. It rejects skips, and gives listed tests a second run, which it reports.
 again() { go run ./test/tools/again -report "$FLAKY_REPORT" "$@"; }
+
+# race PACKAGE... uses one thread. Go 1.26 lets all timers of a synctest bubble share one context of the race detector, which
+# crashes if two threads fire timers at once. The detector finds races on one thread too.
+race() { CGO_ENABLED=1 again go test -vet=off -count 1 -race -cpu 1 -timeout 2h "$@"; }
 
 # politely COMMAND... uses only idle processors. It needs a subshell. Tests with real processes wait much of their time.
 politely() {
@@ -59,7 +72,11 @@ release_tmpdir() {
 
 # install_tools [PACKAGE...] also installs these Debian packages.
 install_tools() {
-  local missing=("$@")
+  local package missing=()
+  for package in "$@"; do
+    [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
+  done
+
   command -v ip >/dev/null || missing+=(iproute2)
   command -v nft >/dev/null || missing+=(nftables)
   command -v curl >/dev/null || missing+=(curl)
@@ -85,7 +102,7 @@ install_tools() {
 # install_from_conda PROGRAM puts a program of conda-forge into the PATH, if the machine has micromamba.
 # Otherwise the caller builds the program with Go, which takes much longer, or skips its test.
 install_from_conda() {
-  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/$1
+  local dir=$ci_cache/$1
   if command -v "$1" >/dev/null || ! command -v micromamba >/dev/null; then
     return 0
   fi
@@ -96,7 +113,7 @@ install_from_conda() {
 # install_scikit_learn names a Python with scikit-learn in SCAGENT_TEST_PYTHON: from conda-forge if the machine has
 # micromamba, and otherwise from Debian.
 install_scikit_learn() {
-  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/scikit-learn
+  local dir=$ci_cache/scikit-learn
   if ! command -v micromamba >/dev/null; then
     export SCAGENT_TEST_PYTHON=/usr/bin/python3
     install_tools python3-sklearn
@@ -109,7 +126,7 @@ install_scikit_learn() {
 
 # install_python_libraries does the same for a Python that also has the libraries of test/suites/python/run.sh.
 install_python_libraries() {
-  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/python-science
+  local dir=$ci_cache/python-science
   if ! command -v micromamba >/dev/null; then
     export SCAGENT_TEST_PYTHON=/usr/bin/python3
     install_tools python3-sklearn python3-dask python3-pandas python3-cloudpickle python3-xarray python3-zarr python3-matplotlib python3-numba
@@ -121,9 +138,16 @@ install_python_libraries() {
     micromamba create -q -y -p "$dir" -c conda-forge scikit-learn dask-core pandas pyarrow cloudpickle xarray zarr matplotlib-base numba
 }
 
+# install_tests_of_python installs CPython's own tests, for Debian's Python.
+install_tests_of_python() {
+  local version
+  version=$(/usr/bin/python3 -c 'import sys; print("%d.%d" % sys.version_info[:2])') || return
+  install_tools "libpython$version-testsuite"
+}
+
 # install_jupyter names a Python with a Jupyter server in SCAGENT_TEST_JUPYTER, from the same sources.
 install_jupyter() {
-  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/jupyter
+  local dir=$ci_cache/jupyter
   if ! command -v micromamba >/dev/null; then
     export SCAGENT_TEST_JUPYTER=/usr/bin/python3
     install_tools python3-jupyter-server python3-ipykernel python3-websocket

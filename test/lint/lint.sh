@@ -22,7 +22,7 @@ python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/inter
 
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
-  .ci/* test/compat/*.sh test/lint/*.sh test/suites/{clients,images,libraries,machine,mine,snakemake,pipe,slurm}.sh test/suites/{machine,mine}/*.sh \
+  .ci/* test/compat/*.sh test/{lint,tools}/*.sh test/suites/{clients,images,libraries,machine,mine,snakemake,pipe,slurm,strangers}.sh test/suites/{machine,mine}/*.sh \
   test/measure/{bare,hosts,laptop,many-hosts,mine,shapes}.sh test/measure/peers/*.sh docs/deploy/worker.sbatch || status=1
 
 flake8 agent/client/python test/measure/peers "${python[@]}" || status=1

@@ -31,7 +31,7 @@ if [[ -z ${COMPARE_DIR-} ]]; then
 	if (($# > 0)); then
 		cp "$1" "$tmp/scagent"
 	else
-		CGO_ENABLED=0 go build -C "$(dirname "$0")/../.." -buildvcs=false -o "$tmp/scagent" .
+		"$(dirname "$0")/../tools/build.sh" "$tmp/scagent"
 	fi
 
 	COMPARE_DIR=$tmp unshare --net --pid --mount-proc --kill-child bash "$0"

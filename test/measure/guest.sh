@@ -26,7 +26,7 @@ chmod 755 "$tmp"
 if (($# > 0)); then
 	cp "$1" "$tmp/scagent"
 else
-	go build -buildvcs=false -o "$tmp/scagent" .
+	test/tools/build.sh "$tmp/scagent"
 fi
 
 # The program prints its count and its clock ticks, for each processor.

@@ -30,7 +30,7 @@ isolate() {
   if [ -n "${SCAGENT_PROGRAM-}" ]; then
     cp "$SCAGENT_PROGRAM" "$tmp/scagent" || exit
   else
-    CGO_ENABLED=0 go build -C "$checkout" -buildvcs=false -trimpath -ldflags='-s -w' -o "$tmp/scagent" . || exit
+    "$checkout/test/tools/build.sh" "$tmp/scagent" || exit
   fi
 
   if declare -F download >/dev/null; then

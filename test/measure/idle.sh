@@ -29,11 +29,9 @@ build() {
 	if [[ -f $1 ]]; then
 		cp "$1" "$2"
 	elif [[ $1 == . ]]; then
-		go build -buildvcs=false -o "$2" .
+		test/tools/build.sh "$2"
 	else
-		mkdir "$2.src"
-		git archive "$1" | tar -x -C "$2.src"
-		go build -C "$2.src" -o "$2" .
+		test/tools/build.sh "$2" "$1"
 	fi
 	# The kernel maps more pages of a file that was just written than of one that it has read from the disk.
 	sync "$2"

@@ -163,7 +163,8 @@ mkdir "$tmp/times" "$tmp/syncs"
 seq 10000000 | head -c 50000000 >"$tmp/text"
 
 if [[ $ROWS = *slow_disk* ]]; then
-  CGO_ENABLED=0 go build -C "$checkout" -buildvcs=false -o "$tmp/slowsync" ./test/measure/slowsync || exit
+  . "$checkout/test/tools/buildsetting.sh"
+  go build -C "$checkout" -buildvcs=false -o "$tmp/slowsync" ./test/measure/slowsync || exit
 fi
 
 for _ in $(seq "$ROUNDS"); do

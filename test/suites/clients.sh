@@ -12,15 +12,24 @@ chmod 755 "$work" # tasks may run as another user
 
 if [ -z "${SCAGENT_PROGRAM-}" ]; then
   export SCAGENT_PROGRAM=$work/scagent
-  go build -o "$SCAGENT_PROGRAM" .
+  test/tools/build.sh "$SCAGENT_PROGRAM"
 fi
 
 prefix=${1-}
 [ -z "$prefix" ] || PATH=$prefix/bin:$PATH
 
+# test_python runs several modules at once, because their tests wait for agents. It prints the output of each in one piece.
+test_python() (
+  cd agent/client/python
+  printf '%s\n' tests/test_*.py | xargs -P 3 -n 1 sh -c '
+    said=$(timeout 20m "$0" -B -m unittest "$1" 2>&1) && status=0 || status=1
+    printf "%s: %s\n" "$1" "$said"
+    exit $status' "${prefix:-/usr}/bin/python3"
+)
+
 # The limits end a test that hangs.
 status=0
-(cd agent/client/python && timeout 20m "${prefix:-/usr}/bin/python3" -B -m unittest) || status=1
+test_python || status=1
 (cd agent/client/node && timeout 20m node --test) || status=1
 [ -z "$prefix" ] || exit $status
 

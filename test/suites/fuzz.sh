@@ -14,6 +14,7 @@
 # again. At the end the script names the tests that failed, and exits with 1.
 set -u
 cd "$(dirname "$0")/../.." || exit 2
+. test/tools/buildsetting.sh
 
 list=false jobs=1
 while [ "${1-}" = -l ] || [ "${1-}" = -j ]; do

@@ -6,6 +6,7 @@
 # host's files, so it needs no registry. SCAGENT names a binary to test in place of a new build.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+. test/tools/buildsetting.sh
 
 work=$(mktemp -d)
 chmod 755 "$work"
@@ -52,7 +53,7 @@ make_bases() {
 make_context() {
   cp -r test/suites/testdata/images "$context"
   cp -rL /usr/share/python-wheels "$context/wheels"
-  CGO_ENABLED=0 go build -o "$context/static" test/suites/testdata/images/static.go
+  go build -o "$context/static" test/suites/testdata/images/static.go
 }
 
 # add_conda adds micromamba and packages to the context, and its libraries to the base.
@@ -100,7 +101,7 @@ compare() {
 
 if [ -z "${SCAGENT-}" ]; then
   SCAGENT=$work/scagent
-  go build -o "$SCAGENT" .
+  test/tools/build.sh "$SCAGENT"
 fi
 start_agent
 make_context

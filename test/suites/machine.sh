@@ -11,26 +11,16 @@ cd "$(dirname "$0")/../.."
 
 step() { printf '\n== %s (%ss)\n' "$*" "$SECONDS"; }
 
-# build_release COMMIT FILE
-build_release() {
-  mkdir -p "$work/release" "${2%/*}"
-  git archive "$1" | tar -C "$work/release" -x
-  go build -C "$work/release" -buildvcs=false -o "$work/release/program" .
-  mv "$work/release/program" "$2"
-}
-
 # The builds need the network. The checks then run in namespaces, apart from this host's network and agents.
 if [ "${1-}" != -inside ]; then
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
-  export CGO_ENABLED=0
 
   step 'the guest and the programs'
   image=$(test/suites/machine/image.sh)
-  release=$(git rev-parse "${RELEASE:-$(tail -n 1 test/releases.txt)}")
-  old=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/releases/$release
-  [ -x "$old" ] || build_release "$release" "$old"
-  go build -buildvcs=false -o "$work/scagent" .
+  old=$work/release
+  test/tools/build.sh "$old" "${RELEASE:-last}"
+  test/tools/build.sh "$work/scagent"
 
   unshare --net --mount test/suites/machine.sh -inside "$work" "$image" "$old"
   exit

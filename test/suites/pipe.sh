@@ -21,7 +21,7 @@ stop_all() {
 trap 'stop_all; rm -rf "$tmp"' EXIT
 
 scagent=${SCAGENT:-$tmp/scagent}
-[ -n "${SCAGENT-}" ] || go build -o "$scagent" .
+[ -n "${SCAGENT-}" ] || test/tools/build.sh "$scagent"
 "$scagent" secret new -secret-file "$tmp/secret" >/dev/null 2>&1
 export SCAGENT_ADDR PARALLEL_HOME=$tmp
 

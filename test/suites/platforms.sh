@@ -11,7 +11,7 @@
 # because it registers the emulator in a user namespace, and not for the whole host.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-export CGO_ENABLED=0
+. test/tools/buildsetting.sh
 
 step() { printf '\n== %s (%ss)\n' "$*" "$SECONDS"; }
 
@@ -42,7 +42,7 @@ until_true() {
 
 part_386() {
   step "386: demo"
-  GOARCH=386 go build -o "$work/386" .
+  GOARCH=386 test/tools/build.sh "$work/386"
   "$work/386" demo
 
   step "386: tests"
@@ -53,9 +53,9 @@ part_386() {
 
 part_arm() {
   step "arm: programs"
-  go build -o "$work/amd64" .
-  GOARCH=arm GOARM=7 go build -trimpath -o "$work/arm" . # as in a release, whose compiled packages it shares
-  GOARCH=arm GOARM=7 go build -trimpath -o "$work/render" ./docs/examples/render
+  test/tools/build.sh "$work/amd64"
+  GOARCH=arm GOARM=7 test/tools/build.sh "$work/arm"
+  GOARCH=arm GOARM=7 go build -o "$work/render" ./docs/examples/render
 
   # The end of the namespace of processes also ends the agents.
   unshare --map-root-user --mount --net --pid --fork --kill-child --mount-proc "$PWD/test/suites/platforms.sh" --arm-pool "$work"

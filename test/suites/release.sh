@@ -2,13 +2,14 @@
 # Checks the files of a release. The archive and the deb for this machine are unpacked outside the
 # checkout, and run the demo.
 #
-#   test/suites/release.sh [DIR]     DIR has the files; default: a snapshot is built from a clone of HEAD
+#   test/suites/release.sh [DIR]     DIR has the files; default: a snapshot is built from a clone of this tree
 #
 # It needs Linux, dpkg, unzip and the tools of test/suites/libraries.sh, and no root.
 # test/suites/service.sh installs the deb on a system with systemd.
 set -euo pipefail
 dist=${1:+$(realpath "$1")}
 cd "$(dirname "$0")/../.."
+. test/tools/tree.sh
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -48,7 +49,7 @@ runs_demo() {
 
 if [ -z "$dist" ]; then
   step 'a snapshot'
-  git clone -q . "$work/source"
+  clone_tree "$work/source"
   (cd "$work/source" && docs/deploy/goreleaser.sh release --snapshot)
   dist=$work/source/dist
 fi

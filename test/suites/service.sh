@@ -229,7 +229,7 @@ left=$(in_a find / -xdev -name '*scagent*' -not -path '/proc/*' -not -path '/var
 [ "$(in_a systemctl show -P LoadState scagent)" = not-found ] || fail 'the unit is left'
 
 step 'scagent install upgrades the agent and its service'
-go build -buildvcs=false -o "$work/old" .
+test/tools/build.sh "$work/old"
 install -binary "$work/old" -- || fail 'no agent is up'
 in_a sed -i 's/^Type=.*/Type=simple/' /etc/systemd/system/scagent.service # as it once was
 in_a systemctl daemon-reload

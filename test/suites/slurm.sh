@@ -16,7 +16,7 @@ if [ $$ != 1 ]; then
   if [ -n "${SCAGENT-}" ]; then
     cp "$SCAGENT" "$work/scagent"
   else
-    go build -o "$work/scagent" .
+    test/tools/build.sh "$work/scagent"
   fi
 
   env -i "PATH=$work:/usr/sbin:/usr/bin:/sbin:/bin" unshare --net --uts --pid --mount-proc --kill-child test/suites/slurm.sh "$work"

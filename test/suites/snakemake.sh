@@ -12,7 +12,7 @@ if [ $# -eq 0 ]; then
   if [ -n "${SCAGENT-}" ]; then
     cp "$SCAGENT" "$work/scagent"
   else
-    go build -o "$work/scagent" .
+    test/tools/build.sh "$work/scagent"
   fi
 
   # All processes end with the namespace.

@@ -3,7 +3,7 @@
 # command writes by default.
 #
 #   test/suites/userbuild.sh           both of these
-#   test/suites/userbuild.sh docs      a clone of HEAD, and what docs/getting-started.md says:
+#   test/suites/userbuild.sh docs      a clone of this tree, and what docs/getting-started.md says:
 #                                      each block marked "sh run", in order. A block marked
 #                                      "sh run until up" goes on until the end, in a terminal
 #                                      of its own; the next one starts when its agent is up.
@@ -11,12 +11,12 @@
 #                                      zip of a file:// proxy. Each installed program runs the
 #                                      demo, an agent and a task.
 #
-# If root runs this script, it does everything as the user nobody. The clone does not contain
-# changes that are not committed.
+# If root runs this script, it does everything as the user nobody.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+. test/tools/buildsetting.sh
+. test/tools/tree.sh
 module=github.com/scagent/scagent
-commit=$(git rev-parse --short=12 HEAD)
 
 home=$(mktemp -d)
 agents=()
@@ -28,12 +28,12 @@ cleanup() {
 }
 trap cleanup EXIT
 
-# Modules that this machine has are not downloaded again, and the standard library is not
+# Modules that this machine has are not downloaded again, and its packages are not
 # compiled again.
 modules=$(go env GOMODCACHE)/cache/download
 mkdir -p "$home/modules" "$home/work" "$home/run"
 mkdir "$home/gocache"
-CGO_ENABLED=0 go list -deps -export -f '{{if .Standard}}{{.Export}}{{end}}' . | sed -n 's#.*/\(../.*-d\)$#\1#p' >"$home/compiled"
+go list -deps -export -f '{{.Export}}' . | sed -n 's#.*/\(../.*-d\)$#\1#p' >"$home/compiled"
 sed 's#^../##; s#-d$##' "$home/compiled" >"$home/hashes"
 (
   cd "$(go env GOCACHE)" # it may have many gigabytes, so only these packages and the entries that name them are copied
@@ -42,11 +42,11 @@ sed 's#^../##; s#-d$##' "$home/compiled" >"$home/hashes"
 )
 [ ! -d "$modules" ] || cp -r "$modules/." "$home/modules"
 rm -rf "$home/modules/$module"
-git clone -q --no-hardlinks . "$home/scagent"
-git -C "$home/scagent" checkout -q -B main
+clone_tree "$home/scagent"
+commit=$(git -C "$home/scagent" rev-parse --short=12 HEAD)
 chmod 700 "$home/run"
 
-as_user=(env -i "PATH=$PATH" "HOME=$home" "XDG_RUNTIME_DIR=$home/run" GOFLAGS=-buildvcs=true CGO_ENABLED=0
+as_user=(env -i "PATH=$PATH" "HOME=$home" "XDG_RUNTIME_DIR=$home/run" "GOFLAGS=$GOFLAGS -buildvcs=true" "CGO_ENABLED=$CGO_ENABLED"
   "GOPROXY=file://$home/modules,$(go env GOPROXY)" "GOSUMDB=$(go env GOSUMDB)" GOTOOLCHAIN=local
   "GOPRIVATE=$module" GOMODCACHE="$home/modcache" GOCACHE="$home/gocache" GOBIN="$home/bin"
   GIT_CONFIG_COUNT=1 "GIT_CONFIG_KEY_0=url.file://$home/scagent.insteadOf" "GIT_CONFIG_VALUE_0=https://$module")

@@ -63,8 +63,8 @@ runs_no_ping() { ! runs_ping; }
 step programs
 if [ $# = 0 ]; then
   linux=$work/scagent windows=$work/scagent.exe
-  CGO_ENABLED=0 go build -o "$linux" .
-  CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -trimpath -o "$windows" .
+  test/tools/build.sh "$linux"
+  GOOS=windows GOARCH=amd64 test/tools/build.sh "$windows"
 fi
 
 step network

@@ -324,8 +324,7 @@ var program = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	build := exec.Command("go", "build", "-C", "../../..", "-o", dir+"/scagent", ".") // this module lacks the dependencies of the commands
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	build := exec.Command("../../tools/build.sh", dir+"/scagent") // this module lacks the dependencies of the commands
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}

@@ -87,7 +87,7 @@ start_pool() {
   if [ -n "${SCAGENT_PROGRAM-}" ]; then
     cp "$SCAGENT_PROGRAM" "$work/scagent"
   else
-    go build -o "$work/scagent" .
+    test/tools/build.sh "$work/scagent"
   fi
   cp "${SCAGENT_OLD_PROGRAM:-$work/scagent}" "$work/scagent-old"
 

@@ -119,7 +119,7 @@ check_lazy() {
 if [ -n "${SCAGENT_PROGRAM-}" ]; then
   cp "$SCAGENT_PROGRAM" "$work/scagent"
 else
-  go build -o "$work/scagent" .
+  test/tools/build.sh "$work/scagent"
 fi
 
 make_hosts
