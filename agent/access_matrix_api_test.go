@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // localAPI has the doors of the local API. The user and the token protect it, and not the secret of
@@ -46,7 +47,8 @@ func (h *host) openAPI(t *testing.T) {
 	}
 	h.token = strings.TrimSpace(string(token))
 	env := home.OSEnv()
-	env.Root, env.Getenv = t.TempDir(), func(string) string { return "" }
+	env.Root = suite.DirForSockets(t)
+	env.Getenv = func(string) string { return "" }
 	if err := os.Mkdir(env.Root+"/tmp", 0o700); err != nil { // for the socket of a user other than root
 		t.Fatal(err)
 	}

@@ -3,19 +3,18 @@
 package agent_test
 
 import (
-	"os"
 	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // asNobody runs TestOpenSocket of this program as another user, and reports whether that
 // user got in.
 func asNobody(t *testing.T, env string) bool {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can be another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	cmd := exec.Command("/proc/self/exe", "-test.run", "^TestOpenSocket$", "-test.v")
 	cmd.Env, cmd.Dir = []string{env}, "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}

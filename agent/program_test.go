@@ -38,7 +38,11 @@ type programHost struct {
 
 func newProgramHost(t *testing.T) *programHost {
 	h := &programHost{t: t, net: memnet.New(), env: home.OSEnv(), runs: map[string][]tasks.ID{}}
-	h.env.Root = shortTempDir(t)
+	h.env.Root = suite.DirForSockets(t)
+	if err := os.Mkdir(filepath.Join(h.env.Root, "tmp"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+
 	h.env.NoSockets = true
 	h.env.Getenv = func(name string) string {
 		return map[string]string{"HOME": h.env.Root, "LOCALAPPDATA": h.env.Root}[name]
@@ -51,20 +55,6 @@ func newProgramHost(t *testing.T) *programHost {
 		}
 	})
 	return h
-}
-
-// shortTempDir is t.TempDir without the name of the test, because the path of a socket is limited.
-func shortTempDir(t *testing.T) string {
-	dir, err := os.MkdirTemp("", "host")
-	if err == nil {
-		err = os.Mkdir(filepath.Join(dir, "tmp"), 0o700)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
 }
 
 func (h *programHost) Write(line []byte) (int, error) {

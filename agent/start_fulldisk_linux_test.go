@@ -11,18 +11,13 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // An agent starts on a full disk without losing anything, is unavailable, and recovers when there is room.
 func TestStartOnFullDisk(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		const lacks = "root, who can mount a file system"
-		if os.Getenv("SCAGENT_TEST_NO_SKIP") != "" {
-			t.Fatalf("this machine lacks %s, and nothing may be skipped", lacks)
-		}
-		t.Skipf("SKIPPED: this machine lacks %s", lacks)
-	}
+	suite.Requires(t, suite.Mounts)
 	for reason, option := range map[string]string{"disk-full": "size=20m", "inodes-full": "nr_inodes=1000"} {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel() // it waits for the next check of the disk

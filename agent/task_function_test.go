@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 var showMetadata = tasks.NewFunc("metadata", func(ctx context.Context, _ int) (string, error) { return fmt.Sprint(tasks.Metadata(ctx)), nil })
@@ -173,9 +174,7 @@ func TestResultOfRunningTaskSaysSo(t *testing.T) {
 }
 
 func TestTrustNamesUserOfFunctions(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root runs tasks as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	c := agenttest.Loopback(t, 2, withAdd, withPolicy(agent.EmbeddedConfig().Policy))
 	for i, want := range []string{"as user nobody, and the registered functions as user root", "(function) as user root"} {
 		if got := c.Agent(i + 1).Info().Trust; !strings.HasSuffix(got, want) {

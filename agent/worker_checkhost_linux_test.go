@@ -6,12 +6,11 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestCheckHostKnowsGroupsOfDirectoryServices(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can give the socket to any group")
-	}
+	suite.Requires(t, suite.Owners)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "getent"), []byte("#!/bin/sh\ntest \"$*\" = 'group lab' && echo 'lab:*:70002:ann'\n"), 0o755); err != nil {
 		t.Fatal(err)

@@ -7,10 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestDeliveryOfAnotherUserDoesNotBlock(t *testing.T) {
-	needRoot(t)
+	suite.Requires(t, suite.Owners)
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		others := []string{".scagent-delivery", ".scagent-delivery-2002", ".scagent-conflicts"}
 		for _, dir := range others {

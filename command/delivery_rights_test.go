@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // aclFor returns the stored form of an ACL that gives one more user all rights.
@@ -35,14 +37,8 @@ func (p *projectPool) rightsOf(name string) string {
 	return fmt.Sprintf("%v, group %d, ACL %x", info.Mode(), info.Sys().(*syscall.Stat_t).Gid, acl[:max(n, 0)])
 }
 
-func needRoot(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("SKIPPED: only root can give files to others")
-	}
-}
-
 func TestResultGetsTheRightsOfItsPlace(t *testing.T) {
-	needRoot(t)
+	suite.Requires(t, suite.Owners)
 	if err := unix.Setxattr(t.TempDir(), "system.posix_acl_default", aclFor(2002), 0); err != nil {
 		t.Skip("SKIPPED: the disk has no ACLs:", err)
 	}

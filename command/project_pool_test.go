@@ -28,6 +28,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // projectPool is a pool whose only program edits files, see applyStep. The current directory is an empty project.
@@ -200,6 +201,7 @@ func (p *projectPool) edit(steps string) {
 		return info.ModTime()
 	}
 	for began := now(); now().Sub(began) < 10*time.Millisecond; {
+		suite.PauseInRealTime()
 	}
 
 	for step := range strings.FieldsSeq(steps) {

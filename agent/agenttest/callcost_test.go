@@ -9,10 +9,13 @@ import (
 	"testing/synctest"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The counts include the master, the worker and the network in memory. The limits are about 15 % above them.
 func TestNoopCallAllocatesLittle(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	const calls = 5000
 	noop := tasks.NewFunc("noop", func(context.Context, struct{}) (struct{}, error) { return struct{}{}, nil })
 

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func openBatch(t *testing.T, c *Client, r api.BatchRequest) *Batch {
@@ -61,7 +62,7 @@ func TestBatchIsAnsweredWhileItIsSent(t *testing.T) {
 		inBubble(t, func(t *testing.T, _ *apitest.Backend, c *Client) { askAndAnswer(t, c) })
 	})
 	t.Run("over a socket", func(t *testing.T) {
-		l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+		l, err := net.Listen("unix", filepath.Join(suite.DirForSockets(t), "s"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestNewChecksAddress(t *testing.T) {
@@ -151,7 +152,7 @@ func TestFindPrefersGivenAddress(t *testing.T) {
 }
 
 func TestNoAnswerError(t *testing.T) {
-	stale := filepath.Join(t.TempDir(), "stale.sock")
+	stale := filepath.Join(suite.DirForSockets(t), "stale.sock")
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: stale, Net: "unix"})
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +164,7 @@ func TestNoAnswerError(t *testing.T) {
 		t.Fatal(err)
 	}
 	tcp.Close()
-	for _, addr := range []string{"unix://" + stale, "unix://" + filepath.Join(t.TempDir(), "none.sock"), "http://" + tcp.Addr().String()} {
+	for _, addr := range []string{"unix://" + stale, "unix://" + filepath.Join(suite.DirForSockets(t), "none.sock"), "http://" + tcp.Addr().String()} {
 		c, err := New(addr)
 		if err != nil {
 			t.Fatal(err)
@@ -185,7 +186,7 @@ func TestNoAnswerError(t *testing.T) {
 }
 
 func TestUnixSocket(t *testing.T) {
-	sock := filepath.Join(t.TempDir(), "s")
+	sock := filepath.Join(suite.DirForSockets(t), "s")
 	l, err := net.Listen("unix", sock)
 	if err != nil {
 		t.Fatal(err)

@@ -20,4 +20,6 @@
 // agent listens at the address, it is a *NoAnswerError, and if this user may not connect, a
 // *home.NoAccessError. If a connection breaks, the error names the agent's address. It is then
 // unknown whether the agent has carried out the request.
+//
+// The example of agent.Agent.APIHandler submits a task, and follows it.
 package client

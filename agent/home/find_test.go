@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // in returns the environment as seen from another network namespace.
@@ -231,6 +233,8 @@ func TestFindWithoutRuntimeVariable(t *testing.T) {
 }
 
 func TestFindDoesNotReadLaterAgents(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	const later = 30
 	e := in(testEnv(t), 1)
 	find := func() {

@@ -5,17 +5,13 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // An agent that is started on a full disk can be found, and records its owner when there is room.
 func TestClaimOnFullDisk(t *testing.T) {
-	if os.Geteuid() != 0 {
-		const lacks = "root, who can mount a file system"
-		if os.Getenv("SCAGENT_TEST_NO_SKIP") != "" {
-			t.Fatalf("this machine lacks %s, and nothing may be skipped", lacks)
-		}
-		t.Skipf("SKIPPED: this machine lacks %s", lacks)
-	}
+	suite.Requires(t, suite.Mounts)
 	e := testEnv(t)
 	disk := e.Root + "/user/scagent"
 	if err := unix.Mount("home-test", disk, "tmpfs", 0, "size=64k,mode=700,uid=1000"); err != nil {

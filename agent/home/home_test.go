@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/filelock"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestMain runs the tests or, depending on the environment, an agent until it is killed, a client
@@ -84,7 +85,7 @@ func TestMain(m *testing.M) {
 // that of another user, because root's agents use other directories.
 func testEnv(t *testing.T) *Env {
 	t.Helper()
-	root := t.TempDir()
+	root := suite.DirForSockets(t)
 	uid := os.Geteuid()
 	e := OSEnv()
 	vars := map[string]string{"XDG_RUNTIME_DIR": root + "/user", "HOME": root + "/home"}
@@ -286,9 +287,7 @@ func TestClaimRejectsUnsafeDirectory(t *testing.T) {
 			}
 		}},
 		{"another user's", "belongs to user 4242", func(t *testing.T, dir string) {
-			if os.Geteuid() != 0 {
-				t.Skip("needs root, to give a directory away")
-			}
+			suite.Requires(t, suite.Owners)
 			mkdir(t, dir, 0o700)
 			if err := os.Chown(dir, 4242, -1); err != nil {
 				t.Fatal(err)
@@ -317,9 +316,7 @@ func TestClaimRejectsUnsafeDirectory(t *testing.T) {
 }
 
 func TestClaimSkipsRuntimeDirectoryOfAnotherUser(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root, to give a directory away")
-	}
+	suite.Requires(t, suite.Owners)
 	e := testEnv(t)
 	if err := os.Chown(e.Root+"/user", 4242, -1); err != nil {
 		t.Fatal(err)
@@ -433,7 +430,7 @@ func TestClaimRemovesFilesOfDeadAgent(t *testing.T) {
 }
 
 func TestNumberOfKilledAgentIsFree(t *testing.T) {
-	root := t.TempDir()
+	root := suite.DirForSockets(t)
 	start := func() (*exec.Cmd, string) {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), "HOME_TEST_CLAIM="+root)

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // nobody is a user, and a group, other than that of the tests.
@@ -22,17 +24,11 @@ const nobody = 65534
 // others runs this test's program as other users.
 type others struct{ program string }
 
-// openToOthers makes dir accessible to all users, and copies the program there.
+// openToOthers copies the program into a directory of suite.DirForSockets.
 func openToOthers(t *testing.T, dir string) others {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root, to be other users")
-	}
-	for d := dir; d != os.TempDir() && len(d) > 1; d = filepath.Dir(d) {
-		if err := os.Chmod(d, 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
+	suite.Requires(t, suite.OtherUsers)
+
 	b, err := os.ReadFile("/proc/self/exe")
 	if err != nil {
 		t.Skip("needs the test's own program: ", err)
@@ -199,7 +195,7 @@ func TestModesIgnoreUmask(t *testing.T) {
 	for _, umask := range []string{"0", "022", "077", "0777"} {
 		for _, who := range []syscall.Credential{{}, {Uid: nobody, Gid: nobody}} {
 			t.Run(fmt.Sprintf("umask %s, user %d", umask, who.Uid), func(t *testing.T) {
-				root := t.TempDir()
+				root := suite.DirForSockets(t)
 				others := openToOthers(t, root)
 				for _, d := range []string{root, root + "/run"} {
 					mkdir(t, d, 0o755)
@@ -228,7 +224,7 @@ func TestModesIgnoreUmask(t *testing.T) {
 }
 
 func TestGroupOfMember(t *testing.T) {
-	root := t.TempDir()
+	root := suite.DirForSockets(t)
 	others := openToOthers(t, root)
 	for _, d := range []string{root, root + "/tmp", root + "/scagent"} {
 		mkdir(t, d, 0o755)

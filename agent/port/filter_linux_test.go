@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/test/harness/suite"
 	"golang.org/x/sys/unix"
 )
 
@@ -96,9 +97,7 @@ func TestRoutedTrafficIsRefused(t *testing.T) {
 // While the system answers with SYN cookies, it does not keep first packets, so the hops of a
 // connection are unknown. An attacker must not get in by causing that with a flood.
 func TestConnectionsWithSYNCookiesAreRefused(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can")
-	}
+	suite.Requires(t, suite.Networks)
 	runtime.LockOSThread() // for good: the thread, and its network, end with this goroutine
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Skip(err)

@@ -10,14 +10,14 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Root replaces the secret in a directory of another user. That user must not become the owner of
 // other files by replacing the new file with a link.
 func TestSaveKeepsOwner(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can")
-	}
+	suite.Requires(t, suite.Owners)
 	owner := func(path string) int {
 		st, err := os.Stat(path)
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/bounds"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -185,6 +186,8 @@ func TestDecodedTaskDoesNotReferToSpec(t *testing.T) {
 }
 
 func TestFunctionTaskDecodesWithTwoAllocations(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	b := AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "scagent.noop", Packed: []byte{0xc0}})
 	if n := testing.AllocsPerRun(100, func() {
 		if _, err := DecodeTask(b); err != nil {

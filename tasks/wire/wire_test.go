@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/bounds"
+	"github.com/scagent/scagent/test/harness/suite"
 	"github.com/scagent/scagent/test/memnet"
 )
 
@@ -520,6 +521,8 @@ func TestCloseDoesNotWaitForSlowPeer(t *testing.T) {
 }
 
 func TestSteadyStateAllocatesOnlyResults(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	h, err := NewHub(Config{Self: Hello{"c", "n", "1", ""}, Worker: &echoWorker{}, Master: discard{}})
 	if err != nil {
 		t.Fatal(err)

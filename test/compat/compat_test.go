@@ -25,9 +25,7 @@ func TestProgramOfFirstReleaseWorks(t *testing.T) {
 
 func TestRecordedLinesAnswerAsInTheirRelease(t *testing.T) {
 	suite.Long(t)
-	if os.Geteuid() != 0 {
-		t.Skip("only root can make the hosts")
-	}
+	suite.Requires(t, suite.Mounts, suite.Networks)
 	recorded, err := os.ReadFile("testdata/lines.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -78,7 +76,7 @@ func build(t *testing.T, pkg string) string {
 	}
 
 	program := filepath.Join(dir, "scagent")
-	if out, err := exec.Command("go", "build", "-o", program, pkg).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, pkg).CombinedOutput(); err != nil {
 		t.Fatalf("go build %s: %v\n%s", pkg, err, out)
 	}
 	return program

@@ -12,8 +12,8 @@
 // process ends with the test, even if the test is killed. The tests change nothing on the machine,
 // so they can run at the same time as each other and as an agent of the machine.
 //
-// Labs need Linux, root and ip; some tests need more. A test that lacks something logs that and is
-// skipped. With SCAGENT_TEST_NO_SKIP=1, as in the gate, it fails instead.
+// Labs need Linux, ip and the rights to mount and to make networks; some tests need more. A test that lacks
+// something logs that and is skipped. With SCAGENT_TEST_NO_SKIP=1, as in the gate, it fails instead.
 //
 // # Attackers
 //

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/test/harness/hosts"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // lab is a set of hosts.
@@ -29,6 +30,8 @@ type host struct {
 func newLab(t testing.TB) *lab {
 	t.Helper()
 	need(t, "ip", "unshare", "nsenter", "mount")
+	suite.Requires(t, suite.Mounts, suite.Networks, suite.OtherUsers)
+
 	l := &lab{t: t, dir: openDir(t)}
 	l.Lab = hosts.New(l.dir, processes.Use)
 	t.Cleanup(l.Close)

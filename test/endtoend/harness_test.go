@@ -30,9 +30,7 @@ func TestMain(m *testing.M) {
 	if text := os.Getenv(ordersVariable); text != "" {
 		os.Exit(asAttacker(text))
 	}
-	if os.Geteuid() == 0 { // built here, so that no test's time includes it
-		program.once.Do(buildProgram)
-	}
+	program.once.Do(buildProgram) // here, so that no test's time includes it
 	status := suite.Run(m)
 	if program.dir != "" {
 		os.RemoveAll(program.dir)
@@ -74,14 +72,11 @@ func buildProgram() {
 	}
 }
 
-// need skips the test if the machine lacks one of the programs, or if this is not root. If no test
+// need skips the test if the machine lacks one of the programs. If no test
 // may be skipped, it fails the test instead.
 func need(t testing.TB, programs ...string) {
 	t.Helper()
 	var lacks []string
-	if os.Geteuid() != 0 {
-		lacks = append(lacks, "root")
-	}
 	for _, p := range programs {
 		if _, err := exec.LookPath(p); err != nil {
 			lacks = append(lacks, p)

@@ -18,7 +18,7 @@ func buildCommit(t *testing.T, commit string) string {
 		t.Skipf("the history of the repository ends before %s", commit)
 	}
 	dir := t.TempDir()
-	build := exec.Command("sh", "-ec", "git -C ../.. archive "+commit+" | tar -x -C "+dir+"; cd "+dir+"; CGO_ENABLED=0 go build -o old .")
+	build := exec.Command("../tools/build.sh", dir+"/old", commit)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", commit, err, out)
 	}

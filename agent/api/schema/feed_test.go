@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 var noData bus.Data
@@ -254,6 +255,8 @@ func TestAppendDoesNotWaitForReaders(t *testing.T) {
 }
 
 func TestAppendAllocatesOnce(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	f := NewFeed()
 	subs := make([]*Subscription, 8)
 	for i := range subs {

@@ -3,6 +3,8 @@ package delivery
 import (
 	"os"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestMain keeps the ledger and the saved files out of the user's cache.
@@ -16,7 +18,7 @@ func TestMain(m *testing.M) {
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		os.Setenv(name, cache)
 	}
-	m.Run()
+	suite.Run(m)
 }
 
 // newReceiver returns a receiver that is synced at the end of the test.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // fakeService records the messages to a service manager, and their times.
@@ -175,7 +176,7 @@ func TestNewServiceManagerFromEnvironment(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("no datagrams over Unix sockets here")
 	}
-	path := filepath.Join(t.TempDir(), "notify")
+	path := filepath.Join(suite.DirForSockets(t), "notify")
 	l, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)
@@ -219,7 +220,7 @@ func TestWatchdogChecksAPI(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the path is one of Unix")
 	}
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := filepath.Join(suite.DirForSockets(t), "s")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := answers(ctx, &api.Info{Socket: socket}); err == nil {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // connectAs returns both ends of a connection that a user has made on the loopback.
@@ -51,9 +52,7 @@ func TestPrivatePortServesOwnUserAfterHalfClose(t *testing.T) {
 }
 
 func TestPrivatePortRefusesOtherUser(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can connect as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 
 	for closes, want := range map[bool]string{false: "user 4242", true: "refused"} {
 		dialled, accepted := connectAs(t, 4242)

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // projectWorker runs shell lines in a project with real processes. The lines use only the shell, as the image has no more.
@@ -76,7 +77,7 @@ func newProjectWorker(t *testing.T, kind workerKind) *projectWorker {
 func (w *projectWorker) start() {
 	w.budget = budget.New(budget.Config{Dir: w.state, Bytes: 1 << 30})
 	w.work = workdir.Config{Root: w.state + "/work", HomeCaches: workdir.NewHomeCaches(w.state+"/homes", w.budget, nil)}
-	if w.kind.otherUser && os.Getuid() == 0 {
+	if w.kind.otherUser && suite.Has(suite.OtherUsers) {
 		w.work.User = &process.User{Name: "nobody", UID: 65534, GID: 65534}
 	}
 	if w.kind.mounts {

@@ -24,9 +24,7 @@ func TestMain(m *testing.M) {
 // withoutCapability runs f on a thread that lacks a capability.
 func withoutCapability(t *testing.T, capability uint, f func()) {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("only root can run programs as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread() // without an unlock, so that the thread ends with the goroutine

@@ -247,9 +247,7 @@ func runPrivileged(t *testing.T, dir string) {
 }
 
 func TestLimitsOfAnotherUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can run programs as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	s, out := bounded(t, all, `id -u; cat /proc/self/limits`)
 	s.Dir, s.User = "/", nobody
 	ex, err := process.Run(t.Context(), s)

@@ -275,9 +275,7 @@ func TestAgentFilesAreNotInherited(t *testing.T) {
 }
 
 func TestRunAsAnotherUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	var out bytes.Buffer
 	s := shell(t, "id -u; id -g; id -G")
 	s.Dir, s.Stdout, s.User = "/", &out, &process.User{UID: 65534, GID: 65534}

@@ -6,12 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestAnotherUserOpensItsStreamsByName(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can change the user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 
 	path := filepath.Join(t.TempDir(), "private")
 	if err := os.WriteFile(path, []byte("in"), 0o600); err != nil {

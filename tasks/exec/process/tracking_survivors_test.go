@@ -96,9 +96,7 @@ func eachNet(t *testing.T, fn func(t *testing.T, nets *process.Nets, u *process.
 		t.Run(way, func(t *testing.T) {
 			var u *process.User
 			if way == "groups" {
-				if os.Getuid() != 0 {
-					t.Skip("only root can run programs as another user")
-				}
+				suite.Requires(t, suite.OtherUsers)
 				u = nobody
 			}
 			nets, err := process.OpenWay(way, t.TempDir(), u)
@@ -114,7 +112,7 @@ func eachNet(t *testing.T, fn func(t *testing.T, nets *process.Nets, u *process.
 // open makes a directory that all users may write to.
 func open(t *testing.T) string {
 	dir := t.TempDir()
-	for d := dir; d != os.TempDir(); d = filepath.Dir(d) {
+	for _, d := range []string{dir, filepath.Dir(dir)} {
 		if err := os.Chmod(d, 0o777); err != nil {
 			t.Fatal(err)
 		}
@@ -268,8 +266,8 @@ func TestCloseKillsRunningPrograms(t *testing.T) {
 func TestBroodKillSparesOtherBroods(t *testing.T) {
 	for name, u := range map[string]*process.User{"own user": nil, "another user": nobody} {
 		t.Run(name, func(t *testing.T) {
-			if u != nil && os.Getuid() != 0 {
-				t.Skip("only root can run programs as another user")
+			if u != nil {
+				suite.Requires(t, suite.OtherUsers)
 			}
 			within(t, func() {
 				var broods []process.Brood
@@ -334,15 +332,36 @@ func TestMarksMatchWholeEntries(t *testing.T) {
 		return strconv.Itoa(cmd.Process.Pid)
 	}
 	id := "SCAGENT_TASK_ID=" + idOf(t)
+
+	// The processes start during the task, because older ones cannot be its own. The task ends when its pipe is closed.
+	pipe := filepath.Join(t.TempDir(), "pipe")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := shell(t, "cat "+pipe+"; sleep 0.3")
+	s.Env = append(s.Env, id, "SCAGENT_ATTEMPT=1")
+	s.Marks = []string{id, "SCAGENT_ATTEMPT=1"}
+
+	ended := make(chan error, 1)
+	go func() {
+		_, err := process.Run(t.Context(), s)
+		ended <- err
+	}()
+	running, err := os.OpenFile(pipe, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	pids := map[string]string{
 		"first": start(id, "SCAGENT_ATTEMPT=1", "X=y"), "last": start("X=y", "SCAGENT_ATTEMPT=1", id),
 		"another attempt": start(id, "SCAGENT_ATTEMPT=12"), "a longer id": start(id+"2", "SCAGENT_ATTEMPT=1"),
 		"inside of another entry": start("X="+id, "SCAGENT_ATTEMPT=1"), "nothing": start(),
 	}
-	s := shell(t, "sleep 0.3") // long enough for a search of all processes
-	s.Env = append(s.Env, id, "SCAGENT_ATTEMPT=1")
-	s.Marks = []string{id, "SCAGENT_ATTEMPT=1"}
-	mustRun(t, t.Context(), s)
+	running.Close()
+	if err := <-ended; err != nil {
+		t.Fatal(err)
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(pids)) {
 		if want := name != "first" && name != "last"; alive(pids[name]) != want {
 			t.Errorf("%s: alive = %v, want %v", name, !want, want)
@@ -357,6 +376,8 @@ func asNobody(t *testing.T) bool {
 	if os.Getuid() != 0 {
 		return true
 	}
+	suite.Requires(t, suite.OtherUsers)
+
 	cmd := exec.Command("/proc/self/exe", "-test.run", "^"+t.Name()+"$", "-test.v")
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir()}
 	cmd.Dir = "/"

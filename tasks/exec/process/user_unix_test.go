@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestMayPass(t *testing.T) {
@@ -50,9 +52,7 @@ func TestMayPass(t *testing.T) {
 // Like a shell, Run skips programs in the PATH that the task's user may not execute, even if the
 // agent may.
 func TestLookupSkipsProgramsForbiddenToUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	// Other users may not enter t.TempDir.
 	dir, err := os.MkdirTemp("", "scagent-test-")
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // newDataPlace returns a place with the file data/a and the directory data/sub.
@@ -96,9 +97,7 @@ func TestSourceOfAHostDirIsCheckedAtTheStart(t *testing.T) {
 }
 
 func TestHostDirNeedsTheRightsOfTheTasksUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root")
-	}
+	suite.Requires(t, suite.Mounts)
 
 	const group = 4321
 	p := newDataPlace(t)

@@ -109,9 +109,7 @@ func TestChangesOfTheRootCanBeALayer(t *testing.T) {
 }
 
 func TestRootDoesNotRunInAnImage(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root")
-	}
+	suite.Requires(t, suite.Mounts)
 
 	p := newPlace(t)
 	s := tool(p.image())

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // inOwnMounts calls do on a thread with a mount namespace of its own.
@@ -30,9 +32,7 @@ func inOwnMounts(do func() error) error {
 }
 
 func TestIncludedSSHSettingsBelongToUser(t *testing.T) {
-	if !isRoot() {
-		t.Skip("only root can make the files of another user")
-	}
+	suite.Requires(t, suite.Mounts, suite.Owners)
 
 	const stranger = 65534
 	dir := t.TempDir()

@@ -315,9 +315,7 @@ func eachWay(t *testing.T, fn func(t *testing.T, change func(*exec.Cmd))) {
 		fn(t, func(cmd *exec.Cmd) { cmd.Env = append(cmd.Env, "CGROUPS=1") })
 	})
 	t.Run("no cgroups", func(t *testing.T) {
-		if os.Getuid() != 0 {
-			t.Skip("only root can hide the cgroups")
-		}
+		suite.Requires(t, suite.Mounts)
 		fn(t, withoutCgroups)
 	})
 }

@@ -164,9 +164,7 @@ func TestKilledSupervisorIsReplaced(t *testing.T) {
 // NFS does not remove a directory with a file that the supervisor process has open. A mounted directory stands
 // for it here, and the test unmounts it between the end of that process and the moment when the agent learns of it.
 func TestCloseRemovesWhatSupervisorHeld(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can mount a directory")
-	}
+	suite.Requires(t, suite.Mounts)
 	f := start(t, t.TempDir(), nil)
 	held := filepath.Join(f.root, f.dirs()[0], "held")
 	if err := os.Mkdir(held, 0o700); err != nil {
@@ -262,9 +260,7 @@ func TestAgentFilesAreNotInherited(t *testing.T) {
 // But it cannot find the tasks of the inner agent, which have other marks and brands. The supervisor
 // process of the inner agent must kill them.
 func TestKilledAgentInsideTaskLeavesNothing(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can hide the cgroups")
-	}
+	suite.Requires(t, suite.Mounts)
 	inner := t.TempDir()
 	f := start(t, t.TempDir(), func(cmd *exec.Cmd) {
 		withoutCgroups(cmd)

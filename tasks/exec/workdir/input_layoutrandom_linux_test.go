@@ -134,7 +134,7 @@ func TestTaskFindsItsInputsAfterRandomChanges(t *testing.T) {
 			t.Run(fmt.Sprint(detection, "-", seed), func(t *testing.T) { runRandomTasks(t, seed, detection) })
 		}
 	}
-	if os.Getuid() == 0 {
+	if suite.Has(suite.OtherUsers) {
 		asNobody(t, "")
 	}
 }
@@ -150,7 +150,7 @@ func runRandomTasks(t *testing.T, seed uint64, detection string) {
 	}
 
 	var user *process.User
-	if os.Getuid() == 0 && r.IntN(2) == 0 {
+	if suite.Has(suite.OtherUsers) && r.IntN(2) == 0 {
 		user = &process.User{UID: 65534, GID: 65534}
 	}
 	h := newLayoutHost(t, []string{"", "/dev/shm"}[seed%2], user)

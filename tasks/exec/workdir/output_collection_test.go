@@ -16,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // makeFiles fills a directory: a name that ends with / is a directory, one with -> a symbolic
@@ -193,9 +194,7 @@ func TestCollectReturnsErrorOfKeepAndContext(t *testing.T) {
 }
 
 func TestGiveChangesOwnerOfEverything(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can")
-	}
+	suite.Requires(t, suite.Owners)
 	outside := t.TempDir()
 	a := attempt(&tasks.Task{Inputs: []tasks.Input{inline("d/x", "", 0o600)}}, nil)
 	d := mustCreate(t, a)
@@ -227,9 +226,7 @@ func TestGiveChangesOwnerOfEverything(t *testing.T) {
 // The agent can read files that the task's user cannot read. The user can bring a file of
 // another user into the directory by a hard link, or by moving it there.
 func TestOutputsOfAnotherUserAreLeftOut(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can")
-	}
+	suite.Requires(t, suite.Owners)
 	a := attempt(&tasks.Task{Outputs: []string{"*"}}, nil)
 	kept := 0
 	keep := a.Keep

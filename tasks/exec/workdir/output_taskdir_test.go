@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // runIn runs a task with a program that makes files in the directory dir, where it runs, and in its work
@@ -134,9 +135,7 @@ func TestOutputsDoNotIncludeTheirOwnCopies(t *testing.T) {
 
 // The agent may read files that the task's user may not.
 func TestOutputsAreReadWithTheRightsOfTheTasksUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can run tasks as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	u := &process.User{Name: "nobody", UID: 65534, GID: 65534, Groups: []uint32{4242}}
 	dir := t.TempDir()
 	makeFiles(t, dir, "secret", "group", "all", "private/x", "d/secret", "d/all")

@@ -148,9 +148,7 @@ func look(t *testing.T, top string) map[string]string {
 // A directory that travels to a worker and back is the same, except for files that the notes
 // name.
 func TestRandomTreesReturnUnchanged(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can read files of any mode")
-	}
+	suite.Requires(t, suite.Owners)
 	for seed := range *trees {
 		dir := t.TempDir()
 		here := filepath.Join(dir, "here")

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // lender runs attempts in directories that may be spare ones.
@@ -240,9 +241,7 @@ func TestOutputsComeFromASpareDirectory(t *testing.T) {
 }
 
 func TestSpareDirectoryBelongsToTheUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can run tasks as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	synctest.Test(t, func(t *testing.T) {
 		l := newLender(t, &process.User{UID: 65534, GID: 65534})
 		l.rested()

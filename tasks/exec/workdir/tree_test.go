@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 const (
@@ -107,9 +108,7 @@ func asNobody(t *testing.T, arg string) bool {
 	if os.Getenv("WORKDIR_TEST_USER") != "" {
 		return true
 	}
-	if os.Getuid() != 0 {
-		t.Skip("only root can run it as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	dir, err := os.MkdirTemp("", "scagent-test-")
 	if err != nil {
 		t.Fatal(err)

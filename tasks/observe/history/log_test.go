@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/check/histories"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func quiet() *log.Logger { return log.New(io.Discard, "", 0) }
@@ -222,6 +223,8 @@ func TestAddBlocksOnlyWhenTooManyEventsArePending(t *testing.T) {
 }
 
 func TestNilLogDoesNotAllocate(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	var l *history.Log
 	if n := testing.AllocsPerRun(100, func() { addOne(l) }); n != 0 {
 		t.Errorf("Add to a nil history.Log allocates %v times", n)

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 const short = 200 * time.Millisecond
@@ -285,15 +286,13 @@ func newID() (id tasks.ID) {
 }
 
 func TestTaskOfAnotherUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can run tasks as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	nobody, err := process.LookupUser("nobody")
 	if err != nil {
 		t.Skip(err)
 	}
 	f := newFixture(t, workdir.Config{}, tasks.Task{Shell: `>"$TMPDIR/x" && echo "$USER $LOGNAME ${#TMPDIR}"`})
-	for dir := filepath.Dir(f.root); dir != os.TempDir(); dir = filepath.Dir(dir) {
+	for dir := filepath.Dir(f.root); len(dir) > len(os.TempDir()); dir = filepath.Dir(dir) {
 		if err := os.Chmod(dir, 0o711); err != nil {
 			t.Fatal(err)
 		}

@@ -11,11 +11,14 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // The cheapest of many runs counts, because the runner also examines the processes that other programs start meanwhile.
 // The limits include the log of opened files that `go test` keeps without -count.
 func TestCommandStaysWithinItsAllocations(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	const maxAllocations, maxBytes = 130, 7700
 
 	t.Setenv("PATH", "/none/1:/none/2:/none/3:/none/4:/none/5:/none/6:/none/7:/none/8:/bin")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 type pair struct{ A, B int }
@@ -196,6 +197,8 @@ func TestRegisterRejectsBadFunction(t *testing.T) {
 }
 
 func TestNoopAllocatesNothing(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	r := function.NewRegistry()
 	a := &tasks.Attempt{Task: &tasks.Task{Name: function.Noop, Packed: []byte{0xc0}}}
 	if n := testing.AllocsPerRun(100, func() { r.Run(t.Context(), a) }); n > 0 {

@@ -395,9 +395,7 @@ func TestPipeInMirrorDoesNotBlock(t *testing.T) {
 
 func TestRunsAsAnotherUser(t *testing.T) {
 	t.Parallel()
-	if os.Getuid() != 0 {
-		t.Skip("only root can")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	r := newRepo(t)
 	// Other users cannot pass through t.TempDir.
 	dir, err := os.MkdirTemp("", "scagent-test-")

@@ -52,8 +52,8 @@ func TestCallSeesNoFileOfAnotherCall(t *testing.T) {
 		for _, place := range []string{"plain", "copy", "overlay"} {
 			t.Run(name+"/"+place, func(t *testing.T) {
 				suite.ThoroughUnless(t, user == nil || place == "overlay")
-				if user != nil && os.Geteuid() != 0 {
-					t.Skip("another user needs root")
+				if user != nil {
+					suite.Requires(t, suite.OtherUsers)
 				}
 
 				r := newRig(t, tasks.Python, func(c *environment.Config) {

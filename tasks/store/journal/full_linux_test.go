@@ -2,23 +2,18 @@ package journal
 
 import (
 	"errors"
-	"os"
 	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestFullFileSystem fills a file system of its own.
 func TestFullFileSystem(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		const lacks = "root, who can mount a file system"
-		if os.Getenv("SCAGENT_TEST_NO_SKIP") != "" {
-			t.Fatalf("this machine lacks %s, and nothing may be skipped", lacks)
-		}
-		t.Skipf("SKIPPED: this machine lacks %s", lacks)
-	}
+	suite.Requires(t, suite.Mounts)
 	dir := t.TempDir()
 	if err := unix.Mount("journal-test", dir, "tmpfs", 0, "size=2m"); err != nil {
 		t.Fatalf("mount a tmpfs: %v", err)

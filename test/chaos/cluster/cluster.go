@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/chaos/fabric"
 	"github.com/scagent/scagent/test/harness/hosts"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Config configures a Cluster.
@@ -97,8 +99,8 @@ func build(dir, name, pkg string) (string, error) {
 // Lacks returns what this machine lacks for clusters, or an empty string.
 func Lacks() string {
 	var lacks []string
-	if os.Geteuid() != 0 {
-		lacks = append(lacks, "root")
+	if err := cmp.Or(suite.Mounts.Err(), suite.Networks.Err()); err != nil {
+		lacks = append(lacks, fmt.Sprintf("the rights of root (%v)", err))
 	}
 	for _, p := range []string{"ip", "unshare", "nsenter", "mount", "nft", "go"} {
 		if _, err := exec.LookPath(p); err != nil {

@@ -12,17 +12,17 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/test/harness/hosts"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // pair returns a switch with two hosts, 10.79.0.1 and 10.79.0.2, at the ports one and two.
 func pair(t testing.TB) (*Switch, []*hosts.Host) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		if os.Getenv("SCAGENT_TEST_NO_SKIP") != "" {
-			t.Fatal("this is not root, and nothing may be skipped")
-		}
-		t.Skip("SKIPPED: this machine lacks root")
+	suite.Requires(t, suite.Mounts, suite.Networks)
+	if _, err := os.Stat("/dev/net/tun"); err != nil {
+		t.Skip("this host has no tap devices:", err)
 	}
+
 	lab := hosts.New(t.TempDir(), nil)
 	t.Cleanup(lab.Close)
 	s := New(1)

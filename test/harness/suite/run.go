@@ -20,10 +20,15 @@ const (
 	gcPercent = 400
 )
 
-// Run is m.Run for the TestMain of a package whose tests simulate pools, or wait for disks and processes. The flag
-// -parallel and the variable GOGC override its settings.
+// Run is m.Run for the TestMain of a package whose tests simulate pools, compare paths, or wait for disks and processes.
+// The flag -parallel and the variable GOGC override its settings.
 func Run(m *testing.M) int {
 	resetSignalsOfChildren()
+	resolveTempDir()
+
+	if dir, err := os.Getwd(); err == nil {
+		defer shortenAccessLog(dir)
+	}
 
 	// The long tests have heaps of gigabytes, so they keep the defaults.
 	if All() {

@@ -10,7 +10,7 @@ import (
 func TestFindsFaultsOfTargetPlatformOnly(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, source := range map[string]string{
-		"go.mod":     "module example\ngo 1.26\n",
+		"go.mod":     "module example\ngo 1.25\n",
 		"field.go":   "package example\nimport \"syscall\"\nfunc peak(u *syscall.Rusage) int64 { return u.Maxrss }\n",
 		"in_test.go": "package example\nvar large int = 1 << 40\n",
 	} {
@@ -36,7 +36,7 @@ func TestFindsFaultsOfTargetPlatformOnly(t *testing.T) {
 func TestFindsFaultInFunctionOfDependency(t *testing.T) {
 	t.Chdir(t.TempDir())
 	err := os.CopyFS(".", fstest.MapFS{
-		"go.mod":     {Data: []byte("module example\ngo 1.26\n")},
+		"go.mod":     {Data: []byte("module example\ngo 1.25\n")},
 		"user.go":    {Data: []byte("package example\nimport _ \"example/lib\"\n")},
 		"lib/lib.go": {Data: []byte("package lib\nfunc Large() int { return 1 << 40 }\n")},
 	})

@@ -23,6 +23,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestCallReturnsValueAndOutput(t *testing.T) {
@@ -378,9 +379,7 @@ func groups(t *testing.T) []int {
 }
 
 func TestChildRunsAsAnotherUser(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("SKIPPED: only root can run children as another user")
-	}
+	suite.Requires(t, suite.OtherUsers)
 	p := newPool(t, Config{Helper: "worker", User: &process.User{Name: "somebody", UID: 12345, GID: 23456, Groups: []uint32{34567}}})
 	want := fmt.Sprintf("%q", fmt.Sprint(12345, 23456, []int{34567}, []string{}, "/", true))
 	if got := value(t, p, "surroundings"); got != want {

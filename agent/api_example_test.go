@@ -1,4 +1,4 @@
-package client_test
+package agent_test
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-func Example() {
+func ExampleAgent_APIHandler() {
 	square := tasks.NewFunc("square", func(_ context.Context, n int) (int, error) { return n * n, nil })
 
 	ctx := context.Background()

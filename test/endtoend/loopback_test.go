@@ -1,0 +1,106 @@
+package endtoend
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// givenTempDir is the temporary directory before TestMain has resolved its links.
+var givenTempDir = os.TempDir()
+
+// loopbackAgent is what an agent with -child prints when it is up.
+type loopbackAgent struct {
+	Addr      string `json:"addr"`
+	HTTP      string `json:"http"`
+	TokenFile string `json:"token_file"`
+}
+
+// commandInHome returns a command of the program that uses none of the user's own directories.
+func commandInHome(program, home string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...)
+	cmd.Dir = home
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "SCAGENT_") || strings.HasPrefix(v, "XDG_")
+	})
+	cmd.Env = append(cmd.Env, "TMPDIR="+givenTempDir, "HOME="+home, "LOCALAPPDATA="+home, "APPDATA="+home)
+	return cmd
+}
+
+func startOnLoopback(t *testing.T, program, home, name string, flags ...string) loopbackAgent {
+	args := []string{"agent", "-child", "-name", name, "-bind", "127.0.0.1:0", "-no-multicast", "-state-dir", filepath.Join(home, name)}
+	if os.Geteuid() == 0 {
+		args = append(args, "-run-as", "root") // others cannot reach the directory of the test
+	}
+
+	cmd := commandInHome(program, home, append(args, flags...)...)
+	cmd.Stderr = t.Output()
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		stdin.Close() // the agent ends with its input
+		if err := cmd.Wait(); err != nil {
+			t.Errorf("agent %s: %v", name, err)
+		}
+	})
+
+	var a loopbackAgent
+	if err := json.NewDecoder(stdout).Decode(&a); err != nil {
+		t.Fatalf("agent %s has not started: %v", name, err)
+	}
+	return a
+}
+
+// This test needs no rights and no tools, so it runs on every machine.
+func TestAgentsOnLoopbackRunJobs(t *testing.T) {
+	t.Parallel()
+	program := binary(t)
+	home := t.TempDir()
+
+	master := startOnLoopback(t, program, home, "m", "-role", "master")
+	startOnLoopback(t, program, home, "far", "-role", "worker", "-join", master.Addr)
+
+	run := func(wantStatus int, args ...string) []string {
+		t.Helper()
+		cmd := commandInHome(program, home, args...)
+		cmd.Env = append(cmd.Env, "SCAGENT_ADDR="+master.HTTP, "SCAGENT_TOKEN_FILE="+master.TokenFile)
+		cmd.Stderr = t.Output()
+
+		out, err := cmd.Output()
+		if cmd.ProcessState.ExitCode() != wantStatus {
+			t.Fatalf("scagent %q: %v; want status %d", args, err, wantStatus)
+		}
+		return strings.Fields(string(out))
+	}
+
+	for !slices.Contains(run(0, "members"), "far") {
+		time.Sleep(50 * time.Millisecond)
+	}
+
+	want := []string{"a", "b", "c"}
+	if got := run(0, "map", "-k", "-shell", "echo {}", ":::", "a", "b", "c"); !slices.Equal(got, want) {
+		t.Errorf("map prints %q, want %q", got, want)
+	}
+
+	run(3, "submit", "-on", "far", "-shell", "exit 3")
+
+	run(0, "submit", "-out", "made", "-shell", "echo there>made")
+	if text, err := os.ReadFile(filepath.Join(home, "made")); strings.TrimSpace(string(text)) != "there" {
+		t.Errorf("the result has %q, %v; want there", text, err)
+	}
+}
