@@ -30,13 +30,18 @@ func testJobsOfRelease7(t *testing.T, archive string, agents int) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(beforeTimedJobOfRelease7))
 		s := openStoredJobs(t, dir, agents)
-
-		s.checkForgotten()
-		s.checkJobsOfRelease6(dir, "2027-01-02 03:")
-		s.checkListWithFiles()
-		s.checkProjects()
-		s.checkRenewed()
+		s.checkJobsOfRelease7(dir, "2027-01-02 03:")
 	})
+}
+
+// checkJobsOfRelease7 gets the directory of the archive.
+func (s *storedJobs) checkJobsOfRelease7(dir, nextOfSchedule string) {
+	s.checkForgotten()
+	s.checkJobsOfRelease6(dir, nextOfSchedule)
+
+	s.checkListWithFiles()
+	s.checkProjects()
+	s.checkRenewed()
 }
 
 // checkForgotten also drops the job from the ids, because the other checks expect that all jobs exist.

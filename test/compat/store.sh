@@ -5,7 +5,8 @@
 #
 # The archive has the state directories as a crash leaves them, the secret, and the file ids with the id of each job.
 # The file joblog has the name under which the agent knows the joblog of the job logged.
-# It prints the time at which the job timed starts. No file is fetched.
+# The directory ledger has the deliveries of store_deliveries. No other file is fetched.
+# The script prints the time at which the job timed starts.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/hosts.sh"
@@ -113,6 +114,48 @@ store_jobs_of_release_7() (
   sc 1 forget -force "$(id_of forgotten)" >&2
 )
 
+store_jobs_of_release_8() (
+  mkdir "$T/build"
+  cd "$T/build"
+  ln -s "$T/archive/ids" ids
+
+  job always submit -project -exclude ids -always -shell 'echo half >built; exit 3'
+  job unfinished submit -project -exclude ids -always -after "$(id_of timed)" -shell 'echo late >built; exit 3'
+  job withheld submit -project -exclude ids -shell 'echo why >test.log; exit 3'
+  finish always
+  finish withheld
+)
+
+# The snapshot has one text file and no program of this machine, so its job must never start.
+store_snapshot() {
+  mkdir /run/tools
+  echo frozen >/run/tools/note
+
+  # shellcheck disable=SC2046 # no flag has a space
+  note snapshot "$(on 1 PATH=/run/tools "$CLI" submit -detach -name snapshot -at 2137-01-10T00:00 -image mine $(no_system) true)"
+}
+
+# store_deliveries fills the ledger, whose keys depend on the path of the directory.
+store_deliveries() (
+  mkdir /run/delivered
+  cd /run/delivered
+  ln -s "$T/archive/ids" ids
+  echo sent >both
+
+  job fetched submit -out made touch made
+  job applied submit -project -exclude ids -shell 'touch log; exit 3'
+  job conflicted submit -project -exclude ids -shell 'echo task >both'
+  echo user >both
+
+  for name in fetched applied conflicted; do
+    finish $name
+  done
+
+  sc 1 fetch "$(id_of fetched)" >&2
+  sc 1 fetch -always "$(id_of applied)" >&2 || true
+  sc 1 fetch "$(id_of conflicted)" >&2 || true
+)
+
 # These jobs stay with n1, even in a pool with keepers.
 store_followed_jobs() {
   sc 1 map -name logged -joblog log -checkpoint state -- sh -c 'cat state 2>/dev/null || { echo half >state; exit 4; }' ::: a >&2 || true
@@ -161,7 +204,8 @@ write_archive() {
     cp -a "$T/state$i/s" "n$i"
     rm -rf "n$i/host" "n$i"/work/* # they describe this machine and its processes
   done
-  tar czf "$archive" ids joblog secret n?
+  cp -a "$T/home1/.cache/scagent/ledger" .
+  tar czf "$archive" ids joblog ledger secret n?
 }
 
 mkdir "$T/archive"
@@ -174,6 +218,9 @@ store_waiting_jobs
 store_jobs_of_release_5
 store_jobs_of_release_6
 store_jobs_of_release_7
+store_jobs_of_release_8
+store_snapshot
+store_deliveries
 store_followed_jobs
 store_schedules
 write_archive

@@ -87,3 +87,22 @@ image() {
 END
   tar cf app.tar manifest.json c.json layer.tar
 }
+
+# no_system prints the flags that leave the system of this host out of -image mine.
+no_system() {
+  local dir
+  for dir in /bin /sbin /lib* /usr /etc /opt /nix /gnu /var/cache /var/lib; do
+    [ ! -e "$dir" ] || echo "-image-exclude $dir"
+  done
+}
+
+# mine LINE FLAG... submits a shell line with a small snapshot. It has the directory tools, with a copy of the sh of this host.
+mine() {
+  local tools=$PWD/tools
+  mkdir -p "$tools"
+  ldd /bin/sh | grep -o '/[^ ]*' | xargs cp -u -t "$tools" /bin/sh
+
+  # shellcheck disable=SC2046 # no flag has a space
+  timeout -k 1 120 env PATH="$tools" "$CLI" submit -image mine $(no_system) "${@:2}" \
+    -- "$tools"/ld-* --library-path "$tools" "$tools/sh" -c "$1"
+}
