@@ -16,9 +16,27 @@ import (
 
 // The gate runs this long test in a step of its own, because the release must be built first.
 func TestWithLastRelease(t *testing.T) {
+	testWithRelease(t, lastRelease(t))
+}
+
+// Release 7 lacks the wide windows, the listings and the hints about programs, so it needs code that later releases do not reach.
+func TestWithRelease7(t *testing.T) {
+	testWithRelease(t, "7133ab69")
+}
+
+// Release 6 is the last whose workers need the hash of a block, which the master must then add.
+func TestWorkerOfRelease6TakesOverPipe(t *testing.T) {
 	suite.Long(t)
 	need(t, "git")
-	old, current := buildCommit(t, lastRelease(t)), binary(t)
+	old, current := buildCommit(t, "9e6bc524"), binary(t)
+
+	newMixedLab(t).checkPipe(old, current)
+}
+
+func testWithRelease(t *testing.T, commit string) {
+	suite.Long(t)
+	need(t, "git")
+	old, current := buildCommit(t, commit), binary(t)
 
 	for name, test := range map[string]func(*mixedLab){
 		"both versions share a pool":           func(l *mixedLab) { l.checkPool(old, current) },
