@@ -8,34 +8,20 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/test/harness/editsteps"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 var projectSeeds = flag.Int("project.seeds", suite.Amount(2, 8), "how many seeds TestRandomChangesArriveAsIfMadeHere runs")
 
 // drawSteps returns random steps that have succeeded in dir. They stay below one of its directories.
-func drawSteps(random *rand.Rand, dir, below string, count int) (steps []string) {
-	pick := func(words ...string) string { return words[random.IntN(len(words))] }
-	name := func() string {
-		return path.Join(below, pick("a", "b", "B", "a-b"), pick("", "a", "é"), pick("", "", "c"))
-	}
-
-	for len(steps) < count {
-		step := pick("write,%s,"+pick("", "x", "y"), "write,%s,z", "append,%s,+", "mkdir,%s", "rm,%s", "mv,%s,"+name(), "mv,%s,"+name(),
-			"link,%s,"+pick("a", "b/a", "/missing/x"), "chmod,%s,"+pick("700", "755"), pick("large,%s,L", "rm,%s", "append,%s,-"))
-
-		step = fmt.Sprintf(step, name())
-		if err := applyStep(dir, step); err == nil {
-			steps = append(steps, step)
-		}
-	}
-	return steps
+func drawSteps(random *rand.Rand, dir, below string, count int) []string {
+	return editsteps.Draw(random, below, count, func(step string) error { return applyStep(dir, step) })
 }
 
 func TestRandomChangesArriveAsIfMadeHere(t *testing.T) {
