@@ -18,11 +18,11 @@ trap 'rm -rf "$work"' EXIT
 cp test/lint/{eslint.config.mjs,tsconfig.json} "$work"
 cp -r --parents agent/client/node docs/examples/node tasks/runner/interpreter/*.cjs "$work"
 
-python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/interpreter test/{compat,endtoend/testdata,suites/python}/*.py)
+python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/interpreter test/{compat,endtoend/testdata,oracle/python,suites/python}/*.py)
 
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
-  .ci/* test/compat/*.sh test/{lint,tools}/*.sh test/suites/{clients,images,libraries,machine,mine,snakemake,pipe,slurm,strangers}.sh test/suites/{machine,mine}/*.sh \
+  .ci/* test/compat/*.sh test/{lint,tools}/*.sh test/suites/{clients,images,libraries,machine,mine,oracle,snakemake,pipe,slurm,strangers}.sh test/suites/{machine,mine}/*.sh \
   test/measure/{bare,hosts,laptop,many-hosts,mine,shapes}.sh test/measure/peers/*.sh docs/deploy/worker.sbatch || status=1
 
 flake8 agent/client/python test/measure/peers "${python[@]}" || status=1

@@ -1,0 +1,136 @@
+"""The situations of the package for Python.
+
+Results are compared by repr, which must not depend on addresses or hash().
+"""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter
+from dataclasses import dataclass
+from datetime import date
+from fractions import Fraction
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Callable
+
+import trial
+from ways import Calls
+
+SETTINGS: dict[str, int] = {}
+
+
+class Color(enum.Enum):
+    RED = 1
+
+
+@dataclass(eq=False)
+class Town:
+    km: int
+
+
+class NoRoad(trial.PlannedError):
+    pass
+
+
+def draw_graph(random: Random, size: int) -> list[object]:
+    """Returns objects of which later ones contain earlier ones."""
+    parts: list[object] = [None, -0.0, 2**70, "é", Color.RED, Town(1)]
+    parts += [Fraction(1, 3), date(2020, 2, 29), Counter("aab")]
+    parts.append(bytearray(random.randbytes(size)))
+
+    for _ in range(6):
+        a, b = random.choices(parts, k=2)
+        parts.append(random.choice([[a, b], (a, b), {"a": a, "b": b}]))
+    return parts
+
+
+def values(random: Random) -> Calls:
+    # Arguments and results travel in other ways from 16 and 128 KiB on.
+    sizes = [10, 20_000, 200_000]
+    return Calls(tuple, [(draw_graph(random, size),) for size in sizes])
+
+
+def nearest(town: Town, towns: list[Town]) -> int:
+    return min(abs(other.km - town.km) for other in towns if other != town)
+
+
+def item_and_its_list(random: Random, length: int) -> Calls:
+    towns = [Town(km) for km in random.sample(range(100_000), length)]
+    return Calls(nearest, [(town, towns) for town in random.sample(towns, 4)])
+
+
+def append_and_sum(numbers: list[int], number: int) -> int:
+    numbers.append(number)
+    return sum(numbers)
+
+
+def changed_argument(random: Random) -> Calls:
+    numbers = list(range(random.choice([3, 10_000, 300_000])))
+    return Calls(append_and_sum, [(numbers, n) for n in range(1, 5)])
+
+
+def drive(km: int, closed: int) -> Town:
+    if km == closed:
+        raise NoRoad("closed", Town(km))
+    return Town(km)
+
+
+def exception(random: Random) -> Calls:
+    function = partial(drive, closed=random.randrange(6))
+    return Calls(function, [(km,) for km in range(6)])
+
+
+def set_rate(rate: int) -> None:
+    SETTINGS["rate"] = rate
+
+
+def scale(number: int) -> int:
+    return SETTINGS["rate"] * number
+
+
+def initializer(random: Random) -> Calls:
+    options = {"initializer": set_rate, "initargs": (random.randint(2, 9),)}
+    rows = [(n,) for n in range(random.choice([1, 10, 60]))]
+    return Calls(scale, rows, options=options)
+
+
+def convert(source: Path, mode: int, keeps_link: bool) -> Path:
+    target = "out" / source
+    target.parent.mkdir(exist_ok=True)
+    target.write_bytes(source.read_bytes().upper())
+    target.chmod(mode)
+
+    source.unlink()
+    if keeps_link:
+        source.symlink_to(target)
+    return target.resolve()
+
+
+def files(random: Random) -> Calls:
+    rows = []
+    for path in map(Path, ["a.csv", "my data.csv", "é.csv"]):
+        path.write_bytes(random.randbytes(random.choice([0, 50, 1_100_000])))
+        mode = random.choice([0o600, 0o644, 0o755])
+        rows.append((path, mode, random.choice([False, True])))
+    return Calls(convert, rows, project=True)
+
+
+SITUATIONS: dict[str, Callable[[Random], Calls]] = {
+    "values": values,
+    "item-of-short-list": partial(item_and_its_list, length=20),
+    "item-of-long-list": partial(item_and_its_list, length=2000),
+    "changed-argument": changed_argument,
+    "exception": exception,
+    "initializer": initializer,
+    "files": files,
+}
+
+
+def main() -> None:
+    trial.run(SITUATIONS)
+
+
+if __name__ == "__main__":
+    main()
