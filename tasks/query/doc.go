@@ -38,7 +38,8 @@
 //	any(data.disks, .size > 100)  all  none  one  count  filter  map  sum
 //	has len min max abs lower upper trim int float
 //
-// Values of different types are not equal, and ordering them is unknown. Numbers are
+// A number or a boolean in data equals the string that spells it (spelling.go).
+// Otherwise values of different types are not equal, and ordering them is unknown. Numbers are
 // compared exactly. The integers of a document have 64 bits if it was decoded with
 // json.Decoder.UseNumber, and otherwise 53; larger ones are floating point. The result
 // of arithmetic is unknown if it is out of range. filter and count leave out an item

@@ -22,6 +22,9 @@ type env struct {
 	steps    int // left
 	patterns map[ast.Node]*pattern
 	check    *check // not nil: the source is checked, see compile
+
+	last reading // of the current operand
+	left reading // during a comparison, of its left operand
 }
 
 // pass returns an unknown operand as the value of a term whose value would be of a kind.
@@ -178,6 +181,7 @@ func (e *env) read(x any, n ast.Node) any {
 	if s, ok := v.(string); ok {
 		e.steps -= len(s) / charsPerStep
 	}
+	e.last = reading{exists: true, value: v, written: x}
 	return v
 }
 

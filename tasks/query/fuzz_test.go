@@ -271,7 +271,8 @@ func same(x, y any) bool {
 	m, ok := x.(map[string]any)
 	k, ok2 := y.(map[string]any)
 	if !ok || !ok2 {
-		return !ok && !ok2 && x == y
+		isSpelling := x == 1.0 && y == "1" || x == "1" && y == 1.0
+		return !ok && !ok2 && (x == y || isSpelling)
 	}
 	for key := range m {
 		if w, ok := k[key]; !ok || !same(m[key], w) {

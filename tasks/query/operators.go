@@ -23,21 +23,26 @@ func (e *env) binary(n *ast.BinaryNode) any {
 		return e.fail(u, "%s binds tighter than %s; write %s(%s)", u.Operator, op, strings.Replace(u.Operator, "not", "not ", 1), what)
 	}
 
+	e.last = reading{}
 	a := e.chain(n.Left)
 	if op == "??" {
 		return e.coalesce(n, a)
 	}
+	left := e.last
 
+	e.last = reading{}
 	b := e.eval(n.Right)
+	e.left = left
+
 	switch op {
 	case "+", "-", "*", "/", "%", "**", "^":
 		return e.arithmetic(n, a, b)
 	case "==", "!=":
-		return e.equality(n, a, b)
+		return e.equality(n, left.spelled(a), e.last.spelled(b))
 	case "<", "<=", ">", ">=":
 		return e.order(n, a, b)
 	case "in":
-		return e.in(n, a, b)
+		return e.in(n, left.spelled(a), b)
 	case "contains", "startsWith", "endsWith", "matches":
 		return e.texts(n, a, b)
 	case "..":

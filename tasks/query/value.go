@@ -35,7 +35,7 @@ func kindOf(v any) kind {
 		return isNull
 	case bool:
 		return isBool
-	case int64, float64:
+	case int64, float64, json.Number:
 		return isNumber
 	case string:
 		return isText
@@ -175,7 +175,7 @@ func (e *env) equal(x, y any) bool {
 	a, aIsValid := fromJSON(x)
 	b, bIsValid := fromJSON(y)
 	if !aIsValid || !bIsValid || kindOf(a) != kindOf(b) {
-		return false
+		return e.equalsBySpelling(x, y)
 	}
 
 	switch a := a.(type) {
