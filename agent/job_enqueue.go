@@ -35,7 +35,13 @@ func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (
 	defer done()
 
 	s, err := a.submitDetached(ctx, req)
-	return s.Run, s.Duplicate, err
+	if err == nil && s.Duplicate {
+		err = a.checkDuplicate(ctx, s.Run, o.Key, &t)
+	}
+	if err != nil {
+		return id, false, err
+	}
+	return s.Run, s.Duplicate, nil
 }
 
 // submitDetached submits a job to the keepers if there are any, or else to this agent or the copy of its program that has the keys.
@@ -200,7 +206,7 @@ const scheduleKeyPrefix = "every/"
 // The schedule is a job, see tasks.Func.Enqueue, and goes on until it is cancelled with scagent cancel. Programs call
 // Every at each start. The schedule of that name then stays as it is, or is replaced if anything else differs. With
 // keepers the pool has one schedule of a name, whichever programs call Every. Without keepers each host has its own, see Config.Program.
-// o.Key must be empty.
+// If the name belongs to another function of another Config.Program, Every changes nothing and returns an error. o.Key must be empty.
 func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f tasks.Func[In, Out], in In, o tasks.JobOptions) (tasks.ID, error) {
 	if name == "" || schedule == "" || o.Key != "" {
 		return tasks.ID{}, fmt.Errorf("%w: Every needs a name, a schedule such as 15m, and no Key; the name makes the schedule unique", tasks.ErrBadOptions)
@@ -234,20 +240,31 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 		a.logger.Warn("agent: a schedule may run at other times than intended", "name", name, logs.Quoted("err", warning))
 	}
 
-	return a.ensureSchedule(ctx, req)
+	req.Options.Program = a.cfg.Program
+	return a.ensureSchedule(ctx, name, req)
 }
 
 // ensureSchedule submits a schedule. A schedule with the same key stays if it has the same name, and is replaced otherwise.
-func (a *Agent) ensureSchedule(ctx context.Context, req api.SubmitRequest) (tasks.ID, error) {
+func (a *Agent) ensureSchedule(ctx context.Context, name string, req api.SubmitRequest) (tasks.ID, error) {
 	for {
 		s, err := a.submitDetached(ctx, req)
+
+		// An older release stores the schedule without its program.
+		var rejected *api.Error
+		if errors.As(err, &rejected) && release.InRequest(rejected.UnknownField) == release.SchedulePrograms && req.Options.Program != "" {
+			req.Options.Program = ""
+			continue
+		}
 		if err != nil || !s.Duplicate {
 			return s.Run, err
 		}
 
-		old, err := a.overviewOf(ctx, s.Run)
+		old, err := a.describeHolder(ctx, s.Run)
 		if err != nil || old.Name == req.Options.Name {
 			return s.Run, err
+		}
+		if err := a.checkReplaceable(&old, name, &req.Task.Task); err != nil {
+			return tasks.ID{}, err
 		}
 
 		if _, err := a.cancelWith(ctx, s.Run, tasks.StopCancel); err != nil {

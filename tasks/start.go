@@ -29,6 +29,9 @@ type Start struct {
 
 	// Releases has, for each job of After and then of AfterAny, the oldest release of scagent that can read it. Agents set it.
 	Releases []uint8 `codec:",omitempty"`
+
+	// Program is the Config.Program of the Go program that has made the schedule; agent.Every sets it.
+	Program string `codec:",omitempty"`
 }
 
 // JobInput names files that an earlier job has made, as inputs of a task.

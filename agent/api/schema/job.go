@@ -35,4 +35,5 @@ func UnknownParameter(err error) string {
 type Schedule struct {
 	Every   string   `json:"every"`             // as in OptionsSpec
 	LastRun tasks.ID `json:"last_run,omitzero"` // zero: it has not run yet
+	Program string   `json:"program,omitempty"` // as in OptionsSpec
 }

@@ -36,6 +36,7 @@ type OptionsSpec struct {
 	At       string      `json:"at,omitempty"` // 22:00, 2026-12-24T06:00, +2h, or RFC 3339
 	Every    string      `json:"every,omitempty"`
 	Zone     string      `json:"zone,omitempty"`
+	Program  string      `json:"program,omitempty"`
 
 	AtOnce        int     `json:"at_once,omitempty"` // this and the next fields are those of tasks.Pace
 	AtOncePercent int     `json:"at_once_percent,omitempty"`
@@ -89,6 +90,7 @@ func OptionsSpecOf(o tasks.Options) OptionsSpec {
 		s.FilesOf = idsUnlessEmpty(start.Files)
 		s.Every = start.Every
 		s.Zone = start.Zone
+		s.Program = start.Program
 
 		// An agent would reject a date that has passed when the request arrives.
 		if delay := time.Until(start.At); delay > 0 {
@@ -197,6 +199,7 @@ func (s *OptionsSpec) start() (start *tasks.Start, err error) {
 		AfterAny: *cmp.Or(s.AfterAny, none),
 		Files:    *cmp.Or(s.FilesOf, none),
 		Every:    s.Every,
+		Program:  tasks.Line(s.Program),
 	}
 
 	waitsForJobs := len(start.After)+len(start.AfterAny) > 0

@@ -50,7 +50,7 @@ func (svc *Service) describeStart(id tasks.ID, o *schema.RunOverview) (err error
 	if err != nil {
 		return svc.unknown(id, err)
 	}
-	o.Schedule = &schema.Schedule{Every: schedule.Every(), LastRun: last}
+	o.Schedule = &schema.Schedule{Every: schedule.Every(), LastRun: last, Program: schedule.Options.Start.Program}
 
 	if !last.IsZero() && schedule.Several() && !schedule.FromInputs() {
 		err = svc.addWorkersWithoutTask(last, o)

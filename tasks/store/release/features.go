@@ -309,6 +309,11 @@ var (
 	})
 )
 
+// Release 9.
+var (
+	SchedulePrograms = add(&Feature{Since: Nine, Name: "the program of a schedule", Request: []string{"program"}})
+)
+
 func hasZoneRule(when *tasks.Start) bool {
 	return when != nil && when.Every != "" && strings.Contains(when.Zone, ",")
 }
