@@ -141,12 +141,23 @@ func (p *Pool) joinGradually(ctx context.Context, targets []netip.AddrPort) (ans
 // known yet.
 const unknownName = "unknown"
 
+// NotAllowedError is the error for an address that Config.Allow rejects. It has the text of that error, and so its remedy.
+type NotAllowedError struct{ Err error }
+
+func (e *NotAllowedError) Error() string { return e.Err.Error() }
+func (e *NotAllowedError) Unwrap() error { return e.Err }
+
 // pushPull exchanges the full state with a node. name is the node's name in gossip, or unknownName if
 // only its address is known.
 func (p *Pool) pushPull(name string, at netip.AddrPort) error {
 	_, err := p.list.Join([]string{name + "/" + at.String()})
 	if err != nil {
 		p.joinErrors.Add(1)
+		if p.config.Allow != nil {
+			if err := p.config.Allow(at.Addr()); err != nil {
+				return &NotAllowedError{err}
+			}
+		}
 		if name == unknownName && closedByPeer(err) {
 			if older := p.askVersion(at); older != nil {
 				p.noteVersion(at, "not joined", older)

@@ -88,11 +88,21 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		}
 
 		if !answered && err != nil && ctx.Err() == nil {
-			p.log.Warn("membership: seed did not answer, will try again",
-				quoted("seed", sd.text), "in", wait.Round(time.Millisecond), quoted("error", err.Error()))
+			p.logSeedFailure(sd, err, wait)
 		}
 		wake.Wait(ctx, time.After(wait))
 	}
+}
+
+func (p *Pool) logSeedFailure(sd seed, err error, wait time.Duration) {
+	var rejected *NotAllowedError
+	if errors.As(err, &rejected) {
+		p.log.Warn("membership: to join, "+rejected.Error(), quoted("seed", sd.text))
+		return
+	}
+
+	p.log.Warn("membership: seed did not answer, will try again",
+		quoted("seed", sd.text), "in", wait.Round(time.Millisecond), quoted("error", err.Error()))
 }
 
 // trySeed joins the addresses of a seed that belong to no present member. It reports whether the seed has
