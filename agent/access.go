@@ -18,6 +18,11 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
+// DefaultSecretFile returns the secret file that the commands of scagent use for this user, or "" if there is none: the file of
+// SCAGENT_SECRET_FILE, or else the one that `scagent secret new` or an invitation has written. With it as Config.SecretFile, a
+// program joins the pool of this user's `scagent agent`.
+func DefaultSecretFile() string { return secret.Find("", os.Getenv) }
+
 // access returns who may connect to an agent with this configuration, without the keys of its secret.
 func (c *Config) access() (a reach.Access, err error) {
 	a.Insecure = c.Insecure
@@ -82,6 +87,9 @@ func (a *Agent) openKeys() (*secret.Keyring, error) {
 	}
 
 	hosts := []string{a.name, "localhost"}
+	if a.cfg.has(membership.RoleTracker) {
+		hosts = append(hosts, secret.AnyName)
+	}
 	if a.cfg.Advertise != "" {
 		addr, _ := a.cfg.advertise(netip.AddrPort{}) // New has checked it
 		hosts = append(hosts, addr.Addr().String())

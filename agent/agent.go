@@ -68,8 +68,10 @@ type Agent struct {
 	term         *keeper.Term // not nil in the member pool, see runPool
 	host         *Agent       // that runs the member pool, or a caretaker
 
-	siblings       *siblings // nil unless the agent is a copy of a program
-	siblingsOfHost *siblings // the same, or for a caretaker those of its host
+	siblings       *siblings       // nil unless the agent is a copy of a program
+	siblingsOfHost *siblings       // the same, or for a caretaker those of its host
+	services       *state.Services // nil unless the agent chooses its directory as a program
+	heir           portHeir
 
 	changedRetention atomic.Pointer[keeper.Retention] // nil before SetRetain
 
@@ -175,6 +177,8 @@ func (a *Agent) Start(ctx context.Context) error {
 
 	a.planStoredReturn()
 	a.warnOfOpenListener()
+	a.warnOfUnusedSecret()
+	a.warnOfStrandedJobs()
 
 	runsForeignCode := slices.ContainsFunc(a.document.Kinds, func(k string) bool { return k != string(tasks.Function) })
 	if runsForeignCode && !a.cfg.TellsTrust {

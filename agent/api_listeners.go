@@ -83,6 +83,7 @@ func (a *Agent) startAPI(context.Context) error {
 		HTTP:       a.local.url,
 		TokenFile:  a.local.tokenFile,
 		SecretFile: cmp.Or(a.cfg.SecretFile, a.cfg.NewSecretFile),
+		Program:    cmp.Or(a.cfg.Program, home.Command),
 	})
 }
 

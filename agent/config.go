@@ -64,7 +64,7 @@ type Config struct {
 	Multicast bool
 	// SecretFile has the cluster's secret, see package agent/secret. The agent reads it
 	// again when it changes, and updates it when the pool's secret was replaced. Empty:
-	// no secret, and the agent accepts only hosts on its own networks.
+	// no secret, and the agent accepts only hosts on its own networks. See DefaultSecretFile.
 	SecretFile string
 	// NewSecretFile is where an agent without a secret stores the one that comes with an invitation. It then
 	// closes Done, and the program creates it again with this file as SecretFile. Empty: the agent rejects
@@ -147,7 +147,8 @@ type Config struct {
 	// StateDir keeps the node's key and files. Default: see package home.
 	StateDir string
 	// Program names this program, for an agent without StateDir. Its copies on a host keep their state apart from that of other
-	// programs, share keys and schedules, and take over each other's jobs. Empty: the agent behaves as scagent agent does.
+	// programs, share keys and schedules, and take over each other's jobs. Agents are not copies if their secrets differ, or if
+	// their names differ and they share no function. Empty: the agent behaves as scagent agent does.
 	// Default: the import path of the main package, or else the name of the executable without a version at its end.
 	Program string
 	// Temporary agents have no socket, and do not count in the numbering of the host's agents. Without StateDir they

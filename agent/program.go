@@ -3,16 +3,16 @@ package agent
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/function"
 )
 
 // This file has what an agent inside a user's program says differently from the command scagent.
@@ -45,6 +45,11 @@ func (c *Config) owner() *home.Owner {
 		o.Program = cmp.Or(c.Program, home.Command)
 	}
 	return o
+}
+
+// ownFunctions returns the functions that the program has registered, without those of every agent.
+func (a *Agent) ownFunctions() []string {
+	return slices.DeleteFunc(a.functions.Names(), func(name string) bool { return !function.IsUsers(name) })
 }
 
 // fieldsForFlags rewrites the remedies of errors for a program, which has no such flags.
@@ -102,26 +107,3 @@ func (c *Config) withFields(err error) error {
 
 // keepHereAdvice ends an error about the keepers. A job of Enqueue has no such option.
 const keepHereAdvice = "; to keep it on this host, add: -keep here"
-
-// warnOfWaitingJobs says that Stop leaves jobs which only the next start runs. Of several copies, the last one says that for all.
-func (a *Agent) warnOfWaitingJobs() {
-	if a.cfg.Program == "" || a.running() != nil || a.journal == nil {
-		return
-	}
-
-	open := 0
-	for _, owner := range a.siblings.agentsOr(a) {
-		open += owner.master.StoredOpenRuns()
-	}
-
-	place := a.home.StateDir
-	if a.siblings != nil {
-		place = filepath.Dir(place)
-		open = a.home.HandOver(open)
-	}
-
-	if open > 0 {
-		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %d %s in %s until this program starts again on this host; keepers would run them meanwhile",
-			open, tasks.Plural(open, "job waits", "jobs wait"), place))
-	}
-}

@@ -50,7 +50,15 @@ func (s *siblings) needsCare(d home.ProgramDir) bool {
 	return isNeeded
 }
 
-func (a *Agent) fitOf(stateDir string) home.Fit { return state.FitOf(stateDir, a.functions.Names()) }
+// fitOf judges a directory that names no program. That of a keeper is this program's only if it has its configured name.
+func (a *Agent) fitOf(stateDir string) home.Fit {
+	was, _ := home.ReadOwner(stateDir)
+	hasItsName := was.Name != "" && was.Name == a.cfg.Name
+	if !hasItsName && state.IsOfKeeper(stateDir) {
+		return home.IsForeign
+	}
+	return state.FitOf(stateDir, a.ownFunctions())
+}
 
 func (s *siblings) caretakerOf(dir string) *caretaker {
 	s.mu.Lock()
@@ -76,6 +84,9 @@ func (s *siblings) startCaretaker(d home.ProgramDir) {
 	}
 	s.a.logger.Info("agent: this copy of the program takes over the jobs of a stopped one", "dir", d.Path)
 
+	was, _ := home.ReadOwner(d.Path)
+	s.a.warnOfTakeover(d.Path, was)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.caretakers[d.Path] = c
@@ -91,9 +102,7 @@ func (s *siblings) start(c *caretaker) (err error) {
 		return err
 	}
 
-	if c.dir.IsLegacy {
-		s.a.home.Adopt(c.dir) // after an error, its jobs identify it again
-	}
+	s.a.home.Adopt(c.dir) // after an error, the same facts identify it again
 	return nil
 }
 

@@ -72,15 +72,17 @@ func (a *Agent) openSiblings(context.Context) error {
 // startSiblings lets the other copies find this agent. The first look is over when Start returns, so Job.Wait finds their jobs.
 func (a *Agent) startSiblings(context.Context) error {
 	if a.siblingsOfHost == nil {
+		a.inheritPortWithoutJobs()
 		return nil
 	}
 
 	home.ProgramDir{Path: a.home.StateDir}.TakeOver()
-	if err := a.home.WriteContact(home.Contact{Node: a.id.ID, Addr: a.ownSeed()}); err != nil {
+	if err := a.writeContact(); err != nil {
 		a.logger.Warn("agent: other copies of this program may not find this one", logs.Quoted("err", err))
 	}
 
 	if s := a.siblings; s != nil {
+		a.warnOfTakeover(a.home.StateDir, a.home.Predecessor)
 		s.findKeys() // after an error, a job with a key tries again
 		s.look(false)
 		s.watching.Go(s.watch)
@@ -110,6 +112,7 @@ func (s *siblings) look(needsKeys bool) {
 			return
 		case d.Path == s.a.home.StateDir, s.caretakerOf(d.Path) != nil:
 		case d.InUse():
+			s.a.heir.noteCopy(d)
 			s.join(d)
 		case needsKeys && d.HasKeys, s.needsCare(d):
 			s.startCaretaker(d)
@@ -117,6 +120,7 @@ func (s *siblings) look(needsKeys bool) {
 	}
 
 	s.cancelDoubledSchedules()
+	s.a.tendInheritedPort()
 }
 
 // joinTries spaces the tries to join one start of a copy, which may have another secret.
@@ -155,11 +159,15 @@ func (s *siblings) join(d home.ProgramDir) {
 func (s *siblings) presentNodes() (nodes []string) {
 	for _, d := range s.a.home.ProgramDirs() {
 		contact, _ := d.Contact()
-		if m, isMember := s.a.pool.Member(contact.Node); isMember && !d.IsLegacy && !m.Self && m.Status.Present() && d.InUse() {
+		if m, isMember := s.a.pool.Member(contact.Node); isMember && !d.IsLegacy && isOtherMaster(&m) && d.InUse() {
 			nodes = append(nodes, m.ID)
 		}
 	}
 	return nodes
+}
+
+func isOtherMaster(m *membership.Member) bool {
+	return !m.Self && m.Status.Present() && m.Has(membership.RoleMaster)
 }
 
 func (s *siblings) findKeys() (home.ProgramDir, error) {
@@ -182,7 +190,7 @@ func (s *siblings) forgetLostKeys(dirs []home.ProgramDir) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if !slices.ContainsFunc(dirs, func(d home.ProgramDir) bool { return d.Path == s.keysDir.Path }) {
+	if !slices.ContainsFunc(dirs, func(d home.ProgramDir) bool { return d.Path == s.keysDir.Path && d.HasKeys }) {
 		s.keysDir = home.ProgramDir{}
 	}
 }
@@ -296,7 +304,7 @@ func (s *siblings) isSibling(node string) bool {
 // route returns a handler that gives the requests of copies to one handler, and all others to another.
 func (s *siblings) route(sender func(*http.Request) (membership.Member, bool), ofCopy, ofOther http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if m, isMember := sender(r); isMember && s.isSibling(m.ID) {
+		if m, isMember := sender(r); isMember && m.Has(membership.RoleMaster) && s.isSibling(m.ID) {
 			ofCopy.ServeHTTP(w, r)
 		} else {
 			ofOther.ServeHTTP(w, r)

@@ -1,12 +1,11 @@
 package agent_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,7 +31,7 @@ type programHost struct {
 	started int
 
 	mu   sync.Mutex
-	runs map[string][]tasks.ID // by program and argument
+	runs map[string][]tasks.ID // by service and argument
 	log  strings.Builder
 }
 
@@ -70,10 +69,10 @@ func (h *programHost) logged(text string) bool {
 }
 
 // runsOf returns the tasks that have run for an argument, each once.
-func (h *programHost) runsOf(program, argument string) []tasks.ID {
+func (h *programHost) runsOf(service, argument string) []tasks.ID {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Compact(slices.Clone(h.runs[program+" "+argument]))
+	return slices.Compact(slices.Clone(h.runs[service+" "+argument]))
 }
 
 // hostWithHome gives agents their home.Env.
@@ -105,15 +104,43 @@ func (h *programHost) config(program string) agent.Config {
 	return cfg
 }
 
+// deployment describes the start of an agent. Zero fields have their defaults.
+type deployment struct {
+	program   string // default: shop; home.Command is a plain agent
+	service   string // under which its runs and its log are recorded; default: the program
+	function  string // default: PROGRAM.remind
+	name      string
+	secret    string // see secretFile
+	configure func(*agent.Config)
+}
+
 func (h *programHost) start(program string) *programCopy {
 	h.t.Helper()
-	cfg := h.config(program)
+	return h.deploy(deployment{program: program})
+}
+
+func (h *programHost) deploy(d deployment) *programCopy {
+	h.t.Helper()
+	program := cmp.Or(d.program, "shop")
+	service := cmp.Or(d.service, program)
+
+	cfg := h.config(service)
+	cfg.Program = program
+	if program == home.Command {
+		cfg.Program = ""
+		d.function = "plain.remind"
+	}
+	cfg.Name = d.name
+	cfg.SecretFile = h.secretFile(d.secret)
+	if d.configure != nil {
+		d.configure(&cfg)
+	}
 
 	c := &programCopy{program: program, network: cfg.Network.(hostWithHome).Host}
-	c.remind = tasks.NewFunc(program+".remind", func(ctx context.Context, argument string) (int, error) {
+	c.remind = tasks.NewFunc(cmp.Or(d.function, program+".remind"), func(ctx context.Context, argument string) (int, error) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.runs[program+" "+argument] = append(h.runs[program+" "+argument], tasks.FromContext(ctx).Task)
+		h.runs[service+" "+argument] = append(h.runs[service+" "+argument], tasks.FromContext(ctx).Task)
 		fmt.Fprintln(&h.log, time.Now().Format(time.TimeOnly), "test: has run", argument)
 		return len(argument), nil
 	})
@@ -165,15 +192,19 @@ func (h *programHost) stateDirs() (dirs []string) {
 // makeLegacy makes the state directories look like those of release 7.
 func (h *programHost) makeLegacy() {
 	for _, dir := range h.stateDirs() {
-		owner, _ := home.ReadOwner(dir)
-		owner.Program = ""
-		if err := home.WriteOwner(dir, owner); err != nil {
-			h.t.Fatal(err)
-		}
+		h.makeOld(dir, 7)
+	}
+}
 
+// makeOld makes a state directory look like one of release 7 or 8.
+func (h *programHost) makeOld(dir string, release int) {
+	owner, _ := home.ReadOwner(dir)
+	if release == 7 {
+		owner.Program = ""
 		os.Remove(filepath.Join(dir, "keys.json"))
 		os.Remove(filepath.Join(dir, "contact.json"))
 	}
+	h.must(home.WriteOwner(dir, owner))
 }
 
 func TestNextVersionRunsTheJobsOfTheOneThatItOverlaps(t *testing.T) {
@@ -315,82 +346,6 @@ func TestErrorsOfProgramNameFieldsOfConfig(t *testing.T) {
 			t.Errorf("Start = %v, want an error with Config.StateDir", err)
 		}
 	})
-}
-
-func TestEachJobRunsOnceWhileCopiesOfTwoProgramsAreReplaced(t *testing.T) {
-	t.Parallel()
-	for seed := range uint64(*programSeeds) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { replaceCopies(t, rand.New(rand.NewPCG(seed, 0))) })
-		})
-	}
-}
-
-var programSeeds = flag.Int("program.seeds", suite.Amount(1, 4), "seeds of the test that replaces copies of programs")
-
-func replaceCopies(t *testing.T, random *rand.Rand) {
-	const maxCopies = 3
-
-	h := newProgramHost(t)
-	programs := []string{"shop", "mail"}
-	copies := map[string][]*programCopy{}
-	accepted := map[[2]string]tasks.ID{}
-
-	for step := range 60 {
-		program := programs[random.IntN(2)]
-		running := copies[program]
-		action := random.IntN(10)
-
-		if len(running) == 0 || action < 2 && len(running) < maxCopies {
-			fmt.Fprintln(h, "test: start", program)
-			copies[program] = append(running, h.start(program))
-			continue
-		}
-
-		i := random.IntN(len(running))
-		c := running[i]
-		fmt.Fprintln(h, "test: action", action, "in", program, c.Self().AddrPort)
-
-		switch action {
-		case 2:
-			c.stop(t)
-			copies[program] = slices.Delete(running, i, i+1)
-		case 3:
-			c.kill()
-			copies[program] = slices.Delete(running, i, i+1)
-		case 4:
-			time.Sleep(time.Duration(random.Int64N(int64(20 * time.Second))))
-		default:
-			argument, key := fmt.Sprint("job ", step), ""
-			if action > 5 {
-				argument = fmt.Sprint("key ", random.IntN(6))
-				key = argument
-			}
-
-			job := c.enqueue(t, argument, key, time.Duration(random.IntN(3))*15*time.Second)
-			if first, isKnown := accepted[[2]string{program, argument}]; isKnown && (first != job.ID || !job.Duplicate) {
-				t.Errorf("%s has accepted %s again: %s after %s", program, key, job.ID, first)
-			}
-			accepted[[2]string{program, argument}] = job.ID
-		}
-	}
-
-	for _, program := range programs {
-		if len(copies[program]) == 0 {
-			h.start(program)
-		}
-	}
-	time.Sleep(2 * time.Minute)
-
-	for job := range accepted {
-		if runs := h.runsOf(job[0], job[1]); len(runs) != 1 {
-			t.Errorf("%s of %s has run as the tasks %v, want one", job[1], job[0], runs)
-		}
-	}
-	if dirs := h.stateDirs(); len(dirs) > 2*maxCopies {
-		t.Errorf("the programs have the directories %v", dirs)
-	}
 }
 
 func TestCopiesListEachOthersJobs(t *testing.T) {

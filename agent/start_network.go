@@ -66,6 +66,11 @@ func (a *Agent) openPort(ctx context.Context) error {
 		cfg.TLS = a.invitations.Keys().Server(port.SortHTTP.ALPN())
 	}
 
+	if !portGiven {
+		done := a.askCopiesForPort()
+		defer done()
+	}
+
 	a.port, err = port.Open(ctx, cfg)
 	return err
 }

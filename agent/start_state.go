@@ -24,17 +24,34 @@ func (a *Agent) openHome(context.Context) (err error) {
 	case a.unlisted:
 		a.home, err = home.Unlisted(a.cfg.StateDir)
 	default:
-		a.home, err = home.Claim(home.Options{
-			Env:      homeEnv(&a.cfg),
-			StateDir: a.cfg.StateDir,
-			Group:    a.cfg.APIGroup,
-			Owner:    a.cfg.owner(),
-			Distance: distance,
-			Queued:   state.CountQueued,
-			Fit:      a.fitOf,
-			IsHere:   isHere,
-		})
+		err = a.claimHome()
 	}
+	return err
+}
+
+func (c *Config) homeEnv() *home.Env { return cmp.Or(homeEnv(c), home.OSEnv()) }
+
+// claimHome reserves a number, and a state directory that stays.
+func (a *Agent) claimHome() (err error) {
+	o := home.Options{
+		Env:      a.cfg.homeEnv(),
+		StateDir: a.cfg.StateDir,
+		Group:    a.cfg.APIGroup,
+		Owner:    a.cfg.owner(),
+		Distance: distance,
+		Queued:   state.CountQueued,
+		Fit:      a.fitOf,
+		IsHere:   isHere,
+	}
+
+	if o.Owner.Program != home.Command {
+		if a.services, err = state.NewServices(o.Env, *o.Owner, a.cfg.SecretFile, a.ownFunctions()); err != nil {
+			return err
+		}
+		o.Services = a.services
+	}
+
+	a.home, err = home.Claim(o)
 	return err
 }
 

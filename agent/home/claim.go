@@ -37,6 +37,8 @@ type Options struct {
 	Fit func(stateDir string) Fit
 	// IsHere reports whether a directory was last used on this host. Default: all were.
 	IsHere func(stateDir string) bool
+	// Services keeps the services of one program apart. Default: all its agents are copies.
+	Services Services
 }
 
 // errNumber is the error for a number that another agent has.
@@ -56,7 +58,7 @@ func Claim(o Options) (*Home, error) {
 		return nil, err
 	}
 
-	h := &Home{group: o.Group, gid: gid, env: env, dir: dir, isHere: o.IsHere}
+	h := &Home{group: o.Group, gid: gid, env: env, dir: dir, isHere: o.IsHere, services: o.Services}
 	if h.isHere == nil {
 		h.isHere = func(string) bool { return true }
 	}
@@ -104,20 +106,21 @@ func (h *Home) takeNumbered(o *Options) error {
 		return errors.Is(err, filelock.ErrLocked) || errors.Is(err, errNumber) || errors.Is(err, errForeign)
 	}
 
+	numbers := h.readNumbering(base)
 	for _, n := range ownedBy(base, o) {
 		dir := numbered(base, n)
-		err := h.take(o, dir, n, maxN)
+		err := h.take(o, dir, numbers.of(n), maxN)
 		if errors.Is(err, filelock.ErrLocked) && o.Owner.isProgram() && isCaredFor(dir) {
-			err = h.takeFromCaretaker(o, dir, n)
+			err = h.takeFromCaretaker(o, dir, numbers.of(n))
 		}
 		if !inUse(err) {
 			return err
 		}
 	}
 
-	// Without such a directory, the state directory and the socket get the same number.
+	// Without such a directory, the agent takes the first one that is free together with its number.
 	for n := 1; n <= maxN; n++ {
-		err := h.take(o, numbered(base, n), n, n)
+		err := h.takeWithNumber(o, base, n, numbers)
 		var queue *queueError
 		if errors.As(err, &queue) {
 			h.Passed = append(h.Passed, err)
@@ -126,6 +129,27 @@ func (h *Home) takeNumbered(o *Options) error {
 		}
 	}
 	return errNumber
+}
+
+// takeWithNumber reserves the state directory n, and the number that belongs to it.
+func (h *Home) takeWithNumber(o *Options, base string, n int, numbers numbering) error {
+	dir := numbered(base, n)
+
+	// Even a short lock could cost the owner its directory, if that starts at the same time.
+	if was, _ := ReadOwner(dir); o.Owner != nil && was.Program != "" && o.fitOf(dir, was) == IsForeign {
+		return errForeign
+	}
+
+	if numbers.maySwap(o, base, n) {
+		h.hasSwapped = true
+		err := h.take(o, dir, 1, 1)
+		h.hasSwapped = err == nil
+
+		if !errors.Is(err, errNumber) { // otherwise the program runs, and keeps its name
+			return err
+		}
+	}
+	return h.take(o, dir, numbers.of(n), numbers.of(n))
 }
 
 // take reserves a state directory and the first free number from n to last, and removes what a dead

@@ -48,7 +48,8 @@ func (d *Dialer) Dial(ctx context.Context) (net.Conn, error) {
 	for other := range d.env.agents() {
 		moved := other.Up && other.ID == agent.ID
 		eligible := moved || !connected // Find may have read the announcement of a dead agent
-		if !eligible || other.Socket == agent.Socket {
+		isLesser := other.isProgram() && !agent.isProgram()
+		if !eligible || isLesser || other.Socket == agent.Socket {
 			continue
 		}
 

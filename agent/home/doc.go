@@ -16,7 +16,8 @@
 // different agent has taken this one. An agent never uses a directory with queued tasks of another
 // cluster.
 //
-// A program that embeds an agent uses only directories that name it, or none of the programs (program.go).
+// A program that embeds an agent uses only directories that name it, or none of the programs (program.go). It leaves
+// those of its other services alone (package service). A new agent swaps numbers with a program that has ended (number.go).
 //
 // Root's state directories are below /var/lib/scagent, and the other three files are in
 // /run/scagent. For other users they are in $XDG_STATE_HOME/scagent (~/.local/state/scagent) and
@@ -35,9 +36,11 @@
 //
 //	lock                   locked while an agent uses the directory
 //	node.key, boot         the node's key, and the number of its last start
-//	owner.json             the agent that the directory belongs to: {"version":1,"cluster":"prod","name":"n1","program":"scagent"}
+//	owner.json             the agent that the directory belongs to: {"version":1,"cluster":"prod","name":"n1","program":"scagent"}.
+//	                       That of a program has "service", a service.Record; "first" marks a swapped number
 //	keys.json              marks the directory that has the jobs with keys of all copies of its program
-//	contact.json           how these copies reach its agent: {"node":"…","addr":"127.0.0.1:44201"}
+//	contact.json           how these copies reach its agent: {"node":"…","addr":"127.0.0.1:44201"}; see Contact
+//	port-wanted            locked while a new copy waits for the port that this one has inherited
 //	left.json              the number of open jobs that a copy has left at its stop
 //	caretaker, wanted      locked while a running copy has taken over the directory, and while a new one waits for it
 //	host ¹                 machine, hardware addresses and host name at the last start:
@@ -109,7 +112,7 @@
 //
 // Find returns the agent with the lowest number of the same user and network namespace, also where
 // XDG_RUNTIME_DIR is not set, as in cron. If there is none, it returns root's agent, provided that
-// the client may open its socket. If agents exist but the client can use none of them, the error
+// the client may open its socket. Agents inside programs come last. If agents exist but the client can use none of them, the error
 // says why. A client starts a master of its own only if there is no agent at all (ErrNoAgent).
 // FindHTTP returns the agent that serves its API at a URL.
 //

@@ -61,7 +61,8 @@ func NoAccess(socket string) *NoAccessError {
 }
 
 // Find returns the agent for a client without an address: that with the lowest number of the same
-// user and network namespace, else root's. Its error is ErrNoAgent if no agent runs,
+// user and network namespace, else root's. It returns the agent inside a program only if there is no other.
+// Its error is ErrNoAgent if no agent runs,
 // and a *NoAccessError if this user may not open the socket of the only ones. Connect with a Dialer.
 func Find() (*Agent, error) { return OSEnv().Find() }
 
@@ -73,21 +74,27 @@ func (e *Env) Find() (*Agent, error) {
 	}
 
 	var others []Agent
+	var program *Agent
 	var denied *NoAccessError
 	for a := range e.agents() {
 		if eligible := e.mayBeInNetNS(a, ns); !eligible {
 			others = append(others, a)
 			continue
 		}
-		if err := e.MayOpen(a.Socket); !errors.Is(err, fs.ErrPermission) {
+
+		switch err := e.MayOpen(a.Socket); {
+		case errors.Is(err, fs.ErrPermission):
+			denied = cmp.Or(denied, NoAccess(a.Socket))
+		case a.isProgram():
+			program = cmp.Or(program, &a)
+		default:
 			return &a, nil
-		}
-		if denied == nil {
-			denied = NoAccess(a.Socket)
 		}
 	}
 
 	switch {
+	case program != nil:
+		return program, nil
 	case denied != nil:
 		return nil, denied
 	case len(others) > 0:
@@ -100,9 +107,6 @@ func (e *Env) Find() (*Agent, error) {
 	}
 	return nil, fmt.Errorf("%w: there is none in %s; start one with `scagent agent`, or name another with -addr", ErrNoAgent, strings.Join(tried, " or "))
 }
-
-// Running returns the agents of this user and of root on this host.
-func Running() []Agent { return slices.Collect(OSEnv().agents()) }
 
 // FindHTTP returns the agent that serves its API over TCP at one of the URLs, of which earlier
 // ones take precedence. It considers only agents of this user and of root, in this network

@@ -23,14 +23,19 @@ type Home struct {
 	Moved    bool    // Claim chose a state directory that belonged to an agent of another cluster
 	Passed   []error // one for each free state directory that has queued tasks of another cluster
 
+	// Predecessor had the state directory before. It is zero for a new one.
+	Predecessor Owner
+
 	group string // Options.Group
 	gid   int    // its number; -1 without one
 	env   *Env
 	dir   string // of the socket
 
-	stateInfo fs.FileInfo // of StateDir
+	stateInfo  fs.FileInfo // of StateDir
+	hasSwapped bool        // Claim has given a new directory the number 1, see numbering
 
 	program    *Owner            // without a name; nil unless the home is that of a copy of a program
+	services   Services          // see Options
 	isHere     func(string) bool // see Options
 	startsHere sync.Map          // the ProgramDir.LastStart of other directories of this host, by their paths
 
@@ -38,7 +43,7 @@ type Home struct {
 	n          int        // the current number: N, unless another agent has taken that, see Mend
 	number     *lock      // of n
 	state      *lock      // of StateDir
-	unrecorded *Owner     // the owner of StateDir while the disk is too full to record it; otherwise nil
+	unrecorded *ownerFile // the owner of StateDir while the disk is too full to record it; otherwise nil
 	listener   *Listener  // nil before Listen
 	announced  []byte     // nil before Announce
 }
@@ -56,6 +61,8 @@ type Announcement struct {
 	// SecretFile is the file with the secret, or the one that the agent would write for an invitation.
 	SecretFile string    `json:"secret_file,omitempty"`
 	StartedAt  time.Time `json:"started_at"`
+	// Program names the program that embeds the agent, or is Command. It is empty up to release 8.
+	Program string `json:"program,omitempty"`
 }
 
 func (h *Home) socket() string { return filepath.Join(h.dir, strconv.Itoa(h.n)+".sock") }

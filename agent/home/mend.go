@@ -36,7 +36,7 @@ func (h *Home) Mend() (made bool, err error) {
 	}
 
 	if h.unrecorded != nil {
-		if err := WriteOwner(h.StateDir, *h.unrecorded); err == nil {
+		if err := h.unrecorded.write(h.StateDir); err == nil {
 			h.unrecorded = nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/scagent/scagent/agent/internal/service"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
@@ -29,22 +30,41 @@ type Owner struct {
 	Program string `json:"program,omitempty"`
 }
 
+// ownerFile is the content of that file. An older release that takes the directory for another Owner drops the further fields.
+type ownerFile struct {
+	Version int `json:"version"`
+	Owner
+
+	Service *service.Record `json:"service,omitempty"` // of a program, from release 9 on
+	IsFirst bool            `json:"first,omitempty"`   // see numbering
+}
+
+func readOwnerFile(stateDir string) (f ownerFile) {
+	if !ReadJSON(filepath.Join(stateDir, ownerName), &f) || f.Cluster == "" {
+		return ownerFile{}
+	}
+	return f
+}
+
 // ReadOwner returns the agent that a state directory belongs to. ok is false if the directory does
 // not name one, as with those of earlier versions.
 func ReadOwner(stateDir string) (o Owner, ok bool) {
-	if !ReadJSON(filepath.Join(stateDir, ownerName), &o) || o.Cluster == "" {
-		return Owner{}, false
-	}
-	return o, true
+	o = readOwnerFile(stateDir).Owner
+	return o, o.Cluster != ""
+}
+
+// ReadService is ReadOwner with the record of the owner's service, which may be nil.
+func ReadService(stateDir string) (Owner, *service.Record) {
+	f := readOwnerFile(stateDir)
+	return f.Owner, f.Service
 }
 
 // WriteOwner records the agent that a state directory belongs to.
-func WriteOwner(stateDir string, o Owner) error {
-	err := WriteJSON(filepath.Join(stateDir, ownerName), struct {
-		Version int `json:"version"`
-		Owner
-	}{ownerVersion, o})
-	if err != nil {
+func WriteOwner(stateDir string, o Owner) error { return ownerFile{Owner: o}.write(stateDir) }
+
+func (f ownerFile) write(stateDir string) error {
+	f.Version = ownerVersion
+	if err := WriteJSON(filepath.Join(stateDir, ownerName), f); err != nil {
 		return fmt.Errorf("record the owner of the state directory %s: %w", stateDir, err)
 	}
 	return nil
@@ -99,6 +119,19 @@ func numbersIn(base string) (numbers []int) {
 	return numbers
 }
 
+// StateDirs returns the numbered state directories of the user.
+func (e *Env) StateDirs() (dirs []string) {
+	if e.stateBase() == "" {
+		return nil
+	}
+
+	base, _ := filepath.Abs(e.stateBase()) // after an error there are none
+	for _, n := range numbersIn(base) {
+		dirs = append(dirs, numbered(base, n))
+	}
+	return dirs
+}
+
 func numbered(base string, n int) string { return filepath.Join(base, strconv.Itoa(n)) }
 
 // queueError is the error for a state directory that has, or may have, queued tasks of another
@@ -128,25 +161,31 @@ func (h *Home) takeOwnership(o *Options) error {
 		return nil
 	}
 
-	was, ok := ReadOwner(h.StateDir)
-	if o.StateDir == "" && o.fitOf(h.StateDir, was) == IsForeign {
+	before := readOwnerFile(h.StateDir)
+	was := before.Owner
+	fit := o.fitOf(h.StateDir, was)
+	if o.StateDir == "" && fit == IsForeign {
 		return errForeign
 	}
 
-	owner := *o.Owner
-	if owner.isProgram() && o.fitOf(h.StateDir, was) == MayBeShared {
+	owner := ownerFile{Owner: *o.Owner, IsFirst: before.IsFirst || h.hasSwapped}
+	if owner.isProgram() && fit == MayBeShared {
 		owner.Program = ""
 	}
 	if owner.isProgram() {
 		program := owner.withoutName()
 		h.program = &program
 	}
+	if owner.isProgram() && o.Services != nil {
+		owner.Service = o.Services.Claim(h.StateDir)
+	}
 
-	if ok && was == owner {
+	h.Predecessor = was
+	if was == owner.Owner && owner.Service == nil && !h.hasSwapped {
 		return nil // a file of a newer version stays as it is
 	}
 
-	moved := ok && was.Cluster != o.Owner.Cluster
+	moved := was.Cluster != "" && was.Cluster != o.Owner.Cluster
 	if moved && o.Queued != nil {
 		if n, err := o.Queued(h.StateDir); n > 0 || err != nil {
 			return &queueError{stateDir: h.StateDir, cluster: was.Cluster, n: n, err: err}
@@ -154,7 +193,7 @@ func (h *Home) takeOwnership(o *Options) error {
 	}
 
 	h.Moved = moved && o.StateDir == ""
-	err := WriteOwner(h.StateDir, owner)
+	err := owner.write(h.StateDir)
 	if fsutil.NoSpace(err) { // Mend tries again
 		h.unrecorded = &owner
 		err = nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/agent/internal/service"
 	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
@@ -37,9 +38,24 @@ const (
 	HasItsJobs Fit = iota // of functions that the program has
 	HasNoJobs
 	HasFunctions // jobs of other functions, which the program may have enqueued
-	MayBeShared  // it has open jobs of other kinds; the program uses it without becoming its owner
-	IsForeign    // it has only ended jobs of other kinds
+	MayBeShared  // it has jobs of other kinds; the program uses it without becoming its owner
+	IsForeign    // it belongs to a keeper, or to another program or service
 )
+
+// Services knows the service of an agent inside a program.
+type Services interface {
+	// RelationTo compares the agent with the last one in a directory that may be of its program.
+	RelationTo(stateDir string) service.Relation
+	// Claim returns the record for the directory that becomes the agent's own. Its journal is closed.
+	Claim(stateDir string) *service.Record
+	// Adopt returns the record for a directory in which the agent has started a caretaker.
+	Adopt(stateDir string) *service.Record
+}
+
+// isOfOtherService reports whether a directory whose owner was must stay apart. services may be nil.
+func isOfOtherService(services Services, stateDir string, was Owner) bool {
+	return services != nil && was.Cluster != "" && services.RelationTo(stateDir) != service.Copy
+}
 
 func (o *Owner) isProgram() bool { return o != nil && o.Program != "" && o.Program != Command }
 
@@ -49,10 +65,10 @@ func (o Owner) withoutName() Owner { return Owner{Cluster: o.Cluster, Program: o
 // fitOf returns the fit of a directory whose owner was. That of the same program is better than all others.
 func (o *Options) fitOf(stateDir string, was Owner) Fit {
 	switch {
+	case was.Program != "" && was.Program != o.Owner.Program, isOfOtherService(o.Services, stateDir, was):
+		return IsForeign
 	case was.Program == o.Owner.Program:
 		return HasItsJobs - 1
-	case was.Program != "":
-		return IsForeign
 	case o.Owner.isProgram() && o.Fit != nil:
 		return o.Fit(stateDir)
 	}
@@ -88,7 +104,7 @@ type ProgramDir struct {
 	HasKeys  bool
 }
 
-// ProgramDirs returns the state directories of this program on this host, its own too, by their numbers. It returns none unless
+// ProgramDirs returns the state directories of this service on this host, its own too, by their numbers. It returns none unless
 // the home belongs to a program.
 func (h *Home) ProgramDirs() (dirs []ProgramDir) {
 	if h.program == nil {
@@ -102,7 +118,10 @@ func (h *Home) ProgramDirs() (dirs []ProgramDir) {
 		d.IsLegacy = was.Program == ""
 
 		isRelated := was.Cluster == h.program.Cluster && (d.IsLegacy || was.Program == h.program.Program)
-		if !isRelated || d.Path != h.StateDir && !h.isOfThisHost(d) {
+		if isRelated && d.Path != h.StateDir {
+			isRelated = h.isOfThisHost(d) && !isOfOtherService(h.services, d.Path, was)
+		}
+		if !isRelated {
 			continue
 		}
 
@@ -110,7 +129,35 @@ func (h *Home) ProgramDirs() (dirs []ProgramDir) {
 		d.HasKeys = !d.IsLegacy && ReadJSON(filepath.Join(d.Path, keysName), &marked) && marked == *h.program
 		dirs = append(dirs, d)
 	}
+
+	keepNewestKeys(dirs)
 	return dirs
+}
+
+// keepNewestKeys leaves HasKeys to the directory that was marked last. There are several if a directory turns out to be of this
+// service only after the service has chosen another one.
+func keepNewestKeys(dirs []ProgramDir) {
+	var newest *ProgramDir
+	for i := range dirs {
+		switch d := &dirs[i]; {
+		case !d.HasKeys:
+		case newest == nil:
+			newest = d
+		case d.markedAt().After(newest.markedAt()):
+			newest.HasKeys = false
+			newest = d
+		default:
+			d.HasKeys = false
+		}
+	}
+}
+
+func (d ProgramDir) markedAt() time.Time {
+	info, err := os.Stat(filepath.Join(d.Path, keysName))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 // isOfThisHost asks Options.IsHere once for each start in a directory, because that reads the interfaces of the host.
@@ -189,17 +236,23 @@ func (d ProgramDir) Care() (release func(), err error) {
 	return l.release, nil
 }
 
-// Adopt makes a legacy directory one of this program. The caller has locked it.
+// Adopt makes a directory one of this program and service. The caller has locked it.
 func (h *Home) Adopt(d ProgramDir) error {
-	was, _ := ReadOwner(d.Path)
-	was.Program = h.program.Program
-	return WriteOwner(d.Path, was)
+	f := readOwnerFile(d.Path)
+	f.Program = h.program.Program
+	if h.services != nil {
+		f.Service = h.services.Adopt(d.Path)
+	}
+	return f.write(d.Path)
 }
 
 // Contact says how other copies reach the agent of a directory.
 type Contact struct {
 	Node string `json:"node"`
 	Addr string `json:"addr"`
+
+	IsHeir       bool `json:"heir,omitempty"`      // it opens the default port when that is free
+	HasInherited bool `json:"inherited,omitempty"` // it has done so
 }
 
 // WriteContact records the contact of this home's agent.

@@ -145,7 +145,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 		p.reserved = reservePort(ctx, p.Addr().Port())
 	}
 
-	p.wg.Go(p.accept)
+	p.wg.Go(func() { p.accept(tcp) })
 	return p, nil
 }
 

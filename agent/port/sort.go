@@ -58,12 +58,12 @@ func sortOf(first byte) Sort {
 	return SortGossip
 }
 
-// accept accepts connections until the Port is closed.
-func (p *Port) accept() {
+// accept accepts connections until the listener is closed.
+func (p *Port) accept(tcp net.Listener) {
 	pauses := backoff.Pauses{First: 5 * time.Millisecond, Max: time.Second}
 	pause := time.Duration(0)
 	for {
-		c, err := p.tcp.Accept()
+		c, err := tcp.Accept()
 		if err == nil {
 			pause = 0
 			p.admit(c)

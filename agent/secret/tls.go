@@ -84,6 +84,10 @@ func (k *Keyring) certFor(st *state, hello *tls.ClientHelloInfo) (*tls.Certifica
 	return st.chain.Current().certificate(k.key, hosts)
 }
 
+// AnyName in Config.Hosts gives a client a certificate for the name that it asks for. A tracker cannot know the names by which
+// others reach it. The certificate reveals no name, and proves no less: each holder of the secret can issue it.
+const AnyName = "*"
+
 // hostsFor returns the hosts that a certificate must name for a client: the name that it asked for,
 // if that is one of this node. A client that asks for an address sends no name in TLS. It gets the
 // address that it has reached, and those of Config.Hosts.
@@ -100,6 +104,10 @@ func (k *Keyring) hostsFor(hello *tls.ClientHelloInfo) (hosts []string) {
 		if isAddr && hello.ServerName == "" || strings.EqualFold(h, hello.ServerName) {
 			hosts = append(hosts, h)
 		}
+	}
+
+	if len(hosts) == 0 && slices.Contains(k.hosts, AnyName) && isDNSName(hello.ServerName) {
+		hosts = append(hosts, hello.ServerName)
 	}
 	return hosts
 }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -40,9 +41,21 @@ func FitOf(stateDir string, functions []string) home.Fit {
 	case !uses.HasOthers:
 		return home.HasFunctions
 	}
+	return home.MayBeShared
+}
 
-	if queued, err := CountQueued(stateDir); queued > 0 || err != nil {
-		return home.MayBeShared
+// IsOfKeeper reports whether a state directory has a replica of the pool's jobs.
+func IsOfKeeper(stateDir string) bool {
+	entries, _ := os.ReadDir(filepath.Join(stateDir, backup.ReplicaDir)) // an error: it has none
+	return len(entries) > 0
+}
+
+// OpenFunctions returns those of some functions that have open jobs in a state directory that no agent uses.
+func OpenFunctions(stateDir string, functions []string) []string {
+	if len(functions) == 0 {
+		return nil
 	}
-	return home.IsForeign
+
+	open := readUses(stateDir).Open
+	return slices.DeleteFunc(slices.Clone(functions), func(name string) bool { return !open[name] })
 }

@@ -1,6 +1,8 @@
 package record
 
 import (
+	"slices"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -8,6 +10,8 @@ import (
 // Uses says what the runs in a journal are for.
 type Uses struct {
 	Functions map[string]bool // the names of registered functions
+	Open      map[string]bool // those of them with a run that has not ended
+	Keyed     map[string]bool // those of them with a run that has a key
 	HasOthers bool            // runs of other kinds, batches, and runs that this release cannot read
 }
 
@@ -28,7 +32,30 @@ func (u *Uses) Read(j journal.Reader) error {
 		if u.Functions == nil {
 			u.Functions = map[string]bool{}
 		}
+		if u.Open == nil {
+			u.Open = map[string]bool{}
+			u.Keyed = map[string]bool{}
+		}
+
 		u.Functions[s.Task.Name] = true
+		if rec.Options.Key != "" {
+			u.Keyed[s.Task.Name] = true
+		}
+		if !u.Open[s.Task.Name] && isOpen(j, &rec) {
+			u.Open[s.Task.Name] = true
+		}
 		return nil
+	})
+}
+
+// isOpen reports whether a run that is not a batch waits, or has a task without a result.
+func isOpen(j journal.Reader, rec *Run) bool {
+	if rec.Stopped {
+		return false
+	}
+
+	return len(rec.Tasks) == 0 || slices.ContainsFunc(rec.Tasks, func(t Task) bool {
+		_, err := j.Get(KindEnd, t.ID)
+		return err != nil
 	})
 }

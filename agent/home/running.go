@@ -1,0 +1,64 @@
+package home
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+)
+
+// Running returns the agents of this user and of root on this host.
+func Running() []Agent { return OSEnv().Running() }
+
+// Running is the function Running for this environment.
+func (e *Env) Running() []Agent { return slices.Collect(e.agents()) }
+
+// Programs returns the agents inside programs that a client of this user and network namespace may use.
+func (e *Env) Programs() (programs []Agent) {
+	ns, err := e.NetNS()
+	if err != nil {
+		return nil
+	}
+
+	for a := range e.agents() {
+		if a.NetNS == ns && a.isProgram() && a.Addr() != "" {
+			programs = append(programs, a)
+		}
+	}
+	return programs
+}
+
+// isProgram reports whether a user's program embeds the agent. Release 8 says that only in the state directory.
+func (a *Agent) isProgram() bool {
+	if !a.Up {
+		return false
+	}
+	if a.Program != "" {
+		return a.Program != Command
+	}
+
+	was, _ := ReadOwner(a.StateDir)
+	return was.isProgram()
+}
+
+// Addr returns the address of the agent's API as a value of -addr, or "" if it serves none.
+func (a *Agent) Addr() string {
+	if _, err := os.Lstat(a.Socket); err != nil {
+		return a.HTTP
+	}
+	return "unix://" + a.Socket
+}
+
+// SecretPath returns the absolute path of the agent's secret, or "" if it has none. Only Linux can resolve a relative one.
+func (a *Agent) SecretPath() (path string, isKnown bool) {
+	if a.SecretFile == "" || filepath.IsAbs(a.SecretFile) {
+		return a.SecretFile, true
+	}
+	if runtime.GOOS != "linux" {
+		return "", false
+	}
+
+	dir, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", a.Pid))
+	return filepath.Join(dir, a.SecretFile), err == nil
+}

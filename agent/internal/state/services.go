@@ -1,0 +1,192 @@
+package state
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/service"
+	"github.com/scagent/scagent/agent/secret"
+)
+
+// maxFunctions keeps owner.json below the size that its readers accept.
+const maxFunctions = 128
+
+// Services gathers the facts by which package service tells the copies of a program from its other services. It implements
+// home.Services. After the claim, its methods may be called from any goroutine.
+type Services struct {
+	env *home.Env
+	own service.Own // constant after the claim
+
+	old sync.Map // an oldDir for the path of each directory without a record
+}
+
+// oldDir is what this process has learned about one start in a directory of release 8 or older.
+type oldDir struct {
+	service.Other
+	start       string
+	areJobsRead bool
+}
+
+// NewServices describes an agent that is about to claim a state directory.
+func NewServices(env *home.Env, owner home.Owner, secretFile string, functions []string) (*Services, error) {
+	s := &Services{env: env}
+	s.own.Name = owner.Name
+	s.own.Functions = functions[:min(len(functions), maxFunctions)]
+	s.own.Started = time.Now().UTC()
+
+	if secretFile != "" {
+		chain, err := secret.Load(secretFile)
+		if err != nil {
+			return nil, err
+		}
+		if s.own.SecretFile, err = filepath.Abs(secretFile); err != nil {
+			return nil, err
+		}
+		s.own.Secrets = idsOf(chain)
+		s.own.Secured = s.own.Started
+	}
+
+	names := map[string]bool{}
+	for _, dir := range env.StateDirs() {
+		was, _ := home.ReadOwner(dir)
+		if was.Cluster == owner.Cluster && (was.Program == "" || was.Program == owner.Program) {
+			names[was.Name] = true
+			s.learnPast(dir)
+		}
+	}
+
+	s.own.MayBeRenamed = len(names) == 1 && !names[owner.Name]
+	return s, nil
+}
+
+// learnPast adds what a directory says about the earlier starts of this service.
+func (s *Services) learnPast(dir string) {
+	// This also reads the jobs of an old directory, before the claim locks it.
+	other := s.describe(dir)
+	if !other.IsOld && s.own.SharesSecret(&other.Record) && other.Secured.Before(s.own.Secured) {
+		s.own.Secured = other.Secured
+	}
+}
+
+// RelationTo compares this agent with the last one in a directory of its program.
+func (s *Services) RelationTo(dir string) service.Relation {
+	other := s.describe(dir)
+	return s.own.RelationTo(&other)
+}
+
+func (s *Services) describe(dir string) service.Other {
+	was, record := home.ReadService(dir)
+
+	other := service.Other{Name: was.Name}
+	if record != nil {
+		other.Record = *record
+	} else {
+		other = s.describeOld(dir, was.Name)
+	}
+
+	// The agent may have learned a newer secret from its pool.
+	if other.IsSecretUnknown || other.SecretFile != "" && other.SecretFile != s.own.SecretFile {
+		other.Secrets = slices.Concat(other.Secrets, idsIn(filepath.Join(dir, "secret")))
+	}
+	return other
+}
+
+// describeOld learns the secret of an old agent while that runs, and its functions when it has stopped.
+func (s *Services) describeOld(dir, name string) service.Other {
+	stored, isKnown := s.old.Load(dir)
+	known, _ := stored.(oldDir)
+	if !isKnown || known.Name != name {
+		known = oldDir{Other: service.Other{Name: name, IsOld: true, IsSecretUnknown: true}}
+		known.HadSecret = hasAnyOf(dir, "secret", "removals.json", "keepers.json")
+	}
+
+	d := home.ProgramDir{Path: dir}
+	switch start := d.LastStart(); {
+	case d.InUse():
+		s.learnSecret(dir, &known.Other)
+	case !known.areJobsRead || known.start != start:
+		known.Functions = slices.Sorted(maps.Keys(readUses(dir).Functions))
+		known.start = start
+		known.areJobsRead = true
+	}
+
+	s.old.Store(dir, known)
+	return known.Other
+}
+
+// learnSecret reads the file that the running agent of a directory has announced.
+func (s *Services) learnSecret(dir string, other *service.Other) {
+	if !other.IsSecretUnknown {
+		return
+	}
+
+	for _, a := range s.env.Running() {
+		if a.StateDir != dir {
+			continue
+		}
+
+		file, isKnown := a.SecretPath()
+		if isKnown {
+			other.IsSecretUnknown = false
+			other.SecretFile = file
+			other.Secrets = idsIn(file)
+			other.Started = a.StartedAt
+		}
+	}
+}
+
+// Claim implements home.Services.
+func (s *Services) Claim(dir string) *service.Record {
+	s.own.Inherited = nil
+
+	was, before := home.ReadService(dir)
+	isOfRelease8 := before == nil && was.Program != ""
+	if isOfRelease8 || before != nil && len(before.Inherited) > 0 {
+		for _, name := range slices.Sorted(maps.Keys(readUses(dir).Keyed)) {
+			isInherited := isOfRelease8 || slices.Contains(before.Inherited, name)
+			if isInherited && !slices.Contains(s.own.Functions, name) && len(s.own.Inherited) < maxFunctions {
+				s.own.Inherited = append(s.own.Inherited, name)
+			}
+		}
+	}
+	return &s.own.Record
+}
+
+// Adopt implements home.Services.
+func (s *Services) Adopt(dir string) *service.Record {
+	other := s.describe(dir)
+
+	record := s.own.Record
+	if other.IsOld {
+		record.Inherited = other.Functions[:min(len(other.Functions), maxFunctions)]
+	} else {
+		record.Functions = other.Functions
+		record.Inherited = other.Inherited
+	}
+	return &record
+}
+
+// idsIn returns the public ids of the secrets in a file, or none if it cannot be read.
+func idsIn(file string) []string {
+	chain, _ := secret.Load(file)
+	return idsOf(chain)
+}
+
+func idsOf(chain secret.Chain) (ids []string) {
+	for _, e := range chain {
+		ids = append(ids, e.Secret.Cluster())
+	}
+	return ids
+}
+
+func hasAnyOf(dir string, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err == nil
+	})
+}

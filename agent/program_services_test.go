@@ -1,0 +1,307 @@
+package agent_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/tasks"
+)
+
+func onProgramHost(t *testing.T, test func(t *testing.T, h *programHost)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { test(t, newProgramHost(t)) })
+}
+
+// secretFile returns the path of a secret, which it makes at the first call.
+func (h *programHost) secretFile(name string) string {
+	if name == "" {
+		return ""
+	}
+
+	path := filepath.Join(h.env.Root, name+".secret")
+	if _, err := os.Stat(path); err != nil {
+		h.must(secret.Chain{{Secret: secret.New()}}.Save(path))
+	}
+	return path
+}
+
+// rotate writes the successor of one secret to the file of another, or of itself.
+func (h *programHost) rotate(from, to string) {
+	chain, err := secret.Load(h.secretFile(from))
+	h.must(err)
+	chain, err = chain.Rotate(time.Now(), secret.Grace)
+	h.must(err)
+	h.must(chain.Save(h.secretFile(to)))
+}
+
+func (h *programHost) must(err error) {
+	h.t.Helper()
+	if err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func TestOnlyCopiesOfOneServiceTakeOver(t *testing.T) {
+	t.Parallel()
+	ofRelease8 := func(h *programHost) { h.makeOld(h.stateDirs()[0], 8) }
+
+	for name, c := range map[string]struct {
+		old, next deployment
+		between   func(*programHost)
+		takesOver bool
+		said      string
+	}{
+		"other secret": {
+			old: deployment{secret: "a"}, next: deployment{secret: "b"},
+			said: "a service with another secret",
+		},
+		"other name, and only one secret": {
+			old: deployment{name: "staging"}, next: deployment{name: "production", secret: "b"},
+			said: "Config.StateDir",
+		},
+		"other name and function": {
+			old: deployment{name: "web"}, next: deployment{name: "billing", function: "bill"},
+		},
+		"other name": {
+			old: deployment{name: "blue", secret: "a"}, next: deployment{name: "green", secret: "a"},
+			takesOver: true, said: "green takes over the jobs of blue",
+		},
+		"added secret": {
+			next:      deployment{secret: "a"},
+			takesOver: true,
+		},
+		"rotated secret in another file": {
+			old: deployment{secret: "a"}, next: deployment{secret: "b"},
+			between:   func(h *programHost) { h.rotate("a", "b") },
+			takesOver: true,
+		},
+		"replaced secret": {
+			old: deployment{secret: "a"}, next: deployment{secret: "a"},
+			between:   func(h *programHost) { os.Remove(h.secretFile("a")) },
+			takesOver: true,
+		},
+		"renamed executable": {
+			next: deployment{program: "store", function: "shop.remind"},
+			said: "set Config.Program to shop",
+		},
+		"release 8 under its name": {
+			old: deployment{name: "web", secret: "a"}, next: deployment{name: "web", secret: "a"},
+			between:   ofRelease8,
+			takesOver: true,
+		},
+		"release 8 under another name": {
+			old: deployment{name: "staging", secret: "a"}, next: deployment{name: "production", secret: "b"},
+			between: ofRelease8,
+			said:    "without a record of its secret",
+		},
+		"release 8 under another name, in an open pool": {
+			old: deployment{name: "blue"}, next: deployment{name: "green"},
+			between:   ofRelease8,
+			takesOver: true, said: "Config.Program",
+		},
+		"keeper of release 7": {
+			between: func(h *programHost) {
+				h.makeLegacy()
+				h.must(os.MkdirAll(filepath.Join(h.stateDirs()[0], "pool", "blobs"), 0o700))
+			},
+			said: "the directory of a keeper",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onProgramHost(t, func(t *testing.T, h *programHost) {
+				old := h.deploy(c.old)
+				old.enqueue(t, "ann", "", time.Hour)
+				old.stop(t)
+				if c.between != nil {
+					c.between(h)
+				}
+
+				jobs, err := h.deploy(c.next).Jobs().List(t.Context(), agent.JobFilter{})
+				if hasJob := len(jobs) == 1; hasJob != c.takesOver || err != nil {
+					t.Errorf("the next agent has %d jobs, %v; want a takeover: %v", len(jobs), err, c.takesOver)
+				}
+				if !h.logged(c.said) {
+					t.Errorf("the log lacks %q", c.said)
+				}
+			})
+		})
+	}
+}
+
+func TestServiceWithSecretLeavesLaterOpenOneAlone(t *testing.T) {
+	onProgramHost(t, func(t *testing.T, h *programHost) {
+		h.deploy(deployment{secret: "a"}).stop(t)
+		time.Sleep(time.Second)
+
+		open := h.deploy(deployment{})
+		open.enqueue(t, "ann", "", 10*time.Second)
+		open.stop(t)
+
+		h.deploy(deployment{secret: "a"})
+		time.Sleep(20 * time.Second)
+		if runs := h.runsOf("shop", "ann"); len(runs) > 0 {
+			t.Error("the service with a secret has run the job of the open one")
+		}
+	})
+}
+
+func TestProgramOfRelease7KeepsItsEndedCommands(t *testing.T) {
+	onProgramHost(t, func(t *testing.T, h *programHost) {
+		old := h.start("shop")
+		job, err := old.Jobs().Submit(t.Context(), agent.JobSpec{Task: tasks.Task{Shell: "true"}})
+		h.must(err)
+		_, err = old.Cancel(job.Run, tasks.StopCancel)
+		h.must(err)
+		old.stop(t)
+		h.makeLegacy()
+
+		if _, err := h.start("shop").Jobs().Get(t.Context(), job.Run); err != nil {
+			t.Errorf("Get after the upgrade: %v", err)
+		}
+	})
+}
+
+func TestAgentHasItsPlaceBesideProgram(t *testing.T) {
+	onProgramHost(t, func(t *testing.T, h *programHost) {
+		shop := h.start("shop")
+		host, shopID := shop.Self().Name, shop.Self().ID
+		shop.stop(t)
+
+		// The agent keeps the name of the host, even if the program starts first later.
+		h.start(home.Command).stop(t)
+		shop = h.start("shop")
+		plain := h.start(home.Command)
+
+		if got := plain.Self().Name; got != host {
+			t.Errorf("the agent is called %s, want %s", got, host)
+		}
+		if got := shop.Self(); got.Name != host+"-2" || got.ID != shopID {
+			t.Errorf("the program is %s with the id %s, want %s-2 and %s", got.Name, got.ID, host, shopID)
+		}
+	})
+}
+
+func TestCommandsChooseAgentBeforeProgram(t *testing.T) {
+	onProgramHost(t, func(t *testing.T, h *programHost) {
+		for _, program := range []string{"shop", home.Command} {
+			want := h.start(program).Self().ID
+			if got, err := h.env.Find(); err != nil || got.ID != want {
+				t.Errorf("Find after the start of %s = %+v, %v; want that agent", program, got, err)
+			}
+		}
+	})
+}
+
+func TestCopyAcceptsJoinsAtPortOfItsPredecessor(t *testing.T) {
+	onProgramHost(t, func(t *testing.T, h *programHost) {
+		const addr = "10.0.0.200"
+		network := hostWithHome{h.net.Host(addr), h.env}
+		service := deployment{configure: func(c *agent.Config) {
+			c.Network = network
+			c.Bind = addr
+		}}
+
+		old := h.deploy(service)
+		next := h.deploy(service)
+		old.stop(t)
+
+		other := h.deploy(deployment{program: "mail", configure: func(c *agent.Config) { c.Join = []string{addr} }})
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		if err := other.AwaitMembers(ctx, 2); err != nil {
+			t.Errorf("a new host has not joined the copy at %s: %v", next.Self().AddrPort, err)
+		}
+
+		// A firewall may allow only the default port.
+		if got := h.deploy(service).Self().AddrPort.Port(); got != 44201 {
+			t.Errorf("the third version has the port %d, want 44201", got)
+		}
+	})
+}
+
+func wantBothNames(t *testing.T, err error, one, other string) {
+	t.Helper()
+	if !errors.Is(err, tasks.ErrBadOptions) || !strings.Contains(err.Error(), one) || !strings.Contains(err.Error(), other) {
+		t.Errorf("the error is %v, want one that names %s and %s", err, one, other)
+	}
+}
+
+func TestKeyOfAnotherFunctionIsRejected(t *testing.T) {
+	onProgramHost(t, func(t *testing.T, h *programHost) {
+		copies := []*programCopy{h.start("shop"), h.start("shop")}
+		job := copies[0].enqueue(t, "ann", "order-17", time.Second)
+
+		for _, c := range copies {
+			_, err := tasks.NewFunc[int, int]("bill", nil).Enqueue(t.Context(), c.Agent, 17, tasks.JobOptions{Key: "order-17"})
+			wantBothNames(t, err, "bill", "shop.remind")
+
+			_, err = job.Wait(t.Context())
+			h.must(err)
+		}
+	})
+}
+
+func TestScheduleOfAnotherProgramIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		old, next  deployment
+		isRejected bool
+	}{
+		"other program and function": {deployment{}, deployment{program: "mail"}, true},
+		"same function":              {deployment{}, deployment{program: "mail", function: "shop.remind"}, false},
+		"same program":               {deployment{}, deployment{function: "renamed"}, false},
+		"stored without a program":   {deployment{program: home.Command}, deployment{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onProgramHost(t, func(t *testing.T, h *programHost) {
+				schedule := func(d deployment, times string) (tasks.ID, error) {
+					d.configure = func(c *agent.Config) { c.StateDir = filepath.Join(h.env.Root, "state") }
+					p := h.deploy(d)
+					defer p.stop(t)
+					return agent.Every(t.Context(), p.Agent, "nightly", times, p.remind, "", tasks.JobOptions{})
+				}
+
+				first, err := schedule(c.old, "1h")
+				h.must(err)
+
+				second, err := schedule(c.next, "2h")
+				if c.isRejected {
+					wantBothNames(t, err, "shop.remind", "mail.remind")
+				} else if err != nil || second == first {
+					t.Errorf("Every = %s, %v; want another schedule than %s", second, err, first)
+				}
+			})
+		})
+	}
+}
+
+func TestProgramWithoutSecretOfItsUserWarns(t *testing.T) {
+	h := &programHost{t: t, env: &home.Env{Root: t.TempDir()}}
+	t.Setenv("SCAGENT_SECRET_FILE", h.secretFile("pool"))
+
+	for _, file := range []string{agent.DefaultSecretFile(), ""} {
+		cfg := agent.EmbeddedConfig()
+		cfg.Bind = "127.0.0.1:0"
+		cfg.Multicast = false
+		cfg.Temporary = true
+		cfg.SecretFile = file
+		cfg.Logger.SetOutput(h)
+
+		a, err := agent.New(cfg)
+		h.must(err)
+		h.must(errors.Join(a.Start(t.Context()), a.Close()))
+
+		if got := h.logged("agent.DefaultSecretFile()"); got != (file == "") {
+			t.Errorf("with the secret %q, the log has a warning: %v", file, got)
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package agent
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/service"
+	"github.com/scagent/scagent/agent/internal/state"
+	"github.com/scagent/scagent/tasks"
+)
+
+// A program has no log by default, so these warnings go to the default logger of slog then.
+
+// warnOfUnusedSecret says that a program forms an open pool, although the commands of its user have a secret.
+func (a *Agent) warnOfUnusedSecret() {
+	isOpen := a.cfg.SecretFile == "" && !a.cfg.Insecure
+	if a.cfg.Program == "" || !isOpen || !a.port.IsOfSystem() {
+		return
+	}
+
+	file := DefaultSecretFile()
+	if _, err := os.Stat(file); err == nil {
+		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: this program has no secret, so it does not join the pool of the secret in %s; "+
+			"to join it, set Config.SecretFile = agent.DefaultSecretFile()", file))
+	}
+}
+
+// warnOfTakeover says that this agent continues the work of one with another name.
+func (a *Agent) warnOfTakeover(dir string, was home.Owner) {
+	if was.Cluster != a.cfg.Cluster || was.Name == a.cfg.Name {
+		return
+	}
+
+	before := was.Name
+	if before == "" {
+		before = "the copy without Config.Name"
+	}
+	warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %s takes over the jobs of %s in %s, because both are copies of %s; "+
+		"if they are different services, give each its own Config.Program", a.name, before, dir, a.cfg.Program))
+}
+
+// warnOfStrandedJobs names the stopped directories that this program does not use, and that may have been its own.
+func (a *Agent) warnOfStrandedJobs() {
+	if a.services == nil || a.checkMaster() != nil {
+		return
+	}
+
+	isEmpty := len(a.master.Runs(1)) == 0
+	related := a.home.ProgramDirs()
+
+	for _, dir := range a.cfg.homeEnv().StateDirs() {
+		isRelated := slices.ContainsFunc(related, func(d home.ProgramDir) bool { return d.Path == dir && !d.IsLegacy })
+		if isRelated || (home.ProgramDir{Path: dir}).InUse() || !isHere(dir) {
+			continue
+		}
+
+		if text := a.strandedIn(dir, isEmpty); text != "" {
+			warnAloud(a.cfg.Logger, "agent: "+text)
+		}
+	}
+}
+
+// strandedIn returns the warning about a stopped directory, or "". isEmpty says that this agent has no jobs.
+func (a *Agent) strandedIn(dir string, isEmpty bool) string {
+	was, _ := home.ReadOwner(dir)
+	useDir := fmt.Sprintf("set Config.StateDir to %s", dir)
+
+	var reason, remedy string
+	isInDoubt := false
+	switch {
+	case was.Program == "" && state.IsOfKeeper(dir):
+		if a.home.Predecessor != (home.Owner{}) {
+			return ""
+		}
+		return fmt.Sprintf("this program starts empty, because %s is the directory of a keeper; if this program was that keeper, %s", dir, useDir)
+	case was.Cluster != a.cfg.Cluster:
+		reason = "belongs to the cluster " + was.Cluster
+		remedy = "set Config.Cluster to " + was.Cluster
+	case was.Program == home.Command:
+		reason = "belongs to scagent agent"
+		remedy = "start that agent, or " + useDir
+	case was.Program != "" && was.Program != a.cfg.Program:
+		reason = "belongs to the program " + was.Program
+		remedy = "set Config.Program to " + was.Program
+	default:
+		relation := a.services.RelationTo(dir)
+		isInDoubt = relation == service.Unknown || relation == service.Copy
+		reason = reasonsToStayApart[relation]
+		remedy = useDir
+	}
+
+	if !isEmpty && !isInDoubt {
+		return ""
+	}
+
+	functions := state.OpenFunctions(dir, a.ownFunctions())
+	if len(functions) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("jobs of %s wait in %s, which %s; if they are for this program, %s", strings.Join(functions, ", "), dir, reason, remedy)
+}
+
+var reasonsToStayApart = map[service.Relation]string{
+	service.Copy:           "an older release has left",
+	service.OtherSecret:    "belongs to a service with another secret",
+	service.OtherFunctions: "belongs to a service with another name and other functions",
+	service.Unknown:        "an older release has left under another name, without a record of its secret",
+}
+
+// warnOfWaitingJobs says that Stop leaves jobs which only the next start runs. Of several copies, the last one says that for all.
+func (a *Agent) warnOfWaitingJobs() {
+	if a.cfg.Program == "" || a.running() != nil || a.journal == nil {
+		return
+	}
+
+	open := 0
+	for _, owner := range a.siblings.agentsOr(a) {
+		open += owner.master.StoredOpenRuns()
+	}
+
+	place := a.home.StateDir
+	if a.siblings != nil {
+		place = filepath.Dir(place)
+		open = a.home.HandOver(open)
+	}
+
+	if open > 0 {
+		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %d %s in %s until this program starts again on this host; keepers would run them meanwhile",
+			open, tasks.Plural(open, "job waits", "jobs wait"), place))
+	}
+}
