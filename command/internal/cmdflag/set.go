@@ -33,6 +33,10 @@ type Set struct {
 	Rest *[]string
 	// Others maps flag names of other programs to the flags of this command.
 	Others map[string]string
+	// ScriptFlag names the flag whose value is a script that gets the operands, see scriptOptions.
+	ScriptFlag string
+
+	script scriptOptions // of the last Scan
 }
 
 // Group is the flags that the help lists under one title.
@@ -152,6 +156,8 @@ func (e NoValueError) Error() string { return "flag -" + e.Name + " needs a valu
 // Scan returns the operands of args, and calls set with each flag and its value. An unknown flag is nil, and its
 // value is the whole argument.
 func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (operands []string, err error) {
+	f.script = scriptOptions{}
+
 	for len(args) > 0 {
 		arg := args[0]
 		switch {
@@ -159,6 +165,7 @@ func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (
 			*f.Rest = args[1:]
 			return operands, nil
 		case arg == "--":
+			f.script.taken = nil // the user knows where the options end
 			return append(operands, args[1:]...), nil
 		case len(arg) < 2 || arg[0] != '-':
 			if !f.Mixed {
@@ -180,6 +187,15 @@ func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (
 			fl, value = f.joined(name)
 			hasValue = fl != nil
 		}
+
+		if f.script.mayOwn(arg) {
+			if fl == nil {
+				f.script.first = arg
+				return slices.Concat(operands, []string{arg}, args), nil
+			}
+			f.script.taken = append(f.script.taken, "--"+name)
+		}
+
 		switch {
 		case fl == nil:
 			value = arg
@@ -194,6 +210,9 @@ func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (
 
 		if err := set(fl, value); err != nil {
 			return nil, err
+		}
+		if fl != nil && fl.Name == f.ScriptFlag {
+			f.script.path = value
 		}
 	}
 	return operands, nil

@@ -30,26 +30,46 @@ func WithOwnParser[O any](define func(*O, *cmdflag.Set), run func(e *Env, args [
 func WithOptions[O any](define func(*O, *cmdflag.Set), run func(e *Env, o *O, operands []string) (int, error)) Action {
 	return WithOwnParser(define, func(e *Env, args []string) (int, error) {
 		o := new(O)
-		operands, err := cmdflag.New(define, o).Parse(args)
+		flags := cmdflag.New(define, o)
+		operands, err := flags.Parse(args)
 		if err != nil {
-			return 0, UsageError{Err: err}
+			return 0, UsageError{Err: flags.WithScriptAdvice(err)}
 		}
 
 		if o, ok := any(o).(interface{ Shared() *Common }); ok {
 			e.Quiet = o.Shared().Quiet
 		}
+		if notice := flags.ScriptNotice(); notice != "" {
+			e.Note("%s", notice) // also with -q, which may have been meant for the script
+		}
+
 		e.Args = args
 		return run(e, o, operands)
 	})
 }
 
-// WithAgent is WithOptions for a command that calls the agent. O embeds Common.
-func WithAgent[O any, P interface {
+// withCommon is a pointer to options that embed Common.
+type withCommon[O any] interface {
 	*O
 	Shared() *Common
-}](define func(*O, *cmdflag.Set), run func(ctx context.Context, e *Env, cl *client.Client, o *O, operands []string) (int, error)) Action {
+}
+
+// agentAction is the body of a command that calls an agent.
+type agentAction[O any] = func(ctx context.Context, e *Env, cl *client.Client, o *O, operands []string) (int, error)
+
+// WithAgent is WithOptions for a command that calls the agent.
+func WithAgent[O any, P withCommon[O]](define func(*O, *cmdflag.Set), run agentAction[O]) Action {
+	return withClient[O, P](define, run, func(e *Env, o *Common, _ []string) (*client.Client, error) { return e.Connect(o) })
+}
+
+// WithAgentOfJob is WithAgent for a command whose first operand names a job.
+func WithAgentOfJob[O any, P withCommon[O]](define func(*O, *cmdflag.Set), run agentAction[O]) Action {
+	return withClient[O, P](define, run, (*Env).connectForJob)
+}
+
+func withClient[O any, P withCommon[O]](define func(*O, *cmdflag.Set), run agentAction[O], connect func(*Env, *Common, []string) (*client.Client, error)) Action {
 	return WithOptions(define, func(e *Env, o *O, operands []string) (int, error) {
-		cl, err := e.Connect(P(o).Shared())
+		cl, err := connect(e, P(o).Shared(), operands)
 		if err != nil {
 			return 0, err
 		}

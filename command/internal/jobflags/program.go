@@ -32,6 +32,7 @@ type Program struct {
 // FileFlag defines -file.
 func (o *Program) FileFlag(f *cmdflag.Set) {
 	f.Text(&o.Script, "file", "send the file `PATH` and run it, by its #! line or its extension")
+	f.ScriptFlag = "file"
 }
 
 // KindOf returns which of the flags was given, with its dash; empty for a command. want lists the

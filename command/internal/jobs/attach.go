@@ -21,7 +21,7 @@ import (
 )
 
 // AttachCommand is "scagent attach".
-var AttachCommand = cmdutil.WithAgent(attachFlags, runAttach)
+var AttachCommand = cmdutil.WithAgentOfJob(attachFlags, runAttach)
 
 // AttachOptions are the parsed arguments of attach.
 type AttachOptions struct {

@@ -18,7 +18,7 @@ import (
 )
 
 // CancelCommand is "scagent cancel".
-var CancelCommand = cmdutil.WithAgent(cancelFlags, runCancel)
+var CancelCommand = cmdutil.WithAgentOfJob(cancelFlags, runCancel)
 
 // cancelOptions are the parsed arguments of cancel.
 type cancelOptions struct {

@@ -15,7 +15,7 @@ import (
 )
 
 // ChangeCommand is "scagent change".
-var ChangeCommand = cmdutil.WithAgent(changeFlags, runChange)
+var ChangeCommand = cmdutil.WithAgentOfJob(changeFlags, runChange)
 
 // changeOptions are the parsed arguments of change.
 type changeOptions struct {

@@ -18,7 +18,7 @@ import (
 )
 
 // ExecCommand is "scagent exec".
-var ExecCommand = cmdutil.WithAgent(execFlags, runExec)
+var ExecCommand = cmdutil.WithAgentOfJob(execFlags, runExec)
 
 type execOptions struct {
 	cmdutil.Common

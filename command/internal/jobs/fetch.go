@@ -19,7 +19,7 @@ import (
 )
 
 // FetchCommand is "scagent fetch".
-var FetchCommand = cmdutil.WithAgent(fetchFlags, runFetch)
+var FetchCommand = cmdutil.WithAgentOfJob(fetchFlags, runFetch)
 
 // FetchOptions are the parsed arguments of fetch.
 type FetchOptions struct {

@@ -11,7 +11,7 @@ import (
 )
 
 // ForgetCommand is "scagent forget".
-var ForgetCommand = cmdutil.WithAgent(forgetFlags, runForget)
+var ForgetCommand = cmdutil.WithAgentOfJob(forgetFlags, runForget)
 
 type forgetOptions struct {
 	cmdutil.Common

@@ -18,7 +18,7 @@ import (
 )
 
 // ForwardCommand is "scagent forward".
-var ForwardCommand = cmdutil.WithAgent(forwardFlags, runForward)
+var ForwardCommand = cmdutil.WithAgentOfJob(forwardFlags, runForward)
 
 // failurePause is the least time before a message about connections is repeated. A browser opens many, and tries again.
 const failurePause = 10 * time.Second

@@ -19,7 +19,7 @@ import (
 )
 
 // LogsCommand is "scagent logs".
-var LogsCommand = cmdutil.WithAgent(logsFlags, runLogs)
+var LogsCommand = cmdutil.WithAgentOfJob(logsFlags, runLogs)
 
 // LogsOptions are the parsed arguments of logs.
 type LogsOptions struct {

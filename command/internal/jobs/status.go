@@ -21,7 +21,7 @@ import (
 )
 
 // StatusCommand is "scagent status".
-var StatusCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(CheckIDs), runStatus)
+var StatusCommand = cmdutil.WithAgentOfJob(cmdutil.OnlyCommon(CheckIDs), runStatus)
 
 // runStatus shows tasks and runs.
 func runStatus(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, ids []string) (int, error) {

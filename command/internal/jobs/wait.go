@@ -20,7 +20,7 @@ import (
 )
 
 // WaitCommand is "scagent wait".
-var WaitCommand = cmdutil.WithAgent(waitFlags, runWait)
+var WaitCommand = cmdutil.WithAgentOfJob(waitFlags, runWait)
 
 // maxWaits is how many runs the command waits for at once, each on its own connection.
 // It waits for further runs when earlier ones have ended.

@@ -27,7 +27,7 @@ import (
 )
 
 // Command is "scagent retry".
-var Command = cmdutil.WithAgent(retryFlags, runRetry)
+var Command = cmdutil.WithAgentOfJob(retryFlags, runRetry)
 
 // retryOptions are the parsed arguments of retry. The operands in Job are the new command.
 type retryOptions struct {

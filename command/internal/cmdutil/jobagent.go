@@ -1,0 +1,80 @@
+package cmdutil
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks"
+)
+
+// probeTimeout bounds the question whether an agent knows a job.
+const probeTimeout = 5 * time.Second
+
+// connectForJob is Connect for a command whose first operand names a job. Commands prefer `scagent agent` to a program that embeds
+// an agent. But the job may be one of such a program, which may be in another pool.
+func (e *Env) connectForJob(o *Common, operands []string) (*client.Client, error) {
+	usual, err := e.Connect(o)
+	if err != nil || len(operands) == 0 || e.HasChosenAgent(o) || e.FindAgent != nil {
+		return usual, err
+	}
+
+	addr := e.programWithJob(usual, operands[0])
+	if addr == "" {
+		return usual, nil
+	}
+
+	usual.Close()
+	return e.Connect(&Common{Addr: addr})
+}
+
+// programWithJob returns the address of the program that should get the requests about a job, or "" for the usual agent.
+func (e *Env) programWithJob(usual *client.Client, word string) string {
+	id, notID := tasks.ParseID(word)
+
+	var addrs []string
+	for _, p := range home.OSEnv().Programs() {
+		addr := p.Addr()
+		if addr == usual.Addr() {
+			return "" // no other agent runs
+		}
+		if notID == nil && strings.HasPrefix(p.ID, id.Owner()) {
+			return addr
+		}
+		addrs = append(addrs, addr)
+	}
+
+	if len(addrs) == 0 || knowsJob(usual, word) {
+		return ""
+	}
+
+	for _, addr := range addrs {
+		c, err := e.Find(addr)
+		if err != nil {
+			continue
+		}
+
+		isKnown := knowsJob(c, word)
+		c.Close()
+		if isKnown {
+			return addr
+		}
+	}
+	return ""
+}
+
+// knowsJob reports whether an agent finds an id, or the end of one.
+func knowsJob(c *client.Client, word string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+
+	id, err := tasks.ParseID(word)
+	if err == nil {
+		_, err = c.Run(ctx, id)
+	} else {
+		_, err = c.FindID(ctx, word)
+	}
+	return err == nil
+}
