@@ -139,7 +139,7 @@ func TestManualFirstJobPrintsWhatTheReadmeShows(t *testing.T) {
 	need(t, "node", "npm")
 
 	// The block has commands after "$ ", and their output.
-	match := consoleBlock.FindStringSubmatch(readManualPage(t, "../../README.md"))
+	match := consoleBlock.FindStringSubmatch(readManualPage(t, "../../docs/examples/site/README.md"))
 	if match == nil {
 		t.Fatal("the README has no block of the kind console")
 	}

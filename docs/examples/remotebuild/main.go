@@ -103,7 +103,7 @@ func (b *build) runInPool(ctx context.Context, cfg agent.Config) error {
 func main() {
 	cfg := agent.EmbeddedConfig()
 	cfg.Roles = []membership.Role{membership.RoleMaster}
-	flag.StringVar(&cfg.SecretFile, "secret-file", "", "`FILE` with the secret of the pool")
+	flag.StringVar(&cfg.SecretFile, "secret-file", agent.DefaultSecretFile(), "`FILE` with the secret of the pool")
 	flag.Func("join", "`ADDR` of a member, for networks without multicast", func(addr string) error {
 		cfg.Join = append(cfg.Join, addr)
 		return nil
