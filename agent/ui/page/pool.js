@@ -23,7 +23,7 @@ export function make(view) {
 	keepers = el('p.figures', { id: 'keepers', hidden: true });
 	const box = el('div.members');
 	view.append(home, el('div.hosts', el('h2.unseen', 'Hosts'), summary, keepers, el('div.bar', search, action, explanation), box));
-	const columns = [['pick', el('span.unseen', 'Chosen')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['memory', 'Memory used'], ['work', 'Tasks'], ['data', 'Data and roles']];
+	const columns = [['pick', el('span.unseen', 'Chosen')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['memory', 'Memory used'], ['work', 'Tasks'], ['data', el('span.unseen', 'Roles and data')]];
 	list = new List(box, { render, key: (m) => m.id, open: (m) => openMember(m.id), toggle, label: 'Hosts', columns });
 	for (const what of ['members', 'tasks', 'runs', 'keepers']) on(what, draw);
 	on('second', () => home.checkVisibility() && drawHome(home));
@@ -91,13 +91,13 @@ function render(m) {
 	const text = (kind, t) => el(`span.${kind}`, { title: t }, t);
 	return [
 		el('label.pick', (takesTasks(m) || chosen.has(m.id)) && el('input', { type: 'checkbox', tabIndex: -1, checked: chosen.has(m.id), 'aria-label': m.name, onclick: () => toggle(m) })),
-		el('span.name', { title: m.name }, el(`i.dot.${m.level || (m.rank > 1 ? 'queued' : 'done')}`), el('b', m.name), m.self && el('small', 'this node')),
+		el('span.name', { title: m.name }, el(`i.dot.${m.level || (m.rank > 2 ? 'queued' : 'done')}`), el('b', m.name), m.self && el('small', 'this node')),
 		m.match === undefined ? text(`why.${m.level || 'note'}`, m.note) : text(m.match ? 'why.good' : 'why.note', `${m.match ? '✓' : '–'} ${m.why}`),
 		el('span.slots', isWorker(m) && m.status === 'alive' && [progress({ running: m.busy, free: m.slots - m.busy }), el('small', `${m.busy}/${m.slots}`)]),
 		text('load', load >= 0 && m.status === 'alive' ? `${loadText(load)} / ${cpus} CPU` : ''),
 		memory(m),
 		text('work', work(m)),
-		text('data', [json(m.data), ...resources, m.roles.join(', ')].filter(Boolean).join(' · ')),
+		text('data', [m.roles.join(', '), json(m.data), ...resources].filter(Boolean).join(' · ')),
 	];
 }
 

@@ -11,19 +11,23 @@ export const isWorker = (m) => m.roles.includes('worker');
 export const takesTasks = (m) => isWorker(m) && m.available && !m.reason && ['alive', 'suspect'].includes(m.status);
 export const loadText = (load) => Number(load).toFixed(load < 10 ? 1 : 0);
 
+// duty describes a member that is not a worker.
+const duty = (m) => (m.roles.includes('master') ? 'submits tasks' : 'helps members join');
+
 // health returns the state of a member in words, its level (bad, warn or empty), and its rank in lists.
 // Ill members have rank 0.
 export function health(m) {
 	const is = (rank, level, note) => ({ rank, level, note });
+	const suspect = is(0, 'warn', 'suspect: it did not answer just now');
 	const { load, cpus } = m.facts ?? {};
 	if (m.status === 'failed') return is(0, 'bad', 'no work: it does not answer');
 	if (m.status === 'left') return is(3, '', 'no work: it has left');
 	if (m.status === 'external') return is(3, '', 'no work: it runs another program');
-	if (!isWorker(m)) return is(2, '', 'no work: it does not have the role worker');
+	if (!isWorker(m)) return m.status === 'suspect' ? suspect : is(2, '', duty(m));
 	if (['on-battery', 'host-busy'].includes(m.reason)) return is(2, 'warn', `no work: ${m.reason}`);
 	if (m.reason) return is(0, 'bad', `no work: ${m.reason}`);
 	if (!m.available) return is(2, 'warn', 'no work: taken out of use, or draining');
-	if (m.status === 'suspect') return is(0, 'warn', 'suspect: it did not answer just now');
+	if (m.status === 'suspect') return suspect;
 	if (cpus > 0 && load > overload * cpus) return is(0, 'warn', `slow: load ${loadText(load)} on ${cpus} CPUs`);
 	return is(1, '', m.busy >= m.slots ? 'all slots busy' : m.busy ? 'working' : 'free');
 }

@@ -35,6 +35,8 @@ const (
 // overload is how many processes for each CPU make a worker slow.
 const overload = 1.5
 
+const suspectNote = "suspect: it did not answer just now"
+
 // membersOf returns the rows for members. The first ones need attention.
 func membersOf(ms []api.Member) []row {
 	rows := make([]row, len(ms))
@@ -70,6 +72,7 @@ func memberOf(m *api.Member) *member {
 	}
 	noWork := func(rank int, style tcell.Style, why string) { mark(rank, style, "no work: "+why) }
 
+	isWorker := slices.Contains(m.Roles, "worker")
 	switch {
 	case m.Status == "failed":
 		noWork(rankTrouble, styleBad, "it does not answer")
@@ -77,8 +80,12 @@ func memberOf(m *api.Member) *member {
 		noWork(rankGone, styleFaint, "it has left")
 	case m.Status == "external":
 		noWork(rankGone, styleFaint, "it runs another program")
-	case !slices.Contains(m.Roles, "worker"):
-		noWork(rankIdle, styleFaint, "it does not have the role worker")
+	case !isWorker && m.Status == "suspect":
+		mark(rankTrouble, styleWarn, suspectNote)
+	case !isWorker && slices.Contains(m.Roles, "master"):
+		mark(rankIdle, styleFaint, "submits tasks")
+	case !isWorker:
+		mark(rankIdle, styleFaint, "helps members join")
 	case fitness.IsPause(m.Reason):
 		noWork(rankIdle, styleWarn, m.Reason)
 	case m.Reason != "":
@@ -86,7 +93,7 @@ func memberOf(m *api.Member) *member {
 	case !m.Available:
 		noWork(rankIdle, styleWarn, "taken out of use, or draining")
 	case m.Status == "suspect":
-		mark(rankTrouble, styleWarn, "suspect: it did not answer just now")
+		mark(rankTrouble, styleWarn, suspectNote)
 	case k.cpus > 0 && k.load > overload*float64(k.cpus):
 		mark(rankTrouble, styleWarn, fmt.Sprintf("slow: load %s on %d CPUs", loadText(k.load), k.cpus))
 	case m.Busy >= m.Slots:

@@ -1,0 +1,27 @@
+package page
+
+import "testing"
+
+func TestHostsShowRolesAndData(t *testing.T) {
+	c := newCluster(t)
+	c.start("m", "-role", "master", "-bind", c.join, "-http", c.http)
+	c.start("t", "-role", "tracker", "-bind", "127.0.0.1:0", "-join", c.join)
+	c.start("w1", "-role", "tracker,worker,master", "-data", `{"rack":4,"gpu":"a100"}`, "-bind", "127.0.0.1:0", "-join", c.join)
+
+	p := c.open()
+	p.must(p.b.Look(1280, 660, "light"))
+	p.sees(".members .data", "gpu=a100")
+	p.counts(".members .row", "", 3)
+	p.shoot("laptop")
+
+	cut := p.text(`[...document.querySelectorAll('.members .row .data')]
+		.filter((e) => !e.clientWidth || e.scrollWidth > e.clientWidth)
+		.map((e) => e.textContent)`)
+	if cut != "" {
+		t.Fatalf("these roles and data are cut off at 1,280 pixels: %s", cut)
+	}
+
+	p.sees(".members .row:has(.dot.done)", "submits tasks")
+	p.sees(".members .row:has(.dot.done)", "helps members join")
+	p.fitsPhone()
+}
