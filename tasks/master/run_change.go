@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
@@ -183,6 +184,25 @@ func (r *Run) onHoldLocked() bool { return r.changedLocked() && r.extra.change.H
 type runChange struct {
 	record.Change
 	replaced bell
+
+	// The journal has neither of these.
+	heldSince time.Time     // when the last hold began
+	heldFor   time.Duration // see Summary.HeldFor
+}
+
+// heldForUnknown is the Summary.HeldFor of a run that was held before a restart.
+const heldForUnknown = -time.Second
+
+// countHoldLocked adds the hold that has just ended to the time for which r was held since its start.
+func (r *Run) countHoldLocked() {
+	var s Summary
+	r.describeLocked(&s)
+
+	c := r.extra.change
+	if s.StartedAt.IsZero() || c.heldFor == heldForUnknown {
+		return
+	}
+	c.heldFor += max(0, min(time.Since(c.heldSince), time.Since(s.StartedAt)))
 }
 
 // setChangeLocked gives r the sum of its changes. No task of r may be in a queue.
@@ -225,6 +245,9 @@ func (r *Run) applyChangeLocked(c record.Change) {
 		t.block(r.pacingLocked())
 	}
 	r.setChangeLocked(c)
+	if wasHeld && !c.Held {
+		r.countHoldLocked()
+	}
 	r.advanceAfterReturnLocked(unsent...)
 
 	for l, keys := range ahead {
@@ -238,6 +261,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 		r.extra.start.times.ChangedLocked()
 	}
 	if c.Held && !wasHeld {
+		r.extra.change.heldSince = time.Now()
 		r.noticeLocked(fmt.Sprint("held ", c.Released), "waiting: "+wording.Wait(r.holdReason()))
 	}
 
@@ -307,4 +331,8 @@ func (rs *restore) restoreChange(r *Run) {
 		r.setChangeLocked(c)
 	}
 	rs.preventRepetition(r)
+
+	if c := r.changeLocked(); c.Held || c.Released != 0 {
+		r.extra.change.heldFor = heldForUnknown
+	}
 }

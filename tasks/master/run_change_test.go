@@ -436,3 +436,32 @@ func TestChangeOfRemovedRunLeavesJournal(t *testing.T) {
 		}
 	})
 }
+
+func TestSummaryCountsTimeOnHold(t *testing.T) {
+	var s starts
+	withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
+		holdForMinute := func(id tasks.ID) time.Duration {
+			b.changeRun(id, holding(true))
+			time.Sleep(time.Minute)
+			b.changeRun(id, holding(true), holding(false), holding(false)) // repetitions have no effect
+			return b.runByID(id).summarize().HeldFor.Round(time.Second)
+		}
+
+		id := b.detachedList("x", 200, 0)
+		time.Sleep(500 * time.Millisecond)
+		if got := holdForMinute(b.detachedList("x", 2, 0)); got != 0 {
+			t.Errorf("HeldFor after a hold before the start = %v, want 0", got)
+		}
+
+		holdForMinute(id)
+		if got := holdForMinute(id); got != 2*time.Minute {
+			t.Errorf("HeldFor after two holds = %v, want 2m", got)
+		}
+
+		b.killMaster()
+		b.restartMaster()
+		if got := holdForMinute(id); got != heldForUnknown {
+			t.Errorf("HeldFor after a restart = %v, want %v", got, heldForUnknown)
+		}
+	})
+}

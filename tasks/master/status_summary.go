@@ -81,6 +81,10 @@ type Summary struct {
 
 	Settings Settings // zero if the run has ended
 
+	// HeldFor is the time since StartedAt that the run has spent in holds that have ended. It is negative if a restart
+	// has lost that time, and zero if the run has ended.
+	HeldFor time.Duration
+
 	allRead bool // see Batch
 
 	// Waits is the reason why a task is still queued. While workers prepare tasks, it has their steps.
@@ -157,6 +161,9 @@ func (r *Run) summaryLocked() Summary {
 
 	s.setSearch(r.Options)
 	s.Settings = r.settingsLocked()
+	if s.Open() && r.changedLocked() {
+		s.HeldFor = r.extra.change.heldFor
+	}
 	s.RetryOf = r.m.retention.RetryOf(r.id)
 	if s.Open() {
 		s.FinishedAt = time.Time{}

@@ -1,6 +1,10 @@
 package schema
 
-import "github.com/scagent/scagent/tasks"
+import (
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
 
 // RunStatus is the answer to GET /v1/tasks/{id} for the id of a run.
 type RunStatus struct {
@@ -29,6 +33,9 @@ type RunSummary struct {
 	Held     bool `json:"held,omitempty"`
 	Priority int  `json:"priority,omitempty"`
 	AtOnce   int  `json:"at_once,omitempty"` // 0: no limit
+
+	// HeldSeconds is the time since StartedAt that an open run has spent in holds that have ended; -1: a restart has lost it.
+	HeldSeconds float64 `json:"held_seconds,omitempty"`
 
 	RetryOf tasks.ID `json:"retry_of,omitzero"` // the first run of the job, if this run is a retry
 	// Retries has the ids of the retries of a job, the oldest first. Only answers to job=1 have them. Pointers keep
@@ -62,6 +69,16 @@ type RunSummary struct {
 	FinishedAt *Time       `json:"finished_at"` // nil: the run has not ended
 
 	Task *TaskStatus `json:"task,omitempty"` // of a run with one task, as in lists
+}
+
+// RateStart returns the time from which the rate of the run's tasks is measured: its start, postponed by its holds.
+// It reports false if the run has not started, is held, or has paused for an unknown time, as it does before a retry.
+func (r *RunSummary) RateStart() (time.Time, bool) {
+	hasUnknownPause := r.HeldSeconds < 0 || r.Retries != nil
+	if r.StartedAt == nil || r.Held || hasUnknownPause {
+		return time.Time{}, false
+	}
+	return r.StartedAt.Add(time.Duration(r.HeldSeconds * float64(time.Second))), true
 }
 
 // RunOverview is the answer to GET /v1/runs/{id}. Tasks have the same fields as in lists. If the run

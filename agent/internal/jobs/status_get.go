@@ -172,6 +172,7 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		Found:       s.Found,
 		RetryOf:     s.RetryOf,
 		Held:        s.Settings.Held,
+		HeldSeconds: s.HeldFor.Seconds(),
 		Priority:    s.Settings.Priority,
 		AtOnce:      s.Settings.AtOnce,
 	}

@@ -80,8 +80,17 @@ export function totals(r) {
 	return `${count(r.done)}/${count(r.count)}${r.growing ? '+' : ''} done${others.join('')}${r.interrupted ? ', interrupted' : ''}`;
 }
 
-// secondsLeft estimates the rest of a run from its pace; 0: no estimate. The pauses before retries would falsify it.
-export const secondsLeft = (r) => (r.done + failures(r) && r.started_at && !r.growing && !r.retries ? seconds(r.started_at) / (r.done + failures(r)) * (r.queued + r.running) : 0);
+// activeSeconds returns the time of a run without its holds; 0: it is held, or its pauses are unknown.
+export function activeSeconds(r) {
+	if (!r.started_at || r.held || r.held_seconds < 0 || r.retries) return 0;
+	return seconds(r.started_at, r.finished_at) - (r.held_seconds ?? 0);
+}
+
+// secondsLeft estimates the rest of a run from its pace; 0: no estimate.
+export function secondsLeft(r) {
+	const ran = r.done + failures(r);
+	return ran && !r.growing ? activeSeconds(r) / ran * (r.queued + r.running) : 0;
+}
 
 // isSlow compares the time of a task with the median of its run, both in milliseconds.
 export const isSlow = (time, median) => time > Math.max(3 * median, 2000);

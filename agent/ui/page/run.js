@@ -4,12 +4,12 @@ import { cancelButton, retryButton, whyNoRetry } from './actions.js';
 import { get, tasksOf } from './api.js';
 import { changeButtons, settings } from './change.js';
 import { el, fill, say, throttle } from './dom.js';
-import { count, plural, seconds, shortID } from './format.js';
+import { count, plural, shortID } from './format.js';
 import { Files } from './files.js';
 import { progress, runWords, timeLeft } from './parts.js';
 import { Report } from './report.js';
 import { go, runAddress, setTitle, taskAddress } from './route.js';
-import { causes, ended, failures, isOnTime, label, retries, runState, totals, waitText } from './rules.js';
+import { activeSeconds, causes, ended, failures, isOnTime, label, retries, runState, totals, waitText } from './rules.js';
 import { mayBeRetried, now, on, rounds, running } from './store.js';
 import { TaskView } from './task.js';
 import { hear, inJob, learn, TaskTable } from './tasks.js';
@@ -186,7 +186,8 @@ export class Detail {
 	}
 
 	facts(r) {
-		const rate = r.started_at && !r.retries && ended(r) > 2 ? ended(r) / seconds(r.started_at, r.finished_at) : 0;
+		const active = activeSeconds(r);
+		const rate = active > 0 && ended(r) > 2 ? ended(r) / active : 0;
 		return [
 			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `run ${shortID(r.retry_of)}`), '.'),
 			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),

@@ -11,9 +11,10 @@ import (
 
 // Bar is a line on a terminal that shows progress.
 type Bar struct {
-	w     io.Writer
-	begin time.Time
-	drawn bool
+	w        io.Writer
+	begin    time.Time
+	pausedAt time.Time // zero: the bar is not paused
+	drawn    bool
 }
 
 // StartBar returns a bar that measures the rate of tasks from now on.
@@ -21,6 +22,18 @@ func StartBar(w io.Writer) *Bar { return &Bar{w: w, begin: time.Now()} }
 
 // CountFrom lets the bar measure the rate of tasks from another time on.
 func (b *Bar) CountFrom(begin time.Time) { b.begin = begin }
+
+// SetPaused stops or continues the measurement. A paused bar shows neither a rate nor the time left.
+func (b *Bar) SetPaused(paused bool) {
+	wasPaused := !b.pausedAt.IsZero()
+	switch {
+	case paused && !wasPaused:
+		b.pausedAt = time.Now()
+	case wasPaused && !paused:
+		b.begin = b.begin.Add(time.Since(b.pausedAt))
+		b.pausedAt = time.Time{}
+	}
+}
 
 // ShowProgress writes text, and returns the bar that clears it.
 func ShowProgress(w io.Writer, text string) *Bar {
@@ -48,7 +61,12 @@ type Counts struct {
 // Draw replaces the line by the counts of tasks. A remark follows as far as a line of the terminal has room for it.
 // Both go out in one write, so that the remark does not flicker.
 func (b *Bar) Draw(n Counts, remark string, columns int) {
-	line := barLine(n, time.Since(b.begin))
+	var measured time.Duration
+	if b.pausedAt.IsZero() {
+		measured = time.Since(b.begin)
+	}
+
+	line := barLine(n, measured)
 	if remark != "" {
 		line = withRemark(line, remark, columns)
 	}

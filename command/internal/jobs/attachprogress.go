@@ -54,8 +54,11 @@ func (a *attachment) draw(ctx context.Context) {
 		io.WriteString(a.env.Stderr, "\n")
 		a.Out.Open = false
 	}
-	if run.StartedAt != nil {
-		a.Out.Bar.CountFrom(run.StartedAt.Time)
+
+	start, hasRate := run.RateStart()
+	a.Out.Bar.SetPaused(!hasRate)
+	if hasRate {
+		a.Out.Bar.CountFrom(start)
 	}
 
 	counts := follow.Counts{

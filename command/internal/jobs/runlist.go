@@ -144,10 +144,11 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 
 	ran := r.Done + r.Failed + r.Lost
 	open := r.Queued + r.Running
-	isUnderWay := r.StartedAt != nil && ran > 0 && open > 0
-	isSteady := !r.Growing && !r.Stopping && !r.Held
+	start, hasRate := r.RateStart()
+	isUnderWay := hasRate && ran > 0 && open > 0
+	isSteady := !r.Growing && !r.Stopping
 	if isUnderWay && isSteady {
-		since := now.Sub(r.StartedAt.Time)
+		since := now.Sub(start)
 		left := time.Duration(float64(since) / float64(ran) * float64(open))
 		parts = append(parts, render.Duration(left.Round(time.Second))+" left")
 	}

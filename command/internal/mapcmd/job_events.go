@@ -46,6 +46,7 @@ type mapper struct {
 	saved     *savedOutput   // inside printer; nil without a project and a joblog
 	bar       *follow.Bar
 	files     *delivery.Receiver
+	noticed   wake.Signal // see watchHolds
 
 	feeding     context.Context // ends when no more inputs are needed
 	stopFeeding context.CancelFunc
@@ -104,6 +105,7 @@ func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		taskMaker: newTaskMaker(o, template),
 		labels:    label.NewWorkers(&api.Submitted{}),
 		bar:       newBar(s.Env, o),
+		noticed:   wake.New(),
 		openJobs:  map[int]*openJob{},
 	}
 
@@ -165,8 +167,11 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		}
 	})
 
+	endWatch := cmdutil.Background(ctx, m.watchHolds)
+
 	err := job.Run(ctx)
 	logErr := m.log.out.Wait()
+	endWatch()
 	endBar()
 	if err := cmp.Or(err, logErr); err != nil {
 		return 0, err
@@ -228,6 +233,27 @@ func (m *mapper) draw() {
 	m.bar.Draw(counts, m.preparation, m.Env.Width)
 }
 
+// holdPollEvery is how often the bar asks whether its held job was released.
+const holdPollEvery = time.Second
+
+// watchHolds pauses the bar while the job is held. A hold causes a notice and a release does not, so it asks the agent
+// after each notice, and then until the release.
+func (m *mapper) watchHolds(ctx context.Context) {
+	for m.bar != nil && wake.Wait(ctx, m.noticed) {
+		for {
+			run, err := m.Client.Run(ctx, m.batch.Run)
+			if err == nil { // the events report a lost agent
+				m.locked(func() { m.bar.SetPaused(run.Held) })
+			}
+
+			isReleased := err == nil && !run.Held
+			if isReleased || !wake.Wait(ctx, time.After(holdPollEvery)) {
+				break
+			}
+		}
+	}
+}
+
 // notice prints a notice. The progress of setups appears beside the bar, or else once.
 func (m *mapper) notice(e *api.StreamEvent) {
 	if e.Progress.Is(tasks.ProgressPreparation) {
@@ -251,6 +277,7 @@ func (m *mapper) notice(e *api.StreamEvent) {
 		m.handsOver = false
 	}
 	m.Out.Note("%s", printable.Text(e.Text))
+	m.noticed.Send()
 }
 
 // inspect finds the input of an event, and handles the events that are about no task.

@@ -196,3 +196,19 @@ func TestCancelledRunIsStopping(t *testing.T) {
 		t.Errorf("the cells are %q, want one that says stopping", cells)
 	}
 }
+
+func TestTimeLeftOmitsHolds(t *testing.T) {
+	for _, wasWatched := range []bool{false, true} {
+		m := newModel(nil)
+		list := []api.RunSummary{{Count: 600, Done: 60, Queued: 540, StartedAt: &api.Time{Time: noon}}}
+		if wasWatched {
+			m.runsOf(list, noon.Add(time.Minute))
+		}
+
+		now := noon.Add(time.Hour)
+		list[0].HeldSeconds = 59 * 60
+		if got := m.runsOf(list, now)[0].detail(now); !strings.Contains(got, "about 9m00s left") {
+			t.Errorf("watched before the hold: %v; the detail is %q, want 9m00s left", wasWatched, got)
+		}
+	}
+}

@@ -43,10 +43,13 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 		}
 
 		switch {
-		case r.StartedAt == nil || r.Count < 2:
+		case r.StartedAt == nil || r.Count < 2 || r.Held:
 		case r.FinishedAt != nil && r.Retries != nil: // its time includes the pauses between its rounds
 		case r.FinishedAt == nil:
-			p := cmp.Or(old[r.Run], newPace(r.StartedAt.Time))
+			p := old[r.Run]
+			if p == nil || p.heldSeconds != r.HeldSeconds {
+				p = r.startPace(now)
+			}
 			m.pace[r.Run] = p
 			r.rate = p.rate(now, r.ended())
 		default:
@@ -155,7 +158,7 @@ func (r *run) detail(now time.Time) string {
 		text += fmt.Sprintf(", %d %s", n, tasks.Plural(n, "retry", "retries"))
 	}
 	text += render.Prefixed(", ", r.settings())
-	hasSteadyRate := !r.Growing && !r.Held && r.rate > 0 && r.ended() >= leastEnded
+	hasSteadyRate := !r.Growing && r.rate > 0 && r.ended() >= leastEnded
 	if r.state == tasks.StateRunning && hasSteadyRate {
 		left := float64(r.Count-r.ended()) / r.rate
 		text += ", about " + durationText(time.Duration(left*float64(time.Second))) + " left"
@@ -189,7 +192,8 @@ const leastEnded = 3
 
 // pace measures how fast the tasks of a run end.
 type pace struct {
-	from, next sample // beginnings of this measurement and of the next one
+	from, next  sample  // beginnings of this measurement and of the next one
+	heldSeconds float64 // of the run; a further hold invalidates the samples
 }
 
 type sample struct {
@@ -198,7 +202,19 @@ type sample struct {
 }
 
 // newPace returns the pace of a run that started at a time.
-func newPace(start time.Time) *pace { return &pace{sample{at: start}, sample{at: start}} }
+func newPace(start time.Time) *pace { return &pace{from: sample{at: start}, next: sample{at: start}} }
+
+// startPace begins a measurement that includes no hold. It covers the past of the run if its pauses are known.
+func (r *run) startPace(now time.Time) *pace {
+	current := sample{now, r.ended()}
+	p := &pace{from: current, next: current}
+	if start, ok := r.RateStart(); ok {
+		p = newPace(start)
+	}
+
+	p.heldSeconds = r.HeldSeconds
+	return p
+}
 
 // rate records how many tasks have ended by now, and returns how many end per second.
 func (p *pace) rate(now time.Time, ended int) float64 {
