@@ -12,8 +12,8 @@ computed=(worlds transfers keepers model crossing nights scale api tracing vet w
 # These run only on request, and alone. The gate has compat.
 extra=(compat fuzz million seeds thousand machine repeat)
 
-# prepare_machine also compiles the program, because suites that start together would each do that.
-prepare_machine() { install_tools && go build ./...; }
+# install_and_compile also compiles the program, because suites that start together would each do that.
+install_and_compile() { install_tools && go build ./...; }
 
 # Tests of ./test/endtoend with very long lists. Their time depends on how fast the disk syncs.
 long_lists='TestMillion|TestFetchBringsAllFilesAfterKilledAgent|TestJobsSurviveLossOfEveryKeeper'

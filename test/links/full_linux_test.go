@@ -23,7 +23,7 @@ cd one
 cat >.ci/suites.sh <<'END'
 waiting=(a b) busy=() computed=(c) extra=()
 choose_tmpdir() { :; }
-prepare_machine() { :; }
+install_and_compile() { :; }
 prepare_c() { eval "${TOOLS-}"; }
 suite_a() { echo a >>../ran && eval "${A-}"; }
 suite_b() { echo b >>../ran && eval "${B-}"; }

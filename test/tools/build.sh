@@ -26,7 +26,7 @@ fi
 name=$2
 [ "$name" != last ] || name=$(tail -n 1 test/releases.txt)
 if ! commit=$(git rev-parse --quiet --verify "$name^{commit}"); then
-  echo "the history of this checkout lacks the commit $name; get it with: git fetch --unshallow" >&2
+  echo "the history of this checkout lacks the commit $name; check the name, or get it with: git fetch --unshallow" >&2
   exit 1
 fi
 
