@@ -21,7 +21,7 @@ func (e *Env) connectForJob(o *Common, operands []string) (*client.Client, error
 		return usual, err
 	}
 
-	addr := e.programWithJob(usual, operands[0])
+	addr := e.programWithJob(usual, operands)
 	if addr == "" {
 		return usual, nil
 	}
@@ -31,8 +31,8 @@ func (e *Env) connectForJob(o *Common, operands []string) (*client.Client, error
 }
 
 // programWithJob returns the address of the program that should get the requests about a job, or "" for the usual agent.
-func (e *Env) programWithJob(usual *client.Client, word string) string {
-	id, notID := tasks.ParseID(word)
+func (e *Env) programWithJob(usual *client.Client, operands []string) string {
+	word := operands[0]
 
 	var addrs []string
 	for _, p := range home.OSEnv().Programs() {
@@ -40,7 +40,7 @@ func (e *Env) programWithJob(usual *client.Client, word string) string {
 		if addr == usual.Addr() {
 			return "" // no other agent runs
 		}
-		if notID == nil && strings.HasPrefix(p.ID, id.Owner()) {
+		if ownsAll(p.ID, operands) {
 			return addr
 		}
 		addrs = append(addrs, addr)
@@ -63,6 +63,16 @@ func (e *Env) programWithJob(usual *client.Client, word string) string {
 		}
 	}
 	return ""
+}
+
+// ownsAll reports whether each operand is the id of a job of a node. Names and "last" mean jobs of the usual agent.
+func ownsAll(node string, operands []string) bool {
+	for _, word := range operands {
+		if id, err := tasks.ParseID(word); err != nil || !strings.HasPrefix(node, id.Owner()) {
+			return false
+		}
+	}
+	return true
 }
 
 // knowsJob reports whether an agent finds an id, or the end of one.
