@@ -18,12 +18,21 @@ type portHeir struct {
 	stop   func() // closes the inherited port; nil while it is not open
 }
 
-// askCopiesForPort has the running copies close an inherited port until done is called.
-func (a *Agent) askCopiesForPort() (done func()) {
-	a.heir.wants = true
+// askForDefaultPort has its heirs close the port until done is called. They yield to their copies, to `scagent agent`, and to
+// an agent that cannot use another port.
+func (a *Agent) askForDefaultPort(isStrict bool) (done func()) {
+	a.heir.wants = !isStrict
+
+	dirs := a.home.ProgramDirs()
+	if a.home.N != 0 && (isStrict || a.cfg.Program == "") {
+		dirs = nil
+		for _, path := range a.cfg.homeEnv().StateDirs() {
+			dirs = append(dirs, home.ProgramDir{Path: path})
+		}
+	}
 
 	var releases []func()
-	for _, d := range a.home.ProgramDirs() {
+	for _, d := range dirs {
 		if d.Path == a.home.StateDir || !d.InUse() {
 			continue
 		}

@@ -154,6 +154,31 @@ func TestServiceWithSecretLeavesLaterOpenOneAlone(t *testing.T) {
 	})
 }
 
+func TestKeysThatRelease8HasStoredWithAnotherServiceStay(t *testing.T) {
+	onProgramHost(t, func(t *testing.T, h *programHost) {
+		mail := deployment{name: "mail", secret: "a"}
+		bill := deployment{name: "bill", secret: "a"}
+
+		// With one function they share their keys, as all services did in release 8.
+		first, second := h.deploy(mail), h.deploy(bill)
+		job := second.enqueue(t, "ann", "bill/1", time.Hour)
+		second.stop(t)
+		first.stop(t)
+		for _, dir := range h.stateDirs() {
+			h.makeOld(dir, 8)
+		}
+
+		mail.function = "mail"
+		second = h.deploy(bill)
+		for _, change := range []func(){func() {}, func() { h.deploy(mail) }} {
+			change()
+			if again := second.enqueue(t, "ann", "bill/1", time.Hour); again.ID != job.ID {
+				t.Errorf("the key has made the job %s beside %s", again.ID, job.ID)
+			}
+		}
+	})
+}
+
 func TestProgramOfRelease7KeepsItsEndedCommands(t *testing.T) {
 	onProgramHost(t, func(t *testing.T, h *programHost) {
 		old := h.start("shop")
@@ -222,8 +247,14 @@ func TestCopyAcceptsJoinsAtPortOfItsPredecessor(t *testing.T) {
 		}
 
 		// A firewall may allow only the default port.
-		if got := h.deploy(service).Self().AddrPort.Port(); got != 44201 {
-			t.Errorf("the third version has the port %d, want 44201", got)
+		for _, service.program = range []string{"shop", home.Command} {
+			later := h.deploy(service)
+			if got := later.Self().AddrPort.Port(); got != 44201 {
+				t.Errorf("a later %s has the port %d, want 44201", service.program, got)
+			}
+
+			later.stop(t)
+			time.Sleep(time.Second)
 		}
 	})
 }

@@ -66,8 +66,8 @@ func (a *Agent) openPort(ctx context.Context) error {
 		cfg.TLS = a.invitations.Keys().Server(port.SortHTTP.ALPN())
 	}
 
-	if !portGiven {
-		done := a.askCopiesForPort()
+	if bind.Port() == port.DefaultNumber {
+		done := a.askForDefaultPort(cfg.Strict)
 		defer done()
 	}
 

@@ -52,6 +52,8 @@ type Other struct {
 	IsSecretUnknown bool
 	// HadSecret says that the directory has files which only an agent with a secret writes.
 	HadSecret bool
+	// WasInPool says that jobs have passed between it and a directory of the agent that asks. So both had one secret.
+	WasInPool bool
 }
 
 // Relation says whether two agents are copies, or why not.
@@ -79,7 +81,8 @@ func (own *Own) RelationTo(other *Other) Relation {
 func (own *Own) compareSecrets(other *Other) Relation {
 	if other.IsSecretUnknown {
 		isRenamedInOpenPool := own.MayBeRenamed && own.SecretFile == "" && !other.HadSecret
-		if own.Name == other.Name || overlap(own.Secrets, other.Secrets) || isRenamedInOpenPool {
+		hadOneSecret := other.WasInPool || overlap(own.Secrets, other.Secrets)
+		if own.Name == other.Name || hadOneSecret || isRenamedInOpenPool {
 			return Copy
 		}
 		return Unknown

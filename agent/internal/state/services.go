@@ -22,7 +22,8 @@ type Services struct {
 	env *home.Env
 	own service.Own // constant after the claim
 
-	old sync.Map // an oldDir for the path of each directory without a record
+	peers map[string]bool // the old directories with service.Other.WasInPool; constant
+	old   sync.Map        // an oldDir for the path of each directory without a record
 }
 
 // oldDir is what this process has learned about one start in a directory of release 8 or older.
@@ -30,6 +31,7 @@ type oldDir struct {
 	service.Other
 	start       string
 	areJobsRead bool
+	senders     map[string]bool // of its jobs
 }
 
 // NewServices describes an agent that is about to claim a state directory.
@@ -51,16 +53,17 @@ func NewServices(env *home.Env, owner home.Owner, secretFile string, functions [
 		s.own.Secured = s.own.Started
 	}
 
-	names := map[string]bool{}
+	byName := map[string][]string{}
 	for _, dir := range env.StateDirs() {
 		was, _ := home.ReadOwner(dir)
 		if was.Cluster == owner.Cluster && (was.Program == "" || was.Program == owner.Program) {
-			names[was.Name] = true
+			byName[was.Name] = append(byName[was.Name], dir)
 			s.learnPast(dir)
 		}
 	}
 
-	s.own.MayBeRenamed = len(names) == 1 && !names[owner.Name]
+	s.own.MayBeRenamed = len(byName) == 1 && byName[owner.Name] == nil
+	s.peers = s.findPeers(byName[owner.Name])
 	return s, nil
 }
 
@@ -71,6 +74,34 @@ func (s *Services) learnPast(dir string) {
 	if !other.IsOld && s.own.SharesSecret(&other.Record) && other.Secured.Before(s.own.Secured) {
 		s.own.Secured = other.Secured
 	}
+}
+
+// findPeers returns the old directories that have exchanged jobs with one of this service. named are those with its name.
+func (s *Services) findPeers(named []string) map[string]bool {
+	peers := map[string]bool{}
+	for _, own := range named {
+		if s.RelationTo(own) != service.Copy {
+			continue
+		}
+
+		for _, other := range s.env.StateDirs() {
+			if s.hasJobsFrom(other, own) || s.hasJobsFrom(own, other) {
+				peers[other] = true
+			}
+		}
+	}
+	return peers
+}
+
+// hasJobsFrom reports whether an old directory has a job that the agent of another one has handed over.
+func (s *Services) hasJobsFrom(dir, sender string) bool {
+	stored, isOld := s.old.Load(dir)
+	if !isOld {
+		return false
+	}
+
+	contact, _ := home.ProgramDir{Path: sender}.Contact()
+	return stored.(oldDir).senders[contact.Node]
 }
 
 // RelationTo compares this agent with the last one in a directory of its program.
@@ -87,6 +118,7 @@ func (s *Services) describe(dir string) service.Other {
 		other.Record = *record
 	} else {
 		other = s.describeOld(dir, was.Name)
+		other.WasInPool = s.peers[dir]
 	}
 
 	// The agent may have learned a newer secret from its pool.
@@ -110,7 +142,9 @@ func (s *Services) describeOld(dir, name string) service.Other {
 	case d.InUse():
 		s.learnSecret(dir, &known.Other)
 	case !known.areJobsRead || known.start != start:
-		known.Functions = slices.Sorted(maps.Keys(readUses(dir).Functions))
+		uses := readUses(dir)
+		known.Functions = slices.Sorted(maps.Keys(uses.Functions))
+		known.senders = uses.Senders
 		known.start = start
 		known.areJobsRead = true
 	}

@@ -12,6 +12,7 @@ type Uses struct {
 	Functions map[string]bool // the names of registered functions
 	Open      map[string]bool // those of them with a run that has not ended
 	Keyed     map[string]bool // those of them with a run that has a key
+	Senders   map[string]bool // the ids of the other nodes that have handed such runs over
 	HasOthers bool            // runs of other kinds, batches, and runs that this release cannot read
 }
 
@@ -35,11 +36,15 @@ func (u *Uses) Read(j journal.Reader) error {
 		if u.Open == nil {
 			u.Open = map[string]bool{}
 			u.Keyed = map[string]bool{}
+			u.Senders = map[string]bool{}
 		}
 
 		u.Functions[s.Task.Name] = true
 		if rec.Options.Key != "" {
 			u.Keyed[s.Task.Name] = true
+		}
+		if rec.Options.From != "" {
+			u.Senders[rec.Options.From] = true
 		}
 		if !u.Open[s.Task.Name] && isOpen(j, &rec) {
 			u.Open[s.Task.Name] = true
