@@ -264,8 +264,8 @@ func TestSetupWithAFailedReadIsNotKept(t *testing.T) {
 	r.wantPrinted(task, "data")
 }
 
-// killServers kills the servers of views that this process has started.
-func killServers() {
+// servers returns the servers of views that this process has started.
+func servers() (pids []int) {
 	lists, _ := filepath.Glob("/proc/self/task/*/children")
 	for _, list := range lists {
 		children, _ := os.ReadFile(list)
@@ -273,8 +273,35 @@ func killServers() {
 			var pid int
 			fmt.Sscan(child, &pid)
 			if line, _ := os.ReadFile("/proc/" + child + "/cmdline"); bytes.Contains(line, []byte("__"+lazyfs.Name)) {
-				syscall.Kill(pid, syscall.SIGKILL)
+				pids = append(pids, pid)
 			}
+		}
+	}
+	return pids
+}
+
+func killServers() {
+	for _, pid := range servers() {
+		syscall.Kill(pid, syscall.SIGKILL)
+	}
+}
+
+func TestViewDoesNotCoverFileThatItsServerReads(t *testing.T) {
+	const ofCLibrary = "/sys/devices/system/cpu/online"
+	if _, err := os.Stat(ofCLibrary); err != nil {
+		t.Skip(err)
+	}
+
+	r := newSnapshotRig(t, true, "usr/data 644 first\n")
+	r.wantPrinted(tasks.Task{Shell: readsData}, "first")
+
+	pids := servers()
+	if len(pids) == 0 {
+		t.Fatal("no server runs")
+	}
+	for _, pid := range pids {
+		if _, err := os.Stat(fmt.Sprintf("/proc/%d/root%s", pid, ofCLibrary)); err != nil {
+			t.Error(err)
 		}
 	}
 }

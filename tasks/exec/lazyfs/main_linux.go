@@ -8,6 +8,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"sync"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
@@ -18,8 +19,14 @@ import (
 // socketFile is the server's end of the link.
 const socketFile = 3
 
-// mountPoint exists on each host that runs images, and no user removes it. Only the server's namespace has the mount.
-const mountPoint = "/sys"
+// mountPoint returns a directory of the kernel, which no user removes. Only the server's namespace has the mount. The server would
+// wait for itself if it read a file there, and with cgo, a new thread may read /sys/devices/system/cpu/online.
+var mountPoint = sync.OnceValue(func() string {
+	if _, err := os.Stat("/sys/fs"); err == nil {
+		return "/sys/fs"
+	}
+	return "/proc/fs"
+})
 
 // Main is the server. It ends with its link.
 func Main() int {
@@ -98,12 +105,12 @@ func mount() (device int, err error) {
 		options += ",allow_other"
 	}
 
-	err = unix.Mount("scagent", mountPoint, "fuse", unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, options)
+	err = unix.Mount("scagent", mountPoint(), "fuse", unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, options)
 	return device, os.NewSyscallError("mount fuse", err)
 }
 
 func cloneMount() message {
-	fd, err := unix.OpenTree(unix.AT_FDCWD, mountPoint, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
+	fd, err := unix.OpenTree(unix.AT_FDCWD, mountPoint(), unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
 	if err != nil {
 		return message{Failure: os.NewSyscallError("open_tree", err).Error()}
 	}
