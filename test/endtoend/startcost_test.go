@@ -7,10 +7,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Each command and each helper process initializes all packages. That is the largest part of a short command.
 func TestPackagesAllocateLittleAtStart(t *testing.T) {
+	suite.LimitsAllocations(t)
+
 	cmd := exec.Command(binary(t), "version")
 	cmd.Env = []string{"GODEBUG=inittrace=1"}
 	trace, err := cmd.CombinedOutput()

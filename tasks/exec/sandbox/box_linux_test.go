@@ -162,6 +162,7 @@ func TestAllHoldsForAnOrdinaryUser(t *testing.T) {
 
 	c := exec.Command(p.dir+"/test", "-test.v")
 	c.Dir = p.dir
+	c.Env = append(c.Environ(), "SCAGENT_TEST_NO_SKIP=") // the user lacks the abilities of root
 	c.SysProcAttr = &syscall.SysProcAttr{Credential: taskUser().Credential()}
 	out, err := c.CombinedOutput()
 	t.Logf("%s", out)
