@@ -104,7 +104,7 @@ func (a *Agent) strandedIn(dir string, isEmpty bool) string {
 	return fmt.Sprintf("jobs of %s wait in %s, which %s; if they are for this program, %s", strings.Join(functions, ", "), dir, reason, remedy)
 }
 
-var reasonsToStayApart = map[service.Relation]string{
+var reasonsToStayApart = [...]string{
 	service.Copy:           "an older release has left",
 	service.OtherSecret:    "belongs to a service with another secret",
 	service.OtherFunctions: "belongs to a service with another name and other functions",

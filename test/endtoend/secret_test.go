@@ -235,7 +235,11 @@ func TestHostsWithTheSecretMeetAcrossNetworks(t *testing.T) {
 		if named := sh("url=https://one:44201/hostsAvailable; " + strings.Replace(ask, "curl", "curl --resolve one:44201:"+at, 1)).ok(t); len(named) != len(out) {
 			t.Errorf("under its name the tracker answers %s, under its address %s", named, out)
 		}
-		sh("url=https://two:44201/hostsAvailable; "+strings.Replace(ask, "curl", "curl --resolve two:44201:"+at, 1)).want(t, 60, "") // its certificate does not contain this name
+
+		// Only a tracker has a certificate for any name.
+		sh("url=https://alias:44201/hostsAvailable; " + strings.Replace(ask, "curl", "curl --resolve alias:44201:"+at, 1)).ok(t)
+		sh("url=https://one:44201/hostsAvailable; "+strings.Replace(ask, "curl", "curl --resolve one:44201:10.77.2.2", 1)).want(t, 60, "")
+
 		post := sh(`url=https://` + at + `:44201/hostsAvailable; body='{"addr":"10.77.4.2","port":9000,"role":"worker"}'
 			curl -sS --cacert ca.pem -H "$(scagent secret header POST $url "$body")" -d "$body" $url`).ok(t)
 		if !strings.Contains(post, `"10.77.4.2"`) {

@@ -88,12 +88,20 @@ func (a *Access) CheckSeeds(addrs []string) error {
 			host = h
 		}
 		if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil && a.LAN != nil {
-			if err := a.LAN.Check(ip); err != nil {
+			if err := a.checkJoinable(ip); err != nil {
 				return fmt.Errorf("join %s: %w", s, err)
 			}
 		}
 	}
 	return nil
+}
+
+// checkJoinable returns an error, which begins with the cure, for an address beyond the LAN.
+func (a *Access) checkJoinable(ip netip.Addr) error {
+	if a.LAN.Has(ip) {
+		return nil
+	}
+	return fmt.Errorf("give all nodes one secret (scagent secret new), or use -insecure, because %s is not on a private network of this host", ip)
 }
 
 // ConfigurePort configures which hosts the port accepts.
@@ -109,7 +117,7 @@ func (a *Access) ConfigurePort(c *port.Config) {
 // ConfigurePool configures the encryption of gossip, and which addresses members may announce.
 func (a *Access) ConfigurePool(c *membership.Config) {
 	if a.LAN != nil {
-		c.Allow = a.LAN.Check
+		c.Allow = a.checkJoinable
 	}
 	if a.Secured() {
 		c.GossipKeys = a.Keys.GossipKeys

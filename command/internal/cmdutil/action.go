@@ -59,8 +59,10 @@ type agentAction[O any] = func(ctx context.Context, e *Env, cl *client.Client, o
 
 // WithAgent is WithOptions for a command that calls the agent.
 func WithAgent[O any, P withCommon[O]](define func(*O, *cmdflag.Set), run agentAction[O]) Action {
-	return withClient[O, P](define, run, func(e *Env, o *Common, _ []string) (*client.Client, error) { return e.Connect(o) })
+	return withClient[O, P](define, run, connectAsUsual)
 }
+
+func connectAsUsual(e *Env, o *Common, _ []string) (*client.Client, error) { return e.Connect(o) }
 
 // WithAgentOfJob is WithAgent for a command whose first operand names a job.
 func WithAgentOfJob[O any, P withCommon[O]](define func(*O, *cmdflag.Set), run agentAction[O]) Action {
