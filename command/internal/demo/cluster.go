@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent"
@@ -37,7 +36,7 @@ type demo struct {
 	failed  bool           // a step has failed
 
 	secretFile string // empty: the pool is open
-	http       string // the URL of the master's API, on a system without unix sockets
+	http       string // the URL of the master's API, if it cannot use a socket
 	printed    string // by the last command
 }
 
@@ -63,7 +62,7 @@ func (d *demo) start(ctx context.Context, name string, role membership.Role, dat
 	cfg.Slots = 2
 	cfg.TellsTrust = true
 	cfg.SecretFile = d.secretFile
-	if role == membership.RoleMaster && !home.HasSockets() {
+	if role == membership.RoleMaster && !d.canUseSocket() {
 		cfg.HTTP = "127.0.0.1:0"
 	}
 	cfg.Join = lists.Map(d.agents, func(a *agent.Agent) string { return a.Self().AddrPort.String() })
@@ -105,13 +104,13 @@ func (d *demo) startAll(ctx context.Context) error {
 		return errors.New("the agents have not found each other on 127.0.0.1")
 	}
 
-	if !home.HasSockets() {
+	if !d.canUseSocket() {
 		info := master.Info()
 		d.http = info.HTTP
 		return os.Setenv("SCAGENT_TOKEN_FILE", info.TokenFile) // package client reads it
 	}
 
-	socket := strings.TrimPrefix(d.addr(), "unix://")
+	socket := d.socket()
 	if err := os.MkdirAll(filepath.Dir(socket), 0o700); err != nil { // other users may read d.dir
 		return err
 	}
@@ -130,5 +129,13 @@ func (d *demo) allHaveMet() bool {
 
 // addr returns the address of the master's API.
 func (d *demo) addr() string {
-	return cmp.Or(d.http, "unix://"+filepath.Join(d.dir, "api", "scagent.sock"))
+	return cmp.Or(d.http, "unix://"+d.socket())
+}
+
+func (d *demo) socket() string { return filepath.Join(d.dir, "api", "scagent.sock") }
+
+// canUseSocket reports whether the system has unix sockets, and TMPDIR is short enough for one.
+func (d *demo) canUseSocket() bool {
+	const maxPathBytes = 103 // of macOS; Linux allows 107
+	return home.HasSockets() && len(d.socket()) <= maxPathBytes
 }
