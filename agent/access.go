@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// DefaultSecretFile returns the secret file that the commands of scagent use for this user, or "" if there is none: the file of
+// DefaultSecretFile returns the secret file that the commands of scagent use for this user, or "". That is the file of
 // SCAGENT_SECRET_FILE, or else the one that `scagent secret new` or an invitation has written. With it as Config.SecretFile, a
 // program joins the pool of this user's `scagent agent`.
 func DefaultSecretFile() string { return secret.Find("", os.Getenv) }

@@ -158,8 +158,12 @@ func (s *siblings) join(d home.ProgramDir) {
 // presentNodes returns the other agents of the program that are members.
 func (s *siblings) presentNodes() (nodes []string) {
 	for _, d := range s.a.home.ProgramDirs() {
+		if d.IsLegacy || !d.InUse() {
+			continue
+		}
+
 		contact, _ := d.Contact()
-		if m, isMember := s.a.pool.Member(contact.Node); isMember && !d.IsLegacy && isOtherMaster(&m) && d.InUse() {
+		if m, isMember := s.a.pool.Member(contact.Node); isMember && isOtherMaster(&m) {
 			nodes = append(nodes, m.ID)
 		}
 	}

@@ -18,7 +18,7 @@ type scriptOptions struct {
 
 func (s *scriptOptions) mayOwn(arg string) bool { return s.path != "" && strings.HasPrefix(arg, "--") }
 
-// ScriptNotice says who has got these options, or is empty if the parsed line has none.
+// ScriptNotice says which program receives these options. It is empty for a line without them.
 func (f *Set) ScriptNotice() string {
 	path := tasks.OneLine(f.script.path, 80)
 	first, _, _ := strings.Cut(tasks.OneLine(f.script.first, 40), "=") // the value may be a password

@@ -17,8 +17,13 @@ const probeTimeout = 5 * time.Second
 // an agent. But the job may be one of such a program, which may be in another pool.
 func (e *Env) connectForJob(o *Common, operands []string) (*client.Client, error) {
 	usual, err := e.Connect(o)
-	if err != nil || len(operands) == 0 || e.HasChosenAgent(o) || e.FindAgent != nil {
-		return usual, err
+	if err != nil {
+		return nil, err
+	}
+
+	isAgentGiven := e.HasChosenAgent(o) || e.FindAgent != nil
+	if isAgentGiven || len(operands) == 0 {
+		return usual, nil
 	}
 
 	addr := e.programWithJob(usual, operands)
