@@ -78,6 +78,15 @@ type Cause struct {
 	// Builds identifies the worker's files of the task's programs, as in "jq=HASH sort=HASH". Text does not mention it.
 	Builds string `json:"builds,omitempty"`
 
+	// BashSyntax is the first construct of the shell line that needs bash, such as "&>". The line has run in a shell that reads
+	// it differently, because the worker or the image lacks bash. Text does not mention it.
+	BashSyntax string `json:"bash_syntax,omitempty"`
+	// NotFound are the programs that were not found according to the standard error of a success, with spaces between them.
+	// Text does not mention them.
+	NotFound string `json:"not_found,omitempty"`
+	// UnfinishedFile is the first result that a leftover process had open for writing when it was killed. Text does not mention it.
+	UnfinishedFile string `json:"unfinished_file,omitempty"`
+
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

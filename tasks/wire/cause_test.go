@@ -32,7 +32,8 @@ func TestCauseComesWithItsResult(t *testing.T) {
 		t.Errorf("the cause is %+v, want %+v", got, want)
 	}
 
-	for _, want := range []tasks.Cause{{Omission: "a"}, {DiscardedFile: "b"}, {MissingOutputDir: "c"}, {NoMemoryLimit: "d"}, {StrayFile: "e"}, {MissingProgram: "f"}, {Builds: "g"}} {
+	for _, want := range []tasks.Cause{{Omission: "a"}, {DiscardedFile: "b"}, {MissingOutputDir: "c"}, {NoMemoryLimit: "d"}, {StrayFile: "e"},
+		{BashSyntax: "&>"}, {NotFound: "jq"}, {UnfinishedFile: "log"}, {MissingProgram: "f"}, {Builds: "g"}} {
 		if got := send(6, "", &want); got.OrZero() != want {
 			t.Errorf("the cause is %+v, want %+v", got, want)
 		}
