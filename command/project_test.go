@@ -96,7 +96,7 @@ func TestProjectLosesNothing(t *testing.T) {
 		},
 		"nothing goes into .git":          {had: "write,a", line: submit + "write,.git/config,x rm,a", status: 125, says: ".git"},
 		"a setting of git is dropped":     {had: "write,.git/config write,a", line: submit + "write,.git/config,x write,a,1", want: ".git/config= a=1"},
-		"a stash fails":                   {had: "write,.git/refs/x write,a,mine", line: submit + "write,.git/refs/stash write,a", status: 1, says: "refs/stash"},
+		"a stash fails":                   {had: "write,.git/refs/x write,a,mine", line: submit + "write,.git/refs/stash,x write,a", status: 1, says: "refs/stash"},
 		"a moved branch fails":            {had: "write,.git/refs/heads/main", line: submit + "write,.git/refs/heads/main,x write,a", status: 1, says: ".git/refs/heads/main"},
 		"a change of a sent .git fails":   {had: "write,.git/HEAD", line: "submit -project -in .git edit write,.git/HEAD,x write,a", status: 1, says: ".git/HEAD"},
 		"its index may change":            {had: "write,.git/index", line: "submit -project -in .git edit write,.git/index,x write,a", want: ".git/index= a="},

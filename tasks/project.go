@@ -37,6 +37,13 @@ type Project struct {
 	Logs []string `json:"logs,omitempty"`
 	// Joblog is the absolute path of the job log of scagent map, or empty.
 	Joblog string `json:"joblog,omitempty"`
+
+	// OwnRepositories names the .git at the top, that of the checkout, and those of their submodules, even if they do not exist.
+	// No task makes, changes or removes them. Empty: that applies to each .git.
+	OwnRepositories []string `json:"own_repositories,omitempty"`
+	// RebuiltRepositories names each other .git whose copy has other files than the original, as a shallow one has. A task
+	// can remove it, but not change it.
+	RebuiltRepositories []string `json:"rebuilt_repositories,omitempty"`
 }
 
 // projectFields is a Project without its methods.
@@ -63,7 +70,7 @@ func (p *Project) converted(convert func(string) string) Project {
 		*text = convert(*text)
 	}
 
-	for _, list := range []*[]string{&c.Programs, &c.Logs} {
+	for _, list := range []*[]string{&c.Programs, &c.Logs, &c.OwnRepositories, &c.RebuiltRepositories} {
 		*list = slices.Clone(*list)
 		for i, text := range *list {
 			(*list)[i] = convert(text)

@@ -144,6 +144,8 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full.Mounts = []tasks.Mount{{Dir: "/srv/data", Path: "/data"}}
 	full.SecretEnv = map[string]string{"TOKEN": "t"}
 	full.Project = &tasks.Project{Path: "/p\xe9", Alias: "/a", Start: "s", Programs: []string{"bin"}, Logs: []string{"log"}, Joblog: "/j", Umask: "077", SentAt: time.Unix(9, 0)}
+	full.Project.OwnRepositories = []string{".git"}
+	full.Project.RebuiltRepositories = []string{"a/.git"}
 	full.Terminal = &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80}
 	full.Draft = &tasks.Draft{Reason: "r", Stdin: "s", Place: "p", By: "b", Files: []tasks.DraftFile{{Path: "a", Name: "b", Pattern: "c"}}}
 	full.KeepFailed = time.Hour

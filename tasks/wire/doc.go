@@ -107,7 +107,8 @@
 //	                          (text); then optionally an omission, a discarded file, a
 //	                          missing directory, and reasons against reuse, the path of a
 //	                          project and a limit of memory, a stray file, a missing program
-//	                          of a shell line, and the builds of programs (up to nine
+//	                          of a shell line, the builds of programs, a construct of bash,
+//	                          programs that were not found, and an unfinished file (up to twelve
 //	                          texts); what follows is ignored: the facts behind the text of
 //	                          the next result
 //	55    temp        worker  key, a list with the time of each temporary file of the next result, and
@@ -269,6 +270,8 @@
 //	81      for each variant of the image: ENTRYPOINT and CMD (lists of texts), WORKDIR and USER (texts)
 //	82      work text, and the saved results of each copy of field 27
 //	83      the saved names of each copy that has results in field 82
+//	84      how many functions wait for the task
+//	85      two lists of texts: the own and the rebuilt repositories of field 39
 //
 // The slots of an offer are -1 for no slot and -2 for all, as an i32. A master sends these values and the fields 22 and
 // 23 only to a worker whose document has "resources", an object of amounts by name. Its entry "-slots 0" is always there,

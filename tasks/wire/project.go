@@ -28,3 +28,23 @@ func (d *decoder) project() *tasks.Project {
 		SentAt:   d.time(),
 	}
 }
+
+func repositoriesField(b []byte, p *tasks.Project) []byte {
+	if p == nil || len(p.OwnRepositories)+len(p.RebuiltRepositories) == 0 {
+		return b
+	}
+
+	value := appendTexts(nil, p.OwnRepositories)
+	value = appendTexts(value, p.RebuiltRepositories)
+	return appendBytes(append(b, fieldRepositories), value)
+}
+
+func (d *decoder) repositories(p *tasks.Project) {
+	if p == nil {
+		d.fail()
+		return
+	}
+
+	p.OwnRepositories = d.texts()
+	p.RebuiltRepositories = d.texts()
+}

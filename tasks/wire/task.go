@@ -98,6 +98,7 @@ const (
 	fieldSavedResults = 82
 	fieldSavedNames   = 83
 	fieldDepth        = 84
+	fieldRepositories = 85
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -220,7 +221,7 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 	if t.Depth > 0 {
 		b = appendBytes(append(b, fieldDepth), binary.AppendUvarint(nil, uint64(t.Depth)))
 	}
-	return b
+	return repositoriesField(b, t.Project)
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -372,6 +373,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Draft = d.draft()
 	case fieldProject:
 		t.Project = d.project()
+	case fieldRepositories:
+		d.repositories(t.Project)
 	case fieldSnapshot:
 		d.markSnapshot(t.Image)
 	case fieldImageConfig:

@@ -148,8 +148,9 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 		Origin:     &tasks.Origin{},
 		Draft:      &tasks.Draft{Stdin: "s"},
 		Callee:     &tasks.Callee{},
-		Project:    &tasks.Project{Path: "/p\xe9", Alias: "/a", Start: "s", Programs: []string{"bin"}, Logs: []string{"log"}, Joblog: "/j", Umask: "077", SentAt: time.Unix(9, 0).UTC()},
-		Terminal:   &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80},
+		Project: &tasks.Project{Path: "/p\xe9", Alias: "/a", Start: "s", Programs: []string{"bin"}, Logs: []string{"log"}, Joblog: "/j", Umask: "077", SentAt: time.Unix(9, 0).UTC(),
+			OwnRepositories: []string{".git"}, RebuiltRepositories: []string{"\xe9/.git"}},
+		Terminal: &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80},
 	}
 
 	onlyInGo := []string{"Packed"}

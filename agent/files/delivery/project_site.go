@@ -59,6 +59,9 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 	}
 
 	s.each(s.stageHardLink, isHardLink)
+	if err := p.screenRepositories(s); err != nil {
+		return nil, err
+	}
 	s.each(func(f *arrival) error { return p.stageLink(s, f) }, isSymbolicLink)
 
 	c := &inplace.Changes{Task: idOf(s.task), Index: s.task.Index, HasFailed: p.hasFailed, IsAlways: p.isAlways, Formers: s.formers}

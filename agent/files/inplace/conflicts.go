@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -84,7 +85,7 @@ func (v *delivery) keep(e *Entry) error {
 // keptName returns the name of a staged file among the conflicts.
 func (v *delivery) keptName(e *Entry) string {
 	name := path.Join(v.conflictDir(), e.Name)
-	if checkName(e) != nil || v.unstorable[e.Name] {
+	if checkName(e) != nil || project.RepositoryOf(e.Name) != "" || v.unstorable[e.Name] {
 		return v.substituteName(e)
 	}
 

@@ -24,5 +24,6 @@
 //     beside it. In release 7, the name of the directory lacks the user id.
 //   - CACHE/HASH/rows-*: rows of delivered tasks that a job log may lack, each as a quoted string; a line of JSON
 //     before a row has the sizes of its unsynced files
+//   - CACHE/packs: shallow and borrowed histories that git has packed; they are made again if they are missing
 //   - CACHE/HASH/parts: the hashes of the parts that were last sent; without it, all files are read
 package inplace

@@ -49,6 +49,8 @@ func (s *subject) holds(fact decide.Fact) bool {
 		return slices.Contains(v.project.Logs, s.name)
 	case decide.InCache:
 		return v.isInCache(s.name)
+	case decide.IsFixedInGit, decide.IsGitIndex:
+		return holdsInGit(fact, s.name)
 	case decide.SentBeside:
 		return s.Sent != nil && s.Sent.Added
 	case decide.AsCovered:

@@ -11,7 +11,6 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/projectdir"
-	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -21,12 +20,10 @@ func checkName(e *Entry) error {
 	switch {
 	case tree.CheckStorable(e.Name) != nil || path.Clean(e.Name) != e.Name:
 		return conflict("is a name that this system does not allow")
-	case project.RepositoryOf(e.Name) != "":
-		return conflict("is left out, because no task writes into a .git; clone with -setup, or name the results with -out")
 	case projectdir.IsReserved(e.Name) && (!e.Mode.IsRegular() || strings.Contains(e.Name, "/")):
 		return conflict("is a name that scagent uses itself")
 	}
-	return nil
+	return checkNameInGit(e)
 }
 
 // place gives an entry its name. After an error it is still in the stage.

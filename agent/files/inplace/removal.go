@@ -71,7 +71,7 @@ func (v *delivery) removeAll(removals []*tree.Former, reusesNames bool) error {
 
 // checkRemoval returns what is to be removed, or nil. Another task may have made the same change.
 func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
-	if err := checkName(&Entry{Name: f.Name, Mode: f.Mode}); err != nil {
+	if err := checkRemovedName(f); err != nil {
 		return nil, err
 	}
 
@@ -82,6 +82,8 @@ func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
 		return nil, nil
 	case here == nil:
 		return nil, err
+	case isWholeRepository(f.Name):
+		return v.subjectAt(f.Name, here, nil), nil
 	case f.Mode.IsDir() && (!here.IsDir() || v.keptDirs[f.Name]):
 		return nil, nil
 	case f.Mode.IsDir():
@@ -112,8 +114,8 @@ func (v *delivery) keepDirsAbove(name string) {
 func (v *delivery) remove(present []*subject) {
 	var stayed tree.NameList
 	for _, s := range present {
-		if s.Present.IsDir() {
-			if err := v.disk.removeDir(s.name); err != nil {
+		if s.Present.IsDir() && !isWholeRepository(s.name) {
+			if err := v.removeDir(s.name); err != nil {
 				stayed.Add(s.name)
 			}
 			continue
@@ -132,6 +134,15 @@ func (v *delivery) remove(present []*subject) {
 	if stayed.Count > 0 {
 		v.addNote(note.Kept, "the task has removed directories that stay here, because they have files that were not sent: %s", stayed)
 	}
+}
+
+func (v *delivery) removeDir(name string) error {
+	if pointer := v.lonePointerIn(name); pointer != nil {
+		if err := v.save(pointer); err != nil {
+			return err
+		}
+	}
+	return v.disk.removeDir(name)
 }
 
 func (v *delivery) save(s *subject) error {

@@ -12,7 +12,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
+
+	"github.com/scagent/scagent/agent/files/internal/gitcmd"
 )
 
 // ignoredFiles has the paths that git ignores in a directory. A directory in it stands for all its files.
@@ -46,7 +47,7 @@ func GlobalIgnoreFile(dir string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), adviceTimeout)
 	defer cancel()
 
-	if file, err := runGit(ctx, dir, "config", "--path", "core.excludesFile"); err == nil {
+	if file, err := gitcmd.Output(ctx, dir, "config", "--path", "core.excludesFile"); err == nil {
 		return strings.TrimSpace(file)
 	}
 
@@ -56,7 +57,7 @@ func GlobalIgnoreFile(dir string) string {
 
 // isIgnoredDir reports whether git ignores a directory below the top of its work tree as a whole.
 func isIgnoredDir(ctx context.Context, dir string) (bool, error) {
-	_, err := runGit(ctx, filepath.Dir(dir), "check-ignore", "-q", "--", "./"+filepath.Base(dir))
+	_, err := gitcmd.Output(ctx, filepath.Dir(dir), "check-ignore", "-q", "--", "./"+filepath.Base(dir))
 
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.ExitCode() == 1 {
@@ -73,9 +74,9 @@ func listIgnored(ctx context.Context, dir string, options ...string) (ignoredFil
 	if listsDirectoriesWell() {
 		args = slices.Concat(eachFile, []string{"--directory"})
 	}
-	list, err := runGit(ctx, dir, args...)
+	list, err := gitcmd.Output(ctx, dir, args...)
 	if err != nil { // --directory fails inside of a directory that has only ignored files
-		list, err = runGit(ctx, dir, eachFile...)
+		list, err = gitcmd.Output(ctx, dir, eachFile...)
 	}
 	if err != nil {
 		return nil, err
@@ -98,7 +99,7 @@ func listIgnoredOutside(ctx context.Context, dir string) (ignoredFiles, error) {
 	}
 	defer os.RemoveAll(empty)
 
-	if _, err := runGit(ctx, empty, "init", "--quiet", "--bare", "--template="); err != nil {
+	if _, err := gitcmd.Output(ctx, empty, "init", "--quiet", "--bare", "--template="); err != nil {
 		return nil, err
 	}
 	return listIgnored(ctx, dir, "--git-dir="+realPath(empty), "--work-tree=.")
@@ -107,42 +108,9 @@ func listIgnoredOutside(ctx context.Context, dir string) (ignoredFiles, error) {
 // listsDirectoriesWell reports whether git has version 2.32 or later. With --directory, earlier versions miss ignored
 // files in untracked directories.
 var listsDirectoriesWell = sync.OnceValue(func() bool {
-	text, _ := runGit(context.Background(), "", "version") // an error leaves the version 0
+	text, _ := gitcmd.Output(context.Background(), "", "version") // an error leaves the version 0
 
 	var major, minor int
 	fmt.Sscanf(text, "git version %d.%d", &major, &minor)
 	return major > 2 || major == 2 && minor >= 32
 })
-
-// repositoryVariables would make git use another repository than that of the directory. Hooks of git have them.
-var repositoryVariables = []string{"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_PREFIX"}
-
-// pathspecVariables change how git reads a path, and make check-ignore fail. Editors set them for their subprocesses.
-var pathspecVariables = []string{"GIT_LITERAL_PATHSPECS", "GIT_GLOB_PATHSPECS", "GIT_NOGLOB_PATHSPECS", "GIT_ICASE_PATHSPECS"}
-
-// runGit runs git in dir, and returns its standard output. An error has the first line of git's message.
-func runGit(ctx context.Context, dir string, args ...string) (string, error) {
-	// core.fsmonitor would run a program that the repository names.
-	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor="}, args...)...)
-	cmd.Dir = dir
-	cmd.WaitDelay = time.Second
-	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(variable string) bool {
-		name, _, _ := strings.Cut(variable, "=")
-		return slices.Contains(repositoryVariables, name) || slices.Contains(pathspecVariables, name)
-	})
-
-	out, err := cmd.Output()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return string(out), nil
-	case ctx.Err() != nil:
-		return "", errors.New("git has not answered in time")
-	case errors.Is(err, exec.ErrNotFound):
-		return "", errors.New("git is not installed")
-	case errors.As(err, &exit) && exit.ExitCode() != 1 && len(exit.Stderr) > 0:
-		line, _, _ := strings.Cut(string(exit.Stderr), "\n")
-		return "", errors.New("git: " + strings.TrimPrefix(line, "fatal: "))
-	}
-	return "", fmt.Errorf("git: %w", err)
-}

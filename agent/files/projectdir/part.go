@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -102,7 +103,7 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, source string) (isTorn b
 	f, err := os.OpenFile(source, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
 	if errors.Is(err, fs.ErrNotExist) {                              // since the scan
 		p.isUnsettled.Store(true)
-		return false, nil
+		return project.RepositoryOf(e.Name) != "", nil // after git gc, the copy lacks an object
 	}
 	if err != nil {
 		return false, err

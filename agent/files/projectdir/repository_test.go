@@ -2,6 +2,7 @@ package projectdir
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -12,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // shell runs a line in a directory, and returns its output.
@@ -81,54 +83,120 @@ func TestEachKindOfCheckoutIsRepositoryOnWorker(t *testing.T) {
 	}
 }
 
-func TestLargeRepositoryTravelsWithoutObjects(t *testing.T) {
-	defer func(before int64) { maxObjectBytes = before }(maxObjectBytes)
-	maxObjectBytes = 10
+// limitObjects lowers the limit for the histories of a project.
+func limitObjects(t *testing.T, bytes int64) {
+	before := maxObjects
+	t.Cleanup(func() { maxObjects = before })
+	maxObjects.Bytes = bytes
+}
 
+// longHistory makes a checkout whose first commit has 64 KiB.
+const longHistory = `git init -q -b main origin; cd origin; head -c 65536 /dev/urandom >video; git add .; git commit -qm first; git tag v1
+mkdir a b; echo 1 >a/file; echo 2 >b/file; echo ignored >.gitignore; rm video; git add .; git commit -qm second; git tag -am two v2; cd ..
+`
+
+func TestArrivingRepositoryIsValid(t *testing.T) {
+	const (
+		clone      = "git clone -q origin work; cd work; "
+		stage      = "echo staged >a/new; git add a/new; touch ignored"
+		ofIndex    = "git ls-files; git check-ignore ignored; git symbolic-ref -q HEAD || :; "
+		ofCommit   = ofIndex + "git status --short; git describe --dirty; git log -1 --format=%H; git fsck --no-dangling; "
+		ofContents = ofCommit + "git diff HEAD; git show HEAD:a/file; "
+		ofHistory  = ofContents + "git log --all --oneline; git tag; git stash list"
+	)
+
+	for name, c := range map[string]struct {
+		checkout, equal, note string
+		limit                 int64
+	}{
+		"borrowed":              {"git clone -qs origin work; cd work; echo 3 >a/file; git stash -q; ", ofHistory, "", 1 << 20},
+		"borrowed and long":     {"git clone -qs origin work; cd work; ", ofContents, "only its last commit", 32 << 10},
+		"long":                  {clone, ofContents, "-in .git", 32 << 10},
+		"long and linked":       {"git -C origin worktree add -q --detach ../work; cd work; ", ofContents, "only its last commit", 32 << 10},
+		"long with split index": {clone + "git update-index --split-index; ", ofContents, "only its last commit", 32 << 10},
+		"long and sparse":       {clone + "git sparse-checkout set --sparse-index a; ", ofContents, "only its last commit", 32 << 10},
+		"large commit": {
+			clone + "git checkout -q v1 video; git commit -qm third; git tag -am three v3; ", ofCommit, "without the contents", 32 << 10,
+		},
+		"no room": {clone, ofIndex + "git status >/dev/null", "without commits", 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			suite.ThoroughUnless(t, name == "borrowed" || name == "long")
+			limitObjects(t, c.limit)
+			base := t.TempDir()
+			shell(t, base, longHistory+c.checkout+stage)
+
+			want := shell(t, base+"/work", c.equal)
+			dir, notes := copyOfProject(t, base+"/work")
+			shell(t, base, "rm -rf origin work")
+
+			if got := shell(t, dir, c.equal); got != want {
+				t.Errorf("git says in the copy:\n%s\nand here:\n%s", got, want)
+			}
+			if said := strings.Join(notes, "\n"); !strings.Contains(said, c.note) || c.note == "" && said != "" {
+				t.Errorf("the notes are %q, want %q", notes, c.note)
+			}
+		})
+	}
+}
+
+func TestShallowCopyIsMadeOnceForEachHead(t *testing.T) {
+	limitObjects(t, 32<<10)
 	base := t.TempDir()
-	shell(t, base, makeRepositories)
-	dir, notes := copyOfProject(t, filepath.Join(base, "linked"))
+	shell(t, base, longHistory)
+	t.Setenv("XDG_CACHE_HOME", base+"/cache")
 
-	got := shell(t, dir, "ls .git/objects; git ls-files; git check-ignore ignored")
-	if got != ".gitignore\nfile\nignored" || len(notes) != 1 || !strings.HasSuffix(notes[0], "-in .git") {
+	packsAfter := func(line string) string {
+		shell(t, base+"/origin", line)
+		if _, err := Scan(tasks.Project{Path: base + "/origin"}, Options{Filter: omit.New(nil, omit.Record{}), Note: func(string) {}}); err != nil {
+			t.Fatal(err)
+		}
+		return shell(t, base, "ls -i cache/scagent/projects/packs/*/*.pack")
+	}
+
+	first := packsAfter(":")
+	if second := packsAfter("echo edit >a/file; git branch other"); second != first {
+		t.Errorf("after an edit the packs are\n%s\nwant\n%s", second, first)
+	}
+	if packsAfter("git commit -qam third") == first {
+		t.Error("a commit has made no pack")
+	}
+}
+
+func TestUnknownExtensionTravelsWithoutCommits(t *testing.T) {
+	base := t.TempDir()
+	shell(t, base, longHistory+"cd origin; git config core.repositoryformatversion 1; git config extensions.future yes")
+	dir, notes := copyOfProject(t, base+"/origin")
+
+	got := shell(t, dir, "git status --short a; git rev-list --all; git branch --show-current")
+	if got != "A  a/file\nmain" || len(notes) != 1 || !strings.Contains(notes[0], `"future"`) {
 		t.Errorf("git says %q, and the notes are %q", got, notes)
 	}
 }
 
-func TestCredentialsOfGitStayHere(t *testing.T) {
-	got := configForWorkers(`[core]
-	filemode = true
-	# token = SECRET
-[remote "origin"] url = https://SECRET@host/a.git?token=SECRET
-	pushurl = ssh://git@host/a.git
-	proxy = me:SECRET@proxy
-[submodule "lib"]
-	url = ftp://me:SEC\
-RET@host/lib
-[http "https://host/"]
-	extraheader = AUTHORIZATION: basic SECRET
-[url "https://SECRET@host/"]
-	insteadOf = git@host:
-[Credential]
-	helper = "!echo password=SECRET"`)
+func TestOnlyKnownFilesOfRepositoryTravel(t *testing.T) {
+	top := t.TempDir()
+	shell(t, top, `git init -q; cd .git; git config http.extraheader SECRET
+for dir in lfs/objects git-crypt/keys annex/objects logs info objects/info; do mkdir -p $dir; echo SECRET >$dir/a; done`)
 
-	const want = `[core]
-	filemode = true
-[remote "origin"]
- url = https://host/a.git
-	pushurl = ssh://git@host/a.git
-[submodule "lib"]
-	url = ftp://host/lib
-` + copiedFiles
-	if got != want {
-		t.Errorf("the configuration is\n%swant\n%s", got, want)
+	dir, _ := copyOfProject(t, top)
+	if got := shell(t, dir, "git status --short; grep -rl SECRET . || :"); got != "" {
+		t.Errorf("the copy has %s", got)
 	}
 }
 
-func TestStoreOfLargeFilesStaysHere(t *testing.T) {
-	top := t.TempDir()
-	shell(t, top, "git init -q; mkdir -p .git/lfs/objects; echo large >.git/lfs/objects/a")
+func TestRepositoriesOfCheckoutAreOwn(t *testing.T) {
+	base := t.TempDir()
+	shell(t, base, makeRepositories)
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 
-	dir, _ := copyOfProject(t, top)
-	shell(t, dir, "test -e .git/HEAD; test ! -e .git/lfs")
+	l, err := Scan(tasks.Project{Path: base, Start: "main"}, Options{Filter: omit.New(nil, omit.Record{}), Note: func(string) {}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const want = "[.git main/.git main/lib/.git] [linked/.git]"
+	if got := fmt.Sprint(l.Project.OwnRepositories, l.Project.RebuiltRepositories); got != want {
+		t.Errorf("the own and the rebuilt repositories are %s, want %s", got, want)
+	}
 }

@@ -31,6 +31,16 @@ type Options struct {
 	Apart map[string]bool
 
 	Note func(string)
+	// Warn gets the notes about possibly wrong results. nil: Note gets them.
+	Warn func(string)
+}
+
+func (o *Options) warn(text string) {
+	if o.Warn == nil {
+		o.Note(text)
+		return
+	}
+	o.Warn(text)
 }
 
 // Listing has the entries of a project that travel.
@@ -73,6 +83,8 @@ func Scan(p tasks.Project, o Options) (*Listing, error) {
 	s.tally = tally{start: p.Start, maxBytes: o.MaxBytes}
 	s.walk = o.Filter.Survey(omit.Dir{Path: top, Name: "."})
 	s.cache, _ = os.Stat(CacheDir(top))
+	s.findOwnRepositories()
+
 	if err := cmp.Or(s.addEntries("."), s.walk.Err()); err != nil {
 		return nil, explainUnreadable(err)
 	}
@@ -158,8 +170,8 @@ type scanner struct {
 	cache fs.FileInfo   // of CacheDir, or nil
 	above []fs.FileInfo // the directories that are being read
 
-	objects        project.Size // of the repositories so far
-	withoutObjects string       // the first repository that is too large
+	objects project.Size // of the repositories so far
+	lacks   []string     // a sentence for each that travels without its history
 
 	tally      tally
 	isUnsorted bool // a directory was read in several steps
@@ -223,10 +235,10 @@ func (s *scanner) add(name string, info fs.FileInfo) (err error) {
 
 	e := entry{name: name, isEmptied: s.walk.Omits(name)}
 	if info.Name() == ".git" {
-		if e.isEmptied || s.Apart[name] {
-			return nil
+		if !e.isEmptied && !s.Apart[name] {
+			s.addRepository(name)
 		}
-		return s.addRepository(name)
+		return nil
 	}
 	if s.neverTravels(name, info) || e.isEmptied && !info.IsDir() {
 		return nil

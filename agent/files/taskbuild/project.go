@@ -31,6 +31,8 @@ type Project struct {
 
 	// KeepsChanges: a command that fails returns project.KeptChanges.
 	KeepsChanges bool
+
+	Warn func(string) // see projectdir.Options
 }
 
 // readProject lists the project, and packs its parts.
@@ -73,7 +75,7 @@ func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) 
 		return nil, err
 	}
 
-	options := projectdir.Options{Filter: b.Filter, MaxBytes: b.Project.MaxBytes, Outputs: b.Project.Outputs, Note: b.Note}
+	options := projectdir.Options{Filter: b.Filter, MaxBytes: b.Project.MaxBytes, Outputs: b.Project.Outputs, Note: b.Note, Warn: b.Project.Warn}
 	options.Apart = b.namedRepositories
 	if b.Task.Callee == nil { // a warm process restores files from the parts
 		options.Apart = b.filesOfSetup()

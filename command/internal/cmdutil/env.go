@@ -92,6 +92,9 @@ func (e *Env) Inform(format string, a ...any) {
 // InformOf is Inform for a text that may come from another node.
 func (e *Env) InformOf(text string) { e.Inform("%s", printable.Text(text)) }
 
+// WarnOf is Note for a text that may come from another node.
+func (e *Env) WarnOf(text string) { e.Note("%s", printable.Text(text)) }
+
 // Confirm asks a question, and reports whether the answer is yes.
 func (e *Env) Confirm(question string) bool {
 	fmt.Fprint(e.Stderr, question+" [y/N] ")

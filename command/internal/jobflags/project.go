@@ -28,6 +28,7 @@ type ProjectOptions struct {
 
 	located    *tasks.Project // see LocateProject
 	ownOutputs []fs.FileInfo
+	warn       func(string)
 }
 
 // ProjectFlags defines the flags with which a line runs as it does here.
@@ -114,6 +115,7 @@ func (o *Job) LocateProject(e *cmdutil.Env, joblog string) error {
 
 	o.located = p
 	o.ownOutputs = OutputFiles(e)
+	o.warn = e.WarnOf
 	return nil
 }
 
@@ -138,7 +140,7 @@ func (o *Job) setProject(s *taskbuild.Shared) {
 
 	s.Task.Project = o.located
 	s.Task.Always = o.always
-	s.Project = &taskbuild.Project{Outputs: o.ownOutputs, KeepsChanges: true}
+	s.Project = &taskbuild.Project{Outputs: o.ownOutputs, KeepsChanges: true, Warn: o.warn}
 	if o.Flags.IsSet("project-max") {
 		s.Project.MaxBytes = int64(o.projectMax)
 	}

@@ -43,6 +43,7 @@ func (r *retrier) openBuilder(ctx context.Context, j *retried, preview *api.Retr
 	}
 
 	rules.Project = &taskbuild.Project{MaxBytes: omit.ParseRecord(preview.Packing).ProjectMax, Outputs: jobflags.OutputFiles(r.env)}
+	rules.Project.Warn = r.env.WarnOf
 	rules.ByHash = true
 	r.builder = taskbuild.New(rules)
 	r.builder.UseCache(&transfer.FileCache{Agent: r.client, Sums: sums.Open("")})

@@ -185,8 +185,9 @@ type collector struct {
 	out     Collected
 
 	// These are empty without a project.
-	formers []*tree.Former
-	times   ranking
+	formers      []*tree.Former
+	times        ranking
+	repositories map[string]bool // see addRepository
 
 	// Outputs move to the staging directory, which the task's user cannot reach, so that
 	// nobody can replace them while the agent reads them.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -97,6 +98,9 @@ func (c *collector) open(dir string) {
 func (c *collector) add(name string, mode fs.FileMode) error {
 	if c.staysOnWorker(name) {
 		return nil
+	}
+	if c.dir.baseline != nil && project.RepositoryOf(name) == name {
+		return c.addRepository(name, mode)
 	}
 	if !mode.IsDir() {
 		return c.addItem(item{name: name, mode: mode})

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -19,14 +18,14 @@ type projectCollector struct {
 	baseline projectBaseline
 
 	kinds   map[string]changes.Kind
-	removed []string // those that return
-	inGit   []string // the changes in repositories that were there before
+	removed []string            // those that return
+	inGit   map[string][]string // the changes in each repository that was there before
 	sent    map[string]*sentEntry
 }
 
 // findChanges follows the search for patterns. Without Task.Outputs it adds all changes.
 func (c *collector) findChanges() error {
-	p := &projectCollector{collector: c, baseline: c.dir.baseline, kinds: map[string]changes.Kind{}}
+	p := &projectCollector{collector: c, baseline: c.dir.baseline, kinds: map[string]changes.Kind{}, inGit: map[string][]string{}}
 	found, err := p.baseline.compare()
 	if err != nil {
 		return err
@@ -44,7 +43,9 @@ func (c *collector) findChanges() error {
 	if p.sent, err = findSent(c.ctx, c.a, c.dir.layout, p.names()); err != nil {
 		return err
 	}
-	p.checkRepositories()
+	if err := p.settleRepositories(returnsAll); err != nil {
+		return err
+	}
 
 	c.items = slices.DeleteFunc(c.items, p.isAsSent)
 	p.checkSize()
@@ -62,7 +63,7 @@ func (p *projectCollector) addChange(change changes.Change, returns bool) error 
 	switch repository := project.RepositoryOf(name); {
 	case change.Kind == changes.Touched:
 	case repository != "" && p.baseline.had(repository):
-		p.inGit = append(p.inGit, name)
+		p.noteChangeInGit(repository, change)
 	case !returns:
 	case change.Kind == changes.Removed:
 		p.removed = append(p.removed, name)
@@ -103,40 +104,11 @@ func (p *projectCollector) addTouchedParents() {
 
 // names returns the entries whose sent state matters.
 func (p *projectCollector) names() []string {
-	names := slices.Concat(p.removed, p.inGit)
-	for _, name := range p.inGit {
-		names = append(names, project.RepositoryOf(name))
-	}
+	names := slices.Concat(p.removed, p.namesInGit())
 	for _, it := range p.items {
 		names = append(names, it.name)
 	}
 	return names
-}
-
-// checkRepositories fails a task whose work tree would arrive without a change of its .git that belongs to it.
-func (p *projectCollector) checkRepositories() {
-	for _, name := range p.inGit {
-		if p.mattersInRepository(name) && !p.hasSentContents(name) {
-			p.lose("the task has changed %q, and nothing returns into .git; run git in your own directory", tasks.Shorten(name, 80))
-			return
-		}
-	}
-}
-
-// mattersInRepository reports whether a file of a sent .git must not change. That applies to the branches and the stash,
-// and to all of a .git that -in has sent. Commands that only read, such as git status, refresh the index.
-func (p *projectCollector) mattersInRepository(name string) bool {
-	repository := project.RepositoryOf(name)
-	sent := cmp.Or(p.sent[name], p.sent[repository])
-	switch {
-	case sent == nil:
-		return false
-	case sent.Added:
-		return path.Base(name) != "index" && !strings.HasPrefix(path.Base(name), "sharedindex.")
-	case p.kinds[name] == changes.Removed && p.kinds[repository+"/packed-refs"] != 0: // as git gc does
-		return false
-	}
-	return name == repository+"/HEAD" || name == repository+"/refs/stash" || strings.HasPrefix(name, repository+"/refs/heads/")
 }
 
 // checkSize compares the changes with the limits of a project. They only cause a notice, unless the user has chosen a limit.
@@ -203,8 +175,7 @@ func (p *projectCollector) listFormers() {
 	}
 }
 
-// staysOnWorker reports whether a name of a project is never a result. A new .git returns without its entries, so that the
-// submitter can say what is missing.
+// staysOnWorker reports whether a name of a project is never a result. The entries of a .git return only with that.
 func (c *collector) staysOnWorker(name string) bool {
 	b := c.dir.baseline
 	if b == nil {
@@ -212,7 +183,7 @@ func (c *collector) staysOnWorker(name string) bool {
 	}
 
 	if repository := project.RepositoryOf(name); repository != "" {
-		return repository != name || b.had(repository)
+		return repository != name
 	}
 	return strings.Contains("/"+name+"/", "/"+project.BytecodeCache+"/")
 }

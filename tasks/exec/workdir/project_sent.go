@@ -1,6 +1,7 @@
 package workdir
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -85,6 +86,8 @@ type sentEntry struct {
 	tree.Former
 	modTime time.Time
 	covered *tree.Former // the file of the project below a further input, or nil
+
+	contents []byte // see isComparedGitFile
 }
 
 // sentSearch finds entries in the contents of a task. It hashes only these, and reads only the parts that may have them.
@@ -239,10 +242,19 @@ func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (e
 	}
 
 	f := tree.Former{Name: e.Name, Mode: e.Mode, Size: e.Size, Sum: e.Target, Added: isAdded}
-	if e.Mode.IsRegular() {
-		f.Sum, err = tree.SumOf(r.File(e))
+	sent := &sentEntry{Former: f, modTime: e.ModTime}
+
+	switch {
+	case !e.Mode.IsRegular():
+	case isComparedGitFile(e.Name, e.Size):
+		var contents bytes.Buffer
+		sent.Sum, err = tree.SumOf(io.TeeReader(r.File(e), &contents))
+		sent.contents = contents.Bytes()
+	default:
+		sent.Sum, err = tree.SumOf(r.File(e))
 	}
-	s.add(&sentEntry{Former: f, modTime: e.ModTime})
+
+	s.add(sent)
 	return err
 }
 

@@ -41,6 +41,8 @@ const (
 	IsClaimed        // this command has written a result of another job there
 	WasDeliveredHere // the ledger has the task with this destination
 	CatchesUp        // see CatchingUp
+	IsFixedInGit     // an object or the configuration of a repository
+	IsGitIndex       // each git status may rewrite it
 )
 
 // not returns the opposite of a fact.

@@ -13,14 +13,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Move renames a file or link. Between two disks it copies, and removes the original when the copy is durable.
+// Move renames a file, link or directory. Between two disks it copies, and removes the original when the copy is durable.
 func Move(from, to string) error {
 	if err := os.Rename(from, to); !CrossesDisks(err) {
 		return err
 	}
 
 	temporary := filepath.Join(filepath.Dir(to), tree.TemporaryPrefix+rand.Text())
-	defer os.Remove(temporary) // fails after the rename
+	defer os.RemoveAll(temporary)
 
 	if err := copyEntry(from, temporary); err != nil {
 		return tree.WithoutTemporary(err)
@@ -31,7 +31,7 @@ func Move(from, to string) error {
 	if err := ledger.SyncFiles([]string{filepath.Dir(to)}); err != nil {
 		return err
 	}
-	return os.Remove(from)
+	return os.RemoveAll(from)
 }
 
 // CrossesDisks reports whether a rename has failed because its paths are on two disks.
@@ -55,6 +55,10 @@ func copyEntry(from, to string) error {
 	if err != nil {
 		return err
 	}
+	if info.IsDir() {
+		return copyDir(source, to, info.Mode().Perm())
+	}
+
 	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -68,4 +72,25 @@ func copyEntry(from, to string) error {
 		return err
 	}
 	return os.Chtimes(to, time.Time{}, info.ModTime())
+}
+
+// copyDir omits sockets, such as that of git's file monitor.
+func copyDir(source *os.File, to string, mode os.FileMode) error {
+	entries, err := source.ReadDir(-1)
+	if err != nil {
+		return err
+	}
+	if err := os.Mkdir(to, mode|0o700); err != nil {
+		return err
+	}
+
+	for _, e := range entries {
+		if e.Type() == os.ModeSocket {
+			continue
+		}
+		if err := copyEntry(filepath.Join(source.Name(), e.Name()), filepath.Join(to, e.Name())); err != nil {
+			return err
+		}
+	}
+	return ledger.SyncFiles([]string{to})
 }

@@ -60,7 +60,7 @@ func (b *Bin) Dir() string {
 // IsUsed reports whether this value has saved a file.
 func (b *Bin) IsUsed() bool { return b.isUsed }
 
-// Take moves a file or link to the bin. name is a local path. isResult says that a job has made the file.
+// Take moves a file, link or repository to the bin. name is a local path. isResult says that a job has made the file.
 func (b *Bin) Take(file, name string, isResult bool) error {
 	info, err := os.Lstat(file)
 	if err != nil {

@@ -1,0 +1,114 @@
+package delivery
+
+import (
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks/project/gitdir"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// screenRepositories drops all from the arriving repositories that is not data, see package gitdir. It does not rely on the
+// worker for that. The entry of a .git itself stays only if that cannot arrive, and package inplace then reports it.
+func (p *projectSite) screenRepositories(s *stage) error {
+	s.formers = slices.DeleteFunc(s.formers, func(f *tree.Former) bool { return !p.admitsFormer(f) })
+
+	byRepository := map[string][]*arrival{}
+	for _, f := range s.files {
+		if repository, _ := gitdir.Split(f.Name); repository != "" && f.isWanted {
+			byRepository[repository] = append(byRepository[repository], f)
+		}
+	}
+
+	for _, repository := range slices.Sorted(maps.Keys(byRepository)) {
+		if err := p.screenRepository(s, repository, byRepository[repository]); err != nil {
+			return writeError{err}
+		}
+	}
+	return nil
+}
+
+// admitsFormer lets a task remove a whole repository, or references. Objects stay, because reflogs here may need them.
+func (p *projectSite) admitsFormer(f *tree.Former) bool {
+	repository, below := gitdir.Split(f.Name)
+	switch {
+	case repository == "", !f.Removed:
+		return true
+	case below == "":
+		return !gitdir.IsOwn(p.origin.Project, repository)
+	}
+	return gitdir.TakesChanges(p.origin.Project, repository) && gitdir.KindOf(below, f.Mode.IsDir()) == gitdir.Reference
+}
+
+func (p *projectSite) screenRepository(s *stage, repository string, files []*arrival) error {
+	isOwn := gitdir.IsOwn(p.origin.Project, repository) || filepath.Join(p.top, repository) == filepath.Join(p.origin.Project.Path, ".git")
+	data := map[string]*arrival{}
+
+	for _, f := range files {
+		_, below := gitdir.Split(f.Name)
+		isOfOlderWorker := len(files) == 1 && f.Mode.IsDir() // which returns no entries
+		f.isWanted = below == "" && (isOwn || isOfOlderWorker)
+
+		if (f.Mode.IsDir() || f.Mode.IsRegular()) && gitdir.KindOf(below, f.Mode.IsDir()) != gitdir.Other {
+			data[below] = f
+		}
+	}
+	if isOwn || len(data) == 0 {
+		return nil
+	}
+
+	if !p.fitsPlace(repository, data) {
+		s.notes = append(s.notes, note.New(note.LeftOut, "the task's changes in %.200q are left out, because they do not fit what is here", repository))
+		return nil
+	}
+
+	for _, f := range data {
+		f.isWanted = true
+	}
+	if config := data["config"]; config != nil {
+		return s.rewriteConfig(config)
+	}
+	return nil
+}
+
+// fitsPlace reports whether some data are a whole repository for a free place, or fit the one that is there.
+func (p *projectSite) fitsPlace(repository string, data map[string]*arrival) bool {
+	here, err := os.Lstat(filepath.Join(p.top, repository))
+	if err != nil {
+		return data["HEAD"] != nil && data["objects"] != nil
+	}
+
+	_, err = os.Lstat(filepath.Join(p.top, repository, "reftable"))
+	hasTable := err == nil || data["reftable/tables.list"] != nil
+	return here.IsDir() && !hasTable && gitdir.TakesChanges(p.origin.Project, repository)
+}
+
+// rewriteConfig stages the allowed settings in a new file, because the worker's may have a further name.
+func (s *stage) rewriteConfig(f *arrival) error {
+	const maxBytes = 1 << 20
+
+	received, err := os.Open(f.staged)
+	if err != nil {
+		return tree.WithoutTemporary(err)
+	}
+	defer received.Close()
+
+	theirs, err := io.ReadAll(io.LimitReader(received, maxBytes))
+	if err != nil {
+		return tree.WithoutTemporary(err)
+	}
+	own := gitdir.ParseConfig(string(theirs)).ForSubmitter().String()
+
+	f.staged += "-own"
+	f.Mode = 0o644 &^ fs.FileMode(umask)
+	f.Size = int64(len(own))
+	return tree.WithoutTemporary(createFile(f.staged, &f.Entry, func(to *os.File) error {
+		_, err := to.WriteString(own)
+		return err
+	}))
+}

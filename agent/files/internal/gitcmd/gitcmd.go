@@ -1,0 +1,67 @@
+// Package gitcmd asks the git of this host about a directory. It never lets git use the network.
+package gitcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// repositoryVariables would make git use another repository than that of the directory. Hooks of git have them.
+var repositoryVariables = []string{"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_PREFIX"}
+
+// pathspecVariables change how git reads a path, and make check-ignore fail. Editors set them for their subprocesses.
+var pathspecVariables = []string{"GIT_LITERAL_PATHSPECS", "GIT_GLOB_PATHSPECS", "GIT_NOGLOB_PATHSPECS", "GIT_ICASE_PATHSPECS"}
+
+// Command returns a command for Run.
+func Command(ctx context.Context, dir string, args ...string) *exec.Cmd {
+	// core.fsmonitor would run a program that the repository names.
+	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor="}, args...)...)
+	cmd.Dir = dir
+	cmd.WaitDelay = time.Second
+	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains(repositoryVariables, name) || slices.Contains(pathspecVariables, name)
+	})
+
+	// A partial clone would fetch what it lacks. Older versions know only the second variable.
+	cmd.Env = append(cmd.Env, "GIT_NO_LAZY_FETCH=1", "GIT_ALLOW_PROTOCOL=none")
+	return cmd
+}
+
+// Run runs a command. An error has the first line of git's message.
+func Run(ctx context.Context, cmd *exec.Cmd) error {
+	var message strings.Builder
+	cmd.Stderr = &message
+
+	err := cmd.Run()
+	var exit *exec.ExitError
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return errors.New("git has not answered in time")
+	case errors.Is(err, exec.ErrNotFound):
+		return errors.New("git is not installed")
+	case errors.As(err, &exit) && exit.ExitCode() != 1 && message.Len() > 0:
+		line, _, _ := strings.Cut(message.String(), "\n")
+		return errors.New("git: " + strings.TrimPrefix(line, "fatal: "))
+	}
+	return fmt.Errorf("git: %w", err)
+}
+
+// Output runs git in dir, and returns its standard output.
+func Output(ctx context.Context, dir string, args ...string) (string, error) {
+	var out strings.Builder
+	cmd := Command(ctx, dir, args...)
+	cmd.Stdout = &out
+
+	if err := Run(ctx, cmd); err != nil {
+		return "", err
+	}
+	return out.String(), nil
+}
