@@ -11,10 +11,12 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/note"
@@ -120,10 +122,13 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 
 // writeFiles writes the files of each result and then the checkpoints, and returns the first error.
 func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Events, r *delivery.Receiver) (first error) {
+	notices := notice.Printer{Quiet: true, Write: func(n notice.Notice) { j.warn(n.Text) }}
+
 	fetch := &delivery.Fetch{Job: id, Agent: j.a.service, Results: results, Receiver: r, Waiting: j.warn}
 	fetch.Write = func(ctx context.Context, e *api.StreamEvent) error {
 		notes, err := r.ReceiveResult(ctx, e)
-		j.warnAbout(e.Result.ID, notes)
+		notices.Show(e.Result, notice.Context{})
+		j.warnAbout(e.Result.ID, slices.DeleteFunc(notes, func(n note.Note) bool { return strings.Contains(e.Result.Notice, n.Text) }))
 		return err
 	}
 

@@ -17,18 +17,18 @@ func TestFilesThatChangedDuringTheJobAreNamed(t *testing.T) {
 			log.WriteString("more")
 		}
 
-		p.says(0, "submit -q -project edit write,data,new pause", `while the job ran: "d/report"; they look newer`)
+		p.says(0, "submit -q -project edit write,data,new pause", `while the job ran: "d/report"; it has not seen them, so before the next build, touch`)
 		p.saysNothing("submit -q -project edit pause") // it has no results
 		p.saysNothing("submit -q -project edit write,data,newer")
 	})
 }
 
-func TestResultsOfOtherJobsAreNotNamedAsChanged(t *testing.T) {
+func TestResultsOfOtherJobsAreNamedAsChanged(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		first := p.runDetached("-project", "write,a,1")
 		p.edit("")
 		p.saysNothing("submit -q -project edit write,b,2")
-		p.saysNothing("attach -q " + first)
+		p.says(0, "attach -q "+first, `while the job ran: "b";`)
 	})
 }
 

@@ -36,6 +36,7 @@ type projectPool struct {
 	*savingPool
 	top       string
 	meanwhile func() // the step "pause" calls it
+	success   tasks.Outcome
 }
 
 func inProjectPool(t *testing.T, test func(*testing.T, *projectPool)) {
@@ -61,12 +62,13 @@ type editingHost struct {
 
 func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
 	var steps []string
-	var success tasks.Outcome
+	success := h.pool.success
 	switch {
 	case a.Task.Callee != nil: // its argument has the steps
 		text, _ := tasks.Word(a.Task.Args[0])
 		steps = strings.Fields(text)
-		success = tasks.Outcome{Value: []byte("null"), Encoding: tasks.JSON}
+		success.Value = []byte("null")
+		success.Encoding = tasks.JSON
 	case a.Task.Shell != "":
 		steps = strings.Fields(a.Task.Shell)
 	default:
@@ -75,7 +77,9 @@ func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *pro
 
 	for _, step := range steps {
 		var err error
-		switch step {
+		switch verb, operand, _ := strings.Cut(step, ","); verb {
+		case "lack":
+			fmt.Fprintf(spec.Stderr, "sh: 1: %s: not found\n", operand)
 		case "pause":
 			h.pool.meanwhile()
 		case "hang":

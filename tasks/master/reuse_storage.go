@@ -37,6 +37,8 @@ func (t *task) keepForReuse(r *tasks.Result) {
 		cause.NotReusable = r.Worker + " is too old for -reuse"
 	case !isWhole || !wording.IsWhole(cause) || r.Fault != 0:
 		cause.NotReusable = "a part of it is missing, such as output for which the agent had no room"
+	case t.isEmptyInDoubt(r):
+		cause.NotReusable = "a result is empty, and a program was not found or was killed"
 	case saved != nil && saved.Key != key.String():
 		cause.NotReusable = "it has continued from the checkpoint of another task"
 	case key.IsZero() || t.run.takesTempLocked() && key != t.reuse().key:

@@ -194,7 +194,10 @@ func (w *stderr) Write(p []byte) (int, error) {
 	if reportsFullDisk(p) {
 		w.sawFullDisk.Store(true)
 	}
-	return (*attempt)(w).output().write(wire.Stderr, p)
+
+	out := (*attempt)(w).output()
+	out.complaints.Add(p)
+	return out.write(wire.Stderr, p)
 }
 
 // output returns the output of a, and makes it at the first call.

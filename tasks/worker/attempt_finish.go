@@ -136,6 +136,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	}
 
 	a.noteVisit(o)
+	a.noteNotFound(o)
 	w.noteNoMemoryLimit(a, o)
 	if len(o.Value) > tasks.MaxValueBytes {
 		w.fileValue(o, a.task.Kind)

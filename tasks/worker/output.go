@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/tasks/worker/internal/notfound"
 )
 
 // maxPiece is the most output in one frame.
@@ -30,6 +31,8 @@ const maxUnacknowledged = 8 << 20
 // A detached attempt waits neither for a master without a link nor for a replay, while its spool has room. After
 // that it writes to its overflow if there is no link.
 type output struct {
+	complaints notfound.Scanner // it has its own lock
+
 	key    wire.Key  // constant
 	spools *spoolDir // constant; nil: the output never has a spool
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/tasks"
@@ -62,6 +63,8 @@ func (s *subject) holds(fact decide.Fact) bool {
 	switch fact {
 	case decide.IsReused:
 		return s.d.task.Reused
+	case decide.IsDoubtful:
+		return notice.IsDoubtful(s.d.task)
 	case decide.CatchesUp:
 		return s.d.r.cfg.Purpose == decide.CatchingUp
 	case decide.IsClaimed:

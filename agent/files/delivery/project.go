@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/projectdir"
@@ -78,6 +79,7 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 		return notes, cmp.Or(err, site.omission())
 	}
 	c.IsPartial = isCopy || len(r.cfg.Only) > 0 || site.omission() != nil
+	c.IsDoubtful = notice.IsDoubtful(t)
 	c.JoblogRow = p.JoblogRow
 
 	dir, err := site.stageDir(s)
@@ -187,6 +189,6 @@ func (r *Receiver) noteChangedMeanwhile() []note.Note {
 	if changed.Count == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.ChangedMeanwhile, "files have changed here while the job ran: %s; they look newer than its results, "+
-		"so if make builds one from these, force that with make -B", changed)}
+	return []note.Note{note.New(note.ChangedMeanwhile, "files have changed here while the job ran: %s; it has not seen them, so "+
+		"before the next build, touch those that are sources, and remove those that are built from its results", changed)}
 }

@@ -3,10 +3,15 @@ package delivery
 import (
 	"context"
 	"fmt"
+	"os"
+	"path"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
@@ -82,7 +87,7 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	r.keptNote = &note.Note{Code: note.KeptChanges, Text: fmt.Sprintf("a failed task has changed %s, but not here; %s", names, ways)}
 }
 
-// listChanges returns the names in kept changes, as far as it can read them. Visible files come first.
+// listChanges returns the names in kept changes, as far as it can read them. It omits hidden files and caches.
 func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names tree.NameList, isPartial bool) {
 	content, err := r.openContent(ctx, task, kept)
 	if err != nil {
@@ -90,11 +95,13 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 	}
 	defer content.Close()
 
-	var later []string
+	var written, removed []string
+	caches := map[string]bool{}
+
 	entries := tree.NewReaderOfSize(content, kept.Size)
 	entries.EachFormer = func(f *tree.Former) {
 		if f.Removed && !f.Mode.IsDir() {
-			later = append(later, f.Name)
+			removed = append(removed, f.Name)
 		}
 	}
 
@@ -103,17 +110,37 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 		case text != "":
 			isPartial = isPartial || e.Change == tree.Partial
 		case e.Mode.IsDir():
-		case e.Name[0] == '.':
-			later = append(later, e.Name)
+		case path.Base(e.Name) == local.CacheTag:
+			caches[path.Dir(e.Name)] = true
 		default:
-			names.Add(e.Name)
+			written = append(written, e.Name)
 		}
 	}
 
-	for _, name := range later {
-		names.Add(name)
+	for _, name := range slices.Concat(written, removed) {
+		if !isByproduct(task.Origin.Project.Path, name, caches) {
+			names.Add(name)
+		}
 	}
 	return names, isPartial
+}
+
+// isByproduct reports whether a file of a project is hidden, or lies in a cache. caches remembers the directories that are known.
+func isByproduct(top, name string, caches map[string]bool) bool {
+	if strings.Contains("/"+name, "/.") {
+		return true
+	}
+
+	for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
+		if _, isKnown := caches[dir]; !isKnown {
+			_, err := os.Lstat(filepath.Join(top, dir, local.CacheTag))
+			caches[dir] = err == nil
+		}
+		if caches[dir] {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *Receiver) takeKeptNote() []note.Note {

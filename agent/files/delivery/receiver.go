@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/note"
@@ -133,6 +134,8 @@ func (r *Receiver) Receive(ctx context.Context, t *api.TaskStatus, p Plan) (note
 	if err == nil && needsReceipt {
 		r.queueTaskReceipt(ctx, t.ID)
 	}
+
+	notes = slices.DeleteFunc(notes, func(n note.Note) bool { return n.Code == note.SavedInDoubt && !notice.ExplainsDoubt(t) })
 	return r.repeats.filter(notes), err
 }
 

@@ -26,6 +26,8 @@ type Directory struct {
 	written     map[string]bool // by earlier deliveries of this value
 	lastArrival time.Time       // of a result, by the clock of the disk
 
+	ownStates map[int64]bool // the times at which this job has sent the project, see OpenLater
+
 	ledger *ledger.Ledger
 	bin    *bin
 }
@@ -39,13 +41,22 @@ type bin struct {
 func Open(p *tasks.Project, l *ledger.Ledger) *Directory {
 	top := filepath.FromSlash(p.Path)
 	l.UseProject(top)
-	return &Directory{top: top, project: p, written: map[string]bool{}, ledger: l, bin: &bin{Bin: saved.NewBin(top, p.SentAt)}}
+	return &Directory{
+		top:       top,
+		project:   p,
+		written:   map[string]bool{},
+		ownStates: map[int64]bool{p.SentAt.UnixNano(): true},
+		ledger:    l,
+		bin:       &bin{Bin: saved.NewBin(top, p.SentAt)},
+	}
 }
 
 // OpenLater is Open for a further state of the same project. The removed files of both stay in one place.
 func (d *Directory) OpenLater(p *tasks.Project) *Directory {
 	later := Open(p, d.ledger)
 	later.bin = d.bin
+	later.ownStates = d.ownStates
+	later.ownStates[p.SentAt.UnixNano()] = true
 	return later
 }
 
@@ -85,6 +96,8 @@ type Changes struct {
 	JoblogRow string // with its newline; may be empty
 
 	Project *tasks.Project // Deliver sets it
+
+	IsDoubtful bool // see decide.IsDoubtful
 }
 
 // Entry is a new or changed file, link or directory.

@@ -47,6 +47,8 @@ func (s *subject) holds(fact decide.Fact) bool {
 	switch fact {
 	case decide.IsCommandOutput:
 		return slices.Contains(v.project.Logs, s.name)
+	case decide.IsDoubtful:
+		return v.IsDoubtful
 	case decide.InCache:
 		return v.isInCache(s.name)
 	case decide.IsFixedInGit, decide.IsGitIndex:

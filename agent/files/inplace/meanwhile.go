@@ -19,7 +19,7 @@ import (
 // maxSearchedEntries bounds the search, which also enters directories that were not sent.
 const maxSearchedEntries = 400_000
 
-// ChangedMeanwhile returns the files that this user has written between the submission and the last result.
+// ChangedMeanwhile returns the files that this user or another job has written between the submission and the last result.
 func (d *Directory) ChangedMeanwhile() (changed tree.NameList) {
 	top, err := os.Stat(d.top)
 	if err != nil || d.lastArrival.IsZero() || d.isAside {
@@ -58,8 +58,7 @@ func (d *Directory) visibleEntries(dir string) []fs.FileInfo {
 }
 
 func (d *Directory) wasWrittenMeanwhile(name string, info fs.FileInfo) bool {
-	isInTime := info.ModTime().After(d.project.SentAt) && !info.ModTime().After(d.lastArrival)
-	if !isInTime || !info.Mode().IsRegular() || !local.IsMine(info) {
+	if !changes.StampOf(info).LastChange().After(d.project.SentAt) || !info.Mode().IsRegular() || !local.IsMine(info) {
 		return false
 	}
 	if d.written[name] || slices.Contains(d.project.Logs, name) {
@@ -67,5 +66,10 @@ func (d *Directory) wasWrittenMeanwhile(name string, info fs.FileInfo) bool {
 	}
 
 	f := local.With(local.Paths{}, filepath.Join(d.top, name), info)
-	return f.LastChange().After(d.project.SentAt) && f.Maker(d.ledger) == nil && !f.HasWriter() // an open one is a log
+	if maker := f.Maker(d.ledger); maker != nil { // it is dated back too
+		return !d.ownStates[maker.SentAt.UnixNano()] && !f.LastChange().After(d.lastArrival)
+	}
+
+	isInTime := info.ModTime().After(d.project.SentAt) && !info.ModTime().After(d.lastArrival)
+	return isInTime && !f.HasWriter() // an open one is a log
 }

@@ -151,7 +151,9 @@ func (v *delivery) save(s *subject) error {
 	if err := v.disk.openDir(path.Dir(s.name)); err != nil {
 		return err
 	}
-	if err := v.bin.Take(filepath.Join(v.top, s.name), filepath.FromSlash(s.name), s.Holds(decide.MadeByJob)); err != nil {
+
+	isExpendable := s.Holds(decide.MadeByJob) && !v.IsDoubtful
+	if err := v.bin.Take(filepath.Join(v.top, s.name), filepath.FromSlash(s.name), isExpendable); err != nil {
 		return fmt.Errorf("keep it in the cache, %s: %w", v.bin.Dir(), err)
 	}
 

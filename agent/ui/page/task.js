@@ -141,6 +141,7 @@ function about(t, job) {
 			['Uses', usageText(t)],
 			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`, ofLargest]],
 			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', t.notice],
+			['Not found', t.cause?.missing_program ?? t.cause?.not_found], ['Lacked bash for', t.cause?.bash_syntax], ['Unfinished', t.cause?.unfinished_file],
 			['Owner', t.owner], ['Cancelled by', t.cancelled_by],
 		]),
 		usageCharts(samplesOf(t)),

@@ -47,7 +47,7 @@ func isOwnFile(f api.OutputStatus) bool { return !isResultFile(f) }
 // finish answers the call of a task, as soon as the file of its result is here.
 func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 	answer := answerOf(t)
-	s.noticeWarnings(t)
+	s.showNotices(t)
 
 	if i := slices.IndexFunc(t.Temp, isResultFile); i >= 0 {
 		answer.Held = &opaque.Held{Task: t.ID, Blob: t.Temp[i].Blob, Size: t.Temp[i].Size, Holder: t.WorkerID}

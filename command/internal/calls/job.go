@@ -44,6 +44,7 @@ func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 	files := b.newResultFiles(watch.Receiver)
 
 	watch.Printer = nil
+	watch.Out.Notices = nil
 	watch.Inspect = nil
 	watch.Files = func(ctx context.Context, e *api.StreamEvent) ([]string, error) {
 		position := uint64(e.Index)
@@ -92,7 +93,7 @@ func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *repl
 		f.out.noticeOnce(reasonCancelled, answer.Error.Message)
 	}
 
-	f.noticeWarnings(t)
+	f.showNotices(t)
 	f.plan.Own = f.to.Owns(t)
 	f.write(ctx, t, answer)
 	return answer

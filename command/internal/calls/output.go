@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -20,12 +21,14 @@ type output struct {
 	started bool // the first line is known
 	closed  bool
 
-	said sync.Map // the topics of noticeOnce
+	said    sync.Map       // the topics of noticeOnce
+	notices notice.Printer // only for the goroutine that reads the results
 }
 
 func newOutput() *output {
 	o := &output{}
 	o.changed.L = &o.mu
+	o.notices.Write = func(n notice.Notice) { o.notice(n.Text) }
 	return o
 }
 

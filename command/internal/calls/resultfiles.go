@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/inplace"
@@ -37,7 +39,7 @@ func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *repl
 		notes = nil
 	}
 	for _, n := range notes {
-		if n.Code != note.Missing { // a call need not make any
+		if n.Code != note.Missing && !strings.Contains(t.Notice, n.Text) { // a call need not make its outputs
 			f.out.noticeOnce(n.Text, cmp.Or(t.Input, "a call")+": "+n.Text)
 		}
 	}
@@ -81,24 +83,15 @@ func (f *resultFiles) noteWritten(name string) {
 	f.written[name] = true
 }
 
-// noticeWarnings passes on the first warning of each kind.
-func (b *bridge) noticeWarnings(t *api.TaskStatus) {
-	cause := t.Cause.OrZero()
-	if cause.SetupWarning != "" {
-		b.out.noticeOnce("setup", cause.SetupWarning)
-	}
-	if name := cause.DiscardedFile; name != "" {
-		b.out.noticeOnce("discarded", fmt.Sprintf("%s wrote %s, which was discarded; %s brings it back", cmp.Or(t.Input, "a call"), name, b.outputOption(name)))
-	}
-	if name := cause.StrayFile; name != "" {
-		b.out.noticeOnce("discarded", fmt.Sprintf("%s wrote %s, which is outside of the project and was discarded; write it into the project", cmp.Or(t.Input, "a call"), name))
-	}
+// showNotices passes the notices of a task to the caller.
+func (b *bridge) showNotices(t *api.TaskStatus) {
+	b.out.notices.Show(t, notice.Context{Name: cmp.Or(t.Input, "a call"), IsCall: true, HowToKeep: b.howToKeep})
 }
 
-// outputOption returns the option of the caller's package that brings a file back.
-func (b *bridge) outputOption(name string) string {
+// howToKeep names the option of the caller's package that brings a file back.
+func (b *bridge) howToKeep(name string) string {
 	if len(b.options.Flags.Given("node")) > 0 {
-		return fmt.Sprintf(`flags: ["-out", %q]`, name)
+		return fmt.Sprintf(`flags: ["-out", %q] brings it back`, name)
 	}
-	return fmt.Sprintf("project=True or outputs=[%q]", name)
+	return fmt.Sprintf("project=True or outputs=[%q] brings it back", name)
 }

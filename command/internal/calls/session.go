@@ -149,6 +149,7 @@ func (s *session) send(ctx context.Context, r *request) {
 
 // receive handles the events of the batch until they end.
 func (s *session) receive(ctx context.Context) {
+	s.sender.Out.Notices = nil
 	job := &follow.Job{Source: s.batch, Out: s.sender.Out, Inspect: s.inspect}
 	job.Ended = func(e follow.Ending) {
 		s.prints.end(e.Index, lineEnded)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
 )
@@ -49,11 +50,10 @@ type Job struct {
 	Ended   func(Ending)
 	Reuses  bool // the job is known to have -reuse
 
-	// HasImage says that the job is known to have an image, which the results of a batch may not name.
-	HasImage bool
-
-	// HowToKeep is as for outcome.FileHint.
+	// HasImage and HowToKeep are as in notice.Context. NameOf returns its Name; the default is the label.
+	HasImage  bool
 	HowToKeep func(name string) string
+	NameOf    func(*api.StreamEvent) string
 
 	// Flushed is called when the printed output has been written.
 	Flushed func() error
@@ -71,7 +71,6 @@ type Job struct {
 	Gaps      int   // tasks whose output lacks bytes
 
 	hasGap   map[tasks.ID]bool
-	hinter   fileHinter
 	reuse    reuseCount
 	programs programWatch
 }
@@ -210,23 +209,31 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 		j.Printer.Event(end.Label, e)
 	}
 
-	if e.Result != nil {
-		j.Results++
-		j.Out.noteOmission(e.Result)
-		j.reuse.add(e.Result)
+	if e.Result == nil {
+		return
 	}
-	if e.Result != nil && j.Endings != nil {
+
+	j.Results++
+	j.reuse.add(e.Result)
+	if j.Endings != nil {
 		j.Endings.Add(e.Index, end.Label, e.Result, end.Err)
 	}
-	if e.Result != nil && j.Ended != nil {
+	if j.Ended != nil {
 		j.Ended(end)
 	}
-	if e.Result != nil {
-		j.hinter.result(j.Out, e.Result, j.HowToKeep)
+	j.showNotices(end)
+}
+
+func (j *Job) showNotices(end Ending) {
+	if j.Out.Notices == nil {
+		return
 	}
-	if e.Result != nil && j.Printer != nil && !j.HasImage {
-		j.programs.noteMissing(j.Out, e.Result)
+
+	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HowToKeep: j.HowToKeep, OmitsFailures: j.Out.Quiet}
+	if j.NameOf != nil && end.Result.Notice != "" { // only such a remark has a name
+		known.Name = j.NameOf(end.StreamEvent)
 	}
+	j.Out.Notices.Show(end.Result, known)
 }
 
 // writeFiles calls Files without Mu.

@@ -8,8 +8,7 @@ import (
 
 // programWatch writes what the results of a job say about the programs of its workers.
 type programWatch struct {
-	saidMissing bool
-	builds      outcome.Builds
+	builds outcome.Builds
 }
 
 // takeBuilds moves the builds out of a result, so that -json prints no cause for an ordinary success.
@@ -24,18 +23,6 @@ func (w *programWatch) takeBuilds(t *api.TaskStatus) {
 	t.Cause = &cause
 	if cause == (tasks.Cause{}) {
 		t.Cause = nil
-	}
-}
-
-// noteMissing writes the first outcome.ProgramHint of a job. It does not wait for the end, so the user can stop a long job.
-func (w *programWatch) noteMissing(out *Streams, t *api.TaskStatus) {
-	if w.saidMissing {
-		return
-	}
-
-	if hint := outcome.ProgramHint(t); hint != "" {
-		w.saidMissing = true
-		out.Note("%s", hint)
 	}
 }
 

@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 const (
@@ -35,12 +34,10 @@ type Streams struct {
 	Bar *Bar
 	// Quiet makes Note write nothing.
 	Quiet bool
-	// killed reports whether a remark about killed processes was written.
-	killed bool
+	// Notices shows the notices of results. nil: another part of the program does.
+	Notices *notice.Printer
 	// leftTemp reports whether the note about files that stay on workers was written.
 	leftTemp bool
-	// warned reports whether the warning about the setup was written.
-	warned bool
 	// earlierRoundNoted reports whether the note about the output of an earlier round was written.
 	earlierRoundNoted bool
 	// preparingSince is when the present preparation was first reported; zero: there is no preparation.
@@ -54,6 +51,7 @@ func NewStreams(e *cmdutil.Env) *Streams {
 	s.Out = bufio.NewWriterSize(&shown{e.Stdout, s, e.Terminal}, 64<<10)
 	s.Err = bufio.NewWriterSize(&shown{e.Stderr, s, e.ErrTerminal}, 16<<10)
 	s.last = s.Out
+	s.Notices = &notice.Printer{Quiet: e.Quiet, Write: func(n notice.Notice) { s.Say("%s", n.Text) }}
 	return s
 }
 
@@ -105,23 +103,11 @@ func (s *Streams) Note(format string, a ...any) {
 	}
 }
 
-// Remark writes the remark about a task that is done, if there is one. Only the first about killed
-// processes is written: all tasks of a run usually have the same.
-func (s *Streams) Remark(label string, t *api.TaskStatus) {
-	s.warnOfSetup(t)
+// NoteTemp says once that files stay on their workers.
+func (s *Streams) NoteTemp(t *api.TaskStatus) {
 	if len(t.Temp) > 0 && !s.leftTemp {
 		s.leftTemp = true
 		s.Note("%s", delivery.TempNote(t.Run))
-	}
-
-	text := noticeWithoutWarning(t)
-	switch {
-	case text == "":
-	case !t.Cause.Is(tasks.CauseLeftProcesses): // it names files that were left out
-		s.Say("%s: %s", label, printable.Text(text))
-	case !s.killed:
-		s.killed = true
-		s.Note("%s: %s", label, printable.Text(text))
 	}
 }
 
@@ -143,15 +129,5 @@ func (s *Streams) noteEarlierRound(e *api.StreamEvent) {
 func (s *Streams) noteCut(label string, e *api.StreamEvent) {
 	if e.CutBytes > 0 {
 		s.Say("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
-	}
-}
-
-// noteOmission says what a result lacks of earlier attempts, if anything, even with -q.
-func (s *Streams) noteOmission(t *api.TaskStatus) {
-	if text := t.Cause.OrZero().Omission; text != "" {
-		s.Say("task %s: %s", t.ID.Short(), printable.Text(text))
-	}
-	if s.Quiet && t.Cause.Is(tasks.CauseResultsLost) { // otherwise the list of failures has it
-		s.Say("task %s: %s", t.ID.Short(), printable.Text(t.Error))
 	}
 }

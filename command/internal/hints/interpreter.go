@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -43,12 +43,12 @@ func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile
 		return aboutLineEnds(file)
 	case interpreter == "/bin/sh": // a worker that runs shell lines has that one
 		return ""
-	case interpreter == t.Cause.OrZero().MissingProgram: // outcome.ProgramHint names it
+	case interpreter == t.Cause.OrZero().MissingProgram: // package notice names it
 		return ""
 	case h.o.ImageName() != "" || !canRun(interpreter):
 		return ""
 	}
-	return printable.Text(fmt.Sprintf("%s needs %s, which %s may lack%s", file, interpreter, t.Worker, outcome.AdviceOnPrograms()))
+	return printable.Text(fmt.Sprintf("%s needs %s, which %s may lack%s", file, interpreter, t.Worker, notice.AdviceOnPrograms()))
 }
 
 func aboutLineEnds(script string) string {

@@ -43,10 +43,12 @@ func runStatus(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmduti
 // printStatusJSON prints all fields of a task, or of the tasks of a run.
 func printStatusJSON(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID) error {
 	run, err := cl.RunTasks(ctx, id)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(run.Tasks) == 1 && run.Tasks[0].ID == id: // the id of a task
+	}
+
+	warnOfData(e, run.Tasks)
+	if len(run.Tasks) == 1 && run.Tasks[0].ID == id { // the id of a task
 		return e.WriteJSON(&run.Tasks[0])
 	}
 	return e.WriteJSON(run)
@@ -96,7 +98,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 
 	b.Add("Cancelled", render.Prefixed("by ", t.CancelledBy))
 	b.Add("Notice", t.Notice)
-	b.Add("Hint", outcome.FileHint(t, nil))
+	addHints(b, *t)
 	addSettings(b, &run.RunSummary)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
@@ -205,9 +207,7 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return k.Notice != "" }); i >= 0 {
 		b.Add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
 	}
-	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.FileHint(&k, nil) != "" }); i >= 0 {
-		b.Add("Hint", outcome.FileHint(&r.Tasks[i], nil))
-	}
+	addHints(b, r.Tasks...)
 
 	addSettings(b, &r.RunSummary)
 	b.Add("Waits", r.Waits)

@@ -146,6 +146,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		Printer:   m.printer,
 		Ended:     m.result,
 		HowToKeep: hints.HowToKeep(m.Env, &m.o.Job),
+		NameOf:    func(*api.StreamEvent) string { return fmt.Sprint("input ", m.current.Seq) },
 		Reuses:    m.reuse != nil,
 		HasImage:  m.o.ImageName() != "",
 		Flushed:   func() error { return cmp.Or(m.saved.removePrinted(), m.log.out.Flush()) },
@@ -393,7 +394,7 @@ func (m *mapper) result(end follow.Ending) {
 	} else {
 		m.noteNumberedDirs(job, t)
 	}
-	m.Out.Remark(fmt.Sprint("input ", job.Seq), t)
+	m.Out.NoteTemp(t)
 	for _, n := range notes {
 		m.Out.Say("input %d: %s", job.Seq, n)
 	}

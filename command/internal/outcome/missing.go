@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // maxMissingHosts is how many hosts the line about a missing program names.
@@ -25,9 +25,6 @@ type missingProgram struct {
 	withoutEntrypoint bool // see tasks.Cause
 }
 
-// shellComplaint matches the messages of shells and env about a program, and captures its name.
-var shellComplaint = text.MustCompile(`(?:^|: |execute |run command )['‘]?([^\s:'‘’]+)['’]?: (?:(?:command )?not found|No such file or directory|Permission denied)`)
-
 // add counts the end of a task on a host.
 func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	status := ExitStatus(t)
@@ -40,7 +37,7 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 		m.withoutEntrypoint = true
 	}
 
-	name := programOf(t)
+	name := notice.UnstartedProgram(t)
 	if name == "" && t.Reason != tasks.Exit {
 		return // the worker has given another reason
 	}
@@ -56,24 +53,6 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	if at, found := slices.BinarySearch(m.hosts, host); !found {
 		m.hosts = slices.Insert(m.hosts, at, host)
 	}
-}
-
-// programOf returns the program that the worker or a shell could not start, or "".
-func programOf(t *api.TaskStatus) string {
-	if t.Cause.Is(tasks.CauseNoInterpreter) {
-		return t.Cause.Program
-	}
-
-	// A name with spaces is a command line that lacks -shell.
-	if t.Cause.Is(tasks.CauseNoProgram) && !strings.Contains(t.Cause.Program, " ") {
-		return t.Cause.Program
-	}
-
-	match := shellComplaint.FindStringSubmatch(t.LastLine)
-	if match == nil {
-		return ""
-	}
-	return match[1]
 }
 
 // entrypointLine is the line for tasks.Cause.WithoutEntrypoint.

@@ -232,7 +232,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 // result prints the remarks about a task that has ended.
 func (f *follower) result(e follow.Ending) {
 	f.ended++
-	f.Out.Remark(e.Label, e.Result)
+	f.Out.NoteTemp(e.Result)
 	f.sayHint(e.StreamEvent)
 
 	for _, n := range e.Notes {

@@ -77,6 +77,8 @@ type Spec struct {
 	GraceForGroup bool
 	// BeforeSignal, if not nil, is called just before processes of the task get a signal.
 	BeforeSignal func(SignalCause)
+	// BeforeClearing, if not nil, gets the processes that are about to be killed because they have outlasted the main one. Only Unix calls it.
+	BeforeClearing func(pids []int)
 	// Linger is how long output is read after the main process has exited, while a
 	// process outside of its group holds the stream open. 0: DefaultLinger.
 	Linger time.Duration

@@ -151,6 +151,9 @@ func (p *proc) awaitOthers(ctx context.Context) bool {
 		}
 		if left <= 0 {
 			p.noteGroup(running)
+			if p.s.BeforeClearing != nil {
+				p.s.BeforeClearing(running)
+			}
 			return false
 		}
 

@@ -15,6 +15,10 @@ import (
 // has lacked their directory, or has written outside of its project. The text of the outcome stays, because older commands
 // would print it for each task.
 func (d *Dir) RunAndExplain(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
+	return d.runAndFindUnfinished(a.Task, s, func() tasks.Outcome { return d.runAndFindMissing(ctx, a, s, do) })
+}
+
+func (d *Dir) runAndFindMissing(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	t := a.Task
 	if t.Project != nil {
 		return d.runAndFindStrays(t, s, func() tasks.Outcome { return d.RunAndCollect(ctx, a, s, do) })

@@ -43,6 +43,7 @@ const (
 	OfOtherTask  Reason = "has other contents from another task"
 	OfNewerJob   Reason = "is the result of a newer job"
 	OfAnotherJob Reason = "another of these jobs has a result of that name"
+	Doubted      Reason = "gets a doubtful result"
 )
 
 type rule struct {
@@ -149,10 +150,18 @@ var catchUpRules = []rule{
 }
 
 // Output decides for a file or link of -out, -out-always or -out-temp, in a job without a project.
-func Output(holds Facts) Decision { return first(outputRules, holds) }
+func Output(holds Facts) Decision { return withCare(first(outputRules, holds), holds) }
 
 // Change decides for a file or link that a task has made or changed in a project.
-func Change(holds Facts) Decision { return first(changeRules, holds) }
+func Change(holds Facts) Decision { return withCare(first(changeRules, holds), holds) }
+
+// withCare saves each file that a doubtful success replaces.
+func withCare(d Decision, holds Facts) Decision {
+	if d.Action == Write && holds(IsDoubtful) && !holds(Absent) && !holds(IsDirectory) {
+		return Decision{Save, Doubted}
+	}
+	return d
+}
 
 // Removal decides for a present file that a task has removed in a project.
 func Removal(holds Facts) Decision { return first(removalRules, holds) }

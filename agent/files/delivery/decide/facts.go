@@ -43,6 +43,9 @@ const (
 	CatchesUp        // see CatchingUp
 	IsFixedInGit     // an object or the configuration of a repository
 	IsGitIndex       // each git status may rewrite it
+
+	// The task.
+	IsDoubtful // it has succeeded, but may not have done all its work
 )
 
 // not returns the opposite of a fact.

@@ -23,6 +23,7 @@ var sentences = []sentence{
 	{decide.Save, decide.Edited, Saved, "replaced files that were changed here: %s"},
 	{decide.Save, decide.Unseen, Saved, "replaced files that the task has not seen: %s"},
 	{decide.Save, decide.Open, Saved, "replaced files that are open for writing here, so these writes go to the old ones: %s"},
+	{decide.Save, decide.Doubted, SavedInDoubt, "a doubtful result has replaced %s"},
 	{decide.Keep, decide.Open, StaysOpen, "kept files that the task has removed, because they are open for writing here: %s"},
 	{decide.Keep, decide.OfNewerJob, Superseded, "kept files of a cache that a newer job has made: %s"},
 	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks have made the same addition to %s, and it counts once; " + OwnFiles},
@@ -62,7 +63,7 @@ func (d *Decided) Notes(savedIn func() string) (notes []Note) {
 		}
 
 		text := fmt.Sprintf(s.text, names)
-		if s.code == Saved {
+		if s.action == decide.Save {
 			text += "; the old ones stay for 7 days in " + savedIn()
 		}
 		notes = append(notes, Note{Code: s.code, Text: text})

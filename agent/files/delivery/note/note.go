@@ -31,6 +31,7 @@ const (
 	Yielded                      // saved files were deleted early
 	Saved                        // files here were saved, and then replaced
 	Replaced                     // a returned link has given way
+	SavedInDoubt                 // as Saved, for a doubtful success
 )
 
 // New returns a note with a formatted text.

@@ -1,0 +1,101 @@
+// Package notice says what a user should know about a result beyond its status. It is not part of the stable API.
+//
+// [Of] is the only reader of the advisory fields of tasks.Cause. The commands, the packages and the Go API all show its notices through a
+// [Printer], so none chooses its own subset. A new field needs a rule here, and a row in command/message_notices_test.go.
+package notice
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// Code is the subject of a Notice.
+type Code string
+
+// These notices warn of data that may be wrong.
+const (
+	SetupWarning   Code = "setup_warning"
+	Omission       Code = "omission"
+	ResultsLost    Code = "results_lost"
+	LeftOut        Code = "left_out"
+	RanWithout     Code = "ran_without_program"
+	OtherShell     Code = "other_shell"
+	UnfinishedFile Code = "unfinished_file"
+)
+
+// These notices only give advice.
+const (
+	LeftProcesses    Code = "left_processes"
+	OtherPath        Code = "other_path"
+	DiscardedFile    Code = "discarded_file"
+	StrayFile        Code = "stray_file"
+	MissingOutputDir Code = "missing_output_dir"
+	OlderWorker      Code = "older_worker"
+	NoProgram        Code = "no_program"
+	NotReusable      Code = "not_reusable"
+)
+
+// WarnsOfData reports whether a notice appears even with -q.
+func (c Code) WarnsOfData() bool {
+	return c.explainsDoubt() || c == SetupWarning || c == Omission || c == ResultsLost || c == LeftOut
+}
+
+func (c Code) explainsDoubt() bool { return c == RanWithout || c == OtherShell || c == UnfinishedFile }
+
+// Notice is one remark about a result.
+type Notice struct {
+	Code Code
+	Text string // safe to print
+
+	topic      string // a job gets one notice for each code and topic
+	isOfItself bool   // each task gets its own
+}
+
+// Context is what the reader of a result knows beyond it. The zero value is valid.
+type Context struct {
+	Name string // of the task, such as its worker or its input; default: its id
+
+	// HasImage says that the job has an image, which the results of a batch may not name.
+	HasImage bool
+	// IsCall says that a package for Python or Node.js shows the notice.
+	IsCall bool
+	// OmitsFailures says that the errors of tasks are not printed.
+	OmitsFailures bool
+
+	// HowToKeep returns the advice for a discarded file. It is nil for a reader that does not know the line of the job.
+	HowToKeep func(name string) string
+}
+
+// Of returns the notices of a task that has ended.
+func Of(t *schema.TaskStatus, c Context) []Notice {
+	if t.Cause == nil && t.Notice == "" && t.State == tasks.StateDone {
+		return nil
+	}
+
+	r := &reading{Context: c, task: t, cause: t.Cause.OrZero()}
+	r.Name = cmp.Or(c.Name, "task "+t.ID.Short())
+
+	r.readRemarks()
+	r.readFiles()
+	r.readPrograms()
+
+	for i := range r.notices {
+		r.notices[i].Text = printable.Text(r.notices[i].Text)
+	}
+	return r.notices
+}
+
+// IsDoubtful reports whether a task has succeeded, although there is evidence that it has not done all its work.
+func IsDoubtful(t *schema.TaskStatus) bool {
+	c := t.Cause.OrZero()
+	return t.State == tasks.StateDone && cmp.Or(c.MissingProgram, c.NotFound, c.BashSyntax, c.UnfinishedFile) != ""
+}
+
+// ExplainsDoubt reports whether a doubtful task has a notice for that. A program that this host lacks too gets none.
+func ExplainsDoubt(t *schema.TaskStatus) bool {
+	return slices.ContainsFunc(Of(t, Context{}), func(n Notice) bool { return n.Code.explainsDoubt() })
+}

@@ -1,0 +1,119 @@
+package notice
+
+import (
+	"os/exec"
+	"path"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// canSendPrograms says whether this host has -image mine.
+const canSendPrograms = runtime.GOOS == "linux"
+
+// AdviceOnPrograms returns the end of a message about the programs of workers.
+func AdviceOnPrograms() string {
+	if !canSendPrograms {
+		return ""
+	}
+	return "; to run with the programs of this host, add -image mine"
+}
+
+var (
+	// missingLibrary matches the message of the loader of glibc, and captures the name of the library.
+	missingLibrary = text.MustCompile(`error while loading shared libraries: ([^\s:]+): cannot open`)
+
+	// shellComplaint matches the messages of shells and env about a program, and captures its name.
+	shellComplaint = text.MustCompile(`(?:^|: |execute |run command )['‘]?([^\s:'‘’]+)['’]?: (?:(?:command )?not found|No such file or directory|Permission denied)`)
+)
+
+// readPrograms says that a worker lacks a library, or a program which this host has.
+func (r *reading) readPrograms() {
+	place, advice := "on "+r.task.Worker, AdviceOnPrograms()
+	if r.hasImage() {
+		place = "in the image"
+	}
+	if r.hasImage() || r.IsCall {
+		advice = "; install it there"
+	}
+
+	if construct := r.cause.BashSyntax; construct != "" {
+		r.add(OtherShell, "the line has run without bash %s, so %.40q may have meant something else; install bash there, or write the line for sh", place, construct)
+	}
+
+	if name := r.skippedProgram(); name != "" {
+		r.addAbout(name, RanWithout, "%s is missing %s, where the line has run without it%s", tasks.Shorten(name, 80), place, advice)
+	} else if name := r.causeOfFailure(); name != "" {
+		r.add(NoProgram, "%s is missing %s%s", tasks.Shorten(name, 80), place, advice)
+	}
+}
+
+func (r *reading) hasImage() bool {
+	return r.HasImage || r.task.Image != "" || r.cause.Image != "" || r.cause.WithoutEntrypoint
+}
+
+// skippedProgram returns a program of this host without which the task has gone on, or "".
+func (r *reading) skippedProgram() string {
+	if r.cause.MissingProgram != "" {
+		return r.cause.MissingProgram
+	}
+
+	names := strings.Fields(r.cause.NotFound)
+	if i := slices.IndexFunc(names, isProgramHere); i >= 0 {
+		return names[i]
+	}
+	return ""
+}
+
+// causeOfFailure returns the program or library for which the task has failed, if -image mine would bring it.
+func (r *reading) causeOfFailure() string {
+	const statusNotFound = 127
+	t := r.task
+
+	isNotFound := t.Reason == tasks.NotFound || t.Reason == tasks.Exit && t.ExitCode == statusNotFound || t.Cause.Is(tasks.CauseNoInterpreter)
+	if !canSendPrograms || !isNotFound || r.hasImage() || t.Kind.HasCallee() {
+		return ""
+	}
+	if library := missingLibrary.FindStringSubmatch(t.LastLine); library != nil {
+		return library[1]
+	}
+
+	name := UnstartedProgram(t)
+	isFileOfTask := strings.Contains(name, "/") && !path.IsAbs(name)
+	if isFileOfTask || !isProgramHere(name) {
+		return ""
+	}
+	return name
+}
+
+// isProgramHere does not look at a network path of Windows, because a worker has chosen the name.
+func isProgramHere(name string) bool {
+	if strings.HasPrefix(strings.ReplaceAll(name, `\`, "/"), "//") {
+		return false
+	}
+
+	_, err := exec.LookPath(name)
+	return err == nil
+}
+
+// UnstartedProgram returns the program that the worker or the shell of a failed task could not start, or "".
+func UnstartedProgram(t *schema.TaskStatus) string {
+	if t.Cause.Is(tasks.CauseNoInterpreter) {
+		return t.Cause.Program
+	}
+
+	// A name with spaces is a command line that lacks -shell.
+	if t.Cause.Is(tasks.CauseNoProgram) && !strings.Contains(t.Cause.Program, " ") {
+		return t.Cause.Program
+	}
+
+	match := shellComplaint.FindStringSubmatch(t.LastLine)
+	if match == nil {
+		return ""
+	}
+	return match[1]
+}

@@ -1,0 +1,116 @@
+package notice
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
+)
+
+// reading collects the notices of one task.
+type reading struct {
+	Context
+	task  *schema.TaskStatus
+	cause tasks.Cause
+
+	notices []Notice
+}
+
+// add adds a notice that a job gets once.
+func (r *reading) add(code Code, format string, a ...any) { r.addAbout("", code, format, a...) }
+
+// addAbout adds a notice that a job gets once for each topic.
+func (r *reading) addAbout(topic string, code Code, format string, a ...any) {
+	r.notices = append(r.notices, Notice{Code: code, Text: fmt.Sprintf(format, a...), topic: topic})
+}
+
+// addOwn adds a notice that each task gets.
+func (r *reading) addOwn(code Code, name, text string) {
+	r.notices = append(r.notices, Notice{Code: code, Text: name + ": " + text, isOfItself: true})
+}
+
+// readRemarks passes on the sentences of agents.
+func (r *reading) readRemarks() {
+	t, cause := r.task, &r.cause
+
+	if cause.Omission != "" {
+		r.addOwn(Omission, "task "+t.ID.Short(), cause.Omission)
+	}
+	if cause.Is(tasks.CauseResultsLost) && r.OmitsFailures {
+		r.addOwn(ResultsLost, "task "+t.ID.Short(), t.Error)
+	}
+	if cause.SetupWarning != "" {
+		r.add(SetupWarning, "%s", cause.SetupWarning)
+	}
+
+	rest := strings.TrimPrefix(strings.TrimSuffix(t.Notice, cause.SetupWarning), cause.Omission)
+	switch rest = strings.Trim(rest, "; "); {
+	case rest == "":
+	case cause.Is(tasks.CauseLeftProcesses):
+		r.add(LeftProcesses, "%s: %s", r.Name, rest)
+	case r.IsCall:
+		r.addAbout(rest, LeftOut, "%s: %s", r.Name, rest)
+	default:
+		r.addOwn(LeftOut, r.Name, rest)
+	}
+
+	if cause.NotReusable != "" {
+		r.add(NotReusable, "a result is not kept for -reuse, because %s", cause.NotReusable)
+	}
+}
+
+// readFiles says why files have not arrived, or are incomplete.
+func (r *reading) readFiles() {
+	t, cause := r.task, &r.cause
+
+	// Only some workers may endanger the real directory, so each reason counts. A package has asked before its first call.
+	if why := cause.NoProjectPath; why != "" && !r.IsCall {
+		r.addAbout(why, OtherPath, "on %s the project has another path than here, so only relative paths work: %s", t.Worker, why)
+	}
+	if name := cause.UnfinishedFile; name != "" {
+		r.addAbout(name, UnfinishedFile, "%s may be incomplete, because a background process still had it open, and was killed at the end of its task; "+
+			"end the line or script with: wait", shownFile(name))
+	}
+
+	switch {
+	case cause.DiscardedFile != "":
+		r.readDiscardedFile(cause.DiscardedFile)
+	case cause.StrayFile != "":
+		r.readStrayFile(tasks.Shorten(cause.StrayFile, 200))
+	case cause.MissingOutputDir != "":
+		r.add(MissingOutputDir, "the directory %s does not exist on the worker; -relative makes the directories above each -out, or use mkdir -p in the command",
+			shownFile(cause.MissingOutputDir))
+	case oldtext.IsHarmlessChangeInRepository(t.Error):
+		r.add(OlderWorker, "without -in .git, such a change of .git fails only on a worker up to release 7; upgrade it, or add -exclude .git")
+	}
+}
+
+func (r *reading) readDiscardedFile(name string) {
+	advice := "to get files back, use -project, or name them with -out"
+	if r.HowToKeep != nil {
+		advice = r.HowToKeep(name)
+	}
+
+	if r.IsCall {
+		r.add(DiscardedFile, "%s wrote %s, which was discarded; %s", r.Name, name, advice)
+		return
+	}
+	r.add(DiscardedFile, "the job has made or changed %s, which was deleted with its work directory; %s", shownFile(name), advice)
+}
+
+func (r *reading) readStrayFile(name string) {
+	advice := "write it into the project"
+	if r.IsCall {
+		r.add(StrayFile, "%s wrote %s, which is outside of the project and was discarded; %s", r.Name, name, advice)
+		return
+	}
+
+	if strings.HasPrefix(name, "../") {
+		advice += ", or send a directory above with -project-root"
+	}
+	r.add(StrayFile, "the job has written %s on %s, outside of the project, so it does not come back; %s", name, r.task.Worker, advice)
+}
+
+func shownFile(name string) string { return tasks.QuoteWord(tasks.Shorten(name, 200)) }

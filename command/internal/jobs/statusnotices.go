@@ -1,0 +1,35 @@
+package jobs
+
+import (
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client/notice"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+)
+
+// addHints adds the notices of some tasks, apart from those that the fields Notice and Reuse show.
+func addHints(b *render.Fields, list ...api.TaskStatus) {
+	var current *api.TaskStatus
+	printer := notice.Printer{Write: func(n notice.Notice) {
+		switch {
+		case n.Code == notice.Omission, n.Code == notice.LeftOut, n.Code == notice.LeftProcesses:
+		case n.Code == notice.SetupWarning && current.Notice != "":
+		case n.Code == notice.NotReusable && len(list) == 1:
+		default:
+			b.Add("Hint", n.Text)
+		}
+	}}
+
+	for i := range list {
+		current = &list[i]
+		printer.Show(current, notice.Context{})
+	}
+}
+
+// warnOfData writes the notices about possibly wrong data to standard error.
+func warnOfData(e *cmdutil.Env, list []api.TaskStatus) {
+	printer := notice.Printer{Quiet: true, Write: func(n notice.Notice) { e.Note("%s", n.Text) }}
+	for i := range list {
+		printer.Show(&list[i], notice.Context{})
+	}
+}

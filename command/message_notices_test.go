@@ -1,0 +1,143 @@
+//go:build unix
+
+package command_test
+
+import (
+	"bytes"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/command"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
+)
+
+// advisoryFields says for each advisory field of a cause whether it warns of wrong data.
+var advisoryFields = map[string]bool{
+	"SetupWarning":   true,
+	"Omission":       true,
+	"MissingProgram": true,
+	"NotFound":       true,
+	"BashSyntax":     true,
+	"UnfinishedFile": true,
+
+	"DiscardedFile":    false,
+	"StrayFile":        false,
+	"MissingOutputDir": false,
+	"NoProjectPath":    false,
+	"NotReusable":      false,
+}
+
+// factualFields give no notice for one task. They explain its failure, are fields of status, or enter the summary of a job.
+var factualFields = []string{
+	"Code", "Program", "Image", "WithoutEntrypoint", "FilesDroppedOn", "Blob",
+	"KeptSeconds", "NotKept", "NoMemoryLimit",
+	"NotReused", "FilesAtSubmitter", "Builds",
+}
+
+func TestEachFieldOfCauseIsClassed(t *testing.T) {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[tasks.Cause]()) {
+		if _, isAdvisory := advisoryFields[field.Name]; isAdvisory == slices.Contains(factualFields, field.Name) {
+			t.Errorf("Cause.%s must be in either advisoryFields or factualFields", field.Name)
+		}
+	}
+}
+
+func TestEachNoticeReachesEachCommand(t *testing.T) {
+	const mark = "/bin/sh" // a program of this host
+
+	for field, warnsOfData := range advisoryFields {
+		t.Run(field, func(t *testing.T) {
+			suite.ThoroughUnless(t, field == "NotFound" || field == "StrayFile")
+
+			inProjectPool(t, func(t *testing.T, p *projectPool) {
+				p.success.Cause = &tasks.Cause{}
+				reflect.ValueOf(p.success.Cause).Elem().FieldByName(field).SetString(mark)
+				if field == "Omission" || field == "SetupWarning" {
+					p.success.Text = mark
+				}
+
+				check := func(reader, said string, isWanted bool) {
+					if times := strings.Count(said, mark); times > 1 || isWanted != (times == 1) {
+						t.Errorf("%s prints %q; want the notice: %v", reader, said, isWanted)
+					}
+				}
+
+				id := p.runDetached("-out a", "write,a")
+				for _, line := range []string{
+					"submit -out a edit write,a", "submit -json edit", "submit -project edit", "map edit ::: list",
+					"wait " + id, "logs " + id, "attach " + id, "fetch " + id, "retry -wait -all " + id,
+				} {
+					quiet := strings.Replace(line, " ", " -q ", 1)
+					check(line, p.line("%s", line).stderr, true)
+					check(quiet, p.line("%s", quiet).stderr, warnsOfData)
+				}
+
+				check("status", p.line("status %s", id).stdout, true)
+				check("status -json", p.line("status -json %s", id).stderr, warnsOfData)
+				check("calls", p.answersOfCall(), field != "NoProjectPath") // it asks the workers beforehand
+			})
+		})
+	}
+}
+
+// answersOfCall returns all that a package gets for one call.
+func (p *projectPool) answersOfCall() string {
+	p.edit("write,module.py")
+
+	var answers bytes.Buffer
+	said := p.runOn("calls -py module.py:f -interpreter fake", func(e *command.Env) {
+		e.Stdin = strings.NewReader(`{"id":0,"args":[""]}` + "\n" + `{"end":true}` + "\n")
+		e.Stdout = &answers
+	})
+	return said + answers.String()
+}
+
+func TestDoubtfulSuccessSavesWhatItReplaces(t *testing.T) {
+	for _, flags := range []string{"-project", "-out a"} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.run(0, "submit %s edit write,a,yesterday", flags)
+
+			said := p.says(0, "submit -q "+flags+" edit lack,/bin/sh write,a", "/bin/sh is missing")
+			_, bin, _ := strings.Cut(said, "for 7 days in ")
+			bin, _, _ = strings.Cut(bin, "\n")
+			if old, _ := os.ReadFile(bin + "/a"); string(old) != "yesterday" {
+				t.Errorf("with %s, the saved file has %q after %q", flags, old, said)
+			}
+			p.wantFiles("a=")
+
+			p.saysNothing("fetch -q " + p.runDetached(flags, "lack,absent-here-too write,a,today"))
+		})
+	}
+}
+
+func TestReuseRepeatsDoubtAndKeepsNoEmptyResult(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		for contents, want := range map[string]int{"": 2, "x": 1} {
+			runs := 0
+			p.meanwhile = func() { runs++ }
+
+			for range 2 {
+				p.says(0, "submit -q -reuse -out a edit pause lack,/bin/sh write,a,"+contents, "/bin/sh is missing")
+			}
+			if runs != want {
+				t.Errorf("the task with the result %q has run %d times, want %d", contents, runs, want)
+			}
+		}
+	})
+}
+
+func TestNoticeOfFailureOmitsHiddenFilesAndCaches(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,old/CACHEDIR.TAG")
+		const line = "submit -project edit write,d/.state/x write,old/x write,new/CACHEDIR.TAG write,new/A "
+
+		p.says(1, line+"write,log fail", `has changed "log", but`)
+		if said := p.run(1, line+"fail"); strings.Contains(said, "has changed") {
+			t.Errorf("submit prints %q", said)
+		}
+	})
+}

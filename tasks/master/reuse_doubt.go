@@ -1,0 +1,44 @@
+package master
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// isEmptyInDoubt reports whether a success has an empty result, and evidence that it has not done all its work. Any other
+// doubtful success is kept with its cause, so that its notice appears again.
+func (t *task) isEmptyInDoubt(r *tasks.Result) bool {
+	if cause := r.Cause.OrZero(); cause.NotFound == "" && cause.UnfinishedFile == "" {
+		return false
+	}
+	if len(r.Outputs) == 0 {
+		return len(r.Stdout)+len(r.Value) == 0
+	}
+	return slices.ContainsFunc(r.Outputs, t.mayHaveEmptyFile)
+}
+
+func (t *task) mayHaveEmptyFile(f tasks.OutputFile) bool {
+	if f.Mode != tasks.TreeMode {
+		return fs.FileMode(f.Mode).IsRegular() && f.Len() == 0
+	}
+	if listing := t.reuse().listing; f.Blob != "" {
+		return listing.blob != f.Blob || listing.files == nil || slices.ContainsFunc(listing.files, t.mayHaveEmptyFile)
+	}
+
+	for entries := tree.NewReader(bytes.NewReader(f.Inline)); ; {
+		e, note, err := entries.Next()
+		if err != nil {
+			return err != io.EOF
+		}
+
+		hasContents := note == "" && e.Mode.IsRegular() && !e.Apart && e.Same == ""
+		if hasContents && e.Size == 0 {
+			return true
+		}
+	}
+}
