@@ -418,7 +418,7 @@ const maxCompared = 16
 func (s *Scheduler) pick(t *Task) (best *Worker) {
 	c := t.Class
 	left := len(c.ready)
-	hasPreference := c.prefer != nil || c.prefersWarm() || c.key.checkpoint || c.isNested()
+	hasPreference := c.prefer != nil || c.prefersWarm() || c.key.checkpoint || c.key.prefersMounts || c.isNested()
 	if left > maxCompared && !hasPreference {
 		left = 2
 	}
@@ -452,6 +452,9 @@ func (c *Class) prefers(w, o *Worker) bool {
 		return a > b
 	}
 	if a, b := c.carrierRank(w), c.carrierRank(o); a != b {
+		return a > b
+	}
+	if a, b := c.mountRank(w), c.mountRank(o); a != b {
 		return a > b
 	}
 	if c.prefersWarm() && c.warmthOf(w) != c.warmthOf(o) {

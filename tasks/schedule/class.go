@@ -67,6 +67,7 @@ type key struct {
 	returnsFiles                          bool // a backlog of files must not delay tasks without any
 	slots                                 int  // as in tasks.Options
 	depth                                 int  // as in tasks.Task
+	prefersMounts                         bool // see project.go
 	need, ship                            string
 
 	checkpoint  bool             // the tasks have a checkpoint
@@ -102,6 +103,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	if isBatch := !group.IsZero() && t.N <= 1; !isBatch { // a second class would change the order of a batch
 		k.returnsFiles = sub.Task.ReturnsFiles()
 	}
+	k.prefersMounts = prefersMounts(&sub.Task)
 	k.checkpoint = sub.Task.Checkpoint != nil
 	k.setup = sub.Task.Setup != nil
 	k.feature = release.ForWorker(release.Job{Task: &sub.Task, Target: t, Options: &sub.Options})

@@ -17,8 +17,8 @@
 //
 // A worker may run a task if it matches the target and has not refused the task. It gets no task that failed there
 // as long as other workers match. If several workers have room for a task, it goes to the one that the target
-// prefers. Among these it goes to one that has its environment and a free slot, then to one that has its inputs and a
-// free slot, and then to the least loaded.
+// prefers. Among these it goes to one with a free slot that mounts its project, or else has its environment, or else has its
+// inputs, and then to the least loaded.
 //
 // Tasks with input files deviate a little from the order of age: a worker skips those that were announced to another
 // worker, and prefers those whose inputs it holds. A task is skipped a bounded number of times, and only for another task
@@ -60,6 +60,7 @@
 //   - needs.go: resources such as GPUs, and tasks with no slot or all.
 //   - nested.go: calls that borrow the slots of the functions that wait for them.
 //   - environment.go: setups and images.
+//   - project.go: workers that show a project at its own path.
 //   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.
 //   - move.go: tasks that one worker prepares while another could start them sooner.

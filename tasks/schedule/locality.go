@@ -257,5 +257,6 @@ func (s *Scheduler) canReplace(w, picked *Worker, t *Task) bool {
 
 	isColder := c.prefersWarm() && c.warmthOf(w) < c.warmthOf(picked)
 	isWorseCarrier := c.carrierRank(w) < c.carrierRank(picked)
-	return !isColder && !isWorseCarrier && c.Score(w) >= c.Score(picked)
+	losesMounts := c.mountRank(w) < c.mountRank(picked)
+	return !isColder && !isWorseCarrier && !losesMounts && c.Score(w) >= c.Score(picked)
 }

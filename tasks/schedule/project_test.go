@@ -1,0 +1,57 @@
+package schedule
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+func inProject(_ *Task, s *tasks.Submission) { s.Task.Project = &tasks.Project{Path: "/home/me/p"} }
+
+// mountTable has more workers than pick compares by default. Only w0 mounts.
+func mountTable() *table {
+	b := newTable(slices.Repeat([]int{3}, 2*maxCompared)...)
+	for _, w := range b.workers {
+		w.Info.Release = 8
+	}
+	b.workers[0].Info.Images = "linux/amd64"
+
+	b.act()
+	return b
+}
+
+func TestProjectPrefersFreeWorkerThatMounts(t *testing.T) {
+	b := mountTable()
+
+	for i, wantsMounts := range []bool{true, true, true, false} {
+		task := b.queue("a", inProject)
+		b.act()
+
+		if task.Worker == nil {
+			t.Fatalf("task %d waits", i)
+		}
+		if mounts := task.Worker == b.workers[0]; mounts != wantsMounts {
+			t.Errorf("task %d goes to %s; want the worker that mounts: %t", i, task.Worker.ID, wantsMounts)
+		}
+	}
+}
+
+func TestHolderOfProjectDoesNotReplaceWorkerThatMounts(t *testing.T) {
+	b := mountTable()
+	task := b.queue("a", inProject)
+
+	if b.s.canReplace(b.workers[1], b.workers[0], task) {
+		t.Error("a worker without mounts can replace one that mounts")
+	}
+}
+
+func TestPreferenceOfUserOutranksMounts(t *testing.T) {
+	b := mountTable()
+	task := b.queue("a", inProject, func(_ *Task, s *tasks.Submission) { s.Target.Prefer = `name == "w1"` })
+	b.act()
+
+	if task.Worker != b.workers[1] {
+		t.Errorf("the task goes to %s, want w1", task.Worker.ID)
+	}
+}
