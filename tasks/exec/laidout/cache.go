@@ -49,8 +49,9 @@ type Config struct {
 // Job says whom a directory serves.
 type Job struct {
 	Master, Owner string
-	Setup         string // the path of the prepared files, of which each slot has its own; may be empty
+	Setup         string // the path of a setup or a project, of which each slot has its own; may be empty
 	Run           tasks.ID
+	KeepsBytecode bool // see bytecode.go; the task must return no __pycache__
 }
 
 func (j Job) differsOnlyInRun(other Job) bool {
@@ -144,7 +145,7 @@ func (c *Cache) choose(next usage, plan *Plan) (d *Dir, last usage) {
 		c.tallyLocked(next.job, d.isUsefulFor(plan))
 	} else if d = c.similarLocked(next.job, plan); d == nil {
 		c.lastNumber++
-		d = &Dir{cache: c, name: strconv.Itoa(c.lastNumber)}
+		d = &Dir{cache: c, name: strconv.Itoa(c.lastNumber), keepsBytecode: next.job.KeepsBytecode}
 		c.dirs = append(c.dirs, d)
 	}
 
@@ -174,7 +175,7 @@ func (c *Cache) similarLocked(job Job, plan *Plan) *Dir {
 			if e := d.has[wanted.Name]; e != nil {
 				named += e.weight()
 			}
-			if 2*named >= d.use.weight {
+			if 2*named >= d.use.weight-d.bytecodeWeight {
 				return d
 			}
 		}

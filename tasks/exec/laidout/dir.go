@@ -18,6 +18,9 @@ type Dir struct {
 	name  string // constant; in the directory of the cache
 	use   usage  // guarded by Cache.mu
 
+	keepsBytecode  bool  // constant
+	bytecodeWeight int64 // the part of weight that no plan has
+
 	path      string // where it is now; empty: it is not made yet
 	plan      *Plan
 	has       map[string]*Entry  // the entries on the disk
@@ -57,6 +60,7 @@ func (d *Dir) reset() {
 	d.path = ""
 	d.has = map[string]*Entry{}
 	d.weight = 0
+	d.bytecodeWeight = 0
 	d.snapshot = changes.New(d.cache.trustsTimes())
 	d.opened = map[string]bool{}
 
@@ -78,13 +82,20 @@ func (d *Dir) addPending(entries iter.Seq[*Entry]) {
 // set records an entry on the disk, or its absence for nil.
 func (d *Dir) set(name string, e *Entry) {
 	if had := d.has[name]; had != nil {
-		d.weight -= had.weight()
+		d.addWeight(had, -had.weight())
 		delete(d.has, name)
 	}
 
 	if e != nil {
-		d.weight += e.weight()
+		d.addWeight(e, e.weight())
 		d.has[name] = e
+	}
+}
+
+func (d *Dir) addWeight(e *Entry, weight int64) {
+	d.weight += weight
+	if e.isBytecode {
+		d.bytecodeWeight += weight
 	}
 }
 

@@ -9,7 +9,8 @@
 //	d.Seal()                   // sets the modes, times and owners of directories, and records the state
 //	d.Return(ctx)              // after the task: removes what package changes finds
 //
-// So the same steps repair a directory after a task, and bring it to the next version of its inputs.
+// So the same steps repair a directory after a task, and bring it to the next version of its inputs. Only the compiled
+// modules of a Python environment can stay, see bytecode.go.
 //
 // A task pays for what it touches. The entries that tasks share are planned once (Plan.SetBase), and each step visits only the
 // names that differ (Dir.pending). On Linux, the kernel reports what a task has touched, see package changes.

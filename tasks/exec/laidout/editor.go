@@ -33,7 +33,7 @@ func (d *Dir) edit(do func(*editor) error) error {
 	return do(&editor{d, root})
 }
 
-// repair removes all that differs from the records.
+// repair removes all that differs from the records, except for the bytecode that stays.
 func (e *editor) repair() error {
 	found, err := e.snapshot.Compare(e.root)
 	if err != nil {
@@ -42,6 +42,7 @@ func (e *editor) repair() error {
 
 	// Only names from the disk are removed. If it ignores case, an absent name may lead to another entry.
 	present, absent := map[string]bool{}, map[string]bool{}
+	var bytecode []string
 	for _, c := range found {
 		switch {
 		case c.Kind == changes.Touched:
@@ -52,6 +53,8 @@ func (e *editor) repair() error {
 			return errTopChanged
 		case c.Kind == changes.Removed:
 			absent[c.Name] = true
+		case e.mayBeBytecode(c):
+			bytecode = append(bytecode, c.Name)
 		default:
 			present[c.Name] = true
 			e.noteTrace(c)
@@ -68,7 +71,12 @@ func (e *editor) repair() error {
 	if err := e.remove(present, absent); err != nil {
 		return err
 	}
-	return e.closeDirs(nil)
+
+	kept, err := e.keepBytecode(bytecode)
+	if err != nil {
+		return err
+	}
+	return e.closeDirs(kept)
 }
 
 // noteTrace adds a change to the traces if it is more than one of the mode or the links.

@@ -24,6 +24,8 @@ type Entry struct {
 
 	list   *List       // nil if it is in none
 	extent tree.Extent // in the tree of that list, if there is one
+
+	isBytecode bool // a task has made it, see bytecode.go
 }
 
 // weight estimates both the space of an entry and the work of making it.

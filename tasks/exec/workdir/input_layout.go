@@ -42,6 +42,7 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 	job := laidout.Job{Master: a.CallerID, Owner: cmp.Or(a.Task.Owner, a.Task.By), Run: a.Run}
 	view := cmp.Or(v, &View{})
 	job.Setup = view.Path
+	job.KeepsBytecode = a.Task.Project != nil
 
 	hasFiles := hasInputs(a.Task) || len(view.Below) > 0
 	hasOtherUse := a.Task.Callee != nil || view.Keep || view.Merged != nil

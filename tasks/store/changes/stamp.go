@@ -26,6 +26,10 @@ type Stamp struct {
 	Device, Inode uint64 // 0 if the system does not report them
 }
 
+// HasFurtherNames reports whether the result of Lstat is that of a file with hard links. It is false if the system does not
+// report them.
+func HasFurtherNames(info fs.FileInfo) bool { return stateOf(info).links > 1 }
+
 // StampOf returns the stamp in the result of Lstat.
 func StampOf(info fs.FileInfo) Stamp {
 	s := stateOf(info)
