@@ -137,10 +137,12 @@ func (s *Supervisor) killDead() (dead []os.DirEntry, err error) {
 	}
 
 	for _, d := range dead {
-		b := broodOf(filepath.Join(s.cfg.Root, d.Name()))
+		dir := filepath.Join(s.cfg.Root, d.Name())
+		b := broodOf(dir)
 		b.Kill()
+		workdir.FreeStablePaths(dir)
 	}
-	return dead, nil
+	return os.ReadDir(s.cfg.Root) // without the freed paths, which new tasks may get
 }
 
 // makeDir makes the directory of this agent, with the record, and opens the nets.

@@ -8,6 +8,7 @@
 //	ROOT/TASK-ATTEMPT.elsewhere  a file with the path of a directory that the attempt made outside of ROOT
 //	ROOT/spare-N/                a directory that attempts without inputs use in turn, see Spares
 //	ROOT/laid-out/N/             a directory with inputs, between two attempts; see package laidout
+//	ROOT/../project-KEY-N/       a project without mounts; successive attempts get the same path
 //
 // TMPDIR is a hidden directory, so a plain ls shows only the task's own files. Most
 // files that programs make in HOME are hidden too. An output pattern matches them

@@ -37,11 +37,11 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 		if hasEnvironment(a.Task) {
 			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
 		}
-
-		view := View{Sub: ProjectName}
-		if isShown {
-			view.Shown = caches.home()
+		if !isShown {
+			return runAtStablePath(ctx, cfg, a, do)
 		}
+
+		view := View{Sub: ProjectName, Shown: caches.home()}
 		return RunIn(ctx, cfg, forProject(a, isShown), view, do)
 	})
 }

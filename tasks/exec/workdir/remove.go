@@ -53,7 +53,7 @@ func (d *Dir) Remove() error {
 	return errors.Join(err, RemoveAll(d.path))
 }
 
-// RemoveRoot removes root with all work directories in it, the links of its Shortcut, and the
+// RemoveRoot removes root with all work directories in and beside it, the links of its Shortcut, and the
 // paths that Elsewhere recorded. It stops when ctx ends. No process may use the directories any more.
 func RemoveRoot(ctx context.Context, root string) error {
 	RemoveAll(shortcutPath(root)) // an error: another user has the name, so there are none
@@ -63,6 +63,8 @@ func RemoveRoot(ctx context.Context, root string) error {
 	}
 
 	os.Chmod(root, st.Mode().Perm()|0o700) // a task of the agent's user may have closed it; an error shows below
+	FreeStablePaths(root)
+
 	dirs, err := os.ReadDir(root)
 	errs := []error{err}
 	for _, e := range dirs {
