@@ -77,6 +77,6 @@ func selectSituations(pattern string) ([]situation, error) {
 		return nil, err
 	}
 
-	all := slices.Concat(projectSituations, python)
+	all := slices.Concat(projectSituations, workerSituations(), python)
 	return slices.DeleteFunc(all, func(s situation) bool { return !wanted.MatchString(s.name) }), nil
 }
