@@ -3,14 +3,12 @@
 package command_test
 
 import (
-	"bytes"
 	"os"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -69,31 +67,23 @@ func TestEachNoticeReachesEachCommand(t *testing.T) {
 				id := p.runDetached("-out a", "write,a")
 				for _, line := range []string{
 					"submit -out a edit write,a", "submit -json edit", "submit -project edit", "map edit ::: list",
-					"wait " + id, "logs " + id, "attach " + id, "fetch " + id, "retry -wait -all " + id,
+					"wait " + id, "logs " + id, "attach " + id, "fetch " + id,
 				} {
 					quiet := strings.Replace(line, " ", " -q ", 1)
 					check(line, p.line("%s", line).stderr, true)
 					check(quiet, p.line("%s", quiet).stderr, warnsOfData)
 				}
 
+				p.run(1, "submit -project edit append,later")
+				p.edit("write,later")
+				check("retry -q", p.line("retry -q -wait -project last").stderr, warnsOfData)
+
 				check("status", p.line("status %s", id).stdout, true)
 				check("status -json", p.line("status -json %s", id).stderr, warnsOfData)
-				check("calls", p.answersOfCall(), field != "NoProjectPath") // it asks the workers beforehand
+				check("calls", p.call(nil, "", "").stderr, field != "NoProjectPath") // it asks the workers beforehand
 			})
 		})
 	}
-}
-
-// answersOfCall returns all that a package gets for one call.
-func (p *projectPool) answersOfCall() string {
-	p.edit("write,module.py")
-
-	var answers bytes.Buffer
-	said := p.runOn("calls -py module.py:f -interpreter fake", func(e *command.Env) {
-		e.Stdin = strings.NewReader(`{"id":0,"args":[""]}` + "\n" + `{"end":true}` + "\n")
-		e.Stdout = &answers
-	})
-	return said + answers.String()
 }
 
 func TestDoubtfulSuccessSavesWhatItReplaces(t *testing.T) {

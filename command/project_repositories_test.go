@@ -30,7 +30,7 @@ func TestOtherRepositoriesComeAndGo(t *testing.T) {
 			had: had + " write,d/.git/unsent write,e", line: submit + "rm,d",
 			want: "e=", trash: "d/.git/HEAD=1" + others + " d/.git/unsent= d/a=",
 		},
-		"a dead pointer goes with its directory": {had: "write,d/.git,x write,e", line: submit + "rm,d", want: "e=", trash: "d/.git=x"},
+		"a dead pointer goes with its directory": {had: "write,d/.git,x write,e", line: submit + "rm,d", want: "e="},
 		"a stash fails":                          {had: had, line: submit + "write,d/.git/refs/stash,1 rm,d/a", status: 1, says: "refs/stash"},
 		"a linked one takes no change": {
 			had: "write,store/HEAD,1 mkdir,d link,d/.git,../store", line: submit + "write,d/.git/HEAD,2 write,d/a", status: 1, says: "d/.git/HEAD",

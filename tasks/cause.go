@@ -41,7 +41,7 @@ type Cause struct {
 
 	// FilesDroppedOn names the agent that had no room for the files of a cancelled task.
 	FilesDroppedOn string `json:"files_dropped_on,omitempty"`
-	// SetupWarning says that the setup may not give the task the intended files. It is the last part of Text.
+	// SetupWarning says that the setup or the work directory may not give the task the intended files. It is the last part of Text.
 	SetupWarning string `json:"setup_warning,omitempty"`
 
 	// Omission says how earlier attempts may make a success differ from an undisturbed one. It is the first part of Text.

@@ -16,7 +16,9 @@ var projectSituations = []situation{
 	{name: "project/subdirectory", steps: fromSubdirectory},
 	{name: "project/make", steps: buildWithMake},
 	{name: "project/git-checkout", steps: gitCheckout},
+	{name: "project/rare-checkout", steps: rareCheckout},
 	{name: "project/cloned-dependency", steps: clonedDependency},
+	{name: "project/other-repository", steps: otherRepository},
 }
 
 func editsInTurn(d *dice) (steps []step) {
@@ -111,40 +113,4 @@ func buildWithMake(d *dice) []step {
 		steps = append(steps, local(edit), submitWords("make"), local("make"))
 	}
 	return append(steps, submitWords("make clean"))
-}
-
-// newRepository makes the current directory a repository with one commit.
-const newRepository = `git init -q -b main && echo 1 >lib.h && echo '*.o' >.gitignore && git add . && git commit -qm first && git tag v1`
-
-// checkouts make a directory called work from the repository origin.
-var checkouts = []string{
-	`git clone -q origin work`,
-	`git clone -q --depth 1 "file://$PWD/origin" work`,
-	`git clone -q origin work && git -C work checkout -q --detach && git -C work gc -q`,
-	`git -C origin worktree add -q ../work`,
-}
-
-func gitCheckout(d *dice) []step {
-	const inspect = "git describe --tags --dirty && git status --short && git log --oneline && git diff HEAD"
-
-	return []step{
-		local("mkdir origin && cd origin && " + newRepository),
-		local(checkouts[d.seed%uint64(len(checkouts))]),
-		submit("touch lib.o && echo 2 >>lib.h && " + inspect).after("cd work"),
-		local(d.oneOf("git commit -qam second", "git add .", "git stash -q")).after("cd work"),
-		submit(inspect).after("cd work"),
-		local(inspect).after("cd work"),
-	}
-}
-
-// clonedDependency builds as CMake's FetchContent does.
-func clonedDependency(*dice) []step {
-	const build = "test -d build/lib/.git || { rm -rf build && git clone -q lib.bundle build/lib; }; git -C build/lib describe --tags"
-
-	return []step{
-		local("mkdir lib && cd lib && " + newRepository + " && git bundle create -q ../lib.bundle --all && rm -rf ../lib"),
-		submit(build),
-		submit(build),
-		local(build),
-	}
 }

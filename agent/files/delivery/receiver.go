@@ -134,8 +134,6 @@ func (r *Receiver) Receive(ctx context.Context, t *api.TaskStatus, p Plan) (note
 	if err == nil && needsReceipt {
 		r.queueTaskReceipt(ctx, t.ID)
 	}
-
-	notes = slices.DeleteFunc(notes, func(n note.Note) bool { return n.Code == note.SavedInDoubt && !notice.ExplainsDoubt(t) })
 	return r.repeats.filter(notes), err
 }
 
@@ -146,7 +144,10 @@ func (r *Receiver) deliver(ctx context.Context, t *api.TaskStatus, p Plan) ([]no
 	}
 
 	r.cfg.Dir = resolveDetours(r.cfg.Dir)
-	return r.withRoom(t, func() ([]note.Note, error) { return r.deliverOnce(ctx, t, p) })
+	notes, err := r.withRoom(t, func() ([]note.Note, error) { return r.deliverOnce(ctx, t, p) })
+
+	isUnexplained := func(n note.Note) bool { return n.Code == note.SavedInDoubt && !notice.ExplainsDoubt(t) }
+	return slices.DeleteFunc(notes, isUnexplained), err
 }
 
 func (r *Receiver) deliverOnce(ctx context.Context, t *api.TaskStatus, p Plan) ([]note.Note, error) {

@@ -200,3 +200,17 @@ func TestRepositoriesOfCheckoutAreOwn(t *testing.T) {
 		t.Errorf("the own and the rebuilt repositories are %s, want %s", got, want)
 	}
 }
+
+func TestReferencesOfReftableTravelAsFiles(t *testing.T) {
+	// A git without reftables ignores the extension, and is asked all the same.
+	top := t.TempDir()
+	shell(t, top, `git init -q -b main --ref-format=reftable 2>/dev/null || { git init -q -b main; git config extensions.refstorage reftable; }
+echo 1 >a; git add a; git commit -qm first; git tag -am one v1; git branch other; echo 2 >a; git stash -q; echo 3 >a`)
+
+	const line = "git stash -q; git stash pop -q; git stash list; git describe --dirty; git for-each-ref"
+	dir, _ := copyOfProject(t, top)
+	if got, want := shell(t, dir, line), shell(t, top, line); got != want {
+		t.Errorf("git says in the copy:\n%s\nand here:\n%s", got, want)
+	}
+	shell(t, dir, "test -s .git/refs/heads/main && test -s .git/packed-refs && ! grep -i refstorage .git/config")
+}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -41,7 +42,26 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 	defer cleanUp(kept.Of(ctx, a), func() error { return RemoveAll(dir) }, &out)
 
 	view := View{Path: filepath.Join(dir, upperName), Sub: ProjectName}
-	return RunIn(ctx, cfg, forProject(a, false), view, do)
+	return RunIn(ctx, cfg, forProject(a, false), view, func(d *Dir, s *process.Spec) tasks.Outcome {
+		if isConcurrent := filepath.Base(dir) != name+"-1"; isConcurrent && a.Task.Callee == nil {
+			d.warnOfOtherCopy(name, a.Task.Project.SentAt)
+		}
+		return do(d, s)
+	})
+}
+
+// warnOfOtherCopy looks for a stable path in the files of a project, once for each job.
+func (d *Dir) warnOfOtherCopy(name string, sentAt time.Time) {
+	search := &pathSearch{}
+	if d.cfg.Projects != nil {
+		search = d.cfg.Projects.searchOf(&tasks.Project{Path: name, SentAt: sentAt})
+	}
+	search.once.Do(func() { search.found.Store(findStoredPath(d.root, ".", [][]byte{[]byte(name + "-")})) })
+
+	if file := search.found.Load().(string); file != "" {
+		d.Warn(fmt.Sprintf("%.200q contains a path at which another task of the project may run on this worker, so a tool that follows it mixes their files; "+
+			"run one task at a time, or leave the file out with -exclude", file))
+	}
 }
 
 // claimStablePath makes the first free directory with a name. It never waits for one.
