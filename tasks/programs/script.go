@@ -1,16 +1,12 @@
 package programs
 
 import (
-	"io"
-	"os"
 	"path"
 	"slices"
 	"strings"
-	"syscall"
-)
 
-// headBytes is how much of a #! line Linux reads.
-const headBytes = 256
+	"github.com/scagent/scagent/tasks/syntax/shebang"
+)
 
 // Needed returns the programs of a shell line, and the interpreters of the scripts that it calls by relative paths. Without a
 // line, it returns the interpreter that env seeks for the script of argv; any other missing program fails the start.
@@ -40,34 +36,9 @@ func isScript(word string) bool {
 
 // interpreterOf returns the program in the #! line of a file, or the one that env starts there. In doubt it returns "".
 func interpreterOf(file string) string {
-	line, found := strings.CutPrefix(firstLine(file), "#!")
-	words := strings.Fields(line)
-	if len(words) > 1 && path.Base(words[0]) == "env" {
-		words = words[1:]
-	}
-	if len(words) > 1 && words[0] == "-S" {
-		words = words[1:]
-	}
-
-	if !found || len(words) == 0 || !plainName.MatchString(words[0]) {
+	program, isCertain := shebang.Read(file).Program()
+	if !isCertain || !plainName.MatchString(program) {
 		return ""
 	}
-	return words[0]
-}
-
-// firstLine returns "" unless it can read a regular file.
-func firstLine(file string) string {
-	if st, err := os.Stat(file); err != nil || !st.Mode().IsRegular() {
-		return ""
-	}
-
-	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-
-	head, _ := io.ReadAll(io.NewSectionReader(f, 0, headBytes))
-	line, _, _ := strings.Cut(string(head), "\n")
-	return line
+	return program
 }

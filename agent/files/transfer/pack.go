@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/syntax/shebang"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -206,9 +207,8 @@ func DropBlobs(c Store, hashes []string) {
 // maxScriptBytes is the size of the largest file that is checked for the marks and line ends of Windows.
 const maxScriptBytes = 16 << 20
 
-// forUnix matches a script whose #! line names a shell or Python. They reject a byte-order mark or CRLF line ends,
-// at least in some places.
-var forUnix = text.MustCompile(`^#![ \t]*(\S*/)?(env[ \t]+((-\S*|\S*=\S*)[ \t]+)*(\S*/)?)?((ba|da|a|z|k|mk|fi|c|tc)?sh|python[0-9.]*)(\s|$)`)
+// strictInterpreter matches a shell or Python. They reject a byte-order mark or CRLF line ends, at least in some places.
+var strictInterpreter = text.MustCompile(`(^|/)((ba|da|a|z|k|mk|fi|c|tc)?sh|python[0-9.]*)$`)
 
 // PackScript packs the file of -file. A script for a shell or Python that was saved on Windows is converted as
 // dos2unix does it; other files are not changed.
@@ -267,7 +267,8 @@ func fromWindows(file string, note func(string)) (script []byte, removed string,
 		return nil, "", err
 	}
 	isMisencoded := mark != text.None && text.Check(script, mark) != nil
-	if isMisencoded || !forUnix.Match(script) {
+	interpreter, _ := shebang.Parse(script).Program()
+	if isMisencoded || !strictInterpreter.MatchString(interpreter) {
 		return nil, "", nil
 	}
 

@@ -5,10 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 
 // FuzzFindInHead checks that the path of an interpreter is a part of one line at the beginning of the file.
 func FuzzFindInHead(f *testing.F) {
+	const headBytes = 1024
+
 	f.Add("#! /bin/sh -e\r\nhome = /a b\r\n")
 	f.Add("#!" + strings.Repeat("/a", headBytes))
 	file := filepath.Join(f.TempDir(), "program")
@@ -19,7 +23,7 @@ func FuzzFindInHead(f *testing.F) {
 		}
 
 		head := content[:min(len(content), headBytes)]
-		for _, found := range []string{findInHead(file, shebang), findInHead(file, venvHome)} {
+		for _, found := range []string{shebang.Read(file).Path(), venvHomeIn(file)} {
 			if !strings.Contains(head, found) || strings.ContainsAny(found, "\r\n") {
 				t.Errorf("%q is found in %q", found, head)
 			}

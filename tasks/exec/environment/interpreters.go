@@ -3,32 +3,24 @@ package environment
 import (
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/syntax/shebang"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // The files of a setup name programs of the host, such as the Python of a virtual environment. An upgrade can move
 // these, which the key does not show. So a build lists them, and each attempt checks the list.
 
-const (
-	// maxInterpreters bounds the list, and so the cost for each attempt.
-	maxInterpreters = 32
-	// headBytes is how much of a file is searched for the path of an interpreter.
-	headBytes = 1024
-)
+// maxInterpreters bounds the list, and so the cost for each attempt.
+const maxInterpreters = 32
 
-var (
-	shebang  = text.MustCompile(`^#![ \t]*(\S+)`)
-	venvHome = text.MustCompile(`(?m)^home = ([^\r\n]+)`)
-)
+var venvHome = text.MustCompile(`(?m)^home = ([^\r\n]+)`)
 
 // interpreters maps paths of the host to the files that they have led to, without links. "" stands for no file.
 type interpreters map[string]string
@@ -101,9 +93,9 @@ func interpreterOf(file string, kind fs.FileMode) string {
 
 	switch {
 	case kind.IsRegular() && filepath.Base(file) == "pyvenv.cfg":
-		return findInHead(file, venvHome)
+		return venvHomeIn(file)
 	case isProgram && kind.IsRegular():
-		return findInHead(file, shebang)
+		return shebang.Read(file).Path()
 	case isProgram:
 		target, _ := os.Readlink(file) // an error: it is not a link
 		return target
@@ -111,16 +103,10 @@ func interpreterOf(file string, kind fs.FileMode) string {
 	return ""
 }
 
-// findInHead returns the group of a pattern in the beginning of a file, or "".
-func findInHead(file string, pattern text.Regexp) string {
-	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-
-	head, _ := io.ReadAll(io.LimitReader(f, headBytes)) // an error: nothing matches
-	if match := pattern.FindSubmatch(head); match != nil {
+// venvHomeIn returns the directory of the Python that a pyvenv.cfg names, or "".
+func venvHomeIn(file string) string {
+	head, _ := shebang.ReadHead(file) // nothing matches an unreadable file
+	if match := venvHome.FindSubmatch(head); match != nil {
 		return string(match[1])
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks/syntax/cmdline"
+	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 
 // HeadBytes is the number of bytes at the beginning of a file that decide what runs it.
@@ -68,7 +69,7 @@ func choose(name string, head []byte, interpreter string) []string {
 	if interpreter != "" {
 		return []string{interpreter}
 	}
-	if argv := shebang(head); argv != nil {
+	if argv := shebang.Parse(head).Command(); argv != nil {
 		return argv
 	}
 	if native(head) {
@@ -104,50 +105,7 @@ func onSystem(goos, name string, argv []string, installed func(program string) b
 	return append([]string{program}, options...)
 }
 
-// shebang returns the words of a #! line, nil if there is none.
-func shebang(head []byte) []string {
-	line, ok := bytes.CutPrefix(head, []byte("#!"))
-	if !ok {
-		return nil
-	}
-
-	line, _, _ = bytes.Cut(line[:min(len(line), HeadBytes)], []byte("\n"))
-	trimmed := strings.TrimSpace(strings.ReplaceAll(string(line), "\t", " "))
-	program, rest, _ := strings.Cut(trimmed, " ")
-	rest = strings.TrimSpace(rest)
-	switch {
-	case program == "":
-		return nil
-	case rest == "":
-		return []string{program}
-	case path.Base(program) != "env" || strings.ContainsAny(rest, `"'\$`):
-		return []string{program, rest}
-	}
-
-	words := strings.Fields(rest)
-	if words[0] == "-S" {
-		words = words[1:]
-	}
-	beginsWithProgram := len(words) > 0 && !strings.HasPrefix(words[0], "-") && !strings.Contains(words[0], "=")
-	if beginsWithProgram {
-		return words // env would only look the program up in the PATH
-	}
-	return append([]string{program}, strings.Fields(rest)...)
-}
-
-// programMagics are the first bytes of programs.
-var programMagics = []string{
-	"\x7fELF",
-	"\xcf\xfa\xed\xfe", // Mach-O, 64 bits
-	"\xce\xfa\xed\xfe", // Mach-O, 32 bits
-	"\xca\xfe\xba\xbe", // Mach-O, universal
-}
-
 // native reports whether the file is a program: ELF, Mach-O or, on windows, PE.
 func native(head []byte) bool {
-	begins := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
-	if slices.ContainsFunc(programMagics, begins) {
-		return true
-	}
-	return runtime.GOOS == "windows" && begins("MZ")
+	return shebang.IsBinary(head) || runtime.GOOS == "windows" && bytes.HasPrefix(head, []byte("MZ"))
 }

@@ -1,13 +1,13 @@
 package survey
 
 import (
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/syntax/shebang"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -48,7 +48,6 @@ var unneeded = map[string][]string{
 var projectEnvironments = []string{".venv", "venv", "node_modules"}
 
 var (
-	shebang      = text.MustCompile(`^#![ \t]*(/\S+)`)
 	venvHome     = text.MustCompile(`(?m)^home = ([^\r\n]+)`)
 	windowsDrive = text.MustCompile(`^/mnt/[a-z]/`) // WSL adds these to PATH
 )
@@ -158,7 +157,13 @@ func (c *choice) addProgram(path string) {
 	}
 
 	c.singles[path] = true
-	c.addProgram(findInHead(path, shebang))
+	c.addInterpreterOf(path)
+}
+
+func (c *choice) addInterpreterOf(script string) {
+	if interpreter := shebang.Read(script).Path(); filepath.IsAbs(interpreter) {
+		c.addProgram(interpreter)
+	}
 }
 
 // addEnvironmentsOnTheWay takes those with a link that leads to a program. The python of a venv is such a link.
@@ -201,7 +206,7 @@ func (c *choice) addInstallation(dir string) bool {
 	if exists(dir, "shims") {
 		c.addPublicFile(filepath.Join(c.home, ".tool-versions"))
 	}
-	c.addProgramDir(c.trace(findInHead(filepath.Join(dir, "pyvenv.cfg"), venvHome)))
+	c.addProgramDir(c.trace(venvHomeIn(filepath.Join(dir, "pyvenv.cfg"))))
 	c.examinePrograms(filepath.Join(dir, "bin"))
 	return true
 }
@@ -261,7 +266,7 @@ func (c *choice) examinePrograms(dir string) {
 		case e.Type() == os.ModeSymlink:
 			c.addProgram(path)
 		case e.Type().IsRegular() && !isOfDistribution:
-			c.addProgram(findInHead(path, shebang))
+			c.addInterpreterOf(path)
 		}
 	}
 }
@@ -285,21 +290,10 @@ func isProgram(path string) bool {
 	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
 }
 
-// findInHead returns the group of a pattern in the beginning of a regular file, or "".
-func findInHead(file string, pattern text.Regexp) string {
-	const headBytes = 1024
-
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-		return ""
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-
-	head, _ := io.ReadAll(io.LimitReader(f, headBytes)) // an error: nothing matches
-	if match := pattern.FindSubmatch(head); match != nil {
+// venvHomeIn returns the directory of the Python that a pyvenv.cfg names, or "".
+func venvHomeIn(file string) string {
+	head, _ := shebang.ReadHead(file) // nothing matches an unreadable file
+	if match := venvHome.FindSubmatch(head); match != nil {
 		return string(match[1])
 	}
 	return ""
