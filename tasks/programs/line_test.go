@@ -32,7 +32,7 @@ func TestInLineFindsOnlyProgramsThatTheLineNeeds(t *testing.T) {
 		"exported path":     {"sort x; export PATH=bin; jq . x", "sort"},
 		"sourced file":      {". ./env; jq . x", ""},
 		"here-document":     {"cat <<END\njq x\nEND", "cat"},
-		"unbalanced":        {"jq ') \\", "jq"},
+		"unbalanced":        {"jq ') \\", ""},
 	} {
 		if got := strings.Join(InLine(c.line), " "); got != c.want {
 			t.Errorf("%s: InLine(%q) = %q, want %q", name, c.line, got, c.want)

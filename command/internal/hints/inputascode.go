@@ -7,24 +7,21 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/shell"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
-
-// inputMark stands for an input in a shell line. A command line cannot contain it.
-const inputMark = '\x00'
 
 // WarnOfInputAsCode prints a warning if a shell would read the inputs as a part of its script.
 func WarnOfInputAsCode(parser *replacement.Parser, o *jobflags.Program, note func(string)) {
 	switch {
 	case o.Shell == "":
 		warnOfInputInScript(parser, o.Operands, note)
-	case shellwords.IsQuoted(markInputs(parser, o.Shell), inputMark):
+	case shell.QuotesPlaceholder(markInputs(parser, o.Shell)):
 		note("-shell has a replacement string inside quotes, where an input such as $(…) can run as code; " +
 			`map quotes each input itself, so end the quotes before it: "text "{}`)
-	case shellwords.IsInArithmetic(markInputs(parser, o.Shell), inputMark):
-		note("-shell has a replacement string inside $((…)), where an input such as $(…) can run as code; " +
+	case shell.ComputesPlaceholder(markInputs(parser, o.Shell)):
+		note("-shell has a replacement string inside $((…)) or other arithmetic, where an input such as $(…) can run as code; " +
 			"unless all inputs are numbers, use expr: $(expr {} + 1)")
 	}
 }
@@ -36,28 +33,28 @@ var (
 
 // warnOfInputInScript prints a warning if a command puts its input into the script of sh -c. Inputs get no quotes there.
 func warnOfInputInScript(parser *replacement.Parser, command []string, note func(string)) {
-	shell := slices.IndexFunc(command, func(word string) bool { return slices.Contains(shells, path.Base(word)) })
-	if shell < 0 {
+	at := slices.IndexFunc(command, func(word string) bool { return slices.Contains(shells, path.Base(word)) })
+	if at < 0 {
 		return
 	}
 
-	args := command[shell+1:]
+	args := command[at+1:]
 	flag := slices.IndexFunc(args, scriptFlag.MatchString)
 	if flag < 0 || flag+1 == len(args) {
 		return
 	}
 
 	script := markInputs(parser, args[flag+1])
-	inputIsScript := script == string(inputMark) // the inputs are meant as commands
-	if strings.ContainsRune(script, inputMark) && !inputIsScript {
-		note("the script of " + path.Base(command[shell]) + " -c has a replacement string, so an input such as $(…) can run as code, " +
+	inputIsScript := script == shell.Placeholder // the inputs are meant as commands
+	if strings.Contains(script, shell.Placeholder) && !inputIsScript {
+		note("the script of " + path.Base(command[at]) + " -c has a replacement string, so an input such as $(…) can run as code, " +
 			`even inside quotes; pass it as an argument: sh -c 'echo "$1"' sh ` + cmp.Or(parser.Whole, "{}"))
 	}
 }
 
-// markInputs returns a text with inputMark for each replacement string. {#} and {%} are numbers, and get no mark.
+// markInputs returns a text with shell.Placeholder for each replacement string. {#} and {%} are numbers, and get no mark.
 func markInputs(parser *replacement.Parser, text string) string {
-	mark := string(inputMark)
+	mark := shell.Placeholder
 	in := &replacement.Input{Text: mark + "/" + mark}
 	in.Columns = slices.Repeat([][]string{{in.Text}}, max(parser.Width, len(parser.Names)))
 

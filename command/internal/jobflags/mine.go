@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
 // slowFreezeBytes take long enough for a notice where there is no bar.
@@ -100,7 +101,8 @@ func (o *Job) namedPrograms(home string) []string {
 	}
 	words = append(words, programs.InLine(o.Shell)...)
 
-	if first, _, _ := strings.Cut(strings.TrimSpace(o.Shell), " "); first != "" {
+	if commands := shell.Commands(o.Shell); len(commands) > 0 {
+		first := commands[0][0]
 		words = append(words, strings.NewReplacer("~/", home+"/", "$HOME/", home+"/").Replace(first))
 	}
 	return slices.DeleteFunc(words, func(word string) bool { return !strings.Contains(word, "/") })

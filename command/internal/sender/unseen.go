@@ -5,13 +5,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
 // A worker may read a file of this host from a shared disk. No key covers that file, so a run that reuses must name it.
@@ -112,33 +112,11 @@ func wordsOf(t *tasks.Task, values []string) []string {
 		texts = append(texts, string(arg))
 	}
 	for _, text := range slices.AppendSeq(texts, maps.Values(t.Env)) {
-		words = appendWords(words, text)
-	}
-	return words
-}
-
-var quotedText = regexp.MustCompile(`'[^']*'|"[^"]*"`)
-
-func appendWords(words []string, text string) []string {
-	if strings.ContainsAny(text, `'"`) {
-		for _, quoted := range quotedText.FindAllString(text, -1) {
-			words = append(words, quoted[1:len(quoted)-1])
+		for _, path := range shell.Paths(text) {
+			if !path.IsOutput {
+				words = append(words, path.Name)
+			}
 		}
-	}
-
-	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\n'\"`=,;|&<()[]", r) }
-	isOutput := false
-
-	for field := range strings.FieldsFuncSeq(text, isSeparator) {
-		word, _, _ := strings.Cut(field, ">")
-		if len(word) > 2 && word[0] == '-' && word[2] == '/' {
-			word = word[2:]
-		}
-
-		if word != "" && !isOutput {
-			words = append(words, word)
-		}
-		isOutput = strings.HasSuffix(field, ">")
 	}
 	return words
 }

@@ -3,6 +3,7 @@ package environment
 import (
 	"strings"
 
+	"github.com/scagent/scagent/tasks/syntax/shell"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -24,7 +25,7 @@ type installer struct {
 }
 
 // hostProgram begins the pattern of a program that is in the PATH, or has an absolute path.
-const hostProgram = `^(\w+=\S* |sudo |env |exec |time |if |then |else |do |\{ |-\S+ )*(/\S*/)?`
+const hostProgram = `^(\w+=\S* |sudo |env |exec |time |-\S+ )*(/\S*/)?`
 
 func hostCommand(pattern string) text.Regexp {
 	return text.MustCompile(hostProgram + "(" + pattern + ")")
@@ -107,24 +108,16 @@ func (in *installer) installsOutside(command, seen string) bool {
 	return in.command.MatchString(command) && (in.local == nil || !in.local.MatchString(seen))
 }
 
-// shellToken matches a comment, a redirection, a separator of commands (group 1) or a word (group 2).
-var shellToken = text.MustCompile(`#.*|\d?[<>]+&? *[^\s;&|()]+|([;&|()\n])|((?:'[^']*'|"[^"]*"|\$\([^)]*\)|[^\s;&|()<>])+)`)
-
 // simpleCommands splits a shell line. A space follows each word, and no word contains quotes or spaces.
 func simpleCommands(line string) (commands []string) {
 	unquote := strings.NewReplacer(`'`, "", `"`, "", " ", "_", "\n", "_")
-	line = strings.ReplaceAll(line, "\\\n", "") + "\n"
 
-	var command strings.Builder
-	for _, token := range shellToken.FindAllStringSubmatch(line, -1) {
-		separator, word := token[1], token[2]
-		switch {
-		case word != "":
+	for _, words := range shell.Commands(line) {
+		var command strings.Builder
+		for _, word := range words {
 			command.WriteString(unquote.Replace(word) + " ")
-		case separator != "" && command.Len() > 0:
-			commands = append(commands, command.String())
-			command.Reset()
 		}
+		commands = append(commands, command.String())
 	}
 	return commands
 }

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/internal/mask"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
 // maxLinePaths limits the paths of a line that a strayWatch looks at.
@@ -97,11 +97,7 @@ func (d *Dir) watchStrays(t *tasks.Task, s *process.Spec) *strayWatch {
 
 // pathsInLine returns the words of the line that lead out of the project, for a program that starts in start.
 func (w *strayWatch) pathsInLine(start string) (found []linePath) {
-	isSeparator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`"'=<>|&;(),:`, r) }
-	line := w.task.Shell + " " + strings.Join(w.task.Argv, " ")
-
-	// A whole argument may be a path with spaces.
-	for _, word := range slices.Concat(w.task.Argv, strings.FieldsFunc(line, isSeparator)) {
+	for _, word := range wordsOf(w.task) {
 		at := path.Clean(word)
 		if strings.HasPrefix(at, "../") {
 			at = path.Join(start, at)
@@ -113,6 +109,17 @@ func (w *strayWatch) pathsInLine(start string) (found []linePath) {
 		}
 	}
 	return found
+}
+
+// wordsOf returns the texts of a task's command that may be paths.
+func wordsOf(t *tasks.Task) []string {
+	words := slices.Clone(t.Argv) // a whole argument may be a path with spaces
+	for _, text := range append([]string{t.Shell}, t.Argv...) {
+		for _, p := range shell.Paths(text) {
+			words = append(words, strings.Split(p.Name, ":")...) // as in png:/tmp/out
+		}
+	}
+	return words
 }
 
 func (w *strayWatch) mayBeStray(at string) bool {

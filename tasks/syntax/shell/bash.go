@@ -1,0 +1,168 @@
+package shell
+
+import (
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// BashSyntax returns the constructs of a line that bash knows and dash misreads, each once. Their names, such as "&>", contain no
+// data of the line. time and local do not count, because they work with dash too.
+func BashSyntax(line string) (constructs []string) {
+	s := parseAs(syntax.LangBash, line)
+	var own []string // the functions and variables that the line defines
+
+	s.walk(func(n syntax.Node) bool {
+		if name := definedBy(n); isBashName(name) && !slices.Contains(own, name) {
+			own = append(own, name)
+		}
+		for _, construct := range []string{bashConstruct(n), braceExpansion(n)} {
+			if construct != "" && !slices.Contains(constructs, construct) {
+				constructs = append(constructs, construct)
+			}
+		}
+		return true
+	})
+
+	return slices.DeleteFunc(constructs, func(construct string) bool { return slices.Contains(own, construct) })
+}
+
+// definedBy returns the name of a function, that of a variable with its dollar sign, or "".
+func definedBy(n syntax.Node) string {
+	switch n := n.(type) {
+	case *syntax.FuncDecl:
+		if n.Name != nil {
+			return n.Name.Value
+		}
+	case *syntax.Assign:
+		if n.Name != nil {
+			return "$" + n.Name.Value
+		}
+	case *syntax.WordIter:
+		return "$" + n.Name.Value
+	case *syntax.Word: // as in "read UID"
+		return "$" + n.Lit()
+	}
+	return ""
+}
+
+// bashConstruct returns the name of a node that needs bash, or "".
+func bashConstruct(n syntax.Node) string {
+	switch n := n.(type) {
+	case *syntax.CallExpr:
+		return bashCall(n)
+	case *syntax.DeclClause:
+		return bashDeclaration(n)
+	case *syntax.Redirect:
+		return bashRedirection(n)
+	case *syntax.ParamExp:
+		return bashParameter(n)
+	case *syntax.TestClause:
+		return "[["
+	case *syntax.ArithmCmd, *syntax.CStyleLoop:
+		return "(("
+	case *syntax.LetClause:
+		return "let"
+	case *syntax.CoprocClause:
+		return "coproc"
+	case *syntax.ProcSubst:
+		return n.Op.String() + "…)"
+	case *syntax.Assign:
+		if n.Array != nil || n.Index != nil {
+			return "a=(…)"
+		}
+		return nameIf(n.Append, "+=")
+	case *syntax.BinaryCmd:
+		return nameIf(n.Op == syntax.PipeAll, "|&")
+	case *syntax.FuncDecl:
+		return nameIf(n.RsrvWord, "function")
+	case *syntax.ForClause:
+		return nameIf(n.Select, "select")
+	case *syntax.CaseItem:
+		return nameIf(n.Op != syntax.Break, n.Op.String())
+	case *syntax.SglQuoted:
+		return nameIf(n.Dollar, "$'…'")
+	case *syntax.ArithmExp:
+		return nameIf(n.Bracket, "$[…]")
+	case *syntax.UnaryArithm:
+		return nameIf(n.Op == syntax.Inc || n.Op == syntax.Dec, n.Op.String())
+	case *syntax.BinaryArithm:
+		return nameIf(n.Op == syntax.Pow, "**")
+	}
+	return ""
+}
+
+func nameIf(applies bool, name string) string {
+	if applies {
+		return name
+	}
+	return ""
+}
+
+func bashRedirection(r *syntax.Redirect) string {
+	switch {
+	case r.Op == syntax.RdrAll, r.Op == syntax.AppAll, r.Op == syntax.WordHdoc:
+		return r.Op.String()
+	case r.N != nil: // dash has only the descriptors 0 to 9
+		return nameIf(len(r.N.Value) > 1 && !strings.Contains(r.N.Value, Placeholder), "10>")
+	case r.Op == syntax.DplOut:
+		target := strings.ReplaceAll(unquoted(r.Word.Parts), Placeholder, "")
+		return nameIf(strings.Trim(target, "0123456789-$") != "", ">&FILE")
+	}
+	return ""
+}
+
+func bashParameter(p *syntax.ParamExp) string {
+	switch {
+	case p.Index != nil:
+		return "${a[…]}"
+	case p.Excl:
+		return "${!x}"
+	case p.Slice != nil:
+		return "${x:1:2}"
+	case p.Repl != nil:
+		return "${x/a/b}"
+	case p.Exp != nil: // a variable of bash with a default is meant for any shell
+		operator := p.Exp.Op.String()
+		return nameIf(strings.ContainsAny(operator, "^,@"), "${x"+operator+"}")
+	case p.Param != nil:
+		return nameIf(isBashName("$"+p.Param.Value), "$"+p.Param.Value)
+	}
+	return ""
+}
+
+var (
+	escaped       = text.MustCompile(`(?s)\\.`)
+	braceList     = text.MustCompile(`\{(\{[^{}]*\}|[^{}])*,.*\}`)
+	braceSequence = text.MustCompile(`\{(-?\d+\.\.-?\d+|[a-zA-Z]\.\.[a-zA-Z])(\.\.-?\d+)?\}`)
+)
+
+// braceExpansion looks at the words of a node in which bash expands braces. syntax.SplitBraces would ignore backslashes.
+func braceExpansion(n syntax.Node) string {
+	var words []*syntax.Word
+	switch n := n.(type) {
+	case *syntax.CallExpr:
+		words = n.Args
+	case *syntax.WordIter:
+		words = n.Items
+	}
+
+	for _, w := range words {
+		word := bare(w)
+		if !strings.Contains(word, "{") {
+			continue
+		}
+
+		word = escaped.ReplaceAllString(word, `"`)
+		switch {
+		case braceList.MatchString(word):
+			return "{a,b}"
+		case braceSequence.MatchString(strings.ReplaceAll(word, Placeholder, "1")):
+			return "{1..3}"
+		}
+	}
+	return ""
+}

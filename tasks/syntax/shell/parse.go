@@ -1,0 +1,101 @@
+package shell
+
+import (
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// These bound the stack of the parser, which is recursive. No system starts a longer line.
+const (
+	maxLineBytes = 128 << 10
+	maxBrackets  = 10_000
+)
+
+// Placeholder stands for an input in a line. It is valid as a word, a name and an operand, and means nothing special.
+const Placeholder = "_scagent_input_"
+
+// script is a parsed line.
+type script struct {
+	text string
+	file *syntax.File // nil: the line is not valid
+}
+
+// parse reads a line as bash or else as sh, for which ((a); b) is valid too.
+func parse(line string) script {
+	if s := parseAs(syntax.LangBash, line); s.file != nil {
+		return s
+	}
+	return parseAs(syntax.LangPOSIX, line)
+}
+
+func parseAs(language syntax.LangVariant, line string) script {
+	brackets := strings.Count(line, "(") + strings.Count(line, "{") + strings.Count(line, "[")
+	if line == "" || len(line) > maxLineBytes || brackets > maxBrackets {
+		return script{}
+	}
+
+	defer func() { recover() }() // a fault of the parser must not end an agent
+
+	line = strings.ToValidUTF8(line, "\uFFFD") // shells accept any bytes
+	parser := syntax.NewParser(syntax.Variant(language), syntax.KeepComments(true))
+
+	file, err := parser.Parse(strings.NewReader(line), "")
+	if err != nil {
+		return script{}
+	}
+	return script{text: line, file: file}
+}
+
+// walk visits the nodes, parents first. It skips the children of a node for which visit returns false.
+func (s script) walk(visit func(syntax.Node) bool) {
+	if s.file != nil {
+		syntax.Walk(s.file, func(n syntax.Node) bool { return n == nil || visit(n) })
+	}
+}
+
+// has reports whether any node matches.
+func (s script) has(matches func(syntax.Node) bool) (found bool) {
+	s.walk(func(n syntax.Node) bool {
+		found = found || matches(n)
+		return !found
+	})
+	return found
+}
+
+// source returns a node as it was typed.
+func (s script) source(n syntax.Node) string {
+	end := min(n.End().Offset(), uint(len(s.text)))
+	return s.text[min(n.Pos().Offset(), end):end]
+}
+
+// unquoted returns a word without its quotes. Backslashes stay, and each expansion becomes a dollar sign.
+func unquoted(parts []syntax.WordPart) string {
+	var word strings.Builder
+	for _, part := range parts {
+		switch part := part.(type) {
+		case *syntax.Lit:
+			word.WriteString(part.Value)
+		case *syntax.SglQuoted:
+			word.WriteString(part.Value)
+		case *syntax.DblQuoted:
+			word.WriteString(unquoted(part.Parts))
+		default:
+			word.WriteString("$")
+		}
+	}
+	return word.String()
+}
+
+// bare returns a word with a double quote in place of each quoted part and each expansion.
+func bare(w *syntax.Word) string {
+	var word strings.Builder
+	for _, part := range w.Parts {
+		if literal, ok := part.(*syntax.Lit); ok {
+			word.WriteString(literal.Value)
+		} else {
+			word.WriteString(`"`)
+		}
+	}
+	return word.String()
+}
