@@ -121,6 +121,7 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, source string) (isTorn b
 		p.isUnsettled.Store(true)
 	}
 
+	e.Mode = tree.InputMode(source, e.Mode)
 	e.Size = info.Size()
 	isShorter, err := w.File(e, f)
 	return isShorter || tree.WrittenSince(f, info), err

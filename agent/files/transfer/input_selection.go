@@ -55,7 +55,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 			return err
 		}
 
-		to.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
+		to.Mode = uint32(tree.InputMode(in.Path, st.Mode()).Perm())
 		to.ModTime = st.ModTime()
 	}
 

@@ -67,7 +67,7 @@ func (k *packedTree) write(w io.Writer, into Files, add func(*tree.Packer) error
 		if !canTravelAlone || len(*into.Inputs)+len(k.apart) >= tasks.MaxInputs {
 			return false
 		}
-		k.apart = append(k.apart, &separateFile{path, tasks.Input{Name: name, Mode: uint32(tree.ModeToSend(st.Mode()).Perm())}})
+		k.apart = append(k.apart, &separateFile{path, tasks.Input{Name: name, Mode: uint32(tree.InputMode(path, st.Mode()).Perm())}})
 		return true
 	}
 

@@ -153,6 +153,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 		return err
 	}
 
+	o.expandPatterns(unexpandedLine())
 	if len(o.sources) == 0 {
 		o.sources = []source{{file: "-"}}
 	}

@@ -3,6 +3,8 @@ package tree
 import (
 	"io/fs"
 	"runtime"
+
+	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 
 // noPermissions is a bit in the mode of a head, for Entry.NoPermissions. Older readers ignore it.
@@ -23,6 +25,21 @@ func modeToSend(goos string, mode fs.FileMode) fs.FileMode {
 		return mode &^ 0o022
 	}
 	return mode
+}
+
+// InputMode is ModeToSend for a regular file that a task gets. On Windows, its first bytes say whether it is executable.
+func InputMode(file string, mode fs.FileMode) fs.FileMode { return inputMode(runtime.GOOS, file, mode) }
+
+func inputMode(goos, file string, mode fs.FileMode) fs.FileMode {
+	if goos != "windows" {
+		return mode
+	}
+
+	head, _ := shebang.ReadHead(file) // the caller reports a file that it cannot read
+	if shebang.IsExecutable(head) {
+		mode |= 0o111
+	}
+	return modeToSend(goos, mode)
 }
 
 // headMode returns the mode of an entry as a tree of a system has it.

@@ -2,6 +2,8 @@ package tree
 
 import (
 	"io/fs"
+	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -19,6 +21,23 @@ func TestFilesOfWindowsAreNotWritableForAll(t *testing.T) {
 		e := &Entry{Mode: tt.mode}
 		if got := e.headMode(tt.goos); got != uint32(tt.want) {
 			t.Errorf("headMode(%s) of %v = %o, want %o", tt.goos, tt.mode, got, uint32(tt.want))
+		}
+	}
+}
+
+func TestProgramsFromWindowsAreExecutable(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+
+	for content, want := range map[string]fs.FileMode{"#!/bin/sh\n": 0o755, "\x7fELF": 0o755, "#![no_std]": 0o644, "": 0o644} {
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		if got := inputMode("windows", file, 0o666); got != want {
+			t.Errorf("%q from Windows has the mode %o, want %o", content, got, want)
+		}
+		if got := inputMode("linux", file, 0o600); got != 0o600 {
+			t.Errorf("%q from Linux has the mode %o, want its own", content, got)
 		}
 	}
 }

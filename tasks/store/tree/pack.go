@@ -187,6 +187,7 @@ func (p *Packer) isAbove(st fs.FileInfo) bool {
 }
 
 func (p *Packer) file(file string, e *Entry, st fs.FileInfo) error {
+	e.Mode = InputMode(file, e.Mode)
 	e.Same = p.seen.First(st, e.Name)
 	if e.Same == "" && p.Apart != nil {
 		e.Apart = p.Apart(file, e.Name, st)
