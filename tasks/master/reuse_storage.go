@@ -35,6 +35,10 @@ func (t *task) keepForReuse(r *tasks.Result) {
 		cause.NotReusable = r.Worker + " lacks " + cause.MissingProgram
 	case t.worker() == nil || t.worker().Release() < release.Reuse.Since:
 		cause.NotReusable = r.Worker + " is too old for -reuse"
+	case cause.BashSyntax != "":
+		cause.NotReusable = "its line has run without bash"
+	case t.needsNewerWorkerForBash():
+		cause.NotReusable = r.Worker + " is too old to run its line in bash"
 	case !isWhole || !wording.IsWhole(cause) || r.Fault != 0:
 		cause.NotReusable = "a part of it is missing, such as output for which the agent had no room"
 	case t.isEmptyInDoubt(r):

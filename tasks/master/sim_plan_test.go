@@ -85,7 +85,7 @@ func (f fault) String() string {
 }
 
 // programs are the values of argv[0].
-var programs = []string{"encode", "render"}
+var simPrograms = []string{"encode", "render"}
 
 // defect is a permanent fault of a worker.
 type defect int
@@ -249,7 +249,7 @@ func (p *plan) drawTasks(r *rand.Rand, span time.Duration) {
 		if often(8) {
 			opt.Timeout = time.Duration(1+r.IntN(1000)) * time.Millisecond
 		}
-		argv := []string{programs[i%len(programs)], fmt.Sprint(i), fmt.Sprint(ms), fmt.Sprint(bytes), fmt.Sprint(fails), fmt.Sprint(stubborn)}
+		argv := []string{simPrograms[i%len(simPrograms)], fmt.Sprint(i), fmt.Sprint(ms), fmt.Sprint(bytes), fmt.Sprint(fails), fmt.Sprint(stubborn)}
 		t := taskPlan{at: time.Duration(r.Int64N(int64(span * 3 / 4))), master: r.IntN(len(p.masters)), follow: often(4),
 			sub: tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: argv}, Target: target, Options: opt}}
 		p.tasks = append(p.tasks, t)

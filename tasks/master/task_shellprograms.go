@@ -4,7 +4,10 @@ import (
 	"bytes"
 
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/wire"
 )
 
 // mayDecline reports whether w may return t because it lacks a program of the shell line, see package programs.
@@ -23,4 +26,14 @@ func (a *attempt) noteDeclined() {
 	if a.t.Program != nil {
 		a.t.run.m.sched.Lacks(a.seat)
 	}
+}
+
+// needsNewerWorkerForBash reports whether t has a line of bash, and its worker gives each line to sh.
+func (t *task) needsNewerWorkerForBash() bool {
+	if t.worker().Release().Has(release.ShellChoice) {
+		return false
+	}
+
+	what, err := wire.DecodeTask(t.Spec)
+	return err == nil && programs.NeedsBash(&what)
 }

@@ -7,5 +7,8 @@
 //
 // On request ([AskForBuilds]) a worker also reports which builds of the programs it has.
 //
-// Both requests are metadata, which older agents pass on and ignore.
+// The shell is such a program too. A worker finds out whether a line needs bash ([BashSyntax]). Only the submitter knows
+// which parts of it are inputs ([KeepShell]), and whether it was written on Unix ([MarkUnixLines]).
+//
+// All requests are metadata, which older agents pass on and ignore.
 package programs

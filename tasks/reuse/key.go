@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -42,6 +43,9 @@ func Sum(s *tasks.Submission, read ReadTree) (none digest.Sum, err error) {
 
 	text := fmt.Appendf(nil, "%q %q %q %t ", sorted(on), sorted(s.Target.Except), s.Target.Where, s.Target.Trusted)
 	text = fmt.Appendf(text, "%q %q %d\n", ownership.InKeys(&s.Options), s.Options.Need, s.Options.Slots)
+	if programs.NeedsBash(&s.Task) { // releases up to 8 have stored what sh made of the line
+		text = append(text, "bash\n"...)
+	}
 	return sha256.Sum256(wire.AppendTask(text, &t)), nil
 }
 
@@ -56,7 +60,7 @@ func sorted(texts []string) []string { return slices.Sorted(slices.Values(texts)
 var incidentalMetadata = []string{
 	tasks.TraceParent, tasks.TraceState, taskmeta.Sent, taskmeta.GitRefs,
 	taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
-	taskmeta.Programs, taskmeta.ReportBuilds,
+	taskmeta.Programs, taskmeta.ReportBuilds, taskmeta.NeedsUnix, taskmeta.BashSyntax,
 }
 
 // withoutIncidentals removes what only names, schedules or delivers a task. So a new field is part of the key by default.

@@ -42,12 +42,14 @@ func (s *Scheduler) Forgive(t *Task, why Aversion) {
 }
 
 // restricted reports whether t must not go to some of the workers that match its class.
-func (s *Scheduler) restricted(t *Task) bool { return s.differs(t) || s.barsOf(t) != nil }
+func (s *Scheduler) restricted(t *Task) bool { return s.differs(t) || s.isRunRestricted(t) }
+
+func (s *Scheduler) isRunRestricted(t *Task) bool { return s.barsOf(t) != nil || s.mayAvoidWindows(t) }
 
 // differs reports whether t has restrictions that other tasks of its class may not have. Tasks behind t may go to
 // these workers first.
 func (s *Scheduler) differs(t *Task) bool {
-	if s.barsOf(t) != nil && t.Class.key.group.IsZero() {
+	if s.isRunRestricted(t) && t.Class.key.group.IsZero() {
 		return true
 	}
 	hasOwnLimits := len(t.avoided)+len(s.lacking(t)) > 0 || s.copiesOf(t) != nil || s.hasEarlierResults(t)

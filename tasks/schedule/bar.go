@@ -144,8 +144,9 @@ func (s *Scheduler) Unbar(g *Group) {
 
 // Ended forgets a run that has ended.
 func (s *Scheduler) Ended(g *Group) {
-	if len(s.bars)+len(s.succeeded)+len(s.lacks) > 0 {
+	if len(s.bars)+len(s.succeeded)+len(s.lacks)+len(s.unixRuns) > 0 {
 		delete(s.lacks, g)
+		delete(s.unixRuns, g)
 		delete(s.bars, g)
 		delete(s.succeeded, g)
 	}

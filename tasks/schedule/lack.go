@@ -30,6 +30,10 @@ func (s *Scheduler) IsUnable(t *Task, w *Worker) bool { return s.aversion(t, w) 
 
 // aversion returns why t should not go to w, or 0.
 func (s *Scheduler) aversion(t *Task, w *Worker) Aversion {
+	if s.leavesToUnix(t, w) {
+		return Refused
+	}
+
 	boot, lacks := s.lacking(t)[w.ID]
 	if lacks && boot == w.Info.Boot || s.wouldDropResults(t, w) {
 		return max(t.avoided[w.ID], Unable)

@@ -45,6 +45,9 @@ type Scheduler struct {
 	lacks     map[*Group]lacks           // see Lacks
 	succeeded map[*Group]map[string]bool // ids of the workers on which tasks of a run have succeeded
 
+	unixRuns       map[*Group]bool // see AvoidWindows
+	hasSeenWindows bool
+
 	suspended map[*Group]struct{}  // see Suspend
 	crowded   map[*Worker]struct{} // workers with too little room for the tasks of all masters
 	stalled   map[*Worker]*Task    // workers on which no task starts, with the first task that waits there
@@ -69,6 +72,7 @@ func New() *Scheduler {
 		succeeded: map[*Group]map[string]bool{},
 		suspended: map[*Group]struct{}{},
 		crowded:   map[*Worker]struct{}{},
+		unixRuns:  map[*Group]bool{},
 		stalled:   map[*Worker]*Task{},
 		detached:  map[tasks.ID][]*Task{},
 		announced: announcer{of: map[*Task]*announcement{}},

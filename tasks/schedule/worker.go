@@ -122,6 +122,7 @@ func (s *Scheduler) Update(w *Worker, info tasks.Worker) (changed bool) {
 	}
 	if !bytes.Equal(old.Facts, info.Facts) {
 		w.node.Facts = query.Decode(info.Facts)
+		s.hasSeenWindows = s.hasSeenWindows || w.hasWindows()
 	}
 
 	s.Changed(w)

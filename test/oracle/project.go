@@ -13,6 +13,8 @@ var projectSituations = []situation{
 	{name: "project/failed-task-with-always", steps: failedTaskWithAlways},
 	{name: "project/map-over-files", steps: mapOverFiles},
 	{name: "project/shell-lines", steps: shellLines},
+	{name: "project/lines-of-sh", steps: shLines},
+	{name: "project/lines-of-bash", steps: bashLines},
 	{name: "project/subdirectory", steps: fromSubdirectory},
 	{name: "project/make", steps: buildWithMake},
 	{name: "project/git-checkout", steps: gitCheckout},

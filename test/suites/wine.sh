@@ -176,6 +176,17 @@ make_project "$c/project"
 expect 'a project of Windows runs on Linux' '*done*' project_to_linux 'cp sub/kept added; echo new >edited; rm removed; echo done'
 expect 'its changes arrive' "$changed" list_project "$c/project"
 
+printf '#!/bin/sh\necho configured\n' >"$c/project/configure"
+expect 'its script is executable' '*configured*' project_to_linux './configure && cp /bin/echo .'
+expect 'and a program that a task has built' '*built*' project_to_linux './echo built'
+
+mkdir -p "$c/here/photos/may"
+cp "$c/project/configure" "$c/here/photos/may/a.png"
+expect 'a pattern finds its files' photos/may/a.png to_linux map -q -in '{}' ls ::: 'photos\*\*.png'
+expect 'it stays if no files travel' 'photos/[*]' to_linux map -q echo ::: 'photos/*'
+expect 'a script of -in is executable' configured to_linux submit -q -in photos -- photos/may/a.png
+expect 'a line for Unix avoids Windows' "$(seq 12)" from_linux map -q -k -array 1-12 -shell 'true; echo {}'
+
 step processes
 ping='ping -n 600 127.0.0.1'
 expect 'a program that stays is killed' '*ping.exe*' to_windows submit -shell "start /b $ping >nul"

@@ -76,6 +76,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		}
 
 		s.ExpectPrograms(common, template.lineWithoutInputs())
+		s.AvoidWindows(common, template.lineWithoutInputs())
 		s.AskForBuilds(common)
 
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now

@@ -41,3 +41,24 @@ func TestLineExpectsItsProgramsThatThisHostHas(t *testing.T) {
 		}
 	}
 }
+
+func TestInputsDoNotChooseShellOrSystem(t *testing.T) {
+	lab := cmdtest.NewResultLab(t, func(_ context.Context, a *tasks.Attempt, _ string) tasks.Outcome {
+		fmt.Fprint(a.Stdout, programs.BashSyntax(a.Task), programs.NeedsUnix(a.Task))
+		return tasks.Outcome{}
+	})
+	lab.Self.Release = release.Current
+
+	for line, want := range map[string]string{
+		"map -shell {} ::: source":   "[] false",
+		"map -shell cat ::: {a,b}$x": "[] false",
+		"map -shell a{{}} ::: b,c":   "[] false",
+		"map -shell {}&>log ::: fi":  "[&>] true",
+		"map -shell a{1..{}} ::: 3":  "[{1..3}] true",
+		"submit -shell a;b":          "[] true",
+	} {
+		if got, _ := lab.RunLine(line, 0); got != want {
+			t.Errorf("%s: the syntax of bash and the need for Unix are %s, want %s", line, got, want)
+		}
+	}
+}

@@ -9,7 +9,9 @@ import (
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
 var (
@@ -27,6 +29,8 @@ type taskTemplate struct {
 	grouped bool               // a task has several inputs
 	asText  bool               // inputs of functions are strings
 	width   int                // how many numbered values an input has
+
+	bashSyntax []string // of the line of -shell, without its inputs
 
 	unappended bool // only -env or -dir keeps the input from being appended to the command
 }
@@ -68,6 +72,8 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 		p.words = append(p.words, replacement.Word{{Of: allValues}})
 	}
 
+	p.bashSyntax = shell.BashSyntax(p.lineWithoutInputs())
+
 	sample := p.task(sampleInput(p.width, 1, 1))
 	sample.Dir = o.each.dir.Fill(sampleInput(p.width, 1, 1), asIs)
 	sample.Env = map[string]string{}
@@ -86,6 +92,13 @@ const unappendedText = "the input is not appended to the command, because -env o
 
 // task returns the task of an input.
 func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {
+	t := p.filled(in)
+	programs.KeepShell(t, p.bashSyntax)
+	return t
+}
+
+// filled returns the common task with the command of an input.
+func (p *taskTemplate) filled(in *replacement.Input) *tasks.Task {
 	t := p.common
 	switch {
 	case t.Shell != "":
@@ -100,7 +113,7 @@ func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {
 	return &t
 }
 
-// lineWithoutInputs returns the line of -shell with a variable in place of each replacement string, or "".
+// lineWithoutInputs returns the line of -shell with shell.Placeholder in place of each replacement string, or "".
 func (p *taskTemplate) lineWithoutInputs() string {
 	if p.common.Shell == "" {
 		return ""
@@ -111,7 +124,7 @@ func (p *taskTemplate) lineWithoutInputs() string {
 		if part.Of == nil {
 			line.WriteString(part.Text)
 		} else {
-			line.WriteString("${input}")
+			line.WriteString(shell.Placeholder)
 		}
 	}
 	return line.String()
@@ -216,7 +229,7 @@ func (p *taskTemplate) command(in *replacement.Input) string { return p.quoted(i
 
 // quoted returns the command of an input's task, with each word quoted by quote.
 func (p *taskTemplate) quoted(in *replacement.Input, quote func(string) string) string {
-	t := p.task(in)
+	t := p.filled(in)
 	if t.Shell != "" {
 		return t.Shell
 	}

@@ -27,6 +27,19 @@ func (s *Sender) ExpectPrograms(t *tasks.Task, line string) {
 	}
 }
 
+// AvoidWindows keeps t from workers with Windows while others match, if cmd would misread one of its lines.
+func (s *Sender) AvoidWindows(t *tasks.Task, line string) {
+	if runtime.GOOS == "windows" {
+		return
+	}
+
+	marked := *t
+	programs.MarkUnixLines(&marked, line)
+	if programs.NeedsUnix(&marked) && s.AgentHas(release.ShellChoice) { // an older agent would make the mark a part of its keys
+		t.Metadata = marked.Metadata
+	}
+}
+
 // AskForBuilds makes the workers of a project report which builds of its programs they have.
 func (s *Sender) AskForBuilds(t *tasks.Task) {
 	if t.Project != nil && s.mayAskAboutPrograms(t) {

@@ -81,6 +81,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 
 		if !req.Target.Several() {
 			s.ExpectPrograms(t, t.Shell)
+			s.AvoidWindows(t, t.Shell)
 		}
 
 		needsFetch := o.Detach || len(t.OutputsTemp) > 0

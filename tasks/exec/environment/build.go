@@ -197,6 +197,10 @@ func (c *Cache) runProgram(ctx context.Context, b *build, s *process.Spec) tasks
 		return c.cfg.RunProgram(ctx, &b.attempt, s)
 	}
 
+	if err := b.chooseShell(ctx, s); err != nil {
+		return process.Failure(ctx, err)
+	}
+
 	ex, err := process.Run(ctx, s)
 	if err != nil {
 		return process.Failure(ctx, err)

@@ -11,6 +11,7 @@ type facts struct {
 	products     func() map[string]productKind
 	interpreters func() interpreters
 	clones       func() []Clone
+	shellWarning func() string
 
 	// differences is for the entry of a commit. It has the results of differingInputs, by the layout of the setup.
 	differences sync.Map
@@ -26,6 +27,7 @@ func factsOf(hold *dircache.Hold) *facts {
 			products:     sync.OnceValue(l.readProducts),
 			interpreters: sync.OnceValue(l.readInterpreters),
 			clones:       sync.OnceValue(l.readClones),
+			shellWarning: sync.OnceValue(l.readShellWarning),
 		}
 	}).(*facts)
 }

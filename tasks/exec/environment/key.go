@@ -15,10 +15,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/scagent/scagent/tasks/project"
-
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -37,6 +37,9 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	t := r.attempt.Task
 	fmt.Fprintf(h, "format %d\nroot %q\nline %q\n", keyFormat, c.cfg.Root, t.Shell)
 	fmt.Fprintf(h, "source %q %q\n", r.source.Key, r.source.Sub)
+	if programs.NeedsBash(t) { // releases up to 8 have kept what sh made of the line
+		fmt.Fprintln(h, "bash")
+	}
 	if r.belowCommit {
 		fmt.Fprintln(h, "below a commit")
 	}

@@ -29,6 +29,7 @@ func (e *entry) warnBefore(r *recipe, differing []string, do func(*workdir.Dir, 
 	return func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		d.Warn(differenceWarning(differing, d.InputNames()))
 		d.Warn(f.installer)
+		d.Warn(f.shellWarning())
 		d.Warn(e.replacedWarning(r.source.Sub, d.InputNames()))
 		return do(d, s)
 	}

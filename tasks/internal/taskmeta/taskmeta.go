@@ -23,7 +23,11 @@ const (
 const (
 	Programs     = "scagent-programs" // those of the shell line that the submitter has, separated by spaces
 	ReportBuilds = "scagent-report-builds"
+	NeedsUnix    = "scagent-needs-unix"
 )
+
+// BashSyntax overrides what a worker would find in the shell line, see programs.KeepShell.
+const BashSyntax = "scagent-bash-syntax"
 
 // RemovedSecret stands for the value of a secret variable that an agent no longer stores. No release runs a task with it.
 const RemovedSecret = "\x00"

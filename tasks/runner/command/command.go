@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/bashrun"
 	"github.com/scagent/scagent/tasks/programs"
 )
 
@@ -23,7 +24,24 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if programs.HasRequest(a.Task) && seesHost(a.Task) {
 		return r.checkAndRun(ctx, a)
 	}
-	return workdir.Run(ctx, &r.cfg, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome { return run(ctx, s) })
+	return r.runInShell(ctx, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome { return run(ctx, s) })
+}
+
+// runInShell is workdir.Run with the shell that the task's line needs.
+func (r *Runner) runInShell(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	constructs := programs.BashSyntax(a.Task)
+	if len(constructs) == 0 {
+		return workdir.Run(ctx, &r.cfg, a, do)
+	}
+
+	var misread string
+	out := workdir.Run(ctx, &r.cfg, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		misread = bashrun.Choose(ctx, a.Task, s, constructs)
+		return do(d, s)
+	})
+
+	bashrun.Note(&out, misread)
+	return out
 }
 
 // checkAndRun is Run for a task whose submitter asks about its programs.
@@ -31,7 +49,7 @@ func (r *Runner) checkAndRun(ctx context.Context, a *tasks.Attempt) tasks.Outcom
 	var missing string
 	var files []programFile
 
-	out := workdir.Run(ctx, &r.cfg, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+	out := r.runInShell(ctx, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		host := search{task: a.Task, dir: d, spec: s}
 		lacked := host.firstMissing()
 		if lacked != "" && a.MayDecline {

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/runner/git"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // newCachingWorker returns a worker with a cache of environments. overlays is what the runner is told about them.
@@ -129,4 +130,17 @@ func TestLaterTasksOfARunShareTheirCloneOnlyWithOverlays(t *testing.T) {
 			t.Errorf("overlays %t: an input with the name of a file of the repository: %v %q", overlays, got.Code, got.Text)
 		}
 	}
+}
+
+func TestSetupAndStepsRunInBashIfTheyNeedIt(t *testing.T) {
+	suite.Needs(t, "bash")
+
+	w, _ := newCachingWorker(t, false)
+	w.wantOutput(tasks.Task{
+		Kind:  tasks.Git,
+		URL:   newRepo(t).url(),
+		Setup: &tasks.Setup{Line: "echo {1..2} >a"},
+		Pre:   [][]string{{"sh", "-c", "echo {3..4} >b"}},
+		Shell: "cat {a,b}",
+	}, "1 2\n3 4\n")
 }

@@ -86,6 +86,8 @@ type job struct {
 
 	subs          int  // submodules that were checked out
 	hasLargeFiles bool // one of the work trees uses LFS
+
+	misread string // the first result of bashrun.Choose
 }
 
 func (r *Runner) newJob(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) *job {

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/bashrun"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -69,10 +70,16 @@ func New(cfg Config) *Runner {
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	var cloned time.Time
+	var misread string
 	out := r.Enter(ctx, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		cloned = time.Now()
-		return r.newJob(ctx, a, d).commands(s)
+
+		j := r.newJob(ctx, a, d)
+		out := j.commands(s)
+		misread = j.misread
+		return out
 	})
+	bashrun.Note(&out, misread)
 
 	cost := out.Cost.OrZero()
 	cost.StartsEarly = true

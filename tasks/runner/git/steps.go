@@ -1,6 +1,7 @@
 package git
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"runtime"
@@ -8,6 +9,9 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/bashrun"
+	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
 // The stages of Step.
@@ -59,6 +63,9 @@ func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []str
 		one.Stdout = s.Stderr // standard output is that of the terminal alone
 	}
 
+	misread := bashrun.Choose(j.ctx, j.a.Task, &one, j.bashSyntax(stage, argv))
+	j.misread = cmp.Or(j.misread, misread)
+
 	ex, err := process.Run(j.ctx, &one)
 	out := ex.Outcome(j.ctx)
 	step := tasks.Step{Stage: stage, Command: asTyped(argv), Exit: ex.Status, Signal: ex.Signal}
@@ -81,6 +88,14 @@ func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []str
 		out.Text = fmt.Sprintf("%s %.100q: %s", stage, step.Command, out.Text)
 	}
 	return out
+}
+
+// bashSyntax returns the constructs for which a step needs bash.
+func (j *job) bashSyntax(stage string, argv []string) []string {
+	if stage == stageCmd {
+		return programs.BashSyntax(j.a.Task)
+	}
+	return shell.BashSyntax(programs.LineOfStep(argv))
 }
 
 // merge returns the outcome of the attempt. It has the result of one command, out, and the steps

@@ -312,6 +312,7 @@ var (
 // Release 9.
 var (
 	SchedulePrograms = add(&Feature{Since: Nine, Name: "the program of a schedule", Request: []string{"program"}})
+	ShellChoice      = add(&Feature{Since: Nine, Name: "the choice of a shell by the syntax of a line"})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

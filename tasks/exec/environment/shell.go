@@ -1,0 +1,32 @@
+package environment
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/bashrun"
+	"github.com/scagent/scagent/tasks/programs"
+)
+
+func (l layout) shellWarningFile() string { return filepath.Join(l.kept(), "shell-warning") }
+
+// chooseShell gives the line of a setup to bash if it needs that. Without a bash, the setup's output and each of its tasks get a warning.
+func (b *build) chooseShell(ctx context.Context, s *process.Spec) error {
+	t := b.attempt.Task
+	misread := bashrun.Choose(ctx, t, s, programs.BashSyntax(t))
+	if misread == "" {
+		return nil
+	}
+
+	warning := "the setup runs without bash, and sh misreads its " + misread + "; write the line for sh"
+	fmt.Fprintln(s.Stderr, "scagent: "+warning)
+	return os.WriteFile(b.entry.shellWarningFile(), []byte(warning), 0o600)
+}
+
+func (l layout) readShellWarning() string {
+	warning, _ := os.ReadFile(l.shellWarningFile()) // most entries have none
+	return string(warning)
+}

@@ -1,0 +1,25 @@
+//go:build linux
+
+package command_test
+
+import (
+	"testing"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/test/harness/suite"
+)
+
+func TestOnlyLineOfBashRunsInBash(t *testing.T) {
+	suite.Needs(t, "bash")
+
+	for line, want := range map[string]string{
+		"echo ${0##*/} {1..2} &>log; cat log": "bash 1 2\n",
+		"echo $0":                             "/bin/sh\n",
+	} {
+		f := newFixture(t, workdir.Config{}, tasks.Task{Shell: line})
+		if out := f.run(t.Context()); f.out.String() != want || out.Cause.OrZero().BashSyntax != "" {
+			t.Errorf("%q prints %q with the cause %+v, want %q", line, f.out.String(), out.Cause, want)
+		}
+	}
+}
