@@ -84,7 +84,7 @@ func (f fault) String() string {
 	return fmt.Sprintf("{%s, %d, %d, %d, %d, %d}", faultNames[f.kind], f.at.Nanoseconds(), f.lasts.Nanoseconds(), f.node, f.other, f.r)
 }
 
-// programs are the values of argv[0].
+// simPrograms are the values of argv[0].
 var simPrograms = []string{"encode", "render"}
 
 // defect is a permanent fault of a worker.
