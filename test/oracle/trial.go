@@ -104,5 +104,8 @@ func (t *trial) runStep(s step, observe func(s side, line string) (outcome, erro
 
 	t.done = append(t.done, s)
 	t.verdict = judge(t.here, t.release, t.tree)
+	if isCorrection(t.name) {
+		t.verdict = judge(t.here, t.here, t.tree)
+	}
 	return nil
 }

@@ -5,6 +5,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 )
 
 type verdict string
@@ -14,6 +16,16 @@ const (
 	notJudged verdict = "not judged" // the release differs from here
 	regressed verdict = "REGRESSED"  // only this tree differs
 )
+
+// corrections are the situations that release 8 gets wrong. Their names begin so, and the local run alone judges them.
+var corrections = []string{
+	"project/cloned-dependency", "project/other-repository", "project/rare-checkout", "project/lines-of-bash", "project/stored-path",
+	"python/item-of-", "python/shared-parts",
+}
+
+func isCorrection(name string) bool {
+	return slices.ContainsFunc(corrections, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
 
 func judge(here, release, tree outcome) verdict {
 	switch {

@@ -188,3 +188,12 @@ row_local() {
     rate_and_latency "$way" "$(shrunk 10000)" "$way"
   done
 }
+
+# Pool.map of a million tiny items without a chunksize, on one host. The start of the pool counts.
+row_pixels() {
+  local way
+  for way in standard_pool scagent_pool; do
+    step calls "$way" "$(shrunk 1000000)"
+    say time "$(took)" "$way"
+  done
+}

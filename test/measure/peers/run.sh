@@ -33,7 +33,7 @@ first_pool=(footprint calls warm many shared results tree files pipeline slow)
 # These would leave Ray's workers cold for slow.
 second_pool=(search far)
 
-all="${first_pool[*]} ${second_pool[*]} local"
+all="${first_pool[*]} ${second_pool[*]} local pixels"
 wanted=${*:-$all}
 status=0
 
@@ -103,7 +103,7 @@ touch "$tmp/table"
 for tool in $TOOLS; do
   run_rows "${first_pool[@]}"
   run_rows "${second_pool[@]}"
-  [ "$tool" != scagent ] || tool=local run_rows local
+  [ "$tool" != scagent ] || tool=local run_rows local pixels
 done
 
 echo "the end, at $SECONDS s" >&2

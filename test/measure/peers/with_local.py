@@ -3,6 +3,7 @@
 The first call imports and starts one.
 """
 
+import multiprocessing
 from concurrent.futures import Executor, ProcessPoolExecutor
 from functools import cache
 
@@ -32,3 +33,13 @@ class Tool:
 
     def processes(self, inputs: range) -> list[int]:
         return list(executor("processes").map(work.double, inputs))
+
+    def standard_pool(self, inputs: range) -> list[int]:
+        with multiprocessing.Pool() as pool:
+            return pool.map(work.double, inputs)
+
+    def scagent_pool(self, inputs: range) -> list[int]:
+        import scagent
+
+        with scagent.Pool(local=True) as pool:
+            return pool.map(work.double, inputs)

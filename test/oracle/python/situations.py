@@ -61,6 +61,33 @@ def item_and_its_list(random: Random, length: int) -> Calls:
     return Calls(nearest, [(town, towns) for town in random.sample(towns, 4)])
 
 
+def identities(*roots: object) -> list[int]:
+    """Numbers the mutable objects in the order in which a walk meets them."""
+    numbers: dict[int, int] = {}
+    met = []
+
+    pending = list(roots)
+    while pending:
+        part = pending.pop()
+        is_new = id(part) not in numbers
+        if isinstance(part, (list, dict, bytearray, Town)):
+            met.append(numbers.setdefault(id(part), len(numbers)))
+
+        if is_new and isinstance(part, (list, tuple, dict)):
+            pending += part.values() if isinstance(part, dict) else part
+    return met
+
+
+def shared_parts(random: Random, size: int) -> Calls:
+    """The callable, two repeated arguments and some items overlap."""
+    bound, repeated, unrelated = (draw_graph(random, size) for _ in range(3))
+    second = [bytes(size), random.choice(bound + repeated + unrelated)]
+
+    graphs = [bound, repeated, unrelated] * 2
+    rows = [(random.choices(graph, k=3), repeated, second) for graph in graphs]
+    return Calls(partial(identities, bound), rows)
+
+
 def append_and_sum(numbers: list[int], number: int) -> int:
     numbers.append(number)
     return sum(numbers)
@@ -121,6 +148,11 @@ SITUATIONS: dict[str, Callable[[Random], Calls]] = {
     "values": values,
     "item-of-short-list": partial(item_and_its_list, length=20),
     "item-of-long-list": partial(item_and_its_list, length=2000),
+    # The thresholds are 16 KiB for a file, 64 for a preamble, 128 for buffers.
+    "shared-parts-tiny": partial(shared_parts, size=10),
+    "shared-parts-file": partial(shared_parts, size=20_000),
+    "shared-parts-large": partial(shared_parts, size=70_000),
+    "shared-parts-huge": partial(shared_parts, size=200_000),
     "changed-argument": changed_argument,
     "exception": exception,
     "initializer": initializer,

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from concurrent.futures import Future
-from typing import Any, Union
+from typing import Any, Callable
 
 from ._bridge import Message
 from ._errors import BrokenPool, RemoteTraceback, TaskError
 from ._pickling import Decoder
-from ._sweep import Item
+from ._sweep import Raised
 from ._worker import BROKEN, RETURNED
-
-Target = Union[Future[Any], Item]
 
 
 def read_report(answer: Message, codec: Decoder) -> None:
@@ -19,21 +17,47 @@ def read_report(answer: Message, codec: Decoder) -> None:
         codec.notices.read_report(report, answer.get("worker", ""))
 
 
-def settle(future: Target, answer: Message, codec: Decoder) -> None:
+def settle(future: Future[Any], answer: Message, codec: Decoder) -> None:
     """Completes the future, or raises BrokenPool if the initializer failed."""
+    outcome = outcome_of(answer, codec)
+    if type(outcome) is Raised:
+        future.set_exception(outcome.error)
+    else:
+        future.set_result(outcome)
+
+
+def outcomes_of(answer: Message, codec: Decoder) -> list[Any]:
+    """Is outcome_of for the calls in the result of a group."""
+    *earlier, last = answer["result"]
+    worker = answer.get("worker", "")
+    outcomes = []
+
+    for part in earlier:  # only the last call has a file or is lost
+        if len(part) == 3:  # a value, without a report
+            outcomes.append(_decoded(codec.decode, part[2]))
+        else:
+            own = {"worker": worker, "result": part}
+            outcomes.append(outcome_of(own, codec))
+
+    kind = "result" if isinstance(last, list) else "error"
+    return [*outcomes, outcome_of({**answer, kind: last}, codec)]
+
+
+def outcome_of(answer: Message, codec: Decoder) -> Any:
+    """Returns the value of a call, or a Raised."""
     worker = answer.get("worker", "")
     if "error" in answer:
         failure = answer["error"]
         loss = TaskError(failure["message"], failure["reason"], worker)
         codec.notices.report_loss(loss)
-        future.set_exception(loss)
-        return
+        return Raised(loss)
 
     _, outcome, pickled, *details = answer["result"]
     if outcome == RETURNED:
         read_report(answer, codec)
-        _set_result(future, answer, codec)
-        return
+        if "file" in answer:
+            return _decoded(codec.decode_file, answer["file"])
+        return _decoded(codec.decode, pickled)
 
     traceback, summary = details
     cause = RemoteTraceback(f"on {worker}:\n{traceback.rstrip()}")
@@ -49,16 +73,11 @@ def settle(future: Target, answer: Message, codec: Decoder) -> None:
 
     # An exception that is a frozen dataclass rejects a plain assignment.
     BaseException.__setattr__(error, "__cause__", cause)
-    future.set_exception(error)
+    return Raised(error)
 
 
-def _set_result(future: Target, answer: Message, codec: Decoder) -> None:
+def _decoded(decode: Callable[[str], Any], source: str) -> Any:
     try:
-        if "file" in answer:
-            result = codec.decode_file(answer["file"])
-        else:
-            result = codec.decode(answer["result"][2])
+        return decode(source)
     except Exception as error:
-        future.set_exception(error)
-    else:
-        future.set_result(result)
+        return Raised(error)

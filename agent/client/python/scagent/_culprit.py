@@ -9,6 +9,7 @@ import types
 from collections.abc import Iterable
 from typing import Any, Callable
 
+from ._hostbound import cannot_share
 from ._versions import closure_of, globals_of, is_importable
 
 MAX_DEPTH = 12
@@ -61,10 +62,7 @@ def _find(parts: list[Part], pickle: Callable[[object], object]) -> str:
         parts = list(itertools.islice(_parts_of(value), MAX_CHILDREN))
 
     if shared_type:
-        return (
-            f"it is {place}, and hosts cannot share a {shared_type} of "
-            "multiprocessing; return results from the calls instead"
-        )
+        return f"it is {place}, and {cannot_share(shared_type)}"
     if place.startswith("the global"):
         return f"it is {place}; make it in the function, or in an initializer"
     return place and f"it is {place}"

@@ -13,7 +13,7 @@ from collections.abc import Container
 from concurrent.futures import Future
 from typing import Any
 
-from ._answers import settle
+from ._answers import outcome_of, outcomes_of, settle
 from ._bridge import Bridge, Message
 from ._errors import BrokenPool
 from ._interrupts import is_from_user, is_interactive
@@ -23,7 +23,7 @@ from ._notices import warn
 from ._pickling import Codec, Pickled, ResultInput
 from ._prints import Printer
 from ._spool import File, Spool
-from ._sweep import GROUP_SECONDS, Item
+from ._sweep import GROUP_SECONDS, Encoded, Slice, Span, Sweep
 from ._variables import Variables
 from ._window import Window
 from ._worker import MODULES, call_args
@@ -64,7 +64,7 @@ class Call(Future[Any]):
     def seconds(self, answer: Message) -> float:
         return float(answer["result"][0] / 1e6)
 
-    def take_unstarted(self, answer: Message) -> list[Item]:
+    def take_unstarted(self, answer: Message) -> list[Slice]:
         return []
 
     def receive(self, answer: Message) -> None:
@@ -91,9 +91,23 @@ class Call(Future[Any]):
 class Group(Call):
     """Calls of one map in one task, see tasks/opaque/group.go."""
 
-    def __init__(self, dispatcher: Dispatcher, items: list[Item]) -> None:
+    def __init__(self, dispatcher: Dispatcher, sweep: Sweep) -> None:
         super().__init__(dispatcher)
-        self._items = items
+        self.sweep = sweep
+        self.args: list[list[Any]] = []  # for Worker.call
+        self._slices: list[Slice] = []
+        self._bytes = 0
+
+    def add(self, waiting: Slice, max_calls: int) -> None:
+        """Takes as many calls as fit, and at least one if it has none."""
+        before = len(self.args)
+        for index, *segments in waiting.calls[:max_calls - before]:
+            self._bytes += sum(map(len, segments))
+            if self._bytes > MAX_GROUP_BYTES and self.args:
+                break
+            self.args.append([index, len(self.args), *segments])
+
+        self._slices.append(waiting.take(len(self.args) - before))
 
     def seconds(self, answer: Message) -> float:
         """In a wider window, no calls would wait to form groups."""
@@ -103,33 +117,38 @@ class Group(Call):
         parts = [part for part in answer["result"] if isinstance(part, list)]
         return float(sum(part[0] for part in parts) / 1e6)
 
-    def take_unstarted(self, answer: Message) -> list[Item]:
-        items = self._items
+    def take_unstarted(self, answer: Message) -> list[Slice]:
         if "result" in answer:
             ended = len(answer["result"])
-            items[0].sweep.record(len(items), ended, self._run_seconds(answer))
+            self.sweep.record(len(self.args), ended, self._run_seconds(answer))
         else:
             is_cancelled = answer["error"]["reason"] == "cancelled"
-            ended = len(items) if is_cancelled else 1
+            ended = len(self.args) if is_cancelled else 1
 
-        self._items = items[:ended]
-        return items[ended:]
+        sent = self._slices
+        self._slices = []
+        for part in sent:
+            self._slices.append(part.take(ended))
+            ended -= len(self._slices[-1].calls)
+        return [part for part in sent if part.calls]
 
     def receive(self, answer: Message) -> None:
-        parts = answer.get("result") or itertools.repeat(answer["error"])
-        for item, part in zip(self._items, parts):
-            kind = "result" if isinstance(part, list) else "error"
-            own = {"worker": answer.get("worker", ""), kind: part}
-            if "file" in answer and item is self._items[-1]:
-                own["file"] = answer["file"]
-            settle(item, own, self.dispatcher.codec)
+        codec = self.dispatcher.codec
+        if "result" not in answer:
+            self.set_exception(outcome_of(answer, codec).error)
+            return
+
+        outcomes = outcomes_of(answer, codec)
+        for part in self._slices:
+            part.span.end(part.start, outcomes[:len(part.calls)])
+            del outcomes[:len(part.calls)]
 
         if "file" in answer:
             self.dispatcher.spool.remove(answer["file"])
 
     def set_exception(self, error: BaseException | None) -> None:
-        for item in self._items:
-            item.set_exception(error)
+        for part in self._slices:
+            part.set_exception(error)
 
 
 class Dispatcher:
@@ -169,7 +188,7 @@ class Dispatcher:
         self._expected: set[Future[Any]] = set()
         self._pending_shares = 0
         self._requests: list[Message] = []
-        self._pending: collections.deque[tuple[Call | Item | None, Message]]
+        self._pending: collections.deque[tuple[Call | Slice | None, Message]]
         self._pending = collections.deque()
         self._lanes: Lanes[Call] = Lanes()
         self.window = Window(bridge.ready.get("slots", 0), limit)
@@ -215,14 +234,17 @@ class Dispatcher:
             self.enqueue(call, message, pickled.files, urgent=False)
         return call
 
-    def submit_item(self, item: Item) -> None:
+    def submit_span(self, sweep: Sweep, calls: list[Encoded]) -> Span:
+        span = Span(sweep, len(calls))
         with self._lock:
             self.check_open()
             self._share_new_modules()
 
-            self._pending.append((item, _IN_GROUP))
+            sweep.unsent += len(calls)
+            self._pending.append((Slice(span, 0, calls), _IN_GROUP))
             if self._has_room():
                 self._changed.notify()
+        return span
 
     def _share_new_modules(self) -> None:
         if sources := self.codec.modules.take_update():
@@ -297,9 +319,12 @@ class Dispatcher:
 
     def _cancel_unsent(self, only: Container[object] | None) -> None:
         with self._lock:
-            calls: list[Future[Any] | Item]
+            calls: list[Future[Any] | Slice]
             calls = [*self._expected, *(c for c, _ in self._pending if c)]
             calls += self._lanes.waiting()
+
+            # The sender may split a slice as soon as the lock is free.
+            calls = [c.copy() if isinstance(c, Slice) else c for c in calls]
 
         for call in calls:
             if only is None or call in only:
@@ -386,7 +411,7 @@ class Dispatcher:
             if not call:
                 self._pending_shares -= 1
                 messages.append(message)
-            elif isinstance(call, Item):
+            elif isinstance(call, Slice):
                 if not call.done():
                     messages.append(self._start_group(call))
             elif self._lanes.accept(call, message):
@@ -404,33 +429,37 @@ class Dispatcher:
             self._running[message["id"]] = call, message
         return is_wanted
 
-    def _start_group(self, first: Item) -> Message:
+    def _start_group(self, first: Slice) -> Message:
+        sweep = first.span.sweep
+        group = Group(self, sweep)
+
         # The next calls may be long, so all slots must get some.
-        share = len(self._pending) // (2 * self.window.workers()) + 1
-        items = [first]
-        size = 0
+        share = (sweep.unsent - 1) // (2 * self.window.workers()) + 1
+        max_calls = min(sweep.group_calls, share)
 
-        for _ in range(min(first.sweep.group_calls, share) - 1):
-            item = self._pending[0][0]
-            if not isinstance(item, Item) or item.sweep is not first.sweep:
+        waiting: Slice | None = first
+        while waiting:
+            group.add(waiting, max_calls)
+            if waiting.calls:
+                self._pending.appendleft((waiting, _IN_GROUP))
                 break
+            waiting = self._pop_slice_of(sweep)
 
-            size += sum(map(len, item.segments))
-            if size > MAX_GROUP_BYTES or item.done():
-                break
-
-            self._pending.popleft()
-            items.append(item)
+        sweep.unsent -= len(group.args)
+        group.args[0] += sweep.preamble
 
         message: Message = {"id": next(self._ids), "group": True}
-        message.update(first.sweep.about)
-        message["args"] = [
-            call_args(item.index, item.segments, position)
-            for position, item in enumerate(items)
-        ]
-        message["args"][0] += first.sweep.preamble
-        self._running[message["id"]] = Group(self, items), message
+        message.update(sweep.about, args=group.args)
+        self._running[message["id"]] = group, message
         return message
+
+    def _pop_slice_of(self, sweep: Sweep) -> Slice | None:
+        head = self._pending[0][0] if self._pending else None
+        if not isinstance(head, Slice) or head.span.sweep is not sweep:
+            return None
+
+        self._pending.popleft()
+        return None if head.done() else head
 
     def _receive(self) -> None:
         log = Log(self.codec.modules.project, self.codec.notices)
@@ -467,10 +496,11 @@ class Dispatcher:
     def _finish(self, answer: Message) -> None:
         with self._lock:
             call, message = self._running.pop(answer["id"])
-            for item in reversed(call.take_unstarted(answer)):
-                self._pending.appendleft((item, _IN_GROUP))
+            for part in reversed(call.take_unstarted(answer)):
+                part.span.sweep.unsent += len(part.calls)
+                self._pending.appendleft((part, _IN_GROUP))
                 if call.is_stopped:
-                    item.cancel()
+                    part.cancel()
 
             if not self._pending and not self._running:
                 self.window.reset()  # the next calls may be long ones
@@ -495,7 +525,7 @@ class Dispatcher:
     def _fail_all(self, error: BrokenPool) -> None:
         with self._lock:
             self.broken = error
-            calls: list[Call | Item]
+            calls: list[Call | Slice]
             calls = [call for call, _ in self._running.values()]
             unsent = [call for call, _ in self._pending]
             for pending in [*unsent, *self._lanes.waiting()]:

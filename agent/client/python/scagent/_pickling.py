@@ -16,10 +16,11 @@ from typing import IO, Any
 
 import cloudpickle
 
-from . import _state
+from . import _hostbound, _state
 from ._culprit import explain
 from ._dask_worker import checked_store, is_store
 from ._files import read_buffers
+from ._identity import Opaque, Repeated, choose_forms, frozen_form
 from ._modules import Modules
 from ._notices import Notices
 from ._outside import OutsidePaths
@@ -40,11 +41,9 @@ from ._versions import (
 INLINE_DEFINITION_BYTES = 4 << 10
 MAX_DEFINITIONS = 256
 
-PLAIN_TYPES = frozenset({int, float, bool, str, bytes, type(None)})
-
 
 @dataclasses.dataclass
-class Definition:
+class Definition(Opaque):
     """A pickled function or class. A worker process unpickles it once."""
 
     key: bytes
@@ -56,7 +55,7 @@ class Definition:
 
 
 @dataclasses.dataclass(eq=False, repr=False)
-class Pickled:
+class Pickled(Opaque):
     """A value for workers. Among the arguments of a call, it stands for it."""
 
     codec: Codec
@@ -76,7 +75,7 @@ class Pickled:
 
 
 @dataclasses.dataclass
-class ResultInput:
+class ResultInput(Opaque):
     """Unpickles as the result in an input."""
 
     name: str
@@ -92,7 +91,10 @@ class Decoder:
         self.originals: dict[int, object] = {}
 
     def decode(self, text: str) -> Any:
-        return self._load(io.BytesIO(binascii.a2b_base64(text)), [])
+        data = binascii.a2b_base64(text)
+        if b"original" not in data:  # see ResultUnpickler, which is slower
+            return pickle.loads(data)
+        return self._load(io.BytesIO(data), [])
 
     def decode_file(self, path: str) -> Any:
         with open(path, "rb") as file:
@@ -123,62 +125,19 @@ class Codec(Decoder):
             self.outside.check((function, *args, *kwargs.values()))
 
         try:
-            call = self.freeze(function), args, kwargs
+            parts = [self._freeze_definition(function), *args, kwargs or ()]
+            callee, *values, _ = choose_forms(parts)
+
+            call = callee, tuple(values), kwargs
             snapshot = self.settings.snapshot
             return self.pickle((snapshot, *call) if snapshot else call)
         except Exception as error:
             explain(error, (function, args, kwargs), self.pickle)
             raise
 
-    def encode_row(
-        self, function: object, row: tuple[Any, ...]
-    ) -> list[str] | None:
-        """Returns the segments of a call that needs no cloudpickle, or None.
-
-        The function is the result of freeze. Its preamble must precede.
-        """
-        if not all(type(arg) in PLAIN_TYPES for arg in row):
-            return None
-        if sum(map(sys.getsizeof, row)) > INLINE_DEFINITION_BYTES:
-            return None
-
-        if type(function) is Definition:
-            if _files(function.segments):
-                return None
-            function = Definition(function.key, [])
-        elif not isinstance(function, types.FunctionType):
-            return None
-        elif not is_importable(function) or _has_modules_by_value():
-            return None
-
-        if self.outside:
-            self.outside.check(row)
-
-        data = pickle.dumps((function, row, {}))
-        return [binascii.b2a_base64(data, newline=False).decode()]
-
-    def preamble(self, function: object) -> tuple[list[str], ...]:
-        """Returns further segments for the first call of each group.
-
-        They have the settings and define the function, in the place of the
-        values of futures.
-        """
-        parts: dict[int, object] = {}
-        if self.settings.snapshot:
-            parts[1] = self.settings.snapshot
-        if type(function) is Definition and not _files(function.segments):
-            parts[0] = function
-
-        if not parts:
-            return ()
-
-        # A group has no files, however many settings there are.
-        data = pickle.dumps(parts)
-        return ([binascii.b2a_base64(data, newline=False).decode()],)
-
     def pickle(self, value: object) -> Pickled:
         pickled = Pickled(self, [], set(), {})
-        new_pickler = functools.partial(_CallPickler, Versions(), pickled)
+        new_pickler = functools.partial(CallPickler, Versions(), pickled)
         pickled.segments = self._call_cutter.cut(value, new_pickler)
         pickled.files.update(_files(pickled.segments))
         return pickled
@@ -192,6 +151,13 @@ class Codec(Decoder):
             return self.define(function, Versions())
         return function
 
+    def _freeze_definition(self, function: object) -> Any:
+        """Is freeze, but lets a closure share objects with the arguments."""
+        frozen = self.freeze(function)
+        if frozen is not function and getattr(function, "__closure__", None):
+            return Repeated(function, frozen)
+        return frozen
+
     def freeze_any(self, function: object) -> Any:
         """Is freeze for any callable.
 
@@ -201,14 +167,12 @@ class Codec(Decoder):
         if self.outside:
             self.outside.check([function])
 
-        owner = getattr(function, "__self__", None)
-        is_builtin = isinstance(owner, types.ModuleType)
-        if issubclass(type(function), DEFINITION_TYPES) or is_builtin:
-            return self.freeze(function)
+        if is_stateless(function):
+            return self._freeze_definition(function)
 
         pickled = self.pickle(function)
         pickled.name = name_of(function)
-        return pickled
+        return Repeated(function, pickled)
 
     def define(self, value: object, versions: Versions) -> Definition:
         key = versions.with_globals(value)
@@ -226,8 +190,16 @@ class Codec(Decoder):
         return definition
 
 
+def is_stateless(function: object) -> bool:
+    """Reports whether Codec.freeze notices each change of a callable."""
+    if issubclass(type(function), DEFINITION_TYPES):
+        return _is_definition(function) or not _has_modules_by_value()
+    return isinstance(getattr(function, "__self__", None), types.ModuleType)
+
+
 def name_of(function: Any) -> str:
     """Returns the name under which lists show the calls of a function."""
+    function = frozen_form(function)
     if type(function) in (Definition, Pickled):
         return str(function.name)
     if isinstance(function, functools.partial):
@@ -288,6 +260,9 @@ class _Pickler(BasePickler):
         if type(obj) is object:
             return _state.sentinel, (self._token(obj),)
 
+        if _hostbound.is_host_bound(obj):
+            return _hostbound.reduce(obj)
+
         if _is_shared_memmap(obj):
             self._codec.notices.once(
                 "memmap",
@@ -333,7 +308,7 @@ class _Pickler(BasePickler):
         return make, args, state, None, None, _state.set_function
 
 
-class _CallPickler(_Pickler):
+class CallPickler(_Pickler):
     """Replaces the functions and classes in a call with definitions."""
 
     def __init__(
@@ -347,6 +322,7 @@ class _CallPickler(_Pickler):
         if obj is _state.definition:
             return NotImplemented
 
+        obj = frozen_form(obj)
         if issubclass(type(obj), Future):
             self._futures[id(obj)] = obj
             return _state.argument, (id(obj),)

@@ -26,6 +26,7 @@ from ._pool_results import (
     Collector,
     IMapIterator,
 )
+from ._pool_unread import Unread
 from ._repeats import freeze_repeated
 from ._sweep import Sweep
 from ._worker import run_chunk
@@ -90,6 +91,9 @@ class Pool:
         self._thread.start()
         weakref.finalize(self, self._events.put, None)
 
+        self._unread = Unread()
+        weakref.finalize(self, self._unread.report).atexit = False
+
         # The lock guards the fields below. No callback runs under it.
         self._lock = threading.RLock()
         self._open: set[Collector] = set()
@@ -100,6 +104,11 @@ class Pool:
     def _processes(self) -> int:
         """How many calls can run at once. Scripts read this name."""
         return self._dispatcher.window.workers()
+
+    @property
+    def _pool(self) -> list[None]:
+        """Scripts count the processes by its length."""
+        return [None] * self._processes
 
     def apply(
         self,
@@ -181,7 +190,7 @@ class Pool:
         if chunksize == 1:
             rows = freeze_repeated(rows, self._executor._codec)
 
-        calls = self._calls(Sweep(), func, rows, chunksize)
+        calls = self._calls(Sweep(), func, rows, chunksize, is_passive=True)
         self._register(result)
 
         if items:
@@ -229,9 +238,14 @@ class Pool:
         return results
 
     def _calls(
-        self, sweep: Sweep, func: object, rows: Rows, chunksize: int
+        self,
+        sweep: Sweep,
+        func: object,
+        rows: Rows,
+        chunksize: int,
+        is_passive: bool = False,
     ) -> Iterator[AnyCall]:
-        """Pickles func now. Each step of the result submits one call."""
+        """Pickles func now. Each step of the result submits some calls."""
         executor = self._executor
         executor._codec.settings.refresh()
         frozen = executor._pickle_once(func)
@@ -240,7 +254,7 @@ class Pool:
             chunks = _chunks(rows, chunksize)
             return (executor.submit(run_chunk, frozen, c) for c in chunks)
         if executor._may_group:
-            return executor._submit_rows(sweep, frozen, rows)
+            return executor._submit_rows(sweep, frozen, rows, is_passive)
         return (executor.submit(frozen, *row) for row in rows)
 
     def _pace(
@@ -343,6 +357,7 @@ class Pool:
         except KeyboardInterrupt:
             self._stop_calls()
             raise
+        self._unread.report()
 
     def __enter__(self) -> Pool:
         self._check_running()

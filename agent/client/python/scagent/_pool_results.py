@@ -12,11 +12,12 @@ from typing import Any, Callable, Generic, NamedTuple, Optional, Protocol
 from typing import TypeVar, Union
 
 from ._errors import RemoteTraceback, TaskError
-from ._sweep import Item
+from ._pool_unread import Unread
+from ._sweep import Raised, Span
 from ._worker import _encode
 
 T = TypeVar("T")
-AnyCall = Union[Future[Any], Item]
+AnyCall = Union[Future[Any], Span]
 Callback = Optional[Callable[[T], object]]
 
 # A traceback begins in this function only if the call has already returned.
@@ -29,14 +30,16 @@ _ENCODING_FRAME = re.compile(
 class Owner(Protocol):
     """The pool, as its results use it."""
 
+    _unread: Unread
+
     def _forget(self, collector: Collector) -> None: ...
 
     def _stop_calls(self) -> None: ...
 
 
 class Outcome(NamedTuple):
-    values: list[Any]  # several for a chunk, and none after an error
-    error: BaseException | None = None
+    values: list[Any]  # several for a chunk or a span; none after an error
+    error: BaseException | None = None  # the first
 
 
 class Collector:
@@ -48,6 +51,8 @@ class Collector:
 
     def __init__(self, owner: Owner, is_chunked: bool) -> None:
         self._is_chunked = is_chunked
+        self._unread = owner._unread
+        self._key = object()  # for _unread
 
         # The condition guards the fields below. No callback runs under it.
         self._changed = threading.Condition()
@@ -57,26 +62,40 @@ class Collector:
         self._is_complete = False
         self.is_stopped = False
 
-    def _store(self, position: int, outcome: Outcome) -> None:
-        """Runs under the lock."""
+    def _store(self, position: int, outcome: Outcome) -> object:
+        """Runs under the lock. Returns the key of its error in _unread."""
         raise NotImplementedError
 
     def _conclude(self) -> None:
         """Runs after the last outcome, before any waiter sees the end."""
 
-    def receive(self, position: int, call: AnyCall) -> None:
+    def _values_of(self, call: AnyCall) -> list[Any]:
+        """Returns a value or a Raised for each item. A chunk has one error."""
+        if isinstance(call, Span):
+            return call.take_all()
+
         try:
             value = call.result(None)
         except BaseException as error:
-            outcome = Outcome([], _as_standard(error))
-        else:
-            outcome = Outcome(value if self._is_chunked else [value])
+            return [Raised(error)]
+        return list(value) if self._is_chunked else [value]
+
+    def receive(self, position: int, call: AnyCall) -> None:
+        values = self._values_of(call)
+        errors = [value.error for value in values if type(value) is Raised]
+
+        outcome = Outcome(values)
+        if errors:
+            outcome = Outcome([], _as_standard(errors[0]))
 
         with self._changed:
             if self.is_stopped:
                 return
 
-            self._store(position, outcome)
+            key = self._store(position, outcome)
+            if outcome.error is not None:
+                self._unread.add(key, outcome.error, len(errors))
+
             self._received += 1
             self._changed.notify_all()
         self._complete_if_last()
@@ -155,8 +174,9 @@ class AsyncResult(Collector, Generic[T]):
         self._error: BaseException | None = None
         self._value: T
 
-    def _store(self, position: int, outcome: Outcome) -> None:
+    def _store(self, position: int, outcome: Outcome) -> object:
         self._outcomes[position] = outcome
+        return self._key
 
     def _conclude(self) -> None:
         values = []
@@ -167,6 +187,8 @@ class AsyncResult(Collector, Generic[T]):
                 self._error = outcome.error
 
         if self._error is not None:
+            if self._error_callback is not None:
+                self._unread.discard(self._key)
             _run_callback(self._error_callback, self._error)
             return
 
@@ -197,6 +219,7 @@ class AsyncResult(Collector, Generic[T]):
         if not self.ready():
             raise self._missing(timeout)
         if self._error is not None:
+            self._unread.discard(self._key)
             raise self._error
         return self._value
 
@@ -217,10 +240,11 @@ class IMapIterator(Collector, Generic[T]):
         self._position = 0  # of the outcome that next reads
         self._has_failed_chunk = False
 
-    def _store(self, position: int, outcome: Outcome) -> None:
+    def _store(self, position: int, outcome: Outcome) -> object:
         outcome.values.reverse()  # next takes them from the end
         key = position if self._is_ordered else self._received
         self._outcomes[key] = outcome
+        return self._key, key
 
     def _is_exhausted(self) -> bool:
         return self._has_failed_chunk or self._position == self._total
@@ -258,6 +282,8 @@ class IMapIterator(Collector, Generic[T]):
             self._position += 1
 
         if error is not None:
+            self._unread.discard((self._key, self._position - 1))
+
             # Later results would no longer line up with their items.
             self._has_failed_chunk = self._is_chunked
             raise error

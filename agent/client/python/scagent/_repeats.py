@@ -8,6 +8,7 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
+from ._identity import Repeated
 from ._pickling import Codec
 from ._worker import SCALARS
 
@@ -18,7 +19,7 @@ Row = tuple[Any, ...]
 
 
 def rows_of(iterables: Sequence[Iterable[Any]], codec: Codec) -> Iterator[Row]:
-    """Is zip, but replaces such objects by the result of put.
+    """Is zip, but replaces such objects by a Repeated.
 
     No code of the program may run while the iterables are read.
     """
@@ -46,10 +47,12 @@ class _Freezer:
         self._frozen: dict[int, tuple[object, object]] = {}
 
     def replace(self, row: Row) -> Row:
-        ids = [id(value) for value in row if type(value) not in SCALARS]
+        if SCALARS.issuperset(map(type, row)):
+            return row
 
-        # A call may rely on the identity of two arguments.
-        if not ids or len(set(ids)) < len(ids):
+        # A call may rely on the identity of two equal strings or tuples.
+        ids = [id(value) for value in row if type(value) not in SCALARS]
+        if len(set(ids)) < len(ids):
             return row
         return tuple(map(self._replace_one, row))
 
@@ -71,5 +74,5 @@ class _Freezer:
         with contextlib.suppress(Exception):  # its calls report the error
             pickled = self._codec.pickle(value)
             if pickled.files and not pickled.futures:
-                return pickled
+                return Repeated(value, pickled)
         return value

@@ -22,6 +22,7 @@ class Sink:
     ) -> None:
         self.chunks: list[Chunk] = []
         self.buffers: list[Chunk] = []
+        self._limit_bytes = limit_bytes
         self._free_bytes = limit_bytes
         self._max_buffers = max_buffers
 
@@ -33,6 +34,13 @@ class Sink:
         if self._free_bytes < 0:
             raise Overflow
         self.chunks.append(chunk)
+
+    def take(self) -> bytes:
+        """Returns the chunks so far, and begins anew."""
+        data = b"".join(self.chunks)
+        self.chunks.clear()
+        self._free_bytes = self._limit_bytes
+        return data
 
     def offer(self, buffer: pickle.PickleBuffer) -> bool:
         """The buffer_callback of the pickler. True leaves it in the pickle."""

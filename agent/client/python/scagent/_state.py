@@ -45,6 +45,9 @@ tokens: dict[int, int] = {}
 # The values of the futures in the present call, by their number.
 arguments: dict[int, object] = {}
 
+# The contents of the inputs that have come with the present group instead.
+inline_files: dict[str, bytes] = {}
+
 _classes: dict[int, tuple[bytes, type]] = {}
 _versions: dict[tuple[str, str], bytes] = {}
 _pinned: set[tuple[str, str]] = set()
@@ -69,12 +72,16 @@ def load(segments: Sequence[str]) -> Any:
 
 
 def _read(segment: str) -> _files.Chunk:
+    if segment in inline_files:
+        return inline_files[segment]
     if segment.startswith(FILE_PREFIX):
         return _files.private_view(path_of(segment))
     return binascii.a2b_base64(segment)
 
 
 def _size(segment: str) -> int:
+    if segment in inline_files:
+        return len(inline_files[segment])
     if segment.startswith(FILE_PREFIX):
         return os.path.getsize(path_of(segment))
     return len(segment)

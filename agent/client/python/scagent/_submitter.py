@@ -16,11 +16,13 @@ from typing import Any, Callable, TypeVar
 from ._bridge import Message
 from ._dispatch import Call, Dispatcher
 from ._graph import Graph
+from ._identity import Opaque, frozen_form
 from ._interrupts import is_from_user
 from ._iterables import are_passive
-from ._pickling import name_of
+from ._pickling import is_stateless, name_of
 from ._repeats import rows_of
-from ._sweep import Item, Sweep
+from ._rows import RowEncoder
+from ._sweep import MAX_SPAN_CALLS, Encoded, Span, Sweep
 from ._worker import run_batch, run_chunk
 
 T = TypeVar("T")
@@ -98,12 +100,8 @@ class Submitter(concurrent.futures.Executor):
         if not sweep or pickled.files:
             return self._dispatcher.submit(pickled)
 
-        return self._submit_item(sweep, pickled.segments)
-
-    def _submit_item(self, sweep: Sweep, segments: list[str]) -> Item:
-        item = Item(sweep, self._dispatcher.next_index(), segments)
-        self._dispatcher.submit_item(item)
-        return item
+        call = self._dispatcher.next_index(), *pickled.segments
+        return self._dispatcher.submit_span(sweep, [call])
 
     def _is_submit_replaced(self) -> bool:
         """A sweep would bypass the submit of a subclass, or a patched one."""
@@ -124,37 +122,68 @@ class Submitter(concurrent.futures.Executor):
         except Exception:
             return fn  # its futures report why it cannot be pickled
 
-    def _sweep(
-        self, fn: object, rows: Iterable[Any], timeout: float | None
-    ) -> Iterator[Any]:
-        deadline = None if timeout is None else time.monotonic() + timeout
-        sweep = Sweep()
-        self._codec.settings.refresh()
-        sweep.calls.extend(self._submit_rows(sweep, fn, rows))
-        return sweep.results(deadline)
-
     def _submit_rows(
+        self, sweep: Sweep, fn: object, rows: Iterable[Any], is_passive: bool
+    ) -> Iterator[Any]:
+        """Submits rows at each step, and yields their span or future.
+
+        Unless they are passive, each step reads and submits a single row.
+        """
+        sweep.about = self._describe(fn)
+        if is_passive:
+            return self._submit_at_once(sweep, fn, rows)
+        return self._submit_in_turn(sweep, fn, rows)
+
+    def _submit_at_once(
         self, sweep: Sweep, fn: object, rows: Iterable[Any]
     ) -> Iterator[Any]:
-        """Submits one row at each step, and yields its item or future."""
-        if self._codec.outside:
-            self._codec.outside.check([fn])
+        encoder = RowEncoder(self._codec, fn)
+        calls: list[Encoded] = []
+        max_calls = 1  # the first calls start while others are pickled
 
-        first = self._try_freeze(fn)
-        sweep.preamble = self._codec.preamble(first)
-        sweep.about = self._describe(fn)
+        for row in rows:
+            segment = encoder.encode(row)
+            if segment:
+                calls.append((self._dispatcher.next_index(), segment))
 
-        # Short calls refer to the function as the preamble has it.
+            if calls and (not segment or len(calls) >= max_calls):
+                yield self._submit_span(sweep, encoder, calls)
+                calls = []
+                max_calls = min(2 * max_calls, MAX_SPAN_CALLS)
+            if not segment:
+                yield self._submit(fn, row, {}, sweep)
+
+        if calls:
+            yield self._submit_span(sweep, encoder, calls)
+
+    def _submit_in_turn(
+        self, sweep: Sweep, fn: object, rows: Iterable[Any]
+    ) -> Iterator[Any]:
+        """The iterable may change fn, so each row checks its first pickle."""
+        is_frozen = isinstance(fn, Opaque)
+        first = fn
+        if not is_frozen:
+            first = self._pickle_once(fn) if is_stateless(fn) else None
+
+        encoder = RowEncoder(self._codec, first)
         is_unchanged = True
         for row in rows:
-            self._dispatcher.ask_for_scan()  # the iterable may write files
-            is_unchanged = is_unchanged and self._try_freeze(fn) is first
+            if is_unchanged and not is_frozen:
+                is_unchanged = self._try_freeze(fn) is frozen_form(first)
 
-            segments = self._codec.encode_row(first, row)
-            if segments and is_unchanged:
-                yield self._submit_item(sweep, segments)
+            encoder.forget_versions()
+            if segment := is_unchanged and encoder.encode(row):
+                call = self._dispatcher.next_index(), segment
+                yield self._submit_span(sweep, encoder, [call])
             else:
                 yield self._submit(fn, row, {}, sweep)
+
+    def _submit_span(
+        self, sweep: Sweep, encoder: RowEncoder, calls: list[Encoded]
+    ) -> Span:
+        sweep.preamble = encoder.preamble
+        self._dispatcher.ask_for_scan()  # the iterable may have written files
+        return self._dispatcher.submit_span(sweep, calls)
 
     def map(
         self,
@@ -195,7 +224,12 @@ class Submitter(concurrent.futures.Executor):
 
         is_plain = chunksize == 1 and not options
         if self._may_group and is_plain and not self._is_submit_replaced():
-            return self._sweep(fn, rows, timeout)
+            deadline = None if timeout is None else time.monotonic() + timeout
+            self._codec.settings.refresh()
+
+            sweep = Sweep()
+            sweep.spans.extend(self._submit_rows(sweep, fn, rows, is_passive))
+            return sweep.results(deadline)
 
         options["timeout"] = timeout
         if chunksize == 1:

@@ -7,21 +7,31 @@ import concurrent.futures
 import threading
 import time
 from collections.abc import Iterator
-from typing import Any, Callable
+from typing import Any, Callable, NamedTuple
 
 GROUP_SECONDS = 0.01
 MAX_GROUP_CALLS = 256
+MAX_SPAN_CALLS = 1024
 
-_PENDING, _RETURNED, _RAISED = range(3)
+Encoded = tuple[Any, ...]  # the index of a call, followed by its segments
+
+_PENDING = object()
+
+
+class Raised(NamedTuple):
+    """The outcome of a call that has no value."""
+
+    error: Any
 
 
 class Sweep:
     def __init__(self) -> None:
         self.changed = threading.Condition()
         self.group_calls = 1
+        self.unsent = 0  # calls in the queue of the dispatcher, under its lock
         self.about: dict[str, Any] = {}
         self.preamble: tuple[list[str], ...] = ()
-        self.calls: collections.deque[Any] = collections.deque()  # or futures
+        self.spans: collections.deque[Any] = collections.deque()  # or futures
 
     def record(self, sent: int, finished: int, seconds: float) -> None:
         """Fits the size of groups to the answer for one."""
@@ -29,82 +39,125 @@ class Sweep:
         fitting = int(GROUP_SECONDS * finished / max(seconds, 1e-6))
         self.group_calls = max(1, min(limit, fitting, MAX_GROUP_CALLS))
 
-    def wait(self, item: Item, timeout: float | None) -> None:
-        with self.changed:
-            if not self.changed.wait_for(item.done, timeout):
-                raise concurrent.futures.TimeoutError
-
     def results(self, deadline: float | None) -> Iterator[Any]:
+        """Keeps no reference to a result, so that the caller can free it."""
         try:
-            while self.calls:
-                timeout = deadline and deadline - time.monotonic()
-                yield self._take_next(timeout)
+            while self.spans:
+                if type(self.spans[0]) is Span:
+                    yield from self.spans[0].results(deadline)
+                    self.spans.popleft()
+                else:
+                    yield self._take_future(deadline)
         finally:
-            while self.calls:
-                self.calls.pop().cancel()
+            while self.spans:
+                self.spans.pop().cancel()
 
-    def _take_next(self, timeout: float | None) -> Any:
-        """Keeps no reference to the result, so that the caller can free it."""
-        result = self.calls[0].result(timeout)
-        self.calls.popleft()
+    def _take_future(self, deadline: float | None) -> Any:
+        result = self.spans[0].result(_time_until(deadline))
+        self.spans.popleft()
         return result
 
 
-class Item:
-    """A call with the methods of a future, at a tenth of its size."""
+def _time_until(deadline: float | None) -> float | None:
+    return deadline and deadline - time.monotonic()
 
-    __slots__ = "sweep", "index", "segments", "_state", "_outcome", "_notify"
 
-    def __init__(self, sweep: Sweep, index: int, segments: list[str]) -> None:
+class Span:
+    """Consecutive calls of a sweep. Its condition guards their outcomes."""
+
+    __slots__ = "sweep", "outcomes", "_open", "_notify"
+
+    def __init__(self, sweep: Sweep, count: int) -> None:
         self.sweep = sweep
-        self.index = index
-        self.segments = tuple(segments)
-        self._state = _PENDING
-        self._outcome: Any = None
-        self._notify: Callable[[Item], object] | None = None
+        self.outcomes: list[Any] = [_PENDING] * count  # values, or Raised
+        self._open = count
+        self._notify: Callable[[Span], object] | None = None
 
-    def add_done_callback(self, notify: Callable[[Item], object]) -> None:
+    def add_done_callback(self, notify: Callable[[Span], object]) -> None:
         """Sets the only callback. It runs under locks, and must not block."""
         with self.sweep.changed:
-            if self.done():
-                notify(self)
-            else:
+            if self._open:
                 self._notify = notify
+            else:
+                notify(self)
 
-    def done(self) -> bool:
-        return self._state >= _RETURNED
+    def has_ended(self, position: int) -> bool:
+        return self.outcomes[position] is not _PENDING
 
-    def result(self, timeout: float | None) -> Any:
-        """Unlike a future, an item gives its result only once."""
-        if not self.done():
-            self.sweep.wait(self, timeout)
-        if self._state == _RAISED:
-            raise self._outcome
+    def results(self, deadline: float | None) -> Iterator[Any]:
+        """Unlike a future, a span gives each result only once."""
+        for position in range(len(self.outcomes)):
+            if not self.has_ended(position):
+                self._wait(position, _time_until(deadline))
+            yield self._take(position)
 
-        # The group of this call may outlive the use of the result.
-        result = self._outcome
-        self._outcome = None
-        return result
+    def _wait(self, position: int, timeout: float | None) -> None:
+        changed = self.sweep.changed
+        with changed:
+            if not changed.wait_for(lambda: self.has_ended(position), timeout):
+                raise concurrent.futures.TimeoutError
+
+    def _take(self, position: int) -> Any:
+        outcome = self.outcomes[position]
+        self.outcomes[position] = None
+
+        if type(outcome) is Raised:
+            raise outcome.error
+        return outcome
+
+    def take_all(self) -> list[Any]:
+        """Returns the outcomes of a span that has ended."""
+        outcomes = self.outcomes
+        self.outcomes = [None] * len(outcomes)
+        return outcomes
 
     def cancel(self) -> None:
         """A call that was sent may still run, but it is not sent again."""
-        self.set_exception(concurrent.futures.CancelledError())
+        cancelled = Raised(concurrent.futures.CancelledError())
+        self.end(0, [cancelled] * len(self.outcomes))
+
+    def end(self, start: int, outcomes: list[Any]) -> None:
+        """Ends some calls, unless they have ended before."""
+        with self.sweep.changed:
+            for position, outcome in enumerate(outcomes, start):
+                if self.outcomes[position] is _PENDING:
+                    self.outcomes[position] = outcome
+                    self._open -= 1
+
+            self.sweep.changed.notify_all()
+            if self._notify and not self._open:
+                self._notify(self)
+                self._notify = None
+
+
+class Slice:
+    """Calls of a span that wait or travel together. It acts as a future."""
+
+    __slots__ = "span", "start", "calls"
+
+    def __init__(self, span: Span, start: int, calls: list[Encoded]) -> None:
+        self.span = span
+        self.start = start
+        self.calls = calls
+
+    def take(self, count: int) -> Slice:
+        """Splits off the first calls."""
+        first = Slice(self.span, self.start, self.calls[:count])
+        self.start += len(first.calls)
+        del self.calls[:count]
+        return first
+
+    def copy(self) -> Slice:
+        return Slice(self.span, self.start, self.calls[:])
+
+    def done(self) -> bool:
+        return not self.calls or self.span.has_ended(self.start)
 
     def set_running_or_notify_cancel(self) -> bool:
         return not self.done()
 
-    def set_result(self, result: object) -> None:
-        self._end(_RETURNED, result)
+    def cancel(self) -> None:
+        self.set_exception(concurrent.futures.CancelledError())
 
     def set_exception(self, error: BaseException | None) -> None:
-        self._end(_RAISED, error)
-
-    def _end(self, state: int, outcome: object) -> None:
-        with self.sweep.changed:
-            if not self.done():
-                self._outcome = outcome
-                self._state = state
-                self.sweep.changed.notify_all()
-                if self._notify:
-                    self._notify(self)
-                    self._notify = None
+        self.span.end(self.start, [Raised(error)] * len(self.calls))

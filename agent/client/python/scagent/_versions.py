@@ -85,6 +85,9 @@ class Versions:
     def __init__(self) -> None:
         self._known: dict[int, tuple[object, _Hash]] = {}
 
+    def clear(self) -> None:
+        self._known.clear()
+
     def of(self, value: object) -> bytes:
         """Hashes a value without the globals that its functions use."""
         return self._hash(value).digest()

@@ -27,7 +27,8 @@ from typing import Any, Callable
 
 import cloudpickle
 
-from . import _files, _kept, _settings, _state
+from . import _files, _kept, _preamble, _settings, _state
+from ._hostbound import explain_missing_memory
 from ._inventory import Inventory
 from ._mappings import Mappings
 from ._records import Relay
@@ -166,11 +167,9 @@ class Worker:
             return _fail(RAISED, error, is_loaded)
 
 
-def call_args(
-    index: int, segments: Iterable[object], position: int = 0
-) -> list[object]:
-    """Returns the arguments for Worker.call."""
-    return [index, position, *segments]
+def call_args(index: int, segments: Iterable[object]) -> list[object]:
+    """Returns the arguments for Worker.call, outside a group."""
+    return [index, 0, *segments]
 
 
 def _retire() -> None:
@@ -183,6 +182,7 @@ def _retire() -> None:
 
 
 def _fail(outcome: str, error: BaseException, is_loaded: bool) -> _Failure:
+    explain_missing_memory(error)
     failure = _Failure(_describe(outcome, error))
     *_, trace, summary = failure
 
@@ -199,6 +199,9 @@ def _fail(outcome: str, error: BaseException, is_loaded: bool) -> _Failure:
 def _load_call(segments: Sequence[Any]) -> Any:
     """A call may begin with the settings of the script."""
     call = _load_with_futures(segments)[-3:]
+    if len(call) == 1:  # only the arguments, see _rows
+        call = _preamble.function(), call[0], {}
+
     _settings.apply()
     return call
 

@@ -94,3 +94,28 @@ class Groups(Case):
                 results = pool.map(lambda i: {i}, range(3))
             assert weakref.ref(next(results))() is None
         """)
+
+    def test_items_share_their_bookkeeping_but_no_callable(self) -> None:
+        self.check("""
+            import dataclasses
+            from unittest import mock
+            from scagent._dispatch import Dispatcher
+
+            @dataclasses.dataclass
+            class Pixel:
+                x: int
+            class Shader:
+                def __init__(self): self.seen = [bytes(20000)]
+                def __call__(self, pixel):
+                    self.seen.append(pixel)
+                    return pixel.x + len(self.seen)
+
+            original = Dispatcher.submit_span
+            spy = mock.create_autospec(original, side_effect=original)
+            Dispatcher.submit_span = spy
+
+            with scagent.Pool(local=True) as pool:
+                got = pool.map(Shader(), map(Pixel, range(1000)))
+            assert got == list(range(2, 1002))
+            assert 0 < spy.call_count < 20, spy.call_count
+        """)

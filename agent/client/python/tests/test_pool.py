@@ -198,3 +198,40 @@ class TestLifeCycle(Case):
         """)
         self.assertEqual(output.count("\n"), 1, output)
         self.assertRegex(output, r"Pool\(3\) .* all 5 slots")
+
+    def test_end_logs_the_first_unread_exception(self) -> None:
+        output = self.output("""
+            import contextlib
+            pool = scagent.Pool(1, local=True)
+            with contextlib.suppress(ValueError): pool.map(int, "ab")
+            with contextlib.suppress(ValueError): next(pool.imap(int, "c"))
+            pool.apply_async(int, ["d"], error_callback=str).wait()
+
+            pool.apply_async(int, ["first"]).wait()
+            pool.map_async(int, "e1f")
+            pool.imap(int, "g")
+            assert len(pool._pool) == 1
+            pool.close()
+            pool.join()
+        """)
+        self.assertRegex(output, r"^scagent: .* 4 exceptions .*'first'\n")
+        self.assertEqual(output.count("scagent: "), 1)
+
+    def test_objects_of_one_host_are_explained(self) -> None:
+        self.check("""
+            import multiprocessing
+            from multiprocessing.shared_memory import SharedMemory
+            memory = SharedMemory(create=True, size=1)
+            memory.unlink()  # as on another host
+
+            context = multiprocessing.get_context("fork")
+            with context.Manager() as manager, scagent.Pool(local=True) as p:
+                for f, arg in [
+                    (len, manager.list()),
+                    (str, memory),
+                    (SharedMemory, memory.name),
+                ]:
+                    try: print(p.apply(f, [arg]))
+                    except Exception as error:
+                        assert "hosts cannot share a" in str(error), error
+        """)

@@ -1,0 +1,49 @@
+"""Explains the objects of multiprocessing that work only on their own host.
+
+A proxy of a Manager and a SharedMemory can be pickled. They may even work, as
+with local=True. So only their failure on a worker gets the explanation.
+"""
+
+from __future__ import annotations
+
+import sys
+import traceback
+from typing import Any, Callable
+
+SHARED_MEMORY = "multiprocessing.shared_memory"
+
+
+def cannot_share(kind: str) -> str:
+    return (
+        f"hosts cannot share a {kind} of multiprocessing; "
+        "return results from the calls instead"
+    )
+
+
+def is_host_bound(obj: object) -> bool:
+    managers = sys.modules.get("multiprocessing.managers")
+    is_proxy = issubclass(type(obj), getattr(managers, "BaseProxy", ()))
+    return is_proxy or type(obj).__module__ == SHARED_MEMORY
+
+
+def reduce(obj: object) -> tuple[Any, ...]:
+    rebuild, args, *rest = obj.__reduce__()
+    return (attach, (type(obj).__name__, rebuild, args), *rest)
+
+
+def attach(kind: str, rebuild: Callable[..., Any], args: Any) -> Any:
+    try:
+        return rebuild(*args)
+    except Exception as error:
+        raise RuntimeError(cannot_share(kind)) from error
+
+
+def explain_missing_memory(error: BaseException) -> None:
+    """A call may get only the name of a SharedMemory."""
+    if not isinstance(error, (FileNotFoundError, PermissionError)):
+        return
+
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    if frames and frames[-1].f_globals.get("__name__") == SHARED_MEMORY:
+        error.strerror = cannot_share("SharedMemory")
+        error.args = error.errno, error.strerror

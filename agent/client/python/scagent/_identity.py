@@ -1,0 +1,156 @@
+"""Keeps the identity of objects within a call whose parts are pickled apart.
+
+A part that many calls get is pickled once. If a call has one of its objects
+elsewhere too, a worker would get two copies. That call pickles the part again,
+together with the rest. _segments usually still sends its bytes once.
+"""
+
+from __future__ import annotations
+
+import enum
+import functools
+import logging
+import numbers
+import pathlib
+import types
+from collections.abc import Sequence
+from concurrent.futures import Future
+from typing import Any
+
+from ._versions import DEFINITION_TYPES, BasePickler, closure_of, is_importable
+
+Objects = dict[int, object]  # by id
+
+_ATOMS = frozenset({int, float, complex, bool, str, bytes, type(None)})
+
+# These keep their identity by a name or a token, or have none to keep.
+_OPAQUE = (
+    *DEFINITION_TYPES,
+    types.ModuleType,
+    types.CodeType,
+    enum.Enum,
+    Future,
+    logging.Logger,
+    numbers.Number,
+    pathlib.PurePath,
+)
+
+
+class Opaque:
+    """A stand-in, whose attributes are no objects of the program."""
+
+
+class Repeated(Opaque):
+    """A callable or an argument of many calls, and its pickled form."""
+
+    def __init__(self, original: object, frozen: Any) -> None:
+        self.original = original
+        self.frozen = frozen
+        self._overlaps: dict[object, bool] = {}  # by the key of the other
+        self._key = object()
+
+    @functools.cached_property
+    def objects(self) -> Objects:
+        return mutable_objects_in(self.original)
+
+    def has_any(self, objects: Objects) -> bool:
+        return bool(objects) and not self.objects.keys().isdisjoint(objects)
+
+    def overlaps(self, other: Repeated) -> bool:
+        if other._key not in self._overlaps:
+            is_shared = other is not self and other.has_any(self.objects)
+            self._overlaps[other._key] = is_shared
+        return self._overlaps[other._key]
+
+
+def frozen_form(part: object) -> object:
+    return part.frozen if type(part) is Repeated else part
+
+
+def are_apart(function: object, row: Sequence[Any]) -> bool:
+    """Reports whether a call can use the pickles of all repeated parts."""
+    if type(function) is not Repeated and Repeated not in map(type, row):
+        return True
+    return not _entangled([function, *row])
+
+
+def choose_forms(parts: list[Any]) -> list[Any]:
+    """Replaces each Repeated of a call by its pickle or by its original."""
+    entangled = _entangled(parts)
+    return [
+        part.original if id(part) in entangled else frozen_form(part)
+        for part in parts
+    ]
+
+
+def _entangled(parts: list[Any]) -> set[int]:
+    """Returns the ids of the Repeated that share an object with the rest."""
+    repeated = [part for part in parts if type(part) is Repeated]
+    if not repeated:
+        return set()
+
+    own = tuple(part for part in parts if type(part) is not Repeated)
+    objects = {} if _is_atomic(own) else mutable_objects_in(own)
+    found = {id(part) for part in repeated if part.has_any(objects)}
+
+    for position, part in enumerate(repeated):
+        for later in repeated[position:][1:]:
+            if part.overlaps(later):
+                found |= {id(part), id(later)}
+    return found
+
+
+def _is_atomic(values: tuple[Any, ...]) -> bool:
+    """Spares most rows a pickler."""
+    for value in values:
+        items = value if type(value) is tuple else (value,)
+        if not _ATOMS.issuperset(map(type, items)):
+            return False
+    return True
+
+
+def mutable_objects_in(value: object) -> Objects:
+    """Returns those that a pickle of value would copy."""
+    surveyor = _Surveyor(_Discard(), buffer_callback=lambda buffer: False)
+    try:
+        surveyor.dump(value)
+    except Exception:  # the real pickler reports it
+        return {}
+
+    # The result keeps temporary objects alive, so no other gets their id.
+    memo = surveyor.memo.copy()
+    return {key: o for key, (_, o) in memo.items() if _is_mutable(type(o))}
+
+
+@functools.lru_cache(maxsize=1024)
+def _is_mutable(cls: Any) -> bool:
+    if cls is object or issubclass(cls, (*_OPAQUE, Opaque)):
+        return False
+    if cls.__hash__ in (None, object.__hash__):
+        return cls.__name__ != "ufunc"  # a function of NumPy
+
+    # A date or a tuple has its hash from its value, and no place for more.
+    has_slots = any(getattr(base, "__slots__", ()) for base in cls.__mro__)
+    return bool(cls.__dictoffset__) or has_slots
+
+
+class _Discard:
+    def write(self, chunk: object) -> None:
+        pass
+
+
+class _Surveyor(BasePickler):
+    """Visits a value. Nothing loads the output.
+
+    It skips the globals of functions, which multiprocessing does not share
+    with the arguments either.
+    """
+
+    def reducer_override(self, obj: Any) -> Any:
+        if obj is tuple:
+            return NotImplemented
+        if type(obj) is types.FunctionType and not is_importable(obj):
+            return tuple, (), tuple(closure_of(obj))
+        if issubclass(type(obj), (*_OPAQUE, Opaque)):
+            return tuple, ()
+        return super().reducer_override(obj)

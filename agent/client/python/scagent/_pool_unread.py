@@ -1,0 +1,49 @@
+"""Remembers the exceptions of a Pool that the program has not seen."""
+
+from __future__ import annotations
+
+import threading
+import traceback
+from concurrent.futures import CancelledError
+
+from ._notices import warn
+
+
+class Unread:
+    """It keeps texts, because a traceback would keep the pool alive."""
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()  # a finalizer may interrupt a method
+        self._failures: dict[object, tuple[str, int]] = {}
+
+    def add(self, key: object, error: BaseException, count: int) -> None:
+        """Notes that count calls have failed, the first of them with error."""
+        if isinstance(error, CancelledError):
+            return
+
+        with self._lock:
+            text, earlier = self._failures.get(key) or (_describe(error), 0)
+            self._failures[key] = text, earlier + count
+
+    def discard(self, key: object) -> None:
+        with self._lock:
+            self._failures.pop(key, None)
+
+    def report(self) -> None:
+        with self._lock:
+            failures = list(self._failures.values())
+            self._failures.clear()
+
+        if failures:
+            total = sum(count for _, count in failures)
+            number = "1 exception" if total == 1 else f"{total} exceptions"
+            warn(
+                f"the pool has ended with {number} that nobody has read so "
+                f"far, by get or an error_callback; the first: "
+                f"{failures[0][0]}"
+            )
+
+
+def _describe(error: BaseException) -> str:
+    summary = "".join(traceback.format_exception_only(type(error), error))
+    return f"{summary}{error.__cause__ or ''}".strip()

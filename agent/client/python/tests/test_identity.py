@@ -1,0 +1,62 @@
+"""The objects of one call keep their identity, as in multiprocessing."""
+
+from __future__ import annotations
+
+from .support import Case
+
+
+class Identity(Case):
+    def test_item_stays_a_member_of_its_list(self) -> None:
+        self.agent("one")
+        self.output("""
+            from functools import partial
+            from itertools import repeat
+            class Town: pass
+            class Land(list):
+                def has(self, town): return town in self
+            def is_in(town, towns): return town in towns
+            def share(_, a, b): return a[0] is b[-1]
+
+            def check(executor, pool, towns):
+                few = towns[:3]
+                bound = partial(is_in, towns=towns)
+                lists = repeat(towns), repeat(towns[::-1])
+                for number, got in enumerate([
+                    executor.map(is_in, few, repeat(towns)),
+                    executor.map(share, range(3), *lists),
+                    executor.map(bound, few),
+                    executor.map(Land(towns).has, few, chunksize=2),
+                    executor.map(lambda town: town in towns, few),
+                    executor.map(lambda t: t in towns, (t for t in few)),
+                    executor.options(retry=1).map(is_in, few, repeat(towns)),
+                    executor.detach(is_in, few, repeat(towns)).results(),
+                    pool.starmap(is_in, [(town, towns) for town in few]),
+                    pool.imap(bound, few),
+                    [pool.apply(lambda t: t in towns, [t]) for t in few],
+                ]):
+                    assert list(got) == [True] * 3, (number, len(towns))
+
+            with scagent.Executor() as executor, scagent.Pool() as pool:
+                for count in 5, 5000:
+                    check(executor, pool, [Town() for _ in range(count)])
+        """)
+
+    def test_unrelated_part_is_not_pickled_for_each_call(self) -> None:
+        self.check("""
+            import datetime, enum, itertools
+            class Kind(enum.Enum): A = 1
+            class Town: pass
+            class Counted:
+                def __reduce__(self):
+                    sys.pickles += 1
+                    return list, ()
+
+            shared = Kind.A, "a", (1, 2), datetime.date.today(), len, Town
+            table = [Counted(), Town(), bytes(200000), *shared]
+            rows = [[Town(), *shared] for _ in range(100)]
+
+            sys.pickles = 0
+            with scagent.Executor(local=True) as pool:
+                list(pool.map(lambda *_: 0, rows, itertools.repeat(table)))
+            assert sys.pickles < 20, sys.pickles
+        """)
