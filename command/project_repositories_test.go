@@ -32,6 +32,10 @@ func TestOtherRepositoriesComeAndGo(t *testing.T) {
 		},
 		"a dead pointer goes with its directory": {had: "write,d/.git,x write,e", line: submit + "rm,d", want: "e="},
 		"a stash fails":                          {had: had, line: submit + "write,d/.git/refs/stash,1 rm,d/a", status: 1, says: "refs/stash"},
+		"my commit keeps it from being removed": {
+			had: had, meanwhile: "write,d/.git/refs/heads/b", line: submit + "rm,d", status: 125, says: "has not seen your",
+			want: "d/.git/HEAD=1" + others + " d/.git/refs/heads/b= d/a=",
+		},
 		"a linked one takes no change": {
 			had: "write,store/HEAD,1 mkdir,d link,d/.git,../store", line: submit + "write,d/.git/HEAD,2 write,d/a", status: 1, says: "d/.git/HEAD",
 		},
@@ -80,4 +84,22 @@ func TestQuietKeepsNoticeOfMissingHistory(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestTaskUndoesNoWorkInRepository(t *testing.T) {
+	for _, c := range []struct{ meanwhile, line string }{
+		{"write,d/.git/packed-refs,mine", "edit pause write,d/.git/refs/heads/main,its"},
+		{"write,d/.git/index,mine", "edit pause write,d/.git/index,its"},
+		{"", "-exclude d edit write,d/.git/HEAD,its write,d/.git/config write,d/.git/refs/heads/main,its"},
+	} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.edit("write,d/.git/HEAD,1 write,d/.git/config write,d/.git/index write,d/.git/packed-refs")
+			p.meanwhile = func() { p.edit(c.meanwhile) }
+
+			p.run(125, "submit -project %s", c.line)
+			if got := filesBelow("d"); strings.Contains(got, "its") {
+				t.Errorf("after %q, the repository has %s", c.line, got)
+			}
+		})
+	}
 }

@@ -68,7 +68,7 @@ func TestLineOfBashIsReusedOnlyAfterRunInBash(t *testing.T) {
 			}
 
 			b.wait(b.submit(lineFromUnix(c.line, reusing)))
-			if r := b.wait(b.submit(lineFromUnix(c.line, reusing)))[0]; r.Reused != c.isReused {
+			if r := b.wait(b.submit(lineFromUnix(c.line, reusing)))[0]; r.Reused != c.isReused || r.Reused != (r.Cause.OrZero().BashSyntax == "") {
 				t.Errorf("%s: reused is %t with the cause %+v", name, r.Reused, r.Cause)
 			}
 		})

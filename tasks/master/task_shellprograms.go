@@ -3,6 +3,7 @@ package master
 import (
 	"bytes"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -36,4 +37,18 @@ func (t *task) needsNewerWorkerForBash() bool {
 
 	what, err := wire.DecodeTask(t.Spec)
 	return err == nil && programs.NeedsBash(&what)
+}
+
+// noteOlderShell sets tasks.Cause.BashSyntax for a worker that is too old for that.
+func (t *task) noteOlderShell(r *tasks.Result) {
+	if r.State != tasks.StateDone || r.Reused || r.Kind.ReturnsValue() || t.worker() == nil || t.worker().Release().Has(release.ShellChoice) {
+		return
+	}
+
+	what, _ := wire.DecodeTask(t.Spec) // after an error it has no line
+	if constructs := programs.BashSyntax(&what); len(constructs) > 0 {
+		cause := r.Cause.OrZero()
+		cause.BashSyntax = constructs[0]
+		r.Cause = &cause
+	}
 }

@@ -23,7 +23,7 @@ func (a *attempt) noteNotFound(o *tasks.Outcome) {
 	}
 
 	cause := o.Cause.OrZero()
-	cause.NotFound = strings.Join(names, " ")
+	cause.NotFound = strings.TrimSpace(strings.Join(names, " ") + " " + cause.NotFound) // those of its setup
 	o.Cause = &cause
 }
 

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/tasks/internal/notfound"
 	"github.com/scagent/scagent/tasks/wire"
-	"github.com/scagent/scagent/tasks/worker/internal/notfound"
 )
 
 // maxPiece is the most output in one frame.

@@ -42,7 +42,7 @@ func (r *reading) readPrograms() {
 	}
 
 	if construct := r.cause.BashSyntax; construct != "" {
-		r.add(OtherShell, "the line has run without bash %s, so %.40q may have meant something else; install bash there, or write the line for sh", place, construct)
+		r.add(OtherShell, "the line has run without bash %s, so %.40q may have meant something else; that needs bash and release 9 of scagent there, or write the line for sh", place, construct)
 	}
 
 	if name := r.skippedProgram(); name != "" {

@@ -58,6 +58,11 @@ func (p *projectSite) screenRepository(s *stage, repository string, files []*arr
 			data[below] = f
 		}
 	}
+
+	// An older keeper that took over has forgotten which repositories may return.
+	if len(p.origin.Project.OwnRepositories) == 0 && len(data) > 0 {
+		s.add(tree.Entry{Name: repository, Mode: fs.ModeDir})
+	}
 	if isOwn || len(data) == 0 {
 		return nil
 	}

@@ -42,9 +42,10 @@ type delivery struct {
 	formers    map[string]*tree.Former
 	covered    map[string]*tree.Former // by the others
 	arriving   map[string]bool
-	unstorable map[string]bool // names that this disk rejects
-	conflicts  string          // see conflictDir
-	keptDirs   map[string]bool // that the task has removed
+	unstorable map[string]bool  // names that this disk rejects
+	conflicts  string           // see conflictDir
+	keptDirs   map[string]bool  // that the task has removed
+	ownWork    map[string]error // see ownWorkIn
 
 	report      Report
 	problems    []string
@@ -74,6 +75,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	v.covered = map[string]*tree.Former{}
 	v.arriving = map[string]bool{}
 	v.keptDirs = map[string]bool{}
+	v.ownWork = map[string]error{}
 	v.unstorable = map[string]bool{}
 
 	for _, f := range c.Formers {

@@ -51,8 +51,8 @@ func (s *subject) holds(fact decide.Fact) bool {
 		return v.IsDoubtful
 	case decide.InCache:
 		return v.isInCache(s.name)
-	case decide.IsFixedInGit, decide.IsGitIndex:
-		return holdsInGit(fact, s.name)
+	case decide.StaysInGit:
+		return s.staysInGit()
 	case decide.SentBeside:
 		return s.Sent != nil && s.Sent.Added
 	case decide.AsCovered:

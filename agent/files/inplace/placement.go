@@ -40,6 +40,9 @@ func (v *delivery) place(e *Entry) error {
 		v.notePlacedEarlier(e)
 		return nil
 	}
+	if err := v.checkWorkInGit(e.Name); err != nil {
+		return err
+	}
 	if v.HasFailed {
 		v.done.Failed = append(v.done.Failed, v.failedFile(e.Name, arriving))
 	}

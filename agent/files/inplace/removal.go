@@ -75,6 +75,10 @@ func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
 		return nil, err
 	}
 
+	if err := v.checkWorkInGit(f.Name); err != nil {
+		return nil, err
+	}
+
 	here, err := v.disk.lookUp(f.Name)
 	var blocked *blockedError
 	switch {
@@ -127,6 +131,9 @@ func (v *delivery) remove(present []*subject) {
 		}
 		if !s.Holds(decide.MadeByJob) {
 			v.mentionBin()
+		}
+		if isWholeRepository(s.name) {
+			v.noteMovedRepository(s.name)
 		}
 		v.report.Removed++
 	}

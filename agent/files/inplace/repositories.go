@@ -1,10 +1,14 @@
 package inplace
 
 import (
+	"fmt"
 	"io/fs"
 	"path"
+	"slices"
+	"strings"
 
-	"github.com/scagent/scagent/agent/files/delivery/decide"
+	"github.com/scagent/scagent/agent/files/delivery/local"
+	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/project/gitdir"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -18,25 +22,29 @@ func checkNameInGit(e *Entry) error {
 	case !gitdir.IsNested(repository):
 		return conflict("is left out, because no task writes into the .git of a project; run git here, or name the results with -out")
 	case below == "":
-		return conflict("is left out: initialize a submodule here; other repositories return only if the agent and the worker have release 9")
+		return conflict("is left out: initialize a submodule here; other repositories return only if the agent, the keepers and the worker have release 9")
 	case e.Mode.Type()&^fs.ModeDir != 0, gitdir.KindOf(below, e.Mode.IsDir()) == gitdir.Other:
 		return conflict("is left out, because only data returns into a .git")
 	}
 	return nil
 }
 
-// holdsInGit answers the facts about files of repositories.
-func holdsInGit(fact decide.Fact, name string) bool {
-	_, below := gitdir.Split(name)
+// staysInGit answers decide.StaysInGit.
+func (s *subject) staysInGit() bool {
+	_, below := gitdir.Split(s.name)
 	if below == "" {
 		return false
 	}
 
-	kind := gitdir.KindOf(below, false)
-	if fact == decide.IsGitIndex {
-		return kind == gitdir.Index
+	switch gitdir.KindOf(below, false) {
+	case gitdir.Object, gitdir.Configuration:
+		return true
+	case gitdir.Index:
+		present, _ := s.v.disk.root.ReadFile(s.name)
+		arriving, _ := s.v.disk.root.ReadFile(path.Join(s.v.stage, s.Arriving.Name()))
+		return gitdir.StagesSame(present, arriving)
 	}
-	return kind == gitdir.Object || kind == gitdir.Configuration
+	return false
 }
 
 // isWholeRepository reports whether a name is that of a nested .git, which is saved with all that was not sent.
@@ -62,4 +70,59 @@ func (v *delivery) lonePointerIn(dir string) *subject {
 		return nil
 	}
 	return v.subjectAt(name, here, nil)
+}
+
+// ownWorkIn returns a conflict if a repository has a branch, a tag or a stash of the user that the task has not seen. Its
+// references and its index belong together, so the files cannot be compared one by one.
+func (v *delivery) ownWorkIn(repository string) error {
+	if err, isKnown := v.ownWork[repository]; isKnown {
+		return err
+	}
+
+	var found error
+	isUnsent := v.arriving[repository+"/config"] // only a new repository returns that
+	for _, top := range []string{"HEAD", "packed-refs", "refs/heads", "refs/tags", "refs/stash"} {
+		fs.WalkDir(v.disk.root.FS(), repository+"/"+top, func(name string, e fs.DirEntry, err error) error {
+			if err == nil && !e.IsDir() && v.isUnseenWork(name, isUnsent) {
+				found = conflict(fmt.Sprintf("is left alone, because the task has not seen your %.200q", name))
+			}
+			return nil
+		})
+	}
+
+	v.ownWork[repository] = found
+	return found
+}
+
+func (v *delivery) isUnseenWork(name string, isUnsent bool) bool {
+	f := local.At(v.disk.root, name)
+	if f == nil || v.written[name] || f.Maker(v.ledger) != nil {
+		return false
+	}
+
+	wasPlaced := func(e Entry) bool { return e.Name == name && !v.isStaged(e) } // before a kill
+	if v.arriving[name] && slices.ContainsFunc(v.Entries, wasPlaced) {
+		return false
+	}
+	return isUnsent || f.LastChange().After(v.project.SentAt)
+}
+
+// checkWorkInGit is ownWorkIn for the entries that can undo such work.
+func (v *delivery) checkWorkInGit(name string) error {
+	repository, below := gitdir.Split(name)
+	if repository == "" {
+		return nil
+	}
+
+	if kind := gitdir.KindOf(below, false); below == "" || kind == gitdir.Reference || kind == gitdir.Index {
+		return v.ownWorkIn(repository)
+	}
+	return nil
+}
+
+// noteMovedRepository is called for a saved repository. If a new one has arrived, the task may have renamed it.
+func (v *delivery) noteMovedRepository(name string) {
+	if slices.ContainsFunc(v.Entries, func(e Entry) bool { return strings.HasSuffix(e.Name, "/.git/config") }) {
+		v.addNote(note.Removed, "the hooks, settings, reflogs and stashes of %.200q do not move to a new repository; they stay for 7 days in %s", name, v.bin.Dir())
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/fitness"
@@ -14,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/mask"
+	"github.com/scagent/scagent/tasks/internal/notfound"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
@@ -201,7 +203,13 @@ func (c *Cache) runProgram(ctx context.Context, b *build, s *process.Spec) tasks
 		return process.Failure(ctx, err)
 	}
 
+	var complaints notfound.Scanner
+	s.Stderr = io.MultiWriter(&complaints, s.Stderr)
+
 	ex, err := process.Run(ctx, s)
+	if err == nil {
+		err = b.entry.writeNotFound(mask.Text(strings.Join(complaints.Names(), " "), b.attempt.Task.SecretEnv))
+	}
 	if err != nil {
 		return process.Failure(ctx, err)
 	}

@@ -11,7 +11,8 @@
 //	ROOT/KEY-N/kept/root/   the changes of the setup to its image
 //
 // Two JSON files in kept record what can change while the key stays: "clones" has the refs of the source, and
-// "interpreters" the programs of the host that the files name. "shell-warning" exists if the setup has lacked bash.
+// "interpreters" the programs of the host that the files name. "shell-warning" exists if the setup has lacked bash,
+// and "not-found" names other programs that it has lacked.
 //
 // Programs record the path at which they were installed, so the files must always appear at that path. With
 // overlays, one entry serves all attempts at the same time. Without them, or with Setup.Copy, an entry serves one attempt at a time,

@@ -12,6 +12,7 @@ type facts struct {
 	interpreters func() interpreters
 	clones       func() []Clone
 	shellWarning func() string
+	notFound     func() string
 
 	// differences is for the entry of a commit. It has the results of differingInputs, by the layout of the setup.
 	differences sync.Map
@@ -28,6 +29,7 @@ func factsOf(hold *dircache.Hold) *facts {
 			interpreters: sync.OnceValue(l.readInterpreters),
 			clones:       sync.OnceValue(l.readClones),
 			shellWarning: sync.OnceValue(l.readShellWarning),
+			notFound:     sync.OnceValue(l.readNotFound),
 		}
 	}).(*facts)
 }

@@ -31,7 +31,7 @@ func (e *entry) warnBefore(r *recipe, differing []string, do func(*workdir.Dir, 
 		d.Warn(f.installer)
 		d.Warn(f.shellWarning())
 		d.Warn(e.replacedWarning(r.source.Sub, d.InputNames()))
-		return do(d, s)
+		return withNotFound(do(d, s), f.notFound())
 	}
 }
 

@@ -326,7 +326,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 		out.Fault = tasks.FaultTask
 	case got.Text() != "":
 		out.Text = strings.TrimSuffix(got.Text()+"; "+out.Text, "; ")
-		out.Cause = onlyWarning(out.Cause) // commands print a remark with a code once, but these notes for each task
+		out.Cause = withoutCode(out.Cause) // commands print a remark with a code once, but these notes for each task
 	}
 
 	if out.Code == tasks.OK {
@@ -342,12 +342,14 @@ func hasResults(t *tasks.Task, code tasks.Code) bool {
 	return len(t.CollectedOutputs()) > 0
 }
 
-// onlyWarning returns a cause with nothing but the warning of c, or nil.
-func onlyWarning(c *tasks.Cause) *tasks.Cause {
-	if warning := c.OrZero().SetupWarning; warning != "" {
-		return &tasks.Cause{SetupWarning: warning}
+// withoutCode returns the other facts of c, or nil.
+func withoutCode(c *tasks.Cause) *tasks.Cause {
+	rest := c.OrZero()
+	rest.Code = ""
+	if rest == (tasks.Cause{}) {
+		return nil
 	}
-	return nil
+	return &rest
 }
 
 // untilKilled returns a context for the files of a stopped attempt. It ends when the attempt is killed, and not with ctx.

@@ -156,9 +156,10 @@ func (p *projectCollector) settleRepository(repository string, returnsAll bool) 
 		return nil
 	}
 
-	// A rebuilt one must not move, because it would lose a part of itself.
-	if p.isGone(repository) && !gitdir.IsOwn(project, repository) && (takesChanges || !p.returnsNewRepository()) {
-		if returnsAll {
+	if p.isGone(repository) && !gitdir.IsOwn(project, repository) {
+		if !takesChanges && p.returnsNewRepository() {
+			p.lose("the task may have moved %q, of which it had only a rebuilt copy; move it in your own directory", tasks.Shorten(repository, 80))
+		} else if returnsAll {
 			p.removed = append(p.removed, repository)
 		}
 		return nil

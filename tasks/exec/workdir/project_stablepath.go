@@ -46,7 +46,7 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 		if isConcurrent := filepath.Base(dir) != name+"-1"; isConcurrent && a.Task.Callee == nil {
 			d.warnOfOtherCopy(name, a.Task.Project.SentAt)
 		}
-		return do(d, s)
+		return d.WithWarnings(do(d, s))
 	})
 }
 

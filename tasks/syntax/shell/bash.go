@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -19,7 +20,7 @@ func BashSyntax(line string) (constructs []string) {
 		if name := definedBy(n); isBashName(name) && !slices.Contains(own, name) {
 			own = append(own, name)
 		}
-		for _, construct := range []string{bashConstruct(n), braceExpansion(n)} {
+		for _, construct := range []string{bashConstruct(n), wordExpansion(n)} {
 			if construct != "" && !slices.Contains(constructs, construct) {
 				constructs = append(constructs, construct)
 			}
@@ -60,6 +61,9 @@ func bashConstruct(n syntax.Node) string {
 		return bashRedirection(n)
 	case *syntax.ParamExp:
 		return bashParameter(n)
+	case *syntax.CmdSubst:
+		isOnlyRedirection := len(n.Stmts) == 1 && n.Stmts[0].Cmd == nil && len(n.Stmts[0].Redirs) == 1
+		return nameIf(isOnlyRedirection && n.Stmts[0].Redirs[0].Op == syntax.RdrIn, "$(<FILE)")
 	case *syntax.TestClause:
 		return "[["
 	case *syntax.ArithmCmd, *syntax.CStyleLoop:
@@ -86,13 +90,23 @@ func bashConstruct(n syntax.Node) string {
 	case *syntax.SglQuoted:
 		return nameIf(n.Dollar, "$'…'")
 	case *syntax.ArithmExp:
-		return nameIf(n.Bracket, "$[…]")
+		return cmp.Or(nameIf(n.Bracket, "$[…]"), nameIf(hasBase(n), "10#"))
 	case *syntax.UnaryArithm:
 		return nameIf(n.Op == syntax.Inc || n.Op == syntax.Dec, n.Op.String())
 	case *syntax.BinaryArithm:
 		return nameIf(n.Op == syntax.Pow, "**")
 	}
 	return ""
+}
+
+// hasBase reports whether arithmetic has a number such as 10#08.
+func hasBase(arithmetic *syntax.ArithmExp) (found bool) {
+	syntax.Walk(arithmetic, func(n syntax.Node) bool {
+		w, isWord := n.(*syntax.Word)
+		found = found || isWord && strings.Contains(bare(w), "#")
+		return !isWord
+	})
+	return found
 }
 
 func nameIf(applies bool, name string) string {
@@ -136,12 +150,13 @@ func bashParameter(p *syntax.ParamExp) string {
 
 var (
 	escaped       = text.MustCompile(`(?s)\\.`)
+	negatedClass  = text.MustCompile(`\[\^.+\]`)
 	braceList     = text.MustCompile(`\{(\{[^{}]*\}|[^{}])*,.*\}`)
 	braceSequence = text.MustCompile(`\{(-?\d+\.\.-?\d+|[a-zA-Z]\.\.[a-zA-Z])(\.\.-?\d+)?\}`)
 )
 
-// braceExpansion looks at the words of a node in which bash expands braces. syntax.SplitBraces would ignore backslashes.
-func braceExpansion(n syntax.Node) string {
+// wordExpansion looks at the words of a node in which bash expands braces and patterns. syntax.SplitBraces would ignore backslashes.
+func wordExpansion(n syntax.Node) string {
 	var words []*syntax.Word
 	switch n := n.(type) {
 	case *syntax.CallExpr:
@@ -152,12 +167,14 @@ func braceExpansion(n syntax.Node) string {
 
 	for _, w := range words {
 		word := bare(w)
-		if !strings.Contains(word, "{") {
+		if !strings.ContainsAny(word, "{^") {
 			continue
 		}
 
 		word = escaped.ReplaceAllString(word, `"`)
 		switch {
+		case negatedClass.MatchString(word): // dash matches a caret
+			return "[^a]"
 		case braceList.MatchString(word):
 			return "{a,b}"
 		case braceSequence.MatchString(strings.ReplaceAll(word, Placeholder, "1")):

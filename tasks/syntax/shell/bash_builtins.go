@@ -31,6 +31,9 @@ func bashCall(call *syntax.CallExpr) string {
 	case "echo":
 		return bashOption(name, args, "n", "eE")
 	case "read":
+		if len(args) == 0 || slices.Equal(args, []string{"-r"}) {
+			return "read"
+		}
 		return bashOption(name, args, "rp", "adnNstu")
 	case "wait":
 		return bashOption(name, args, "", "n")
@@ -41,6 +44,9 @@ func bashCall(call *syntax.CallExpr) string {
 	case "printf":
 		if len(args) > 0 && strings.Contains(strings.ReplaceAll(args[0], "%%", ""), "%q") {
 			return "printf %q"
+		}
+		if len(args) > 0 && strings.Contains(strings.ReplaceAll(args[0], `\\`, ""), `\x`) {
+			return `printf \x`
 		}
 		return bashOption(name, args, "", "v")
 	case "set":

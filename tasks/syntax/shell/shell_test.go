@@ -29,6 +29,8 @@ func TestLinesThatDashMisreadsNeedBash(t *testing.T) {
 		`a=(1); echo ${a[0]}`:            "a=(…) ${a[…]}",
 		`echo ${f/a/b} ${f:1} ${f^^}`:    "${x/a/b} ${x:1:2} ${x^^}",
 		`((i++))`:                        "(( ++",
+		`rm [^k]* $(<list) $((10#$n))`:   "[^a] $(<FILE) 10#",
+		`read -r; printf '\x41'`:         `read printf \x`,
 		`sim $RANDOM`:                    "$RANDOM",
 		`read -r -d '' x`:                "read -d",
 		`function f { :; }; export -f f`: "function export -f",

@@ -80,7 +80,7 @@ var outputRules = []rule{
 
 var changeRules = []rule{
 	{when(IsCommandOutput), SetAside, OwnOutput},
-	{when(not(Absent), IsFixedInGit), Skip, ""},
+	{when(not(Absent), StaysInGit), Skip, ""},
 
 	{when(Absent, not(WasSent)), Write, ""},
 	{when(Absent, SentBeside), Write, ""},
@@ -112,7 +112,6 @@ var changeRules = []rule{
 	{when(not(WasSent), not(ChangedSinceSent)), Save, Unseen},
 	{when(FromFailedAttempt), Save, ""},
 	{when(SeemsResult, InCache), Save, ""},
-	{when(IsGitIndex), Save, ""},
 
 	{when(AsDelivered), Conflict, OfOtherTask},
 	{when(IsLinkForFile), Conflict, LinkForFile},

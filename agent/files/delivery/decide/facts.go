@@ -41,8 +41,7 @@ const (
 	IsClaimed        // this command has written a result of another job there
 	WasDeliveredHere // the ledger has the task with this destination
 	CatchesUp        // see CatchingUp
-	IsFixedInGit     // an object or the configuration of a repository
-	IsGitIndex       // each git status may rewrite it
+	StaysInGit       // an object, the configuration of a repository, or an index that stages the same
 
 	// The task.
 	IsDoubtful // it has succeeded, but may not have done all its work

@@ -34,6 +34,12 @@ type Scanner struct {
 	names []string
 }
 
+// Write is Add, and never fails.
+func (s *Scanner) Write(p []byte) (int, error) {
+	s.Add(p)
+	return len(p), nil
+}
+
 // Add reads the next bytes.
 func (s *Scanner) Add(p []byte) {
 	s.mu.Lock()
