@@ -21,6 +21,7 @@ var advisoryFields = map[string]bool{
 	"NotFound":       true,
 	"BashSyntax":     true,
 	"UnfinishedFile": true,
+	"MissedPaths":    true,
 
 	"DiscardedFile":    false,
 	"StrayFile":        false,
@@ -58,15 +59,20 @@ func TestEachNoticeReachesEachCommand(t *testing.T) {
 					p.success.Text = mark
 				}
 
+				if field == "MissedPaths" {
+					p.success.Cause.MissedPaths = "digest\n/bin/\tsh"
+				}
+
 				check := func(reader, said string, isWanted bool) {
-					if times := strings.Count(said, mark); times > 1 || isWanted != (times == 1) {
+					lines := slices.DeleteFunc(strings.Split(said, "\n"), func(line string) bool { return !strings.Contains(line, mark) })
+					if times := len(lines); times > 1 || isWanted != (times == 1) {
 						t.Errorf("%s prints %q; want the notice: %v", reader, said, isWanted)
 					}
 				}
 
 				id := p.runDetached("-out a", "write,a")
 				for _, line := range []string{
-					"submit -out a edit write,a", "submit -json edit", "submit -project edit", "map edit ::: list",
+					"submit -out a edit write,a", "submit -json edit", "map edit ::: list",
 					"wait " + id, "logs " + id, "attach " + id, "fetch " + id,
 				} {
 					quiet := strings.Replace(line, " ", " -q ", 1)

@@ -87,6 +87,10 @@ type Cause struct {
 	// UnfinishedFile is the first result that a leftover process had open for writing when it was killed. Text does not mention it.
 	UnfinishedFile string `json:"unfinished_file,omitempty"`
 
+	// MissedPaths has paths that the tasks of the run have looked for in vain in -image mine, as catalog.EncodeMisses writes them.
+	// Text does not mention them.
+	MissedPaths string `json:"missed_paths,omitempty"`
+
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

@@ -33,7 +33,7 @@ func TestCauseComesWithItsResult(t *testing.T) {
 	}
 
 	for _, want := range []tasks.Cause{{Omission: "a"}, {DiscardedFile: "b"}, {MissingOutputDir: "c"}, {NoMemoryLimit: "d"}, {StrayFile: "e"},
-		{BashSyntax: "&>"}, {NotFound: "jq"}, {UnfinishedFile: "log"}, {MissingProgram: "f"}, {Builds: "g"}} {
+		{BashSyntax: "&>"}, {NotFound: "jq"}, {UnfinishedFile: "log"}, {MissedPaths: "/a"}, {MissingProgram: "f"}, {Builds: "g"}} {
 		if got := send(6, "", &want); got.OrZero() != want {
 			t.Errorf("the cause is %+v, want %+v", got, want)
 		}

@@ -108,8 +108,8 @@
 //	                          missing directory, and reasons against reuse, the path of a
 //	                          project and a limit of memory, a stray file, a missing program
 //	                          of a shell line, the builds of programs, a construct of bash,
-//	                          programs that were not found, and an unfinished file (up to twelve
-//	                          texts); what follows is ignored: the facts behind the text of
+//	                          programs that were not found, an unfinished file, and missed paths
+//	                          (up to 13 texts); what follows is ignored: the facts behind the text of
 //	                          the next result
 //	55    temp        worker  key, a list with the time of each temporary file of the next result, and
 //	                          one of directories: name, mode, time; what follows is ignored

@@ -25,6 +25,7 @@ const (
 	RanWithout     Code = "ran_without_program"
 	OtherShell     Code = "other_shell"
 	UnfinishedFile Code = "unfinished_file"
+	MissedPaths    Code = "missed_paths"
 )
 
 // These notices only give advice.
@@ -41,7 +42,7 @@ const (
 
 // WarnsOfData reports whether a notice appears even with -q.
 func (c Code) WarnsOfData() bool {
-	return c.explainsDoubt() || c == SetupWarning || c == Omission || c == ResultsLost || c == LeftOut
+	return c.explainsDoubt() || slices.Contains([]Code{SetupWarning, Omission, ResultsLost, LeftOut, MissedPaths}, c)
 }
 
 func (c Code) explainsDoubt() bool { return c == RanWithout || c == OtherShell || c == UnfinishedFile }
@@ -82,6 +83,7 @@ func Of(t *schema.TaskStatus, c Context) []Notice {
 	r.readRemarks()
 	r.readFiles()
 	r.readPrograms()
+	r.readMissedPaths()
 
 	for i := range r.notices {
 		r.notices[i].Text = printable.Text(r.notices[i].Text)
@@ -92,7 +94,7 @@ func Of(t *schema.TaskStatus, c Context) []Notice {
 // IsDoubtful reports whether a task has succeeded, although there is evidence that it has not done all its work.
 func IsDoubtful(t *schema.TaskStatus) bool {
 	c := t.Cause.OrZero()
-	return t.State == tasks.StateDone && cmp.Or(c.MissingProgram, c.NotFound, c.BashSyntax, c.UnfinishedFile) != ""
+	return t.State == tasks.StateDone && cmp.Or(c.MissingProgram, c.NotFound, c.BashSyntax, c.UnfinishedFile, c.SetupWarning) != ""
 }
 
 // ExplainsDoubt reports whether a doubtful task has a notice for that. A program that this host lacks too gets none.

@@ -158,12 +158,18 @@ func (p *jsonPrinter) Event(label string, e *api.StreamEvent) {
 
 func (p *jsonPrinter) End() {}
 
-// WithoutFiles returns the task without the contents of its files, which are written to -out-dir.
+// WithoutFiles returns the task without the contents of its files, which are written to -out-dir. It also omits the
+// missed paths, which nearly each task of -image mine has, and of which a notice names those that matter.
 func WithoutFiles(t *api.TaskStatus) *api.TaskStatus {
 	c := *t
 	c.Outputs = slices.Clone(t.Outputs)
 	for i := range c.Outputs {
 		c.Outputs[i].ContentBase64 = nil
+	}
+
+	if cause := t.Cause.OrZero(); cause.MissedPaths != "" {
+		cause.MissedPaths = ""
+		c.Cause = nilIfZero(cause)
 	}
 	return &c
 }

@@ -20,10 +20,14 @@ func (w *programWatch) takeBuilds(t *api.TaskStatus) {
 	w.builds.Add(t)
 
 	cause.Builds = ""
-	t.Cause = &cause
-	if cause == (tasks.Cause{}) {
-		t.Cause = nil
+	t.Cause = nilIfZero(cause)
+}
+
+func nilIfZero(c tasks.Cause) *tasks.Cause {
+	if c == (tasks.Cause{}) {
+		return nil
 	}
+	return &c
 }
 
 // reportBuilds is called after the last result.

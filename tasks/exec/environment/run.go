@@ -77,6 +77,9 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 			return process.Failure(ctx, err)
 		}
 		defer func() { img.release(out, remains) }()
+		if a.Task.Callee == nil { // each call reports its own
+			defer NoteMisses(img.View, a.Task, &out)
+		}
 
 		do = img.running(ctx, own, advisingEntrypoint(a.Task, do))
 		r.image = img

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/mask"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/taskerr"
 )
@@ -80,6 +81,20 @@ func GuardReads(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func
 	lost := unreadOutcome(a, err)
 	lost.Started, lost.Finished = out.Started, out.Finished
 	return lost
+}
+
+// NoteMisses sets tasks.Cause.MissedPaths for a task whose program or setup has ended by itself. use may be nil.
+func NoteMisses(use *lazyfs.Use, t *tasks.Task, out *tasks.Outcome) {
+	hasEndedItself := slices.Contains([]tasks.Code{tasks.OK, tasks.Exit, tasks.Signalled, tasks.Failed, tasks.NotFound, tasks.NotExecutable, tasks.SetupFailed}, out.Code)
+	if use == nil || !hasEndedItself {
+		return
+	}
+
+	if report := use.ReportMisses(t.Image.Digest, out.Code == tasks.OK); report != "" {
+		cause := out.Cause.OrZero()
+		cause.MissedPaths = mask.Text(report, t.SecretEnv)
+		out.Cause = &cause
+	}
 }
 
 // ViewOf returns the files that a program of s fetches on demand, or nil.

@@ -32,6 +32,7 @@ import (
 
 // snapshotRig runs lines in a snapshot that has the shell of this host. It is its own lazyfs.Source.
 type snapshotRig struct {
+	runID tasks.ID
 	*snapshottest.Host
 	t     *testing.T
 	work  workdir.Config
@@ -140,7 +141,7 @@ func (r *snapshotRig) run(ctx context.Context, task tasks.Task) (string, tasks.O
 	task.Shell = r.Expand(task.Shell)
 
 	var printed bytes.Buffer
-	a := &tasks.Attempt{Task: &task, Stdout: &printed, Stderr: io.Discard}
+	a := &tasks.Attempt{Task: &task, Run: r.runID, Stdout: &printed, Stderr: io.Discard}
 	a.Keep = func(path string) (tasks.Content, error) {
 		b, err := os.ReadFile(path)
 		return tasks.Content{Inline: b}, err

@@ -109,6 +109,10 @@ func (s *serverProcess) ping() error {
 	return err
 }
 
+func (s *serverProcess) forgetMisses() {
+	s.link.call(message{Kind: askForget}) // the next ping reports an error
+}
+
 func (s *serverProcess) close() {
 	s.link.conn.Close()
 	s.cmd.Process.Kill()
@@ -122,6 +126,10 @@ func (s *serverProcess) answer(request *message) message {
 	switch {
 	case request.Kind == askAhead:
 		v.source.FetchAhead(v.currentRun(), request.Contents)
+		return message{}
+
+	case request.Kind == askMissed:
+		v.noteMiss(request.Thread, request.Path)
 		return message{}
 
 	case request.Kind == askKill:

@@ -16,6 +16,11 @@
 // system call waits until the content has arrived, or until its process is killed. If the Source gives up, the agent finds the task
 // of the process, records the failure in its Use, and kills it. If the server dies, that applies to all tasks of the view.
 //
+// # Missed paths
+//
+// The server tells the agent each lookup that fails outside the directories of the distribution, and the next result of the run reports
+// it. The kernel remembers these answers, so only the first tasks pay for that. It must forget them when a task of another run begins.
+//
 // # Fetching ahead
 //
 // Each file costs a round trip. So the server announces the libraries that a program names, and the small neighbours of files that

@@ -26,15 +26,18 @@ const (
 type fileSystem struct {
 	fuse.RawFileSystem // refuses all else
 
-	agent *link
-	owner fuse.Owner
-	ahead *lookahead
+	agent  *link
+	owner  fuse.Owner
+	ahead  *lookahead
+	server *fuse.Server // set before the first request
 
 	paths sync.Map // of the contents that the agent has supplied, by hash
+	open  descriptors
 
-	mu     sync.Mutex
-	nodes  []*catalog.Node // by inode number
-	inodes map[*catalog.Node]uint64
+	mu      sync.Mutex
+	nodes   []*catalog.Node // by inode number
+	inodes  map[*catalog.Node]uint64
+	missing []missingEntry // see reportMiss
 }
 
 func newFileSystem(agent *link, root *catalog.Node, o *order) *fileSystem {
@@ -46,6 +49,7 @@ func newFileSystem(agent *link, root *catalog.Node, o *order) *fileSystem {
 		inodes:        map[*catalog.Node]uint64{root: fuse.FUSE_ROOT_ID},
 	}
 	f.ahead = &lookahead{files: f}
+	f.open.byHash = map[string]*descriptor{}
 	return f
 }
 
@@ -182,6 +186,9 @@ func (f *fileSystem) Lookup(_ <-chan struct{}, in *fuse.InHeader, name string, o
 		return f.failed(in.Pid, err)
 	}
 
+	if n == nil {
+		f.reportMiss(in, name)
+	}
 	f.describe(n, out)
 	return fuse.OK
 }
@@ -206,7 +213,7 @@ func (f *fileSystem) Open(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut)
 	}
 
 	isFirst := f.ahead.noteOpen(n)
-	fd, err := f.openContent(n.Data(), in.Pid)
+	fd, err := f.open.acquire(n.Data().Hash, func() (int, error) { return f.openContent(n.Data(), in.Pid) })
 	if err != nil {
 		return f.failed(in.Pid, err)
 	}
@@ -234,7 +241,7 @@ func (f *fileSystem) Read(_ <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.
 
 func (f *fileSystem) Release(_ <-chan struct{}, in *fuse.ReleaseIn) {
 	if in.Fh != 0 {
-		unix.Close(int(in.Fh))
+		f.open.release(f.nodeOf(in.NodeId).Data().Hash)
 	}
 }
 

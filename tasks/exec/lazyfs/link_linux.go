@@ -17,14 +17,16 @@ const maxMessageBytes = 64 << 10
 
 type requestKind string
 
-// The agent makes the first two requests, and the server the others.
+// The agent makes the first three requests, and the server the others.
 const (
-	askMount requestKind = "mount" // the answer has the file
-	askPing  requestKind = "ping"
+	askMount  requestKind = "mount" // the answer has the file
+	askPing   requestKind = "ping"
+	askForget requestKind = "forget" // the missing entries
 
 	askContent requestKind = "content" // the answer has the Path; it is an error only for a process that is dying
 	askAhead   requestKind = "ahead"
-	askKill    requestKind = "kill" // a read has failed in the server; the answer comes when its process is dying
+	askMissed  requestKind = "missed" // the Thread has looked for the Path in vain
+	askKill    requestKind = "kill"   // a read has failed in the server; the answer comes when its process is dying
 )
 
 // message is a request, or without a kind the answer to one.

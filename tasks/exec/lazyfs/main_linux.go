@@ -38,39 +38,42 @@ func Main() int {
 		return 1
 	}
 
-	err = mountAndServe(agent)
+	files, err := mountAndServe(agent)
 	agent.serve(func(request *message) message {
 		switch {
 		case err != nil:
 			return message{Failure: err.Error(), NoFUSE: isLasting(err)}
 		case request.Kind == askMount:
 			return cloneMount()
+		case request.Kind == askForget:
+			files.forgetMisses()
 		}
 		return message{}
 	})
 	return 0
 }
 
-func mountAndServe(agent *link) error {
+func mountAndServe(agent *link) (*fileSystem, error) {
 	var o order
 	if err := json.NewDecoder(os.Stdin).Decode(&o); err != nil {
-		return err
+		return nil, err
 	}
 	l, err := catalog.ReadListing(bytes.NewReader(o.Listing))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	root, err := l.Root()
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	device, err := mount()
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	s, err := fuse.NewServer(newFileSystem(agent, root, &o), fmt.Sprintf("/dev/fd/%d", device), &fuse.MountOptions{
+	files := newFileSystem(agent, root, &o)
+	files.server, err = fuse.NewServer(files, fmt.Sprintf("/dev/fd/%d", device), &fuse.MountOptions{
 		MaxBackground:        64,
 		MaxWrite:             maxReadBytes,
 		EnableSymlinkCaching: true,
@@ -80,14 +83,14 @@ func mountAndServe(agent *link) error {
 		PanicHandler:         func(any) fuse.Status { os.Exit(1); return fuse.EIO }, // no program may go on after an error
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	go func() {
-		s.Serve()
+		files.server.Serve()
 		os.Exit(1)
 	}()
-	return nil
+	return files, nil
 }
 
 // mount returns the descriptor of the device.

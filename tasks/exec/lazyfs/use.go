@@ -41,9 +41,13 @@ func (u *Use) WorkFor(a *tasks.Attempt) {
 	u.view.mu.Lock()
 	u.run = a.Run
 	u.master = a.Caller
+	isOtherRun := u.view.lastRun != a.Run
 	u.view.lastRun = a.Run
 	u.view.mu.Unlock()
 
+	if isOtherRun && u.view.server != nil {
+		u.view.server.forgetMisses()
+	}
 	if a.WatchWait != nil {
 		a.WatchWait(u.waitReason)
 	}

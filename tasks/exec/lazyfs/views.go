@@ -98,6 +98,12 @@ func (vs *Views) startLocked(key viewKey, l *catalog.Listing) (*view, error) {
 	}
 
 	v := &view{views: vs, key: key, root: root, source: vs.cfg.Open(key.master, key.listing), uses: map[*Use]bool{}}
+	v.misses = map[tasks.ID]*runMisses{}
+	v.parts = map[string]bool{}
+	for _, part := range l.Parts {
+		v.parts[part.Path] = true
+	}
+
 	v.ctx, v.cancel = context.WithCancel(context.Background())
 	if vs.cfg.Unmounted {
 		return v, nil
@@ -152,6 +158,8 @@ type server interface {
 	cloneMount() (*os.File, error)
 	// ping returns an error unless the server still answers.
 	ping() error
+	// forgetMisses lets the next tasks cause the failed lookups again.
+	forgetMisses()
 	// close ends the process, and waits for that.
 	close()
 }
@@ -161,6 +169,7 @@ type view struct {
 	views  *Views
 	key    viewKey
 	root   *catalog.Node
+	parts  map[string]bool // their paths
 	source Source
 	server server // nil with Config.Unmounted
 	ctx    context.Context
@@ -173,6 +182,7 @@ type view struct {
 	uses    map[*Use]bool
 	failure error    // the server has ended
 	lastRun tasks.ID // of the latest attempt
+	misses  map[tasks.ID]*runMisses
 }
 
 func (v *view) isBroken() bool {

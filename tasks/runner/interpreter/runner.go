@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/kept"
@@ -92,6 +93,7 @@ func (r *Runner) callAndCollect(ctx context.Context, w *children.Warm, a *tasks.
 
 	out = h.dir.WithWarnings(out)
 	h.files.CollectInto(ctx, a, &out)
+	environment.NoteMisses(environment.ViewOf(h.spec), a.Task, &out)
 	if keptValue != nil {
 		r.publishKept(h, keptValue, &out)
 	}

@@ -1,0 +1,52 @@
+package missed
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// The paths of -image-exclude do not travel. A later command, such as fetch, finds them in the user's cache directory.
+
+// maxAge is that of an unused installation in the frozen copy.
+const maxAge = 30 * 24 * time.Hour
+
+// listOf returns "" for a user without a cache directory.
+func listOf(digest string) string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(cache, "scagent", "mine-excluded", fmt.Sprintf("%.16x", sha256.Sum256([]byte(digest))))
+}
+
+// NoteExcluded records the absolute paths that the latest job has excluded from an image. An error costs only a needless notice.
+func NoteExcluded(digest string, paths []string) {
+	list := listOf(digest)
+	if list == "" {
+		return
+	}
+	if len(paths) == 0 {
+		os.Remove(list)
+		return
+	}
+
+	dir := filepath.Dir(list)
+	others, _ := os.ReadDir(dir)
+	for _, other := range others {
+		if info, err := other.Info(); err == nil && time.Since(info.ModTime()) > maxAge {
+			os.Remove(filepath.Join(dir, other.Name()))
+		}
+	}
+
+	os.MkdirAll(dir, 0o700)
+	os.WriteFile(list, []byte(strings.Join(paths, "\x00")), 0o600)
+}
+
+func excludedFrom(digest string) []string {
+	text, _ := os.ReadFile(listOf(digest))
+	return strings.FieldsFunc(string(text), func(r rune) bool { return r == 0 })
+}

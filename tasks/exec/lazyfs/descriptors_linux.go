@@ -1,0 +1,51 @@
+package lazyfs
+
+import (
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+// descriptors has one descriptor for each open content, however many processes use it. It is safe for concurrent use.
+type descriptors struct {
+	mu     sync.Mutex // it is not held while a content arrives
+	byHash map[string]*descriptor
+}
+
+type descriptor struct{ fd, users int }
+
+// acquire returns the descriptor of a content, which open makes if there is none.
+func (ds *descriptors) acquire(hash string, open func() (int, error)) (fd int, err error) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+
+	if ds.byHash[hash] == nil {
+		ds.mu.Unlock()
+		fd, err = open()
+		ds.mu.Lock()
+
+		switch {
+		case err != nil:
+			return 0, err
+		case ds.byHash[hash] != nil: // another thread was faster
+			unix.Close(fd)
+		default:
+			ds.byHash[hash] = &descriptor{fd: fd}
+		}
+	}
+
+	d := ds.byHash[hash]
+	d.users++
+	return d.fd, nil
+}
+
+func (ds *descriptors) release(hash string) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+
+	d := ds.byHash[hash]
+	if d.users--; d.users == 0 {
+		unix.Close(d.fd)
+		delete(ds.byHash, hash)
+	}
+}
