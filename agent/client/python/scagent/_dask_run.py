@@ -26,6 +26,10 @@ class Run:
         # Callbacks and limits need single tasks.
         self._may_join = lazy._may_group and not observer.has_callbacks()
 
+        # A call that fails would lose the files of its earlier tasks.
+        if lazy._codec.modules.project:
+            self._may_join = False
+
         # A retry or a callback would need a value that its user has taken.
         self._may_keep = lazy._may_group and not observer.needs_results
 

@@ -31,6 +31,8 @@ LAYOUT = "layout.json"
 
 COMPILED = tuple(EXTENSION_SUFFIXES)
 QUOTED_NAME = re.compile(rb"""(?<=["'${])\w+""")
+OWN_PATH = re.compile(rb"__file__|__path__")
+STEP_UP = re.compile(rb"""["'/\\]\.\.["'/\\]|\bpardir\b""")
 
 # A namespace package may have further parts among the worker's packages.
 NAMESPACE_SOURCE = (
@@ -101,7 +103,26 @@ class Modules:
         if self.project:
             own = [p for p in map(str, sys.path) if not _is_of_python(p)]
             layout["path"] = [*filter(None, map(self.project.name_of, own))]
+        else:
+            layout["directories"] = self._needed_directories(files)
         return json.dumps(layout, sort_keys=True).encode()
+
+    def _needed_directories(self, files: list[str]) -> list[str]:
+        """A path such as dirname(__file__)/../data needs its directory.
+
+        Other packages get none, because a call may list its inputs.
+        """
+        sources = {f: self._sources[f] for f in files if f.endswith(".py")}
+        packages = {
+            path.partition("/")[0]
+            for path, source in sources.items()
+            if "/" in path and OWN_PATH.search(source)
+        }
+        if not packages or not any(map(STEP_UP.search, sources.values())):
+            return []
+
+        paths = (p for p in sources if p.partition("/")[0] in packages)
+        return sorted({path.rpartition("/")[0] for path in paths})
 
     def add_imports(self, code: types.CodeType, package: str) -> None:
         """Adds the modules that a function imports when it runs."""

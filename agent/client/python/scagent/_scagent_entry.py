@@ -164,6 +164,12 @@ def enter_work_directory(
             finder.places[name] = join(finder.copies, name)
 
 
+def make_directories(top: str, names: list[str]) -> None:
+    for name in names:
+        with contextlib.suppress(OSError):  # an input may have the name
+            os.makedirs(join(top, name), exist_ok=True)
+
+
 def enter_project(
     archive: zipfile.ZipFile, layout: dict[str, Any], finder: Finder, top: str
 ) -> None:
@@ -195,6 +201,7 @@ def start() -> Callable[..., list[object]]:
             enter_project(archive, layout, finder, work)
         else:
             enter_work_directory(archive, layout, finder)
+            make_directories(finder.root, layout["directories"])
 
     sys.meta_path.insert(0, finder)
     importlib.invalidate_caches()

@@ -130,3 +130,18 @@ class CodeTest(Case):
                 assert isinstance(error, ModuleNotFoundError), error
                 assert error.name == module.__name__
         """)
+
+    def test_module_reaches_inputs_through_its_parent(self) -> None:
+        self.write("data/rate", "7")
+        self.write("plain/__init__.py", "")
+        self.write("sim/rates.py", """
+            import os
+            def read(_):
+                path = os.path.dirname(__file__) + "/../data/rate"
+                return open(path).read(), os.path.exists("plain")
+        """)
+        self.check("""
+            import plain, sim.rates
+            with scagent.Executor(1, local=True, inputs=["data"]) as pool:
+                assert set(pool.map(sim.rates.read, "ab")) == {("7", False)}
+        """)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import textwrap
 
-from .support import Case
+from .support import Case, needs_mounts
 
 PRELUDE = """
 import collections, dask, dask.array, dask.bag, numpy
@@ -113,6 +113,18 @@ class DaskTest(Case):
             first, both = dask.compute(middle, chain(middle))
             assert (len(first), len(both)) == (1, 2)
         """)
+
+    @needs_mounts
+    def test_failing_step_leaves_the_files_of_earlier_ones(self) -> None:
+        self.check("""
+            os.mkdir("project")
+            os.chdir("project")
+            def save(): open("saved", "w").close()
+
+            with scagent.Executor(local=True, project=True) as pool:
+                try: pool.get({"a": (save,), "b": (abs, "a")}, "b")
+                except TypeError: print(os.path.exists("saved"))
+        """, "True\n")
 
     def test_stop_iteration_of_a_task_is_raised(self) -> None:
         self.check("""
