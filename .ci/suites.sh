@@ -101,7 +101,7 @@ python_extras() (
     export SCAGENT_PROGRAM=$dir/scagent
     test/tools/build.sh "$SCAGENT_PROGRAM" || exit
   fi
-  env -C agent/client/python timeout 10m "$SCAGENT_TEST_PYTHON" -B -m unittest -k settings_of_libraries tests.test_script || exit
+  env -C agent/client/python timeout 10m "$SCAGENT_TEST_PYTHON" -B -m unittest tests.test_script.Libraries || exit
   PYTHONPATH=$PWD/agent/client/python timeout 10m /usr/bin/python3 -B test/suites/python/cpython_pool.py
 )
 

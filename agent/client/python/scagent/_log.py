@@ -34,6 +34,8 @@ class Log:
             message = json.loads(line)
             if "record" in message:
                 _handle(message)
+            elif "topic" in message:
+                self._notices.once(message["topic"], message["text"])
             else:
                 self._append(message["file"], message["text"])
         except Exception as error:

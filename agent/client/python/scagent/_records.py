@@ -27,6 +27,9 @@ TERMINAL = "terminal"
 CallerLog = list[str]
 caller_log: CallerLog | None = None
 
+# False in a detached sweep, where nobody would read a message.
+_is_followed = False
+
 # These fields are replaced by text.
 _FORMATTED = "msg", "args", "exc_info", "message", "asctime"
 
@@ -75,10 +78,12 @@ class Relay:
 
     Attributes:
         is_initializing: files that are opened now count as shared.
+        aliases: the caller's log files, by the paths that they have here.
     """
 
     def __init__(self, project: str | None, has_caller: bool) -> None:
         self.is_initializing = False
+        self.aliases: dict[str, str] = {}
         self._project = project
         self._has_caller = has_caller
         self._shared: set[str] = set()
@@ -87,6 +92,9 @@ class Relay:
         self._defaults: list[logging.Handler] = []
 
     def install(self) -> None:
+        global _is_followed
+        _is_followed = self._has_caller
+
         self._replace_files(logging.FileHandler)
         if self._has_caller:
             self._replace_calls(logging.Logger)
@@ -98,6 +106,7 @@ class Relay:
         def __init__(
             handler: Any, filename: str, *args: Any, **kwargs: Any
         ) -> None:
+            filename = self.aliases.get(os.path.abspath(filename), filename)
             self._note_file(os.path.abspath(filename))
             initialize(handler, filename, *args, **kwargs)
 
@@ -194,6 +203,14 @@ class _CallersFile(io.TextIOWrapper):
         else:
             _write(text)
         return len(text)
+
+
+def notify(topic: str, text: str) -> None:
+    """The caller warns once of a topic, however many processes send it."""
+    if _is_followed:
+        _send({"topic": topic, "text": text})
+    else:
+        _write(f"scagent: {text}\n")
 
 
 def _send(message: dict[str, Any]) -> None:

@@ -2,13 +2,15 @@
 
 The caller reads those that differ from their defaults. A worker process sets
 each when it changes, so what an initializer or a call sets there stays.
+
+The table of libraries grows no more: import_main serves all other settings.
 """
 
 from __future__ import annotations
 
 import contextlib
 import functools
-import logging
+import os
 import pickle
 import sys
 import threading
@@ -18,19 +20,23 @@ from typing import Any, Callable, NamedTuple
 
 import cloudpickle
 
-from . import _records
+from . import _filters, _records, _referents
 from ._imports import after_import
 
 Values = dict[str, Any]
 
 
 class Library(NamedTuple):
-    """read returns all settings of the module, and write sets one."""
+    """read returns all settings of the module, and write sets one.
+
+    pack returns what is pickled for a name and a value, see _referents.
+    """
 
     read: Callable[[Any], Mapping[str, Any]]
     write: Callable[[Any, str, Any], object]
     defaults: Callable[[Any], Mapping[str, Any]]
     is_per_thread: bool = False
+    pack: Callable[[str, Any], object] = lambda _, value: value
 
 
 DECIMAL = {
@@ -56,43 +62,6 @@ def _write_decimal(decimal: Any, name: str, value: Any) -> None:
     if name == "traps":
         value = {s: s.__name__ in value for s in context.traps}
     setattr(context, name, value)
-
-
-class _NamedCategory(type):
-    """Stands for a class of warnings, whose module may not be imported."""
-
-    names: tuple[str, str]
-
-    def __subclasscheck__(cls, other: type) -> bool:
-        return cls.names in map(_names_of, other.__mro__)
-
-
-def _names_of(category: type) -> tuple[str, str]:
-    if isinstance(category, _NamedCategory):
-        return category.names
-    return category.__module__, category.__qualname__
-
-
-# Action, message, category, module and line, as in warnings.filters.
-FILTERS = [
-    ("default", None, ("builtins", "DeprecationWarning"), "__main__", 0),
-    ("ignore", None, ("builtins", "DeprecationWarning"), None, 0),
-    ("ignore", None, ("builtins", "PendingDeprecationWarning"), None, 0),
-    ("ignore", None, ("builtins", "ImportWarning"), None, 0),
-    ("ignore", None, ("builtins", "ResourceWarning"), None, 0),
-]
-
-
-def _read_warnings(module: Any) -> Values:
-    filters = [(*f[:2], _names_of(f[2]), *f[3:]) for f in module.filters]
-    return {"filters": filters}
-
-
-def _write_warnings(module: Any, _: str, filters: list[Any]) -> None:
-    module.resetwarnings()  # it also forgets which warnings were shown
-    for action, message, names, *rest in filters:
-        category = _NamedCategory(names[1], (Warning,), {"names": names})
-        module.filters.append((action, message, category, *rest))
 
 
 DISABLED = "logging.disable"
@@ -187,7 +156,9 @@ LIBRARIES = {
         lambda _: {"recursion": 1000},
     ),
     "warnings": Library(
-        _read_warnings, _write_warnings, lambda _: {"filters": FILTERS}
+        lambda _: {"filters": _filters.read()},
+        lambda module, _, filters: _filters.write(filters),
+        lambda _: {"filters": _filters.DEFAULTS},
     ),
     "logging": Library(
         _read_levels, _write_level, lambda _: {"": 30, DISABLED: 0}
@@ -205,17 +176,20 @@ LIBRARIES = {
         _read_pandas,
         lambda module, name, value: module.set_option(name, value),
         _defaults_of_pandas,
+        pack=_referents.with_module,
     ),
     "matplotlib": Library(
         lambda module: _read_parameters(module.rcParams),
         lambda module, name, value: module.rcParams.update({name: value}),
         lambda module: _read_parameters(module.rcParamsDefault),
+        pack=_referents.of_matplotlib,
     ),
     "sklearn": Library(
         lambda module: dict(module.get_config()),
         lambda module, name, value: module.set_config(**{name: value}),
         lambda module: dict(module._config._global_config),
         is_per_thread=True,
+        pack=_referents.with_module,
     ),
 }
 
@@ -278,16 +252,17 @@ class Settings:
             key: pickled
             for key, value in values.items()
             if not _equal(value, defaults.get(key))
-            if (pickled := self._pickle(f"{key} of {name}", value))
+            if (pickled := self._pickle(name, key, value))
         }
 
         self._changes.pop(name, None)
         if changes:
             self._changes[name] = changes
 
-    def _pickle(self, setting: str, value: object) -> bytes:
+    def _pickle(self, name: str, key: str, value: object) -> bytes:
+        setting = f"{key} of {name}"
         try:
-            return bytes(cloudpickle.dumps(value))
+            return bytes(cloudpickle.dumps(LIBRARIES[name].pack(key, value)))
         except Exception as error:
             self._warn_once(
                 setting,
@@ -315,6 +290,8 @@ _is_due = False
 def _request(pickled: bytes) -> None:
     """Runs before the function is loaded, whose imports may open a log."""
     global _pickled, _wanted, _is_due
+    _filters.mute()
+
     if pickled != _pickled:
         _pickled = pickled
         _wanted, _records.caller_log = pickle.loads(pickled)
@@ -324,6 +301,7 @@ def _request(pickled: bytes) -> None:
 def apply() -> None:
     """Runs after these imports, as the settings of a script do."""
     global _is_due
+    _filters.unmute()
     if not _is_due:
         return
 
@@ -350,9 +328,11 @@ def _apply_to(name: str) -> None:
                 value = library.defaults(module).get(key)
             _write_quietly(name, key, value)
         except Exception as error:  # this host may have another version
-            logging.getLogger("scagent").warning(
-                "scagent: calls do not get the setting %s of %s: %s",
-                key, name, error,
+            setting = f"{key} of {name}"
+            _records.notify(
+                setting,
+                f"calls on {os.environ.get('SCAGENT_NODE')} do not get the "
+                f"setting {setting}: {error}",
             )
 
 

@@ -93,7 +93,9 @@ class Settings(Case):
                 print(pool.submit(has_it).result(), pool.submit(look).result())
         """, "False 50\n")
 
-    @unittest.skipUnless(HAS_LIBRARIES, "a library is not installed")
+
+@unittest.skipUnless(HAS_LIBRARIES, "a library is not installed")
+class Libraries(Case):
     def test_calls_get_the_settings_of_libraries(self) -> None:
         self.check("""
             import matplotlib.style, numpy, pandas, sklearn
@@ -118,6 +120,91 @@ class Settings(Case):
             with scagent.Executor(local=True) as pool:
                 assert pool.submit(look).result() == look()
         """)
+
+    def test_colour_map_travels_with_its_name(self) -> None:
+        self.write("theme.py", """
+            from matplotlib import colormaps, colors
+            blend = colors.LinearSegmentedColormap.from_list
+            house = blend("house", ["navy", "gold"]).with_extremes(over="red")
+            colormaps.register(house)
+        """)
+        self.check("""
+            import theme, matplotlib.pyplot as plt
+            plt.rcParams["image.cmap"] = "house"
+
+            def draw(imports):
+                if imports: import theme
+                colours = plt.imshow([[1]]).cmap
+                return colours.name, colours([-1, 0.3, 2]).tolist()
+
+            with scagent.Executor(1, local=True) as pool:
+                for imports in False, True:
+                    assert pool.submit(draw, imports).result() == draw(False)
+        """)
+
+    def test_setting_stays_if_a_worker_lacks_what_it_names(self) -> None:
+        self.write("site-packages/engine.py", "")
+        output = self.output("""
+            import matplotlib, sklearn
+            sys.path.append("site-packages")
+            matplotlib.rcParams["text.usetex"] = True
+            sklearn.set_config(transform_output="engine")
+
+            def look(_):
+                os.environ["PATH"] = ""
+                import matplotlib, sklearn
+                output = sklearn.get_config()["transform_output"]
+                return matplotlib.rcParams["text.usetex"], output
+
+            with scagent.Executor(local=True, max_tasks_per_child=1) as pool:
+                assert set(pool.map(look, "ab")) == {(False, "default")}
+        """)
+        self.assertEqual(output.count("lacks the program latex"), 1, output)
+        self.assertEqual(output.count("lacks the module engine"), 1, output)
+
+
+class Filters(Case):
+    def test_those_of_the_initializer_outlast_other_changes(self) -> None:
+        self.check("""
+            import warnings
+            def prepare(): warnings.simplefilter("error", UserWarning)
+            def show(): print(pool.submit(warnings.warn, "x").exception())
+
+            with scagent.Executor(1, None, prepare, local=True) as pool:
+                show()
+                warnings.filterwarnings("ignore", "as an import does")
+                warnings.simplefilter("ignore", append=True)
+                show()
+
+                with warnings.catch_warnings():
+                    warnings.simplefilter("ignore")
+                    show()
+                show()
+        """, "x\nx\nNone\nx\n")
+
+    def test_call_can_pickle_them(self) -> None:
+        self.check("""
+            import pickle, warnings
+            warnings.simplefilter("error", UserWarning)
+            def work():
+                warnings.filters = pickle.loads(pickle.dumps(warnings.filters))
+                warnings.warn("x")
+
+            print(scagent.Executor(local=True).submit(work).exception())
+        """, "x\n")
+
+    def test_they_fail_no_import_that_the_script_has_made(self) -> None:
+        self.write("old.py", """
+            import warnings
+            warnings.warn("of the import", DeprecationWarning)
+            def work(): warnings.warn("of the call")
+        """)
+        self.check("""
+            import old, warnings
+            warnings.simplefilter("error")
+            with scagent.Executor(initializer=int, local=True) as pool:
+                print(pool.submit(old.work).exception())
+        """, "of the call\n")
 
 
 WORK = """
