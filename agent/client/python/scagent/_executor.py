@@ -33,8 +33,11 @@ from ._options import (
 )
 from ._outside import OutsidePaths
 from ._pickling import Codec
+from ._program import command_line
 from ._project import Choice, Project, project_of
 from ._repeats import freeze_repeated
+from ._script import check_guard
+from ._script_source import read_script
 from ._spool import File, Spool
 from ._submitter import Submitter
 from ._variables import Variables
@@ -57,6 +60,8 @@ class Executor(Submitter):
         max_tasks_per_child: the calls after which a process is replaced.
         project: True or a directory. Each call runs in a copy of it, with the
             variables that the script has set. Its changes arrive here.
+        import_main: each process first runs the top of the script, as with
+            the start method spawn. The script needs the guard of __main__.
         environment: "mine" sends the installed packages of this process,
             and its Python if that can be moved.
         interpreter: the Python on workers, such as "env/bin/python".
@@ -89,6 +94,7 @@ class Executor(Submitter):
         *,
         max_tasks_per_child: int | None = None,
         project: Choice = False,
+        import_main: bool = False,
         environment: str | None = None,
         interpreter: str | None = None,
         outputs: Paths = (),
@@ -108,6 +114,7 @@ class Executor(Submitter):
         local: bool = False,
         allow_token_workers: bool = False,
     ) -> None:
+        check_guard()
         if max_workers is not None and max_workers <= 0:
             raise ValueError("max_workers must be greater than 0")
         if initializer is not None and not callable(initializer):
@@ -167,6 +174,9 @@ class Executor(Submitter):
                     self._project, mounts, codec.notices
                 )
 
+            if import_main:
+                codec.script = read_script(codec.modules)
+
             codec.settings.refresh()
             segments: list[str] = []
             files: set[File] = set()
@@ -205,6 +215,8 @@ class Executor(Submitter):
         # The id keeps the processes of this executor apart from all others.
         self._settings = {
             "id": os.urandom(16),
+            "argv": command_line(),  # no list or log shows this file
+            "script": codec.script,
             "initializer": segments,
             "retry": retry,
             "calls": max_tasks_per_child,

@@ -59,7 +59,11 @@ class SharedExecutors:
             return self._plain
 
     def initialized_by(self, call: Call) -> Executor:
-        version = Versions().with_globals(call)
+        script = None
+        if self._options.get("import_main"):
+            script = self.plain()._codec.script
+
+        version = Versions(script).with_globals(call)
         with self._lock:
             executor = self._initialized if version == self._version else None
             if not executor or _is_unusable(executor):

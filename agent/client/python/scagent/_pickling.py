@@ -24,6 +24,7 @@ from ._identity import Opaque, Repeated, choose_forms, frozen_form
 from ._modules import Modules
 from ._notices import Notices
 from ._outside import OutsidePaths
+from ._script import Script
 from ._segments import LARGE_BYTES, Cutter
 from ._settings import Settings
 from ._sink import Sink
@@ -35,6 +36,7 @@ from ._versions import (
     is_by_value,
     is_importable,
     module_of,
+    reduce_by_name,
 )
 
 # A smaller definition costs less within each call than as a file.
@@ -115,6 +117,7 @@ class Codec(Decoder):
         self.notices.reports_losses = True
         self.settings = Settings(self.notices.once)
         self.outside: OutsidePaths | None = None
+        self.script: Script | None = None
 
         self._call_cutter = Cutter(spool, LARGE_BYTES)
         self._definition_cutter = Cutter(spool, INLINE_DEFINITION_BYTES)
@@ -137,7 +140,8 @@ class Codec(Decoder):
 
     def pickle(self, value: object) -> Pickled:
         pickled = Pickled(self, [], set(), {})
-        new_pickler = functools.partial(CallPickler, Versions(), pickled)
+        versions = Versions(self.script)
+        new_pickler = functools.partial(CallPickler, versions, pickled)
         pickled.segments = self._call_cutter.cut(value, new_pickler)
         pickled.files.update(_files(pickled.segments))
         return pickled
@@ -148,7 +152,7 @@ class Codec(Decoder):
         Other callables stay as they are.
         """
         if _is_definition(function):
-            return self.define(function, Versions())
+            return self.define(function, Versions(self.script))
         return function
 
     def _freeze_definition(self, function: object) -> Any:
@@ -262,6 +266,10 @@ class _Pickler(BasePickler):
 
         if _hostbound.is_host_bound(obj):
             return _hostbound.reduce(obj)
+
+        script = self._codec.script
+        if script and (named := reduce_by_name(obj, script)):
+            return named
 
         if _is_shared_memmap(obj):
             self._codec.notices.once(

@@ -28,6 +28,9 @@ BUFFERS = "|"
 MAX_DEFINITIONS = 256
 MAX_CACHE_BYTES = 256 << 20
 
+# The name under which import_main loads the script, as multiprocessing does.
+LOADED_MAIN = "__mp_main__"
+
 Setter = Callable[[Any, Any], object]
 Assignment = Callable[[], None]
 Portable = tuple[str, str, bytes]  # a module, a qualified name and a pickle
@@ -101,6 +104,9 @@ class ResultUnpickler(pickle.Unpickler):
     originals: dict[int, object]
 
     def find_class(self, module: str, name: str) -> Any:
+        if module == LOADED_MAIN:
+            module = "__main__"
+
         found = super().find_class(module, name)
         if found is original:
             return functools.partial(_find_original, self.originals)
@@ -205,6 +211,11 @@ def pin(module_name: str, name: str, value: object) -> None:
     """Assigns a global that no value of the caller replaces."""
     setattr(module(module_name), name, value)
     _pinned.add((module_name, name))
+
+
+def pinned_in(module_name: str) -> dict[str, object]:
+    variables = vars(module(module_name)).items()
+    return {n: v for n, v in variables if (module_name, n) in _pinned}
 
 
 def set_function(function: Any, state: tuple[Any, ...]) -> None:

@@ -13,7 +13,7 @@ from typing import Any
 
 import cloudpickle
 
-from . import _state
+from . import _script, _state
 from ._hints import Hints
 
 CachedFunction = type(functools.cache(len))
@@ -82,7 +82,8 @@ class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
 class Versions:
     """The versions of values at one moment. Each value is hashed once."""
 
-    def __init__(self) -> None:
+    def __init__(self, script: _script.Script | None = None) -> None:
+        self._script = script
         self._known: dict[int, tuple[object, _Hash]] = {}
 
     def clear(self) -> None:
@@ -110,7 +111,7 @@ class Versions:
     def _hash(self, value: object) -> _Hash:
         if id(value) not in self._known:
             hashed = _Hash()
-            _HashPickler(hashed).dump(value)
+            _HashPickler(hashed, self._script).dump(value)
             self._known[id(value)] = value, hashed
         return self._known[id(value)][1]
 
@@ -134,15 +135,18 @@ class _Hash:
 class _HashPickler(BasePickler):
     """Describes a value faster than cloudpickle. Nothing loads the output."""
 
-    def __init__(self, hashed: _Hash) -> None:
+    def __init__(self, hashed: _Hash, script: _script.Script | None) -> None:
         super().__init__(hashed)
         self._globals = hashed.globals
+        self._script = script
 
     def reducer_override(self, obj: Any) -> Any:
         if obj is tuple:
             return NotImplemented
         if type(obj) is object:
             return tuple, (id(obj),)
+        if self._script and (named := reduce_by_name(obj, self._script)):
+            return named
         if isinstance(obj, types.FunctionType) and not is_importable(obj):
             return tuple, (), self._describe(obj)
 
@@ -172,6 +176,13 @@ class _HashPickler(BasePickler):
             else:
                 parts.append((name, value))
         return parts
+
+
+def reduce_by_name(obj: Any, script: _script.Script) -> Any:
+    """Returns None, unless workers get obj by loading the script."""
+    if issubclass(type(obj), DEFINITION_TYPES) and script.defines(obj):
+        return _script.find, (obj.__qualname__,)
+    return None
 
 
 def is_by_value(reduced: Any) -> bool:

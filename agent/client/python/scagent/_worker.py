@@ -27,7 +27,7 @@ from typing import Any, Callable
 
 import cloudpickle
 
-from . import _files, _kept, _preamble, _settings, _state
+from . import _files, _kept, _preamble, _script, _settings, _state
 from ._hostbound import explain_missing_memory
 from ._inventory import Inventory
 from ._mappings import Mappings
@@ -86,6 +86,9 @@ class Worker:
         self._inventory = Inventory(settings["expects_own_python"])
         _ResultPickler.is_detached = settings["detached"]
 
+        if settings["argv"] is not None:
+            sys.argv = settings["argv"]
+
         if settings["activates"]:
             directories = os.path.dirname(sys.executable), *os.get_exec_path()
             os.environ["PATH"] = os.pathsep.join(directories)
@@ -104,9 +107,10 @@ class Worker:
         call = None
         relay.is_initializing = True
         try:
-            if initializer:
-                call = _load_call(initializer)
-                _initialize(*call)
+            with _script.loaded(settings["script"], relay):
+                if initializer:
+                    call = _load_call(initializer)
+                    _initialize(*call)
         except BaseException as error:
             self._broken = error, call is not None
         relay.is_initializing = False

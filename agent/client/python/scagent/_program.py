@@ -1,0 +1,57 @@
+"""Tells a script from a notebook or a test runner."""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+from ._interrupts import is_interactive
+
+# Any other runner counts as a script, as it does for multiprocessing.
+TEST_FRAMEWORKS = frozenset({"unittest", "doctest", "_pytest"})
+
+
+def command_line() -> list[str] | None:
+    """Returns the sys.argv for calls, or None if it stays here."""
+    return [*map(str, sys.argv)] if _is_script() else None
+
+
+def script_file() -> str | None:
+    """Returns the source file of __main__, if that is the running script."""
+    main = vars(sys.modules["__main__"])
+    file = main.get("__file__") or ""
+
+    # A profiler may run the script in a namespace that no module has.
+    running = (n for n in _namespaces() if n.get("__name__") == "__main__")
+    if not _is_script() or next(running, main) is not main:
+        return None
+
+    has_source = os.path.isfile(file) and not file.endswith(".pyc")
+    return file if has_source else None
+
+
+def _is_script() -> bool:
+    if is_interactive() and not _is_run_from_prompt():
+        return False
+
+    names = (str(namespace.get("__name__")) for namespace in _namespaces())
+    return TEST_FRAMEWORKS.isdisjoint(n.partition(".")[0] for n in names)
+
+
+def _is_run_from_prompt() -> bool:
+    """IPython's %run gives a script its own __main__ and command line."""
+    file = getattr(sys.modules["__main__"], "__file__", None)
+    if not file or not sys.argv or not hasattr(sys, "ps1"):
+        return False
+    return bool(os.path.basename(file) == os.path.basename(sys.argv[0]))
+
+
+def _namespaces() -> Iterator[dict[str, Any]]:
+    """Yields the globals of the main thread's frames, innermost first."""
+    frame = sys._current_frames().get(threading.main_thread().ident or 0)
+    while frame:
+        yield frame.f_globals
+        frame = frame.f_back

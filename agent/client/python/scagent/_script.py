@@ -1,0 +1,150 @@
+"""Loads the caller's script in a worker process, as the method spawn does.
+
+The functions and classes of its top then travel by name, and use the globals
+of the loaded script. All others travel by value, with the caller's globals.
+These have a separate namespace, so no call changes what a later one sees.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import importlib.util
+import os
+import sys
+import types
+from collections.abc import Iterator
+from importlib.machinery import ModuleSpec
+from typing import Any, NamedTuple
+
+from . import _records, _state
+
+NAME = _state.LOADED_MAIN
+
+NEEDS_GUARD = (
+    "with import_main=True each worker process runs the top of the script, "
+    'so start the pool under `if __name__ == "__main__":`'
+)
+
+
+class Script(NamedTuple):
+    """The script of the caller.
+
+    Attributes:
+        place: its slash-separated path in the work directory.
+        package: the one that contains it, after python -m.
+        names: the globals that only its top assigns.
+        logs: the caller's log files, which the top may open again.
+        relative_logs: some of these, by their path in the work directory.
+    """
+
+    source: bytes
+    place: str
+    package: str
+    names: frozenset[str]
+    logs: _records.CallerLog | None
+    relative_logs: dict[str, str]
+
+    def defines(self, definition: Any) -> bool:
+        """Reports whether the top makes a function or class of the caller."""
+        name = getattr(definition, "__qualname__", "")
+        if name.partition(".")[0] not in self.names:
+            return False
+
+        try:
+            return find(name) is definition
+        except AttributeError:
+            return False
+
+
+def find(qualname: str) -> object:
+    main = sys.modules["__main__"]
+    return functools.reduce(getattr, qualname.split("."), main)
+
+
+_is_loading = False
+_has_refused = False
+
+
+def check_guard() -> None:
+    """Keeps the top of a script from starting a pool on a worker."""
+    global _has_refused
+    if _is_loading:
+        _has_refused = True
+        raise RuntimeError(NEEDS_GUARD)
+
+
+@contextlib.contextmanager
+def loaded(script: Script | None, relay: _records.Relay) -> Iterator[None]:
+    """Surrounds the initializer, whose globals reach both namespaces."""
+    if not script:
+        yield
+        return
+
+    _records.caller_log = script.logs
+    for place, path in script.relative_logs.items():
+        relay.aliases[os.path.abspath(place)] = path
+
+    variables = vars(_load(script))
+    before = dict(variables)
+    yield
+
+    for name, value in list(variables.items()):
+        if name not in before or before[name] is not value:
+            _state.pin("__main__", name, value)
+    variables.update(_state.pinned_in("__main__"))
+
+
+def _load(script: Script) -> types.ModuleType:
+    global _is_loading
+    path = os.path.normpath(_state.path_of(script.place))
+    file = path if os.path.isfile(path) else _write_copy(script)
+
+    module = types.ModuleType(NAME)
+    module.__file__ = path
+    module.__package__ = script.package
+    module.__spec__ = _spec_of(script, has_file=file == path)
+    sys.modules["__main__"] = sys.modules[NAME] = module
+
+    _is_loading = True
+    try:
+        _import_package(script.package)
+        code = compile(script.source, file, "exec", dont_inherit=True)
+        exec(code, vars(module))
+    finally:
+        _is_loading = False
+
+    if _has_refused:  # the script has caught the error
+        raise RuntimeError(NEEDS_GUARD)
+    return module
+
+
+def _import_package(package: str) -> None:
+    """A namespace package travels only if it has further modules."""
+    name = ""
+    for part in filter(None, package.split(".")):
+        name = f"{name}.{part}" if name else part
+        if not importlib.util.find_spec(name):
+            return
+        importlib.import_module(name)
+
+
+def _spec_of(script: Script, has_file: bool) -> ModuleSpec | None:
+    """A spawned child loads the script too, unless its name is __main__."""
+    if has_file and not script.package:
+        return None
+
+    stem = os.path.basename(script.place).removesuffix(".py")
+    parts = script.package, stem if has_file else "__main__"
+    return ModuleSpec(".".join(filter(None, parts)), None)
+
+
+def _write_copy(script: Script) -> str:
+    """Tracebacks, inspect and the cache of Numba need a file."""
+    import tempfile  # other processes start sooner without it
+
+    directory = tempfile.mkdtemp(prefix="script-")
+    path = os.path.join(directory, os.path.basename(script.place))
+    with open(path, "wb") as file:
+        file.write(script.source)
+    return path

@@ -1,0 +1,89 @@
+"""Reads the caller's script for import_main. _script loads it."""
+
+from __future__ import annotations
+
+import ast
+import os
+import sys
+import warnings
+from collections.abc import Iterator
+from pathlib import Path
+
+from ._modules import Modules
+from ._notices import warn
+from ._program import script_file
+from ._records import describe_caller
+from ._script import NAME, NEEDS_GUARD, Script
+
+DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
+
+
+def read_script(modules: Modules) -> Script | None:
+    """Also adds the modules that the script imports."""
+    file = script_file()
+    if not file:
+        warn("import_main=True has no effect, because no script is running")
+        return None
+
+    source = Path(file).read_bytes()
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # the user has seen them
+        tree = ast.parse(source, file)
+        code = compile(tree, file, "exec", dont_inherit=True)
+
+    # Only a worker notices a guard that does not cover the pool.
+    if not _names_main(tree):
+        raise RuntimeError(NEEDS_GUARD)
+
+    package = sys.modules["__main__"].__package__ or ""
+    modules.add_imports(code, package)
+
+    place = modules.project.name_of(file) if modules.project else None
+    return Script(
+        source=source,
+        place=place or Path(*package.split("."), Path(file).name).as_posix(),
+        package=package,
+        names=_names_of_top(tree),
+        logs=describe_caller(),
+        relative_logs={} if modules.project else _relative_logs(),
+    )
+
+
+def _relative_logs() -> dict[str, str]:
+    here = os.getcwd()
+    return {
+        Path(path).relative_to(here).as_posix(): path
+        for path in describe_caller() or ()
+        if Path(path).is_relative_to(here)
+    }
+
+
+def _names_main(tree: ast.AST) -> bool:
+    constants = (n for n in ast.walk(tree) if isinstance(n, ast.Constant))
+    return any(n.value in ("__main__", NAME) for n in constants)
+
+
+def _names_of_top(tree: ast.Module) -> frozenset[str]:
+    """Returns the globals that no guard and no function assigns."""
+    bindings = list(_bindings(tree, is_guarded=False))
+    early = {name for name, is_guarded in bindings if not is_guarded}
+    late = {name for name, is_guarded in bindings if is_guarded}
+
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Global):
+            late.update(node.names)
+    return frozenset(early - late)
+
+
+def _bindings(node: ast.AST, is_guarded: bool) -> Iterator[tuple[str, bool]]:
+    if isinstance(node, DEFINITIONS):
+        yield node.name, is_guarded
+        return
+
+    if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+        yield node.id, is_guarded
+    if isinstance(node, ast.If) and _names_main(node.test):
+        is_guarded = True
+
+    for child in ast.iter_child_nodes(node):
+        yield from _bindings(child, is_guarded)
