@@ -1,12 +1,14 @@
 package mine_test
 
 import (
+	"bytes"
 	"maps"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/test/harness/snapshottest"
 )
 
@@ -111,6 +113,16 @@ func TestSnapshotHasTheInstallationsOfPath(t *testing.T) {
 			"home/me/perl5/lib/perl5/JSON.pm 644 ",
 			"- home/me/R/analysis.R 644 ",
 		}},
+		"shared libraries in .local": {"", []string{
+			"home/me/.local/lib/librate.so -> librate.so.1",
+			"home/me/.local/lib/librate.so.1 600 ",
+			"home/me/.local/lib/libstowed.so -> ../stow/libstowed.so",
+			"home/me/.local/stow/libstowed.so 755 ",
+			"home/me/.local/lib/x86_64-linux-gnu/libmeson.so 755 ",
+			"home/me/.local/lib/python3.11/site-packages/mine.py 644 ",
+			"- home/me/.local/lib/notes.socket 644 ",
+			"- home/me/.local/lib/app/state 644 ",
+		}},
 		"home directory in PATH": {". .local", []string{"- home/me/run 755 ", "- home/me/.local/run 755 "}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -135,7 +147,7 @@ func TestNothingPrivateTravelsUnasked(t *testing.T) {
 		"etc/fonts.conf 644 ",
 		"etc/to-private -> $ROOT/home/me/key",
 		"usr/tool/bin/tool 700 ",
-		"usr/tool/lib/data 600 ",
+		"- usr/tool/lib/data 600 ",
 		"- home/me/key 600 ",
 		"- etc/password 640 ",
 		"- etc/pip.conf 644 ",
@@ -208,11 +220,61 @@ func TestTasksGetOnlyTheVariablesThatChoosePrograms(t *testing.T) {
 	maps.Copy(h.Env, map[string]string{
 		"PATH": "$ROOT/env/bin", "VIRTUAL_ENV": "$ROOT/env", "GDAL_DATA": "$ROOT/env/share/gdal", "LC_TIME": "de_DE",
 		"TOKEN": "secret", "NOTES": "$ROOT/home/me/notes", "PWD": "$ROOT/env",
+		"CPATH": ".:/absent:$ROOT/env/share:", "LOGIN": "$ROOT/env:password", "OTHERS": "/absent:$ROOT/home/me",
 	})
 
 	image, _ := h.Freeze()
-	want := h.Expand("GDAL_DATA=$ROOT/env/share/gdal HOME=$ROOT/home/me LC_TIME=de_DE PATH=$ROOT/env/bin VIRTUAL_ENV=$ROOT/env")
+	want := h.Expand("CPATH=.:/absent:$ROOT/env/share: " +
+		"GDAL_DATA=$ROOT/env/share/gdal HOME=$ROOT/home/me LC_TIME=de_DE PATH=$ROOT/env/bin VIRTUAL_ENV=$ROOT/env")
 	if got := strings.Join(image.Variants[0].Env, " "); got != want {
 		t.Errorf("the variables are %s, want %s", got, want)
+	}
+}
+
+func TestSnapshotListsEmptyDirectories(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Options.Exclude = []string{"$ROOT/home/me/.local/share"}
+	wantFiles(t, h, "- home/me/.config/a 644 ", "- home/me/.local/share/b 644 ", "- home/me/.local/lib/c 644 ")
+
+	image, _ := h.Freeze()
+	listing, err := catalog.ReadListing(bytes.NewReader(h.Blob(image.Variants[0].Layers[0].Blob)))
+	must(t, err)
+
+	for path, want := range map[string]bool{
+		"/var/tmp": true, "$ROOT/home/me/.config": true, "$ROOT/home/me/.local/lib": true, "$ROOT/home/me/.local/share": false,
+	} {
+		node, err := listing.Root()
+		must(t, err)
+		for name := range strings.SplitSeq(h.Expand(path)[1:], "/") {
+			if node != nil {
+				node, err = node.Child(name, h.Load)
+				must(t, err)
+			}
+		}
+
+		if got := node != nil; got != want {
+			t.Errorf("the snapshot lists %s: %v, want %v", path, got, want)
+		}
+	}
+}
+
+func TestDirectoryIsNamedWhenItFirstEnters(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Env["PATH"] += ":$ROOT/a:$ROOT/b"
+	h.Write("usr/bin/cat 755 text", "b/empty 644 ")
+
+	var got []string
+	h.Options.Entered = func(dirs []catalog.DirSize) {
+		for _, d := range dirs {
+			got = append(got, d.Path)
+		}
+	}
+	for _, name := range []string{"a/first", "a/second", "b/third"} {
+		h.Write(name + " 755 text")
+		h.Freeze()
+	}
+
+	if want := []string{h.Root + "/a", h.Root + "/b"}; !slices.Equal(got, want) {
+		t.Errorf("the named directories are %q, want %q", got, want)
 	}
 }

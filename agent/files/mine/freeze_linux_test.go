@@ -2,13 +2,17 @@ package mine_test
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scagent/scagent/agent/files/mine"
@@ -162,4 +166,75 @@ func TestUnusedInstallationLeavesTheFrozenCopy(t *testing.T) {
 	if kept := mine.List(h.Getenv); len(kept) != 1 || kept[0].Path != "/" {
 		t.Errorf("the frozen copy has %+v, want only the single files", kept)
 	}
+}
+
+func TestUpgradeDuringTheFreezeIsInTheSnapshot(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Write("usr/share/rates-1 644 old")
+
+	upgrade := sync.OnceFunc(func() {
+		h.Write("usr/share/rates-2 644 new")
+		must(t, os.Remove(h.Root+"/usr/share/rates-1"))
+	})
+	h.Options.Progress = func(mine.Progress) { upgrade() }
+	h.Options.Unsettled = func(paths []string) { t.Errorf("%q are named as changing", paths) }
+
+	image, _ := h.Freeze()
+	if got, want := h.Files(image), map[string]string{"usr/share/rates-2": "new"}; !maps.Equal(got, want) {
+		t.Errorf("the snapshot has %v, want %v", got, want)
+	}
+}
+
+func TestFileThatKeepsChangingIsNamedAfterThreeScans(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Write("usr/log 644 x")
+
+	scans := 0
+	h.Options.Progress = func(p mine.Progress) {
+		if p.BytesDone == 0 {
+			scans++
+			h.Write("usr/log 644 x"+noise(0, scans), "usr/__pycache__/os.pyc 644 "+noise(0, scans))
+		}
+	}
+	var got []string
+	h.Options.Unsettled = func(paths []string) { got = paths }
+
+	h.Freeze()
+	if scans != 3 || !slices.Equal(got, []string{h.Root + "/usr/log"}) {
+		t.Errorf("%d scans name %q, want 3 and the log", scans, got)
+	}
+}
+
+func TestInterruptedFreezeContinues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // by its clock, no stamp is too new
+		h, want := newFilledHost(t)
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+
+		var last mine.Progress
+		h.Options.Progress = func(p mine.Progress) {
+			if last = p; p.BytesDone > p.Bytes*3/4 {
+				interrupt()
+			}
+		}
+		if _, err := h.Fetch(ctx); !errors.Is(err, context.Canceled) {
+			t.Fatalf("the first freeze gives %v, want an interruption", err)
+		}
+		all := last.Bytes
+
+		const excluded = "usr/lib/0/0"
+		h.Options.Exclude = []string{"$ROOT/" + excluded}
+		image, _ := h.Freeze()
+		if last.Bytes > all/2 {
+			t.Errorf("the second freeze reads %d of %d bytes, want about a quarter", last.Bytes, all)
+		}
+		if hasInPacks(h, image, want[excluded]) {
+			t.Error("a pack has the file that was excluded after the interruption")
+		}
+
+		delete(want, excluded)
+		if !maps.Equal(h.Files(image), want) {
+			t.Error("the snapshot has other files than the host")
+		}
+	})
 }

@@ -44,6 +44,12 @@ type Options struct {
 	Waiting  func()
 	// Found receives the directories of the snapshot.
 	Found func(parts, largest []catalog.DirSize)
+	// Withheld receives the private files and directories of installations, which stay here, if there are any.
+	Withheld func(paths []string)
+	// Entered receives the directories outside the system and Include that no earlier snapshot had, before they are frozen.
+	Entered func(dirs []catalog.DirSize)
+	// Unsettled receives the files that were still changing during the last scan. The snapshot may lack them, or mix their versions.
+	Unsettled func(paths []string)
 }
 
 // CheckHost returns an error if this host cannot send its programs.
@@ -130,15 +136,35 @@ func absolute(paths ...string) (result []string) {
 func (o *Options) report(found *survey.Survey) {
 	const largestCount = 8
 
-	if o.Found == nil {
-		return
-	}
-
 	var parts []catalog.DirSize
+	var withheld []string
 	for _, p := range found.Parts {
 		parts = append(parts, catalog.DirSize{Path: p.Path, Bytes: p.Root.Bytes()})
+		withheld = append(withheld, p.Withheld...)
 	}
-	o.Found(parts, found.Largest(largestCount))
+
+	if o.Found != nil {
+		o.Found(parts, found.Largest(largestCount))
+	}
+	if o.Withheld != nil && len(withheld) > 0 {
+		o.Withheld(withheld)
+	}
+}
+
+func (o *Options) reportEntered(store *frozen.Store, found *survey.Survey) {
+	var dirs []catalog.DirSize
+	for _, p := range found.Parts {
+		if !found.IsDiscovered(p) || store.HasFilesOf(p) {
+			continue
+		}
+		if size := p.Root.Bytes(); size > 0 {
+			dirs = append(dirs, catalog.DirSize{Path: p.Path, Bytes: size})
+		}
+	}
+
+	if o.Entered != nil && len(dirs) > 0 {
+		o.Entered(dirs)
+	}
 }
 
 func remedyFor(found *survey.Survey) string {
@@ -147,10 +173,6 @@ func remedyFor(found *survey.Survey) string {
 
 // freeze keeps the lock until the agent has the packs, which another command could replace.
 func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, to schema.LayerStore) (*tasks.Image, error) {
-	if len(found.Parts) > catalog.MaxParts {
-		return nil, fmt.Errorf("it would have %d installations, and the limit is %d; shorten PATH", len(found.Parts), catalog.MaxParts)
-	}
-
 	store, err := frozen.Open(ctx, dir, o.Waiting)
 	if err != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("%w; set XDG_CACHE_HOME to a directory for its frozen copy", err)
@@ -160,7 +182,7 @@ func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, 
 	}
 	defer store.Close()
 
-	snap, err := store.Freeze(ctx, found, &meter{report: o.Progress})
+	snap, found, err := o.freezeOneMoment(ctx, store, found)
 	if err != nil {
 		return nil, err
 	}
@@ -170,6 +192,35 @@ func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, 
 		return nil, fmt.Errorf("the agent has no room for it; free some space in its state directory, or %s", remedyFor(found))
 	}
 	return imageOf(snap, found.Env), err
+}
+
+// maxRescans bounds the work for a file that never stops changing, such as a log.
+const maxRescans = 2
+
+// freezeOneMoment scans again if files have changed during the freeze. It returns the snapshot with its survey.
+func (o *Options) freezeOneMoment(ctx context.Context, store *frozen.Store, found *survey.Survey) (*frozen.Snapshot, *survey.Survey, error) {
+	for rescans := 0; ; rescans++ {
+		if len(found.Parts) > catalog.MaxParts {
+			return nil, nil, fmt.Errorf("it would have %d installations, and the limit is %d; shorten PATH", len(found.Parts), catalog.MaxParts)
+		}
+		o.reportEntered(store, found)
+
+		snap, err := store.Freeze(ctx, found, &meter{report: o.Progress})
+		if err != nil || len(snap.Changed) == 0 {
+			return snap, found, err
+		}
+
+		if rescans == maxRescans {
+			if o.Unsettled != nil {
+				o.Unsettled(snap.Changed)
+			}
+			return snap, found, nil
+		}
+
+		if found, err = survey.Take(ctx, o.wish()); err != nil {
+			return nil, nil, err
+		}
+	}
 }
 
 func imageOf(snap *frozen.Snapshot, env []string) *tasks.Image {

@@ -56,7 +56,7 @@ func (u *update) describeDir(r *reader, at string, dir *survey.Entry) (described
 	}
 
 	d := described{Entry: catalog.Entry{Name: dir.Name, Mode: dir.Mode, Modified: dir.Modified}, weight: 1}
-	if dir.Name == pythonCache {
+	if dir.Name == survey.PythonCache {
 		d.Modified = 0
 	}
 	for _, child := range children {
@@ -120,7 +120,7 @@ func (u *update) digest() string {
 	buffered := bufio.NewWriter(h)
 
 	u.part.Root.Walk("", func(dir string, e *survey.Entry) {
-		if e.Name == pythonCache || path.Base(dir) == pythonCache {
+		if e.Name == survey.PythonCache || path.Base(dir) == survey.PythonCache {
 			return
 		}
 

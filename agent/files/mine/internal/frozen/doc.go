@@ -10,9 +10,12 @@
 // A part whose fingerprint is unchanged needs only its state. Otherwise the files with new stamps are read, and their new contents
 // go to new packs. A pack never changes. Its contents move to a new one in three cases:
 //
-//   - It has a file that has left the snapshot. Whole packs go to keepers, and such a file may be private.
+//   - It has a file that has left the snapshot. Whole packs go to keepers, and such a file may be private. The removed programs and
+//     libraries of the system are not, so they count as earlier versions.
 //   - A quarter of it is earlier versions of files.
 //   - It is one of too many small packs.
+//
+// An interrupted update stores its packs and the index, but not the state. The next one reads only the remaining files.
 //
 // Packs are synced before the index and the state name them. A directory with a missing or unreadable file is frozen again, so
 // the format can change without a migration.

@@ -7,8 +7,11 @@ import (
 	"encoding/hex"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/agent/files/mine/internal/survey"
 	"github.com/scagent/scagent/tasks/store/catalog"
@@ -18,6 +21,9 @@ import (
 // without a new stamp.
 const stampGrain = 2 * time.Second
 
+// partsAtOnce keeps the processors busy while a part waits for its last large file, or for the disk.
+const partsAtOnce = 4
+
 // LargestCount is how many directories a message names.
 const LargestCount = 4
 
@@ -26,6 +32,9 @@ type Snapshot struct {
 	Listing catalog.Listing
 	Digest  string            // of the files and the variables; times and the caches of Python do not count
 	Files   map[string]string // the path of each pack, by its hash
+
+	// Changed has the paths that have changed during the freeze. If there are none, the snapshot is of one moment.
+	Changed []string
 }
 
 // Meter learns of the progress. Calls of Done come from several goroutines.
@@ -49,7 +58,7 @@ func (s *Store) Freeze(ctx context.Context, found *survey.Survey, m Meter) (*Sna
 			continue
 		}
 
-		updates[i] = planUpdate(dir, part, found.Began)
+		updates[i] = planUpdate(dir, found, part)
 		unreadBytes += updates[i].unreadBytes()
 	}
 
@@ -59,16 +68,55 @@ func (s *Store) Freeze(ctx context.Context, found *survey.Survey, m Meter) (*Sna
 	}
 	m.Begin(unreadBytes)
 
-	for i := range found.Parts {
-		if u := updates[i]; u != nil {
-			var err error
-			if states[i], err = u.run(ctx, fingerprints[i], packBytesFor(found), m); err != nil {
-				return nil, err
-			}
-			delete(updates, i) // its index takes memory
-		}
+	idle := newReaders(m)
+	packBytes := packBytesFor(found)
+	running, runCtx := errgroup.WithContext(ctx)
+	running.SetLimit(partsAtOnce)
+
+	for i, u := range updates {
+		running.Go(func() (err error) {
+			states[i], err = u.run(runCtx, fingerprints[i], packBytes, idle)
+			return err
+		})
 	}
-	return snapshotOf(s.dir, found, states), nil
+	if err := running.Wait(); err != nil {
+		return nil, err
+	}
+
+	changed, err := changedDuring(ctx, found, updates)
+	if err != nil {
+		return nil, err
+	}
+
+	snap := snapshotOf(s.dir, found, states)
+	snap.Changed = changed
+	return snap, nil
+}
+
+// changedDuring looks only at the updated parts. The store had the others already, just as the scan has found them.
+func changedDuring(ctx context.Context, found *survey.Survey, updates map[int]*update) ([]string, error) {
+	var parts []*survey.Part
+	var missed []string
+	for _, u := range updates {
+		parts = append(parts, u.part)
+		missed = append(missed, slices.DeleteFunc(u.missed, isPythonCache)...)
+	}
+	clear(updates) // their indexes take memory
+
+	changed, err := found.Changed(ctx, parts)
+	if err != nil {
+		return nil, err
+	}
+
+	changed = append(changed, missed...)
+	slices.Sort(changed)
+	return slices.Compact(changed), nil
+}
+
+// HasFilesOf reports whether an earlier snapshot had data in a part.
+func (s *Store) HasFilesOf(part *survey.Part) bool {
+	st := partDirOf(s.dir, part.Path).readState()
+	return st != nil && st.Part.Bytes > 0
 }
 
 // Find returns the snapshot of a survey if the store in a directory has all of it, and otherwise nil. It changes nothing.

@@ -4,10 +4,14 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/gob"
+	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path"
+	"syscall"
 
+	"github.com/scagent/scagent/agent/files/mine/internal/survey"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/listing"
@@ -26,7 +30,7 @@ type index struct {
 }
 
 type frozenFile struct {
-	Stamp changes.Stamp // zero: the file must be read again
+	Stamp changes.Stamp // with at most a mode: the file must be read again
 	Sum   listing.Sum
 	Size  int64
 }
@@ -93,18 +97,50 @@ func sumsOf(files map[string]frozenFile) map[listing.Sum]bool {
 	return sums
 }
 
-// packsToRetire returns the packs whose needed contents move to new ones, now that the part has other files.
-func (x *index) packsToRetire(files map[string]frozenFile, packBytes int64) map[int]bool {
-	needed := sumsOf(files)
-	retired := map[int]bool{}
+// packsWithPrivateFiles returns the packs with a file that has left the part, and that others must not receive.
+func (x *index) packsWithPrivateFiles(files map[string]frozenFile, needed map[listing.Sum]bool, found *survey.Survey) map[int]bool {
+	packs := map[int]bool{}
+	isAnyWithheld := false
 
 	for name, f := range x.Files {
-		_, isPresent := files[name]
+		if _, isPresent := files[name]; isPresent {
+			continue
+		}
+
 		p, isStored := x.Contents[f.Sum]
-		if !isPresent && isStored && !needed[f.Sum] && !isPythonCache(name) {
-			retired[p.Pack] = true
+		switch {
+		case !isRemoved(name):
+			isAnyWithheld = true
+		case !isStored || needed[f.Sum] || isPythonCache(name):
+		case !found.WasSystemSoftware(name, f.Stamp.Mode):
+			packs[p.Pack] = true
 		}
 	}
+
+	// Any content without a file may be a version of an excluded or private one, or a catalog with its hash.
+	if isAnyWithheld {
+		for sum, p := range x.Contents {
+			if !needed[sum] {
+				packs[p.Pack] = true
+			}
+		}
+	}
+	return packs
+}
+
+// isRemoved reports whether a path no longer has a regular file. Upgrades also replace files with links.
+func isRemoved(path string) bool {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+	}
+	return !info.Mode().IsRegular()
+}
+
+// packsToRetire returns the packs whose needed contents move to new ones, now that the part has other files.
+func (x *index) packsToRetire(files map[string]frozenFile, found *survey.Survey, packBytes int64) map[int]bool {
+	needed := sumsOf(files)
+	retired := x.packsWithPrivateFiles(files, needed, found)
 
 	unneededBytes := map[int]int64{}
 	for sum, p := range x.Contents {
@@ -142,7 +178,4 @@ func withoutLargest(numbers []int, packs map[int]catalog.Pack) (others []int) {
 	return others
 }
 
-// pythonCache is the directory in which Python keeps the modules that it has compiled.
-const pythonCache = "__pycache__"
-
-func isPythonCache(file string) bool { return path.Base(path.Dir(file)) == pythonCache }
+func isPythonCache(file string) bool { return path.Base(path.Dir(file)) == survey.PythonCache }

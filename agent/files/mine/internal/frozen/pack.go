@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"crypto/sha256"
 	"encoding/hex"
-	"hash"
 	"io"
 	"os"
 	"sync"
@@ -64,11 +63,14 @@ type packWriter struct {
 
 	mu    sync.Mutex
 	index *index
+	open  *openPack // nil: none
+}
 
-	// These describe the open pack, whose number is index.LastPack.
-	file     *os.File // nil: none
+// openPack is a pack that has no hash yet.
+type openPack struct {
+	number   int
+	file     *os.File
 	buffered *bufio.Writer
-	sum      hash.Hash
 	size     int64
 }
 
@@ -82,71 +84,91 @@ func (w *packWriter) has(sum listing.Sum) bool {
 
 // add appends the frame of a content, unless that is stored.
 func (w *packWriter) add(sum listing.Sum, frame io.Reader, isCatalog bool) error {
+	full, err := w.write(sum, frame, isCatalog)
+	if err != nil || full == nil {
+		return err
+	}
+	return w.seal(full)
+}
+
+// write returns the pack if the frame has filled it.
+func (w *packWriter) write(sum listing.Sum, frame io.Reader, isCatalog bool) (full *openPack, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	if _, isStored := w.index.Contents[sum]; isStored {
-		return nil
+		return nil, nil
 	}
 	if err := w.openLocked(); err != nil {
-		return err
+		return nil, err
 	}
 
-	at := w.size
-	stored, err := io.Copy(w.buffered, frame)
-	w.size += stored
+	p := w.open
+	at := p.size
+	stored, err := io.Copy(p.buffered, frame)
+	p.size += stored
 	if err != nil {
-		return err
+		return nil, err
 	}
-	w.index.Contents[sum] = place{Pack: w.index.LastPack, At: at, Stored: stored, IsCatalog: isCatalog}
+	w.index.Contents[sum] = place{Pack: p.number, At: at, Stored: stored, IsCatalog: isCatalog}
 
-	if at/roomCheckBytes != w.size/roomCheckBytes {
+	if at/roomCheckBytes != p.size/roomCheckBytes {
 		if err := checkFree(string(w.dir), 0); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	if w.size >= w.packBytes {
-		return w.closeLocked()
+	if p.size < w.packBytes {
+		return nil, nil
 	}
-	return nil
+
+	w.open = nil
+	return p, nil
 }
 
-func (w *packWriter) openLocked() (err error) {
-	if w.file != nil {
+func (w *packWriter) openLocked() error {
+	if w.open != nil {
 		return nil
 	}
-	if w.file, err = os.CreateTemp(string(w.dir), "pack-"); err != nil {
+
+	f, err := os.CreateTemp(string(w.dir), "pack-")
+	if err != nil {
 		return err
 	}
 
 	w.index.LastPack++
-	w.sum = sha256.New()
-	w.size = 0
-	w.buffered = bufio.NewWriterSize(io.MultiWriter(w.file, w.sum), 1<<20)
+	w.open = &openPack{number: w.index.LastPack, file: f, buffered: bufio.NewWriterSize(f, 1<<20)}
 	return nil
 }
 
-func (w *packWriter) closeLocked() error {
-	f := w.file
-	w.file = nil
-	defer f.Close()
+// seal names a pack by its hash. It hashes without the lock, so the other readers fill the next pack meanwhile.
+func (w *packWriter) seal(p *openPack) error {
+	defer p.file.Close()
 
-	if err := w.buffered.Flush(); err != nil {
+	if err := p.buffered.Flush(); err != nil {
 		return err
 	}
 
-	pack := catalog.Pack{Hash: hex.EncodeToString(w.sum.Sum(nil)), Size: w.size}
-	w.index.Packs[w.index.LastPack] = pack
-	return os.Rename(f.Name(), w.dir.file(pack.Hash))
-}
+	h := sha256.New()
+	if _, err := io.Copy(h, io.NewSectionReader(p.file, 0, p.size)); err != nil {
+		return err
+	}
 
-// finish closes the last pack, and has the disk store all.
-func (w *packWriter) finish() error {
+	pack := catalog.Pack{Hash: hex.EncodeToString(h.Sum(nil)), Size: p.size}
+	if err := os.Rename(p.file.Name(), w.dir.file(pack.Hash)); err != nil {
+		return err
+	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.index.Packs[p.number] = pack
+	return nil
+}
 
-	if w.file != nil {
-		if err := w.closeLocked(); err != nil {
+// finish closes the last pack, and has the disk store all. All calls of add must have returned.
+func (w *packWriter) finish() error {
+	if last := w.open; last != nil {
+		w.open = nil
+		if err := w.seal(last); err != nil {
 			return err
 		}
 	}
@@ -159,7 +181,7 @@ func (w *packWriter) finish() error {
 }
 
 func (w *packWriter) abort() {
-	if w.file != nil {
-		w.file.Close()
+	if w.open != nil {
+		w.open.file.Close()
 	}
 }

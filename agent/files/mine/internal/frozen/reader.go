@@ -7,22 +7,39 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 	"syscall"
 
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// maxBufferedBytes is the size of the largest file that is compressed in memory.
-const maxBufferedBytes = 8 << 20
+const (
+	// maxBufferedBytes is the size of the largest file that is compressed in memory.
+	maxBufferedBytes = 8 << 20
+	// allBufferedBytes bounds the sum of such files, on a host with many processors.
+	allBufferedBytes = 128 << 20
+)
 
 // reader adds files to the packs. The hash is always that of the stored bytes, even if a file changes meanwhile. It belongs to
-// one goroutine.
+// one goroutine at a time.
 type reader struct {
 	packs *packWriter
 	meter Meter
 
-	data, frame bytes.Buffer
+	bufferedBytes int64 // a larger file is compressed into a temporary one
+	data, frame   bytes.Buffer
+}
+
+// newReaders returns the idle readers, which all parts share. Each processor has two, because they also wait for the disk.
+func newReaders(m Meter) chan *reader {
+	count := 2 * runtime.GOMAXPROCS(0)
+
+	idle := make(chan *reader, count)
+	for range count {
+		idle <- &reader{meter: m, bufferedBytes: min(maxBufferedBytes, allBufferedBytes/int64(count))}
+	}
+	return idle
 }
 
 // openRegular opens a file that a scan has found. An entry of another kind counts as gone.
@@ -47,7 +64,7 @@ func (r *reader) store(ctx context.Context, f *os.File, mayBeStored bool) (listi
 	}
 
 	size := info.Size()
-	if size <= maxBufferedBytes {
+	if size <= r.bufferedBytes {
 		r.data.Reset()
 		r.data.Grow(int(size) + bytes.MinRead)
 		if _, err := r.data.ReadFrom(&meteredReader{ctx, io.LimitReader(f, size), r.meter}); err != nil {

@@ -3,50 +3,51 @@ package frozen
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
-	"runtime"
 	"slices"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/agent/files/mine/internal/survey"
+	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// maxReaders bounds the files that are read at once, and so the memory.
-const maxReaders = 8
-
 // update brings the frozen copy of one part up to date.
 type update struct {
 	dir   partDir
+	found *survey.Survey
 	part  *survey.Part
 	index *index // has the earlier files until the end
 	packs *packWriter
 
 	unread []unreadFile
 
-	mu    sync.Mutex            // guards files while they are read
-	files map[string]frozenFile // by path
+	mu     sync.Mutex            // guards the fields below while files are read
+	files  map[string]frozenFile // by path
+	missed []string              // files that have gone since the scan
 }
 
 // unreadFile is a file with a new stamp.
 type unreadFile struct {
 	path  string
 	size  int64
-	stamp changes.Stamp // zero if it is too new
+	stamp changes.Stamp // only the mode if it is too new
 
 	mayBeStored bool // an earlier version had its size; a new hard link changes only the stamp
 }
 
-func planUpdate(dir partDir, part *survey.Part, scanned time.Time) *update {
-	u := &update{dir: dir, part: part, index: dir.readIndex(), files: map[string]frozenFile{}}
+func planUpdate(dir partDir, found *survey.Survey, part *survey.Part) *update {
+	u := &update{dir: dir, found: found, part: part, index: dir.readIndex(), files: map[string]frozenFile{}}
 
 	part.Root.Walk("", func(dir string, e *survey.Entry) {
 		if !e.Mode.IsRegular() {
@@ -61,8 +62,8 @@ func planUpdate(dir partDir, part *survey.Part, scanned time.Time) *update {
 			return
 		}
 
-		f := unreadFile{path: path, size: e.Size, mayBeStored: isStored && earlier.Size == e.Size}
-		if !isTooNew(e, scanned) {
+		f := unreadFile{path: path, size: e.Size, stamp: changes.Stamp{Mode: e.Mode}, mayBeStored: isStored && earlier.Size == e.Size}
+		if !isTooNew(e, found.Began) {
 			f.stamp = e.Stamp
 		}
 		u.unread = append(u.unread, f)
@@ -78,21 +79,28 @@ func (u *update) unreadBytes() (bytes int64) {
 }
 
 // run returns the new state, which it has stored. After an error the directory has the earlier one.
-func (u *update) run(ctx context.Context, fingerprint string, packBytes int64, m Meter) (_ *state, err error) {
+func (u *update) run(ctx context.Context, fingerprint string, packBytes int64, idle chan *reader) (_ *state, err error) {
 	if err := os.MkdirAll(string(u.dir), 0o700); err != nil {
 		return nil, err
 	}
 
-	earlierPacks := maps.Clone(u.index.Packs)
+	keptPacks := maps.Clone(u.index.Packs)
 	u.packs = &packWriter{dir: u.dir, index: u.index, packBytes: packBytes}
 	defer func() {
-		if err != nil {
-			u.packs.abort()
-			u.dir.removeOthers(earlierPacks)
+		if err == nil {
+			return
 		}
+
+		if !errno.DiskFull(err) {
+			if err := u.saveProgress(); err == nil {
+				maps.Copy(keptPacks, u.index.Packs)
+			}
+		}
+		u.packs.abort()
+		u.dir.removeOthers(keptPacks)
 	}()
 
-	if err := u.readAll(ctx, m); err != nil {
+	if err := u.readAll(ctx, idle); err != nil {
 		return nil, err
 	}
 	if err := u.retire(ctx, packBytes); err != nil {
@@ -107,9 +115,27 @@ func (u *update) run(ctx context.Context, fingerprint string, packBytes int64, m
 		return nil, err
 	}
 
+	if len(u.missed) > 0 { // they may return with the same stamps
+		fingerprint = ""
+	}
+
 	st := &state{Version: version, Fingerprint: fingerprint, Digest: u.digest()}
 	st.Part = catalog.Part{Path: u.part.Path, Top: catalog.Encode(top), Packs: u.index.Packs, Bytes: u.part.Root.Bytes()}
 	return st, u.commit(st)
+}
+
+// saveProgress stores the files that have been read. The index keeps the earlier files too, so the next update finds those that have left.
+func (u *update) saveProgress() error {
+	if err := u.packs.finish(); err != nil {
+		return err
+	}
+
+	maps.DeleteFunc(u.index.Contents, func(_ listing.Sum, p place) bool {
+		_, isSealed := u.index.Packs[p.Pack]
+		return !isSealed
+	})
+	maps.Copy(u.index.Files, u.files)
+	return u.dir.writeIndex(u.index)
 }
 
 func (u *update) commit(st *state) error {
@@ -125,37 +151,40 @@ func (u *update) commit(st *state) error {
 	return nil
 }
 
-func (u *update) readAll(ctx context.Context, m Meter) error {
+func (u *update) readAll(ctx context.Context, idle chan *reader) error {
 	readers, ctx := errgroup.WithContext(ctx)
-	next := make(chan *unreadFile)
+	var begun atomic.Int64
 
-	for range min(runtime.GOMAXPROCS(0)+1, maxReaders) {
+	for range min(cap(idle), len(u.unread)) {
 		readers.Go(func() error {
-			r := &reader{packs: u.packs, meter: m}
-			for f := range next {
-				if err := u.read(ctx, r, f); err != nil {
+			r := <-idle
+			defer func() { idle <- r }()
+			r.packs = u.packs
+
+			for ctx.Err() == nil {
+				next := int(begun.Add(1)) - 1
+				if next >= len(u.unread) {
+					return nil
+				}
+				if err := u.read(ctx, r, &u.unread[next]); err != nil {
 					return err
 				}
 			}
-			return nil
+			return context.Cause(ctx)
 		})
 	}
-
-	for i := 0; i < len(u.unread) && ctx.Err() == nil; i++ {
-		select {
-		case next <- &u.unread[i]:
-		case <-ctx.Done():
-		}
-	}
-	close(next)
-
-	readers.Go(func() error { return context.Cause(ctx) })
 	return readers.Wait()
 }
 
 func (u *update) read(ctx context.Context, r *reader, f *unreadFile) error {
 	file, err := openRegular(f.path)
 	if survey.IsUnavailable(err) {
+		if !errors.Is(err, fs.ErrPermission) {
+			u.mu.Lock()
+			u.missed = append(u.missed, f.path)
+			u.mu.Unlock()
+		}
+
 		r.meter.Done(f.size)
 		return nil
 	}
@@ -179,7 +208,7 @@ func (u *update) read(ctx context.Context, r *reader, f *unreadFile) error {
 func (u *update) retire(ctx context.Context, packBytes int64) error {
 	needed := sumsOf(u.files)
 
-	for _, number := range slices.Sorted(maps.Keys(u.index.packsToRetire(u.files, packBytes))) {
+	for _, number := range slices.Sorted(maps.Keys(u.index.packsToRetire(u.files, u.found, packBytes))) {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

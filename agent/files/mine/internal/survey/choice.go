@@ -31,32 +31,42 @@ type Wish struct {
 type reach int
 
 const (
-	programFiles reach = iota + 1 // the files in the directory itself that are programs, or that every user may read
-	publicFiles                   // those that every user may read
-	allFiles
+	sharedLibraries reach = iota + 1 // those in the directory itself
+	programFiles                     // the files in the directory itself that are programs, or that every user may read
+	publicFiles                      // those that every user may read
+	allFiles                         // but see withhold
 )
 
 // choice has the paths that a snapshot takes. None has a symbolic link before its last element.
 type choice struct {
 	*Wish
 	home, project, workDir string
+	system                 []string // those of Wish.System that exist
 
 	roots   map[string]reach
 	singles map[string]bool // files and symbolic links, and directories without their entries
 	skipped map[string]bool // by the roots above them; a root below one counts
 	asked   map[string]bool // Wish.Include
 
-	examined map[string]bool // directories of programs
+	examined  map[string]bool // directories of programs
+	libraries map[string]bool // installations in which interpreters look for modules
+	managed   map[string]bool // installations that have other ones, such as ~/.pyenv
 }
+
+// listedInHome are in a snapshot even if they are empty there. A lookup ends at the first missing directory, so only then does a
+// worker learn which path below them a task wants.
+var listedInHome = []string{".config", ".local/share", ".local/lib"}
 
 func choose(w *Wish) (*choice, error) {
 	c := &choice{
-		Wish:     w,
-		roots:    map[string]reach{},
-		singles:  map[string]bool{},
-		skipped:  map[string]bool{},
-		asked:    map[string]bool{},
-		examined: map[string]bool{},
+		Wish:      w,
+		roots:     map[string]reach{},
+		singles:   map[string]bool{},
+		skipped:   map[string]bool{},
+		asked:     map[string]bool{},
+		examined:  map[string]bool{},
+		libraries: map[string]bool{},
+		managed:   map[string]bool{},
 	}
 
 	c.project = realPath(w.Project)
@@ -65,8 +75,17 @@ func choose(w *Wish) (*choice, error) {
 		c.singles[c.home] = true
 	}
 
+	for _, name := range listedInHome {
+		if dir := c.trace(filepath.Join(c.home, name)); isDir(dir) {
+			c.singles[dir] = true
+		}
+	}
+
 	for _, dir := range w.System {
-		c.addRoot(c.trace(dir), publicFiles)
+		if dir = c.trace(dir); dir != "" {
+			c.system = append(c.system, dir)
+			c.addRoot(dir, publicFiles)
+		}
 	}
 	c.addInstallations()
 
@@ -141,7 +160,8 @@ func (c *choice) exclude(path string) {
 func (c *choice) reachAbove(path string) reach {
 	for at := path; at != "/" && !c.skipped[at]; at = filepath.Dir(at) {
 		r := c.roots[filepath.Dir(at)]
-		if r > programFiles || r == programFiles && at == path && !isDir(path) {
+		takesName := r == programFiles || r == sharedLibraries && isSharedLibrary(path)
+		if r > programFiles || takesName && at == path && !isDir(path) {
 			return r
 		}
 	}

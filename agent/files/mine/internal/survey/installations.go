@@ -16,6 +16,9 @@ var userLibraries = []string{
 	".local/lib/python*", "R/*-library", "perl5/lib", "perl5/bin", ".gem/ruby", ".local/share/gem", ".node_modules",
 }
 
+// sharedLibraryDirs are patterns below the home directory for the libraries of programs that were built with --prefix=$HOME/.local.
+var sharedLibraryDirs = []string{".local/lib", ".local/lib64", ".local/lib/*-linux-*"}
+
 // libraryVariables name directories with packages, or whole installations.
 var libraryVariables = []string{
 	"R_HOME", "R_LIBS", "R_LIBS_USER", "R_LIBS_SITE", "PERL5LIB", "GEM_HOME", "GEM_PATH", "NODE_PATH", "JAVA_HOME", "GOROOT",
@@ -49,6 +52,7 @@ var projectEnvironments = []string{".venv", "venv", "node_modules"}
 
 var (
 	venvHome     = text.MustCompile(`(?m)^home = ([^\r\n]+)`)
+	sharedSuffix = text.MustCompile(`\.so(\.[0-9][^/]*)?$`)
 	windowsDrive = text.MustCompile(`^/mnt/[a-z]/`) // WSL adds these to PATH
 )
 
@@ -79,13 +83,43 @@ func (c *choice) addLibraries() {
 
 	for _, name := range libraryVariables {
 		for _, dir := range filepath.SplitList(c.Env[name]) {
-			c.addInstallation(c.trace(dir))
+			c.addLibrary(c.trace(dir))
+		}
+	}
+
+	for _, pattern := range sharedLibraryDirs {
+		for _, dir := range matchesIn(c.home, pattern) {
+			c.addSharedLibraries(c.trace(dir))
 		}
 	}
 
 	c.addSearchPath("LD_LIBRARY_PATH", programFiles)
 	c.addSearchPath("PYTHONPATH", publicFiles) // it often names the user's sources
 }
+
+func (c *choice) addLibrary(dir string) {
+	c.libraries[dir] = c.addInstallation(dir)
+}
+
+// addSharedLibraries takes those in a directory, and the libraries to which its links lead.
+func (c *choice) addSharedLibraries(dir string) {
+	if isWithin(dir, c.project) {
+		return
+	}
+
+	for _, path := range matchesIn(dir, "*.so*") {
+		if !isSharedLibrary(path) {
+			continue
+		}
+
+		c.addRoot(dir, sharedLibraries)
+		if target := c.trace(path); isSharedLibrary(target) && !isWithin(target, c.project) {
+			c.singles[target] = true
+		}
+	}
+}
+
+func isSharedLibrary(path string) bool { return sharedSuffix.MatchString(path) }
 
 func (c *choice) addSearchPath(variable string, r reach) {
 	for _, dir := range filepath.SplitList(c.Env[variable]) {
@@ -97,7 +131,7 @@ func (c *choice) addSearchPath(variable string, r reach) {
 
 func (c *choice) addMatches(dir, pattern string) {
 	for _, match := range matchesIn(dir, pattern) {
-		c.addInstallation(c.trace(match))
+		c.addLibrary(c.trace(match))
 	}
 }
 
@@ -204,6 +238,7 @@ func (c *choice) addInstallation(dir string) bool {
 	c.skipUnneeded(dir)
 
 	if exists(dir, "shims") {
+		c.managed[dir] = true
 		c.addPublicFile(filepath.Join(c.home, ".tool-versions"))
 	}
 	c.addProgramDir(c.trace(venvHomeIn(filepath.Join(dir, "pyvenv.cfg"))))
@@ -236,12 +271,13 @@ func installationOf(dir string) string {
 
 	parent, name := filepath.Dir(dir), filepath.Base(dir)
 	hasLibraries := slices.ContainsFunc(libraryDirs, func(other string) bool { return other != name && exists(parent, other) })
-	isForPrograms := strings.HasSuffix(name, "bin") || name == "libexec"
-	if name == "shims" || isEnvironment(parent) || isForPrograms && hasLibraries {
+	if name == "shims" || isEnvironment(parent) || isForPrograms(name) && hasLibraries {
 		return parent
 	}
 	return ""
 }
+
+func isForPrograms(name string) bool { return strings.HasSuffix(name, "bin") || name == "libexec" }
 
 // isEnvironment reports whether a package manager has filled a directory.
 func isEnvironment(dir string) bool {
@@ -282,7 +318,9 @@ func (c *choice) addManaged(program string) {
 	if dir == "" {
 		dir = filepath.Join(c.home, m.inHome)
 	}
-	c.addInstallation(c.trace(dir))
+
+	dir = c.trace(dir)
+	c.managed[dir] = c.addInstallation(dir)
 }
 
 func isProgram(path string) bool {

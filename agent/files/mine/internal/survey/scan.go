@@ -23,12 +23,16 @@ type Survey struct {
 	Parts []*Part
 	Env   []string  // NAME=value
 	Began time.Time // of the scan
+
+	choice *choice
 }
 
 // Part is a directory with the files that are taken from it. The part "/" has the single files and links outside of the others.
 type Part struct {
 	Path string
 	Root *Entry // the root directory, with the directories down to Path
+
+	Withheld []string // the private files and directories of its installations
 }
 
 // Entry is a file, a directory or a symbolic link.
@@ -47,26 +51,42 @@ func Take(ctx context.Context, w *Wish) (*Survey, error) {
 		return nil, err
 	}
 
-	result := &Survey{Env: c.variables(), Began: time.Now()}
+	began := time.Now()
+	parts, linksOut, err := c.scanRoots(ctx, c.outerRoots())
+	if err != nil {
+		return nil, err
+	}
+
+	for _, link := range linksOut {
+		c.addPublicFile(link)
+	}
+	return &Survey{Parts: append(parts, c.singlesPart()), Env: c.variables(), Began: began, choice: c}, nil
+}
+
+// scanRoots returns a part for each of some roots, and their links whose targets are in no root.
+func (c *choice) scanRoots(ctx context.Context, dirs []string) (parts []*Part, linksOut []string, _ error) {
 	s := &scan{choice: c, turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	ctx, s.fail = context.WithCancelCause(ctx)
 	defer s.fail(nil)
 
-	for _, dir := range c.outerRoots() {
+	for _, dir := range dirs {
 		part := &Part{Path: dir, Root: newDir("")}
-		result.Parts = append(result.Parts, part)
+		parts = append(parts, part)
 		s.enter(ctx, part.Root.dirAt(dir), dir, c.roots[dir])
 	}
 	s.running.Wait()
 	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
+		return nil, nil, context.Cause(ctx)
 	}
 
-	for _, link := range s.linksOut {
-		c.addPublicFile(link)
+	for _, part := range parts {
+		c.withhold(part)
 	}
-	result.Parts = append(result.Parts, c.singlesPart())
-	return result, nil
+
+	isWithheld := func(link string) bool {
+		return !slices.ContainsFunc(parts, func(p *Part) bool { return p.Root.find(link) != nil })
+	}
+	return parts, slices.DeleteFunc(s.linksOut, isWithheld), nil
 }
 
 // scan reads directories on all cores. The choice is constant meanwhile.
@@ -108,9 +128,13 @@ func (s *scan) fill(ctx context.Context, dir *Entry, path string, r reach) {
 
 	dir.Children = make([]*Entry, 0, len(infos))
 	for _, info := range infos {
+		if info.IsDir() && r <= programFiles { // a root there is a part of its own
+			continue
+		}
+
 		at := path + "/" + info.Name()
 		own := max(r, s.roots[at])
-		if s.skipped[at] || isCredential(at) || !own.takes(info.Mode()) {
+		if s.skipped[at] || isCredential(at) || !own.takes(info.Name(), info.Mode()) {
 			continue
 		}
 
@@ -147,10 +171,13 @@ func readDir(path string) ([]fs.FileInfo, error) {
 	return infos, err
 }
 
-// takes reports whether a scan takes an entry with a mode.
-func (r reach) takes(mode fs.FileMode) bool {
-	if r == programFiles {
-		return !mode.IsDir() && (isPublic(mode) || mode&0o111 != 0)
+// takes reports whether a scan takes an entry.
+func (r reach) takes(name string, mode fs.FileMode) bool {
+	switch r {
+	case sharedLibraries:
+		return isSharedLibrary(name)
+	case programFiles:
+		return isPublic(mode) || mode&0o111 != 0 || isSharedLibrary(name)
 	}
 	return r == allFiles || isPublic(mode)
 }
@@ -202,6 +229,11 @@ func (c *choice) singlesPart() *Part {
 			part.Root.dirAt(filepath.Dir(path)).insert(e)
 		}
 	}
+
+	// Programs expect this directory. A task owns all files of its image, so it may write there.
+	if dir := part.Root.dirAt("/var"); dir.Mode.IsDir() {
+		dir.dirAt("/tmp")
+	}
 	return part
 }
 
@@ -222,11 +254,33 @@ func (e *Entry) dirAt(path string) *Entry {
 
 // insert adds a child unless there is one with its name, and returns that child.
 func (e *Entry) insert(child *Entry) *Entry {
-	at, found := slices.BinarySearchFunc(e.Children, child.Name, func(c *Entry, name string) int { return strings.Compare(c.Name, name) })
+	at, found := e.search(child.Name)
 	if !found {
 		e.Children = slices.Insert(e.Children, at, child)
 	}
 	return e.Children[at]
+}
+
+func (e *Entry) search(name string) (at int, found bool) {
+	return slices.BinarySearchFunc(e.Children, name, func(c *Entry, name string) int { return strings.Compare(c.Name, name) })
+}
+
+// child returns the entry with a name, or nil.
+func (e *Entry) child(name string) *Entry {
+	if at, found := e.search(name); found {
+		return e.Children[at]
+	}
+	return nil
+}
+
+// find returns the entry at an absolute path, or nil.
+func (e *Entry) find(path string) *Entry {
+	for name := range strings.SplitSeq(path, "/") {
+		if name != "" && e != nil {
+			e = e.child(name)
+		}
+	}
+	return e
 }
 
 // Walk calls visit with each entry below the directory at path, parents first. The path of the root is "".

@@ -23,19 +23,26 @@ func (c *choice) variables() (env []string) {
 		isSetting := slices.Contains(settings, name) || strings.HasPrefix(name, "LC_") || slices.Contains(libraryVariables, name)
 		isOwn := slices.Contains(shellVariables, name) || strings.HasPrefix(name, "SCAGENT_")
 
-		if value != "" && !isOwn && (isSetting || c.isInInstallation(value)) {
+		if value != "" && !isOwn && (isSetting || c.namesInstallation(value)) {
 			env = append(env, name+"="+value)
 		}
 	}
 	return env
 }
 
+// namesInstallation reports whether a value is a path in an installation, or a list of paths with such a one. A list with any
+// other text may have a password.
+func (c *choice) namesInstallation(value string) bool {
+	paths := filepath.SplitList(value)
+	isText := func(path string) bool {
+		first, _, _ := strings.Cut(path, "/")
+		return first != "" && first != "." && first != ".."
+	}
+	return !slices.ContainsFunc(paths, isText) && slices.ContainsFunc(paths, c.isInInstallation)
+}
+
 // isInInstallation reports whether a value is an existing path in an installation, such as that of VIRTUAL_ENV or GDAL_DATA.
 func (c *choice) isInInstallation(value string) bool {
-	if strings.ContainsRune(value, filepath.ListSeparator) {
-		return false
-	}
-
 	path := realPath(value)
 	return path != "" && (c.roots[path] == allFiles || c.reachAbove(path) == allFiles)
 }

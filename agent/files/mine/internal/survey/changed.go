@@ -1,0 +1,68 @@
+package survey
+
+import (
+	"context"
+	"os"
+)
+
+// PythonCache is the directory in which Python keeps the modules that it has compiled.
+const PythonCache = "__pycache__"
+
+// Changed returns the paths in some parts that have changed, appeared or gone since the scan. The caches of Python do not count.
+func (s *Survey) Changed(ctx context.Context, parts []*Part) (paths []string, _ error) {
+	for _, part := range parts {
+		if part.Path == "/" {
+			paths = append(paths, changedSingles(part)...)
+			continue
+		}
+
+		now, _, err := s.choice.scanRoots(ctx, []string{part.Path})
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, differences("", part.Root, now[0].Root)...)
+	}
+	return paths, nil
+}
+
+func changedSingles(part *Part) (paths []string) {
+	part.Root.Walk("", func(dir string, e *Entry) {
+		if e.Mode.IsDir() {
+			return
+		}
+
+		path := dir + "/" + e.Name
+		if info, err := os.Lstat(path); err != nil || !e.isUnchanged(entryOf(path, info)) {
+			paths = append(paths, path)
+		}
+	})
+	return paths
+}
+
+// differences compares two scans of the directory at path.
+func differences(path string, before, after *Entry) (paths []string) {
+	for _, e := range before.Children {
+		switch now := after.child(e.Name); {
+		case e.Name == PythonCache:
+		case !e.isUnchanged(now):
+			paths = append(paths, path+"/"+e.Name)
+		case e.Mode.IsDir():
+			paths = append(paths, differences(path+"/"+e.Name, e, now)...)
+		}
+	}
+
+	for _, e := range after.Children {
+		if e.Name != PythonCache && before.child(e.Name) == nil {
+			paths = append(paths, path+"/"+e.Name)
+		}
+	}
+	return paths
+}
+
+// isUnchanged ignores the entries of a directory. now may be nil.
+func (e *Entry) isUnchanged(now *Entry) bool {
+	if now == nil || e.Mode != now.Mode || e.Target != now.Target {
+		return false
+	}
+	return !e.Mode.IsRegular() || e.Stamp.IsUnchanged(now.Stamp)
+}

@@ -1,0 +1,58 @@
+package survey
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/delivery/local"
+)
+
+// systemDirOf returns the directory of the system that has a path, or "".
+func (c *choice) systemDirOf(path string) string {
+	at := slices.IndexFunc(c.system, func(dir string) bool { return isWithin(path, dir) })
+	if at < 0 || isWithin(path, c.home) && isWithin(c.home, c.system[at]) {
+		return ""
+	}
+	return c.system[at]
+}
+
+// IsDiscovered reports whether a part is a directory outside the system that the user has not named.
+func (s *Survey) IsDiscovered(part *Part) bool {
+	return part.Path != "/" && s.choice.systemDirOf(part.Path) == "" && !s.choice.asked[part.Path]
+}
+
+// WasSystemSoftware reports whether a removed file was a public part of the system's programs and libraries. Settings and the
+// files of the user are not, because they may have been removed for a secret in them.
+func (s *Survey) WasSystemSoftware(path string, mode fs.FileMode) bool {
+	c := s.choice
+	top := c.systemDirOf(path)
+	if top == "" || !isPublic(mode) || c.isAsked(path) || c.reachAbove(path) == 0 {
+		return false
+	}
+
+	name := "/" + filepath.Base(top) + strings.TrimPrefix(path, top)
+	isOfDistribution := !isWithin(name, "/opt") && !isWithin(name, "/usr/local")
+	isSoftware := isOfDistribution || mode&0o111 != 0 || isSharedLibrary(name) || isInLibraryDir(name)
+	if !isSoftware || strings.Contains(name, "/etc/") {
+		return false
+	}
+	return !c.isInDirOfUser(path, top)
+}
+
+// isInDirOfUser reports whether a directory between top and a path is closed, or belongs to the user. Ownership says nothing about
+// a user who owns the whole system, as root does.
+func (c *choice) isInDirOfUser(path, top string) bool {
+	first, err := os.Lstat(c.system[0])
+	ownsSystem := err == nil && local.IsMine(first)
+
+	for dir := filepath.Dir(path); dir != "/" && isWithin(dir, top); dir = filepath.Dir(dir) {
+		info, err := os.Lstat(dir)
+		if err == nil && (!isPublic(info.Mode()) || local.IsMine(info) && !ownsSystem) {
+			return true
+		}
+	}
+	return false
+}

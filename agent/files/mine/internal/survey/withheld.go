@@ -1,0 +1,132 @@
+package survey
+
+import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/shebang"
+)
+
+// withhold removes the private files of installations from a scanned part, and lists them in it.
+func (c *choice) withhold(part *Part) {
+	for top, r := range c.roots {
+		dir := part.Root.find(top)
+		if r != allFiles || dir == nil || !isWithin(top, part.Path) || c.isAsked(top) || !isOpen(top) {
+			continue
+		}
+
+		if !hasOnlyPackages(top) {
+			i := &installation{choice: c, top: top}
+			part.Withheld = append(part.Withheld, i.prune(dir, top, false)...)
+		}
+	}
+	slices.Sort(part.Withheld)
+}
+
+// isOpen reports whether every user may read the bin of an installation, or its top if it has no bin. Otherwise a strict umask has
+// closed all files, and their modes do not show which are private.
+func isOpen(top string) bool {
+	info, err := os.Stat(filepath.Join(top, "bin"))
+	if err != nil {
+		info, err = os.Stat(top)
+	}
+	return err != nil || isPublic(info.Mode())
+}
+
+// isAsked reports whether Wish.Include has a path, or a directory above it.
+func (c *choice) isAsked(path string) bool {
+	for asked := range c.asked {
+		if isWithin(path, asked) {
+			return true
+		}
+	}
+	return false
+}
+
+// installation tells the private files of an open installation from its software.
+type installation struct {
+	*choice
+	top      string
+	recorded map[string]bool // nil until isRecorded needs it
+}
+
+// prune removes the private entries below a directory, and returns their paths. isClosed says that others cannot enter it.
+func (i *installation) prune(dir *Entry, path string, isClosed bool) (withheld []string) {
+	dir.Children = slices.DeleteFunc(dir.Children, func(e *Entry) bool {
+		isPrivate := isClosed || !isPublic(e.Mode)
+		if !e.Mode.IsDir() && !isPrivate || isLink(e) {
+			return false
+		}
+
+		at := path + "/" + e.Name
+		if e.Mode.IsDir() {
+			below := i.pruneDir(e, at, isPrivate)
+			withheld = append(withheld, below...)
+			return slices.Contains(below, at)
+		}
+
+		if i.asked[at] || i.isExecutable(at, e.Mode) || i.isLibrary(at) || i.isRecorded(at) {
+			return false
+		}
+		withheld = append(withheld, at)
+		return true
+	})
+	return withheld
+}
+
+// pruneDir is prune for a subdirectory. It returns just the path of a private one in which no file travels.
+func (i *installation) pruneDir(dir *Entry, path string, isPrivate bool) (withheld []string) {
+	if i.roots[path] == allFiles || hasOnlyPackages(path) || isPrivate && i.isClosedPackage(path) {
+		return nil
+	}
+
+	isPrivate = isPrivate && i.roots[path] == 0 // a search path names it
+	withheld = i.prune(dir, path, isPrivate)
+
+	hasFiles := slices.ContainsFunc(dir.Children, func(e *Entry) bool { return !isLink(e) })
+	if isPrivate && !hasFiles && len(withheld) > 0 {
+		return []string{path}
+	}
+	return withheld
+}
+
+func isLink(e *Entry) bool { return e.Target != "" }
+
+// isExecutable looks at the head of a file outside the directories of programs, because chmod -R 700 marks documents too.
+func (i *installation) isExecutable(path string, mode fs.FileMode) bool {
+	if mode&0o111 == 0 {
+		return false
+	}
+	if dir := filepath.Dir(path); i.examined[dir] || isForPrograms(filepath.Base(dir)) {
+		return true
+	}
+
+	head, _ := shebang.ReadHead(path) // an unreadable file cannot travel
+	return bytes.HasPrefix(head, []byte("#!")) || bytes.HasPrefix(head, []byte("\x7fELF"))
+}
+
+// Compiled libraries count anywhere. Modules count only where interpreters look, because settings have the same suffixes.
+var (
+	compiledSuffixes = []string{".a", ".jar", ".rlib", ".node"}
+	moduleSuffixes   = []string{".py", ".pm", ".pl", ".rb", ".js", ".mjs", ".cjs", ".lua", ".tcl", ".php", ".sh", ".bash", ".R"}
+)
+
+func (i *installation) isLibrary(path string) bool {
+	suffix := filepath.Ext(path)
+	if isSharedLibrary(path) || slices.Contains(compiledSuffixes, suffix) {
+		return true
+	}
+
+	name := strings.TrimPrefix(path, i.top+"/")
+	first, _, _ := strings.Cut(name, "/")
+	isSearched := i.libraries[i.top] || slices.Contains(libraryDirs, first) || i.managed[i.top] && isInLibraryDir(name)
+	return isSearched && slices.Contains(moduleSuffixes, suffix)
+}
+
+func isInLibraryDir(path string) bool {
+	return slices.ContainsFunc(libraryDirs, func(name string) bool { return strings.Contains(path, "/"+name+"/") })
+}
