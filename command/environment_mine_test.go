@@ -474,3 +474,33 @@ func TestChoiceOfFilesNeedsImageMine(t *testing.T) {
 		}
 	})
 }
+
+func TestCommandSaysWhatASnapshotExposesAndWithholds(t *testing.T) {
+	tool := suite.DirForSnapshot(t)
+	withoutSecret := func(_ int, cfg *agent.Config) { cfg.SecretFile = "" }
+
+	inMinePool(t, nil, func(t *testing.T, p *minePool) {
+		for name, mode := range map[string]os.FileMode{"bin/load": 0o755, "lib/token": 0o600} {
+			path := filepath.Join(tool, name)
+			p.must(os.MkdirAll(filepath.Dir(path), 0o755))
+			p.must(os.WriteFile(path, []byte("text"), mode))
+		}
+
+		p.wantText(p.run(0, "submit -dry-run -image mine %s/bin/load", tool), "these stay here", tool+"/lib/token")
+
+		got := p.run(0, "submit -image mine %s/bin/load", tool)
+		p.wantText(got, "now includes "+tool+" (4 B)", "any host that joins it can read the files of -image mine")
+		if strings.Contains(got, "no worker") {
+			t.Errorf("the output is %q, want nothing about the workers", got)
+		}
+	}, withoutSecret)
+}
+
+func TestFreezeSaysThatNoWorkerRunsImagesAndJobWaits(t *testing.T) {
+	withoutImages := func(_ int, cfg *agent.Config) { cfg.Network = cfg.Network.(loadingHost).trainingHost }
+
+	inMinePool(t, nil, func(t *testing.T, p *minePool) {
+		got := p.run(0, "map -detach -image mine -on n3 load ::: a")
+		p.wantText(got, "no worker can run -image mine yet", "n3 is not running images", "scagent doctor on n3")
+	}, withoutImages)
+}

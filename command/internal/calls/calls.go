@@ -129,6 +129,7 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 		e.Stderr = io.Discard
 	}
 	e.Quiet = true
+	b.options.Notify = b.out.notice
 	e.Signals = func(bool) (<-chan os.Signal, func()) { return b.aborted, func() {} }
 
 	_, err = sender.With(&e, &b.options.Job, builder, func(ctx context.Context, sender *sender.Sender) (int, error) {

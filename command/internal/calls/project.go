@@ -15,7 +15,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/projectdir"
-	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks/project"
 )
 
@@ -36,8 +35,6 @@ type projectCopy struct {
 
 // chooseWorkers asks which of the matching workers can show the path of the project. It returns the slots for the calls.
 func (s *session) chooseWorkers(ctx context.Context, probe api.SubmitRequest) (slots int, _ error) {
-	sender.WarnOfOpenPool(ctx, s.client, s.out.notice)
-
 	matching, err := s.client.DryRun(ctx, probe)
 	if err != nil {
 		return 0, err

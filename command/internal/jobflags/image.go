@@ -22,6 +22,7 @@ type imageOption struct {
 	name    string
 	source  *image.Source // OpenImage sets it
 	fetched *tasks.Image  // empty from OpenImage until FetchImage; the tasks share it
+	line    *pullLine     // FetchImage sets it on a terminal
 
 	include, exclude []string // for the image mine
 
@@ -98,7 +99,8 @@ func (o *Job) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Client) 
 	if e.ErrTerminal && !e.Quiet {
 		line := &pullLine{to: e.Stderr}
 		line.draw("reads the image")
-		defer line.draw("")
+		defer line.clear()
+		o.image.line = line
 		source.Progress = line.update
 	}
 
@@ -107,9 +109,8 @@ func (o *Job) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Client) 
 			return err
 		}
 
-		var removeBar func()
-		source.Mine, removeBar = o.mineOptions(e)
-		defer removeBar()
+		source.Mine = o.mineOptions(e)
+		source.Mine.Progress = o.freezeProgress(ctx, e, c)
 	}
 
 	var layers api.LayerStore
@@ -140,6 +141,13 @@ func (l *pullLine) update(p image.Progress) {
 
 	l.drawn = time.Now()
 	l.draw(fmt.Sprintf("fetches the image: %d of %d layers, %s of %s", p.LayersDone, p.Layers, humanize.Bytes(uint64(p.BytesDone)), humanize.Bytes(uint64(p.Bytes))))
+}
+
+// clear removes the line, or the bar of a freeze in its place. l may be nil.
+func (l *pullLine) clear() {
+	if l != nil {
+		l.draw("")
+	}
 }
 
 // draw replaces the line.

@@ -32,6 +32,9 @@ type Job struct {
 	DryRun     bool
 	JSONStream bool
 
+	// Notify receives the notices about the preparation of the job in place of standard error. It may be nil.
+	Notify func(text string)
+
 	preset optionsFile
 }
 

@@ -7,9 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/dustin/go-humanize"
+	"sync"
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/mine"
@@ -20,9 +18,6 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
-
-// slowFreezeBytes take long enough for a notice where there is no bar.
-const slowFreezeBytes = 500 << 20
 
 // mineFlags defines the flags that need -image mine.
 func (o *Environment) mineFlags(f *cmdflag.Set) {
@@ -70,8 +65,8 @@ func checkAgentSendsPrograms(ctx context.Context, c *client.Client) error {
 	return err
 }
 
-// mineOptions returns the options of the snapshot. end removes the bar.
-func (o *Job) mineOptions(e *cmdutil.Env) (_ mine.Options, end func()) {
+// mineOptions returns the options of the snapshot.
+func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 	options := mine.Options{
 		Include:  o.image.include,
 		Exclude:  o.image.exclude,
@@ -80,17 +75,32 @@ func (o *Job) mineOptions(e *cmdutil.Env) (_ mine.Options, end func()) {
 		Getenv:   e.Getenv,
 		System:   e.SystemDirs,
 		Waiting:  func() { e.Inform("waiting for another command, which freezes the programs of this host") },
+
+		Entered:   func(dirs []catalog.DirSize) { o.informOf(e, enteredNotice(dirs)) },
+		Unsettled: func(paths []string) { o.warnOf(e, unsettledNotice(paths)) },
 	}
 	if o.located != nil {
 		options.Project = o.located.Path
 	}
 	if o.DryRun {
-		options.Found = func(parts, largest []catalog.DirSize) { describeSnapshot(e, parts, largest) }
+		options.Found = func(parts, largest []catalog.DirSize) {
+			o.image.line.clear()
+			describeSnapshot(e, parts, largest)
+		}
+		options.Withheld = func(paths []string) { describeWithheld(e, paths) }
 	}
+	return options
+}
 
+// freezeProgress shows the progress of a freeze. Before the first file is read, it says if no worker could use the result.
+func (o *Job) freezeProgress(ctx context.Context, e *cmdutil.Env, c *client.Client) func(mine.Progress) {
+	checkWorkers := sync.OnceFunc(func() { o.informOf(e, unableWorkersNotice(ctx, c, o.Target)) })
 	bar := &freezeBar{env: e}
-	options.Progress = bar.update
-	return options, bar.clear
+
+	return func(p mine.Progress) {
+		checkWorkers()
+		bar.update(p)
+	}
 }
 
 // namedPrograms returns the words of the line that may be paths of programs.
@@ -114,62 +124,9 @@ func (o *Job) ListPrograms(e *cmdutil.Env) error {
 		return nil
 	}
 
-	options, _ := o.mineOptions(e) // a dry run draws no bar
+	options := o.mineOptions(e)
 	if _, err := mine.Fetch(context.Background(), options, nil); err != nil {
 		return fmt.Errorf("image %s: %w", mine.Name, err)
 	}
 	return nil
-}
-
-// describeSnapshot writes the directories of a dry run. Standard output has the workers or the lines.
-func describeSnapshot(e *cmdutil.Env, parts, largest []catalog.DirSize) {
-	var total int64
-	for _, p := range parts {
-		total += p.Bytes
-	}
-
-	list := func(dirs []catalog.DirSize) {
-		for _, d := range dirs {
-			if d.Path == "/" {
-				d.Path = "single files and links"
-			}
-			fmt.Fprintf(e.Stderr, "%10s  %s\n", humanize.Bytes(uint64(d.Bytes)), printable.Text(d.Path))
-		}
-	}
-
-	e.Note("-image mine has %s, of which a worker with FUSE fetches only what its tasks read:", humanize.Bytes(uint64(total)))
-	list(parts)
-	e.Note("its largest directories, for -image-exclude:")
-	list(largest)
-}
-
-// freezeBar shows the progress of a snapshot.
-type freezeBar struct {
-	env   *cmdutil.Env
-	drawn time.Time // of the last update
-}
-
-func (b *freezeBar) update(p mine.Progress) {
-	const width = 30
-
-	isFirst := b.drawn.IsZero()
-	if time.Since(b.drawn) < pullEvery || b.env.Quiet {
-		return
-	}
-	b.drawn = time.Now()
-
-	total := humanize.Bytes(uint64(p.Bytes))
-	if b.env.ErrTerminal {
-		done := int(width * p.BytesDone / p.Bytes)
-		bar := strings.Repeat("#", done) + strings.Repeat(".", width-done)
-		fmt.Fprintf(b.env.Stderr, "\r[%s] freezes my programs: %s of %s\x1b[K", bar, humanize.Bytes(uint64(p.BytesDone)), total)
-	} else if isFirst && p.Bytes >= slowFreezeBytes {
-		b.env.Inform("freezing %s of programs; later jobs store only what has changed", total)
-	}
-}
-
-func (b *freezeBar) clear() {
-	if b.env.ErrTerminal && !b.drawn.IsZero() {
-		fmt.Fprint(b.env.Stderr, "\r\x1b[K")
-	}
 }

@@ -261,6 +261,8 @@ func (r *retrier) fetchImage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	r.o.WarnOfOpenPool(ctx, r.env, r.client)
 	if err := r.o.FetchImage(ctx, r.env, r.client); err != nil {
 		return err
 	}

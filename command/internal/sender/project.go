@@ -27,18 +27,10 @@ func checkProject(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *clien
 		return cmdutil.OldAgentError{What: release.Projects.Name}
 	}
 
-	WarnOfOpenPool(ctx, c, func(text string) { e.Inform("%s", text) })
 	if job := o.IgnoresEarlierFiles(); job != "" {
 		e.InformOf(fmt.Sprintf("the project travels as it is now, without the results that %s has yet to deliver; to get them, add: -in %s", job, tasks.QuoteWord(job+":*")))
 	}
 	return nil
-}
-
-// WarnOfOpenPool calls warn if any host could get a project.
-func WarnOfOpenPool(ctx context.Context, c *client.Client, warn func(string)) {
-	if info, err := c.Info(ctx); err == nil && info.Posture != "secured" {
-		warn("this pool has no secret, so any host that joins it can read and change the files of the project; to secure it: scagent invite")
-	}
 }
 
 // NoteProject says on a terminal what a builder has sent, if it has a project.
