@@ -124,8 +124,10 @@ class FilesTest(ProjectCase):
                 try:
                     done.extend(pool.map(call, range(200)))
                 except scagent.TaskError as error:
-                    print(len(done), error.reason, read("data"))
-        """, "150 conflict 100\n", losses=1)
+                    # Either of the two calls may arrive first.
+                    both = sorted([len(done), int(read("data"))])
+                    print(error.reason, *both)
+        """, "conflict 100 150\n", losses=1)
 
     def test_call_sees_the_files_of_the_futures_that_it_takes(self) -> None:
         self.check("""
