@@ -234,6 +234,8 @@ func TestTasksGetOnlyTheVariablesThatChoosePrograms(t *testing.T) {
 func TestSnapshotListsEmptyDirectories(t *testing.T) {
 	h := snapshottest.NewHost(t)
 	h.Options.Exclude = []string{"$ROOT/home/me/.local/share"}
+	h.Options.Project = "$ROOT/home/me/src/app"
+	h.Write("home/me/src/app/main.c 644 ")
 	wantFiles(t, h, "- home/me/.config/a 644 ", "- home/me/.local/share/b 644 ", "- home/me/.local/lib/c 644 ")
 
 	image, _ := h.Freeze()
@@ -242,6 +244,7 @@ func TestSnapshotListsEmptyDirectories(t *testing.T) {
 
 	for path, want := range map[string]bool{
 		"/var/tmp": true, "$ROOT/home/me/.config": true, "$ROOT/home/me/.local/lib": true, "$ROOT/home/me/.local/share": false,
+		"$ROOT/home/me/src": true,
 	} {
 		node, err := listing.Root()
 		must(t, err)

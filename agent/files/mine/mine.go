@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/mine/internal/frozen"
 	"github.com/scagent/scagent/agent/files/mine/internal/survey"
+	"github.com/scagent/scagent/agent/files/mine/missed"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/store/catalog"
@@ -93,7 +94,12 @@ func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, 
 	if errno.DiskFull(err) {
 		return nil, fmt.Errorf("the disk of %s has no room for its frozen copy; set XDG_CACHE_HOME to another disk, or %s", dir, remedyFor(found))
 	}
-	return image, err
+	if err != nil {
+		return nil, err
+	}
+
+	missed.NoteExcluded(image.Digest, absolute(o.Exclude...))
+	return image, nil
 }
 
 var errDamaged = errors.New("its frozen copy is damaged; remove it with: scagent cache -clear")

@@ -53,9 +53,20 @@ type choice struct {
 	managed   map[string]bool // installations that have other ones, such as ~/.pyenv
 }
 
-// listedInHome are in a snapshot even if they are empty there. A lookup ends at the first missing directory, so only then does a
-// worker learn which path below them a task wants.
-var listedInHome = []string{".config", ".local/share", ".local/lib"}
+// addEmptyDirs lists the directories in which a worker makes the project and the links to its caches. If the worker made these
+// directories too, no lookup in them would reach the snapshot, and nobody would learn what a task has missed.
+func (c *choice) addEmptyDirs() {
+	dirs := []string{filepath.Dir(c.project)}
+	for _, name := range []string{".config", ".local/share", ".local/lib"} {
+		dirs = append(dirs, filepath.Join(c.home, name))
+	}
+
+	for _, dir := range dirs {
+		if dir = c.trace(dir); isDir(dir) {
+			c.singles[dir] = true
+		}
+	}
+}
 
 func choose(w *Wish) (*choice, error) {
 	c := &choice{
@@ -75,11 +86,7 @@ func choose(w *Wish) (*choice, error) {
 		c.singles[c.home] = true
 	}
 
-	for _, name := range listedInHome {
-		if dir := c.trace(filepath.Join(c.home, name)); isDir(dir) {
-			c.singles[dir] = true
-		}
-	}
+	c.addEmptyDirs()
 
 	for _, dir := range w.System {
 		if dir = c.trace(dir); dir != "" {
