@@ -125,6 +125,10 @@ func (p *proc) launchBoxed(ctx context.Context, attr *syscall.ProcAttr) (pid int
 		r.Sys.Credential = nil
 	}
 
+	if pid, err := p.launchByStarter(r); !errors.Is(err, sandbox.ErrNotStarted) {
+		return pid, err
+	}
+
 	r.Spawn = func(path string, argv []string, attr *syscall.ProcAttr) (int, error) {
 		started, err := startMain(path, argv, attr, &Limits{}, brand{})
 		pid = started
@@ -188,7 +192,12 @@ func (p *proc) readEndInImage(ws *syscall.WaitStatus, ru *syscall.Rusage) {
 }
 
 // SandboxMain is the main function of the helper process sandbox.Name.
-func SandboxMain() int { return sandbox.Main(launchInBox) }
+func SandboxMain() int {
+	if sandbox.IsStarter() {
+		return sandbox.StarterMain(findInBox)
+	}
+	return sandbox.Main(launchInBox)
+}
 
 // launchInBox is the sandbox.Launcher for a boxedProgram.
 func launchInBox(program []byte, asChild bool) (pid int, refusal []byte) {

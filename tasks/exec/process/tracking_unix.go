@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
 // Nets keep track of the processes that an agent's tasks start. They use the best way that
@@ -71,6 +73,8 @@ func (n *Nets) NoMemoryLimit() error { return n.cgroups.noMemoryControl() }
 // Close kills task processes that still run. The caller must wait until every Run has
 // returned. Close may be called twice.
 func (n *Nets) Close() error {
+	sandbox.EndStarters()
+
 	if n == nil {
 		return nil
 	}

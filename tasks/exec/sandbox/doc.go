@@ -5,6 +5,14 @@
 // end with the last process, so a killed agent leaves none. An agent of an ordinary user adds a user namespace, in
 // which only its own user and group have names. ProbeOverlay and ProbeImage find out whether a host allows all this.
 //
+// # Starters
+//
+// The start of this program costs ten times as much as the mounts of a project. So a lasting helper, a starter, serves the boxes
+// without an image. For each program it gives a new thread a new mount namespace, mounts, and forks a child of the agent. The
+// thread then ends. A starter ends with the agent, or when it is idle.
+//
+// A program gets a helper of its own if it needs a process 1, limits or a low priority, and after any failure of a starter.
+//
 // # Overlays
 //
 // Without an Image there is only a new mount namespace, and the helper process becomes the program. It first sends

@@ -70,7 +70,7 @@ func (o *order) detach(source string) (*os.File, error) {
 // a mount would take the task past closed directories.
 func (o *order) openAsUser(dir string, access uint64) (fd int, err error) {
 	if isRoot() && o.User != nil {
-		if err := o.User.joinGroups(); err != nil {
+		if err := o.User.joinGroups(unix.Setgroups); err != nil { // only this thread, because a starter outlasts the task
 			return 0, err
 		}
 

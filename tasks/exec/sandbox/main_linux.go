@@ -77,6 +77,18 @@ func (o *order) prepare(socket *os.File) (*os.File, error) {
 		return lendBinary()
 	}
 
+	merged, err := o.makeMounts()
+	if err != nil {
+		return nil, err
+	}
+	if err := o.dropRights(); err != nil {
+		return nil, fmt.Errorf("drop privileges: %w", err)
+	}
+	return merged, os.Chdir("/")
+}
+
+// makeMounts fills the new namespace of this thread, and returns Box.merged.
+func (o *order) makeMounts() (*os.File, error) {
 	// Mounts of the host still arrive here, as an automounter needs, and none go back.
 	if err := mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return nil, err
@@ -104,15 +116,9 @@ func (o *order) prepare(socket *os.File) (*os.File, error) {
 	}
 
 	if o.Box.Project != nil && len(o.Program) > 0 { // for Box.Root
-		if merged, err = os.OpenFile("/", unix.O_PATH, 0); err != nil {
-			return nil, err
-		}
+		return os.OpenFile("/", unix.O_PATH, 0)
 	}
-
-	if err := o.dropRights(); err != nil {
-		return nil, fmt.Errorf("drop privileges: %w", err)
-	}
-	return merged, os.Chdir("/")
+	return merged, nil
 }
 
 // enterOverlay mounts the overlay of a Box without an image.
@@ -132,19 +138,16 @@ func (o *order) dropRights() error {
 		}
 	}
 
-	if o.Box.Project != nil {
-		if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-			return os.NewSyscallError("prctl", err)
-		}
+	if err := o.forbidSetID(); err != nil {
+		return err
 	}
 
-	staysRoot := isRoot() && (o.User == nil || o.User.UID == 0)
 	if isRoot() && o.User != nil {
 		if err := o.User.become(); err != nil {
 			return err
 		}
 	}
-	if staysRoot {
+	if staysRoot(o.User) {
 		return nil
 	}
 
@@ -158,6 +161,16 @@ func (o *order) dropRights() error {
 
 	// The task can then neither trace process 1 nor follow its links in /proc.
 	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0))
+}
+
+func staysRoot(u *User) bool { return isRoot() && (u == nil || u.UID == 0) }
+
+// forbidSetID keeps the programs of a project from gaining rights.
+func (o *order) forbidSetID() error {
+	if o.Box.Project == nil {
+		return nil
+	}
+	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
 }
 
 // forbidNewRights keeps the programs that this thread starts from gaining capabilities or another user.
@@ -174,18 +187,18 @@ func forbidNewRights() error {
 	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
 }
 
-// joinGroups gives all threads the further groups of the user, and no others.
-func (u *User) joinGroups() error {
+// joinGroups gives the further groups of the user, and no others, to the threads that set affects.
+func (u *User) joinGroups(set func([]int) error) error {
 	var groups []int
 	for _, g := range u.Groups {
 		groups = append(groups, int(g))
 	}
-	return os.NewSyscallError("setgroups", syscall.Setgroups(groups))
+	return os.NewSyscallError("setgroups", set(groups))
 }
 
 // become changes the user of all threads.
 func (u *User) become() error {
-	if err := u.joinGroups(); err != nil {
+	if err := u.joinGroups(syscall.Setgroups); err != nil {
 		return err
 	}
 	if err := syscall.Setgid(int(u.GID)); err != nil {

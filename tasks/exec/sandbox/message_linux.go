@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -73,14 +74,27 @@ const lengthBytes = 4
 // send writes a message to a socket, with a file unless that is nil. The encoding is gob, because arguments
 // and paths need not be UTF-8.
 func send(socket *os.File, message any, file *os.File) error {
+	if file == nil {
+		return sendAll(socket, message, nil)
+	}
+
+	defer runtime.KeepAlive(file)
+	return sendAll(socket, message, []int{int(file.Fd())})
+}
+
+// maxFiles bounds the files of a message.
+const maxFiles = 32
+
+// sendAll is send for any number of files.
+func sendAll(socket *os.File, message any, descriptors []int) error {
 	var body bytes.Buffer
 	if err := gob.NewEncoder(&body).Encode(message); err != nil {
 		return err
 	}
 
 	var rights []byte
-	if file != nil {
-		rights = unix.UnixRights(int(file.Fd()))
+	if len(descriptors) > 0 {
+		rights = unix.UnixRights(descriptors...)
 	}
 
 	rest := binary.BigEndian.AppendUint32(nil, uint32(body.Len()))
@@ -103,7 +117,16 @@ func send(socket *os.File, message any, file *os.File) error {
 // receive reads a message, and returns the file that came with it, or nil. The error is io.EOF if the
 // other side has closed the socket.
 func receive(socket *os.File, message any) (*os.File, error) {
-	length, file, err := receiveLength(socket)
+	files, err := receiveAll(socket, message)
+	if len(files) == 0 {
+		return nil, err
+	}
+	return files[0], nil
+}
+
+// receiveAll is receive for any number of files.
+func receiveAll(socket *os.File, message any) ([]*os.File, error) {
+	length, files, err := receiveLength(socket)
 	if err != nil {
 		return nil, err
 	}
@@ -114,16 +137,16 @@ func receive(socket *os.File, message any) (*os.File, error) {
 		err = gob.NewDecoder(bytes.NewReader(body)).Decode(message)
 	}
 	if err != nil {
-		file.Close() // an error: it is nil
+		closeFiles(files)
 		return nil, err
 	}
-	return file, nil
+	return files, nil
 }
 
 // receiveLength reads the beginning of a message.
-func receiveLength(socket *os.File) (length uint32, file *os.File, err error) {
+func receiveLength(socket *os.File) (length uint32, files []*os.File, err error) {
 	var head [lengthBytes]byte
-	control := make([]byte, unix.CmsgSpace(4))
+	control := make([]byte, unix.CmsgSpace(4*maxFiles))
 	for {
 		n, controlBytes, flags, _, err := unix.Recvmsg(int(socket.Fd()), head[:], control, unix.MSG_CMSG_CLOEXEC|unix.MSG_WAITALL)
 		switch {
@@ -133,23 +156,24 @@ func receiveLength(socket *os.File) (length uint32, file *os.File, err error) {
 			return 0, nil, os.NewSyscallError("recvmsg", err)
 		case n < lengthBytes:
 			return 0, nil, io.EOF
-		case flags&unix.MSG_CTRUNC != 0: // the kernel has dropped the file
+		case flags&unix.MSG_CTRUNC != 0: // the kernel has dropped a file
+			closeFiles(filesIn(control[:controlBytes]))
 			return 0, nil, os.NewSyscallError("recvmsg", unix.EMFILE)
 		}
-		return binary.BigEndian.Uint32(head[:]), fileIn(control[:controlBytes]), nil
+		return binary.BigEndian.Uint32(head[:]), filesIn(control[:controlBytes]), nil
 	}
 }
 
-// fileIn returns the file in the control data of a message, or nil.
-func fileIn(control []byte) *os.File {
+// filesIn returns the files in the control data of a message.
+func filesIn(control []byte) (files []*os.File) {
 	messages, err := unix.ParseSocketControlMessage(control)
 	if err != nil || len(messages) == 0 {
 		return nil
 	}
 
-	fds, err := unix.ParseUnixRights(&messages[0])
-	if err != nil || len(fds) == 0 {
-		return nil
+	fds, _ := unix.ParseUnixRights(&messages[0])
+	for _, fd := range fds {
+		files = append(files, os.NewFile(uintptr(fd), "sandbox"))
 	}
-	return os.NewFile(uintptr(fds[0]), "sandbox")
+	return files
 }

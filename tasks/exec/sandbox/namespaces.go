@@ -10,8 +10,10 @@ type namespaces struct {
 	login []string   // the LoginVariables of an image, as NAME=value
 }
 
-func (n *namespaces) close() {
-	for _, f := range n.files {
+func (n *namespaces) close() { closeFiles(n.files) }
+
+func closeFiles(files []*os.File) {
+	for _, f := range files {
 		f.Close()
 	}
 }

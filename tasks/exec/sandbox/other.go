@@ -31,3 +31,6 @@ func (p *Protection) Start(start func() (pid int, err error)) (pid int, err erro
 	}
 	return start()
 }
+
+// EndStarters does nothing, because only Linux has starters.
+func EndStarters() {}

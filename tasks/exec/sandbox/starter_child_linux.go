@@ -1,0 +1,217 @@
+package sandbox
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"slices"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// Program is what a starter executes.
+type Program struct {
+	Path, Dir string
+	Argv, Env []string
+	Limits    map[int]unix.Rlimit // by resource
+}
+
+// starterChild becomes a Program. Package syscall cannot start it, because it cannot combine CLONE_PARENT with a cgroup.
+//
+// The child has no Go runtime, so it must neither allocate nor grow its stack. It only makes a prepared list of system calls.
+type starterChild struct {
+	clone cloneArguments
+	calls []systemCall
+
+	pinned runtime.Pinner // the memory that the calls name
+	copies []int          // of descriptors, with numbers that no call replaces
+	err    error          // of the preparation
+
+	report uintptr // a pipe, which an exec closes
+	errno  byte    // for that pipe
+}
+
+type systemCall struct {
+	number uintptr
+	args   [4]uintptr
+}
+
+// cloneArguments is struct clone_args of clone3(2).
+type cloneArguments struct {
+	flags  uint64
+	_      [9]uint64
+	cgroup uint64
+}
+
+// startProgram starts a child of the agent with the mounts of this thread. With an error, a pid is that of a child that has exited.
+func (o *startOrder) startProgram(p *Program, files []*os.File) (pid int, err error) {
+	var pipe [2]int
+	if err := unix.Pipe2(pipe[:], unix.O_CLOEXEC); err != nil {
+		return 0, os.NewSyscallError("pipe2", err)
+	}
+	failure := os.NewFile(uintptr(pipe[0]), "failure")
+	defer failure.Close()
+
+	c := &starterChild{clone: cloneArguments{flags: unix.CLONE_PARENT | unix.CLONE_CLEAR_SIGHAND}}
+	c.report = c.copyOf(uintptr(pipe[1]))
+	unix.Close(pipe[1])
+
+	if !isRoot() {
+		c.addUserNamespace()
+	}
+	c.addFiles(o.IsOpen, files)
+	c.addSession(o)
+	for resource, limit := range p.Limits {
+		c.add(unix.SYS_PRLIMIT64, 0, uintptr(resource), addressIn(c, &limit))
+	}
+	c.addUser(o.Order.User)
+	c.add(unix.SYS_CHDIR, c.text(p.Dir))
+	c.add(unix.SYS_EXECVE, c.text(p.Path), c.texts(p.Argv), c.texts(p.Env))
+
+	if pid, err = c.start(); err != nil {
+		return 0, err
+	}
+	if errno, _ := io.ReadAll(failure); len(errno) > 0 {
+		return pid, syscall.Errno(errno[0])
+	}
+	return pid, nil
+}
+
+// addUserNamespace keeps programs from sharing a keyring, and from tracing each other or the starter.
+func (c *starterChild) addUserNamespace() {
+	c.clone.flags |= unix.CLONE_NEWUSER
+
+	write := func(path, text string) {
+		c.add(unix.SYS_CLOSE, 0) // so the file gets this number
+		c.add(unix.SYS_OPENAT, 0, c.text(path), unix.O_WRONLY|unix.O_CLOEXEC)
+		c.add(unix.SYS_WRITE, 0, c.text(text), uintptr(len(text)))
+	}
+	write("/proc/self/setgroups", "deny")
+	write("/proc/self/gid_map", fmt.Sprintf("%d %[1]d 1", os.Getegid()))
+	write("/proc/self/uid_map", fmt.Sprintf("%d %[1]d 1", os.Geteuid()))
+}
+
+// addFiles takes the files of a startOrder.
+func (c *starterChild) addFiles(isOpen []bool, files []*os.File) {
+	for number := range isOpen {
+		if isOpen[number] {
+			c.add(unix.SYS_DUP3, c.copyOf(files[0].Fd()), uintptr(number))
+			files = files[1:]
+		}
+	}
+
+	if len(files) > 0 {
+		c.clone.flags |= unix.CLONE_INTO_CGROUP
+		c.clone.cgroup = uint64(files[0].Fd())
+	}
+}
+
+func (c *starterChild) addSession(o *startOrder) {
+	if o.Setsid {
+		c.add(unix.SYS_SETSID)
+	}
+	if o.Setpgid {
+		c.add(unix.SYS_SETPGID)
+	}
+	if o.Setctty {
+		c.add(unix.SYS_IOCTL, 0, unix.TIOCSCTTY, 1)
+	}
+}
+
+// addUser does what order.dropRights does in a helper process.
+func (c *starterChild) addUser(u *User) {
+	if isRoot() && u != nil {
+		groups := append(slices.Clone(u.Groups), 0) // an empty list needs an address too
+		c.add(unix.SYS_SETGROUPS, uintptr(len(u.Groups)), addressIn(c, &groups[0]))
+		c.add(unix.SYS_SETGID, uintptr(u.GID))
+		c.add(unix.SYS_SETUID, uintptr(u.UID))
+	}
+
+	if !staysRoot(u) {
+		header := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+		c.add(unix.SYS_CAPSET, addressIn(c, header), addressIn(c, new([2]unix.CapUserData)))
+	}
+}
+
+func (c *starterChild) add(number uintptr, args ...uintptr) {
+	call := systemCall{number: number}
+	copy(call.args[:], args)
+	c.calls = append(c.calls, call)
+}
+
+func addressIn[T any](c *starterChild, value *T) uintptr {
+	c.pinned.Pin(value)
+	return uintptr(unsafe.Pointer(value))
+}
+
+func (c *starterChild) text(s string) uintptr {
+	first, err := syscall.BytePtrFromString(s)
+	if err != nil {
+		c.err = err
+		return 0
+	}
+	return addressIn(c, first)
+}
+
+func (c *starterChild) texts(list []string) uintptr {
+	addresses := make([]uintptr, len(list)+1)
+	for i, s := range list {
+		addresses[i] = c.text(s)
+	}
+	return addressIn(c, &addresses[0])
+}
+
+func (c *starterChild) copyOf(fd uintptr) uintptr {
+	copied, err := unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, maxFiles)
+	if err != nil {
+		c.err = os.NewSyscallError("fcntl", err)
+		return 0
+	}
+
+	c.copies = append(c.copies, copied)
+	return uintptr(copied)
+}
+
+// start forks, and releases what the preparation has taken.
+func (c *starterChild) start() (int, error) {
+	defer c.pinned.Unpin()
+	for _, fd := range c.copies {
+		defer unix.Close(fd)
+	}
+	if c.err != nil {
+		return 0, c.err
+	}
+
+	pid, errno := c.fork()
+	if errno != 0 {
+		return 0, os.NewSyscallError("clone3", errno)
+	}
+	return int(pid), nil
+}
+
+// fork returns only in the parent.
+//
+//go:nosplit
+//go:norace
+//go:nocheckptr
+func (c *starterChild) fork() (pid uintptr, errno syscall.Errno) {
+	pid, _, errno = syscall.RawSyscall6(unix.SYS_CLONE3, uintptr(unsafe.Pointer(&c.clone)), unsafe.Sizeof(c.clone), 0, 0, 0, 0)
+	if errno != 0 || pid != 0 {
+		return pid, errno
+	}
+
+	for _, call := range c.calls {
+		if _, _, errno = syscall.RawSyscall6(call.number, call.args[0], call.args[1], call.args[2], call.args[3], 0, 0); errno != 0 {
+			break
+		}
+	}
+
+	c.errno = byte(errno)
+	syscall.RawSyscall6(unix.SYS_WRITE, c.report, uintptr(unsafe.Pointer(&c.errno)), 1, 0, 0, 0)
+	for {
+		syscall.RawSyscall6(unix.SYS_EXIT_GROUP, failedStatus, 0, 0, 0, 0, 0)
+	}
+}
