@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // volatileDisk knows which contents of a project would outlast a power cut. Names and the user's cache always do.
@@ -26,14 +27,16 @@ type volatileDisk struct {
 	durable   map[uint64][]byte // by inode
 	syncsLeft int               // before the power fails; negative: it does not
 	syncs     int
+	paths     []string // of all syncs
 }
 
 func (p *projectPool) withVolatileDisk() *volatileDisk {
 	d := &volatileDisk{p: p, durable: map[uint64][]byte{}, syncsLeft: -1}
 
-	real := ledger.SyncFiles
-	p.t.Cleanup(func() { ledger.SyncFiles = real })
-	ledger.SyncFiles = d.sync
+	files, listed := ledger.SyncFiles, ledger.SyncListed
+	p.t.Cleanup(func() { ledger.SyncFiles, ledger.SyncListed = files, listed })
+	ledger.SyncFiles = func(paths []string) error { return d.sync(fsutil.WithParents(paths, "")) }
+	ledger.SyncListed = d.sync
 	return d
 }
 
@@ -49,6 +52,7 @@ func (d *volatileDisk) sync(paths []string) error {
 	}
 	d.syncsLeft--
 	d.syncs++
+	d.paths = append(d.paths, paths...)
 
 	for _, path := range paths {
 		d.store(path)
@@ -160,6 +164,22 @@ func TestNewFilesBesideChangedOneShareTheirSyncs(t *testing.T) {
 		p.wantFiles("a=3 b=4 d/c=5 old=12")
 		if disk.syncs > 3 {
 			t.Errorf("the delivery has needed %d groups of syncs, want at most 3", disk.syncs)
+		}
+	})
+}
+
+func TestSyncsStopAtTheTopOfTheProject(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		disk := p.withVolatileDisk()
+		p.run(0, "submit -project edit write,d/a,1")
+		p.run(0, "submit -project edit write,d/a,22")
+		disk.cutPower()
+
+		p.wantFiles("d/a=22")
+		for _, path := range disk.paths {
+			if !strings.HasPrefix(path, p.top) {
+				t.Errorf("%s was synced, want only paths in %s", path, p.top)
+			}
 		}
 	})
 }

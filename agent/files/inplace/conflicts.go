@@ -136,5 +136,5 @@ func (v *delivery) syncUnplaced() error {
 			paths = append(paths, filepath.Join(v.top, v.stagedName(&e)))
 		}
 	}
-	return ledger.SyncFiles(paths)
+	return ledger.SyncBelow(v.durableTop(), paths)
 }

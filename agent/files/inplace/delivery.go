@@ -150,7 +150,15 @@ func (v *delivery) sync() error {
 	if !v.isSynced {
 		return nil
 	}
-	return ledger.SyncFiles(v.takeUnsynced())
+	return ledger.SyncBelow(v.durableTop(), v.takeUnsynced())
+}
+
+// durableTop returns where the syncs stop. Only a directory beside the project may be new.
+func (v *delivery) durableTop() string {
+	if v.isAside {
+		return ""
+	}
+	return v.top
 }
 
 func (v *delivery) takeUnsynced() []string {
@@ -229,6 +237,7 @@ func (v *delivery) record(outcome error) error {
 		return v.ledger.RecordNow(done)
 	}
 	done.Unsynced = v.takeUnsynced()
+	done.Top = v.durableTop()
 	v.ledger.Record(done)
 	return nil
 }

@@ -13,7 +13,7 @@
 //
 // Each step can be repeated: an entry that has left the stage is done, and a marker says that step 3 is. A delivery that
 // changes sent files syncs the stage before step 2, and the changed directories before steps 3 and 5. Any other is
-// synced later, with a group of deliveries, and is noted only then (torn.go).
+// synced later, with a group of deliveries, and is noted only then (torn.go). No sync goes above the top of the project.
 //
 // # Files
 //

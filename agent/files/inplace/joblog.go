@@ -54,7 +54,7 @@ func DeliveredRows(p *tasks.Project) (rows []string, _ error) {
 			}
 		}
 	}
-	return rows, ledger.SyncFiles(unsynced)
+	return rows, ledger.SyncBelow(filepath.FromSlash(p.Path), unsynced)
 }
 
 // fileSizes has the new files of a delivery without syncs, by path. A power cut may keep its row and lose their contents.

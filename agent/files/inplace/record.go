@@ -77,7 +77,7 @@ func writeRecord(stage string, c *Changes) error {
 			files = append(files, filepath.Join(stage, e.Staged))
 		}
 	}
-	return ledger.SyncFiles(files)
+	return ledger.SyncBelow(stage, files) // its next name gets a sync
 }
 
 // Finish completes the deliveries that killed commands of this user have left in a directory, or in one above it.

@@ -54,14 +54,20 @@ func syncEach(paths []string, syncOne func(string) error) []error {
 }
 
 // SyncWithParents is SyncAll for paths and all directories that they name.
-func SyncWithParents(paths []string) error {
+func SyncWithParents(paths []string) error { return SyncAll(WithParents(paths, "")) }
+
+// WithParents returns paths and the directories above them, each once. It stops after top, which may be empty.
+func WithParents(paths []string, top string) []string {
 	all := map[string]bool{}
 	for _, path := range paths {
-		for ; !all[path]; path = filepath.Dir(path) {
+		for !all[path] {
 			all[path] = true
+			if path != top {
+				path = filepath.Dir(path)
+			}
 		}
 	}
-	return SyncAll(slices.Collect(maps.Keys(all)))
+	return slices.Collect(maps.Keys(all))
 }
 
 // SyncOpen is SyncAll for an open file.

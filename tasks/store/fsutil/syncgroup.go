@@ -6,7 +6,12 @@ import (
 )
 
 // SyncGroup is SyncWithParents with one sync for all paths of a file system, where that is possible and costs less.
-func SyncGroup(paths []string) error {
+func SyncGroup(paths []string) error { return syncByDevice(paths, SyncWithParents) }
+
+// SyncListed is SyncGroup without the parents.
+func SyncListed(paths []string) error { return syncByDevice(paths, SyncAll) }
+
+func syncByDevice(paths []string, syncSingly func([]string) error) error {
 	byDevice := map[uint64][]string{}
 	devices := map[string]uint64{} // by directory
 	for _, path := range paths {
@@ -21,14 +26,14 @@ func SyncGroup(paths []string) error {
 
 	var first error
 	for device, paths := range byDevice {
-		first = cmp.Or(first, syncOnDevice(paths, device != 0))
+		first = cmp.Or(first, syncOnDevice(paths, device != 0, syncSingly))
 	}
 	return first
 }
 
-func syncOnDevice(paths []string, isKnownDevice bool) error {
+func syncOnDevice(paths []string, isKnownDevice bool, syncSingly func([]string) error) error {
 	if !isKnownDevice || !syncFileSystem(filepath.Dir(paths[0]), len(paths)) {
-		return SyncWithParents(paths)
+		return syncSingly(paths)
 	}
 
 	for _, path := range paths {

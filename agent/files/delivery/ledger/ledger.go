@@ -68,6 +68,7 @@ type Delivery struct {
 
 	Unsynced []string // paths of the files and directories that have changed
 	Then     func()   // is called when they are on the disk; may be nil
+	Top      string   // see SyncBelow
 }
 
 // FailedFile is a version of a file that a failed task has returned.
@@ -79,7 +80,7 @@ type FailedFile struct {
 // Record adds a delivery. This Ledger knows it at once, and other commands when its files are on the disk. An error of
 // the disk appears in Sync.
 func (l *Ledger) Record(d Delivery) {
-	l.queue.add(d.Unsynced, l.remember(d.lines()), d.Then)
+	l.queue.add(d.Top, d.Unsynced, l.remember(d.lines()), d.Then)
 }
 
 // RecordNow adds a delivery whose files are on the disk.
@@ -181,5 +182,5 @@ func (l *Ledger) Checkpoint(job tasks.ID, dir string) map[string]string {
 func (l *Ledger) RecordCheckpoint(job tasks.ID, dir string, byName map[string]string, unsynced []string) {
 	text, _ := json.Marshal(byName) // it has only texts
 	stored := line{time: job.Time(), Keys: []string{keyOf("checkpoint", job, dir)}, Value: string(text)}
-	l.queue.add(unsynced, l.remember([]line{stored}), nil)
+	l.queue.add("", unsynced, l.remember([]line{stored}), nil)
 }

@@ -8,8 +8,21 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// SyncFiles makes files and directories durable, with their names. All syncs of a delivery use it. Only tests replace it.
-var SyncFiles = fsutil.SyncGroup
+// All syncs of a delivery use one of these. Only tests replace them.
+var (
+	// SyncFiles makes files and directories durable, with all directories above them.
+	SyncFiles = fsutil.SyncGroup
+	// SyncListed makes just these files and directories durable.
+	SyncListed = fsutil.SyncListed
+)
+
+// SyncBelow is SyncFiles for paths in a directory whose own name is durable, or does not matter. top may be empty.
+func SyncBelow(top string, paths []string) error {
+	if top == "" {
+		return SyncFiles(paths)
+	}
+	return SyncListed(fsutil.WithParents(paths, top))
+}
 
 const (
 	// gatherTime is how long a group collects deliveries, unless somebody waits for it.
@@ -27,7 +40,8 @@ type queue struct {
 }
 
 type group struct {
-	paths []string
+	paths map[string][]string // by Delivery.Top
+	count int                 // of the paths
 	lines []line
 	then  []func()
 
@@ -42,26 +56,27 @@ func (g *group) hurry() {
 	}
 }
 
-func (q *queue) add(paths []string, lines []line, then func()) {
+func (q *queue) add(top string, paths []string, lines []line, then func()) {
 	if len(paths)+len(lines) == 0 && then == nil {
 		return
 	}
 
 	q.mu.Lock()
 	if q.open == nil {
-		q.open = &group{hurried: make(chan struct{}, 1), done: make(chan struct{})}
+		q.open = &group{paths: map[string][]string{}, hurried: make(chan struct{}, 1), done: make(chan struct{})}
 		go q.store(q.open, q.newest)
 		q.newest = q.open
 	}
 
 	g := q.open
-	g.paths = append(g.paths, paths...)
+	g.paths[top] = append(g.paths[top], paths...)
+	g.count += len(paths)
 	g.lines = append(g.lines, lines...)
 	if then != nil {
 		g.then = append(g.then, then)
 		g.hurry()
 	}
-	isFull := len(g.paths) > maxUnsyncedPaths
+	isFull := g.count > maxUnsyncedPaths
 	q.mu.Unlock()
 
 	if isFull {
@@ -99,8 +114,10 @@ func (q *queue) store(g, before *group) {
 }
 
 func (g *group) store() error {
-	if err := SyncFiles(g.paths); err != nil {
-		return fmt.Errorf("results have not reached the disk: %w", err)
+	for top, paths := range g.paths {
+		if err := SyncBelow(top, paths); err != nil {
+			return fmt.Errorf("results have not reached the disk: %w", err)
+		}
 	}
 
 	write(g.lines, false) // without a line, the files are compared again
