@@ -62,7 +62,9 @@ def outcome_of(answer: Message, codec: Decoder) -> Any:
     traceback, summary = details
     cause = RemoteTraceback(f"on {worker}:\n{traceback.rstrip()}")
     if outcome == BROKEN:
-        message = f"the initializer failed on {worker}: {summary}"
+        has_script = getattr(codec, "script", None) is not None
+        what = "script's top or the " if has_script else ""
+        message = f"the {what}initializer failed on {worker}: {summary}"
         raise BrokenPool(message) from cause
 
     try:

@@ -7,6 +7,7 @@ together with the rest. _segments usually still sends its bytes once.
 
 from __future__ import annotations
 
+import datetime
 import enum
 import functools
 import logging
@@ -28,6 +29,7 @@ _OPAQUE = (
     *DEFINITION_TYPES,
     types.ModuleType,
     types.CodeType,
+    datetime.tzinfo,
     enum.Enum,
     Future,
     logging.Logger,
@@ -128,6 +130,10 @@ def _is_mutable(cls: Any) -> bool:
         return False
     if cls.__hash__ in (None, object.__hash__):
         return cls.__name__ != "ufunc"  # a function of NumPy
+
+    options = getattr(cls, "__dataclass_params__", None)
+    if getattr(options, "frozen", False) or cls.__module__ == "uuid":
+        return False
 
     # A date or a tuple has its hash from its value, and no place for more.
     has_slots = any(getattr(base, "__slots__", ()) for base in cls.__mro__)

@@ -1,8 +1,8 @@
 """Loads the caller's script in a worker process, as the method spawn does.
 
 The functions and classes of its top then travel by name, and use the globals
-of the loaded script. All others travel by value, with the caller's globals.
-These have a separate namespace, so no call changes what a later one sees.
+of the loaded script. All others travel by value, and have a separate namespace.
+That has the caller's values of the globals that not only the top assigns.
 """
 
 from __future__ import annotations
@@ -34,6 +34,7 @@ class Script(NamedTuple):
         place: its slash-separated path in the work directory.
         package: the one that contains it, after python -m.
         names: the globals that only its top assigns.
+        definitions: the functions and classes that only its top defines.
         logs: the caller's log files, which the top may open again.
         relative_logs: some of these, by their path in the work directory.
     """
@@ -42,13 +43,15 @@ class Script(NamedTuple):
     place: str
     package: str
     names: frozenset[str]
+    definitions: frozenset[str]
     logs: _records.CallerLog | None
     relative_logs: dict[str, str]
 
     def defines(self, definition: Any) -> bool:
         """Reports whether the top makes a function or class of the caller."""
         name = getattr(definition, "__qualname__", "")
-        if name.partition(".")[0] not in self.names:
+        first = name.partition(".")[0]
+        if first not in self.names and first not in self.definitions:
             return False
 
         try:
@@ -86,6 +89,9 @@ def loaded(script: Script | None, relay: _records.Relay) -> Iterator[None]:
         relay.aliases[os.path.abspath(place)] = path
 
     variables = vars(_load(script))
+    for name in script.names.intersection(variables):
+        _state.pin("__main__", name, variables[name])
+
     before = dict(variables)
     yield
 

@@ -44,6 +44,7 @@ def read_script(modules: Modules) -> Script | None:
         place=place or Path(*package.split("."), Path(file).name).as_posix(),
         package=package,
         names=_names_of_top(tree),
+        definitions=_definitions_of_top(tree),
         logs=describe_caller(),
         relative_logs={} if modules.project else _relative_logs(),
     )
@@ -66,8 +67,8 @@ def _names_main(tree: ast.AST) -> bool:
 def _names_of_top(tree: ast.Module) -> frozenset[str]:
     """Returns the globals that no guard and no function assigns."""
     bindings = list(_bindings(tree, is_guarded=False))
-    early = {name for name, is_guarded in bindings if not is_guarded}
-    late = {name for name, is_guarded in bindings if is_guarded}
+    early = {name for name, is_guarded, _ in bindings if not is_guarded}
+    late = {name for name, is_guarded, _ in bindings if is_guarded}
 
     for node in ast.walk(tree):
         if isinstance(node, ast.Global):
@@ -75,13 +76,22 @@ def _names_of_top(tree: ast.Module) -> frozenset[str]:
     return frozenset(early - late)
 
 
-def _bindings(node: ast.AST, is_guarded: bool) -> Iterator[tuple[str, bool]]:
+def _definitions_of_top(tree: ast.Module) -> frozenset[str]:
+    bindings = _bindings(tree, is_guarded=False)
+    found = [(name, guarded) for name, guarded, defines in bindings if defines]
+    return frozenset(name for name, _ in found if (name, True) not in found)
+
+
+def _bindings(
+    node: ast.AST, is_guarded: bool
+) -> Iterator[tuple[str, bool, bool]]:
+    """Yields a name, is_guarded, and whether def or class binds it."""
     if isinstance(node, DEFINITIONS):
-        yield node.name, is_guarded
+        yield node.name, is_guarded, True
         return
 
     if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
-        yield node.id, is_guarded
+        yield node.id, is_guarded, False
     if isinstance(node, ast.If) and _names_main(node.test):
         is_guarded = True
 

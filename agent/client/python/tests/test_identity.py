@@ -43,7 +43,7 @@ class Identity(Case):
 
     def test_unrelated_part_is_not_pickled_for_each_call(self) -> None:
         self.check("""
-            import datetime, enum, itertools
+            import dataclasses, datetime, enum, itertools, uuid
             class Kind(enum.Enum): A = 1
             class Town: pass
             class Counted:
@@ -52,6 +52,8 @@ class Identity(Case):
                     return list, ()
 
             shared = Kind.A, "a", (1, 2), datetime.date.today(), len, Town
+            Key = dataclasses.make_dataclass("Key", "x", frozen=True)
+            shared += uuid.uuid4(), Key(1)
             table = [Counted(), Town(), bytes(200000), *shared]
             rows = [[Town(), *shared] for _ in range(100)]
 

@@ -129,6 +129,20 @@ class ImportMain(ProgramCase):
         """)
         self.assertEqual(self.python("run.py"), "(2, 'm') (1, 'm')\n" * 2)
 
+    def test_all_functions_share_the_objects_of_the_top(self) -> None:
+        self.program("run.py", """
+            model = []
+            def load(): model.append(7)
+            def f(): return model, __name__
+
+            if __name__ == "__main__":
+                for first in load, lambda: model.append(7):
+                    pool = scagent.Pool(1, first, local=True, import_main=True)
+                    with pool: print(*pool.apply(f), pool.apply(lambda: model))
+                with open(__file__) as f: pass
+        """)
+        self.assertEqual(self.python("run.py"), "[7] __mp_main__ [7]\n" * 2)
+
     @needs_mounts
     def test_module_of_a_package_finds_its_data_and_its_log(self) -> None:
         self.write("work/data", "5")
