@@ -123,6 +123,7 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 // writeFiles writes the files of each result and then the checkpoints, and returns the first error.
 func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Events, r *delivery.Receiver) (first error) {
 	notices := notice.Printer{Quiet: true, Write: func(n notice.Notice) { j.warn(n.Text) }}
+	defer notices.Finish()
 
 	fetch := &delivery.Fetch{Job: id, Agent: j.a.service, Results: results, Receiver: r, Waiting: j.warn}
 	fetch.Write = func(ctx context.Context, e *api.StreamEvent) error {

@@ -196,7 +196,7 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 	}
 
 	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, t.barredNames(failure), tasks.NoWorkerLeftText)
-	o.Cause = &tasks.Cause{Code: tasks.CauseNoWorkerLeft}
+	o.Cause = &tasks.Cause{Code: tasks.CauseNoWorkerLeft, MissedPaths: failure.cause.OrZero().MissedPaths}
 	if failure.cause.Is(tasks.CauseNoMount) {
 		o.Cause = failure.cause
 	}

@@ -2,37 +2,74 @@ package notice
 
 import (
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/mine/missed"
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxMissedPaths is how many paths of each kind a notice names.
-const maxMissedPaths = 12
+const (
+	maxMissedPaths   = 12  // of each kind in a notice
+	maxGatheredPaths = 200 // of a job
+)
 
-// readMissedPaths names what tasks have looked for in vain in -image mine, and exists here. A job gets one notice, and
-// another only for a failure after a success.
+// readMissedPaths names what tasks have looked for in vain in -image mine, and exists here.
 func (r *reading) readMissedPaths() {
 	if r.cause.MissedPaths == "" || !canSendPrograms {
 		return
 	}
-	found := missed.Find(r.cause.MissedPaths)
 
+	if found := missed.Find(r.cause.MissedPaths); found.Len() > 0 {
+		r.notices = append(r.notices, missedNotice(found, r.IsCall))
+	}
+}
+
+// gatherMissed returns the notice for all tasks so far. Only the first is due at once, unless the job may never end.
+func (p *Printer) gatherMissed(n Notice, c Context) (_ Notice, isDue bool) {
+	isFirst := p.missed.Len() == 0
+	if p.missed.Len() < maxGatheredPaths {
+		p.missed = p.missed.With(*n.found)
+	}
+	return missedNotice(p.missed, c.IsCall), isFirst || c.IsCall
+}
+
+// Finish follows the last task. It repeats the notice of missed paths if later tasks have added some. p may be nil.
+func (p *Printer) Finish() {
+	if p != nil && p.missed.Len() > 0 {
+		p.show(missedNotice(p.missed, false))
+	}
+}
+
+func missedNotice(found missed.Findings, isCall bool) Notice {
 	text := "tasks have looked for files of this host that -image mine lacks, so results may differ"
+	if len(found.Listed) > 0 {
+		text += "; they have listed " + listPaths(found.Listed, ", ", tasks.QuoteWord) + ", where they see only what -image-in names"
+	}
 	if len(found.Private) > 0 {
 		text += "; these are private, and stay here unless you name them: " + listPaths(found.Private, ", ", tasks.QuoteWord)
 	}
 
+	if len(found.Public) > maxMissedPaths {
+		text += "; there are more than these, so name their directory"
+	}
+	if slices.ContainsFunc(found.Public, isDir) {
+		text += "; a directory travels with its private files, so look at it first"
+	}
+
 	switch {
-	case len(found.Public) > 0 && r.IsCall:
+	case len(found.Public) > 0 && isCall:
 		text += "; add to the flags: " + listPaths(found.Public, ", ", func(path string) string { return fmt.Sprintf(`"-image-in", %q`, path) })
 	case len(found.Public) > 0:
 		text += "; add: " + listPaths(found.Public, " ", func(path string) string { return "-image-in " + tasks.QuoteWord(path) })
-	case len(found.Private) == 0:
-		return
 	}
-	r.addAbout(string(r.task.State), MissedPaths, "%s", text)
+	return Notice{Code: MissedPaths, Text: text, topic: text, found: &found}
+}
+
+func isDir(path string) bool {
+	info, err := os.Lstat(path + "/.")
+	return err == nil && info.IsDir()
 }
 
 func listPaths(paths []string, separator string, format func(string) string) string {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/mine/missed"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -54,6 +55,8 @@ type Notice struct {
 
 	topic      string // a job gets one notice for each code and topic
 	isOfItself bool   // each task gets its own
+
+	found *missed.Findings // for MissedPaths
 }
 
 // Context is what the reader of a result knows beyond it. The zero value is valid.

@@ -1,6 +1,9 @@
 package notice
 
-import "github.com/scagent/scagent/agent/api/schema"
+import (
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/files/mine/missed"
+)
 
 // maxTopics bounds the notices of one code in a job.
 const maxTopics = 10
@@ -11,19 +14,30 @@ type Printer struct {
 	Write func(Notice)
 	Quiet bool // omit the notices that only give advice
 
-	said map[Code]map[string]bool // topics
+	said   map[Code]map[string]bool // topics
+	missed missed.Findings
 }
 
 // Show writes the notices of a task.
 func (p *Printer) Show(t *schema.TaskStatus, c Context) {
 	for _, n := range Of(t, c) {
-		if p.Quiet && !n.Code.WarnsOfData() || p.hasSaid(n) {
-			continue
+		isDue := true
+		if n.Code == MissedPaths {
+			n, isDue = p.gatherMissed(n, c)
 		}
-
-		p.remember(n)
-		p.Write(n)
+		if isDue {
+			p.show(n)
+		}
 	}
+}
+
+func (p *Printer) show(n Notice) {
+	if p.Quiet && !n.Code.WarnsOfData() || p.hasSaid(n) {
+		return
+	}
+
+	p.remember(n)
+	p.Write(n)
 }
 
 func (p *Printer) hasSaid(n Notice) bool {

@@ -130,7 +130,19 @@ func (j *Job) runWithoutOutput(ctx context.Context) error {
 			return err
 		}
 	}
+
+	j.Finish()
 	return nil
+}
+
+// Finish follows the last Step.
+func (j *Job) Finish() {
+	j.prepare()
+	j.Mu.Lock()
+	defer j.Mu.Unlock()
+
+	j.Out.Notices.Finish()
+	j.Out.Err.Flush()
 }
 
 func (j *Job) read(ctx context.Context) iter.Seq[api.StreamEvent] {
@@ -176,6 +188,7 @@ func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error
 
 	j.Mu.Lock()
 	j.Printer.End()
+	j.Out.Notices.Finish()
 	j.programs.reportBuilds(j.Out)
 	j.reuse.report(j.Out, j.Reuses)
 	j.Mu.Unlock()

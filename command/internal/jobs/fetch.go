@@ -124,6 +124,7 @@ func (f *fetchRun) writeResults(ctx context.Context) error {
 		}
 		job.Step(ctx, event) // it prints only remarks, so it cannot fail
 	})
+	job.Finish()
 
 	addsToEarlierFetch := hadAllGone && f.Receiver.Tally().Written > 0 && f.before.Retries != nil
 	if f.gone > 0 && addsToEarlierFetch {

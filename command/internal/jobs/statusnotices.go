@@ -24,6 +24,7 @@ func addHints(b *render.Fields, list ...api.TaskStatus) {
 		current = &list[i]
 		printer.Show(current, notice.Context{})
 	}
+	printer.Finish()
 }
 
 // warnOfData writes the notices about possibly wrong data to standard error.
@@ -32,4 +33,5 @@ func warnOfData(e *cmdutil.Env, list []api.TaskStatus) {
 	for i := range list {
 		printer.Show(&list[i], notice.Context{})
 	}
+	printer.Finish()
 }

@@ -14,19 +14,39 @@ import (
 
 func TestEachRunReportsItsMissedPathsOnce(t *testing.T) {
 	r := newSnapshotRig(t, true, "usr/data 644 a")
-	want := catalog.Miss{Path: r.Expand("$ROOT/home/me/src"), Rest: "lib/a"}
+	lookup := catalog.Miss{Path: r.Expand("$ROOT/home/me/src"), Rest: "lib/a"}
+	listing := catalog.Miss{Path: r.Expand("$ROOT/home/me"), Rest: catalog.AnyEntry}
 
 	for i, c := range []struct {
 		run        byte
 		isReported bool
 	}{{1, true}, {1, false}, {2, true}} {
 		r.runID[0] = c.run
-		out := r.wantPrinted(tasks.Task{Shell: "test -e ~/src/lib/a || echo missing"}, "missing")
+		out := r.wantPrinted(tasks.Task{Shell: ": ~/*; test -e ~/src/lib/a || echo missing"}, "missing")
 
 		_, misses := catalog.DecodeMisses(out.Cause.OrZero().MissedPaths)
-		if slices.Contains(misses, want) != c.isReported || len(misses) > 3 {
-			t.Errorf("task %d reports %v; want %v: %v", i, misses, want, c.isReported)
+		for _, want := range []catalog.Miss{lookup, listing} {
+			if slices.Contains(misses, want) != c.isReported || len(misses) > 4 {
+				t.Errorf("task %d reports %v; want %v: %v", i, misses, want, c.isReported)
+			}
 		}
+	}
+}
+
+func TestRunsAtTheSameTimeBothReportAMissedPath(t *testing.T) {
+	r := newSnapshotRig(t, true, "usr/pause 644 pause")
+	const look = "test -e ~/.rc || echo missing"
+
+	// The second run begins and ends while the first waits for a file.
+	r.before(hashOf("pause"), func(context.Context) error {
+		r.runID[0]++
+		r.wantPrinted(tasks.Task{Shell: look}, "missing")
+		return nil
+	})
+
+	out := r.wantPrinted(tasks.Task{Shell: r.Expand("read x <$ROOT/usr/pause; " + look)}, "missing")
+	if got := out.Cause.OrZero().MissedPaths; !strings.Contains(got, "\t.rc") {
+		t.Errorf("the first run reports %q, want .rc", got)
 	}
 }
 

@@ -83,10 +83,10 @@ func GuardReads(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func
 	return lost
 }
 
-// NoteMisses sets tasks.Cause.MissedPaths for a task whose program or setup has ended by itself. use may be nil.
+// NoteMisses sets tasks.Cause.MissedPaths for a task whose program or setup has ended by itself or timed out. use may be nil.
 func NoteMisses(use *lazyfs.Use, t *tasks.Task, out *tasks.Outcome) {
-	hasEndedItself := slices.Contains([]tasks.Code{tasks.OK, tasks.Exit, tasks.Signalled, tasks.Failed, tasks.NotFound, tasks.NotExecutable, tasks.SetupFailed}, out.Code)
-	if use == nil || !hasEndedItself {
+	ends := []tasks.Code{tasks.OK, tasks.Exit, tasks.Signalled, tasks.Failed, tasks.NotFound, tasks.NotExecutable, tasks.SetupFailed, tasks.Timeout}
+	if use == nil || !slices.Contains(ends, out.Code) {
 		return
 	}
 

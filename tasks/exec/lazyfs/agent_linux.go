@@ -129,8 +129,7 @@ func (s *serverProcess) answer(request *message) message {
 		return message{}
 
 	case request.Kind == askMissed:
-		v.noteMiss(request.Thread, request.Path)
-		return message{}
+		return message{AskAgain: v.noteMiss(request.Thread, request.Path)}
 
 	case request.Kind == askKill:
 		return v.refuse(request.Thread, errors.New(request.Failure))

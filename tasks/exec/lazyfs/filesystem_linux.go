@@ -37,7 +37,7 @@ type fileSystem struct {
 	mu      sync.Mutex
 	nodes   []*catalog.Node // by inode number
 	inodes  map[*catalog.Node]uint64
-	missing []missingEntry // see reportMiss
+	missing map[missingEntry]bool // see reportMiss
 }
 
 func newFileSystem(agent *link, root *catalog.Node, o *order) *fileSystem {
@@ -186,8 +186,8 @@ func (f *fileSystem) Lookup(_ <-chan struct{}, in *fuse.InHeader, name string, o
 		return f.failed(in.Pid, err)
 	}
 
-	if n == nil {
-		f.reportMiss(in, name)
+	if n == nil && !f.reportMiss(in, name) {
+		return fuse.ENOENT
 	}
 	f.describe(n, out)
 	return fuse.OK
@@ -260,6 +260,10 @@ func (f *fileSystem) ReadDir(_ <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEn
 	children, err := dir.Children(f.loader(in.Pid))
 	if err != nil {
 		return f.failed(in.Pid, err)
+	}
+
+	if in.Offset == 0 {
+		f.reportMiss(&in.InHeader, "")
 	}
 
 	for at := in.Offset; at < uint64(len(children))+dots; at++ {

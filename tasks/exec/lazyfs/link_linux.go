@@ -39,6 +39,7 @@ type message struct {
 	Path     string           `json:",omitempty"`
 	Failure  string           `json:",omitempty"`
 	NoFUSE   bool             `json:",omitempty"` // explains the Failure of a mount
+	AskAgain bool             `json:",omitempty"` // the kernel must not remember a missing entry
 
 	file *os.File
 }

@@ -41,6 +41,21 @@ func (u *Use) addMiss(m catalog.Miss) {
 	}
 }
 
+// sharesView reports whether another run uses the view. Otherwise the next such run begins with forgetMisses.
+func (u *Use) sharesView() bool {
+	v := u.view
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	for other := range v.uses {
+		if other.run != u.run {
+			return true
+		}
+	}
+	v.lastRun = u.run
+	return false
+}
+
 func (v *view) dropMissesOfIdleRunsLocked() {
 	active := map[tasks.ID]*runMisses{}
 	for u := range v.uses {

@@ -22,31 +22,37 @@ var wholeDirs = []string{"/usr/", "/bin/", "/sbin/", "/lib/", "/lib32/", "/lib64
 // missingEntry is an answer that the kernel remembers.
 type missingEntry struct {
 	parent uint64
-	name   string
+	name   string // empty: the list of the parent's entries
 }
 
-// reportMiss runs in the server. The thread waits meanwhile, so the agent can look at it.
-func (f *fileSystem) reportMiss(in *fuse.InHeader, name string) {
+// reportMiss runs in the server. The thread waits meanwhile, so the agent can look at it. Without a name, it reports a listing.
+func (f *fileSystem) reportMiss(in *fuse.InHeader, name string) (mayRemember bool) {
 	file := "/" + name
 	for n := f.nodeOf(in.NodeId); n.Parent != n; n = n.Parent {
 		file = "/" + n.Name + file
 	}
 
 	isInWholeDir := slices.ContainsFunc(wholeDirs, func(dir string) bool { return strings.HasPrefix(file, dir) })
-	if isInWholeDir || !(catalog.Miss{Path: file}).IsValid() {
-		return
+	if isInWholeDir || !(catalog.Miss{Path: path.Clean(file)}).IsValid() || !f.addMissing(missingEntry{in.NodeId, name}) {
+		return true
 	}
 
+	answer, _ := f.agent.call(message{Kind: askMissed, Thread: int(in.Pid), Path: file}) // after an error the server ends
+	return !answer.AskAgain
+}
+
+func (f *fileSystem) addMissing(e missingEntry) (hasRoom bool) {
 	f.mu.Lock()
-	hasRoom := len(f.missing) < maxMisses
-	if hasRoom {
-		f.missing = append(f.missing, missingEntry{in.NodeId, name})
-	}
-	f.mu.Unlock()
+	defer f.mu.Unlock()
 
-	if hasRoom {
-		f.agent.call(message{Kind: askMissed, Thread: int(in.Pid), Path: file}) // after an error the server ends
+	if len(f.missing) >= maxMisses {
+		return false
 	}
+	if f.missing == nil {
+		f.missing = map[missingEntry]bool{}
+	}
+	f.missing[e] = true
+	return true
 }
 
 // forgetMisses makes the kernel ask for the reported entries again.
@@ -56,21 +62,37 @@ func (f *fileSystem) forgetMisses() {
 	f.missing = nil
 	f.mu.Unlock()
 
-	for _, e := range missing {
-		f.server.EntryNotify(e.parent, e.name) // an error: the kernel has dropped it
+	for e := range missing { // an error: the kernel has dropped it
+		if e.name == "" {
+			f.server.InodeNotify(e.parent, 0, 0)
+		} else {
+			f.server.EntryNotify(e.parent, e.name)
+		}
 	}
 }
 
-// noteMiss runs in the agent.
-func (v *view) noteMiss(thread int, file string) {
-	s, err := statusOf(thread)
-	if isOfSandbox := err != nil || int(s.number("PPid", 10)) == os.Getpid(); isOfSandbox { // which makes mount points
-		return
+// noteMiss runs in the agent. It reports whether another run must be able to cause the same lookup.
+func (v *view) noteMiss(thread int, file string) (askAgain bool) {
+	dir, isListing := strings.CutSuffix(file, "/")
+	if isListing && v.depthInPart(file) > 0 {
+		return false
 	}
 
-	if u, _ := v.useOf(thread); u != nil {
+	s, err := statusOf(thread)
+	if isOfSandbox := err != nil || int(s.number("PPid", 10)) == os.Getpid(); isOfSandbox { // which makes mount points
+		return false
+	}
+
+	u, _ := v.useOf(thread)
+	switch {
+	case u == nil:
+		return false
+	case isListing:
+		u.addMiss(catalog.Miss{Path: dir, Rest: catalog.AnyEntry})
+	default:
 		u.addMiss(catalog.Miss{Path: file, Rest: restOfLookup(thread, path.Base(file))})
 	}
+	return u.sharesView()
 }
 
 // restOfLookup returns what follows a name in the path that a thread has given to its current system call, or "". The kernel

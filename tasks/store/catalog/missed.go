@@ -14,6 +14,9 @@ type Miss struct {
 	Rest string // what the program wanted below that; empty: nothing, or it is not known
 }
 
+// AnyEntry as Rest says that the program has listed Path, a directory that the snapshot has only in part.
+const AnyEntry = "*"
+
 // IsValid reports whether a miss has clean paths that are safe to print.
 func (m Miss) IsValid() bool {
 	whole := strings.TrimSuffix(m.Path+"/"+m.Rest, "/")

@@ -18,7 +18,20 @@ import (
 type Findings struct {
 	Public  []string // they can be advised for -image-in
 	Private []string // others may not read them
+	Listed  []string // directories that the snapshot has only in part; these may lie in each other
 }
+
+// With returns the findings of both.
+func (f Findings) With(other Findings) Findings {
+	return Findings{
+		Public:  outermost(slices.Concat(f.Public, other.Public)),
+		Private: outermost(slices.Concat(f.Private, other.Private)),
+		Listed:  slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Listed, other.Listed)))),
+	}
+}
+
+// Len returns the number of paths.
+func (f Findings) Len() int { return len(f.Public) + len(f.Private) + len(f.Listed) }
 
 // Find reads the text of tasks.Cause.MissedPaths.
 func Find(report string) (f Findings) {
@@ -26,6 +39,13 @@ func Find(report string) (f Findings) {
 	judge := survey.NewJudge(os.Getenv, excludedFrom(digest))
 
 	for _, m := range misses {
+		if m.Rest == catalog.AnyEntry {
+			if judge.NamesListed(m.Path) {
+				f.Listed = append(f.Listed, m.Path)
+			}
+			continue
+		}
+
 		file := wantedBy(m)
 
 		switch judge.Of(file) {
@@ -35,7 +55,7 @@ func Find(report string) (f Findings) {
 			f.Private = append(f.Private, file)
 		}
 	}
-	return Findings{Public: outermost(f.Public), Private: outermost(f.Private)}
+	return Findings{}.With(f)
 }
 
 // wantedBy returns the narrowest path that may satisfy a miss.

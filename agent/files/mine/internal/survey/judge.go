@@ -31,7 +31,10 @@ var stateDirs = []string{"/run", "/var/run", "/var/lock", "/var/log", "/var/cach
 
 // traceName matches caches and histories, and the names that say that they hold a secret.
 var traceName = text.MustCompile(`(?i)^(_*py|\.?c)?cache_*$|[._-]caches?$|^\..*hist(ory)?$|^history$|^\.(lesshst|viminfo|wget-hsts|npm|Xauthority)$|` +
-	`(^|[._-])(credentials?|secrets?|token|passwords?)($|[._-])`)
+	`(^|[._-])(credentials?|secrets?|token|passwords?|keys?)($|[._-])|^(\.boto|\.s3cfg|\.kaggle|rclone|sops|gh|gcloud)$`)
+
+// mixedNames are settings that change results, and that often have a password too.
+var mixedNames = []string{".Renviron", "pip.conf", "uv.toml", ".condarc", ".mambarc", ".npmrc", ".yarnrc", ".yarnrc.yml"}
 
 // NewJudge returns the judge for a user, who has excluded some absolute paths.
 func NewJudge(getenv func(string) string, excluded []string) *Judge {
@@ -57,6 +60,9 @@ func withRealPaths(paths []string) []string {
 
 // Of returns the verdict for a clean absolute path. That of a link depends on its target too, which would travel with it.
 func (j *Judge) Of(path string) Verdict {
+	if slices.Contains(mixedNames, filepath.Base(path)) && isWithin(path, j.choice.home) && !j.isNever(path) && realPath(path) != "" {
+		return Private
+	}
 	if j.mustStay(path) {
 		return Unmentioned
 	}
@@ -68,6 +74,10 @@ func (j *Judge) Of(path string) Verdict {
 	}
 
 	verdict := Advisable
+	if _, err := os.Lstat(filepath.Join(real, "credentials")); err == nil { // it would travel with its directory
+		verdict = Private
+	}
+
 	for at := real; !j.isWide(at); at = filepath.Dir(at) {
 		if _, err := os.Lstat(filepath.Join(at, "CACHEDIR.TAG")); err == nil {
 			return Unmentioned
@@ -83,10 +93,19 @@ func (j *Judge) isWide(path string) bool {
 	return path == filepath.Dir(path) || slices.ContainsFunc(j.wide, func(dir string) bool { return isWithin(dir, path) })
 }
 
-func (j *Judge) mustStay(path string) bool {
+// NamesListed reports whether the user is told of a directory that a task has listed.
+func (j *Judge) NamesListed(dir string) bool {
+	isWideInHome := j.isWide(dir) && isWithin(dir, j.choice.home) && !j.isNever(dir)
+	return isWideInHome || j.Of(dir) != Unmentioned
+}
+
+func (j *Judge) isNever(path string) bool {
 	// The home directory itself may lie in such a place.
-	contains := func(dir string) bool { return isWithin(path, dir) && !isWithin(j.choice.home, dir) }
-	if j.isWide(path) || isVolatile(path) && !isWithin(path, j.choice.home) || slices.ContainsFunc(j.never, contains) {
+	return slices.ContainsFunc(j.never, func(dir string) bool { return isWithin(path, dir) && !isWithin(j.choice.home, dir) })
+}
+
+func (j *Judge) mustStay(path string) bool {
+	if j.isWide(path) || isVolatile(path) && !isWithin(path, j.choice.home) || j.isNever(path) {
 		return true
 	}
 
