@@ -375,3 +375,16 @@ func TestWorkerWithSuccessKeepsItsTasksAfterExit127(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedSetupKeepsItsMissedPaths(t *testing.T) {
+	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
+		b.addWithSetups("w1", func(context.Context, *tasks.Attempt) tasks.Outcome {
+			return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: brokenText, Cause: &tasks.Cause{MissedPaths: "report"}}
+		})
+
+		got := b.followSetups(1, "make", func(*tasks.Options) {})
+		if cause := got.results[0].Cause.OrZero(); cause.MissedPaths != "report" {
+			t.Errorf("the cause is %+v, want the report of the setup", cause)
+		}
+	})
+}

@@ -26,7 +26,7 @@ def is_host_bound(obj: object) -> bool:
     return is_proxy or type(obj).__module__ == SHARED_MEMORY
 
 
-def reduce(obj: object) -> tuple[Any, ...]:
+def reduce(obj: Any) -> tuple[Any, ...]:
     rebuild, args, *rest = obj.__reduce__()
     return (attach, (type(obj).__name__, rebuild, args), *rest)
 

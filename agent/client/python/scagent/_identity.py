@@ -16,7 +16,7 @@ import pathlib
 import types
 from collections.abc import Sequence
 from concurrent.futures import Future
-from typing import Any
+from typing import Any, Callable
 
 from ._versions import DEFINITION_TYPES, BasePickler, closure_of, is_importable
 
@@ -121,7 +121,8 @@ def mutable_objects_in(value: object) -> Objects:
 
     # The result keeps temporary objects alive, so no other gets their id.
     memo = surveyor.memo.copy()
-    return {key: o for key, (_, o) in memo.items() if _is_mutable(type(o))}
+    is_mutable: Callable[[Any], bool] = _is_mutable
+    return {key: o for key, (_, o) in memo.items() if is_mutable(type(o))}
 
 
 @functools.lru_cache(maxsize=1024)
@@ -129,7 +130,7 @@ def _is_mutable(cls: Any) -> bool:
     if cls is object or issubclass(cls, (*_OPAQUE, Opaque)):
         return False
     if cls.__hash__ in (None, object.__hash__):
-        return cls.__name__ != "ufunc"  # a function of NumPy
+        return bool(cls.__name__ != "ufunc")  # a function of NumPy
 
     options = getattr(cls, "__dataclass_params__", None)
     if getattr(options, "frozen", False) or cls.__module__ == "uuid":
@@ -155,7 +156,7 @@ class _Surveyor(BasePickler):
     def reducer_override(self, obj: Any) -> Any:
         if obj is tuple:
             return NotImplemented
-        if type(obj) is types.FunctionType and not is_importable(obj):
+        if isinstance(obj, types.FunctionType) and not is_importable(obj):
             return tuple, (), tuple(closure_of(obj))
         if issubclass(type(obj), (*_OPAQUE, Opaque)):
             return tuple, ()

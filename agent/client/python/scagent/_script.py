@@ -1,7 +1,7 @@
 """Loads the caller's script in a worker process, as the method spawn does.
 
 The functions and classes of its top then travel by name, and use the globals
-of the loaded script. All others travel by value, and have a separate namespace.
+of the loaded script. All others travel by value, with a separate namespace.
 That has the caller's values of the globals that not only the top assigns.
 """
 
