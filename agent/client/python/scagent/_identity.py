@@ -132,13 +132,17 @@ def _is_mutable(cls: Any) -> bool:
     if cls.__hash__ in (None, object.__hash__):
         return bool(cls.__name__ != "ufunc")  # a function of NumPy
 
-    options = getattr(cls, "__dataclass_params__", None)
-    if getattr(options, "frozen", False) or cls.__module__ == "uuid":
+    if _is_frozen(cls) or cls.__module__ == "uuid":
         return False
 
     # A date or a tuple has its hash from its value, and no place for more.
     has_slots = any(getattr(base, "__slots__", ()) for base in cls.__mro__)
     return bool(cls.__dictoffset__) or has_slots
+
+
+def _is_frozen(cls: type) -> bool:
+    options = getattr(cls, "__dataclass_params__", None)
+    return bool(getattr(options, "frozen", False))
 
 
 class _Discard:
@@ -160,4 +164,6 @@ class _Surveyor(BasePickler):
             return tuple, (), tuple(closure_of(obj))
         if issubclass(type(obj), (*_OPAQUE, Opaque)):
             return tuple, ()
+        if _is_frozen(type(obj)) and hasattr(obj, "__dict__"):
+            return tuple, (), tuple(vars(obj).values())  # without that dict
         return super().reducer_override(obj)
