@@ -9,19 +9,19 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/files/sums"
-	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/store/changes"
 )
 
 // partHashes has the hashes of packed parts by their fingerprints.
 type partHashes struct {
 	file             string
 	earlier, current map[string]string
-	trusted          map[uint64]bool // by device: it keeps change times
+	trusted          changes.Devices
 }
 
 func (l *Listing) openHashes() *partHashes {
 	if l.hashes == nil {
-		l.hashes = &partHashes{file: filepath.Join(RecordDir(l.top), "parts"), current: map[string]string{}, trusted: map[uint64]bool{}}
+		l.hashes = &partHashes{file: filepath.Join(RecordDir(l.top), "parts"), current: map[string]string{}, trusted: changes.Devices{}}
 		sums.Load(l.hashes.file, &l.hashes.earlier)
 	}
 	return l.hashes
@@ -51,11 +51,8 @@ func (l *Listing) mayHideWrite(e entry) bool {
 		return false
 	}
 
-	trusted := l.openHashes().trusted
-	if _, isKnown := trusted[e.stamp.Device]; !isKnown {
-		trusted[e.stamp.Device] = fsutil.KeepsChangeTimes(l.sourceOf(&e))
-	}
-	return !trusted[e.stamp.Device] || e.stamp.Changed == 0 || !e.stamp.LastChange().Before(l.Project.SentAt)
+	keepsTimes := e.stamp.Changed != 0 && l.openHashes().trusted.KeepsTimes(e.stamp.Device, l.sourceOf(&e))
+	return !keepsTimes || !changes.IsSettled(e.stamp.LastChange(), l.Project.SentAt)
 }
 
 // fingerprint covers the state of all entries.

@@ -17,13 +17,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 const (
-	fineTick   = 20 * time.Millisecond
-	coarseTick = 2 * time.Second // of file systems that store whole seconds
-
 	// worthATick is the size from which a new file is read a tick later, so that it need not be read again.
 	worthATick = 1 << 20
 
@@ -39,11 +37,7 @@ type stamp struct {
 
 // isSettled reports whether a write from now on would change the stamp.
 func (s stamp) isSettled(now time.Time) bool {
-	tick := fineTick
-	if s.Changed%int64(time.Second) == 0 {
-		tick = coarseTick
-	}
-	return now.Sub(time.Unix(0, s.Changed)) > tick
+	return changes.IsSettled(time.Unix(0, s.Changed), now.Add(-changes.Tick))
 }
 
 type entry struct {
@@ -60,12 +54,12 @@ type Index struct {
 	mu      sync.Mutex
 	entries map[string]entry
 	changed bool
-	trusted map[uint64]bool // by device: it keeps change times
+	trusted changes.Devices
 }
 
 // Open returns the index in a file. It is empty if that is missing or damaged.
 func Open(file string) *Index {
-	x := &Index{file: file, today: time.Now().Unix() / (24 * 60 * 60), entries: map[string]entry{}, trusted: map[uint64]bool{}}
+	x := &Index{file: file, today: time.Now().Unix() / (24 * 60 * 60), entries: map[string]entry{}, trusted: changes.Devices{}}
 	Load(file, &x.entries)
 	return x
 }
@@ -93,8 +87,8 @@ func (x *Index) Learn(path string, read func() (digest.Sum, error)) (none digest
 	if err != nil {
 		return none, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
-	if before.Size >= worthATick && !before.isSettled(time.Now()) && before.isSettled(time.Now().Add(fineTick)) {
-		time.Sleep(fineTick)
+	if before.Size >= worthATick && !before.isSettled(time.Now()) && before.isSettled(time.Now().Add(changes.Tick)) {
+		time.Sleep(changes.Tick)
 	}
 
 	// Files below /proc have no size, and change without a write.
@@ -108,7 +102,7 @@ func (x *Index) Learn(path string, read func() (digest.Sum, error)) (none digest
 
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if showsWrites && after == before && x.trustsLocked(path, before) {
+	if showsWrites && after == before && x.trusted.KeepsTimes(before.Device, path) {
 		x.entries[path] = entry{before, sum[:], x.today}
 		x.changed = true
 	}
@@ -126,21 +120,12 @@ func hasWriter(path string) bool {
 	return fsutil.HasWriter(f)
 }
 
-func (x *Index) trustsLocked(path string, s stamp) bool {
-	trusted, isKnown := x.trusted[s.Device]
-	if !isKnown {
-		trusted = fsutil.KeepsChangeTimes(path)
-		x.trusted[s.Device] = trusted
-	}
-	return trusted
-}
-
 func (x *Index) lookUp(path string, now stamp) (_ digest.Sum, known bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 
 	e, found := x.entries[path]
-	if !found || e.Stamp != now || len(e.Sum) != sha256.Size || !x.trustsLocked(path, now) {
+	if !found || e.Stamp != now || len(e.Sum) != sha256.Size || !x.trusted.KeepsTimes(now.Device, path) {
 		return digest.Sum{}, false
 	}
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -28,7 +29,7 @@ func TestSumIsNotRememberedIfAWriteMayGoUnnoticed(t *testing.T) {
 			if !c.staysOpen {
 				f.Close()
 			}
-			time.Sleep(2 * fineTick)
+			time.Sleep(2 * changes.Tick)
 
 			x := Open("")
 			if _, err := x.Of(f.Name()); err != nil || len(x.entries) > 0 {

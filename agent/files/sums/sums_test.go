@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -32,7 +33,7 @@ func TestSumIsRememberedUntilAnyWrite(t *testing.T) {
 		want(x, sha256.Sum256([]byte(text)))
 	}
 
-	for clear(x.entries); len(x.entries) == 0; time.Sleep(fineTick) {
+	for clear(x.entries); len(x.entries) == 0; time.Sleep(changes.Tick) {
 		want(x, sha256.Sum256([]byte("six")))
 	}
 

@@ -10,7 +10,7 @@
 //   - A file was recorded in the tick of the clock in which it was written, so another write could get the same time.
 //   - The entry is a directory, whose time changes with its entries too. Its sum covers only the attributes.
 //
-// A Stamp is that state for callers that keep their own records.
+// A Stamp is that state for callers that keep their own records. IsSettled and Devices say when they can trust it.
 //
 // Reading a file is no change, although it may set the time of the last access.
 //

@@ -94,7 +94,7 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 
 // needsSum reports whether a change from now on could leave the state as it is.
 func (s *Snapshot) needsSum(r *record, now time.Time) bool {
-	return !s.trustsTimes || r.state.mode.IsDir() || r.state.changed >= now.UnixNano()
+	return !s.trustsTimes || r.state.mode.IsDir() || !IsSettled(time.Unix(0, r.state.changed), now)
 }
 
 // Forget removes an entry, but not those below it.

@@ -15,11 +15,8 @@ import (
 
 	"github.com/scagent/scagent/agent/files/mine/internal/survey"
 	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/tasks/store/changes"
 )
-
-// stampGrain is the coarsest clock of a file system. A file that was changed later than that before a scan may change again
-// without a new stamp.
-const stampGrain = 2 * time.Second
 
 // partsAtOnce keeps the processors busy while a part waits for its last large file, or for the disk.
 const partsAtOnce = 4
@@ -192,6 +189,9 @@ func fingerprintOf(part *survey.Part, scanned time.Time) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
+// isTooNew reports whether a file may change and keep its stamp. Programs are too large to read for each job. So the times of any
+// file system count, with a margin for the clock of a server, and so do times in the future.
 func isTooNew(e *survey.Entry, scanned time.Time) bool {
-	return e.Mode.IsRegular() && scanned.Sub(e.LastChange()).Abs() < stampGrain
+	isInFuture := e.LastChange().Sub(scanned) >= changes.CoarseTick
+	return e.Mode.IsRegular() && !isInFuture && !changes.IsSettled(e.LastChange(), scanned.Add(-changes.CoarseTick))
 }
