@@ -28,13 +28,23 @@ type Change struct {
 
 // Compare returns the changes, sorted by name. No process may write in the directory meanwhile. It follows no symbolic link.
 func (s *Snapshot) Compare(root *os.Root) ([]Change, error) {
-	now, err := Now(root)
-	if err != nil {
-		return nil, err
+	s.watch.drain(true)
+	if s.watch.isIdle() {
+		return nil, nil
 	}
 
-	s.watch.drain(true)
-	c := &comparison{Snapshot: s, root: root, now: now}
+	c := &comparison{Snapshot: s, root: root}
+	c.passes++
+	if s.isLive() {
+		c.now = time.Now().Add(-Tick) // Now would cause an event
+		s.watch.suspectWritable(root)
+	} else {
+		var err error
+		if c.now, err = Now(root); err != nil {
+			return nil, err
+		}
+	}
+
 	if err := c.compareSuspects(root); err != nil {
 		if err := c.scan(); err != nil {
 			s.Close()
@@ -66,6 +76,7 @@ func (c *comparison) add(name string, kind Kind) { c.found = append(c.found, Cha
 func (c *comparison) scan() error {
 	c.found = nil
 	c.scans++
+	c.passes++
 	if w := c.watch; w != nil {
 		w.hasDoubt = false
 		clear(w.suspects)
@@ -80,7 +91,7 @@ func (c *comparison) scan() error {
 	}
 
 	for name, r := range c.records {
-		if r.seenIn != c.scans {
+		if r.seenIn != c.passes {
 			c.add(name, Removed)
 		}
 	}
@@ -89,6 +100,10 @@ func (c *comparison) scan() error {
 
 // visit compares an entry of parent, and all below it.
 func (c *comparison) visit(parent *os.Root, name string, info fs.FileInfo) error {
+	if c.skips(name) {
+		return nil
+	}
+
 	c.compareEntry(parent, name, info)
 	if !info.IsDir() || !c.IsDir(name) {
 		return nil
@@ -107,7 +122,10 @@ func (c *comparison) compareEntry(parent *os.Root, name string, info fs.FileInfo
 		c.add(name, Created)
 		return
 	}
-	r.seenIn = c.scans
+	r.seenIn = c.passes
+	if c.isLive() && name == "." {
+		return
+	}
 
 	present := stateOf(info)
 	if info.IsDir() && r.state.mode.IsDir() {
@@ -117,15 +135,17 @@ func (c *comparison) compareEntry(parent *os.Root, name string, info fs.FileInfo
 	switch {
 	case present != r.state || !r.hasSumOf(parent, name):
 		c.add(name, Changed)
-	case info.ModTime().UnixNano() != r.state.modified:
+	case info.ModTime().UnixNano() != r.state.modified && !c.isLive():
 		c.add(name, Touched)
 	case !c.needsSum(r, c.now):
 		r.sum = 0
+	default:
+		r.isQuiet = c.isLive() && !c.trustsTimes
 	}
 }
 
 func (r *record) hasSumOf(parent *os.Root, name string) bool {
-	if r.sum == 0 {
+	if r.sum == 0 || r.isQuiet {
 		return true
 	}
 

@@ -20,4 +20,17 @@
 // scans the whole directory after any doubt: if the queue of events has overflowed, a mount has changed, or a directory was removed
 // or replaced. Files with several names are always compared, and so are those beyond half of the user's limit of watches
 // (fs.inotify.max_user_watches).
+//
+// # Live snapshots
+//
+// The directory of a running interpreter is compared after each call, which may take only microseconds. So the snapshots of a Live
+// rely more on events:
+//
+//   - A comparison without events is one system call.
+//   - A sum is compared only if its file was open for writing. Without events, and on a network file system, the state decides.
+//   - Directories report the writes to their files. Files of at least 1 MiB and those among the first 1,024 entries also have their
+//     own watches, which report openings and new hard links.
+//   - A memory map causes an event only when it ends. So the 16 largest files that were opened are checked for writers, and are
+//     compared for as long as they have one. That misses a map that is older than the snapshot.
+//   - Mounts, the top directory, and the times and extended attributes of other directories do not count.
 package changes

@@ -18,7 +18,13 @@ const (
 	// An open file can be changed without a further event, as by ioctl(2). So each opening counts.
 	dirEvents  = unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE | unix.IN_ATTRIB | unix.IN_OPEN | unix.IN_ONLYDIR
 	fileEvents = unix.IN_ATTRIB | unix.IN_MODIFY | unix.IN_CLOSE_WRITE
+
+	liveDirEvents  = dirEvents&^unix.IN_OPEN | fileEvents
+	liveFileEvents = unix.IN_ATTRIB | unix.IN_OPEN
 )
+
+// assuredLiveWatches is how many watches a Live gets for directories even beyond the share of this process.
+const assuredLiveWatches = 8192
 
 // watchID is a watch descriptor of inotify(7).
 type watchID int32
@@ -46,6 +52,7 @@ type notifier struct {
 	mounts  int // the table of mounts, which poll(2) reports after each change
 	watches map[watchID]bool
 
+	isLive    bool // it ignores mounts, and is outside of the share of instances
 	isRefused bool // other programs have taken the remaining watches
 	buffer    [16 << 10]byte
 }
@@ -56,18 +63,36 @@ func newNotifier(dir string) *notifier {
 		return nil
 	}
 
-	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
-	if err != nil {
+	n := openNotifier()
+	if n == nil {
 		return nil
 	}
-	mounts, err := unix.Open("/proc/self/mountinfo", unix.O_RDONLY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		unix.Close(fd)
+
+	var err error
+	if n.mounts, err = unix.Open("/proc/self/mountinfo", unix.O_RDONLY|unix.O_CLOEXEC, 0); err != nil {
+		unix.Close(n.fd)
 		return nil
 	}
 
 	usedInstances.Add(1)
-	return &notifier{fd: fd, mounts: mounts, watches: map[watchID]bool{}}
+	return n
+}
+
+// newLiveNotifier returns nil if the user has no instance left.
+func newLiveNotifier() *notifier {
+	n := openNotifier()
+	if n != nil {
+		n.isLive = true
+	}
+	return n
+}
+
+func openNotifier() *notifier {
+	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
+	if err != nil {
+		return nil
+	}
+	return &notifier{fd: fd, watches: map[watchID]bool{}}
 }
 
 func isLocal(dir string) bool {
@@ -76,15 +101,26 @@ func isLocal(dir string) bool {
 	return err == nil && system.Type == unix.TMPFS_MAGIC || fsutil.KeepsChangeTimes(dir)
 }
 
-// add returns the watch of an entry, or noWatch. A tenth of the watches is kept for directories.
-func (n *notifier) add(path string, isDir bool) watchID {
-	events := uint32(dirEvents)
+// eventsFor returns the events of a further watch, and whether the limits allow it. They keep some watches for directories.
+func (n *notifier) eventsFor(isDir bool) (events uint32, isAllowed bool) {
+	used := usedWatches.Load()
 	limit := maxWatches()
-	if !isDir {
-		events = fileEvents
-		limit -= limit / 10
+
+	switch {
+	case n.isLive && isDir:
+		return liveDirEvents, used < limit || len(n.watches) < assuredLiveWatches
+	case n.isLive:
+		return liveFileEvents, used < limit/2
+	case isDir:
+		return dirEvents, used < limit
 	}
-	if n.isRefused || usedWatches.Load() >= limit {
+	return fileEvents, used < limit-limit/10
+}
+
+// add returns the watch of an entry, or noWatch.
+func (n *notifier) add(path string, isDir bool) watchID {
+	events, isAllowed := n.eventsFor(isDir)
+	if n.isRefused || !isAllowed {
 		return noWatch
 	}
 
@@ -118,7 +154,7 @@ func (n *notifier) noteEnd(id watchID) {
 func (n *notifier) read(each func(event)) (isComplete bool) {
 	// A process may cause events without end, so only those that are queued now are read.
 	queued, err := unix.IoctlGetUint32(n.fd, unix.TIOCINQ)
-	isComplete = err == nil && !n.haveMountsChanged()
+	isComplete = err == nil && (n.isLive || !n.haveMountsChanged())
 
 	for left := int(queued); left > 0; {
 		size, err := unix.Read(n.fd, n.buffer[:])
@@ -166,8 +202,10 @@ func (n *notifier) haveMountsChanged() bool {
 
 func (n *notifier) close() {
 	unix.Close(n.fd)
-	unix.Close(n.mounts)
-
 	usedWatches.Add(-int64(len(n.watches)))
-	usedInstances.Add(-1)
+
+	if !n.isLive {
+		unix.Close(n.mounts)
+		usedInstances.Add(-1)
+	}
 }

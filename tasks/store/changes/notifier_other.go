@@ -12,6 +12,10 @@ type notifier struct{}
 
 func newNotifier(string) *notifier { return nil }
 
+func newLiveNotifier() *notifier { return nil }
+
+func isLocal(string) bool { return false }
+
 func (*notifier) add(string, bool) watchID           { return noWatch }
 func (*notifier) remove(watchID)                     {}
 func (*notifier) read(func(event)) (isComplete bool) { return false }

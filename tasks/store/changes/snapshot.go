@@ -18,14 +18,18 @@ type Snapshot struct {
 	trustsTimes bool
 	records     map[string]*record
 	scans       int
-	watch       *watch // nil: each comparison is a scan
+	passes      int      // over some or all entries
+	live        *LiveDir // nil unless a Live has made it
+	watch       *watch   // nil: each comparison is a scan
 }
 
 type record struct {
 	state  state
 	sum    uint64 // 0: the state decides
-	seenIn int    // the last scan that has found the entry
+	seenIn int    // the last pass that has found the entry
 	watch  watchID
+
+	isQuiet bool // in a live snapshot: no event has put the sum in doubt
 }
 
 // New returns an empty snapshot. trustsTimes comes from TimesShowWrites.
@@ -34,7 +38,7 @@ func New(trustsTimes bool) *Snapshot {
 }
 
 // Record adds the present state of some entries. It is fastest with sorted names. An entry that cannot be read is left out, and
-// so counts as created.
+// so counts as created. In a live snapshot, its state decides.
 func (s *Snapshot) Record(root *os.Root, names []string) error {
 	now, err := Now(root)
 	if err != nil {
@@ -50,15 +54,14 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 	var newDirs []string // to the watch
 	hasWaited := false
 	for _, name := range names {
-		dir, err := parents.open(name)
+		dir, info, err := parents.lstat(name)
+		if err != nil && s.isLive() { // its process may have removed it
+			continue
+		}
 		if err != nil {
 			return err
 		}
-		info, err := dir.Lstat(path.Base(name))
-		if err != nil {
-			return err
-		}
-		r := &record{state: stateOf(info)}
+		r := &record{state: stateOf(info), isQuiet: s.isLive() && s.watch != nil}
 
 		if s.trustsTimes && !hasWaited && r.state.size >= largeBytes && s.needsSum(r, now) {
 			time.Sleep(longestTick)
@@ -81,7 +84,14 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 		if !s.needsSum(r, now) {
 			continue
 		}
-		if r.sum, err = sumOf(dir, path.Base(name), r.state.mode); err != nil {
+		if r.sum = s.earlierSum(name, r.state); r.sum != 0 {
+			continue
+		}
+
+		sum, err := sumOf(dir, path.Base(name), r.state.mode)
+		if err == nil {
+			r.sum = sum
+		} else if !s.isLive() {
 			s.Forget(name)
 		}
 	}
@@ -94,6 +104,9 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 
 // needsSum reports whether a change from now on could leave the state as it is.
 func (s *Snapshot) needsSum(r *record, now time.Time) bool {
+	if s.isLive() && !r.state.mode.IsRegular() {
+		return false
+	}
 	return !s.trustsTimes || r.state.mode.IsDir() || !IsSettled(time.Unix(0, r.state.changed), now)
 }
 
@@ -114,6 +127,9 @@ func (s *Snapshot) Has(name string) bool { return s.records[name] != nil }
 
 // IsDir reports whether an entry was a directory when it was recorded.
 func (s *Snapshot) IsDir(name string) bool { return s.Has(name) && s.records[name].state.mode.IsDir() }
+
+// Mode returns the mode of a recorded entry.
+func (s *Snapshot) Mode(name string) os.FileMode { return s.records[name].state.mode }
 
 // IsLinked reports whether a file had further names when it was recorded.
 func (s *Snapshot) IsLinked(name string) bool { return s.Has(name) && s.records[name].state.links > 1 }
@@ -161,12 +177,26 @@ type parentDirs struct {
 }
 
 func (p *parentDirs) open(child string) (_ *os.Root, err error) {
-	if name := path.Dir(child); name != p.name {
+	name := path.Dir(child)
+	if name == "." {
+		return p.root, nil
+	}
+
+	if name != p.name || p.dir == nil {
 		p.close()
 		p.name = name
 		p.dir, err = openDir(p.root, name)
 	}
 	return p.dir, err
+}
+
+func (p *parentDirs) lstat(name string) (parent *os.Root, info os.FileInfo, err error) {
+	if parent, err = p.open(name); err != nil {
+		return nil, nil, err
+	}
+
+	info, err = parent.Lstat(path.Base(name))
+	return parent, info, err
 }
 
 func (p *parentDirs) close() {

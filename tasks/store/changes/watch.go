@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 )
 
@@ -18,7 +17,8 @@ var errDoubt = errors.New("the events do not explain the directory")
 
 // watch knows which entries of a snapshot may differ from their records. The methods of a nil *watch do nothing.
 type watch struct {
-	notifier *notifier
+	*queue
+	snapshot *Snapshot
 
 	names    map[watchID]string
 	suspects map[string]bool // they stay until they are found equal to their records
@@ -27,7 +27,31 @@ type watch struct {
 	// hasDoubt says that an event may be lost, or that a directory is not watched.
 	hasDoubt bool
 
+	// Only a live snapshot fills these, see suspectWritable.
+	opened   map[string]int64 // with their sizes
+	writable map[string]bool
+
 	reads int // see drainInterval
+}
+
+// queue has the events of some watches. A user has few notifiers, so the snapshots of a Live share one.
+type queue struct {
+	notifier *notifier
+	watches  []*watch
+}
+
+func (q *queue) newWatch(s *Snapshot) *watch {
+	w := &watch{
+		queue:     q,
+		snapshot:  s,
+		names:     map[watchID]string{},
+		suspects:  map[string]bool{},
+		unwatched: map[string]bool{},
+		opened:    map[string]int64{},
+		writable:  map[string]bool{},
+	}
+	q.watches = append(q.watches, w)
+	return w
 }
 
 // event says that something has happened to a watched entry, or to an entry of a watched directory.
@@ -43,7 +67,8 @@ type event struct {
 // follow. It does nothing if the system cannot watch dir, or if this process has too many watches.
 func (s *Snapshot) Watch(dir string) {
 	if n := newNotifier(dir); n != nil {
-		s.watch = &watch{notifier: n, names: map[watchID]string{}, suspects: map[string]bool{}, unwatched: map[string]bool{}}
+		q := &queue{notifier: n}
+		s.watch = q.newWatch(s)
 	}
 }
 
@@ -52,10 +77,21 @@ func (s *Snapshot) IsWatched() bool { return s.watch != nil && len(s.watch.unwat
 
 // Close ends Watch. Later comparisons scan the directory.
 func (s *Snapshot) Close() {
-	if s.watch != nil {
-		s.watch.notifier.close()
-		s.watch = nil
+	w := s.watch
+	if w == nil {
+		return
 	}
+	s.watch = nil
+
+	if !s.isLive() {
+		w.notifier.close()
+		return
+	}
+
+	for id := range w.names {
+		w.notifier.remove(id)
+	}
+	clear(w.names)
 }
 
 // drain turns the queued events into suspects. The openings of a comparison itself do not count.
@@ -65,20 +101,44 @@ func (w *watch) drain(countsOpenings bool) {
 	}
 
 	isComplete := w.notifier.read(func(e event) {
-		name, isKnown := w.names[e.id]
-		if !isKnown || e.isOpening && !countsOpenings {
+		if e.isOpening && !countsOpenings {
 			return
 		}
-
-		w.suspects[name] = true
-		if e.child != "" {
-			w.suspects[path.Join(name, e.child)] = true
-		}
-		if e.isEnd {
-			delete(w.names, e.id)
+		for _, each := range w.watches {
+			each.note(e)
 		}
 	})
-	w.hasDoubt = w.hasDoubt || !isComplete
+	if isComplete {
+		return
+	}
+
+	for _, each := range w.watches {
+		each.hasDoubt = true
+		for _, r := range each.snapshot.records {
+			r.isQuiet = false
+		}
+	}
+}
+
+// note ignores the events of other watches.
+func (w *watch) note(e event) {
+	name, isKnown := w.names[e.id]
+	if !isKnown {
+		return
+	}
+	if e.isEnd {
+		delete(w.names, e.id)
+	}
+
+	if w.snapshot.isLive() {
+		w.noteLive(path.Join(name, e.child), e)
+		return
+	}
+
+	w.suspects[name] = true
+	if e.child != "" {
+		w.suspects[path.Join(name, e.child)] = true
+	}
 }
 
 // noteRead keeps the reading of many entries from overflowing the queue.
@@ -104,8 +164,8 @@ func (s *Snapshot) startWatching(root *os.Root, name string, r *record) (isNew b
 
 	isDir := r.state.mode.IsDir()
 	id := noWatch
-	if r.state.links <= 1 {
-		id = w.notifier.add(filepath.Join(root.Name(), name), isDir)
+	if w.wantsWatch(r) {
+		id = w.notifier.add(pathBelow(root.Name(), name), isDir)
 	}
 
 	isNew = id != r.watch
@@ -118,13 +178,21 @@ func (s *Snapshot) startWatching(root *os.Root, name string, r *record) (isNew b
 	case id != noWatch:
 		w.names[id] = name
 		delete(w.unwatched, name)
-	case isDir:
-		s.Close()
-	default:
+	case !s.isLive():
 		w.unwatched[name] = true
+	}
+
+	if !isDir {
+		return isNew
+	}
+	if isWatched := id != noWatch && w.watchInOverlay(name); !isWatched {
+		s.Close()
 	}
 	return isNew
 }
+
+// pathBelow keeps the name ".", because the path of the top may end in a link, as those in /proc do.
+func pathBelow(top, name string) string { return top + "/" + name }
 
 func (w *watch) stopWatching(name string, r *record) {
 	if w.names[r.watch] == name {
@@ -185,6 +253,10 @@ func (c *comparison) compareSuspects(root *os.Root) error {
 	names := slices.Sorted(maps.Keys(w.suspects))
 	clear(w.suspects)
 
+	if c.isLive() {
+		return c.compareLiveSuspects(parents, names)
+	}
+
 	if err := c.compareSuspect(parents, "."); err != nil {
 		return err
 	}
@@ -226,5 +298,5 @@ func (c *comparison) compareSuspect(parents *parentDirs, name string) error {
 func (c *comparison) isWatchedDir(name string, r *record, info fs.FileInfo) bool {
 	present := stateOf(info)
 	isSame := info.IsDir() && present.inode == r.state.inode && present.device == r.state.device
-	return isSame && c.watch.names[r.watch] == name
+	return isSame && c.watch != nil && c.watch.names[r.watch] == name
 }
