@@ -12,27 +12,19 @@ import (
 )
 
 // projectBaseline is the state of a project before a program or a call starts.
-type projectBaseline interface {
-	// compare returns the changes below the top of the project, sorted by name.
-	compare() ([]changes.Change, error)
-
-	had(name string) bool
-	hadDir(name string) bool
-
-	// time is by the clock of the disk.
-	time() time.Time
-}
-
-// projectSnapshot is the projectBaseline of a program.
-type projectSnapshot struct {
+type projectBaseline struct {
 	snapshot *changes.Snapshot
-	dir      string // of the snapshot
-	prefix   string // of the project's names in the snapshot
-	began    time.Time
+	dir      string    // of the snapshot
+	prefix   string    // of the project's names in the snapshot
+	began    time.Time // by the clock of the disk
+
+	// The collector of a call has only copies, so it gets the changes in found.
+	isOfCall bool
+	found    []changes.Change
 }
 
 // recordProject returns the baseline of a complete directory. A laid-out one has its snapshot already.
-func (d *Dir) recordProject(p *tasks.Project) (projectBaseline, error) {
+func (d *Dir) recordProject(p *tasks.Project) (*projectBaseline, error) {
 	now, err := changes.Now(d.root)
 	if err != nil {
 		return nil, err
@@ -46,7 +38,7 @@ func (d *Dir) recordProject(p *tasks.Project) (projectBaseline, error) {
 		}
 	}
 	if d.layout.isKept() && d.layout.dir.Snapshot() != nil && !hasNewTimes {
-		return &projectSnapshot{snapshot: d.layout.dir.Snapshot(), dir: d.base, prefix: d.view.Sub + "/", began: now}, nil
+		return &projectBaseline{snapshot: d.layout.dir.Snapshot(), dir: d.base, prefix: d.view.Sub + "/", began: now}, nil
 	}
 
 	names := []string{"."}
@@ -54,7 +46,7 @@ func (d *Dir) recordProject(p *tasks.Project) (projectBaseline, error) {
 		return nil, err
 	}
 
-	b := &projectSnapshot{snapshot: changes.New(d.cfg.Projects.trustsTimes()), dir: d.path, began: now}
+	b := &projectBaseline{snapshot: changes.New(d.cfg.Projects.trustsTimes()), dir: d.path, began: now}
 	return b, b.snapshot.Record(d.root, names)
 }
 
@@ -71,9 +63,14 @@ func walkBelow(root *os.Root, dir string, do func(name string, e fs.DirEntry)) e
 	return err
 }
 
-func (b *projectSnapshot) time() time.Time { return b.began }
+func (b *projectBaseline) time() time.Time { return b.began }
 
-func (b *projectSnapshot) compare() (inside []changes.Change, _ error) {
+// compare returns the changes below the top of the project.
+func (b *projectBaseline) compare() (inside []changes.Change, _ error) {
+	if b.isOfCall {
+		return b.found, nil
+	}
+
 	root, err := os.OpenRoot(b.dir)
 	if err != nil {
 		return nil, err
@@ -89,6 +86,6 @@ func (b *projectSnapshot) compare() (inside []changes.Change, _ error) {
 	return inside, err
 }
 
-func (b *projectSnapshot) had(name string) bool { return b.snapshot.Has(b.prefix + name) }
+func (b *projectBaseline) had(name string) bool { return b.snapshot.Has(b.prefix + name) }
 
-func (b *projectSnapshot) hadDir(name string) bool { return b.snapshot.IsDir(b.prefix + name) }
+func (b *projectBaseline) hadDir(name string) bool { return b.snapshot.IsDir(b.prefix + name) }

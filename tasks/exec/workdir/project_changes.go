@@ -15,7 +15,7 @@ import (
 // projectCollector turns the changes in a project into the items and the formers of a collector.
 type projectCollector struct {
 	*collector
-	baseline projectBaseline
+	baseline *projectBaseline
 
 	kinds   map[string]changes.Kind
 	removed []string            // those that return

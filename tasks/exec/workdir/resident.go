@@ -81,13 +81,11 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 		areas = append(areas, &area{stored: tmp, seen: tmp})
 	}
 
-	ofProject := &area{stored: d.path, seen: d.path, parts: home.parts, unsettled: map[*knownDir]bool{}}
 	if d.baseline != nil {
 		home.apart = d.sub()
-		areas = append(areas, ofProject)
 	}
 
-	b, err := newBaseline(areas)
+	b, err := newBaseline(areas, changes.TimesShowWrites(d.cfg.Root))
 	if err != nil {
 		return nil, internal("work directory", err)
 	}
@@ -106,7 +104,8 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 	}
 
 	home.discard = func(name string) { r.discardFromHome(home.storedRoot, name) }
-	if r.project, err = newResidentProject(d, b, ofProject); err != nil {
+	r.project = &residentProject{area: &area{stored: d.path, seen: d.path, parts: home.parts}}
+	if err := r.project.takeOver(d, b); err != nil {
 		r.Close()
 		return nil, internal("work directory", err)
 	}
@@ -118,6 +117,9 @@ func (r *Resident) Close() {
 	r.releaseLinked()
 	r.work.Close()
 	r.baseline.close()
+	if r.project != nil {
+		r.project.area.close()
+	}
 }
 
 // Place adds the own inputs of a call, see Dir.Place. They replace files of the same names. inTree says that the task's tree
@@ -237,7 +239,7 @@ func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, er
 
 	if a.Task.Project != nil {
 		copies.view.View = View{Shown: r.dir.view.Shown, Sub: r.dir.view.Sub}
-		copies.baseline = r.project.watch
+		copies.baseline = r.project.baseline
 	}
 	return copies.Collect(ctx, a)
 }

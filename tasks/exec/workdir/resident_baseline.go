@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 
@@ -18,191 +19,135 @@ type area struct {
 	lower  []string // the other layers of an overlay
 
 	storedRoot, seenRoot *os.Root
+	snapshot             *changes.Snapshot // of stored
 
 	apart string // a directory that another area has; may be empty
-
-	// unsettled is set for a project, which restore leaves alone. It has the directories that may have changed.
-	unsettled map[*knownDir]bool
 
 	parts partCopies // which the Resident manages
 
 	discard func(name string) // learns of each new or changed file; may be nil
 }
 
-// knownDir is a directory with the entries that all calls share.
-type knownDir struct {
-	area    *area
-	name    string
-	entries map[string]changes.Stamp
-}
-
 // baseline is the state of the files of a resident process before its first call.
 type baseline struct {
-	areas    []*area
-	dirs     []*knownDir // those nearer to the top come first
-	notifier *notifier
-
-	pending   []*knownDir // restore must compare these
-	unwatched []*knownDir // the notifier reports no changes of these
+	live        *changes.Live
+	trustsTimes bool
+	areas       []*area // without the project
 }
 
-func newBaseline(areas []*area) (*baseline, error) {
-	b := &baseline{areas: areas, notifier: newNotifier()}
-	if err := b.record(); err != nil {
-		b.close()
-		return nil, err
+func newBaseline(areas []*area, trustsTimes bool) (*baseline, error) {
+	b := &baseline{live: changes.NewLive(), trustsTimes: trustsTimes, areas: areas}
+	for _, a := range areas {
+		if err := b.record(a, nil); err != nil {
+			b.close()
+			return nil, err
+		}
 	}
 	return b, nil
 }
 
-func (b *baseline) record() (err error) {
-	for _, a := range b.areas {
-		if a.storedRoot, err = os.OpenRoot(a.stored); err != nil {
-			return err
-		}
-		if a.seenRoot, err = os.OpenRoot(a.seen); err != nil {
-			return err
-		}
-		b.add(a, ".")
+// record opens an area, and makes its snapshot. earlier is that of changes.LiveDir.
+func (b *baseline) record(a *area, earlier *changes.Snapshot) (err error) {
+	if a.storedRoot, err = os.OpenRoot(a.stored); err != nil {
+		return err
+	}
+	if a.seenRoot, err = os.OpenRoot(a.seen); err != nil {
+		return err
 	}
 
-	for i := 0; i < len(b.dirs); i++ { // the list grows
-		dir := b.dirs[i]
-		files, _ := dir.list() // after an error, a comparison fails too
-
-		for _, st := range files {
-			dir.entries[st.Name()] = changes.StampOf(st)
-			if st.IsDir() {
-				b.add(dir.area, filepath.Join(dir.name, st.Name()))
-			}
-		}
+	dir := changes.LiveDir{Root: a.storedRoot, TrustsTimes: b.trustsTimes, Skips: a.skips, Earlier: earlier}
+	if a.seen != a.stored {
+		dir.Overlay = a.seen
 	}
-	return nil
+	a.snapshot, err = b.live.Record(dir)
+	return err
 }
 
-// add adds a directory without entries.
-func (b *baseline) add(a *area, name string) *knownDir {
-	dir := &knownDir{area: a, name: name, entries: map[string]changes.Stamp{}}
-	b.dirs = append(b.dirs, dir)
-
-	watched := b.notifier.watch(filepath.Join(a.stored, name), dir)
-	if watched && a.seen != a.stored { // older kernels report a write only in the overlay, and a copy from below only in the layer
-		watched = b.notifier.watch(filepath.Join(a.seen, name), dir)
-	}
-	if !watched {
-		b.unwatched = append(b.unwatched, dir)
-	}
-	return dir
+func (a *area) skips(name string) bool {
+	base := path.Base(name)
+	_, isPart := a.parts[base]
+	return isPart || name == a.apart || base == project.BytecodeCache
 }
 
-func (dir *knownDir) discard(st fs.FileInfo) {
-	if dir.area.discard != nil {
-		dir.area.discard(filepath.Join(dir.name, st.Name()))
-	}
-}
+// look returns the changes since the last call of settle.
+func (a *area) look() ([]changes.Change, error) { return a.snapshot.Compare(a.storedRoot) }
 
-func (dir *knownDir) list() ([]fs.FileInfo, error) {
-	f, err := dir.area.storedRoot.Open(dir.name + "/.") // with the dot, opening a pipe fails and does not block
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-
-	files, err := f.Readdir(-1)
-	return slices.DeleteFunc(files, func(st fs.FileInfo) bool {
-		_, isPart := dir.area.parts[st.Name()]
-		isApart := dir.name == "." && st.Name() == dir.area.apart
-		return isPart || isApart || st.Name() == project.BytecodeCache
-	}), err
-}
+// settle is look, and makes the present state the baseline.
+func (a *area) settle() ([]changes.Change, error) { return a.snapshot.Accept(a.storedRoot) }
 
 // restore removes the files that are not in the baseline. It fails if another file has changed.
-// It compares each directory that is not known to be unchanged.
 func (b *baseline) restore() error {
-	b.poll()
-
-	dirs := b.pending
-	b.pending = nil
-	return b.restoreDirs(dirs)
-}
-
-// poll notes the directories that may have changed since its last call.
-func (b *baseline) poll() {
-	changed, known := b.notifier.changed()
-	changed = append(changed, b.unwatched...)
-	if !known {
-		changed = b.dirs
-	}
-
-	for _, dir := range changed {
-		if dir.area.unsettled != nil {
-			dir.area.unsettled[dir] = true
-		} else {
-			b.pending = append(b.pending, dir)
-		}
-	}
-}
-
-// drop forgets the directories that are gone.
-func (b *baseline) drop(isGone func(*knownDir) bool) {
-	b.dirs = slices.DeleteFunc(b.dirs, isGone)
-	b.unwatched = slices.DeleteFunc(b.unwatched, isGone)
-}
-
-func (b *baseline) restoreDirs(dirs []*knownDir) error {
-	for _, dir := range dirs {
-		if err := b.restoreDir(dir); err != nil {
+	for _, a := range b.areas {
+		if err := a.restore(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (b *baseline) restoreDir(dir *knownDir) error {
-	files, err := dir.list()
+func (a *area) restore() error {
+	found, err := a.look()
 	if err != nil {
 		return err
 	}
 
-	missing := len(dir.entries)
-	for _, st := range files {
-		switch before, shared := dir.entries[st.Name()]; {
-		case !shared:
-			err = b.removeNew(dir, st)
-		case !before.LooksUnchanged(changes.StampOf(st)):
-			dir.discard(st)
-			err = sharedFileChanged(filepath.Join(dir.name, st.Name()))
-		default:
-			missing--
-		}
-		if err != nil {
+	var sharedDirs []string
+	for _, change := range found {
+		if a.isSharedDir(change.Name) {
+			sharedDirs = append(sharedDirs, change.Name)
+		} else if err := a.undo(change); err != nil {
 			return err
 		}
 	}
-
-	if missing > 0 {
-		return sharedFileChanged(dir.name)
+	if len(sharedDirs) == 0 {
+		return nil
 	}
-	return nil
+
+	// The next comparison finds their entries.
+	if err := a.snapshot.Record(a.storedRoot, sharedDirs); err != nil {
+		return err
+	}
+	return a.restore()
 }
 
-// removeNew removes a file that has appeared in dir. In the upper layer of an overlay, it may stand for a file from below.
-func (b *baseline) removeNew(dir *knownDir, st fs.FileInfo) error {
-	a := dir.area
-	name := filepath.Join(dir.name, st.Name())
-
-	below := statInLayers(a.lower, name)
-	switch {
-	case below == nil:
-		dir.discard(st)
-		return a.seenRoot.RemoveAll(name)
-	case !st.IsDir() || st.Mode() != below.Mode() || a.hidesLower(name):
-		dir.discard(st)
-		return sharedFileChanged(name)
+// isSharedDir reports whether a directory stands for one that all calls share. A call has made it again, or an overlay has
+// copied it from below.
+func (a *area) isSharedDir(name string) bool {
+	var mode fs.FileMode
+	if a.snapshot.Has(name) {
+		mode = a.snapshot.Mode(name)
+	} else if below := statInLayers(a.lower, name); below != nil {
+		mode = below.Mode()
+	}
+	if !mode.IsDir() {
+		return false
 	}
 
-	dir.entries[st.Name()] = changes.StampOf(st)
-	return b.restoreDir(b.add(a, name))
+	st, err := a.storedRoot.Lstat(name)
+	return err == nil && st.Mode() == mode && !a.hidesLower(name)
+}
+
+// undo removes a new entry. In the upper layer of an overlay, that may stand for a file from below.
+func (a *area) undo(change changes.Change) error {
+	name := filepath.FromSlash(change.Name)
+	if a.discard != nil && change.Kind != changes.Removed {
+		a.discard(name)
+	}
+
+	if change.Kind != changes.Created || statInLayers(a.lower, name) != nil {
+		return sharedFileChanged(name)
+	}
+	return a.seenRoot.RemoveAll(name)
+}
+
+// isRealDir reports whether a name leads to a directory, and through no link.
+func (a *area) isRealDir(name string) bool {
+	for ; name != "."; name = path.Dir(name) {
+		if st, err := a.storedRoot.Lstat(name); err != nil || !st.IsDir() {
+			return false
+		}
+	}
+	return true
 }
 
 // hidesLower reports whether a directory of an overlay lacks a file from below, because it was removed and made again.
@@ -235,12 +180,16 @@ func sharedFileChanged(name string) error {
 }
 
 func (b *baseline) close() {
-	b.notifier.close()
+	b.live.Close()
 	for _, a := range b.areas {
-		for _, root := range []*os.Root{a.storedRoot, a.seenRoot} {
-			if root != nil {
-				root.Close()
-			}
+		a.close()
+	}
+}
+
+func (a *area) close() {
+	for _, root := range []*os.Root{a.storedRoot, a.seenRoot} {
+		if root != nil {
+			root.Close()
 		}
 	}
 }

@@ -15,12 +15,12 @@ func TestBaselineIsRestoredWithoutNotifications(t *testing.T) {
 	os.MkdirAll(deep, 0o755)
 	os.WriteFile(filepath.Join(deep, "shared"), nil, 0o644)
 
-	b, err := newBaseline([]*area{{stored: dir, seen: dir}})
+	b, err := newBaseline([]*area{{stored: dir, seen: dir}}, true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer b.close()
-	b.notifier.close()
+	b.live.Close()
 
 	for range 3 {
 		os.WriteFile(filepath.Join(deep, "new"), nil, 0o644)
@@ -36,33 +36,31 @@ func TestBaselineIsRestoredWithoutNotifications(t *testing.T) {
 	}
 }
 
-func TestEachCallIsUndoneInMoreDirectoriesThanAreWatched(t *testing.T) {
+func TestEachCallIsUndoneInManyDirectories(t *testing.T) {
 	suite.Thorough(t)
 	dir := t.TempDir()
 	for i := range 8300 {
 		os.MkdirAll(filepath.Join(dir, "data", fmt.Sprint(i)), 0o755)
 	}
 
-	b, err := newBaseline([]*area{{stored: dir, seen: dir}})
+	b, err := newBaseline([]*area{{stored: dir, seen: dir}}, true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer b.close()
 
-	watched := b.dirs[1000]
-	unwatched := b.dirs[len(b.dirs)-1]
-	for call, in := range []*knownDir{watched, unwatched, watched, unwatched} {
+	for call, in := range []string{"data/0", "data/8299", "data/0", "data/8299"} {
 		if call == 2 {
-			b.notifier.close()
+			b.live.Close()
 		}
 
-		scratch := filepath.Join(dir, in.name, "scratch")
+		scratch := filepath.Join(dir, in, "scratch")
 		os.WriteFile(scratch, nil, 0o644)
 		if err := b.restore(); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := os.Stat(scratch); err == nil {
-			t.Fatalf("the file of call %d remains in %s", call, in.name)
+			t.Fatalf("the file of call %d remains in %s", call, in)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func isPart(in *tasks.Input) bool {
 func (r *Resident) removeOtherParts(t *tasks.Task) {
 	for name, kept := range r.parts {
 		isNeeded := slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return in.Name == name && in.Blob == kept.blob })
-		if st, err := r.work.Lstat(name); isNeeded && err == nil && kept.stamp.LooksUnchanged(changes.StampOf(st)) {
+		if st, err := r.work.Lstat(name); isNeeded && err == nil && kept.stamp.IsUnchanged(changes.StampOf(st)) {
 			continue
 		}
 

@@ -2,7 +2,6 @@ package workdir
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"path"
 	"slices"
@@ -20,8 +19,9 @@ import (
 // residentProject is the copy of a project in which a resident process makes its calls. Each call returns its changes. They are
 // then undone, and the next call brings the state that it must see.
 type residentProject struct {
-	watch *projectWatch
-	state projectState
+	area     *area
+	baseline *projectBaseline // of the current call
+	state    projectState
 
 	// ofLoad has the changes from the start of the process. They stay in place, and return with the first success.
 	ofLoad []changes.Change
@@ -33,16 +33,23 @@ type residentProject struct {
 	waiting    []string        // see resident_openfiles.go
 }
 
-// newResidentProject takes over from the baseline of d.
-func newResidentProject(d *Dir, b *baseline, a *area) (*residentProject, error) {
-	p := &residentProject{watch: newProjectWatch(b, a)}
-	p.watch.began = d.baseline.time()
-
-	found, err := d.baseline.compare()
+// takeOver replaces the baseline of d, which is from before the start of the process.
+func (p *residentProject) takeOver(d *Dir, b *baseline) error {
+	beforeLoad := d.baseline
 	d.baseline = nil
+
+	found, err := beforeLoad.compare()
 	if err != nil {
-		return nil, err
+		return err
 	}
+	for _, change := range found {
+		beforeLoad.snapshot.Forget(change.Name)
+	}
+
+	if err := b.record(p.area, beforeLoad.snapshot); err != nil {
+		return err
+	}
+	p.baseline = &projectBaseline{snapshot: p.area.snapshot, began: beforeLoad.began, isOfCall: true}
 
 	for _, change := range found {
 		if change.Kind == changes.Touched || path.Base(change.Name) == project.BytecodeCache {
@@ -50,12 +57,12 @@ func newResidentProject(d *Dir, b *baseline, a *area) (*residentProject, error) 
 		}
 
 		p.ofLoad = append(p.ofLoad, change)
-		if change.Kind != changes.Removed && p.watch.hadDir(change.Name) {
+		if change.Kind != changes.Removed && p.baseline.hadDir(change.Name) {
 			addEntry := func(name string, _ fs.DirEntry) {
 				p.ofLoad = append(p.ofLoad, changes.Change{Name: name, Kind: changes.Created})
 			}
-			if err := walkBelow(a.storedRoot, change.Name, addEntry); err != nil {
-				return nil, err
+			if err := walkBelow(p.area.storedRoot, change.Name, addEntry); err != nil {
+				return err
 			}
 		}
 	}
@@ -64,13 +71,13 @@ func newResidentProject(d *Dir, b *baseline, a *area) (*residentProject, error) 
 	for _, change := range p.ofLoad {
 		p.madeByLoad[change.Name] = change.Kind == changes.Created
 	}
-	return p, nil
+	return nil
 }
 
 // placeInProject is Place. The baseline of the call includes its own inputs, so they return only if it changes them.
 func (r *Resident) placeInProject(ctx context.Context, a *tasks.Attempt, inTree bool) (err error) {
 	p := r.project
-	if err := p.watch.settle(); err != nil {
+	if _, err := p.area.settle(); err != nil {
 		return internal("work directory", err)
 	}
 	if err := r.place(ctx, a, inTree); err != nil {
@@ -79,11 +86,10 @@ func (r *Resident) placeInProject(ctx context.Context, a *tasks.Attempt, inTree 
 
 	isOfUser := func(name string) bool { return !opaque.IsPackageFile(name) }
 	if slices.ContainsFunc(a.Task.Callee.OwnInputs, isOfUser) {
-		p.ofPlace, err = p.watch.look()
-		err = errors.Join(err, p.watch.settle())
+		p.ofPlace, err = p.area.settle()
 	}
 	if err == nil && p.ofLoad == nil {
-		p.watch.began, err = r.nowOnDisk()
+		p.baseline.began, err = r.nowOnDisk()
 	}
 
 	if err != nil {
@@ -103,7 +109,7 @@ func (r *Resident) nowOnDisk() (time.Time, error) {
 
 // results returns the changes that are for the submitter.
 func (p *residentProject) results() ([]changes.Change, error) {
-	found, err := p.watch.look()
+	found, err := p.area.look()
 	isOfCall := map[string]bool{}
 	for _, change := range found {
 		isOfCall[change.Name] = true
@@ -120,18 +126,18 @@ func (p *residentProject) results() ([]changes.Change, error) {
 // collectProject is collect for the changes of a call, followed by the file of its value.
 func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (got Collected, err error) {
 	p := r.project
-	if p.watch.found, err = p.results(); err != nil {
+	if p.baseline.found, err = p.results(); err != nil {
 		return got, internal("find the changed files", err)
 	}
 
-	if len(p.watch.found)+len(a.Task.CollectedOutputs()) > 0 {
+	if len(p.baseline.found)+len(a.Task.CollectedOutputs()) > 0 {
 		if got, err = r.collect(ctx, forProject(a, true)); err != nil {
 			return got, err
 		}
 	}
 
 	plain := withoutProject(a)
-	if len(p.watch.found) > 0 {
+	if len(p.baseline.found) > 0 {
 		opaque.ForbidHold(plain.Task) // a lost value is made again, which would repeat the changes
 	}
 
@@ -159,10 +165,10 @@ func withoutProject(a *tasks.Attempt) *tasks.Attempt {
 
 // selectChanges makes c copy the entries that a call has made or changed.
 func (p *residentProject) selectChanges(c *underlay) {
-	for _, change := range p.watch.found {
+	for _, change := range p.baseline.found {
 		switch {
 		case change.Kind == changes.Removed:
-		case p.watch.hadDir(change.Name) && p.watch.isRealDir(change.Name):
+		case p.baseline.hadDir(change.Name) && p.area.isRealDir(change.Name):
 			c.addDir(change.Name)
 		default:
 			c.addMatch(change.Name)
@@ -173,7 +179,7 @@ func (p *residentProject) selectChanges(c *underlay) {
 // undoChanges removes the traces of a call. UpdateProject writes the sent entries again.
 func (r *Resident) undoChanges() error {
 	p := r.project
-	found, err := p.watch.look()
+	found, err := p.area.look()
 	if err != nil {
 		return err
 	}
@@ -187,7 +193,7 @@ func (r *Resident) undoChanges() error {
 	var unwanted []string
 	for _, change := range found {
 		sent, isSent := p.state.entries[change.Name]
-		isOwnFile := change.Kind == changes.Changed && p.madeByLoad[change.Name] && !p.watch.hadDir(change.Name)
+		isOwnFile := change.Kind == changes.Changed && p.madeByLoad[change.Name] && !p.baseline.hadDir(change.Name)
 		if change.Kind != changes.Created && !isOwnFile && !r.canRestore(change.Name) {
 			return sharedFileChanged(change.Name)
 		}
@@ -195,7 +201,7 @@ func (r *Resident) undoChanges() error {
 		if isSent {
 			p.state.missing[change.Name] = true
 		}
-		if staysDir := isSent && sent.Mode.IsDir() && p.watch.isRealDir(change.Name); !staysDir {
+		if staysDir := isSent && sent.Mode.IsDir() && p.area.isRealDir(change.Name); !staysDir {
 			unwanted = append(unwanted, change.Name)
 		}
 	}

@@ -42,5 +42,5 @@ func (r *Resident) isAsUnpacked(name string) bool {
 	}
 
 	info, err := r.work.Lstat(name)
-	return err == nil && stamp.LooksUnchanged(changes.StampOf(info))
+	return err == nil && stamp.IsUnchanged(changes.StampOf(info))
 }

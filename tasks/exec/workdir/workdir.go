@@ -32,7 +32,7 @@ type Dir struct {
 	layout   *layout          // may be nil
 	covered  coverage         // by Place, in a project
 	parts    []*tasks.Content // of the project that it began with
-	baseline projectBaseline  // nil: the directory returns no changes
+	baseline *projectBaseline // nil: the directory returns no changes
 	caches   *homeLinks       // may be nil
 	view     *view            // of RunIn, or nil
 	ofCall   bool             // it receives the own inputs of a call, while a process runs in it; see Resident
