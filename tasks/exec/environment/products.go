@@ -1,7 +1,6 @@
 package environment
 
 import (
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/store/changes"
 )
 
 // An input on top replaces a file of the setup. That is rarely meant if the setup has made the file: the input
@@ -27,34 +27,6 @@ const (
 	changedFile productKind = 'c'
 )
 
-// stamp is the state of a file as far as it is known without reading the file.
-type stamp struct {
-	mode     fs.FileMode
-	size     int64
-	modified int64 // Unix nanoseconds
-}
-
-// walkStamps calls visit for the files below root, and enters the directories for which it returns true.
-// It leaves out what it cannot read.
-func walkStamps(root *os.Root, visit func(name string, s stamp) (enter bool)) {
-	fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || name == "." {
-			return nil
-		}
-
-		st, err := d.Info()
-		if err != nil {
-			return nil
-		}
-
-		enter := visit(name, stamp{mode: st.Mode(), size: st.Size(), modified: st.ModTime().UnixNano()})
-		if d.IsDir() && !enter {
-			return fs.SkipDir
-		}
-		return nil
-	})
-}
-
 // recordProducts calls setUp, which runs the setup in d, and writes the list of its products.
 func (l layout) recordProducts(d *workdir.Dir, setUp func() error) error {
 	root, err := os.OpenRoot(d.Path())
@@ -63,39 +35,47 @@ func (l layout) recordProducts(d *workdir.Dir, setUp func() error) error {
 	}
 	defer root.Close()
 
-	before := map[string]stamp{}
-	walkStamps(root, func(name string, s stamp) bool {
-		before[name] = s
-		return true
-	})
+	before := changes.New(changes.TimesShowWrites(string(l)))
+	recordErr := before.RecordAll(root)
 
 	if err := setUp(); err != nil {
 		return err
 	}
 
+	// A directory that cannot be read costs only the list.
+	var found []changes.Change
+	if recordErr == nil {
+		found, _ = before.Compare(root)
+	}
+
 	var records []string
-	walkStamps(root, func(name string, now stamp) bool {
-		old, existed := before[name]
-		kind := changedFile
-		switch {
-		case old.mode.IsDir() && now.mode.IsDir():
-			return true
-		case now == old || len(records) == maxProducts:
-			return false
-		case now.mode.IsDir():
-			kind = newDir
-		case !existed:
-			kind = newFile
+	for _, change := range found {
+		if len(records) == maxProducts {
+			break
 		}
 
-		// Package managers write their lock files again with the same content.
-		isRewritten := kind == changedFile && d.IsUnchangedInput(name)
-		if !isRewritten {
-			records = append(records, string(kind)+name+"\x00")
+		if kind, isProduct := kindOfProduct(d, root, before, change); isProduct {
+			records = append(records, string(kind)+change.Name+"\x00")
 		}
-		return false
-	})
+	}
 	return os.WriteFile(l.productList(), []byte(strings.Join(records, "")), 0o600)
+}
+
+func kindOfProduct(d *workdir.Dir, root *os.Root, before *changes.Snapshot, change changes.Change) (_ productKind, isProduct bool) {
+	info, err := root.Lstat(change.Name)
+	switch {
+	case err != nil || change.Kind == changes.Removed:
+		return 0, false
+	case info.IsDir():
+		return newDir, !before.IsDir(change.Name)
+	case change.Kind == changes.Created:
+		return newFile, true
+	case info.Mode() == before.Mode(change.Name) && !before.IsWritten(root, change.Name): // as after chown -R, or a hard link
+		return changedFile, d.HasOtherContents(change.Name)
+	}
+
+	// Package managers write their lock files again with the same content.
+	return changedFile, !d.IsUnchangedInput(change.Name)
 }
 
 // readProducts returns the products of a ready entry, by name.

@@ -18,3 +18,9 @@ func (d *Dir) IsUnchangedInput(name string) bool {
 	change, _ := d.changeOf(name)
 	return change == tree.Unchanged
 }
+
+// HasOtherContents reports whether the file called name is known to differ from its input.
+func (d *Dir) HasOtherContents(name string) bool {
+	change, _ := d.changeOf(name)
+	return change == tree.Changed
+}
