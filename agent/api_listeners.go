@@ -104,6 +104,7 @@ func (a *Agent) collectParts() {
 	p.Master = a.master
 	p.Worker = a.worker
 	p.Blobs = a.contents.Blobs
+	p.Fallbacks = a.contents.Fallbacks
 	p.Keepers = a.Keepers
 }
 

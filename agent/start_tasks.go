@@ -26,6 +26,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
@@ -46,6 +47,7 @@ func (a *Agent) openContents(context.Context) (err error) {
 		Member:  func(node string) (membership.Member, bool) { return a.pool.Member(node) },
 		Logger:  a.logger,
 
+		Fallbacks:        fallback.New(a.logger),
 		WhilePresent:     a.conns.WhilePresent,
 		HasWorkerWithout: a.hasWorkerWithout,
 	}
@@ -126,6 +128,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Resources: a.cfg.Resources,
 		Logger:    a.logger,
 		Budget:    a.budget,
+		Fallbacks: a.contents.Fallbacks,
 
 		OpenSnapshot: func(master, listing string) lazyfs.Source { return a.contents.OpenSnapshot(master, listing) },
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -49,6 +50,7 @@ type Store struct {
 	// HasWorkerWithout reports whether a worker of the pool lacks a feature.
 	HasWorkerWithout func(*release.Feature) bool
 
+	Fallbacks *fallback.Log    // of the whole agent; may be nil
 	InProcess *inprocess.Table // set by Open
 
 	Hints hints.Table // shared with the master of this node
@@ -84,6 +86,7 @@ func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 			return err
 		}
 		s.Blobs.UseChunks()
+		s.Blobs.SetFallbacks(s.Fallbacks)
 	}
 
 	s.InProcess = inprocess.NewTable(s.Blobs, func() bool { return s.HasWorkerWithout(release.UnhashedValues) })

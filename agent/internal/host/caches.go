@@ -23,6 +23,7 @@ func (r *Runners) openCaches(cfg *Config) {
 		Budget:    cfg.Budget,
 		Temporary: cfg.Temporary,
 		Logger:    cfg.Logger,
+		Fallbacks: cfg.Fallbacks,
 
 		OpenSnapshot: cfg.OpenSnapshot,
 		Unmounted:    cfg.Network != port.Machine,

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/lazyfs"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -34,5 +35,6 @@ type Config struct {
 	// OpenSnapshot is rootfs.Config.OpenSnapshot.
 	OpenSnapshot func(master, listing string) lazyfs.Source
 
-	Logger *slog.Logger
+	Logger    *slog.Logger
+	Fallbacks *fallback.Log
 }

@@ -53,6 +53,7 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	}
 
 	r.Work = workConfig(cfg, r.supervisor, user)
+	r.Work.Layouts.SetFallbacks(cfg.Fallbacks)
 	if cfg.Network == port.Machine { // with a test network, waiting for a helper process would stop the clock
 		r.Work.Projects = workdir.NewProjects(r.Work.Root, user, cfg.Private)
 	}

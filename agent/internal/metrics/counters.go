@@ -88,6 +88,7 @@ func (p *Parts) counters() []counter {
 	list = append(list, group("port_refused", "reason", port.Refused, "Connections to the node's port that were refused.")...)
 	list = append(list, group("port_packets_refused", "reason", port.PacketsRefused, "Packets to the node's port that were refused.")...)
 	list = append(list, group("gossip_refused", "reason", withAllGossipReasons(gossip.Refused), "Gossip that was refused or dropped.")...)
+	list = append(list, group("fallbacks", "reason", p.Fallbacks.Counts(), "Decisions to send or write everything, and not only a difference.")...)
 
 	if p.Socket != nil {
 		list = append(list, count("api_refused_peers", p.Socket.Refused(), "Connections to the API's socket from users that may not use it."))

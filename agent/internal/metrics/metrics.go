@@ -33,6 +33,7 @@ import (
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/observe/histogram"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
@@ -51,6 +52,8 @@ type Parts struct {
 	Blobs   *blob.Store
 	Hooks   *hook.Group
 	Keepers func(context.Context) api.Keepers
+
+	Fallbacks *fallback.Log
 
 	// The agent may lack these parts.
 	Socket  *home.Listener

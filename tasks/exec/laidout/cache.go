@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
@@ -61,8 +62,9 @@ func (j Job) differsOnlyInRun(other Job) bool {
 
 // Cache has the laid-out directories of a worker. It is safe for concurrent use.
 type Cache struct {
-	cfg         Config      // constant
-	trustsTimes func() bool // constant
+	cfg         Config        // constant
+	trustsTimes func() bool   // constant
+	fallbacks   *fallback.Log // constant; may be nil
 
 	lists shared[List]
 	bases shared[Plan]
@@ -100,8 +102,13 @@ func (c *Cache) Helps(job Job) bool {
 	}
 
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.misses[job] < maxMisses
+	helps := c.misses[job] < maxMisses
+	c.mu.Unlock()
+
+	if !helps {
+		c.fallbacks.Note(fallback.DirLittleInCommon, nil, "run", job.Run)
+	}
+	return helps
 }
 
 // Take returns a directory for a plan, or nil if the plan is too small. The caller must call Return or Abandon.
@@ -115,8 +122,15 @@ func (c *Cache) Take(job Job, plan *Plan) *Dir {
 	d.plan = plan
 	d.isSealed = false
 
+	if !last.isIdle {
+		d.noteFallback(fallback.DirNoneIdle, nil)
+		d.reset()
+		return d
+	}
+
 	// The attempt fetches its contents in any case. A disk without room for both needs the space of the directory for that.
-	if !last.isIdle || !c.cfg.Budget.CanFree(last.weight) {
+	if !c.cfg.Budget.CanFree(last.weight) {
+		d.noteFallback(fallback.DirNoSpace, nil)
 		d.reset()
 		return d
 	}
@@ -131,6 +145,7 @@ func (c *Cache) Take(job Job, plan *Plan) *Dir {
 		return e.prepare(previous)
 	})
 	if err != nil {
+		d.noteFallback(fallback.DirError, err)
 		d.reset()
 	}
 	return d

@@ -8,8 +8,14 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+var (
+	errInUse    = errors.New("a process still uses the directory")
+	errReplaced = errors.New("the task has replaced the directory")
 )
 
 // Dir is a laid-out directory. From Take until Return or Abandon it belongs to one goroutine.
@@ -37,7 +43,14 @@ type Dir struct {
 // MoveTo gives the directory the path of its attempt. If it reports false, the caller makes an empty directory there, and Lacks
 // is true for all entries.
 func (d *Dir) MoveTo(path string) (moved bool) {
-	moved = d.path == d.idlePath() && os.Rename(d.path, path) == nil
+	if d.path == d.idlePath() {
+		err := os.Rename(d.path, path)
+		if err != nil {
+			d.noteFallback(fallback.DirError, err)
+		}
+		moved = err == nil
+	}
+
 	if !moved {
 		d.reset()
 	}
@@ -154,27 +167,33 @@ func (d *Dir) Snapshot() *changes.Snapshot {
 // Return takes the directory from its attempt, whose programs have ended. Afterwards the caller removes whatever is at its path.
 // It returns the sorted names of the files and new directories that the programs have written.
 func (d *Dir) Return(ctx context.Context) (traces []string) {
-	if !d.isSealed || !d.moveToCache() {
-		d.Abandon()
-		return nil
-	}
-
 	d.traces = nil
 	err := d.reclaim()
 	traces = d.traces
-	if err != nil {
-		d.Abandon()
-		return traces
+
+	switch {
+	case errors.Is(err, errInUse):
+		d.drop(fallback.DirInUse, nil)
+	case err != nil:
+		d.drop(fallback.DirError, err)
+	default:
+		d.cache.addIdle(ctx, d)
 	}
-	d.cache.addIdle(ctx, d)
 	return traces
 }
 
-// reclaim removes the traces of a task.
+// reclaim moves the directory to the cache, and removes the traces of its task.
 func (d *Dir) reclaim() error {
+	if !d.isSealed {
+		return errUnrecorded
+	}
+	if err := d.moveToCache(); err != nil {
+		return err
+	}
+
 	isUsed, isUnknown := d.processes.findSurvivors(d.path, d.cache.cfg.User)
 	if isUsed {
-		return errors.New("a process still uses the directory")
+		return errInUse
 	}
 
 	if err := d.edit((*editor).repair); err != nil || !isUnknown {
@@ -183,21 +202,25 @@ func (d *Dir) reclaim() error {
 	return d.renew()
 }
 
-func (d *Dir) moveToCache() bool {
-	if info, err := os.Lstat(d.path); err != nil || !info.IsDir() { // the task has replaced it
-		return false
+func (d *Dir) moveToCache() error {
+	if info, err := os.Lstat(d.path); err != nil || !info.IsDir() {
+		return errReplaced
 	}
 
 	os.Mkdir(d.cache.cfg.Dir, 0o700) // it usually exists
 	if err := os.Rename(d.path, d.idlePath()); err != nil {
-		return false
+		return err
 	}
 	d.path = d.idlePath()
-	return true
+	return nil
 }
 
 // Abandon leaves the directory to its attempt.
-func (d *Dir) Abandon() {
+func (d *Dir) Abandon() { d.drop(fallback.DirAbandoned, nil) }
+
+func (d *Dir) drop(why fallback.Reason, err error) {
+	d.noteFallback(why, err)
+
 	d.plan = nil
 	d.reset()
 	d.cache.forget(d)

@@ -2,6 +2,7 @@ package laidout
 
 import (
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -69,6 +71,27 @@ func TestDirectoryGivesWayToTheContentsOfItsTask(t *testing.T) {
 	c.Take(Job{}, d.plan)
 	if left, err := os.ReadDir(c.cfg.Dir); err != nil || len(left) > 0 {
 		t.Errorf("the cache has %v, %v; want nothing", left, err)
+	}
+}
+
+func TestNewAndDroppedDirectoriesHaveReasons(t *testing.T) {
+	log := fallback.New(slog.New(slog.DiscardHandler))
+	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
+	c.SetFallbacks(log)
+
+	d := newSealedDir(t, c)
+	must(t, os.Chmod(d.path, 0o755))
+	d.Return(t.Context())
+
+	d = newSealedDir(t, c)
+	d.Return(t.Context())
+	c.Take(Job{}, d.plan).Abandon()
+
+	want := map[string]uint64{"dir_none_idle": 2, "dir_error": 1, "dir_abandoned": 1}
+	for reason, got := range log.Counts() {
+		if got != want[reason] {
+			t.Errorf("%s is counted %d times, want %d", reason, got, want[reason])
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -34,8 +35,7 @@ func (c *Cache) surplusLocked() (names []string) {
 			continue
 		}
 
-		isUseless := d.use.weight < minWeight || c.misses[d.use.job] > 0
-		if isUseless || dirs == maxUnusedDirs || entries+len(d.has) > maxUnusedEntries {
+		if c.isUselessLocked(d) || dirs == maxUnusedDirs || entries+len(d.has) > maxUnusedEntries {
 			names = append(names, d.name)
 			continue
 		}
@@ -43,6 +43,10 @@ func (c *Cache) surplusLocked() (names []string) {
 		entries += len(d.has)
 	}
 	return names
+}
+
+func (c *Cache) isUselessLocked(d *Dir) bool {
+	return d.use.weight < minWeight || c.misses[d.use.job] > 0
 }
 
 func (c *Cache) isUnusedLocked(d *Dir) bool { return d.use.isIdle && c.holds[d.use.job] == 0 }
@@ -89,8 +93,12 @@ func (c *Cache) Remove(name string) (freed int64) {
 	}
 	d := c.dirs[i]
 	c.forgetLocked(d)
+	isUseless := c.isUselessLocked(d)
 	c.mu.Unlock()
 
+	if !isUseless {
+		d.noteFallback(fallback.DirNoSpace, nil)
+	}
 	d.snapshot.Close()
 	c.removeFiles(d)
 	return d.use.weight

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
@@ -40,6 +41,8 @@ type Config struct {
 	UID, GID int
 	// Budget ends idle views when the disk is full.
 	Budget *budget.Budget
+	// Fallbacks learns why a snapshot is needed whole, or is mounted again. It may be nil.
+	Fallbacks *fallback.Log
 	// Unmounted is for a test network. Views then have no server, and their programs call Use.ReadFile.
 	Unmounted bool
 }
@@ -65,9 +68,18 @@ func (vs *Views) Use(a *tasks.Attempt, hash string, l *catalog.Listing) (*Use, e
 
 	key := viewKey{a.CallerID, hash}
 	v := vs.open[key]
-	if v == nil || v.isBroken() {
+	if v != nil && v.isBroken() {
+		vs.cfg.Fallbacks.Note(fallback.SnapshotServerEnded, nil, "run", a.Run)
+		v = nil
+	}
+
+	if v == nil {
 		var err error
-		if v, err = vs.startLocked(key, l); err != nil {
+		v, err = vs.startLocked(key, l)
+		if errors.Is(err, ErrNoFUSE) {
+			vs.cfg.Fallbacks.Note(fallback.SnapshotNoFUSE, err, "run", a.Run)
+		}
+		if err != nil {
 			return nil, err
 		}
 		vs.open[key] = v

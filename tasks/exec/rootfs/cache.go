@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
@@ -39,6 +40,8 @@ type Config struct {
 
 	// Budget removes unused layers. nil: they stay.
 	Budget *budget.Budget
+	// Fallbacks learns why a snapshot is needed whole, or is mounted again. It may be nil.
+	Fallbacks *fallback.Log
 	// Temporary says that no later agent uses Dir, so that layers need no sync.
 	Temporary bool
 
@@ -88,7 +91,14 @@ func New(cfg Config) *Cache {
 		c.uid, c.gid = int(u.UID), int(u.GID)
 	}
 
-	c.views = lazyfs.New(lazyfs.Config{Open: cfg.OpenSnapshot, UID: c.uid, GID: c.gid, Budget: cfg.Budget, Unmounted: cfg.Unmounted})
+	c.views = lazyfs.New(lazyfs.Config{
+		Open:      cfg.OpenSnapshot,
+		UID:       c.uid,
+		GID:       c.gid,
+		Budget:    cfg.Budget,
+		Fallbacks: cfg.Fallbacks,
+		Unmounted: cfg.Unmounted,
+	})
 	return c
 }
 

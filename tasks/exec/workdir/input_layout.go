@@ -63,11 +63,16 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 
 	// After any other error the attempt gets a new directory, and Place explains what is wrong.
 	if err := cmp.Or(l.listTree(ctx, c, job, a.Task.Tree, source), l.listParts(ctx, c, job, a), l.listBelow(ctx, c, job, view.Below)); err != nil {
+		c.Layouts.NoteNoPlan(job, err)
 		return l, nil
 	}
-	if plan, err := l.plan(c, job, a.Task, v == nil); err == nil {
-		l.dir = c.Layouts.Take(job, plan)
+	plan, err := l.plan(c, job, a.Task, v == nil)
+	if err != nil {
+		c.Layouts.NoteNoPlan(job, err)
+		return l, nil
 	}
+
+	l.dir = c.Layouts.Take(job, plan)
 	return l, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/chunk"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
@@ -38,15 +39,18 @@ func (d *download) planFetch(ctx context.Context, host string) *assembly {
 	}
 
 	if !d.s.senders.chunksPay(host, d.total-d.size) {
+		d.decline(fallback.BlobFastLink, nil)
 		return nil
 	}
 	candidates := d.s.candidates(host, d.total)
 	if len(candidates) == 0 {
+		d.decline(fallback.BlobNoBase, nil)
 		return nil
 	}
 
 	o, err := d.askOutline(ctx, host, func(io.Reader, int64) error { return ErrCorrupt })
 	if err != nil || o.Size != d.total {
+		d.decline(fallback.BlobNotDescribed, err)
 		return nil // the sender may be older; the whole download reports other errors
 	}
 	return d.plan(ctx, o, candidates)
@@ -77,8 +81,14 @@ func (d *download) askOutline(ctx context.Context, host string, small func(data 
 // plan compares the chunks of the blob with those of the candidates that resemble it. It returns nil if they have
 // too little in common, and after an error.
 func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sentBlob) *assembly {
+	if len(candidates) == 0 {
+		d.decline(fallback.BlobNoBase, nil)
+		return nil
+	}
+
 	bases := d.s.chooseBases(ctx, o, candidates)
 	if len(bases) == 0 {
+		d.decline(fallback.BlobLittleInCommon, nil)
 		return nil
 	}
 
@@ -100,12 +110,14 @@ func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sent
 		return err
 	})
 	if err != nil {
+		d.decline(fallback.BlobNotDescribed, err)
 		cancel()
 	}
 	cutting.Wait()
 
 	plan := chunk.NewPlan(list, cut)
 	if _, missing := plan.Missing(); err != nil || o.Size-missing < o.Size/minSavedShare {
+		d.decline(fallback.BlobLittleInCommon, nil)
 		closeBases(bases)
 		return nil
 	}
@@ -136,6 +148,7 @@ func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers
 
 	// A base may be damaged, or two chunks may have one sum. A full disk may have room once the bases are closed.
 	if err != nil || d.sums.hash() != hash {
+		d.obstacle = &obstacle{fallback.BlobAssemblyFailed, cmp.Or(err, ErrCorrupt)}
 		d.sums = d.sums.empty()
 		return false, nil
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/chunk"
 	"github.com/scagent/scagent/tasks/store/listing"
 )
@@ -33,11 +34,13 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 
 	relatives := d.s.openRelatives(ctx, k)
 	if !relatives.mayHave(k.Name, d.total) {
+		d.decline(fallback.BlobNoBase, nil)
 		return nil, nil
 	}
 
 	l, err := d.askListing(ctx)
 	if err != nil {
+		d.decline(fallback.BlobNotDescribed, err)
 		return nil, errNoListing // the whole download reports a lasting error
 	}
 	d.total = l.Size
@@ -47,6 +50,7 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 
 	a := &assembly{plan: matching.Plan(d.askChunksOfChanged(ctx, matching)), hash: hex.EncodeToString(l.Sum[:]), close: relatives.close}
 	if _, missing := a.plan.Missing(); !isWorthAssembling(l, missing) {
+		d.decline(fallback.BlobLittleInCommon, nil)
 		relatives.close()
 		return nil, nil
 	}
@@ -141,12 +145,14 @@ func (s *Store) Complete(ctx context.Context, client *http.Client, from, hash st
 		return err
 	}
 	defer d.discard()
+	defer func() { d.noteWhole(d.total) }()
 
 	a, _ := d.planByListing(ctx, &k)
 	if a == nil {
 		return notFound(hash)
 	}
 	if _, missing := a.plan.Missing(); missing > d.total/2 {
+		d.decline(fallback.BlobLittleInCommon, nil)
 		a.close()
 		return notFound(hash)
 	}

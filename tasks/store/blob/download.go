@@ -54,6 +54,8 @@ type download struct {
 	piece     int64  // the size of the next piece
 	pace      pace
 
+	obstacle *obstacle // see decline; may be nil
+
 	fromHolder bool // the last answer came from a peer that had the whole blob
 
 	passed     *transfer       // nil unless other nodes may read the file; constant during run
@@ -143,6 +145,8 @@ func (d *download) askMarks(ctx context.Context) error {
 // run completes the blob. It uses the chunks of the file that match their marks, then the
 // peers, and then the sender.
 func (d *download) run(ctx context.Context, peers []string) error {
+	d.noteWhole(d.total)
+
 	d.sums.good = d.sums.clone()
 	if d.size > 0 {
 		if err := d.sums.read(ctx, io.NewSectionReader(d.f, 0, min(d.size, d.total))); err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 )
 
 // Fetch opens the blob with the given hash and size. If the store does not have it, Fetch downloads
@@ -264,6 +265,7 @@ func (d *download) receiveByListing(ctx context.Context) (complete bool, err err
 		return false, nil
 	}
 	if k.OnlyOnSlowLink && !d.s.senders.chunksPay(d.host(), d.total-d.size) {
+		d.decline(fallback.BlobFastLink, nil)
 		return false, nil
 	}
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/chunk"
 )
 
@@ -100,7 +101,16 @@ func (p *pull) run(ctx context.Context) error {
 		}
 	}
 
+	if p.s.HasBases() {
+		p.decline(fallback.BlobFastLink, nil)
+	} else {
+		p.decline(fallback.BlobNoBase, nil)
+	}
+
 	broken, err := p.receiveWhole(ctx)
+	if p.size > 0 {
+		p.noteWhole(p.size)
+	}
 	if !broken || p.size < chunk.MinBytes {
 		return err
 	}
@@ -142,6 +152,7 @@ func (p *pull) runByChunks(ctx context.Context, try func(context.Context, func()
 	})
 	switch {
 	case errors.Is(err, errPermanent):
+		p.decline(fallback.BlobNotDescribed, err)
 		return false, nil
 	case err != nil:
 		return false, err

@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -66,6 +67,8 @@ type Store struct {
 	syncDir   func(path string) error // likewise
 
 	links squeeze.Links // to the senders of downloads
+
+	fallbacks *fallback.Log // nil without SetFallbacks
 
 	lostTrials sync.Map // lostTrial by host
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/chunk"
 )
 
@@ -84,12 +85,17 @@ func (d *download) planVersion(ctx context.Context, earlier []string) *assembly 
 			candidates = append(candidates, sentBlob{hash, e.size})
 		}
 	}
-	if len(candidates) == 0 || d.total < chunk.MinBytes {
+	if d.total < chunk.MinBytes {
+		return nil
+	}
+	if len(candidates) == 0 {
+		d.decline(fallback.BlobNoBase, nil)
 		return nil
 	}
 
 	o, err := d.askOutline(ctx, "", func(io.Reader, int64) error { return ErrCorrupt })
 	if err != nil || o.Size != d.total {
+		d.decline(fallback.BlobNotDescribed, err)
 		return nil // the whole download reports the error
 	}
 	return d.plan(ctx, o, candidates)
