@@ -31,6 +31,7 @@
 //   - Directories report the writes to their files. Files of at least 1 MiB and those among the first 1,024 entries also have their
 //     own watches, which report openings and new hard links.
 //   - A memory map causes an event only when it ends. So the 16 largest files that were opened are checked for writers, and are
-//     compared for as long as they have one. That misses a map that is older than the snapshot.
+//     compared for as long as they have one. That misses a map that is older than the snapshot. A file below 1 MiB is no longer
+//     checked after two checks without a writer.
 //   - Mounts, the top directory, and the times and extended attributes of other directories do not count.
 package changes

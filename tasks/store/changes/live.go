@@ -17,6 +17,7 @@ const (
 	maxWatchedSmallFiles = 1024
 	smallBytes           = 1 << 20
 	maxCheckedOpenings   = 16
+	maxSmallReadings     = 2
 )
 
 // Live makes the snapshots of the directories in which one process keeps running. One goroutine at a time may use them all.
@@ -118,7 +119,7 @@ func (w *watch) watchInOverlay(name string) bool {
 func (w *watch) noteLive(name string, e event) {
 	r := w.snapshot.records[name]
 	if e.isOpening {
-		if r != nil && r.state.mode.IsRegular() {
+		if r != nil && r.mayStayMapped() {
 			w.opened[name] = r.state.size
 		}
 		return
@@ -128,6 +129,11 @@ func (w *watch) noteLive(name string, e event) {
 	if r != nil {
 		r.isQuiet = false
 	}
+}
+
+// mayStayMapped reports whether an opening is worth a check for writers, which costs as much as reading a small file.
+func (r *record) mayStayMapped() bool {
+	return r.state.mode.IsRegular() && (r.state.size >= smallBytes || r.readings < maxSmallReadings)
 }
 
 // isIdle reports whether nothing has happened in a live snapshot.
@@ -150,8 +156,12 @@ func (w *watch) suspectWritable(root *os.Root) {
 	for name := range w.writable {
 		if hasWriter(root, name) {
 			w.noteLive(name, event{})
-		} else {
-			delete(w.writable, name)
+			continue
+		}
+
+		delete(w.writable, name)
+		if r := w.snapshot.records[name]; r != nil {
+			r.readings = min(r.readings+1, maxSmallReadings)
 		}
 	}
 }

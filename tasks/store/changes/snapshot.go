@@ -29,7 +29,9 @@ type record struct {
 	seenIn int    // the last pass that has found the entry
 	watch  watchID
 
-	isQuiet bool // in a live snapshot: no event has put the sum in doubt
+	// Only a live snapshot sets these.
+	isQuiet  bool  // no event has put the sum in doubt
+	readings uint8 // openings that have left no writer
 }
 
 // New returns an empty snapshot. trustsTimes comes from TimesShowWrites.
