@@ -30,10 +30,15 @@ const (
 
 	// recheckTime is how long a scan holds for the next task of the same list.
 	recheckTime = time.Second
+
+	// A directory below MinWatchedEntries is watched for the rest of a list, once the tasks of that list have scanned
+	// maxScannedEntries. One below minLateWatchedEntries never is, because its scan is as cheap as its events.
+	maxScannedEntries     = 1024
+	minLateWatchedEntries = 48
 )
 
-// MinWatchedEntries is the size of the smallest directory that the kernel watches. Scanning fewer costs less than ending a
-// watch. Only tests change it.
+// MinWatchedEntries is the size of the smallest directory that the kernel watches from the start. Scanning fewer costs less than
+// ending a watch. Only tests change it.
 var MinWatchedEntries = 256
 
 // Config configures a Cache.
@@ -142,6 +147,8 @@ func (c *Cache) Take(job Job, plan *Plan) *Dir {
 				return err
 			}
 		}
+
+		e.watchIfScannedOften(last.job == job)
 		return e.prepare(previous)
 	})
 	if err != nil {

@@ -36,6 +36,7 @@ type Dir struct {
 	opened    map[string]bool    // the directories that lack their mode, time and owner
 	snapshot  *changes.Snapshot
 	traces    []string // that repair has found
+	scanned   int      // entries, see maxScannedEntries
 	isSealed  bool
 	processes processList // at the start of the task
 }

@@ -13,19 +13,20 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
-// newSealedDir lays out the files sub/0 to sub/19.
+// newSealedDir lays out the files sub/0 to sub/49.
 func newSealedDir(t *testing.T, c *Cache) *Dir {
 	plan := NewPlan(nil)
-	for i := range 20 {
+	for i := range 50 {
 		must(t, plan.Add(&Entry{Name: fmt.Sprint("sub/", i), Mode: 0o600, Content: 1}))
 	}
 
 	d := c.Take(Job{}, plan)
 	d.MoveTo(c.cfg.Dir + "-attempt")
 	must(t, os.MkdirAll(d.path+"/sub", 0o700))
-	for i := range 20 {
+	for i := range 50 {
 		must(t, os.WriteFile(fmt.Sprint(d.path, "/sub/", i), nil, 0o600))
 	}
 	must(t, d.Seal())
@@ -92,6 +93,37 @@ func TestNewAndDroppedDirectoriesHaveReasons(t *testing.T) {
 		if got != want[reason] {
 			t.Errorf("%s is counted %d times, want %d", reason, got, want[reason])
 		}
+	}
+}
+
+func TestLongListStopsScanningASmallDirectory(t *testing.T) {
+	c := New(Config{Dir: suite.DirWithChangeTimes(t) + "/idle", Remove: (*os.Root).RemoveAll})
+	defer c.Close()
+	c.holds[Job{}]++
+
+	const length = 40
+	d := newSealedDir(t, c)
+	for i := range length {
+		name := fmt.Sprint("sub/", i)
+		must(t, os.WriteFile(d.path+"/"+name, []byte("trace"), 0o600))
+		if traces := d.Return(t.Context()); !slices.Equal(traces, []string{name}) {
+			t.Fatalf("Return = %v, want %s", traces, name)
+		}
+
+		d = c.Take(Job{}, d.plan)
+		d.MoveTo(c.cfg.Dir + "-attempt")
+		must(t, os.WriteFile(d.path+"/"+name, nil, 0o600))
+		must(t, d.Seal())
+	}
+
+	if !d.snapshot.IsWatched() {
+		t.Errorf("the directory is not watched after %d tasks", length)
+	}
+
+	d.Return(t.Context())
+	c.release(Job{})
+	if d.snapshot.IsWatched() {
+		t.Error("the watch outlasts the list")
 	}
 }
 

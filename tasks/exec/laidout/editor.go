@@ -79,6 +79,21 @@ func (e *editor) repair() error {
 	return e.closeDirs(kept)
 }
 
+// watchIfScannedOften spares the further tasks of a long list the scans of a small directory. A task in a project needs two.
+func (e *editor) watchIfScannedOften(isSameList bool) {
+	entries := e.snapshot.Len()
+	if !isSameList || entries < minLateWatchedEntries || entries >= MinWatchedEntries {
+		e.scanned = 0
+		return
+	}
+
+	e.scanned += entries
+	if e.scanned >= maxScannedEntries {
+		e.scanned = 0
+		e.snapshot.WatchRecorded(e.root)
+	}
+}
+
 // noteTrace adds a change to the traces if it is more than one of the mode or the links.
 func (e *editor) noteTrace(c changes.Change) {
 	had := e.has[c.Name]

@@ -19,12 +19,26 @@ func (c *Cache) release(job Job) {
 	}
 	delete(c.holds, job)
 	surplus := c.surplusLocked()
+	watches := c.detachSmallLocked(job)
 	c.mu.Unlock()
 
+	for _, release := range watches {
+		release()
+	}
 	for _, name := range surplus {
 		c.Remove(name)
 	}
 	c.cfg.Budget.Trim()
+}
+
+// detachSmallLocked ends the watches that only a list has justified, because a worker can watch few directories.
+func (c *Cache) detachSmallLocked(job Job) (releases []func()) {
+	for _, d := range c.dirs {
+		if d.use.isIdle && d.use.job == job && len(d.has) < MinWatchedEntries {
+			releases = append(releases, d.snapshot.Detach())
+		}
+	}
+	return releases
 }
 
 // surplusLocked names the unused directories that are of no use, and the oldest ones beyond the limits.

@@ -72,6 +72,35 @@ func (s *Snapshot) Watch(dir string) {
 	}
 }
 
+// WatchRecorded is Watch for a snapshot that has records. The next comparison is still a scan.
+func (s *Snapshot) WatchRecorded(root *os.Root) {
+	if s.watch != nil {
+		return
+	}
+
+	s.Watch(root.Name())
+	if s.watch == nil {
+		return
+	}
+
+	s.watch.hasDoubt = true
+	for name, r := range s.records {
+		r.watch = noWatch
+		s.startWatching(root, name, r)
+	}
+}
+
+// Detach ends Watch without a system call. Any goroutine then calls release, which may take milliseconds.
+func (s *Snapshot) Detach() (release func()) {
+	w := s.watch
+	if w == nil {
+		return func() {}
+	}
+
+	s.watch = nil
+	return w.notifier.close
+}
+
 // IsWatched reports whether a comparison without changes costs nothing.
 func (s *Snapshot) IsWatched() bool { return s.watch != nil && len(s.watch.unwatched) == 0 }
 
