@@ -103,10 +103,15 @@ func (a *area) restore() error {
 		return nil
 	}
 
-	// The next comparison finds their entries.
+	known := a.snapshot.Len()
 	if err := a.snapshot.Record(a.storedRoot, sharedDirs); err != nil {
 		return err
 	}
+	if a.snapshot.Len() == known {
+		return nil
+	}
+
+	// The comparison has not entered the directories that were new.
 	return a.restore()
 }
 
