@@ -9,7 +9,7 @@
 //
 // The start of this program costs ten times as much as the mounts of a project. So a lasting helper, a starter, serves the boxes
 // without an image. For each program it gives a new thread a new mount namespace, mounts, and forks a child of the agent. The
-// thread then ends. A starter ends with the agent, or when it is idle.
+// thread then ends. A starter ends with the agent, when it is idle, or when the priority or the limits of the agent change.
 //
 // A program gets a helper of its own if it needs a process 1, limits or a low priority, and after any failure of a starter.
 //

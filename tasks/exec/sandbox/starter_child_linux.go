@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"slices"
@@ -30,8 +29,8 @@ type starterChild struct {
 	copies []int          // of descriptors, with numbers that no call replaces
 	err    error          // of the preparation
 
-	report uintptr // a pipe, which an exec closes
-	errno  byte    // for that pipe
+	gate uintptr // see forkProgram
+	word byte    // that is read or written there
 }
 
 type systemCall struct {
@@ -46,18 +45,20 @@ type cloneArguments struct {
 	cgroup uint64
 }
 
-// startProgram starts a child of the agent with the mounts of this thread. With an error, a pid is that of a child that has exited.
-func (o *startOrder) startProgram(p *Program, files []*os.File) (pid int, err error) {
-	var pipe [2]int
-	if err := unix.Pipe2(pipe[:], unix.O_CLOEXEC); err != nil {
-		return 0, os.NewSyscallError("pipe2", err)
+// forkProgram makes a child of the agent with the mounts of this thread. The child waits for a byte from the gate, and exits if
+// that is closed. So no program runs unless the agent knows its id. It answers with an error number, or closes the gate by its exec.
+func (o *startOrder) forkProgram(p *Program, files []*os.File) (pid int, gate *os.File, err error) {
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return 0, nil, os.NewSyscallError("socketpair", err)
 	}
-	failure := os.NewFile(uintptr(pipe[0]), "failure")
-	defer failure.Close()
+	defer unix.Close(pair[1])
 
 	c := &starterChild{clone: cloneArguments{flags: unix.CLONE_PARENT | unix.CLONE_CLEAR_SIGHAND}}
-	c.report = c.copyOf(uintptr(pipe[1]))
-	unix.Close(pipe[1])
+	c.gate = c.copyOf(uintptr(pair[1]))
+	c.add(unix.SYS_CLOSE, uintptr(pair[0]))
+	c.add(unix.SYS_CLOSE, socketFile)
+	c.add(unix.SYS_READ, c.gate, addressIn(c, &c.word), 1)
 
 	if !isRoot() {
 		c.addUserNamespace()
@@ -72,12 +73,10 @@ func (o *startOrder) startProgram(p *Program, files []*os.File) (pid int, err er
 	c.add(unix.SYS_EXECVE, c.text(p.Path), c.texts(p.Argv), c.texts(p.Env))
 
 	if pid, err = c.start(); err != nil {
-		return 0, err
+		unix.Close(pair[0])
+		return 0, nil, err
 	}
-	if errno, _ := io.ReadAll(failure); len(errno) > 0 {
-		return pid, syscall.Errno(errno[0])
-	}
-	return pid, nil
+	return pid, os.NewFile(uintptr(pair[0]), "gate"), nil
 }
 
 // addUserNamespace keeps programs from sharing a keyring, and from tracing each other or the starter.
@@ -204,13 +203,14 @@ func (c *starterChild) fork() (pid uintptr, errno syscall.Errno) {
 	}
 
 	for _, call := range c.calls {
-		if _, _, errno = syscall.RawSyscall6(call.number, call.args[0], call.args[1], call.args[2], call.args[3], 0, 0); errno != 0 {
+		_, _, errno = syscall.RawSyscall6(call.number, call.args[0], call.args[1], call.args[2], call.args[3], 0, 0)
+		if errno != 0 || call.number == unix.SYS_READ && c.word != goAhead {
 			break
 		}
 	}
 
-	c.errno = byte(errno)
-	syscall.RawSyscall6(unix.SYS_WRITE, c.report, uintptr(unsafe.Pointer(&c.errno)), 1, 0, 0, 0)
+	c.word = byte(errno)
+	syscall.RawSyscall6(unix.SYS_WRITE, c.gate, uintptr(unsafe.Pointer(&c.word)), 1, 0, 0, 0)
 	for {
 		syscall.RawSyscall6(unix.SYS_EXIT_GROUP, failedStatus, 0, 0, 0, 0, 0)
 	}

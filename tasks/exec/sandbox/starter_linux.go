@@ -3,12 +3,14 @@ package sandbox
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"runtime"
 	"slices"
 	"strconv"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -17,15 +19,19 @@ import (
 
 // This file is the agent's side of the starters.
 
-// ErrNotStarted is wrapped by the errors of StartQuickly after which no program runs. The caller then uses Start, which explains a failure.
+// ErrNotStarted is wrapped by all errors of StartQuickly. The caller then uses Start, which explains a failure.
 var ErrNotStarted = errors.New("no starter has started the program")
 
 // starter is a lasting helper process. It serves one start at a time, so one that hangs delays no other.
 type starter struct {
-	process *os.Process
-	socket  *os.File
-	ended   chan struct{}
+	process   *os.Process
+	socket    *os.File
+	ended     chan struct{}
+	inherited string // see inheritance
 }
+
+// starterWait bounds the wait for a starter, which may be stopped.
+const starterWait = 3 * time.Second
 
 var starters struct {
 	sync.Mutex // guards the fields below
@@ -43,19 +49,45 @@ func (b *Box) StartQuickly(r *Request) (pid int, err error) {
 	}
 
 	s, err := takeStarter()
+	if err == nil && s.inherited != inheritance() {
+		s.release(false)
+		err = errors.New("the settings of the agent have changed")
+	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrNotStarted, err)
 	}
 
 	pid, err = s.start(b, r)
 	s.release(err == nil || errors.As(err, new(*helperError)))
-	return pid, err
+	if err != nil {
+		return 0, fmt.Errorf("%w: %w", ErrNotStarted, err)
+	}
+	return pid, nil
 }
 
 // canUseStarters is false without clone3(2), and where the system calls for users have only 16 bits.
 func canUseStarters() bool {
 	_, _, errno := unix.RawSyscall(unix.SYS_CLONE3, 0, 0, 0)
 	return errno == unix.EINVAL && strconv.IntSize == 64
+}
+
+// inheritance describes what a child gets from this process, and what renice, ionice, chrt, taskset and prlimit can change.
+func inheritance() string {
+	const ofProcess = 1 // IOPRIO_WHO_PROCESS
+	self := os.Getpid()
+
+	// A value that cannot be read stays the same.
+	var processors unix.CPUSet
+	unix.SchedGetaffinity(self, &processors)
+	scheduling, _ := unix.SchedGetAttr(self, 0)
+	diskPriority, _, _ := unix.RawSyscall(unix.SYS_IOPRIO_GET, ofProcess, uintptr(self), 0)
+
+	text := fmt.Append(nil, processors, scheduling, diskPriority)
+	for _, name := range []string{"limits", "cgroup", "oom_score_adj"} {
+		value, _ := os.ReadFile("/proc/self/" + name)
+		text = append(text, value...)
+	}
+	return string(text)
 }
 
 func takeStarter() (s *starter, err error) {
@@ -88,9 +120,14 @@ func newStarter() (*starter, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("socketpair", err)
 	}
-	s := &starter{socket: os.NewFile(uintptr(pair[0]), "starter"), ended: make(chan struct{})}
+	s := &starter{socket: os.NewFile(uintptr(pair[0]), "starter"), ended: make(chan struct{}), inherited: inheritance()}
 	theirs := os.NewFile(uintptr(pair[1]), "starter")
 	defer theirs.Close()
+
+	wait := unix.NsecToTimeval(starterWait.Nanoseconds())
+	for _, option := range []int{unix.SO_SNDTIMEO, unix.SO_RCVTIMEO} {
+		unix.SetsockoptTimeval(pair[0], unix.SOL_SOCKET, option, &wait) // the arguments are valid
+	}
 
 	cmd.Env = []string{"GOMAXPROCS=1", starterVariable + "=1"}
 	cmd.Dir = "/"
@@ -159,40 +196,35 @@ func EndStarters() {
 func (s *starter) start(b *Box, r *Request) (pid int, err error) {
 	b.Close() // two mounts must not share an upper directory
 
-	var mounted, started startAnswer
-	var files []*os.File
-
 	o, descriptors := newStartOrder(b, r)
-	if err = sendAll(s.socket, o, descriptors); err == nil {
-		files, err = receiveAll(s.socket, &mounted)
+	if err := sendAll(s.socket, o, descriptors); err != nil {
+		return 0, err
 	}
 
-	switch {
-	case err != nil:
-		return 0, fmt.Errorf("%w: %w", ErrNotStarted, err)
-	case mounted.Failure != "":
-		return 0, fmt.Errorf("%w: %w", ErrNotStarted, &helperError{text: mounted.Failure})
+	var answer startAnswer
+	files, err := receiveAll(s.socket, &answer)
+	if err != nil {
+		return 0, err
 	}
+	if answer.Failure != "" {
+		return 0, &helperError{text: answer.Failure}
+	}
+
 	b.made = &namespaces{files: files[:1]}
 	b.merged = files[1]
+	gate := files[2]
+	defer gate.Close()
 
-	// From here on, a starter that dies may have started the program.
-	if _, err = s.socket.Write([]byte{goAhead}); err == nil {
-		_, err = receiveAll(s.socket, &started)
+	_, err = gate.Write([]byte{goAhead})
+	if errno, _ := io.ReadAll(gate); err != nil || len(errno) > 0 {
+		reapFailed(answer.Pid)
+		return 0, &helperError{text: "the program was not executed"}
 	}
-	if err != nil {
-		return 0, fmt.Errorf("the helper process has not answered: %w", err)
-	}
-
-	if started.Failure != "" {
-		reapFailed(started.Pid)
-		return 0, fmt.Errorf("%w: %w", ErrNotStarted, &helperError{text: started.Failure})
-	}
-	return started.Pid, nil
+	return answer.Pid, nil
 }
 
 func reapFailed(pid int) {
-	for pid != 0 {
+	for {
 		if _, err := unix.Wait4(pid, nil, 0, nil); err != unix.EINTR {
 			return
 		}

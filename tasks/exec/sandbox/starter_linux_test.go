@@ -86,10 +86,24 @@ func TestStarterGivesWhatAHelperProcessGives(t *testing.T) {
 	}
 }
 
-func TestKilledStarterFailsNoProgram(t *testing.T) {
-	p := newPlaceForStarter(t)
-	s := tool(p.overlay(), "say hello")
+func TestKilledOrStoppedStarterFailsNoProgram(t *testing.T) {
+	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
+		p := newPlaceForStarter(t)
+		s := tool(p.overlay(), "say hello")
 
-	must(t, syscall.Kill(p.runsBy(s, "hello\n"), syscall.SIGKILL))
-	p.prints(s, "hello\n")
+		must(t, syscall.Kill(p.runsBy(s, "hello\n"), sig))
+		p.prints(s, "hello\n")
+	}
+}
+
+func TestProgramGetsTheCurrentLimitsOfTheAgent(t *testing.T) {
+	p := newPlaceForStarter(t)
+	p.runsBy(tool(p.overlay()), "")
+
+	var limit syscall.Rlimit
+	must(t, syscall.Getrlimit(syscall.RLIMIT_CPU, &limit))
+	must(t, syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: 987654, Max: limit.Max}))
+	defer syscall.Setrlimit(syscall.RLIMIT_CPU, &limit)
+
+	p.mentions(tool(p.overlay(), "cat /proc/self/limits"), "987654")
 }

@@ -1,7 +1,6 @@
 package sandbox
 
 import (
-	"io"
 	"os"
 	"runtime"
 	"syscall"
@@ -18,7 +17,7 @@ const starterVariable = "SCAGENT_STARTER"
 // starterIdleTime is how long a starter waits for an order.
 const starterIdleTime = 30 * time.Second
 
-// goAhead is the byte by which the agent confirms that it has the mounts.
+// goAhead is the byte by which the agent lets a program begin.
 const goAhead = 1
 
 // closedFile stands for a gap in syscall.ProcAttr.Files.
@@ -33,10 +32,10 @@ type startOrder struct {
 	Setctty bool
 }
 
-// startAnswer is sent twice: for the mounts, with their namespace and Box.merged, and then for the program.
+// startAnswer comes with the mount namespace, Box.merged and the gate of forkProgram, unless it has a Failure.
 type startAnswer struct {
 	Failure string
-	Pid     int // with a Failure: the agent must reap it, unless it is 0
+	Pid     int
 }
 
 func newStartOrder(b *Box, r *Request) (o *startOrder, descriptors []int) {
@@ -72,7 +71,6 @@ func StarterMain(find Finder) int {
 
 	// Go has raised the limit of open files. Exec restores it, even if it fails.
 	syscall.Exec("", nil, nil)
-	syscall.CloseOnExec(socketFile)
 
 	socket := os.NewFile(socketFile, "starter")
 	for awaitOrder() {
@@ -82,20 +80,18 @@ func StarterMain(find Finder) int {
 			break
 		}
 
-		answered := make(chan startAnswer)
+		answered := make(chan struct{})
 		go func() {
+			defer close(answered)
 			runtime.LockOSThread() // without an unlock, so that the thread ends with its mounts
-			pid, err := o.carryOut(socket, files, find)
-			if err != nil {
-				answered <- startAnswer{Failure: err.Error(), Pid: pid}
-				return
+
+			if err := o.carryOut(socket, files, find); err != nil {
+				sendAll(socket, &startAnswer{Failure: err.Error()}, nil) // after an error, the next read fails
 			}
-			answered <- startAnswer{Pid: pid}
 		}()
 
-		answer := <-answered
+		<-answered
 		closeFiles(files)
-		sendAll(socket, &answer, nil) // after an error, the next read fails
 	}
 	return 0
 }
@@ -109,36 +105,37 @@ func awaitOrder() bool {
 	}
 }
 
-func (o *startOrder) carryOut(socket *os.File, files []*os.File, find Finder) (pid int, err error) {
+func (o *startOrder) carryOut(socket *os.File, files []*os.File, find Finder) error {
 	if err := unix.Unshare(unix.CLONE_FS | unix.CLONE_NEWNS); err != nil {
-		return 0, os.NewSyscallError("unshare", err)
+		return os.NewSyscallError("unshare", err)
 	}
 
 	namespace, err := os.Open("/proc/thread-self/ns/mnt")
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer namespace.Close()
 
 	merged, err := o.Order.makeMounts()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer merged.Close()
 
 	program, err := find(o.Order.Program)
 	if err != nil {
-		return 0, err
+		return err
 	}
 
 	if err := o.Order.forbidSetID(); err != nil {
-		return 0, err
+		return err
 	}
-	if err := sendAll(socket, &startAnswer{}, []int{int(namespace.Fd()), int(merged.Fd())}); err != nil {
-		return 0, err
+
+	pid, gate, err := o.forkProgram(program, files)
+	if err != nil {
+		return err
 	}
-	if _, err := io.ReadFull(socket, make([]byte, 1)); err != nil {
-		return 0, err
-	}
-	return o.startProgram(program, files)
+	defer gate.Close()
+
+	return sendAll(socket, &startAnswer{Pid: pid}, []int{int(namespace.Fd()), int(merged.Fd()), int(gate.Fd())})
 }
