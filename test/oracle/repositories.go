@@ -16,7 +16,7 @@ var checkouts = []string{
 // rareCheckouts are a list of their own, so that five seeds use all kinds.
 var rareCheckouts = []string{
 	`git clone -q --shared origin work`,
-	`git clone -q --separate-git-dir "$HOME/store-$$" origin work`,
+	`git clone -q --separate-git-dir origin/.git/store origin work && echo 'gitdir: ../origin/.git/store' >work/.git`,
 	`git clone -q origin work && git -C work update-index --split-index`,
 	`git clone -q origin work && git -C work sparse-checkout set --sparse-index none`,
 	`git clone -q origin work && git -C work -c protocol.file.allow=always submodule -q add ../origin sub`,
@@ -54,10 +54,13 @@ func clonedDependency(*dice) []step {
 func otherRepository(d *dice) []step {
 	const inspect = `for dir in */; do git -C $dir log --format=%s && git -C $dir status --short; done`
 
+	// The user's own settings of git do not travel.
+	const commit = "git -C lib -c user.name=test -c user.email=test@example.com commit -qm second --allow-empty"
+
 	return []step{
 		local("mkdir lib && cd lib && " + newRepository),
 		mapOver("touch lib/lib.h && git -C lib status --short >{}.txt", []string{"x", "y"}),
-		submit(d.oneOf("git -C lib gc -q", "git -C lib commit -qm second --allow-empty", "git -C lib mv lib.h new.h", "cp -r lib copy", "mv lib moved")),
+		submit(d.oneOf("git -C lib gc -q", commit, "git -C lib mv lib.h new.h", "cp -r lib copy", "mv lib moved")),
 		submit(inspect),
 		local(inspect),
 	}
