@@ -128,8 +128,11 @@ func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Ev
 	fetch := &delivery.Fetch{Job: id, Agent: j.a.service, Results: results, Receiver: r, Waiting: j.warn}
 	fetch.Write = func(ctx context.Context, e *api.StreamEvent) error {
 		notes, err := r.ReceiveResult(ctx, e)
-		notices.Show(e.Result, notice.Context{})
-		j.warnAbout(e.Result.ID, slices.DeleteFunc(notes, func(n note.Note) bool { return strings.Contains(e.Result.Notice, n.Text) }))
+
+		t := e.Result
+		notices.Show(t, notice.Context{})
+		wasShown := func(n note.Note) bool { return strings.Contains(t.Notice, n.Text) }
+		j.warnAbout(t.ID, slices.DeleteFunc(notes, wasShown))
 		return err
 	}
 

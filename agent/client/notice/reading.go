@@ -45,7 +45,7 @@ func (r *reading) readRemarks() {
 		r.add(SetupWarning, "%s", cause.SetupWarning)
 	}
 
-	rest := strings.TrimPrefix(strings.TrimSuffix(t.Notice, cause.SetupWarning), cause.Omission)
+	rest := strings.TrimPrefix(strings.TrimSuffix(t.Notice, t.Cause.OrZero().SetupWarning), cause.Omission)
 	switch rest = strings.Trim(rest, "; "); {
 	case rest == "":
 	case cause.Is(tasks.CauseLeftProcesses):
