@@ -35,6 +35,7 @@ type Projects struct {
 	mu       sync.Mutex
 	searches map[searchKey]*pathSearch
 	probes   map[[2]string]pathProbe // by Path and Alias
+	used     map[string]bool         // by Config.keyOfCaches
 }
 
 type pathProbe struct {
@@ -52,6 +53,7 @@ func NewProjects(root string, u *process.User, private []string) *Projects {
 		canProtect:      sync.OnceValue(func() bool { return sandbox.ProbeProtection() == nil }),
 		searches:        map[searchKey]*pathSearch{},
 		probes:          map[[2]string]pathProbe{},
+		used:            map[string]bool{},
 	}
 }
 

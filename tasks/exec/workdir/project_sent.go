@@ -10,10 +10,7 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
@@ -37,48 +34,6 @@ func partsOf(t *tasks.Task) (all []*tasks.Content) {
 		all = append(all, parts...)
 	}
 	return all
-}
-
-// maxOpenings is how many parts are fetched at once. After a build, each needs a few round trips and few bytes.
-const maxOpenings = 8
-
-// holdSentTrees keeps the trees of an attempt in the cache. Its end needs them, and the master may be away by then.
-func holdSentTrees(ctx context.Context, a *tasks.Attempt) (release func(), _ error) {
-	trees := partsOf(a.Task)
-	for _, layer := range sentLayers(a.Task) {
-		if layer.Tree != nil {
-			trees = append(trees, layer.Tree)
-		}
-	}
-
-	held := make([]io.ReadCloser, len(trees))
-	release = func() {
-		for _, content := range held {
-			if content != nil {
-				content.Close()
-			}
-		}
-	}
-
-	var openings errgroup.Group
-	var hasFailed atomic.Bool
-	openings.SetLimit(maxOpenings)
-	for i := 0; i < len(trees) && !hasFailed.Load(); i++ {
-		openings.Go(func() (err error) {
-			if held[i], err = openContent(ctx, a, trees[i], projectContents); err != nil {
-				hasFailed.Store(true)
-				return err
-			}
-			label(held[i], "a part of "+path.Base(a.Task.Project.Path))
-			return nil
-		})
-	}
-
-	if err := openings.Wait(); err != nil {
-		release()
-		return nil, err
-	}
-	return release, nil
 }
 
 // sentEntry is the state in which an entry was sent.
