@@ -134,6 +134,10 @@ func (a *area) isSharedDir(name string) bool {
 
 // undo removes a new entry. In the upper layer of an overlay, that may stand for a file from below.
 func (a *area) undo(change changes.Change) error {
+	if change.Kind == changes.Changed && a.snapshot.IsIntact(a.storedRoot, change.Name) {
+		return nil
+	}
+
 	name := filepath.FromSlash(change.Name)
 	if a.discard != nil && change.Kind != changes.Removed {
 		a.discard(name)

@@ -132,9 +132,13 @@ func (c *comparison) compareEntry(parent *os.Root, name string, info fs.FileInfo
 		present.modified = r.state.modified
 	}
 
-	switch {
-	case present != r.state || !r.hasSumOf(parent, name):
+	if present != r.state || !r.hasSumOf(parent, name) {
 		c.add(name, Changed)
+		return
+	}
+	r.mayBeWritten = false
+
+	switch {
 	case info.ModTime().UnixNano() != r.state.modified && !c.isLive():
 		c.add(name, Touched)
 	case !c.needsSum(r, c.now):

@@ -128,7 +128,41 @@ func (w *watch) noteLive(name string, e event) {
 	w.suspects[name] = true
 	if r != nil {
 		r.isQuiet = false
+		r.mayBeWritten = r.mayBeWritten || !e.isOfMetadata
 	}
+}
+
+// IsIntact reports whether a file that Compare has just found changed is known to differ only in its change time and its
+// number of names. A hard link has that effect, and so has a chmod to the same mode.
+func (s *Snapshot) IsIntact(root *os.Root, name string) bool {
+	r := s.records[name]
+	if !s.seesAllWrites(r) || r.mayBeWritten {
+		return false
+	}
+
+	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+
+	info, err := f.Stat()
+	if err != nil {
+		return false
+	}
+
+	present := stateOf(info)
+	present.changed = r.state.changed
+	present.links = r.state.links
+	return present == r.state && !fsutil.HasWriter(f) && !hasAttributes(f)
+}
+
+// seesAllWrites reports whether a file has a watch of its own, which serves all of its names. r may be nil.
+func (s *Snapshot) seesAllWrites(r *record) bool {
+	if !s.isLive() || s.watch == nil || s.live.Overlay != "" { // see watchInOverlay
+		return false
+	}
+	return r != nil && r.state.mode.IsRegular() && r.watch != noWatch
 }
 
 // mayStayMapped reports whether an opening is worth a check for writers, which costs as much as reading a small file.

@@ -20,7 +20,7 @@ const (
 	fileEvents = unix.IN_ATTRIB | unix.IN_MODIFY | unix.IN_CLOSE_WRITE
 
 	liveDirEvents  = dirEvents&^unix.IN_OPEN | fileEvents
-	liveFileEvents = unix.IN_ATTRIB | unix.IN_OPEN
+	liveFileEvents = fileEvents | unix.IN_OPEN
 )
 
 // assuredLiveWatches is how many watches a Live gets for directories even beyond the share of this process.
@@ -186,10 +186,11 @@ func parseEvent(b []byte) (e event, mask uint32, rest []byte) {
 	end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(b[lengthOffset:])
 
 	e = event{
-		id:        watchID(binary.NativeEndian.Uint32(b)),
-		child:     string(bytes.TrimRight(b[unix.SizeofInotifyEvent:end], "\x00")),
-		isOpening: mask&unix.IN_OPEN != 0,
-		isEnd:     mask&unix.IN_IGNORED != 0,
+		id:           watchID(binary.NativeEndian.Uint32(b)),
+		child:        string(bytes.TrimRight(b[unix.SizeofInotifyEvent:end], "\x00")),
+		isOpening:    mask&unix.IN_OPEN != 0,
+		isOfMetadata: mask == unix.IN_ATTRIB,
+		isEnd:        mask&unix.IN_IGNORED != 0,
 	}
 	return e, mask, b[end:]
 }

@@ -2,6 +2,8 @@
 
 package changes
 
+import "os"
+
 // Only Linux reports changes. Other systems scan.
 
 type watchID int32
@@ -13,6 +15,8 @@ type notifier struct{}
 func newNotifier(string) *notifier { return nil }
 
 func newLiveNotifier() *notifier { return nil }
+
+func hasAttributes(*os.File) bool { return true }
 
 func isLocal(string) bool { return false }
 

@@ -30,8 +30,9 @@ type record struct {
 	watch  watchID
 
 	// Only a live snapshot sets these.
-	isQuiet  bool  // no event has put the sum in doubt
-	readings uint8 // openings that have left no writer
+	isQuiet      bool  // no event has put the sum in doubt
+	mayBeWritten bool  // since it was last found equal
+	readings     uint8 // openings that have left no writer
 }
 
 // New returns an empty snapshot. trustsTimes comes from TimesShowWrites.

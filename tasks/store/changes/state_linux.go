@@ -17,9 +17,19 @@ func systemStateOf(info fs.FileInfo) state {
 // layoutFlags are the flags of chattr(1) that ext4 sets when a directory grows: index, extents and inline data.
 const layoutFlags = 0x1000 | 0x80000 | 0x10000000
 
-func addAttributes(sum *maphash.Hash, f *os.File, buffer []byte) error {
+func flagsOf(f *os.File) uint32 {
 	flags, _ := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS) // an error: the file system has none
-	maphash.WriteComparable(sum, flags&^layoutFlags)
+	return flags &^ layoutFlags
+}
 
+func addAttributes(sum *maphash.Hash, f *os.File, buffer []byte) error {
+	maphash.WriteComparable(sum, flagsOf(f))
 	return addExtendedAttributes(sum, f, buffer)
+}
+
+// hasAttributes reports whether a file may have flags of chattr(1) or extended attributes.
+func hasAttributes(f *os.File) bool {
+	size, err := unix.Flistxattr(int(f.Fd()), nil)
+	lacksExtended := size == 0 || err == unix.ENOTSUP
+	return !lacksExtended || flagsOf(f) != 0
 }

@@ -59,8 +59,9 @@ type event struct {
 	id    watchID
 	child string // empty: the entry itself
 
-	isOpening bool
-	isEnd     bool // the entry is no longer watched
+	isOpening    bool
+	isOfMetadata bool // of a file, such as its mode or its number of names
+	isEnd        bool // the entry is no longer watched
 }
 
 // Watch lets the kernel report what is touched, so that Compare reads only that. It must precede the first Record, and Close must
@@ -145,6 +146,7 @@ func (w *watch) drain(countsOpenings bool) {
 		each.hasDoubt = true
 		for _, r := range each.snapshot.records {
 			r.isQuiet = false
+			r.mayBeWritten = true
 		}
 	}
 }
