@@ -90,7 +90,22 @@ func inheritance() string {
 	return string(text)
 }
 
-func takeStarter() (s *starter, err error) {
+func takeStarter() (*starter, error) {
+	s, err := reserveStarter()
+	if s != nil || err != nil {
+		return s, err
+	}
+
+	if s, err = newStarter(); err != nil {
+		starters.Lock()
+		starters.busy--
+		starters.Unlock()
+	}
+	return s, err
+}
+
+// reserveStarter counts one more as busy. It returns nil if the caller must start that one.
+func reserveStarter() (s *starter, _ error) {
 	starters.Lock()
 	defer starters.Unlock()
 
@@ -100,10 +115,6 @@ func takeStarter() (s *starter, err error) {
 		starters.idle = starters.idle[:last]
 	case starters.busy >= maxStarters():
 		return nil, errors.New("all are busy")
-	default:
-		if s, err = newStarter(); err != nil {
-			return nil, err
-		}
 	}
 
 	starters.busy++
