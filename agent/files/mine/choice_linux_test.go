@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/agent/files/mine"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/test/harness/snapshottest"
 )
@@ -279,5 +280,36 @@ func TestDirectoryIsNamedWhenItFirstEnters(t *testing.T) {
 
 	if want := []string{h.Root + "/a", h.Root + "/b"}; !slices.Equal(got, want) {
 		t.Errorf("the named directories are %q, want %q", got, want)
+	}
+}
+
+func TestVariablesThatACommandCanReadAreNamed(t *testing.T) {
+	h := snapshottest.NewHost(t)
+	h.Env["HOME"] = "$ROOT/me"
+	h.Env["PATH"] = "$ROOT/usr/bin"
+	h.Write("usr/bin/tool 755 xTOOL_FILEx,TOOL_DIRS,TOOL_PRIVATE,TOOL_KEY,TOOL_GONE,TOOL_TEXT,NOT_UNREAD,HOME",
+		"me/settings 644 a", "me/plugins/a 644 a", "me/private 600 a")
+
+	for name, value := range map[string]string{
+		"TOOL_FILE":    "$ROOT/me/settings",
+		"TOOL_DIRS":    "/nowhere:$ROOT/me/plugins",
+		"TOOL_PRIVATE": "$ROOT/me/private",
+		"TOOL_KEY":     "$ROOT/me/settings",
+		"TOOL_GONE":    "$ROOT/me/gone",
+		"TOOL_TEXT":    "password:$ROOT/me/settings",
+		"UNREAD":       "$ROOT/me/settings",
+	} {
+		t.Setenv(name, "") // the process supplies the names
+		h.Env[name] = value
+	}
+
+	var got []mine.UnsentVariable
+	h.Options.Commands = []string{"absent", "tool"}
+	h.Options.Unsent = func(variables []mine.UnsentVariable) { got = variables }
+	h.Freeze()
+
+	want := []mine.UnsentVariable{{Name: "TOOL_DIRS"}, {Name: "TOOL_FILE", File: h.Root + "/me/settings"}}
+	if !slices.Equal(got, want) {
+		t.Errorf("the named variables are %v, want %v", got, want)
 	}
 }

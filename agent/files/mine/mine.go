@@ -34,6 +34,7 @@ const Name = "mine"
 type Options struct {
 	Include, Exclude []string
 	Programs         []string // that the tasks name by their paths
+	Commands         []string // that the tasks call, by name or path; only for Unsent
 	Project          string   // travels by itself
 	Private          []string // files with secrets
 
@@ -51,7 +52,12 @@ type Options struct {
 	Entered func(dirs []catalog.DirSize)
 	// Unsettled receives the files that were still changing during the last scan. The snapshot may lack them, or mix their versions.
 	Unsettled func(paths []string)
+	// Unsent receives the variables that Commands can read, and that tasks lack, if there are any.
+	Unsent func([]UnsentVariable)
 }
+
+// UnsentVariable names a path in the user's home.
+type UnsentVariable = survey.UnsentVariable
 
 // CheckHost returns an error if this host cannot send its programs.
 func CheckHost() error { return checkSystem(runtime.GOOS) }
@@ -154,6 +160,11 @@ func (o *Options) report(found *survey.Survey) {
 	}
 	if o.Withheld != nil && len(withheld) > 0 {
 		o.Withheld(withheld)
+	}
+
+	unsent := found.UnsentVariables(o.Commands)
+	if o.Unsent != nil && len(unsent) > 0 {
+		o.Unsent(unsent)
 	}
 }
 

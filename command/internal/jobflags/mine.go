@@ -67,10 +67,14 @@ func checkAgentSendsPrograms(ctx context.Context, c *client.Client) error {
 
 // mineOptions returns the options of the snapshot.
 func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
+	commands := o.calledPrograms(e.Getenv("HOME"))
+	isName := func(word string) bool { return !strings.Contains(word, "/") }
+
 	options := mine.Options{
 		Include:  o.image.include,
 		Exclude:  o.image.exclude,
-		Programs: o.namedPrograms(e.Getenv("HOME")),
+		Programs: slices.DeleteFunc(slices.Clone(commands), isName),
+		Commands: slices.Compact(slices.Sorted(slices.Values(commands))),
 		Private:  []string{o.Local.SecretFile(e)},
 		Getenv:   e.Getenv,
 		System:   e.SystemDirs,
@@ -78,6 +82,7 @@ func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 
 		Entered:   func(dirs []catalog.DirSize) { o.informOf(e, enteredNotice(dirs)) },
 		Unsettled: func(paths []string) { o.warnOf(e, unsettledNotice(paths)) },
+		Unsent:    func(variables []mine.UnsentVariable) { o.informOf(e, o.unsentNotice(variables)) },
 	}
 	if o.located != nil {
 		options.Project = o.located.Path
@@ -103,8 +108,8 @@ func (o *Job) freezeProgress(ctx context.Context, e *cmdutil.Env, c *client.Clie
 	}
 }
 
-// namedPrograms returns the words of the line that may be paths of programs.
-func (o *Job) namedPrograms(home string) []string {
+// calledPrograms returns the words of the line that may be names or paths of programs.
+func (o *Job) calledPrograms(home string) []string {
 	words := strings.Fields(o.interpreter)
 	if o.Shell == "" && len(o.Operands) > 0 {
 		words = append(words, o.Operands[0])
@@ -115,7 +120,7 @@ func (o *Job) namedPrograms(home string) []string {
 		first := commands[0][0]
 		words = append(words, strings.NewReplacer("~/", home+"/", "$HOME/", home+"/").Replace(first))
 	}
-	return slices.DeleteFunc(words, func(word string) bool { return !strings.Contains(word, "/") })
+	return words
 }
 
 // ListPrograms writes the directories of -image mine for a dry run that asks no agent.

@@ -65,6 +65,26 @@ func unsettledNotice(paths []string) string {
 		strings.Join(abridged(paths, maxNames), ", ") + "; submit again after an upgrade, or leave them out with -image-exclude"
 }
 
+// unsentNotice returns "" if the line gives all variables.
+func (o *Job) unsentNotice(variables []mine.UnsentVariable) string {
+	var flags string
+	for _, v := range variables {
+		if _, isGiven := o.env[v.Name]; isGiven || slices.Contains(o.secretNames, v.Name) {
+			continue
+		}
+
+		flags += " -env " + tasks.QuoteWord(v.Name)
+		if v.File != "" {
+			flags += " -image-in " + tasks.QuoteWord(v.File)
+		}
+	}
+
+	if flags == "" {
+		return ""
+	}
+	return "the command can read variables of yours that -image mine lacks, so results may differ; add:" + flags
+}
+
 // abridged replaces the items beyond a limit with their number.
 func abridged(items []string, limit int) []string {
 	if len(items) <= limit {

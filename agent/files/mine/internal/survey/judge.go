@@ -36,7 +36,7 @@ var traceName = text.MustCompile(`(?i)^(_*py|\.?c)?cache_*$|[._-]caches?$|^\..*h
 // mixedNames are settings that change results, and that often have a password too.
 var mixedNames = []string{".Renviron", "pip.conf", "uv.toml", ".condarc", ".mambarc", ".npmrc", ".yarnrc", ".yarnrc.yml"}
 
-// NewJudge returns the judge for a user, who has excluded some absolute paths.
+// NewJudge returns a Judge for the environment of a user. excluded has the absolute paths of -image-exclude.
 func NewJudge(getenv func(string) string, excluded []string) *Judge {
 	c := &choice{Wish: &Wish{Env: map[string]string{}}, home: realPath(getenv("HOME"))}
 	inHome := func(variable, usual string) string {
@@ -60,7 +60,7 @@ func withRealPaths(paths []string) []string {
 
 // Of returns the verdict for a clean absolute path. That of a link depends on its target too, which would travel with it.
 func (j *Judge) Of(path string) Verdict {
-	if slices.Contains(mixedNames, filepath.Base(path)) && isWithin(path, j.choice.home) && !j.isNever(path) && realPath(path) != "" {
+	if j.isMixedSetting(path) {
 		return Private
 	}
 	if j.mustStay(path) {
@@ -69,7 +69,12 @@ func (j *Judge) Of(path string) Verdict {
 
 	real := realPath(path)
 	info, err := os.Lstat(real)
-	if err != nil || !info.IsDir() && !info.Mode().IsRegular() || j.mustStay(real) || j.choice.isOfAgent(real) {
+	if err != nil {
+		return Unmentioned
+	}
+
+	isSpecial := !info.IsDir() && !info.Mode().IsRegular()
+	if isSpecial || j.mustStay(real) || j.choice.isOfAgent(real) {
 		return Unmentioned
 	}
 
@@ -89,6 +94,17 @@ func (j *Judge) Of(path string) Verdict {
 	return verdict
 }
 
+// isMixedSetting reports whether the user's home has a file of mixedNames at a path.
+func (j *Judge) isMixedSetting(path string) bool {
+	if !slices.Contains(mixedNames, filepath.Base(path)) {
+		return false
+	}
+	if !isWithin(path, j.choice.home) || j.isNever(path) {
+		return false
+	}
+	return realPath(path) != ""
+}
+
 func (j *Judge) isWide(path string) bool {
 	return path == filepath.Dir(path) || slices.ContainsFunc(j.wide, func(dir string) bool { return isWithin(dir, path) })
 }
@@ -105,7 +121,8 @@ func (j *Judge) isNever(path string) bool {
 }
 
 func (j *Judge) mustStay(path string) bool {
-	if j.isWide(path) || isVolatile(path) && !isWithin(path, j.choice.home) || j.isNever(path) {
+	isOfRunningHost := isVolatile(path) && !isWithin(path, j.choice.home)
+	if j.isWide(path) || isOfRunningHost || j.isNever(path) {
 		return true
 	}
 

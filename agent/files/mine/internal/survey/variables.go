@@ -21,24 +21,33 @@ func (c *choice) variables() (env []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
 		value := c.Env[name]
 		isSetting := slices.Contains(settings, name) || strings.HasPrefix(name, "LC_") || slices.Contains(libraryVariables, name)
-		isOwn := slices.Contains(shellVariables, name) || strings.HasPrefix(name, "SCAGENT_")
+		if value == "" || isOwnVariable(name) {
+			continue
+		}
 
-		if value != "" && !isOwn && (isSetting || c.namesInstallation(value)) {
+		if isSetting || slices.ContainsFunc(pathsIn(value), c.isInInstallation) {
 			env = append(env, name+"="+value)
 		}
 	}
 	return env
 }
 
-// namesInstallation reports whether a value is a path in an installation, or a list of paths with such a one. A list with any
-// other text may have a password.
-func (c *choice) namesInstallation(value string) bool {
+func isOwnVariable(name string) bool {
+	return slices.Contains(shellVariables, name) || strings.HasPrefix(name, "SCAGENT_")
+}
+
+// pathsIn returns nil unless a value is a path, or a list of paths. A list with any other text may have a password.
+func pathsIn(value string) []string {
 	paths := filepath.SplitList(value)
 	isText := func(path string) bool {
 		first, _, _ := strings.Cut(path, "/")
 		return first != "" && first != "." && first != ".."
 	}
-	return !slices.ContainsFunc(paths, isText) && slices.ContainsFunc(paths, c.isInInstallation)
+
+	if slices.ContainsFunc(paths, isText) {
+		return nil
+	}
+	return paths
 }
 
 // isInInstallation reports whether a value is an existing path in an installation, such as that of VIRTUAL_ENV or GDAL_DATA.

@@ -1,0 +1,122 @@
+package survey
+
+import (
+	"bytes"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// A program that lacks a variable never looks for the path in it, so no worker can report that path. The evidence is here: the
+// file of the program contains the name of the variable.
+
+const (
+	maxSearchedBytes = 64 << 20
+	minSearchedName  = 4 // a shorter one occurs in any large file
+)
+
+// UnsentVariable names a path in the user's home, and stays here.
+type UnsentVariable struct {
+	Name string
+	File string // its value, if that is one regular file
+}
+
+// UnsentVariables returns those that some commands can read. A command is a path, or a name in PATH.
+func (s *Survey) UnsentVariables(commands []string) (found []UnsentVariable) {
+	c := s.choice
+	names := s.unsentPathVariables()
+	if len(names) == 0 {
+		return nil
+	}
+
+	isRead := map[string]bool{}
+	for _, command := range commands {
+		program := c.readProgram(command)
+		for _, name := range names {
+			isRead[name] = isRead[name] || containsWord(program, name)
+		}
+	}
+
+	for _, name := range names {
+		if !isRead[name] {
+			continue
+		}
+
+		v := UnsentVariable{Name: name}
+		if info, err := os.Stat(c.Env[name]); err == nil && info.Mode().IsRegular() {
+			v.File = c.Env[name]
+		}
+		found = append(found, v)
+	}
+	return found
+}
+
+// unsentPathVariables returns the variables that tasks lack, and that name a path which may be advised.
+func (s *Survey) unsentPathVariables() (names []string) {
+	c := s.choice
+	judge := NewJudge(func(name string) string { return c.Env[name] }, slices.Concat(c.Exclude, c.Private))
+	isAdvisable := func(path string) bool {
+		real := realPath(path)
+		return real != "" && isWithin(real, c.home) && judge.Of(filepath.Clean(path)) == Advisable
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
+		if len(name) < minSearchedName || isOwnVariable(name) || traceName.MatchString(name) {
+			continue
+		}
+
+		isSent := slices.Contains(s.Env, name+"="+c.Env[name])
+		if !isSent && slices.ContainsFunc(pathsIn(c.Env[name]), isAdvisable) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// readProgram returns nil if a command is missing, unreadable or too large.
+func (c *choice) readProgram(command string) []byte {
+	dirs := filepath.SplitList(c.Env["PATH"])
+	if strings.Contains(command, "/") {
+		dirs = []string{""}
+	}
+
+	for _, dir := range dirs {
+		path := filepath.Join(dir, command)
+		info, err := os.Stat(path)
+		if err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		if info.Size() > maxSearchedBytes {
+			return nil
+		}
+
+		contents, _ := os.ReadFile(path)
+		return contents
+	}
+	return nil
+}
+
+// containsWord ignores a name that is part of a longer one in capitals. Rust and Go store their strings without separators, so
+// other letters may surround it.
+func containsWord(text []byte, name string) bool {
+	continuesName := func(at int) bool {
+		if at < 0 || at >= len(text) {
+			return false
+		}
+		return text[at] == '_' || 'A' <= text[at] && text[at] <= 'Z'
+	}
+
+	for from := 0; ; from += len(name) {
+		distance := bytes.Index(text[from:], []byte(name))
+		if distance < 0 {
+			return false
+		}
+
+		from += distance
+		if !continuesName(from-1) && !continuesName(from+len(name)) {
+			return true
+		}
+	}
+}
