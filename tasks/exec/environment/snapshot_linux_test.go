@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,6 +26,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/test/harness/snapshottest"
@@ -38,6 +40,8 @@ type snapshotRig struct {
 	work  workdir.Config
 	blobs string
 	image *tasks.Image
+
+	fallbacks *fallback.Log
 
 	mu      sync.Mutex
 	asked   []string                               // the hashes of files, or of packs without FUSE
@@ -62,7 +66,8 @@ func newSnapshotRig(t *testing.T, hasFUSE bool, files ...string) *snapshotRig {
 	room := budget.New(budget.Config{Dir: state, Bytes: 1 << 30})
 	t.Cleanup(room.Close)
 
-	cfg := rootfs.Config{Dir: state + "/images", Budget: room, Temporary: true}
+	r.fallbacks = fallback.New(slog.New(slog.DiscardHandler))
+	cfg := rootfs.Config{Dir: state + "/images", Budget: room, Fallbacks: r.fallbacks, Temporary: true}
 	if hasFUSE {
 		device, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 		if err != nil {
@@ -318,6 +323,10 @@ func TestEndOfTheServerLosesTheAttemptWhateverItsStatus(t *testing.T) {
 
 	r.before(hashOf("data\n"), nil)
 	r.wantPrinted(tasks.Task{Shell: readsData}, "data")
+
+	if counts := r.fallbacks.Counts(); counts["snapshot_server_ended"] != 1 {
+		t.Errorf("the fallbacks are %v, want snapshot_server_ended once", counts)
+	}
 }
 
 func TestTaskThatWaitsForAFileCanBeCancelled(t *testing.T) {

@@ -17,10 +17,13 @@ import (
 )
 
 // newSealedDir lays out the files sub/0 to sub/49.
-func newSealedDir(t *testing.T, c *Cache) *Dir {
+func newSealedDir(t *testing.T, c *Cache) *Dir { return newSealedDirWith(t, c, 1) }
+
+// newSealedDirWith is newSealedDir with a value for Entry.Content.
+func newSealedDirWith(t *testing.T, c *Cache, content uint64) *Dir {
 	plan := NewPlan(nil)
 	for i := range 50 {
-		must(t, plan.Add(&Entry{Name: fmt.Sprint("sub/", i), Mode: 0o600, Content: 1}))
+		must(t, plan.Add(&Entry{Name: fmt.Sprint("sub/", i), Mode: 0o600, Content: content}))
 	}
 
 	d := c.Take(Job{}, plan)
@@ -37,6 +40,21 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func logFallbacks(c *Cache) *fallback.Log {
+	log := fallback.New(slog.New(slog.DiscardHandler))
+	c.SetFallbacks(log)
+	return log
+}
+
+func wantFallbacks(t *testing.T, log *fallback.Log, want map[string]uint64) {
+	t.Helper()
+	for reason, got := range log.Counts() {
+		if got != want[reason] {
+			t.Errorf("%s is counted %d times, want %d", reason, got, want[reason])
+		}
 	}
 }
 
@@ -69,16 +87,37 @@ func TestDirectoryGivesWayToTheContentsOfItsTask(t *testing.T) {
 	d := newSealedDir(t, c)
 	d.Return(t.Context())
 
+	log := logFallbacks(c)
 	c.Take(Job{}, d.plan)
 	if left, err := os.ReadDir(c.cfg.Dir); err != nil || len(left) > 0 {
 		t.Errorf("the cache has %v, %v; want nothing", left, err)
 	}
+	wantFallbacks(t, log, map[string]uint64{"dir_no_space": 1})
+}
+
+func TestListWithUnrelatedInputsStopsTakingDirectories(t *testing.T) {
+	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
+	defer c.Close()
+	log := logFallbacks(c)
+	c.holds[Job{}]++
+
+	// The first task finds no directory, which is not a miss.
+	for i := range uint64(1 + maxMisses) {
+		if !c.Helps(Job{}) {
+			t.Fatalf("Helps = false after %d tasks, want true", i)
+		}
+		newSealedDirWith(t, c, 1+i).Return(t.Context())
+	}
+
+	if c.Helps(Job{}) {
+		t.Errorf("Helps = true after %d misses, want false", maxMisses)
+	}
+	wantFallbacks(t, log, map[string]uint64{"dir_none_idle": 1, "dir_little_in_common": 1})
 }
 
 func TestNewAndDroppedDirectoriesHaveReasons(t *testing.T) {
-	log := fallback.New(slog.New(slog.DiscardHandler))
 	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
-	c.SetFallbacks(log)
+	log := logFallbacks(c)
 
 	d := newSealedDir(t, c)
 	must(t, os.Chmod(d.path, 0o755))
@@ -88,12 +127,7 @@ func TestNewAndDroppedDirectoriesHaveReasons(t *testing.T) {
 	d.Return(t.Context())
 	c.Take(Job{}, d.plan).Abandon()
 
-	want := map[string]uint64{"dir_none_idle": 2, "dir_error": 1, "dir_abandoned": 1}
-	for reason, got := range log.Counts() {
-		if got != want[reason] {
-			t.Errorf("%s is counted %d times, want %d", reason, got, want[reason])
-		}
-	}
+	wantFallbacks(t, log, map[string]uint64{"dir_none_idle": 2, "dir_error": 1, "dir_abandoned": 1})
 }
 
 func TestLongListStopsScanningASmallDirectory(t *testing.T) {

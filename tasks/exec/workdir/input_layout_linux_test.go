@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"math"
 	"os"
 	"os/exec"
@@ -19,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -28,6 +30,7 @@ type layoutHost struct {
 	t                testing.TB
 	cfg              *workdir.Config
 	budget           *budget.Budget
+	fallbacks        *fallback.Log
 	project          string
 	view             *workdir.View // nil: none
 	task             tasks.Task
@@ -49,6 +52,9 @@ func newLayoutHost(t testing.TB, disk string, u *process.User) *layoutHost {
 	h.cfg.Layouts = workdir.NewLayouts(h.cfg.Root, u, h.budget)
 	t.Cleanup(h.cfg.Layouts.Close)
 	h.must(workdir.MakeRoot(h.cfg.Root))
+
+	h.fallbacks = fallback.New(slog.New(slog.DiscardHandler))
+	h.cfg.Layouts.SetFallbacks(h.fallbacks)
 
 	h.writeProject(h.project, "a", "a/b", "c")
 	h.pack()
@@ -179,6 +185,13 @@ func (h *layoutHost) wantNewDirectory(step func()) {
 	}
 }
 
+func (h *layoutHost) wantOneFallback(reason string) {
+	h.t.Helper()
+	if counts := h.fallbacks.Counts(); counts[reason] != 1 {
+		h.t.Errorf("the fallbacks are %v, want %s once", counts, reason)
+	}
+}
+
 func TestNextTaskGetsOnlyTheDifference(t *testing.T) {
 	for _, disk := range []string{"", "/dev/shm"} {
 		h := newLayoutHost(t, disk, nil)
@@ -228,6 +241,17 @@ func TestBudgetListsAndClearsDirectory(t *testing.T) {
 			t.Errorf("after Clear there are %q", left)
 		}
 	})
+	h.wantOneFallback("dir_no_space")
+}
+
+func TestTaskWithAClosedDirectoryRunsWithoutAPlan(t *testing.T) {
+	h := newLayoutHost(t, "", nil)
+
+	// Only some agents have the right to read such a directory.
+	h.task.Inputs = append(h.task.Inputs, tasks.Input{Name: "closed", Mode: uint32(fs.ModeDir | 0o300)})
+
+	h.run(func(string) {})
+	h.wantOneFallback("dir_no_plan")
 }
 
 func TestFileThatChangesBetweenJobsIsRepaired(t *testing.T) {
@@ -266,6 +290,7 @@ func TestSurvivingProcessCostsTheDirectory(t *testing.T) {
 
 		survivor.Process.Kill()
 		survivor.Wait()
+		h.wantOneFallback("dir_in_use")
 	}
 }
 

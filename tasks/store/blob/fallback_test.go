@@ -15,21 +15,33 @@ func TestWholeBlobHasOneReason(t *testing.T) {
 		}
 	}
 
-	for want, prepare := range map[string]func(*meteredLink){
-		"":                     func(*meteredLink) {},
-		"blob_fast_link":       func(l *meteredLink) { l.speed = 1e9 },
-		"blob_not_described":   func(l *meteredLink) { l.isOld = true },
-		"blob_assembly_failed": func(l *meteredLink) { l.alter = spoilRanges },
+	similar := noise(300_000)
+	unrelated := noise(300_001)
+	tooLarge := noise(301_000 * maxBaseFactor)
+
+	for want, c := range map[string]struct {
+		earlier []byte // the blob that the host has sent before
+		prepare func(*meteredLink)
+	}{
+		"":                      {earlier: similar},
+		"blob_no_base":          {earlier: tooLarge},
+		"blob_little_in_common": {earlier: unrelated},
+		"blob_fast_link":        {earlier: similar, prepare: func(l *meteredLink) { l.speed = 1e9 }},
+		"blob_not_described":    {earlier: similar, prepare: func(l *meteredLink) { l.isOld = true }},
+		"blob_assembly_failed":  {earlier: similar, prepare: func(l *meteredLink) { l.alter = spoilRanges }},
 	} {
 		inBubble(t, func(t *testing.T, l *meteredLink) {
-			prepare(l)
+			if c.prepare != nil {
+				c.prepare(l)
+			}
+
 			to := openWithChunks(t, t.TempDir())
-			l.fetch(t, to, "a", noise(300_000))
+			l.fetch(t, to, "a", c.earlier)
 
 			var lines strings.Builder
 			log := fallback.New(slog.New(slog.NewTextHandler(&lines, &slog.HandlerOptions{Level: slog.LevelDebug})))
 			to.SetFallbacks(log)
-			l.fetch(t, to, "a", edited(noise(300_000), "new"))
+			l.fetch(t, to, "a", edited(similar, "new"))
 
 			for reason, count := range log.Counts() {
 				logged := strings.Count(lines.String(), "reason="+reason)
