@@ -53,7 +53,8 @@ func (r *reading) readPrograms() {
 }
 
 func (r *reading) hasImage() bool {
-	return r.HasImage || r.task.Image != "" || r.cause.Image != "" || r.cause.WithoutEntrypoint
+	causeShowsImage := r.cause.Image != "" || r.cause.WithoutEntrypoint
+	return r.HasImage || r.task.Image != "" || causeShowsImage
 }
 
 // skippedProgram returns a program of this host without which the task has gone on, or "".
@@ -71,23 +72,36 @@ func (r *reading) skippedProgram() string {
 
 // causeOfFailure returns the program or library for which the task has failed, if -image mine would bring it.
 func (r *reading) causeOfFailure() string {
-	const statusNotFound = 127
 	t := r.task
 
-	isNotFound := t.Reason == tasks.NotFound || t.Reason == tasks.Exit && t.ExitCode == statusNotFound || t.Cause.Is(tasks.CauseNoInterpreter)
-	if !canSendPrograms || !isNotFound || r.hasImage() || t.Kind.HasCallee() {
+	canAddImage := canSendPrograms && !r.hasImage() && !t.Kind.HasCallee()
+	if !canAddImage || !hasFailedAsNotFound(t) {
 		return ""
 	}
+
 	if library := missingLibrary.FindStringSubmatch(t.LastLine); library != nil {
 		return library[1]
 	}
 
 	name := UnstartedProgram(t)
 	isFileOfTask := strings.Contains(name, "/") && !path.IsAbs(name)
-	if isFileOfTask || !isProgramHere(name) {
+	if isFileOfTask {
+		return ""
+	}
+	if !isProgramHere(name) {
 		return ""
 	}
 	return name
+}
+
+// hasFailedAsNotFound reports whether the end of a task says that a program, its interpreter or a library is missing.
+func hasFailedAsNotFound(t *schema.TaskStatus) bool {
+	const statusNotFound = 127
+
+	if t.Reason == tasks.NotFound || t.Cause.Is(tasks.CauseNoInterpreter) {
+		return true
+	}
+	return t.Reason == tasks.Exit && t.ExitCode == statusNotFound
 }
 
 // isProgramHere does not look at a network path of Windows, because a worker has chosen the name.

@@ -66,7 +66,15 @@ func checkRemovedName(f *tree.Former) error {
 func (v *delivery) lonePointerIn(dir string) *subject {
 	name := dir + "/.git"
 	here, _ := v.disk.lookUp(name)
-	if here == nil || !here.Mode().IsRegular() || gitdir.IsOwn(v.project, name) || len(v.disk.namesIn(dir)) > 1 {
+	if here == nil || !here.Mode().IsRegular() {
+		return nil
+	}
+	if gitdir.IsOwn(v.project, name) {
+		return nil
+	}
+
+	entries := v.disk.namesIn(dir)
+	if len(entries) > 1 {
 		return nil
 	}
 	return v.subjectAt(name, here, nil)
@@ -83,7 +91,11 @@ func (v *delivery) ownWorkIn(repository string) error {
 	isUnsent := v.arriving[repository+"/config"] // only a new repository returns that
 	for _, top := range []string{"HEAD", "packed-refs", "refs/heads", "refs/tags", "refs/stash"} {
 		fs.WalkDir(v.disk.root.FS(), repository+"/"+top, func(name string, e fs.DirEntry, err error) error {
-			if err == nil && !e.IsDir() && v.isUnseenWork(name, isUnsent) {
+			if err != nil || e.IsDir() {
+				return nil
+			}
+
+			if v.isUnseenWork(name, isUnsent) {
 				found = conflict(fmt.Sprintf("is left alone, because the task has not seen your %.200q", name))
 			}
 			return nil
@@ -96,7 +108,12 @@ func (v *delivery) ownWorkIn(repository string) error {
 
 func (v *delivery) isUnseenWork(name string, isUnsent bool) bool {
 	f := local.At(v.disk.root, name)
-	if f == nil || v.written[name] || f.Maker(v.ledger) != nil {
+	if f == nil || v.written[name] {
+		return false
+	}
+
+	isResult := f.Maker(v.ledger) != nil
+	if isResult {
 		return false
 	}
 

@@ -156,7 +156,12 @@ func Change(holds Facts) Decision { return withCare(first(changeRules, holds), h
 
 // withCare saves each file that a doubtful success replaces.
 func withCare(d Decision, holds Facts) Decision {
-	if d.Action == Write && holds(IsDoubtful) && !holds(Absent) && !holds(IsDirectory) {
+	if d.Action != Write || !holds(IsDoubtful) {
+		return d
+	}
+
+	replacesFile := !holds(Absent) && !holds(IsDirectory)
+	if replacesFile {
 		return Decision{Save, Doubted}
 	}
 	return d

@@ -111,7 +111,10 @@ func choose(w *Wish) (*choice, error) {
 }
 
 func (c *choice) addRoot(dir string, r reach) {
-	if isDir(dir) && !c.isTooWide(dir) {
+	if c.isTooWide(dir) {
+		return
+	}
+	if isDir(dir) {
 		c.roots[dir] = max(c.roots[dir], r)
 	}
 }
@@ -167,8 +170,16 @@ func (c *choice) exclude(path string) {
 func (c *choice) reachAbove(path string) reach {
 	for at := path; at != "/" && !c.skipped[at]; at = filepath.Dir(at) {
 		r := c.roots[filepath.Dir(at)]
+		if r > programFiles {
+			return r
+		}
+
+		// A lower reach takes only files in the root itself.
 		takesName := r == programFiles || r == sharedLibraries && isSharedLibrary(path)
-		if r > programFiles || takesName && at == path && !isDir(path) {
+		if !takesName || at != path {
+			continue
+		}
+		if !isDir(path) {
 			return r
 		}
 	}
@@ -208,9 +219,14 @@ func (c *choice) trace(path string) string {
 		}
 	}
 
-	if _, err := os.Lstat(at); err != nil || len(rest) > 0 || isVolatile(at) {
+	hasTooManyLinks := len(rest) > 0
+	if hasTooManyLinks || isVolatile(at) {
 		return ""
 	}
+	if _, err := os.Lstat(at); err != nil {
+		return ""
+	}
+
 	for _, link := range links {
 		c.singles[link] = true
 	}

@@ -163,10 +163,10 @@ func (c *choice) addProgramDir(dir string) {
 // addInstallationOf reports whether it has taken the installation of a directory of programs.
 func (c *choice) addInstallationOf(dir string) bool {
 	top := installationOf(dir)
-
-	// Sources have bin and lib too, beside the user's work.
-	isOfSources := exists(top, ".git") || isWithin(c.workDir, top)
-	if top == "" || !isOfSources || isEnvironment(top) || exists(top, "shims") {
+	if top == "" {
+		return false
+	}
+	if !c.isSourceTree(top) {
 		return c.addInstallation(top)
 	}
 
@@ -178,20 +178,45 @@ func (c *choice) addInstallationOf(dir string) bool {
 	return false
 }
 
+// isSourceTree reports whether a directory only looks like an installation. Sources have bin and lib too, beside the user's work.
+func (c *choice) isSourceTree(dir string) bool {
+	mayHaveWork := exists(dir, ".git") || isWithin(c.workDir, dir)
+	if !mayHaveWork {
+		return false
+	}
+
+	isInstalled := isEnvironment(dir) || exists(dir, "shims")
+	return !isInstalled
+}
+
 // addProgram takes a program with its installation, or else alone.
 func (c *choice) addProgram(path string) {
 	c.addEnvironmentsOnTheWay(path)
-	if path = c.trace(path); path == "" || isDir(path) {
+
+	path = c.trace(path)
+	isFile := path != "" && !isDir(path)
+	if !isFile {
 		return
 	}
 
 	taken := c.addInstallationOf(filepath.Dir(path))
-	if taken || c.singles[path] || isWithin(path, c.project) || c.reachAbove(path) != 0 || !isProgram(path) {
+	if taken {
+		return
+	}
+	if c.travelsAlready(path) {
+		return
+	}
+	if !isProgram(path) {
 		return
 	}
 
 	c.singles[path] = true
 	c.addInterpreterOf(path)
+}
+
+// travelsAlready reports whether a file is taken alone, with the project, or by the scan of a root.
+func (c *choice) travelsAlready(path string) bool {
+	return c.singles[path] || isWithin(path, c.project) || c.reachAbove(path) != 0
 }
 
 func (c *choice) addInterpreterOf(script string) {
@@ -209,7 +234,9 @@ func (c *choice) addEnvironmentsOnTheWay(path string) {
 		}
 
 		dir := c.trace(filepath.Dir(path))
-		if above := filepath.Dir(dir); dir != "" && isEnvironment(above) {
+		above := filepath.Dir(dir)
+		isInEnvironment := dir != "" && isEnvironment(above)
+		if isInEnvironment {
 			c.addInstallation(above)
 		}
 
@@ -221,8 +248,12 @@ func (c *choice) addEnvironmentsOnTheWay(path string) {
 
 func (c *choice) mayBeInstallation(dir string) bool {
 	isShared := slices.Contains([]string{"/usr", "/usr/local", "/opt", "/var", "/tmp"}, dir)
+	if isShared || c.isTooWide(dir) {
+		return false
+	}
+
 	isOfProject := isWithin(c.project, dir) || isWithin(dir, c.project) && !isEnvironment(dir)
-	return isDir(dir) && !isShared && !isOfProject && !c.isTooWide(dir)
+	return !isOfProject && isDir(dir)
 }
 
 // addInstallation reports whether it has taken a directory, which may be empty.
@@ -263,15 +294,21 @@ func (c *choice) skipUnneeded(dir string) {
 // installationOf returns the installation to which a directory of programs belongs, or "".
 func installationOf(dir string) string {
 	if above, _, found := strings.Cut(dir+"/", "/node_modules/"); found {
-		if _, isRelease := strings.CutSuffix(above, "/lib"); !isRelease || !exists(above, "../bin/node") {
-			return filepath.Join(above, "node_modules")
+		isOfNodeRelease := strings.HasSuffix(above, "/lib") && exists(above, "../bin/node")
+		if isOfNodeRelease {
+			return filepath.Dir(above)
 		}
-		return filepath.Dir(above)
+		return filepath.Join(above, "node_modules")
 	}
 
 	parent, name := filepath.Dir(dir), filepath.Base(dir)
+	isInstalled := name == "shims" || isEnvironment(parent)
+	if isInstalled {
+		return parent
+	}
+
 	hasLibraries := slices.ContainsFunc(libraryDirs, func(other string) bool { return other != name && exists(parent, other) })
-	if name == "shims" || isEnvironment(parent) || isForPrograms(name) && hasLibraries {
+	if isForPrograms(name) && hasLibraries {
 		return parent
 	}
 	return ""
@@ -281,7 +318,10 @@ func isForPrograms(name string) bool { return strings.HasSuffix(name, "bin") || 
 
 // isEnvironment reports whether a package manager has filled a directory.
 func isEnvironment(dir string) bool {
-	return dir != "" && (filepath.Base(dir) == "node_modules" || exists(dir, "pyvenv.cfg") || exists(dir, "conda-meta"))
+	if dir == "" {
+		return false
+	}
+	return filepath.Base(dir) == "node_modules" || exists(dir, "pyvenv.cfg") || exists(dir, "conda-meta")
 }
 
 // examinePrograms takes the targets of the links in a directory, and the interpreters of its scripts.

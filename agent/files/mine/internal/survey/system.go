@@ -29,13 +29,21 @@ func (s *Survey) IsDiscovered(part *Part) bool {
 func (s *Survey) WasSystemSoftware(path string, mode fs.FileMode) bool {
 	c := s.choice
 	top := c.systemDirOf(path)
-	if top == "" || !isPublic(mode) || c.isAsked(path) || c.reachAbove(path) == 0 {
+	if top == "" || !isPublic(mode) || c.isAsked(path) {
+		return false
+	}
+
+	isScanned := c.reachAbove(path) != 0
+	if !isScanned {
 		return false
 	}
 
 	name := "/" + filepath.Base(top) + strings.TrimPrefix(path, top)
 	isOfDistribution := !isWithin(name, "/opt") && !isWithin(name, "/usr/local")
-	isSoftware := isOfDistribution || mode&0o111 != 0 || isSharedLibrary(name) || isInLibraryDir(name)
+	isExecutable := mode&0o111 != 0
+	isLibrary := isSharedLibrary(name) || isInLibraryDir(name)
+
+	isSoftware := isOfDistribution || isExecutable || isLibrary
 	if !isSoftware || strings.Contains(name, "/etc/") {
 		return false
 	}
@@ -50,7 +58,12 @@ func (c *choice) isInDirOfUser(path, top string) bool {
 
 	for dir := filepath.Dir(path); dir != "/" && isWithin(dir, top); dir = filepath.Dir(dir) {
 		info, err := os.Lstat(dir)
-		if err == nil && (!isPublic(info.Mode()) || local.IsMine(info) && !ownsSystem) {
+		if err != nil {
+			continue
+		}
+
+		belongsToUser := local.IsMine(info) && !ownsSystem
+		if belongsToUser || !isPublic(info.Mode()) {
 			return true
 		}
 	}
