@@ -14,7 +14,8 @@ type descriptors struct {
 
 type descriptor struct{ fd, users int }
 
-// acquire returns the descriptor of a content, which open makes if there is none.
+// acquire returns the shared descriptor of a content. If the content is not open yet, it calls open without holding the lock.
+// After a success, the caller must call release.
 func (ds *descriptors) acquire(hash string, open func() (int, error)) (fd int, err error) {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
