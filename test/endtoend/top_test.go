@@ -31,7 +31,7 @@ func TestTop(t *testing.T) {
 		s.resize(120, 40)
 		eventually(t, patience, "the keys are on the last line", func() (bool, any) { last := s.text()[39]; return strings.Contains(last, "q: quit"), last })
 		s.press("c")
-		s.await("Cancel 1 task of run", "1 running")
+		s.await("Cancel 1 task of job", "1 running")
 		s.press("\r")
 		s.await("cancelled 1 task")
 		s.await("cancelled", "sleep 100000")

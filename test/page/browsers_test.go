@@ -206,7 +206,7 @@ func checkAddresses(c *cluster, p *tab) {
 		p.t.Fatalf("the task has the address %s and the title %q; want its number, its input, and no id", address, title)
 	}
 	p.text("history.back()")
-	p.must(p.b.Wait("document.title === 'Run: pair – scagent'"))
+	p.must(p.b.Wait("document.title === 'Job: pair – scagent'"))
 	p.must(p.b.Go("about:blank"))
 	p.must(p.b.Go(address))
 	p.sees(".output", "right")

@@ -74,7 +74,7 @@ func checkRetriedMap(c *cluster, p *tab) {
 
 	// A job that has succeeded runs again as a new job.
 	p.click(".whole button", "Run again…")
-	p.sees(".ask", "as a new run")
+	p.sees(".ask", "as a new job")
 	p.click(".ask button", "Run 3 tasks")
 	p.counts(".runs .row", "trio", 2)
 	p.lacks(".whole .about", "retries")

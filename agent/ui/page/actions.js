@@ -43,9 +43,9 @@ async function retry(r) {
 	const n = notDone(r);
 	const takes = where.workers.filter((w) => w.takes);
 	if (!takes.length) return ask('It cannot run again now', where.error?.message ?? 'No worker can run it.');
-	const which = n < r.count ? `The ${plural(n, 'task of this run that is not done runs', 'tasks of this run that are not done run')}` : n === 1 ? 'The task runs' : `All ${count(n)} tasks run`;
+	const which = n < r.count ? `The ${plural(n, 'task of this job that is not done runs', 'tasks of this job that are not done run')}` : n === 1 ? 'The task runs' : `All ${count(n)} tasks run`;
 	const on = takes.length > n ? `${n === 1 ? 'one' : n} of ${plural(takes.length, 'worker')}` : names(takes);
-	const how = r.done === r.count ? ', as a new run,' : '';
+	const how = r.done === r.count ? ', as a new job,' : '';
 	if (!await ask('Run again', `${which} once more${how} on ${on}.`, `Run ${plural(n, 'task')}`)) return;
 
 	const { run } = await call('POST', path);

@@ -82,9 +82,9 @@ export function drawHome(box) {
 	const problem = now.keepers?.problem;
 	const card = (id, title, empty, ...lists) => el('div.card', { id, key: id }, el('h2', title), lists.some(Boolean) ? lists : el('p.note', runs ? empty : 'Loading…'));
 	fill(box,
-		card('wrong', 'Needs attention', 'No host has a problem, and no run needs a correction.',
+		card('wrong', 'Needs attention', 'No host has a problem, and no job needs a correction.',
 			problem && el('p.bad', { role: 'alert' }, `Keepers: ${problem}`), items('ill', ill, illHost), items('failed', failed, failedRun)),
 		card('now', 'Running and waiting', 'Nothing that was submitted to this node runs or waits.', fullPool(), items('open', open, openRun)),
 		hereCard(),
-		card('lately', 'Ended lately', 'No other run has ended.', items('ended', ended, (r) => endedRun(r))));
+		card('lately', 'Ended lately', 'No other job has ended.', items('ended', ended, (r) => endedRun(r))));
 }

@@ -35,7 +35,7 @@ function about(member, queued) {
 		]),
 		list('Tasks of this node that run here', m.tasks, (t) => [link(t), el('small', `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
 		list('Waits for this host', waiting, (t) => [link(t), el('small', t.waits)]),
-		isWorker(m) && list('Other runs that wait', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', r.waits)]),
+		isWorker(m) && list('Other jobs that wait', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', r.waits)]),
 		el('details', { key: 'more' }, el('summary', 'Address, data and facts'), fields([
 			['Roles', m.roles.join(', ')], ['Address', `${m.addr.includes(':') ? `[${m.addr}]` : m.addr}:${m.port}`],
 			['Reached', m.closed && (m.relay ? `by way of ${m.relay}` : 'by connections that it opens itself')], ['Version', m.version], ['Id', m.id],

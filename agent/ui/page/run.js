@@ -59,7 +59,7 @@ export class Detail {
 		const hadFocus = this.all.contains(document.activeElement);
 		this.one.hidden = !task;
 		this.all.hidden = Boolean(task);
-		this.task.show(task, this.single ? ['#/tasks', 'Runs'] : [this.back, this.run ? 'Run' : 'All tasks']);
+		this.task.show(task, this.single ? ['#/tasks', 'Jobs'] : [this.back, this.run ? 'Job' : 'All tasks']);
 		if (task && hadFocus && this.single) this.one.querySelector('h2').focus();
 	}
 
@@ -166,12 +166,12 @@ export class Detail {
 		const list = [...this.known.values()];
 		const r = this.summary;
 		const name = r ? `: ${label(r)}` : '';
-		const title = this.run ? `Run ${shortID(this.run)}${name}` : 'All tasks';
+		const title = this.run ? `Job ${shortID(this.run)}${name}` : 'All tasks';
 		const searching = this.tasks.searching();
-		setTitle(this.run ? `Run${name}` : title);
+		setTitle(this.run ? `Job${name}` : title);
 		if (r?.running) measure(this.run);
 		fill(this.about,
-			el('div.title', el('a.back', { href: '#/tasks' }, '← Runs'), el('h2.line', { tabIndex: -1, title: r?.command }, title),
+			el('div.title', el('a.back', { href: '#/tasks' }, '← Jobs'), el('h2.line', { tabIndex: -1, title: r?.command }, title),
 				r && (r.finished_at ? this.whyNot === '' && retryButton(r) : r.queued + r.running > 0 && [changeButtons(r), cancelButton(r)])),
 			this.error && el('p.bad', this.error), r && this.facts(r),
 			!this.run && !list.length && el('p.note', 'Tasks appear here when they are submitted to this node: with “Run…”, with scagent submit or map, or by a program.'));
@@ -189,7 +189,7 @@ export class Detail {
 		const active = activeSeconds(r);
 		const rate = active > 0 && ended(r) > 2 ? ended(r) / active : 0;
 		return [
-			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `run ${shortID(r.retry_of)}`), '.'),
+			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `job ${shortID(r.retry_of)}`), '.'),
 			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
 			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} a second` : ` · ${Math.round(rate * 60)} a minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
 			settings(r) && el('p.note', `Settings: ${settings(r)}`),

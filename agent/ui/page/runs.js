@@ -14,9 +14,9 @@ let list, detail, split, chosen, shared;
 export function make(view) {
 	const box = el('div.runs');
 	const right = el('div.detail');
-	split = el('div.split', el('h2.unseen', { tabIndex: -1 }, 'Runs'), box, right);
+	split = el('div.split', el('h2.unseen', { tabIndex: -1 }, 'Jobs'), box, right);
 	view.append(split);
-	list = new List(box, { render, key: (r) => r.run ?? 'all', open: (r) => go(runAddress(r.run)), label: 'Runs', columns: [['run', 'Run'], ['state', 'State']], mark: (r) => r.run === chosen });
+	list = new List(box, { render, key: (r) => r.run ?? 'all', open: (r) => go(runAddress(r.run)), label: 'Jobs', columns: [['run', 'Job'], ['state', 'State']], mark: (r) => r.run === chosen });
 	detail = new Detail(right);
 	on('runs', draw);
 	on('second', draw);
@@ -40,5 +40,5 @@ function draw() {
 function render(r) {
 	if (r.run) return [el('span.mono', { title: r.command }, label(r)), el('small', progress(r), runWords(r), shared && r.owner && ` · ${r.owner}`)];
 	const open = list.items.filter((x) => x.run && !x.finished_at).length;
-	return [el('b', 'All tasks, and search'), el('small', runs?.size ? `${plural(runs.size, 'recent run')}, ${open} not finished` : 'nothing was submitted to this node yet')];
+	return [el('b', 'All tasks, and search'), el('small', runs?.size ? `${plural(runs.size, 'recent job')}, ${open} not finished` : 'nothing was submitted to this node yet')];
 }

@@ -23,7 +23,7 @@ export class Timeline {
 		this.scroll = el('div.chart', { tabIndex: 0, role: 'group', 'aria-label': 'Timeline', onscroll: () => this.paint() }, el('div.space'), this.canvas);
 		this.note = el('p.note');
 		this.at = el('p.note.at');
-		const legend = [['done', 'done'], ['run', 'running'], ['slow', 'far slower than others of its run'], ['bad', 'failed'], ['again', 'tried again elsewhere']];
+		const legend = [['done', 'done'], ['run', 'running'], ['slow', 'far slower than others of its job'], ['bad', 'failed'], ['again', 'tried again elsewhere']];
 		box.append(el('div.bar', el('h3', 'Timeline'), el('small.legend', { 'aria-hidden': 'true' }, legend.map(([k, text]) => el('span', el(`i.${k}`), text)))), this.note, this.scroll, this.at);
 		this.past = new Map(); // earlier attempts, by task and number
 		new ResizeObserver(() => this.paint()).observe(this.scroll);

@@ -73,11 +73,11 @@ func (r *run) settings() string {
 func (m *model) pressChange(k string) {
 	r := m.run()
 	if r == nil || m.output != nil || m.focus == paneMembers {
-		m.notice = k + " changes a run: choose one with tab and the arrows"
+		m.notice = k + " changes a job: choose one with tab and the arrows"
 		return
 	}
 
-	what := "run " + r.Run.Short()
+	what := "job " + r.Run.Short()
 	switch {
 	case r.FinishedAt != nil:
 		m.notice = what + " has ended: there is nothing to change"
@@ -123,7 +123,7 @@ func (m *model) submitNumber(p *numberPrompt) {
 }
 
 func (m *model) wishChange(run tasks.ID, c tasks.Change) {
-	what := "run " + run.Short()
+	what := "job " + run.Short()
 	m.notice = "changing " + what
 	m.wishes = append(m.wishes, wish{id: run, what: what, change: &c})
 }

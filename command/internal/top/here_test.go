@@ -20,7 +20,7 @@ func TestTasksOfTheHostAreAboveThePanes(t *testing.T) {
 		want   []string
 	}{
 		{24, []string{"4 of 9 tasks on this host", "ann@a  1m00s  98%  3.0 MiB  frames", "MEMBER"}},
-		{leastHeight, []string{"MEMBER", "RUN", "TASK"}},
+		{leastHeight, []string{"MEMBER", "JOB", "TASK"}},
 	} {
 		s := newScreen(80, c.height)
 		m.draw(s, noon)

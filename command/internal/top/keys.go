@@ -169,7 +169,7 @@ func (m *model) askCancel() {
 
 	switch {
 	case m.output == nil && m.focus == paneMembers:
-		m.notice = "c cancels a run or a task: choose one with tab and the arrows"
+		m.notice = "c cancels a job or a task: choose one with tab and the arrows"
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		m.askCancelRun(r)
 	case t == nil:
@@ -197,22 +197,22 @@ func (m *model) askRetry() {
 	switch {
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		if n := r.Failed + r.Lost + r.Cancelled; n > 0 {
-			text := fmt.Sprintf("Run %d %s of %s (%s) once more?", n, tasks.Plural(n, "task", "tasks"), "run "+r.Run.Short(), r.label())
-			m.ask = &wish{text: text, id: r.Run, what: "run " + r.Run.Short(), again: true}
+			text := fmt.Sprintf("Run %d %s of %s (%s) once more?", n, tasks.Plural(n, "task", "tasks"), "job "+r.Run.Short(), r.label())
+			m.ask = &wish{text: text, id: r.Run, what: "job " + r.Run.Short(), again: true}
 			return
 		}
-		m.notice = "no task of run " + r.Run.Short() + " has failed"
+		m.notice = "no task of job " + r.Run.Short() + " has failed"
 	case m.focus != paneMembers && t != nil && t.State.Final():
 		text := fmt.Sprintf("Run task %s (%s) once more?", t.ID.Short(), t.label())
 		m.ask = &wish{text: text, id: t.ID, what: "task " + t.ID.Short(), again: true}
 	default:
-		m.notice = "r runs once more what has failed: choose a run, or a task that has ended"
+		m.notice = "r runs once more what has failed: choose a job, or a task that has ended"
 	}
 }
 
 func (m *model) askCancelRun(r *run) {
 	open := r.Running + r.Queued
-	what := "run " + r.Run.Short()
+	what := "job " + r.Run.Short()
 	if open == 0 && !r.Growing {
 		m.notice = what + " has ended: there is nothing to cancel"
 		return

@@ -70,7 +70,7 @@ func TestRetryNeedsConfirmation(t *testing.T) {
 func TestCancelNeedsConfirmation(t *testing.T) {
 	m := busyPool()
 	m.handleKey("c", noon)
-	if want := "Cancel 30 tasks of run"; m.ask == nil || !strings.HasPrefix(m.ask.text, want) || !strings.Contains(m.ask.text, "4 running, 26 queued") {
+	if want := "Cancel 30 tasks of job"; m.ask == nil || !strings.HasPrefix(m.ask.text, want) || !strings.Contains(m.ask.text, "4 running, 26 queued") {
 		t.Fatalf("the question is %+v, want %q…", m.ask, want)
 	}
 	m.handleKey("Esc", noon)

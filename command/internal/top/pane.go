@@ -91,13 +91,13 @@ type column struct {
 func columnsOf(p pane, width int) []column {
 	return [numPanes][]column{
 		{{"MEMBER", width / 4, false}, {"ROLES", 14 + width/20, false}, {"SLOTS", 9, true}, {"LOAD/CPUS", 9, true}, {"WORK", 0, false}},
-		{{"RUN", 9, false}, {"ENDED", 13, true}, {"FAILED", 6, true}, {"RATE", 7, true}, {"TIME", 6, true}, {"COMMAND", max(12, width/4-8), false}, {"WHY", 0, false}},
+		{{"JOB", 9, false}, {"ENDED", 13, true}, {"FAILED", 6, true}, {"RATE", 7, true}, {"TIME", 6, true}, {"COMMAND", max(12, width/4-8), false}, {"WHY", 0, false}},
 		{{"TASK", 9, false}, {"WORKER", width / 5, false}, {"TIME", 6, true}, {"INPUT", width / 4, false}, {"WHY", 0, false}},
 	}[p]
 }
 
 // rowWords name a row of each pane.
-var rowWords = [numPanes]string{"member", "run", "task"}
+var rowWords = [numPanes]string{"member", "job", "task"}
 
 // fitColumns sets the width of each column to that of its cells, but not above the width that it has. A
 // column without text gets width 0.
@@ -236,7 +236,7 @@ func (m *model) emptyText(p pane) string {
 	case p == paneRuns:
 		return fmt.Sprintf("nothing was submitted to the agent %s; try: scagent submit -all hostname", m.info.Name)
 	case m.tab != 0:
-		return fmt.Sprintf("no task of the run is %s", tabs[m.tab])
+		return fmt.Sprintf("no task of the job is %s", tabs[m.tab])
 	}
 	return r.counts()
 }

@@ -124,7 +124,7 @@ func (m *model) showPoolJob(now time.Time) {
 
 	m.pool.open = false
 	m.focus = paneRuns
-	m.notice = "esc shows all runs again"
+	m.notice = "esc shows all jobs of this agent again"
 
 	m.lists[paneRuns].filter = j.ID.Short()
 	m.answered[paneRuns] = lastAnswer{}

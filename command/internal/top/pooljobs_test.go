@@ -96,7 +96,7 @@ func TestOnlyPoolJobsWithAnIDOpen(t *testing.T) {
 		wantOnScreen(t, m, "cannot be opened here", "WAITING")
 
 		pressKeys(m, "Down", "Enter")
-		wantOnScreen(t, m, ">queued", "1 run /"+own.Short())
+		wantOnScreen(t, m, ">queued", "1 job /"+own.Short())
 	}
 }
 
@@ -112,7 +112,7 @@ func TestKeysOfPoolJobsSpareTheHiddenPanes(t *testing.T) {
 	pressKeys(m, "Esc")
 	wantOnScreen(t, m, "train")
 	pressKeys(m, "Esc")
-	wantOnScreen(t, m, "2 runs")
+	wantOnScreen(t, m, "2 jobs")
 }
 
 func TestPoolJobsAreRequestedLessOftenInALargePool(t *testing.T) {
