@@ -4,14 +4,14 @@
 #
 #   test/suites/userbuild.sh           both of these
 #   test/suites/userbuild.sh docs      a clone of this tree, and what docs/getting-started.md says:
-#                                      each block marked "sh run", in order. A block marked
-#                                      "sh run until up" goes on until the end, in a terminal
-#                                      of its own; the next one starts when its agent is up.
+#                                      each block marked "sh run", in order. Each line of a block
+#                                      marked "sh run until up" goes on until the next such block, in a terminal
+#                                      of its own; the next one starts when its agent is in the pool.
 #   test/suites/userbuild.sh install   `go install ...@main` from a git URL, then from a module
 #                                      zip of a file:// proxy. Each installed program runs the
 #                                      demo, an agent and a task.
 #
-# If root runs this script, it does everything as the user nobody.
+# If root runs this script, it does everything as the user nobody. Other users need user namespaces.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . test/tools/buildsetting.sh
@@ -20,9 +20,17 @@ module=github.com/scagent/scagent
 
 home=$(mktemp -d)
 agents=()
-cleanup() {
+network=
+
+stop_agents() {
   for pid in "${agents[@]}"; do kill "$pid" 2>/dev/null || true; done
   for pid in "${agents[@]}"; do wait "$pid" 2>/dev/null || true; done
+  agents=()
+}
+
+cleanup() {
+  stop_agents
+  [ -z "$network" ] || kill "$network" 2>/dev/null || true
   chmod -R u+w "$home"
   rm -rf "$home"
 }
@@ -60,12 +68,24 @@ fail() {
   exit 1
 }
 
+# An agent without flags accepts tasks from its whole network, so the agents get one that has only loopback.
+# Commands find only the agents of their own network.
+new_network=(unshare --net)
+in_network=(nsenter --net)
+if [ "$(id -u)" != 0 ]; then
+  new_network+=(--map-current-user --keep-caps)
+  in_network+=(--user --preserve-credentials)
+fi
+read -r network < <("${new_network[@]}" sh -c 'ip link set lo up && echo $$ && exec sleep infinity') ||
+  fail "cannot make a network namespace"
+in_network+=(--target "$network" "${as_user[@]}")
+
 # agent DIR COMMAND... starts an agent and returns when it is up.
 agent() {
   local dir=$1 log pid
   shift
   log=$(mktemp "$home/agent.XXXXXX")
-  (cd "$dir" && exec "${as_user[@]}" "$@") >"$log" 2>&1 &
+  (cd "$dir" && exec "${in_network[@]}" "$@") >"$log" 2>&1 &
   pid=$!
   agents+=("$pid")
   until grep -q ' is up at ' "$log"; do
@@ -75,25 +95,43 @@ $(cat "$log")"
   done
 }
 
+# await_pool returns when all agents are in one pool.
+await_pool() {
+  local members
+  for _ in {1..600}; do
+    members=$("${in_network[@]}" "$home/scagent/scagent" members 2>&1) || fail "$members"
+    [ "$(grep -cw alive <<<"$members")" != "${#agents[@]}" ] || return 0
+    sleep 0.2
+  done
+  fail "want ${#agents[@]} members: $members"
+}
+
 docs() {
   local page=$home/scagent/docs/getting-started.md n=0 line block='' how=''
+  local terminal=("${as_user[@]}") # the build may download modules
   local cwd_file=$home/work/cwd # as in a terminal, a block starts in the directory in which the previous one ended
   (cd "$home/scagent" && "${as_user[@]}" sh -c "pwd >$cwd_file")
 
   while IFS= read -r line; do
     case $how:$line in
-      :'```sh run' | :'```sh run until up') how=${line#'```sh '} block='' ;;
+      :'```sh run') how=run block='' ;;
+      :'```sh run until up')
+        stop_agents
+        how='run until up' ;;
       run:'```')
         n=$((n + 1))
         printf '%s' "$block"
-        (cd "$(cat "$cwd_file")" && "${as_user[@]}" "PATH=$home/scagent:$PATH" bash -euc "${block}pwd >$cwd_file" </dev/null) ||
+        (cd "$(cat "$cwd_file")" && "${terminal[@]}" "PATH=$home/scagent:$PATH" bash -euc "${block}pwd >$cwd_file" </dev/null) ||
           fail "this block of getting-started.md failed"
         how='' ;;
       'run until up:```')
         n=$((n + 1))
-        printf '%s' "$block"
-        agent "$home/scagent" "PATH=$home/scagent:$PATH" bash -euc "exec $block" </dev/null
         how='' ;;
+      'run until up:'*)
+        printf '%s\n' "$line"
+        agent "$home/scagent" "PATH=$home/scagent:$PATH" bash -euc "exec ${line//t.example.org/127.0.0.1}" </dev/null
+        terminal=("${in_network[@]}")
+        await_pool ;;
       run*) block+=$line$'\n' ;;
     esac
   done <"$page"
@@ -108,7 +146,7 @@ task() {
   [[ $version == *"v0.0.0-"*"-$commit"* ]] || fail "want the commit in the version"
   (cd "$home/work" && "${as_user[@]}" "$home/bin/scagent" demo) || fail "the demo failed"
   agent "$home/work" "$home/bin/scagent" agent -bind 127.0.0.1 -no-multicast
-  [ "$(cd "$home/work" && "${as_user[@]}" "$home/bin/scagent" submit -- echo it runs)" = 'it runs' ] || fail "the task failed"
+  [ "$(cd "$home/work" && "${in_network[@]}" "$home/bin/scagent" submit -- echo it runs)" = 'it runs' ] || fail "the task failed"
   kill "${agents[-1]}"
   wait "${agents[-1]}" || fail "the agent ended with status $?"
   unset 'agents[-1]'
