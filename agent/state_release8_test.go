@@ -36,21 +36,26 @@ func testJobsOfRelease8(t *testing.T, archive string, agents int) {
 	dir := unpackStoredJobs(t, archive)
 	deliveries := openStoredLedger(t, filepath.Join(dir, "ledger"))
 
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(beforeTimedJobOfRelease8))
+		s := openStoredJobs(t, dir, agents)
+
+		s.checkJobsOfRelease8(dir, "2027-01-03 06:", agents)
+		s.checkLedger(deliveries)
+	})
+}
+
+// checkJobsOfRelease8 checks the jobs of the archive that is unpacked in dir.
+func (s *storedJobs) checkJobsOfRelease8(dir, nextOfSchedule string, agents int) {
 	blobDir := filepath.Join(dir, "n1", "blobs")
 	if agents > 1 {
 		blobDir = filepath.Join(dir, "n2", "pool", "blobs")
 	}
 
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(beforeTimedJobOfRelease8))
-		s := openStoredJobs(t, dir, agents)
-
-		s.checkJobsOfRelease7(dir, "2027-01-03 06:")
-		s.checkAlways()
-		s.checkKeptChanges()
-		s.checkSnapshot(blobDir)
-		s.checkLedger(deliveries)
-	})
+	s.checkJobsOfRelease7(dir, nextOfSchedule)
+	s.checkAlways()
+	s.checkKeptChanges()
+	s.checkSnapshot(blobDir)
 }
 
 func (s *storedJobs) checkAlways() {

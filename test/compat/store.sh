@@ -126,6 +126,21 @@ store_jobs_of_release_8() (
   finish withheld
 )
 
+# These jobs fill the optional fields that release 9 added to projects and results.
+store_jobs_of_release_9() (
+  mkdir "$T/checkout"
+  cd "$T/checkout"
+  ln -s "$T/archive/ids" ids
+  git init -q --template= .
+
+  job checkout submit -project -exclude ids -after "$(id_of timed)" -shell 'git rev-parse --is-inside-work-tree >inside'
+  job bash submit -after "$(id_of timed)" -shell 'echo {1..3}'
+  job doubtful submit -shell 'absent-program | cat'
+  job unflushed submit -out log -shell 'exec 3>log; sleep 99 >&3 2>&3 & echo begun >&3'
+  finish doubtful
+  finish unflushed
+)
+
 # The snapshot has one text file and no program of this machine, so its job must never start.
 store_snapshot() {
   mkdir /run/tools
@@ -219,6 +234,7 @@ store_jobs_of_release_5
 store_jobs_of_release_6
 store_jobs_of_release_7
 store_jobs_of_release_8
+store_jobs_of_release_9
 store_snapshot
 store_deliveries
 store_followed_jobs

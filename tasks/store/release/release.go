@@ -19,14 +19,15 @@ const (
 	Six   Number = 6 // 9e6bc524
 	Seven Number = 7 // 7133ab69
 	Eight Number = 8 // 59aa6e19
-	Nine  Number = 9
+	Nine  Number = 9 // 77ac944c
+	Ten   Number = 10
 
 	// Deprecated: Use Current. The stable API exposes Number, so the values of its constants cannot change.
 	This = Five
 )
 
 // Current is the release of this program. It has no type, which keeps it out of the stable API.
-const Current = 9
+const Current = 10
 
 // Has reports whether the release has a feature.
 func (n Number) Has(f *Feature) bool { return n >= f.Since }
