@@ -44,11 +44,11 @@ func TestUnknownCommands(t *testing.T) {
 	for arg, want := range map[string]string{
 		"sumbit":       "scagent: unknown command \"sumbit\"; did you mean submit?\n",
 		"member":       "scagent: unknown command \"member\"; did you mean members?\n",
-		"jobs":         "scagent: unknown command \"jobs\"; to list the jobs: scagent tasks\n",
-		"hostname":     "scagent: unknown command \"hostname\"; see: scagent help, and to run a program elsewhere: scagent submit hostname\n",
-		"-x":           "scagent: unknown flag -x; flags come after a command's name, see: scagent help\n",
-		"two words":    "scagent: unknown command \"two words\"; see: scagent help, and to run a program elsewhere: scagent submit 'two words'\n",
-		"evil\x1b[2J!": "scagent: unknown command \"evil\\x1b[2J!\"; see: scagent help, and to run a program elsewhere: scagent submit 'evil\\x1b[2J!'\n",
+		"jobs":         "scagent: unknown command \"jobs\"; to list jobs: scagent tasks\n",
+		"gofmt":        "scagent: unknown command \"gofmt\"; to run that program on a worker: scagent submit gofmt\n", // go test puts it in PATH
+		"-x":           "scagent: unknown flag -x; flags go after the command's name, see: scagent help\n",
+		"two words":    "scagent: unknown command \"two words\"; for a list of commands, see: scagent help\n",
+		"evil\x1b[2J!": "scagent: unknown command \"evil\\x1b[2J!\"; for a list of commands, see: scagent help\n",
 	} {
 		cmdtest.NewConsole("").Want(t, []string{arg}, 2, "", want)
 	}
@@ -73,7 +73,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"data {", 2, "scagent data: \"{\": want KEY=VALUE, JSON or @FILE (see: scagent data -h)\n"},
 		{"help targest", 2, "scagent help: no help on \"targest\"; did you mean targets? (see: scagent help -h)\n"},
 		{"submit", 125, "scagent submit: there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js, -func or -task (see: scagent submit -h)\n"},
-		{"submit -xyzzy df", 125, "scagent submit: unknown flag -xyzzy; if it is not an option of scagent, write -- before it (see: scagent submit -h)\n"},
+		{"submit -xyzzy df", 125, "scagent submit: unknown flag -xyzzy (see: scagent submit -h)\n"},
 		{"agent -on-event a", 2, "scagent agent: -on-event is \"a\"; there is no =; want NAME=COMMAND, such as workerAvailable=./script (see: scagent agent -h)\n"},
 		{"agent -on-event a*=b", 2, "scagent agent: -on-event is \"a*=b\"; not the name of an event: \"a*\"; * stands for a whole part, and ** for one or more at the end, as in build.* and build.** (see: scagent agent -h)\n"},
 		{"agent -hook-timeout 0s", 2, "scagent agent: -hook-timeout is 0s; want above 0 (see: scagent agent -h)\n"},

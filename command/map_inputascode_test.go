@@ -1,6 +1,8 @@
 package command
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -59,6 +61,14 @@ func TestRetryWarnsOfReplacementInScript(t *testing.T) {
 }
 
 func TestHintForUnknownCommandIsQuoted(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	for _, name := range []string{"a;$(b c)", "a;$(b c).exe"} {
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+
 	c := cmdtest.NewConsole("")
 	Run(&c.Env, []string{"a;$(b c)"})
 	cmdtest.WantMessage(t, c.Err.String(), "scagent submit 'a;$(b c)'")

@@ -11,7 +11,6 @@ import (
 
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // ErrHelp is returned by Parse when the arguments ask for help.
@@ -246,20 +245,4 @@ func (f *Set) SetValue(where, name, value string) error {
 
 	f.seen[name] = true
 	return nil
-}
-
-func (f *Set) unknown(arg string) error {
-	message, _, _ := strings.Cut(arg, "=")
-	name := strings.TrimPrefix(message[1:], "-")
-	message = "unknown flag " + tasks.Shorten(message, 40)
-
-	switch near := text.Nearest(name, f.Names()); {
-	case f.equivalent(name) != "":
-		message += "; here it is " + f.equivalent(name)
-	case near != "":
-		message += "; did you mean -" + near + "?"
-	case !f.Mixed:
-		message += "; if it is not an option of scagent, write -- before it"
-	}
-	return errors.New(message)
 }

@@ -25,9 +25,13 @@ type execOptions struct {
 	argv []string // empty: a shell
 }
 
+// plainExec is the advice for the flags with which docker and kubectl ask for a terminal.
+const plainExec = "scagent exec ID, which connects your terminal by itself"
+
 func execFlags(o *execOptions, f *cmdflag.Set) {
 	o.DefineAddr(f)
 	f.Mixed = false
+	f.Others = map[string]string{"it": plainExec, "ti": plainExec, "i": plainExec, "t": plainExec, "tty": plainExec, "stdin": plainExec}
 	f.Finish = o.setOperands
 }
 

@@ -16,3 +16,15 @@ func TestNearestSuggestsIntendedWord(t *testing.T) {
 		}
 	}
 }
+
+func TestNearestTellsTyposFromOtherWords(t *testing.T) {
+	words := []string{"post", "top", "in", "map", "logs", "mount", "submit", "prefer", "checkpoint", "git"}
+	for word, want := range map[string]string{
+		"mpa": "map", "log": "logs", "ubmit": "submit", "submot": "submit", "SUBMIT": "submit", "chekpiont": "checkpoint",
+		"host": "", "port": "", "stop": "", "it": "", "count": "", "prefix": "", "get": "", "login": "",
+	} {
+		if got := Nearest(word, words); got != want {
+			t.Errorf("Nearest(%q) = %q, want %q", word, got, want)
+		}
+	}
+}
