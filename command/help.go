@@ -21,7 +21,7 @@ import (
 type manual struct {
 	Name, Synopsis string
 	Usage          string // the forms of the command line, one a line
-	MostUsed       string // a table of the options that most users need; empty in a short help
+	MostUsed       string // a table of the options that most users need; may be empty
 	About          string // its purpose and behaviour
 	Flags          *cmdflag.Set
 	Exits          string // exit statuses
@@ -67,12 +67,15 @@ func cutMostUsed(text string) (table, rest string) {
 	return table, rest
 }
 
-// String is the text of -h.
+// fewOptions is how many options a reader can scan without a summary.
+const fewOptions = 10
+
+// String returns the complete help.
 func (m manual) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Usage: %s\n", strings.ReplaceAll(m.Usage, "\n", "\n       "))
 	fmt.Fprintf(&b, "\nExample:\n  %s\n", strings.ReplaceAll(m.Example, "\n", "\n  "))
-	if m.MostUsed != "" {
+	if m.MostUsed != "" && len(m.Flags.Names()) > fewOptions {
 		fmt.Fprintf(&b, "\n%s%s\n", mostUsedHeading, m.MostUsed)
 	}
 
@@ -171,10 +174,15 @@ func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) 
 		return 0, cmdutil.UsageError{Err: errors.New("too many arguments; want one command or topic")}
 	}
 
-	if text, ok := topic(words[0]); ok {
-		return cmdutil.ExitOK, e.Write(text)
-	}
-	if c, ok := findCommand(words[0]); ok {
+	about, isTopic := topic(words[0])
+	c, isCommand := findCommand(words[0])
+
+	switch {
+	case isTopic && isCommand && e.Terminal: // the short -h sends readers here for the command's options
+		return cmdutil.ExitOK, e.Write(c.Help() + "\n" + about)
+	case isTopic:
+		return cmdutil.ExitOK, e.Write(about)
+	case isCommand:
 		return cmdutil.ExitOK, e.Write(c.Help())
 	}
 

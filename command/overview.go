@@ -5,15 +5,19 @@ import (
 	"strings"
 )
 
-// introduction begins the overview and the manual. Its examples are indented by four spaces, because
+const overviewUsage = "Usage: scagent COMMAND [ARG…]\n\n"
+
+// quickStart begins the overview and the manual. Its examples are indented by four spaces, because
 // scripts read the lines with two as the list of commands.
-const introduction = `scagent spreads work over the machines you have. Start "scagent agent" on each; they find each
-other. Then, on any of them:
+const quickStart = `Start "scagent agent" on each of your machines. Then run work from any of them:
 
     scagent submit -project make
     scagent map -project gzip -k ::: logs/*.log
     scagent submit -all hostname
+`
 
+// introduction is the complete beginning of the overview and the manual.
+const introduction = "scagent runs commands on the machines you already have.\n" + quickStart + `
 In Python, the package scagent replaces ProcessPoolExecutor (see docs/guide/python.md):
 
     with scagent.Executor() as pool:
@@ -23,17 +27,23 @@ In Python, the package scagent replaces ProcessPoolExecutor (see docs/guide/pyth
 // overview is the help of scagent itself.
 func overview() string {
 	var b strings.Builder
-	b.WriteString("Usage: scagent COMMAND [ARG…]\n\n")
-	b.WriteString(introduction)
+	b.WriteString(overviewUsage + introduction)
 
 	for _, g := range commandGroups() {
-		fmt.Fprintf(&b, "\n%s:\n", g.title)
-		for _, c := range g.commands {
-			fmt.Fprintf(&b, "  %-11s %s\n", c.name, c.synopsis)
-		}
+		b.WriteString(g.String())
 	}
 
-	b.WriteString("\n\"scagent COMMAND -h\" and \"scagent help TOPIC\" say more.\n")
+	b.WriteString("\nFor details, see \"scagent help COMMAND\" or \"scagent help TOPIC\".\n")
 	fmt.Fprintf(&b, "Topics: %s.\n", strings.Join(topicNames(), ", "))
+	return b.String()
+}
+
+// String returns the group's section of the overview.
+func (g commandGroup) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n%s:\n", g.title)
+	for _, c := range g.commands {
+		fmt.Fprintf(&b, "  %-11s %s\n", c.name, c.synopsis)
+	}
 	return b.String()
 }

@@ -24,7 +24,7 @@ var taskCommands = []string{"submit", "map", "attach", "wait", "exec"}
 func (c *subcommand) Run(args []string) int {
 	status, err := c.action.Run(c.env, args[1:]) // args[0] is the "--" that the function Run inserts
 	if errors.Is(err, cmdflag.ErrHelp) {
-		status, err = cmdutil.ExitOK, c.env.Write(c.Help())
+		status, err = cmdutil.ExitOK, c.env.Write(c.helpFor(c.env))
 	}
 
 	switch {
@@ -61,18 +61,25 @@ func catchSIGPIPE() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 // Run runs a command line in an Env.
 func Run(env *Env, args []string) int {
 	if len(args) == 0 {
-		fmt.Fprint(env.Stderr, overview())
+		fmt.Fprint(env.Stderr, overviewFor(env.ErrTerminal))
 		return cmdutil.ExitUsage
 	}
 
 	name, args := args[0], args[1:]
+	if aliases[name] == "help" {
+		if err := env.Write(overviewFor(env.Terminal)); err != nil {
+			return env.Fail(err)
+		}
+		return cmdutil.ExitOK
+	}
+
 	c, ok := findCommand(name)
 	if !ok {
 		env.Note("%s", unknownCommand(name))
 		return cmdutil.ExitUsage
 	}
 
-	// Aliases such as -h and -version ignore further arguments.
+	// Aliases such as -version ignore further arguments.
 	if strings.HasPrefix(name, "-") {
 		args = nil
 	}

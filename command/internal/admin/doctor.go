@@ -37,7 +37,7 @@ func runDoctor(e *cmdutil.Env, o *cmdutil.Common, addrs []string) (int, error) {
 
 	status := min(len(found.Findings), cmdutil.ExitFailed)
 	if o.JSON || status != cmdutil.ExitOK || !o.Quiet {
-		err = e.Print(o.JSON, found.Findings, formatDiagnosis(&found))
+		err = e.Print(o.JSON, found.Findings, formatDiagnosis(&found, e.Terminal))
 	}
 
 	// Scripts that ask for JSON may regard any text on standard error as a fault.
@@ -66,14 +66,19 @@ func diagnose(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, addrs []st
 }
 
 // formatDiagnosis returns two lines for each finding, or the list of what was examined.
-func formatDiagnosis(d *api.Diagnosis) string {
+func formatDiagnosis(d *api.Diagnosis, isTerminal bool) string {
 	var b strings.Builder
 	for i := range d.Findings {
 		f := &d.Findings[i]
 		b.WriteString(printable.Text(f.Text) + "\n    " + printable.Text(agentcmd.Remedy(f)) + "\n")
 	}
 	if len(d.Findings) == 0 {
-		b.WriteString("Nothing was found. Examined:\n")
+		heading := "Nothing was found. Examined:\n" // released scripts may look for these words
+		if isTerminal {
+			heading = "No problems found. Checked:\n"
+		}
+
+		b.WriteString(heading)
 		for _, c := range d.Checked {
 			b.WriteString("    " + printable.Text(c) + "\n")
 		}

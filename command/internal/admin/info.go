@@ -28,6 +28,11 @@ func runInfo(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.
 	if err != nil {
 		return 0, err
 	}
+
+	// Over a hundred counters would push everything else off the screen.
+	if e.Terminal && !o.JSON {
+		info.Counters = nil
+	}
 	return cmdutil.ExitOK, e.Print(o.JSON, info, formatInfo(&info))
 }
 

@@ -75,11 +75,19 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 	return formatTask(&t, &run, &report, usages[t.ID], time.Now(), width), err
 }
 
+// jobLabel returns the label of a job's id. The width is 0 for files and pipes, where released scripts look for "Run".
+func jobLabel(width int) string {
+	if width == 0 {
+		return "Run"
+	}
+	return "Job"
+}
+
 // formatTask returns all fields of a task except its output. usage may be nil.
 func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, usage *api.TaskUsage, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add("Task", t.ID.String())
-	b.Add("Run", t.Run.String())
+	b.Add(jobLabel(width), t.Run.String())
 	b.Add("Retry", render.If(!t.Retry.IsZero(), t.Retry.String()))
 	b.Add("Name", t.Name)
 	b.Add("Owner", t.Owner)
@@ -190,7 +198,7 @@ const maxShown = 20
 // the tasks with checkpoints.
 func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus, usages render.Usages, now time.Time, width int) string {
 	b := &render.Fields{}
-	b.Add("Run", r.Run.String())
+	b.Add(jobLabel(width), r.Run.String())
 	b.Add("Retry of", render.If(!r.RetryOf.IsZero(), r.RetryOf.String()))
 	if r.Retries != nil {
 		b.Add("Retries", strings.Join(lists.Map(*r.Retries, tasks.ID.String), " "))
