@@ -55,7 +55,7 @@ func TestKeyOutlastsForgetAndRestart(t *testing.T) {
 		p.run(0, "forget -force %s", id)
 
 		for range 2 {
-			p.wantSaid(0, "submit -detach -key once train", "was removed since")
+			p.wantSaid(0, "submit -detach -key once train", "has since been removed")
 			p.restartSubmitter()
 			time.Sleep(time.Minute)
 		}

@@ -3,7 +3,7 @@ package command_test
 import "testing"
 
 func TestDetachedJobWithCheckpointNeedsItsHostUntilItEnds(t *testing.T) {
-	const untilEnd = "must stay on until the job ends, to receive its checkpoints"
+	const untilEnd = "must stay on until it ends, to receive its checkpoints"
 
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 		id := p.detach("")
@@ -14,7 +14,7 @@ func TestDetachedJobWithCheckpointNeedsItsHostUntilItEnds(t *testing.T) {
 			{"retry " + id, untilEnd},
 			{"submit -detach -checkpoint state train", untilEnd},
 			{"map -detach -checkpoint {} train ::: state", untilEnd},
-			{"submit -detach train", "must stay on until all its tasks have started"},
+			{"submit -detach -at +1s train", "must stay on until all its tasks have started"},
 		} {
 			p.wantSaid(0, c.line, c.want)
 			p.next("").exit <- 0

@@ -31,7 +31,7 @@ func TestUnchangedInputArrivesWhereNothingWasEdited(t *testing.T) {
 			said := l.Deliver(c.line, 0)
 
 			cmdtest.WantFiles(t, map[string]string{c.file: "p.csv"})
-			if strings.Contains(said, "kept") {
+			if strings.Contains(said, ": kept") {
 				t.Errorf("the messages are %q", said)
 			}
 		})

@@ -23,7 +23,7 @@ func TestOpenFileIsNotRemoved(t *testing.T) {
 		wal := p.holdOpen("d/wal", os.O_RDWR)
 		p.meanwhile = func() { wal.WriteString("grown") }
 
-		p.says(0, "submit -q -project edit rm,d pause", `open for writing here: "d/wal"`)
+		p.says(0, "submit -q -project edit rm,d pause", `is writing to them: "d/wal"`)
 		p.wantFiles("d/wal=grown")
 	})
 }
@@ -85,7 +85,7 @@ func TestWritesToReplacedOutputAreSaved(t *testing.T) {
 		p.edit("write,notes,a")
 		notes := p.holdOpen("notes", forAppending)
 
-		p.says(0, "submit -q -in notes -out notes edit write,notes,its", "these writes go to the old ones")
+		p.says(0, "submit -q -in notes -out notes edit write,notes,its", "it now writes to the old versions")
 		notes.WriteString("b")
 		p.wantFiles("notes=its")
 		p.wantSaved("ab")
@@ -96,7 +96,7 @@ func TestTasksThatShareFileAreToldTheCure(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,log,a")
 
-		p.says(0, "map -q -project edit append,log,T mkdir,{} rm,{} ::: x y z", `the same addition to "log", and it counts once; give each task`)
+		p.says(0, "map -q -project edit append,log,T mkdir,{} rm,{} ::: x y z", `the same text to "log", and it was added only once; give each task`)
 		p.wantFiles("log=aT")
 		p.says(125, "map -q -project edit append,log,{} ::: x y", "give each task a file of its own")
 	})

@@ -17,7 +17,7 @@ func TestFilesThatChangedDuringTheJobAreNamed(t *testing.T) {
 			log.WriteString("more")
 		}
 
-		p.says(0, "submit -q -project edit write,data,new pause", `while the job ran: "d/report"; it has not seen them, so before the next build, touch`)
+		p.says(0, "submit -q -project edit write,data,new pause", `while it ran: "d/report"; before the next build, touch`)
 		p.saysNothing("submit -q -project edit pause") // it has no results
 		p.saysNothing("submit -q -project edit write,data,newer")
 	})
@@ -28,7 +28,7 @@ func TestResultsOfOtherJobsAreNamedAsChanged(t *testing.T) {
 		first := p.runDetached("-project", "write,a,1")
 		p.edit("")
 		p.saysNothing("submit -q -project edit write,b,2")
-		p.says(0, "attach -q "+first, `while the job ran: "b";`)
+		p.says(0, "attach -q "+first, `while it ran: "b";`)
 	})
 }
 
@@ -42,7 +42,7 @@ func TestOlderJobReplacesNoResultOfNewerOneInCache(t *testing.T) {
 			newer := p.runDetached(flags, "write,target/lib,2")
 
 			p.run(0, "attach %s", newer)
-			p.says(0, "attach -q "+older, `kept files of a cache that a newer job has made: "target/lib"`)
+			p.says(0, "attach -q "+older, `kept cache files from a newer job: "target/lib"`)
 
 			if text, _ := os.ReadFile("target/lib"); string(text) != "2" {
 				t.Errorf("with %s, the cache has the result %q, want 2", flags, text)

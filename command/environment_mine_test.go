@@ -486,10 +486,11 @@ func TestCommandSaysWhatASnapshotExposesAndWithholds(t *testing.T) {
 			p.must(os.WriteFile(path, []byte("text"), mode))
 		}
 
-		p.wantText(p.run(0, "submit -dry-run -image mine %s/bin/load", tool), "these stay here", tool+"/lib/token")
+		p.wantText(p.run(0, "submit -dry-run -image mine %s/bin/load", tool), "these stay here", tool+"/lib/token",
+			"any host that joins it can read the files of -image mine")
 
 		got := p.run(0, "submit -image mine %s/bin/load", tool)
-		p.wantText(got, "now includes "+tool+" (4 B)", "any host that joins it can read the files of -image mine")
+		p.wantText(got, "now includes "+tool+" (4 B)")
 		if strings.Contains(got, "no worker") {
 			t.Errorf("the output is %q, want nothing about the workers", got)
 		}

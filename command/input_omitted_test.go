@@ -42,7 +42,7 @@ func (u *retryUser) wantSent(line, files, message string) {
 
 	var said []string
 	for text := range strings.Lines(u.stderr) {
-		if !strings.Contains(text, "runs again as") && !strings.Contains(text, "this retry: ") {
+		if !strings.Contains(text, "this retry: ") {
 			said = append(said, text)
 		}
 	}

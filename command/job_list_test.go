@@ -99,7 +99,7 @@ func TestUnknownIDErrors(t *testing.T) {
 	cmdtest.NewConsole("").Want(t, []string{"wait", "-addr", addr, known}, 0, "", "")
 	a, b := "aaaaaaaaaaaaaaaaaaaaaaaaae", "baaaaaaaaaaaaaaaaaaaaaaaae"
 	line := func(id string) string {
-		return "scagent: no task or run " + id + " is known to the agent of node " + id[:8] + ", which forgets the oldest\n"
+		return "scagent: no task or job " + id + " is known to the agent of node " + id[:8] + ", which forgets the oldest\n"
 	}
 	cmdtest.NewConsole("").Want(t, []string{"cancel", "-addr", addr, a, known, b}, 1, "", line(a)+line(b))
 	cmdtest.NewConsole("").Want(t, []string{"logs", "-f", "-addr", addr, a}, 1, "", line(a))

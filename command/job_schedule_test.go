@@ -113,5 +113,5 @@ func TestNameInPlaceOfIDKeepsErrorOfAgentWithoutListOfRuns(t *testing.T) {
 	}))}
 
 	a.run("submit -detach -name nightly x", 0, "")
-	a.run("status nightly", 1, `no task or run whose id ends in "nightly"`)
+	a.run("status nightly", 1, `no task or job whose id ends in "nightly"`)
 }

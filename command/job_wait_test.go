@@ -38,7 +38,7 @@ func TestWaitExitStatus(t *testing.T) {
 		{"several ids", []string{worse, good, bad}, 2, "scagent: " + worse + ": exit 4\nscagent: " + bad + ": exit 3\n"},
 		{"the same twice", []string{bad, bad}, 3, ""},
 		{"one that is not known", []string{good, "aaaaaaaaaaaaaaaaaaaaaaaaae"}, 125,
-			"scagent: no task or run aaaaaaaaaaaaaaaaaaaaaaaaae is known to the agent of node aaaaaaaa, which forgets the oldest\n"},
+			"scagent: no task or job aaaaaaaaaaaaaaaaaaaaaaaaae is known to the agent of node aaaaaaaa, which forgets the oldest\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cmdtest.NewConsole("").Want(t, append([]string{"wait", "-addr", addr}, c.args...), c.status, "", c.stderr)

@@ -89,8 +89,8 @@ func TestDetachSaysWhichHostMustStayOn(t *testing.T) {
 		said       bool
 	}{{here, "-keep=here", true}, {here, "-q", false}, {kept, "-q=false", false}} {
 		e := cmdtest.NewConsole("")
-		status := Run(&e.Env, []string{"submit", "-addr", c.addr, "-detach", c.flag, "true"})
-		if said := strings.HasPrefix(e.Err.String(), "scagent: nas keeps the job and must stay on"); status != 0 || said != c.said {
+		status := Run(&e.Env, []string{"submit", "-addr", c.addr, "-detach", "-checkpoint", "state", c.flag, "true"})
+		if said := strings.HasPrefix(e.Err.String(), "scagent: nas stores this job, and must stay on"); status != 0 || said != c.said {
 			t.Errorf("submit %s = %d, %q; want the message: %v", c.flag, status, &e.Err, c.said)
 		}
 	}

@@ -168,7 +168,7 @@ func TestRetryFailsForJobWithUnreadInputs(t *testing.T) {
 				if status != cmdutil.ExitOwn || !strings.Contains(con.Err.String(), "run map for the rest") {
 					t.Errorf("retry -wait = %d, want %d with advice: %s", status, cmdutil.ExitOwn, &con.Err)
 				}
-				if hasRepeated := strings.Contains(con.Err.String(), "this retry: 1 done"); hasRepeated != (taskTime > 0) {
+				if hasRepeated := !strings.Contains(con.Err.String(), "nothing to repeat"); hasRepeated != (taskTime > 0) {
 					t.Errorf("retry -wait says %q", &con.Err)
 				}
 				wantInterrupted(t, c)

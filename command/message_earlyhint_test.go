@@ -45,7 +45,7 @@ func TestTimedJobGetsHintAtOnce(t *testing.T) {
 
 		hints := ""
 		for l := range strings.Lines(c.Err.String()) {
-			if !strings.Contains(l, "keeps the job") {
+			if !strings.Contains(l, "stores this job") {
 				hints += l
 			}
 		}

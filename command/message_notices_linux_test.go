@@ -129,8 +129,8 @@ func TestNoticeOfFailureOmitsHiddenFilesAndCaches(t *testing.T) {
 		p.edit("write,old/CACHEDIR.TAG")
 		const line = "submit -project edit write,d/.state/x write,old/x write,new/CACHEDIR.TAG write,new/A "
 
-		p.says(1, line+"write,log fail", `has changed "log", but`)
-		if said := p.run(1, line+"fail"); strings.Contains(said, "has changed") {
+		p.says(1, line+"write,log fail", `changes to "log" were not applied`)
+		if said := p.run(1, line+"fail"); strings.Contains(said, "its changes") {
 			t.Errorf("submit prints %q", said)
 		}
 	})

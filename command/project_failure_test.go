@@ -17,8 +17,8 @@ func TestFailedTaskChangesNothingButKeepsItsChanges(t *testing.T) {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
 			p.edit("write,old write,log,passed")
 
-			said := p.says(1, "submit -project "+flags+" edit write,new "+failingEdit[len("edit "):], `a failed task has changed "log", "new", "old"`)
-			if !strings.Contains(said, "add -always") || !strings.HasSuffix(filesBelow(p.top), " old=") {
+			said := p.says(1, "submit -project "+flags+" edit write,new "+failingEdit[len("edit "):], `its changes to "log", "new", "old" were not applied`)
+			if !strings.Contains(said, "-always") || !strings.HasSuffix(filesBelow(p.top), " old=") {
 				t.Errorf("the command prints %q, and leaves %s", said, filesBelow(p.top))
 			}
 
@@ -36,7 +36,7 @@ func TestFailedTaskChangesNothingButKeepsItsChanges(t *testing.T) {
 func TestTaskThatTimesOutKeepsItsChangesOutsideOfProject(t *testing.T) {
 	for _, flags := range []string{"", "-always", "-out model"} {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
-			p.says(124, "submit -project -timeout 1s "+flags+" edit write,model,saved hang", `a failed task has changed "model"`)
+			p.says(124, "submit -project -timeout 1s "+flags+" edit write,model,saved hang", `its changes to "model" were not applied`)
 			p.says(1, "fetch -always last", "it has timed out")
 
 			p.run(0, "fetch -always -out-dir peek last")
@@ -52,7 +52,7 @@ func TestKeptChangesAreNoOutputs(t *testing.T) {
 			t.Errorf("submit prints %s, want no files", got.stdout)
 		}
 
-		p.says(1, "fetch last", "a failed task has changed")
+		p.says(1, "fetch last", "were not applied")
 		p.wantFiles("old=")
 	})
 }
@@ -100,7 +100,7 @@ func largeFiles(names ...string) (steps string) {
 
 func TestPartOfKeptChangesIsNotAppliedInPlace(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.says(1, "submit -project edit write,log,failed"+largeFiles("a", "b", "c", "d")+" fail", `"a", "b", "c", "log", but`)
+		p.says(1, "submit -project edit write,log,failed"+largeFiles("a", "b", "c", "d")+" fail", `"a", "b", "c", "log" were not applied`)
 
 		p.says(1, "fetch -always last", "only a part of its changes is kept")
 		p.wantFiles("")

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -34,11 +35,13 @@ func runProjectCases(t *testing.T, cases map[string]projectCase) {
 				want := cmp.Or(c.want, filesBelow(p.top))
 				t.Chdir(cmp.Or(c.start, "."))
 
-				said := p.says(c.status, c.line, c.says)
+				p.says(c.status, c.line, c.says)
 				p.wantFiles(want)
 
-				_, trash, _ := strings.Cut(said, "for 7 days in ")
-				trash, _, _ = strings.Cut(trash, "\n")
+				trash := ""
+				if bins, _ := filepath.Glob(filepath.Join(os.Getenv("XDG_CACHE_HOME"), "scagent", "projects", "removed", "*-*")); len(bins) > 0 {
+					trash = bins[0]
+				}
 				if got := filesBelow(trash); got != c.trash {
 					t.Errorf("the cache has %q, want %q", got, c.trash)
 				}
@@ -89,7 +92,7 @@ func TestProjectLosesNothing(t *testing.T) {
 		"a replaced file that was not sent stays in the cache": {
 			had: "write,d/a,1", line: "submit -project -exclude d edit write,d/a,2", want: "d/a=2", trash: "d/a=1",
 		},
-		"files that were not sent are not removed": {had: "write,d/a", line: "submit -project -exclude d edit rm,d", says: "stay here"},
+		"files that were not sent are not removed": {had: "write,d/a", line: "submit -project -exclude d edit rm,d", says: "kept directories"},
 		"nothing goes through a link": {
 			had: "mkdir,real", meanwhile: "link,d,real", line: submit + "write,d/a,1",
 			status: 125, says: "symbolic link", want: "CONFLICT/d/a=1 d->real real/",
@@ -152,7 +155,7 @@ func TestDetachedProjectChangesItsDirectoryOnce(t *testing.T) {
 		p.wantFiles("a=+")
 
 		p.edit("write,a write,b")
-		p.says(0, "fetch last", "had arrived before")
+		p.says(0, "fetch last", "were already applied")
 		p.wantFiles("a= b=")
 	})
 }
@@ -163,7 +166,7 @@ func TestRetrySendsProjectOnlyIfAsked(t *testing.T) {
 		p.run(1, "map -project edit append,{},+ ::: a b")
 
 		p.edit("write,b")
-		p.says(1, "retry -wait last", "add to retry: -project")
+		p.says(1, "retry -wait last", "add -project to retry")
 		p.run(0, "retry -wait -project last")
 		p.wantFiles("a=+ b=+")
 
@@ -220,10 +223,8 @@ func TestOwnOutputNeitherTravelsNorConflicts(t *testing.T) {
 			e.Stdout = out
 			e.ErrTerminal = true
 		})
-		for _, want := range []string{"in 1 file", "came back: 1 new or changed file"} {
-			if !strings.Contains(said, want) {
-				t.Errorf("a terminal shows %q, want %q", said, want)
-			}
+		if !strings.Contains(said, `"out" is the output of this command`) {
+			t.Errorf("a terminal shows %q, want where the task's version of out is", said)
 		}
 
 		p.edit("rm,joblog")
@@ -258,10 +259,10 @@ func TestGoProgramRunsJobInProject(t *testing.T) {
 func TestNothingIsDroppedInSilence(t *testing.T) {
 	runProjectCases(t, map[string]projectCase{
 		"a file of a task that prints":         {line: "submit edit list write,a", says: "scagent submit -project edit list write,a"},
-		"a changed file of a kept directory":   {had: "large,big,x write,d/a", line: "submit -in . edit append,d/a,+", says: "changed d/a"},
+		"a changed file of a kept directory":   {had: "large,big,x write,d/a", line: "submit -in . edit append,d/a,+", says: "wrote d/a"},
 		"where -project would rename an input": {had: "write,d/a", line: "submit -in d/a edit write,b", says: "scagent submit -out b -in d/a"},
 		"numbered directories":                 {line: "map -out a edit write,a,{} ::: x", says: "numbered directories, as in 1/a", want: "1/a=x"},
-		"old files":                            {had: "write,d/old", line: "submit -out d edit write,d/new", says: `not returned: "old"`, want: "d/new= d/old="},
+		"old files":                            {had: "write,d/old", line: "submit -out d edit write,d/new", says: `did not produce: "old"`, want: "d/new= d/old="},
 		"a file that was not sent":             {had: "write,d/a", line: "submit edit append,d/a", status: 1, says: "d/a is a file here"},
 		"an excluded file":                     {had: "write,d/a", line: "submit -project -exclude d edit append,d/a", status: 1, says: "scagent submit -in d/a -project"},
 		"one file with two names":              {had: "write,a,1", line: "map -in . -in . -in {} edit list chmod,{},644 ::: a", says: "a=1"},

@@ -162,7 +162,9 @@ func TestFirstIDStandsForRetries(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		id := u.failedJob(3, "submit -detach -on w1 -key k -out result fail one")
 		second := u.run(0, "retry %s -- fail two", id)
-		u.wantMessage("next: scagent wait " + id)
+		if u.stderr != "" {
+			u.t.Errorf("retry says %q beside its id, want nothing", u.stderr)
+		}
 		u.run(3, "wait %s", id)
 		u.run(0, "retry %s -- good three", id)
 

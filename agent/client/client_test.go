@@ -252,7 +252,7 @@ func TestRunsAndTasks(t *testing.T) {
 		if st, err := c.Task(t.Context(), id); err != nil || st.ID != id || st.Reason != tasks.Exit {
 			t.Errorf("Task = %+v, %v", st, err)
 		}
-		if _, err := c.Task(t.Context(), sub.Run); !errors.Is(err, tasks.ErrUnknown) || !strings.Contains(err.Error(), "a run of 2 tasks") {
+		if _, err := c.Task(t.Context(), sub.Run); !errors.Is(err, tasks.ErrUnknown) || !strings.Contains(err.Error(), "a job of 2 tasks") {
 			t.Errorf("Task(run) = %v", err)
 		}
 		list, err := c.Tasks(t.Context(), Filter{States: []tasks.State{tasks.StateFailed, tasks.StateLost}, After: id, Limit: 5})

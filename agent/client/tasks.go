@@ -111,7 +111,7 @@ func (c *Client) Task(ctx context.Context, id tasks.ID) (schema.TaskStatus, erro
 		return schema.TaskStatus{}, &schema.Error{
 			Code:    schema.CodeUnknownTask,
 			Status:  http.StatusNotFound,
-			Message: fmt.Sprintf("%s is a run of %d tasks, not a task", id, len(out.Tasks)),
+			Message: fmt.Sprintf("%s is a job of %d tasks, not a task", id, len(out.Tasks)),
 		}
 	}
 	return out.TaskStatus, nil

@@ -26,7 +26,7 @@ func (m *Master) storedRun(id tasks.ID) (*Run, error) {
 
 	rec, err := record.Read[record.Run](m.cfg.Journal, record.KindRun, id)
 	if errors.Is(err, record.ErrFormat) {
-		return nil, fmt.Errorf("run %s: %w", id, err)
+		return nil, fmt.Errorf("job %s: %w", id, err)
 	} else if err != nil {
 		return nil, archive.Unknown(err)
 	}
@@ -145,7 +145,7 @@ func (m *Master) storedSummary(id tasks.ID) (Summary, error) {
 		}
 		return r.summarize(), nil
 	case err != nil:
-		return Summary{}, fmt.Errorf("totals of run %s: %w", id, err)
+		return Summary{}, fmt.Errorf("totals of job %s: %w", id, err)
 	}
 
 	return Summary{

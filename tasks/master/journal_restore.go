@@ -169,7 +169,7 @@ func (rs *restore) restoreRuns() error {
 		if err := rs.restoreRecord(id, b); isUnreadable(err) {
 			rs.setAside(id, record.Outline(b), err)
 		} else if err != nil {
-			return fmt.Errorf("run %s: %w", id, err)
+			return fmt.Errorf("job %s: %w", id, err)
 		}
 	}
 	return rs.Err

@@ -57,7 +57,7 @@ func (m *Master) auditLocked() {
 		}
 
 		if m.hasNoWorkerLeftLocked(t) {
-			text := fmt.Sprintf("refused by %q, and no other worker is left for it: each has a task of the same run, or has refused this one", t.extra.refusedBy)
+			text := fmt.Sprintf("refused by %q, and no other worker is left for it: each has a task of the same job, or has refused this one", t.extra.refusedBy)
 			t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.Refused, Text: text})
 			continue
 		}

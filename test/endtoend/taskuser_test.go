@@ -66,8 +66,11 @@ func TestUserOfTasksDependsOnSecretAndRunAs(t *testing.T) {
 				t.Errorf("info does not say %q:\n%s", trust, out)
 			}
 			r := h.scagent("members")
-			if r.ok(t); !strings.HasPrefix(r.stderr, "scagent: on this node, ") || !strings.Contains(r.stderr, " "+trust) {
-				t.Errorf("%s\nwant a message on stderr with %q", r, trust)
+			r.ok(t)
+
+			isOpen := !strings.HasPrefix(c.name, "secured")
+			if warns := strings.Contains(r.stderr, "no secret") && strings.Contains(r.stderr, " "+trust); warns != isOpen || !isOpen && r.stderr != "" {
+				t.Errorf("%s\nwant a warning with %q only in an open pool", r, trust)
 			}
 		})
 	}

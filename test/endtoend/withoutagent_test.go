@@ -79,7 +79,7 @@ func TestCommandWithoutAgentIsItsOwnMaster(t *testing.T) {
 	l.run(t, "members", func(t *testing.T) {
 		eventually(t, patience, "members are two workers, without the command itself", func() (bool, any) {
 			r := h.scagent("members", "-json")
-			if r.stderr != "scagent: no agent runs here; this command joined the pool for a moment\n" {
+			if r.stderr != "scagent: no agent is running on this host, so it is not listed; to add it: scagent agent\n" {
 				t.Error(r)
 			}
 			live := alive(decode[[]member](t, r.ok(t)))

@@ -211,7 +211,7 @@ func checkAddresses(c *cluster, p *tab) {
 	p.must(p.b.Go(address))
 	p.sees(".output", "right")
 	p.text("location.hash = '#/run/1'")
-	p.sees("#missing", "Nothing has this address")
+	p.sees("#missing", "Page not found")
 
 	// A tab without the token goes on to its address when it gets a code.
 	p.text("sessionStorage.clear()")

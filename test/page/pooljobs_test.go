@@ -16,9 +16,9 @@ func TestQueueShowsWhoHoldsTheSlots(t *testing.T) {
 	c.run("submit", "-detach", "-at", "+1h", "-name", "mine", "true")
 
 	p := c.open()
-	p.sees(".figures a", "for whom?")
+	p.sees(".figures a", "show jobs")
 	p.countRequests("pool/jobs")
-	p.click("#now a", "See who holds them")
+	p.click("#now a", "See who is using them")
 	p.sees("#queue p", "holds 4 slots")
 	p.sees(".pooljobs .row", "<b>train</b>4 slots6 waiting")
 	p.fitsPhone()

@@ -178,7 +178,7 @@ func TestRunOfSeveralTasks(t *testing.T) {
 			t.Errorf("task %d is %+v; want exit status 3", i, st)
 		}
 	}
-	ask(t, h, "GET", "/v1/tasks/"+s.Run.String()+"/output", "").refused(400, "bad_request", "a run of 2 tasks", s.Tasks[0].ID.String())
+	ask(t, h, "GET", "/v1/tasks/"+s.Run.String()+"/output", "").refused(400, "bad_request", "a job of 2 tasks", s.Tasks[0].ID.String())
 }
 
 func TestBinaryOutput(t *testing.T) {

@@ -43,19 +43,19 @@ func (p *Printer) Finish() {
 }
 
 func missedNotice(found missed.Findings, isCall bool) Notice {
-	text := "tasks have looked for files of this host that -image mine lacks, so results may differ"
+	text := "tasks looked for files on this host that -image mine does not include, so results may differ"
 	if len(found.Listed) > 0 {
-		text += "; they have listed " + listPaths(found.Listed, ", ", tasks.QuoteWord) + ", where they see only what -image-in names"
+		text += "; they listed " + listPaths(found.Listed, ", ", tasks.QuoteWord) + ", where they see only the files added with -image-in"
 	}
 	if len(found.Private) > 0 {
-		text += "; these are private, and stay here unless you name them: " + listPaths(found.Private, ", ", tasks.QuoteWord)
+		text += "; these are private, and are sent only if you add them: " + listPaths(found.Private, ", ", tasks.QuoteWord)
 	}
 
 	if len(found.Public) > maxMissedPaths {
-		text += "; there are more than these, so name their directory"
+		text += "; there are more than these, so add their directory"
 	}
 	if slices.ContainsFunc(found.Public, isDir) {
-		text += "; a directory travels with its private files, so look at it first"
+		text += "; a directory is sent with its private files, so check it first"
 	}
 
 	switch {

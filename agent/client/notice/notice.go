@@ -27,6 +27,7 @@ const (
 	OtherShell     Code = "other_shell"
 	UnfinishedFile Code = "unfinished_file"
 	MissedPaths    Code = "missed_paths"
+	StoredPath     Code = "stored_path"
 )
 
 // These notices only give advice.
@@ -43,7 +44,7 @@ const (
 
 // WarnsOfData reports whether a notice appears even with -q.
 func (c Code) WarnsOfData() bool {
-	return c.explainsDoubt() || slices.Contains([]Code{SetupWarning, Omission, ResultsLost, LeftOut, MissedPaths}, c)
+	return c.explainsDoubt() || slices.Contains([]Code{SetupWarning, Omission, ResultsLost, LeftOut, MissedPaths, StoredPath}, c)
 }
 
 func (c Code) explainsDoubt() bool { return c == RanWithout || c == OtherShell || c == UnfinishedFile }
@@ -55,6 +56,8 @@ type Notice struct {
 
 	topic      string // a job gets one notice for each code and topic
 	isOfItself bool   // each task gets its own
+
+	condition string // identifies a condition that outlasts the job; empty for other notices
 
 	found *missed.Findings // for MissedPaths
 }
@@ -69,6 +72,8 @@ type Context struct {
 	IsCall bool
 	// OmitsFailures says that the errors of tasks are not printed.
 	OmitsFailures bool
+	// WasDenied says that the task has printed "Permission denied". A streamed result does not include that output.
+	WasDenied bool
 
 	// HowToKeep returns the advice for a discarded file. It is nil for a reader that does not know the line of the job.
 	HowToKeep func(name string) string
@@ -84,6 +89,7 @@ func Of(t *schema.TaskStatus, c Context) []Notice {
 	r.Name = cmp.Or(c.Name, "task "+t.ID.Short())
 
 	r.readRemarks()
+	r.readProjectPath()
 	r.readFiles()
 	r.readPrograms()
 	r.readMissedPaths()

@@ -14,6 +14,11 @@ type Printer struct {
 	Write func(Notice)
 	Quiet bool // omit the notices that only give advice
 
+	// IsNew, if set, reports whether the user has not yet been told of a condition that outlasts the job, and records it.
+	// Without it, each job reports such conditions again.
+	IsNew func(condition string) bool
+
+	known  map[string]bool          // conditions that IsNew was asked about
 	said   map[Code]map[string]bool // topics
 	missed missed.Findings
 }
@@ -32,12 +37,34 @@ func (p *Printer) Show(t *schema.TaskStatus, c Context) {
 }
 
 func (p *Printer) show(n Notice) {
-	if p.Quiet && !n.Code.WarnsOfData() || p.hasSaid(n) {
+	if p.Quiet && !n.Code.WarnsOfData() {
+		return
+	}
+
+	// Ask first, so that one notice covers all the workers of the job that have the same reason.
+	isKnown := p.isKnown(n)
+	if isKnown || p.hasSaid(n) {
 		return
 	}
 
 	p.remember(n)
 	p.Write(n)
+}
+
+// isKnown reports whether the notice is about a lasting condition that the user has been told of before.
+func (p *Printer) isKnown(n Notice) bool {
+	if n.condition == "" || p.IsNew == nil {
+		return false
+	}
+	if p.known[n.condition] {
+		return true
+	}
+
+	if p.known == nil {
+		p.known = map[string]bool{}
+	}
+	p.known[n.condition] = true
+	return !p.IsNew(n.condition)
 }
 
 func (p *Printer) hasSaid(n Notice) bool {

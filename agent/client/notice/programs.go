@@ -42,11 +42,11 @@ func (r *reading) readPrograms() {
 	}
 
 	if construct := r.cause.BashSyntax; construct != "" {
-		r.add(OtherShell, "the line has run without bash %s, so %.40q may have meant something else; that needs bash and release 9 of scagent there, or write the line for sh", place, construct)
+		r.add(OtherShell, "the command ran without bash %s, so %.40q may have meant something else; install bash and scagent release 9 or later there, or write the command for sh", place, construct)
 	}
 
 	if name := r.skippedProgram(); name != "" {
-		r.addAbout(name, RanWithout, "%s is missing %s, where the line has run without it%s", tasks.Shorten(name, 80), place, advice)
+		r.addAbout(name, RanWithout, "%s is missing %s, and the command continued without it%s", tasks.Shorten(name, 80), place, advice)
 	} else if name := r.causeOfFailure(); name != "" {
 		r.add(NoProgram, "%s is missing %s%s", tasks.Shorten(name, 80), place, advice)
 	}

@@ -65,13 +65,9 @@ func (r *reading) readRemarks() {
 func (r *reading) readFiles() {
 	t, cause := r.task, &r.cause
 
-	// Only some workers may endanger the real directory, so each reason counts. A package has asked before its first call.
-	if why := cause.NoProjectPath; why != "" && !r.IsCall {
-		r.addAbout(why, OtherPath, "on %s the project has another path than here, so only relative paths work: %s", t.Worker, why)
-	}
 	if name := cause.UnfinishedFile; name != "" {
-		r.addAbout(name, UnfinishedFile, "%s may be incomplete, because a background process still had it open, and was killed at the end of its task; "+
-			"end the line or script with: wait", shownFile(name))
+		r.addAbout(name, UnfinishedFile, "%s may be incomplete, because a background process still had it open and was killed when its task ended; "+
+			"end the command or script with: wait", shownFile(name))
 	}
 
 	switch {
@@ -97,7 +93,7 @@ func (r *reading) readDiscardedFile(name string) {
 		r.add(DiscardedFile, "%s wrote %s, which was discarded; %s", r.Name, name, advice)
 		return
 	}
-	r.add(DiscardedFile, "the job has made or changed %s, which was deleted with its work directory; %s", shownFile(name), advice)
+	r.add(DiscardedFile, "the job wrote %s, but it was not downloaded; %s", shownFile(name), advice)
 }
 
 func (r *reading) readStrayFile(name string) {
@@ -108,9 +104,9 @@ func (r *reading) readStrayFile(name string) {
 	}
 
 	if strings.HasPrefix(name, "../") {
-		advice += ", or send a directory above with -project-root"
+		advice += ", or upload a parent directory with -project-root"
 	}
-	r.add(StrayFile, "the job has written %s on %s, outside of the project, so it does not come back; %s", name, r.task.Worker, advice)
+	r.add(StrayFile, "the job wrote %s on %s, which is outside the project and was not downloaded; %s", name, r.task.Worker, advice)
 }
 
 func shownFile(name string) string { return tasks.QuoteWord(tasks.Shorten(name, 200)) }

@@ -25,7 +25,7 @@ func (d *outputs) noteOldFiles() {
 
 		if old := d.oldFilesIn(f); old.Count > 0 {
 			r.saidOldFiles = true
-			d.notes = append(d.notes, note.New(note.Kept, "%s keeps older files that the task has not returned: %s; remove them before the job, "+
+			d.notes = append(d.notes, note.New(note.Kept, "%s still contains older files that the task did not produce: %s; remove them before the job, "+
 				"or use -project in place of -out, which applies removals too", f.to.path, old))
 			return
 		}

@@ -189,6 +189,6 @@ func (r *Receiver) noteChangedMeanwhile() []note.Note {
 	if changed.Count == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.ChangedMeanwhile, "files have changed here while the job ran: %s; it has not seen them, so "+
-		"before the next build, touch those that are sources, and remove those that are built from its results", changed)}
+	return []note.Note{note.New(note.ChangedMeanwhile, "the job did not see changes made here while it ran: %s; "+
+		"before the next build, touch these files if they are sources, or delete them if they are build products", changed)}
 }

@@ -79,12 +79,10 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	case r.cfg.Followed.EndsWithCommand && t.Reason != tasks.Exit: // -always would not apply them
 		ways = "to get such files, name them with -out-always"
 	case r.cfg.Followed.EndsWithCommand:
-	case t.Origin.Always || t.Reason != tasks.Exit:
-		ways = "to get them: " + fetch
 	default:
-		ways = "to get them: " + fetch + "; or add -always to the job"
+		ways = "to get them: " + fetch
 	}
-	r.keptNote = &note.Note{Code: note.KeptChanges, Text: fmt.Sprintf("a failed task has changed %s, but not here; %s", names, ways)}
+	r.keptNote = &note.Note{Code: note.KeptChanges, Text: fmt.Sprintf("a task failed, so its changes to %s were not applied; %s", names, ways)}
 }
 
 // listChanges returns the names in kept changes, as far as it can read them. It omits hidden files and caches.

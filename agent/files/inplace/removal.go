@@ -129,7 +129,7 @@ func (v *delivery) remove(present []*subject) {
 			v.addProblem(s.name, err)
 			return
 		}
-		if !s.Holds(decide.MadeByJob) {
+		if v.IsDoubtful { // otherwise the user expects the removal, as with make clean
 			v.mentionBin()
 		}
 		if isWholeRepository(s.name) {
@@ -139,7 +139,7 @@ func (v *delivery) remove(present []*subject) {
 	}
 
 	if stayed.Count > 0 {
-		v.addNote(note.Kept, "the task has removed directories that stay here, because they have files that were not sent: %s", stayed)
+		v.addNote(note.Kept, "kept directories that the task removed, because they contain files that were not uploaded: %s", stayed)
 	}
 }
 
@@ -173,6 +173,6 @@ func (v *delivery) save(s *subject) error {
 func (v *delivery) mentionBin() {
 	if !v.bin.isMentioned {
 		v.bin.isMentioned = true
-		v.addNote(note.Removed, "the job has removed or replaced files; the old ones stay for 7 days in %s", v.bin.Dir())
+		v.addNote(note.Removed, "the job removed or replaced files; the old versions are kept for 7 days in %s", v.bin.Dir())
 	}
 }

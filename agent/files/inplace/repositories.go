@@ -140,6 +140,6 @@ func (v *delivery) checkWorkInGit(name string) error {
 // noteMovedRepository is called for a saved repository. If a new one has arrived, the task may have renamed it.
 func (v *delivery) noteMovedRepository(name string) {
 	if slices.ContainsFunc(v.Entries, func(e Entry) bool { return strings.HasSuffix(e.Name, "/.git/config") }) {
-		v.addNote(note.Removed, "the hooks, settings, reflogs and stashes of %.200q do not move to a new repository; they stay for 7 days in %s", name, v.bin.Dir())
+		v.addNote(note.Removed, "the hooks, settings, reflogs and stashes of %.200q are not moved to the new repository; they are kept for 7 days in %s", name, v.bin.Dir())
 	}
 }

@@ -49,7 +49,7 @@ func (b *Builder) readProject() (err error) {
 
 	saved.RemoveExpired(b.located.Path)
 	if dir := inplace.OpenConflicts(b.located); dir != "" {
-		b.Note(dir + " still has files of earlier conflicts; compare them with yours, and then delete it")
+		b.Note(dir + " contains files from earlier conflicts; compare them with yours, and then delete that directory")
 	}
 
 	if b.Project.MaxBytes > 0 {

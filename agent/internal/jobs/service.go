@@ -79,7 +79,7 @@ func (svc *Service) unknown(id tasks.ID, err error) error {
 		return err
 	}
 
-	text := "no task or run " + id.String() + " is known to the agent of node " + ownerName(svc.backend.APIMembers(), id)
+	text := "no task or job " + id.String() + " is known to the agent of node " + ownerName(svc.backend.APIMembers(), id)
 	if removal := cmp.Or(svc.removalOf(id), svc.removalOf(id.Plus(-1))); removal != nil { // a single task follows its run
 		text += ", which has removed it " + removal.String()
 	} else {

@@ -38,7 +38,7 @@ func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 	case err != nil:
 		return tasks.ID{}, err
 	case len(ids) == 0:
-		return tasks.ID{}, &schema.Error{Code: schema.CodeUnknownTask, Message: fmt.Sprintf("this agent knows no task or run whose id ends in %q; for one of another agent, give the whole id", e), Status: http.StatusNotFound}
+		return tasks.ID{}, &schema.Error{Code: schema.CodeUnknownTask, Message: fmt.Sprintf("this agent knows no task or job whose id ends in %q; if it was submitted on another host, give the whole id", e), Status: http.StatusNotFound}
 	case len(ids) > 1:
 		return tasks.ID{}, &schema.Error{Code: schema.CodeSeveralIDs, Message: fmt.Sprintf("several ids end in %q; give more letters of one of these: %s", e, strings.Join(each(ids, tasks.ID.String), ", ")), Status: http.StatusConflict}
 	}

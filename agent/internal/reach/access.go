@@ -101,7 +101,7 @@ func (a *Access) checkJoinable(ip netip.Addr) error {
 	if a.LAN.Has(ip) {
 		return nil
 	}
-	return fmt.Errorf("give all nodes one secret (scagent secret new), or use -insecure, because %s is not on a private network of this host", ip)
+	return fmt.Errorf("give all hosts one secret (scagent secret new), or use -insecure, because %s is on another subnet or a public network", ip)
 }
 
 // ConfigurePort configures which hosts the port accepts.

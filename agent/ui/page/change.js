@@ -27,7 +27,7 @@ function openChange(r) {
 	const limit = el('input', { id: 'at-once', type: 'number', min: 0, max: 1000000, required: true, value: r.at_once ?? 0 });
 	const error = el('p.bad', { role: 'alert' });
 	const form = el('form',
-		el('h2', 'Change the job'), el('p', 'Tasks that run continue.'),
+		el('h2', 'Change the job'), el('p', 'Running tasks continue.'),
 		el('label', { htmlFor: 'priority' }, 'Priority; larger goes first'), priority,
 		el('label', { htmlFor: 'at-once' }, 'Tasks that run at once; 0 is no limit'), limit, error,
 		el('div.buttons', closeButton(), el('button.main', 'Change')));

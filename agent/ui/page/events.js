@@ -11,14 +11,14 @@ const kinds = { bus: true, members: true, tasks: false };
 
 export function make(view) {
 	filter = searchField('event-filter', 'build.* or any text', 'Filter', draw);
-	const boxes = [['bus', 'Events of the bus'], ['members', 'Members'], ['tasks', 'Tasks']].map(([k, text]) =>
+	const boxes = [['bus', 'User events'], ['members', 'Members'], ['tasks', 'Tasks']].map(([k, text]) =>
 		el('label', el('input', { type: 'checkbox', id: k === 'tasks' && 'task-events', checked: kinds[k], onchange: (e) => { kinds[k] = e.target.checked; draw(); } }), ' ', text));
 	note = el('span.note', { role: 'status' });
 	stay = el('input', { type: 'checkbox', onchange: draw });
 	view.append(el('div.bar', el('label', { htmlFor: 'event-filter' }, 'Filter'), filter, boxes, el('label', stay, ' Hold still'), note));
 	const box = el('div.events');
 	view.append(box);
-	list = new List(box, { render, key: (e) => e.seq, columns: [['when', 'Time'], ['event', 'Event'], ['from', 'From'], ['text', 'Details']], label: 'Events, the newest first', open: openEvent });
+	list = new List(box, { render, key: (e) => e.seq, columns: [['when', 'Time'], ['event', 'Event'], ['from', 'From'], ['text', 'Details']], label: 'Events, newest first', open: openEvent });
 	on('events', () => stay.checked || draw());
 	earlier();
 }
@@ -42,7 +42,7 @@ function draw() {
 		&& (!text || (match ? match.test(e.event) : `${e.event} ${e.from ?? ''} ${about(e)}`.toLowerCase().includes(text))));
 	list.set(all.reverse());
 	fill(note, all.length ? plural(all.length, 'event') : 'Nothing yet. Events appear here as they happen.', ' ',
-		!kinds.tasks && taskEvents.length > 0 && el('button.link', { onclick: () => byId('task-events').click() }, `Show those of tasks too (${count(taskEvents.length)})`));
+		!kinds.tasks && taskEvents.length > 0 && el('button.link', { onclick: () => byId('task-events').click() }, `Also show task events (${count(taskEvents.length)})`));
 }
 
 // about describes an event in one line. For tasks of other nodes it omits the id and the arguments,

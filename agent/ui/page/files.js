@@ -104,7 +104,7 @@ export class Files {
 		};
 		fill(this.box, el('h3', 'Files', unread && ` of the first ${count(this.shown)} tasks`),
 			el('ul', list.slice(0, this.shown).map((f) => (f.note ? el('li.note', f.note) : el('li',
-				f.parts || f.blob && !f.gone ? el('button.link.line', { title: f.name, onclick: () => get(f).catch((e) => ask('The file is not there', e.message)) }, f.name) : el('span.line', f.name),
+				f.parts || f.blob && !f.gone ? el('button.link.line', { title: f.name, onclick: () => get(f).catch((e) => ask('File not found', e.message)) }, f.name) : el('span.line', f.name),
 				el('small', [f.size >= 0 && bytes(f.size), run && `of ${f.task.input || f.task.worker}`, where(f)].filter(Boolean).join(' · ')))))),
 			(hasMore || run && !run.finished_at) && el('button.link', { onclick: more }, 'Look for more files'));
 	}

@@ -58,7 +58,7 @@ const openRun = (r) => [el('p.title', runLink(r)), r.count > 1 && progress(r), e
 function fullPool() {
 	const workers = [...members.values()].filter(takesTasks);
 	const isFull = workers.length > 0 && workers.every((m) => m.busy >= m.slots);
-	return isFull && el('p', { key: 'full' }, 'All slots are busy. ', el('a', { href: '#/queue' }, 'See who holds them'));
+	return isFull && el('p', { key: 'full' }, 'All slots are busy. ', el('a', { href: '#/queue' }, 'See who is using them'));
 }
 
 // needsAttention tells whether the failures of a run still matter. They do not once the same job has run again. Nor does a
@@ -82,9 +82,9 @@ export function drawHome(box) {
 	const problem = now.keepers?.problem;
 	const card = (id, title, empty, ...lists) => el('div.card', { id, key: id }, el('h2', title), lists.some(Boolean) ? lists : el('p.note', runs ? empty : 'Loading…'));
 	fill(box,
-		card('wrong', 'Needs attention', 'No host has a problem, and no job needs a correction.',
+		card('wrong', 'Needs attention', 'No problems found.',
 			problem && el('p.bad', { role: 'alert' }, `Keepers: ${problem}`), items('ill', ill, illHost), items('failed', failed, failedRun)),
-		card('now', 'Running and waiting', 'Nothing that was submitted to this node runs or waits.', fullPool(), items('open', open, openRun)),
+		card('now', 'Running and waiting', 'No jobs from this host are running or queued.', fullPool(), items('open', open, openRun)),
 		hereCard(),
-		card('lately', 'Ended lately', 'No other job has ended.', items('ended', ended, (r) => endedRun(r))));
+		card('lately', 'Recently finished', 'No other finished jobs.', items('ended', ended, (r) => endedRun(r))));
 }

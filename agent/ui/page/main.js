@@ -63,7 +63,7 @@ function linked() {
 	if (link === 'up' && !byId('link').hidden) say('connected');
 	if (link === 'up' && unresolved) navigate();
 	byId('link').hidden = link !== 'down';
-	if (link === 'down') fill(byId('link'), `The agent does not answer: ${why}. The page goes on by itself when it is back; what is shown may be old.`);
+	if (link === 'down') fill(byId('link'), `The agent does not answer: ${why}. The page will reconnect by itself, and may be out of date until then.`);
 }
 
 function named() {

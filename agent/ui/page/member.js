@@ -33,12 +33,12 @@ function about(member, queued) {
 			['Slots', m.slots && `${m.busy} of ${m.slots} busy`],
 			['Machine', [f.cpus && plural(f.cpus, 'CPU'), f.load >= 0 && `load ${loadText(f.load)}`, f.memory && `${bytes(f.memory)} memory`, f.free_memory && `${bytes(f.free_memory)} free`].filter(Boolean).join(', ')],
 		]),
-		list('Tasks of this node that run here', m.tasks, (t) => [link(t), el('small', `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
-		list('Waits for this host', waiting, (t) => [link(t), el('small', t.waits)]),
-		isWorker(m) && list('Other jobs that wait', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', r.waits)]),
+		list('This host’s own tasks', m.tasks, (t) => [link(t), el('small', `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
+		list('Waiting for this host', waiting, (t) => [link(t), el('small', t.waits)]),
+		isWorker(m) && list('Other waiting jobs', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', r.waits)]),
 		el('details', { key: 'more' }, el('summary', 'Address, data and facts'), fields([
 			['Roles', m.roles.join(', ')], ['Address', `${m.addr.includes(':') ? `[${m.addr}]` : m.addr}:${m.port}`],
-			['Reached', m.closed && (m.relay ? `by way of ${m.relay}` : 'by connections that it opens itself')], ['Version', m.version], ['Id', m.id],
+			['Reached', m.closed && (m.relay ? `via ${m.relay}` : 'by connections that it opens itself')], ['Version', m.version], ['Id', m.id],
 		]), el('pre', JSON.stringify({ data: m.data, resources: m.resources, facts: f }, null, 2))),
 		el('div.buttons', { key: 'buttons' }, isWorker(m) && el('a', { href: hostAddress(m.name) }, 'All its tasks'), closeButton(),
 			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => setAvailable(!now.info.available) }, now.info.available ? 'Take out of use…' : 'Put back into use…'),
@@ -61,8 +61,8 @@ export async function openMember(id) {
 
 async function setAvailable(available) {
 	const n = now.info.busy;
-	const text = available ? 'New tasks come to this node again.'
-		: `This node gets no new tasks until it is put back, also when its agent is started again. ${n ? `${plural(n, 'task that runs here goes', 'tasks that run here go')} on.` : 'None runs here now.'}`;
+	const text = available ? 'This host takes new tasks again.'
+		: `This node gets no new tasks until it is put back, also when its agent is started again. ${n ? `${plural(n, 'task that runs here goes', 'tasks that run here go')} on.` : 'No tasks are running here.'}`;
 	if (!await ask(`${available ? 'Put' : 'Take'} ${now.info.name} ${available ? 'back into' : 'out of'} use`, text, available ? 'Put back into use' : 'Take out of use')) return;
 	await request('PUT', 'v1/available', { available });
 	now.info.available = available;

@@ -35,11 +35,11 @@ export class Output {
 		this.box.hidden = this.follow.checked = true;
 		this.search.value = '';
 		fill(this.status);
-		fill(this.empty, 'It has written nothing yet.');
+		fill(this.empty, 'No output yet.');
 	}
 
 	end() {
-		if (!this.blocks.length) fill(this.empty, 'It has written nothing.');
+		if (!this.blocks.length) fill(this.empty, 'No output.');
 		this.draw();
 	}
 

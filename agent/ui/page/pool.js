@@ -58,7 +58,7 @@ function drawFigures(all) {
 	const sum = (field) => usable.reduce((n, m) => n + m[field], 0);
 	const without = all.filter((m) => isWorker(m) && m.rank < 3).length - usable.length;
 	const figure = (n, text, level) => el('span', { className: level }, el('b', count(n)), ' ', text);
-	const forWhom = sum('busy') > 0 && [': ', el('a', { href: '#/queue' }, 'for whom?')];
+	const forWhom = sum('busy') > 0 && [': ', el('a', { href: '#/queue' }, 'show jobs')];
 	fill(summary, figure(usable.length, usable.length === 1 ? 'worker takes tasks' : 'workers take tasks'),
 		figure(sum('busy'), [`of ${plural(sum('slots'), 'slot')} busy`, forWhom]),
 		without > 0 && figure(without, without === 1 ? 'gets no work' : 'get no work', 'warn'));

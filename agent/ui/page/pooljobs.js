@@ -26,7 +26,7 @@ export function make(view) {
 	about = el('div.about');
 	view.append(el('h2', { tabIndex: -1 }, 'Open jobs of the pool'), about, box);
 
-	const columns = [['owner', 'Owner'], ['job', 'Name'], ['number', 'Slots held'], ['number', 'Tasks waiting'], ['number', 'Age']];
+	const columns = [['owner', 'Owner'], ['job', 'Name'], ['number', 'Slots in use'], ['number', 'Tasks waiting'], ['number', 'Age']];
 	list = new List(box, { render, key: (j) => j.key, open, label: 'Open jobs', columns });
 	on('second', show);
 }

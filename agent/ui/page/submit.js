@@ -25,7 +25,7 @@ export function openSubmit(hosts) {
 
 	const form = el('form',
 		el('h2', 'Run a command'),
-		el('label', { htmlFor: 'command' }, 'Command line, for the shell of the worker'), line,
+		el('label', { htmlFor: 'command' }, 'Shell command'), line,
 		el('fieldset', el('legend', 'Where'), radios.map((r, i) => el('label', r, ' ', targets[i][1]))), where, preview, error,
 		el('div.buttons', closeButton(), run));
 	const d = dialog('submit', form);

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -81,7 +82,7 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 
 	temporary := cl.Addr() == client.ThisProcess // the agent ends with this command, so it is not listed
 	if temporary {
-		e.Inform("no agent runs here; this command joined the pool for a moment")
+		e.Inform("no agent is running on this host, so it is not listed; to add it: scagent agent")
 	}
 
 	for last := ""; ; {
@@ -122,11 +123,14 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 	}
 }
 
-// noteAgent says whom this host's agent trusts, and whether it has failed to join.
+// noteAgent warns if the pool has no secret, or if this host's agent has failed to join it.
 func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	info, _ := cl.Info(ctx) // the list is complete without it
-	if info.Trust != "" && !o.JSON && cl.Addr() != client.ThisProcess {
-		e.Note("on this node, %s", printable.Text(info.Trust))
+
+	isOpen := info.Trust != "" && info.Posture != "secured"
+	if isOpen && !o.JSON && cl.Addr() != client.ThisProcess {
+		e.Note("this pool has %s", printable.Text(info.Trust))
+		once.MarkOpenPool(e, &info)
 	}
 	e.NoteJoinError(&info)
 }

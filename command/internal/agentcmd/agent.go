@@ -29,6 +29,7 @@ import (
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -194,6 +195,8 @@ func (p *agentProcess) isReload(s os.Signal) bool { return s == syscall.SIGHUP &
 func (p *agentProcess) serve(signals <-chan os.Signal) error {
 	info := p.agent.Info()
 	fmt.Fprintln(p.env.Stderr, formatUp(&info, p.options.Bind))
+	once.MarkOpenPool(p.env, &info)
+
 	if p.isChild {
 		json.NewEncoder(p.env.Stdout).Encode(info) // a parent that cannot read it has closed the input too
 	}

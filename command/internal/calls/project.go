@@ -77,7 +77,7 @@ func (s *session) noteUnable(matching, withPath []api.DryRunWorker) {
 		return
 	}
 	s.project.lacksPath = true
-	s.out.notice("no worker can show the project at its path, so only relative paths lead into it: " + example)
+	s.out.notice("no worker can run the project at its own path, so use relative paths in your functions: " + example)
 }
 
 // countScan numbers a request for a scan when it is read.

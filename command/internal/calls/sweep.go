@@ -26,7 +26,7 @@ func (s *session) detach(ctx context.Context, r *request) {
 	}
 
 	if job.From == "" {
-		s.out.noticeOnce("keeper", "this host keeps the job, and must stay on until all calls have started; other hosts can keep jobs, see: scagent keep -h")
+		s.out.noticeOnce("keeper", "this host stores the job, and must stay on until all calls have started")
 	}
 	if job.Duplicate {
 		s.out.notice(fmt.Sprintf("nothing was submitted: %s has the same -key", job.Run.Short()))

@@ -2,12 +2,14 @@ package cmdutil
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -75,6 +77,19 @@ func NewEnv() *Env {
 // Color reports whether escapes may be written to standard output.
 func (e *Env) Color() bool {
 	return e.Terminal && e.Getenv("NO_COLOR") == "" && e.Getenv("TERM") != "dumb"
+}
+
+// CacheDir returns scagent's directory in the user's cache, or "" if the environment doesn't say where that is.
+func (e *Env) CacheDir() string {
+	caches := cmp.Or(e.Getenv("XDG_CACHE_HOME"), e.Getenv("LOCALAPPDATA"))
+	if home := e.Getenv("HOME"); caches == "" && home != "" {
+		caches = filepath.Join(home, ".cache")
+	}
+
+	if !filepath.IsAbs(caches) {
+		return ""
+	}
+	return filepath.Join(caches, "scagent")
 }
 
 // Note writes a message to standard error.

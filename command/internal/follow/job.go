@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -71,6 +72,7 @@ type Job struct {
 	Gaps      int   // tasks whose output lacks bytes
 
 	hasGap   map[tasks.ID]bool
+	denied   map[tasks.ID]bool // running tasks that have printed "Permission denied"
 	reuse    reuseCount
 	programs programWatch
 }
@@ -207,6 +209,7 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 		return
 	}
 	j.countGap(e)
+	j.watchForDenial(e)
 	j.Out.noteEarlierRound(e)
 
 	end := Ending{StreamEvent: e}
@@ -243,10 +246,25 @@ func (j *Job) showNotices(end Ending) {
 	}
 
 	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HowToKeep: j.HowToKeep, OmitsFailures: j.Out.Quiet}
+	known.WasDenied = j.denied[end.Result.ID]
+	delete(j.denied, end.Result.ID)
+
 	if j.NameOf != nil && end.Result.Notice != "" { // only such a remark has a name
 		known.Name = j.NameOf(end.StreamEvent)
 	}
 	j.Out.Notices.Show(end.Result, known)
+}
+
+// watchForDenial notes a task that complains about a missing permission, which a notice may explain when the task fails.
+func (j *Job) watchForDenial(e *api.StreamEvent) {
+	if j.Out.Notices == nil || e.Stream != Stderr || !bytes.Contains(e.DataBase64, []byte("ermission denied")) {
+		return
+	}
+
+	if j.denied == nil {
+		j.denied = map[tasks.ID]bool{}
+	}
+	j.denied[e.Task] = true
 }
 
 // writeFiles calls Files without Mu.

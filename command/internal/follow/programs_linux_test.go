@@ -62,7 +62,7 @@ func TestProgramThatOnlyThisHostHasIsNamedOnce(t *testing.T) {
 		},
 		"pipe": {
 			task: api.TaskStatus{State: tasks.StateDone, Cause: &tasks.Cause{MissingProgram: "cat"}},
-			want: "scagent: cat is missing on n1, where the line has run without it" + adviceOnImage,
+			want: "scagent: cat is missing on n1, and the command continued without it" + adviceOnImage,
 		},
 	} {
 		c.task.Worker = "n1"

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/once"
 )
 
 const (
@@ -51,7 +52,11 @@ func NewStreams(e *cmdutil.Env) *Streams {
 	s.Out = bufio.NewWriterSize(&shown{e.Stdout, s, e.Terminal}, 64<<10)
 	s.Err = bufio.NewWriterSize(&shown{e.Stderr, s, e.ErrTerminal}, 16<<10)
 	s.last = s.Out
-	s.Notices = &notice.Printer{Quiet: e.Quiet, Write: func(n notice.Notice) { s.Say("%s", n.Text) }}
+	s.Notices = &notice.Printer{
+		Quiet: e.Quiet,
+		Write: func(n notice.Notice) { s.Say("%s", n.Text) },
+		IsNew: func(condition string) bool { return once.IsNew(e, condition) },
+	}
 	return s
 }
 

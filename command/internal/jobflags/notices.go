@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/once"
 )
 
 // warnOf shows a notice about the preparation of the job, even with -q.
@@ -26,20 +27,23 @@ func (o *Job) informOf(e *cmdutil.Env, text string) {
 	}
 }
 
-// WarnOfOpenPool says if any host could get the project or the programs of this host.
+// WarnOfOpenPool warns that any host could get the project or the programs of this host. It stays silent if the user
+// has already been told that the pool is open.
 func (o *Job) WarnOfOpenPool(ctx context.Context, e *cmdutil.Env, c *client.Client) {
 	var risks []string
 	if o.HasProject() {
-		risks = append(risks, "read and change the files of the project")
+		risks = append(risks, "read and change your project's files")
 	}
 	if o.SendsPrograms() {
 		risks = append(risks, "read the files of -image mine")
 	}
-	if len(risks) == 0 {
+
+	isHidden := e.Quiet && o.Notify == nil
+	if len(risks) == 0 || isHidden {
 		return
 	}
 
-	if info, err := c.Info(ctx); err == nil && info.Posture != "secured" {
-		o.informOf(e, "this pool has no secret, so any host that joins it can "+strings.Join(risks, ", and ")+"; to secure it: scagent invite")
+	if info, err := c.Info(ctx); err == nil && once.OpenPoolIsNew(e, &info) {
+		o.warnOf(e, "this pool has no secret, so any host that joins it can "+strings.Join(risks, ", and ")+"; to secure it: scagent invite")
 	}
 }

@@ -84,7 +84,7 @@ func runAttach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *Attach
 
 	status, err := Attach(ctx, e, cl, o, id)
 	if errors.Is(context.Cause(ctx), cmdutil.ErrInterrupted) {
-		e.Inform("the job goes on; to stop it: scagent cancel %s", id.Short())
+		e.Inform("the job is still running; to stop it: scagent cancel %s", id.Short())
 		return cmdutil.ExitCancelled, nil
 	}
 	return status, err
@@ -190,7 +190,6 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 	a.endings.Report(a.o.Quiet, a.env.Note)
 
 	done := a.Receiver.Tally()
-	follow.NoteChanges(a.env, done)
 	if done.LeftTemp {
 		a.env.Inform("%s", delivery.TempNote(a.id))
 	}
@@ -205,7 +204,11 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 	if err == nil && done.Written > 0 && run.Done == run.Count {
 		received = &run.RunSummary
 	}
-	if err := cmp.Or(err, follow.FinishFiles(ctx, a.env, a.Receiver, received)); err != nil {
+	err = cmp.Or(err, follow.FinishFiles(ctx, a.env, a.Receiver, received))
+	if a.endings.HasReported(err) {
+		return cmdutil.ExitOwn, nil
+	}
+	if err != nil {
 		return 0, err
 	}
 

@@ -167,7 +167,7 @@ func (f *fetchRun) hasFoundFiles(done *delivery.Tally) bool {
 func (f *fetchRun) report(done delivery.Tally) {
 	e := f.env
 	if done.ProjectTasks > 0 {
-		e.Inform("%s", follow.DescribeChanges(done))
+		e.Inform("%s", describeChanges(done))
 	} else if done.Written > 0 {
 		e.Inform("fetched %d %s of %d %s", done.Written, tasks.Plural(done.Written, "file", "files"), done.Tasks, tasks.Plural(done.Tasks, "task", "tasks"))
 	}
@@ -178,6 +178,18 @@ func (f *fetchRun) report(done delivery.Tally) {
 	if missing := missingResults(f.Job, &f.before.RunSummary); missing != "" {
 		e.Note("%s", missing)
 	} else if f.before.FinishedAt == nil {
-		e.Note("%d of its tasks had not ended; fetch their files later", f.before.Queued+f.before.Running)
+		e.Note("%d of the job's tasks had not finished; run fetch again later for their files", f.before.Queued+f.before.Running)
 	}
+}
+
+// describeChanges says what fetch has done to a project.
+func describeChanges(done delivery.Tally) string {
+	text := fmt.Sprintf("fetched %d new or changed %s", done.Written, tasks.Plural(done.Written, "file", "files"))
+	if n := done.Removed; n > 0 {
+		text += fmt.Sprintf(", and removed %d", n)
+	}
+	if n := done.Earlier; n > 0 {
+		text += fmt.Sprintf("; the changes of %d %s were already applied", n, tasks.Plural(n, "task", "tasks"))
+	}
+	return text
 }

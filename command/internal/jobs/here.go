@@ -54,6 +54,6 @@ func hereTable(list []api.HostTask, now time.Time) render.Table {
 func pointToHere(e *cmdutil.Env, info *api.Info, states []string) {
 	wantsRunning := len(states) == 0 || slices.Contains(states, string(tasks.StateRunning))
 	if n := info.Busy; n > 0 && wantsRunning {
-		e.Note("%d %s busy on this host; to see for whom: scagent tasks -here", n, tasks.Plural(n, "slot is", "slots are"))
+		e.Note("%d %s busy on this host; to see who is using them: scagent tasks -here", n, tasks.Plural(n, "slot is", "slots are"))
 	}
 }

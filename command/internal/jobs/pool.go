@@ -69,7 +69,7 @@ func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
 func pointToPool(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	members, _ := cl.Members(ctx) // the list is complete without the hint
 	if slices.ContainsFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" && m.Busy > 0 }) {
-		e.Note("slots of other hosts are busy; to see for whom, on a host that may submit: scagent tasks -pool")
+		e.Note("slots on other hosts are busy; to see who is using them, run this on a host that may submit: scagent tasks -pool")
 	}
 }
 

@@ -21,6 +21,11 @@
 //
 // A file of a skipped input counts as changed if it is newer than the start of its task, by the worker's clock. A file in a directory
 // or at a path of -out is exempt if it was written while a logged task ran, because it may be a result.
+// The check covers the script, -in, -setup-in and -stdin, and with -project the files mentioned in the command. It misses deleted
+// files, files with an older modification time, and the stream of -pipe.
+//
+// If the inputs make up most of a large project, map suggests excluding them and uploading each with its task. It skips this
+// advice with -local, and for inputs from a pipe, which cannot be read twice.
 //
 // ^C also ends the program that writes a pipe. So map, like submit, waits up to 0.1 s for a signal before it accepts the end of a pipe.
 package mapcmd

@@ -222,7 +222,7 @@ func (o *mapOptions) checkInputs() error {
 	case o.null && !files:
 		return errors.New("-0 goes with -a and standard input only")
 	case (o.resume || o.resumeFailed) && o.joblog == "":
-		return errors.New("-resume needs the -joblog of the earlier run")
+		return errors.New("-resume needs the -joblog of the earlier job")
 	case o.AtOnce > master.MaxBatchLimit:
 		return fmt.Errorf("-j is %d; want at most %d", o.AtOnce, master.MaxBatchLimit)
 	case o.RunOptions.Hedge && o.RunOptions.AtMostOnce():

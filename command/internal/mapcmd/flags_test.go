@@ -206,7 +206,7 @@ func TestMapUsageErrors(t *testing.T) {
 		{"-text x", "-text goes with -py, -node, -js and -func only"},
 		{"-dry-run -json x", "-dry-run and -json exclude each other"},
 		{"-func f {2} ::: 1", `argument 1, "{2}", is neither JSON nor a replacement string; write ::: before the inputs`},
-		{"-resume x", "-resume needs the -joblog of the earlier run"},
+		{"-resume x", "-resume needs the -joblog of the earlier job"},
 		{"-j 0 x", `-j is "0"; want a number from 1, or a share such as 50%`},
 		{"-j 0% x", `-j is "0%"; want a number from 1, or a share such as 50%`},
 		{"-j 1000001 x", "-j is 1000001; want at most 1000000"},

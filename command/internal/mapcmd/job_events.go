@@ -430,7 +430,7 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 
 	wasStopped := m.Stop.Signalled() || m.runCancelled() || m.tasksCancelled
 	if broken != nil && m.Stop.Detached() {
-		m.Out.Note("the job goes on; to follow it: scagent attach %s", m.batch.Run.Short())
+		m.Out.Note("the job is still running; to follow it: scagent attach %s", m.batch.Run.Short())
 	} else if wasStopped || broken != nil {
 		m.Out.Note("%s", m.stopped(broken == nil))
 	}
@@ -443,7 +443,6 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		m.Out.Note("%s", halt)
 	}
 	m.Out.Flush() // standard error; a failure cannot be reported anywhere
-	follow.NoteChanges(m.Env, m.files.Tally())
 	m.failed = cmp.Or(m.failed, follow.FinishFiles(ctx, m.Env, m.files, nil))
 	if isPrinted && m.failed == nil {
 		m.log.forgetDelivered()

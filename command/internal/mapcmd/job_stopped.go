@@ -90,5 +90,5 @@ func (m *mapper) howToContinue(canRetry bool, unsubmitted int, hasRest bool) (te
 	case retrySuffices:
 		return text
 	}
-	return text + "; with -joblog FILE, another run can continue with -resume"
+	return text + "; with -joblog FILE, a later job can continue with -resume"
 }

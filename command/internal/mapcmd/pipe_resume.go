@@ -44,7 +44,7 @@ func (r *blockReader) checkLogged(b blockSpan) error {
 	}
 
 	logged := r.logged[i]
-	return fmt.Errorf("the joblog has lines %d-%d as block %d, but this run cuts the stream elsewhere; "+
+	return fmt.Errorf("the joblog has lines %d-%d as block %d, but this job cuts the stream elsewhere; "+
 		"resume with the same stream, -N, -block and -header", logged.first, logged.last, logged.seq)
 }
 

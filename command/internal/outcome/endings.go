@@ -1,6 +1,7 @@
 package outcome
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
@@ -18,6 +19,8 @@ type Endings struct {
 	lines   []failure       // failed tasks; the name is the last message about the task
 	losses  []string        // about files that have not arrived; with -q they replace the other messages
 	Causes  *Summary        // instead of lines, for a run of map, which can have thousands of failures
+
+	reported error // the last error of Add that is among the lines
 }
 
 // Add adds the result of a task. Lines are printed in the order of index. err is an error that
@@ -44,6 +47,9 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	case err != nil:
 		n.Tally.Bad++
 		n.lines = append(n.lines, failure{index, label + ": " + printable.Text(err.Error())})
+		if n.Several {
+			n.reported = err
+		}
 	}
 }
 
@@ -79,6 +85,9 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 		}
 	}
 }
+
+// HasReported reports whether Report prints err, an error that was passed to Add.
+func (n *Endings) HasReported(err error) bool { return err != nil && errors.Is(err, n.reported) }
 
 // failureWithAdvice is FailureText, which has only the status of a program that has exited.
 func failureWithAdvice(t *api.TaskStatus) string {

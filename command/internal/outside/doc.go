@@ -11,5 +11,6 @@
 // A path on the command line counts only if the file can redirect it, by a, links or out-dir.
 //
 // The notice names ten paths that come from patterns, links or inputs, and only the directories of the rest. Replacement strings
-// are filled in for the first 10,000 inputs before anything is sent.
+// are filled in for the first 10,000 inputs before anything is sent. Later inputs, and inputs from a pipe, cause another warning
+// if they lead to a location that has not been reported yet.
 package outside

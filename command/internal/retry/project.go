@@ -84,6 +84,6 @@ func (r *retrier) checkPlace(j *retried, p *tasks.Project) error {
 
 func (r *retrier) warnOfOldProject(j *retried, preview *api.RetryPreview) {
 	if preview.Project != nil && !r.o.sendsProject {
-		r.env.Inform("%s runs in the project as it was sent; to send it as it is now, add to retry: -project", j.id.Short())
+		r.env.Inform("%s is repeated with the files that were first uploaded; to use your current files, add -project to retry", j.id.Short())
 	}
 }

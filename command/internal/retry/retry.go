@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -145,7 +144,6 @@ type retried struct {
 	id    tasks.ID // as the user named it
 	job   api.RunOverview
 	round api.Submitted
-	next  tasks.ID // see retrier.nextID
 
 	hasRound         bool // retry has started round
 	savesCheckpoints bool
@@ -325,7 +323,6 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), sender.IDOf(&j.round).Short())
 	}
 
-	j.next = r.nextID(ctx, j)
 	j.savesCheckpoints = len(preview.Checkpoint) > 0
 	if j.job.Schedule != nil && !jobs.IsActiveSchedule(&j.job) {
 		r.env.Note("%s is a schedule that was cancelled; it runs this once, and not at its times", j.id.Short())
@@ -341,20 +338,6 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		r.warnOfOldProject(j, &preview)
 	}
 	return true, nil
-}
-
-// nextID returns the id for wait and fetch. That of a schedule or of an earlier round does not lead to the new run, and
-// with an older agent no other id does.
-func (r *retrier) nextID(ctx context.Context, j *retried) tasks.ID {
-	round, err := r.client.Run(ctx, j.round.Run)
-	if err != nil || round.RetryOf != j.job.Run {
-		return sender.IDOf(&j.round)
-	}
-
-	if _, err := r.client.Run(ctx, j.id); err != nil { // the keepers know rounds, but the agent of this host does not
-		return sender.IDOf(&j.round)
-	}
-	return j.id
 }
 
 // whyNotRepeated returns the reason why a job needs no round, or "". For the id of a round, only the agent knows whether
@@ -388,7 +371,7 @@ func (r *retrier) submittedHere(ctx context.Context, round *api.Submitted) bool 
 	return err == nil && info.ID == round.From
 }
 
-// report prints the ids of the rounds, what to do next, and the jobs that still need a retry.
+// report prints the ids of the rounds, and the jobs that still need a retry.
 func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) error {
 	position := map[tasks.ID]int{}
 	for i, id := range slices.Backward(ids) { // the first one counts
@@ -396,13 +379,13 @@ func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) 
 	}
 	inOrder := slices.SortedFunc(slices.Values(rounds), func(a, b retried) int { return position[a.id] - position[b.id] })
 
-	var named []string
 	for _, j := range inOrder {
-		named = append(named, j.next.String())
 		sender.NoteAccepted(r.env, &j.round, false)
 		if r.o.wait {
-			r.env.Inform("%s runs again as %s", j.id.Short(), sender.IDOf(&j.round))
-		} else if err := sender.PrintSubmitted(ctx, r.env, r.client, &r.o.Common, &j.round, j.savesCheckpoints); err != nil {
+			continue
+		}
+
+		if err := sender.PrintSubmitted(ctx, r.env, r.client, &r.o.Common, &j.round, j.savesCheckpoints); err != nil {
 			return err
 		}
 	}
@@ -410,9 +393,6 @@ func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) 
 		return nil
 	}
 
-	if !r.o.wait {
-		r.env.Inform("next: scagent wait %s, and for files: scagent fetch %s", strings.Join(named, " "), strings.Join(named, "; scagent fetch "))
-	}
 	r.noteBlockedJobs(ctx, rounds)
 	return nil
 }

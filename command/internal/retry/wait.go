@@ -95,9 +95,9 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 	return nil
 }
 
-// reportCounts says how the repeated tasks of lists have ended.
+// reportCounts says how the repeated tasks of lists have ended, unless all succeeded.
 func (f *roundFollower) reportCounts() {
-	if isList := f.endings.Causes != nil; !isList {
+	if isList := f.endings.Causes != nil; !isList || f.tally.Bad == 0 {
 		return
 	}
 
@@ -160,7 +160,6 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 		return err
 	}
 
-	follow.NoteChanges(f.env, w.Receiver.Tally())
 	f.unwritten = cmp.Or(w.Unwritten, f.unwritten)
 	f.incomplete = cmp.Or(f.incomplete, w.GapError())
 	return follow.FinishFiles(ctx, f.env, w.Receiver, nil)

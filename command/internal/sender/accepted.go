@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -38,7 +39,7 @@ func IDOf(s *api.Submitted) tasks.ID {
 	return s.Run
 }
 
-// PrintSubmitted prints the id of a detached job, and says which host must stay on unless the keepers have the job.
+// PrintSubmitted prints the id of a detached job, and any notes about where the job is stored.
 func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, run *api.Submitted, savesCheckpoints bool) error {
 	if err := e.Print(o.JSON, run, IDOf(run).String()+"\n"); err != nil {
 		return err
@@ -46,7 +47,7 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 
 	if run.Duplicate {
 		if _, err := cl.Run(ctx, IDOf(run)); cmdutil.HasCode(err, api.CodeUnknownTask) {
-			e.Inform("that job has succeeded, and was removed since; to run it again, give another -key")
+			e.Inform("that job has succeeded, and has since been removed; to run it again, give another -key")
 			return nil
 		}
 	}
@@ -56,15 +57,44 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 		return nil
 	}
 
+	noteHostMustStayOn(ctx, e, cl, run, savesCheckpoints)
+	if run.OlderWorkers != "" {
+		e.Note("older workers stop their tasks if this host is off for 10 minutes; upgrade %s", printable.Text(run.OlderWorkers))
+	}
+	return nil
+}
+
+// noteHostMustStayOn explains, once for each agent, that a detached job makes no progress while its host is off.
+func noteHostMustStayOn(ctx context.Context, e *cmdutil.Env, cl *client.Client, run *api.Submitted, savesCheckpoints bool) {
 	until := "all its tasks have started"
 	if savesCheckpoints {
-		until = "the job ends, to receive its checkpoints"
+		until = "it ends, to receive its checkpoints"
+	} else if !mustWait(ctx, cl, run) {
+		return
 	}
 
 	info, _ := cl.Info(ctx) // the job is accepted all the same
-	e.Note("%s keeps the job and must stay on until %s; other hosts can keep jobs, see: scagent keep -h", cmp.Or(printable.Text(info.Name), "this host"), until)
-	if run.OlderWorkers != "" {
-		e.Note("older workers stop the tasks when that host has been away for 10 minutes; upgrade %s", printable.Text(run.OlderWorkers))
+	if once.IsNew(e, "host must stay on", info.ID, until) {
+		e.Note("%s stores this job, and must stay on until %s; to store jobs on other hosts, see: scagent help keep",
+			cmp.Or(printable.Text(info.Name), "this host"), until)
 	}
-	return nil
+}
+
+// mustWait reports whether a job is likely to have tasks that start long after its submission.
+func mustWait(ctx context.Context, cl *client.Client, run *api.Submitted) bool {
+	job, err := cl.Run(ctx, run.Run)
+	if err != nil {
+		return true
+	}
+	if job.Wait == nil {
+		return false
+	}
+
+	switch job.Wait.Code {
+	case tasks.WaitTime, tasks.WaitSchedule, tasks.WaitJob, tasks.WaitJobAnswer, tasks.WaitHeld, tasks.WaitNoMatch:
+		return true
+	case tasks.WaitSlots, tasks.WaitTurn, tasks.WaitResource:
+		return job.Count > 1 // a single task also waits like this for a moment while its worker is dialled
+	}
+	return false
 }

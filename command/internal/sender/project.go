@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
 )
@@ -28,21 +29,19 @@ func checkProject(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *clien
 	}
 
 	if job := o.IgnoresEarlierFiles(); job != "" {
-		e.InformOf(fmt.Sprintf("the project travels as it is now, without the results that %s has yet to deliver; to get them, add: -in %s", job, tasks.QuoteWord(job+":*")))
+		e.InformOf(fmt.Sprintf("the project is uploaded as it is now, without the results of %s; to include them, add: -in %s", job, tasks.QuoteWord(job+":*")))
 	}
 	return nil
 }
 
-// NoteProject says on a terminal what a builder has sent, if it has a project.
+// NoteProject tells the user, once for each project and only on a terminal, that git will not work in its tasks.
 func NoteProject(e *cmdutil.Env, b *taskbuild.Builder) {
-	if b.Listing == nil || !e.ErrTerminal {
+	if b.Listing == nil || !e.ErrTerminal || e.Quiet {
 		return
 	}
 
 	top := b.Listing.Project.Path
-	line := fmt.Sprintf("sent %s: %s", top, b.Listing.Size)
-	if above := projectdir.RepositoryAbove(top); above != "" {
-		line += fmt.Sprintf("; its repository stays here, because it lies above; to send it: -project-root %s", tasks.QuoteWord(above))
+	if above := projectdir.RepositoryAbove(top); above != "" && once.IsNew(e, "repository above", top) {
+		e.InformOf("the git repository is above this directory, so it was not uploaded; if tasks need it, add -project-root " + tasks.QuoteWord(above))
 	}
-	e.InformOf(line)
 }

@@ -1,7 +1,6 @@
 package sender
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -87,18 +86,14 @@ func (r *Reuser) DescribeShared(shared *taskbuild.Shared) {
 
 // cacheFile returns a file of this user for the current directory, or "".
 func cacheFile(e *cmdutil.Env, suffix string) string {
-	caches := cmp.Or(e.Getenv("XDG_CACHE_HOME"), e.Getenv("LOCALAPPDATA"))
-	if home := e.Getenv("HOME"); caches == "" && home != "" {
-		caches = filepath.Join(home, ".cache")
-	}
-
+	cache := e.CacheDir()
 	dir, err := os.Getwd()
-	if err != nil || !filepath.IsAbs(caches) {
+	if err != nil || cache == "" {
 		return ""
 	}
 
 	name := sha256.Sum256([]byte(dir))
-	return filepath.Join(caches, "scagent", "reuse", fmt.Sprintf("%x.%s", name[:12], suffix))
+	return filepath.Join(cache, "reuse", fmt.Sprintf("%x.%s", name[:12], suffix))
 }
 
 // SumOf returns what a delivery.Receiver needs. r may be nil.

@@ -94,7 +94,6 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 			f.Out.Note("%s", hint)
 		}
 		f.Out.Flush() // standard error, whose errors cannot be reported
-		follow.NoteChanges(f.Env, f.files.Tally())
 	}
 	syncErr := follow.FinishFiles(ctx, f.Env, f.files, nil)
 

@@ -78,7 +78,7 @@ func (m *model) drawHead(g *canvas, now time.Time) {
 		text = fmt.Sprintf("%s in %s: %d/%d slots busy", m.info.Name, m.info.Cluster, busy, all)
 		style = stylePlain
 		if busy > 0 && m.showsPanes() {
-			text += " (o: for whom)"
+			text += " (o: by owner)"
 		}
 		if without > 0 {
 			text += fmt.Sprintf(", %d %s no work", without, tasks.Plural(without, "worker gets", "workers get"))

@@ -34,7 +34,8 @@
 //
 // A task without outputs reports the first file that it has made or changed (output_newfiles.go). In a directory that the
 // worker does not keep, the search covers the top 32 directories and 1,024 names. A task in a project reports the first
-// file that it has written outside of the project (output_strayfiles.go).
+// file that it has written outside of the project (output_strayfiles.go). That search covers HOME, the project's parent
+// directory and the paths in the command, and ignores hidden files. For Python and Node.js calls, it covers only HOME.
 //
 // Inputs and outputs are files, directories and symbolic links. Outputs that
 // become the inputs of another task are the same tree again. Contents are copied

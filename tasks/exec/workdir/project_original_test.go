@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 func TestStoredPathIsNamedWhereWorkerCannotProtect(t *testing.T) {
@@ -34,7 +35,7 @@ func TestStoredPathIsNamedWhereWorkerCannotProtect(t *testing.T) {
 			out := Run(t.Context(), cfg, a, func(*Dir, *process.Spec) tasks.Outcome { return tasks.Outcome{Code: tasks.OK} })
 
 			why := out.Cause.OrZero().NoProjectPath
-			warns := strings.Contains(why, `"build/cache" contains the path`) && strings.Contains(why, "can change your real files")
+			warns := oldtext.OtherProjectPath(why).StoredIn == `"build/cache"` && strings.Contains(why, "can change your real files")
 			if out.Code != tasks.OK || why == "" || warns != c.wantsWarning {
 				t.Errorf("the outcome is %v %q with the reason %q; want a warning: %v", out.Code, out.Text, why, c.wantsWarning)
 			}

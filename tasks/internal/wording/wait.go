@@ -52,11 +52,11 @@ func reason(w *tasks.Wait) string {
 		return "its workers are being selected"
 
 	case tasks.WaitTurn:
-		return "other tasks of its run come first"
+		return "other tasks of its job come first"
 	case tasks.WaitRetryDelay:
 		return "its last attempt did not succeed; it is tried again after a delay"
 	case tasks.WaitDisk:
-		return "the disk of the agent has no room for the files of this run; scagent fetch makes room"
+		return "the disk of the agent has no room for the files of this job; scagent fetch makes room"
 	case tasks.WaitFiles:
 		return tasks.FilesWaitText + w.Host
 	case tasks.WaitSetAside:
@@ -72,7 +72,7 @@ func reason(w *tasks.Wait) string {
 		return fmt.Sprintf("temporary files of %s were lost, and are being made again", w.Job.Short())
 
 	case tasks.WaitSpread:
-		return "each worker that matches has another task of the run"
+		return "each worker that matches has another task of the job"
 	case tasks.WaitAvoided:
 		return workersMatch(w.Avoided) + ", " + whyAvoided(w)
 	case tasks.WaitSlots:

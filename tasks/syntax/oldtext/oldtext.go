@@ -177,3 +177,25 @@ func IsHarmlessChangeInRepository(failure string) bool {
 	movesBranch := strings.HasSuffix(name, ".git/HEAD") || strings.HasSuffix(name, ".git/refs/stash") || strings.Contains(name, ".git/refs/heads/")
 	return strings.Contains(failure, "nothing returns into .git") && !movesBranch
 }
+
+// ProjectPath holds the facts in tasks.Cause.NoProjectPath. Current workers write the same sentence as releases 8 and 9,
+// because the commands of those releases print it as it is.
+type ProjectPath struct {
+	Reason    string // why the worker cannot mount the project at its path
+	Protected string // the real directory, if the worker has it and keeps the task from writing there
+	StoredIn  string // the quoted name of a file that leads tools to the real directory, if the worker cannot protect that
+}
+
+// OtherProjectPath splits the text of tasks.Cause.NoProjectPath.
+func OtherProjectPath(text string) ProjectPath {
+	if reason, rest, found := strings.Cut(text, "; the task may not write to "); found {
+		dir, _, _ := strings.Cut(rest, " itself or directly above it")
+		return ProjectPath{Reason: reason, Protected: dir}
+	}
+
+	if reason, rest, found := strings.Cut(text, `; "`); found && strings.Contains(rest, "which this worker cannot protect") {
+		name, _, _ := strings.Cut(`"`+rest, " contains the path ")
+		return ProjectPath{Reason: reason, StoredIn: name}
+	}
+	return ProjectPath{Reason: text}
+}

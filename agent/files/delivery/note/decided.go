@@ -20,13 +20,13 @@ type sentence struct {
 }
 
 var sentences = []sentence{
-	{decide.Save, decide.Edited, Saved, "replaced files that were changed here: %s"},
-	{decide.Save, decide.Unseen, Saved, "replaced files that the task has not seen: %s"},
-	{decide.Save, decide.Open, Saved, "replaced files that are open for writing here, so these writes go to the old ones: %s"},
-	{decide.Save, decide.Doubted, SavedInDoubt, "a doubtful result has replaced %s"},
-	{decide.Keep, decide.Open, StaysOpen, "kept files that the task has removed, because they are open for writing here: %s"},
-	{decide.Keep, decide.OfNewerJob, Superseded, "kept files of a cache that a newer job has made: %s"},
-	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks have made the same addition to %s, and it counts once; " + OwnFiles},
+	{decide.Save, decide.Edited, Saved, "replaced files that you had changed: %s"},
+	{decide.Save, decide.Unseen, Saved, "replaced files that were not uploaded: %s"},
+	{decide.Save, decide.Open, Saved, "replaced files that another program is writing to, so it now writes to the old versions: %s"},
+	{decide.Save, decide.Doubted, SavedInDoubt, "a result that may be wrong replaced %s"},
+	{decide.Keep, decide.Open, StaysOpen, "kept files that the task removed, because another program is writing to them: %s"},
+	{decide.Keep, decide.OfNewerJob, Superseded, "kept cache files from a newer job: %s"},
+	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks appended the same text to %s, and it was added only once; " + OwnFiles},
 }
 
 func (s sentence) decision() decide.Decision {
@@ -64,7 +64,7 @@ func (d *Decided) Notes(savedIn func() string) (notes []Note) {
 
 		text := fmt.Sprintf(s.text, names)
 		if s.action == decide.Save {
-			text += "; the old ones stay for 7 days in " + savedIn()
+			text += "; the old versions are kept for 7 days in " + savedIn()
 		}
 		notes = append(notes, Note{Code: s.code, Text: text})
 	}

@@ -78,7 +78,7 @@ func (ar *Archive) Submission(id tasks.ID) (*record.Run, error) {
 		return nil, ErrNoSubmission
 	}
 	if err != nil {
-		return nil, fmt.Errorf("run %s: %w", id, err)
+		return nil, fmt.Errorf("job %s: %w", id, err)
 	}
 	return rec, nil
 }
@@ -90,7 +90,7 @@ func (ar *Archive) Change(run tasks.ID) (record.Change, error) {
 		return record.Change{}, nil
 	}
 	if err != nil {
-		return record.Change{}, fmt.Errorf("the change of run %s: %w", run, err)
+		return record.Change{}, fmt.Errorf("the change of job %s: %w", run, err)
 	}
 	return *c, nil
 }
@@ -102,7 +102,7 @@ func (ar *Archive) SetupLogs(run tasks.ID) ([]tasks.SetupLog, error) {
 	case errors.Is(err, journal.ErrNone):
 		return nil, nil
 	case err != nil:
-		return nil, fmt.Errorf("output of the setups of run %s: %w", run, err)
+		return nil, fmt.Errorf("output of the setups of job %s: %w", run, err)
 	}
 
 	for i, log := range *stored {

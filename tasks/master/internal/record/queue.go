@@ -32,7 +32,7 @@ func ReadQueue(j journal.Reader) (Queue, error) {
 	for run, b := range s.Records(KindRun, tasks.ID{}) {
 		var rec Run
 		if err := Decode(b, &rec); err != nil {
-			return q, fmt.Errorf("journal: run %s: %w", run, err)
+			return q, fmt.Errorf("journal: job %s: %w", run, err)
 		}
 
 		detached[run] = rec.Stored && rec.Options.Detached && !rec.Stopped

@@ -178,7 +178,7 @@ func (p *Plan) Submission(change TargetChange) (s tasks.Submission, err error) {
 		return s, err
 	}
 	if s, err = before.Submission(); err != nil {
-		return s, fmt.Errorf("run %s: %w", r.ID, err)
+		return s, fmt.Errorf("job %s: %w", r.ID, err)
 	}
 
 	if s.Target, err = p.target(&s, change); err != nil {

@@ -1,0 +1,40 @@
+package once
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdutil"
+)
+
+func envWithCache(dir string) *cmdutil.Env {
+	return &cmdutil.Env{Getenv: func(string) string { return dir }}
+}
+
+func TestEachConditionIsNewOnce(t *testing.T) {
+	e := envWithCache(t.TempDir())
+
+	conditions := [][]string{{"a", "bc"}, {"ab", "c"}, {"a"}}
+	for _, want := range []bool{true, false} {
+		for _, parts := range conditions {
+			if got := IsNew(e, parts...); got != want {
+				t.Errorf("IsNew(%q) = %t, want %t", parts, got, want)
+			}
+		}
+	}
+}
+
+func TestConditionStaysNewWithoutWritableCache(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e := envWithCache(file)
+
+	for i := range 2 {
+		if !IsNew(e, "a") {
+			t.Errorf("call %d of IsNew = false, want true", i+1)
+		}
+	}
+}
