@@ -92,15 +92,8 @@ func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
 	}
 
 	noOverlays, noImages := mounts.ProbeOverlays(), mounts.NoImages()
-	if noOverlays == nil && noImages == nil {
-		d.Remarks = append(d.Remarks, "this host has overlays for -setup, and can run images")
-		return
-	}
-
-	if noOverlays == nil {
-		d.Remarks = append(d.Remarks, "this host has overlays for -setup")
-	} else {
-		d.Remarks = append(d.Remarks, "this host has no overlays, so -setup makes a copy for each task, which is slower: "+noOverlays.Error())
+	if noOverlays != nil {
+		d.Remarks = append(d.Remarks, "this host cannot mount overlay file systems, so -setup makes a copy for each task, which is slower: "+noOverlays.Error())
 	}
 	if noImages != nil && len(findings) == 0 {
 		d.Remarks = append(d.Remarks, "this host runs no tasks with -image: "+noImages.Error())

@@ -17,7 +17,7 @@ func (a *Agent) diagnoseMemoryLimit(d *api.Diagnosis) {
 		return
 	}
 
-	remark := "-need memory is only a reservation on this host, and no limit: " + why
+	remark := "this host reserves memory for -need memory, but cannot enforce it as a limit: " + why
 	if runtime.GOOS == "linux" {
 		remark += "; a limit needs cgroups of version 2, and a service of systemd with Delegate=yes, as scagent install makes it"
 	}

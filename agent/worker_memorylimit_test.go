@@ -17,7 +17,7 @@ func TestDoctorSaysThatNeededMemoryIsNoLimit(t *testing.T) {
 
 	var d api.Diagnosis
 	a.diagnoseMemoryLimit(&d)
-	if len(d.Remarks) != 1 || !strings.HasPrefix(d.Remarks[0], "-need memory is only a reservation on this host, and no limit: ") {
+	if len(d.Remarks) != 1 || !strings.HasPrefix(d.Remarks[0], "this host reserves memory for -need memory, but cannot enforce it as a limit: ") {
 		t.Errorf("the remarks are %q, want one about -need memory", d.Remarks)
 	}
 }

@@ -60,7 +60,7 @@ func commandGroups() []commandGroup {
 			{name: "join", synopsis: "join a pool by an invitation, or at an address", action: admin.JoinCommand},
 			{name: "install", synopsis: "install and start agents over ssh", action: install.Command},
 			{name: "config", synopsis: "check or show the configuration of an agent", action: agentcmd.ConfigCommand},
-			{name: "secret", synopsis: "create, show or replace the cluster's secret", action: admin.SecretCommand},
+			{name: "secret", synopsis: "create, show or rotate the pool's secret", action: admin.SecretCommand},
 			{name: "keep", synopsis: "name the hosts that keep detached jobs, or list them", action: admin.KeepCommand},
 		}},
 		{title: "Watching a pool", commands: []subcommand{

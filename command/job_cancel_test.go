@@ -26,7 +26,7 @@ func TestCancelledTaskIsStoppingUntilItEnds(t *testing.T) {
 
 	c := cmdtest.NewConsole("")
 	c.ErrTerminal = true
-	c.Want(t, []string{"cancel", "-addr", addr, task}, 0, "", "scagent: cancelled 1 task; 1 is stopping, see: scagent tasks\n")
+	c.Want(t, []string{"cancel", "-addr", addr, task}, 0, "", "scagent: cancelled 1 task; 1 of them is still stopping, see: scagent tasks\n")
 	a.run("status "+task, 0, "running, stopping\n")
 	a.run("status -json "+task, 0, `"stopping":true`)
 	a.run("tasks -state running", 0, "  stopping\n")

@@ -166,7 +166,7 @@ func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing 
 func errMismatch(w *schedule.Worker, why tasks.Mismatch) error {
 	remedy := ""
 	if why.Code == tasks.MismatchUnavailable {
-		remedy = "; -force runs it there anyway, unless it drains"
+		remedy = "; use -force to run there anyway, unless the worker is draining"
 	}
 	return fmt.Errorf("%w: worker %q %s%s", tasks.ErrNoMatch, w.Info.Name, wording.Predicate(why, 1), remedy)
 }

@@ -72,8 +72,6 @@ type Context struct {
 	IsCall bool
 	// OmitsFailures says that the errors of tasks are not printed.
 	OmitsFailures bool
-	// WasDenied says that the task has printed "Permission denied". A streamed result does not include that output.
-	WasDenied bool
 
 	// HowToKeep returns the advice for a discarded file. It is nil for a reader that does not know the line of the job.
 	HowToKeep func(name string) string

@@ -2,9 +2,7 @@ package notice
 
 import (
 	"fmt"
-	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
@@ -23,14 +21,15 @@ func (r *reading) readProjectPath() {
 		r.notices = append(r.notices, Notice{Code: OtherPath, Text: text, topic: facts.Reason, condition: condition})
 	}
 
-	if facts.StoredIn != "" {
-		r.addAbout(facts.StoredIn, StoredPath, "%s contains the project's absolute path, so a task on %s can change your real files even if it fails, "+
-			"or succeed with old results; leave the file out with -exclude", facts.StoredIn, t.Worker)
+	if facts.StoredIn == "" {
+		return
 	}
-	if facts.Protected != "" && t.State == tasks.StateFailed && r.wasDenied() {
-		r.add(StoredPath, "tasks on %s may not write to %s or directly above it; if a directory such as build has stored that path, leave it out with -exclude",
-			t.Worker, facts.Protected)
+
+	risk := "can fail or use old results"
+	if facts.IsExposed {
+		risk = "can change your real files even if it fails, or succeed with old results"
 	}
+	r.addAbout(facts.StoredIn, StoredPath, "%s contains the project's absolute path, so a task on %s %s; leave it out with -exclude", facts.StoredIn, t.Worker, risk)
 }
 
 func (r *reading) projectPath() string {
@@ -38,13 +37,4 @@ func (r *reading) projectPath() string {
 		return origin.Project.Path
 	}
 	return ""
-}
-
-// wasDenied reports whether the task has complained about a missing permission.
-func (r *reading) wasDenied() bool {
-	said := r.task.LastLine
-	if r.task.Stderr != nil {
-		said += *r.task.Stderr
-	}
-	return r.WasDenied || strings.Contains(strings.ToLower(said), "permission denied")
 }

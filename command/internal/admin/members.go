@@ -123,14 +123,13 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 	}
 }
 
-// noteAgent warns if the pool has no secret, or if this host's agent has failed to join it.
+// noteAgent warns once that the pool has no secret, and each time that this host's agent has failed to join it.
 func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	info, _ := cl.Info(ctx) // the list is complete without it
 
-	isOpen := info.Trust != "" && info.Posture != "secured"
-	if isOpen && !o.JSON && cl.Addr() != client.ThisProcess {
+	describesAgent := info.Trust != "" && cl.Addr() != client.ThisProcess
+	if describesAgent && !o.JSON && once.OpenPoolIsNew(e, &info) {
 		e.Note("this pool has %s", printable.Text(info.Trust))
-		once.MarkOpenPool(e, &info)
 	}
 	e.NoteJoinError(&info)
 }

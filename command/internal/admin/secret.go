@@ -97,7 +97,7 @@ func newSecret(e *cmdutil.Env, path string) error {
 	if err := (secret.Chain{{Secret: secret.New()}}).Save(path); err != nil {
 		return err
 	}
-	e.Note("a new secret is in %s; copy that file to the other nodes (mode 0600) and start their agents again", path)
+	e.Note("a new secret is in %s; copy that file to the other hosts (mode 0600), and restart any agents that are running", path)
 	return nil
 }
 

@@ -27,7 +27,7 @@ var foreignFlags = []struct{ words, needs, hint string }{
 	{"input upload copy", "in", "to send a file, use -in FILE"},
 	{"o output download", "out", "to download a result, use -out GLOB; for JSON output, -json"},
 	{"w workdir cwd chdir", "dir", "to run in a directory of the worker, use -dir DIR; in a copy of this one, -project"},
-	{"c command a args", "shell", "to run a shell command, use -shell 'COMMAND'"},
+	{"c command a args m module-name", "shell", "to run a shell command, use -shell 'COMMAND'"},
 	{"script", "file", "to send and run a script, use -file PATH"},
 	{"f filename", "task", "to run a script, use -file PATH; a task in JSON, -task FILE; to limit how many hosts run at once, -j N"},
 	{"forks serial parallel parallelism concurrency", "j", "to limit how many tasks run at once, use -j N"},

@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -72,7 +71,6 @@ type Job struct {
 	Gaps      int   // tasks whose output lacks bytes
 
 	hasGap   map[tasks.ID]bool
-	denied   map[tasks.ID]bool // running tasks that have printed "Permission denied"
 	reuse    reuseCount
 	programs programWatch
 }
@@ -209,7 +207,6 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 		return
 	}
 	j.countGap(e)
-	j.watchForDenial(e)
 	j.Out.noteEarlierRound(e)
 
 	end := Ending{StreamEvent: e}
@@ -246,25 +243,10 @@ func (j *Job) showNotices(end Ending) {
 	}
 
 	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HowToKeep: j.HowToKeep, OmitsFailures: j.Out.Quiet}
-	known.WasDenied = j.denied[end.Result.ID]
-	delete(j.denied, end.Result.ID)
-
 	if j.NameOf != nil && end.Result.Notice != "" { // only such a remark has a name
 		known.Name = j.NameOf(end.StreamEvent)
 	}
 	j.Out.Notices.Show(end.Result, known)
-}
-
-// watchForDenial notes a task that complains about a missing permission, which a notice may explain when the task fails.
-func (j *Job) watchForDenial(e *api.StreamEvent) {
-	if j.Out.Notices == nil || e.Stream != Stderr || !bytes.Contains(e.DataBase64, []byte("ermission denied")) {
-		return
-	}
-
-	if j.denied == nil {
-		j.denied = map[tasks.ID]bool{}
-	}
-	j.denied[e.Task] = true
 }
 
 // writeFiles calls Files without Mu.

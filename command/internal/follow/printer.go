@@ -279,7 +279,7 @@ func (p *LinePrinter) name(label string, index int, stream string) string {
 	case !p.prefix:
 		return ""
 	case p.color && stream == Stdout:
-		return fmt.Sprintf("\x1b[%dm%s:\x1b[0m ", 31+index%6, label)
+		return fmt.Sprintf("\x1b[%dm%s:\x1b[0m ", 32+index%5, label)
 	}
 	return label + ": "
 }

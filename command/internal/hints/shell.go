@@ -1,6 +1,7 @@
 package hints
 
 import (
+	"cmp"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -18,6 +19,9 @@ func ForCommandLine(o *jobflags.Job, t *api.TaskStatus) string {
 	if t.Reason == tasks.SetupFailed {
 		return setupHint(o, t)
 	}
+	if t.Reason == tasks.Exit && t.Kind == tasks.Command {
+		return aboutLateFlag(o)
+	}
 	if t.Reason != tasks.NotFound || t.Kind != tasks.Command {
 		return ""
 	}
@@ -27,9 +31,31 @@ func ForCommandLine(o *jobflags.Job, t *api.TaskStatus) string {
 	}
 
 	if len(o.Operands) != 1 || !strings.ContainsAny(o.Operands[0], " |;&<>") {
-		return aboutFirstWord(t.Cause.OrZero().Program)
+		return cmp.Or(aboutFirstWord(t.Cause.OrZero().Program), aboutHostName(o))
 	}
 	return "this was taken as the name of one program; to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(o.Operands[0]))
+}
+
+// ownFlags are flags of scagent that other programs are unlikely to have.
+var ownFlags = []string{"-on", "-where", "-except", "-detach"}
+
+// aboutLateFlag returns advice for a failed command that received one of scagent's flags, as in "submit uptime -on n2".
+func aboutLateFlag(o *jobflags.Job) string {
+	i := slices.IndexFunc(o.Operands, func(word string) bool { return slices.Contains(ownFlags, word) })
+	if i <= 0 || o.Operands[0] == "scagent" {
+		return ""
+	}
+	return o.Operands[i] + " was passed to the command; if it is meant for scagent, put it before the command"
+}
+
+// aboutHostName returns advice for a command that begins with a host, as it would for ssh.
+func aboutHostName(o *jobflags.Job) string {
+	if len(o.Operands) < 2 || canRun(o.Operands[0]) || !canRun(o.Operands[1]) {
+		return ""
+	}
+
+	name := printable.Text(tasks.QuoteWord(o.Operands[0]))
+	return "if " + name + " is a host, use: -on " + name
 }
 
 const assignment = `^[A-Za-z_]\w*=`

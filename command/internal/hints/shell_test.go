@@ -24,3 +24,24 @@ func TestWordThatIsNoProgramIsExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestHostOrFlagInThePlaceOfSSHGetsAdvice(t *testing.T) {
+	for _, c := range []struct {
+		command string
+		reason  tasks.Code
+		want    string
+	}{
+		{"some-host go version", tasks.NotFound, "use: -on some-host"}, // go test puts go in PATH
+		{"go -on n2", tasks.Exit, "put it before the command"},
+		{"go version", tasks.Exit, ""},
+	} {
+		job := &jobflags.Job{}
+		job.Operands = strings.Fields(c.command)
+		cause := &tasks.Cause{Program: job.Operands[0]}
+
+		got := ForCommandLine(job, &api.TaskStatus{Kind: tasks.Command, Reason: c.reason, Cause: cause})
+		if !strings.HasSuffix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("the advice for %q is %q, want %q", c.command, got, c.want)
+		}
+	}
+}

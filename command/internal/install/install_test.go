@@ -331,7 +331,7 @@ func TestInstallReportsEachHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmdtest.NewConsole("").Want(t, []string{"secret", "new", "-secret-file", secretFile}, 0, "",
-		"scagent: a new secret is in "+secretFile+"; copy that file to the other nodes (mode 0600) and start their agents again\n")
+		"scagent: a new secret is in "+secretFile+"; copy that file to the other hosts (mode 0600), and restart any agents that are running\n")
 	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	b.Self = api.Info{Cluster: "render", Posture: "secured", Addr: "10.0.0.1:44201"}
 	install := func(args ...string) (*cmdtest.Console, int) {

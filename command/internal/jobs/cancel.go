@@ -76,7 +76,7 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 
 	allCancelled := c.status == cmdutil.ExitOK && err == nil
 	if o.JSON || allCancelled { // -json reports the count also after an error
-		stopping := render.If(running > 0, fmt.Sprintf("; %d %s stopping, see: scagent tasks", running, tasks.Plural(running, "is", "are")))
+		stopping := render.If(running > 0, fmt.Sprintf("; %d of them %s stopping, see: scagent tasks", running, tasks.Plural(running, "is still", "are still")))
 		reportErr := o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"), stopping)
 		err = cmp.Or(err, reportErr)
 	}

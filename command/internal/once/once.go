@@ -8,6 +8,8 @@ package once
 import (
 	"crypto/sha256"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -23,7 +25,7 @@ const maxConditions = 10_000
 // The parts identify the condition, such as a subject, a project and a worker.
 func IsNew(e *cmdutil.Env, parts ...string) bool {
 	cache := e.CacheDir()
-	if cache == "" {
+	if cache == "" || isDiscarded(e.Stderr) {
 		return true
 	}
 	file := filepath.Join(cache, "notes")
@@ -42,13 +44,25 @@ func IsNew(e *cmdutil.Env, parts ...string) bool {
 	return true
 }
 
+// isDiscarded reports whether w is the null device, where nobody would read a note.
+func isDiscarded(w io.Writer) bool {
+	file, isFile := w.(*os.File)
+	if !isFile {
+		return false
+	}
+
+	info, err := file.Stat()
+	null, nullErr := os.Stat(os.DevNull)
+	return err == nil && nullErr == nil && os.SameFile(info, null)
+}
+
 // OpenPoolIsNew is IsNew for the condition that an agent's pool has no secret. Several commands report it, each in its
 // own words. It is new again on another network, because Info.Trust lists the subnets.
 func OpenPoolIsNew(e *cmdutil.Env, info *api.Info) bool {
 	return info.Posture != "secured" && IsNew(e, "no secret", info.Cluster, info.Trust)
 }
 
-// MarkOpenPool is called by commands that have just printed Info.Trust. Text in a log file doesn't count as told.
+// MarkOpenPool is called by an agent that has just printed Info.Trust. Text in a log file doesn't count as told.
 func MarkOpenPool(e *cmdutil.Env, info *api.Info) {
 	if e.ErrTerminal {
 		OpenPoolIsNew(e, info)

@@ -3,6 +3,7 @@ package once
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -36,5 +37,26 @@ func TestConditionStaysNewWithoutWritableCache(t *testing.T) {
 		if !IsNew(e, "a") {
 			t.Errorf("call %d of IsNew = false, want true", i+1)
 		}
+	}
+}
+
+func TestDiscardedNoteStaysNew(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the null device of Windows has no identity")
+	}
+
+	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer null.Close()
+
+	dir := t.TempDir()
+	silenced := envWithCache(dir)
+	silenced.Stderr = null
+	IsNew(silenced, "a")
+
+	if !IsNew(envWithCache(dir), "a") {
+		t.Error("a note that went to the null device counts as shown")
 	}
 }

@@ -90,7 +90,7 @@ func TestPrinters(t *testing.T) {
 
 func TestNamesAreColouredOnTerminal(t *testing.T) {
 	stdout, stderr := play(t, "-all", true, true, "n1 0 stdout a\n", "n2 1 stdout b\n", "n1 0 stderr e\n")
-	if want := "\x1b[31mn1:\x1b[0m a\n\x1b[32mn2:\x1b[0m b\n"; stdout != want || stderr != "n1: e\n" {
+	if want := "\x1b[32mn1:\x1b[0m a\n\x1b[33mn2:\x1b[0m b\n"; stdout != want || stderr != "n1: e\n" {
 		t.Errorf("stdout %q, want %q; stderr %q", stdout, want, stderr)
 	}
 }

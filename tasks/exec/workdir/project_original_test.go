@@ -42,3 +42,22 @@ func TestStoredPathIsNamedWhereWorkerCannotProtect(t *testing.T) {
 		})
 	}
 }
+
+func TestBuildDirectoryIsReportedWhereNoRealFilesAreAtStake(t *testing.T) {
+	at := filepath.ToSlash(filepath.Join(t.TempDir(), "absent"))
+
+	for name, want := range map[string]string{"out/debug/CMakeCache.txt": `"out/debug/CMakeCache.txt"`, "main.o": ""} {
+		cfg := &Config{Root: t.TempDir()}
+		cfg.Projects = NewProjects(cfg.Root, nil, []string{at}) // no project covers a private path
+
+		task := &tasks.Task{Project: &tasks.Project{Path: at}, Shell: "make"}
+		task.Inputs = []tasks.Input{{Name: name, Content: tasks.Content{Inline: []byte(at + "/src")}}}
+		a := &tasks.Attempt{Task: task, Keep: func(string) (tasks.Content, error) { return tasks.Content{}, nil }}
+
+		out := Run(t.Context(), cfg, a, func(*Dir, *process.Spec) tasks.Outcome { return tasks.Outcome{Code: tasks.OK} })
+
+		if got := oldtext.OtherProjectPath(out.Cause.OrZero().NoProjectPath); got.StoredIn != want || got.IsExposed {
+			t.Errorf("with the path in %s, the worker reports %+v; want the file %q", name, got, want)
+		}
+	}
+}

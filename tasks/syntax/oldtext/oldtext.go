@@ -182,20 +182,18 @@ func IsHarmlessChangeInRepository(failure string) bool {
 // because the commands of those releases print it as it is.
 type ProjectPath struct {
 	Reason    string // why the worker cannot mount the project at its path
-	Protected string // the real directory, if the worker has it and keeps the task from writing there
-	StoredIn  string // the quoted name of a file that leads tools to the real directory, if the worker cannot protect that
+	StoredIn  string // the quoted name of a file that contains the project's absolute path
+	IsExposed bool   // a task that follows that path can change the user's real files
 }
 
 // OtherProjectPath splits the text of tasks.Cause.NoProjectPath.
 func OtherProjectPath(text string) ProjectPath {
-	if reason, rest, found := strings.Cut(text, "; the task may not write to "); found {
-		dir, _, _ := strings.Cut(rest, " itself or directly above it")
-		return ProjectPath{Reason: reason, Protected: dir}
-	}
+	facts := ProjectPath{Reason: text}
 
-	if reason, rest, found := strings.Cut(text, `; "`); found && strings.Contains(rest, "which this worker cannot protect") {
-		name, _, _ := strings.Cut(`"`+rest, " contains the path ")
-		return ProjectPath{Reason: reason, StoredIn: name}
+	if reason, rest, _ := strings.Cut(text, `; "`); strings.Contains(rest, `" contains the path `) {
+		facts.Reason = reason
+		facts.StoredIn, _, _ = strings.Cut(`"`+rest, " contains the path ")
+		facts.IsExposed = strings.Contains(rest, "which this worker cannot protect")
 	}
-	return ProjectPath{Reason: text}
+	return facts
 }
