@@ -26,10 +26,6 @@ func Run(m *testing.M) int {
 	resetSignalsOfChildren()
 	resolveTempDir()
 
-	if dir, err := os.Getwd(); err == nil {
-		defer shortenAccessLog(dir)
-	}
-
 	// The long tests have heaps of gigabytes, so they keep the defaults.
 	if All() {
 		return m.Run()

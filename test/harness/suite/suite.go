@@ -1,4 +1,4 @@
-// Package suite selects the tests of a run. `go test ./...` runs the fast tests, which show each behaviour once. With
+// Package suite selects the tests of a run. By default, tests show each behaviour once. With
 // SCAGENT_TEST_THOROUGH=1 in the environment, as in the gate, they have more seeds and combinations. With
 // SCAGENT_TEST_LONG=1 it runs all tests, and the fast ones at full size.
 package suite
