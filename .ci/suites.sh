@@ -132,7 +132,7 @@ suite_race() { with_packages_except "/test/chaos|^($(go list "${raced[@]}" | pas
 # transfers SEEDS, and likewise the others
 transfers() { simulate ./agent -cpu 1 -run 'TestFileWorlds$' -sim.seeds "$1"; }
 keepers() { simulate ./agent/internal/keeper -run 'TestKeeperWorlds$' -sim.seeds "$1"; }
-model() { simulate ./command -cpu 1 -run 'TestJobsFollowModel$' -sim.seeds "$1"; }
+model() { simulate ./command/internal/scenarios -cpu 1 -run 'TestJobsFollowModel$' -sim.seeds "$1"; }
 nights() { simulate ./test/night -v -cpu 1 -sim.seeds "$1"; }
 crossing() { simulate ./test/jobtable/crossing -v -sim.seeds "$1"; }
 

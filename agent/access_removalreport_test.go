@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent_test
 
 import (
@@ -10,18 +12,19 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 )
 
 func TestDoctorNamesRemovedHostWithoutFinding(t *testing.T) {
 	t.Parallel()
-	inRemovalPool(t, 3, nil, func(t *testing.T, p *removalPool) {
-		p.remove(1, "n3")
+	agentlab.InRemovalPool(t, 3, nil, func(t *testing.T, p *agentlab.RemovalPool) {
+		p.Remove(1, "n3")
 		time.Sleep(time.Minute)
 
 		for _, on := range []int{1, 2} {
-			d := p.diagnose(on, p.Host(3))
+			d := p.Diagnose(on, p.Host(3))
 			if len(d.Findings) > 0 || !strings.Contains(strings.Join(d.Checked, "\n"), "n3 was removed") {
 				t.Errorf("the diagnosis of n%d is %+v, want no finding, and that n3 was removed", on, d)
 			}
@@ -31,16 +34,16 @@ func TestDoctorNamesRemovedHostWithoutFinding(t *testing.T) {
 
 func TestRepeatedRemovalKeepsSecretAndAsksMembers(t *testing.T) {
 	t.Parallel()
-	inRemovalPool(t, 3, nil, func(t *testing.T, p *removalPool) {
-		heal := p.isolate(2, 1)
-		if h := p.remove(1, "n3").Stay[1]; h.Updated || !strings.Contains(h.Problem, "may or may not") {
+	agentlab.InRemovalPool(t, 3, nil, func(t *testing.T, p *agentlab.RemovalPool) {
+		heal := p.Isolate(2, 1)
+		if h := p.Remove(1, "n3").Stay[1]; h.Updated || !strings.Contains(h.Problem, "may or may not") {
 			t.Errorf("the member that is cut off is %+v, want a cause", h)
 		}
-		before := p.chain(1)
+		before := p.Chain(1)
 
 		heal()
-		r := p.remove(1, "n3")
-		if !r.Repeated() || !r.Stay[1].Updated || !p.chain(1).Equal(before) {
+		r := p.Remove(1, "n3")
+		if !r.Repeated() || !r.Stay[1].Updated || !p.Chain(1).Equal(before) {
 			t.Errorf("the second removal is %+v, want a repeated one that n2 confirms, with the same secret", r)
 		}
 	})
@@ -48,18 +51,18 @@ func TestRepeatedRemovalKeepsSecretAndAsksMembers(t *testing.T) {
 
 func TestRemovedHostIsGoneAtOnceAndItsTasksEnd(t *testing.T) {
 	t.Parallel()
-	inRemovalPool(t, 3, nil, func(t *testing.T, p *removalPool) {
+	agentlab.InRemovalPool(t, 3, nil, func(t *testing.T, p *agentlab.RemovalPool) {
 		if err := p.Agent(3).Drain(t.Context()); err != nil { // the task waits for n3
 			t.Fatal(err)
 		}
 		ended := make(chan error, 1)
 		go func() {
-			_, err := add.Call(t.Context(), p.Agent(2), tasks.On("n3"), pair{1, 2})
+			_, err := agentlab.Add.Call(t.Context(), p.Agent(2), tasks.On("n3"), agentlab.Pair{A: 1, B: 2})
 			ended <- err
 		}()
 		time.Sleep(time.Second)
 
-		p.remove(1, "n3")
+		p.Remove(1, "n3")
 		time.Sleep(time.Second)
 		for _, i := range []int{1, 2} {
 			if slices.ContainsFunc(p.Agent(i).Members(), func(m membership.Member) bool { return m.Name == "n3" }) {
@@ -77,7 +80,7 @@ func TestRemovedHostIsGoneAtOnceAndItsTasksEnd(t *testing.T) {
 
 func TestRemovalNamesMembersThatOnlyOthersKnow(t *testing.T) {
 	t.Parallel()
-	inRemovalPool(t, 4, nil, func(t *testing.T, p *removalPool) {
+	agentlab.InRemovalPool(t, 4, nil, func(t *testing.T, p *agentlab.RemovalPool) {
 		off := p.Agent(4).Self().ID
 		p.Agent(4).Leave(t.Context())
 		p.Kill(4)
@@ -85,7 +88,7 @@ func TestRemovalNamesMembersThatOnlyOthersKnow(t *testing.T) {
 		p.Agent(1).ForgetKnown(off)
 
 		leftOut := func(hosts ...string) []api.KnownHost {
-			r, err := local(t, p.Cluster, 1).Remove(t.Context(), api.RemoveRequest{Hosts: hosts, DryRun: true})
+			r, err := agentlab.ClientOf(t, p.Cluster, 1).Remove(t.Context(), api.RemoveRequest{Hosts: hosts, DryRun: true})
 			if err != nil || slices.ContainsFunc(r.Stay, func(h api.KnownHost) bool { return h.Name == "n4" }) {
 				t.Fatalf("Remove = %+v, %v; want that n4 is no heir", r, err)
 			}
@@ -115,14 +118,14 @@ func TestAttemptOnRemovedHostIsKilled(t *testing.T) {
 		}
 	}
 
-	inRemovalPool(t, 3, nil, func(t *testing.T, p *removalPool) {
+	agentlab.InRemovalPool(t, 3, nil, func(t *testing.T, p *agentlab.RemovalPool) {
 		if _, err := endless.Enqueue(t.Context(), p.Agent(2), 0, tasks.JobOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
 		before := running.Load()
 
-		p.remove(1, "n3")
+		p.Remove(1, "n3")
 		time.Sleep(5 * time.Second)
 		if after := running.Load(); before != 1 || after != 0 {
 			t.Errorf("%d attempts ran on n3 before its removal, and %d after it; want 1 and 0", before, after)

@@ -114,6 +114,7 @@ package agent
 // with the nodes that may call it.
 
 // Files are named TOPIC_SUBJECT.go, and tests likewise. TOPIC.go, if it exists, is the place to start.
+// Tests of whole agents are in agent/internal/scenarios, unless they need the agent's private state.
 //
 //	agent    the type Agent: its lifetime, description, version and log
 //	config   Config and its checks
@@ -131,5 +132,4 @@ package agent
 //	temp     files that stay on workers, and making lost ones again
 //	worker   this host as a worker: availability, pauses, images, the exit when idle
 //	keepers  the member pool; the keepers that this host remembers
-//	metrics  tests of the metrics
 //	sim      simulations with random faults

@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent_test
 
 import (
@@ -19,6 +21,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/hook"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -27,8 +30,8 @@ import (
 func TestEventsArriveAfterPartition(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := &heard{}
-		c := agenttest.New(t, 3, listen(h, "tick"))
+		h := &agentlab.EventLog{}
+		c := agenttest.New(t, 3, agentlab.Listen(h, "tick"))
 		c.WaitMembers(t)
 		send := func(n int) {
 			if err := c.Agent(1).Send(t.Context(), tasks.All(), "tick", n); err != nil {
@@ -48,8 +51,8 @@ func TestEventsArriveAfterPartition(t *testing.T) {
 		c.Heal(3, 1)
 		c.Heal(3, 2)
 		time.Sleep(2 * time.Minute)
-		if got := numbers(t, h.of(3)); !slices.Equal(got, upTo(4)) {
-			t.Errorf("n3 has %v, want %v", got, upTo(4))
+		if got := agentlab.EventNumbers(t, h.Of(3)); !slices.Equal(got, agentlab.UpTo(4)) {
+			t.Errorf("n3 has %v, want %v", got, agentlab.UpTo(4))
 		}
 	})
 }
@@ -58,8 +61,8 @@ func TestEventsArriveAfterPartition(t *testing.T) {
 func TestEventsArriveOnceWithLatency(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := &heard{}
-		c := agenttest.New(t, 3, listen(h, "tick"))
+		h := &agentlab.EventLog{}
+		c := agenttest.New(t, 3, agentlab.Listen(h, "tick"))
 		c.Delay(20 * time.Millisecond)
 		c.WaitMembers(t)
 		for i := range 300 {
@@ -70,7 +73,7 @@ func TestEventsArriveOnceWithLatency(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		for n := 1; n <= 3; n++ {
-			if got := numbers(t, h.of(n)); !slices.Equal(got, upTo(300)) {
+			if got := agentlab.EventNumbers(t, h.Of(n)); !slices.Equal(got, agentlab.UpTo(300)) {
 				t.Errorf("n%d has %d events, want 300 in order", n, len(got))
 			}
 		}
@@ -198,7 +201,7 @@ func TestRequestBeforeHooksAreOpen(t *testing.T) {
 	defer wg.Wait()
 	defer stop()
 	for range 10 {
-		await(t, "an answer", func() bool { return answered.Load() > 0 })
+		agentlab.Await(t, "an answer", func() bool { return answered.Load() > 0 })
 		c.Kill(2)
 		answered.Store(0)
 		c.Restart(t, 2)

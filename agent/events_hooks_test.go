@@ -1,4 +1,4 @@
-//go:build linux
+//go:build integration && linux
 
 package agent_test
 
@@ -9,15 +9,14 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/hook"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 )
@@ -40,18 +39,6 @@ func withHooks(t *testing.T, dir string, lines ...string) agenttest.Option {
 	}
 }
 
-// awaitLine waits until a file has a line.
-func awaitLine(t *testing.T, path, line string) {
-	t.Helper()
-	var text []byte
-	for end := time.Now().Add(20 * time.Second); !slices.Contains(strings.Split(string(text), "\n"), line); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s has %q, want the line %q", path, text, line)
-		}
-		text, _ = os.ReadFile(path)
-	}
-}
-
 func TestHooksRunForMembersAndTasks(t *testing.T) {
 	dir := t.TempDir()
 	c := agenttest.Loopback(t, 1, withHooks(t, dir,
@@ -60,15 +47,15 @@ func TestHooksRunForMembersAndTasks(t *testing.T) {
 		`task=echo "$SCAGENT_TASK_STATE $SCAGENT_TASK_WORKER $SCAGENT_TASK_KIND $SCAGENT_TASK_RUN_ID" >>$D/tasks; cat >>$D/json`))
 	n1 := c.Agent(1)
 	// Hooks also get the events from the start of the agent.
-	awaitLine(t, dir+"/members", "n1 seen by n1 "+n1.Self().ID)
+	agentlab.AwaitLine(t, dir+"/members", "n1 seen by n1 "+n1.Self().ID)
 	c.Add(t)
 	c.WaitMembers(t)
-	awaitLine(t, dir+"/members", "n2 seen by n1 "+n1.Self().ID)
-	run, err := n1.Submit(t.Context(), submission(tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}, tasks.On("n2")))
+	agentlab.AwaitLine(t, dir+"/members", "n2 seen by n1 "+n1.Self().ID)
+	run, err := n1.Submit(t.Context(), agentlab.Submission(tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}, tasks.On("n2")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	awaitLine(t, dir+"/tasks", "done n2 command "+run.ID().String())
+	agentlab.AwaitLine(t, dir+"/tasks", "done n2 command "+run.ID().String())
 	var e api.Event
 	b, err := os.ReadFile(dir + "/json")
 	if err != nil {
@@ -81,7 +68,7 @@ func TestHooksRunForMembersAndTasks(t *testing.T) {
 	if err := c.Agent(2).Leave(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	awaitLine(t, dir+"/gone", "n2")
+	agentlab.AwaitLine(t, dir+"/gone", "n2")
 	if n := n1.Info().Counters["hook_runs"]; n < 4 {
 		t.Errorf("info counts %d runs, want at least 4", n)
 	}
@@ -110,7 +97,7 @@ func TestHooksEndWithAgent(t *testing.T) {
 		agenttest.Option(func(_ int, cfg *agent.Config) {
 			cfg.Roles, cfg.StateDir, cfg.Temporary = []membership.Role{membership.RoleMaster}, dir+"/state", false
 		}))
-	awaitLine(t, dir+"/up", "up")
+	agentlab.AwaitLine(t, dir+"/up", "up")
 	if err := c.Agent(1).Close(); err != nil {
 		t.Error(err)
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent
 
 import (
@@ -13,9 +15,9 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/content"
-	"github.com/scagent/scagent/agent/internal/host"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/reach"
-	"github.com/scagent/scagent/agent/internal/state"
+	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -72,9 +74,6 @@ func (a *Agent) AnswerHook(ctx context.Context, e api.Event) (bus.Data, bool, er
 	return bus.Data{}, false, nil
 }
 
-// OwnersOf returns the members that may have submitted a task.
-var OwnersOf = server.OwnersOf
-
 // AskOwners forwards a request to nodes over the connections that dial opens.
 func (a *Agent) AskOwners(w http.ResponseWriter, r *http.Request, owners []string, id tasks.ID, dial func(node string) (net.Conn, error)) error {
 	a.owners.Transport.(*http.Transport).DialContext = func(_ context.Context, _, addr string) (net.Conn, error) {
@@ -117,9 +116,6 @@ func LookForOriginal(d time.Duration) (undo func()) {
 	return func() { searchTimeAlone, searchTimeInPool = alone, among }
 }
 
-// MergeData merges data that was set at run time with a changed configuration.
-var MergeData = state.MergeData
-
 // Relays returns the ids of the relays of the agent.
 func (a *Agent) Relays() []string { return a.pool.RelaysOf(a.id.ID) }
 
@@ -146,13 +142,6 @@ func (a *Agent) PoolBlob(ctx context.Context, hash string) (io.ReadCloser, error
 	return res.Body, nil
 }
 
-// ReadGPUsFrom makes agents that start afterwards look for GPUs below a directory.
-func ReadGPUsFrom(dir string) (undo func()) {
-	old := host.Files
-	host.Files = os.DirFS(dir)
-	return func() { host.Files = old }
-}
-
 // ShipFile changes the file that agents read as their program.
 func ShipFile(path string) (undo func()) {
 	old := programFile
@@ -174,3 +163,9 @@ func (a *Agent) ShipUnchecked(ctx context.Context) error {
 
 // ShippedHash returns the hash of the program that the agent has shipped.
 func (a *Agent) ShippedHash() string { return a.program.input[0].Blob }
+
+// JobService returns the service behind the methods for jobs.
+func (a *Agent) JobService() *jobs.Service { return a.service }
+
+// PortStats returns the counters of the agent's port.
+func (a *Agent) PortStats() port.Stats { return a.port.Stats() }

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package agent_test
 
@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -25,11 +26,11 @@ func TestLaterJobFindsItsInputOnTheWorkerThatMadeIt(t *testing.T) {
 		}
 	})
 	pool.WaitMembers(t)
-	c := local(t, pool, 1)
+	c := agentlab.ClientOf(t, pool, 1)
 
-	job := making(t, c, tasks.On("n2"), "head -c 2000000 /dev/urandom >part", "part")
+	job := agentlab.RunShell(t, c, tasks.On("n2"), "head -c 2000000 /dev/urandom >part", "part")
 	for range 5 {
-		if got := arriving(t, c, job, "part"); got != "part" {
+		if got := agentlab.ArrivingFiles(t, c, job, "part"); got != "part" {
 			t.Fatalf("the later job gets %q, want part", got)
 		}
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent_test
 
 import (
@@ -13,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/policy"
@@ -184,7 +187,7 @@ func TestBenchIsExclusiveAndEndsWithClient(t *testing.T) {
 		go func() {
 			over <- cl.Bench(ctx, api.BenchRequest{Only: []string{group}, N: 1_000_000, Size: 1 << 30}, func(api.Figure) error { return nil })
 		}()
-		await(t, group+" to begin", func() bool {
+		agentlab.Await(t, group+" to begin", func() bool {
 			// The client hangs up while the payload is created.
 			return a.Benching() && (group == api.BenchPayload || a.Info().Counters["tasks_submitted"] > submitted)
 		})
@@ -195,7 +198,7 @@ func TestBenchIsExclusiveAndEndsWithClient(t *testing.T) {
 		if err := <-over; !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: Bench after its context was cancelled = %v, want context.Canceled", group, err)
 		}
-		await(t, group+" to end", func() bool { return !a.Benching() && a.Info().Counters["tasks_open"] == 0 })
+		agentlab.Await(t, group+" to end", func() bool { return !a.Benching() && a.Info().Counters["tasks_open"] == 0 })
 		cl.Close()
 	}
 	if fs, err := benched(t, a, small); err != nil || len(fs) != 1 {
@@ -209,14 +212,4 @@ func TestBenchIsExclusiveAndEndsWithClient(t *testing.T) {
 func tooMany(err error) bool {
 	var e *api.Error
 	return errors.As(err, &e) && e.Code == api.CodeTooMany
-}
-
-// await polls until a condition holds.
-func await(t *testing.T, what string, so func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !so(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited a minute for %s", what)
-		}
-	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent_test
 
 import (
@@ -9,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -18,8 +21,8 @@ import (
 // connections and cannot reach each other.
 func behindRouters(t *testing.T, n int, opts ...any) *agenttest.Cluster {
 	t.Helper()
-	option, _ := files(t, secret.New())
-	c := agenttest.New(t, n, append(opts, agenttest.Setup(withAdd), option)...)
+	option, _ := agentlab.SecretFiles(t, secret.New())
+	c := agenttest.New(t, n, append(opts, agenttest.Setup(agentlab.WithAdd), option)...)
 	c.Cut(n-1, n)
 	for i := n - 1; i <= n; i++ {
 		c.Net.Firewall(c.Host(i))
@@ -79,7 +82,7 @@ func TestRelaysJoinClosedNodes(t *testing.T) {
 			from, to := c.Agent(ends[0]), c.Agent(ends[1])
 			for try := range 2 {
 				start := time.Now()
-				got, err := add.Call(t.Context(), from, tasks.On(to.Self().Name), pair{1, 2})
+				got, err := agentlab.Add.Call(t.Context(), from, tasks.On(to.Self().Name), agentlab.Pair{A: 1, B: 2})
 				if took := time.Since(start); got != 3 || err != nil || took > 2*time.Second {
 					t.Errorf("call %d from n%d to n%d = %d, %v after %v; want 3, at once", try, ends[0], ends[1], got, err, took)
 				}
@@ -100,7 +103,7 @@ func TestTasksSurviveRelayFailure(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		begun, release := make(chan struct{}, 10), make(chan struct{})
-		slow := tasks.NewFunc("slow", func(context.Context, pair) (int, error) {
+		slow := tasks.NewFunc("slow", func(context.Context, agentlab.Pair) (int, error) {
 			begun <- struct{}{}
 			<-release
 			return 1, nil
@@ -109,11 +112,11 @@ func TestTasksSurviveRelayFailure(t *testing.T) {
 		relaysOf(t, c, 5, 2)
 		relaysOf(t, c, 6, 2)
 		c.WaitMembers(t)
-		task, err := slow.Task(pair{})
+		task, err := slow.Task(agentlab.Pair{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		run, err := c.Agent(5).Submit(t.Context(), submission(task, tasks.On("n6")))
+		run, err := c.Agent(5).Submit(t.Context(), agentlab.Submission(task, tasks.On("n6")))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,6 +133,20 @@ func TestTasksSurviveRelayFailure(t *testing.T) {
 		}
 		if n := c.Agent(5).Info().Counters["links_dialed"]; n < 3 {
 			t.Errorf("%d links were opened; want the first one, and one for each killed relay", n)
+		}
+	})
+}
+
+func TestDistantNodeDoesNotCountAsClosed(t *testing.T) {
+	t.Parallel()
+	agentlab.InKeptPool(t, 2, func(t *testing.T, p *agentlab.KeptPool) {
+		p.Delay(200 * time.Millisecond)
+		far := p.Add(t)
+		p.Agent(far).WatchReach()
+		time.Sleep(time.Minute)
+
+		if self := p.Agent(far).Self(); self.Closed || self.Relayed {
+			t.Errorf("the node is closed: %v, and has relays: %v; want neither", self.Closed, self.Relayed)
 		}
 	})
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent_test
 
 import (
@@ -17,6 +19,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -330,7 +333,7 @@ func TestErrorsOfProgramNameFieldsOfConfig(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		_, err := add.Enqueue(t.Context(), a, pair{}, tasks.JobOptions{})
+		_, err := agentlab.Add.Enqueue(t.Context(), a, agentlab.Pair{}, tasks.JobOptions{})
 		if !errors.Is(err, agent.ErrNotMaster) || !strings.Contains(err.Error(), "Config.Roles") {
 			t.Errorf("Enqueue = %v, want ErrNotMaster with Config.Roles", err)
 		}

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package agent_test
 
@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -32,23 +33,23 @@ func TestStoredJobsSurviveSlowStart(t *testing.T) {
 		withSlowStarts(t, 2, func(s *slowStarts) {
 			s.storeJobs()
 			s.Kill(1)
-			s.Restart(s.t, 1)
+			s.Restart(s.T, 1)
 		})
 	})
 
 	t.Run("of the next leader", func(t *testing.T) {
 		suite.Thorough(t)
 		withSlowStarts(t, 5, func(s *slowStarts) {
-			leader := s.leader(s.keep("n3", "n4", "n5"))
+			leader := s.Leader(s.Keep("n3", "n4", "n5"))
 			s.storeJobs()
-			s.switchOff(leader)
+			s.SwitchOff(leader)
 		})
 	})
 }
 
 // slowStarts is a pool whose tasks run on n2 until the end of the test.
 type slowStarts struct {
-	*keptPool
+	*agentlab.KeptPool
 	isSlow atomic.Bool
 	finish chan struct{} // ends the programs
 
@@ -64,8 +65,8 @@ func withSlowStarts(t *testing.T, agents int, disturb func(*slowStarts)) {
 		cfg.Resources = map[string]int64{"licence": 1}
 	}
 
-	inKeptPool(t, agents, func(_ *testing.T, p *keptPool) {
-		s.keptPool = p
+	agentlab.InKeptPool(t, agents, func(_ *testing.T, p *agentlab.KeptPool) {
+		s.KeptPool = p
 		s.finish = make(chan struct{})
 
 		disturb(s)
@@ -117,7 +118,7 @@ func (s *slowStarts) storeJobs() {
 	ended := s.submit(specWith("short", withTemp))
 	open := s.submit(specWith("long", withTemp))
 
-	foreign, err := s.Agent(2).Jobs().Submit(s.t.Context(), specWith("long", withTemp, func(j *agent.JobSpec) { j.KeepHere = true }))
+	foreign, err := s.Agent(2).Jobs().Submit(s.T.Context(), specWith("long", withTemp, func(j *agent.JobSpec) { j.KeepHere = true }))
 	s.must(err)
 
 	running := s.submitEach(s.running, jobChanges{
@@ -152,7 +153,7 @@ func (s *slowStarts) storeJobs() {
 
 // jobsThatWait returns a schedule, and the jobs that would need real processes.
 func (s *slowStarts) jobsThatWait() jobChanges {
-	hash, size, err := s.Agent(1).PutBlob(s.t.Context(), strings.NewReader("a layer, or a program"))
+	hash, size, err := s.Agent(1).PutBlob(s.T.Context(), strings.NewReader("a layer, or a program"))
 	s.must(err)
 	blob := tasks.Content{Blob: hash, Size: size}
 	noWorker := tasks.Target{Where: "facts.cpus < 0", N: 1}
@@ -196,7 +197,7 @@ func (s *slowStarts) jobsThatWait() jobChanges {
 }
 
 func (s *slowStarts) storeRoundAndChange() {
-	jobs, ctx := s.Agent(1).Jobs(), s.t.Context()
+	jobs, ctx := s.Agent(1).Jobs(), s.T.Context()
 
 	s.running["round"] = s.submit(specWith("fail"))
 	time.Sleep(5 * time.Second)
@@ -223,8 +224,8 @@ func takingFilesOf(job tasks.ID) func(*agent.JobSpec) {
 }
 
 func (s *slowStarts) submit(spec agent.JobSpec) tasks.ID {
-	s.t.Helper()
-	job, err := s.Agent(1).Jobs().Submit(s.t.Context(), spec)
+	s.T.Helper()
+	job, err := s.Agent(1).Jobs().Submit(s.T.Context(), spec)
 	s.must(err)
 	return job.Run
 }
@@ -235,9 +236,9 @@ func (s *slowStarts) submitEach(ids map[string]tasks.ID, jobs jobChanges) (specs
 		spec := specWith("long", change)
 		specs = append(specs, spec)
 
-		list, err := s.Agent(1).Jobs().SubmitBatch(s.t.Context(), spec, make([]agent.BatchItem, 2))
+		list, err := s.Agent(1).Jobs().SubmitBatch(s.T.Context(), spec, make([]agent.BatchItem, 2))
 		if err != nil {
-			s.t.Fatalf("list with %s: %v", name, err)
+			s.T.Fatalf("list with %s: %v", name, err)
 		}
 		ids["list with "+name] = list.Run
 
@@ -258,28 +259,28 @@ func (s *slowStarts) checkEachFeatureIsUsed(specs []agent.JobSpec) {
 			return f.UsedBy(release.Job{Task: &j.Task, Target: &j.Target, Options: &j.Options})
 		}
 		if !slices.ContainsFunc(specs, uses) {
-			s.t.Errorf("no job of this test has %s; add one", f.Name)
+			s.T.Errorf("no job of this test has %s; add one", f.Name)
 		}
 	}
 }
 
 func (s *slowStarts) checkJobs() {
 	for name, id := range s.running {
-		if job, err := s.Agent(1).Jobs().Get(s.t.Context(), id); err != nil || job.Done != job.Count {
-			s.t.Errorf("the %s is %+v, %v; want it done", name, job, err)
+		if job, err := s.Agent(1).Jobs().Get(s.T.Context(), id); err != nil || job.Done != job.Count {
+			s.T.Errorf("the %s is %+v, %v; want it done", name, job, err)
 		}
 	}
 
 	for name, id := range s.waiting {
-		if job, err := s.Agent(1).Jobs().Get(s.t.Context(), id); err != nil || job.Queued != job.Count {
-			s.t.Errorf("the %s is %+v, %v; want it queued", name, job, err)
+		if job, err := s.Agent(1).Jobs().Get(s.T.Context(), id); err != nil || job.Queued != job.Count {
+			s.T.Errorf("the %s is %+v, %v; want it queued", name, job, err)
 		}
 	}
 }
 
 func (s *slowStarts) must(err error) {
-	s.t.Helper()
+	s.T.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		s.T.Fatal(err)
 	}
 }

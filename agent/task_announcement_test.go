@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent_test
 
 import (
@@ -12,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
@@ -83,7 +86,7 @@ var noopTask = tasks.Task{Kind: tasks.Function, Name: "scagent.noop"}
 // runNoop runs a task of the first agent to its end, and returns the id of the run.
 func runNoop(t *testing.T, c *agenttest.Cluster, target tasks.Target) tasks.ID {
 	t.Helper()
-	run, err := c.Agent(1).Submit(t.Context(), submission(noopTask, target))
+	run, err := c.Agent(1).Submit(t.Context(), agentlab.Submission(noopTask, target))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +152,7 @@ func TestRunIsAnnouncedOnceToUnreachableWorker(t *testing.T) {
 		c, sent := capturedCluster(t, 3)
 		c.Cut(1, 2)
 
-		run, err := c.Agent(1).Submit(t.Context(), submission(noopTask, tasks.On("n2")))
+		run, err := c.Agent(1).Submit(t.Context(), agentlab.Submission(noopTask, tasks.On("n2")))
 		if err != nil {
 			t.Fatal(err)
 		}

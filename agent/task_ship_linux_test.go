@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent_test
 
 import (
@@ -14,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/policy"
@@ -30,7 +33,7 @@ var travel = tasks.NewFunc("travel", func(ctx context.Context, in string) (strin
 	case "fail":
 		return "", tasks.Coded("quota", errors.New("too much"), 7)
 	case "call":
-		_, err := add.Call(ctx, (*agent.Agent)(nil), tasks.Any(), pair{})
+		_, err := agentlab.Add.Call(ctx, (*agent.Agent)(nil), tasks.Any(), agentlab.Pair{})
 		return "", err
 	}
 	return in, nil
@@ -59,7 +62,7 @@ func shipHeader(t *testing.T, segment elf.ProgType) {
 
 func TestShipNeedsRunShipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, err := add.With(ship).Call(t.Context(), agenttest.New(t, 1, withAdd).Agent(1), tasks.Any(), pair{})
+		_, err := agentlab.Add.With(ship).Call(t.Context(), agenttest.New(t, 1, agentlab.WithAdd).Agent(1), tasks.Any(), agentlab.Pair{})
 		if !errors.Is(err, tasks.ErrBadOptions) || !strings.Contains(err.Error(), "agent.RunShipped") {
 			t.Errorf("Call = %v, want ErrBadOptions with the remedy", err)
 		}
@@ -80,10 +83,10 @@ func TestProgramWithCLibraryIsNotShipped(t *testing.T) {
 func TestOnlyWorkersOfPlatformWithFilesMatchProgram(t *testing.T) {
 	shipHeader(t, elf.PT_LOAD)
 	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.New(t, 2, withPolicy(policy.Policy{Kinds: []tasks.Kind{tasks.Function}}), func(_ int, a *agent.Agent) { a.Handle(travel) })
+		c := agenttest.New(t, 2, agentlab.WithPolicy(policy.Policy{Kinds: []tasks.Kind{tasks.Function}}), func(_ int, a *agent.Agent) { a.Handle(travel) })
 		c.WaitMembers(t)
 		task, _ := travel.With(ship).Task("")
-		choices, err := c.Agent(1).DryRun(t.Context(), submission(task, tasks.All()))
+		choices, err := c.Agent(1).DryRun(t.Context(), agentlab.Submission(task, tasks.All()))
 		if got := fmt.Sprintf("%+v", choices); err != nil || strings.Count(got, "not running programs for "+tasks.Platform) != 1 {
 			t.Errorf("DryRun = %s, %v; want one worker that runs no programs", got, err)
 		}
@@ -99,7 +102,7 @@ func TestOnlyWorkersOfPlatformWithFilesMatchProgram(t *testing.T) {
 
 func TestProgramRunsOnWorkerWithoutIt(t *testing.T) {
 	namesake := tasks.NewFunc("travel", func(context.Context, string) (string, error) { return "registered", nil })
-	c := agenttest.New(t, 2, offer(namesake)...)
+	c := agenttest.New(t, 2, agentlab.OfferOnOthers(namesake)...)
 	c.WaitMembers(t)
 	a, f, ctx := c.Agent(1), travel.With(ship), tasks.WithMetadata(t.Context(), map[string]string{"tenant": "7"})
 	if err := a.ShipUnchecked(ctx); err != nil {
@@ -114,11 +117,11 @@ func TestProgramRunsOnWorkerWithoutIt(t *testing.T) {
 		t.Errorf("Call = %d bytes, %v; want %d", len(got), err, len(large))
 	}
 	_, err := f.Call(ctx, a, tasks.Any(), "fail")
-	wantQuota(t, err)
+	agentlab.WantQuota(t, err)
 	if _, err := f.Call(ctx, a, tasks.Any(), "call"); err == nil || !strings.Contains(err.Error(), "a shipped function has no agent") {
 		t.Errorf("a call from the function = %v", err)
 	}
-	if got, err := enqueue(t, a, f, "where", tasks.JobOptions{Metadata: tasks.Metadata(ctx)}).Wait(ctx); got != where || err != nil {
+	if got, err := agentlab.Enqueue(t, a, f, "where", tasks.JobOptions{Metadata: tasks.Metadata(ctx)}).Wait(ctx); got != where || err != nil {
 		t.Errorf("Wait = %q, %v; want %q", got, err, where)
 	}
 
@@ -144,11 +147,11 @@ func TestProgramRunsOnWorkerWithoutIt(t *testing.T) {
 
 func TestKeepersGetProgramOfJob(t *testing.T) {
 	shipHeader(t, elf.PT_LOAD)
-	inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
-		p.keep("n3")
-		enqueue(t, p.Agent(4), travel.With(ship), "", tasks.JobOptions{Target: tasks.On("absent")})
+	agentlab.InKeptPool(t, 4, func(t *testing.T, p *agentlab.KeptPool) {
+		p.Keep("n3")
+		agentlab.Enqueue(t, p.Agent(4), travel.With(ship), "", tasks.JobOptions{Target: tasks.On("absent")})
 		program := p.Agent(4).ShippedHash()
-		p.switchOff(4)
+		p.SwitchOff(4)
 		r, err := p.Agent(1).PoolBlob(t.Context(), program)
 		if err != nil {
 			t.Fatalf("the keepers lack the program: %v", err)

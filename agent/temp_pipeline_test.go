@@ -1,3 +1,5 @@
+//go:build integration
+
 package agent_test
 
 import (
@@ -20,6 +22,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -112,7 +115,7 @@ func newPipePool(t *testing.T, shape pipeShape) *pipePool {
 	p.Cluster = agenttest.New(t, shape.masters+shape.workers, p.configure)
 	p.WaitMembers(t)
 	if shape.keepers {
-		(&keptPool{Cluster: p.Cluster, t: t}).keep("n1", "n2", "n3")
+		(&agentlab.KeptPool{Cluster: p.Cluster, T: t}).Keep("n1", "n2", "n3")
 	}
 	return p
 }
@@ -359,6 +362,6 @@ func (p *pipePool) owner() int {
 		return 1
 	}
 
-	kept := &keptPool{Cluster: p.Cluster, t: p.t}
-	return kept.leader(kept.awaitKeepers(p.masters))
+	kept := &agentlab.KeptPool{Cluster: p.Cluster, T: p.t}
+	return kept.Leader(kept.AwaitKeepers(p.masters))
 }

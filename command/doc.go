@@ -55,24 +55,6 @@
 //
 // # Tests
 //
-// The tests of this package run whole command lines. A file is named after the file that it tests, or TOPIC_SUBJECT_test.go:
-//
-//	fixture      helpers of all tests
-//	agent        one agent: its start, configuration and disk
-//	pool         the commands about members
-//	keepers      jobs that the pool keeps
-//	submit, map  these commands
-//	table        the tables of map
-//	input        files on their way to a task
-//	environment  setups and images
-//	project      -project
-//	checkpoint   -checkpoint
-//	delivery     results on their way into a directory
-//	fetch, retry these commands
-//	job          listing, awaiting, changing and cancelling jobs
-//	output       the printed text of tasks
-//	message      hints and notices
-//	session      exec and forward
-//	compat       older agents, and the requests that they rely on
-//	model        random commands, compared with a model of jobs
+// The tests here cover help, hints and completion, and one starts real agents. Tests of whole command lines are in
+// command/internal/scenarios, behind the build tag integration.
 package command

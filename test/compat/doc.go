@@ -12,7 +12,7 @@
 //	> TEXT      a line of its standard output
 //	> @TEXT     a JSON field, a metric or a flag; an answer may have more of these
 //
-// The script store.sh makes the archives of stored state in agent/testdata.
+// The script store.sh makes the archives of stored state in agent/internal/scenarios/testdata.
 //
 // Both tests are long ones. The gate runs them in a step of their own.
 package compat

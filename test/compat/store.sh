@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lets a release store jobs, and archives its state for agent/state_release3_test.go. It needs root.
+# Lets a release store jobs, and archives its state for the tests in agent/internal/scenarios. It needs root.
 #
 #   test/compat/store.sh PROGRAM AGENTS ARCHIVE     AGENTS is 1, or 3 for keepers
 #

@@ -1,3 +1,5 @@
+//go:build integration
+
 package night
 
 import "github.com/scagent/scagent/tasks/master"

@@ -1,6 +1,6 @@
 // Package scale runs large pools of busy agents in simulated time, and counts the traffic of each host.
 //
-//	SCAGENT_TEST_LONG=1 go test ./test/scale -v -timeout 2h -scale.hosts 10,100,1000
+//	SCAGENT_TEST_LONG=1 go test -tags integration ./test/scale -v -timeout 2h -scale.hosts 10,100,1000
 //
 // All agents run in one process, on test/memnet, in a synctest bubble. They have a secret and a state directory each.
 // The first host is the seed and submits all tasks. A tenth of the hosts are bystanders: members without a part in

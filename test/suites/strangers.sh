@@ -136,9 +136,12 @@ if [ $# -gt 0 ]; then
 fi
 
 as_stranger go run . demo
-as_stranger go test ./...
+untagged as_stranger go test ./...
+
+mapfile -t tagged < <(tagged_packages)
+as_stranger go test "${tagged[@]}"
 
 for name in "${everywhere[@]}"; do
-  as_stranger go test -v -run "^$name\$" ./test/endtoend | tee "$work/said"
+  as_stranger go test -v -run "^$name\$" ./command | tee "$work/said"
   grep -q -e "^--- PASS: $name" "$work/said"
 done

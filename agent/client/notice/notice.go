@@ -1,7 +1,7 @@
 // Package notice says what a user should know about a result beyond its status. It is not part of the stable API.
 //
 // [Of] is the only reader of the advisory fields of tasks.Cause. The commands, the packages and the Go API all show its notices through a
-// [Printer], so none chooses its own subset. A new field needs a rule here, and a row in command/message_notices_linux_test.go.
+// [Printer], so none chooses its own subset. A new field needs a rule here, and a row in command/internal/scenarios/message_notices_linux_test.go.
 package notice
 
 import (

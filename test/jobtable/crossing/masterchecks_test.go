@@ -1,3 +1,5 @@
+//go:build integration
+
 package crossing
 
 import "github.com/scagent/scagent/tasks/master"

@@ -1,0 +1,17 @@
+//go:build integration
+
+package scenarios
+
+import (
+	"testing"
+
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/test/harness/suite"
+)
+
+func TestMain(m *testing.M) {
+	if !suite.HasBenchmarks() {
+		master.EnableChecks()
+	}
+	suite.RunInMemory(m)
+}

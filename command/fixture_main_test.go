@@ -1,9 +1,0 @@
-package command
-
-import (
-	"testing"
-
-	"github.com/scagent/scagent/test/harness/suite"
-)
-
-func TestMain(m *testing.M) { suite.RunInMemory(m) }

@@ -1,5 +1,0 @@
-package command
-
-import "github.com/scagent/scagent/tasks/master"
-
-func init() { master.EnableChecks() }

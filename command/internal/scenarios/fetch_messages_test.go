@@ -1,0 +1,109 @@
+//go:build integration
+
+package scenarios
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/apitest"
+)
+
+// withoutOutputs runs tasks that make no files.
+func withoutOutputs(**apitest.Backend) apitest.Run {
+	return func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} }
+}
+
+func TestFetchSaysThatNoFileMatches(t *testing.T) {
+	l := newFetchLab(t)
+	l.done(1)
+	l.call(1, `no file that matches "*.gz" or "x"; it has made "a.out"; 1 of its tasks has not ended`+"\n", "fetch", l.run, "*.gz", "x")
+}
+
+func TestFetchSaysThatNoFilesWereMade(t *testing.T) {
+	l := newDurableLab(t, withoutOutputs)
+	ended := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "x"))
+	l.call(0, "", "wait", ended)
+	l.call(1, "has made no files to fetch; submit and map keep those that match -out\n", "fetch", ended, "*.gz")
+
+	waiting := strings.TrimSpace(l.call(0, "", "submit", "-q", "-at", "+1h", "-out", "f", "x"))
+	l.call(1, "has made no files so far; 1 of its tasks has not ended\n", "fetch", waiting)
+}
+
+func TestSecondSubmitWithKeySaysThatFilesWereFetched(t *testing.T) {
+	l := newDurableLab(t, leaveBig)
+	l.call(0, "", "submit", "-key", "k", "-out", "f", "f")
+	l.call(0, "has the same -key\n", "submit", "-key", "k", "-out", "f", "f")
+
+	if err := l.DropFiles(l.done(1)[0].ID); err != nil {
+		t.Fatal(err)
+	}
+	l.call(cmdutil.ExitOwn, "were fetched before, and the agent has removed them; to make them again, give another -key (removed on request)\n", "submit", "-key", "k", "-out", "f", "f")
+}
+
+func TestSecondSubmitWithKeySaysThatNoFilesWereMade(t *testing.T) {
+	l := newDurableLab(t, withoutOutputs)
+	l.call(0, "", "submit", "-key", "k", "x")
+	l.call(0, "has made no files; it ran with the -out of its own submission\n", "submit", "-key", "k", "-out", "f", "x")
+}
+
+// The keepers have the files of a job with a key, so the local agent finds them only by their task.
+func TestSecondSubmitWithKeyBringsFilesFromOwnerOfJob(t *testing.T) {
+	l := newDurableLab(t, leaveBig)
+	l.call(0, "", "submit", "-q", "-detach", "-key", "k", "-out", "f", "f")
+
+	h := server.NewHandler(l, server.Options{})
+	l.addr = cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/v1/blobs/") {
+			r.URL.Path = "/v1/blobs/" + strings.Repeat("0", 64)
+		}
+		h.ServeHTTP(w, r)
+	}))
+	l.call(0, "", "submit", "-key", "k", "-out", "f", "f")
+	if _, err := os.Stat("f"); err != nil {
+		t.Error(err)
+	}
+}
+
+// newDurableLab returns a fetchLab without a run.
+func newDurableLab(t *testing.T, run func(**apitest.Backend) apitest.Run) *fetchLab {
+	l := &fetchLab{t: t}
+	l.Backend = apitest.NewDurable(t, run(&l.Backend))
+	l.addr = cmdtest.Serve(t, server.NewHandler(l, server.Options{}))
+	t.Chdir(t.TempDir())
+	return l
+}
+
+func TestFetchAndStatusSayThatFilesWereDropped(t *testing.T) {
+	const dropped = tasks.FilesDroppedText + "n1"
+	l := newDurableLab(t, func(**apitest.Backend) apitest.Run {
+		return func(context.Context, *tasks.Attempt) tasks.Outcome {
+			return tasks.Outcome{Code: tasks.Cancelled, Text: dropped}
+		}
+	})
+	id := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "-out", "f", "x"))
+
+	l.call(cmdutil.ExitCancelled, "", "wait", id)
+	l.call(1, dropped+"\n", "fetch", id)
+	if got := l.call(0, "", "status", id); !strings.Contains(got, dropped) {
+		t.Errorf("status prints %q, want %q in it", got, dropped)
+	}
+}
+
+func TestInputOfJobWithoutAfterGetsHint(t *testing.T) {
+	l := newDurableLab(t, withoutOutputs)
+	id := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "x"))
+
+	l.call(cmdutil.ExitOwn, "add -after "+id+"\n", "submit", "-in", id+":x", "ls")
+	if got := transfer.ExplainMissingInput(transfer.InputFile{Path: "measurements", Name: "measurements"}, os.ErrNotExist); got != os.ErrNotExist {
+		t.Errorf("a plain file gets the error %q", got)
+	}
+}

@@ -1,0 +1,5 @@
+//go:build integration && !race
+
+package scenarios
+
+const raced = false

@@ -1,0 +1,83 @@
+//go:build integration
+
+package scenarios
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/command"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/test/harness/apitest"
+)
+
+// inviter is an agent with open invitations.
+type inviter struct {
+	*apitest.Backend
+	open []api.OpenInvitation
+}
+
+func (b *inviter) Invitations() ([]api.OpenInvitation, error) { return b.open, nil }
+
+func (b *inviter) WithdrawInvitation(id string) (api.OpenInvitation, error) {
+	n := slices.IndexFunc(b.open, func(i api.OpenInvitation) bool { return i.ID == id })
+	withdrawn := b.open[n]
+	b.open = slices.Delete(b.open, n, n+1)
+	return withdrawn, nil
+}
+
+func TestInviteListsAndWithdraws(t *testing.T) {
+	t.Parallel()
+	code := invite.Code{Node: strings.Repeat("a", 26), Cluster: "default", Addrs: []string{"10.0.0.1:44201"}}
+	b := &inviter{Backend: apitest.New(t, cmdtest.Script), open: []api.OpenInvitation{
+		{ID: "0000000a", Uses: 2, Used: 1, Worker: true, Hosts: []string{"pi (10.0.0.9)"}},
+		{ID: "0000000b", Uses: 1},
+		{ID: code.ID(), Uses: 1},
+	}}
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
+	with := func(args ...string) []string { return append([]string{"invite", "-addr", addr}, args...) }
+
+	c := cmdtest.NewConsole("")
+	command.Run(&c.Env, with("-list"))
+	if out := strings.Join(strings.Fields(c.Out.String()), " "); !strings.Contains(out, "worker 1/2 pi (10.0.0.9) 0000000b") {
+		t.Errorf("invite -list prints %q; want the rights, uses and hosts of each invitation", out)
+	}
+
+	cmdtest.NewConsole("").Want(t, with("-withdraw", "0000000a", "typo"), 1, "",
+		"scagent: this host has no open invitation \"typo\"; it has ended, or another host made it; see: scagent invite -list\n")
+	cmdtest.NewConsole("").Want(t, with("-withdraw", "-uses", "2"), 2, "",
+		"scagent invite: -worker, -for and -uses are for a new invitation; leave them out with -list and -withdraw (see: scagent invite -h)\n")
+	cmdtest.NewConsole("").Want(t, with("-withdraw", "0000000a"), 0, "",
+		"scagent: the invitation 0000000a is withdrawn; 1 host has used it and stays in the pool: pi (10.0.0.9)\n")
+	cmdtest.NewConsole("").Want(t, with("-withdraw", code.Text()), 0, "", "scagent: the invitation "+code.ID()+" is withdrawn\n")
+	cmdtest.NewConsole("").Want(t, with("-withdraw"), 0, "", "scagent: the invitation 0000000b is withdrawn\n")
+	cmdtest.NewConsole("").Want(t, with("-list"), 0, "", "scagent: this host has no open invitations\n")
+	cmdtest.NewConsole("").Want(t, with("-list", "-json"), 0, "[]\n", "")
+}
+
+func (b *inviter) Invite(api.InviteRequest) (api.Invitation, error) {
+	return api.Invitation{Code: "CODE"}, nil
+}
+
+func TestInviteAndJoinPrintResultBeforeWarning(t *testing.T) {
+	t.Parallel()
+	b := &inviter{Backend: apitest.New(t, cmdtest.Script)}
+	b.Self.TaskAccess = "tasks can read every file"
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
+
+	for want, args := range map[string][]string{
+		"scagent join CODE\n": {"invite", "-addr", addr},
+		"1 of 1 address\n":    {"join", "-addr", addr, "10.0.0.1"},
+	} {
+		c := cmdtest.NewConsole("")
+		c.Stderr = c.Stdout
+		command.Run(&c.Env, args)
+		if want += "scagent: tasks can read every file\n"; !strings.HasSuffix(c.Out.String(), want) {
+			t.Errorf("%s prints %q, want the ending %q", args[0], c.Out.String(), want)
+		}
+	}
+}
