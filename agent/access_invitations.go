@@ -73,7 +73,7 @@ func (a admissionAgent) Hold(ctx context.Context, reason string) {
 
 func (a admissionAgent) Release() {
 	a.master.Suspend("")
-	available, _ := a.health.Wanted()
+	available, _ := a.health.WantedLocally()
 	a.health.SetAvailable(available)
 }
 

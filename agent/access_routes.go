@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/internal/caches"
 	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/fleet"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/mounts"
@@ -67,6 +68,9 @@ func (a *Agent) publicServer() *http.Server {
 	// The cache.
 	s.Handle("GET "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)
 	s.Handle("DELETE "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)
+
+	// Draining, availability and data, for other members.
+	s.Handle("POST "+fleet.Path, reach.Submitters, a.fleetService().ServeHTTP)
 
 	// The directories that tasks can mount.
 	s.Handle("POST "+mounts.Path, reach.Submitters, mounts.Check(a.mountMismatch).ServeHTTP)

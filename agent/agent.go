@@ -230,6 +230,7 @@ func (a *Agent) Drain(ctx context.Context) error {
 // BeginStop finds the tasks that have caused the stop of this agent, such as reboot, so that they are not run
 // again. Programs that do not use Stop call it before Drain.
 func (a *Agent) BeginStop() {
+	a.markLeaving()
 	if a.running() == nil && a.worker != nil {
 		a.worker.BeginStop()
 	}
@@ -261,6 +262,7 @@ func (a *Agent) Leave(ctx context.Context) error {
 		return err
 	}
 
+	a.markLeaving()
 	a.history.Add(history.Event{Name: history.Stopping})
 	err := a.pool.Leave(ctx)
 	a.left.Do(func() { close(a.done) })

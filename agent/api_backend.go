@@ -68,6 +68,9 @@ func (a *Agent) apiOptions() server.Options {
 		FirstHost: func() string { return a.queue.firstHost },
 		Refused:   func() { a.parts.APIRefused.Add(1) },
 
+		ChangeData:  a.ChangeData,
+		ChangeHosts: a.changeHosts,
+
 		AwaitFigures:  a.awaitFigures,
 		FollowFigures: a.figures.follow,
 		Usage:         a.usageOfJob,

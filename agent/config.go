@@ -111,6 +111,9 @@ type Config struct {
 	// for later starts. Keys of Data that have changed since the last start take
 	// precedence over stored ones. Default: false.
 	KeepSettings bool
+	// StopsWithin is the longest time that the program needs from Leave or BeginStop to the end of Close, not counting
+	// the grace of tasks. "scagent leave" and a restarted agent wait this long for the state directory. Default: unknown.
+	StopsWithin time.Duration
 	// Lease is how long a worker may be silent before its tasks also start elsewhere. With the default, a master waits
 	// longer for older attempts, and sessions and detached at-most-once tasks outlast an outage, unless FixedLease is set.
 	// Default: 3s.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
 )
@@ -21,6 +22,24 @@ func (a *Agent) SetData(data json.RawMessage) error {
 	}
 
 	return a.settings.Change(func(s *state.Values) error { return a.setData(s, data, s.Given) })
+}
+
+// ChangeData sets and removes keys in the user's data about this node. Concurrent changes of different keys all take effect.
+func (a *Agent) ChangeData(change api.DataChange) error {
+	if err := a.running(); err != nil {
+		return err
+	}
+
+	return a.settings.Change(func(s *state.Values) error {
+		data, err := change.Apply(a.Data())
+		if err != nil {
+			return err
+		}
+		if !utf8.Valid(data) {
+			return errors.New("data is JSON, but not in UTF-8")
+		}
+		return a.setData(s, data, s.Given)
+	})
 }
 
 // SetGivenData applies the data of a configuration that was read again. Keys that have

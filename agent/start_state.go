@@ -55,6 +55,13 @@ func (a *Agent) claimHome() (err error) {
 	return err
 }
 
+// markLeaving tells other processes that the state directory is about to be free. An agent that starts again keeps it.
+func (a *Agent) markLeaving() {
+	if a.running() == nil && a.cfg.StopsWithin > 0 && !a.StartsAgain() {
+		a.home.MarkLeaving(a.cfg.StopsWithin + a.LongestGrace())
+	}
+}
+
 // openIdentity sets the id and the name of the node.
 func (a *Agent) openIdentity(context.Context) (err error) {
 	if a.term != nil {

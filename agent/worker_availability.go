@@ -29,33 +29,81 @@ func (a *Agent) ChangeAvailability(r api.AvailableRequest) (api.Availability, er
 		return api.Availability{}, err
 	}
 
-	answer := api.Availability{Available: *r.Available}
-	if r.ForSeconds > 0 {
-		answer.Until = time.Now().UTC().Add(time.Duration(math.Ceil(r.ForSeconds * float64(time.Second))))
-	}
-
+	answer := requestedAvailability(r)
 	err := a.settings.Change(func(s *state.Values) error {
 		available := answer.Available
 		s.Available = &available
 		s.Vacated = r.Now
 		s.Until = answer.Until
+
+		if available { // the host's own user has the last word
+			s.Remote = nil
+		}
 		a.enforceAvailability(available)
 		a.health.SetAvailable(available)
-		a.planReturnLocked(s.Until)
-
-		switch {
-		case a.worker == nil:
-		case r.Now:
-			v := a.worker.Vacate(r.Spare)
-			answer.Stopping = v.Stopped
-			answer.AtMostOnce = v.AtMostOnce
-			a.logger.Info("agent: this worker is taken out of use, and stops its tasks", "tasks", v.Stopped)
-		default:
-			a.worker.Reopen()
+		if available {
+			a.health.SetRemotelyAvailable(true)
 		}
+
+		a.applyOutageLocked(s, r, &answer)
 		return nil
 	})
 	return answer, err
+}
+
+// errSetLocally is the answer to a member that tries to undo what this host's own user has set.
+var errSetLocally = errors.New("it stays out of use, because that was set on the host itself; run there: scagent available on")
+
+// changeRemoteAvailability is ChangeAvailability for another member.
+func (a *Agent) changeRemoteAvailability(r api.AvailableRequest) (api.Availability, error) {
+	answer := requestedAvailability(r)
+	var staysOut bool
+
+	err := a.settings.Change(func(s *state.Values) error {
+		s.Remote = nil
+		if !answer.Available {
+			s.Remote = &state.Outage{Vacated: r.Now, Until: answer.Until}
+		}
+
+		available, draining := a.health.WantedLocally()
+		staysOut = !available || draining
+		a.enforceAvailability(available && answer.Available)
+		a.health.SetRemotelyAvailable(answer.Available)
+
+		a.applyOutageLocked(s, r, &answer)
+		return nil
+	})
+
+	if err == nil && answer.Available && staysOut {
+		err = errSetLocally
+	}
+	return answer, err
+}
+
+func requestedAvailability(r api.AvailableRequest) api.Availability {
+	answer := api.Availability{Available: *r.Available}
+	if r.ForSeconds > 0 {
+		answer.Until = time.Now().UTC().Add(time.Duration(math.Ceil(r.ForSeconds * float64(time.Second))))
+	}
+	return answer
+}
+
+// applyOutageLocked plans the worker's return and, if r asks for it, stops its tasks. It completes the answer.
+// The caller holds the lock of the settings.
+func (a *Agent) applyOutageLocked(s *state.Values, r api.AvailableRequest, answer *api.Availability) {
+	a.planReturnLocked(s)
+	answer.Until = a.unavailableUntil()
+
+	switch {
+	case a.worker == nil:
+	case r.Now:
+		v := a.worker.Vacate(r.Spare)
+		answer.Stopping = v.Stopped
+		answer.AtMostOnce = v.AtMostOnce
+		a.logger.Info("agent: this worker is taken out of use, and stops its tasks", "tasks", v.Stopped)
+	case !s.RejectsForced():
+		a.worker.Reopen()
+	}
 }
 
 // enforceAvailability passes the availability to the worker, and to the masters that have a link. Gossip may be late or lost.
@@ -69,24 +117,51 @@ func (a *Agent) enforceAvailability(available bool) {
 // restoreAvailability applies the availability that was set before this start.
 func (a *Agent) restoreAvailability() {
 	s := &a.settings.Values
-	if s.Available == nil {
-		return
+	endPassedOutages(s)
+
+	if s.Available != nil {
+		a.health = doctor.NewHealth(*s.Available)
+	}
+	if s.Remote != nil {
+		a.health.RestoreRemoteUnavailable()
 	}
 
-	if hasPassed(s.Until) {
-		s.EndUnavailable()
-	}
-	a.health = doctor.NewHealth(*s.Available)
-	if *s.Available || !a.cfg.has(membership.RoleWorker) {
+	wasSetUnavailable := s.Remote != nil || s.Available != nil && !*s.Available
+	if !wasSetUnavailable || !a.cfg.has(membership.RoleWorker) {
 		return
 	}
 
 	const text = "agent: this worker gets no tasks, because it was set unavailable before this start; to change that: scagent available on"
-	if s.Until.IsZero() {
-		a.logger.Warn(text)
+	if until := a.returnTime(s); !until.IsZero() {
+		a.logger.Warn(text, "until", until.Format(time.RFC3339))
 		return
 	}
-	a.logger.Warn(text, "until", s.Until.Format(time.RFC3339))
+	a.logger.Warn(text)
+}
+
+// endPassedOutages clears the local and the remote setting if their time is over, and reports which it has cleared.
+func endPassedOutages(s *state.Values) (local, remote bool) {
+	if local = hasPassed(s.Until); local {
+		s.EndUnavailable()
+	}
+	if remote = s.Remote != nil && hasPassed(s.Remote.Until); remote {
+		s.Remote = nil
+	}
+	return local, remote
+}
+
+// returnTime returns when the worker becomes available by itself, or the zero time.
+func (a *Agent) returnTime(s *state.Values) time.Time {
+	available, _ := a.health.WantedLocally()
+	switch {
+	case s.Remote == nil:
+		return s.Until
+	case s.Remote.Until.IsZero() || !available && s.Until.IsZero():
+		return time.Time{}
+	case s.Until.After(s.Remote.Until):
+		return s.Until
+	}
+	return s.Remote.Until
 }
 
 // restoreRejections makes a new worker reject the tasks that it rejected before this start.
@@ -94,34 +169,38 @@ func (a *Agent) restoreRejections() {
 	available, _ := a.health.Wanted()
 	a.worker.SetAvailable(available)
 
-	if a.settings.Vacated {
+	if a.settings.RejectsForced() {
 		a.worker.Vacate(tasks.ID{})
 	}
 }
 
 // planStoredReturn starts the timer for a time out of use that was set before this start.
 func (a *Agent) planStoredReturn() {
-	a.settings.View(func(s *state.Values) { a.planReturnLocked(s.Until) })
+	a.settings.View(a.planReturnLocked)
 }
 
 // cancelReturn stops that timer, and waits if it has just fired.
 func (a *Agent) cancelReturn() {
-	a.settings.View(func(*state.Values) { a.planReturnLocked(time.Time{}) })
+	a.settings.View(func(*state.Values) { a.planReturnLocked(&state.Values{}) })
 }
 
 // returnCheckEvery is how often the agent compares the end of the time out of use with the clock. One timer
 // is not enough, because it stands still while the host is suspended.
 const returnCheckEvery = 30 * time.Second
 
-// planReturnLocked replaces the timer that makes the worker available; a zero time only stops it. The caller holds the lock
-// of the settings.
-func (a *Agent) planReturnLocked(until time.Time) {
-	a.returnAt.Store(until)
+// planReturnLocked replaces the timer that ends the limited outages in s. The caller holds the lock of the settings.
+func (a *Agent) planReturnLocked(s *state.Values) {
+	a.returnAt.Store(a.returnTime(s))
 	if a.returnTimer != nil {
 		a.returnTimer.Stop()
 	}
-	if !until.IsZero() && a.ctx.Err() == nil {
-		a.returnTimer = time.AfterFunc(min(time.Until(until), returnCheckEvery), a.returnIfDue)
+
+	next := s.Until
+	if r := s.Remote; r != nil && !r.Until.IsZero() && (next.IsZero() || r.Until.Before(next)) {
+		next = r.Until
+	}
+	if !next.IsZero() && a.ctx.Err() == nil {
+		a.returnTimer = time.AfterFunc(min(time.Until(next), returnCheckEvery), a.returnIfDue)
 	}
 }
 
@@ -131,19 +210,32 @@ var errNotDue = errors.New("the worker stays out of use")
 // returnIfDue makes the worker available if its time out of use has ended. A worker that drains continues to do so.
 func (a *Agent) returnIfDue() {
 	err := a.settings.Change(func(s *state.Values) error {
-		if a.ctx.Err() != nil || !hasPassed(s.Until) {
-			a.planReturnLocked(s.Until)
+		defer a.planReturnLocked(s)
+		if a.ctx.Err() != nil {
 			return errNotDue
 		}
 
-		s.EndUnavailable()
-		a.planReturnLocked(s.Until)
-		if a.worker != nil {
+		local, remote := endPassedOutages(s)
+		if !local && !remote {
+			return errNotDue
+		}
+
+		if a.worker != nil && !s.RejectsForced() {
 			a.worker.Reopen()
 		}
-		a.enforceAvailability(true)
-		a.health.EndUnavailable()
-		a.logger.Info("agent: this worker is available again, because its time out of use has ended")
+		wasAvailableLocally, _ := a.health.WantedLocally()
+		available := (local || wasAvailableLocally) && s.Remote == nil
+		a.enforceAvailability(available)
+
+		if local {
+			a.health.EndUnavailable()
+		}
+		if remote {
+			a.health.EndRemoteUnavailable()
+		}
+		if available {
+			a.logger.Info("agent: this worker is available again, because its time out of use has ended")
+		}
 		return nil
 	})
 

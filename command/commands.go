@@ -71,9 +71,9 @@ func commandGroups() []commandGroup {
 			{name: "bench", synopsis: "measure the speed of the pool", action: admin.BenchCommand},
 		}},
 		{title: "Managing hosts", commands: []subcommand{
-			{name: "available", synopsis: "stop or resume taking tasks on this host", action: admin.AvailableCommand},
+			{name: "available", synopsis: "stop or resume taking tasks on a host", action: admin.AvailableCommand},
 			{name: "drain", synopsis: "reject new tasks, and wait for running ones", action: admin.DrainCommand},
-			{name: "data", synopsis: "show or set this host's data (labels for -where)", action: admin.DataCommand},
+			{name: "data", synopsis: "show or set a host's data (labels for -where)", action: admin.DataCommand},
 			{name: "cache", synopsis: "list or clear the caches of hosts", action: admin.CacheCommand},
 			{name: "event", synopsis: "send an event on the bus, or ask for replies", action: admin.EventCommand},
 			{name: "journal", synopsis: "back up, check or repair an agent's tasks on disk", action: admin.JournalCommand},

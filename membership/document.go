@@ -59,8 +59,36 @@ func digestOf(encoded []byte) digest {
 
 func (d digest) String() string { return hex.EncodeToString(d[:]) }
 
+// maxDataDepth stays below the 10,000 levels that encoding/json reads, because member lists and events wrap the data
+// in further levels.
+const maxDataDepth = 9900
+
+// depthOf returns how deeply the arrays and objects in valid JSON are nested.
+func depthOf(data []byte) (deepest int) {
+	depth, inString := 0, false
+	for i := 0; i < len(data); i++ {
+		switch c := data[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+			deepest = max(deepest, depth)
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	return deepest
+}
+
 // encode returns d as compact JSON, or ErrDocumentTooLarge.
 func (d Document) encode() ([]byte, error) {
+	if depth := depthOf(d.Data); depth > maxDataDepth {
+		return nil, fmt.Errorf("%w: the data is nested %d levels deep, and other members can read %d; flatten it", ErrDocumentTooLarge, depth, maxDataDepth)
+	}
+
 	b, err := packet.JSON(d)
 	if err != nil {
 		return nil, fmt.Errorf("encode document: data and facts must be JSON: %w", err)

@@ -91,6 +91,10 @@ type Cause struct {
 	// Text does not mention them.
 	MissedPaths string `json:"missed_paths,omitempty"`
 
+	// ProgramInHome is a program of a failed task that is installed in the real home of the task's user, so that
+	// Task.HostHome may help. Text does not mention it.
+	ProgramInHome string `json:"program_in_home,omitempty"`
+
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

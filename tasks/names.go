@@ -41,6 +41,13 @@ func NameMatches(pattern, name string) bool {
 	return false
 }
 
+// NameExcludes reports whether a name or pattern in Target.Except excludes a worker. Unlike NameMatches, it also accepts
+// the first label of the worker's name, so db1 excludes db1.example.com.
+func NameExcludes(pattern, name string) bool {
+	label, _, hasDomain := strings.Cut(name, ".")
+	return NameMatches(pattern, name) || hasDomain && NameMatches(pattern, label)
+}
+
 // isListed reports whether digits are a number of a list such as 1-3,7.
 func isListed(digits, list string) bool {
 	n, err := strconv.ParseUint(digits, 10, 32)

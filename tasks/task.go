@@ -136,6 +136,9 @@ type Task struct {
 	// OwnHome gives the task and its setup a HOME apart from the work directory. In an Image, that is the home of
 	// the image's user.
 	OwnHome bool `json:"own_home,omitempty"`
+	// HostHome sets HOME to the real home of the user who runs the task, as ssh would. The worker never cleans or links
+	// anything there. A Setup keeps its private home. HostHome excludes Image and OwnHome.
+	HostHome bool `json:"host_home,omitempty"`
 	// Entrypoint runs the task by the ENTRYPOINT of its Image, in its WORKDIR. A Command may then have neither Argv nor
 	// Shell, and runs the CMD. Entrypoint implies OwnHome.
 	Entrypoint bool `json:"entrypoint,omitempty"`

@@ -107,6 +107,7 @@ func (t *Task) checkFields() error {
 		{len(t.OutputsTemp) > 0, "command, file, git, python, node", false, "outputs_temp"},
 		{len(t.SecretEnv) > 0, "command, file, git, python, node", false, "secret_env"},
 		{t.OwnHome, "command, file, git, python, node", false, "own_home"},
+		{t.HostHome, "command, file, git, python, node", false, "host_home"},
 		{t.Entrypoint, "command, file", false, "entrypoint"},
 		{t.Terminal != nil, "command, file, git", false, "terminal"},
 		{t.Source != "", "js", true, "source"},
@@ -120,6 +121,10 @@ func (t *Task) checkFields() error {
 		case !f.set && f.required && f.kinds == string(t.Kind):
 			return bad("task.%s is missing; a %s needs it", f.name, t.Kind)
 		}
+	}
+
+	if t.HostHome && (t.Image != nil || t.OwnHome) {
+		return bad("task.host_home excludes task.image and task.own_home, which give the task another home; choose one")
 	}
 	return nil
 }

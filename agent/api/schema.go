@@ -39,7 +39,11 @@ type (
 	CacheEntry        = schema.CacheEntry
 	CacheRequest      = schema.CacheRequest
 	CacheSum          = schema.CacheSum
+	DataChange        = schema.DataChange
 	HostCache         = schema.HostCache
+	HostChange        = schema.HostChange
+	HostOutcome       = schema.HostOutcome
+	HostsRequest      = schema.HostsRequest
 	ForceLeaveRequest = schema.ForceLeaveRequest
 	FoundID           = schema.FoundID
 	HostTask          = schema.HostTask

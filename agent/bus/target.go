@@ -18,11 +18,6 @@ func PeerOf(m *membership.Member) Peer {
 // Select returns the members that a valid target of an event addresses. The target of a task addresses
 // workers instead.
 func Select(present []*membership.Member, to tasks.Target) (peers []Peer, err error) {
-	except, err := named(present, to.Except)
-	if err != nil {
-		return nil, err
-	}
-
 	chosen := present
 	if len(to.On) > 0 {
 		chosen, err = named(present, to.On)
@@ -34,7 +29,8 @@ func Select(present []*membership.Member, to tasks.Target) (peers []Peer, err er
 	}
 
 	for _, m := range chosen {
-		if !slices.Contains(except, m) {
+		excludes := func(name string) bool { return name == m.ID || tasks.NameExcludes(name, m.Name) }
+		if !slices.ContainsFunc(to.Except, excludes) {
 			peers = append(peers, PeerOf(m))
 		}
 	}
@@ -69,9 +65,18 @@ func Check(event string, to tasks.Target) error {
 	return to.Validate()
 }
 
-// named returns the members with these names or ids, without duplicates.
+// named returns the members with these names, ids or patterns, without duplicates.
 func named(present []*membership.Member, names []string) (found []*membership.Member, err error) {
 	for _, name := range names {
+		if tasks.IsNamePattern(name) {
+			for _, m := range present {
+				if tasks.NameMatches(name, m.Name) && !slices.Contains(found, m) {
+					found = append(found, m)
+				}
+			}
+			continue
+		}
+
 		var ids []string
 		var last *membership.Member
 		for _, m := range present {
@@ -88,14 +93,27 @@ func named(present []*membership.Member, names []string) (found []*membership.Me
 
 		switch {
 		case last == nil:
-			return nil, fmt.Errorf("%w: %q is not in the pool; see scagent members", ErrNoMatch, name)
+			return nil, errNotInPool(present, name)
 		case len(ids) > 1:
 			return nil, fmt.Errorf("%w: several members have the name %q; use one of the ids %q", tasks.ErrBadTarget, name, ids)
 		case !slices.Contains(found, last):
 			found = append(found, last)
 		}
 	}
+
+	if len(found) == 0 {
+		return nil, errNotInPool(present, names[0])
+	}
 	return found, nil
+}
+
+func errNotInPool(present []*membership.Member, name string) error {
+	for _, m := range present {
+		if tasks.NameExcludes(name, m.Name) {
+			return fmt.Errorf("%w: %q is not in the pool; did you mean %s?", ErrNoMatch, name, m.Name)
+		}
+	}
+	return fmt.Errorf("%w: %q is not in the pool; see scagent members", ErrNoMatch, name)
 }
 
 // matching returns the members that match an expression.

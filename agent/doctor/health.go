@@ -42,27 +42,61 @@ type Health struct {
 	mu        sync.Mutex // guards the fields below
 	available bool       // what the user has set
 	draining  bool
+	remote    remoteHold
 	unfit     string // why no task can run here, see package fitness; empty: tasks can run
 	paused    string // why a guest accepts no tasks, see fitness.IsPause; empty: it accepts them
 	stateErr  error  // why the state directory cannot be used
 }
+
+// remoteHold is what other members have asked of a worker. They cannot change what its own user has set.
+type remoteHold struct{ unavailable, draining bool }
 
 // NewHealth returns the Health of an agent whose worker is healthy.
 func NewHealth(available bool) *Health {
 	return &Health{available: available, unable: wake.New(), busy: wake.New(), turned: wake.New()}
 }
 
-// Wanted returns the last value of SetAvailable, and whether Drain was called since.
+// Wanted reports whether the worker is set available, and whether it drains. It combines local and remote requests.
 func (h *Health) Wanted() (available, draining bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.wantedLocked()
+}
+
+func (h *Health) wantedLocked() (available, draining bool) {
+	return h.available && !h.remote.unavailable, h.draining || h.remote.draining
+}
+
+// WantedLocally returns the last value of SetAvailable, and whether Drain was called since.
+func (h *Health) WantedLocally() (available, draining bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.available, h.draining
 }
 
+// RestoreRemoteUnavailable applies a stored remote setting. It must be called before the pool starts.
+func (h *Health) RestoreRemoteUnavailable() { h.remote.unavailable = true }
+
+// SetRemotelyAvailable is SetAvailable for another member. It can only end a drain that DrainRemotely began.
+func (h *Health) SetRemotelyAvailable(available bool) {
+	h.change(func() {
+		if available && h.remote.draining && !h.draining && h.Worker != nil {
+			h.Worker.Resume()
+		}
+		h.remote = remoteHold{unavailable: !available, draining: h.remote.draining && !available}
+	})
+}
+
+// EndRemoteUnavailable is SetRemotelyAvailable(true), except that a worker that drains continues to do so.
+func (h *Health) EndRemoteUnavailable() { h.change(func() { h.remote.unavailable = false }) }
+
+// DrainRemotely is Drain for another member.
+func (h *Health) DrainRemotely(ctx context.Context) error { return h.drain(ctx, &h.remote.draining) }
+
 // SetAvailable sets whether the worker should get tasks. If it should, that ends the draining.
 func (h *Health) SetAvailable(available bool) {
 	h.change(func() {
-		if available && h.draining && h.Worker != nil {
+		if available && h.draining && !h.remote.draining && h.Worker != nil {
 			h.Worker.Resume()
 		}
 		h.available = available
@@ -75,8 +109,10 @@ func (h *Health) EndUnavailable() { h.change(func() { h.available = true }) }
 
 // Drain makes the worker reject new tasks, and waits until the running tasks have ended. It returns the
 // error of ctx if that ends first.
-func (h *Health) Drain(ctx context.Context) error {
-	h.change(func() { h.draining = true })
+func (h *Health) Drain(ctx context.Context) error { return h.drain(ctx, &h.draining) }
+
+func (h *Health) drain(ctx context.Context, flag *bool) error {
+	h.change(func() { *flag = true })
 	if h.Worker == nil {
 		return nil
 	}
@@ -144,7 +180,8 @@ func (h *Health) change(edit func()) {
 
 	edit()
 
-	wanted := h.available && !h.draining
+	available, draining := h.wantedLocked()
+	wanted := available && !draining
 	why := cmp.Or(h.unfit, h.paused)
 	if h.stateErr != nil {
 		why = string(api.CauseStateGone)
@@ -166,8 +203,9 @@ func (h *Health) describe(here *Here) {
 	here.Unfit = h.unfit
 	here.Paused = h.paused
 	here.StateGone = h.stateErr
-	here.Draining = h.draining
-	here.Unavailable = !h.available
+	available, draining := h.wantedLocked()
+	here.Draining = draining
+	here.Unavailable = !available
 }
 
 // NoteBusy makes WatchBusy tell the pool how many slots are in use. It does not block.

@@ -56,7 +56,9 @@ func tryLock(path string) (*lock, error) {
 
 	err = filelock.TryClaim(f)
 	if err == nil {
-		fmt.Fprintf(f, "%-10d %s\n", os.Getpid(), pidScope()) // of constant length, so that it fits on a full disk
+		if n, err := f.WriteString(holderLine()); err == nil {
+			f.Truncate(int64(n)) // drops the line of MarkLeaving
+		}
 		return &lock{f}, nil
 	}
 
@@ -66,6 +68,9 @@ func tryLock(path string) (*lock, error) {
 	}
 	return nil, fmt.Errorf("lock %s: %w", path, err)
 }
+
+// holderLine identifies this process in a lock file. Its length is constant, so that it fits on a full disk.
+func holderLine() string { return fmt.Sprintf("%-10d %s\n", os.Getpid(), pidScope()) }
 
 // locked reports whether a process holds the lock of a file.
 func locked(path string) (bool, error) {

@@ -91,7 +91,7 @@ func (c retarget) Allowed(s tasks.Submission, present []string) (ids []string, e
 	}
 
 	for _, w := range found {
-		if !w.Named(s.Target.Except) {
+		if !w.Excluded(s.Target.Except) {
 			ids = append(ids, w.ID)
 		}
 	}

@@ -25,18 +25,28 @@ type selection struct {
 // resolveLocked resolves a target with the present workers. The result is provisional if the
 // documents of some workers have not arrived yet, and could change it.
 func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers mountAnswers) (sel selection, provisional bool, err error) {
+	if s.Options.ExpectAll {
+		if missing := ro.missingLocked(s, c); len(missing) > 0 {
+			return selection{mounts: answers}, false, fmt.Errorf("%w: all are expected; %s", tasks.ErrNoMatch, joinMissing(missing))
+		}
+	}
+
 	if len(s.Target.On) > 0 && s.Target.N == 0 {
-		sel.bound, err = ro.namedLocked(s, c)
-		sel.count = len(sel.bound)
-		return sel, false, err
+		named, err := ro.namedLocked(s, c)
+		if err != nil {
+			return sel, false, err
+		}
+
+		present := slices.DeleteFunc(slices.Clone(named), func(w *schedule.Worker) bool { return !w.Listed })
+		if len(present) < s.Options.Expect {
+			return sel, false, errTooFew(len(present), s.Options.Expect)
+		}
+		return selection{bound: named, count: len(named)}, false, nil
 	}
 
 	sel.mounts = answers
 	match := ro.m.sched.Matching(c)
 	if s.Options.ExpectAll {
-		if missing := ro.missingLocked(s, c); len(missing) > 0 {
-			return sel, false, fmt.Errorf("%w: all are expected; %s", tasks.ErrNoMatch, joinMissing(missing))
-		}
 		if old := ro.leftOutLocked(&s.Target, c, nil).tooOld(); len(old) > 0 {
 			return sel, false, fmt.Errorf("%w: all are expected; %s; upgrade, or use -except", tasks.ErrNoMatch, old.line())
 		}
@@ -63,7 +73,7 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers 
 		if len(match) == 0 {
 			return sel, provisional, fmt.Errorf("%w: %s", tasks.ErrNoMatch, ro.m.sched.Explain(c))
 		}
-		return sel, provisional, fmt.Errorf("%w: %d %s and %d are expected", tasks.ErrNoMatch, len(match), tasks.Plural(len(match), "worker matches", "workers match"), want)
+		return sel, provisional, errTooFew(len(match), want)
 	}
 
 	switch {
@@ -86,11 +96,15 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers 
 	return sel, provisional, nil
 }
 
+func errTooFew(found, expected int) error {
+	return fmt.Errorf("%w: %d %s and %d are expected", tasks.ErrNoMatch, found, tasks.Plural(found, "worker matches", "workers match"), expected)
+}
+
 // namedLocked returns the workers that the target names.
 func (ro *roster) namedLocked(s *tasks.Submission, c *schedule.Class) ([]*schedule.Worker, error) {
 	names := ro.expandNamesLocked(&s.Target)
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%w: no worker has a name such as %q; %s", tasks.ErrNoMatch, strings.Join(s.Target.On, ","), ro.suggestNameLocked(""))
+		return nil, fmt.Errorf("%w: no worker has a name such as %q; %s", tasks.ErrNoMatch, strings.Join(s.Target.On, ","), ro.suggestNameLocked(s.Target.On[0]))
 	}
 
 	var ws []*schedule.Worker
@@ -196,7 +210,7 @@ func (ro *roster) expandNamesLocked(t *tasks.Target) (names []string) {
 func (ro *roster) listedExceptLocked(except []string) []*schedule.Worker {
 	found := []*schedule.Worker{}
 	for _, w := range ro.workers {
-		if w.Listed && !w.Named(except) {
+		if w.Listed && !w.Excluded(except) {
 			found = append(found, &w.Worker)
 		}
 	}

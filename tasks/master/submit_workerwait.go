@@ -27,7 +27,7 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 
 	isEarly := m.defersNewLocked()
 	question := m.questionFor(s, search.isDryRun)
-	anyOneWillDo := s.Target.One() && s.Options.Expect <= 1 && question == nil
+	anyOneWillDo := s.Target.One() && s.Options.Expect <= 1 && !s.Options.ExpectAll && question == nil
 	if !isEarly && anyOneWillDo && c.Matched() {
 		search.selection = selection{count: 1}
 		return nil, nil
@@ -76,10 +76,10 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 // unmatchedSelection returns the selection of a submission that Options.Unmatched accepts although no worker matches yet.
 func unmatchedSelection(s *tasks.Submission) (sel selection, accepted bool) {
 	switch o := &s.Options; {
-	case !o.Unmatched || len(s.Target.On) > 0:
+	case !o.Unmatched || len(s.Target.On) > 0 || o.Expect > 1 || o.ExpectAll:
 	case s.Target.N > 0 || s.Target.One():
 		return selection{count: max(1, s.Target.N)}, true
-	case o.Expect == 0 && !o.ExpectAll && !o.Ephemeral:
+	case o.Expect == 0 && !o.Ephemeral:
 		return selection{count: 1, pending: true}, true
 	}
 	return selection{}, false

@@ -72,7 +72,7 @@ func (ro *roster) listedLocked() (ws []*schedule.Worker) {
 func (ro *roster) missingLocked(s *tasks.Submission, c *schedule.Class) (missing []Missing) {
 	t := &s.Target
 	anyWorkerWillDo := len(t.On) == 0 && (t.N > 0 || t.Percent > 0 || !t.All && t.Where == "")
-	if anyWorkerWillDo {
+	if anyWorkerWillDo && !s.Options.ExpectAll {
 		return nil
 	}
 
@@ -82,7 +82,7 @@ func (ro *roster) missingLocked(s *tasks.Submission, c *schedule.Class) (missing
 	}
 
 	for _, w := range ro.workers {
-		matches := w.Named(t.On) || len(t.On) == 0 && c.Matches(&w.Worker)
+		matches := w.Named(t.On) && !w.Excluded(t.Except) || len(t.On) == 0 && c.Matches(&w.Worker)
 		if !present[w.Info.Name] && matches && w.missing() {
 			missing = append(missing, Missing{ID: w.ID, Name: w.Info.Name, Left: w.left, At: w.goneAt})
 		}
@@ -146,10 +146,14 @@ func (ro *roster) suggestNameLocked(name string) string {
 		return "there are no workers"
 	}
 
+	if i := slices.IndexFunc(names, func(full string) bool { return tasks.NameExcludes(name, full) }); i >= 0 {
+		return "did you mean " + names[i] + "?"
+	}
+
 	// Names that only differ in their digits are a series, and no typing error.
 	near := text.Nearest(name, names)
 	sameDigits := slices.Equal(digits.FindAllString(near, -1), digits.FindAllString(name, -1))
-	if near != "" && len(name) > 3 && sameDigits {
+	if near != "" && len(name) > 3 && sameDigits && !tasks.IsNamePattern(name) {
 		return "did you mean " + near + "?"
 	}
 

@@ -265,14 +265,20 @@ func (p *Policy) Check(t *tasks.Task) error {
 		return err
 	}
 
+	if t.HostHome && !p.allowsVariable("HOME") {
+		return &Refusal{EnvNotAllowed, "this worker lets no task set HOME; leave out -host-home"}
+	}
 	for name := range t.Env {
-		allowed := len(p.Env.Allow) == 0 || matches(p.Env.Allow, name)
-		if !allowed || matches(p.Env.Refuse, name) {
+		if !p.allowsVariable(name) {
 			return &Refusal{EnvNotAllowed, fmt.Sprintf("this worker lets no task set the variable %.80q", name)}
 		}
 	}
 
 	return p.checkDir(t.Dir, filepath.Clean)
+}
+
+func (p *Policy) allowsVariable(name string) bool {
+	return (len(p.Env.Allow) == 0 || matches(p.Env.Allow, name)) && !matches(p.Env.Refuse, name)
 }
 
 // CheckDir repeats the check of the directory with symbolic links resolved, since they must not lead

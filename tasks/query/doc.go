@@ -36,7 +36,9 @@
 //	and && or || not !  a ? b : c  if a { b } else { c }  ??  + - * / % **
 //	[1, 2]  x in data.list  "key" in data.object  1 < data.n < 5  data.list | len()
 //	any(data.disks, .size > 100)  all  none  one  count  filter  map  sum
-//	has len min max abs lower upper trim int float
+//	has version len min max abs lower upper trim int float
+//
+// version(x) reads the first dotted number in a string or a number, and compares it component by component (version.go).
 //
 // A number or a boolean in data equals the string that spells it (spelling.go).
 // Otherwise values of different types are not equal, and ordering them is unknown. Numbers are

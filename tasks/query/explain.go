@@ -134,7 +134,7 @@ func operands(n ast.Node) []ast.Node {
 // reason says for n nodes that a clause is not true: "2 have no data.gpu". A zero u means that it is false.
 func reason(n int, clause ast.Node, u *unknown) string {
 	have := plural(n, "1 has ", "%d have ")
-	call, isHas := clause.(*ast.CallNode) // all other functions are built into expr
+	call, isHas := clause.(*ast.CallNode) // version is no condition, and all other functions are built into expr
 
 	switch {
 	case u.cause == "" && isHas:

@@ -9,18 +9,20 @@ import (
 )
 
 // functions lists the available functions, for the error about any other.
-const functions = "has, len, any, all, none, one, count, filter, map, sum, min, max, abs, int, float, lower, upper and trim"
+const functions = "has, version, len, any, all, none, one, count, filter, map, sum, min, max, abs, int, float, lower, upper and trim"
 
 func (e *env) noFunction(n ast.Node, name string) any {
 	return e.fail(n, "there is no function %s here; there are %s", shorten(name, 40), functions)
 }
 
-// call evaluates has(path), which is the only function that expr does not have itself.
+// call evaluates has and version, the functions that expr does not provide.
 func (e *env) call(n *ast.CallNode) any {
 	f, ok := n.Callee.(*ast.IdentifierNode)
 	switch {
 	case !ok:
 		return e.fail(n, `there are no methods; write an operator, as in name startsWith "a"`)
+	case f.Value == "version":
+		return e.version(n)
 	case f.Value != "has":
 		return e.noFunction(n, f.Value)
 	case len(n.Arguments) != 1 || !isPath(n.Arguments[0]):

@@ -23,6 +23,12 @@ func (e *env) binary(n *ast.BinaryNode) any {
 		return e.fail(u, "%s binds tighter than %s; write %s(%s)", u.Operator, op, strings.Replace(u.Operator, "not", "not ", 1), what)
 	}
 
+	if e.check != nil && op == "-" {
+		if key, ok := hyphenatedKey(n); ok {
+			return e.fail(n, "a hyphen means minus here; write %s", key)
+		}
+	}
+
 	e.last = reading{}
 	a := e.chain(n.Left)
 	if op == "??" {
@@ -33,6 +39,10 @@ func (e *env) binary(n *ast.BinaryNode) any {
 	e.last = reading{}
 	b := e.eval(n.Right)
 	e.left = left
+
+	if isComparison && op != "in" && (kindOf(a) == isVersion) != (kindOf(b) == isVersion) {
+		e.fail(n, `a version can only be compared with a version; write version(data.x) %s version("3.10")`, op)
+	}
 
 	switch op {
 	case "+", "-", "*", "/", "%", "**", "^":
@@ -85,9 +95,9 @@ func (e *env) equality(n *ast.BinaryNode, a, b any) any {
 	return e.result(e.equal(a, b) == (n.Operator == "=="), n)
 }
 
-func isOrdered(k kind) bool { return k == isNumber || k == isText }
+func isOrdered(k kind) bool { return k == isNumber || k == isText || k == isVersion }
 
-// order is < and the like, for numbers and for strings.
+// order is < and the like, for numbers, strings and versions.
 func (e *env) order(n *ast.BinaryNode, a, b any) any {
 	k, l := kindOf(a), kindOf(b)
 	switch {

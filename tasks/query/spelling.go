@@ -2,7 +2,11 @@ package query
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
+	"strings"
+
+	"github.com/expr-lang/expr/ast"
 )
 
 // The flag -data KEY=VALUE makes a number of rack=4, and a string of rack=4b. The author of a query need not know which. So a
@@ -48,4 +52,37 @@ func (r reading) spelled(v any) any {
 // equalsBySpelling compares parts of the left and the right operand that differ in their kinds.
 func (e *env) equalsBySpelling(x, y any) bool {
 	return e.left.exists && spells(y, x) || e.last.exists && spells(x, y)
+}
+
+// hyphenatedKey recognises data.instance-type, which the parser reads as a subtraction of the unknown name type.
+// It returns the form that works: data["instance-type"].
+func hyphenatedKey(n *ast.BinaryNode) (advice string, ok bool) {
+	var parts []string
+	var left ast.Node = n
+	for {
+		b, isBinary := left.(*ast.BinaryNode)
+		if !isBinary {
+			break
+		}
+
+		word, isWord := b.Right.(*ast.IdentifierNode)
+		if b.Operator != "-" || !isWord {
+			return "", false
+		}
+		parts = append(parts, word.Value)
+		left = b.Left
+	}
+
+	field, isField := left.(*ast.MemberNode)
+	if !isField || !slices.ContainsFunc(parts, func(word string) bool { return word != "slots" && word != "free" }) {
+		return "", false
+	}
+	first, isKey := field.Property.(*ast.StringNode)
+	if !isKey {
+		return "", false
+	}
+
+	parts = append(parts, first.Value)
+	slices.Reverse(parts)
+	return source(field.Node) + "[" + strconv.Quote(strings.Join(parts, "-")) + "]", true
 }

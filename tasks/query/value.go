@@ -14,7 +14,7 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-// A value is nil, a bool, an int64, a float64, a string, a []any, a map[string]any or an *unknown.
+// A value is nil, a bool, an int64, a float64, a string, a []any, a map[string]any, a version or an *unknown.
 
 // kind is the type of a value, with its article as in "is a string". It is empty for an unknown value whose
 // kind is unknown too.
@@ -27,6 +27,8 @@ const (
 	isText   kind = "a string"
 	isList   kind = "a list"
 	isObject kind = "an object"
+
+	isVersion kind = "a version"
 )
 
 func kindOf(v any) kind {
@@ -41,6 +43,8 @@ func kindOf(v any) kind {
 		return isText
 	case []any:
 		return isList
+	case version:
+		return isVersion
 	case *unknown:
 		return v.kind
 	}
@@ -58,6 +62,7 @@ const (
 	outOfRange cause = "is out of range" // arithmetic overflow, or not a finite number
 	badPattern cause = "is not a valid pattern"
 	notNumeric cause = "is not a string with a number"
+	notVersion cause = "is not a version"
 	badItem    cause = "has an item that is not a number"
 	exhausted  cause = "is too much work" // see maxSteps
 )
@@ -102,7 +107,7 @@ func Decode(document []byte) any {
 // fromJSON returns the value of x; ok is false if JSON has no such value, or a number is too large.
 func fromJSON(x any) (v any, ok bool) {
 	switch x := x.(type) {
-	case nil, bool, string, int64, []any, map[string]any:
+	case nil, bool, string, int64, []any, map[string]any, version:
 		return x, true
 	case int:
 		return int64(x), true
@@ -143,8 +148,11 @@ func toFloat(number any) float64 {
 	return number.(float64)
 }
 
-// compare orders two numbers or two strings. It does not round numbers.
+// compare orders two numbers, strings or versions. It does not round numbers.
 func compare(a, b any) int {
+	if v, ok := a.(version); ok {
+		return v.compare(b.(version))
+	}
 	if s, ok := a.(string); ok {
 		return strings.Compare(s, b.(string))
 	}
@@ -179,7 +187,7 @@ func (e *env) equal(x, y any) bool {
 	}
 
 	switch a := a.(type) {
-	case int64, float64:
+	case int64, float64, version:
 		return compare(a, b) == 0
 	case []any:
 		return slices.EqualFunc(a, b.([]any), e.equal)

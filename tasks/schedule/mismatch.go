@@ -19,7 +19,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 	switch {
 	case len(c.only) > 0 && !w.Named(c.only):
 		return tasks.Mismatch{Code: tasks.MismatchNotNamed}
-	case w.Named(c.except):
+	case w.Excluded(c.except):
 		return tasks.Mismatch{Code: tasks.MismatchExcepted}
 	case !w.Info.Available && !k.force && !w.hasCallerOf(c):
 		return tasks.Mismatch{Code: tasks.MismatchUnavailable, Detail: w.Info.Reason}

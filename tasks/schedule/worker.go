@@ -172,6 +172,13 @@ func (w *Worker) Named(list []string) bool {
 	})
 }
 
+// Excluded reports whether a list in Target.Except excludes w.
+func (w *Worker) Excluded(except []string) bool {
+	return slices.ContainsFunc(except, func(name string) bool {
+		return name == w.Info.ID || tasks.NameExcludes(name, w.Info.Name)
+	})
+}
+
 // isUntrusted reports whether w is known to have only a worker token. After a restart it may have the whole secret, which
 // the next link shows.
 func (w *Worker) isUntrusted() bool { return w.TokenOnly && (w.Linked || w.LinkBoot == w.Info.Boot) }

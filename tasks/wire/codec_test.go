@@ -139,6 +139,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full := testTask
 	full.OutputsTemp = []string{"*.o"}
 	full.OwnHome = true
+	full.HostHome = true
 	full.ArgInBlob = true
 	full.Entrypoint = true
 	full.Mounts = []tasks.Mount{{Dir: "/srv/data", Path: "/data"}}

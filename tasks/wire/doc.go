@@ -249,6 +249,8 @@
 //	        each input has its time and its holder
 //	41      field 21 is the only argument, in JSON
 //	42      the changes of the project apply whatever the exit status
+//	43      the image is a snapshot
+//	44      HOME is the real home of the user who runs the task
 //	64      modification times of the inputs
 //	65      pack outputs
 //	66      no submodules

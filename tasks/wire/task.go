@@ -67,6 +67,7 @@ const (
 	fieldArgInBlob        = 41
 	fieldAppliesAlways    = 42
 	fieldSnapshot         = 43 // fieldImage is a snapshot
+	fieldHostHome         = 44
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -179,6 +180,7 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 	b = flagField(b, fieldArgInBlob, t.ArgInBlob)
 	b = flagField(b, fieldAppliesAlways, t.Always)
 	b = flagField(b, fieldSnapshot, t.Image.IsSnapshot())
+	b = flagField(b, fieldHostHome, t.HostHome)
 
 	hasTime := func(in tasks.Input) bool { return !in.ModTime.IsZero() }
 	if slices.ContainsFunc(t.Inputs, hasTime) {
@@ -357,6 +359,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.KeepFailed = time.Duration(d.nonNegative())
 	case fieldOwnHome:
 		t.OwnHome = true
+	case fieldHostHome:
+		t.HostHome = true
 	case fieldEntrypoint:
 		t.Entrypoint = true
 	case fieldMounts:

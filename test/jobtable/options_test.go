@@ -70,6 +70,7 @@ var options = []option{
 
 	plainEnv,
 	secretEnv,
+	{"-host-home", `"task":{"host_home":true}`, func(s *spec) { s.Task.HostHome = true }, func(e *effect) bool { return e.task.HostHome }},
 	{"-own-home", `"task":{"own_home":true}`, func(s *spec) { s.Task.OwnHome = true }, func(e *effect) bool { return e.task.OwnHome }},
 	{"-setup a -setup-timeout 500ms", `"task":{"setup":"a","setup_timeout_seconds":0.5}`, func(s *spec) { s.Task.Setup = &tasks.Setup{Line: "a", Timeout: second / 2} }, func(e *effect) bool { return e.job.Tasks[0].Reason == tasks.SetupFailed }},
 	{"-setup b -setup-copy", `"task":{"setup":"b","setup_copy":true}`, func(s *spec) { s.Task.Setup = &tasks.Setup{Line: "b", Copy: true} }, func(e *effect) bool { return e.starts[len(e.starts)-1].task.Setup.Copy }},

@@ -98,7 +98,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		"content.Path":     blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
 		"server.OwnedTasks": server.OwnedTasks, "server.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
 		"reach.MeetPath": "/scagent/v1/meet/", "rotation.Path": "/scagent/v1/secret", "server.PoolPrefix": server.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
-		"removal.Path": "/scagent/v1/removal", "caches.Path": "/scagent/v1/cache",
+		"removal.Path": "/scagent/v1/removal", "caches.Path": "/scagent/v1/cache", "fleet.Path": "/scagent/v1/host",
 		"jobs.UploadPath": "/scagent/v1/upload/", "mounts.Path": "/scagent/v1/mounts", "mounts.ProjectPath": "/scagent/v1/project-path",
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}

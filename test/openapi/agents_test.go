@@ -313,6 +313,8 @@ func (r *tour) members() {
 	r.ok("DELETE /v1/invitations/"+invitation.ID, "")
 
 	r.ok("GET /v1/backup", "")
+	r.ok("PATCH /v1/data", `{"set":{"rack":4},"unset":["zone"]}`)
+	r.ok("POST /v1/hosts", `{"on":["n[2-3]"],"change":{"available":{"available":true}}}`)
 	r.ok("GET /v1/cache?all=1", "")
 	r.ok("DELETE /v1/cache?on=n2,n3", "")
 

@@ -229,6 +229,7 @@ type TaskSpec struct {
 	Project       *tasks.Project    `json:"project,omitempty"`
 	Always        bool              `json:"always,omitempty"`
 	OwnHome       bool              `json:"own_home,omitempty"`
+	HostHome      bool              `json:"host_home,omitempty"`
 	SecretEnv     map[string]string `json:"secret_env,omitempty"`
 
 	// Setup is the line of a tasks.Setup. It sees Inputs if SetupInputs is nil, and else only SetupInputs.

@@ -45,6 +45,10 @@ type Options struct {
 	Remove func(context.Context, schema.RemoveRequest) (schema.Removal, error)
 	// Caches serves /v1/cache. Default: the route is not found.
 	Caches func(context.Context, schema.CacheRequest) ([]schema.HostCache, error)
+	// ChangeData serves PATCH /v1/data. Default: the route is not found.
+	ChangeData func(schema.DataChange) error
+	// ChangeHosts serves /v1/hosts. Default: the route is not found.
+	ChangeHosts func(context.Context, schema.HostsRequest) ([]schema.HostOutcome, error)
 	// Session serves exec and forward until the session ends. If it returns an error, it has written nothing.
 	// Default: the routes are not found.
 	Session func(w http.ResponseWriter, r *http.Request, id tasks.ID, req schema.SessionRequest) error
@@ -125,7 +129,9 @@ func (h *handler) routes() []route {
 		{"GET", "/v1/pool/jobs", h.poolJobs, nil},
 		{"PUT", "/v1/available", withBody(h, h.setAvailable), nil},
 		{"PUT", "/v1/data", h.setData, nil},
+		{"PATCH", "/v1/data", h.changeData, nil},
 		{"POST", "/v1/drain", h.drain, nil},
+		{"POST", "/v1/hosts", h.changeHosts, nil},
 		{"POST", "/v1/join", withBody(h, h.join), nil},
 		{"POST", "/v1/invitations", withBody(h, h.invite), nil},
 		{"GET", "/v1/invitations", h.invitations, nil},

@@ -39,6 +39,7 @@ const (
 	MissingOutputDir Code = "missing_output_dir"
 	OlderWorker      Code = "older_worker"
 	NoProgram        Code = "no_program"
+	ProgramInHome    Code = "program_in_home"
 	NotReusable      Code = "not_reusable"
 )
 

@@ -45,6 +45,10 @@ func (r *reading) readPrograms() {
 		r.add(OtherShell, "the command ran without bash %s, so %.40q may have meant something else; install bash and scagent release 9 or later there, or write the command for sh", place, construct)
 	}
 
+	if name := r.cause.ProgramInHome; name != "" {
+		r.add(ProgramInHome, "%s is installed in a home directory %s, but tasks get an empty home; if it needs its files there, add -host-home", tasks.Shorten(name, 80), place)
+	}
+
 	if name := r.skippedProgram(); name != "" {
 		r.addAbout(name, RanWithout, "%s is missing %s, and the command continued without it%s", tasks.Shorten(name, 80), place, advice)
 	} else if name := r.causeOfFailure(); name != "" {

@@ -1,10 +1,8 @@
 package caches
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,8 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/api/server"
-	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/agent/internal/fleet"
 )
 
 const (
@@ -26,11 +23,6 @@ const (
 
 	// maxEntriesOfAllHosts bounds the answer for a large pool. The hosts get equal shares.
 	maxEntriesOfAllHosts = 20 * schema.MaxCacheEntries
-)
-
-var (
-	errAbsent = errors.New("its agent does not answer; repeat the command when it is back")
-	errOld    = errors.New("its scagent is too old for this command; upgrade and restart its agent")
 )
 
 // OfHosts returns the caches of the selected hosts, ordered by name.
@@ -57,39 +49,13 @@ func (s *Service) OfHosts(ctx context.Context, r schema.CacheRequest) ([]schema.
 	return caches, requests.Wait()
 }
 
-// selectHosts returns the members that r selects. Failed ones count, so that the user learns which caches were not cleared.
+// selectHosts returns the members that r selects.
 func (s *Service) selectHosts(r schema.CacheRequest) ([]schema.Member, error) {
-	hosts := slices.DeleteFunc(s.Members(), func(m schema.Member) bool { return !s.isHost(m) })
-	slices.SortFunc(hosts, func(a, b schema.Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
-
-	for _, name := range r.On {
-		if !slices.ContainsFunc(hosts, func(m schema.Member) bool { return isNamed(m, name) }) {
-			return nil, &schema.Error{
-				Code:    schema.CodeNoMember,
-				Status:  http.StatusNotFound,
-				Message: fmt.Sprintf("no host of the pool has the name or id %.80q; see: scagent members", name),
-			}
-		}
+	hosts := fleet.Hosts(s.Conns.Pool, s.Members())
+	if len(r.On) > 0 {
+		return fleet.Named(hosts, r.On)
 	}
-
-	return slices.DeleteFunc(hosts, func(m schema.Member) bool { return !selects(r, m) }), nil
-}
-
-// isHost reports whether m is an agent of the pool with a cache of its own.
-func (s *Service) isHost(m schema.Member) bool {
-	node, isNode := s.Conns.Pool.Member(m.ID)
-	return isNode && node.Status != membership.Left && !node.Traits.Has(membership.Replicated)
-}
-
-func selects(r schema.CacheRequest, m schema.Member) bool {
-	if len(r.On) == 0 {
-		return r.All || m.Self
-	}
-	return slices.ContainsFunc(r.On, func(name string) bool { return isNamed(m, name) })
-}
-
-func isNamed(m schema.Member, name string) bool {
-	return m.ID == name || tasks.NameMatches(name, m.Name)
+	return slices.DeleteFunc(hosts, func(m schema.Member) bool { return !r.All && !m.Self }), nil
 }
 
 // ofHost returns the cache of one host, or why it is not known.
@@ -129,7 +95,7 @@ func (s *Service) request(ctx context.Context, host schema.Member, clears bool) 
 	res, err := s.Conns.Client.Do(req)
 	if err != nil {
 		s.Log.Debug("agent: request for a cache failed", "id", host.ID, "err", err)
-		return cache, errAbsent
+		return cache, fleet.ErrAbsent
 	}
 	defer res.Body.Close()
 
@@ -138,7 +104,7 @@ func (s *Service) request(ctx context.Context, host schema.Member, clears bool) 
 		err = json.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&cache)
 		return cache, err
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		return cache, errOld
+		return cache, fleet.ErrOld
 	}
 	return cache, fmt.Errorf("its agent answers %s; see: scagent doctor", res.Status)
 }

@@ -58,7 +58,7 @@ func isExcepted(name string, except []string) bool {
 	if tasks.IsNamePattern(name) {
 		return slices.Contains(except, name)
 	}
-	return slices.ContainsFunc(except, func(pattern string) bool { return tasks.NameMatches(pattern, name) })
+	return slices.ContainsFunc(except, func(pattern string) bool { return tasks.NameExcludes(pattern, name) })
 }
 
 // changeImage gives a task the new image, if there is one.

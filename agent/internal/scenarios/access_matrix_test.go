@@ -26,6 +26,7 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/internal/caches"
+	"github.com/scagent/scagent/agent/internal/fleet"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/mounts"
 	"github.com/scagent/scagent/agent/internal/usage"
@@ -141,6 +142,9 @@ var doors = append([]door{
 	}},
 	{"clearing the cache", func(t *testing.T, h *host, c *caller) bool {
 		return byHTTP(t, h, c, "DELETE", caches.Path, true, nil) != ""
+	}},
+	{"changing the host", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "POST", fleet.Path, true, []byte(`{"data":{"set":{"rack":4}}}`)) != ""
 	}},
 	{"usage of tasks", func(t *testing.T, h *host, c *caller) bool {
 		return byHTTP(t, h, c, "POST", usage.Path, true, []byte("[]")) != ""

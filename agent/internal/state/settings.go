@@ -34,9 +34,22 @@ type Values struct {
 	Vacated bool      `json:"vacated,omitempty"`
 	Until   time.Time `json:"until,omitzero"` // zero: never
 
+	// Remote is set while another member has taken the worker out of use. It is kept apart from the fields above, which
+	// belong to this host's own user, so that no remote command can undo those.
+	Remote *Outage `json:"remote,omitempty"`
+
 	invite.List
 	OpenPool OpenPool `json:"open_pool,omitzero"` // zero: this node was never in one, or still is
 }
+
+// Outage describes why and for how long a worker is out of use, like Values.Vacated and Values.Until.
+type Outage struct {
+	Vacated bool      `json:"vacated,omitempty"`
+	Until   time.Time `json:"until,omitzero"`
+}
+
+// RejectsForced reports whether the local or the remote setting makes the worker reject forced tasks too.
+func (v *Values) RejectsForced() bool { return v.Vacated || v.Remote != nil && v.Remote.Vacated }
 
 // EndUnavailable sets the values of an available worker.
 func (v *Values) EndUnavailable() {
@@ -81,6 +94,7 @@ func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *slog.L
 	k.Available = old.Available
 	k.Vacated = old.Vacated
 	k.Until = old.Until
+	k.Remote = old.Remote
 	k.Invitations = old.Invitations
 	k.OpenPool = old.OpenPool
 	if fi, err := os.Stat(k.path); err == nil {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ var AvailableCommand = cmdutil.WithAgent(availableFlags, runAvailable)
 
 // availableOptions are the parsed arguments of available.
 type availableOptions struct {
-	cmdutil.Common
+	hostOptions
 	on     bool
 	now    bool
 	period time.Duration // 0: until the next command
@@ -30,11 +31,11 @@ type availableOptions struct {
 func availableFlags(o *availableOptions, f *cmdflag.Set) {
 	f.Bool(&o.now, "now", "with off: stop the running tasks, so that they run elsewhere, and wait until they have ended")
 	f.Duration(&o.period, "for", "with off: become available again after `DURATION`, such as 2h")
-	o.Common.Define(f)
+	o.define(f)
 
 	f.Finish = func(operands []string) error {
 		if len(operands) != 1 || operands[0] != "on" && operands[0] != "off" {
-			return errors.New("want on or off")
+			return errors.New("want on or off" + render.If(len(operands) > 1, "; to change another host, name it with -on"))
 		}
 		o.on = operands[0] == "on"
 
@@ -54,6 +55,10 @@ func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ava
 	req := api.AvailableRequest{Available: &o.on, Now: o.now, ForSeconds: o.period.Seconds()}
 	if o.now {
 		req.Spare, _ = opaque.TaskOfCall(e.Getenv("SCAGENT_TASK_ID")) // an error: no task runs this command
+	}
+
+	if len(o.hosts) > 0 {
+		return o.change(ctx, e, cl, api.HostChange{Available: &req}, describeRemoteAvailability)
 	}
 
 	answer, err := cl.ChangeAvailability(ctx, req)
@@ -80,7 +85,7 @@ func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ava
 // describeAvailability says when the worker comes back, and what happens to its tasks.
 func describeAvailability(e *cmdutil.Env, a *api.Availability) {
 	if !a.Until.IsZero() {
-		e.Inform("this worker is available again at %s", a.Until.Local().Format("2006-01-02 15:04:05 MST"))
+		e.Inform("this worker is available again at %s", a.Until.Local().Format(returnLayout))
 	}
 	if n := a.Stopping; n > 0 {
 		e.Inform("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
@@ -89,6 +94,24 @@ func describeAvailability(e *cmdutil.Env, a *api.Availability) {
 		e.Inform("%d %s, because -attempts 1 forbids a second start", n, tasks.Plural(n, "task fails", "tasks fail"))
 	}
 }
+
+func describeRemoteAvailability(host api.HostOutcome) string {
+	a := cmp.Or(host.Availability, &api.Availability{})
+	if a.Available {
+		return "available"
+	}
+
+	text := "unavailable" + render.If(!a.Until.IsZero(), " until "+a.Until.Local().Format(returnLayout))
+	if n := a.Stopping; n > 0 {
+		text += fmt.Sprintf("; stopped %d %s", n, tasks.Plural(n, "task", "tasks"))
+	}
+	if n := a.AtMostOnce; n > 0 {
+		text += fmt.Sprintf("; %d failed, because -attempts 1 forbids a second start", n)
+	}
+	return text
+}
+
+const returnLayout = "2006-01-02 15:04:05 MST"
 
 // stopPoll is the time between two questions whether the stopped tasks have ended.
 const stopPoll = 100 * time.Millisecond

@@ -33,7 +33,7 @@ type cacheOptions struct {
 func cacheFlags(o *cacheOptions, f *cmdflag.Set) {
 	o.wait = 3 * time.Second
 	f.Bool(&o.request.Clear, "clear", "remove the entries that are not in use")
-	f.Words(&o.request.On, "on", "`NAME,…`: select these hosts, by name, id or pattern (repeatable)")
+	f.Hosts(&o.request.On, "on", "`NAME,…`: select these hosts, by name, id or pattern (repeatable)")
 	f.Bool(&o.request.All, "all", "select all hosts")
 	o.Common.Define(f)
 	o.local.Define(f)
@@ -87,6 +87,10 @@ func (o *cacheOptions) requestCaches(ctx context.Context, e *cmdutil.Env) ([]api
 		return nil, err
 	}
 	defer leave()
+
+	if o.request.On, err = resolveHosts(ctx, cl, o.request.On); err != nil {
+		return nil, err
+	}
 
 	hosts, err := cl.Caches(ctx, o.request)
 	if err != nil {

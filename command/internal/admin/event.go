@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/hostlist"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -44,9 +45,9 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 
 	f.StartGroup("Receivers")
 	f.Bool(&o.target.All, "all", "send to all members, which is the default")
-	f.Words(&o.target.On, "on", "`NAME,…`: send to these members, by name or id (repeatable)")
+	f.Hosts(&o.target.On, "on", "`NAME,…`: send to these members, by name, id or pattern (repeatable)")
 	f.Text(&o.target.Where, "where", "send to the members that match `EXPR`, see: scagent help query")
-	f.Words(&o.target.Except, "except", "`NAME,…`: do not send to these members (repeatable)")
+	f.Hosts(&o.target.Except, "except", "`NAME,…`: do not send to these members (repeatable)")
 	f.StartGroup("Replies")
 	f.Bool(&o.send.Request, "request", "wait for replies, and print them")
 	f.Duration(&o.timeout, "timeout", "wait for replies for at most `DURATION`")
@@ -115,6 +116,10 @@ func runEvent(e *cmdutil.Env, o *eventOptions, operands []string) (status int, e
 
 	ctx, stop := e.Interruptible(context.Background())
 	defer stop()
+
+	if err := hostlist.Resolve(ctx, cl, &o.target, hostlist.Use{Warn: e.WarnOf, NeedsEach: true}); err != nil {
+		return 0, err
+	}
 
 	send := sendEvent
 	if o.send.Request {

@@ -2,8 +2,17 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+	"time"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
@@ -11,7 +20,70 @@ import (
 // LeaveCommand is "scagent leave".
 var LeaveCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(cmdflag.NoOperands), runLeave)
 
-// runLeave makes the agent leave the pool and end.
-func runLeave(ctx context.Context, _ *cmdutil.Env, cl *client.Client, _ *cmdutil.Common, _ []string) (int, error) {
-	return cmdutil.ExitOK, cl.Leave(ctx)
+const (
+	// defaultLeaveWait bounds the wait for an agent that announces no deadline, such as an older or an embedded one.
+	defaultLeaveWait = 30 * time.Second
+	leavePoll        = 25 * time.Millisecond
+)
+
+// runLeave makes the agent leave the pool, and waits until another agent could start in its place.
+func runLeave(ctx context.Context, e *cmdutil.Env, cl *client.Client, _ *cmdutil.Common, _ []string) (int, error) {
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if err := cl.Leave(ctx); err != nil {
+		return 0, err
+	}
+
+	// The agent waits for its own tasks and hooks, so they cannot wait for it.
+	if !runsInside(e, &info) && !awaitRelease(&info) {
+		e.Note("the agent has left the pool, but its process %d is still running; wait for it before you start another agent", info.Pid)
+	}
+	return cmdutil.ExitOK, nil
+}
+
+// awaitRelease reports whether the agent's process has released its state directory in time.
+func awaitRelease(info *api.Info) bool {
+	for deadline := time.Now().Add(defaultLeaveWait); time.Now().Before(deadline); time.Sleep(leavePoll) {
+		holder, isHeld, err := home.HolderOf(info.StateDir)
+		switch {
+		case errors.Is(err, fs.ErrPermission): // we reached the agent through its group
+			if home.HasEnded(info.Pid) {
+				return true
+			}
+		case !isHeld || holder.Pid != info.Pid:
+			return true
+		case !holder.LeavesBy.IsZero():
+			deadline = holder.LeavesBy
+		}
+	}
+	return false
+}
+
+// runsInside reports whether this command runs in a task or hook of an agent.
+func runsInside(e *cmdutil.Env, info *api.Info) bool {
+	isTask := e.Getenv("SCAGENT_TASK_ID") != "" && e.Getenv("SCAGENT_NODE") == info.Name
+	isHook := strings.HasPrefix(e.Getenv("SCAGENT_HOOK_RUN"), info.StateDir+string(os.PathSeparator))
+	return isTask || isHook || descendsFrom(info.Pid)
+}
+
+// descendsFrom reports whether pid is this process or, on Linux, one of its ancestors. That still shows
+// after sudo has cleared the environment.
+func descendsFrom(pid int) bool {
+	for p := os.Getpid(); p > 0; p = parentOf(p) {
+		if p == pid {
+			return p > 1 || p == os.Getpid() // as process 1 of a container, the agent also adopts strangers
+		}
+	}
+	return false
+}
+
+// parentOf returns the parent of a process, or 0 if it is not known.
+func parentOf(pid int) int {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // empty after an error
+	_, rest, _ := strings.Cut(string(status), "\nPPid:")
+	line, _, _ := strings.Cut(rest, "\n")
+	parent, _ := strconv.Atoi(strings.TrimSpace(line))
+	return parent
 }

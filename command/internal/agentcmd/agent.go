@@ -26,6 +26,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/files/image"
+	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -145,6 +146,7 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 		return false, err
 	}
 	cfg.ResolveImage = image.Resolve
+	cfg.StopsWithin = p.stopTime()
 	if p.isChild {
 		configureChild(&cfg)
 	}
@@ -165,6 +167,11 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 			cancel()
 		}
 	})
+	if !cfg.Temporary {
+		home.OSEnv().AwaitLeaving(ctx, cfg.StateDir, func(pid int) {
+			p.log().Info("agent: waiting for the previous agent to stop", "pid", pid)
+		})
+	}
 	err = a.Start(ctx)
 	endSignals()
 
@@ -224,6 +231,11 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 
 	stopNotifying()
 	return p.shutDown(signals)
+}
+
+// stopTime returns how long shutDown may take, not counting the grace of tasks.
+func (p *agentProcess) stopTime() time.Duration {
+	return p.options.drainTimeout + interruptTimeoutManaged + leaveTimeout + closeTimeout
 }
 
 // shutDown waits for running tasks, leaves the pool, and closes the agent. A signal ends the waiting, and

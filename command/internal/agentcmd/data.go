@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -17,7 +18,10 @@ const maxDataFileBytes = 1 << 20
 
 // DataValue is data about a node. Flags and arguments change it: KEY=VALUE sets a key, JSON or @FILE
 // replaces everything.
-type DataValue struct{ Raw json.RawMessage }
+type DataValue struct {
+	Raw      json.RawMessage
+	Replaces bool // one of the arguments was JSON or @FILE
+}
 
 // String returns the JSON.
 func (d *DataValue) String() string { return string(d.Raw) }
@@ -56,20 +60,14 @@ func (d *DataValue) replace(b []byte, bad string) error {
 		return fmt.Errorf("%s: %w", bad, err)
 	}
 	d.Raw = out.Bytes()
+	d.Replaces = true
 	return nil
 }
 
 // merge sets a key of the data, which must be an object or empty.
 func (d *DataValue) merge(key string, value json.RawMessage) error {
-	object := map[string]json.RawMessage{}
-	if len(d.Raw) > 0 && string(d.Raw) != "null" {
-		if err := json.Unmarshal(d.Raw, &object); err != nil {
-			return errors.New("the data is not an object, so it has no keys; replace it first, for example with '{}'")
-		}
-	}
-
-	object[key] = value
-	b, err := json.Marshal(object)
+	change := api.DataChange{Set: map[string]json.RawMessage{key: value}}
+	b, err := change.Apply(d.Raw)
 	if err != nil {
 		return err
 	}

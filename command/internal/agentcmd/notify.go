@@ -144,6 +144,6 @@ func (p *agentProcess) notifyStopping() {
 		lines = []string{"STATUS=Starting again"}
 	}
 
-	need := p.options.drainTimeout + interruptTimeoutManaged + p.agent.LongestGrace() + leaveTimeout + closeTimeout
+	need := p.stopTime() + p.agent.LongestGrace()
 	p.manager.notify(append(lines, fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", need.Microseconds()))...)
 }

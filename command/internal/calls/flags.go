@@ -34,7 +34,7 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	f.Text(&o.resultsDir, "results", "let functions return bytes, and write these to files in `DIR`")
 	f.Bool(&o.streams, "stream", "pass on what calls print while they run")
 	f.Text(&o.job, "job", "make no calls, and give the answers of the detached job `ID`")
-	f.Words(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, id or pattern (repeatable)")
+	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, id or pattern (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which talks to no other host")
 	o.borrowFlags(f)

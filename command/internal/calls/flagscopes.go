@@ -8,7 +8,7 @@ var (
 	// flagsOfAllTasks mean the same to submit, which that package starts for a file or a repository.
 	flagsOfAllTasks = []string{
 		"in", "exclude", "gitignore", "links", "relative",
-		"env", "secret-env", "own-home", "image", "image-in", "image-exclude", "mount",
+		"env", "secret-env", "own-home", "host-home", "image", "image-in", "image-exclude", "mount",
 		"setup", "setup-in", "setup-timeout", "setup-copy",
 		"prefer", "except", "trusted", "wait-workers", "give-up",
 		"timeout", "grace", "attempts", "retry", "retry-wait", "keep-failed",

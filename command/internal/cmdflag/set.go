@@ -35,7 +35,9 @@ type Set struct {
 	// ScriptFlag names the flag whose value is a script that gets the operands, see scriptOptions.
 	ScriptFlag string
 
-	script scriptOptions // of the last Scan
+	script   scriptOptions       // of the last Scan
+	choosing []string            // see WarnIfRepeated
+	typed    map[string][]string // the distinct values of these flags, in order
 }
 
 // Group is the flags that the help lists under one title.
@@ -94,6 +96,11 @@ func (f *Set) Words(p *[]string, name, usage string, allowed ...string) {
 	f.Add(&ListValue{Values: p, split: true, Allowed: allowed}, name, usage)
 }
 
+// Hosts defines a repeatable flag that names hosts. The command must pass its words to package hostlist.
+func (f *Set) Hosts(p *[]string, name, usage string) {
+	f.Add(&ListValue{Values: p, split: true, hosts: true}, name, usage)
+}
+
 // Choice defines a flag that allows only the words that usage lists, as in `on|off`.
 func (f *Set) Choice(p *string, name, usage string) {
 	words, _ := flag.UnquoteUsage(&flag.Flag{Usage: usage})
@@ -131,6 +138,7 @@ func (f *Set) Parse(args []string) (operands []string, err error) {
 		if fl == nil {
 			return f.unknown(value)
 		}
+		f.noteValue(fl.Name, value)
 		return f.SetValue("-"+fl.Name, fl.Name, value)
 	})
 	if err == nil {

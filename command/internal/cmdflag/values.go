@@ -143,18 +143,24 @@ func WantOneOf(words []string) error {
 type ListValue struct {
 	Values  *[]string
 	split   bool     // commas separate values
+	hosts   bool     // except for those inside brackets, as in web[1-3,7]
 	Allowed []string // nil: every word
 }
 
 func (v *ListValue) String() string { return strings.Join(*v.Values, ",") }
 
 func (v *ListValue) Set(s string) error {
-	if !v.split {
+	isText := v.hosts && strings.Contains(s, "\n") // its comments may contain commas
+	if !v.split || isText {
 		*v.Values = append(*v.Values, s)
 		return nil
 	}
 
 	words := strings.Split(s, ",")
+	if v.hosts {
+		words = tasks.SplitNames(strings.ReplaceAll(s, ", ", ","))
+	}
+
 	for i, w := range words {
 		words[i] = strings.TrimSpace(w)
 		switch {

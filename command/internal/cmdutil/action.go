@@ -42,6 +42,9 @@ func WithOptions[O any](define func(*O, *cmdflag.Set), run func(e *Env, o *O, op
 		if notice := flags.ScriptNotice(); notice != "" {
 			e.Note("%s", notice) // also with -q, which may have been meant for the script
 		}
+		for _, warning := range flags.RepeatWarnings() {
+			e.WarnOf(warning)
+		}
 
 		e.Args = args
 		return run(e, o, operands)

@@ -19,6 +19,7 @@ type Environment struct {
 	env         map[string]string
 	secretNames []string // of -secret-env
 	ownHome     bool
+	hostHome    bool
 	image       imageOption
 }
 
@@ -58,11 +59,15 @@ func (o *Job) checkEnvironmentFlags() error {
 
 	functions := o.Flags.Given("js", "func")
 	inProject := o.Flags.Given("git", "py", "node")
-	ofProgram := o.Flags.Given("own-home", "secret-env")
+	ofProgram := o.Flags.Given("own-home", "host-home", "secret-env")
 	ofImage := o.Flags.Given("entrypoint", "mount")
 	switch {
 	case len(ofProgram) > 0 && len(functions) > 0:
 		return fmt.Errorf("%s and %s exclude each other: such a function has no home and no variables; run a command", ofProgram[0], functions[0])
+	case o.hostHome && o.image.name != "":
+		return errors.New("-host-home and -image exclude each other: a task in an image does not see the host's files; add the directory with -mount")
+	case o.hostHome && o.ownHome:
+		return errors.New("-host-home and -own-home exclude each other; choose one")
 	case len(ofImage) > 0 && o.image.name == "":
 		return fmt.Errorf("%s needs -image; without an image, leave it out", ofImage[0])
 	case o.image.entrypoint && len(inProject) > 0:
@@ -88,6 +93,7 @@ func (o *Environment) setEnvironment(t *tasks.Task) {
 	t.SetVariables(o.Variables())
 	t.Dir = cmp.Or(o.Dir, t.Dir)
 	t.OwnHome = t.OwnHome || o.ownHome
+	t.HostHome = t.HostHome || o.hostHome
 	t.Entrypoint = t.Entrypoint || o.image.entrypoint
 	t.Mounts = append(t.Mounts, o.image.mounts...)
 }

@@ -63,6 +63,7 @@ func (o *Job) WithFlags(f *cmdflag.Set, each string) {
 	o.EnvFlags(f)
 	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
 	f.Bool(&o.ownHome, "own-home", "give the task and its setup a HOME outside the work directory; in an image, the home of the image's user")
+	f.Bool(&o.hostHome, "host-home", "set HOME to the real home of the user who runs the task, as ssh does; by default, ~ is the work directory")
 	o.ImageFlag(f)
 	o.inImageFlags(f)
 	o.setupFlags(f)
@@ -79,8 +80,6 @@ func (o *Job) hasTaskFile() bool { return o.Flags.IsSet("task") }
 
 // CheckRest checks the flags other than those of Program and Start.
 func (o *Job) CheckRest() error {
-	o.Target.On = JoinLists(o.Target.On)
-	o.Target.Except = JoinLists(o.Target.Except)
 	if err := cmp.Or(o.checkText(), o.CheckImage(), o.checkSetup(), o.checkCheckpoint(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
 		return err
 	}

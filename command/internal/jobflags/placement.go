@@ -1,10 +1,13 @@
 package jobflags
 
 import (
-	"strings"
+	"context"
 
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/hostlist"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -12,21 +15,31 @@ import (
 type Placement struct {
 	Target tasks.Target
 	Local  agentcmd.LocalOptions // selects the pool on a host without an agent
+
+	RunsOnEach bool // every worker in -on gets a task, as with submit
 }
 
 // ChooseFlags defines the flags of submit and map that choose among the workers.
 func (o *Job) ChooseFlags(f *cmdflag.Set) {
 	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true, or has a larger value")
-	f.Words(&o.Target.Except, "except", "`NAME,…`: do not run on these workers (repeatable)")
+	f.Hosts(&o.Target.Except, "except", "`NAME,…`: do not run on these workers; db1 also excludes db1.example.com (repeatable)")
 	f.Bool(&o.Target.Trusted, "trusted", "do not run on hosts that have only a worker token")
 	f.Bool(&o.Target.Force, "force", "with -on, also use workers that were set unavailable")
 	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` while no worker matches a new task")
 }
 
-// JoinLists joins the names that were split at a comma inside of brackets, as in web[1-3,7].
-func JoinLists(parts []string) []string {
-	if len(parts) == 0 {
-		return nil
+// NeedsMembers reports whether ResolveHosts has to know all members.
+func (o *Job) NeedsMembers() bool { return o.hostUse(nil).NeedsMembers(&o.Target) }
+
+// ResolveHosts interprets -on and -except, and warns of names that match no member.
+func (o *Job) ResolveHosts(ctx context.Context, e *cmdutil.Env, c *client.Client) error {
+	return hostlist.Resolve(ctx, c, &o.Target, o.hostUse(e))
+}
+
+func (o *Job) hostUse(e *cmdutil.Env) hostlist.Use {
+	return hostlist.Use{
+		Warn:      func(text string) { o.warnOf(e, text) },
+		NeedsEach: o.RunsOnEach,
+		Lasts:     o.Detach,
 	}
-	return tasks.SplitNames(strings.Join(parts, ","))
 }

@@ -110,7 +110,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.PaceFlags(f, "tasks")
 
 	f.StartGroup("Where (default: all workers)")
-	f.Words(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
+	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	o.ChooseFlags(f)
 

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -78,6 +79,11 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		s.ExpectPrograms(common, template.lineWithoutInputs())
 		s.AvoidWindows(common, template.lineWithoutInputs())
 		s.AskForBuilds(common)
+
+		runsOnNamedHosts := len(o.each.on) > 0 && len(o.each.files)+len(o.each.results) == 0
+		if hint := hints.ForHome(common, template.lineWithoutInputs()); hint != "" && runsOnNamedHosts {
+			e.InformOf(hint)
+		}
 
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
 		if o.reuser != nil {

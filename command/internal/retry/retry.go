@@ -56,9 +56,9 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Add(cmdflag.FuncValue(o.addSetupInput), "setup-in", "`FILE|GLOB[:NAME]`: send these files as they are now to the setup, in place of its files of the same names. A setup that has seen all files of its task then sees only these (repeatable)")
 	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION`")
 	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the project and the directories of -in, in addition to those that the job leaves out (repeatable)")
-	f.Words(&o.Target.On, "on", "`NAME,…`: run on these workers (repeatable)")
+	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on workers that match `EXPR`, see: scagent help query")
-	f.Words(&o.Target.Except, "except", "`NAME,…`: do not run on these workers (repeatable)")
+	f.Hosts(&o.Target.Except, "except", "`NAME,…`: do not run on these workers (repeatable)")
 	o.envFlags(f)
 	o.ImageFlag(f)
 	o.HowFlags(f)
@@ -68,8 +68,6 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 
 	f.Finish = func(ids []string) error {
 		o.replaces = len(o.Operands) > 0 || len(f.Given(replacingFlags...)) > 0
-		o.Target.On = jobflags.JoinLists(o.Target.On)
-		o.Target.Except = jobflags.JoinLists(o.Target.Except)
 		if slices.Equal(o.Target.On, []string{"{}"}) { // tasks stay with the hosts that their inputs name anyway
 			o.Target.On = nil
 		}
@@ -233,6 +231,10 @@ type retrier struct {
 
 // newRetrier prepares the part of the request that is the same for all jobs.
 func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions) (*retrier, error) {
+	if err := o.ResolveHosts(ctx, e, cl); err != nil {
+		return nil, err
+	}
+
 	r := &retrier{env: e, client: cl, o: o}
 	r.request = api.RetryRequest{
 		Argv:      rawtext.EscapeAll(o.Operands),

@@ -40,7 +40,7 @@ type Sender struct {
 // starts for that time. Unless this is a dry run, the agent has the shared contents of b by then.
 func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(context.Context, *Sender) (int, error)) (int, error) {
 	l := agentcmd.LocalStart{LocalOptions: o.Local, Wait: o.RunOptions.WaitWorkers}
-	if o.Target.Several() || o.AtOnceShare > 0 || o.ImageName() != "" {
+	if o.Target.Several() || o.NeedsMembers() || o.AtOnceShare > 0 || o.ImageName() != "" {
 		l.Settle = agentcmd.SettleTime // half a list of members would miss workers, their slots and their platforms
 	}
 	if flag := o.LastingFlag(); flag != "" {
@@ -62,6 +62,9 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 		info, infoErr := c.Info(ctx) // the submission reports an agent that does not answer
 		e.NoteJoinError(&info)
 
+		if err := o.ResolveHosts(ctx, e, c); err != nil {
+			return 0, err
+		}
 		if err := o.FindJobs(ctx, e, c); err != nil {
 			return 0, err
 		}

@@ -32,6 +32,7 @@ type Options struct {
 // Flags defines the flags of submit. After parsing, f.Finish checks their combination and sets o.Operands.
 func Flags(o *Options, f *cmdflag.Set) {
 	o.Defaults()
+	o.RunsOnEach = true
 	f.Mixed = false // flags after the first operand belong to the task
 
 	o.ProjectFlags(f)
@@ -46,7 +47,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Text(&o.task, "task", "submit the task object in `FILE`, - for standard input. Inputs without content are read from files beside FILE. Outputs come back as with -out. Options override its fields")
 
 	f.StartGroup("Where (default: any one worker)")
-	f.Words(&o.Target.On, "on", "`NAME,…`: run on these workers, by name or id, or by patterns such as web[1-20] and db* (repeatable)")
+	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers, by name or id, or by patterns such as web[1-20] and db*; @FILE reads the names from a file (repeatable)")
 	f.Bool(&o.Target.All, "all", "run on all available workers")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	one := false
@@ -54,6 +55,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Add(cmdflag.FuncValue(o.setCount), "n", "`N|N%`: run on only this number or share of these workers")
 	o.ChooseFlags(f)
 	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match. With all, fail if a worker that would match is listed as failed, left in the last 10 minutes, or is too old for the task")
+	f.WarnIfRepeated("n", "expect")
 	f.Bool(&o.DryRun, "dry-run", "only print which workers would get the task, and why the others would not")
 
 	f.StartGroup("Files and environment")

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
@@ -48,6 +49,10 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	tty.addTo(&b.Task, &req.Options)
 
 	return sender.With(e, &o.Job, b, func(ctx context.Context, s *sender.Sender) (int, error) {
+		req.Target = o.Target // its lists of hosts are expanded by now
+		if err := o.checkTTY(); err != nil {
+			return 0, cmdutil.UsageError{Err: err}
+		}
 		if err := s.CheckPatterns(&req.Target); err != nil {
 			return 0, err
 		}
@@ -82,6 +87,10 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		if !req.Target.Several() {
 			s.ExpectPrograms(t, t.Shell)
 			s.AvoidWindows(t, t.Shell)
+		}
+
+		if hint := hints.ForHome(t, t.Shell); hint != "" && (len(req.Target.On) > 0 || req.Target.Several()) {
+			e.InformOf(hint)
 		}
 
 		needsFetch := o.Detach || len(t.OutputsTemp) > 0

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/taskbuild"
@@ -177,14 +178,9 @@ func (o *Options) remainingNames(names []string) []string {
 		return nil
 	}
 
-	excepted := map[string]bool{}
-	for _, name := range o.Target.Except {
-		excepted[name] = true
-	}
-
 	var remaining []string
 	for _, name := range names {
-		if !excepted[name] {
+		if !slices.ContainsFunc(o.Target.Except, func(except string) bool { return tasks.NameExcludes(except, name) }) {
 			remaining = append(remaining, name)
 		}
 	}

@@ -59,7 +59,7 @@ func (d *Dir) account() string {
 //
 //   - PATH, LANG and TZ of the agent,
 //   - USER and LOGNAME, the user that runs the task,
-//   - HOME and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
+//   - HOME (except with Task.HostHome) and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
 //   - those of Config.HostEnv, which replace the ones above,
 //   - TERM, for a task on a terminal,
 //   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX,
@@ -69,6 +69,11 @@ func (d *Dir) account() string {
 //   - the task's own variables, which replace others. A name that begins with SCAGENT_
 //     is an error with the code BadInput.
 func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
+	home, err := d.homeOf(a.Task)
+	if err != nil {
+		return nil, err
+	}
+
 	env := make([]string, 0, 15+len(a.Task.Env))
 	set := func(name, value string) {
 		if _, own := a.Task.Env[name]; !own {
@@ -85,10 +90,10 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 
 	set("USER", d.account())
 	set("LOGNAME", d.account())
-	set("HOME", d.Home())
+	set("HOME", home)
 	set("TMPDIR", d.shortTmp())
 	if runtime.GOOS == "windows" {
-		d.setWindowsVariables(set)
+		d.setWindowsVariables(home, set)
 	}
 	set("PYTHONUNBUFFERED", "1") // otherwise a python program that is stopped loses its last output
 	env = d.cfg.withHostEnv(env, a)
@@ -154,7 +159,7 @@ func appendTaskVariables(env []string, t *tasks.Task, names []string) ([]string,
 }
 
 // setWindowsVariables sets the variables that programs for Windows expect.
-func (d *Dir) setWindowsVariables(set func(name, value string)) {
+func (d *Dir) setWindowsVariables(home string, set func(name, value string)) {
 	for _, name := range inheritedOnWindows {
 		if v, ok := os.LookupEnv(name); ok {
 			set(name, v)
@@ -162,9 +167,9 @@ func (d *Dir) setWindowsVariables(set func(name, value string)) {
 	}
 
 	set("USERNAME", d.account())
-	set("USERPROFILE", d.Home())
-	set("APPDATA", filepath.Join(d.Home(), "AppData", "Roaming"))
-	set("LOCALAPPDATA", filepath.Join(d.Home(), "AppData", "Local"))
+	set("USERPROFILE", home)
+	set("APPDATA", filepath.Join(home, "AppData", "Roaming"))
+	set("LOCALAPPDATA", filepath.Join(home, "AppData", "Local"))
 	set("TEMP", d.Tmp())
 	set("TMP", d.Tmp())
 }

@@ -62,7 +62,7 @@ type mixedPlace struct {
 // linkCaches links the caches that ctx holds into HOME. A setup gets none, because its files must be complete by themselves.
 func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 	held := heldCachesOf(ctx)
-	if held == nil || d.isOfSetup() {
+	if held == nil || d.isOfSetup() || t.HostHome {
 		return
 	}
 

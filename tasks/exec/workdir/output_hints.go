@@ -15,7 +15,9 @@ import (
 // has lacked their directory, or has written outside of its project. The text of the outcome stays, because older commands
 // would print it for each task.
 func (d *Dir) RunAndExplain(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
-	return d.runAndFindUnfinished(a.Task, s, func() tasks.Outcome { return d.runAndFindMissing(ctx, a, s, do) })
+	out := d.runAndFindUnfinished(a.Task, s, func() tasks.Outcome { return d.runAndFindMissing(ctx, a, s, do) })
+	d.noteProgramInHome(&out, a.Task, s)
+	return out
 }
 
 func (d *Dir) runAndFindMissing(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {

@@ -103,7 +103,7 @@ func (k *key) addEnvironment(a *tasks.Attempt) {
 		k.addTexts(a.Run.String()) // the branch may have moved before the next run
 	}
 
-	k.addTexts(strconv.FormatBool(t.OwnHome))
+	k.addTexts(strconv.FormatBool(t.OwnHome), strconv.FormatBool(t.HostHome))
 	for _, m := range t.Mounts {
 		k.addTexts("mount", m.Dir, m.Target(), a.Run.String()) // Dir may be another directory in the next run
 	}

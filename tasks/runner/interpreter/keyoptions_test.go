@@ -12,6 +12,7 @@ func TestOptionsOfEnvironmentNeedTheirOwnProcess(t *testing.T) {
 
 	for name, a := range map[string]tasks.Attempt{
 		"no option":             {Task: &tasks.Task{}},
+		"host home":             {Task: &tasks.Task{HostHome: true}},
 		"own home":              {Task: &tasks.Task{OwnHome: true}},
 		"overlay":               {Task: &tasks.Task{Setup: &tasks.Setup{}}},
 		"copy":                  {Task: &tasks.Task{Setup: &tasks.Setup{Copy: true}}},

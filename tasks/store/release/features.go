@@ -315,6 +315,18 @@ var (
 	ShellChoice      = add(&Feature{Since: Nine, Name: "the choice of a shell by the syntax of a line"})
 )
 
+// Release 10.
+var (
+	_ = add(&Feature{
+		Since:     Ten,
+		Name:      "-host-home",
+		Request:   []string{"host_home"},
+		UsedBy:    func(j Job) bool { return j.Task.HostHome },
+		SpecField: 44,
+		OnWorker:  true,
+	})
+)
+
 func hasZoneRule(when *tasks.Start) bool {
 	return when != nil && when.Every != "" && strings.Contains(when.Zone, ",")
 }

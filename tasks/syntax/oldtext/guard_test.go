@@ -91,7 +91,8 @@ func isGuarded(name string) bool {
 	if path.Dir(name) == "agent/ui/page" {
 		return path.Ext(name) == ".js" && path.Base(name) != "oldtext.js"
 	}
-	return path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
+	isTest := strings.HasSuffix(name, "_test.go") || path.Dir(name) == "agent/internal/agentlab"
+	return path.Ext(name) == ".go" && !isTest
 }
 
 func TestNoOtherCodeParsesSentences(t *testing.T) {

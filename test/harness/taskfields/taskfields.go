@@ -38,10 +38,10 @@ var rows = map[string]Derived{
 
 	"Outputs OutputsAlways OutputsTemp": 0,
 
-	"Argv Ship Content Interpreter URL Ref Pre Post Source Callee": copies,
-	"Dir Stdin StdinStream Terminal JobInputs PackOutputs":         copies,
-	"Image OwnHome Entrypoint Need UsesSlot ArgInBlob Always":      copies,
-	"InputText Origin Draft By Owner RunName Awaited Bound Depth":  copies,
+	"Argv Ship Content Interpreter URL Ref Pre Post Source Callee":     copies,
+	"Dir Stdin StdinStream Terminal JobInputs PackOutputs":             copies,
+	"Image OwnHome HostHome Entrypoint Need UsesSlot ArgInBlob Always": copies,
+	"InputText Origin Draft By Owner RunName Awaited Bound Depth":      copies,
 }
 
 // Full returns a task in which no field is zero. It is not valid.

@@ -10,6 +10,7 @@ exports.FOR_ALL_TASKS = new Set([
   'env',
   'secret-env',
   'own-home',
+  'host-home',
   'image',
   'image-in',
   'image-exclude',

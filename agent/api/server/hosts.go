@@ -1,0 +1,41 @@
+package server
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// changeData merges a change into the data of this node.
+func (h *handler) changeData(w http.ResponseWriter, r *http.Request) error {
+	var change schema.DataChange
+	if err := h.decode(w, r, maxDataBody, &change); err != nil {
+		return err
+	}
+	if h.o.ChangeData == nil {
+		return notFound(r)
+	}
+	return answer(w, struct{}{}, h.o.ChangeData(change))
+}
+
+// changeHosts applies one operation to several hosts, and answers when all of them have finished.
+func (h *handler) changeHosts(w http.ResponseWriter, r *http.Request) error {
+	var req schema.HostsRequest
+	if err := h.decode(w, r, maxDataBody, &req); err != nil {
+		return err
+	}
+	if len(req.On) == 0 {
+		return schema.BadRequest("on is missing; want the names of the hosts")
+	}
+	if err := req.Change.Check(); err != nil {
+		return err
+	}
+	if h.o.ChangeHosts == nil {
+		return notFound(r)
+	}
+
+	http.NewResponseController(w).SetWriteDeadline(time.Time{}) // draining takes as long as the tasks
+	outcomes, err := h.o.ChangeHosts(r.Context(), req)
+	return answer(w, outcomes, err)
+}

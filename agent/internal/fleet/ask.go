@@ -1,0 +1,115 @@
+package fleet
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+const (
+	answerTimeout  = 30 * time.Second // for a change that waits for no tasks
+	maxAnswerBytes = 64 << 10
+)
+
+// These errors describe a host that was asked in vain.
+var (
+	ErrAbsent = errors.New("its agent does not answer; repeat the command when it is back")
+	ErrOld    = errors.New("its scagent is too old for this command; upgrade and restart its agent")
+)
+
+// Change applies a valid change to the named hosts, and waits for all of them. They are asked at the same time,
+// because a drain must not wait for the tasks of another host.
+func (s *Service) Change(ctx context.Context, r schema.HostsRequest) ([]schema.HostOutcome, error) {
+	all := Hosts(s.Conns.Pool, s.Members())
+	hosts, err := Named(withoutReplaced(all, r.On), r.On)
+	if err != nil {
+		return nil, err
+	}
+
+	if slices.ContainsFunc(hosts, func(m schema.Member) bool { return !m.Self }) {
+		if !s.Conns.Secured() {
+			return nil, &schema.Error{Code: schema.CodeBadRequest, Status: http.StatusBadRequest, Message: errOpenPool.Error()}
+		}
+		if !s.Submits {
+			return nil, schema.ErrWorkerToken
+		}
+	}
+
+	outcomes := make([]schema.HostOutcome, len(hosts))
+	var requests sync.WaitGroup
+	for i, host := range hosts {
+		requests.Go(func() {
+			outcome, err := s.ask(ctx, host, r.Change)
+			if err != nil {
+				outcome.Error = err.Error()
+			}
+
+			outcome.ID, outcome.Name = host.ID, host.Name
+			outcomes[i] = outcome
+		})
+	}
+	requests.Wait()
+	return outcomes, ctx.Err()
+}
+
+// withoutReplaced drops each failed host whose name a live one has taken, as after a reinstall, unless its id was given.
+func withoutReplaced(hosts []schema.Member, names []string) []schema.Member {
+	isLive := map[string]bool{}
+	for _, m := range hosts {
+		isLive[m.Name] = isLive[m.Name] || m.Status != "failed"
+	}
+	return slices.DeleteFunc(hosts, func(m schema.Member) bool {
+		return m.Status == "failed" && isLive[m.Name] && !slices.Contains(names, m.ID)
+	})
+}
+
+func (s *Service) ask(ctx context.Context, host schema.Member, change schema.HostChange) (outcome schema.HostOutcome, err error) {
+	if host.Self {
+		return s.changeHere(ctx, host.Name, change), nil
+	}
+
+	if waitsForTasks := change.Drain || change.Available != nil && change.Available.Now; !waitsForTasks {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+	}
+	ctx, stop := s.Conns.WhilePresent(ctx, host.ID)
+	defer stop()
+
+	body, err := json.Marshal(change)
+	if err != nil {
+		return outcome, fmt.Errorf("encode the change: %w", err)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+host.ID+Path, bytes.NewReader(body))
+	if err != nil {
+		return outcome, fmt.Errorf("prepare the request: %w", err)
+	}
+	req.Close = true
+
+	res, err := s.Conns.Client.Do(req)
+	if err != nil {
+		s.Log.Debug("agent: request to change a host failed", "id", host.ID, "err", err)
+		return outcome, ErrAbsent
+	}
+	defer res.Body.Close()
+
+	switch res.StatusCode {
+	case http.StatusOK:
+		if json.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&outcome) != nil {
+			return schema.HostOutcome{}, ErrAbsent
+		}
+		return outcome, nil
+	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusBadRequest:
+		return outcome, ErrOld
+	}
+	return outcome, fmt.Errorf("its agent answers %s; see: scagent doctor", res.Status)
+}

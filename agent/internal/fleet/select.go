@@ -1,0 +1,50 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Hosts returns the members that are agents on real hosts, sorted by name. It includes failed ones, so that the user
+// learns which hosts a command has missed.
+func Hosts(pool *membership.Pool, members []schema.Member) []schema.Member {
+	hosts := slices.DeleteFunc(members, func(m schema.Member) bool {
+		node, isNode := pool.Member(m.ID)
+		return !isNode || node.Status == membership.Left || node.Traits.Has(membership.Replicated)
+	})
+	slices.SortFunc(hosts, func(a, b schema.Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	return hosts
+}
+
+// Named returns the hosts with some names, ids or patterns. Each of these must match a host.
+func Named(hosts []schema.Member, names []string) ([]schema.Member, error) {
+	for _, name := range names {
+		if !slices.ContainsFunc(hosts, func(m schema.Member) bool { return isNamed(m, name) }) {
+			return nil, errUnknown(hosts, name)
+		}
+	}
+
+	return slices.DeleteFunc(slices.Clone(hosts), func(m schema.Member) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return isNamed(m, name) })
+	}), nil
+}
+
+func isNamed(m schema.Member, name string) bool {
+	return m.ID == name || tasks.NameMatches(name, m.Name)
+}
+
+func errUnknown(hosts []schema.Member, name string) error {
+	advice := "see: scagent members"
+	if i := slices.IndexFunc(hosts, func(m schema.Member) bool { return tasks.NameExcludes(name, m.Name) }); i >= 0 {
+		advice = "did you mean " + hosts[i].Name + "?"
+	}
+
+	message := fmt.Sprintf("no host of the pool has the name or id %.80q; %s", name, advice)
+	return &schema.Error{Code: schema.CodeNoMember, Status: http.StatusNotFound, Message: message}
+}

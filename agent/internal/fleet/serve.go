@@ -1,0 +1,96 @@
+// Package fleet lets a member drain other hosts, and change their availability and data.
+//
+// Such a change can outlast a restart, and tasks often run as a user who could not make it. So, unlike a task, it needs
+// a pool with a secret: it is sent over TLS, and the sender's certificate must allow it to submit.
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
+)
+
+// Path is the route on a node's port. A POST contains a schema.HostChange, and is answered with a schema.HostOutcome.
+const Path = "/scagent/v1/host"
+
+const maxRequestBytes = 1 << 20
+
+var errOpenPool = errors.New("changing another host needs a pool with a secret; to secure this one: scagent invite")
+
+// Service changes this host for other members, and asks them in turn. Its fields are constant.
+type Service struct {
+	Conns   *reach.Connector
+	Members func() []schema.Member
+	Submits bool  // this node has the right to submit
+	Refusal error // why this host accepts no changes from others; nil if it does
+	Log     *slog.Logger
+
+	// Apply makes a valid change on this host.
+	Apply func(context.Context, schema.HostChange) (*schema.Availability, error)
+}
+
+// ServeHTTP answers another member. In a pool with a secret, the route has checked its right to submit.
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !s.Conns.Secured() {
+		http.Error(w, errOpenPool.Error(), http.StatusForbidden)
+		return
+	}
+
+	var change schema.HostChange
+	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes))
+	decoder.DisallowUnknownFields() // a later release must not believe that we did what we do not know
+	if err := cmp.Or(decoder.Decode(&change), change.Check()); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+
+	control := http.NewResponseController(w) // draining takes as long as the tasks
+	control.SetReadDeadline(time.Time{})
+	control.SetWriteDeadline(time.Time{})
+
+	sender, _ := s.Conns.Sender(r) // a node that has just joined may be unknown
+	outcome := s.changeHere(r.Context(), cmp.Or(sender.Name, s.Conns.Proven(r)), change)
+
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(outcome) // an error means that the client is gone
+}
+
+// changeHere logs who asks for a change, and makes it unless this host refuses.
+func (s *Service) changeHere(ctx context.Context, asker string, change schema.HostChange) (outcome schema.HostOutcome) {
+	by, what := logs.Quoted("by", asker), logs.Quoted("change", describe(change))
+	if s.Refusal != nil {
+		s.Log.Info("agent: refused a remote change of this host", by, what)
+		return schema.HostOutcome{Error: s.Refusal.Error()}
+	}
+
+	s.Log.Info("agent: remote change of this host", by, what)
+	availability, err := s.Apply(ctx, change)
+	if err != nil {
+		return schema.HostOutcome{Error: err.Error()}
+	}
+	return schema.HostOutcome{Availability: availability}
+}
+
+// describe returns a change for the log.
+func describe(c schema.HostChange) string {
+	switch {
+	case c.Drain:
+		return "drain"
+	case c.Data != nil:
+		text, _ := json.Marshal(c.Data) // it was decoded from JSON
+		return "data " + tasks.Shorten(string(text), 200)
+	case *c.Available.Available:
+		return "available on"
+	}
+	return fmt.Sprintf("available off (now: %t, for seconds: %g)", c.Available.Now, c.Available.ForSeconds)
+}

@@ -1,0 +1,43 @@
+package cmdflag
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// WarnIfRepeated marks flags that choose hosts but take only one value. -where and -prefer are always marked.
+func (f *Set) WarnIfRepeated(names ...string) { f.choosing = append(f.choosing, names...) }
+
+// noteValue records a value from the command line, for RepeatWarnings.
+func (f *Set) noteValue(name, value string) {
+	if name != "where" && name != "prefer" && !slices.Contains(f.choosing, name) {
+		return
+	}
+
+	if f.typed == nil {
+		f.typed = map[string][]string{}
+	}
+	others := slices.DeleteFunc(f.typed[name], func(earlier string) bool { return earlier == value })
+	f.typed[name] = append(others, value)
+}
+
+// RepeatWarnings returns a warning for each marked flag that was given with different values. Only the last value applies,
+// so the command may run on hosts that an earlier one was meant to rule out.
+func (f *Set) RepeatWarnings() (warnings []string) {
+	for _, name := range f.Names() {
+		values := f.typed[name]
+		if len(values) < 2 {
+			continue
+		}
+
+		warning := fmt.Sprintf("-%s was given more than once, and only the last value applies: %s", name, tasks.QuoteWord(values[len(values)-1]))
+		if name == "where" || name == "prefer" {
+			warning += fmt.Sprintf("; to combine them, write -%s %s", name, tasks.QuoteWord("("+strings.Join(values, ") and (")+")"))
+		}
+		warnings = append(warnings, warning)
+	}
+	return warnings
+}

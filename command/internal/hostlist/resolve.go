@@ -1,0 +1,134 @@
+package hostlist
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Use describes what a command does with its target.
+type Use struct {
+	// Warn receives a warning for each flag with names that match no member.
+	Warn func(text string)
+	// NeedsEach is true if the agent itself reports a name in -on that it does not know.
+	NeedsEach bool
+	// Lasts is true for a job that may still start tasks after other hosts have joined.
+	Lasts bool
+}
+
+// NeedsMembers reports whether Resolve has to know the members. A single plain name needs no lookup.
+func (u Use) NeedsMembers(t *tasks.Target) bool {
+	if len(t.Except) > 0 || slices.ContainsFunc(t.On, mayBeList) {
+		return true
+	}
+	return len(t.On) > 1 && (!u.NeedsEach || slices.ContainsFunc(t.On, tasks.IsNamePattern))
+}
+
+// Resolve replaces the words in t.On and t.Except with the names and patterns that they stand for.
+func Resolve(ctx context.Context, c *client.Client, t *tasks.Target, u Use) error {
+	if !u.NeedsMembers(t) {
+		return nil
+	}
+
+	members, err := c.Members(ctx)
+	if err != nil {
+		return err
+	}
+	if err := u.resolve(t, members); err != nil {
+		return cmdutil.UsageError{Err: err}
+	}
+	return nil
+}
+
+func (u Use) resolve(t *tasks.Target, members []api.Member) error {
+	on, err := expand("-on", t.On, members)
+	if err != nil {
+		return err
+	}
+	if len(on) == 0 && len(t.On) > 0 {
+		return fmt.Errorf("-on %q contains no names; list at least one host", tasks.Shorten(strings.Join(t.On, ","), 80))
+	}
+
+	except, err := expand("-except", t.Except, members)
+	if err != nil {
+		return err
+	}
+
+	u.checkOn(on, members)
+	t.On = on
+	t.Except = u.completeExcept(except, members)
+	return nil
+}
+
+// checkOn warns of the names and patterns in -on that would otherwise be skipped silently.
+func (u Use) checkOn(names []string, members []api.Member) {
+	unmatched := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return slices.ContainsFunc(members, func(m api.Member) bool { return m.ID == name || tasks.NameMatches(name, m.Name) })
+	})
+	if len(unmatched) == len(names) {
+		return // the agent reports that nothing matches
+	}
+
+	if u.NeedsEach {
+		unmatched = slices.DeleteFunc(unmatched, func(name string) bool { return !tasks.IsNamePattern(name) })
+	}
+	u.warnOf("-on", unmatched, members)
+}
+
+// completeExcept adds the full names for the short ones, because masters up to release 9 only compare whole names.
+func (u Use) completeExcept(names []string, members []api.Member) []string {
+	complete := slices.Clone(names)
+	var unmatched []string
+
+	for _, name := range names {
+		found := false
+		for _, m := range members {
+			isExact := m.ID == name || tasks.NameMatches(name, m.Name)
+			isShort := !isExact && tasks.NameExcludes(name, m.Name)
+			if isShort && !slices.Contains(complete, m.Name) {
+				complete = append(complete, m.Name)
+			}
+			found = found || isExact || isShort
+		}
+
+		if !found {
+			unmatched = append(unmatched, name)
+		}
+	}
+
+	// A host that is away now may return while an older keeper still runs the job.
+	if u.Lasts && hasKeeperOfOtherVersion(members) {
+		for _, name := range unmatched {
+			complete = append(complete, name+".*")
+		}
+	}
+
+	u.warnOf("-except", unmatched, members)
+	return complete
+}
+
+func hasKeeperOfOtherVersion(members []api.Member) bool {
+	self := slices.IndexFunc(members, func(m api.Member) bool { return m.Self })
+	return self >= 0 && slices.ContainsFunc(members, func(m api.Member) bool { return m.Keeper && m.Version != members[self].Version })
+}
+
+func (u Use) warnOf(flag string, unmatched []string, members []api.Member) {
+	if len(unmatched) == 0 {
+		return
+	}
+
+	advice := "see: scagent members"
+	for _, m := range members {
+		if tasks.NameExcludes(unmatched[0], m.Name) {
+			advice = "did you mean " + m.Name + "?"
+			break
+		}
+	}
+	u.Warn(fmt.Sprintf("%s: no member matches %s; %s", flag, tasks.Shorten(strings.Join(unmatched, ", "), 200), advice))
+}

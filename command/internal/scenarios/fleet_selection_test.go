@@ -1,0 +1,139 @@
+//go:build integration
+
+package scenarios
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+)
+
+// fleet is a savingPool whose programs all succeed.
+type fleet struct {
+	*savingPool
+
+	mu  sync.Mutex
+	ran []int // the nodes on which programs have started
+}
+
+// inFleet runs a test with two workers that have the given names.
+func inFleet(t *testing.T, second, third string, test func(*testing.T, *fleet), options ...any) {
+	rename := func(i int, cfg *agent.Config) {
+		cfg.Name = []string{"n1", second, third}[i-1]
+		cfg.KeepSettings = true
+	}
+
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		f := &fleet{savingPool: p}
+		p.serve(func(r *trainer) (time.Duration, int) {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.ran = append(f.ran, r.node)
+			return time.Second, 0
+		})
+		test(t, f)
+	}, append([]any{rename}, options...)...)
+}
+
+// wantRun runs a command, checks its status and the nodes on which it started programs, and returns its standard error.
+func (f *fleet) wantRun(status int, nodes []int, args ...string) string {
+	f.t.Helper()
+	got := f.scagent(args...)
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	slices.Sort(f.ran)
+	if got.status != status || !slices.Equal(f.ran, nodes) {
+		f.t.Errorf("scagent %q = %+v on the nodes %v, want the status %d on %v", args, got, f.ran, status, nodes)
+	}
+	f.ran = nil
+	return got.stderr
+}
+
+func wantText(t *testing.T, got, want string) {
+	t.Helper()
+	if !strings.Contains(got, want) || want == "" && got != "" {
+		t.Errorf("the command says %q, want %q", got, want)
+	}
+}
+
+func TestExceptMatchesFirstLabelButOnDoesNot(t *testing.T) {
+	inFleet(t, "web1", "db1.example.com", func(t *testing.T, f *fleet) {
+		wantText(t, f.wantRun(0, []int{2}, "submit", "-all", "-except", "db1", "train"), "")
+		wantText(t, f.wantRun(0, []int{2, 2}, "map", "-except", "db[1-3]", "train", ":::", "a", "b"), "")
+		wantText(t, f.wantRun(255, nil, "submit", "-on", "db1", "train"), "did you mean db1.example.com?")
+
+		f.wantSaid(1, "cache -on db1", "did you mean db1.example.com?")
+		f.wantSaid(1, "event -on db1 hello", "did you mean db1.example.com?")
+	})
+}
+
+func TestHostsComeFromWhiteSpaceAndFiles(t *testing.T) {
+	inFleet(t, "web1", "web2", func(t *testing.T, f *fleet) {
+		f.must(os.WriteFile("both", []byte("\ufeff# web, all of it\r\nweb1 # first\r\n\r\nweb2\r\n"), 0o644))
+		f.must(os.WriteFile("none", []byte("# nothing yet\n"), 0o644))
+
+		f.wantRun(0, []int{2, 3}, "submit", "-on", "@both", "train")
+		f.wantRun(0, []int{2, 3}, "submit", "-on", "web1 web2", "-except", "@none", "train")
+		f.wantRun(0, []int{3}, "submit", "-all", "-except", "n1\nweb1", "train")
+		f.run(0, "event -on @both hello")
+		f.wantSaid(0, "cache -on @both", "web2 keeps")
+
+		wantText(t, f.wantRun(255, nil, "submit", "-on", "@none", "train"), "contains no names")
+		wantText(t, f.wantRun(255, nil, "submit", "-all", "-except", "@missing", "train"), "missing")
+	})
+}
+
+func TestExactNameWinsOverListAndFile(t *testing.T) {
+	inFleet(t, "my laptop", "@home", func(t *testing.T, f *fleet) {
+		f.wantRun(0, []int{2}, "submit", "-on", "my laptop", "train")
+		f.wantRun(0, []int{3}, "submit", "-on", "@home", "train")
+	})
+}
+
+func TestSelectorWithoutEffectWarnsDespiteQuiet(t *testing.T) {
+	inFleet(t, "web1", "web2", func(t *testing.T, f *fleet) {
+		wantText(t, f.wantRun(0, []int{2, 3}, "submit", "-q", "-all", "-except", "wbe1", "train"), "-except: no member matches wbe1")
+		wantText(t, f.wantRun(0, []int{2}, "submit", "-q", "-on", "web1,db*", "train"), "-on: no member matches db*")
+		wantText(t, f.wantRun(0, []int{2}, "map", "-q", "-on", "web1,db1", "train", ":::", "a"), "-on: no member matches db1")
+		f.wantSaid(0, "event -q -on web* -except gone hello", "-except: no member matches gone")
+
+		said := f.wantRun(0, []int{3}, "submit", "-q", "-where", "slots > 0", "-where", `name == "web2"`, "train")
+		wantText(t, said, `-where '(slots > 0) and (name == "web2")'`)
+		wantText(t, f.wantRun(0, []int{2, 3}, "submit", "-q", "-n", "1", "-n", "2", "train"), "-n was given more than once")
+	})
+}
+
+func TestExpectAppliesToEverySelection(t *testing.T) {
+	inFleet(t, "web1", "web2", func(t *testing.T, f *fleet) {
+		f.Kill(3)
+		time.Sleep(time.Minute)
+
+		for _, flags := range []string{"-on web* -expect 2", "-on web* -expect all", "-n 1 -expect all", "-detach -on web1,web2 -expect 2"} {
+			wantText(t, f.wantRun(255, nil, strings.Fields("submit "+flags+" train")...), "expected")
+		}
+		f.wantRun(0, []int{2}, "submit", "-on", "web*", "-except", "web2", "-expect", "all", "train")
+	})
+}
+
+func TestHostHomeIsAdvisedOnlyForAnEmptyHomeOnChosenHosts(t *testing.T) {
+	inFleet(t, "web1", "web2", func(t *testing.T, f *fleet) {
+		const line = "rm -f ~/old.log"
+		f.must(os.WriteFile("old.log", nil, 0o644))
+
+		if said := f.wantRun(0, []int{2, 3}, "submit", "-all", "-shell", line); strings.Count(said, "-host-home") != 1 {
+			t.Errorf("submit says %q, want the advice once", said)
+		}
+		wantText(t, f.wantRun(0, []int{2}, "submit", "-on", "web1", "sh", "-c", "ls $HOME"), "-host-home")
+		wantText(t, f.wantRun(0, []int{2}, "map", "-on", "{}", "-shell", line, ":::", "web1"), "-host-home")
+
+		wantText(t, f.wantRun(0, []int{2}, "submit", "-on", "web1", "-host-home", "-shell", line), "")
+		wantText(t, f.wantRun(0, []int{2}, "submit", "-on", "web1", "-in", "old.log", "-shell", line), "")
+		wantText(t, f.wantRun(0, []int{2}, "submit", "-on", "web1", "-shell", `echo '~' HEAD~1`), "")
+	})
+}

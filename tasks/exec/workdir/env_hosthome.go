@@ -1,0 +1,104 @@
+package workdir
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/account"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/syntax/shell"
+)
+
+// homeOf returns the value of HOME for a task.
+func (d *Dir) homeOf(t *tasks.Task) (string, error) {
+	if !t.HostHome || d.isOfSetup() {
+		return d.Home(), nil
+	}
+
+	home := d.cfg.hostHome()
+	if home == "" {
+		return "", process.BadInput("-host-home: tasks run as %s on this worker, and that user has no home directory; create one, or leave out the option", d.account())
+	}
+	return home, nil
+}
+
+// hostHome returns the real home of the user who runs tasks, or "" if there is none.
+// For the agent's own user, $HOME takes precedence over the user database, as it does in a shell.
+func (c *Config) hostHome() string {
+	uid := os.Getuid()
+	if c.User != nil {
+		uid = int(c.User.UID)
+	}
+
+	var home string
+	if uid == os.Getuid() {
+		home, _ = os.UserHomeDir() // empty after an error
+	}
+	if home == "" {
+		if u, err := account.User(strconv.Itoa(uid)); err == nil {
+			home = u.HomeDir
+		}
+	}
+
+	info, err := os.Stat(home)
+	isRoot := filepath.Dir(home) == home // what containers and system accounts use for "no home"
+	if err != nil || !info.IsDir() || !filepath.IsAbs(home) || isRoot {
+		return ""
+	}
+	return filepath.Clean(home)
+}
+
+// noteProgramInHome records that a failed task used a program from the real home, because such a program
+// often needs the files next to it.
+func (d *Dir) noteProgramInHome(out *tasks.Outcome, t *tasks.Task, s *process.Spec) {
+	choseHome := t.HostHome || t.HasOwnHome() || HasVariable(t.Env, "HOME")
+	if out.Code != tasks.Exit || choseHome || t.Image != nil || t.Kind.ReturnsValue() || d.isOfSetup() {
+		return
+	}
+
+	names := shell.Programs(t.Shell)
+	if t.Shell == "" && len(s.Argv) > 0 {
+		names = s.Argv[:1]
+	}
+
+	home := d.cfg.hostHome()
+	for _, name := range names {
+		path := findProgram(name, s.Env)
+		if home != "" && isBelow(path, home) && !d.contains(t, path) {
+			cause := out.Cause.OrZero()
+			cause.ProgramInHome = filepath.Base(name)
+			out.Cause = &cause
+			return
+		}
+	}
+}
+
+// contains reports whether a path belongs to the task. Work directories and projects are often inside the home too.
+func (d *Dir) contains(t *tasks.Task, path string) bool {
+	dirs := []string{d.cfg.Root, d.Home()}
+	if t.Project != nil {
+		dirs = append(dirs, t.Project.Paths()...)
+	}
+	return slices.ContainsFunc(dirs, func(dir string) bool { return isBelow(path, dir) })
+}
+
+func isBelow(path, dir string) bool { return strings.HasPrefix(path, dir+string(filepath.Separator)) }
+
+// findProgram returns the first file with a name in the PATH of env, or the name itself.
+func findProgram(name string, env []string) string {
+	i := slices.IndexFunc(env, func(entry string) bool { return strings.HasPrefix(entry, "PATH=") })
+	if i < 0 || filepath.Base(name) != name {
+		return name
+	}
+
+	for _, dir := range filepath.SplitList(strings.TrimPrefix(env[i], "PATH=")) {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && !info.IsDir() {
+			return filepath.Join(dir, name)
+		}
+	}
+	return name
+}
