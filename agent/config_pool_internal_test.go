@@ -13,7 +13,7 @@ func TestEachConfigFieldIsClassedForPool(t *testing.T) {
 	own := strings.Fields("Name Program Roles Temporary Multicast NoRelay Retain RetainTasks RetainBytes Bind Advertise Join")
 	defaults := strings.Fields(`
 		NewSecretFile PKI Insecure BeaconNetwork
-		Policy Slots Guest TaskEnv Resources CacheBytes Unavailable Data KeepSettings Grace IdleExit
+		Policy Slots Guest TaskEnv Resources CacheBytes Unavailable Data KeepSettings Grace IdleExit StopsWithin
 		HTTP Metrics APIGroup StateDir History
 		ResolveImage Hooks HookTimeout Propagate OnEvent Slog TellsTrust`)
 

@@ -170,6 +170,7 @@ func (s *slowStarts) jobsThatWait() jobChanges {
 		"setup": func(j *agent.JobSpec) {
 			j.Target = noWorker
 			j.Task.Setup = &tasks.Setup{Line: "true", Timeout: time.Hour, Copy: true}
+			j.Task.HostHome = true
 		},
 		"image": func(j *agent.JobSpec) {
 			variant := tasks.ImageVariant{Platform: "linux/amd64", Layers: []tasks.Content{blob}, Entrypoint: []string{"sh"}}

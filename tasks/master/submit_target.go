@@ -185,10 +185,27 @@ func errMismatch(w *schedule.Worker, why tasks.Mismatch) error {
 	return fmt.Errorf("%w: worker %q %s%s", tasks.ErrNoMatch, w.Info.Name, wording.Predicate(why, 1), remedy)
 }
 
+// withoutExceptedLocked returns the names in t.On that t.Except leaves. If it leaves none, all are returned, so that the
+// error can say which worker is excepted.
+func (ro *roster) withoutExceptedLocked(t *tasks.Target) []string {
+	left := slices.DeleteFunc(slices.Clone(t.On), func(name string) bool {
+		if w := ro.workers[name]; w != nil {
+			return w.Excluded(t.Except)
+		}
+		excludes := func(except string) bool { return tasks.NameExcludes(except, name) }
+		return !tasks.IsNamePattern(name) && slices.ContainsFunc(t.Except, excludes)
+	})
+
+	if len(left) == 0 {
+		return t.On
+	}
+	return left
+}
+
 // expandNamesLocked returns the names of a target, with the ids of the workers that match in place of each pattern.
 func (ro *roster) expandNamesLocked(t *tasks.Target) (names []string) {
 	var eligible []*schedule.Worker // nil until a pattern needs them
-	for _, name := range t.On {
+	for _, name := range ro.withoutExceptedLocked(t) {
 		if !tasks.IsNamePattern(name) {
 			names = append(names, name)
 			continue

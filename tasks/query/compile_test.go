@@ -82,7 +82,7 @@ func TestCompileErrors(t *testing.T) {
 		{"number too large", "data.a == 1e999", `a number out of range; the largest is about 1.8e308`},
 		{"bad hexadecimal", "data.a == 0x", `not a number of at most 64 bits; write it in decimal`},
 
-		{"repeat", `repeat(name, 1000000) == "x"`, `query: column 1: there is no function repeat here; there are has, len,`},
+		{"repeat", `repeat(name, 1000000) == "x"`, `query: column 1: there is no function repeat here; there are has, version,`},
 		{"clock", "now() == now()", `query: column 1: there is no function now here`},
 		{"reduce", "reduce(data.l, # + #acc, 0) > 1", `there is no function reduce here`},
 		{"own function", "exec(name)", `query: column 1: there is no function exec here`},

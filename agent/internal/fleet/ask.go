@@ -58,6 +58,8 @@ func (s *Service) Change(ctx context.Context, r schema.HostsRequest) ([]schema.H
 		})
 	}
 	requests.Wait()
+
+	s.awaitGossip(ctx, r.Change, outcomes)
 	return outcomes, ctx.Err()
 }
 

@@ -103,7 +103,7 @@ func (u Use) completeExcept(names []string, members []api.Member) []string {
 	}
 
 	// A host that is away now may return while an older keeper still runs the job.
-	if u.Lasts && hasKeeperOfOtherVersion(members) {
+	if u.Lasts && slices.ContainsFunc(members, func(m api.Member) bool { return m.Keeper && !m.Self }) {
 		for _, name := range unmatched {
 			complete = append(complete, name+".*")
 		}
@@ -111,11 +111,6 @@ func (u Use) completeExcept(names []string, members []api.Member) []string {
 
 	u.warnOf("-except", unmatched, members)
 	return complete
-}
-
-func hasKeeperOfOtherVersion(members []api.Member) bool {
-	self := slices.IndexFunc(members, func(m api.Member) bool { return m.Self })
-	return self >= 0 && slices.ContainsFunc(members, func(m api.Member) bool { return m.Keeper && m.Version != members[self].Version })
 }
 
 func (u Use) warnOf(flag string, unmatched []string, members []api.Member) {

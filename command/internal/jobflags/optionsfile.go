@@ -93,6 +93,9 @@ func (file *optionsFile) applySetting(f *cmdflag.Set, s flagfile.Setting) error 
 	if err != nil {
 		return err
 	}
+	if s.Flag == "on" && len(values) == 0 && !file.line.overrides(s.Flag, "") {
+		return fmt.Errorf("%s: the list is empty; name at least one host, or remove the key", s.Position())
+	}
 
 	for _, value := range values {
 		value, err := expandHome(s.Flag, value)

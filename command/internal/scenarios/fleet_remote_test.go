@@ -29,7 +29,6 @@ func TestRemoteUnavailabilitySurvivesRestart(t *testing.T) {
 		f.wantRun(0, []int{3}, "submit", "-all", "train")
 
 		f.wantSaid(0, "available -on n2 on", "n2: available")
-		time.Sleep(time.Second)
 		f.wantRun(0, []int{2, 3}, "submit", "-all", "train")
 	})
 }
@@ -95,7 +94,17 @@ func TestRemoteChangeReportsEachHost(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		f.wantSaid(0, "data -on n2", `n2: {"rack":4,"zone":"north"}`)
+		f.run(0, `data -on n2 Instance-Type={"A.b":1}`)
+		f.run(0, `data Instance-Type={"A.b":1}`)
 		f.wantSaid(2, "data -on n2 {}", "cannot replace all data")
+	})
+}
+
+func TestNewLabelSelectsAtOnce(t *testing.T) {
+	inFleet(t, "n2", "n3", func(t *testing.T, f *fleet) {
+		f.Delay(20 * time.Millisecond)
+		f.run(0, "data -on n2,n3 role=web")
+		f.wantRun(0, []int{2, 3}, "submit", "-where", `data.role == "web"`, "train")
 	})
 }
 

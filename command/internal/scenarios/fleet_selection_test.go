@@ -66,7 +66,7 @@ func TestExceptMatchesFirstLabelButOnDoesNot(t *testing.T) {
 	inFleet(t, "web1", "db1.example.com", func(t *testing.T, f *fleet) {
 		wantText(t, f.wantRun(0, []int{2}, "submit", "-all", "-except", "db1", "train"), "")
 		wantText(t, f.wantRun(0, []int{2, 2}, "map", "-except", "db[1-3]", "train", ":::", "a", "b"), "")
-		wantText(t, f.wantRun(255, nil, "submit", "-on", "db1", "train"), "did you mean db1.example.com?")
+		wantText(t, f.wantRun(125, nil, "submit", "-on", "db1", "train"), "did you mean db1.example.com?")
 
 		f.wantSaid(1, "cache -on db1", "did you mean db1.example.com?")
 		f.wantSaid(1, "event -on db1 hello", "did you mean db1.example.com?")
@@ -81,11 +81,15 @@ func TestHostsComeFromWhiteSpaceAndFiles(t *testing.T) {
 		f.wantRun(0, []int{2, 3}, "submit", "-on", "@both", "train")
 		f.wantRun(0, []int{2, 3}, "submit", "-on", "web1 web2", "-except", "@none", "train")
 		f.wantRun(0, []int{3}, "submit", "-all", "-except", "n1\nweb1", "train")
+		f.wantRun(0, []int{3}, "submit", "-on", "@both,retired", "-except", "web1 retired", "train")
 		f.run(0, "event -on @both hello")
 		f.wantSaid(0, "cache -on @both", "web2 keeps")
 
-		wantText(t, f.wantRun(255, nil, "submit", "-on", "@none", "train"), "contains no names")
-		wantText(t, f.wantRun(255, nil, "submit", "-all", "-except", "@missing", "train"), "missing")
+		wantText(t, f.wantRun(125, nil, "submit", "-on", "@none", "train"), "contains no names")
+		wantText(t, f.wantRun(125, nil, "submit", "-all", "-except", "@missing", "train"), "missing")
+
+		f.must(os.WriteFile("job.json", []byte(`{"on": []}`), 0o644))
+		wantText(t, f.wantRun(125, nil, "submit", "-options", "job.json", "train"), "at least one")
 	})
 }
 
@@ -115,7 +119,7 @@ func TestExpectAppliesToEverySelection(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		for _, flags := range []string{"-on web* -expect 2", "-on web* -expect all", "-n 1 -expect all", "-detach -on web1,web2 -expect 2"} {
-			wantText(t, f.wantRun(255, nil, strings.Fields("submit "+flags+" train")...), "expected")
+			wantText(t, f.wantRun(125, nil, strings.Fields("submit "+flags+" train")...), "expected")
 		}
 		f.wantRun(0, []int{2}, "submit", "-on", "web*", "-except", "web2", "-expect", "all", "train")
 	})

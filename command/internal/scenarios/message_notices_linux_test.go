@@ -28,6 +28,7 @@ var advisoryFields = map[string]bool{
 	"MissingOutputDir": false,
 	"NoProjectPath":    false,
 	"NotReusable":      false,
+	"ProgramInHome":    false,
 }
 
 // factualFields give no notice for one task. They explain its failure, are fields of status, or enter the summary of a job.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command"
@@ -68,6 +69,7 @@ func TestSubmitNamesTheWorkersThatItLeavesOut(t *testing.T) {
 		w.Known = true
 		w.Kinds = []tasks.Kind{tasks.Command}
 		b.Update(w)
+		b.Pool = append(b.Pool, api.Member{ID: w.ID, Name: name})
 	}
 
 	check := func(flags, want string) {

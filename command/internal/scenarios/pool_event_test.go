@@ -23,6 +23,7 @@ import (
 // that sets its answer.
 func sentTo(t *testing.T) (last func() string, answer func(api.Sent, error), addr string) {
 	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	b.Pool = append(b.Pool, api.Member{Name: "n1"})
 	text, sent := "nothing", api.Sent{Sent: 3}
 	var fails error
 	b.OnSend = func(_ context.Context, r api.SendRequest) (api.Sent, error) {

@@ -99,6 +99,10 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 			e.Note("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
 		}
 
+		if err := checkExpected(ctx, s, o, req); err != nil {
+			return 0, err
+		}
+
 		// A pipe may get its data only while the task runs.
 		if isSaid := o.noteUnsentInput(e); !isSaid {
 			defer o.noteUnsentInput(e)

@@ -180,7 +180,7 @@ func (o *Options) remainingNames(names []string) []string {
 
 	var remaining []string
 	for _, name := range names {
-		if !slices.ContainsFunc(o.Target.Except, func(except string) bool { return tasks.NameExcludes(except, name) }) {
+		if !slices.Contains(o.Target.Except, name) {
 			remaining = append(remaining, name)
 		}
 	}

@@ -52,6 +52,14 @@ func (c *Config) hostHome() string {
 	return filepath.Clean(home)
 }
 
+// isInHostHome reports whether a path, as a task with a project would write it, is inside the real home.
+func (d *Dir) isInHostHome(t *tasks.Task, path string) bool {
+	if strings.HasPrefix(path, "../") {
+		path = filepath.Join(t.Project.Path, t.Project.Start, path)
+	}
+	return isBelow(path, d.cfg.hostHome())
+}
+
 // noteProgramInHome records that a failed task used a program from the real home, because such a program
 // often needs the files next to it.
 func (d *Dir) noteProgramInHome(out *tasks.Outcome, t *tasks.Task, s *process.Spec) {

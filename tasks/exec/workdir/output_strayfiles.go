@@ -57,8 +57,12 @@ func (d *Dir) runAndFindStrays(t *tasks.Task, s *process.Spec, run func() tasks.
 	defer w.home.Close()
 
 	out := run()
-	if out.Code == tasks.OK {
-		noteStray(&out, t, w.find(s))
+	if out.Code != tasks.OK {
+		return out
+	}
+
+	if name := w.find(s); !t.HostHome || !d.isInHostHome(t, name) {
+		noteStray(&out, t, name)
 	}
 	return out
 }

@@ -317,6 +317,8 @@ var (
 
 // Release 10.
 var (
+	ExpectWithNames = add(&Feature{Since: Ten, Name: "-expect with -on"})
+
 	_ = add(&Feature{
 		Since:     Ten,
 		Name:      "-host-home",

@@ -1,0 +1,46 @@
+package fleet
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+const (
+	gossipTimeout = 10 * time.Second // someone else may have changed a host again, so the wait needs a limit
+	gossipPoll    = 50 * time.Millisecond
+)
+
+// awaitGossip waits until this node's member list shows the change on each host that has made it. Otherwise a script
+// that labels hosts and then selects them by that label would miss some.
+func (s *Service) awaitGossip(ctx context.Context, change schema.HostChange, outcomes []schema.HostOutcome) {
+	changed := map[string]bool{}
+	for _, o := range outcomes {
+		changed[o.ID] = o.Error == ""
+	}
+	isStale := func(m schema.Member) bool { return changed[m.ID] && m.Status != "failed" && !shows(m, change) }
+
+	ctx, cancel := context.WithTimeout(ctx, gossipTimeout)
+	defer cancel()
+	for slices.ContainsFunc(s.Members(), isStale) && wake.Wait(ctx, time.After(gossipPoll)) {
+	}
+}
+
+// shows reports whether the entry of a member reflects a change.
+func shows(m schema.Member, change schema.HostChange) bool {
+	if change.Data != nil {
+		// After an error, the data has been replaced, and both results are empty.
+		known, _ := new(schema.DataChange).Apply(m.Data)
+		wanted, _ := change.Data.Apply(m.Data)
+		return bytes.Equal(known, wanted)
+	}
+
+	wantsTasks := m.Available || m.Reason != "" // a reason means that only the state of the host keeps tasks away
+	isWorker := slices.Contains(m.Roles, string(membership.RoleWorker))
+	return !isWorker || wantsTasks == (!change.Drain && *change.Available.Available)
+}
