@@ -3,12 +3,12 @@ package query
 import (
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/expr-lang/expr/ast"
-
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // version is the value of version(x): the decimal digits of each component, without leading zeros.
@@ -16,7 +16,7 @@ import (
 type version []string
 
 // versionNumbers finds the first dotted number, as in v1.2.3-rc1 or "Python 3.10.4".
-var versionNumbers = text.MustCompile(`[0-9]+(\.[0-9]+)*`)
+var versionNumbers = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9]+(\.[0-9]+)*`) })
 
 func parseVersion(s string) (v version, ok bool) {
 	numbers := versionNumbers().FindString(s)

@@ -22,7 +22,7 @@ func TestLeaveReturnsWhenStateDirectoryIsFree(t *testing.T) {
 	old := busyAgent(t, l, h, "-drain-timeout", "2s")
 
 	old.call("leave").want(t, 0, "")
-	if r := h.scagent("members"); r.status == 0 {
+	if r := old.call("info"); r.status == 0 {
 		t.Errorf("%s\nwant no agent after leave", r)
 	}
 }

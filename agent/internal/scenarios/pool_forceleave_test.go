@@ -27,6 +27,7 @@ func TestForceLeaveRemovesMemberEverywhere(t *testing.T) {
 		listed := func(i int) bool {
 			return slices.ContainsFunc(c.Agent(i).APIMembers(), func(m api.Member) bool { return m.Name == "n3" })
 		}
+		//lint:ignore SA1019 the method is released, and must keep working
 		if _, err := c.Agent(1).ForceLeave("n3"); !errors.Is(err, membership.ErrPresent) {
 			t.Errorf("ForceLeave of a member that is alive = %v, want ErrPresent", err)
 		}
@@ -35,6 +36,7 @@ func TestForceLeaveRemovesMemberEverywhere(t *testing.T) {
 		if !listed(1) || !listed(2) {
 			t.Fatal("a member that failed is not listed")
 		}
+		//lint:ignore SA1019 the method is released, and must keep working
 		if m, err := c.Agent(1).ForceLeave("n3"); err != nil || m.Name != "n3" || m.Status != "failed" {
 			t.Fatalf("ForceLeave = %+v, %v", m, err)
 		}
@@ -70,6 +72,7 @@ func TestFailedWorkerIsNamedUntilForceLeave(t *testing.T) {
 					t.Errorf("%v after the failure Submit for %+v that expects all = %v, want ErrNoMatch and the remedy", after, target, err)
 				}
 			}
+			//lint:ignore SA1019 the method is released, and must keep working
 			if _, err := c.Agent(1).ForceLeave("n3"); err != nil {
 				t.Fatal(err)
 			}

@@ -39,7 +39,12 @@ func TestOptionsFileTakesListsForRepeatableFlags(t *testing.T) {
 
 	for _, f := range []*cmdflag.Set{cmdflag.New(submit.Flags, &submit.Options{}), cmdflag.New(mapFlags, &mapOptions{})} {
 		for _, name := range f.Names() {
-			cmdtest.WriteText(t, "o", `{"`+name+`": []}`)
+			list := "[]"
+			if name == "on" { // which must not be empty
+				list = `["n1"]`
+			}
+
+			cmdtest.WriteText(t, "o", `{"`+name+`": `+list+`}`)
 			err := f.Preset([]string{"-options", "o"})
 
 			want := strings.Contains(f.Std.Lookup(name).Usage, "(repeatable") && name != "join"

@@ -91,6 +91,7 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-options options.json", effect: setsVariableInFile},
 	{flags: "-dir /", effect: func(j *job) { j.directory = "/" }},
 	{flags: "-own-home"},
+	{flags: "-host-home"},
 	{flags: "-image mine", effect: sendsPrograms},
 	{flags: "-image mine -image-in ROOT/" + addedDir + " -image-exclude ROOT/" + excludedDir, effect: sendsChosenPrograms},
 	{flags: "-setup prepare -setup-in recipe -setup-timeout 1m -setup-copy", effect: setsUpFromRecipe},

@@ -155,6 +155,7 @@ func CompressQuickly(frames []byte) []byte {
 
 	stored := make([]byte, headBytes+s2.MaxEncodedLen(len(frames)))
 	binary.BigEndian.AppendUint32(append(stored[:0], quickMark...), crc32.ChecksumIEEE(frames))
+	//lint:ignore SA1019 S2 is the stored format, which earlier releases must be able to read
 	return stored[:headBytes+len(s2.Encode(stored[headBytes:], frames))]
 }
 
