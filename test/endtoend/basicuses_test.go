@@ -28,9 +28,9 @@ func TestTrackerIsReachedByItsName(t *testing.T) {
 
 	l.run(t, "without a secret, the cure comes first", func(t *testing.T) {
 		open := far.agent("-join", "tracker.host")
-		open.err.await(t, "membership: to join, give all nodes one secret")
+		open.err.await(t, "membership: to join, give all hosts one secret")
 
-		if r := open.call("members"); !strings.Contains(r.stderr, "has not joined tracker.host: give all nodes one secret") {
+		if r := open.call("members"); !strings.Contains(r.stderr, "has not joined tracker.host: give all hosts one secret") {
 			t.Errorf("%s\nwant the cure", r)
 		}
 	})

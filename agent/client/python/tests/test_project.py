@@ -214,7 +214,7 @@ class FilesTest(ProjectCase):
                 except ValueError as error:
                     print(error)
         """)
-        self.assertEqual(output.count("only relative paths"), 1, output)
+        self.assertEqual(output.count("use relative paths"), 1, output)
         self.assertRegex(output, "the graph has the path .*/p/data")
 
     def test_project_must_be_a_directory(self) -> None:
