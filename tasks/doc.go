@@ -40,7 +40,8 @@
 // # Delivery
 //
 // Delivery is at least once. If a worker is lost, its tasks restart on other workers, so
-// a task may run twice. [Options.Attempts] limits the number of starts, to 3 by default.
+// a task may run twice. [Options.Attempts] limits how often a task is started when its
+// workers are lost, to 3 by default.
 //
 // For at-most-once delivery, set Attempts to 1. If the worker is then lost after the task
 // may have started, the task ends in [StateLost] instead of restarting. A task that ran
