@@ -29,8 +29,8 @@ type availableOptions struct {
 }
 
 func availableFlags(o *availableOptions, f *cmdflag.Set) {
-	f.Bool(&o.now, "now", "with off: stop the running tasks, so that they run elsewhere, and wait until they have ended")
-	f.Duration(&o.period, "for", "with off: become available again after `DURATION`, such as 2h")
+	f.Bool(&o.now, "now", "with off, stop running tasks so that they restart elsewhere, and wait until they have stopped")
+	f.Duration(&o.period, "for", "with off, become available again after `DURATION`, such as 2h")
 	o.define(f)
 
 	f.Finish = func(operands []string) error {

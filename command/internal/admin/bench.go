@@ -35,10 +35,10 @@ func benchFlags(o *benchOptions, f *cmdflag.Set) {
 	r.Inflight = api.DefaultBenchInflight
 	r.Size = api.DefaultBenchSizeBytes
 
-	f.Words(&r.Only, "only", "`GROUP,…`: measure only these groups, out of "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
-	f.Int(&r.N, "n", "measure each figure with `N` tasks, and fanout with N runs; not for payloads (default: as many as fit into one or two seconds)")
-	f.Int(&r.Inflight, "inflight", "run `N` tasks at once for throughput and command")
-	f.Add((*cmdflag.SizeValue)(&r.Size), "size", "use payloads of `BYTES`, such as 1000000, 64KiB, 64MiB or 1GiB")
+	f.Words(&r.Only, "only", "`GROUP,…`: measure only these groups; the choices are "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
+	f.Int(&r.N, "n", "use `N` tasks for each measurement, or N runs for fanout; does not apply to payload (default: as many as fit into one or two seconds)")
+	f.Int(&r.Inflight, "inflight", "run `N` tasks at once when measuring throughput and command")
+	f.Add((*cmdflag.SizeValue)(&r.Size), "size", "set the payload size to `BYTES`, such as 1000000, 64KiB, 64MiB or 1GiB")
 	f.Text(&r.Where, "where", "use only workers that match `EXPR`, see: scagent help query")
 	o.Common.Define(f)
 	o.local.Define(f)

@@ -32,8 +32,8 @@ type cacheOptions struct {
 
 func cacheFlags(o *cacheOptions, f *cmdflag.Set) {
 	o.wait = 3 * time.Second
-	f.Bool(&o.request.Clear, "clear", "remove the entries that are not in use")
-	f.Hosts(&o.request.On, "on", "`NAME,…`: select these hosts, by name, id or pattern (repeatable)")
+	f.Bool(&o.request.Clear, "clear", "delete the entries that are not in use")
+	f.Hosts(&o.request.On, "on", "`NAME,…`: select these hosts, by name, ID or pattern (repeatable)")
 	f.Bool(&o.request.All, "all", "select all hosts")
 	o.Common.Define(f)
 	o.local.Define(f)

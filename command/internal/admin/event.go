@@ -45,12 +45,12 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 
 	f.StartGroup("Receivers")
 	f.Bool(&o.target.All, "all", "send to all members, which is the default")
-	f.Hosts(&o.target.On, "on", "`NAME,…`: send to these members, by name, id or pattern (repeatable)")
+	f.Hosts(&o.target.On, "on", "`NAME,…`: send to these members, by name, ID or pattern (repeatable)")
 	f.Text(&o.target.Where, "where", "send to the members that match `EXPR`, see: scagent help query")
 	f.Hosts(&o.target.Except, "except", "`NAME,…`: do not send to these members (repeatable)")
 	f.StartGroup("Replies")
 	f.Bool(&o.send.Request, "request", "wait for replies, and print them")
-	f.Duration(&o.timeout, "timeout", "wait for replies for at most `DURATION`")
+	f.Duration(&o.timeout, "timeout", "wait up to `DURATION` for replies")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

@@ -20,7 +20,7 @@ type hostOptions struct {
 }
 
 func (o *hostOptions) define(f *cmdflag.Set) {
-	f.Hosts(&o.hosts, "on", "`NAME,…`: act on these hosts instead of this one, by name, id or pattern; @FILE reads the names from a file (repeatable)")
+	f.Hosts(&o.hosts, "on", "`NAME,…`: act on these hosts instead of this one. Give names, IDs or patterns, or @FILE to read them from a file (repeatable)")
 	o.Common.Define(f)
 }
 

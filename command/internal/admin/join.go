@@ -91,7 +91,7 @@ type joinPoolOptions struct {
 }
 
 func joinFlags(o *joinPoolOptions, f *cmdflag.Set) {
-	f.Bool(&o.now, "now", "with a CODE: interrupt running tasks instead of waiting for them")
+	f.Bool(&o.now, "now", "with a CODE, interrupt running tasks instead of waiting for them")
 	o.Common.Define(f)
 	f.Finish = func(operands []string) error {
 		o.invited = slices.ContainsFunc(operands, func(s string) bool { return s == "-" || invite.IsCode(s) })

@@ -31,10 +31,10 @@ type keepOptions struct {
 
 func keepFlags(o *keepOptions, f *cmdflag.Set) {
 	o.wait = 5 * time.Minute
-	f.Bool(&o.None, "none", "stop using keepers; all their jobs must have ended, and all their files must be fetched")
-	f.Bool(&o.Recover, "recover", "continue with this host as the only keeper, after the others were lost permanently")
-	f.Bool(&o.yes, "yes", "with -recover, do not ask")
-	f.Duration(&o.wait, "wait", "wait up to `DURATION` until all keepers are up to date")
+	f.Bool(&o.None, "none", "stop using keepers; their jobs must all have finished, and you must have fetched all their files")
+	f.Bool(&o.Recover, "recover", "continue with this host as the only keeper, after the others have been lost permanently")
+	f.Bool(&o.yes, "yes", "with -recover, do not ask for confirmation")
+	f.Duration(&o.wait, "wait", "wait up to `DURATION` for all keepers to be up to date")
 	o.Common.Define(f)
 
 	f.Finish = func(hosts []string) error {

@@ -31,7 +31,7 @@ type removeOptions struct {
 }
 
 func removeFlags(o *removeOptions, f *cmdflag.Set) {
-	f.Bool(&o.yes, "yes", "do not ask")
+	f.Bool(&o.yes, "yes", "do not ask for confirmation")
 	o.Common.Define(f)
 	f.Finish = func(hosts []string) error {
 		if len(hosts) == 0 {

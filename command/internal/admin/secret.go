@@ -30,8 +30,8 @@ type secretOptions struct {
 }
 
 func secretFlags(o *secretOptions, f *cmdflag.Set) {
-	f.Bool(&o.now, "now", "with rotate: reject the old secret at once; then you must copy the new one to all nodes")
-	f.Text(&o.file, "secret-file", "use `FILE` for the secret (default: $SCAGENT_SECRET_FILE, else /etc/scagent/secret for root, ~/.config/scagent/secret for others)")
+	f.Bool(&o.now, "now", "with rotate, reject the old secret immediately; you must then copy the new one to every host yourself")
+	f.Text(&o.file, "secret-file", "use `FILE` as the secret file (default: $SCAGENT_SECRET_FILE if set, otherwise /etc/scagent/secret for root and ~/.config/scagent/secret for other users)")
 	f.Finish = func(operands []string) error { return checkSecretOperands(operands, o.now) }
 }
 

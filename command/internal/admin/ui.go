@@ -31,8 +31,8 @@ type uiOptions struct {
 
 func uiFlags(o *uiOptions, f *cmdflag.Set) {
 	o.http = "127.0.0.1:0"
-	f.Bool(&o.noOpen, "no-open", "print the address without opening it")
-	f.Text(&o.http, "http", "serve the page at `ADDRESS`, 127.0.0.1:PORT; port 0 means any free port")
+	f.Bool(&o.noOpen, "no-open", "print the address without opening a browser")
+	f.Text(&o.http, "http", "serve the page at `ADDRESS`, in the form 127.0.0.1:PORT; port 0 means any free port")
 	o.Common.Define(f)
 }
 

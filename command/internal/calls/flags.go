@@ -30,19 +30,19 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	f.Finish = o.check
 
 	o.CalleeFlags(f)
-	f.Text(&o.version, "interpreter-version", "use only interpreters of `VERSION`, such as 3.12")
-	f.Text(&o.resultsDir, "results", "let functions return bytes, and write these to files in `DIR`")
-	f.Bool(&o.streams, "stream", "pass on what calls print while they run")
-	f.Text(&o.job, "job", "make no calls, and give the answers of the detached job `ID`")
-	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, id or pattern (repeatable)")
+	f.Text(&o.version, "interpreter-version", "use only interpreters whose version is `VERSION`, such as 3.12")
+	f.Text(&o.resultsDir, "results", "let functions return bytes, which are written to files in `DIR`")
+	f.Bool(&o.streams, "stream", "forward the output of calls while they run")
+	f.Text(&o.job, "job", "return the results of the detached job `ID` instead of making calls")
+	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, ID or pattern (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
-	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which talks to no other host")
+	f.Bool(&o.Local.Private, "local", "run on a private agent inside this process, which contacts no other host")
 	o.borrowFlags(f)
 
 	f.StartGroup("Limits and retries")
 	f.Int(&o.AtOnce, "j", "run at most `N` calls at once; with -local, the agent has N slots")
 	o.HowFlags(f)
-	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle, start slow calls a second time, as scagent map does")
+	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle, start a second copy of slow calls, as scagent map does")
 
 	o.DefineAddr(f)
 	o.Local.Define(f)

@@ -15,14 +15,14 @@ func (o *Common) Shared() *Common { return o }
 func (o *Common) Define(f *cmdflag.Set) {
 	o.DefineAddr(f)
 	f.Bool(&o.JSON, "json", "print JSON")
-	f.Bool(&o.Quiet, "q", "print no messages except errors and notices of lost data")
+	f.Bool(&o.Quiet, "q", "print no messages except errors and warnings about lost data")
 }
 
 // DefineAddr defines -addr alone, for commands without -json and -q.
 func (o *Common) DefineAddr(f *cmdflag.Set) {
 	o.Flags = f
 	f.StartGroup("Common")
-	f.Text(&o.Addr, "addr", "use the agent's API at `ADDRESS`: unix:///PATH or http://127.0.0.1:PORT (default: SCAGENT_ADDR, else this user's agent, else the system's)")
+	f.Text(&o.Addr, "addr", "connect to the agent at `ADDRESS`, either unix:///PATH or http://127.0.0.1:PORT (default: SCAGENT_ADDR if set, then your own agent, then the system's agent)")
 }
 
 // Report prints the outcome of a command: v with -json, else a message unless -q is set.

@@ -53,8 +53,8 @@ type options struct {
 
 func defineFlags(o *options, f *cmdflag.Set) {
 	o.logLevel = "WARN"
-	f.Bool(&o.keep, "keep", "keep the cluster running until ^C, and print how to use it")
-	f.Choice(&o.logLevel, "log-level", "`TRACE|DEBUG|INFO|WARN|ERR`: log this level and the higher ones to standard error")
+	f.Bool(&o.keep, "keep", "keep the pool running until you press Ctrl-C, and print how to use it")
+	f.Choice(&o.logLevel, "log-level", "`TRACE|DEBUG|INFO|WARN|ERR`: log messages of this level and above to standard error")
 }
 
 // runDemo runs a small cluster inside this process.

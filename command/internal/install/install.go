@@ -50,11 +50,11 @@ func installFlags(o *installOptions, f *cmdflag.Set) {
 	f.Finish = o.check
 	f.Bool(&o.dryRun, "dry-run", "print the commands for each host, without connecting to it")
 	f.Int(&o.parallel, "j", "install on `N` hosts at once")
-	f.List(&o.binaries, "binary", "install the program at `PATH` on the hosts that can run it: a file, an archive of a release, or a directory of these (repeatable)")
-	f.Text(&o.prefix, "prefix", "install the program in `DIR`/bin instead of /usr/local/bin, for hosts with a read-only /usr")
-	f.Text(&o.secretFile, "secret-file", "install `FILE` as the secret (default: the secret of this host, see: scagent help secret)")
-	f.Bool(&o.noSecret, "no-secret", "install no secret; an existing one stays")
-	f.Bool(&o.guest, "guest", "add -guest to the options of the agents, so that tasks yield to the users of the hosts")
+	f.List(&o.binaries, "binary", "install the binary at `PATH` on the hosts that can run it; PATH can also be a release archive, or a directory of binaries and archives (repeatable)")
+	f.Text(&o.prefix, "prefix", "install the binary in `DIR`/bin instead of /usr/local/bin, for hosts with a read-only /usr")
+	f.Text(&o.secretFile, "secret-file", "install `FILE` as the secret (default: this host's secret, see: scagent help secret)")
+	f.Bool(&o.noSecret, "no-secret", "do not install a secret; a host that already has one keeps it")
+	f.Bool(&o.guest, "guest", "add -guest to the agents' options, so that tasks yield to the people using those hosts")
 	f.Text(&o.ssh, "ssh", "connect with `COMMAND`, such as 'ssh -F FILE'")
 	o.Common.Define(f)
 }

@@ -13,9 +13,9 @@ import (
 
 // CalleeFlags defines -py, -node and -interpreter.
 func (o *Program) CalleeFlags(f *cmdflag.Set) {
-	f.Text(&o.python, "py", "`FILE:FUNCTION`: call this Python function in a process that stays warm. FILE is sent; arguments and results are JSON, as for -js")
-	f.Text(&o.node, "node", "`FILE[:EXPORT]`: call this function of a module for Node.js, as -py does; without EXPORT, call its default export")
-	f.Text(&o.interpreter, "interpreter", "run the file with `PROGRAM`; with -shell, run the line with that shell, such as bash")
+	f.Text(&o.python, "py", "`FILE:FUNCTION`: upload FILE and call this Python function, in a process that is reused between calls. Arguments and results are JSON, as with -js")
+	f.Text(&o.node, "node", "`FILE[:EXPORT]`: like -py, but call a function in a Node.js module; without EXPORT, call the default export")
+	f.Text(&o.interpreter, "interpreter", "run the file with `PROGRAM`; with -shell, use PROGRAM as the shell, such as bash")
 }
 
 // HasCallee reports whether -py or -node was given.

@@ -36,8 +36,8 @@ func (o *Environment) setDir(dir string) error {
 
 // inImageFlags defines the flags that need -image.
 func (o *Environment) inImageFlags(f *cmdflag.Set) {
-	f.Bool(&o.image.entrypoint, "entrypoint", "run as docker run does: pass the command to the image's ENTRYPOINT, in its WORKDIR, with -own-home. -image without a command implies it, and runs the image's CMD")
-	f.Add(cmdflag.FuncValue(o.addMount), "mount", "`DIR[:PATH]`: mount the worker's directory DIR read-only in the image, at PATH if that is given; workers without DIR get no task (repeatable)")
+	f.Bool(&o.image.entrypoint, "entrypoint", "behave like docker run: pass the command to the image's ENTRYPOINT, start in its WORKDIR, and use -own-home. If you give -image without a command, this option is implied and the image's CMD runs")
+	f.Add(cmdflag.FuncValue(o.addMount), "mount", "`DIR[:PATH]`: mount the worker's directory DIR read-only inside the image, at PATH if you give one; workers that lack DIR are skipped (repeatable)")
 }
 
 // addMount reads DIR[:PATH].

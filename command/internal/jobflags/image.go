@@ -32,7 +32,7 @@ type imageOption struct {
 
 // ImageFlag defines -image, and the flags that choose its files.
 func (o *Environment) ImageFlag(f *cmdflag.Set) {
-	f.Text(&o.image.name, "image", "`mine|REF|FILE.tar`: run with the programs of this host (mine), or in a container image from a registry or from docker save. This command fetches that once, with your credentials; workers need Linux, but no registry and no Docker")
+	f.Text(&o.image.name, "image", "`mine|REF|FILE.tar`: run with this host's programs (mine), or in a container image from a registry or from docker save. scagent fetches the image once, on this host and with your credentials. Workers need Linux, but not Docker or access to the registry")
 	o.mineFlags(f)
 }
 

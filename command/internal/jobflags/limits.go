@@ -24,16 +24,16 @@ type Limits struct {
 // HowFlags defines the flags for retries, limits and priority.
 func (o *Limits) HowFlags(f *cmdflag.Set) {
 	f.Duration(&o.RunOptions.Timeout, "timeout", "stop an attempt after `DURATION` (default: no limit)")
-	f.Duration(&o.RunOptions.Grace, "grace", "when a task is stopped, wait `DURATION` between SIGTERM and SIGKILL. ^C sends SIGINT first, so a task that saves must trap INT too (default: 5s)")
-	f.Int(&o.RunOptions.Attempts, "attempts", "start the task at most `N` times if workers are lost; with 1, a lost task is not started again")
-	f.Int(&o.RunOptions.Retry, "retry", "run a failed task again, up to `N` times")
-	f.Duration(&o.RunOptions.RetryWait, "retry-wait", "wait `DURATION` before the first retry, twice as long before the next, and so on")
-	f.Duration(&o.RunOptions.KeepFailed, "keep-failed", "keep the directory of a failed task on its worker for `DURATION`, to enter it with scagent exec; 0 keeps none")
-	f.Duration(&o.RunOptions.GiveUp, "give-up", "wait up to `DURATION` for a worker that is away, if no other may run the task; without -detach, the default for a failed worker is 1m")
-	f.Int(&o.RunOptions.Priority, "priority", "start tasks with a larger `N` first")
-	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "`N|all`: use N slots of the worker, or all of them; with 0 the task starts at once, even if all slots are busy (default: 1)")
-	f.Add(cmdflag.ResourcesValue{To: &o.need}, "need", "`NAME=N`: wait for this amount of a worker's resource and hold it, such as gpu=1 or memory=8GB (repeatable)")
-	f.Text(&o.RunOptions.Name, "name", "show `NAME` in lists instead of the command; your commands also accept it as the id of the job")
+	f.Duration(&o.RunOptions.Grace, "grace", "when stopping a task, wait `DURATION` between SIGTERM and SIGKILL. Ctrl-C sends SIGINT first, so a task that saves its work on exit must trap INT too (default: 5s)")
+	f.Int(&o.RunOptions.Attempts, "attempts", "if workers are lost, start the task at most `N` times in total; with 1, a lost task is not restarted")
+	f.Int(&o.RunOptions.Retry, "retry", "rerun a failed task up to `N` times")
+	f.Duration(&o.RunOptions.RetryWait, "retry-wait", "wait `DURATION` before the first retry, and double the delay for each further retry")
+	f.Duration(&o.RunOptions.KeepFailed, "keep-failed", "keep a failed task's directory on its worker for `DURATION`, so that you can inspect it with scagent exec; 0 turns this off")
+	f.Duration(&o.RunOptions.GiveUp, "give-up", "if the only worker that may run a task is offline, wait up to `DURATION` for it to return; the default is only 1m if the worker has failed and you did not use -detach")
+	f.Int(&o.RunOptions.Priority, "priority", "set the job's priority to `N`; tasks with a higher priority start first")
+	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "`N|all`: make each task occupy N of the worker's slots, or all of them; with 0, the task starts immediately, even if every slot is busy (default: 1)")
+	f.Add(cmdflag.ResourcesValue{To: &o.need}, "need", "`NAME=N`: reserve this amount of a resource on the worker, such as gpu=1 or memory=8GB; the task waits until it is free (repeatable)")
+	f.Text(&o.RunOptions.Name, "name", "call the job `NAME`; lists show it instead of the command, and you can use it in place of the job's ID")
 }
 
 // setSlots reads -slots.
@@ -57,14 +57,14 @@ func (o *Limits) PaceFlags(f *cmdflag.Set, what string) {
 	}
 
 	f.Add(cmdflag.FuncValue(setHalt), "halt",
-		"`now|soon,fail=N|N%`: start no more "+what+" after N failures. With now, running tasks are stopped; with soon, they may end. success=N and done=N count successful and ended tasks instead. N% is a share of all "+what+" (default: never)")
-	f.Duration(&o.Pause, "pause", "wait `DURATION` after the end of a task before the next starts in its place; without -j, one task runs at a time")
+		"`now|soon,fail=N|N%`: stop starting new "+what+" after N failures. With now, running tasks are stopped; with soon, they are allowed to finish. Use success=N or done=N to count successful or finished tasks instead. N% is a percentage of all "+what+" (default: never)")
+	f.Duration(&o.Pause, "pause", "after a task finishes, wait `DURATION` before starting the next one in its place; without -j, tasks run one at a time")
 }
 
 // ReuseFlag defines -reuse and -renew.
 func (o *Limits) ReuseFlag(f *cmdflag.Set) {
-	f.Bool(&o.RunOptions.Reuse, "reuse", "deliver the earlier result of a task that has succeeded with -reuse, and with the same command, variables and file contents. -dry-run then prints only what would run")
-	f.Bool(&o.RunOptions.Renew, "renew", "run the tasks, and replace their results for -reuse, as after a change that it cannot see. Implies -reuse")
+	f.Bool(&o.RunOptions.Reuse, "reuse", "if a task has already succeeded with -reuse and the same command, environment variables and file contents, return that result instead of running it again. With -dry-run, print only the tasks that would run")
+	f.Bool(&o.RunOptions.Renew, "renew", "rerun the tasks and replace their stored results, for example after a change that -reuse cannot detect. Implies -reuse")
 }
 
 // Need returns the resources of -need.

@@ -21,8 +21,8 @@ import (
 
 // mineFlags defines the flags that need -image mine.
 func (o *Environment) mineFlags(f *cmdflag.Set) {
-	f.List(&o.image.include, "image-in", "add `PATH` of this host to -image mine, with its private files (repeatable)")
-	f.List(&o.image.exclude, "image-exclude", "leave `PATH` out of -image mine (repeatable)")
+	f.List(&o.image.include, "image-in", "add `PATH` on this host to -image mine, including any private files in it (repeatable)")
+	f.List(&o.image.exclude, "image-exclude", "exclude `PATH` from -image mine (repeatable)")
 }
 
 // checkMine rejects flags that need or exclude -image mine.

@@ -21,11 +21,11 @@ type Placement struct {
 
 // ChooseFlags defines the flags of submit and map that choose among the workers.
 func (o *Job) ChooseFlags(f *cmdflag.Set) {
-	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true, or has a larger value")
+	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true or has a larger value")
 	f.Hosts(&o.Target.Except, "except", "`NAME,…`: do not run on these workers; db1 also excludes db1.example.com (repeatable)")
 	f.Bool(&o.Target.Trusted, "trusted", "do not run on hosts that have only a worker token")
-	f.Bool(&o.Target.Force, "force", "with -on, also use workers that were set unavailable")
-	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` while no worker matches a new task")
+	f.Bool(&o.Target.Force, "force", "with -on, also use workers that are marked unavailable")
+	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "if no worker matches a new task, wait up to `DURATION` for one")
 }
 
 // NeedsMembers reports whether ResolveHosts has to know all members.

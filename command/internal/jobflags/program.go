@@ -31,7 +31,7 @@ type Program struct {
 
 // FileFlag defines -file.
 func (o *Program) FileFlag(f *cmdflag.Set) {
-	f.Text(&o.Script, "file", "send the file `PATH` and run it, by its #! line or its extension")
+	f.Text(&o.Script, "file", "upload the file `PATH` and run it, choosing the interpreter from its #! line or its extension")
 	f.ScriptFlag = "file"
 }
 

@@ -36,12 +36,12 @@ type ProjectOptions struct {
 // ProjectFlags defines the flags with which a line runs as it does here.
 func (o *Job) ProjectFlags(f *cmdflag.Set) {
 	f.StartGroup("Your directory")
-	f.Bool(&o.project, "project", "run each task in a copy of the current directory; if it succeeds, its changes arrive here. Implies -trusted")
-	f.Bool(&o.always, "always", "apply the changes of a task with -project whatever its exit status")
-	f.List(&o.discard, "discard", "do not bring back changes to files that match `PATTERN`, such as a cache that every task rewrites; the syntax is that of -exclude (repeatable)")
-	f.Text(&o.projectRoot, "project-root", "send `DIR`, a directory above this one, and start at this place in it. Implies -project")
-	f.Add(&o.projectMax, "project-max", "refuse a project above `SIZE`; if it is given, a task whose changes exceed it fails")
-	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which needs no pool")
+	f.Bool(&o.project, "project", "run each task in a copy of the current directory, and apply its changes to your directory if it succeeds. Implies -trusted")
+	f.Bool(&o.always, "always", "with -project, apply a task's changes whatever its exit status")
+	f.List(&o.discard, "discard", "discard changes to files that match `PATTERN`, such as a cache that every task rewrites; patterns work as in -exclude (repeatable)")
+	f.Text(&o.projectRoot, "project-root", "upload `DIR`, a directory above the current one, but still run the command in your current subdirectory. Implies -project")
+	f.Add(&o.projectMax, "project-max", "refuse to upload a project larger than `SIZE`; if you set this explicitly, a task also fails if its changes exceed SIZE")
+	f.Bool(&o.Local.Private, "local", "run on this host without a pool, using a private agent inside this process")
 }
 
 // HasProject reports whether -project was given or implied.

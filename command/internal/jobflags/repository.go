@@ -30,9 +30,9 @@ const gitTimeout = 10 * time.Second
 func (o *Program) GitFlags(f *cmdflag.Set) {
 	f.Text(&o.Git, "git", "`URL|USER/REPO`: run the command inside this repository")
 	f.Text(&o.ref, "ref", "check out the branch, tag or commit `REF`")
-	f.Bool(&o.noSubs, "no-submodules", "do not fetch the submodules of the repository")
-	f.List(&o.pre, "pre", "run the shell `LINE` before the command (repeatable)")
-	f.List(&o.post, "post", "run the shell `LINE` after the command (repeatable)")
+	f.Bool(&o.noSubs, "no-submodules", "do not fetch the repository's submodules")
+	f.List(&o.pre, "pre", "run the shell command `LINE` before the main command (repeatable)")
+	f.List(&o.post, "post", "run the shell command `LINE` after the main command (repeatable)")
 }
 
 // CheckGit checks the combination of the flags of GitFlags.

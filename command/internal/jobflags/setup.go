@@ -27,10 +27,10 @@ var (
 
 // setupFlags defines the flags of a setup.
 func (o *Job) setupFlags(f *cmdflag.Set) {
-	f.Text(&o.Setup.Line, "setup", "run the shell `LINE` once on each worker, such as 'npm ci'; each task starts in its own copy of the directory in which LINE has run. Workers on which it fails get no tasks. To read its output: scagent logs -stream setup")
-	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "`FILE|GLOB[:NAME]`: give the setup only these files or directories, so that it runs again only when they change; tasks get them too (repeatable; default: all -in that the tasks share, and the commit of -git)")
-	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION` (default: that of -timeout)")
-	f.Bool(&o.Setup.copy, "setup-copy", "give each task a plain copy of the setup in place of an overlay; slower, but ssh, set-id programs and docker run -v work in it")
+	f.Text(&o.Setup.Line, "setup", "run the shell command `LINE`, such as 'npm ci', once on each worker, and start each task in its own copy of the resulting directory. Workers on which the setup fails get no tasks. To see its output, use scagent logs -stream setup")
+	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "`FILE|GLOB[:NAME]`: give the setup only these files or directories, so that changes to other files do not make it run again; tasks get them too (repeatable; default: the -in files that all tasks share, and the -git commit)")
+	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION` (default: the same as -timeout)")
+	f.Bool(&o.Setup.copy, "setup-copy", "give each task a plain copy of the setup's directory instead of an overlay mount; this is slower, but lets ssh, set-id programs and docker run -v work")
 }
 
 // AddSetupInput reads a value of -setup-in, as AddInput and AddJobInput do. It needs the jobs of -after.

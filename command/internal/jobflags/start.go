@@ -55,12 +55,12 @@ func (o *Job) LastingFlag() string {
 // StartFlags defines the flags of Start.
 func (o *Job) StartFlags(f *cmdflag.Set) {
 	f.StartGroup("When")
-	f.Words(&o.after, "after", "`ID,…`: start when these tasks or jobs have ended with 0; if one has not, this job is cancelled. An ID may be last, or the -name of a job. -in ID:GLOB gives it their files (repeatable)")
-	f.Words(&o.afterAny, "after-any", "`ID,…`: start when these tasks or jobs have ended in any way (repeatable)")
-	f.Text(&o.At, "at", "`TIME|+DURATION`: start at this time in the zone of this host, such as 22:00 or 2026-12-24T06:00, or after this delay, such as +2h. Implies -detach")
-	f.Text(&o.Every, "every", "`DURATION|'CRON'`: repeat the job at this interval, such as 15m, or at these times, such as '0 2 * * 1-5'. A run is skipped if the previous one has not ended. Implies -detach")
-	f.Text(&o.RunOptions.Key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
-	f.Add(cmdflag.FuncValue(o.addLimits), "limit", "`NAME=N[/DURATION]`: start a task only while fewer than N tasks of all jobs with this NAME are running, or have started within DURATION; for example api=5 or mail=10/1s (repeatable)")
+	f.Words(&o.after, "after", "`ID,…`: start once these tasks or jobs have exited with 0, and cancel this job if any of them does not. An ID can also be \"last\" or a job's -name. To use their files, add -in ID:GLOB (repeatable)")
+	f.Words(&o.afterAny, "after-any", "`ID,…`: start once these tasks or jobs have finished, whether or not they succeeded (repeatable)")
+	f.Text(&o.At, "at", "`TIME|+DURATION`: start at a time in this host's time zone, such as 22:00 or 2026-12-24T06:00, or after a delay, such as +2h. Implies -detach")
+	f.Text(&o.Every, "every", "`DURATION|'CRON'`: repeat the job at an interval, such as 15m, or on a cron schedule, such as '0 2 * * 1-5'. A run is skipped if the previous one has not finished. Implies -detach")
+	f.Text(&o.RunOptions.Key, "key", "avoid duplicates: if a job with the same `KEY` is waiting, is running or has succeeded, use that job instead of submitting a new one")
+	f.Add(cmdflag.FuncValue(o.addLimits), "limit", "`NAME=N[/DURATION]`: share a limit between all jobs that use this NAME. A task starts only if fewer than N of their tasks are running or, with DURATION, have started within that time; for example, api=5 or mail=10/1s (repeatable)")
 }
 
 // addLimits reads one -limit.
@@ -82,7 +82,7 @@ func (o *Job) addLimits(text string) error {
 
 // DetachFlag defines -detach and -keep.
 func (o *Start) DetachFlag(f *cmdflag.Set) {
-	f.Bool(&o.Detach, "detach", "print the id, and do not wait for the end; tasks start only while this host is on, unless the pool has keepers. Files of -out are kept for 7 days: scagent fetch ID")
+	f.Bool(&o.Detach, "detach", "run the job in the background, and print its ID. Unless the pool has keepers, tasks start only while this host is on. The -out files are kept for 7 days; download them with scagent fetch ID")
 	f.Choice(&o.keepAt, "keep", "`here`: keep a detached job on this host, even if the pool has keepers")
 }
 

@@ -12,8 +12,8 @@ import (
 
 // EnvFlags defines -env and -secret-env.
 func (o *Environment) EnvFlags(f *cmdflag.Set) {
-	f.Add(cmdflag.FuncValue(o.addEnv), "env", "`K=V|K`: set the environment variable K to V; K alone gets its value from the environment of this command, so that process lists do not show it (repeatable)")
-	f.List(&o.secretNames, "secret-env", "pass the variable `K` of this command, such as a token, to the setup and the task. A new value needs no new setup, and errors show *** in its place (repeatable)")
+	f.Add(cmdflag.FuncValue(o.addEnv), "env", "`K=V|K`: set the environment variable K to V; K alone passes on its value from your environment, which keeps the value out of process lists (repeatable)")
+	f.List(&o.secretNames, "secret-env", "pass your environment variable `K`, such as a token, to the setup and the task. Changing its value does not rerun the setup, and errors show *** in place of the value (repeatable)")
 }
 
 func (o *Environment) addEnv(s string) error {

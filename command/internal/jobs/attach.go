@@ -36,11 +36,11 @@ type AttachOptions struct {
 
 func attachFlags(o *AttachOptions, f *cmdflag.Set) {
 	o.OutDir = "."
-	f.Bool(&o.Keep, "k", "print outputs in the order of the tasks (default: if the job had -k)")
-	f.Bool(&o.Lines, "lb", "print each line of a list when it is written, not the whole output when a task ends")
-	f.Bool(&o.Bar, "bar", "show the progress (default: for a list, on a terminal)")
-	f.Text(&o.Joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
-	f.Text(&o.OutDir, "out-dir", "write the files below `DIR`")
+	f.Bool(&o.Keep, "k", "print the output in task order (default: on if the job was submitted with -k)")
+	f.Bool(&o.Lines, "lb", "for a map job, print each line immediately instead of waiting for its task to finish")
+	f.Bool(&o.Bar, "bar", "show progress (default: on for a map job on a terminal)")
+	f.Text(&o.Joblog, "joblog", "log each finished task to `FILE`, one per line, with the same columns as GNU parallel's job log")
+	f.Text(&o.OutDir, "out-dir", "download the result files to `DIR`")
 	f.Bool(&o.Always, "always", alwaysUsage)
 	o.Common.Define(f)
 

@@ -29,9 +29,9 @@ type cancelOptions struct {
 }
 
 func cancelFlags(o *cancelOptions, f *cmdflag.Set) {
-	f.Bool(&o.all, "all", "cancel everything that was submitted to this agent; on a terminal, ask first")
-	f.Bool(&o.mine, "mine", "like -all, but only the jobs that this user has submitted on this host")
-	f.Bool(&o.kill, "kill", "kill running tasks at once, without their -grace; their files do not come back")
+	f.Bool(&o.all, "all", "cancel all jobs that were submitted to this agent; on a terminal, ask for confirmation first")
+	f.Bool(&o.mine, "mine", "like -all, but cancel only the jobs that you submitted on this host")
+	f.Bool(&o.kill, "kill", "kill running tasks immediately, without their -grace period; their result files are not returned")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

@@ -26,11 +26,11 @@ type changeOptions struct {
 func changeFlags(o *changeOptions, f *cmdflag.Set) {
 	var hold, release bool
 	var priority, atOnce int
-	f.Bool(&hold, "hold", "start no more tasks of the job; a schedule skips the runs that become due")
+	f.Bool(&hold, "hold", "stop starting the job's tasks; a held schedule skips any runs that become due")
 	f.Bool(&release, "release", "let a held job continue")
-	f.Int(&priority, "priority", "give the tasks that have not started the priority `N`, from -32768 to 32767; a larger N starts first")
-	f.Int(&atOnce, "j", "limit the tasks that run at once to `N`; 0 removes the limit")
-	f.Bool(&o.change.Detach, "detach", "let a followed job go on without its command, which then only watches; returns when the agent has the whole job")
+	f.Int(&priority, "priority", "set the priority to `N`, from -32768 to 32767, for tasks that have not started; tasks with a higher priority start first")
+	f.Int(&atOnce, "j", "run at most `N` tasks at once; 0 removes the limit")
+	f.Bool(&o.change.Detach, "detach", "move a foreground job to the background, so that the command that submitted it only watches; returns once the agent has the whole job")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

@@ -28,11 +28,11 @@ type FetchOptions struct {
 	Always bool
 }
 
-const alwaysUsage = "also apply the changes that failed tasks have made in the project"
+const alwaysUsage = "also apply the changes made by failed -project tasks"
 
 func fetchFlags(o *FetchOptions, f *cmdflag.Set) {
 	o.OutDir = "."
-	f.Text(&o.OutDir, "out-dir", "write the files below `DIR`")
+	f.Text(&o.OutDir, "out-dir", "download the result files to `DIR`")
 	f.Bool(&o.Always, "always", alwaysUsage)
 	o.Common.Define(f)
 	f.Finish = func(operands []string) error {

@@ -22,8 +22,8 @@ type listFilter struct {
 }
 
 func (l *listFilter) define(f *cmdflag.Set) {
-	f.Add(cmdflag.FuncValue(l.setOwner), "owner", "`USER[@HOST]`: list only the jobs of this user")
-	f.Add(cmdflag.FuncValue(l.setSince), "since", "`TIME|DURATION`: leave out jobs that have ended before this time, such as 18:00 or 2026-12-24, or longer ago, such as 12h")
+	f.Add(cmdflag.FuncValue(l.setOwner), "owner", "`USER[@HOST]`: list only this user's jobs")
+	f.Add(cmdflag.FuncValue(l.setSince), "since", "`TIME|DURATION`: hide jobs that finished before TIME, such as 18:00 or 2026-12-24, or more than DURATION ago, such as 12h")
 }
 
 func (l *listFilter) setOwner(s string) error {

@@ -19,7 +19,7 @@ type forgetOptions struct {
 }
 
 func forgetFlags(o *forgetOptions, f *cmdflag.Set) {
-	f.Bool(&o.force, "force", "also remove the job of another owner, and results that nobody has read")
+	f.Bool(&o.force, "force", "also delete other users' jobs, and results that nobody has read")
 	o.Common.Define(f)
 	f.Finish = CheckIDs
 }

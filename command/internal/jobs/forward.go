@@ -40,7 +40,7 @@ type forwardedPort struct {
 }
 
 func forwardFlags(o *forwardOptions, f *cmdflag.Set) {
-	f.Bool(&o.private, "private", "serve only the programs of your own user; needs Linux")
+	f.Bool(&o.private, "private", "accept connections only from programs that run as your user; requires Linux")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

@@ -32,10 +32,10 @@ type LogsOptions struct {
 
 func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 	o.Stream = "both"
-	f.Bool(&o.follow, "f", "continue with new output until the tasks end")
-	f.Add(cmdflag.FuncValue(o.setAttempt), "attempt", "print the output of attempt `N`, which may be an earlier one; for a job, print it for each task that has this attempt")
-	f.Choice(&o.Stream, "stream", "`stdout|stderr|both|setup`: print one stream, both, or the output of the setups")
-	f.Bool(&o.noPrefix, "no-prefix", "print no names before the lines of several tasks")
+	f.Bool(&o.follow, "f", "keep printing new output until the tasks finish")
+	f.Add(cmdflag.FuncValue(o.setAttempt), "attempt", "print the output of attempt `N`, which can be an earlier attempt; for a job, print it for each task that had such an attempt")
+	f.Choice(&o.Stream, "stream", "`stdout|stderr|both|setup`: print only stdout, only stderr, both, or the output of the job's setups")
+	f.Bool(&o.noPrefix, "no-prefix", "when printing several tasks, do not prefix each line with a name")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

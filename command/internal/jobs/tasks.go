@@ -38,16 +38,16 @@ type tasksOptions struct {
 
 func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 	o.limit = 50
-	f.Words(&o.states, "state", "`STATE,…`: list only tasks in these states, out of queued, running, done, failed, cancelled, lost", lists.Convert[string](states)...)
-	f.Bool(&o.mine, "mine", "list only the jobs that this user has submitted on this host")
+	f.Words(&o.states, "state", "`STATE,…`: list only tasks in these states; the choices are queued, running, done, failed, cancelled and lost", lists.Convert[string](states)...)
+	f.Bool(&o.mine, "mine", "list only the jobs that you submitted on this host")
 	o.filter.define(f)
-	f.Int(&o.limit, "limit", "list at most `N` tasks or jobs: the newest, or with -after the first")
+	f.Int(&o.limit, "limit", "list only the newest `N` tasks or jobs; with -after, list the first N instead")
 	f.Add(cmdflag.FuncValue(func(s string) error {
 		o.after = s
 		return CheckIDs([]string{s})
 	}), "after", "list only tasks that were submitted after the task `ID`")
-	f.Bool(&o.here, "here", "list the tasks that run on this host instead, for any user, with their CPU and memory usage")
-	f.Bool(&o.pool, "pool", "list the open jobs of all users and hosts instead, with the slots that they hold")
+	f.Bool(&o.here, "here", "instead, list the tasks of all users that are running on this host, with their CPU and memory usage")
+	f.Bool(&o.pool, "pool", "instead, list the unfinished jobs of all users and hosts, with the slots that they occupy")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

@@ -75,48 +75,48 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.ProjectFlags(f)
 
 	f.StartGroup("What to run, instead of a command")
-	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell; inputs in it are quoted")
+	f.Text(&o.Shell, "shell", "run the shell command `LINE` on the worker; inputs are quoted for you")
 	o.FileFlag(f)
 	o.GitFlags(f)
 	o.CalleeFlags(f)
-	f.Text(&o.JS, "js", "`SOURCE|@FILE`: call this JavaScript function. An input that is JSON is passed as that value, any other input as a string. Whole numbers too large for JavaScript, such as 9007199254740993, are passed as strings too")
-	f.Text(&o.Function, "func", "call the Go function `NAME`. An input that is JSON is passed as that value, any other input as a string")
+	f.Text(&o.JS, "js", "`SOURCE|@FILE`: call this JavaScript function. An input that is valid JSON is passed as that value, and any other input as a string. Integers that are too large for JavaScript, such as 9007199254740993, are also passed as strings")
+	f.Text(&o.Function, "func", "call the Go function `NAME`. An input that is valid JSON is passed as that value, and any other input as a string")
 	f.Bool(&o.asText, "text", "with -py, -node, -js or -func, pass all inputs as strings")
 
 	f.StartGroup("Inputs (default: the lines of standard input)")
-	f.List(&o.from, "a", "read inputs from `FILE` (repeatable; several files give all combinations, as after ::::)")
-	f.Bool(&o.null, "0", "inputs end with a NUL, not with a newline")
-	f.Bool(&o.noEmpty, "r", "leave out empty inputs, and rows of a table that have only empty cells")
+	f.List(&o.from, "a", "read inputs from `FILE` (repeatable; with several files, run all combinations, as with ::::)")
+	f.Bool(&o.null, "0", "read inputs that end with a NUL character instead of a newline")
+	f.Bool(&o.noEmpty, "r", "skip empty inputs, and table rows whose cells are all empty")
 	f.Add(cmdflag.FuncValue(func(s string) error {
 		a, err := parseArray(s)
 		o.array = &a
 		return err
-	}), "array", "`A-B[:STEP]`: use the numbers from A to B as inputs. Each is in SCAGENT_INDEX, and is not appended to the command. With -detach, a range or the combinations of several sources may give at most 10,000,000 tasks")
+	}), "array", "`A-B[:STEP]`: use the numbers from A to B as inputs. Each task gets its number in SCAGENT_INDEX; the number is not appended to the command. With -detach, a range or a combination of several lists is limited to 10,000,000 tasks")
 	o.shape.define(f)
 	o.pipe.define(f)
 
 	f.StartGroup("Output")
-	f.Bool(&o.keep, "k", "print outputs in the order of the inputs; with -detach, scagent attach does so")
-	f.Bool(&o.lines, "lb", "print each line when it is written, not the whole output when a task ends")
-	f.Bool(&o.bar, "bar", "show the progress (default: on a terminal)")
+	f.Bool(&o.keep, "k", "print the output in input order; with -detach, this applies to scagent attach")
+	f.Bool(&o.lines, "lb", "print each line immediately instead of waiting for its task to finish")
+	f.Bool(&o.bar, "bar", "show progress (default: only on a terminal)")
 	f.Bool(&o.JSONStream, "json-stream", "print a line of JSON for each event")
-	f.Bool(&o.DryRun, "dry-run", "print the command line of each task, in order, and run nothing")
+	f.Bool(&o.DryRun, "dry-run", "print each task's command, in order, without running anything")
 
 	f.StartGroup("Resuming and halting")
 	o.ReuseFlag(f)
-	f.Text(&o.joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
-	f.Bool(&o.resume, "resume", "skip inputs that are in the -joblog")
-	f.Bool(&o.resumeFailed, "resume-failed", "skip only inputs whose task ended with 0 according to the -joblog. The command may be corrected or replaced in between: if the log shows the same inputs, tasks are matched by number, and results go to the same paths")
+	f.Text(&o.joblog, "joblog", "log each finished task to `FILE`, one per line, with the same columns as GNU parallel's job log")
+	f.Bool(&o.resume, "resume", "skip inputs that are already in the -joblog file")
+	f.Bool(&o.resumeFailed, "resume-failed", "like -resume, but skip only inputs whose task exited with 0. You can fix or replace the command first: as long as the log shows the same inputs, tasks are matched by number, and results go to the same paths")
 	o.PaceFlags(f, "tasks")
 
 	f.StartGroup("Where (default: all workers)")
-	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
+	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers, by name, ID or pattern (repeatable). With a placeholder, such as {}, each task runs on the worker named by its input")
 	f.Text(&o.Target.Where, "where", "run on the workers that match `EXPR`, see: scagent help query")
 	o.ChooseFlags(f)
 
 	f.StartGroup("Files and environment")
-	o.WithFlags(f, "results without a replacement string go to a subdirectory with the number of the input")
-	f.Text(&o.stdinFile, "stdin", "send `FILE` as the task's standard input")
+	o.WithFlags(f, "if an -out has no placeholder, its files go into a subdirectory named after the input's number")
+	f.Text(&o.stdinFile, "stdin", "upload `FILE` and use it as the task's standard input")
 	for _, name := range []string{"in", "out", "out-always", "out-temp", "env", "dir", "stdin", "setup-in", "checkpoint", "mount"} {
 		fl := f.Std.Lookup(name)
 		set := fl.Value.Set
@@ -127,9 +127,9 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	}
 
 	f.StartGroup("Limits, retries and detaching")
-	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "`N|N%`: run at most N tasks at once on all workers together, or use this share of the slots that these workers have at the start. 100% or more means no limit")
+	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "`N|N%`: run at most N tasks at once across all workers, or use this percentage of the slots that they have when the job starts. 100% or more means no limit")
 	o.HowFlags(f)
-	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle and no task waits, start a task a second time on another host if it has taken three times the median, or if its worker is silent. The first success counts")
+	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle and no tasks are waiting, start a second copy of a task on another host if it has run for three times the median running time, or if its worker is silent. The first copy to succeed wins")
 	o.DetachFlag(f)
 	o.StartFlags(f)
 

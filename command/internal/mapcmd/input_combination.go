@@ -303,11 +303,11 @@ type shape struct {
 var tabs = regexp.MustCompile(`\t`)
 
 func (o *shape) define(f *cmdflag.Set) {
-	f.Add(cmdflag.FuncValue(o.setColsep), "colsep", "split each input into the columns {1} {2} … where `REGEXP` matches. Blanks around columns are removed, and if REGEXP is one character also the quotes of CSV. A cell in quotes may contain that character and line breaks")
-	f.Bool(&o.header, "header", "the first input of each source names its columns, to use as {NAME} {NAME.} and so on. Without -colsep, tabs separate columns. A name in braces that is not a column stays text, and gets a warning even with -q")
-	f.Bool(&o.noQuotes, "no-quotes", "read all quotes in the inputs as text, so that each line is a row; for tables from cut, awk or a database")
-	f.Int(&o.perTask, "N", "give each task `COUNT` inputs, {1} to {COUNT}. -in {} and -out {}.gz then name a file for each of them. With 0, a task has one input, and the command does not contain it")
-	f.Add(cmdflag.FuncValue(o.setStandIn), "I", "use `STRING` instead of {}. Then all strings with braces are plain text. If STRING is a pair of brackets, as in -I [], there are also [.] [/] [1] and so on")
+	f.Add(cmdflag.FuncValue(o.setColsep), "colsep", "split each input into columns {1} {2} … wherever `REGEXP` matches, and trim spaces around them. If REGEXP is a single character, CSV quoting applies: the quotes are removed, and a quoted cell can contain that character and line breaks")
+	f.Bool(&o.header, "header", "treat the first input of each list as column names, which you can use as {NAME} {NAME.} and so on. Without -colsep, columns are separated by tabs. A name in braces that is not a column is left unchanged, with a warning even if you use -q")
+	f.Bool(&o.noQuotes, "no-quotes", "treat quotes in the inputs as ordinary characters, so that each line is one row; use this for tables from cut, awk or a database")
+	f.Int(&o.perTask, "N", "give each task `COUNT` inputs, available as {1} to {COUNT}. -in {} and -out {}.gz then mean one file per input. With 0, run one task per input, but do not pass the input to the command")
+	f.Add(cmdflag.FuncValue(o.setStandIn), "I", "use `STRING` as the placeholder instead of {}, and treat everything in braces as plain text. If STRING is a pair of brackets, as in -I [], you can also use [.] [/] [1] and so on")
 }
 
 func (o *shape) setColsep(s string) error {

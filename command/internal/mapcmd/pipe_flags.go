@@ -22,8 +22,8 @@ type pipeOptions struct {
 func (p *pipeOptions) define(f *cmdflag.Set) {
 	p.blockBytes = 1 << 20
 
-	f.Bool(&p.on, "pipe", "cut standard input into blocks at the ends of lines, and give each task one as its standard input. -N then counts the lines of a block, and -header repeats the first line in each")
-	f.Add(cmdflag.FuncValue(p.setBlock), "block", "with -pipe and without -N, put up to `SIZE` into a block, such as 64K or 10M; a longer line raises the size (default: 1M)")
+	f.Bool(&p.on, "pipe", "split standard input into blocks of whole lines, and give each task one block as its standard input. -N then sets the number of lines per block, and -header repeats the first line in every block")
+	f.Add(cmdflag.FuncValue(p.setBlock), "block", "with -pipe and without -N, limit each block to `SIZE`, such as 64K or 10M; the limit grows if a single line is longer (default: 1M)")
 }
 
 // parallelUnits translates the suffixes that GNU parallel has for sizes.

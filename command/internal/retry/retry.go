@@ -47,18 +47,18 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 		"limit": "submit or map; a retry keeps the limits of its job",
 	}
 
-	f.Bool(&o.wait, "wait", "wait for the retry: print its output, write its files, and exit as map does")
-	f.Text(&o.OutDir, "out-dir", "with -wait, write the files below `DIR`")
+	f.Bool(&o.wait, "wait", "wait for the retry to finish, print its output, download its files, and exit as map does")
+	f.Text(&o.OutDir, "out-dir", "with -wait, download the result files to `DIR`")
 
 	ownFlags := f.Names()
 	f.StartGroup("Options that replace those of the job")
-	f.Bool(&o.sendsProject, "project", "send the directory of a job with -project as it is now")
-	f.Bool(&o.always, "always", "apply the changes of a task with a project whatever its exit status")
-	f.Add(cmdflag.FuncValue(o.addRetryInput), "in", "`FILE|GLOB[:NAME]`: send these files as they are now, in place of the job's files of the same names; for map, FILE may have {} (repeatable)")
-	f.Text(&o.Setup.Line, "setup", "set up with the shell `LINE`; the setup keeps its files")
-	f.Add(cmdflag.FuncValue(o.addSetupInput), "setup-in", "`FILE|GLOB[:NAME]`: send these files as they are now to the setup, in place of its files of the same names. A setup that has seen all files of its task then sees only these (repeatable)")
+	f.Bool(&o.sendsProject, "project", "for a -project job, upload the directory again with your latest edits")
+	f.Bool(&o.always, "always", "for a -project job, apply a task's changes whatever its exit status")
+	f.Add(cmdflag.FuncValue(o.addRetryInput), "in", "`FILE|GLOB[:NAME]`: upload the current versions of these files, replacing the job's files of the same names; for a map job, FILE can contain {} (repeatable)")
+	f.Text(&o.Setup.Line, "setup", "use the shell command `LINE` as the setup; the setup's files stay the same")
+	f.Add(cmdflag.FuncValue(o.addSetupInput), "setup-in", "`FILE|GLOB[:NAME]`: upload the current versions of these files for the setup, replacing its files of the same names. If the setup previously saw all of the task's files, it now sees only these (repeatable)")
 	f.Duration(&o.Setup.Timeout, "setup-timeout", "stop the setup after `DURATION`")
-	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the project and the directories of -in, in addition to those that the job leaves out (repeatable)")
+	f.List(&o.Exclude, "exclude", "skip files that match `PATTERN` when uploading the project and -in directories, in addition to the files that the job already excludes (repeatable)")
 	f.Hosts(&o.Target.On, "on", "`NAME,…`: run on these workers (repeatable)")
 	f.Text(&o.Target.Where, "where", "run on workers that match `EXPR`, see: scagent help query")
 	f.Hosts(&o.Target.Except, "except", "`NAME,…`: do not run on these workers (repeatable)")
