@@ -21,7 +21,7 @@ type checkpointOptions struct {
 
 func (o *Results) checkpointFlags(f *cmdflag.Set) {
 	o.checkpoint.every = tasks.DefaultCheckpointEvery
-	f.Add(cmdflag.FuncValue(o.addCheckpoint), "checkpoint", "save `PATH`, a file or directory in the work directory, while the task runs and when it is stopped or fails, and restore it for later attempts. The task should write it under another name and then rename it (repeatable)")
+	f.Add(cmdflag.FuncValue(o.addCheckpoint), "checkpoint", "save `PATH`, a file or directory in the work directory, while the task runs, and when the task is stopped or fails. Later attempts start with the saved copy. The task should write PATH under another name and then rename it (repeatable)")
 	f.Duration(&o.checkpoint.every, "checkpoint-every", "save the -checkpoint every `DURATION`, if it has changed")
 }
 

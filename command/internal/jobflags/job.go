@@ -52,7 +52,7 @@ func (o *Job) Defaults() {
 // files of several tasks go.
 func (o *Job) WithFlags(f *cmdflag.Set, each string) {
 	f.Add(cmdflag.FuncValue(o.AddInput), "in", "`FILE|GLOB[:NAME]`: upload these files or directories to the task's work directory; put a GLOB in quotes. If there are several files, NAME is the directory to put them in (repeatable)")
-	f.Bool(&o.Relative, "relative", "upload -in and -setup-in files under their relative paths, unless you give a NAME, and create the parent directories of each -out on the worker")
+	f.Bool(&o.Relative, "relative", "upload -in and -setup-in files under their relative paths, unless you give a NAME. Also create the parent directories of each -out on the worker")
 	f.List(&o.Exclude, "exclude", "skip files that match `PATTERN` when uploading the project and -in directories. A name matches at any depth. A pattern with a slash is a path from the top directory, in which ** matches any number of directories (repeatable)")
 	f.Bool(&o.gitignore, "gitignore", "skip .git and the files that git ignores when uploading the project and -in directories; requires git on this host")
 	f.Choice(&o.links, "links", "`keep|copy`: for symbolic links that point outside the project or an -in directory, either keep the links or upload the files that they point to")

@@ -29,7 +29,7 @@ func (o *Limits) HowFlags(f *cmdflag.Set) {
 	f.Int(&o.RunOptions.Retry, "retry", "rerun a failed task up to `N` times")
 	f.Duration(&o.RunOptions.RetryWait, "retry-wait", "wait `DURATION` before the first retry, and double the delay for each further retry")
 	f.Duration(&o.RunOptions.KeepFailed, "keep-failed", "keep a failed task's directory on its worker for `DURATION`, so that you can inspect it with scagent exec; 0 turns this off")
-	f.Duration(&o.RunOptions.GiveUp, "give-up", "if the only worker that may run a task is offline, wait up to `DURATION` for it to return; the default is only 1m if the worker has failed and you did not use -detach")
+	f.Duration(&o.RunOptions.GiveUp, "give-up", "if the only worker that may run a task is offline, wait up to `DURATION` for it to return. If the worker has failed and you did not use -detach, the default drops to 1m")
 	f.Int(&o.RunOptions.Priority, "priority", "set the job's priority to `N`; tasks with a higher priority start first")
 	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "`N|all`: make each task occupy N of the worker's slots, or all of them; with 0, the task starts immediately, even if every slot is busy (default: 1)")
 	f.Add(cmdflag.ResourcesValue{To: &o.need}, "need", "`NAME=N`: reserve this amount of a resource on the worker, such as gpu=1 or memory=8GB; the task waits until it is free (repeatable)")

@@ -28,7 +28,7 @@ func (file *optionsFile) sets(flag string) bool {
 
 // OptionsFlag defines -options.
 func (o *Job) OptionsFlag(f *cmdflag.Set) {
-	f.Text(new(string), "options", "read options from `FILE`, a JSON object whose keys are flag names, such as {\"reuse\": true, \"in\": [\"lib\"]}. Flags on the command line override the file, but repeatable flags add to it. Local paths may start with ~/. A warning lists any environment variables and any paths outside the current directory that the file uses. The file cannot choose the agent or the pool")
+	f.Text(new(string), "options", "read options from `FILE`, a JSON object whose keys are flag names, such as {\"reuse\": true, \"in\": [\"lib\"]}. Flags on the command line override the file, but repeatable flags add to it. Local paths may start with ~/. If the file uses environment variables, or paths outside the current directory, a warning lists them. The file cannot choose the agent or the pool")
 	f.Preset = func(args []string) error { return o.preset.load(f, args) }
 }
 

@@ -30,7 +30,7 @@ func changeFlags(o *changeOptions, f *cmdflag.Set) {
 	f.Bool(&release, "release", "let a held job continue")
 	f.Int(&priority, "priority", "set the priority to `N`, from -32768 to 32767, for tasks that have not started; tasks with a higher priority start first")
 	f.Int(&atOnce, "j", "run at most `N` tasks at once; 0 removes the limit")
-	f.Bool(&o.change.Detach, "detach", "move a foreground job to the background, so that the command that submitted it only watches; returns once the agent has the whole job")
+	f.Bool(&o.change.Detach, "detach", "move a foreground job to the background, so that the command that submitted it only watches it. \"scagent change\" returns once the agent has the whole job")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {

@@ -129,7 +129,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.StartGroup("Limits, retries and detaching")
 	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "`N|N%`: run at most N tasks at once across all workers, or use this percentage of the slots that they have when the job starts. 100% or more means no limit")
 	o.HowFlags(f)
-	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle and no tasks are waiting, start a second copy of a task on another host if it has run for three times the median running time, or if its worker is silent. The first copy to succeed wins")
+	f.Bool(&o.RunOptions.Hedge, "hedge", "when slots are idle and no tasks are waiting, start a second copy of a task on another host. This happens if the task has run for three times the median running time, or if its worker is silent. The first copy to succeed wins")
 	o.DetachFlag(f)
 	o.StartFlags(f)
 
