@@ -68,7 +68,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Bool(&o.noMulticast, "no-multicast", "do not use multicast to find other hosts")
 	f.Choice(&o.Profile, "profile", "`lan|wan|local`: use timing that suits this kind of network")
 	f.Choice(&o.relay, "relay", "`on|off`: forward traffic between members that cannot connect to each other")
-	f.Duration(&o.Lease, "lease", "if a worker is silent for `DURATION`, start a second attempt of its tasks elsewhere; if you don't set this explicitly, the delay starts at the default and grows with a task's running time, up to 5m")
+	f.Duration(&o.Lease, "lease", "if a worker is silent for `DURATION`, start a second attempt of its tasks elsewhere. Without this option, the wait is 3s for a new task and grows as the task runs, up to 5m")
 
 	f.StartGroup("Trust")
 	f.Bool(&o.Insecure, "insecure", "if the pool has no secret, accept hosts outside the LAN too; any of them can then run tasks")
