@@ -183,8 +183,8 @@ type scanner struct {
 const entriesAtOnce = 16 << 10
 
 func (s *scanner) addEntries(dir string) error {
-	f, err := os.Open(s.pathOf(dir) + "/.")           // with the dot, opening a pipe fails and does not block
-	if errors.Is(err, fs.ErrNotExist) && dir != "." { // removed meanwhile
+	f, err := os.Open(s.pathOf(dir) + "/.") // with the dot, opening a pipe fails and does not block
+	if wasRemoved(dir, err) {
 		return nil
 	}
 	if err != nil {
@@ -201,7 +201,7 @@ func (s *scanner) addEntries(dir string) error {
 
 	for isFirst := true; !s.tally.hasSeenEnough(); isFirst = false {
 		infos, err := f.Readdir(entriesAtOnce)
-		if err == io.EOF {
+		if err == io.EOF || wasRemoved(dir, err) {
 			break
 		}
 		if err != nil {
@@ -215,6 +215,10 @@ func (s *scanner) addEntries(dir string) error {
 	}
 	return nil
 }
+
+// wasRemoved reports whether err means that an entry was removed after its parent was listed. Other programs may be
+// working in the project, so the scan continues without that entry. The project directory itself must exist.
+func wasRemoved(name string, err error) bool { return name != "." && errors.Is(err, fs.ErrNotExist) }
 
 func (s *scanner) addSorted(dir string, infos []fs.FileInfo) error {
 	slices.SortFunc(infos, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
@@ -244,7 +248,11 @@ func (s *scanner) add(name string, info fs.FileInfo) (err error) {
 		return nil
 	}
 	if info.Mode().Type() == fs.ModeSymlink {
-		if e.target, info, err = s.readLink(name, info); err != nil {
+		e.target, info, err = s.readLink(name, info)
+		if wasRemoved(name, err) {
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 	}
