@@ -133,11 +133,18 @@ func (p *Packer) dir(file, below, top string, e *Entry, st fs.FileInfo) error {
 		if err != nil {
 			return err
 		}
-		if err := p.add(child, name, top, st); err != nil {
+		if err := p.add(child, name, top, st); err != nil && !wasRemoved(child, st, err) {
 			return err
 		}
 	}
 	return nil
+}
+
+// wasRemoved reports whether err means that a file was removed just before it could be read, so that the tree can do without it.
+// That doesn't apply to a file with several names, because the entries for its other names would refer to this one.
+func wasRemoved(file string, st fs.FileInfo, err error) bool {
+	var failed *fs.PathError
+	return errors.As(err, &failed) && failed.Path == file && errors.Is(failed, fs.ErrNotExist) && (st.IsDir() || !Linked(st))
 }
 
 // Excluded reports whether one of the patterns of Packer.Exclude matches a file. Its path is below,
