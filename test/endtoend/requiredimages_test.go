@@ -136,7 +136,10 @@ func TestRequiredImagesConfineTasks(t *testing.T) {
 				t.Errorf("%s\nwant a refusal of the repository on the host", r)
 			}
 
-			for command, want := range map[string]string{"doctor": "can run images", "invite": "only in images", "info": "1, 0 in use"} {
+			if r := a.call("doctor"); strings.Contains(r.stdout+r.stderr, "image") {
+				t.Errorf("%s\nwant no problem with images", r)
+			}
+			for command, want := range map[string]string{"invite": "only in images", "info": "1, 0 in use"} {
 				if r := a.call(command); !strings.Contains(r.stdout+r.stderr, want) {
 					t.Errorf("%s\nwant %q", r, want)
 				}

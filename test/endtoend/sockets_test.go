@@ -103,8 +103,15 @@ func TestSocketsInEachMode(t *testing.T) {
 	const api, api2 = "unix /run/scagent/1.sock", "unix /run/scagent/2.sock"
 	port := []string{"tcp6 :: 44201", "udp6 :: 44201"} // both also accept IPv4
 	anyPort := []string{"tcp6 :: *", "udp6 :: *"}
-	const reserved = "udp 127.44.20.1 44201"                                                       // keeps other programs off the port of a node with a secret
-	beacons := []string{"udp 224.0.0.234 44201", "udp 224.0.0.234 44201", "udp6 ff02::5ca6 44201"} // lo and eth0; eth0
+	const reserved = "udp 127.44.20.1 44201" // keeps other programs off the port of a node with a secret
+
+	// For IPv4, each interface has one socket that listens to the group and another that sends. IPv6 needs only one, on eth0.
+	onLoopback := []string{"udp 224.0.0.234 44201", "udp 127.0.0.1 *"}
+	beaconsAt := func(ip string) []string {
+		return slices.Concat(onLoopback, []string{"udp 224.0.0.234 44201", "udp " + ip + " *", "udp6 ff02::5ca6 44201"})
+	}
+	beacons := beaconsAt("10.77.0.1")
+
 	for _, c := range []struct {
 		name string
 		args []string
@@ -116,7 +123,7 @@ func TestSocketsInEachMode(t *testing.T) {
 		{"secured", []string{"-secret-file", file}, slices.Concat(port, beacons, []string{reserved, api})},
 		{"insecure", []string{"-insecure"}, slices.Concat(port, beacons, []string{api})},
 		{"no multicast", []string{"-no-multicast"}, slices.Concat(port, []string{api})},
-		{"loopback", []string{"-bind", "127.0.0.1"}, []string{"tcp 127.0.0.1 44201", "udp 127.0.0.1 44201", beacons[0], api}},
+		{"loopback", []string{"-bind", "127.0.0.1"}, slices.Concat(onLoopback, []string{"tcp 127.0.0.1 44201", "udp 127.0.0.1 44201", api})},
 		{"loopback, no multicast", []string{"-bind", "127.0.0.1", "-no-multicast"}, []string{"tcp 127.0.0.1 44201", "udp 127.0.0.1 44201", api}},
 		{"a port of one's own", []string{"-bind", "10.77.0.1:5000", "-no-multicast"}, []string{"tcp 10.77.0.1 5000", "udp 10.77.0.1 5000", api}},
 		{"HTTP", []string{"-http", "127.0.0.1:8080"}, slices.Concat(port, beacons, []string{"tcp 127.0.0.1 8080", api})},
@@ -145,7 +152,7 @@ func TestSocketsInEachMode(t *testing.T) {
 		hosts[0].agent()
 		p := hosts[1].start("submit", "--", "sh", "-c", "echo started; sleep 3600")
 		p.out.await(t, "started")
-		wantSockets(t, p, slices.Concat(anyPort, beacons))
+		wantSockets(t, p, slices.Concat(anyPort, beaconsAt("10.77.0.2")))
 	})
 }
 
