@@ -37,7 +37,7 @@ func readFiles(t *testing.T, endings ...string) map[string][]byte {
 
 // isForeign reports whether a directory has no text of the project's own.
 func isForeign(dir string) bool {
-	return dir == "docs/examples/site/pages" || slices.Contains([]string{".git", "node_modules", "testdata", "dist"}, path.Base(dir))
+	return dir == "docs/examples/site/pages" || slices.Contains([]string{".git", ".generated", "node_modules", "testdata", "dist"}, path.Base(dir))
 }
 
 func readManual(t *testing.T) map[string]page {

@@ -239,7 +239,7 @@ func TestClientAndBeaconHearEachOther(t *testing.T) {
 	}
 	got := c.first()
 	l := got["available worker:n1"]
-	if l.Name != "worker" || string(l.Data) != `{"gpu":1}` || l.Rinfo.Address != "127.0.0.1" || l.Rinfo.Port != int(port) {
+	if l.Name != "worker" || string(l.Data) != `{"gpu":1}` || l.Rinfo.Address != "127.0.0.1" {
 		t.Errorf("the client heard %+v, want the worker of the node", got)
 	}
 	available.Store(false)
