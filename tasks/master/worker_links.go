@@ -220,7 +220,7 @@ func (m *Master) Up(l *wire.Link) {
 func (m *Master) upLocked(l *wire.Link) {
 	w := m.roster.ensureLocked(l.Peer().Node)
 	if w.boot != l.Peer().Boot {
-		w.Draining = false
+		w.forgetDraining()
 	}
 	w.open(l)
 	w.PausedUntil = time.Time{}
@@ -331,7 +331,7 @@ func (m *Master) Down(l *wire.Link, cause error) {
 		w.agentStopped()
 	}
 
-	w.Draining = false // without a link, w cannot report the end of draining
+	w.forgetDraining() // without a link, w cannot report the end of draining
 	m.sched.Changed(&w.Worker)
 
 	assigned, queued := w.Len()

@@ -184,6 +184,15 @@ func (w *worker) setDraining(draining bool) {
 	}
 
 	w.m.sched.Changed(&w.Worker)
+	w.m.roster.changed.ring()
+}
+
+// forgetDraining assumes that w accepts tasks until it reports otherwise, and wakes the submissions that wait for it.
+func (w *worker) forgetDraining() {
+	if w.Draining {
+		w.Draining = false
+		w.m.roster.changed.ring()
+	}
 }
 
 // watchDraining ends the overdue tasks of a draining worker, for as long as tasks wait for it. It does not pause w, because the
