@@ -141,7 +141,8 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, source string) (isTorn b
 	f, err := os.OpenFile(source, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
 	if errors.Is(err, fs.ErrNotExist) {                              // since the scan
 		p.isUnsettled.Store(true)
-		return project.RepositoryOf(e.Name) != "", nil // after git gc, the copy lacks an object
+		isTorn = project.RepositoryOf(e.Name) != "" // after git gc, the copy lacks an object
+		return isTorn, tree.CheckStillExists(p.listing.top)
 	}
 	if err != nil {
 		return false, err

@@ -3,10 +3,12 @@ package projectdir
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,5 +81,35 @@ func TestNoPartIsMuchLargerThanTheOthers(t *testing.T) {
 		if entries != 5000 {
 			t.Errorf("project %d: the parts have %d entries, want all", project, entries)
 		}
+	}
+}
+
+func TestPartSkipsDeletedFileButNeedsProject(t *testing.T) {
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
+		t.Setenv(name, t.TempDir())
+	}
+	top := filepath.Join(t.TempDir(), "project")
+	file := filepath.Join(top, "a")
+	if err := errors.Join(os.Mkdir(top, 0o755), os.WriteFile(file, nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+
+	l, err := Scan(tasks.Project{Path: top}, Options{Filter: omit.New(nil, omit.Record{})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeWithout := func(path string) error {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+		_, err := l.Parts[0].Write(io.Discard)
+		return err
+	}
+
+	if err := writeWithout(file); err != nil {
+		t.Errorf("without the file: got %v, want it skipped", err)
+	}
+	if err := writeWithout(top); err == nil || !strings.Contains(err.Error(), top+" was moved or deleted") {
+		t.Errorf("without the project: got %v, want an error that names it", err)
 	}
 }

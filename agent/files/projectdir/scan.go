@@ -85,7 +85,7 @@ func Scan(p tasks.Project, o Options) (*Listing, error) {
 	s.cache, _ = os.Stat(CacheDir(top))
 	s.findOwnRepositories()
 
-	if err := cmp.Or(s.addEntries("."), s.walk.Err()); err != nil {
+	if err := cmp.Or(s.addEntries("."), s.walk.Err(), tree.CheckStillExists(top)); err != nil {
 		return nil, explainUnreadable(err)
 	}
 	if err := s.tally.check(); err != nil {

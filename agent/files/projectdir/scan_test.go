@@ -1,6 +1,7 @@
 package projectdir
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
@@ -55,5 +57,37 @@ func TestScanSkipsEntriesThatDisappear(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestScanOfMovedProjectFailsOrIsComplete(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows doesn't move a directory that is being read")
+	}
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME"} {
+		t.Setenv(name, t.TempDir())
+	}
+
+	const dirs = 200
+	top := filepath.Join(t.TempDir(), "project")
+	for i := range dirs {
+		if err := os.MkdirAll(filepath.Join(top, fmt.Sprint(i), "inner"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	// The delays spread the move over the scan. The result must be right whenever it happens.
+	for delay := 50 * time.Microsecond; delay < 20*time.Millisecond; delay += delay / 2 {
+		moved := make(chan error)
+		time.AfterFunc(delay, func() { moved <- os.Rename(top, top+".old") })
+
+		l, err := Scan(tasks.Project{Path: top}, Options{Filter: omit.New(nil, omit.Record{})})
+		if err == nil && len(l.entries) != 2*dirs {
+			t.Errorf("moved after %v: the scan succeeded with %d of %d entries", delay, len(l.entries), 2*dirs)
+		}
+
+		if err := errors.Join(<-moved, os.Rename(top+".old", top)); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

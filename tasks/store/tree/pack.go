@@ -55,6 +55,8 @@ type Packer struct {
 	w     *Writer
 	seen  Links
 	above []fs.FileInfo // the directories above the current file
+
+	skipped bool // an entry was removed during the current Add
 }
 
 // NewPacker returns a Packer that adds to w.
@@ -62,13 +64,18 @@ func NewPacker(w *Writer) *Packer { return &Packer{w: w, seen: Links{}} }
 
 // Add adds a file, or a directory with everything below it, under a name; "." is the top
 // of the tree. If file is a symbolic link, Add adds what the link leads to. It does not follow
-// links below file.
+// links below file. Entries that are removed meanwhile are skipped, but the directory itself must stay.
 func (p *Packer) Add(file, name string) error {
 	st, err := os.Stat(file)
 	if err != nil {
 		return err
 	}
-	return p.add(file, ".", name, st)
+
+	p.skipped = false
+	if err := p.add(file, ".", name, st); err != nil || !p.skipped {
+		return err
+	}
+	return CheckStillExists(file)
 }
 
 // kinds describes the kinds of files that a tree cannot have.
@@ -128,12 +135,16 @@ func (p *Packer) dir(file, below, top string, e *Entry, st fs.FileInfo) error {
 
 		st, err := d.Info()
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // removed meanwhile
+			p.skipped = true
+			continue
 		}
 		if err != nil {
 			return err
 		}
-		if err := p.add(child, name, top, st); err != nil && !wasRemoved(child, st, err) {
+
+		if err := p.add(child, name, top, st); wasRemoved(child, st, err) {
+			p.skipped = true
+		} else if err != nil {
 			return err
 		}
 	}

@@ -2,11 +2,13 @@ package tree
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -50,5 +52,33 @@ func TestPackerSkipsFileThatDisappears(t *testing.T) {
 	}
 	if !slices.Equal(names, []string{"b"}) {
 		t.Errorf("the tree contains %q, want only the file that stayed", names)
+	}
+}
+
+func TestPackerFailsIfDirectoryIsMoved(t *testing.T) {
+	for _, moment := range []string{"before a file is examined", "before a file is opened"} {
+		t.Run(moment, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "data")
+			if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "a"), nil, 0o644)); err != nil {
+				t.Fatal(err)
+			}
+			move := func() bool {
+				if err := os.Rename(dir, dir+".old"); err != nil {
+					t.Fatal(err)
+				}
+				return false
+			}
+
+			p := NewPacker(NewWriter(io.Discard))
+			if moment == "before a file is examined" {
+				p.Skip = func(string, string) bool { return move() }
+			} else {
+				p.Apart = func(string, string, fs.FileInfo) bool { return move() }
+			}
+
+			if err := p.Add(dir, "."); err == nil || !strings.Contains(err.Error(), dir+" was moved or deleted") {
+				t.Errorf("got %v, want an error that names the missing directory", err)
+			}
+		})
 	}
 }
