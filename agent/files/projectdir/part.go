@@ -142,7 +142,7 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, source string) (isTorn b
 	if errors.Is(err, fs.ErrNotExist) {                              // since the scan
 		p.isUnsettled.Store(true)
 		isTorn = project.RepositoryOf(e.Name) != "" // after git gc, the copy lacks an object
-		return isTorn, tree.CheckStillExists(p.listing.top)
+		return isTorn, p.listing.checkInPlace()
 	}
 	if err != nil {
 		return false, err

@@ -52,7 +52,8 @@ type Listing struct {
 	RepositoryBytes int64
 
 	top     string
-	entries []entry // in the order of project.Compare
+	topInfo fs.FileInfo // when the scan began
+	entries []entry     // in the order of project.Compare
 	hashes  *partHashes
 }
 
@@ -85,7 +86,7 @@ func Scan(p tasks.Project, o Options) (*Listing, error) {
 	s.cache, _ = os.Stat(CacheDir(top))
 	s.findOwnRepositories()
 
-	if err := cmp.Or(s.addEntries("."), s.walk.Err(), tree.CheckStillExists(top)); err != nil {
+	if err := cmp.Or(s.addEntries("."), s.walk.Err(), s.checkInPlace()); err != nil {
 		return nil, explainUnreadable(err)
 	}
 	if err := s.tally.check(); err != nil {
@@ -156,6 +157,8 @@ func (l *Listing) find(name string) *entry {
 	return &l.entries[i]
 }
 
+func (l *Listing) checkInPlace() error { return tree.CheckInPlace(l.top, l.topInfo) }
+
 func (l *Listing) pathOf(name string) string { return filepath.Join(l.top, filepath.FromSlash(name)) }
 
 // SendsRepository reports whether the top of the project has a .git on the worker.
@@ -195,6 +198,9 @@ func (s *scanner) addEntries(dir string) error {
 	self, err := f.Stat()
 	if err != nil {
 		return err
+	}
+	if dir == "." {
+		s.topInfo = self
 	}
 	s.above = append(s.above, self)
 	defer func() { s.above = s.above[:len(s.above)-1] }()

@@ -3,6 +3,7 @@ package tree
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 )
@@ -18,12 +19,26 @@ func ChangedText(file string) string {
 	return file + " changed while it was read, so the task may get a mix of old and new contents; send a copy that nothing writes to"
 }
 
-// CheckStillExists returns an error if a directory that was being read is gone. Callers that skip removed entries need this check,
-// because moving the directory makes all its remaining entries look removed.
-func CheckStillExists(dir string) error {
-	_, err := os.Stat(dir)
-	if errors.Is(err, fs.ErrNotExist) {
+// CheckInPlace returns an error if the directory that was at dir before has been moved, replaced or deleted. Callers that skip
+// removed entries need this check, because all remaining entries of such a directory look removed.
+func CheckInPlace(dir string, before fs.FileInfo) error {
+	now, err := statByListing(dir)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(before, now) {
 		return fmt.Errorf("%s was moved or deleted while it was being read; leave it in place until the upload has finished", dir)
 	}
 	return err
+}
+
+// statByListing is like os.Stat, but also fails for a working directory that was deleted, which can no longer be listed.
+func statByListing(dir string) (fs.FileInfo, error) {
+	f, err := os.Open(dir + "/.") // with the dot, opening a pipe fails and does not block
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+
+	if _, err := f.Readdirnames(1); err != nil && err != io.EOF {
+		return nil, err
+	}
+	return f.Stat()
 }

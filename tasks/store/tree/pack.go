@@ -71,11 +71,34 @@ func (p *Packer) Add(file, name string) error {
 		return err
 	}
 
+	if st.IsDir() {
+		if err := checkDotDot(file, st); err != nil {
+			return err
+		}
+	}
+
 	p.skipped = false
 	if err := p.add(file, ".", name, st); err != nil || !p.skipped {
 		return err
 	}
-	return CheckStillExists(file)
+	return CheckInPlace(file, st)
+}
+
+// checkDotDot rejects a path in which ".." follows a symbolic link. filepath.Join removes both, so the entries of the directory
+// would be looked up in a different one.
+func checkDotDot(dir string, st fs.FileInfo) error {
+	if !slices.Contains(strings.Split(filepath.ToSlash(dir), "/"), "..") {
+		return nil
+	}
+	if cleaned, err := os.Stat(filepath.Clean(dir)); err == nil && os.SameFile(st, cleaned) {
+		return nil
+	}
+
+	resolved, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return fmt.Errorf("resolve %s: %w", dir, err)
+	}
+	return fmt.Errorf("%s has \"..\" after a symbolic link; write %s instead", dir, resolved)
 }
 
 // kinds describes the kinds of files that a tree cannot have.

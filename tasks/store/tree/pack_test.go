@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -55,30 +56,76 @@ func TestPackerSkipsFileThatDisappears(t *testing.T) {
 	}
 }
 
-func TestPackerFailsIfDirectoryIsMoved(t *testing.T) {
-	for _, moment := range []string{"before a file is examined", "before a file is opened"} {
-		t.Run(moment, func(t *testing.T) {
-			dir := filepath.Join(t.TempDir(), "data")
-			if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "a"), nil, 0o644)); err != nil {
-				t.Fatal(err)
-			}
-			move := func() bool {
-				if err := os.Rename(dir, dir+".old"); err != nil {
-					t.Fatal(err)
+// dirWithFile makes a directory that contains one file.
+func dirWithFile(t *testing.T, dir string) string {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, "a"), nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestPackerFailsIfDirectoryIsGone(t *testing.T) {
+	move := func(dir string) error { return os.Rename(dir, dir+".old") }
+
+	for _, c := range []struct {
+		name      string
+		change    func(dir string) error
+		isWorkDir bool
+	}{
+		{"moved", move, false},
+		{"replaced", func(dir string) error { return errors.Join(move(dir), os.Mkdir(dir, 0o755)) }, false},
+		{"deleted", os.RemoveAll, false},
+		{"deleted working directory", os.RemoveAll, true},
+	} {
+		for _, moment := range []string{"examined", "opened"} {
+			t.Run(c.name+" before a file is "+moment, func(t *testing.T) {
+				dir := dirWithFile(t, filepath.Join(t.TempDir(), "data"))
+				given := dir
+				if c.isWorkDir {
+					if runtime.GOOS != "linux" {
+						t.Skip("needs a system on which listing a deleted directory fails")
+					}
+					t.Chdir(dir)
+					given = "."
 				}
-				return false
-			}
+				change := func() bool {
+					if err := c.change(dir); err != nil {
+						t.Fatal(err)
+					}
+					return false
+				}
 
-			p := NewPacker(NewWriter(io.Discard))
-			if moment == "before a file is examined" {
-				p.Skip = func(string, string) bool { return move() }
-			} else {
-				p.Apart = func(string, string, fs.FileInfo) bool { return move() }
-			}
+				p := NewPacker(NewWriter(io.Discard))
+				if moment == "examined" {
+					p.Skip = func(string, string) bool { return change() }
+				} else {
+					p.Apart = func(string, string, fs.FileInfo) bool { return change() }
+				}
 
-			if err := p.Add(dir, "."); err == nil || !strings.Contains(err.Error(), dir+" was moved or deleted") {
-				t.Errorf("got %v, want an error that names the missing directory", err)
-			}
-		})
+				if err := p.Add(given, "."); err == nil || !strings.Contains(err.Error(), given+" was moved or deleted") {
+					t.Errorf("got %v, want an error that names the missing directory", err)
+				}
+			})
+		}
+	}
+}
+
+func TestPackerRejectsDotDotAfterLink(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows removes \"..\" from a path before it follows links")
+	}
+	t.Chdir(t.TempDir())
+	dirWithFile(t, "disk/data")
+	if err := os.Symlink(dirWithFile(t, "disk/work"), "work"); err != nil {
+		t.Fatal(err)
+	}
+
+	p := NewPacker(NewWriter(io.Discard))
+	if err := p.Add("disk/work/../data", "plain"); err != nil {
+		t.Errorf("without a link: %v", err)
+	}
+	if err := p.Add("work/../data", "linked"); err == nil || !strings.Contains(err.Error(), "write disk/data instead") {
+		t.Errorf("with a link: got %v, want an error that gives the real path", err)
 	}
 }
