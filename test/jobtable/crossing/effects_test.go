@@ -91,8 +91,11 @@ func sendsProject(omitted ...string) func(*job) {
 	}
 }
 
+// outerLink points out of the directory of -in, but not out of the user's directory.
+const outerLink = "project/outer"
+
 func sendsProjectWithOuterLink(j *job) {
 	sendsProject()(j)
-	j.home["project/outer"] = entry{symlink, "../" + inputPath}
-	j.sent["project/outer"] = file(j.input())
+	j.home[outerLink] = entry{symlink, "../" + inputPath}
+	j.sent[outerLink] = file(j.input())
 }

@@ -80,6 +80,10 @@ func newJob(s scenario) *job {
 		}
 	}
 
+	if link, exists := j.home[outerLink]; exists && j.inProject { // its target is part of the project, so -links copy keeps it
+		j.sent[outerLink] = link
+	}
+
 	j.home[inputPath] = file(j.input())
 	j.sent[j.inputName] = j.home[inputPath]
 	return j
