@@ -213,6 +213,7 @@ func TestEstimateOnlyDelays(t *testing.T) {
 		ctx := h.t.Context()
 		go h.run(ctx, "ann", 1, 5*time.Minute)
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		if len(h.starts) != 1 {
 			h.t.Fatal("an idle worker has not tried")
 		}
