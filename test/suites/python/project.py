@@ -6,14 +6,17 @@ from pathlib import Path
 from typing import Any
 
 
+def leave_work_for_n4(marker: str) -> None:
+    """Waits until run.sh removes the marker, because n4 may start slowly."""
+    while Path("/run", marker).exists():
+        time.sleep(0.1)
+
+
 def intermediate(x: Any) -> Any:
     if socket.gethostname() == "n4":
         Path("/run/has-intermediate").touch()
 
-    # n4 may start slowly. The other workers leave it some blocks.
-    while Path("/run/wait-for-n4").exists():
-        time.sleep(0.1)
-
+    leave_work_for_n4("wait-for-intermediate")
     time.sleep(0.3)
     return x + 1
 
@@ -24,5 +27,6 @@ def root(x: Any) -> Any:
         Path("/run/in-call").touch()
         time.sleep(600)
 
+    leave_work_for_n4("wait-for-call")
     time.sleep(0.02)
     return x**0.5

@@ -82,10 +82,12 @@ check() {
     await on 1 scagent submit -on "n$i" -- true
   done
 
+  touch "$work"/{2,3}/wait-for-call
   on 1 env PYTHONPATH="$checkout/agent/client/python" timeout 600 "$python" -B "$checkout/test/suites/python/programs.py" "$1" &
   caller=$!
   await test -e "$work/4/in-call" -o ! -e "/proc/$caller"
   kill_host 4
+  rm "$work"/{2,3}/wait-for-call
 
   wait "$caller"
   rm "$work/4/in-call" # fails if host 4 had no call
@@ -108,8 +110,8 @@ nothing_is_in_use() {
 
 # check_lazy PROGRAM is check for a program whose intermediate values stay on the workers.
 check_lazy() {
-  touch "$work"/{2,3}/wait-for-n4
-  { await test -e "$work/4/has-intermediate" && rm "$work"/{2,3}/wait-for-n4; } &
+  touch "$work"/{2,3}/wait-for-intermediate
+  { await test -e "$work/4/has-intermediate" && rm "$work"/{2,3}/wait-for-intermediate; } &
 
   check "$1"
   rm "$work/4/has-intermediate" # fails if host 4 had none
