@@ -131,6 +131,9 @@ func (p *Part) Write(to io.Writer) (notes []string, err error) {
 		}
 	}
 
+	if err := p.listing.checkInPlace(); err != nil {
+		return nil, err
+	}
 	if err := w.Close(); err != nil {
 		return nil, err
 	}
@@ -142,7 +145,7 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, source string) (isTorn b
 	if errors.Is(err, fs.ErrNotExist) {                              // since the scan
 		p.isUnsettled.Store(true)
 		isTorn = project.RepositoryOf(e.Name) != "" // after git gc, the copy lacks an object
-		return isTorn, p.listing.checkInPlace()
+		return isTorn, nil
 	}
 	if err != nil {
 		return false, err

@@ -113,3 +113,25 @@ func TestPartSkipsDeletedFileButNeedsProject(t *testing.T) {
 		t.Errorf("without the project: got %v, want an error that names it", err)
 	}
 }
+
+func TestPartFailsIfProjectIsReplacedByCopy(t *testing.T) {
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
+		t.Setenv(name, t.TempDir())
+	}
+	top := filepath.Join(t.TempDir(), "project")
+	if err := errors.Join(os.Mkdir(top, 0o755), os.WriteFile(filepath.Join(top, "a"), nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+
+	l, err := Scan(tasks.Project{Path: top}, Options{Filter: omit.New(nil, omit.Record{})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.Rename(top, top+".old"), os.CopyFS(top, os.DirFS(top+".old"))); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := l.Parts[0].Write(io.Discard); err == nil || !strings.Contains(err.Error(), top+" was moved or deleted") {
+		t.Errorf("got %v, want an error that names the project", err)
+	}
+}

@@ -86,10 +86,17 @@ func (b *Builder) checkStrictNames(inputs []transfer.InputFile) error {
 // matches returns the files for which in stands.
 func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer.InputFile, error) {
 	if in.Pattern == "" {
+		if err := tree.CheckDotDot(in.Path); err != nil {
+			return nil, err
+		}
 		return []transfer.InputFile{*in}, nil
 	}
 
 	dir, pattern := transfer.SplitPattern(in.Pattern)
+	if err := tree.CheckDotDot(filepath.FromSlash(dir)); err != nil {
+		return nil, err
+	}
+
 	at := func(name string) string { return filepath.Join(filepath.FromSlash(dir), filepath.FromSlash(name)) }
 	walk := b.Filter.Survey(omit.Dir{Path: cmp.Or(filepath.FromSlash(dir), "."), Name: path.Clean(in.Name)})
 

@@ -66,6 +66,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 		return errors.New("the file of -task has a tree already; name its directories with -in too")
 	}
 
+	p.dirs = append(p.dirs, statDirs(inTree)...)
 	if err := s.survey(inTree); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -11,6 +12,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -56,6 +58,9 @@ type Packer struct {
 	deferred    []deferredUpload
 	undeferred  int // of deferred
 	sent        int // of Uploads
+
+	dirs   inputDirs
+	dirErr error // permanent, because a second attempt doesn't repeat finished uploads
 }
 
 func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInlineTotal, Note: note} }
@@ -144,6 +149,18 @@ type Store interface {
 
 // SendUploads uploads the contents that do not travel inside the task.
 func (p *Packer) SendUploads(ctx context.Context, c Store) error {
+	first := p.sent
+	err := p.sendRemaining(ctx, c)
+
+	// Large files are opened long after their directory was listed. If it has moved since, that also explains a missing file.
+	hasOpenedFiles := slices.ContainsFunc(p.Uploads[first:], func(u upload) bool { return u.path != "" })
+	if hasOpenedFiles && p.dirErr == nil {
+		p.dirErr = p.dirs.checkInPlace()
+	}
+	return cmp.Or(p.dirErr, err)
+}
+
+func (p *Packer) sendRemaining(ctx context.Context, c Store) error {
 	for ; p.sent < len(p.Uploads); p.sent++ { // the upload of a tree may add files
 		u := p.Uploads[p.sent]
 

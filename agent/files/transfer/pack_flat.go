@@ -14,6 +14,7 @@ import (
 // PackFlat is PackInputs without a tree: each file and directory becomes an input. It reports false, and changes nothing, unless
 // there are at most limit entries, inputs can describe them all, and isFree accepts the names of the files.
 func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, isFree func(name string) bool) (packed bool, _ error) {
+	dirs := statDirs(all)
 	entries, paths := s.listFlat(all, limit)
 	collides := func(e tree.Entry) bool {
 		isInput := slices.ContainsFunc(*into.Inputs, func(in tasks.Input) bool { return in.Name == e.Name })
@@ -27,6 +28,7 @@ func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, i
 	}
 
 	p.Inputs = append(p.Inputs, all...)
+	p.dirs = append(p.dirs, dirs...)
 	*into.Inputs = slices.Grow(slices.Clip(*into.Inputs), len(entries)) // p keeps pointers into it until all is sent
 	for _, e := range entries {
 		*into.Inputs = append(*into.Inputs, tasks.Input{Name: e.Name, Mode: uint32(e.Mode), ModTime: e.ModTime})

@@ -19,8 +19,8 @@ func ChangedText(file string) string {
 	return file + " changed while it was read, so the task may get a mix of old and new contents; send a copy that nothing writes to"
 }
 
-// CheckInPlace returns an error if the directory that was at dir before has been moved, replaced or deleted. Callers that skip
-// removed entries need this check, because all remaining entries of such a directory look removed.
+// CheckInPlace returns an error if the directory that was at dir before has been moved, replaced or deleted. Call it after reading
+// the directory's entries by path: otherwise the remaining ones would have looked removed, or come from the replacement.
 func CheckInPlace(dir string, before fs.FileInfo) error {
 	now, err := statByListing(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(before, now) {

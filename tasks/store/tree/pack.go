@@ -55,8 +55,6 @@ type Packer struct {
 	w     *Writer
 	seen  Links
 	above []fs.FileInfo // the directories above the current file
-
-	skipped bool // an entry was removed during the current Add
 }
 
 // NewPacker returns a Packer that adds to w.
@@ -71,23 +69,28 @@ func (p *Packer) Add(file, name string) error {
 		return err
 	}
 
-	if st.IsDir() {
-		if err := checkDotDot(file, st); err != nil {
-			return err
-		}
+	if !st.IsDir() {
+		return p.add(file, ".", name, st)
 	}
 
-	p.skipped = false
-	if err := p.add(file, ".", name, st); err != nil || !p.skipped {
+	if err := CheckDotDot(file); err != nil {
+		return err
+	}
+	if err := p.add(file, ".", name, st); err != nil {
 		return err
 	}
 	return CheckInPlace(file, st)
 }
 
-// checkDotDot rejects a path in which ".." follows a symbolic link. filepath.Join removes both, so the entries of the directory
-// would be looked up in a different one.
-func checkDotDot(dir string, st fs.FileInfo) error {
+// CheckDotDot rejects a directory's path if ".." follows a symbolic link in it. filepath.Join removes both, so the entries
+// would be looked up in a different directory. Paths that don't lead to a directory are accepted.
+func CheckDotDot(dir string) error {
 	if !slices.Contains(strings.Split(filepath.ToSlash(dir), "/"), "..") {
+		return nil
+	}
+
+	st, err := os.Stat(dir)
+	if err != nil || !st.IsDir() {
 		return nil
 	}
 	if cleaned, err := os.Stat(filepath.Clean(dir)); err == nil && os.SameFile(st, cleaned) {
@@ -158,16 +161,13 @@ func (p *Packer) dir(file, below, top string, e *Entry, st fs.FileInfo) error {
 
 		st, err := d.Info()
 		if errors.Is(err, fs.ErrNotExist) {
-			p.skipped = true
 			continue
 		}
 		if err != nil {
 			return err
 		}
 
-		if err := p.add(child, name, top, st); wasRemoved(child, st, err) {
-			p.skipped = true
-		} else if err != nil {
+		if err := p.add(child, name, top, st); err != nil && !wasRemoved(child, st, err) {
 			return err
 		}
 	}

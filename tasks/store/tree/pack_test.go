@@ -75,6 +75,7 @@ func TestPackerFailsIfDirectoryIsGone(t *testing.T) {
 	}{
 		{"moved", move, false},
 		{"replaced", func(dir string) error { return errors.Join(move(dir), os.Mkdir(dir, 0o755)) }, false},
+		{"replaced by a copy", func(dir string) error { return errors.Join(move(dir), os.CopyFS(dir, os.DirFS(dir+".old"))) }, false},
 		{"deleted", os.RemoveAll, false},
 		{"deleted working directory", os.RemoveAll, true},
 	} {
