@@ -118,7 +118,7 @@ func (p *Part) Write(to io.Writer) (notes []string, err error) {
 		case e.content != nil:
 			err = w.Bytes(head, e.content)
 		case e.mode.IsRegular():
-			isTorn, err = p.writeFile(w, head, p.listing.sourceOf(&e))
+			isTorn, err = p.writeFile(w, head, &e)
 		default:
 			err = w.Add(head)
 		}
@@ -131,21 +131,19 @@ func (p *Part) Write(to io.Writer) (notes []string, err error) {
 		}
 	}
 
-	if err := p.listing.checkInPlace(); err != nil {
-		return nil, err
-	}
 	if err := w.Close(); err != nil {
 		return nil, err
 	}
 	return notes, buffered.Flush()
 }
 
-func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, source string) (isTorn bool, _ error) {
+func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, listed *entry) (isTorn bool, _ error) {
+	source := p.listing.sourceOf(listed)
 	f, err := os.OpenFile(source, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
 	if errors.Is(err, fs.ErrNotExist) {                              // since the scan
 		p.isUnsettled.Store(true)
 		isTorn = project.RepositoryOf(e.Name) != "" // after git gc, the copy lacks an object
-		return isTorn, nil
+		return isTorn, p.listing.checkInPlace()
 	}
 	if err != nil {
 		return false, err
@@ -158,6 +156,11 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, source string) (isTorn b
 	}
 	if !info.Mode().IsRegular() {
 		return false, fmt.Errorf("%s was replaced while it was read", e.Name)
+	}
+	if info.Size() != listed.stamp.Size || !info.ModTime().Equal(listed.modTime) {
+		if err := p.listing.checkInPlace(); err != nil {
+			return false, err
+		}
 	}
 	if fsutil.HasWriter(f) {
 		p.isUnsettled.Store(true)

@@ -114,12 +114,17 @@ func TestPartSkipsDeletedFileButNeedsProject(t *testing.T) {
 	}
 }
 
-func TestPartFailsIfProjectIsReplacedByCopy(t *testing.T) {
+func TestPartFailsOnlyIfReplacedProjectDiffers(t *testing.T) {
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		t.Setenv(name, t.TempDir())
 	}
 	top := filepath.Join(t.TempDir(), "project")
-	if err := errors.Join(os.Mkdir(top, 0o755), os.WriteFile(filepath.Join(top, "a"), nil, 0o644)); err != nil {
+	create := func(modified time.Time) error {
+		file := filepath.Join(top, "a")
+		return errors.Join(os.MkdirAll(top, 0o755), os.WriteFile(file, nil, 0o644), os.Chtimes(file, modified, modified))
+	}
+	original := time.Unix(1e9, 0)
+	if err := create(original); err != nil {
 		t.Fatal(err)
 	}
 
@@ -127,11 +132,17 @@ func TestPartFailsIfProjectIsReplacedByCopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(os.Rename(top, top+".old"), os.CopyFS(top, os.DirFS(top+".old"))); err != nil {
+	if err := errors.Join(os.Rename(top, top+".old"), create(original)); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := l.Parts[0].Write(io.Discard); err != nil {
+		t.Errorf("with the same file in a new directory: %v", err)
+	}
 
+	if err := create(original.Add(time.Hour)); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := l.Parts[0].Write(io.Discard); err == nil || !strings.Contains(err.Error(), top+" was moved or deleted") {
-		t.Errorf("got %v, want an error that names the project", err)
+		t.Errorf("with a newer file: got %v, want an error that names the project", err)
 	}
 }

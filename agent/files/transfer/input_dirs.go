@@ -3,6 +3,7 @@ package transfer
 import (
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -25,9 +26,17 @@ func statDirs(files []InputFile) (dirs inputDirs) {
 	return dirs
 }
 
-// checkInPlace returns an error if one of the directories has been moved, replaced or deleted.
-func (dirs inputDirs) checkInPlace() error {
+// checkSource returns an error if a file is missing or differs from its listing because its directory was moved, replaced or
+// deleted. Large files need this check, because they are opened long after they were listed.
+func (dirs inputDirs) checkSource(file string, listed fs.FileInfo) error {
+	if now, err := os.Stat(file); err == nil && now.Size() == listed.Size() && now.ModTime().Equal(listed.ModTime()) {
+		return nil
+	}
+
 	for _, dir := range dirs {
+		if below, err := filepath.Rel(dir.path, file); err != nil || !filepath.IsLocal(below) {
+			continue
+		}
 		if err := tree.CheckInPlace(dir.path, dir.before); err != nil {
 			return err
 		}

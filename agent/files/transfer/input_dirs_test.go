@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
@@ -20,18 +21,26 @@ func (discardingStore) PutBlob(_ context.Context, r io.Reader) (string, int64, e
 	return "hash", size, err
 }
 
-func makeDirWithLargeFile(dir string) error {
-	content := strings.Repeat("x", minSeparateBytes)
-	return errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "large"), []byte(content), 0o644))
+// makeDirWithLargeFile derives the file's modification time from version.
+func makeDirWithLargeFile(dir string, version int64) error {
+	file, content, modified := filepath.Join(dir, "large"), strings.Repeat("x", minSeparateBytes), time.Unix(1e9+10*version, 0)
+	return errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, []byte(content), 0o644), os.Chtimes(file, modified, modified))
 }
 
 // A large file is opened only after its directory has been listed.
 func TestUploadOfLargeFileNeedsItsDirectory(t *testing.T) {
 	move := func(dir string) error { return os.Rename(dir, dir+".old") }
-	changes := map[string]func(dir string) error{
-		"unchanged": func(string) error { return nil },
-		"moved":     move,
-		"replaced":  func(dir string) error { return errors.Join(move(dir), makeDirWithLargeFile(dir)) },
+	edit := func(dir string) error { return makeDirWithLargeFile(dir, 2) }
+	changes := map[string]struct {
+		apply func(dir string) error
+		fails bool
+	}{
+		"unchanged":        {func(string) error { return nil }, false},
+		"edited":           {edit, false},
+		"other one moved":  {func(dir string) error { return errors.Join(edit(dir), move(dir+"2")) }, false},
+		"same files again": {func(dir string) error { return errors.Join(move(dir), makeDirWithLargeFile(dir, 1)) }, false},
+		"moved":            {move, true},
+		"replaced":         {func(dir string) error { return errors.Join(move(dir), edit(dir)) }, true},
 	}
 
 	all := Selection{Filter: omit.New(nil, omit.Record{})}
@@ -47,21 +56,22 @@ func TestUploadOfLargeFileNeedsItsDirectory(t *testing.T) {
 		for layout, pack := range layouts {
 			t.Run(name+" "+layout, func(t *testing.T) {
 				dir := filepath.Join(t.TempDir(), "data")
-				if err := makeDirWithLargeFile(dir); err != nil {
+				if err := errors.Join(makeDirWithLargeFile(dir, 1), os.Mkdir(dir+"2", 0o755)); err != nil {
 					t.Fatal(err)
 				}
 
 				p := NewPacker(func(string) {})
-				if err := pack(p, FilesOfTask(&tasks.Task{}), []InputFile{{Path: dir, Name: "data"}}); err != nil {
+				inputs := []InputFile{{Path: dir + "2", Name: "other"}, {Path: dir, Name: "data"}}
+				if err := pack(p, FilesOfTask(&tasks.Task{}), inputs); err != nil {
 					t.Fatal(err)
 				}
-				if err := change(dir); err != nil {
+				if err := change.apply(dir); err != nil {
 					t.Fatal(err)
 				}
 
 				for attempt := range 2 {
 					err := p.SendUploads(t.Context(), discardingStore{})
-					if name == "unchanged" {
+					if !change.fails {
 						if err != nil || p.Size != minSeparateBytes {
 							t.Errorf("attempt %d: uploaded %d bytes with the error %v, want the whole file", attempt, p.Size, err)
 						}

@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -12,7 +11,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,8 +57,7 @@ type Packer struct {
 	undeferred  int // of deferred
 	sent        int // of Uploads
 
-	dirs   inputDirs
-	dirErr error // permanent, because a second attempt doesn't repeat finished uploads
+	dirs inputDirs
 }
 
 func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInlineTotal, Note: note} }
@@ -69,6 +66,7 @@ func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInline
 type upload struct {
 	what string           // for errors
 	path string           // empty unless it is a file as it is on the disk
+	info fs.FileInfo      // of path, when it was listed
 	part *projectdir.Part // nil unless it is one
 	Open func() (io.ReadCloser, error)
 	To   *tasks.Content // gets the hash
@@ -119,7 +117,7 @@ func (p *Packer) PackFile(path string, c *tasks.Content) (fs.FileInfo, error) {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 
-	u := upload{what: path, path: path, Open: openFile(path), To: c, sent: func() {}}
+	u := upload{what: path, path: path, info: st, Open: openFile(path), To: c, sent: func() {}}
 	return st, p.packOrDescribe(u, func() (digest.Sum, error) { return p.Describe(path) })
 }
 
@@ -149,20 +147,13 @@ type Store interface {
 
 // SendUploads uploads the contents that do not travel inside the task.
 func (p *Packer) SendUploads(ctx context.Context, c Store) error {
-	first := p.sent
-	err := p.sendRemaining(ctx, c)
-
-	// Large files are opened long after their directory was listed. If it has moved since, that also explains a missing file.
-	hasOpenedFiles := slices.ContainsFunc(p.Uploads[first:], func(u upload) bool { return u.path != "" })
-	if hasOpenedFiles && p.dirErr == nil {
-		p.dirErr = p.dirs.checkInPlace()
-	}
-	return cmp.Or(p.dirErr, err)
-}
-
-func (p *Packer) sendRemaining(ctx context.Context, c Store) error {
 	for ; p.sent < len(p.Uploads); p.sent++ { // the upload of a tree may add files
 		u := p.Uploads[p.sent]
+		if u.info != nil {
+			if err := p.dirs.checkSource(u.path, u.info); err != nil {
+				return err
+			}
+		}
 
 		var err error
 		switch {

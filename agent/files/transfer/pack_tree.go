@@ -27,6 +27,7 @@ type packedTree struct {
 // separateFile is a file that is uploaded separately.
 type separateFile struct {
 	path string
+	info fs.FileInfo
 	tasks.Input
 }
 
@@ -52,7 +53,8 @@ func (p *Packer) PackTree(into Files, add func(*tree.Packer) error) error {
 			p.Note(n)
 		}
 		for _, f := range last.apart {
-			p.Uploads = append(p.Uploads, upload{what: f.path, path: f.path, Open: openFile(f.path), To: &f.Content, sent: func() { *into.Inputs = append(*into.Inputs, f.Input) }})
+			sent := func() { *into.Inputs = append(*into.Inputs, f.Input) }
+			p.Uploads = append(p.Uploads, upload{what: f.path, path: f.path, info: f.info, Open: openFile(f.path), To: &f.Content, sent: sent})
 		}
 	}}
 	return p.packOrDescribe(u, func() (digest.Sum, error) { return p.describeTree(add) })
@@ -67,7 +69,7 @@ func (k *packedTree) write(w io.Writer, into Files, add func(*tree.Packer) error
 		if !canTravelAlone || len(*into.Inputs)+len(k.apart) >= tasks.MaxInputs {
 			return false
 		}
-		k.apart = append(k.apart, &separateFile{path, tasks.Input{Name: name, Mode: uint32(tree.InputMode(path, st.Mode()).Perm())}})
+		k.apart = append(k.apart, &separateFile{path, st, tasks.Input{Name: name, Mode: uint32(tree.InputMode(path, st.Mode()).Perm())}})
 		return true
 	}
 

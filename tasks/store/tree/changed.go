@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 )
 
 // WrittenSince reports whether an open file has another size or time of modification than before.
@@ -21,12 +22,24 @@ func ChangedText(file string) string {
 
 // CheckInPlace returns an error if the directory that was at dir before has been moved, replaced or deleted. Call it after reading
 // the directory's entries by path: otherwise the remaining ones would have looked removed, or come from the replacement.
+// Inode numbers can change while a directory is closed, so in that case call it only if an entry is missing or has changed.
 func CheckInPlace(dir string, before fs.FileInfo) error {
 	now, err := statByListing(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(before, now) {
 		return fmt.Errorf("%s was moved or deleted while it was being read; leave it in place until the upload has finished", dir)
 	}
 	return err
+}
+
+// pin keeps a directory open until release is called, so that its inode number identifies it. Otherwise overlayfs and FUSE may
+// renumber it, and a new directory may reuse the number. On Windows, an open directory could not be renamed.
+func pin(dir string) (release func()) {
+	if runtime.GOOS != "windows" {
+		if f, err := os.Open(dir + "/."); err == nil {
+			return func() { f.Close() }
+		}
+	}
+	return func() {}
 }
 
 // statByListing is like os.Stat, but also fails for a working directory that was deleted, which can no longer be listed.

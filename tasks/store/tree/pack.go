@@ -64,6 +64,8 @@ func NewPacker(w *Writer) *Packer { return &Packer{w: w, seen: Links{}} }
 // of the tree. If file is a symbolic link, Add adds what the link leads to. It does not follow
 // links below file. Entries that are removed meanwhile are skipped, but the directory itself must stay.
 func (p *Packer) Add(file, name string) error {
+	defer pin(file)()
+
 	st, err := os.Stat(file)
 	if err != nil {
 		return err
