@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -157,7 +158,7 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, listed *entry) (isTorn b
 	if !info.Mode().IsRegular() {
 		return false, fmt.Errorf("%s was replaced while it was read", e.Name)
 	}
-	if info.Size() != listed.stamp.Size || !info.ModTime().Equal(listed.modTime) {
+	if !listed.stamp.LooksLikeSameFile(changes.StampOf(info)) {
 		if err := p.listing.checkInPlace(); err != nil {
 			return false, err
 		}

@@ -146,3 +146,30 @@ func TestPartFailsOnlyIfReplacedProjectDiffers(t *testing.T) {
 		t.Errorf("with a newer file: got %v, want an error that names the project", err)
 	}
 }
+
+// The new directory stands for one that the file system has renumbered.
+func TestPartAcceptsEditedFileWhateverItsDirectory(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs inode numbers")
+	}
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME"} {
+		t.Setenv(name, t.TempDir())
+	}
+	top := filepath.Join(t.TempDir(), "project")
+	if err := errors.Join(os.Mkdir(top, 0o755), os.WriteFile(top+"/a", nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+
+	l, err := Scan(tasks.Project{Path: top}, Options{Filter: omit.New(nil, omit.Record{})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	renumbered := errors.Join(os.Rename(top, top+".old"), os.Mkdir(top, 0o755), os.Rename(top+".old/a", top+"/a"))
+	if err := errors.Join(renumbered, os.WriteFile(top+"/a", []byte("edited"), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := l.Parts[0].Write(io.Discard); err != nil {
+		t.Error(err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -19,17 +20,17 @@ type inputDirs []inputDir
 // statDirs returns the directories among files.
 func statDirs(files []InputFile) (dirs inputDirs) {
 	for _, in := range files {
-		if st, err := os.Stat(in.Path); err == nil && st.IsDir() {
+		if st, err := tree.StatBefore(in.Path); err == nil && st.IsDir() {
 			dirs = append(dirs, inputDir{in.Path, st})
 		}
 	}
 	return dirs
 }
 
-// checkSource returns an error if a file is missing or differs from its listing because its directory was moved, replaced or
-// deleted. Large files need this check, because they are opened long after they were listed.
+// checkSource returns an error if a file is missing, or is not the one that was listed, because its directory was moved,
+// replaced or deleted. Large files need this check, because they are opened long after they were listed.
 func (dirs inputDirs) checkSource(file string, listed fs.FileInfo) error {
-	if now, err := os.Stat(file); err == nil && now.Size() == listed.Size() && now.ModTime().Equal(listed.ModTime()) {
+	if now, err := os.Stat(file); err == nil && changes.StampOf(listed).LooksLikeSameFile(changes.StampOf(now)) {
 		return nil
 	}
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -39,8 +40,12 @@ func TestUploadOfLargeFileNeedsItsDirectory(t *testing.T) {
 		"edited":           {edit, false},
 		"other one moved":  {func(dir string) error { return errors.Join(edit(dir), move(dir+"2")) }, false},
 		"same files again": {func(dir string) error { return errors.Join(move(dir), makeDirWithLargeFile(dir, 1)) }, false},
-		"moved":            {move, true},
-		"replaced":         {func(dir string) error { return errors.Join(move(dir), edit(dir)) }, true},
+		"edited in a new directory": {func(dir string) error {
+			return errors.Join(move(dir), os.Mkdir(dir, 0o755), os.Rename(dir+".old/large", dir+"/large"), edit(dir))
+		}, runtime.GOOS == "windows"}, // without inode numbers, it looks like another file
+		"replaced by a file": {func(dir string) error { return errors.Join(move(dir), os.WriteFile(dir, nil, 0o644)) }, true},
+		"moved":              {move, true},
+		"replaced":           {func(dir string) error { return errors.Join(move(dir), edit(dir)) }, true},
 	}
 
 	all := Selection{Filter: omit.New(nil, omit.Record{})}

@@ -39,6 +39,12 @@ func StampOf(info fs.FileInfo) Stamp {
 // LastChange returns the change time, or else the modification time.
 func (s Stamp) LastChange() time.Time { return time.Unix(0, cmp.Or(s.Changed, s.Modified)) }
 
+// LooksLikeSameFile reports whether two stamps belong to one file, even an edited one, or to a file and its exact copy.
+func (s Stamp) LooksLikeSameFile(other Stamp) bool {
+	hasSameInode := s.Inode != 0 && s.Inode == other.Inode && s.Device == other.Device
+	return hasSameInode || s.Size == other.Size && s.Modified == other.Modified
+}
+
 // HasSameModeAndSize is for callers that compare the contents too.
 func (s Stamp) HasSameModeAndSize(other Stamp) bool {
 	return s.Mode == other.Mode && s.Size == other.Size

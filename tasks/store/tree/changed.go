@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"runtime"
+	"syscall"
 )
 
 // WrittenSince reports whether an open file has another size or time of modification than before.
@@ -20,38 +21,58 @@ func ChangedText(file string) string {
 	return file + " changed while it was read, so the task may get a mix of old and new contents; send a copy that nothing writes to"
 }
 
+// StatBefore is os.Stat for a result that CheckInPlace will need later.
+func StatBefore(name string) (fs.FileInfo, error) {
+	st, err := os.Stat(name)
+	if err == nil && st.IsDir() {
+		os.SameFile(st, st) // on Windows, the first comparison looks up the identity by path
+	}
+	return st, err
+}
+
 // CheckInPlace returns an error if the directory that was at dir before has been moved, replaced or deleted. Call it after reading
 // the directory's entries by path: otherwise the remaining ones would have looked removed, or come from the replacement.
-// Inode numbers can change while a directory is closed, so in that case call it only if an entry is missing or has changed.
+// Inode numbers can change while a directory is closed, so in that case call it only if an entry is missing or was replaced.
 func CheckInPlace(dir string, before fs.FileInfo) error {
-	now, err := statByListing(dir)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(before, now) {
+	now, err := os.Stat(dir)
+	if err == nil && os.SameFile(before, now) {
+		if err = tryListing(dir); err == nil {
+			return nil
+		}
+	}
+
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s was moved or deleted while it was being read; leave it in place until the upload has finished", dir)
 	}
 	return err
+}
+
+// tryListing fails for a working directory that was deleted, which os.Stat still finds.
+func tryListing(dir string) error {
+	f, err := openDir(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	if _, err := f.Readdirnames(1); err != io.EOF {
+		return err
+	}
+	return nil
 }
 
 // pin keeps a directory open until release is called, so that its inode number identifies it. Otherwise overlayfs and FUSE may
 // renumber it, and a new directory may reuse the number. On Windows, an open directory could not be renamed.
 func pin(dir string) (release func()) {
 	if runtime.GOOS != "windows" {
-		if f, err := os.Open(dir + "/."); err == nil {
+		if f, err := openDir(dir); err == nil {
 			return func() { f.Close() }
 		}
 	}
 	return func() {}
 }
 
-// statByListing is like os.Stat, but also fails for a working directory that was deleted, which can no longer be listed.
-func statByListing(dir string) (fs.FileInfo, error) {
-	f, err := os.Open(dir + "/.") // with the dot, opening a pipe fails and does not block
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-
-	if _, err := f.Readdirnames(1); err != nil && err != io.EOF {
-		return nil, err
-	}
-	return f.Stat()
+// openDir doesn't block if a named pipe has replaced the directory.
+func openDir(dir string) (*os.File, error) {
+	return os.OpenFile(dir, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }

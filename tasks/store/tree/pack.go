@@ -64,9 +64,7 @@ func NewPacker(w *Writer) *Packer { return &Packer{w: w, seen: Links{}} }
 // of the tree. If file is a symbolic link, Add adds what the link leads to. It does not follow
 // links below file. Entries that are removed meanwhile are skipped, but the directory itself must stay.
 func (p *Packer) Add(file, name string) error {
-	defer pin(file)()
-
-	st, err := os.Stat(file)
+	st, err := StatBefore(file)
 	if err != nil {
 		return err
 	}
@@ -74,6 +72,7 @@ func (p *Packer) Add(file, name string) error {
 	if !st.IsDir() {
 		return p.add(file, ".", name, st)
 	}
+	defer pin(file)()
 
 	if err := CheckDotDot(file); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"errors"
 	"io"
 	"os"
 	"runtime"
@@ -43,5 +44,23 @@ func TestPackerAcceptsDirectoryWithUnstableInode(t *testing.T) {
 	}
 	if err := p.Add(top+"/merged/data", "."); err != nil {
 		t.Errorf("got %v, but the directory has not moved", err)
+	}
+}
+
+func TestPackerAcceptsEmptyDirectoryWithoutSearchPermission(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.Chmod(".", 0o755), os.Mkdir("empty", 0o644), os.Chmod("empty", 0o644)); err != nil {
+		t.Fatal(err)
+	}
+
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	if os.Geteuid() == 0 {
+		unix.Setfsuid(65534) // root may search any directory
+		defer unix.Setfsuid(0)
+	}
+
+	if err := NewPacker(NewWriter(io.Discard)).Add("empty", "empty"); err != nil {
+		t.Error(err)
 	}
 }
