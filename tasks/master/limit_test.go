@@ -172,8 +172,14 @@ func TestEachTaskObeysItsOwnNumbers(t *testing.T) {
 			b.limited("c 2m", "api=2"), // starts beside a, and then counts against b
 		})
 
-		if runs := l.of(""); l.order("") != "a c b" || runs[2].start.Before(runs[1].end) {
-			t.Errorf("the tasks ran as %v, want b after both others", runs)
+		if len(l.of("")) != 3 {
+			t.Fatalf("the tasks ran as %v, want each once", l.of(""))
+		}
+
+		// The order of the log says nothing about a and c, because they start at the same instant.
+		first, blocked, beside := l.of("a")[0], l.of("b")[0], l.of("c")[0]
+		if !beside.start.Before(first.end) || blocked.start.Before(first.end) || blocked.start.Before(beside.end) {
+			t.Errorf("the tasks ran as %v, want c beside a, and b after both", l.of(""))
 		}
 	})
 }
