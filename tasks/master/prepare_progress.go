@@ -34,6 +34,7 @@ type runEnvironment struct {
 
 	logs    setupLogs
 	retries setupRetries
+	delay   setupDelay
 
 	// These have the last lines of outputs of failures.
 	shownOutputs  map[string]bool // followers have got it
@@ -60,6 +61,7 @@ func (r *Run) allocEnvironmentLocked() *runEnvironment {
 			setupTimes:    map[string]time.Duration{},
 			shownOutputs:  map[string]bool{},
 			storedOutputs: map[string]bool{},
+			delay:         setupDelay{blocked: map[*task]struct{}{}},
 		}
 	}
 	return extra.environment

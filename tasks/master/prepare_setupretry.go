@@ -1,9 +1,13 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -58,13 +62,15 @@ func (r *Run) awaitSetupRetryLocked(delay *record.Delay) {
 	env.retries.delay = delay
 
 	r.m.after(delay.Left(r.m.cfg.Now()), func() {
-		if env.retries.delay != delay { // a restore has found a newer one
-			return
+		if env.retries.delay == delay { // otherwise a restore has found a newer one
+			env.retries = setupRetries{begun: env.retries.begun + 1, last: schedule.StampOf(time.Now())}
+			clear(env.failures)
+			r.m.sched.Unbar(&r.Group)
 		}
 
-		env.retries = setupRetries{begun: env.retries.begun + 1, last: schedule.StampOf(time.Now())}
-		clear(env.failures)
-		r.m.sched.Unbar(&r.Group)
+		for _, t := range slices.SortedFunc(maps.Keys(env.delay.blocked), compareTasks) {
+			t.requeue()
+		}
 	})
 }
 
@@ -84,13 +90,30 @@ func (r *Run) restoreSetupRetriesLocked(rec *record.Attempt) {
 	}
 }
 
-// restoredSetupDelay returns a blocker for the rest of a setup delay that began before a restart, or nil.
-func (t *task) restoredSetupDelay() *retryDelay {
+// setupDelay blocks the tasks of a run for the rest of a setup delay that began before a restart.
+// The timer that counts the retry also releases them, so no task can start before it is counted.
+type setupDelay struct {
+	blocked map[*task]struct{}
+}
+
+// restoredSetupDelay returns the blocker for t, or nil if no such delay is running.
+func (t *task) restoredSetupDelay() *setupDelay {
 	env := t.run.environmentLocked()
-	if env == nil || !env.retries.isRestored || env.retries.delay.Left(t.run.m.cfg.Now()) == 0 {
+	if env == nil || !env.retries.isRestored {
 		return nil
 	}
-	return &retryDelay{delay: env.retries.delay}
+	return &env.delay
+}
+
+func (d *setupDelay) add(t *task)    { d.blocked[t] = struct{}{} }
+func (d *setupDelay) remove(t *task) { delete(d.blocked, t) }
+
+func (d *setupDelay) reason(t *task) *tasks.Wait {
+	wait := &tasks.Wait{Code: tasks.WaitRetryDelay}
+	if delay := t.run.extra.environment.retries.delay; delay != nil {
+		wait.At = delay.Until.Time()
+	}
+	return cmp.Or(t.run.diskReasonLocked(), wait)
 }
 
 // precedesSetupRetry reports whether a has started before the last retry, so that its failure has counted already.
