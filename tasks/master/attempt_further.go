@@ -101,14 +101,21 @@ func (t *task) review() {
 	}
 
 	t.showBest()
-	if left, wanted := t.furtherIn(); wanted && left <= 0 {
+	left, wanted := t.furtherIn()
+	isDue := wanted && left <= 0
+
+	switch failed := t.failedAttempt(); {
+	case isDue && failed != nil: // the further attempt is the retry of that failure
+		failed.finish(life.Conclude(failed.extra.failure, failed.facts()))
+	case isDue:
 		t.queueEntry()
-	} else if t.Queued() || t.waitsForLimits() || !t.run.Options.Hedge {
+	case t.Queued() || t.waitsForLimits() || !t.run.Options.Hedge:
 		t.withdrawEntry()
 	}
 }
 
-// furtherIn returns how much more silence it takes until t gets a further attempt. wanted is false if it gets none.
+// furtherIn returns how much more silence it takes until t gets a further attempt, including the
+// delay of a retry. wanted is false if it gets none.
 func (t *task) furtherIn() (left time.Duration, wanted bool) {
 	if !t.mayGetFurther() {
 		return 0, false
@@ -118,7 +125,7 @@ func (t *task) furtherIn() (left time.Duration, wanted bool) {
 	if t.run.m.contact.Abandoned(time.Now()) {
 		left = 0
 	}
-	return left, wanted
+	return max(left, t.delayLeft()), wanted
 }
 
 // mayGetFurther reports whether the options and the state of t allow an attempt beside the open ones.
@@ -146,13 +153,8 @@ func (t *task) hasEntry() bool {
 	return t.Queued() || t.Step == schedule.Assigned || t.Step == schedule.Recording
 }
 
-// queueEntry queues t for a further attempt. That attempt is the retry of a failure that was kept.
+// queueEntry queues t for a further attempt.
 func (t *task) queueEntry() {
-	if failed := t.failedAttempt(); failed != nil {
-		failed.finish(life.Verdict{Reason: life.Retried, Outcome: failed.extra.failure, Avoid: schedule.Failed, Next: life.Stay})
-		t.showBest()
-	}
-
 	switch {
 	case t.hasEntry():
 	case t.hasLimits():

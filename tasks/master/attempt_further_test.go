@@ -128,6 +128,71 @@ func TestKeptFailureCountsAfterGiveUp(t *testing.T) {
 	})
 }
 
+func TestRetryBesideSilentAttemptWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		giveUp   time.Duration
+		restarts bool
+		hedge    bool
+	}{
+		"silent throughout":  {giveUp: 24 * time.Hour},
+		"given up meanwhile": {},
+		"master restarts":    {giveUp: 24 * time.Hour, restarts: true},
+		"hedged":             {giveUp: 24 * time.Hour, hedge: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRetryBesideSilentAttempt(t, func(o *tasks.Options) { o.GiveUp, o.Hedge = c.giveUp, c.hedge }, func(t *testing.T, b *cluster, p *puppets, _ *Run, _ func()) {
+				if c.restarts {
+					b.killMaster()
+					b.restartMaster()
+				}
+				p.expect(t, 55*time.Minute, 2, 1)
+				p.expect(t, 25*time.Minute, 3, 2)
+			})
+		})
+	}
+}
+
+func TestSilentAttemptCanSucceedDuringWaitForRetry(t *testing.T) {
+	withRetryBesideSilentAttempt(t, func(*tasks.Options) {}, func(t *testing.T, b *cluster, p *puppets, r *Run, heal func()) {
+		heal()
+		p.end(1) <- succeeded()
+		if got := b.wait(r)[0]; got.State != tasks.StateDone || got.Attempt != 1 {
+			t.Errorf("the task is %s by attempt %d, want it done by attempt 1", got.State, got.Attempt)
+		}
+	})
+}
+
+func TestCancelEndsWaitForRetryBesideSilentAttempt(t *testing.T) {
+	withRetryBesideSilentAttempt(t, func(*tasks.Options) {}, func(t *testing.T, b *cluster, _ *puppets, r *Run, _ func()) {
+		began := time.Now()
+		b.m.Cancel(r.ID(), tasks.StopCancel)
+		if got := b.wait(r)[0]; got.State != tasks.StateCancelled || time.Since(began) > time.Minute {
+			t.Errorf("the task is %s after %v, want it cancelled at once", got.State, time.Since(began))
+		}
+	})
+}
+
+// withRetryBesideSilentAttempt starts a task that waits an hour before each retry. The worker of
+// attempt 1 is cut off until heal is called, and attempt 2 has just failed.
+func withRetryBesideSilentAttempt(t *testing.T, change func(*tasks.Options), test func(t *testing.T, b *cluster, p *puppets, r *Run, heal func())) {
+	p := &puppets{}
+	withJournals(t, 2, p.run, func(t *testing.T, b *cluster) {
+		r := b.submit(cmd("x", tasks.Any(), change, func(o *tasks.Options) {
+			o.Detached = true
+			o.Retry = 3
+			o.RetryWait = time.Hour
+		}))
+		p.expect(t, time.Second, 1, 1)
+
+		ip := b.workers[r.Tasks()[0].Worker].ip
+		b.net.Cut(masterHost, ip)
+		p.end(2) <- tasks.Outcome{Code: tasks.Exit, Exit: 1}
+		p.expect(t, time.Minute, 2, 1)
+
+		test(t, b, p, r, func() { b.net.Heal(masterHost, ip) })
+	})
+}
+
 func TestCancelReachesWorkerThatReturns(t *testing.T) {
 	withSilentWorker(t, time.Second, func(t *testing.T, b *cluster, p *puppets, r *Run, heal func()) {
 		p.expect(t, 10*time.Second, 2, 2)

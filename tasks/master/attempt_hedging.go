@@ -135,7 +135,7 @@ func (t *task) isStraggler(median time.Duration) bool {
 	if t.open == nil || t.hasEnded() || t.hasEntry() {
 		return false
 	}
-	if t.failedAttempt() != nil || !t.mayGetFurther() {
+	if t.failedAttempt() != nil || t.delayLeft() > 0 || !t.mayGetFurther() {
 		return false
 	}
 

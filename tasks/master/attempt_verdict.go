@@ -23,9 +23,11 @@ func (a *attempt) finish(v life.Verdict) {
 
 	switch v.Next {
 	case life.Queue:
-		t.planDelay(v.Delay, a.hasRivals())
+		if v.Reason == life.Retried || !a.hasRivals() { // a backoff must not delay the replacement of a silent attempt
+			t.planDelay(v.Delay)
+		}
 		a.retire(v)
-		t.requeueAfterDelay()
+		t.requeue()
 	case life.Stay:
 		a.retire(v)
 	case life.Fail:
@@ -61,7 +63,7 @@ func (a *attempt) retire(v life.Verdict) {
 		a.setStarting(false)
 	}
 	a.close()
-	if v.Reason == life.Retried && t.open == nil {
+	if v.Reason == life.Retried {
 		t.withdrawEntry() // a further attempt would not wait for the delay
 	}
 

@@ -315,13 +315,16 @@ func (rs *restore) restoreTask(t *task) {
 		q.noteUnrecorded(t)
 	}
 
+	if left := a.Delay.Left(rs.m.cfg.Now()); left > 0 {
+		t.allocExtra().delay = rs.m.newDelayLocked(left)
+	}
+
 	switch {
 	case t.open != nil:
 	case t.Stop != 0:
 		t.cancel(t.Stop)
-	case a.Delay.Left(rs.m.cfg.Now()) > 0:
-		t.allocExtra().delay = a.Delay
-		t.requeueAfterDelay()
+	case t.delayLeft() > 0:
+		t.requeue()
 	case sent && (a.Starts > 0 || !t.run.Options.Rejoinable): // otherwise it may only have been reserved
 		t.resume(false)
 	default:

@@ -15,25 +15,29 @@ import (
 // avoidTime is how long a task avoids workers on which it has failed.
 const avoidTime = 10 * time.Minute
 
-// planDelay decides how long t waits before its next attempt. A task that has other open attempts does not wait. The
-// record that closes an attempt also stores the delay, so planDelay must come first.
-func (t *task) planDelay(d life.Delay, hasOtherAttempts bool) {
-	if m := t.run.m; d != (life.Delay{}) && t.Stop == 0 && !hasOtherAttempts {
-		t.allocExtra().delay = m.newDelayLocked(m.drawDelayLocked(d))
+// planDelay makes t wait before its next attempt, unless it already has to wait longer. Call it
+// before the attempt is closed, because the record that closes an attempt also stores the delay.
+func (t *task) planDelay(d life.Delay) {
+	if d == (life.Delay{}) {
+		return
 	}
+
+	m := t.run.m
+	if length := m.drawDelayLocked(d); length > t.delayLeft() {
+		t.allocExtra().delay = m.newDelayLocked(length)
+	}
+}
+
+// delayLeft returns how long t must still wait before its next attempt.
+func (t *task) delayLeft() time.Duration {
+	if t.extra == nil || t.extra.delay == nil {
+		return 0
+	}
+	return t.extra.delay.Left(t.run.m.cfg.Now())
 }
 
 func (m *Master) newDelayLocked(length time.Duration) *record.Delay {
 	return &record.Delay{Until: schedule.StampOf(m.cfg.Now().Add(length)), Length: length}
-}
-
-// requeueAfterDelay queues t again when its planned delay, if any, is over.
-func (t *task) requeueAfterDelay() {
-	if t.extra == nil || t.extra.delay == nil {
-		t.requeue()
-		return
-	}
-	t.block(&retryDelay{delay: t.extra.delay})
 }
 
 // retryDelay is the blocker of one task before its next attempt.
@@ -47,7 +51,8 @@ func (d *retryDelay) add(t *task) {
 	d.task = t
 	m.after(d.delay.Left(m.cfg.Now()), func() {
 		if d.task != nil {
-			d.task.requeue()
+			t.extra.delay = nil // the wait is over, even if the clock was set back
+			t.requeue()
 		}
 	})
 }
@@ -61,7 +66,7 @@ func (d *retryDelay) reason(t *task) *tasks.Wait {
 	return cmp.Or(t.run.diskReasonLocked(), &tasks.Wait{Code: tasks.WaitRetryDelay, At: d.delay.Until.Time()})
 }
 
-// requeue queues t again at once, unless it has open attempts.
+// requeue queues t again as soon as its planned delay is over. If t has open attempts, review decides instead.
 func (t *task) requeue() {
 	if t.open != nil {
 		t.withdrawEntry()
@@ -75,6 +80,10 @@ func (t *task) requeue() {
 		return
 	}
 
+	if t.delayLeft() > 0 {
+		t.block(&retryDelay{delay: t.extra.delay})
+		return
+	}
 	t.resume(true)
 }
 

@@ -275,8 +275,8 @@ func (rc *recovery) run() {
 		if err != nil && !mayHaveFiles {
 			t.failForTemp(err)
 		} else {
-			t.planDelay(life.Backoff(max(last.count-1, 0)), t.open != nil)
-			t.requeueAfterDelay()
+			t.planDelay(life.Backoff(max(last.count-1, 0)))
+			t.requeue()
 		}
 	}
 
