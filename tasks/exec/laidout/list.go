@@ -59,11 +59,14 @@ func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub st
 		if err != nil {
 			return nil, err
 		}
-		if hasHoles := e.Mode.IsRegular() && n != e.Size; hasHoles { // their places are only in the tree
-			maphash.WriteComparable(&sum, ContentOf(source))
-		}
 
 		entry := Entry{Name: path.Join(sub, e.Name), Mode: e.Mode, ModTime: e.ModTime, Bytes: n, Content: sum.Sum64()}
+		switch {
+		case e.Apart: // the tree doesn't include its bytes
+			entry.Content = sumOf(ContentOf(source), e.Name)
+		case e.Mode.IsRegular() && n != e.Size: // sparse files can have the same bytes at different offsets
+			entry.Content = sumOf(entry.Content, e.Size, r.DataRanges())
+		}
 		entry.list = list
 		entry.extent = r.Extent()
 
@@ -115,7 +118,6 @@ func (l *List) addLinks(links map[string][]string, extents map[string]tree.Exten
 // ListDir lists prepared files without reading them. version must change with their contents. isCopied selects the files.
 func ListDir(ctx context.Context, dir, version string, isCopied func(fs.FileInfo) bool) (*List, error) {
 	list := &List{}
-	content := sumOf(version)
 	firstNames := tree.Links{}
 	isLinked := map[string]bool{}
 
@@ -124,7 +126,9 @@ func ListDir(ctx context.Context, dir, version string, isCopied func(fs.FileInfo
 			return err
 		}
 
-		e := Entry{Name: filepath.ToSlash(at[len(dir)+1:]), Mode: info.Mode() & (fs.ModeType | fs.ModePerm), ModTime: info.ModTime(), Content: content, list: list}
+		e := Entry{Name: filepath.ToSlash(at[len(dir)+1:]), Mode: info.Mode() & (fs.ModeType | fs.ModePerm), ModTime: info.ModTime(), list: list}
+		e.Content = sumOf(version, e.Name)
+
 		switch {
 		case info.IsDir(), e.Mode.Type() == fs.ModeSymlink:
 		case !isCopied(info):

@@ -19,7 +19,7 @@ type Entry struct {
 	Mode    fs.FileMode
 	ModTime time.Time // zero: the start of the attempt
 	Bytes   int64
-	Content uint64 // equal for equal contents or targets; 0: the entry is made again for each attempt
+	Content uint64 // equal only for equal contents or link targets, whatever the name; 0: the entry is made again for each attempt
 	Linked  bool   // a file with several names; Content covers these names
 
 	list   *List       // nil if it is in none

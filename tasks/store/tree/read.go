@@ -93,6 +93,15 @@ func (r *Reader) next() (e Entry, note string, err error) {
 // Extent returns the place of the entry that Next returned last.
 func (r *Reader) Extent() Extent { return r.extent }
 
+// DataRanges returns the offset and length of each part of the current file that is not a hole.
+// Read returns the bytes of these parts. The result is nil for a file without holes.
+func (r *Reader) DataRanges() (ranges [][2]int64) {
+	for _, s := range r.spans {
+		ranges = append(ranges, [2]int64{s.at, s.n})
+	}
+	return ranges
+}
+
 // File returns the whole content of e, the file that Next returned last, with zeros in its holes.
 func (r *Reader) File(e *Entry) io.Reader {
 	if r.spans == nil {
