@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"path"
+	"strings"
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // maxSearchedParts bounds the memory of pathNumbers.
@@ -20,24 +23,69 @@ type pathNumbers struct {
 }
 
 type partSearch struct {
-	once   sync.Once
-	number int
+	once  sync.Once
+	found storedPath
 }
 
-// storedNumber returns the lowest N for which the project of an attempt contains the directory name-N, or 0.
-func (ps *pathNumbers) storedNumber(ctx context.Context, a *tasks.Attempt, name string) (lowest int) {
+// storedPath is a stable path that a file of the project contains. The zero value means none.
+type storedPath struct {
+	number    int    // the N in project-KEY-N
+	buildFile string // the name of that file if it is a build file, see isBuildFile
+}
+
+// or returns the more important of two paths. A path in a build file wins, and then the lower number.
+func (p storedPath) or(other storedPath) storedPath {
+	switch {
+	case other.number == 0:
+		return p
+	case p.number == 0:
+		return other
+	case p.buildFile == "" && other.buildFile != "":
+		return other
+	case p.buildFile != "" && other.buildFile == "":
+		return p
+	case other.number < p.number:
+		return other
+	}
+	return p
+}
+
+// find returns the directory name-N that the project of an attempt refers to.
+func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) (found storedPath) {
 	for _, part := range partsOf(a.Task) {
 		search := ps.searchOf(part, name)
 		search.once.Do(func() {
 			// The attempt holds the part, and reports an error when it unpacks it.
 			if r, err := openContent(context.WithoutCancel(ctx), a, part, projectContents); err == nil {
 				defer r.Close()
-				search.number = lowestNumberAfter(r, []byte(name+"-"))
+				search.found = searchPart(tree.NewReaderOfSize(r, part.Len()), []byte(name+"-"))
 			}
 		})
-		lowest = lowerNumber(lowest, search.number)
+		found = found.or(search.found)
 	}
-	return lowest
+	return found
+}
+
+// searchPart looks for a prefix followed by a number in the files and link targets of a part.
+func searchPart(r *tree.Reader, prefix []byte) (found storedPath) {
+	buffer := make([]byte, searchBytes)
+	for {
+		e, _, err := r.Next()
+		if err != nil {
+			return found
+		}
+
+		var content io.Reader = r
+		if e.Target != "" {
+			content = strings.NewReader(e.Target)
+		}
+
+		stored := storedPath{number: lowestNumberAfter(content, prefix, buffer)}
+		if isBuildFile(path.Base(e.Name)) {
+			stored.buildFile = e.Name
+		}
+		found = found.or(stored)
+	}
 }
 
 func (ps *pathNumbers) searchOf(part *tasks.Content, name string) *partSearch {
@@ -67,12 +115,11 @@ func lowerNumber(a, b int) int {
 }
 
 // lowestNumberAfter returns the lowest number that follows a prefix anywhere in a stream, or 0.
-func lowestNumberAfter(r io.Reader, prefix []byte) (lowest int) {
+func lowestNumberAfter(r io.Reader, prefix, buffer []byte) (lowest int) {
 	const maxDigits = 5
 
 	// The end of each piece is searched again with the next one, because a path may lie across the border.
 	overlap := len(prefix) + maxDigits
-	buffer := make([]byte, searchBytes)
 
 	for kept := 0; ; kept = copy(buffer, buffer[len(buffer)-overlap:]) {
 		n, err := io.ReadFull(r, buffer[kept:])

@@ -44,14 +44,17 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 	}
 
 	prefix := filepath.Join(filepath.Dir(cfg.Root), name)
-	wanted := ""
+	var stored storedPath
 	if a.Task.Callee == nil {
-		if number := storedNumbers.storedNumber(ctx, a, name); number > 0 {
-			wanted = fmt.Sprintf("%s-%d", prefix, number)
-		}
+		stored = storedNumbers.find(ctx, a, name)
 	}
 
-	hasWanted, postponement := requestPath(cfg.Root, a, wanted)
+	wanted := ""
+	if stored.number > 0 {
+		wanted = fmt.Sprintf("%s-%d", prefix, stored.number)
+	}
+
+	hasWanted, postponement := requestPath(cfg.Root, a, wanted, stored.buildFile)
 	if postponement != nil && a.Postpone != nil {
 		a.Postpone(postponement)
 		return tasks.Outcome{}
@@ -61,7 +64,7 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 		if err := awaitInSlot(ctx, a, postponement); err != nil {
 			return unready(ctx, err)
 		}
-		hasWanted, _ = requestPath(cfg.Root, a, wanted)
+		hasWanted, _ = requestPath(cfg.Root, a, wanted, stored.buildFile)
 	}
 
 	dir, err := claimStablePath(cfg.Root, prefix, wanted, hasWanted)
@@ -81,20 +84,26 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 }
 
 // waitsForPath is the step of an attempt that waits, as in "n2 waits for ...".
-const waitsForPath = "waits for another task of this project, because files in the project contain the path at which that task runs"
+const waitsForPath = "waits for another task of this project, because %.200q contains the path at which that task runs"
 
-// requestPath takes the path that the files of an attempt contain, or says how to wait for it. wanted may be empty.
-func requestPath(root string, a *tasks.Attempt, wanted string) (isTaken bool, _ *tasks.Postponement) {
+// requestPath takes the path that the files of an attempt contain, if it is free. Otherwise it says
+// how to wait for the path, but only if a build file contains it. wanted and buildFile may be empty.
+func requestPath(root string, a *tasks.Attempt, wanted, buildFile string) (isTaken bool, _ *tasks.Postponement) {
 	if wanted == "" {
 		return false, nil
 	}
 
 	key := attemptKey{a.ID, a.N}
-	isTaken, ready := holders.request(pathKey{root, wanted}, key, a.Slots > 0)
+	isTaken, ready := holders.request(pathKey{root, wanted}, key, a.Slots > 0 && buildFile != "")
 	if ready == nil {
 		return isTaken, nil
 	}
-	return false, &tasks.Postponement{Step: waitsForPath, Ready: ready, End: func() { holders.withdraw(pathKey{root, wanted}, key) }}
+
+	return false, &tasks.Postponement{
+		Step:  fmt.Sprintf(waitsForPath, buildFile),
+		Ready: ready,
+		End:   func() { holders.withdraw(pathKey{root, wanted}, key) },
+	}
 }
 
 func awaitInSlot(ctx context.Context, a *tasks.Attempt, p *tasks.Postponement) error {

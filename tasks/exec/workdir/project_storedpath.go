@@ -20,11 +20,21 @@ const (
 	maxBuildDepth = 3
 )
 
-// buildFiles are the files in which CMake, Meson and Autoconf record where the sources are.
-var buildFiles = []string{"CMakeCache.txt", "build.ninja", "config.status"}
+// isBuildFile reports whether a base name belongs to a file in which a tool records the project's
+// path and later follows it. Other files often contain the path without any harm, such as logs and
+// objects with debug information.
+func isBuildFile(name string) bool {
+	switch name {
+	case "CMakeCache.txt", "build.ninja", "config.status": // CMake, Meson and Autoconf
+		return true
+	case "pyvenv.cfg", "activate": // a virtualenv
+		return true
+	}
+	return strings.HasPrefix(name, "__editable__") // pip install -e
+}
 
-// findInBuildFiles is findStoredPath for the files of build systems only. Other files often contain the path without any
-// harm, such as objects with debug information, and reading them all would slow down every job.
+// findInBuildFiles is like findStoredPath, but reads only build files, because reading all files
+// would slow down every job.
 func findInBuildFiles(root *os.Root, dir string, paths [][]byte) string {
 	finder := &pathFinder{root: root, paths: paths, buffer: make([]byte, 2*searchBytes)}
 
@@ -37,7 +47,7 @@ func findInBuildFiles(root *os.Root, dir string, paths [][]byte) string {
 			found := ""
 			if e.IsDir() && depth < maxBuildDepth {
 				found = find(name, depth+1)
-			} else if !e.IsDir() && slices.Contains(buildFiles, e.Name()) {
+			} else if !e.IsDir() && isBuildFile(e.Name()) {
 				found = finder.findIn(name, e.Type())
 			}
 			if found != "" {
