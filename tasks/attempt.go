@@ -61,8 +61,9 @@ type Attempt struct {
 	// Waiting reports that the attempt waits for room on its worker, such as "waits for disk space", and "" ends that. It is a step
 	// as for Preparing, but the step before it continues afterwards. Waiting is set for tasks with files, and may be nil otherwise.
 	Waiting func(step string)
-	// Postpone makes the attempt wait without its slots. The runner returns at once after this call, without having run anything,
-	// and is called again when the postponement is ready. Postpone is nil if the attempt cannot begin again, as with live input.
+	// Postpone frees the attempt's slots while it waits for something. After this call the runner must return without running
+	// anything, and it is called again when the postponement is ready. To keep its files cached meanwhile, it may wait for
+	// Ready before it returns. Postpone is nil if the attempt cannot begin again, as with live input.
 	Postpone func(*Postponement)
 	// Entering names the phase of the steps that follow; the first is PhaseInputs. It is set with Preparing.
 	Entering func(Phase)
@@ -82,6 +83,9 @@ type Postponement struct {
 	Step  string          // for the status, as in Attempt.Preparing
 	Ready <-chan struct{} // closed when the attempt should begin again
 	End   func()          // called when the attempt has ended, whether or not it began again
+
+	// ForSpace is true if the attempt waits for disk space, and false if it waits for the path of its project.
+	ForSpace bool
 }
 
 // StopReason says why an attempt is stopped, which decides how.

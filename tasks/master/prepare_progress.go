@@ -85,7 +85,11 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 		return
 	}
 	a.begin()
-	m.sched.SetAside(a.seat, report.Step != "" && report.Phase == tasks.PhasePath)
+	if report.AwaitsSpace {
+		m.sched.SetAsideForSpace(a.seat)
+	} else {
+		m.sched.SetAside(a.seat, report.Step != "" && report.Phase == tasks.PhasePath)
+	}
 
 	p := a.preparation()
 	if p != nil && p.link != l { // the worker sends the output again

@@ -1,31 +1,50 @@
 package schedule
 
-// A worker can set an attempt aside until something is free there, such as the path of its project. The attempt then takes no
-// room. Its worker gets no further tasks of the same run meanwhile, because they would probably wait too.
+// A worker can set an attempt aside until the path of its project is free, or until its disk has space.
+// The attempt then takes no slot. The worker gets no more tasks of that run if they would probably
+// wait too: after one attempt waits for the path, or maxAsideForSpace attempts wait for space.
 
-// asideKey names the attempts of a run on a worker.
+// maxAsideForSpace is above 1 so that one oversized input doesn't hold up the rest of its list.
+const maxAsideForSpace = 4
+
+// asideKey identifies the attempts of a run that wait on a worker for the same reason.
 type asideKey struct {
 	group  *Group
 	worker *Worker
+	place  place
 }
 
-// SetAside says whether the worker of t has set its attempt aside.
+// SetAside records whether the worker of t has set its attempt aside until its path is free.
+// With false, it also ends SetAsideForSpace.
 func (s *Scheduler) SetAside(t *Task, is bool) {
-	if t.isAside() == is || t.Step == Ending {
+	switch {
+	case is:
+		s.setAside(t, asideForPath)
+	case t.isAside():
+		s.setAside(t, elsewhere)
+	}
+}
+
+// SetAsideForSpace records that the worker of t has set its attempt aside until its disk has space.
+func (s *Scheduler) SetAsideForSpace(t *Task) { s.setAside(t, asideForSpace) }
+
+func (s *Scheduler) setAside(t *Task, to place) {
+	if t.place == to || t.Step == Ending {
 		return
 	}
 
-	w, key := t.Worker, asideKey{t.Group, t.Worker}
-	if is {
-		t.place = setAside
-		s.use(w, t, -1)
-		s.aside[key]++
-		s.groupsAside[t.Group]++
-	} else {
-		t.place = elsewhere
+	w := t.Worker
+	if t.isAside() {
 		s.use(w, t, 1)
-		countDown(s.aside, key)
+		countDown(s.aside, asideKey{t.Group, w, t.place})
 		countDown(s.groupsAside, t.Group)
+	}
+
+	t.place = to
+	if t.isAside() {
+		s.use(w, t, -1)
+		s.aside[asideKey{t.Group, w, t.place}]++
+		s.groupsAside[t.Group]++
 	}
 
 	s.Wake(w)
@@ -43,7 +62,10 @@ func (s *Scheduler) hasRunAside(t *Task) bool {
 	return len(s.groupsAside) > 0 && s.groupsAside[t.Group] > 0
 }
 
-// hasRunAsideOn reports whether w has set an attempt of t's run aside.
+// hasRunAsideOn reports whether w has set so many attempts of t's run aside that it gets no more.
 func (s *Scheduler) hasRunAsideOn(t *Task, w *Worker) bool {
-	return len(s.aside) > 0 && s.aside[asideKey{t.Group, w}] > 0
+	if len(s.aside) == 0 {
+		return false
+	}
+	return s.aside[asideKey{t.Group, w, asideForPath}] > 0 || s.aside[asideKey{t.Group, w, asideForSpace}] >= maxAsideForSpace
 }

@@ -78,7 +78,7 @@ func (s Stamp) Time() time.Time {
 // Queued reports whether t is in a queue.
 func (t *Task) Queued() bool { return t.place == inQueue }
 
-func (t *Task) isAside() bool { return t.place == setAside }
+func (t *Task) isAside() bool { return t.place == asideForPath || t.place == asideForSpace }
 
 // place says where a task waits. It is one byte, because a master may have millions of tasks.
 type place uint8
@@ -86,7 +86,8 @@ type place uint8
 const (
 	elsewhere place = iota
 	inQueue
-	setAside // at its worker, see SetAside
+	asideForPath  // at its worker, see SetAside
+	asideForSpace // likewise, see SetAsideForSpace
 )
 
 // rank is the priority by which tasks are ordered. Tasks without a slot are first, because they never wait for one.

@@ -119,7 +119,8 @@
 //	                          that follows counts), ns of running: of the next result
 //	53    setup log   worker  key, id of the setup u32, state u8 (0 running, 1 done, 2 failed,
 //	                          3 stopped), offset u64, at most 64 KiB of output (the rest)
-//	56    phase       worker  key, movable u8, arrived and total bytes u64, time left u64 (ns), phase
+//	56    phase       worker  key, movable u8, arrived and total bytes u64, time left u64 (ns), phase,
+//	                          optionally 1 u8: it waits for disk space without its slots
 //	                          text; what follows is ignored: the facts behind the next step
 //	57    move        master  key: give the attempt up, unless its program has started
 //	59    speed       worker  bytes per second u64 of its downloads for this master

@@ -18,6 +18,9 @@ type Prospect struct {
 	// These describe the inputs that the worker lacked. They are 0 in other steps.
 	ArrivedBytes, TotalBytes int64
 	Left                     time.Duration // the estimated time for the rest
+
+	// AwaitsSpace is true if the attempt has given up its slots until the disk has space for its files.
+	AwaitsSpace bool
 }
 
 // keyedProspect arrives in a frame before the step.
@@ -71,6 +74,9 @@ func appendPhase(b []byte, k Key, p Prospect) []byte {
 		b = binary.BigEndian.AppendUint64(b, uint64(max(n, 0)))
 	}
 	b = appendBytes(b, string(p.Phase))
+	if p.AwaitsSpace {
+		b = append(b, 1)
+	}
 	return end(b, at)
 }
 
@@ -84,6 +90,7 @@ func (l *Link) handlePhase(b []byte) bool {
 	p.TotalBytes = int64(d.u64())
 	p.Left = time.Duration(d.u64())
 	p.Phase = tasks.Phase(tasks.Line(tasks.Cut(d.text(), maxPhaseBytes)))
+	p.AwaitsSpace = len(d.b) > 0 && d.b[0] == 1
 	return !d.bad && min(p.ArrivedBytes, p.TotalBytes, int64(p.Left)) >= 0
 }
 

@@ -212,7 +212,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 
 	if p := a.preparation; p != nil {
 		at.Waiting = p.wait
-		if a.task.Project != nil && !a.hasLiveInput() {
+		if !a.hasLiveInput() {
 			at.Postpone = p.postpone
 		}
 	}

@@ -25,9 +25,9 @@ type preparation struct {
 	entered   time.Time     // when the phase began
 	setupTime time.Duration // constant after the runner has returned
 
-	postponed  *tasks.Postponement // of the runner's last call; its goroutine owns it
-	isWaiting  bool                // see wait; only the runner's goroutine changes it
-	beforeWait string              // the step that continues after the wait
+	postponed  *postponement // of the runner's last call; its goroutine owns it
+	isWaiting  bool          // see wait; only the runner's goroutine changes it
+	beforeWait string        // the step that continues after the wait
 
 	waitReason func() string // see tasks.Attempt.WatchWait; may be nil
 
@@ -213,6 +213,7 @@ func (p *preparation) sendLocked(l *wire.Link) {
 	}
 
 	report.Movable = !p.a.hasLiveInput()
+	report.AwaitsSpace = p.step != "" && p.a.aside != nil && p.a.aside.ForSpace
 	l.SendPreparing(p.a.key, report)
 }
 

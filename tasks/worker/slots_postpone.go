@@ -9,10 +9,11 @@ import (
 )
 
 // A runner can postpone its attempt, see tasks.Attempt.Postpone. The attempt stays with this worker, but gives up its slots and
-// resources until it is ready. Its master sees the phase tasks.PhasePath, and offers other tasks for those slots.
+// resources until it is ready. Its master sees tasks.PhasePath or wire.Prospect.AwaitsSpace, and offers other tasks for those slots.
 
-// postponement is the state of an attempt without its slots. Worker.mu guards it.
+// postponement is the state of an attempt without its slots. It is constant.
 type postponement struct {
+	*tasks.Postponement
 	resumed chan struct{} // closed when the attempt has slots again
 }
 
@@ -36,16 +37,18 @@ func (w *Worker) callPostponing(a *attempt, call func() tasks.Outcome) tasks.Out
 }
 
 // postpone is tasks.Attempt.Postpone. Only the runner's goroutine calls it.
-func (p *preparation) postpone(request *tasks.Postponement) { p.postponed = request }
+func (p *preparation) postpone(request *tasks.Postponement) {
+	p.postponed = &postponement{Postponement: request, resumed: make(chan struct{})}
+	p.a.w.stepAside(p.a, p.postponed)
 
-// waitAside frees the slots of a until the request is ready, and then waits for slots again.
-func (w *Worker) waitAside(a *attempt, request *tasks.Postponement) error {
-	resumed := w.stepAside(a)
-
-	p := a.preparation
-	p.enter(tasks.PhasePath)
+	if !request.ForSpace {
+		p.enter(tasks.PhasePath)
+	}
 	p.report(request.Step)
+}
 
+// waitAside waits until the request of a is ready, and then until a has slots again.
+func (w *Worker) waitAside(a *attempt, request *postponement) error {
 	select {
 	case <-request.Ready:
 	case <-a.ctx.Done():
@@ -58,25 +61,29 @@ func (w *Worker) waitAside(a *attempt, request *tasks.Postponement) error {
 	w.mu.Unlock()
 
 	select {
-	case <-resumed:
+	case <-request.resumed:
 	case <-a.ctx.Done():
 		return context.Cause(&a.ctx)
 	}
 
-	p.enter(tasks.PhaseInputs)
-	p.report("")
+	a.preparation.enter(tasks.PhaseInputs)
+	a.preparation.report("")
 	return nil
 }
 
-func (w *Worker) stepAside(a *attempt) (resumed <-chan struct{}) {
+// stepAside gives the slots of a to other attempts.
+func (w *Worker) stepAside(a *attempt, request *postponement) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	w.releaseSlotsLocked(a)
-	a.aside = &postponement{resumed: make(chan struct{})}
+	a.aside = request
+
+	// The postponement replaces any wait in the slot. The master must hear of it even if the step stays the same.
+	a.preparation.isWaiting = false
+	a.preparation.hasReported = false
 
 	w.startQueuedLocked()
-	return a.aside.resumed
 }
 
 // resumeReturningLocked gives slots to the postponed attempts that are ready, and reports whether all have got theirs.

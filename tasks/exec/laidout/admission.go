@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -28,13 +27,6 @@ const (
 
 	// reviewInterval is how often waiting attempts are looked at without an event, because other programs free space too.
 	reviewInterval = 200 * time.Millisecond
-
-	// maxStandstill is how long attempts wait for the whole reserve of the disk while no task ends. The running tasks may be
-	// waiting for them, so half of the reserve is then enough.
-	maxStandstill = time.Minute
-
-	// reportDelay keeps short waits out of the status.
-	reportDelay = 250 * time.Millisecond
 )
 
 // The reasons for waiting, as in "n2 waits for disk space for the task's files".
@@ -54,6 +46,10 @@ type Request struct {
 
 	// Attempt is read until Admit returns.
 	Attempt *tasks.Attempt
+
+	// These say what the attempt does if the disk lacks space. By default it waits in its slots.
+	MayPostpone bool // it gives up its slots through Attempt.Postpone, and Admit later returns ErrPostponed
+	IsOptional  bool // Admit returns ErrNoSpace
 }
 
 // Pass is the permission to fill a directory.
@@ -64,6 +60,8 @@ type Pass struct {
 	gate  *gate
 	job   Job
 	owner attemptID
+	bytes int64 // the size of the directory
+	order int   // requests are numbered as they arrive
 
 	// guarded by gate.mu
 	reserved int64     // bytes that are still to be written
@@ -81,13 +79,33 @@ type gate struct {
 	cache    *Cache
 	maxFills int
 
-	mu      sync.Mutex
-	waiting []*waiter // the oldest first
-	filling []*Pass
-	users   map[attemptID]int // the passes of each running attempt
-	jobs    map[Job]*jobCopies
-	movedAt time.Time   // when a pass last began or ended
-	timer   *time.Timer // reviews the waiting attempts; nil if there are none
+	mu       sync.Mutex
+	waiting  []*waiter // the oldest first
+	filling  []*Pass
+	users    map[attemptID]*user // the running attempts
+	jobs     map[Job]*jobCopies
+	arrivals int         // see Pass.order
+	movedAt  time.Time   // see noteMoveLocked
+	timer    *time.Timer // reviews the waiting attempts; nil if there are none
+
+	obsolete []*originals // unlock removes them
+}
+
+// user is a running attempt that has one or more passes.
+type user struct {
+	passes int
+	newest *Pass
+}
+
+// unlock releases the gate's lock, and then removes the files that no job needs any more.
+func (g *gate) unlock() {
+	obsolete := g.obsolete
+	g.obsolete = nil
+	g.mu.Unlock()
+
+	for _, o := range obsolete {
+		o.remove()
+	}
 }
 
 // jobCopies describes the copies for the tasks of one job. It exists while any of them waits or runs.
@@ -106,7 +124,7 @@ type jobCopies struct {
 type waiter struct {
 	Request
 	pass     *Pass
-	admitted chan struct{}
+	admitted chan struct{} // also closed when a postponed attempt is called back
 
 	sharedWeight func() int64 // of the Plan, computed once
 
@@ -115,6 +133,10 @@ type waiter struct {
 	lookedAt time.Time // for a similar idle directory
 	last     usage     // of the idle directory in pass.Dir
 	evicted  []*Dir    // idle directories that the attempt removes to make space
+
+	timesPassed int       // by later attempts, while it lacked space
+	isPostponed bool      // its attempt has given up its slots, and must call Admit again
+	calledAt    time.Time // when the postponed attempt was told to do that; zero: not yet
 }
 
 func (r *Request) weight() int64 {
@@ -127,103 +149,6 @@ func (r *Request) weight() int64 {
 // isPaced reports whether a new directory for w is mostly copied from local files. Downloads must not wait for each other.
 func (w *waiter) isPaced() bool { return w.Plan != nil && w.sharedWeight() >= minPacedWeight }
 
-// Admit waits until an attempt may have its directory. The caller calls Filled when it has written the inputs, and returns or
-// abandons Pass.Dir. The pass ends with the attempt of ctx. It is nil for small inputs, and if c is nil.
-//
-// The sizes are estimates, so they only delay an attempt. It is admitted anyway if no other has a pass, or if it takes no slot.
-func (c *Cache) Admit(ctx context.Context, r Request) (*Pass, error) {
-	if c == nil || r.weight() < minWeight {
-		return nil, nil
-	}
-
-	g := &c.gate
-	w := g.enter(r)
-	err := w.await(ctx)
-
-	if isAdmitted := g.stopWaiting(w); !isAdmitted {
-		return nil, err
-	}
-	budget.ReleaseAtEnd(ctx, w.pass.end)
-
-	for _, d := range w.evicted {
-		d.drop(fallback.DirNoSpace, nil)
-	}
-
-	if r.Plan != nil {
-		if w.pass.Dir == nil {
-			w.pass.Dir = c.addDir(r.Job, r.Plan)
-		}
-		c.prepare(w.pass.Dir, w.last, r.Job, r.Plan)
-	}
-	return w.pass, nil
-}
-
-func (g *gate) enter(r Request) *waiter {
-	w := &waiter{Request: r, admitted: make(chan struct{})}
-	w.sharedWeight = sync.OnceValue(func() int64 { return r.Plan.sharedWeight() })
-	w.pass = &Pass{gate: g, job: r.Job, owner: attemptID{r.Attempt.ID, r.Attempt.N}}
-
-	g.mu.Lock()
-	defer g.mu.Unlock()
-
-	g.copiesLocked(r.Job).requests++
-	g.waiting = append(g.waiting, w)
-	g.reviewLocked()
-	return w
-}
-
-// await returns when w is admitted or ctx ends. It tells the attempt's master about a longer wait.
-func (w *waiter) await(ctx context.Context) error {
-	select {
-	case <-w.admitted: // the usual case needs no timer
-		return nil
-	default:
-	}
-
-	ticker := time.NewTicker(reportDelay)
-	defer ticker.Stop()
-
-	if w.Attempt.Waiting != nil {
-		defer w.Attempt.Waiting("")
-	}
-
-	for {
-		select {
-		case <-w.admitted:
-			return nil
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-ticker.C:
-		}
-
-		if w.Attempt.Waiting != nil {
-			w.Attempt.Waiting(w.pass.gate.reasonOf(w))
-		}
-	}
-}
-
-func (g *gate) reasonOf(w *waiter) string {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return w.reason
-}
-
-// stopWaiting withdraws w, unless it was admitted.
-func (g *gate) stopWaiting(w *waiter) (isAdmitted bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-
-	i := slices.Index(g.waiting, w)
-	if i < 0 {
-		return true
-	}
-
-	g.waiting = slices.Delete(g.waiting, i, i+1)
-	g.releaseLocked(w.Job)
-	g.reviewLocked()
-	return false
-}
-
 func (g *gate) review() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -232,31 +157,49 @@ func (g *gate) review() {
 
 // reviewLocked admits the waiting attempts that can have a directory, the oldest first.
 func (g *gate) reviewLocked() {
-	var lacksSpace *waiter // the first one that does
-	refused := map[Job]string{}
+	var room space
+	var lackingSpace []*waiter
+	isMeasured, isHeldBack := false, false
+	awaitsTurn := map[Job]bool{}
 
 	for _, w := range slices.Clone(g.waiting) {
-		// Later jobs leave their idle directories to an attempt that needs the space. Otherwise a long list could keep it out.
-		switch reason, isRefused := refused[w.Job]; {
-		case w.Attempt.Slots == 0:
-			g.claimIdleLocked(w)
-			w.reason = ""
-		case isRefused:
-			w.reason = reason
-		case lacksSpace != nil && g.hasOtherUserLocked(w):
-			w.reason = waitsForSpace
-		default:
-			w.reason = g.obstacleLocked(w)
-		}
-
-		if w.reason == "" {
-			g.admitLocked(w)
+		if !w.calledAt.IsZero() {
+			isHeldBack = isHeldBack || time.Since(w.calledAt) < maxReturnTime
 			continue
 		}
+		if !isMeasured {
+			room = g.measureLocked()
+			isMeasured = true
+		}
 
-		refused[w.Job] = w.reason
-		if w.reason == waitsForSpace && lacksSpace == nil {
-			lacksSpace = w
+		switch {
+		case w.Attempt.Slots == 0:
+			g.claimIdleLocked(w, 0)
+			w.reason = ""
+		case isHeldBack:
+			w.reason = waitsForSpace
+		case awaitsTurn[w.Job]:
+			w.reason = waitsForTurn
+		default:
+			w.reason = g.obstacleLocked(w, room)
+		}
+
+		switch {
+		case w.reason == waitsForTurn:
+			awaitsTurn[w.Job] = true
+		case w.reason == waitsForSpace:
+			lackingSpace = append(lackingSpace, w)
+			isHeldBack = isHeldBack || g.isStarvingLocked(w, room)
+		case w.isPostponed:
+			w.calledAt = time.Now()
+			close(w.admitted)
+			isHeldBack = true
+		default:
+			for _, older := range lackingSpace {
+				older.timesPassed++
+			}
+			g.admitLocked(w, room)
+			isMeasured = false
 		}
 	}
 
@@ -272,56 +215,53 @@ func (g *gate) reviewLocked() {
 }
 
 // obstacleLocked returns why w must wait, or "". It gives w an idle directory if there is one.
-func (g *gate) obstacleLocked(w *waiter) string {
-	switch {
-	case g.claimIdleLocked(w), !g.hasOtherUserLocked(w):
-		return ""
-	case !g.hasSpaceLocked(w):
+func (g *gate) obstacleLocked(w *waiter, room space) string {
+	isAlone := !g.hasOtherUserLocked(w)
+
+	if !isAlone && !room.fits(w.weight()) {
+		// A directory that has nearly all of its files needs no more space.
+		if !w.isPostponed && g.claimIdleLocked(w, w.weight()-minPacedWeight) {
+			return ""
+		}
 		return waitsForSpace
-	case w.isPaced() && !g.hasTurnLocked(w.Job):
+	}
+
+	if w.isPostponed || g.claimIdleLocked(w, 0) || isAlone {
+		return ""
+	}
+	if w.isPaced() && !g.hasTurnLocked(w.Job) {
 		return waitsForTurn
 	}
 	return ""
 }
 
-func (g *gate) claimIdleLocked(w *waiter) bool {
+// claimIdleLocked gives w an idle directory that contains at least minBytes, and reports whether there was one.
+func (g *gate) claimIdleLocked(w *waiter, minBytes int64) bool {
 	if w.Plan == nil {
 		return false
 	}
 
 	since := w.lookedAt
-	w.lookedAt = time.Now()
-	w.pass.Dir, w.last = g.cache.claimIdle(w.Job, w.Plan, since)
+	if minBytes <= 0 { // a directory that is too small now may do when there is more space
+		w.lookedAt = time.Now()
+	}
+	w.pass.Dir, w.last = g.cache.claimIdle(w.Job, w.Plan, since, minBytes)
 	return w.pass.Dir != nil
 }
 
 // hasOtherUserLocked reports whether an attempt runs that will give up a directory. One that waits here itself will not.
 func (g *gate) hasOtherUserLocked(w *waiter) bool {
 	for id := range g.users {
-		isWaiting := func(o *waiter) bool { return o.pass.owner == id }
-		if id != w.pass.owner && !slices.ContainsFunc(g.waiting, isWaiting) {
+		if id != w.pass.owner && g.indexLocked(id) < 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// shortfallLocked returns how much must be freed for a new directory, beside those that are being filled.
-func (g *gate) shortfallLocked(w *waiter) int64 {
-	bytes := w.weight()
-	for _, p := range g.filling {
-		bytes += p.reserved
-	}
-	return g.cache.cfg.Budget.Shortfall(bytes)
-}
-
-// hasSpaceLocked reports whether a new directory fits once the caches have given way.
-func (g *gate) hasSpaceLocked(w *waiter) bool {
-	shortfall := g.shortfallLocked(w)
-	if shortfall > 0 && time.Since(g.movedAt) >= maxStandstill {
-		shortfall -= g.cache.cfg.Budget.Reserve() / 2
-	}
-	return shortfall <= 0 || shortfall <= g.cache.cfg.Budget.UnusedBytes()+g.cache.heldIdleBytes()
+// indexLocked returns the position of an attempt in g.waiting, or -1.
+func (g *gate) indexLocked(id attemptID) int {
+	return slices.IndexFunc(g.waiting, func(w *waiter) bool { return w.pass.owner == id })
 }
 
 // hasTurnLocked reports whether a further large directory may be filled for a job.
@@ -344,25 +284,26 @@ func (g *gate) hasTurnLocked(job Job) bool {
 	return turns < g.maxFills
 }
 
-func (g *gate) admitLocked(w *waiter) {
+func (g *gate) admitLocked(w *waiter, room space) {
 	p := w.pass
 	g.filling = append(g.filling, p)
 
-	if p.Dir != nil {
-		// The directory gets new inputs in place of the last task's, or is emptied if the disk is short. Nobody may take that space.
-		if own := w.weight() - w.sharedWeight(); own >= minPacedWeight {
-			p.reserved = w.weight()
-		}
-	} else {
-		w.evicted = g.cache.takeForSpace(g.shortfallLocked(w)) // now, or the next attempt could claim them
-		p.reserved = w.weight()
-		if w.isPaced() {
-			p.turn = time.Now()
-		}
+	// An idle directory may have lost files since its last task. w.last is zero for a new one.
+	p.reserved = max(0, w.weight()-w.last.weight)
+	if p.Dir == nil || p.reserved >= minPacedWeight {
+		w.evicted = g.cache.takeForSpace(room.shortfall(p.reserved)) // now, or the next attempt could claim them
 	}
 
-	g.movedAt = time.Now()
-	g.users[p.owner]++
+	switch {
+	case p.Dir == nil && w.isPaced():
+		p.turn = time.Now()
+	case p.Dir != nil && w.weight()-w.sharedWeight() >= minPacedWeight:
+		// The directory gets new inputs in place of the last task's, or is emptied if the disk is short. Nobody may take that space.
+		p.reserved = w.weight()
+	}
+
+	g.noteMoveLocked(p)
+	g.joinLocked(p.owner, p)
 	g.jobs[p.job].running++
 
 	i := slices.Index(g.waiting, w)
@@ -377,12 +318,12 @@ func (g *gate) copiesLocked(job Job) *jobCopies {
 	return g.jobs[job]
 }
 
-// releaseLocked ends a request of a job.
+// releaseLocked ends a request of a job. The caller must release the lock with g.unlock.
 func (g *gate) releaseLocked(job Job) {
 	c := g.jobs[job]
 	c.requests--
 	if c.requests == 0 {
-		c.originals.remove()
+		g.obsolete = append(g.obsolete, c.originals)
 		delete(g.jobs, job)
 	}
 }
@@ -418,13 +359,13 @@ func (p *Pass) filledLocked() {
 func (p *Pass) end() {
 	g := p.gate
 	g.mu.Lock()
-	defer g.mu.Unlock()
+	defer g.unlock()
 
 	if p.filledAt.IsZero() {
 		p.filledLocked()
 	}
 
-	g.movedAt = time.Now()
+	g.noteMoveLocked(p)
 	c := g.jobs[p.job]
 	c.running--
 	c.useTime = max(1, time.Since(p.filledAt))
@@ -433,9 +374,17 @@ func (p *Pass) end() {
 	g.leaveLocked(p.owner)
 }
 
+func (g *gate) joinLocked(id attemptID, p *Pass) {
+	if g.users[id] == nil {
+		g.users[id] = &user{}
+	}
+	g.users[id].passes++
+	g.users[id].newest = p
+}
+
 func (g *gate) leaveLocked(id attemptID) {
-	g.users[id]--
-	if g.users[id] == 0 {
+	g.users[id].passes--
+	if g.users[id].passes == 0 {
 		delete(g.users, id)
 	}
 
@@ -453,7 +402,7 @@ func (p *Pass) UseAgain(ctx context.Context, a *tasks.Attempt) {
 
 	g, id := p.gate, attemptID{a.ID, a.N}
 	g.mu.Lock()
-	g.users[id]++
+	g.joinLocked(id, p)
 	g.mu.Unlock()
 
 	budget.ReleaseAtEnd(ctx, func() {

@@ -23,30 +23,33 @@ const copyBytes = 100 << 20
 
 // busyHost runs attempts that each need a copy of one large file. The copies take simulated space and time.
 type busyHost struct {
-	t        *testing.T
-	top      string
-	cache    *Cache
-	budget   *budget.Budget
-	began    time.Time
-	diskSize int64
+	t          *testing.T
+	top        string
+	cache      *Cache
+	budget     *budget.Budget
+	began      time.Time
+	diskSize   int64
+	otherBytes int64 // that other programs use
+	postpones  bool  // attempts give up their slots while they wait for space
 
 	filesMu sync.Mutex
-	files   []*os.File
+	files   map[*os.File]int64 // with their simulated sizes
 
-	mu       sync.Mutex
-	attempts int
-	copies   int // that were written
-	starts   []time.Duration
-	reasons  []string
+	mu            sync.Mutex
+	attempts      int
+	copies        int // that were written
+	starts        []time.Duration
+	reasons       []string
+	postponements int
 }
 
 func onBusyHost(t *testing.T, diskSize int64, test func(*busyHost)) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &busyHost{t: t, top: t.TempDir(), began: time.Now(), diskSize: diskSize}
+		h := &busyHost{t: t, top: t.TempDir(), began: time.Now(), diskSize: diskSize, files: map[*os.File]int64{}}
 		h.budget = budget.New(budget.Config{Dir: h.top, Bytes: 1 << 50, Measure: h.measure})
 		defer h.budget.Close()
 
-		h.cache = New(Config{Dir: filepath.Join(h.top, "idle"), Budget: h.budget, Remove: (*os.Root).RemoveAll})
+		h.cache = newTestCache(Config{Dir: filepath.Join(h.top, "idle"), Budget: h.budget, Remove: (*os.Root).RemoveAll})
 		h.cache.gate.maxFills = 2
 		defer h.cache.Close()
 
@@ -63,10 +66,10 @@ func (h *busyHost) measure(string) budget.Disk {
 	defer h.filesMu.Unlock()
 
 	// A file is counted through its descriptor, because its directory may be moving.
-	free := h.diskSize
-	for _, f := range h.files {
+	free := h.diskSize - h.otherBytes
+	for f, bytes := range h.files {
 		if info, err := f.Stat(); err == nil && info.Sys().(*syscall.Stat_t).Nlink > 0 {
-			free -= copyBytes
+			free -= bytes
 		}
 	}
 	return budget.Disk{TotalBytes: h.diskSize, FreeBytes: free}
@@ -74,28 +77,56 @@ func (h *busyHost) measure(string) budget.Disk {
 
 // run runs one attempt of an owner's list, and returns an error if it was stopped or its copy did not fit.
 func (h *busyHost) run(ctx context.Context, owner string, slots int, took time.Duration) error {
+	return h.runWith(ctx, copyBytes, owner, slots, took)
+}
+
+// runWith is like run for a file of any size. Like a worker, it starts a postponed attempt again.
+func (h *busyHost) runWith(ctx context.Context, bytes int64, owner string, slots int, took time.Duration) error {
 	h.mu.Lock()
 	h.attempts++
 	a := &tasks.Attempt{N: uint32(h.attempts), Slots: slots, Waiting: h.noteReason}
 	h.mu.Unlock()
 
+	var postponement *tasks.Postponement
+	a.Postpone = func(p *tasks.Postponement) {
+		postponement = p
+		h.noteReason(p.Step)
+
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.postponements++
+	}
+
+	for {
+		if err := h.attempt(ctx, a, bytes, owner, took); err != ErrPostponed {
+			return err
+		}
+
+		defer postponement.End()
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+func (h *busyHost) attempt(ctx context.Context, a *tasks.Attempt, bytes int64, owner string, took time.Duration) error {
 	ctx, use := h.budget.Begin(ctx, budget.RunID{Master: owner})
 	defer use.End()
 
 	list := &List{}
 	plan := NewPlan(nil)
-	if err := plan.Add(&Entry{Name: "data", Mode: 0o600, Bytes: copyBytes, Content: 1, list: list}); err != nil {
+	if err := plan.Add(&Entry{Name: "data", Mode: 0o600, Bytes: bytes, Content: uint64(bytes), list: list}); err != nil {
 		return err
 	}
 
-	pass, err := h.cache.Admit(ctx, Request{Job: Job{Owner: owner}, Plan: plan, Attempt: a})
+	pass, err := h.cache.Admit(ctx, Request{Job: Job{Owner: owner}, Plan: plan, Attempt: a, MayPostpone: h.postpones})
 	if err != nil {
 		return err
 	}
 
 	path := filepath.Join(h.top, fmt.Sprint("attempt-", a.N))
 	defer os.RemoveAll(path)
-	if err := h.fill(ctx, pass, path); err != nil {
+	if err := h.fill(ctx, pass, path, bytes); err != nil {
 		pass.Dir.Abandon()
 		return err
 	}
@@ -109,7 +140,7 @@ func (h *busyHost) run(ctx context.Context, owner string, slots int, took time.D
 	return nil
 }
 
-func (h *busyHost) fill(ctx context.Context, pass *Pass, path string) error {
+func (h *busyHost) fill(ctx context.Context, pass *Pass, path string, bytes int64) error {
 	defer pass.Filled()
 
 	d := pass.Dir
@@ -125,8 +156,8 @@ func (h *busyHost) fill(ctx context.Context, pass *Pass, path string) error {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 
-		budget.EnsureFree(ctx, copyBytes)
-		if h.measure("").FreeBytes < copyBytes {
+		budget.EnsureFree(ctx, bytes)
+		if h.measure("").FreeBytes < bytes {
 			return errFullDisk
 		}
 
@@ -138,7 +169,7 @@ func (h *busyHost) fill(ctx context.Context, pass *Pass, path string) error {
 		h.t.Cleanup(func() { f.Close() })
 
 		h.filesMu.Lock()
-		h.files = append(h.files, f)
+		h.files[f] = bytes
 		h.filesMu.Unlock()
 	}
 	return d.Seal()
@@ -251,9 +282,14 @@ func TestLongListDoesNotKeepOthersFromTheDisk(t *testing.T) {
 }
 
 func TestRandomListsFitSmallDisks(t *testing.T) {
-	for seed := range uint64(suite.Size(10, 300)) {
+	for seed := range uint64(suite.Size(12, 300)) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		onBusyHost(t, copyBytes+random.Int64N(6*copyBytes), func(h *busyHost) {
+			h.postpones = seed%2 == 0
+
+			// A process that may come from the task causes a renewal, which drops the file because the test keeps it open.
+			h.cache.watchProcesses = reportSurvivors(seed%3 == 0)
+
 			var wg sync.WaitGroup
 			for owner := range 1 + random.IntN(3) {
 				own := rand.New(rand.NewPCG(seed, uint64(owner+1)))

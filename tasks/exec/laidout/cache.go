@@ -72,6 +72,9 @@ type Cache struct {
 	trustsTimes func() bool   // constant
 	fallbacks   *fallback.Log // constant; may be nil
 
+	// watchProcesses is called before a task runs in dir. Tests replace it, to be independent of the machine's processes.
+	watchProcesses func(dir string) survivorSearch
+
 	gate        gate
 	cannotClone atomic.Bool // see originals
 
@@ -96,11 +99,14 @@ type usage struct {
 	takenAt, returnedAt time.Time
 }
 
+func (u *usage) isIdleWith(minBytes int64) bool { return u.isIdle && u.weight >= minBytes }
+
 // New returns a Cache under its budget. It makes nothing on disk.
 func New(cfg Config) *Cache {
 	c := &Cache{cfg: cfg, holds: map[Job]int{}, misses: map[Job]int{}}
 	c.trustsTimes = sync.OnceValue(func() bool { return changes.TimesShowWrites(filepath.Dir(cfg.Dir)) })
-	c.gate = gate{cache: c, maxFills: maxFills(), users: map[attemptID]int{}, jobs: map[Job]*jobCopies{}}
+	c.watchProcesses = func(dir string) survivorSearch { return listProcesses(dir).findSurvivors }
+	c.gate = gate{cache: c, maxFills: maxFills(), users: map[attemptID]*user{}, jobs: map[Job]*jobCopies{}}
 	cfg.Budget.Add(c)
 	return c
 }
@@ -129,7 +135,7 @@ func (c *Cache) Take(job Job, plan *Plan) *Dir {
 		return nil
 	}
 
-	d, last := c.claimIdle(job, plan, time.Time{})
+	d, last := c.claimIdle(job, plan, time.Time{}, 0)
 	if d == nil {
 		d = c.addDir(job, plan)
 	}
@@ -179,14 +185,14 @@ func newUsage(job Job, plan *Plan) usage {
 }
 
 // claimIdle takes an idle directory for a plan, and also returns its last use. It returns nil if there is none. Directories of other
-// runs are compared with the plan only if they were returned since a time.
-func (c *Cache) claimIdle(job Job, plan *Plan, since time.Time) (d *Dir, last usage) {
+// runs are compared with the plan only if they were returned since a time. Directories smaller than minBytes are ignored.
+func (c *Cache) claimIdle(job Job, plan *Plan, since time.Time, minBytes int64) (d *Dir, last usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if d = c.ofRunLocked(job); d != nil {
+	if d = c.ofRunLocked(job, minBytes); d != nil {
 		c.tallyLocked(job, d.isUsefulFor(plan))
-	} else if d = c.similarLocked(job, plan, since); d == nil {
+	} else if d = c.similarLocked(job, plan, since, minBytes); d == nil {
 		return nil, usage{}
 	}
 
@@ -237,9 +243,9 @@ func (c *Cache) heldIdleBytes() (bytes int64) {
 	return bytes
 }
 
-func (c *Cache) ofRunLocked(job Job) *Dir {
+func (c *Cache) ofRunLocked(job Job, minBytes int64) *Dir {
 	for _, d := range slices.Backward(c.dirs) {
-		if d.use.isIdle && d.use.job == job {
+		if d.use.isIdleWith(minBytes) && d.use.job == job {
 			return d
 		}
 	}
@@ -248,9 +254,9 @@ func (c *Cache) ofRunLocked(job Job) *Dir {
 
 // similarLocked returns an idle directory of the same owner, of which the plan has at least half of the names by weight. That
 // is an earlier version of its inputs.
-func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time) *Dir {
+func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time, minBytes int64) *Dir {
 	for _, d := range slices.Backward(c.dirs) {
-		if !d.use.isIdle || !d.use.job.differsOnlyInRun(job) || d.use.returnedAt.Before(since) {
+		if !d.use.isIdleWith(minBytes) || !d.use.job.differsOnlyInRun(job) || d.use.returnedAt.Before(since) {
 			continue
 		}
 

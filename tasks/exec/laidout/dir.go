@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -27,19 +28,24 @@ type Dir struct {
 	keepsBytecode  bool  // constant
 	bytecodeWeight int64 // the part of weight that no plan has
 
-	path      string // where it is now; empty: it is not made yet
-	plan      *Plan
-	has       map[string]*Entry  // the entries on the disk
-	weight    int64              // of has
-	pending   map[string]bool    // includes each name for which has and the plan differ
-	missing   map[*List][]*Entry // of Missing; nil until its first call after MoveTo
-	opened    map[string]bool    // the directories that lack their mode, time and owner
-	snapshot  *changes.Snapshot
-	traces    []string // that repair has found
-	scanned   int      // entries, see maxScannedEntries
-	isSealed  bool
-	processes processList // at the start of the task
+	path     string // where it is now; empty: it is not made yet
+	plan     *Plan
+	has      map[string]*Entry  // the entries on the disk
+	weight   int64              // of has
+	pending  map[string]bool    // includes each name for which has and the plan differ
+	missing  map[*List][]*Entry // of Missing; nil until its first call after MoveTo
+	opened   map[string]bool    // the directories that lack their mode, time and owner
+	snapshot *changes.Snapshot
+	traces   []string // that repair has found
+	scanned  int      // entries, see maxScannedEntries
+	isSealed bool
+
+	findSurvivors survivorSearch // set at the start of the task
 }
+
+// survivorSearch examines the processes that have started since a task did. isUsed means that one of
+// them uses the task's directory, which is now at dir. isUnknown means that one of them might.
+type survivorSearch func(dir string, user *process.User) (isUsed, isUnknown bool)
 
 // MoveTo gives the directory the path of its attempt. If it reports false, the caller makes an empty directory there, and Lacks
 // is true for all entries.
@@ -153,7 +159,7 @@ func (d *Dir) Seal() error {
 	}
 
 	d.isSealed = err == nil
-	d.processes = listProcesses(d.path)
+	d.findSurvivors = d.cache.watchProcesses(d.path)
 	return err
 }
 
@@ -192,7 +198,7 @@ func (d *Dir) reclaim() error {
 		return err
 	}
 
-	isUsed, isUnknown := d.processes.findSurvivors(d.path, d.cache.cfg.User)
+	isUsed, isUnknown := d.findSurvivors(d.path, d.cache.cfg.User)
 	if isUsed {
 		return errInUse
 	}

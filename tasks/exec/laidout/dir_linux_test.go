@@ -11,10 +11,25 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/test/harness/suite"
 )
+
+// newTestCache returns a Cache that finds no survivors, whatever else runs on the machine.
+func newTestCache(cfg Config) *Cache {
+	c := New(cfg)
+	c.watchProcesses = reportSurvivors(false)
+	return c
+}
+
+// reportSurvivors returns a Cache.watchProcesses. With isUnknown, each task may have left a process.
+func reportSurvivors(isUnknown bool) func(string) survivorSearch {
+	return func(string) survivorSearch {
+		return func(string, *process.User) (bool, bool) { return false, isUnknown }
+	}
+}
 
 // newSealedDir lays out the files sub/0 to sub/49.
 func newSealedDir(t *testing.T, c *Cache) *Dir { return newSealedDirWith(t, c, 1) }
@@ -67,7 +82,7 @@ func wantFallbacks(t *testing.T, log *fallback.Log, want map[string]uint64) {
 }
 
 func TestUnseenProcessLosesItsWayToTheNextTask(t *testing.T) {
-	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
+	c := newTestCache(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
 	d := newSealedDir(t, c)
 
 	inside, err := os.OpenRoot(d.path + "/sub")
@@ -91,7 +106,7 @@ func TestUnseenProcessLosesItsWayToTheNextTask(t *testing.T) {
 
 func TestDirectoryGivesWayToTheContentsOfItsTask(t *testing.T) {
 	full := func(string) budget.Disk { return budget.Disk{TotalBytes: 1 << 20, FreeBytes: 1 << 10} }
-	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll, Budget: budget.New(budget.Config{Bytes: 1 << 20, Measure: full})})
+	c := newTestCache(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll, Budget: budget.New(budget.Config{Bytes: 1 << 20, Measure: full})})
 	d := newSealedDir(t, c)
 	d.Return(t.Context())
 
@@ -104,7 +119,7 @@ func TestDirectoryGivesWayToTheContentsOfItsTask(t *testing.T) {
 }
 
 func TestListWithUnrelatedInputsStopsTakingDirectories(t *testing.T) {
-	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
+	c := newTestCache(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
 	defer c.Close()
 	log := logFallbacks(c)
 	c.holds[Job{}]++
@@ -124,7 +139,7 @@ func TestListWithUnrelatedInputsStopsTakingDirectories(t *testing.T) {
 }
 
 func TestNewAndDroppedDirectoriesHaveReasons(t *testing.T) {
-	c := New(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
+	c := newTestCache(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
 	log := logFallbacks(c)
 
 	d := newSealedDir(t, c)
@@ -139,7 +154,7 @@ func TestNewAndDroppedDirectoriesHaveReasons(t *testing.T) {
 }
 
 func TestLongListStopsScanningASmallDirectory(t *testing.T) {
-	c := New(Config{Dir: suite.DirWithChangeTimes(t) + "/idle", Remove: (*os.Root).RemoveAll})
+	c := newTestCache(Config{Dir: suite.DirWithChangeTimes(t) + "/idle", Remove: (*os.Root).RemoveAll})
 	defer c.Close()
 	c.holds[Job{}]++
 

@@ -21,7 +21,7 @@
 //
 // # Many slots
 //
-// Each running task needs its own copy of its files. A task waits for one (admission.go) rather than fill the disk, and only a few
+// Each running task needs its own copy of its files. A task waits for one (admission*.go) rather than fill the disk, and only a few
 // large copies are made at a time. So the first task starts early, and later ones mostly get the directory of a task that has just
 // ended. Where the file system can clone files, the copies share their blocks (originals.go).
 //

@@ -30,7 +30,7 @@ func TestLaterCopiesAreClonedFromAnUntouchedFile(t *testing.T) {
 			b := budget.New(budget.Config{Dir: top, Bytes: 1 << 30})
 			defer b.Close()
 
-			cache := New(Config{Dir: filepath.Join(top, "idle"), Budget: b})
+			cache := newTestCache(Config{Dir: filepath.Join(top, "idle"), Budget: b})
 			ctx, use := b.Begin(t.Context(), budget.RunID{})
 
 			writes := 0

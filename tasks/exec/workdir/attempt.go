@@ -203,6 +203,10 @@ func (r *stdinStream) broken() error {
 // its programs ran, so another worker can try the task. This worker can try it later if it
 // has run out of files, processes or memory.
 func unready(ctx context.Context, err error) tasks.Outcome {
+	if errors.Is(err, laidout.ErrPostponed) { // the worker ignores the outcome, and calls the runner again
+		return tasks.Outcome{}
+	}
+
 	out := process.Failure(ctx, err)
 	if out.Code == tasks.Internal && process.Exhausted(err) {
 		out.Code = tasks.Busy

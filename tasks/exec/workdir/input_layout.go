@@ -51,7 +51,8 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 	job.KeepsBytecode = a.Task.Project != nil
 
 	l := &layout{sub: view.Sub, tree: &laidout.List{}}
-	request := laidout.Request{Job: job, Bytes: inputBytes(a.Task), Attempt: a}
+	request := laidout.Request{Job: job, Bytes: inputBytes(a.Task), Attempt: a, IsOptional: view.isAhead}
+	request.MayPostpone = a.Postpone != nil && mayBeginAgain(a.Task)
 
 	var err error
 	if hasOtherUse := a.Task.Callee != nil || view.Merged != nil; !hasOtherUse && c.Layouts.Helps(job) {
@@ -68,6 +69,12 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 		l.dir = l.pass.Dir
 	}
 	return l, nil
+}
+
+// mayBeginAgain reports whether the runner of a task returns directly from Run, and so can postpone
+// it. Calls share their directory with later ones, and git tasks try further ways to get a clone.
+func mayBeginAgain(t *tasks.Task) bool {
+	return t.Kind == tasks.Command || t.Kind == tasks.File
 }
 
 // inputBytes returns the size of the inputs of a task.

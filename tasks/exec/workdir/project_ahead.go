@@ -73,7 +73,7 @@ func withFirstParts(a *tasks.Attempt, count int) *tasks.Attempt {
 
 // layOut leaves an idle directory with the inputs of an attempt in Config.Layouts, if that keeps it.
 func (c *Config) layOut(ctx context.Context, a *tasks.Attempt) error {
-	view := View{Sub: ProjectName}
+	view := View{Sub: ProjectName, isAhead: true}
 	d, err := createView(c, a, view)
 	if err != nil {
 		return err

@@ -70,6 +70,8 @@ type View struct {
 	Keep bool
 	// InputList is a file with the inputs that the prepared files began with. RunIn writes it with Keep, and reads it otherwise.
 	InputList string
+
+	isAhead bool // the directory is only laid out ahead of its attempt, which is not worth a wait for disk space
 }
 
 // The names in the scratch directory of a view.

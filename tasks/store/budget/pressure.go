@@ -61,21 +61,28 @@ func (b *Budget) CanFree(bytes int64) bool {
 	return b == nil || !b.disk().hasLess(bytes-b.UnusedBytes())
 }
 
-// Shortfall returns how much must be freed before the given bytes can be written without using the reserve. b may be nil.
-func (b *Budget) Shortfall(bytes int64) int64 {
-	if b == nil {
-		return 0
+// Space returns the free bytes of the disk, and how many of them should stay free for the writes of
+// running tasks. If b is nil or can't measure the disk, the free space is practically unlimited.
+func (b *Budget) Space() (free, reserve int64) {
+	if b != nil {
+		if d := b.disk(); d.TotalBytes > 0 {
+			return d.FreeBytes, reserveOf(d.TotalBytes)
+		}
 	}
+	return math.MaxInt64 / 2, 0
+}
 
-	d := b.disk()
-	bytes += reserveOf(d.TotalBytes)
-	if !d.hasLess(bytes) {
-		return 0
-	}
-	return bytes - d.FreeBytes
+// Shortfall returns how much must be freed before the given bytes can be written without using the reserve. b may be nil.
+//
+// Deprecated: use Space.
+func (b *Budget) Shortfall(bytes int64) int64 {
+	free, reserve := b.Space()
+	return max(0, bytes+reserve-free)
 }
 
 // Reserve returns the space that Shortfall keeps free.
+//
+// Deprecated: use Space.
 func (b *Budget) Reserve() int64 { return reserveOf(b.disk().TotalBytes) }
 
 func reserveOf(totalBytes int64) int64 { return min(totalBytes/reserveDivisor, maxReserveBytes) }
