@@ -3,6 +3,7 @@
 package endtoend
 
 import (
+	"fmt"
 	"syscall"
 	"testing"
 )
@@ -50,6 +51,28 @@ func TestLeaveInsideOwnTaskDoesNotWait(t *testing.T) {
 
 	// The agent waits for this task, so it only ends if leave does not wait for the agent.
 	a.call("submit", "-detach", "--", binary(t), "leave", "-addr", "unix://"+a.socket).ok(t)
+	if r := a.await(); r.status != 0 {
+		t.Errorf("%s\nwant the agent to stop normally", r)
+	}
+}
+
+func TestLeaveInsideContainerOfAgentDoesNotWait(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	h := l.host()
+	container := h.Command("unshare", "--pid", "--kill-child", "--mount-proc", binary(t), "agent", "-drain-timeout", "24h")
+	a := (&agent{process: start(t, container), host: h}).up()
+
+	// This task keeps the agent running until leave has returned.
+	a.call("submit", "-detach", "-dir", l.dir, "-shell", "echo >>started; until [ -e finish ]; do sleep 0.1; done").ok(t)
+	eventually(t, patience, "the task runs", func() (bool, any) { return len(l.read("started")) > 0, nil })
+
+	namespaces := fmt.Sprintf("/proc/%d/ns/", container.Process.Pid)
+	leave := h.Command("nsenter", "--pid="+namespaces+"pid_for_children", "--mount="+namespaces+"mnt",
+		binary(t), "leave", "-addr", "unix://"+a.socket)
+	start(t, leave).await().want(t, 0, "")
+
+	l.file("finish", "")
 	if r := a.await(); r.status != 0 {
 		t.Errorf("%s\nwant the agent to stop normally", r)
 	}

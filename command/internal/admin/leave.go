@@ -32,12 +32,15 @@ func runLeave(ctx context.Context, e *cmdutil.Env, cl *client.Client, _ *cmdutil
 	if err != nil {
 		return 0, err
 	}
+
+	// The agent waits for its own tasks and hooks, so they cannot wait for it. Nor can any process
+	// in its container, because the kernel kills them all when process 1 exits.
+	canWait := !runsInside(e, &info) && !isOurInit(&info)
+
 	if err := cl.Leave(ctx); err != nil {
 		return 0, err
 	}
-
-	// The agent waits for its own tasks and hooks, so they cannot wait for it.
-	if !runsInside(e, &info) && !awaitRelease(&info) {
+	if canWait && !awaitRelease(&info) {
 		e.Note("the agent has left the pool, but its process %d is still running; wait for it before you start another agent", info.Pid)
 	}
 	return cmdutil.ExitOK, nil
@@ -66,6 +69,23 @@ func runsInside(e *cmdutil.Env, info *api.Info) bool {
 	isTask := e.Getenv("SCAGENT_TASK_ID") != "" && e.Getenv("SCAGENT_NODE") == info.Name
 	isHook := strings.HasPrefix(e.Getenv("SCAGENT_HOOK_RUN"), info.StateDir+string(os.PathSeparator))
 	return isTask || isHook || descendsFrom(info.Pid)
+}
+
+// isOurInit reports whether the agent is process 1 of this command's PID namespace. The pid alone
+// doesn't tell, because the agent also reports 1 to clients outside its container.
+func isOurInit(info *api.Info) bool {
+	if info.Pid != 1 {
+		return false
+	}
+
+	holder, isHeld, err := home.HolderOf(info.StateDir) // ignores a holder in another namespace
+	if errors.Is(err, fs.ErrPermission) {
+		// We can't read another user's lock, but we can see whether process 1 runs the same program.
+		theirs, _ := os.ReadFile("/proc/1/comm") // empty after an error
+		ours, err := os.ReadFile("/proc/self/comm")
+		return err == nil && string(theirs) == string(ours)
+	}
+	return isHeld && holder.Pid == 1
 }
 
 // descendsFrom reports whether pid is this process or, on Linux, one of its ancestors. That still shows
