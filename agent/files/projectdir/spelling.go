@@ -36,19 +36,24 @@ func (l *Listing) Spellings() *Spellings {
 	return s
 }
 
-// OnDisk returns a path as the project spells it, if it matches exactly one entry, and only after Unicode normalization.
-// Any other text is returned as it is. A relative path starts in the current directory.
-//
-// A word without a slash or an extension may not be a path at all, as in "grep café notes.txt". It changes only if this host
-// opens the file by that word, as a Mac does.
+// OnDisk returns a path as the project spells it, if this host opens one of the project's files by
+// a different spelling, as a Mac does. Any other text is returned as it is, so on Linux a command
+// never gets a file that it wouldn't have opened locally. A relative path starts in the directory
+// where the project's tasks start, which need not be the current directory.
 func (s *Spellings) OnDisk(path string) string {
 	if len(s.names) == 0 || isASCII(path) {
 		return path
 	}
 
-	typed, _ := NameOf(s.listing.Project, path)
+	file := path
+	if !filepath.IsAbs(path) {
+		// filepath.Join would drop a slash at the end, which decides whether a link is followed.
+		file = filepath.Join(s.listing.top, s.listing.Project.Start) + string(filepath.Separator) + path
+	}
+
+	typed, _ := NameOf(s.listing.Project, file)
 	name := s.names[norm.NFC.String(typed)]
-	if name == "" || name == typed || !mayBePath(path) {
+	if name == "" || name == typed || !isSameEntry(file, filepath.Join(s.listing.top, name)) {
 		return path
 	}
 
@@ -64,13 +69,12 @@ func (s *Spellings) OnDisk(path string) string {
 	return strings.Join(elements, "/")
 }
 
-func mayBePath(word string) bool {
-	if strings.Contains(filepath.ToSlash(word), "/") || filepath.Ext(word) != "" {
-		return true
-	}
-
-	_, err := os.Lstat(word)
-	return err == nil
+// isSameEntry reports whether two paths exist and name the same file. It doesn't follow a symbolic
+// link in the last element.
+func isSameEntry(a, b string) bool {
+	infoA, errA := os.Lstat(a)
+	infoB, errB := os.Lstat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 func isASCII(s string) bool {
