@@ -14,7 +14,7 @@ import (
 
 // Use describes what a command does with its target.
 type Use struct {
-	// Warn receives a warning for each flag with names that match no member.
+	// Warn receives warnings about names that match no member, or that exclude more hosts than they seem to.
 	Warn func(text string)
 	// NeedsEach is true if the agent itself reports a name in -on that it does not know.
 	NeedsEach bool
@@ -61,6 +61,7 @@ func (u Use) resolve(t *tasks.Target, members []api.Member) error {
 	}
 
 	u.checkOn(on, members)
+	u.checkExcept(except, members)
 	t.On = on
 	t.Except = u.completeExcept(except, members)
 	return nil
@@ -79,6 +80,30 @@ func (u Use) checkOn(names []string, members []api.Member) {
 		unmatched = slices.DeleteFunc(unmatched, func(name string) bool { return !tasks.IsNamePattern(name) })
 	}
 	u.warnOf("-on", unmatched, members)
+}
+
+// checkExcept warns if the exact name of a member also excludes other hosts by their first label,
+// as web does with web.staging. It leaves out hosts that another name in the list matches.
+func (u Use) checkExcept(names []string, members []api.Member) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == name }) {
+			continue
+		}
+
+		var further []string
+		for _, m := range members {
+			isListed := func(other string) bool { return m.ID == other || tasks.NameMatches(other, m.Name) }
+			if tasks.NameExcludes(name, m.Name) && !slices.ContainsFunc(names, isListed) {
+				further = append(further, m.Name)
+			}
+		}
+
+		if len(further) > 0 {
+			slices.Sort(further)
+			u.Warn(fmt.Sprintf("-except %s also excludes %s; to exclude only %[1]s, use its ID from: scagent members -json",
+				name, strings.Join(slices.Compact(further), ", ")))
+		}
+	}
 }
 
 // completeExcept adds the full names for the short ones, because masters up to release 9 only compare whole names.

@@ -73,6 +73,30 @@ func TestExceptMatchesFirstLabelButOnDoesNot(t *testing.T) {
 	})
 }
 
+func TestExceptWarnsIfExactNameExcludesFurtherHosts(t *testing.T) {
+	inFleet(t, "web", "web.staging", func(t *testing.T, f *fleet) {
+		const warning = "-except web also excludes web.staging"
+		for _, command := range []string{
+			"submit -q -all -wait-workers 1s -except web train",
+			"map -q -wait-workers 1s -except web train ::: a",
+			"event -q -except web hello",
+			"retry -q -except web last",
+		} {
+			if got := f.scagent(strings.Fields(command)...); strings.Count(got.stderr, warning) != 1 {
+				t.Errorf("%s says %q, want %q once", command, got.stderr, warning)
+			}
+		}
+		if len(f.ran) > 0 {
+			t.Errorf("programs ran on the nodes %v, want both workers excluded", f.ran)
+		}
+
+		// None of these excludes a host by surprise.
+		for _, names := range []string{"web,web.staging", "web,*.staging", "web*", "we?", "web.staging"} {
+			wantText(t, f.scagent("event", "-q", "-except", names, "hello").stderr, "")
+		}
+	})
+}
+
 func TestHostsComeFromWhiteSpaceAndFiles(t *testing.T) {
 	inFleet(t, "web1", "web2", func(t *testing.T, f *fleet) {
 		f.must(os.WriteFile("both", []byte("\ufeff# web, all of it\r\nweb1 # first\r\n\r\nweb2\r\n"), 0o644))
