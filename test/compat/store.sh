@@ -14,10 +14,14 @@ here=$(cd "$(dirname "$0")" && pwd)
 hosts=$(seq "$2")
 archive=$(realpath "$3")
 
+# The hook's text is part of the key of its positions, so state_release10_test.go must use the same text.
+# shellcheck disable=SC2016 # the hook expands its variable
+hook='stored.*=echo $SCAGENT_EVENT >>hooked'
+
 start_pool() {
   scagent secret new -secret-file "$T/secret" >/dev/null
   for i in $hosts; do
-    agent "$i" -secret-file "$T/secret" -slots 2
+    agent "$i" -secret-file "$T/secret" -slots 2 -on-event "$hook"
   done
 
   if [ "$hosts" != 1 ]; then
@@ -141,6 +145,30 @@ store_jobs_of_release_9() (
   finish unflushed
 )
 
+# shellcheck disable=SC2016 # the tasks expand their variables
+store_jobs_of_release_10() (
+  mkdir "$T/cached"
+  cd "$T/cached"
+  ln -s "$T/archive/ids" ids
+  timed=$(id_of timed)
+
+  job home submit -after "$timed" -host-home -shell 'echo "$HOME"'
+  job discarding submit -after "$timed" -project -exclude ids -discard '*.tmp' -shell 'echo kept >result; echo dropped >cache.tmp'
+  job interpreted submit -after "$timed" -interpreter bash -shell 'echo ${0##*/}'
+
+  # Two tasks use up the rate, so the journal records their starts and the third task waits for a day.
+  job limited map -limit db=1,daily=2/24h echo ::: a b c
+  soon "sc 1 status $(id_of limited) | grep '2/3 done'"
+)
+
+# store_hook_positions runs the hooks of n2 and n3 for one event. An agent doesn't record its own events, so this needs a pool.
+store_hook_positions() {
+  [ "$hosts" != 1 ] || return 0
+
+  sc 1 event stored.first >&2
+  soon "test \$(grep -c stored.first hooked) = 3"
+}
+
 # The snapshot has one text file and no program of this machine, so its job must never start.
 store_snapshot() {
   mkdir /run/tools
@@ -217,7 +245,7 @@ write_archive() {
   mv "$T/secret" .
   for i in $hosts; do
     cp -a "$T/state$i/s" "n$i"
-    rm -rf "n$i/host" "n$i"/work/* # they describe this machine and its processes
+    rm -rf "n$i/host" "n$i/hooks" "n$i"/work/* # they describe this machine and its processes
   done
   cp -a "$T/home1/.cache/scagent/ledger" .
   tar czf "$archive" ids joblog ledger secret n?
@@ -235,6 +263,8 @@ store_jobs_of_release_6
 store_jobs_of_release_7
 store_jobs_of_release_8
 store_jobs_of_release_9
+store_jobs_of_release_10
+store_hook_positions
 store_snapshot
 store_deliveries
 store_followed_jobs

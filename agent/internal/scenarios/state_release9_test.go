@@ -33,12 +33,17 @@ func testJobsOfRelease9(t *testing.T, archive string, agents int) {
 		time.Sleep(time.Until(beforeTimedJobOfRelease9))
 		s := openStoredJobs(t, dir, agents)
 
-		s.checkJobsOfRelease8(dir, "2027-01-03 23:", agents)
+		s.checkJobsOfRelease9(dir, "2027-01-03 23:", agents)
 		s.checkLedger(deliveries)
-		s.checkCheckout()
-		s.checkWarnings()
-		s.want(s.ids["bash"], storedResult{output: "1 2 3\n"})
 	})
+}
+
+// checkJobsOfRelease9 checks the jobs of the archive that is unpacked in dir.
+func (s *storedJobs) checkJobsOfRelease9(dir, nextOfSchedule string, agents int) {
+	s.checkJobsOfRelease8(dir, nextOfSchedule, agents)
+	s.checkCheckout()
+	s.checkWarnings()
+	s.want(s.ids["bash"], storedResult{output: "1 2 3\n"})
 }
 
 func (s *storedJobs) task(name string) api.TaskStatus {
