@@ -19,6 +19,54 @@ func TestWithLastRelease(t *testing.T) {
 	testWithRelease(t, lastRelease(t))
 }
 
+// Release 9 is the last whose agent can't merge data, ignores -expect with -on, and can't read
+// records of version 10. The checks that all releases share reach none of the code for that.
+func TestWithRelease9(t *testing.T) {
+	suite.Long(t)
+	need(t, "git")
+	old, current := buildCommit(t, "77ac944c"), binary(t)
+
+	t.Run("a current command uses an old agent", func(t *testing.T) {
+		l := newMixedLab(t)
+		i := installation{l.install(old, l.all[0], "old").agent, current}
+
+		i.run("data", "rack=4", "zone=north").ok(t)
+		i.run("data", "-unset", "rack").ok(t)
+		i.run("data").want(t, 0, `{"zone":"north"}`+"\n")
+
+		r := i.run("submit", "-on", "old", "-expect", "2", "true")
+		if r.status != 0 || !strings.Contains(r.stderr, "too old to check -expect") {
+			t.Errorf("%s\nwant success, and a warning that -expect was not checked", r)
+		}
+
+		i.run("submit", "-interpreter", "bash", "-shell", "true").complains(t, 125, "-interpreter", "upgrade")
+		i.run("submit", "-limit", "db=1", "true").complains(t, 125, "-limit", "upgrade")
+	})
+
+	t.Run("a newer job returns after a rollback", func(t *testing.T) {
+		l := newMixedLab(t)
+		running := l.install(current, l.all[0], "solo")
+		restart := func(program string) {
+			running.signal(syscall.SIGTERM)
+			running.await().ok(t)
+			running = l.install(program, l.all[0], "solo")
+		}
+
+		later := running.detach("submit", "-at", "+24h", "true")
+		limited := running.detach("submit", "-after-any", later, "-limit", "db=1", "echo", "ran")
+
+		restart(old)
+		if list := running.run("tasks", "-json").ok(t); !strings.Contains(list, later) || strings.Contains(list, limited) {
+			t.Errorf("release 9 lists %s, want the job %s but not %s", list, later, limited)
+		}
+
+		restart(current)
+		running.run("cancel", later).ok(t)
+		running.run("wait", limited).ok(t)
+		running.run("logs", limited).want(t, 0, "ran\n")
+	})
+}
+
 // Release 7 lacks the wide windows, the listings and the hints about programs, so it needs code that later releases do not reach.
 func TestWithRelease7(t *testing.T) {
 	testWithRelease(t, "7133ab69")
