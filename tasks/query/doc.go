@@ -38,7 +38,8 @@
 //	any(data.disks, .size > 100)  all  none  one  count  filter  map  sum
 //	has version len min max abs lower upper trim int float
 //
-// version(x) reads the first dotted number in a string or a number, and compares it component by component (version.go).
+// version(x) reads the first dotted number in a string or a number, or else the first plain number, and compares it
+// component by component. A letter or a build number after it is compared if both sides have one (version.go).
 //
 // A number or a boolean in data equals the string that spells it (spelling.go).
 // Otherwise values of different types are not equal, and ordering them is unknown. Numbers are

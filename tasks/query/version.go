@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -11,32 +12,78 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-// version is the value of version(x): the decimal digits of each component, without leading zeros.
-// Components are kept as text, so that a date or a build number of any length fits.
-type version []string
-
-// versionNumbers finds the first dotted number, as in v1.2.3-rc1 or "Python 3.10.4".
-var versionNumbers = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9]+(\.[0-9]+)*`) })
-
-func parseVersion(s string) (v version, ok bool) {
-	numbers := versionNumbers().FindString(s)
-	for part := range strings.SplitSeq(numbers, ".") {
-		v = append(v, strings.TrimLeft(part, "0"))
-	}
-
-	for len(v) > 0 && v[len(v)-1] == "" { // 9 equals 9.0
-		v = v[:len(v)-1]
-	}
-	return v, numbers != ""
+// version is the value of version(x). For "1.1.1k-9.el8", it is 1.1.1 with the letter k and the
+// build number 9.
+type version struct {
+	number dotted
+	letter string   // in lower case; empty if there is none
+	builds []dotted // one for each hyphen, so that a date such as 2024-01-05 has two
 }
 
-func (v version) compare(w version) int {
-	for i := range min(len(v), len(w)) {
-		if c := cmp.Or(cmp.Compare(len(v[i]), len(w[i])), strings.Compare(v[i], w[i])); c != 0 {
-			return c
-		}
+// dotted is a number such as 1.2.3: the decimal digits of each component, without leading zeros.
+// Components are kept as text, so that a date or a build number of any length fits.
+type dotted []string
+
+// versionPatterns find a version in a text, and the first pattern that matches wins. Their groups
+// are the number, the letters and digits attached to it, and the build numbers.
+var versionPatterns = sync.OnceValue(func() []*regexp.Regexp {
+	const suffixes = `([A-Za-z][A-Za-z0-9]*)?((?:-\d+(?:\.\d+)*)*)`
+	return []*regexp.Regexp{
+		regexp.MustCompile(`(\d+(?:\.\d+)+)` + suffixes),
+		regexp.MustCompile(`(\d+)` + suffixes),
 	}
-	return cmp.Compare(len(v), len(w))
+})
+
+// parseVersion reads the first number with a dot in s, or the first plain number if there is none.
+func parseVersion(s string) (v version, ok bool) {
+	for _, pattern := range versionPatterns() {
+		groups := pattern.FindStringSubmatch(s)
+		if groups == nil {
+			continue
+		}
+
+		number, attached, builds := groups[1], groups[2], groups[3]
+		v.number = parseDotted(number)
+		if len(attached) > 1 { // such as rc1 or a1, which is ignored with everything after it
+			return v, true
+		}
+
+		v.letter = strings.ToLower(attached)
+		for _, build := range strings.Split(builds, "-")[1:] {
+			v.builds = append(v.builds, parseDotted(build))
+		}
+		return v, true
+	}
+	return v, false
+}
+
+func parseDotted(s string) (d dotted) {
+	for part := range strings.SplitSeq(s, ".") {
+		d = append(d, strings.TrimLeft(part, "0"))
+	}
+
+	for len(d) > 0 && d[len(d)-1] == "" { // 9 equals 9.0
+		d = d[:len(d)-1]
+	}
+	return d
+}
+
+// compare orders two versions, and stops at the first suffix that only one of them has. Equality is
+// therefore not transitive: 5.15 equals both 5.15-91 and 5.15-101. Don't use it to sort.
+func (v version) compare(w version) int {
+	c := v.number.compare(w.number)
+	if c != 0 || (v.letter == "") != (w.letter == "") {
+		return c
+	}
+
+	shared := min(len(v.builds), len(w.builds))
+	return cmp.Or(strings.Compare(v.letter, w.letter), slices.CompareFunc(v.builds[:shared], w.builds[:shared], dotted.compare))
+}
+
+func (d dotted) compare(other dotted) int {
+	return slices.CompareFunc(d, other, func(a, b string) int {
+		return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
+	})
 }
 
 // version evaluates version(x).
