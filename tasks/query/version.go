@@ -29,12 +29,14 @@ type dotted []string
 var versionPatterns = sync.OnceValue(func() []*regexp.Regexp {
 	const suffixes = `([A-Za-z][A-Za-z0-9]*)?((?:-\d+(?:\.\d+)*)*)`
 	return []*regexp.Regexp{
+		regexp.MustCompile(`^(?:\d+:)?(\d+)([A-Za-z]?)((?:-\d+(?:\.\d+)*)+)`), // a package such as 249-0ubuntu3.12
 		regexp.MustCompile(`(\d+(?:\.\d+)+)` + suffixes),
 		regexp.MustCompile(`(\d+)` + suffixes),
 	}
 })
 
 // parseVersion reads the first number with a dot in s, or the first plain number if there is none.
+// A dot in the revision of a package doesn't count.
 func parseVersion(s string) (v version, ok bool) {
 	for _, pattern := range versionPatterns() {
 		groups := pattern.FindStringSubmatch(s)
