@@ -6,7 +6,7 @@
 # These suites start real processes, and wait much of their time. In each list, the longest come first.
 waiting=(hosts chaos versions page mine python environments service platforms snakemake slurm images oracle pipe users)
 # These start real processes too, but keep the processors busy.
-busy=(packages container unprivileged race release)
+busy=(packages shuffled container unprivileged race release)
 # These only compute, so they can run at the lowest priority.
 computed=(worlds transfers keepers model crossing nights scale api tracing vet workflows)
 # These run only on request, and alone. The gate has compat.
@@ -37,6 +37,10 @@ prepare_hosts() { install_client_tools && install_from_conda uv && install_jupyt
 suite_hosts() { long -skip "$long_lists|^TestWithLastRelease$" ./test/endtoend; }
 
 suite_packages() { with_packages_except '/test/endtoend|/test/chaos|/test/compat' long; }
+
+# Each quick test runs four times in one process, so state that it leaves behind shows too.
+prepare_shuffled() { install_client_tools; }
+suite_shuffled() { SCAGENT_TEST_THOROUGH='' untagged go test -vet=off -shuffle on -count 2 -cpu 1,2 -timeout 2h ./...; }
 
 prepare_chaos() { install_scikit_learn; }
 suite_chaos() { long ./test/chaos/...; }

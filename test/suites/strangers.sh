@@ -3,7 +3,8 @@
 #
 #   test/suites/strangers.sh SETTING [ARGUMENT...]     the arguments are those of go test; with any, the demo is omitted
 #
-#   container   root with the capabilities of Docker: no mounts, no namespaces, no cgroups, no FUSE, no Python, no Node.js
+#   container   root with the capabilities of Docker: no mounts, no namespaces, no cgroups, no FUSE, no Python, no Node.js;
+#               another user's processes start all the time
 #   user        a user without root, with a long, linked and private TMPDIR, as on a Mac
 #
 # It needs root, and a TMPDIR that can hold an overlay.
@@ -120,6 +121,14 @@ enter_user() {
   variables=("GOCACHE=$work/cache" "TMPDIR=$work/$long/" USER=stranger)
 }
 
+# start_other_users keeps starting processes of another user, as the tests of other packages do now and then.
+# Root in a container may not inspect them. They end with the namespace.
+start_other_users() {
+  while sleep 0.05; do
+    setpriv --reuid 65534 --regid 65534 --clear-groups sleep 0.3 &
+  done
+}
+
 # as_stranger COMMAND... has none of the gate's variables. The gate runs vet, and a busy machine needs more than 10 minutes.
 as_stranger() {
   "${become[@]}" env -i -C "$work/source" "PATH=$(go env GOROOT)/bin:/usr/sbin:/usr/bin:/sbin:/bin" "HOME=$work/home" \
@@ -129,6 +138,7 @@ as_stranger() {
 
 make_host
 "enter_$setting"
+[ "$setting" != container ] || start_other_users >/dev/null 2>&1 &
 
 if [ $# -gt 0 ]; then
   as_stranger go test "$@"
