@@ -23,6 +23,9 @@ type ScheduleFailure struct {
 	// worker, Host has the names that the schedule asks for, separated by commas, or is empty.
 	Reason string `json:"reason"`
 	Host   string `json:"host"`
+
+	// Job is the ID that was printed when the schedule was submitted. It differs from Schedule if each run has a single task.
+	Job string `json:"job"`
 }
 
 func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first master.Failure) {
@@ -36,6 +39,7 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first m
 
 	data := ScheduleFailure{
 		Schedule: schedule.Short(),
+		Job:      j.shownID(schedule).Short(),
 		Name:     cmp.Or(run.Name, run.Line),
 		Failed:   run.Tasks() - run.Done,
 		Tasks:    run.Tasks(),
@@ -49,4 +53,12 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first m
 	if err := j.a.Send(j.a.ctx, to, EventScheduleFailed, data); err != nil {
 		j.a.logger.Warn("agent: not all members have learnt that a run of a schedule failed", "run", run.Run, "err", err)
 	}
+}
+
+// shownID returns the ID that submit printed for a run: its only task's, or else its own.
+func (j otherJobs) shownID(run tasks.ID) tasks.ID {
+	if s, only, err := j.a.master.Overview(run); err == nil && !s.Several && len(only) == 1 {
+		return only[0].ID
+	}
+	return run
 }

@@ -186,14 +186,18 @@ func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) 
 		return cmdutil.ExitOK, e.Write(c.Help())
 	}
 
-	hint := "topics are " + strings.Join(topicNames(), ", ")
+	if text := helpOnWord(words[0]); text != "" {
+		return cmdutil.ExitOK, e.Write(text)
+	}
+
+	hint := "the topics are " + strings.Join(topicNames(), ", ")
 	if near := text.Nearest(words[0], append(commandNames(), topicNames()...)); near != "" {
 		hint = "did you mean " + near + "?"
 	}
 	if known := hintForWord(words[0]); known != "" {
 		hint = known
 	}
-	return 0, cmdutil.UsageError{Err: fmt.Errorf("no help on %q; %s", tasks.Shorten(words[0], 40), hint)}
+	return 0, cmdutil.UsageError{Err: fmt.Errorf("there is no help on %q; hint: %s", tasks.Shorten(words[0], 40), hint)}
 }
 
 //go:embed topics/*.txt

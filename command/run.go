@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -31,7 +32,11 @@ func (c *subcommand) Run(args []string) int {
 	case err == nil:
 		return status
 	case errors.As(err, new(cmdutil.UsageError)):
-		fmt.Fprintf(c.env.Stderr, "scagent %s: %s (see: scagent %s -h)\n", c.name, printable.Text(err.Error()), c.name)
+		text := printable.Text(err.Error())
+		if !message.HasHint(text) {
+			text += "; hint: for usage, see: scagent " + c.name + " -h"
+		}
+		c.env.Error("%s", text)
 		status = cmdutil.ExitUsage
 	default:
 		status = c.env.Fail(err)
@@ -75,7 +80,7 @@ func Run(env *Env, args []string) int {
 
 	c, ok := findCommand(name)
 	if !ok {
-		env.Note("%s", unknownCommand(name))
+		env.Error("%s", unknownCommand(name))
 		return cmdutil.ExitUsage
 	}
 

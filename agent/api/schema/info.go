@@ -2,6 +2,7 @@ package schema
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -103,4 +104,12 @@ type Member struct {
 	Keeper    bool            `json:"keeper,omitempty"`    // it keeps the detached jobs of the pool
 	Closed    bool            `json:"closed,omitempty"`    // it accepts no connections, and connects to others on request
 	Reason    string          `json:"reason,omitempty"`    // why it gets no tasks: a word such as disk-full, or a sentence; empty if it was set unavailable
+
+	// Temporary is true for an agent that ends with the command or program that started it.
+	Temporary bool `json:"temporary,omitempty"`
+}
+
+// IsFinishedCommand reports whether m was the temporary agent of a command, and has left. Tables omit such members.
+func (m Member) IsFinishedCommand() bool {
+	return m.Temporary && m.Status == "left" && !slices.Contains(m.Roles, "worker")
 }

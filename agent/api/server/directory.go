@@ -46,6 +46,7 @@ func (d *Directory) Member(m *membership.Member) schema.Member {
 		Self:      m.Self,
 		Closed:    m.Closed,
 		Keeper:    m.Traits.Has(membership.Keeper),
+		Temporary: m.Traits.Has(membership.Transient),
 		Roles:     rolesOf(m),
 	}
 

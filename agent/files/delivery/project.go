@@ -131,9 +131,9 @@ func (r *Receiver) directoryFor(t *api.TaskStatus, p Plan) (_ *inplace.Directory
 	case isCopy && !isProject:
 		return r.openAside(dir, sent), true, nil
 	case !p.Own && !r.Owns(t):
-		return nil, false, &OtherPlaceError{Path: sent.Path, Owner: cmp.Or(t.Owner, "another user"), Job: t.Run, Always: r.cfg.Always}
+		return nil, false, &OtherPlaceError{Path: sent.Path, Owner: cmp.Or(t.Owner, "another user"), Job: r.shownID(t), Always: r.cfg.Always}
 	case !isProject && !isInside:
-		return nil, false, &OtherPlaceError{Path: sent.Path, Job: t.Run, Always: r.cfg.Always}
+		return nil, false, &OtherPlaceError{Path: sent.Path, Job: r.shownID(t), Always: r.cfg.Always}
 	}
 
 	// The job may name a directory that no command would have sent.

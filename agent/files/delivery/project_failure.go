@@ -69,9 +69,9 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 		return
 	}
 
-	fetch := "scagent fetch -always " + t.Run.Short()
+	fetch := "scagent fetch -always " + r.shownID(t).Short()
 	if isPartial || t.Reason != tasks.Exit {
-		fetch = "scagent fetch -always -out-dir DIR " + t.Run.Short()
+		fetch = "scagent fetch -always -out-dir DIR " + r.shownID(t).Short()
 	}
 
 	ways := "to get such changes, add -always"

@@ -54,6 +54,8 @@ type Config struct {
 
 // Followed describes a job that this command has submitted.
 type Followed struct {
+	// ID is the ID that messages show for the job. Zero means the ID of its run.
+	ID tasks.ID
 	// IsElsewhere: its tasks may belong to another agent of the pool.
 	IsElsewhere bool
 	// EndsWithCommand: no later command can reach it.
@@ -185,6 +187,11 @@ func (r *Receiver) Finish(ctx context.Context, received *api.RunSummary) ([]note
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.
+// shownID returns the ID by which the user knows the job of t. A job with a single task goes by that task's ID.
+func (r *Receiver) shownID(t *api.TaskStatus) tasks.ID {
+	return cmp.Or(r.cfg.Followed.ID, r.cfg.Job.ID, t.Run)
+}
+
 func (r *Receiver) wants(name string) bool { return tree.Selection(r.cfg.Only).Has(name) }
 
 func (r *Receiver) countWritten(paths ...string) {

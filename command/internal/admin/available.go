@@ -85,13 +85,13 @@ func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ava
 // describeAvailability says when the worker comes back, and what happens to its tasks.
 func describeAvailability(e *cmdutil.Env, a *api.Availability) {
 	if !a.Until.IsZero() {
-		e.Inform("this worker is available again at %s", a.Until.Local().Format(returnLayout))
+		e.Note("this worker is available again at %s", a.Until.Local().Format(returnLayout))
 	}
 	if n := a.Stopping; n > 0 {
-		e.Inform("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
+		e.Note("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
 	}
 	if n := a.AtMostOnce; n > 0 {
-		e.Inform("%d %s, because -attempts 1 forbids a second start", n, tasks.Plural(n, "task fails", "tasks fail"))
+		e.Note("%d %s, because -attempts 1 forbids a second start", n, tasks.Plural(n, "task fails", "tasks fail"))
 	}
 }
 

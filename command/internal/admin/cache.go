@@ -65,7 +65,7 @@ func runCache(e *cmdutil.Env, o *cacheOptions, _ []string) (int, error) {
 		if host.Error != "" {
 			status = e.Fail(errors.New(printable.Text(host.Name + ": " + host.Error)))
 		} else if !o.JSON {
-			e.InformOf(summarizeCache(host, o.request.Clear))
+			e.NoteOf(summarizeCache(host, o.request.Clear))
 		}
 	}
 	return status, nil

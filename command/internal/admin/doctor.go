@@ -43,7 +43,7 @@ func runDoctor(e *cmdutil.Env, o *cmdutil.Common, addrs []string) (int, error) {
 	// Scripts that ask for JSON may regard any text on standard error as a fault.
 	if !o.JSON {
 		for _, remark := range found.Remarks {
-			e.InformOf(remark)
+			e.NoteOf(remark)
 		}
 	}
 	return status, err

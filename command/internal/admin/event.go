@@ -145,7 +145,7 @@ func sendEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventO
 	status := cmdutil.ExitOK
 	labels := label.NewWorkers(&api.Submitted{})
 	for _, r := range sent.Failed {
-		e.Note("%s: %s", printable.Text(labels.ForNode(r.Name, r.ID)), printable.Text(r.Error))
+		e.Warn("%s: %s", printable.Text(labels.ForNode(r.Name, r.ID)), printable.Text(r.Error))
 		status = cmdutil.ExitFailed
 	}
 	return status, err
@@ -178,7 +178,7 @@ func requestEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eve
 
 		if r.Error != "" {
 			status = cmdutil.ExitFailed
-			out.Say("%s: %s", label, printable.Text(r.Error))
+			out.Warn("%s: %s", label, printable.Text(r.Error))
 		}
 		if err := out.Flush(); err != nil {
 			return 0, err

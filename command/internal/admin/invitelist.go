@@ -74,7 +74,7 @@ func withdrawInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, 
 		chosen[n] = i
 
 		if !o.JSON {
-			e.Inform("the invitation %s is withdrawn%s", i.ID, guestsStay(&i))
+			e.Note("the invitation %s is withdrawn%s", i.ID, guestsStay(&i))
 		}
 	}
 

@@ -29,7 +29,7 @@ const accessOfNextAgent = `tasks will be able to read every file on this host th
 // informOfAccess says what tasks can read on this host. It says nothing for an agent that runs none, or for an older one.
 func informOfAccess(e *cmdutil.Env, info *api.Info) {
 	if info.TaskAccess != "" {
-		e.InformOf(info.TaskAccess)
+		e.NoteOf(info.TaskAccess)
 	}
 }
 
@@ -53,7 +53,7 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 	}
 
 	err = o.Report(e, api.Joined{Joined: 1, Pool: pool}, "the secret of the pool of %s is in %s; no agent runs here yet, start one: %s", printable.Text(pool), file, start)
-	e.Inform("%s", accessOfNextAgent)
+	e.Note("%s", accessOfNextAgent)
 	return cmdutil.ExitOK, err
 }
 
@@ -78,7 +78,7 @@ func joinInvited(ctx context.Context, e *cmdutil.Env, c *client.Client, o *joinP
 		}
 
 		if poll == patientPolls && !o.Quiet {
-			e.Note("waiting for %s; -now interrupts those of this host, and ^C ends only the waiting", cmp.Or(info.Securing, "running tasks of "+printable.Text(pool)))
+			e.Warn("waiting for %s; -now interrupts those of this host, and ^C ends only the waiting", cmp.Or(info.Securing, "running tasks of "+printable.Text(pool)))
 		}
 	}
 }

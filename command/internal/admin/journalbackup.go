@@ -59,18 +59,18 @@ func describeBackup(e *cmdutil.Env, dir, node string, keepers *api.Keepers) erro
 	start := "start the agent with: -state-dir " + tasks.QuoteWord(dir)
 	switch {
 	case hasPool:
-		e.Inform("the backup is complete, with the jobs of the pool; to use it, %s; if all keepers are lost, then run: scagent keep -recover", start)
+		e.Note("the backup is complete, with the jobs of the pool; to use it, %s; if all keepers are lost, then run: scagent keep -recover", start)
 	case isKeeper:
 		return fmt.Errorf("the backup in %s lacks the jobs of the pool, because the agent of this keeper is too old; upgrade and restart it, and make a new backup", dir)
 	default:
-		e.Inform("the backup is complete; to use it, %s", start)
+		e.Note("the backup is complete; to use it, %s", start)
 	}
 
 	switch {
 	case hasPool && !keepers.Majority:
-		e.Note("this keeper has no leader, so the backup may lack recent jobs; see: scagent keep")
+		e.Warn("this keeper has no leader, so the backup may lack recent jobs; see: scagent keep")
 	case !hasPool && len(keepers.Keepers) > 0:
-		e.Note("the detached jobs of the pool are with its keepers; to save them, run this on %s", printable.Text(keepers.Keepers[0].Name))
+		e.Warn("the detached jobs of the pool are with its keepers; to save them, run this on %s", printable.Text(keepers.Keepers[0].Name))
 	}
 	return nil
 }

@@ -74,7 +74,7 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 	}
 	noteRetention(e, before, k.Retention)
 	for _, aside := range k.SetAside {
-		e.InformOf(aside.String())
+		e.NoteOf(aside.String())
 	}
 
 	switch {
@@ -85,9 +85,9 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 	case isIncomplete():
 		return 0, fmt.Errorf("the change is not complete after %s, and goes on; see: scagent keep", render.Duration(o.wait))
 	case len(k.Keepers) == 0:
-		e.Inform("the pool has no keepers, so each job needs the host where it was submitted; name one or three with: scagent keep HOST…")
+		e.Note("the pool has no keepers, so each job needs the host where it was submitted; name one or three with: scagent keep HOST…")
 	case len(k.Keepers) == 1:
-		e.Inform("there is one copy of the jobs, on %s; three keepers survive the loss of any host", printable.Text(k.Keepers[0].Name))
+		e.Note("there is one copy of the jobs, on %s; three keepers survive the loss of any host", printable.Text(k.Keepers[0].Name))
 	}
 
 	if len(o.Hosts) > 0 {
@@ -102,9 +102,9 @@ func noteRetention(e *cmdutil.Env, before, after schema.KeeperRetention) {
 	switch {
 	case is == "":
 	case was == "" || was == is:
-		e.Inform("the keepers retain ended jobs for %s", is)
+		e.Note("the keepers retain ended jobs for %s", is)
 	default:
-		e.Note("the retention of the keepers has changed to that of this agent: %s; it was %s", is, was)
+		e.Warn("the retention of the keepers has changed to that of this agent: %s; it was %s", is, was)
 	}
 }
 
@@ -142,7 +142,7 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	}
 
 	if o.yes {
-		e.InformOf(loss)
+		e.NoteOf(loss)
 	} else if !e.InTerminal || !e.Confirm(loss+". Continue with this host alone?") {
 		return errors.New("nothing was changed: " + loss + "; to accept that, add: -yes")
 	}
@@ -165,6 +165,6 @@ func formatKeepers(keepers []api.Keeper) string {
 // noteKeepers describes the keepers in a message, if the pool has any.
 func noteKeepers(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
 	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 { // a list is complete without it
-		e.InformOf(k.Summary())
+		e.NoteOf(k.Summary())
 	}
 }

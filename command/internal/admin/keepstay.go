@@ -36,9 +36,9 @@ func noteJobsThatStay(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 		isOpenHere := run.FinishedAt == nil && strings.HasPrefix(info.ID, run.Run.Owner())
 		switch {
 		case isOpenHere && jobs.IsListedSchedule(run):
-			schedules = append(schedules, jobs.ListedID(run).Short())
+			schedules = append(schedules, run.ShownID().Short())
 		case isOpenHere:
-			others = append(others, jobs.ListedID(run).Short())
+			others = append(others, run.ShownID().Short())
 		}
 	}
 
@@ -48,7 +48,7 @@ func noteJobsThatStay(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	}
 
 	what := render.JoinNonEmpty(" and ", countJobs(schedules, "schedule"), countJobs(others, "open job"))
-	e.Inform("%s %s on %s, and %s that host; to move one to the keepers, cancel it and submit it again",
+	e.Note("%s %s on %s, and %s that host; to move one to the keepers, cancel it and submit it again",
 		what, tasks.Plural(total, "stays", "stay"), printable.Text(info.Name), tasks.Plural(total, "needs", "need"))
 }
 

@@ -82,7 +82,7 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 
 	temporary := cl.Addr() == client.ThisProcess // the agent ends with this command, so it is not listed
 	if temporary {
-		e.Inform("no agent is running on this host, so it is not listed; to add it: scagent agent")
+		e.Note("no agent is running on this host, so it is not listed; to add it: scagent agent")
 	}
 
 	for last := ""; ; {
@@ -100,7 +100,7 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 					return err
 				}
 			}
-			if err := e.Write(text); err != nil {
+			if err := e.WriteTable(text); err != nil {
 				return err
 			}
 
@@ -123,13 +123,14 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 	}
 }
 
-// noteAgent warns once that the pool has no secret, and each time that this host's agent has failed to join it.
+// noteAgent says if the pool has no secret: always on a terminal, and otherwise once. It also warns if this host's
+// agent has failed to join.
 func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	info, _ := cl.Info(ctx) // the list is complete without it
 
-	describesAgent := info.Trust != "" && cl.Addr() != client.ThisProcess
-	if describesAgent && !o.JSON && once.OpenPoolIsNew(e, &info) {
-		e.Note("this pool has %s", printable.Text(info.Trust))
+	isOpen := info.Posture != "" && info.Posture != "secured"
+	if isOpen && !o.JSON && (e.ErrTerminal || once.IsNew(e, "members without a secret", info.Cluster, info.Trust)) {
+		e.Note("this pool has no secret, so anyone who can join it can run tasks; hint: to secure it, run: scagent invite")
 	}
 	e.NoteJoinError(&info)
 }
@@ -147,7 +148,8 @@ func (o *membersOptions) selectMembers(members []api.Member) []api.Member {
 	picked := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool {
 		hasStatus := len(o.statuses) == 0 || slices.Contains(o.statuses, m.Status)
 		hasRole := len(o.roles) == 0 || slices.ContainsFunc(m.Roles, func(r string) bool { return slices.Contains(o.roles, r) })
-		if !hasStatus || !hasRole {
+		isOmitted := m.IsFinishedCommand() && !o.JSON && len(o.statuses) == 0
+		if !hasStatus || !hasRole || isOmitted {
 			return true
 		}
 		return o.where != nil && !o.where.Match(queryNode(&m))

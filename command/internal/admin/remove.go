@@ -69,9 +69,9 @@ func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *remove
 	noteJobsOfRemoved(ctx, e, cl, done.Removed)
 
 	if done.Repeated() {
-		e.Note("%s is removed already; the secret stays as it is", hostNames(done.Removed, func(api.KnownHost) bool { return true }))
+		e.Warn("%s is removed already; the secret stays as it is", hostNames(done.Removed, func(api.KnownHost) bool { return true }))
 	} else {
-		e.Note("open invitations end on each host that gets the new secret; a host that has joined and not yet started its agent must be invited again")
+		e.Warn("open invitations end on each host that gets the new secret; a host that has joined and not yet started its agent must be invited again")
 	}
 	return cmdutil.ExitOK, checkConfirmed(done.Stay)
 }
@@ -93,7 +93,7 @@ func checkConfirmed(hosts []api.KnownHost) error {
 // noteLeftOut names the hosts that only other members know.
 func noteLeftOut(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 	for _, h := range hosts {
-		e.Note("%s does not get the new secret: %s knows it, but this host does not; %s", printable.Text(h.Name), printable.Text(h.KnownTo), remedy)
+		e.Warn("%s does not get the new secret: %s knows it, but this host does not; %s", printable.Text(h.Name), printable.Text(h.KnownTo), remedy)
 	}
 }
 
@@ -156,7 +156,7 @@ func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) str
 // noteOutdated names the members whose version cannot receive the new secret.
 func noteOutdated(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 	if names := hostNames(hosts, func(h api.KnownHost) bool { return h.Outdated }); names != "" {
-		e.Note("members of an older version cannot receive the new secret: %s; %s", names, remedy)
+		e.Warn("members of an older version cannot receive the new secret: %s; %s", names, remedy)
 	}
 }
 
@@ -164,7 +164,7 @@ func noteOutdated(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 func noteStaleFiles(e *cmdutil.Env, hosts []api.KnownHost) {
 	for _, h := range hosts {
 		if h.Updated && h.FileProblem != "" {
-			e.Note("%s has the new secret only in its state directory: %s; let its agent write the secret file, or replace that file", printable.Text(h.Name), printable.Text(h.FileProblem))
+			e.Warn("%s has the new secret only in its state directory: %s; let its agent write the secret file, or replace that file", printable.Text(h.Name), printable.Text(h.FileProblem))
 		}
 	}
 }
@@ -173,19 +173,19 @@ func noteStaleFiles(e *cmdutil.Env, hosts []api.KnownHost) {
 func noteJobsOfRemoved(ctx context.Context, e *cmdutil.Env, cl *client.Client, removed []api.KnownHost) {
 	runs, err := cl.Runs(ctx, maxJobsOfRemoved)
 	if err != nil {
-		e.Note("the jobs of the removed hosts cannot be listed: %s; see: scagent tasks", printable.Text(err.Error()))
+		e.Warn("the jobs of the removed hosts cannot be listed: %s; see: scagent tasks", printable.Text(err.Error()))
 		return
 	}
 
 	for _, run := range runs {
 		i := slices.IndexFunc(removed, func(h api.KnownHost) bool { return h.ID == run.From })
 		if i >= 0 && run.FinishedAt == nil {
-			e.Note("the keepers go on with a job of %s: %s; to end it: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(tasks.Shorten(run.Command, 60)), run.Run)
+			e.Warn("the keepers go on with a job of %s: %s; to end it: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(tasks.Shorten(run.Command, 60)), run.Run)
 		}
 	}
 
 	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 && !k.Running {
-		e.Note("the keepers do not answer, so they may have further jobs of the removed hosts; see later: scagent tasks")
+		e.Warn("the keepers do not answer, so they may have further jobs of the removed hosts; see later: scagent tasks")
 	}
 }
 

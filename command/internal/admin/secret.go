@@ -97,7 +97,7 @@ func newSecret(e *cmdutil.Env, path string) error {
 	if err := (secret.Chain{{Secret: secret.New()}}).Save(path); err != nil {
 		return err
 	}
-	e.Note("a new secret is in %s; copy that file to the other hosts (mode 0600), and restart any agents that are running", path)
+	e.Warn("a new secret is in %s; copy that file to the other hosts (mode 0600), and restart any agents that are running", path)
 	return nil
 }
 
@@ -116,11 +116,11 @@ func rotateSecret(e *cmdutil.Env, path string, chain secret.Chain, now bool) err
 	}
 
 	if now {
-		e.Note("a new secret is in %s, and the old one is no longer valid: copy the file (or its token, see scagent secret token) "+
+		e.Warn("a new secret is in %s, and the old one is no longer valid: copy the file (or its token, see scagent secret token) "+
 			"to the other nodes, which cannot connect until they have it", path)
 		return nil
 	}
-	e.Note("a new secret is in %s; the old one is accepted until %s. An agent on this host that uses the file sends the new one to the pool; "+
+	e.Warn("a new secret is in %s; the old one is accepted until %s. An agent on this host that uses the file sends the new one to the pool; "+
 		"if none runs, copy the file to the other nodes", path, chain[1].Until.UTC().Format(time.RFC3339))
 	return nil
 }

@@ -85,7 +85,7 @@ func showPage(e *cmdutil.Env, o *uiOptions, address newAddress) error {
 	}
 
 	if err := openPage(e, address); err != nil {
-		e.Inform("%v; open the address in a browser of this host within a minute", err)
+		e.Note("%v; open the address in a browser of this host within a minute", err)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func servePage(ctx context.Context, e *cmdutil.Env, o *uiOptions, cl *client.Cli
 	if err := showPage(e, o, address); err != nil {
 		return err
 	}
-	e.Inform("serving the page until ^C")
+	e.Note("serving the page until ^C")
 	<-ctx.Done()
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"iter"
 	"log"
 	"log/slog"
 	"maps"
@@ -28,10 +30,10 @@ import (
 	"github.com/scagent/scagent/agent/files/image"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
-	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -109,6 +111,7 @@ type runningAgent interface {
 	server.Doctor
 	Info() api.Info
 	APIMembers() []api.Member
+	WatchMembers(context.Context) iter.Seq[membership.Change]
 	SetGivenData(json.RawMessage) error
 	SetJoin([]string) error
 	SetSlots(int) error
@@ -201,13 +204,16 @@ func (p *agentProcess) isReload(s os.Signal) bool { return s == syscall.SIGHUP &
 // serve returns when the agent is closed.
 func (p *agentProcess) serve(signals <-chan os.Signal) error {
 	info := p.agent.Info()
-	fmt.Fprintln(p.env.Stderr, formatUp(&info, p.options.Bind))
+	io.WriteString(p.env.Stderr, formatUp(&info, p.options.Bind)) // in one piece, so that no log line comes between
 	once.MarkOpenPool(p.env, &info)
 
 	if p.isChild {
 		json.NewEncoder(p.env.Stdout).Encode(info) // a parent that cannot read it has closed the input too
 	}
 	stopNotifying := p.startNotifying()
+	if p.env.ErrTerminal && p.options.logFormat == "text" {
+		defer p.announceMembers()()
+	}
 
 	alone := time.After(aloneAfter)
 	for stop := false; !stop; {
@@ -270,23 +276,6 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 
 	within(leaveTimeout, p.agent.Leave) // members that miss the message notice by themselves
 	return p.agent.Close()
-}
-
-// formatUp returns the line that an agent prints when it is up. bind is its option.
-func formatUp(i *api.Info, bind string) string {
-	parts := []string{fmt.Sprintf("scagent: agent %q is up at %s as %s", i.Name, i.Addr, strings.Join(i.Roles, ", "))}
-	if _, chosen, _ := port.ParseBind(bind); !chosen && !strings.HasSuffix(i.Addr, fmt.Sprintf(":%d", port.DefaultNumber)) {
-		parts = append(parts, fmt.Sprintf("port %d was taken, so -join needs the port too", port.DefaultNumber))
-	}
-	parts = append(parts, i.Trust)
-	if i.HTTP != "" {
-		parts = append(parts, fmt.Sprintf("HTTP at %s with the token in %s", i.HTTP, i.TokenFile))
-	}
-	if i.SocketGroup != "" {
-		parts = append(parts, fmt.Sprintf("members of the group %q may submit tasks", i.SocketGroup))
-	}
-	socket := cmp.Or(render.Prefixed("API at unix://", i.Socket), "no socket")
-	return printable.Text(strings.Join(append(parts, socket), "; "))
 }
 
 // warnIfAlone logs the most likely reason why there is no other member. The search for the reason can

@@ -3,7 +3,9 @@ package agentcmd
 import (
 	"context"
 	"encoding/json"
+	"iter"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -56,6 +59,10 @@ func (a *fakeAgent) Diagnose(context.Context, []string) (api.Diagnosis, error) {
 func (a *fakeAgent) StartsAgain() bool { return a.copied }
 
 func (a *fakeAgent) APIMembers() []api.Member { return a.members }
+
+func (a *fakeAgent) WatchMembers(context.Context) iter.Seq[membership.Change] {
+	return slices.Values([]membership.Change(nil))
+}
 
 func (a *fakeAgent) Done() <-chan struct{} { return a.done }
 

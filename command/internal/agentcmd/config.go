@@ -288,7 +288,7 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 
 	if err == nil {
 		for _, warning := range o.warnings() {
-			e.Note("warning: %s", warning)
+			e.Warn("warning: %s", warning)
 		}
 	}
 

@@ -40,7 +40,7 @@ func WithOptions[O any](define func(*O, *cmdflag.Set), run func(e *Env, o *O, op
 			e.Quiet = o.Shared().Quiet
 		}
 		if notice := flags.ScriptNotice(); notice != "" {
-			e.Note("%s", notice) // also with -q, which may have been meant for the script
+			e.Warn("%s", notice) // also with -q, which may have been meant for the script
 		}
 		for _, warning := range flags.RepeatWarnings() {
 			e.WarnOf(warning)

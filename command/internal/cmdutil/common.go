@@ -30,6 +30,6 @@ func (o *Common) Report(e *Env, v any, format string, a ...any) error {
 	if o.JSON {
 		return e.WriteJSON(v)
 	}
-	e.Inform(format, a...)
+	e.Status(format, a...)
 	return nil
 }

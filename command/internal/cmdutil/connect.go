@@ -38,6 +38,6 @@ func (e *Env) HasChosenAgent(o *Common) bool { return o.Addr != "" || e.Getenv("
 // NoteJoinError tells the user if the agent has not joined the pool that it was started for.
 func (e *Env) NoteJoinError(info *api.Info) {
 	if info.JoinError != "" {
-		e.Inform("%s", printable.Text(info.JoinError))
+		e.Note("%s", printable.Text(info.JoinError))
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks/errno"
-	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Env is the environment of a command: its streams, its variables and its terminal.
@@ -75,9 +75,9 @@ func NewEnv() *Env {
 }
 
 // Color reports whether escapes may be written to standard output.
-func (e *Env) Color() bool {
-	return e.Terminal && e.Getenv("NO_COLOR") == "" && e.Getenv("TERM") != "dumb"
-}
+func (e *Env) Color() bool { return e.Terminal && e.allowsColor() }
+
+func (e *Env) allowsColor() bool { return e.Getenv("NO_COLOR") == "" && e.Getenv("TERM") != "dumb" }
 
 // CacheDir returns scagent's directory in the user's cache, or "" if the environment doesn't say where that is.
 func (e *Env) CacheDir() string {
@@ -91,24 +91,6 @@ func (e *Env) CacheDir() string {
 	}
 	return filepath.Join(caches, "scagent")
 }
-
-// Note writes a message to standard error.
-func (e *Env) Note(format string, a ...any) {
-	fmt.Fprintf(e.Stderr, "scagent: "+format+"\n", a...)
-}
-
-// Inform is Note, but writes nothing with -q.
-func (e *Env) Inform(format string, a ...any) {
-	if !e.Quiet {
-		e.Note(format, a...)
-	}
-}
-
-// InformOf is Inform for a text that may come from another node.
-func (e *Env) InformOf(text string) { e.Inform("%s", printable.Text(text)) }
-
-// WarnOf is Note for a text that may come from another node.
-func (e *Env) WarnOf(text string) { e.Note("%s", printable.Text(text)) }
 
 // Confirm asks a question, and reports whether the answer is yes.
 func (e *Env) Confirm(question string) bool {
@@ -127,6 +109,14 @@ func (e *Env) Write(text string) error {
 	return WriteError("", err)
 }
 
+// WriteTable is Write for tables and fields. It colors their states on a terminal.
+func (e *Env) WriteTable(text string) error {
+	if e.Color() {
+		text = render.ColorStates(text)
+	}
+	return e.Write(text)
+}
+
 // WriteError returns ErrClosed if the reader of a pipe is gone, and any other error with a prefix.
 func WriteError(prefix string, err error) error {
 	switch {
@@ -136,16 +126,6 @@ func WriteError(prefix string, err error) error {
 		return fmt.Errorf("%s%w", prefix, err)
 	}
 	return nil
-}
-
-// Fail prints an error and returns the exit status. It prints nothing if standard output is
-// closed.
-func (e *Env) Fail(err error) int {
-	if errors.Is(err, ErrClosed) {
-		return ExitPipe
-	}
-	e.Note("%s", printable.Text(explainOldAgent(err, e.Command).Error()))
-	return ExitFailed
 }
 
 // WriteJSON writes a result as one line of JSON.

@@ -15,9 +15,9 @@ func FinishFiles(ctx context.Context, e *cmdutil.Env, r *delivery.Receiver, rece
 	notes, err := r.Finish(ctx, received)
 	for _, n := range notes {
 		if n.Code == note.KeptChanges { // nothing is lost
-			e.InformOf(printable.Text(n.Text))
+			e.NoteOf(printable.Text(n.Text))
 		} else {
-			e.Note("%s", printable.Text(n.Text))
+			e.Warn("%s", printable.Text(n.Text))
 		}
 	}
 	return err

@@ -34,10 +34,10 @@ const (
 // NoteWaiting says that the command waits for an answer about a run. failure is that of the last request.
 func NoteWaiting(e *cmdutil.Env, run tasks.ID, failure error) {
 	if api.IsAboutKeepers(failure) {
-		e.Note("no answer about job %s; waiting for the leader of the keepers, see: scagent keep", run)
+		e.Warn("no answer about job %s; waiting for the leader of the keepers, see: scagent keep", run)
 		return
 	}
-	e.Note("no answer about job %s; waiting for its agent to be back", run)
+	e.Warn("no answer about job %s; waiting for its agent to be back", run)
 }
 
 // SubmitterPatience is how long the command that has submitted a job waits for its agent.

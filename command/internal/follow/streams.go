@@ -2,7 +2,6 @@ package follow
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -11,7 +10,9 @@ import (
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/once"
+	"github.com/scagent/scagent/tasks"
 )
 
 const (
@@ -33,8 +34,8 @@ type Streams struct {
 	Open bool
 	// Bar is erased before any text is written. It may be nil.
 	Bar *Bar
-	// Quiet makes Note write nothing.
-	Quiet bool
+	// Printer prints messages in their place among the output of tasks.
+	message.Printer
 	// Notices shows the notices of results. nil: another part of the program does.
 	Notices *notice.Printer
 	// leftTemp reports whether the note about files that stay on workers was written.
@@ -48,16 +49,25 @@ type Streams struct {
 }
 
 func NewStreams(e *cmdutil.Env) *Streams {
-	s := &Streams{Quiet: e.Quiet}
+	s := &Streams{Printer: e.Messages()}
+	s.Printer.Writer = func() io.Writer { return s.WriterOf(Stderr) }
 	s.Out = bufio.NewWriterSize(&shown{e.Stdout, s, e.Terminal}, 64<<10)
 	s.Err = bufio.NewWriterSize(&shown{e.Stderr, s, e.ErrTerminal}, 16<<10)
 	s.last = s.Out
 	s.Notices = &notice.Printer{
 		Quiet: e.Quiet,
-		Write: func(n notice.Notice) { s.Say("%s", n.Text) },
+		Write: s.showNotice,
 		IsNew: func(condition string) bool { return once.IsNew(e, condition) },
 	}
 	return s
+}
+
+func (s *Streams) showNotice(n notice.Notice) {
+	if n.Code.WarnsOfData() {
+		s.Warn("%s", n.Text)
+	} else {
+		s.Note("%s", n.Text)
+	}
 }
 
 // shown erases the bar, and records whether the last line on a terminal has ended.
@@ -96,23 +106,11 @@ func (s *Streams) Flush() error {
 	return cmdutil.WriteError("write standard output: ", s.Out.Flush())
 }
 
-// Say writes a message to standard error, in its place among the output of tasks.
-func (s *Streams) Say(format string, a ...any) {
-	fmt.Fprintf(s.WriterOf(Stderr), "scagent: "+format+"\n", a...)
-}
-
-// Note is Say, but writes nothing with -q. It is not for notices of lost data.
-func (s *Streams) Note(format string, a ...any) {
-	if !s.Quiet {
-		s.Say(format, a...)
-	}
-}
-
-// NoteTemp says once that files stay on their workers.
-func (s *Streams) NoteTemp(t *api.TaskStatus) {
+// NoteTemp says once that the files of a job stay on their workers.
+func (s *Streams) NoteTemp(job tasks.ID, t *api.TaskStatus) {
 	if len(t.Temp) > 0 && !s.leftTemp {
 		s.leftTemp = true
-		s.Note("%s", delivery.TempNote(t.Run))
+		s.Note("%s", delivery.TempNote(job))
 	}
 }
 
@@ -133,6 +131,6 @@ func (s *Streams) noteEarlierRound(e *api.StreamEvent) {
 // noteCut says how many bytes are missing in the output of an event, if any, even with -q.
 func (s *Streams) noteCut(label string, e *api.StreamEvent) {
 	if e.CutBytes > 0 {
-		s.Say("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
+		s.Warn("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
 	}
 }

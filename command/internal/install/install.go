@@ -145,7 +145,7 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 		}
 
 		if settings := r.settings(); settings != "" {
-			e.InformOf(r.Host + ": " + settings)
+			e.NoteOf(r.Host + ": " + settings)
 		}
 		return nil
 	})
@@ -153,7 +153,7 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 		return 0, unwritten[0]
 	}
 
-	e.Inform("the agent is up on %d of %d %s", up, len(o.hosts), tasks.Plural(len(o.hosts), "host", "hosts"))
+	e.Note("the agent is up on %d of %d %s", up, len(o.hosts), tasks.Plural(len(o.hosts), "host", "hosts"))
 	if up < len(o.hosts) {
 		return cmdutil.ExitFailed, nil
 	}

@@ -112,8 +112,8 @@ func (o *Job) CheckRest() error {
 		return ErrOutDirAlone
 	case o.Flags.IsSet("out-temp") && o.RunOptions.AtMostOnce():
 		return errors.New("-out-temp and -attempts 1 exclude each other, because a task runs again if its files are lost; use -out")
-	case o.Detach && o.DryRun && !o.RunOptions.Reuse:
-		return errors.New("-detach and -dry-run exclude each other")
+	case o.Flags.IsSet("detach") && o.Detach && o.DryRun && !o.RunOptions.Reuse:
+		return errors.New("-detach can't be used with -dry-run; hint: drop -detach to see what would run")
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 		Private:  []string{o.Local.SecretFile(e)},
 		Getenv:   e.Getenv,
 		System:   e.SystemDirs,
-		Waiting:  func() { e.Inform("waiting for another command, which freezes the programs of this host") },
+		Waiting:  func() { e.Note("waiting for another command, which freezes the programs of this host") },
 
 		Entered:   func(dirs []catalog.DirSize) { o.informOf(e, enteredNotice(dirs)) },
 		Unsettled: func(paths []string) { o.warnOf(e, unsettledNotice(paths)) },

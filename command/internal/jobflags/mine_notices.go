@@ -34,9 +34,9 @@ func describeSnapshot(e *cmdutil.Env, parts, largest []catalog.DirSize) {
 		}
 	}
 
-	e.Note("-image mine has %s, of which a worker with FUSE fetches only what its tasks read:", humanize.Bytes(uint64(total)))
+	e.Warn("-image mine has %s, of which a worker with FUSE fetches only what its tasks read:", humanize.Bytes(uint64(total)))
 	list(parts)
-	e.Note("its largest directories, for -image-exclude:")
+	e.Warn("its largest directories, for -image-exclude:")
 	list(largest)
 }
 
@@ -44,7 +44,7 @@ func describeSnapshot(e *cmdutil.Env, parts, largest []catalog.DirSize) {
 func describeWithheld(e *cmdutil.Env, paths []string) {
 	const maxLines = 50
 
-	e.Note("these stay here, because other users may not read them; -image-in PATH adds one:")
+	e.Warn("these stay here, because other users may not read them; -image-in PATH adds one:")
 	for _, path := range abridged(paths, maxLines) {
 		fmt.Fprintf(e.Stderr, "%10s  %s\n", "", printable.Text(path))
 	}

@@ -54,9 +54,9 @@ func (b *freezeBar) writeLine(p mine.Progress) {
 	b.shown = time.Now()
 
 	if !isFirst {
-		b.env.Inform("freezing programs: %s", frozenShare(p))
+		b.env.Note("freezing programs: %s", frozenShare(p))
 	} else if p.Bytes >= slowFreezeBytes {
-		b.env.Inform("freezing %s of programs; later jobs store only what has changed", humanize.Bytes(uint64(p.Bytes)))
+		b.env.Note("freezing %s of programs; later jobs store only what has changed", humanize.Bytes(uint64(p.Bytes)))
 	}
 }
 

@@ -158,6 +158,6 @@ func (r *Reach) Report(e *cmdutil.Env) {
 
 	if len(parts) > 0 {
 		line := fmt.Sprintf("%s reaches outside this directory: it %s", r.o.preset.path, strings.Join(parts, "; it "))
-		e.Note("%s", printable.Text(line))
+		e.Warn("%s", printable.Text(line))
 	}
 }

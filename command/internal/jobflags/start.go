@@ -111,7 +111,7 @@ func WarnOfUnknownZone(e *cmdutil.Env, job *api.OptionsSpec) {
 
 	substitute, warning := calendar.FindLocalZone()
 	if warning != nil && job.Zone == substitute {
-		e.Note("%s", printable.Text(warning.Error()))
+		e.Warn("%s", printable.Text(warning.Error()))
 	}
 }
 

@@ -84,7 +84,7 @@ func runAttach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *Attach
 
 	status, err := Attach(ctx, e, cl, o, id)
 	if errors.Is(context.Cause(ctx), cmdutil.ErrInterrupted) {
-		e.Inform("the job is still running; to stop it: scagent cancel %s", id.Short())
+		e.Note("the job is still running; to stop it: scagent cancel %s", id.Short())
 		return cmdutil.ExitCancelled, nil
 	}
 	return status, err
@@ -187,16 +187,19 @@ var errFilesRemoved = errors.New("the agent has removed files of the job, and at
 
 // conclude prints the failures, and returns the exit status. It fails unless the user has all that the job has made.
 func (a *attachment) conclude(ctx context.Context) (int, error) {
-	a.endings.Report(a.o.Quiet, a.env.Note)
+	a.endings.Report(a.env.Messages())
+	if isList := a.endings.Causes != nil; isList {
+		defer a.endings.Tally.SuggestRetry(a.env.Messages(), a.id)
+	}
 
 	done := a.Receiver.Tally()
 	if done.LeftTemp {
-		a.env.Inform("%s", delivery.TempNote(a.id))
+		a.env.Note("%s", delivery.TempNote(a.id))
 	}
 
 	run, err := finalOverview(ctx, a.client, a.Resumer, a.id)
 	if run.Unsent > 0 && run.Done < run.Count && !run.Found {
-		a.env.Inform("%d more %s never sent; to run all that is left: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
+		a.env.Note("%d more %s never sent; to run all that is left: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
 	}
 
 	var received *api.RunSummary

@@ -79,6 +79,6 @@ func ExplainWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, id task
 
 	run, err := cl.Run(ctx, id)
 	if err == nil && run.Queued == run.Count && run.Waits != "" {
-		e.Inform("waiting: %s", printable.Text(run.Waits))
+		e.Note("waiting: %s", printable.Text(run.Waits))
 	}
 }

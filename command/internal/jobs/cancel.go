@@ -89,7 +89,7 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 func noteSilentWorkers(e *cmdutil.Env, names []string) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		e.Inform("%s is silent, and may run its cancelled tasks until it answers again", printable.Text(name))
+		e.Note("%s is silent, and may run its cancelled tasks until it answers again", printable.Text(name))
 	}
 }
 

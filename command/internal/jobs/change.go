@@ -64,7 +64,7 @@ func runChange(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *change
 		if err != nil {
 			return err
 		}
-		return o.Report(e, &job, "%s: %s", job.Run.Short(), top.ChangeText(o.change, &job))
+		return o.Report(e, &job, "%s: %s", job.ShownID().Short(), top.ChangeText(o.change, &job))
 	})
 }
 

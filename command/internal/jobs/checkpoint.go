@@ -98,10 +98,10 @@ func (f *fetchRun) checkOldAgent(ctx context.Context, listed []api.TaskStatus) e
 func noteCheckpoint(e *cmdutil.Env, c delivery.FetchedCheckpoint) {
 	t := c.Task
 	for _, n := range c.Notes {
-		e.Note("task %s: %s", t.ID.Short(), printable.Text(n.Text))
+		e.Warn("task %s: %s", t.ID.Short(), printable.Text(n.Text))
 	}
 
 	if c.Moved > 0 && c.IsOnly {
-		e.Inform("the checkpoint of task %s was saved %s ago", t.ID.Short(), secondsText(t.Checkpoint.AgeSeconds))
+		e.Note("the checkpoint of task %s was saved %s ago", t.ID.Short(), secondsText(t.Checkpoint.AgeSeconds))
 	}
 }

@@ -73,7 +73,7 @@ func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOpti
 	}
 
 	if result.Reason != tasks.Exit && result.Error != "" {
-		e.InformOf(result.Error)
+		e.NoteOf(result.Error)
 	}
 
 	status := schema.TaskStatus{State: tasks.StateDone, Reason: result.Reason, ExitCode: result.ExitCode, Signal: result.Signal}

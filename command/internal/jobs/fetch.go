@@ -87,7 +87,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		Results:  results,
 		Receiver: files,
 		Write:    func(ctx context.Context, event *api.StreamEvent) error { return Receive(ctx, e, files, event) },
-		Waiting:  func(why string) { e.Inform("waiting: %s", why) },
+		Waiting:  func(why string) { e.Note("waiting: %s", why) },
 	}
 
 	if err := f.writeResults(ctx); err != nil {
@@ -128,7 +128,7 @@ func (f *fetchRun) writeResults(ctx context.Context) error {
 
 	addsToEarlierFetch := hadAllGone && f.Receiver.Tally().Written > 0 && f.before.Retries != nil
 	if f.gone > 0 && addsToEarlierFetch {
-		f.env.Inform("the files of %d %s were fetched before", f.gone, tasks.Plural(f.gone, "task", "tasks"))
+		f.env.Note("the files of %d %s were fetched before", f.gone, tasks.Plural(f.gone, "task", "tasks"))
 		f.gone = 0
 	}
 	return cmp.Or(err, checkResultsAreKept(&f.before.RunSummary, job.Results))
@@ -167,18 +167,18 @@ func (f *fetchRun) hasFoundFiles(done *delivery.Tally) bool {
 func (f *fetchRun) report(done delivery.Tally) {
 	e := f.env
 	if done.ProjectTasks > 0 {
-		e.Inform("%s", describeChanges(done))
+		e.Note("%s", describeChanges(done))
 	} else if done.Written > 0 {
-		e.Inform("fetched %d %s of %d %s", done.Written, tasks.Plural(done.Written, "file", "files"), done.Tasks, tasks.Plural(done.Tasks, "task", "tasks"))
+		e.Note("fetched %d %s of %d %s", done.Written, tasks.Plural(done.Written, "file", "files"), done.Tasks, tasks.Plural(done.Tasks, "task", "tasks"))
 	}
 	if done.LeftTemp {
-		e.Inform("%s", delivery.TempNote(f.Job))
+		e.Note("%s", delivery.TempNote(f.Job))
 	}
 
 	if missing := missingResults(f.Job, &f.before.RunSummary); missing != "" {
-		e.Note("%s", missing)
+		e.Warn("%s", missing)
 	} else if f.before.FinishedAt == nil {
-		e.Note("%d of the job's tasks had not finished; run fetch again later for their files", f.before.Queued+f.before.Running)
+		e.Warn("%d of the job's tasks had not finished; run fetch again later for their files", f.before.Queued+f.before.Running)
 	}
 }
 

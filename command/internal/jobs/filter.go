@@ -77,12 +77,12 @@ func narrow[T any](e *cmdutil.Env, o *tasksOptions, noun string, list []T, descr
 	excess := len(list) - o.limit
 	if excess <= 0 {
 		if mayLackSome {
-			e.Note("only %d %ss were searched; -state and -owner USER@HOST reach further", maxListed, noun)
+			e.Warn("only %d %ss were searched; -state and -owner USER@HOST reach further", maxListed, noun)
 		}
 		return list
 	}
 
-	e.Inform(listCut, o.limit, tasks.Plural(o.limit, noun, noun+"s"))
+	e.Note(listCut, o.limit, tasks.Plural(o.limit, noun, noun+"s"))
 	if o.after != "" {
 		return list[:o.limit]
 	}

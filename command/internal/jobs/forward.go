@@ -115,9 +115,9 @@ func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardO
 	if err := e.Print(o.JSON, port, port.Address+"\n"); err != nil {
 		return err
 	}
-	e.Inform("forwarding to port %d on %s, until the task ends or ^C", o.remote, printable.Text(session.Worker))
+	e.Note("forwarding to port %d on %s, until the task ends or ^C", o.remote, printable.Text(session.Worker))
 	if !o.private {
-		e.InformOf(openPortText())
+		e.NoteOf(openPortText())
 	}
 
 	f := &forwarder{env: e, session: session, listener: listener, private: o.private}
@@ -126,7 +126,7 @@ func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardO
 	}
 
 	if ctx.Err() == nil {
-		e.Inform("the task no longer runs on %s; see: scagent status %s", printable.Text(session.Worker), session.Task)
+		e.Note("the task no longer runs on %s; see: scagent status %s", printable.Text(session.Worker), session.Task)
 	}
 	return nil
 }
@@ -198,6 +198,6 @@ func (f *forwarder) report(err error) {
 	f.mu.Unlock()
 
 	if due {
-		f.env.Note("%s", printable.Text(err.Error()))
+		f.env.Warn("%s", printable.Text(err.Error()))
 	}
 }

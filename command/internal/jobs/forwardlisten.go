@@ -26,7 +26,7 @@ func listenForTask(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *fo
 	// On the task's own port, the command would lock the task out, and forward each connection to itself.
 	local := o.local
 	if local == o.remote && runsOnThisHost(members, worker) {
-		e.Inform("the task runs on this host and needs port %d itself, so forward takes a free one", o.remote)
+		e.Note("the task runs on this host and needs port %d itself, so forward takes a free one", o.remote)
 		local = 0
 	}
 

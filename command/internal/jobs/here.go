@@ -25,16 +25,16 @@ func listHere(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 
 	if o.Flags.IsSet("limit") && len(list) > o.limit {
 		list = list[len(list)-o.limit:]
-		e.Inform(listCut, o.limit, tasks.Plural(o.limit, "task", "tasks"))
+		e.Note(listCut, o.limit, tasks.Plural(o.limit, "task", "tasks"))
 	}
 
 	if o.JSON {
 		return e.WriteJSON(list)
 	}
 	if len(list) == 0 {
-		e.Inform("no task runs on this host")
+		e.Note("no task runs on this host")
 	}
-	return e.Write(hereTable(list, time.Now()).Within(e.Columns()))
+	return e.WriteTable(hereTable(list, time.Now()).Within(e.Columns()))
 }
 
 func hereTable(list []api.HostTask, now time.Time) render.Table {
@@ -54,6 +54,6 @@ func hereTable(list []api.HostTask, now time.Time) render.Table {
 func pointToHere(e *cmdutil.Env, info *api.Info, states []string) {
 	wantsRunning := len(states) == 0 || slices.Contains(states, string(tasks.StateRunning))
 	if n := info.Busy; n > 0 && wantsRunning {
-		e.Note("%d %s busy on this host; to see who is using them: scagent tasks -here", n, tasks.Plural(n, "slot is", "slots are"))
+		e.Warn("%d %s busy on this host; to see who is using them: scagent tasks -here", n, tasks.Plural(n, "slot is", "slots are"))
 	}
 }

@@ -119,7 +119,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	case err != nil:
 		return 0, err
 	case job.Broken != nil && o.follow:
-		return 0, follow.Explain(job.Broken, s.Run)
+		return 0, follow.Explain(job.Broken, s.ShownID())
 	case job.Broken != nil:
 		return 0, whyCut(ctx, cl, job.Broken, s.Run)
 	case o.attempt > 0: // it prints only parts by design
@@ -141,7 +141,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 		printed, _ = cl.Run(ctx, id) // the agent may have removed a job that has ended
 	}
 	if missing := missingResults(id, &printed.RunSummary); missing != "" {
-		e.Note("%s", missing)
+		e.Warn("%s", missing)
 	}
 	return cmdutil.ExitOK, lost
 }
@@ -178,7 +178,7 @@ func (l *logFilter) inspect(e *api.StreamEvent) bool {
 	}
 
 	if valueIsGone {
-		l.out.Say("%s: %s", l.label(e), printable.Text(e.Result.Error))
+		l.out.Warn("%s: %s", l.label(e), printable.Text(e.Result.Error))
 	}
 	if valueIsGone || !l.wants(follow.Stdout) {
 		e.Result.Kind = "" // else its value is printed to standard output

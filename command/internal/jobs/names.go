@@ -50,7 +50,7 @@ func (f *finder) findName(ctx context.Context, word string) (tasks.ID, error) {
 	isElsewhere := func(j schema.NamedJob) bool { return j.Directory != "" && j.Directory != chosen.Directory }
 	if word != lastJob && slices.ContainsFunc(named, isElsewhere) {
 		dir := cmp.Or(printable.Text(chosen.Directory), "an unknown directory")
-		f.e.Note("jobs of several directories are named %q; this command takes %s, from %s", word, chosen.ID.Short(), dir)
+		f.e.Warn("jobs of several directories are named %q; this command takes %s, from %s", word, chosen.ID.Short(), dir)
 	}
 	return chosen.ID, nil
 }
@@ -100,7 +100,7 @@ func (f *finder) jobsNamed(ctx context.Context, word string) ([]schema.NamedJob,
 	// Agents and keepers before release 7 have no index.
 	listed, err := searchLists(ctx, mine, word)
 	for _, r := range listed {
-		named = append(named, schema.NamedJob{ID: ListedID(&r), Open: r.FinishedAt == nil})
+		named = append(named, schema.NamedJob{ID: r.ShownID(), Open: r.FinishedAt == nil})
 	}
 
 	slices.SortStableFunc(named, func(a, b schema.NamedJob) int { return a.ID.CompareAge(b.ID) })
@@ -161,6 +161,6 @@ func (f *finder) noteHiddenName(ctx context.Context, word string, id tasks.ID) {
 	}
 
 	if named, _ := f.jobsNamed(ctx, word); len(named) > 0 {
-		f.e.Note("%q means the id %s; for your job with that name, give its id %s", word, id, named[len(named)-1].ID)
+		f.e.Warn("%q means the id %s; for your job with that name, give its id %s", word, id, named[len(named)-1].ID)
 	}
 }

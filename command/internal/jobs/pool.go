@@ -35,18 +35,18 @@ func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 
 	list := slices.DeleteFunc(all.Jobs, func(j schema.PoolJob) bool { return !o.filter.hasOwner(j.Owner) })
 	if len(list) > o.limit {
-		e.Inform(listCut+"; in all, %s", o.limit, tasks.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
+		e.Note(listCut+"; in all, %s", o.limit, tasks.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
 		list = list[:o.limit]
 	}
 
 	for _, line := range render.UnlistedAgents(&all) {
-		e.Note("%s", line)
+		e.Warn("%s", line)
 	}
 
 	if o.JSON {
 		return e.WriteJSON(list)
 	}
-	return e.Write(poolTable(list, &TaskTable{Now: time.Now(), Width: e.Columns()}).Within(e.Columns()))
+	return e.WriteTable(poolTable(list, &TaskTable{Now: time.Now(), Width: e.Columns()}).Within(e.Columns()))
 }
 
 func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
@@ -69,7 +69,7 @@ func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
 func pointToPool(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	members, _ := cl.Members(ctx) // the list is complete without the hint
 	if slices.ContainsFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" && m.Busy > 0 }) {
-		e.Note("slots on other hosts are busy; to see who is using them, run this on a host that may submit: scagent tasks -pool")
+		e.Warn("slots on other hosts are busy; to see who is using them, run this on a host that may submit: scagent tasks -pool")
 	}
 }
 

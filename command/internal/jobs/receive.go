@@ -54,7 +54,7 @@ func Receive(ctx context.Context, e *cmdutil.Env, r *delivery.Receiver, event *a
 
 	notes, err := r.ReceiveResult(ctx, event)
 	for _, n := range delivery.NotesBeyondNotice(t, notes) {
-		e.Note("task %s: %s", t.ID.Short(), n)
+		e.Warn("task %s: %s", t.ID.Short(), n)
 	}
 	return err
 }

@@ -2,14 +2,17 @@ package jobs
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
@@ -44,7 +47,7 @@ func (t *TaskTable) run(r *api.RunSummary) {
 	}
 
 	stalled := r.Running == 0 || r.Preparing > 0 || r.Wait.Is(tasks.WaitFiles)
-	text := taskTotals(r, t.Now) + render.If(stalled, render.Prefixed("; ", r.Waits))
+	text := taskTotals(r, t.Now) + render.If(stalled, render.Prefixed("; ", message.Summary(r.Waits)))
 	text += render.Prefixed("; ", t.roundsText(rounds))
 	t.add(r.Run, r.Owner, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)
 }
@@ -98,10 +101,44 @@ func (t *TaskTable) hasSeveralOwners() bool {
 	return len(slices.Compact(named)) > 1
 }
 
-// Details is Condition with the number of the attempt, which logs -attempt takes.
+// Details is the first line of Condition. If the task has run before, it begins with the number of the attempt,
+// which logs -attempt takes.
 func Details(k *api.TaskStatus) string {
-	isRepeated := k.State != tasks.StateQueued && k.Attempt > 1
-	return render.JoinNonEmpty(": ", render.If(isRepeated, fmt.Sprint("attempt ", k.Attempt)), Condition(k))
+	isRepeated := k.State != tasks.StateQueued && hasRunBefore(k)
+	return render.JoinNonEmpty(": ", render.If(isRepeated, fmt.Sprint("attempt ", k.Attempt)), message.Summary(Condition(k)))
+}
+
+// hasRunBefore reports whether an earlier attempt of a task has begun. The number alone doesn't tell, because
+// it also grows when a task that hasn't started moves to another worker.
+func hasRunBefore(k *api.TaskStatus) bool {
+	return slices.ContainsFunc(k.Attempts, func(a api.AttemptStatus) bool {
+		return a.Attempt < k.Attempt && !a.Cause.Is(tasks.CauseMoved)
+	})
+}
+
+// maxAttemptLookups bounds the requests of loadAttempts.
+const maxAttemptLookups = 200
+
+// loadAttempts fills in the earlier attempts of listed tasks, which lists omit. After an error, a task counts as not repeated.
+func loadAttempts(ctx context.Context, cl *client.Client, list []api.TaskStatus, runs []api.RunSummary) {
+	lookups := 0
+	load := func(k *api.TaskStatus) {
+		if k == nil || k.Attempt < 2 || k.State == tasks.StateQueued || lookups == maxAttemptLookups {
+			return
+		}
+
+		lookups++
+		if whole, err := cl.Task(ctx, k.ID); err == nil {
+			k.Attempts = whole.Attempts
+		}
+	}
+
+	for i := range list {
+		load(&list[i])
+	}
+	for i := range runs {
+		load(runs[i].Task)
+	}
 }
 
 // Condition returns what a task waits for, its time limit while it runs, or how it failed.

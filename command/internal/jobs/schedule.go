@@ -33,14 +33,6 @@ func CheckScheduleIsKnown(id tasks.ID, run *api.RunOverview, command string) err
 	return nil
 }
 
-// ListedID returns the id that "scagent tasks" shows for a run: that of its only task, or else its own.
-func ListedID(run *api.RunSummary) tasks.ID {
-	if run.Task != nil && !run.Several {
-		return run.Task.ID
-	}
-	return run.Run
-}
-
 // shortLastRun returns the short id of the last run of a listed schedule, or "".
 func shortLastRun(run *api.RunSummary) string {
 	if !IsListedSchedule(run) {
@@ -52,9 +44,9 @@ func shortLastRun(run *api.RunSummary) string {
 	return oldtext.LastRun(run.Waits)
 }
 
-// withListedID returns the Waits of a schedule, with the ListedID of run if that is its last run.
+// withListedID returns the Waits of a schedule, with the ShownID of run if that is its last run.
 func withListedID(waits string, run *api.RunSummary) string {
-	return strings.Replace(waits, run.Run.Short(), ListedID(run).Short(), 1)
+	return strings.Replace(waits, run.Run.Short(), run.ShownID().Short(), 1)
 }
 
 // nameLastRunsAsListed makes each schedule in a list name its last run by the id in the row of that run.
@@ -146,8 +138,8 @@ func lastRunOf(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.
 		return id, fmt.Errorf("%s is a schedule, and its agent has removed the last run, %s; to run it now: scagent retry %s", id.Short(), last.Short(), id)
 	}
 
-	shown := cmp.Or(ListedID(&described.RunSummary), last)
-	e.Inform("%s is a schedule; its last run is %s", id.Short(), shown.Short())
+	shown := cmp.Or(described.RunSummary.ShownID(), last)
+	e.Note("%s is a schedule; its last run is %s", id.Short(), shown.Short())
 	return last, nil
 }
 
@@ -161,9 +153,9 @@ func (w *waiter) noteMissing(ctx context.Context, id tasks.ID, s *api.Submitted)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, m := range run.Missing {
-		w.env.InformOf(m.Text)
+		w.env.NoteOf(m.Text)
 	}
 	if run.LeftOut != "" {
-		w.env.InformOf("left out: " + run.LeftOut)
+		w.env.NoteOf("left out: " + run.LeftOut)
 	}
 }

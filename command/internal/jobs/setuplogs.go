@@ -69,7 +69,7 @@ func printSetups(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *Logs
 		return cmdutil.OldAgentError{What: "-stream setup", Forwarded: true}
 	}
 	if err == nil && len(p.setups) == 0 {
-		e.Inform("%s has no output of a setup; a worker that reuses a setup leaves its output with the earlier job", id.Short())
+		e.Note("%s has no output of a setup; a worker that reuses a setup leaves its output with the earlier job", id.Short())
 	}
 	return err
 }
@@ -179,7 +179,7 @@ func (p *setupPrinter) printLocked(log tasks.SetupLog) {
 func (p *setupPrinter) writeLinesLocked(log tasks.SetupLog, missingBytes int64) {
 	prefix := "setup on " + printable.Text(log.Worker) + ": "
 	if missingBytes > 0 {
-		p.out.Say("%s%d bytes are left out", prefix, missingBytes)
+		p.out.Warn("%s%d bytes are left out", prefix, missingBytes)
 	}
 	if p.options.noPrefix {
 		prefix = ""

@@ -36,7 +36,7 @@ func runStatus(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmduti
 		}
 
 		text, separator = separator+text, "\n"
-		return e.Write(text)
+		return e.WriteTable(text)
 	})
 }
 
@@ -66,6 +66,7 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 	last := describeLastRun(ctx, cl, &run)
 	if run.Count != 1 || run.Several || len(run.Tasks) != 1 {
 		run.Waits = withListedID(run.Waits, &last)
+		loadAttempts(ctx, cl, run.Tasks[:min(len(run.Tasks), maxShown)], nil)
 		saved, _ := cl.Checkpoints(ctx, id) // an older agent has none
 		return formatRun(&run, &report, saved, usages, time.Now(), width), nil
 	}
@@ -86,8 +87,12 @@ func jobLabel(width int) string {
 // formatTask returns all fields of a task except its output. usage may be nil.
 func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, usage *api.TaskUsage, now time.Time, width int) string {
 	b := &render.Fields{}
-	b.Add("Task", t.ID.String())
-	b.Add(jobLabel(width), t.Run.String())
+	if isWholeJob := t.ID == run.Run || t.Index == 0 && !run.Several; width > 0 && isWholeJob {
+		b.Add("Job", t.ID.String()) // the ID that submit printed
+	} else {
+		b.Add("Task", t.ID.String())
+		b.Add(jobLabel(width), t.Run.String())
+	}
 	b.Add("Retry", render.If(!t.Retry.IsZero(), t.Retry.String()))
 	b.Add("Name", t.Name)
 	b.Add("Owner", t.Owner)
@@ -110,7 +115,8 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 	addSettings(b, &run.RunSummary)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
-	if run.Schedule == nil { // only the runs of a schedule have attempts
+	onlyMoved := width > 0 && t.Attempt > 1 && !hasRunBefore(t)
+	if run.Schedule == nil && !onlyMoved { // only the runs of a schedule have attempts
 		b.Add("Attempt", attemptText(t))
 	}
 	b.Add("Queued", render.Time(t.QueuedAt))
@@ -240,7 +246,7 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 	addRemoval(b, r)
 	text := b.String()
 
-	failed := outcome.Summary{Of: "task", More: r.Failed + r.Lost}
+	failed := outcome.Summary{Of: "task", More: r.Failed + r.Lost, Total: r.Count}
 	list := TaskTable{Now: now, Width: width, usages: usages}
 	for i := range r.Tasks {
 		k := &r.Tasks[i]

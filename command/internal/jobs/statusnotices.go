@@ -29,7 +29,7 @@ func addHints(b *render.Fields, list ...api.TaskStatus) {
 
 // warnOfData writes the notices about possibly wrong data to standard error.
 func warnOfData(e *cmdutil.Env, list []api.TaskStatus) {
-	printer := notice.Printer{Quiet: true, Write: func(n notice.Notice) { e.Note("%s", n.Text) }}
+	printer := notice.Printer{Quiet: true, Write: func(n notice.Notice) { e.Warn("%s", n.Text) }}
 	for i := range list {
 		printer.Show(&list[i], notice.Context{})
 	}

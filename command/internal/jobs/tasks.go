@@ -107,7 +107,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	list = narrow(e, o, "task", list, listedTask)
 
 	if err == nil && incomplete {
-		e.Note("the list omits the jobs of the keepers, which have not answered this host")
+		e.Warn("the list omits the jobs of the keepers, which have not answered this host")
 	}
 	switch {
 	case err != nil:
@@ -122,6 +122,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	}
 
 	nameLastRunsAsListed(runs)
+	loadAttempts(ctx, cl, list, runs)
 	t := TaskTable{Now: time.Now(), Width: e.Columns()}
 	for i := range runs {
 		t.run(&runs[i])
@@ -129,7 +130,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	for i := range list {
 		t.Task(&list[i])
 	}
-	return cmdutil.ExitOK, e.Write(t.String())
+	return cmdutil.ExitOK, e.WriteTable(t.String())
 }
 
 // noteKeepersOfList is noteKeepers for a list of jobs. It also says if this host must not list those of the keepers.
@@ -137,9 +138,9 @@ func noteKeepersOfList(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
 	k, err := cl.Keepers(ctx)
 	switch {
 	case cmdutil.HasCode(err, api.CodeWorkerToken):
-		e.Note("the list omits the jobs of the keepers: %v", err)
+		e.Warn("the list omits the jobs of the keepers: %v", err)
 	case err == nil && len(k.Keepers) > 0:
-		e.InformOf(k.Summary())
+		e.NoteOf(k.Summary())
 	}
 }
 
@@ -160,14 +161,14 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 	}
 
 	if empty && len(info.QueuesAside) == 0 {
-		e.Note("agent %q has no tasks%s%s", info.Name, render.If(o.mine, " of "+info.Owner)+o.filter.String(), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
+		e.Warn("agent %q has no tasks%s%s", info.Name, render.If(o.mine, " of "+info.Owner)+o.filter.String(), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
 		pointToHere(e, &info, o.states)
 		if len(o.states) == 0 {
 			pointToPool(ctx, e, cl)
 		}
 	}
 	for _, text := range info.QueuesAside {
-		e.Note("%s", printable.Text(text))
+		e.Warn("%s", printable.Text(text))
 	}
 }
 

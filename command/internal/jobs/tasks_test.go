@@ -29,12 +29,13 @@ func TestTasksTable(t *testing.T) {
 	}{
 		{"queued", api.TaskStatus{State: tasks.StateQueued, QueuedAt: at(1), Waits: "there are no workers"}, "queued - 58s - there are no workers"},
 		{"running", api.TaskStatus{State: tasks.StateRunning, Worker: "n1", QueuedAt: at(1), StartedAt: at(2)}, "running n1 58s 57s -"},
-		{"running again", api.TaskStatus{State: tasks.StateRunning, Worker: "n1", StartedAt: at(2), Attempt: 2}, "running n1 - 57s attempt 2"},
+		{"running again", api.TaskStatus{State: tasks.StateRunning, Worker: "n1", StartedAt: at(2), Attempt: 2, Attempts: []api.AttemptStatus{{Attempt: 1}}}, "running n1 - 57s attempt 2"},
+		{"only moved", api.TaskStatus{State: tasks.StateRunning, Worker: "n1", StartedAt: at(2), Attempt: 2}, "running n1 - 57s -"},
 		{"running by a clock that is ahead", api.TaskStatus{State: tasks.StateRunning, Worker: "n1", StartedAt: &api.Time{Time: now.Add(time.Hour)}}, "running n1 - 0s -"},
 		{"done", api.TaskStatus{State: tasks.StateDone, Worker: "n1", QueuedAt: at(1), StartedAt: at(2), FinishedAt: at(5)}, "done n1 58s 3s -"},
 		{"long", api.TaskStatus{State: tasks.StateDone, Worker: "n1", StartedAt: at(0), FinishedAt: &api.Time{Time: at(0).Add(2*time.Hour + 300*time.Millisecond)}}, "done n1 - 2h -"},
 		{"failed", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 3, Worker: "n\x1b1", StartedAt: at(2), FinishedAt: at(3)}, `failed n\x1b1 - 1s exit 3`},
-		{"failed again", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 7, Attempt: 3}, "failed - - - attempt 3: exit 7"},
+		{"failed again", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 7, Attempt: 3, Attempts: []api.AttemptStatus{{Attempt: 2}}}, "failed - - - attempt 3: exit 7"},
 		{"timed out", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Timeout, Error: "timed out after 2s"}, "failed - - - timed out after 2s"},
 		{"never started", api.TaskStatus{State: tasks.StateCancelled}, "cancelled - - - -"},
 	} {

@@ -72,7 +72,7 @@ func runWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *waitOpti
 		return 0, cause
 	}
 
-	w.endings.Report(o.Quiet, e.Note)
+	w.endings.Report(e.Messages())
 	status := w.endings.ExitStatus()
 	for _, err := range failed {
 		e.Fail(err)
@@ -163,7 +163,7 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	if err := job.Run(ctx); err != nil {
 		w.cancel(err)
 	}
-	err = follow.Explain(job.Broken, s.Run)
+	err = follow.Explain(job.Broken, s.ShownID())
 
 	if w.pass == 1 {
 		w.noteMissing(ctx, ids[i], &s)

@@ -29,7 +29,7 @@ func (m *mapper) sayEarlyHint(first *openJob) {
 	}
 
 	if hint := hints.Early(&m.o.Job, c); hint != "" {
-		m.Env.Inform("%s", hint)
+		m.Env.Note("%s", hint)
 	}
 }
 
@@ -91,6 +91,6 @@ func (o *mapOptions) noteUnsentInput(e *cmdutil.Env) {
 	}
 
 	if hints.HasUnreadInput(e) {
-		e.Inform("the data on standard input is not sent; to give each task a file: %s", e.LineWith("-stdin", "FILE"))
+		e.Note("the data on standard input is not sent; to give each task a file: %s", e.LineWith("-stdin", "FILE"))
 	}
 }

@@ -52,7 +52,7 @@ func (o *mapOptions) noteProjectCost(e *cmdutil.Env, stdin io.Reader) {
 
 	cost := fmt.Sprintf("each worker needs the whole project before its first task: %s, of which the inputs are %s",
 		humanize.IBytes(uint64(listing.Size.Bytes+listing.RepositoryBytes)), humanize.IBytes(uint64(inputBytes)))
-	e.Inform("%s; if a task reads only its own input, %s", cost, o.adviceOnInputs(e, inputs, columns))
+	e.Note("%s; if a task reads only its own input, %s", cost, o.adviceOnInputs(e, inputs, columns))
 }
 
 // findFileColumns reads the inputs ahead. It returns nothing for a list that cannot be read twice.

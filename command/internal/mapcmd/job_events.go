@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -46,6 +47,7 @@ type mapper struct {
 	saved     *savedOutput   // inside printer; nil without a project and a joblog
 	bar       *follow.Bar
 	files     *delivery.Receiver
+	closing   follow.ClosingLine
 	noticed   wake.Signal // see watchHolds
 
 	sample       *tasks.Task // like those that will run
@@ -378,7 +380,7 @@ func (m *mapper) result(end follow.Ending) {
 	if outcome.Cancelled(t) {
 		m.noteSavedFiles(job, notes, err)
 		if dropped := outcome.DroppedFiles(t); dropped != "" {
-			m.Out.Say("input %d: %s", job.Seq, dropped)
+			m.Out.Warn("input %d: %s", job.Seq, dropped)
 		} else if why := outcome.WhyCancelled(t); why != "" && m.tally.Cancelled == 0 && !outcome.Halted(t) {
 			m.Out.Note("%s", why)
 		}
@@ -395,12 +397,13 @@ func (m *mapper) result(end follow.Ending) {
 	} else {
 		m.noteNumberedDirs(job, t)
 	}
-	m.Out.NoteTemp(t)
+	m.Out.NoteTemp(t.Run, t)
 	for _, n := range notes {
-		m.Out.Say("input %d: %s", job.Seq, n)
+		m.Out.Warn("input %d: %s", job.Seq, n)
 	}
 
 	m.tally.Add(t)
+	m.closing.Add(t)
 	if outcome.ExitStatus(t) != cmdutil.ExitOK {
 		worker := render.If(t.Worker != "", job.worker) // without a worker, the label is the number of the task
 		m.summary.AddTask(outcome.FailedInput(&job.Input), worker, outcome.CauseOf(t), t)
@@ -425,9 +428,8 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		m.Out.Bar = nil // its last drawing stays
 	}
 
-	for _, l := range m.summary.Lines() {
-		m.Out.Note("%s", l)
-	}
+	m.summary.Total = m.ended
+	m.summary.Print(m.Out.Printer)
 
 	wasStopped := m.Stop.Signalled() || m.runCancelled() || m.tasksCancelled
 	if broken != nil && m.Stop.Detached() {
@@ -449,6 +451,10 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		m.log.forgetDelivered()
 	}
 
+	if broken == nil && !wasStopped {
+		m.sayLastWords()
+	}
+
 	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
 	case m.Stop.Signalled() || m.runCancelled():
 		return cmdutil.ExitCancelled, nil
@@ -460,4 +466,15 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		return cmdutil.ExitOK, nil
 	}
 	return m.tally.MapExitStatus(), nil
+}
+
+// sayLastWords ends a list that has run to its end: with the closing line of a project, and with the commands for its failures.
+func (m *mapper) sayLastWords() {
+	if m.o.HasProject() {
+		m.closing.Print(m.Env, m.files.Tally())
+	}
+
+	if agentHasJob := m.Client.Addr() != client.ThisProcess && !m.o.pipe.on; agentHasJob {
+		m.tally.SuggestRetry(m.Env.Messages(), m.batch.Run)
+	}
 }

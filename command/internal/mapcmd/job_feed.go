@@ -181,7 +181,7 @@ func (m *mapper) warnAtOnce(text string) {
 	if m.bar != nil {
 		io.WriteString(m.Env.Stderr, "\r\x1b[K")
 	}
-	m.Env.Note("%s", printable.Text(text))
+	m.Env.Warn("%s", printable.Text(text))
 }
 
 // reportUnsent handles an input whose task could not be made, and reports whether more inputs are needed.

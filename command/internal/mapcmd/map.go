@@ -19,17 +19,17 @@ var Command = cmdutil.WithOptions(mapFlags, runMap)
 
 // runMap runs a task for each input.
 func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
-	o.warn = func(text string) { e.Note("%s", printable.Text(text)) }
+	o.warn = func(text string) { e.Warn("%s", printable.Text(text)) }
 
 	readsLists := o.array == nil && !o.pipe.on
 	if e.InTerminal && readsLists && slices.ContainsFunc(o.sources, source.isStdin) {
-		e.InformOf("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
+		e.NoteOf("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
 	}
 
 	o.stdinAgain = secondReader(e.Stdin)
 	stdinAhead := secondReader(e.Stdin)
 	stdinForCost := secondReader(e.Stdin)
-	err := o.openSources(transfer.WithLateEnd(e.Stdin), e.InformOf)
+	err := o.openSources(transfer.WithLateEnd(e.Stdin), e.NoteOf)
 	defer o.table.closeUnread()
 	if err != nil {
 		return 0, err
@@ -43,7 +43,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	if err := o.LocateProject(e, o.joblog); err != nil {
 		return 0, err
 	}
-	if err := o.readShared(e.InformOf); err != nil {
+	if err := o.readShared(e.NoteOf); err != nil {
 		return 0, jobflags.ExplainSize(e, err)
 	}
 	common := &o.builder.Task
@@ -52,7 +52,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 	template := newTemplate(o, common)
 	if template.unappended {
-		e.InformOf(unappendedText)
+		e.NoteOf(unappendedText)
 	}
 	if o.DryRun && o.reuser == nil {
 		if err := o.ListPrograms(e); err != nil {
@@ -60,7 +60,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		}
 		return printLines(e, o, template, o.table.inputs, func() bool { return false })
 	}
-	if err := o.PinCommit(common, e.InformOf); err != nil {
+	if err := o.PinCommit(common, e.NoteOf); err != nil {
 		return 0, err
 	}
 
@@ -86,7 +86,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 		runsOnNamedHosts := len(o.each.on) > 0 && len(o.each.files)+len(o.each.results) == 0
 		if hint := hints.ForHome(common, template.lineWithoutInputs()); hint != "" && runsOnNamedHosts {
-			e.InformOf(hint)
+			e.NoteOf(hint)
 		}
 
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now

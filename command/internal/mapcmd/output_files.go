@@ -43,10 +43,10 @@ func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus
 // noteSavedFiles says where the files of a cancelled task are, or why they could not be written.
 func (m *mapper) noteSavedFiles(job *openJob, notes []string, err error) {
 	for _, n := range notes {
-		m.Out.Say("input %d: %s", job.Seq, n)
+		m.Out.Warn("input %d: %s", job.Seq, n)
 	}
 	if err != nil {
-		m.Out.Say("input %d: %s", job.Seq, printable.Text(err.Error()))
+		m.Out.Warn("input %d: %s", job.Seq, printable.Text(err.Error()))
 	}
 }
 
@@ -80,7 +80,7 @@ func (m *mapper) noteUnwritten(job *openJob, err error) {
 	if errors.As(m.failed, new(*inplace.ConflictError)) {
 		m.conflicts++
 		if m.conflicts <= maxNamedConflicts {
-			m.Out.Say("%s", m.failed)
+			m.Out.Warn("%s", m.failed)
 		}
 	}
 

@@ -48,7 +48,7 @@ func (m *mapper) setPrinter() {
 // noteDropped prints how many blocks ended after a gap.
 func (m *mapper) noteDropped() {
 	if m.prefix != nil && len(m.prefix.finished) > 0 {
-		m.Out.Say("the output ends before the first unfinished block; later blocks that ended and must run again: %d", len(m.prefix.finished))
+		m.Out.Warn("the output ends before the first unfinished block; later blocks that ended and must run again: %d", len(m.prefix.finished))
 	}
 }
 

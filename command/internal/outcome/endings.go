@@ -6,6 +6,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -16,7 +18,7 @@ type Endings struct {
 	Tally   Tally
 	Last    *api.TaskStatus // the task that ended last; nil before the first
 	label   string          // of last
-	lines   []failure       // failed tasks; the name is the last message about the task
+	lines   []ending        // about the failed tasks
 	losses  []string        // about files that have not arrived; with -q they replace the other messages
 	Causes  *Summary        // instead of lines, for a run of map, which can have thousands of failures
 
@@ -29,6 +31,9 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	n.Last = t
 	n.label = label
 	n.Tally.Add(t)
+	if n.Causes != nil {
+		n.Causes.Total++
+	}
 
 	if dropped := DroppedFiles(t); dropped != "" {
 		n.losses = append(n.losses, label+": "+dropped)
@@ -40,13 +45,13 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
 		n.Causes.AddTask(FailedTask(t), t.Worker, CauseAndLine(t), t)
 	case ExitStatus(t) != cmdutil.ExitOK:
-		n.lines = append(n.lines, failure{index, label + ": " + failureWithAdvice(t)})
+		n.addLine(index, levelOf(t), label+": "+failureWithAdvice(t))
 		if line := keptLine(t); line != "" {
-			n.lines = append(n.lines, failure{index, line})
+			n.addLine(index, message.Note, line)
 		}
 	case err != nil:
 		n.Tally.Bad++
-		n.lines = append(n.lines, failure{index, label + ": " + printable.Text(err.Error())})
+		n.addLine(index, message.Error, label+": "+printable.Text(err.Error()))
 		if n.Several {
 			n.reported = err
 		}
@@ -54,11 +59,11 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 }
 
 // Report prints the failed tasks and the reasons. For one target it prints only what the exit status
-// does not show. Lost files are reported even with quiet.
-func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
-	if quiet {
+// does not show. Lost files are reported even if p is quiet.
+func (n *Endings) Report(p message.Printer) {
+	if p.Quiet {
 		for _, line := range n.losses {
-			say("%s", line)
+			p.Warn("%s", line)
 		}
 	}
 
@@ -67,21 +72,55 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 		if n.Last == nil {
 			return
 		}
-		if needsMessage(n.Last, quiet) {
-			say("%s: %s", n.label, failureWithAdvice(n.Last))
+		if needsMessage(n.Last, p.Quiet) {
+			p.Print(levelOf(n.Last), "%s: %s", n.label, failureWithAdvice(n.Last))
 		}
-		if line := keptLine(n.Last); line != "" && !quiet {
-			say("%s", line)
+		if line := keptLine(n.Last); line != "" {
+			p.Note("%s", line)
 		}
-	case !quiet:
-		slices.SortStableFunc(n.lines, func(a, b failure) int { return a.seq - b.seq })
-		for _, l := range n.lines {
-			say("%s", l.name)
-		}
+	case !p.Quiet:
+		slices.SortStableFunc(n.lines, func(a, b ending) int { return a.index - b.index })
+		printEach(p, lists.Map(n.lines, func(e ending) message.Line { return e.Line }))
 		if n.Causes != nil {
-			for _, l := range n.Causes.Lines() {
-				say("%s", l)
+			n.Causes.Print(p)
+		}
+	}
+}
+
+// ending is a message about the task with an index.
+type ending struct {
+	index int
+	message.Line
+}
+
+func (n *Endings) addLine(index int, level message.Level, text string) {
+	n.lines = append(n.lines, ending{index, message.Line{Level: level, Text: text}})
+}
+
+// levelOf returns the level for a task that didn't succeed. A cancellation is usually what the user asked for.
+func levelOf(t *api.TaskStatus) message.Level {
+	if Cancelled(t) && !CancelledByAgent(t) {
+		return message.Status
+	}
+	return message.Error
+}
+
+// printEach prints several messages. A hint that follows more than one of them appears only after the last.
+func printEach(p message.Printer, messages []message.Line) {
+	var lines []message.Line
+	lastOfHint := map[string]int{}
+	for _, m := range messages {
+		for _, line := range message.Split(m.Level, m.Text) {
+			if line.Level == message.Hint {
+				lastOfHint[line.Text] = len(lines)
 			}
+			lines = append(lines, line)
+		}
+	}
+
+	for i, line := range lines {
+		if line.Level != message.Hint || lastOfHint[line.Text] == i {
+			p.Advise(line.Level, "%s", line.Text)
 		}
 	}
 }

@@ -1,11 +1,12 @@
 package outcome
 
 import (
-	"fmt"
+	"io"
 	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -59,10 +60,10 @@ func TestShellThatMissesAProgramInAnImageNamesEntrypoint(t *testing.T) {
 	task := api.TaskStatus{Worker: "n1", Reason: tasks.Exit, ExitCode: 127, LastLine: "sh: 1: ./tool: not found", Cause: cause}
 
 	for name, endings := range map[string]*Endings{"one": {}, "all": {Several: true}, "map": {Several: true, Causes: &Summary{}}} {
-		var said string
+		var report strings.Builder
 		endings.Add(0, "n1", &task, nil)
-		endings.Report(false, func(format string, a ...any) { said += fmt.Sprintf(format, a...) })
-		if strings.Count(said, "-entrypoint") != 1 {
+		endings.Report(message.Printer{Writer: func() io.Writer { return &report }})
+		if said := report.String(); strings.Count(said, "-entrypoint") != 1 {
 			t.Errorf("%s: the report is %q, want -entrypoint once", name, said)
 		}
 	}

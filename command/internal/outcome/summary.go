@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -28,6 +29,7 @@ type Summary struct {
 	Of      string // the noun for a failure; empty: input
 	causes  []*cause
 	More    int // failures with other causes
+	Total   int // tasks of the job, failed or not; 0: unknown
 	missing missingProgram
 }
 
@@ -39,14 +41,17 @@ type failure struct {
 
 // FailedInput returns the failure of an input of map.
 func FailedInput(in *replacement.Input) failure {
-	return failure{in.Seq, fmt.Sprintf("%d, %s", in.Seq, strconv.Quote(tasks.Shorten(in.Text, 40)))}
+	if in.Text == "" { // such as a block of -pipe
+		return failure{in.Seq, fmt.Sprint("#", in.Seq)}
+	}
+	return failure{in.Seq, strconv.Quote(tasks.Shorten(in.Text, 40))}
 }
 
 // FailedTask returns the failure of a task.
 func FailedTask(t *api.TaskStatus) failure {
 	name := t.ID.Short()
 	if t.Input != "" {
-		name += ", " + strconv.Quote(tasks.Shorten(t.Input, 40))
+		name += " for " + strconv.Quote(tasks.Shorten(t.Input, 40))
 	}
 	return failure{t.Index, name}
 }
@@ -129,38 +134,83 @@ func (s *Summary) add(f failure, worker, why string) *cause {
 	return c
 }
 
-// Lines returns the summary, a line for each cause.
-func (s *Summary) Lines() []string {
-	of := cmp.Or(s.Of, "input")
-	var lines []string
-	for _, c := range s.causes {
-		named := c.workers[:min(len(c.workers), maxCauseWorkers)]
-		on := render.Prefixed(", on ", strings.Join(named, ", ")) + render.If(len(named) < len(c.workers), " and others")
-		if c.count == 1 {
-			lines = append(lines, fmt.Sprintf("%s %s%s: %s", of, c.failed[0].name, on, c.text))
-			continue
-		}
+// Print prints the summary, unless p is quiet.
+func (s *Summary) Print(p message.Printer) { printEach(p, s.messages()) }
 
-		names := of + " " + strings.Join(lists.Map(c.failed, func(f failure) string { return f.name }), "; ")
-		if more := c.count - len(c.failed); more > 0 {
-			names += fmt.Sprintf("; and %d more", more)
+// Lines returns the summary as plain lines, for the status of a job.
+func (s *Summary) Lines() (lines []string) {
+	for _, m := range s.messages() {
+		for i, line := range message.Split(m.Level, m.Text) {
+			lines = append(lines, render.If(i > 0, string(line.Level)+": ")+line.Text)
 		}
-		lines = append(lines, fmt.Sprintf("%d failed: %s%s%s: %s", c.count, c.text, render.If(c.varies, " (or with other numbers)"), on, names))
-	}
-
-	if s.More > 0 {
-		lines = append(lines, fmt.Sprintf("%d more did not end with 0", s.More))
-	}
-	for _, c := range s.causes {
-		if c.kept.line != "" {
-			lines = append(lines, c.kept.line)
-		}
-	}
-	if line := s.missing.line(); line != "" {
-		lines = append(lines, line)
-	}
-	if s.missing.withoutEntrypoint {
-		lines = append(lines, entrypointLine)
 	}
 	return lines
+}
+
+// messages returns an error for each cause, followed by any advice.
+func (s *Summary) messages() (messages []message.Line) {
+	add := func(level message.Level, text string) {
+		if text != "" {
+			messages = append(messages, message.Line{Level: level, Text: text})
+		}
+	}
+
+	for _, c := range s.causes {
+		add(message.Error, s.describe(c))
+	}
+	if s.More > 0 {
+		add(message.Error, fmt.Sprintf("%d more %s for other reasons", s.More, tasks.Plural(s.More, "task failed", "tasks failed")))
+	}
+
+	for _, c := range s.causes {
+		add(message.Note, c.kept.line)
+	}
+	add(message.Note, s.missing.line())
+	add(message.Note, render.If(s.missing.withoutEntrypoint, entrypointLine))
+	return messages
+}
+
+// describe returns the message for a cause, such as:
+//
+//	2 of 10 tasks failed on n1 and n2 with exit status 1 (inputs "7" and "9")
+//	1 of 10 tasks failed on n1 (input "7"): timed out after 1s
+func (s *Summary) describe(c *cause) string {
+	count := fmt.Sprintf("%d %s", c.count, tasks.Plural(c.count, "task", "tasks"))
+	if s.Total > 1 {
+		count = fmt.Sprintf("%d of %d tasks", c.count, s.Total)
+	}
+
+	workers := slices.Sorted(slices.Values(c.workers[:min(len(c.workers), maxCauseWorkers)]))
+	if len(workers) < len(c.workers) {
+		workers = append(workers, "others")
+	}
+
+	names := lists.Map(c.failed, func(f failure) string { return f.name })
+	if more := c.count - len(c.failed); more > 0 {
+		names = append(names, fmt.Sprint(more, " more"))
+	}
+	noun := cmp.Or(s.Of, "input") + render.If(c.count > 1, "s")
+
+	text := count + " failed" + render.Prefixed(" on ", joinWithAnd(workers))
+	which := fmt.Sprintf(" (%s %s)", noun, joinWithAnd(names))
+	why := c.text
+	if status, isExit := strings.CutPrefix(why, "exit "); isExit {
+		why = "exit status " + status
+	}
+
+	if isBareStatus.MatchString(why) && !c.varies {
+		return text + " with " + why + which
+	}
+	return text + which + render.If(c.varies, ", for example") + ": " + why
+}
+
+// isBareStatus matches a cause that reads well after "failed with".
+var isBareStatus = text.MustCompile(`^(exit status|signal) \w+$`)
+
+// joinWithAnd lists words as in "a, b and c".
+func joinWithAnd(words []string) string {
+	if last := len(words) - 1; last > 0 {
+		return strings.Join(words[:last], ", ") + " and " + words[last]
+	}
+	return strings.Join(words, "")
 }

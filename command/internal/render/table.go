@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -92,9 +93,14 @@ func (t Table) shrink(widths []int, limit int) {
 // Fields are lines of a name and a value.
 type Fields struct{ Table }
 
-// Add adds a line unless the value is empty.
+// Add adds a line unless the value is empty. Any hints and notes in the value get lines of their own.
 func (f *Fields) Add(name, value string) {
-	if value != "" {
-		f.Table = append(f.Table, []string{name + ":", value})
+	if value == "" {
+		return
+	}
+
+	labels := map[message.Level]string{message.Status: name, message.Hint: "Hint", message.Note: "Note"}
+	for _, line := range message.Split(message.Status, value) {
+		f.Table = append(f.Table, []string{labels[line.Level] + ":", line.Text})
 	}
 }

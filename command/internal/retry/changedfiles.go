@@ -44,7 +44,7 @@ func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 		flags = append(flags[:maxChangedNamed], "…")
 	}
 
-	r.env.Note("%s %s changed here, but the old %s with %s; to send the new %s, add to retry: %s", names,
+	r.env.Warn("%s %s changed here, but the old %s with %s; to send the new %s, add to retry: %s", names,
 		tasks.Plural(len(changed), "has", "have"), tasks.Plural(len(changed), "file runs", "files run"), j.id.Short(),
 		tasks.Plural(len(changed), "one", "ones"), strings.Join(flags, " "))
 }

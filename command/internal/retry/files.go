@@ -119,7 +119,7 @@ func (r *retrier) packPerInput(ctx context.Context, preview *api.RetryPreview) (
 	}
 
 	if absent.looks > maxLooks {
-		r.env.Note("the tasks have too many files to look for deleted ones, so they keep those; to drop them, submit a new job")
+		r.env.Warn("the tasks have too many files to look for deleted ones, so they keep those; to drop them, submit a new job")
 	}
 	return all, nil
 }

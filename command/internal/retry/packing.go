@@ -91,12 +91,12 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 			return nil, err
 		}
 	}
-	r.builder.Filter.ReportUnmatched(r.env.InformOf)
+	r.builder.Filter.ReportUnmatched(r.env.NoteOf)
 
 	mayHaveFiles := len(preview.Files) > 0 || jobs.IsActiveSchedule(&j.job)
 	mayLackPatterns := mayHaveFiles && !record.Complete && len(r.o.Exclude) == 0
 	if mayLackPatterns && slices.ContainsFunc(r.sent, transfer.IsDir) {
-		r.env.Inform("the agent has no record of the -exclude of %s, so the directories travel without it; if the job had one, cancel the retry and give it again", j.id.Short())
+		r.env.Note("the agent has no record of the -exclude of %s, so the directories travel without it; if the job had one, cancel the retry and give it again", j.id.Short())
 	}
 
 	request.Files = transfer.WithoutDeletedFiles(request.Files, preview.Files, r.sent)

@@ -24,14 +24,14 @@ import (
 func finishDeliveries(ctx context.Context, e *cmdutil.Env) error {
 	notes, err := inplace.Finish(ctx, ".")
 	for _, n := range notes {
-		e.InformOf(n.Text)
+		e.NoteOf(n.Text)
 	}
 	return err
 }
 
 // openBuilder sets the builder for the files of a job. With -project it adds the directory to the request.
 func (r *retrier) openBuilder(ctx context.Context, j *retried, preview *api.RetryPreview, request *api.RetryRequest) error {
-	rules := r.o.PackingRules(r.env.InformOf)
+	rules := r.o.PackingRules(r.env.NoteOf)
 	rules.Terms.Gitignore = "-exclude" // retry has no -gitignore
 	rules.Task.Project = preview.Project
 
@@ -59,7 +59,7 @@ func (r *retrier) openBuilder(ctx context.Context, j *retried, preview *api.Retr
 	}
 	sender.NoteProject(r.env, r.builder)
 
-	request.Argv = rawtext.EscapeAll(jobflags.NewSpeller(r.builder.Listing, r.env.InformOf).Command(r.o.Operands))
+	request.Argv = rawtext.EscapeAll(jobflags.NewSpeller(r.builder.Listing, r.env.NoteOf).Command(r.o.Operands))
 	request.Project = schema.RetryProjectOf(&r.builder.Task)
 	r.o.Inputs = append(r.o.Inputs, r.builder.RenewCovers(preview.Files)...)
 	return nil
@@ -86,6 +86,6 @@ func (r *retrier) checkPlace(j *retried, p *tasks.Project) error {
 
 func (r *retrier) warnOfOldProject(j *retried, preview *api.RetryPreview) {
 	if preview.Project != nil && !r.o.sendsProject {
-		r.env.Inform("%s is repeated with the files that were first uploaded; to use your current files, add -project to retry", j.id.Short())
+		r.env.Note("%s is repeated with the files that were first uploaded; to use your current files, add -project to retry", j.id.Short())
 	}
 }

@@ -280,19 +280,19 @@ func (r *retrier) close() { transfer.DropBlobs(r.client, r.uploaded) }
 // retry starts the next round of a job, unless there is nothing to repeat.
 func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err error) {
 	if j.job.Interrupted && !j.job.Found && j.job.Unsent == 0 {
-		r.env.Note("%s was interrupted; inputs that it had not read by then are not repeated", j.id.Short())
+		r.env.Warn("%s was interrupted; inputs that it had not read by then are not repeated", j.id.Short())
 	}
 	if j.job.Stopping {
 		return false, fmt.Errorf("%s was cancelled and is still stopping; repeat it when it has ended: scagent wait %s; scagent retry %[2]s", j.id.Short(), j.id)
 	}
 	if why := whyNotRepeated(j); why != "" {
-		r.env.Note("%s, so there is nothing to repeat", why)
+		r.env.Warn("%s, so there is nothing to repeat", why)
 		return false, nil
 	}
 
 	preview, err := r.preview(ctx, j)
 	if isNothingToRepeat(err) && len(r.perInput) == 0 {
-		r.env.Note("%s", printable.Text(err.Error()))
+		r.env.Warn("%s", printable.Text(err.Error()))
 		return false, nil
 	}
 	if err != nil {
@@ -318,25 +318,25 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, cmdutil.OldAgentError{What: "a value of 0 in retry", Forwarded: true}
 	}
 	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {
-		r.env.Note("%s", printable.Text(err.Error()))
+		r.env.Warn("%s", printable.Text(err.Error()))
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
 	if j.round.Duplicate {
-		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), sender.IDOf(&j.round).Short())
+		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), j.round.ShownID().Short())
 	}
 
 	j.savesCheckpoints = len(preview.Checkpoint) > 0
 	if j.job.Schedule != nil && !jobs.IsActiveSchedule(&j.job) {
-		r.env.Note("%s is a schedule that was cancelled; it runs this once, and not at its times", j.id.Short())
+		r.env.Warn("%s is a schedule that was cancelled; it runs this once, and not at its times", j.id.Short())
 	}
 	if jobs.IsActiveSchedule(&j.job) && r.o.replaces {
-		r.env.Note("the changes hold for this run only; to change the schedule %s, cancel it and submit it again", j.id.Short())
+		r.env.Warn("the changes hold for this run only; to change the schedule %s, cancel it and submit it again", j.id.Short())
 	}
 	if preview.PickledCode {
-		r.env.Note("%s runs its function and your modules as they were submitted, even with -in; to run edited code, detach the calls again", j.id.Short())
+		r.env.Warn("%s runs its function and your modules as they were submitted, even with -in; to run edited code, detach the calls again", j.id.Short())
 	}
 	if r.submittedHere(ctx, &j.round) {
 		r.warnOfChangedFiles(j, preview.Files)

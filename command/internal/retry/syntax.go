@@ -58,7 +58,7 @@ func (r *retrier) mayNameInput() bool {
 
 // warnOfWords prints the warnings of map about the new command, and says where the string of -I is plain text.
 func (r *retrier) warnOfWords(preview *api.RetryPreview) {
-	note := func(text string) { r.env.Note("%s", printable.Text(text)) }
+	note := func(text string) { r.env.Warn("%s", printable.Text(text)) }
 	whole := r.syntax.Whole
 
 	plain, _ := r.o.Variables()

@@ -72,14 +72,14 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	}
 
 	if n := files.Tally().Written; n > 0 {
-		f.env.Inform("fetched %d %s of the tasks of %s that had succeeded before", n, tasks.Plural(n, "file", "files"), j.id.Short())
+		f.env.Note("fetched %d %s of the tasks of %s that had succeeded before", n, tasks.Plural(n, "file", "files"), j.id.Short())
 	}
 	if leftOut > 0 {
-		f.env.Note("-out-dir has only the files of this retry; for those of %d earlier %s: scagent fetch -out-dir %s %s",
+		f.env.Warn("-out-dir has only the files of this retry; for those of %d earlier %s: scagent fetch -out-dir %s %s",
 			leftOut, tasks.Plural(leftOut, "task", "tasks"), tasks.QuoteWord(f.o.OutDir), j.id.Short())
 	}
 	if elsewhere > 0 {
-		f.env.Note("the files of %d earlier %s went to another directory, and the agent has removed them", elsewhere, tasks.Plural(elsewhere, "task", "tasks"))
+		f.env.Warn("the files of %d earlier %s went to another directory, and the agent has removed them", elsewhere, tasks.Plural(elsewhere, "task", "tasks"))
 	}
 	if gone > 0 {
 		return jobs.ExplainRemoval(ctx, f.client, j.id, jobs.FilesGoneError(gone))

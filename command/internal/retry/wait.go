@@ -45,7 +45,7 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 		}
 	}
 
-	f.endings.Report(o.Quiet, e.Note)
+	f.endings.Report(e.Messages())
 	f.reportCounts()
 
 	for i := 0; i < len(named) && !stop.Signalled(); i++ {
@@ -75,7 +75,7 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 			return fmt.Errorf("%s has not ended; to follow it: scagent attach %[1]s", j.id.Short())
 		}
 		if isOpen && j.hasRound && !jobs.IsActiveSchedule(&j.job) {
-			e.Note("the exit status leaves out the tasks of %s that had not ended; to follow them: scagent attach %[1]s", j.id.Short())
+			e.Warn("the exit status leaves out the tasks of %s that had not ended; to follow them: scagent attach %[1]s", j.id.Short())
 		}
 		if !j.job.Interrupted || j.job.Growing {
 			continue
@@ -103,7 +103,7 @@ func (f *roundFollower) reportCounts() {
 
 	n := &f.tally
 	cancelled := render.If(n.Cancelled > 0, fmt.Sprintf(", %d cancelled", n.Cancelled))
-	f.env.Inform("this retry: %d done, %d failed%s", n.Good, n.Bad-n.Cancelled, cancelled)
+	f.env.Note("this retry: %d done, %d failed%s", n.Good, n.Bad-n.Cancelled, cancelled)
 }
 
 // hasFound reports whether a round is a search that has had its successes.

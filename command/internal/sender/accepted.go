@@ -16,39 +16,31 @@ import (
 // NoteAccepted says if workers are left out of a job, if no worker matches it, or if an earlier job stands for it.
 func NoteAccepted(e *cmdutil.Env, s *api.Submitted, mayBeReused bool) {
 	if s.LeftOut != "" {
-		e.Inform("left out: %s", printable.Text(s.LeftOut))
+		e.Note("left out: %s", printable.Text(s.LeftOut))
 	}
 
 	switch why := printable.Text(s.Unmatched); {
 	case why == "":
 	case mayBeReused:
-		e.Inform("%s; the job is accepted, and needs a worker unless it is reused", why)
+		e.Note("%s; the job is accepted, and needs a worker unless it is reused", why)
 	default:
-		e.Inform("waiting: %s; the job is accepted, and waits for a worker; to drop it: scagent cancel %s", why, IDOf(s).Short())
+		e.Note("waiting: %s; the job is accepted, and waits for a worker; to drop it: scagent cancel %s", why, s.ShownID().Short())
 	}
 
 	if s.Duplicate {
-		e.Inform("nothing was submitted: %s has the same -key", IDOf(s).Short())
+		e.Note("nothing was submitted: %s has the same -key", s.ShownID().Short())
 	}
-}
-
-// IDOf returns the id by which users know a job: that of its run, or of its only task.
-func IDOf(s *api.Submitted) tasks.ID {
-	if !s.Several && len(s.Tasks) == 1 {
-		return s.Tasks[0].ID
-	}
-	return s.Run
 }
 
 // PrintSubmitted prints the id of a detached job, and any notes about where the job is stored.
 func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, run *api.Submitted, savesCheckpoints bool) error {
-	if err := e.Print(o.JSON, run, IDOf(run).String()+"\n"); err != nil {
+	if err := e.Print(o.JSON, run, run.ShownID().String()+"\n"); err != nil {
 		return err
 	}
 
 	if run.Duplicate {
-		if _, err := cl.Run(ctx, IDOf(run)); cmdutil.HasCode(err, api.CodeUnknownTask) {
-			e.Inform("that job has succeeded, and has since been removed; to run it again, give another -key")
+		if _, err := cl.Run(ctx, run.ShownID()); cmdutil.HasCode(err, api.CodeUnknownTask) {
+			e.Note("that job has succeeded, and has since been removed; to run it again, give another -key")
 			return nil
 		}
 	}
@@ -60,7 +52,7 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 
 	noteHostMustStayOn(ctx, e, cl, run, savesCheckpoints)
 	if run.OlderWorkers != "" {
-		e.Note("older workers stop their tasks if this host is off for 10 minutes; upgrade %s", printable.Text(run.OlderWorkers))
+		e.Warn("older workers stop their tasks if this host is off for 10 minutes; upgrade %s", printable.Text(run.OlderWorkers))
 	}
 	return nil
 }
@@ -78,7 +70,7 @@ func (s *Sender) WarnOfNamesakes(ctx context.Context, job *api.OptionsSpec, run 
 
 	var others []string
 	for _, n := range named {
-		if !n.Open || n.ID == IDOf(run) || n.ID == run.Run {
+		if !n.Open || n.ID == run.ShownID() || n.ID == run.Run {
 			continue
 		}
 		if other, err := cl.Run(ctx, n.ID); err == nil && other.Schedule != nil {
@@ -87,7 +79,7 @@ func (s *Sender) WarnOfNamesakes(ctx context.Context, job *api.OptionsSpec, run 
 	}
 
 	if len(others) > 0 {
-		e.Note("%s named %q, and will keep running beside the new one; to stop %s: scagent cancel %s",
+		e.Warn("%s named %q, and will keep running beside the new one; to stop %s: scagent cancel %s",
 			tasks.Plural(len(others), "an earlier schedule is also", "earlier schedules are also"), printable.Text(job.Name),
 			tasks.Plural(len(others), "it", "them"), strings.Join(others, " "))
 	}
@@ -104,7 +96,7 @@ func noteHostMustStayOn(ctx context.Context, e *cmdutil.Env, cl *client.Client, 
 
 	info, _ := cl.Info(ctx) // the job is accepted all the same
 	if once.IsNew(e, "host must stay on", info.ID, until) {
-		e.Note("%s stores this job, and must stay on until %s; to store jobs on other hosts, see: scagent help keep",
+		e.Warn("%s stores this job, and must stay on until %s; to store jobs on other hosts, see: scagent help keep",
 			cmp.Or(printable.Text(info.Name), "this host"), until)
 	}
 }

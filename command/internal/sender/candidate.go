@@ -69,7 +69,7 @@ func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req schema.Reusa
 	req.Detached = !req.Detached
 	if _, err := ask(ctx, s, req, list); err != nil && req.Detached && ctx.Err() == nil {
 		r.missesKeepers = true
-		s.Env.Inform("the keepers may still have earlier results of these tasks; to remove them: scagent cache -clear -all")
+		s.Env.Note("the keepers may still have earlier results of these tasks; to remove them: scagent cache -clear -all")
 	}
 }
 

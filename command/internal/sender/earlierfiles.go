@@ -38,7 +38,7 @@ func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c 
 
 	err := uploadAllOrNone(ctx, c, files)
 	if err != nil && o.RunOptions.Reuse && ctx.Err() == nil {
-		e.Inform("%v; only tasks that are reused can do without it", err)
+		e.Note("%v; only tasks that are reused can do without it", err)
 		return nil
 	}
 	return err

@@ -34,7 +34,7 @@ func NoteTokenHosts(e *cmdutil.Env, names []string) {
 	if more := len(names) - maxNamedHosts; more > 0 {
 		hosts += fmt.Sprintf(" and %d more", more)
 	}
-	e.InformOf(fmt.Sprintf("-secret-env may reach %s, which %s only a worker token; to leave out such hosts, submit the job with -trusted",
+	e.NoteOf(fmt.Sprintf("-secret-env may reach %s, which %s only a worker token; to leave out such hosts, submit the job with -trusted",
 		hosts, tasks.Plural(len(names), "has", "have")))
 }
 

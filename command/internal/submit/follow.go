@@ -35,12 +35,14 @@ type follower struct {
 
 	files *delivery.Receiver
 
-	earlier bool   // -key has selected an earlier job
-	kept    bool   // the keepers have the job
-	from    string // the node that has handed it to them
+	id      tasks.ID // by which the user knows the job
+	earlier bool     // -key has selected an earlier job
+	kept    bool     // the keepers have the job
+	from    string   // the node that has handed it to them
 
 	ended   int // tasks whose results have arrived
 	endings outcome.Endings
+	closing follow.ClosingLine
 	rejoins bool // the job outlasts a restart of the agent
 
 	hasRejoined bool
@@ -51,6 +53,7 @@ type follower struct {
 // run returns the exit status, or an error of scagent's own.
 func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) {
 	s := stream.Submitted()
+	f.id = s.ShownID()
 	f.earlier = s.Duplicate
 	f.kept = s.From != ""
 	f.from = s.From
@@ -89,19 +92,22 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	knowsAllTasks := !mayGrow || job.Broken == nil
 	complete := knowsAllTasks && f.ended >= len(s.Tasks)
 	if complete {
-		f.endings.Report(f.o.Quiet, f.Out.Say)
+		f.endings.Report(f.Out.Printer)
 		if hint := hints.ForCommandLine(&f.o.Job, f.endings.Last); hint != "" {
 			f.Out.Note("%s", hint)
 		}
 		f.Out.Flush() // standard error, whose errors cannot be reported
 	}
 	syncErr := follow.FinishFiles(ctx, f.Env, f.files, nil)
+	if complete && f.o.HasProject() && !f.Stop.Signalled() {
+		f.printClosingLine()
+	}
 
 	switch {
 	case f.Stop.Signalled():
 		return cmdutil.ExitCancelled, nil
 	case !complete:
-		return 0, follow.CutShort(job.Broken, s.Run)
+		return 0, follow.CutShort(job.Broken, f.id)
 	case !f.endings.Several && job.Unwritten != nil:
 		return 0, job.Unwritten
 	case syncErr != nil:
@@ -112,6 +118,14 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		return cmdutil.ExitOK, nil
 	}
 	return f.endings.ExitStatus(), nil
+}
+
+// printClosingLine prints the last line of a project's job, below any unfinished line of its output.
+func (f *follower) printClosingLine() {
+	if f.Out.Open && f.Env.ErrTerminal && !f.o.Quiet {
+		fmt.Fprintln(f.Env.Stderr)
+	}
+	f.closing.Print(f.Env, f.files.Tally())
 }
 
 // events returns the events of the job. If that outlasts the agent, so do they.
@@ -142,7 +156,7 @@ func (f *follower) newResumer(run tasks.ID) *jobstream.Resumer {
 func (f *follower) newReceiver(run tasks.ID) *delivery.Receiver {
 	return f.NewReceiver(&f.o.Job, f.o.Flags, delivery.Config{
 		Resumer:  f.newResumer(run),
-		Followed: delivery.Followed{IsElsewhere: f.earlier || f.kept, SumOf: f.o.reuser.SumOf()},
+		Followed: delivery.Followed{ID: f.id, IsElsewhere: f.earlier || f.kept, SumOf: f.o.reuser.SumOf()},
 	})
 }
 
@@ -231,14 +245,15 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 // result prints the remarks about a task that has ended.
 func (f *follower) result(e follow.Ending) {
 	f.ended++
-	f.Out.NoteTemp(e.Result)
+	f.closing.Add(e.Result)
+	f.Out.NoteTemp(f.id, e.Result)
 	f.sayHint(e.StreamEvent)
 
 	for _, n := range e.Notes {
 		if f.endings.Several {
 			n = e.Label + ": " + n
 		}
-		f.Out.Say("%s", n)
+		f.Out.Warn("%s", n)
 	}
 }
 

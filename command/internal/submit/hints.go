@@ -26,7 +26,7 @@ func sayEarlyHint(s *sender.Sender, o *Options) {
 	c.How = func(i int) string { return hints.HowToSend(c.Words[i]) }
 
 	if hint := hints.Early(&o.Job, c); hint != "" {
-		s.Env.Inform("%s", hint)
+		s.Env.Note("%s", hint)
 	}
 }
 
@@ -54,6 +54,6 @@ func (o *Options) noteUnsentInput(e *cmdutil.Env) bool {
 		return false
 	}
 
-	e.Inform("the data on standard input is not sent; to send it: %s", e.LineWith("-stdin"))
+	e.Note("the data on standard input is not sent; to send it: %s", e.LineWith("-stdin"))
 	return true
 }

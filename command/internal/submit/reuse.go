@@ -26,10 +26,10 @@ func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.Su
 	}
 
 	if unseen := o.reuser.UnseenNotice(c); unseen != "" {
-		s.Env.InformOf(unseen)
+		s.Env.NoteOf(unseen)
 	}
 	if why != "" && !c.IsFound {
-		s.Env.InformOf(why)
+		s.Env.NoteOf(why)
 	}
 	if o.DryRun {
 		return printUnlessReused(s.Env, o, c)
@@ -46,7 +46,7 @@ func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.Su
 func printUnlessReused(e *cmdutil.Env, o *Options, c *sender.Candidate) error {
 	var tally reuse.Tally
 	c.CountIn(&tally)
-	defer e.InformOf(tally.Forecast())
+	defer e.NoteOf(tally.Forecast())
 
 	if c.IsFound {
 		return nil

@@ -37,7 +37,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	o.reuser = sender.BeginReuse(e, &o.Job)
 	defer o.reuser.End()
 
-	req, b, err := o.request(e.Stdin, e.InformOf)
+	req, b, err := o.request(e.Stdin, e.NoteOf)
 	if err == nil && o.reuser != nil {
 		err = cmp.Or(o.PinCommit(&b.Task, func(string) {}), o.reuser.Check(&b.Task, req.Target))
 	}
@@ -45,7 +45,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		return 0, jobflags.ExplainSize(e, err)
 	}
 
-	jobflags.NewSpeller(b.Listing, e.InformOf).Task(&b.Task)
+	jobflags.NewSpeller(b.Listing, e.NoteOf).Task(&b.Task)
 	o.reportReach(e, &b.Task)
 	tty.addTo(&b.Task, &req.Options)
 
@@ -94,13 +94,13 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		}
 
 		if hint := hints.ForHome(t, t.Shell); hint != "" && (len(req.Target.On) > 0 || req.Target.Several()) {
-			e.InformOf(hint)
+			e.NoteOf(hint)
 		}
 
 		needsFetch := o.Detach || len(t.OutputsTemp) > 0
 		placesLost := s.FitToAgent(t)
 		if placesLost && needsFetch {
-			e.Note("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
+			e.Warn("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
 		}
 
 		if err := checkExpected(ctx, s, o, req); err != nil {
@@ -157,9 +157,12 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 	}
 
 	for _, w := range run.Missing { // they would be targets if they had not failed or left
-		s.Env.InformOf(w.Text)
+		s.Env.NoteOf(w.Text)
 	}
 	sender.NoteAccepted(s.Env, &run, o.RunOptions.Reuse)
+	if !startsLater(&req.Options) {
+		noteFewerWorkers(s.Env, req.Target, &run)
+	}
 
 	if o.Detach {
 		sayEarlyHint(s, o)
@@ -181,6 +184,15 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 	needsAgent := req.Task.Task.StdinStream != "" || req.Task.Task.Terminal != nil || req.Options.Ephemeral
 	f.rejoins = !needsAgent && s.Client.Addr() != client.ThisProcess
 	return f.run(ctx, stream)
+}
+
+// noteFewerWorkers says so if -n asked for more workers than the job has got.
+func noteFewerWorkers(e *cmdutil.Env, target tasks.Target, job *api.Submitted) {
+	isWaiting := job.Unmatched != "" || job.Duplicate
+	if used := len(job.Tasks); used > 0 && used < target.N && !isWaiting {
+		e.Note("running on %d %s instead of %d, because no more are available; hint: to fail instead, add -expect %[3]d",
+			used, tasks.Plural(used, "worker", "workers"), target.N)
+	}
 }
 
 // submitWhenMatched calls submit until the agent accepts the run, or the wait for workers is over. The requests are short,
@@ -217,7 +229,7 @@ func submitWhenMatched(s *sender.Sender, req *api.SubmitRequest, submit func(api
 
 		if !said && (time.Since(start) >= jobs.WaitUnsaid || req.Options.Need != nil) {
 			said = true
-			s.Env.InformOf("waiting: " + err.Error())
+			s.Env.NoteOf("waiting: " + err.Error())
 		}
 	}
 }
@@ -239,4 +251,10 @@ func dryRun(ctx context.Context, e *cmdutil.Env, o *Options, c *client.Client, r
 		return d.Error
 	}
 	return nil
+}
+
+// startsLater reports whether a job waits for a time or for other jobs, and only then chooses its workers.
+func startsLater(o *api.OptionsSpec) bool {
+	hasTime := o.At != "" || o.Every != ""
+	return hasTime || o.After != nil || o.AfterAny != nil
 }

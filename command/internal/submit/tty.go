@@ -117,7 +117,7 @@ func (t *ttySession) event(e *api.StreamEvent, out *follow.Streams) {
 	case e.Type == api.StreamOutput && e.Stream == follow.Stdout && !t.typing:
 		t.typing = true
 		if err := t.console.MakeRaw(); err != nil {
-			out.Say("%v", err)
+			out.Warn("%v", err)
 		}
 		go io.Copy(t.keys, t.env.Stdin) // nothing waits for it, because a Read of a terminal has no deadline
 	}

@@ -77,7 +77,7 @@ func (m *model) pressChange(k string) {
 		return
 	}
 
-	what := "job " + r.Run.Short()
+	what := "job " + r.ShownID().Short()
 	switch {
 	case r.FinishedAt != nil:
 		m.notice = what + " has ended: there is nothing to change"

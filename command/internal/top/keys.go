@@ -197,11 +197,11 @@ func (m *model) askRetry() {
 	switch {
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		if n := r.Failed + r.Lost + r.Cancelled; n > 0 {
-			text := fmt.Sprintf("Run %d %s of %s (%s) once more?", n, tasks.Plural(n, "task", "tasks"), "job "+r.Run.Short(), r.label())
-			m.ask = &wish{text: text, id: r.Run, what: "job " + r.Run.Short(), again: true}
+			text := fmt.Sprintf("Run %d %s of %s (%s) once more?", n, tasks.Plural(n, "task", "tasks"), "job "+r.ShownID().Short(), r.label())
+			m.ask = &wish{text: text, id: r.Run, what: "job " + r.ShownID().Short(), again: true}
 			return
 		}
-		m.notice = "no task of job " + r.Run.Short() + " has failed"
+		m.notice = "no task of job " + r.ShownID().Short() + " has failed"
 	case m.focus != paneMembers && t != nil && t.State.Final():
 		text := fmt.Sprintf("Run task %s (%s) once more?", t.ID.Short(), t.label())
 		m.ask = &wish{text: text, id: t.ID, what: "task " + t.ID.Short(), again: true}
@@ -212,7 +212,7 @@ func (m *model) askRetry() {
 
 func (m *model) askCancelRun(r *run) {
 	open := r.Running + r.Queued
-	what := "job " + r.Run.Short()
+	what := "job " + r.ShownID().Short()
 	if open == 0 && !r.Growing {
 		m.notice = what + " has ended: there is nothing to cancel"
 		return

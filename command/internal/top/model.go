@@ -292,6 +292,7 @@ func fetch(ctx context.Context, c *client.Client, req request) *answer {
 
 func (a *answer) fetchMembers(ctx context.Context, c *client.Client) (err error) {
 	a.members, err = c.Members(ctx)
+	a.members = slices.DeleteFunc(a.members, api.Member.IsFinishedCommand)
 	return err
 }
 

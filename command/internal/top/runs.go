@@ -153,7 +153,7 @@ func (r *run) cells(now time.Time) []string {
 }
 
 func (r *run) detail(now time.Time) string {
-	text := fmt.Sprintf("job %s: %s", r.Run.Short(), r.counts())
+	text := fmt.Sprintf("job %s: %s", r.ShownID().Short(), r.counts())
 	if n := len(retriesOf(r.RunSummary)); n > 0 {
 		text += fmt.Sprintf(", %d %s", n, tasks.Plural(n, "retry", "retries"))
 	}

@@ -196,7 +196,7 @@ func (k wish) fulfil(ctx context.Context, c *client.Client) string {
 		if o, err := c.Run(ctx, s.Run); err == nil && !o.RetryOf.IsZero() { // a retry has no row of its own
 			return k.what + " runs again"
 		}
-		return k.what + " runs again as job " + s.Run.Short()
+		return k.what + " runs again as job " + s.ShownID().Short()
 	}
 
 	stopped, err := c.Cancel(ctx, k.id, tasks.StopCancel)

@@ -1,0 +1,96 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// pagesOfWords lists the help pages for words that are neither a command nor a topic.
+var pagesOfWords = []struct{ words, pages string }{
+	{"keepers keeper failover", "keep"},
+	{"where queries prefer expression expressions", "query targets"},
+	{"on except target selection", "targets"},
+	{"project projects", "submit fetch"},
+	{"schedules every detach background", "submit tasks attach"},
+	{"security permissions", "trust secret policy"},
+	{"configuration settings", "config"},
+	{"env variables", "environment"},
+	{"hook on-event", "hooks"},
+	{"exit-status exit-code statuses", "exit"},
+	{"gpu gpus resource resources", "submit agent"},
+	{"tracker trackers multicast network firewall", "agent doctor"},
+}
+
+// helpOnWord returns the options that have a word as their name, and the pages that say more about it.
+// It returns "" if there are neither.
+func helpOnWord(word string) string {
+	name := strings.ToLower(strings.TrimLeft(word, "-"))
+	text, pages := optionsNamed(name)
+	if text == "" {
+		text, pages = optionsNamed(strings.TrimSuffix(name, "s"))
+	}
+
+	for _, p := range pagesOfWords {
+		if slices.Contains(strings.Fields(p.words), name) {
+			pages = strings.Fields(p.pages)
+		}
+	}
+	if len(pages) == 0 {
+		return ""
+	}
+
+	text += "For more, see:\n"
+	for _, page := range pages {
+		text += fmt.Sprintf("  %-26s%s\n", "scagent help "+page, titleOf(page))
+	}
+	return text
+}
+
+// optionsNamed describes the option with a name, and those that extend the name, as -project-max does.
+// It also returns the first command that has the option. If none has, both results are empty.
+func optionsNamed(name string) (text string, pages []string) {
+	var users []string
+	for _, command := range commandNames() {
+		c, _ := findCommand(command)
+		if slices.Contains(c.action.Flags().Names(), name) {
+			users = append(users, command)
+		}
+	}
+	if len(users) == 0 {
+		return "", nil
+	}
+
+	// Commands can describe the same option differently, and most readers mean submit's.
+	main := users[0]
+	if slices.Contains(users, "submit") {
+		main = "submit"
+	}
+
+	c, _ := findCommand(main)
+	text = "Options of scagent " + main + ":\n"
+	for _, g := range c.action.Flags().Groups {
+		for _, fl := range g.Flags {
+			if fl.Name == name || strings.HasPrefix(fl.Name, name+"-") {
+				text += optionOf(fl).help()
+			}
+		}
+	}
+
+	if others := slices.DeleteFunc(users, func(command string) bool { return command == main }); len(others) > 0 {
+		also := fmt.Sprintf("-%s is also an option of: %s", name, strings.Join(others, ", "))
+		text += "\n" + strings.Join(wrap(also, helpWidth), "\n") + "\n"
+	}
+	return text + "\n", []string{main}
+}
+
+// titleOf returns the one-line description of a topic or command.
+func titleOf(page string) string {
+	if text, isTopic := topic(page); isTopic {
+		title, _, _ := strings.Cut(text, "\n")
+		return title
+	}
+
+	c, _ := findCommand(page)
+	return c.synopsis
+}

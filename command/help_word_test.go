@@ -1,0 +1,33 @@
+package command
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestHelpOnWordLeadsSomewhere(t *testing.T) {
+	for word, want := range map[string]string{
+		"project":  "-project-max",
+		"-timeout": "-timeout DURATION",
+		"where":    "scagent help query",
+		"keepers":  "scagent help keep ",
+	} {
+		if got := helpOnWord(word); !strings.Contains(got, want) {
+			t.Errorf("helpOnWord(%q) = %q, want it to contain %q", word, got, want)
+		}
+	}
+
+	if got := helpOnWord("sumbit"); got != "" {
+		t.Errorf("a typo gets the help %q, want none", got)
+	}
+}
+
+func TestPagesOfWordsExist(t *testing.T) {
+	for _, p := range pagesOfWords {
+		for _, page := range strings.Fields(p.pages) {
+			if titleOf(page) == "" {
+				t.Errorf("%q leads to the page %q, which doesn't exist", p.words, page)
+			}
+		}
+	}
+}

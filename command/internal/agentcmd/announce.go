@@ -1,0 +1,102 @@
+package agentcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// formatUp returns the lines that an agent prints when it is up. bind is its option. Scripts wait for
+// " is up at ", and read the address that begins with "unix://".
+func formatUp(i *api.Info, bind string) string {
+	var b strings.Builder
+	say := func(level message.Level, format string, a ...any) {
+		b.WriteString(message.Format(level, printable.Text(fmt.Sprintf(format, a...)), false))
+	}
+
+	say(message.Status, "agent %q is up at %s as %s", i.Name, i.Addr, strings.Join(i.Roles, ", "))
+	if _, chosen, _ := port.ParseBind(bind); !chosen && !strings.HasSuffix(i.Addr, fmt.Sprintf(":%d", port.DefaultNumber)) {
+		say(message.Note, "port %d was taken, so other hosts need the full address: -join %s", port.DefaultNumber, i.Addr)
+	}
+
+	say(message.Status, "%s", i.Trust)
+	if i.SocketGroup != "" {
+		say(message.Status, "members of the group %q may submit tasks", i.SocketGroup)
+	}
+	if i.HTTP != "" {
+		say(message.Status, "HTTP at %s with the token in %s", i.HTTP, i.TokenFile)
+	}
+
+	if i.Socket != "" {
+		say(message.Status, "local API at unix://%s", i.Socket)
+	} else {
+		say(message.Status, "no local socket")
+	}
+	return b.String()
+}
+
+// announceMembers prints a line whenever a host joins or leaves, until stop is called.
+func (p *agentProcess) announceMembers() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		a := newAnnouncer(p.env.Messages())
+		for change := range p.agent.WatchMembers(ctx) {
+			a.announce(&change)
+		}
+	})
+
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+// maxAnnouncements is how many changes are announced in a row, so that joining a large pool doesn't flood the terminal.
+const maxAnnouncements = 10
+
+// announcer turns changes of the members into messages.
+type announcer struct {
+	out        message.Printer
+	limit      *rate.Limiter
+	isSkipping bool
+}
+
+func newAnnouncer(out message.Printer) *announcer {
+	return &announcer{out: out, limit: rate.NewLimiter(rate.Every(time.Second), maxAnnouncements)}
+}
+
+var changeTexts = map[membership.ChangeKind]string{
+	membership.MemberJoined: "joined the pool",
+	membership.MemberLeft:   "left the pool",
+	membership.MemberFailed: "stopped answering",
+}
+
+func (a *announcer) announce(c *membership.Change) {
+	m := &c.Member
+	isCommand := m.Traits.Has(membership.Transient) && !m.Has(membership.RoleWorker)
+	isOtherHost := !m.Self && !isCommand && !m.Traits.Has(membership.Replicated)
+	if changeTexts[c.Kind] == "" || !isOtherHost {
+		return
+	}
+
+	switch {
+	case a.limit.Allow():
+		a.isSkipping = false
+		a.out.Status("%s (%s) %s", printable.Text(m.Name), m.AddrPort.Addr(), changeTexts[c.Kind])
+	case !a.isSkipping:
+		a.isSkipping = true
+		a.out.Status("more hosts are joining or leaving; hint: list them with: scagent members")
+	}
+}

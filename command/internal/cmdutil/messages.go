@@ -1,0 +1,48 @@
+package cmdutil
+
+import (
+	"errors"
+	"io"
+
+	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// Messages returns the printer for this command's standard error. The methods below are shorthands for it.
+func (e *Env) Messages() message.Printer {
+	return message.Printer{
+		Writer: func() io.Writer { return e.Stderr },
+		Color:  e.ErrTerminal && e.allowsColor(),
+		Quiet:  e.Quiet,
+	}
+}
+
+// Error prints an error. Most commands return theirs instead.
+func (e *Env) Error(format string, a ...any) { e.Messages().Error(format, a...) }
+
+// Warn prints a warning, even with -q.
+func (e *Env) Warn(format string, a ...any) { e.Messages().Warn(format, a...) }
+
+// Note prints a note, except with -q.
+func (e *Env) Note(format string, a ...any) { e.Messages().Note(format, a...) }
+
+// Hint prints a hint by itself, except with -q.
+func (e *Env) Hint(format string, a ...any) { e.Messages().Hint(format, a...) }
+
+// Status prints progress or a confirmation without a label, except with -q.
+func (e *Env) Status(format string, a ...any) { e.Messages().Status(format, a...) }
+
+// WarnOf is Warn for a text that may come from another host.
+func (e *Env) WarnOf(text string) { e.Warn("%s", printable.Text(text)) }
+
+// NoteOf is Note for a text that may come from another host.
+func (e *Env) NoteOf(text string) { e.Note("%s", printable.Text(text)) }
+
+// Fail prints an error and returns the exit status. It prints nothing if standard output is closed.
+func (e *Env) Fail(err error) int {
+	if errors.Is(err, ErrClosed) {
+		return ExitPipe
+	}
+	e.Error("%s", printable.Text(explainOldAgent(err, e.Command).Error()))
+	return ExitFailed
+}
