@@ -58,17 +58,17 @@ type BenchLine struct {
 func (r *BenchRequest) Check() error {
 	for _, o := range r.Only {
 		if !slices.Contains(BenchGroups, o) {
-			return BadRequest("only has %.80q; want some of %s", o, strings.Join(BenchGroups, ", "))
+			return BadRequest("invalid value %.80q in only: expected any of %s", o, strings.Join(BenchGroups, ", "))
 		}
 	}
 
 	switch {
 	case r.N < 0 || r.N > MaxBenchN:
-		return BadRequest("n is %d; want 1 to %d, or 0 for as many as fit into a second or two", r.N, MaxBenchN)
+		return BadRequest("invalid n %d: expected 1 to %d, or 0 to measure for a second or two", r.N, MaxBenchN)
 	case r.Inflight < 0 || r.Inflight > MaxBenchInflight:
-		return BadRequest("inflight is %d; want 1 to %d, or 0 for %d", r.Inflight, MaxBenchInflight, DefaultBenchInflight)
+		return BadRequest("invalid inflight %d: expected 1 to %d, or 0 for %d", r.Inflight, MaxBenchInflight, DefaultBenchInflight)
 	case r.Size < 0 || r.Size > MaxBenchSize:
-		return BadRequest("size is %d; want 1 to %d bytes, or 0 for %d", r.Size, int64(MaxBenchSize), DefaultBenchSizeBytes)
+		return BadRequest("invalid size %d: expected 1 to %d bytes, or 0 for %d", r.Size, int64(MaxBenchSize), DefaultBenchSizeBytes)
 	}
 
 	if r.Where != "" {

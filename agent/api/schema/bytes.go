@@ -92,7 +92,7 @@ func joinField[Text, Bytes any](name string, field *Text, version Bytes, convert
 		return nil
 	}
 	if !reflect.ValueOf(*field).IsZero() {
-		return BadTask("task.%s and task.%[1]s_base64 are both there; want one of the two", name)
+		return BadTask("task.%s and task.%[1]s_base64 can't be used together", name)
 	}
 
 	*field = convert(version)

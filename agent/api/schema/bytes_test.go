@@ -29,7 +29,7 @@ func TestTaskKeepsInvalidUTF8(t *testing.T) {
 		}
 	}
 	_, err := ParseRequest([]byte(`{"task":{"kind":"command","argv":["a"],"argv_base64":["YQ=="]}}`))
-	if err == nil || !strings.Contains(err.Error(), "task.argv and task.argv_base64 are both there") {
+	if err == nil || !strings.Contains(err.Error(), "task.argv and task.argv_base64 can't be used together") {
 		t.Errorf("both twins: %v", err)
 	}
 }

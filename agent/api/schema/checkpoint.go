@@ -30,11 +30,11 @@ func (b *checkpointBody) checkpoint() (*tasks.Checkpoint, error) {
 	seconds := b.CheckpointEverySeconds
 	switch {
 	case seconds < 0 || seconds > maxCheckpointSeconds:
-		return nil, BadTask("task.checkpoint_every_seconds is %v; want %v to %.0f", seconds, tasks.MinCheckpointEvery.Seconds(), maxCheckpointSeconds)
+		return nil, BadTask("invalid task.checkpoint_every_seconds %v: expected %v to %.0f", seconds, tasks.MinCheckpointEvery.Seconds(), maxCheckpointSeconds)
 	case len(b.CheckpointPaths) > 0:
 		return &tasks.Checkpoint{Paths: b.CheckpointPaths, Every: time.Duration(math.Ceil(seconds * float64(time.Second)))}, nil
 	case seconds > 0:
-		return nil, BadTask("task.checkpoint is missing; checkpoint_every_seconds needs its paths")
+		return nil, BadTask("task.checkpoint_every_seconds requires task.checkpoint")
 	}
 	return nil, nil
 }

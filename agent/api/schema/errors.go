@@ -93,7 +93,7 @@ const CodeOwnerOnly = "owner_only"
 
 // ErrWorkerToken is the error for nodes that have only a worker token, or a certificate with the same rights.
 var ErrWorkerToken error = &Error{Code: CodeWorkerToken, Status: http.StatusForbidden,
-	Message: "a worker token, or a certificate of the unit " + secret.WorkerUnit + ", does not let this node submit tasks; start the agent with the whole secret, or with another certificate"}
+	Message: "this host can't submit jobs with a worker token or a certificate of the unit " + secret.WorkerUnit + "; hint: restart the agent with the full secret or another certificate"}
 
 // sentinels maps errors of backends to codes and statuses.
 var sentinels = []struct {
@@ -146,7 +146,7 @@ func ErrorOf(err error) *Error {
 
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
-		return &Error{Code: CodeTooLarge, Message: fmt.Sprintf("the body is larger than %d bytes; send large contents with PUT /v1/blobs", large.Limit),
+		return &Error{Code: CodeTooLarge, Message: fmt.Sprintf("the body is larger than %d bytes; hint: upload large files with PUT /v1/blobs", large.Limit),
 			Status: http.StatusRequestEntityTooLarge}
 	}
 

@@ -59,13 +59,13 @@ func (r AvailableRequest) Check() error {
 
 	switch {
 	case r.Available == nil:
-		return BadRequest("available is missing; want true or false")
+		return BadRequest("available is missing: expected true or false")
 	case !inRange:
-		return BadRequest("for_seconds is %v; want 0 to %.0f", r.ForSeconds, MaxUnavailable.Seconds())
+		return BadRequest("invalid for_seconds %v: expected 0 to %.0f", r.ForSeconds, MaxUnavailable.Seconds())
 	case *r.Available && (r.Now || r.ForSeconds > 0):
-		return BadRequest("available is true; want false with now and for_seconds")
+		return BadRequest("now and for_seconds require available to be false")
 	case !r.Now && !r.Spare.IsZero():
-		return BadRequest("spare names a task, but no task is stopped; want it only with now")
+		return BadRequest("spare requires now, because no task is stopped without it")
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ type DataChange struct {
 func (c *DataChange) Apply(data json.RawMessage) (json.RawMessage, error) {
 	var object map[string]json.RawMessage
 	if len(data) > 0 && json.Unmarshal(data, &object) != nil {
-		return nil, BadRequest("the data is not an object, so it has no keys; replace it first, for example with '{}'")
+		return nil, BadRequest("can't change a key, because the data is not a JSON object; hint: replace the data first, for example with '{}'")
 	}
 	if object == nil {
 		object = map[string]json.RawMessage{}
@@ -26,7 +26,7 @@ func (c *DataChange) Apply(data json.RawMessage) (json.RawMessage, error) {
 	}
 	for key, value := range c.Set {
 		if slices.Contains(c.Unset, key) {
-			return nil, BadRequest("the key %.80q is both set and unset; choose one", key)
+			return nil, BadRequest("can't both set and unset the key %.80q", key)
 		}
 		object[key] = value
 	}
@@ -51,7 +51,7 @@ func (c *HostChange) Check() error {
 		_, err := c.Data.Apply(nil)
 		return err
 	}
-	return BadRequest("want exactly one of available, drain and data")
+	return BadRequest("expected exactly one of available, drain and data")
 }
 
 // HostsRequest is the body of POST /v1/hosts.

@@ -47,7 +47,7 @@ func ParseOwnerQuery(q url.Values) (ownership.Identity, error) {
 
 	needsOwner := q.Has(OwnerParameter) || q.Has(OwnerHostsParameter) || q.Has(OwnerNodeParameter)
 	if needsOwner && who.Owner == "" {
-		return who, BadRequest("owner is empty; want USER@HOST, as in GET /v1/info")
+		return who, BadRequest("owner is empty: expected USER@HOST, as in GET /v1/info")
 	}
 	return who, nil
 }

@@ -61,14 +61,14 @@ func (s *ImageSpec) UnmarshalJSON(b []byte) error {
 		return json.Unmarshal(b, &s.Name)
 	}
 	if b[0] != '{' {
-		return BadRequest("image is %.40s; want a reference in a registry, or an object with name and variants", b)
+		return BadRequest("invalid image %.40s: expected a registry reference, or an object with name and variants", b)
 	}
 
 	if err := Unmarshal(b, (*imageObject)(s)); err != nil {
 		return BadRequest("image: %v", err)
 	}
 	if len(s.Variants) == 0 {
-		return BadRequest("image has no variants; want one for each platform, or a reference in place of the object")
+		return BadRequest("image has no variants; hint: add one for each platform, or use a registry reference instead of the object")
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ type PlatformError struct{ Offered, Wanted []string }
 
 // Error returns both lists and the remedy.
 func (e *PlatformError) Error() string {
-	return fmt.Sprintf("it is for %s, and the workers need %s; build or save it with --platform %s",
+	return fmt.Sprintf("it was built for %s, but the workers need %s; hint: build or save it with --platform %s",
 		strings.Join(e.Offered, ", "), strings.Join(e.Wanted, " or "), strings.Join(e.Wanted, ","))
 }
 

@@ -24,6 +24,6 @@ func UnknownInvitation(id string) error {
 	return &Error{
 		Code:    CodeUnknownInvitation,
 		Status:  http.StatusNotFound,
-		Message: fmt.Sprintf("this host has no open invitation %.16q; it has ended, or another host made it; see: scagent invite -list", id),
+		Message: fmt.Sprintf("no open invitation matches %.16q; note: it may have ended, or been created on another host; hint: list this host's invitations with: scagent invite -list", id),
 	}
 }

@@ -37,7 +37,7 @@ type CopyAside struct {
 
 // String returns one line: where the copy is, why, and what to do.
 func (c CopyAside) String() string {
-	return fmt.Sprintf("%s has set a copy of the jobs aside in %s, because %s; to read its jobs before you remove it, see: scagent help keep", c.Host, c.Dir, c.Reason)
+	return fmt.Sprintf("%s set its copy of the jobs aside in %s, because %s (to read the jobs before you delete it, see: scagent help keep)", c.Host, c.Dir, c.Reason)
 }
 
 // Keeper is a host of Keepers.
@@ -84,13 +84,13 @@ func (k *Keepers) Summary() string {
 		condition := "up to date"
 		switch {
 		case h.State == KeeperAway:
-			condition = "does not answer"
+			condition = "not responding"
 		case h.Lacks != "":
 			condition = "lacks " + h.Lacks
 		}
 		hosts = append(hosts, fmt.Sprintf("%s (%s, %s)", h.Name, h.State, condition))
 	}
-	return strings.TrimPrefix(k.Problem+"; keepers: ", "; ") + strings.Join(hosts, ", ")
+	return strings.TrimPrefix(k.Problem+"; note: keepers: ", "; note: ") + strings.Join(hosts, ", ")
 }
 
 // OfKeepers reports whether the member is a keeper, or may be the member pool that they run.
@@ -103,13 +103,13 @@ func (k *Keepers) WhyNoJobs() string {
 	switch {
 	case leader >= 0 && k.Running:
 		name := k.Keepers[leader].Name
-		return fmt.Sprintf("%s leads the keepers, but its member pool has not answered this host; if that lasts, open the port after that of the agent on %s, see: scagent doctor", name, name)
+		return fmt.Sprintf("%s leads the keepers, but its member \"pool\" isn't responding; hint: if this continues, open the port just above the agent's port on %s, or run: scagent doctor", name, name)
 	case leader >= 0 && !k.StartFailed:
-		return fmt.Sprintf("%s leads the keepers, and is still loading their jobs; try again, or see: scagent keep", k.Keepers[leader].Name)
+		return fmt.Sprintf("%s leads the keepers, but is still loading their jobs; hint: try again, or check them with: scagent keep", k.Keepers[leader].Name)
 	case k.Problem != "":
 		return k.Problem
 	}
-	return "the member pool has not answered this host; if that lasts, see: scagent doctor"
+	return "the keepers aren't responding; hint: if this continues, run: scagent doctor"
 }
 
 // IsAboutKeepers reports whether an agent has answered that a job is with the keepers, which do not answer.

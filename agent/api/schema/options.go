@@ -119,7 +119,7 @@ func OptionsSpecOf(o tasks.Options) OptionsSpec {
 func (s *OptionsSpec) Options() (o tasks.Options, err error) {
 	o = tasks.DefaultOptions()
 	if s.Keep != "" && s.Keep != KeepHere {
-		return o, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, s.Keep, KeepHere)
+		return o, fmt.Errorf("%w: options.keep is %.40q, expected %s or no value", tasks.ErrBadOptions, s.Keep, KeepHere)
 	}
 
 	if o.Start, err = s.start(); err != nil {
@@ -130,7 +130,7 @@ func (s *OptionsSpec) Options() (o tasks.Options, err error) {
 	}
 
 	if s.HasLimits() && s.Keep == KeepHere {
-		return o, fmt.Errorf("%w: a job with limits is stored where they are counted; leave out keep", tasks.ErrBadOptions)
+		return o, fmt.Errorf("%w: keep can't be used with limits, because the job must be stored where its limits are counted", tasks.ErrBadOptions)
 	}
 	if s.HasLimits() {
 		o.Limits = tasks.FormatLimits(*s.Limits)
@@ -161,7 +161,7 @@ func (s *OptionsSpec) Apply(o tasks.Options) (tasks.Options, error) {
 	case s.AllSlots:
 		o.Slots = tasks.AllSlots
 	case s.Slots != nil && *s.Slots < 0:
-		return o, fmt.Errorf("%w: slots is %d; want 0 to 65536", tasks.ErrBadOptions, *s.Slots)
+		return o, fmt.Errorf("%w: slots is %d, expected 0 to 65536", tasks.ErrBadOptions, *s.Slots)
 	case o.Slots == 0:
 		o.Slots = tasks.NoSlot
 	}
@@ -198,7 +198,7 @@ func (s *OptionsSpec) applyDurations(o *tasks.Options) error {
 			continue
 		}
 		if !(*d.seconds >= 0 && *d.seconds <= maxSeconds) { // also rejects NaN
-			return fmt.Errorf("%w: options.%s is %v; want 0 to %.0f", tasks.ErrBadOptions, d.field, *d.seconds, maxSeconds)
+			return fmt.Errorf("%w: options.%s is %v, expected 0 to %.0f", tasks.ErrBadOptions, d.field, *d.seconds, maxSeconds)
 		}
 
 		nanoseconds := math.Ceil(*d.seconds * float64(time.Second)) // a very short time must not become 0
@@ -225,7 +225,7 @@ func (s *OptionsSpec) start() (start *tasks.Start, err error) {
 
 	if s.At != "" {
 		if start.At, err = calendar.ParseTime(s.At, s.Zone, time.Now()); err != nil {
-			return nil, fmt.Errorf("%w: at is %.80q; %w", tasks.ErrBadOptions, s.At, err)
+			return nil, fmt.Errorf("%w: at is %.80q: %w", tasks.ErrBadOptions, s.At, err)
 		}
 	}
 
@@ -238,7 +238,7 @@ func (s *OptionsSpec) start() (start *tasks.Start, err error) {
 func (s *OptionsSpec) pace() (*tasks.Pace, error) {
 	halt, err := tasks.ParseHalt(cmp.Or(s.Halt, "never"))
 	if err != nil {
-		return nil, fmt.Errorf("%w: options.halt is %.80q; %w", tasks.ErrBadOptions, s.Halt, err)
+		return nil, fmt.Errorf("%w: options.halt is %.80q: %w", tasks.ErrBadOptions, s.Halt, err)
 	}
 
 	pace := tasks.Pace{

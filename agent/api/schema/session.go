@@ -35,11 +35,11 @@ type SessionRequest struct {
 func (r SessionRequest) Check() error {
 	switch {
 	case (r.Exec == nil) == (r.Forward == nil):
-		return BadRequest("want either exec or forward")
+		return BadRequest("expected either exec or forward")
 	case r.Exec != nil:
 		return r.Exec.check()
 	case r.Forward.Port < 1 || r.Forward.Port > math.MaxUint16:
-		return BadRequest("the port is %d; want 1 to 65535", r.Forward.Port)
+		return BadRequest("invalid port %d: expected 1 to 65535", r.Forward.Port)
 	}
 	return nil
 }
@@ -71,13 +71,13 @@ func (r *ExecRequest) check() error {
 	words := r.Words()
 	switch {
 	case r.Argv != nil && r.ArgvBase64 != nil:
-		return BadRequest("argv and argv_base64 are both there; want one of the two")
+		return BadRequest("argv and argv_base64 can't be used together")
 	case len(words) > 0 && words[0] == "":
-		return BadRequest("the name of the program is empty; name one, or leave the command out for a shell")
+		return BadRequest("the program name is empty; hint: give a program, or omit the command to get a shell")
 	case strings.Contains(strings.Join(words, ""), "\x00"):
-		return BadRequest("argv has a zero byte, which no program can receive; remove it")
+		return BadRequest("argv can't contain a NUL byte")
 	case r.Terminal != nil && strings.Contains(r.Terminal.Type, "\x00"):
-		return BadRequest("terminal.type is %.80q; want a value of TERM, such as xterm", r.Terminal.Type)
+		return BadRequest("invalid terminal.type %.80q: expected a TERM value such as xterm", r.Terminal.Type)
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func (b *setupBody) setup(inputs []tasks.Input) (*tasks.Setup, error) {
 		return nil, err
 	}
 	if b.SetupTimeoutSeconds < 0 || b.SetupTimeoutSeconds > maxSetupSeconds {
-		return nil, BadTask("task.setup_timeout_seconds is %v; want 0 to %.0f", b.SetupTimeoutSeconds, maxSetupSeconds)
+		return nil, BadTask("invalid task.setup_timeout_seconds %v: expected 0 to %.0f", b.SetupTimeoutSeconds, maxSetupSeconds)
 	}
 
 	s := &tasks.Setup{
@@ -92,19 +92,19 @@ func (b *setupBody) setup(inputs []tasks.Input) (*tasks.Setup, error) {
 
 	switch {
 	case b.SetupLine != nil && b.SetupBase64 != nil:
-		return nil, BadTask("task.setup and task.setup_base64 are both there; want one of the two")
+		return nil, BadTask("task.setup and task.setup_base64 can't be used together")
 	case b.SetupLine != nil:
 		s.Line = *b.SetupLine
 	case b.SetupBase64 != nil:
 		s.Line = string(b.SetupBase64)
 	case s.Apart, len(s.TaskEnv) > 0, s.Timeout > 0, s.Copy:
-		return nil, BadTask("task.setup is missing; setup_inputs and the other fields of a setup need its line")
+		return nil, BadTask("setup_inputs and the other setup fields require task.setup")
 	default:
 		return nil, nil
 	}
 
 	if len(b.SetupInputs) > tasks.MaxInputs {
-		return nil, BadTask("setup_inputs has %d files; want at most %d, pack them into an archive", len(b.SetupInputs), tasks.MaxInputs)
+		return nil, BadTask("setup_inputs has %d files, but the limit is %d; hint: pack them into an archive", len(b.SetupInputs), tasks.MaxInputs)
 	}
 
 	var index inputIndex
@@ -134,7 +134,7 @@ func (in *setupInput) files(field string, inputs inputIndex) ([]tasks.Input, err
 
 	named := inputs.below(in.Name)
 	if len(named) == 0 {
-		return nil, BadTask("%s is %.200q; want the name of one of task.inputs, or an object as there", field, in.Name)
+		return nil, BadTask("invalid %s %.200q: expected a name from task.inputs, or an input object", field, in.Name)
 	}
 	return named, nil
 }
@@ -176,7 +176,7 @@ func (x inputIndex) below(name string) (found []tasks.Input) {
 // SetupTimeout returns the new time limit for the setup, or 0 if the limit stays.
 func (r *RetryRequest) SetupTimeout() (time.Duration, error) {
 	if r.SetupTimeoutSeconds < 0 || r.SetupTimeoutSeconds > maxSetupSeconds {
-		return 0, BadRequest("setup_timeout_seconds is %v; want 0 to %.0f", r.SetupTimeoutSeconds, maxSetupSeconds)
+		return 0, BadRequest("invalid setup_timeout_seconds %v: expected 0 to %.0f", r.SetupTimeoutSeconds, maxSetupSeconds)
 	}
 	return time.Duration(math.Round(r.SetupTimeoutSeconds * float64(time.Second))), nil
 }

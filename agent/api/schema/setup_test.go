@@ -57,10 +57,10 @@ func TestSetupInputsMayNameInputs(t *testing.T) {
 
 func TestInvalidSetupFields(t *testing.T) {
 	for fields, want := range map[string]string{
-		`"setup_inputs":[]`:                                       "task.setup is missing",
-		`"setup_without_commit":true`:                             "task.setup is missing",
-		`"setup":"a","setup_base64":"YQ=="`:                       "both there",
-		`"setup":"a","setup_inputs":["lock"]`:                     `task.setup_inputs[0] is "lock"; want the name of one of task.inputs`,
+		`"setup_inputs":[]`:                                       "require task.setup",
+		`"setup_without_commit":true`:                             "require task.setup",
+		`"setup":"a","setup_base64":"YQ=="`:                       "can't be used together",
+		`"setup":"a","setup_inputs":["lock"]`:                     `invalid task.setup_inputs[0] "lock": expected a name from task.inputs`,
 		`"setup":"a","setup_inputs":[{"nam":"x"}]`:                `unknown field "nam"`,
 		`"setup":"a","setup_inputs":[1]`:                          "setup_inputs is a number",
 		`"setup":"a","setup_inputs":[{"name":"x","type":"pipe"}]`: "task.setup_inputs[0].type",

@@ -31,7 +31,7 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	if err == nil {
 		s.Result = v
 	} else if s.Error == "" {
-		s.Error = tasks.Clean(fmt.Sprintf("the result cannot be shown: %v", err))
+		s.Error = tasks.Clean(fmt.Sprintf("can't show the result: %v", err))
 	}
 
 	for i := range r.Outputs {

@@ -122,7 +122,7 @@ func (b *taskBody) task() (tasks.Task, error) {
 		return t, err
 	}
 	if t.Content != nil && t.Kind == tasks.Function && !t.ArgInBlob { // only Go programs set it to packed arguments
-		return t, BadTask("task.content_base64 and task.blob are not for functions; leave them out")
+		return t, BadTask("task.content_base64 and task.blob can't be used with a function")
 	}
 	t.FileValue = t.Kind == tasks.Function || t.Kind.HasCallee()
 
@@ -164,7 +164,7 @@ func (in *InputSpec) input(at string) (tasks.Input, error) {
 	case TypeSymlink:
 		mode |= uint32(fs.ModeSymlink)
 	default:
-		return tasks.Input{}, BadTask("%stype is %.40q; want %s or %s, or nothing for a file", at, in.Type, TypeDir, TypeSymlink)
+		return tasks.Input{}, BadTask("invalid %stype %.40q: expected %s or %s, or no value for a file", at, in.Type, TypeDir, TypeSymlink)
 	}
 
 	to := tasks.Input{Name: in.Name, Mode: mode, Content: *c}
@@ -189,7 +189,7 @@ func contentOf(inline *[]byte, hash, field, blobField string) (*tasks.Content, e
 		c.Inline = *inline
 	}
 	if hash != "" && len(c.Inline) > 0 {
-		return nil, BadTask("%s and %s are both there; want one of the two", field, blobField)
+		return nil, BadTask("%s and %s can't be used together", field, blobField)
 	}
 	return c, nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrNotLoopback is returned for addresses that other hosts can reach.
-var ErrNotLoopback = errors.New("it is not a loopback address")
+var ErrNotLoopback = errors.New("not a loopback address")
 
 // ParseTCP parses an address for the API over TCP. localhost means 127.0.0.1 without a
 // lookup, because clients send the token there.
@@ -17,7 +17,7 @@ func ParseTCP(addr string) (netip.AddrPort, error) {
 	host, port, err := net.SplitHostPort(addr)
 	n, perr := strconv.ParseUint(port, 10, 16)
 	if err != nil || perr != nil {
-		return netip.AddrPort{}, errors.New("want 127.0.0.1:PORT, [::1]:PORT or localhost:PORT")
+		return netip.AddrPort{}, errors.New("expected 127.0.0.1:PORT, [::1]:PORT or localhost:PORT")
 	}
 
 	if strings.EqualFold(host, "localhost") {

@@ -20,7 +20,7 @@ import (
 // known, in lower case and unique, except in objects below the fields in free; "" is the body.
 func Unmarshal(body []byte, v any, free ...string) error {
 	if len(body) == 0 {
-		return BadRequest("the body is empty; want JSON")
+		return BadRequest("the body is empty: expected JSON")
 	}
 	if !utf8.Valid(body) {
 		return BadRequest("the body is not UTF-8")
@@ -32,7 +32,7 @@ func Unmarshal(body []byte, v any, free ...string) error {
 		return explain(err, body)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return BadRequest("the body goes on after its JSON value; want one value")
+		return BadRequest("the body has extra data after its JSON value")
 	}
 
 	if hasPlainNames(body, free) {
@@ -150,7 +150,7 @@ func (w walker) object(in *place) error {
 
 		// encoding/json ignores the case of field names.
 		if !w.base64 && !at.free && !isFieldName([]byte(key)) {
-			return BadRequest("unknown field %.200q; fields are in lower case", at)
+			return BadRequest("unknown field %.200q; note: field names are lower case", at)
 		}
 
 		if err := w.value(at); err != nil {

@@ -57,7 +57,7 @@ func (b fullBackend) changeAvailability(req schema.AvailableRequest) (none schem
 	}
 
 	if req.Now || req.ForSeconds != 0 {
-		return none, schema.BadRequest("this agent knows neither now nor for_seconds; want available alone")
+		return none, schema.BadRequest("this agent doesn't support now or for_seconds; hint: send only available")
 	}
 	return schema.Availability{Available: *req.Available}, b.SetAvailable(*req.Available)
 }

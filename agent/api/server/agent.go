@@ -36,7 +36,7 @@ func (h *handler) setData(w http.ResponseWriter, r *http.Request) error {
 	err := h.decode(w, r, maxDataBody, &data, "")
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
-		return &schema.Error{Code: schema.CodeDataTooLarge, Message: "the data is larger than 1 MiB; want only what queries use to select workers", Status: http.StatusRequestEntityTooLarge}
+		return &schema.Error{Code: schema.CodeDataTooLarge, Message: "the data is larger than 1 MiB; hint: include only what queries need to select workers", Status: http.StatusRequestEntityTooLarge}
 	}
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (h *handler) join(r *http.Request, req schema.JoinRequest) (any, error) {
 	}
 
 	if len(req.Addrs) == 0 {
-		return nil, schema.BadRequest("addrs is missing; want a list of addresses such as 10.0.0.7:44201")
+		return nil, schema.BadRequest("addrs is missing: expected a list of addresses such as 10.0.0.7:44201")
 	}
 	n, err := h.b.Join(r.Context(), req.Addrs...)
 	return schema.Joined{Joined: n}, err
@@ -105,7 +105,7 @@ func receiveBlob(w http.ResponseWriter, r *http.Request, put func(context.Contex
 	body := &bodyReader{r: r.Body}
 	hash, size, err := put(ctx, body)
 	if body.err != nil {
-		return schema.BadRequest("the content did not arrive whole: %v", body.err)
+		return schema.BadRequest("the upload is incomplete: %v", body.err)
 	}
 	return answer(w, schema.Blob{Blob: hash, Size: size}, err)
 }

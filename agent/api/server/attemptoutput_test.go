@@ -47,8 +47,8 @@ func TestOutputOfOneAttempt(t *testing.T) {
 
 		for _, path := range []string{task + "/output", "/v1/runs/" + s.Run.String() + "/events"} {
 			ask(t, h, "GET", path+"?attempt=4", "").refused(404, "unknown_attempt", "has no attempt 4")
-			ask(t, h, "GET", path+"?attempt=0", "").refused(400, "bad_request", "from 1")
-			ask(t, h, "GET", path+"?attempt=1&follow=1", "").refused(400, "bad_request", "exclude each other")
+			ask(t, h, "GET", path+"?attempt=0", "").refused(400, "bad_request", "starting at 1")
+			ask(t, h, "GET", path+"?attempt=1&follow=1", "").refused(400, "bad_request", "can't be used together")
 		}
 	})
 }

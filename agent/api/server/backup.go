@@ -12,7 +12,7 @@ const backupPatience = 5 * time.Minute
 
 var errOwnerOnly = &schema.Error{
 	Code:    schema.CodeOwnerOnly,
-	Message: "a backup contains the keys of the agent; run this as its user or as root, over its unix socket",
+	Message: "only the agent's user or root can make a backup, because it contains the agent's keys; hint: connect to the agent's Unix socket as one of them",
 	Status:  http.StatusForbidden,
 }
 

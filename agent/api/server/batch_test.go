@@ -22,7 +22,7 @@ func TestBadBatches(t *testing.T) {
 		{"nothing", "", "empty"},
 		{"no JSON", "{\n", "ends too early"},
 		{"an unknown field", `{"task":{}}` + "\n", "unknown field"},
-		{"two on a line", "{}{}\n", "goes on after"},
+		{"two on a line", "{}{}\n", "extra data after"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ask(t, h, "POST", "/v1/batches", c.body).refused(http.StatusBadRequest, schema.CodeBadRequest, c.words)
@@ -37,7 +37,7 @@ func TestCancelQueuedRejectsReason(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(b, server.Options{})
 	s := submitted(t, h, `{"task":{"kind":"command","argv":["echo"]}}`)
-	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/cancel", `{"queued":true,"reason":"kill"}`).refused(http.StatusBadRequest, schema.CodeBadRequest, "exclude each other")
+	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/cancel", `{"queued":true,"reason":"kill"}`).refused(http.StatusBadRequest, schema.CodeBadRequest, "can't be used together")
 }
 
 func TestBatchAsOneJSONValue(t *testing.T) {

@@ -48,7 +48,7 @@ func (h *handler) readBatch(w http.ResponseWriter, r *http.Request) (req jobs.Ba
 	req.Notices = r.Header.Get(schema.NoticesHeader) != ""
 	req.ClientHalt = r.Header.Get(schema.ClientHaltHeader)
 	if req.Command, err = url.PathUnescape(r.Header.Get(schema.CommandHeader)); err != nil {
-		return req, nil, schema.BadRequest("the header %s is wrong: %v; write %% as %%25", schema.CommandHeader, err)
+		return req, nil, schema.BadRequest("invalid %s header: %v; hint: write %% as %%25", schema.CommandHeader, err)
 	}
 
 	var listed bytes.Buffer
@@ -78,12 +78,12 @@ func decodeFirstLine(body io.Reader, head *batchHead) (rest io.Reader, err error
 
 // decodeWholeBatch decodes a batch that is one JSON value.
 func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head *batchHead) error {
-	const remedy = "send a task a line, with Content-Type: " + schema.NDJSON
+	const remedy = "send one task per line with Content-Type: " + schema.NDJSON
 
 	body, err := h.readJSON(w, r, maxTaskBody)
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
-		message := fmt.Sprintf("the batch is larger than %d bytes; %s", large.Limit, remedy)
+		message := fmt.Sprintf("the batch is larger than %d bytes; hint: %s", large.Limit, remedy)
 		return &schema.Error{Code: schema.CodeTooLarge, Message: message, Status: http.StatusRequestEntityTooLarge}
 	}
 	if err != nil {
@@ -93,7 +93,7 @@ func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head 
 	// A first value without tasks is mostly the first line of a batch with the wrong type.
 	var first struct{ Tasks json.RawMessage }
 	if err := json.NewDecoder(bytes.NewReader(body)).Decode(&first); err == nil && first.Tasks == nil {
-		message := "a batch in application/json has no field tasks; add that list, or " + remedy
+		message := "an application/json batch needs the field tasks; hint: add it, or " + remedy
 		return &schema.Error{Code: schema.CodeBadType, Message: message, Status: http.StatusUnsupportedMediaType}
 	}
 	return schema.Unmarshal(body, head, "need", "tasks")

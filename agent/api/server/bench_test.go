@@ -25,7 +25,7 @@ func TestBenchWritesLines(t *testing.T) {
 		{"figures", `{"only":["latency"],"n":20000}`, 2, nil, 200, `{"metric":"noop_latency_p50","value":61.2,"unit":"us","n":20000}` + "\n" + `{"metric":`},
 		{"an error first", `{}`, 0, &schema.Error{Code: "full", Message: "no", Status: 503}, 503, `{"error":{"code":"full","message":"no"}}`},
 		{"an error later", `{}`, 1, errors.New("broke\noff"), 200, `{"metric":"noop_latency_p50","value":61.2,"unit":"us","n":20000}` + "\n" + `{"error":{"code":"internal","message":"broke off"}}` + "\n"},
-		{"no body", ``, 1, nil, 400, `{"error":{"code":"bad_request","message":"the body is empty; want JSON"}}`},
+		{"no body", ``, 1, nil, 400, `{"error":{"code":"bad_request","message":"the body is empty: expected JSON"}}`},
 		{"unknown field", `{"sizes":1}`, 1, nil, 400, `{"error":{"code":"bad_request","message":"unknown field \"sizes\"`},
 		{"another type", `{"n":"7"}`, 1, nil, 400, `{"error":{"code":"bad_request","message":"`},
 	} {

@@ -23,7 +23,7 @@ func (h *handler) cache(w http.ResponseWriter, r *http.Request) error {
 		req.On = tasks.SplitNames(query.Get("on"))
 	}
 	if req.All && req.On != nil {
-		return schema.BadRequest("both on and all are given; want one of them")
+		return schema.BadRequest("on and all can't be used together")
 	}
 
 	hosts, err := h.o.Caches(r.Context(), req)

@@ -46,7 +46,7 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var large *http.MaxBytesError
 	if err != nil && !errors.As(err, &large) {
-		err = schema.BadRequest("the body did not arrive whole: %v", err)
+		err = schema.BadRequest("the body is incomplete: %v", err)
 	}
 	return b, err
 }
@@ -56,7 +56,7 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 // over TCP, because pages of other sites can make a browser send forms.
 func (h *handler) checkType(r *http.Request, want string) error {
 	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
-		return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("Content-Encoding is %q; send the body as it is", e), Status: http.StatusUnsupportedMediaType}
+		return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("unsupported Content-Encoding %q; hint: send the body unencoded", e), Status: http.StatusUnsupportedMediaType}
 	}
 
 	t := r.Header.Get("Content-Type")
@@ -70,5 +70,5 @@ func (h *handler) checkType(r *http.Request, want string) error {
 	case err == nil && kind == "application/x-www-form-urlencoded" && curl:
 		return nil
 	}
-	return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("Content-Type is %q; want %s", t, want), Status: http.StatusUnsupportedMediaType}
+	return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("unsupported Content-Type %q: expected %s", t, want), Status: http.StatusUnsupportedMediaType}
 }

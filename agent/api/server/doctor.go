@@ -14,7 +14,7 @@ const maxDoctorAddrs = 16
 func (h *handler) doctor(w http.ResponseWriter, r *http.Request) error {
 	addrs := strings.FieldsFunc(r.Header.Get(schema.AddrsHeader), func(r rune) bool { return r == ',' || r == ' ' })
 	if len(addrs) > maxDoctorAddrs {
-		return schema.BadRequest("there are %d addresses; want at most %d", len(addrs), maxDoctorAddrs)
+		return schema.BadRequest("too many addresses (%d, the limit is %d)", len(addrs), maxDoctorAddrs)
 	}
 	out, err := h.b.Diagnose(r.Context(), addrs)
 	if err != nil {

@@ -53,13 +53,13 @@ func TestDownloadAddressIsValidOnce(t *testing.T) {
 		if a.Code != 200 || a.Body.String() != report || a.Header().Get("Content-Disposition") != "attachment" || a.Header().Get("Content-Type") != "application/octet-stream" {
 			t.Errorf("the download is %d %v %s; want the file as an attachment", a.Code, a.Header(), a.Body)
 		}
-		download(code).refused(401, "unauthorized", "was used", "choose the file")
+		download(code).refused(401, "unauthorized", "already used", "choose the file")
 		download(codes.New(nil)).refused(401, "unauthorized")
 		exchange(t, h, downloadCode(t, h, hash)).refused(401, "unauthorized")
 		download(downloadCode(t, h, strings.Repeat("0", 64))).refused(404, "unknown_blob")
 		code = downloadCode(t, h, hash)
 		time.Sleep(time.Minute)
-		download(code).refused(401, "unauthorized", "older than a minute")
+		download(code).refused(401, "unauthorized", "more than a minute old")
 		for _, body := range []string{`{"task":"` + someTask + `"}`, `{"task":"` + someTask + `","blob":"../../info"}`} {
 			ask(t, h, "POST", "/v1/codes", body, "Authorization", "Bearer "+ownToken, "Content-Type", "application/json").refused(400, "bad_request", "hash")
 		}

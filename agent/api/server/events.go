@@ -42,7 +42,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	after := feed.Last()
 	if last != "" {
 		if after, err = strconv.ParseUint(last, 10, 63); err != nil {
-			return schema.BadRequest("the last event is %.80q; want its number", last)
+			return schema.BadRequest("invalid last event ID %.80q: expected a number", last)
 		}
 	}
 
@@ -50,7 +50,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	case h.watchers <- struct{}{}:
 		defer func() { <-h.watchers }()
 	default:
-		return &schema.Error{Code: schema.CodeTooMany, Message: fmt.Sprintf("%d clients already read events; stop one", maxWatchers), Status: http.StatusServiceUnavailable}
+		return &schema.Error{Code: schema.CodeTooMany, Message: fmt.Sprintf("%d clients are already reading events, which is the limit; hint: stop one of them", maxWatchers), Status: http.StatusServiceUnavailable}
 	}
 
 	sub := feed.Subscribe(after, patterns...)
@@ -109,7 +109,7 @@ func parsePatterns(q url.Values) ([]bus.Pattern, error) {
 
 	words := strings.Split(q.Get("event"), ",")
 	if len(words) > maxPatterns {
-		return nil, schema.BadRequest("event has %d patterns; want at most %d", len(words), maxPatterns)
+		return nil, schema.BadRequest("event has %d patterns, but the limit is %d", len(words), maxPatterns)
 	}
 
 	patterns := make([]bus.Pattern, len(words))

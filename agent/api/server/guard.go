@@ -23,7 +23,7 @@ func (h *handler) guard(r *http.Request) (proven bool, err error) {
 	}
 
 	if !proven && !h.isOpen(r.URL.Path) {
-		return false, &schema.Error{Code: schema.CodeUnauthorized, Message: "the token is missing or wrong; send the token of this agent in one header, Authorization: Bearer TOKEN", Status: http.StatusUnauthorized}
+		return false, &schema.Error{Code: schema.CodeUnauthorized, Message: "the token is missing or wrong; hint: send this agent's token in a single header, Authorization: Bearer TOKEN", Status: http.StatusUnauthorized}
 	}
 	return proven, nil
 }
@@ -32,10 +32,10 @@ func (h *handler) guard(r *http.Request) (proven bool, err error) {
 func (h *handler) checkOrigin(r *http.Request) error {
 	// No browser sends the form for proxies or "*" here.
 	if r.RequestURI != "" && r.RequestURI[0] != '/' {
-		return &schema.Error{Code: schema.CodeBadHost, Message: fmt.Sprintf("the request is for %.80q; want a path, because the agent is not a proxy", r.RequestURI), Status: http.StatusMisdirectedRequest}
+		return &schema.Error{Code: schema.CodeBadHost, Message: fmt.Sprintf("invalid request target %.80q: expected a path, because the agent is not a proxy", r.RequestURI), Status: http.StatusMisdirectedRequest}
 	}
 	if len(h.o.Hosts) > 0 && !slices.Contains(h.o.Hosts, r.Host) {
-		return &schema.Error{Code: schema.CodeBadHost, Message: fmt.Sprintf("the Host is %.80q; want %s", r.Host, strings.Join(h.o.Hosts, " or ")), Status: http.StatusMisdirectedRequest}
+		return &schema.Error{Code: schema.CodeBadHost, Message: fmt.Sprintf("invalid Host %.80q: expected %s", r.Host, strings.Join(h.o.Hosts, " or ")), Status: http.StatusMisdirectedRequest}
 	}
 
 	// Without Hosts the request came over a unix socket, which no browser uses.
@@ -59,7 +59,7 @@ func (h *handler) checkOrigin(r *http.Request) error {
 }
 
 func crossSite(whose string) error {
-	return &schema.Error{Code: schema.CodeBadOrigin, Message: "pages " + whose + " may not use the agent", Status: http.StatusForbidden}
+	return &schema.Error{Code: schema.CodeBadOrigin, Message: "pages " + whose + " can't use the agent", Status: http.StatusForbidden}
 }
 
 // hasToken reports whether the client has sent the token, once and in the Authorization header. Pages

@@ -291,7 +291,7 @@ func newMux(routes []route, rest http.Handler) http.Handler {
 
 	// A second check behind the guard, for browser requests that change something.
 	p := http.NewCrossOriginProtection()
-	p.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, crossSite("of another site")) }))
+	p.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, crossSite("from another site")) }))
 	return p.Handler(mux)
 }
 
@@ -300,7 +300,7 @@ func badMethod(w http.ResponseWriter, r *http.Request, methods map[string]route)
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
 	return &schema.Error{
 		Code:         schema.CodeBadMethod,
-		Message:      fmt.Sprintf("the method is %.80q; want %s", r.Method, strings.Join(allowed, " or ")),
+		Message:      fmt.Sprintf("the method is %.80q, expected %s", r.Method, strings.Join(allowed, " or ")),
 		Status:       http.StatusMethodNotAllowed,
 		UnknownRoute: true,
 	}
@@ -309,7 +309,7 @@ func badMethod(w http.ResponseWriter, r *http.Request, methods map[string]route)
 func notFound(r *http.Request) error {
 	return &schema.Error{
 		Code:         schema.CodeNotFound,
-		Message:      "there is nothing at " + strconv.Quote(r.URL.Path) + "; GET /v1/openapi.json lists the routes",
+		Message:      "there is nothing at " + strconv.Quote(r.URL.Path) + "; hint: list the routes with GET /v1/openapi.json",
 		Status:       http.StatusNotFound,
 		UnknownRoute: true,
 	}
@@ -347,21 +347,21 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func checkQuery(r *http.Request, names []string) error {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return schema.BadRequest("the query cannot be read: %v", err)
+		return schema.BadRequest("invalid query string: %v", err)
 	}
 
 	for name, values := range q {
 		if !slices.Contains(names, name) {
 			if len(names) == 0 {
-				return schema.RejectParameter(name, "this route has no parameters")
+				return schema.RejectParameter(name, "note: this route has no parameters")
 			}
-			return schema.RejectParameter(name, "want "+strings.Join(names, ", "))
+			return schema.RejectParameter(name, "hint: use "+strings.Join(names, ", "))
 		}
 		if len(values) > 1 {
-			return schema.BadRequest("the parameter %s occurs %d times; want it once", name, len(values))
+			return schema.BadRequest("the parameter %s is given %d times, expected once", name, len(values))
 		}
 		if slices.Contains(switches, name) && !slices.Contains([]string{"", "0", "1", "false", "true"}, values[0]) {
-			return schema.BadRequest("%s is %.80q; want 1 or 0", name, values[0])
+			return schema.BadRequest("invalid %s %.80q: expected 1 or 0", name, values[0])
 		}
 	}
 	return nil
@@ -394,7 +394,7 @@ func (h *handler) readyz(w http.ResponseWriter, r *http.Request) error {
 	return h.healthz(w, r)
 }
 
-var errNotUp = &schema.Error{Code: schema.CodeStarting, Message: "the agent is not up: it is starting, or shutting down", Status: http.StatusServiceUnavailable}
+var errNotUp = &schema.Error{Code: schema.CodeStarting, Message: "the agent is starting or shutting down", Status: http.StatusServiceUnavailable}
 
 func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) error {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

@@ -155,7 +155,7 @@ func TestOriginalTaskObjects(t *testing.T) {
 	if len(dry.Workers) != 2 || dry.Error == nil || dry.Error.Code != "no_match" || !strings.Contains(dry.Workers[0].Why, "kind js") {
 		t.Errorf("a function = %+v, want that it is a task of kind js, which no worker here runs", dry)
 	}
-	post(`{"task":{"type":"file","fileName":"x.js"}}`).refused(400, "bad_task", "want an absolute path")
+	post(`{"task":{"type":"file","fileName":"x.js"}}`).refused(400, "bad_task", "expected an absolute path")
 	post(`{"task":{"type":"wasm"}}`).refused(400, "bad_task", "want file, github or function")
 	post(`{"task":{"type":"function","func":"x"},"targte":{}}`).refused(400, "bad_request", "targte")
 }
@@ -178,7 +178,7 @@ func TestRunOfSeveralTasks(t *testing.T) {
 			t.Errorf("task %d is %+v; want exit status 3", i, st)
 		}
 	}
-	ask(t, h, "GET", "/v1/tasks/"+s.Run.String()+"/output", "").refused(400, "bad_request", "a job of 2 tasks", s.Tasks[0].ID.String())
+	ask(t, h, "GET", "/v1/tasks/"+s.Run.String()+"/output", "").refused(400, "bad_request", "has 2 tasks", s.Tasks[0].ID.String())
 }
 
 func TestBinaryOutput(t *testing.T) {
@@ -545,7 +545,7 @@ func TestPathsAndMethods(t *testing.T) {
 		{"PATCH", "/v1/available", "PUT"}, {"TRACE", "/v1/members", "GET"}, {"OPTIONS", "/v1/tasks", "GET, POST"}, {"POST", "/v1/blobs", "PUT"}, {"HEAD", "/v1/events", "GET, POST"},
 	} {
 		a := ask(t, h, c.method, c.path, "")
-		a.refused(405, "bad_method", "want")
+		a.refused(405, "bad_method", "expected")
 		if got := a.Header().Get("Allow"); got != c.allow {
 			t.Errorf("%s %s: Allow is %q, want %q", c.method, c.path, got, c.allow)
 		}

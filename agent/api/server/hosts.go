@@ -26,7 +26,7 @@ func (h *handler) changeHosts(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if len(req.On) == 0 {
-		return schema.BadRequest("on is missing; want the names of the hosts")
+		return schema.BadRequest("on is missing: expected a list of host names")
 	}
 	if err := req.Change.Check(); err != nil {
 		return err

@@ -30,9 +30,9 @@ func TestBadBodies(t *testing.T) {
 		{"a list", `[]`, "bad_request", []string{"the body", "a list", "an object"}},
 		{"null", `null`, "bad_task", []string{"task.kind"}},
 		{"a word", `nul`, "bad_request", []string{"not JSON"}},
-		{"two values", `{` + cmd + `} {}`, "bad_request", []string{"one value"}},
-		{"something after it", `{` + cmd + `}x`, "bad_request", []string{"one value"}},
-		{"a NUL after it", `{` + cmd + "}\x00", "bad_request", []string{"one value"}},
+		{"two values", `{` + cmd + `} {}`, "bad_request", []string{"extra data after its JSON value"}},
+		{"something after it", `{` + cmd + `}x`, "bad_request", []string{"extra data after its JSON value"}},
+		{"a NUL after it", `{` + cmd + "}\x00", "bad_request", []string{"extra data after its JSON value"}},
 		{"BOM", "\ufeff{" + cmd + `}`, "bad_request", []string{"not JSON"}},
 		{"not UTF-8", `{"task":{"kind":"command","argv":["` + "\xff" + `"]}}`, "bad_request", []string{"UTF-8"}},
 		{"a control character", `{"task":{"kind":"` + "\x01" + `"}}`, "bad_request", []string{"not JSON"}},
@@ -55,7 +55,7 @@ func TestBadBodies(t *testing.T) {
 		{"negative mode", `{"task":{"kind":"command","argv":["x"],"inputs":[{"name":"a","mode":-1}]}}`, "bad_request", []string{"mode", "whole number"}},
 		{"1e999", `{` + cmd + `,"options":{"timeout_seconds":1e999}}`, "bad_request", []string{"options.timeout_seconds", "a number"}},
 		{"NaN", `{` + cmd + `,"options":{"timeout_seconds":NaN}}`, "bad_request", []string{"not JSON"}},
-		{"negative timeout", `{` + cmd + `,"options":{"timeout_seconds":-0.5}}`, "bad_options", []string{"timeout_seconds", "-0.5", "want 0"}},
+		{"negative timeout", `{` + cmd + `,"options":{"timeout_seconds":-0.5}}`, "bad_options", []string{"timeout_seconds", "-0.5", "expected 0"}},
 		{"huge timeout", `{` + cmd + `,"options":{"timeout_seconds":1e300}}`, "bad_options", []string{"timeout_seconds"}},
 		{"2^63 as timeout", `{` + cmd + `,"options":{"timeout_seconds":9223372036854775808}}`, "bad_options", []string{"timeout_seconds"}},
 		{"negative wait", `{` + cmd + `,"options":{"wait_workers_seconds":-1}}`, "bad_options", []string{"wait_workers_seconds"}},
@@ -160,7 +160,7 @@ func TestInvalidTimes(t *testing.T) {
 func TestInvalidJSONResult(t *testing.T) {
 	r := tasks.Result{State: tasks.StateDone}
 	r.Value, r.Encoding = []byte(`{"a":`), tasks.JSON
-	if s := schema.StatusOf(&r); s.Result != nil || !strings.Contains(s.Error, "cannot be shown") {
+	if s := schema.StatusOf(&r); s.Result != nil || !strings.Contains(s.Error, "can't show the result") {
 		t.Errorf("status = %+v; want no result, and an error that says why", s)
 	}
 	r.Value, r.Encoding = []byte{0xc1}, tasks.Msgpack

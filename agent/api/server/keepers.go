@@ -26,7 +26,7 @@ func (h *handler) keep(r *http.Request, req schema.KeepRequest) (any, error) {
 	case h.o.Keeping == nil:
 		return nil, notFound(r)
 	case req.None && req.Recover, hosts == (req.None || req.Recover):
-		return nil, schema.BadRequest("want exactly one of hosts, none and recover")
+		return nil, schema.BadRequest("expected exactly one of hosts, none and recover")
 	}
 
 	if err := h.o.Keeping.Keep(r.Context(), req); err != nil {

@@ -45,7 +45,7 @@ func readFilter(q url.Values) (f jobs.Filter, err error) {
 	if v := q.Get("limit"); v != "" {
 		f.Limit, err = strconv.Atoi(v)
 		if err != nil || f.Limit < 1 || f.Limit > jobs.MaxListed {
-			return f, schema.BadRequest("limit is %.80q; want 1 to %d", v, jobs.MaxListed)
+			return f, schema.BadRequest("invalid limit %.80q: expected 1 to %d", v, jobs.MaxListed)
 		}
 	}
 
@@ -64,7 +64,7 @@ func (h *handler) readTaskFilter(r *http.Request) (f jobs.TaskFilter, err error)
 		known := []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
 		for word := range strings.SplitSeq(v, ",") {
 			if !slices.Contains(known, tasks.State(word)) {
-				return f, schema.BadRequest("state has %.80q; want some of queued, running, done, failed, cancelled, lost", word)
+				return f, schema.BadRequest("invalid state %.80q: expected any of queued, running, done, failed, cancelled, lost", word)
 			}
 			f.States = append(f.States, tasks.State(word))
 		}
@@ -82,7 +82,7 @@ func (h *handler) readTaskFilter(r *http.Request) (f jobs.TaskFilter, err error)
 	}
 	if v := q.Get("before"); v != "" {
 		if !f.Newest || q.Has("after") {
-			return f, schema.BadRequest("before goes with newest=1, and not with after")
+			return f, schema.BadRequest("before requires newest=1, and can't be used with after")
 		}
 		f.Before, err = h.jobs.FindID(r.Context(), v)
 	}

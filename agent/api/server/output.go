@@ -64,7 +64,7 @@ func readOutputOptions(q url.Values) (o jobs.OutputOptions, err error) {
 	case "stderr":
 		o.Stderr = true
 	default:
-		return o, schema.BadRequest("stream is %.80q; want stdout or stderr", v)
+		return o, schema.BadRequest("invalid stream %.80q: expected stdout or stderr", v)
 	}
 
 	o.Follow = isOn(q, "follow", false)
@@ -82,11 +82,11 @@ func readAttempt(q url.Values) (uint32, error) {
 	n, err := strconv.ParseUint(text, 10, 32)
 	switch {
 	case err != nil || n == 0:
-		return 0, schema.BadRequest("attempt is %.80q; want the number of an attempt, from 1", text)
+		return 0, schema.BadRequest("invalid attempt %.80q: expected a number, starting at 1", text)
 	case isOn(q, "follow", false):
-		return 0, schema.BadRequest("attempt and follow exclude each other; the answer has the output so far")
+		return 0, schema.BadRequest("attempt and follow can't be used together; note: attempt returns the output so far")
 	case !isOn(q, "output", true):
-		return 0, schema.BadRequest("attempt and output=0 exclude each other; the answer has only output")
+		return 0, schema.BadRequest("attempt and output=0 can't be used together; note: attempt returns only output")
 	}
 	return uint32(n), nil
 }

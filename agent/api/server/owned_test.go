@@ -64,8 +64,8 @@ func TestRunEventOptions(t *testing.T) {
 	if types, out := events(t, ask(t, h, "GET", path+"?follow=0", "")); types != "submitted started output output result" || out != "holding\nindeed\n" {
 		t.Errorf("the events of an ended task are %s, with the output %q", types, out)
 	}
-	ask(t, h, "GET", path+"?follow=2", "").refused(400, "bad_request", "follow", "want 1 or 0")
-	ask(t, h, "GET", path+"?output=x", "").refused(400, "bad_request", "output", "want 1 or 0")
+	ask(t, h, "GET", path+"?follow=2", "").refused(400, "bad_request", "follow", "expected 1 or 0")
+	ask(t, h, "GET", path+"?output=x", "").refused(400, "bad_request", "output", "expected 1 or 0")
 }
 
 // owned are the requests about one task or run, with ID in place of the id.

@@ -71,14 +71,14 @@ func (c *Codes) take(r *http.Request, code string, download bool) (offer, error)
 		if download {
 			remedy = "choose the file on the page again"
 		}
-		return o, &schema.Error{Code: schema.CodeUnauthorized, Message: "the code is not known, was used, or is older than a minute; " + remedy, Status: http.StatusUnauthorized}
+		return o, &schema.Error{Code: schema.CodeUnauthorized, Message: "the code is unknown, already used or more than a minute old; hint: " + remedy, Status: http.StatusUnauthorized}
 	}
 
 	if o.User == nil {
 		return o, nil
 	}
 	if u, err := peerUser(r); err != nil || u != *o.User {
-		return o, &schema.Error{Code: schema.CodeUnauthorized, Message: "the code is for another user; open the address that scagent ui prints", Status: http.StatusUnauthorized}
+		return o, &schema.Error{Code: schema.CodeUnauthorized, Message: "the code belongs to another user; hint: run scagent ui, and open the address that it prints", Status: http.StatusUnauthorized}
 	}
 	return o, nil
 }

@@ -42,13 +42,13 @@ func TestCodeIsValidOnce(t *testing.T) {
 		if exchange(t, h, first).into(&got); got.Token != ownToken {
 			t.Errorf("the token is %q, want the agent's", got.Token)
 		}
-		exchange(t, h, first).refused(401, "unauthorized", "was used", "scagent ui")
+		exchange(t, h, first).refused(401, "unauthorized", "already used", "scagent ui")
 		exchange(t, h, "").refused(401, "unauthorized")
 		exchange(t, h, ownToken).refused(401, "unauthorized")
 		time.Sleep(59 * time.Second)
 		exchange(t, h, second).into(&got)
 		time.Sleep(time.Second)
-		exchange(t, h, old).refused(401, "unauthorized", "older than a minute")
+		exchange(t, h, old).refused(401, "unauthorized", "more than a minute old")
 		if refused != 4 {
 			t.Errorf("%d requests were counted as refused, want 4", refused)
 		}

@@ -12,7 +12,7 @@ func (h *handler) remove(r *http.Request, req schema.RemoveRequest) (any, error)
 		return nil, notFound(r)
 	}
 	if len(req.Hosts) == 0 {
-		return nil, schema.BadRequest("hosts is missing; want the names or the ids of the members to shut out")
+		return nil, schema.BadRequest("hosts is missing: expected the names or IDs of the members to remove")
 	}
 	return h.o.Remove(r.Context(), req)
 }

@@ -48,10 +48,10 @@ func TestRetry(t *testing.T) {
 		t.Errorf("the new run is %v with %+v; want one task on w2", s, rs)
 	}
 	r.s.Task.Stdin = &tasks.Content{Blob: strings.Repeat("0", 64)}
-	ask(t, h, "POST", path, "").refused(400, "unknown_blob", "does not have (any more)")
+	ask(t, h, "POST", path, "").refused(400, "unknown_blob", "no longer stored")
 	r.s.Task.Stdin, r.s.Task.StdinStream = nil, strings.Repeat("0", 64) // nobody would send it
-	ask(t, h, "POST", path+"?dry_run=1", "").refused(409, "not_repeatable", "standard input was not kept")
-	ask(t, h, "POST", "/v1/tasks/"+tasks.ID{1}.String()+"/retry", "").refused(404, "unknown_task", "repeat it there")
+	ask(t, h, "POST", path+"?dry_run=1", "").refused(409, "not_repeatable", "standard input wasn't saved")
+	ask(t, h, "POST", "/v1/tasks/"+tasks.ID{1}.String()+"/retry", "").refused(404, "unknown_task", "retry it on that host")
 	ask(t, h, "POST", path, `{"options":{"timeout_seconds":-1}}`).refused(400, "bad_options", "timeout_seconds")
 	// A master without a journal keeps no submissions.
 	ask(t, server.NewHandler(r.Backend, server.Options{}), "POST", path, "").refused(409, "not_repeatable", "map -resume-failed")
@@ -72,7 +72,7 @@ func TestListBefore(t *testing.T) {
 		t.Errorf("the 2 before the fourth are %+v, want the second and the third", page)
 	}
 	for _, q := range []string{"before=" + ids[3].String(), "newest=1&after=" + ids[0].String() + "&before=" + ids[3].String()} {
-		ask(t, h, "GET", "/v1/tasks?"+q, "").refused(400, "bad_request", "before goes with newest=1")
+		ask(t, h, "GET", "/v1/tasks?"+q, "").refused(400, "bad_request", "before requires newest=1")
 	}
 	ask(t, h, "GET", "/v1/tasks?newest=1&before=x", "").refused(400, "bad_id")
 }

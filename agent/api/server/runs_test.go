@@ -71,7 +71,7 @@ func TestShortID(t *testing.T) {
 			t.Errorf("cancel %s: %s", ending, a.Body)
 		}
 	}
-	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusNotFound, schema.CodeUnknownTask, `ends in "aaaa"`)
+	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusNotFound, schema.CodeUnknownTask, `no job matches "aaaa"`)
 	ask(t, h, "GET", "/v1/tasks/aaa", "").refused(http.StatusBadRequest, schema.CodeBadID, "the last 4")
 	ask(t, h, "GET", "/v1/tasks?after=aaaa", "").refused(http.StatusNotFound, schema.CodeUnknownTask)
 }
@@ -85,14 +85,14 @@ func (twins) FindID(tasks.Ending) ([]tasks.ID, error) {
 
 func TestAmbiguousShortID(t *testing.T) {
 	h := server.NewHandler(twins{apitest.New(t, run)}, server.Options{})
-	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusConflict, schema.CodeSeveralIDs, tasks.ID{1, 15: 8}.String(), tasks.ID{2, 15: 8}.String(), "more letters")
+	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusConflict, schema.CodeSeveralIDs, tasks.ID{1, 15: 8}.String(), tasks.ID{2, 15: 8}.String(), "use one of")
 }
 
 func TestErrorNamesOwner(t *testing.T) {
 	b := apitest.New(t, run)
 	id := tasks.ID{1, 2, 3}
 	b.Pool = append(b.Pool, schema.Member{ID: id.String(), Name: "n7"})
-	ask(t, server.NewHandler(b, server.Options{}), "GET", "/v1/tasks/"+id.String(), "").refused(http.StatusNotFound, schema.CodeUnknownTask, "the agent of node n7")
+	ask(t, server.NewHandler(b, server.Options{}), "GET", "/v1/tasks/"+id.String(), "").refused(http.StatusNotFound, schema.CodeUnknownTask, "no job on n7 matches")
 }
 
 func TestOpenTaskHasItsTimeLimit(t *testing.T) {

@@ -19,7 +19,7 @@ func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
 	var large *http.MaxBytesError
 	tooLarge := errors.As(err, &large) || (err == nil && req.Data.Len() > schema.MaxEventDataBytes)
 	if tooLarge {
-		return &schema.Error{Code: schema.CodeTooLarge, Message: "the data of an event is larger than 1 MiB; send large contents as inputs of a task", Status: http.StatusRequestEntityTooLarge}
+		return &schema.Error{Code: schema.CodeTooLarge, Message: "the event's data is larger than 1 MiB; hint: upload large files as task inputs instead", Status: http.StatusRequestEntityTooLarge}
 	}
 	if err != nil {
 		return err
@@ -47,9 +47,9 @@ func checkSendRequest(r *schema.SendRequest) error {
 
 	switch s := r.TimeoutSeconds; {
 	case s != 0 && !r.Request:
-		return schema.BadRequest("timeout_seconds is %v without request; only a request waits for replies", s)
+		return schema.BadRequest("timeout_seconds %v requires request, because only a request waits for replies", s)
 	case s < 0 || s > schema.MaxReplySeconds:
-		return schema.BadRequest("timeout_seconds is %v; want at most %d, or 0 for %d", s, schema.MaxReplySeconds, schema.DefaultReplySeconds)
+		return schema.BadRequest("invalid timeout_seconds %v: expected at most %d, or 0 for %d", s, schema.MaxReplySeconds, schema.DefaultReplySeconds)
 	case s == 0 && r.Request:
 		r.TimeoutSeconds = schema.DefaultReplySeconds
 	}
@@ -70,7 +70,7 @@ func (h *handler) requestEvent(w http.ResponseWriter, r *http.Request, req schem
 		var invalid *json.MarshalerError
 		if errors.As(err, &invalid) {
 			// A reply that JSON cannot express, such as a NaN from a Go program, fails only its own line.
-			err = e.Encode(schema.Reply{ID: reply.ID, Name: reply.Name, Error: "its reply cannot be written as JSON: " + tasks.Clean(invalid.Err.Error())})
+			err = e.Encode(schema.Reply{ID: reply.ID, Name: reply.Name, Error: "its reply can't be encoded as JSON: " + tasks.Clean(invalid.Err.Error())})
 		}
 		if err != nil {
 			return err

@@ -101,9 +101,9 @@ func TestInvalidEvents(t *testing.T) {
 		{`{"event":"a","target":{"on":["x"],"all":true}}`, 400, target, []string{"all excludes on"}},
 		{`{"event":"a","target":{"on":[""]}}`, 400, target, []string{"empty name"}},
 		{`{"event":"a","target":{"where":"data.x =="}}`, 400, target, []string{"where:"}},
-		{`{"event":"a","timeout_seconds":5}`, 400, bad, []string{"timeout_seconds", "without request"}},
-		{`{"event":"a","request":true,"timeout_seconds":-1}`, 400, bad, []string{"timeout_seconds is -1; want at most 3600"}},
-		{`{"event":"a","request":true,"timeout_seconds":3601}`, 400, bad, []string{"timeout_seconds is 3601"}},
+		{`{"event":"a","timeout_seconds":5}`, 400, bad, []string{"timeout_seconds", "requires request"}},
+		{`{"event":"a","request":true,"timeout_seconds":-1}`, 400, bad, []string{"invalid timeout_seconds -1: expected at most 3600"}},
+		{`{"event":"a","request":true,"timeout_seconds":3601}`, 400, bad, []string{"invalid timeout_seconds 3601"}},
 		{`{"event":"a","request":1}`, 400, bad, []string{"request is a number; want true or false"}},
 		{`{"event":"a","data":"` + strings.Repeat("x", schema.MaxEventDataBytes) + `"}`, 413, "too_large", []string{"1 MiB"}},
 		{`{"event":"a","data":"` + strings.Repeat("x", 2<<20) + `"}`, 413, "too_large", []string{"1 MiB"}},
@@ -146,7 +146,7 @@ func TestRepliesAreLines(t *testing.T) {
 			`{"id":"1","name":"n1","data":{"load":3}}` + "\n" + `{"id":"2","name":"n2","error":"it does not answer"}` + "\n" + `{"id":"3","name":"n3"}` + "\n"},
 		{"from nobody", nil, ""},
 		{"that JSON cannot say", []schema.Reply{{ID: "1", Name: "n1", Data: text(math.NaN())}, {ID: "2", Name: "n2", Data: text("ok")}},
-			`{"id":"1","name":"n1","error":"its reply cannot be written as JSON: json: unsupported value: NaN"}` + "\n" + `{"id":"2","name":"n2","data":"ok"}` + "\n"},
+			`{"id":"1","name":"n1","error":"its reply can't be encoded as JSON: json: unsupported value: NaN"}` + "\n" + `{"id":"2","name":"n2","data":"ok"}` + "\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b.OnRequest = func(_ context.Context, r schema.SendRequest, reply func(schema.Reply) error) error {

@@ -61,7 +61,7 @@ func TestStoredEventsAreNotCollectedInMemory(t *testing.T) {
 func TestOutputOfEmptyRunIsRefused(t *testing.T) {
 	b := apitest.NewDurable(t, run)
 	h := server.NewHandler(b, server.Options{})
-	ask(t, h, "GET", "/v1/tasks/"+handOver(t, b, h, 0)+"/output", "").refused(http.StatusBadRequest, schema.CodeBadRequest, "a job of 0 tasks")
+	ask(t, h, "GET", "/v1/tasks/"+handOver(t, b, h, 0)+"/output", "").refused(http.StatusBadRequest, schema.CodeBadRequest, "is a job, not a task")
 }
 
 // lostClient is the rest of a body whose connection breaks. A server then ends the context of the request.

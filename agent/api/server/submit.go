@@ -13,7 +13,7 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	follow := isOn(q, "follow", false)
 	dry := isOn(q, "dry_run", false)
 	if follow && dry {
-		return schema.BadRequest("follow and dry_run exclude each other; a dry run starts nothing")
+		return schema.BadRequest("follow and dry_run can't be used together, because a dry run starts nothing")
 	}
 
 	s, err := h.readSubmission(w, r)
@@ -45,7 +45,7 @@ func (h *handler) readSubmission(w http.ResponseWriter, r *http.Request) (s jobs
 
 	if v := r.Header.Get(schema.WaitHeader); v != "" {
 		if s.Wait, err = time.ParseDuration(v); err != nil || s.Wait <= 0 {
-			return s, schema.BadRequest("the header %s is %.80q; want a duration above 0, such as 500ms", schema.WaitHeader, v)
+			return s, schema.BadRequest("invalid %s header %.80q: expected a positive duration such as 500ms", schema.WaitHeader, v)
 		}
 	}
 

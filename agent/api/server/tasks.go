@@ -73,7 +73,7 @@ func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 
 	if req.Queued {
 		if req.Reason != "" {
-			return schema.BadRequest("reason and queued exclude each other; queued stops no running task")
+			return schema.BadRequest("reason and queued can't be used together, because queued doesn't stop running tasks")
 		}
 		dropped, err := h.jobs.Drop(r.Context(), refOf(r, id))
 		return answer(w, dropped, err)
@@ -82,7 +82,7 @@ func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	reasons := []tasks.StopReason{tasks.StopCancel, tasks.StopInterrupt, tasks.StopKill}
 	i := slices.IndexFunc(reasons, func(s tasks.StopReason) bool { return s.String() == cmp.Or(req.Reason, "cancel") })
 	if i < 0 {
-		return schema.BadRequest("reason is %.80q; want cancel, interrupt or kill", req.Reason)
+		return schema.BadRequest("invalid reason %.80q: expected cancel, interrupt or kill", req.Reason)
 	}
 
 	cancel := h.jobs.Cancel

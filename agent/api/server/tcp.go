@@ -28,7 +28,7 @@ func ListenTCP(ctx context.Context, addr netip.AddrPort) (net.Listener, error) {
 func Listen(ctx context.Context, network, addr string, conns int) (net.Listener, error) {
 	l, err := (&net.ListenConfig{}).Listen(ctx, network, addr)
 	if errno.Is(err, syscall.EADDRINUSE) {
-		return nil, fmt.Errorf("%s is taken; give another port, or 0 for any free one", addr)
+		return nil, fmt.Errorf("%s is already in use; hint: choose another port, or 0 for any free port", addr)
 	}
 	if err != nil {
 		return nil, err

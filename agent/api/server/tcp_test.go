@@ -63,7 +63,7 @@ func TestListenTCP(t *testing.T) {
 	if !addr.Addr().IsLoopback() || addr.Port() == 0 {
 		t.Errorf("port 0 is bound to %s, want a free port of 127.0.0.1", addr)
 	}
-	if _, err := server.ListenTCP(t.Context(), addr); err == nil || !strings.Contains(err.Error(), addr.String()+" is taken; give another port") {
+	if _, err := server.ListenTCP(t.Context(), addr); err == nil || !strings.Contains(err.Error(), addr.String()+" is already in use; hint: choose another port") {
 		t.Errorf("ListenTCP of a taken port = %v; want that it is taken, and what to do", err)
 	}
 	if probe, err := net.Listen("tcp6", "[::1]:0"); err == nil { // the host has IPv6
