@@ -34,11 +34,11 @@ const (
 const (
 	reasonRecovered = "another keeper was recovered without it"
 	reasonDamaged   = "it is damaged"
-	reasonSalvaged  = "it was salvaged, and may lack jobs"
-	reasonBackup    = "it comes from a backup, and may lack later jobs"
-	reasonRestored  = "it is older than it was, as after a restore from a backup"
-	reasonMissedEnd = "the keepers have ended since it was last used"
-	reasonReplaced  = "the keepers have replaced it since it was last used"
+	reasonSalvaged  = "it was salvaged, so jobs may be missing"
+	reasonBackup    = "it came from a backup, so newer jobs may be missing"
+	reasonRestored  = "it went back to an earlier state, as if restored from a backup"
+	reasonMissedEnd = "the pool stopped using these keepers after it was last used"
+	reasonReplaced  = "the keepers replaced it after it was last used"
 	reasonNoState   = "it has files but no records"
 )
 
@@ -68,7 +68,7 @@ func (k *Keeper) setAside(reason string) error {
 	}
 	k.fault.Store(nil)
 	k.cfg.Announce(false)
-	k.log().Warn(fmt.Sprintf("keeper: this host has set its copy of the jobs aside, because %s; to read its jobs, see: scagent help keep", reason),
+	k.log().Warn(fmt.Sprintf("keeper: set this host's copy of the jobs aside, because %s (to read the jobs, see: scagent help keep)", reason),
 		logs.Quoted("dir", dir))
 
 	if err := fsutil.SyncDir(dir); err != nil {
@@ -116,7 +116,7 @@ func (k *Keeper) makeWay(epoch uint64) error {
 		return k.setAside(reasonReplaced)
 	}
 
-	k.log().Info("keeper: this host removes its copy of the jobs, because the other keepers have them")
+	k.log().Info("keeper: deleting this host's copy of the jobs, because the other keepers have them")
 	return k.remove()
 }
 
@@ -137,7 +137,7 @@ func (k *Keeper) prepareAside() (func(*storage) error, error) {
 		return nil, nil
 	}
 	if note.Cluster == k.cfg.Cluster {
-		return nil, errors.New("this copy of the jobs was set aside, and would displace the keepers of its cluster; start the agent with another -cluster")
+		return nil, errors.New("this copy of the jobs was set aside, and would displace its cluster's keepers; hint: start the agent with another -cluster")
 	}
 
 	return func(s *storage) error {

@@ -120,7 +120,7 @@ func TestDamagedCopyIsSetAsideOnlyWithMajority(t *testing.T) {
 		c.hosts[1].start()
 		time.Sleep(10 * time.Second)
 		damaged.wantAside()
-		wantError(t, errors.New(c.report().Problem), "keeper k1 cannot be used", "damaged", "keep -recover")
+		wantError(t, errors.New(c.report().Problem), "keeper k1 is unusable", "damaged", "keep -recover")
 		wantError(t, damaged.process.Load().Recover(t.Context()), "damaged")
 
 		c.startAll()

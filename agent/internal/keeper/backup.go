@@ -36,7 +36,7 @@ type Backup struct {
 // the Blobs.
 func (k *Keeper) BeginBackup(ctx context.Context, dir string, marks ...journal.Record) (*Backup, error) {
 	if f := k.fault.Load(); f != nil {
-		return nil, fmt.Errorf("its copy of the pool's jobs cannot be used: %s; see: scagent keep", f.describe())
+		return nil, fmt.Errorf("its copy of the pool's jobs is unusable: %s; hint: check the keepers with: scagent keep", f.describe())
 	}
 
 	r := k.replica.Load()
@@ -56,7 +56,7 @@ func (k *Keeper) BeginBackup(ctx context.Context, dir string, marks ...journal.R
 func (k *Keeper) checkNoKeeper() error {
 	var s status
 	if k.describeCopy(&s); s.HasCopy {
-		return errors.New("its copy of the pool's jobs is not open; see: scagent keep")
+		return errors.New("its copy of the pool's jobs isn't open; hint: check the keepers with: scagent keep")
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (b *Backup) copyRecords(ctx context.Context, dir string, marks []journal.Re
 // Err returns an error if the backup may lack files.
 func (b *Backup) Err() error {
 	if cause := context.Cause(b.r.ctx); cause != nil {
-		return fmt.Errorf("this keeper has stopped meanwhile: %w", cause)
+		return fmt.Errorf("this keeper stopped during the backup: %w", cause)
 	}
 	return b.Blobs.Err()
 }
@@ -122,7 +122,7 @@ func (r *replica) catchUp(ctx context.Context) error {
 }
 
 func errBehind(lacks string) error {
-	return fmt.Errorf("this keeper lacks %s of the pool's jobs; back up another keeper, or try again later, see: scagent keep", lacks)
+	return fmt.Errorf("this keeper is missing %s of the pool's jobs; hint: back up another keeper, or wait until it is up to date in: scagent keep", lacks)
 }
 
 // checkNoNewerCopy returns an error if a keeper answers whose replica is in use, and so newer than a backup.
@@ -131,7 +131,7 @@ func (k *Keeper) checkNoNewerCopy(ctx context.Context) error {
 	for _, h := range hosts {
 		s := v.statuses[h.Node]
 		if s.err == nil && s.Last > 0 && s.Failure == "" {
-			return fmt.Errorf("%s has a newer copy than this backup; run this there, or stop its agent if you want the backup", k.nameOf(h))
+			return fmt.Errorf("%s has a newer copy than this backup; hint: run this command on that host, or stop its agent to use the backup", k.nameOf(h))
 		}
 	}
 	return nil

@@ -94,9 +94,9 @@ func eachRecord(j journal.Reader, f func(journal.Record) error) (err error) {
 func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reader) error {
 	switch s := r.node.BasicStatus(); {
 	case m.Snapshot == nil || m.To != r.ID:
-		return errors.New("want a snapshot for this keeper")
+		return errors.New("expected a snapshot for this keeper")
 	case m.Term < s.Term:
-		return errors.New("the sender no longer leads")
+		return errors.New("the sender is no longer the leader")
 	case m.Snapshot.Metadata.Index > s.Commit: // otherwise Raft ignores the snapshot
 		if err := r.readCopy(frames); err != nil {
 			return err

@@ -56,7 +56,7 @@ func (r *replica) download(node, hash string) error {
 	}
 
 	if last.err == nil {
-		r.log().Warn("keeper: this keeper has no room for a file, and fetches it when there is some", "blob", hash, "err", err)
+		r.log().Warn("keeper: not enough disk space for a file, will download it when there is", "blob", hash, "err", err)
 	}
 
 	f.mu.Lock()
@@ -81,7 +81,7 @@ func (r *replica) downloadWithin(node, hash string, room int64) error {
 
 	err := r.files.store.Pull(ctx, peers.Origin(node, Path+"files/"), hash, min(room, 1<<62))
 	if errors.Is(err, blob.ErrTooLarge) { // keepers of earlier versions ignore the header
-		return fmt.Errorf("%w: the file has more than the %d bytes for which there is room; free some space there", blob.ErrFull, room)
+		return fmt.Errorf("%w: the file is larger than the %d bytes available; hint: free some space on that host", blob.ErrFull, room)
 	}
 	return err
 }
@@ -92,7 +92,7 @@ func checkRoom(req *http.Request, size int64) error {
 	if err != nil || size <= room {
 		return nil
 	}
-	return fmt.Errorf("%w: the file has %d bytes, and there is room for %d; free some space there", blob.ErrFull, size, room)
+	return fmt.Errorf("%w: the file needs %d bytes, but only %d are available; hint: free some space on that host", blob.ErrFull, size, room)
 }
 
 // fileWithoutRoom returns why a missing file does not fit on the disk, or "" if there is no such file.

@@ -57,7 +57,7 @@ func (k *Keeper) retireEnded(r *replica, delay time.Duration, retire func() erro
 		sets := append(k.endedSets(), r.asEndedSet())
 		newest := sets[max(0, len(sets)-maxEndedSets):]
 		if err := home.WriteJSON(k.endedPath(), newest); err != nil {
-			k.log().Warn("keeper: the end of the keepers cannot be recorded for former keepers that are off", "err", err)
+			k.log().Warn("keeper: can't record that the pool has no keepers, so former keepers that are down may not find out", "err", err)
 		}
 
 		return retire()
@@ -66,7 +66,7 @@ func (k *Keeper) retireEnded(r *replica, delay time.Duration, retire func() erro
 
 // removeEnded deletes the replica of a keeper that has seen the end. The caller holds k.changing.
 func (k *Keeper) removeEnded() error {
-	k.log().Info("keeper: this host removes its copy of the jobs, because the pool has no keepers any more")
+	k.log().Info("keeper: deleting this host's copy of the jobs, because the pool no longer has keepers")
 	return k.remove()
 }
 

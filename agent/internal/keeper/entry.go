@@ -21,8 +21,8 @@ import (
 const format = 1
 
 var (
-	errNewerFormat = errors.New("the other keepers have a newer version of scagent; upgrade this host")
-	errBadEntry    = errors.New("an entry of the log is damaged")
+	errNewerFormat = errors.New("the other keepers have a newer scagent, so this host needs an upgrade")
+	errBadEntry    = errors.New("a log entry is damaged")
 )
 
 func appendRecord(b []byte, r journal.Record) []byte {
@@ -42,7 +42,7 @@ func decodeRecords(b []byte) (rs []journal.Record, err error) {
 		return nil, nil
 	}
 	if b[0] != format {
-		return nil, fmt.Errorf("%w: the format is %d, and this version reads %d", errNewerFormat, b[0], format)
+		return nil, fmt.Errorf("%w (they use format %d, and it reads format %d)", errNewerFormat, b[0], format)
 	}
 
 	const head = 1 + len(tasks.ID{})

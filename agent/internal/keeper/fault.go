@@ -63,7 +63,7 @@ func (k *Keeper) checkLost(f *fault) error {
 		return f.err
 	}
 	if !isSameDir(filepath.Dir(k.cfg.Dir), k.stateDir) { // the key of the node is gone too
-		return errors.New("its state directory is gone; restart its agent")
+		return errors.New("its state directory is gone; hint: restart its agent")
 	}
 	return k.ctx.Err()
 }
@@ -136,13 +136,16 @@ func (k *Keeper) describeCopy(s *status) {
 	case errors.Is(f.err, errRemoved):
 		s.Remedy = "restore the directory from a backup if you have one, and restart its agent"
 	case f.isRecoverable():
-		s.Remedy = "to go on with the jobs that it has, run scagent keep -recover on " + k.cfg.Self.Name
+		s.Remedy = "to continue with the jobs that it has, run scagent keep -recover on " + k.cfg.Self.Name
 	case s.Lost:
 		s.Remedy = "stop its agent, and restore a backup or run: scagent journal salvage " + tasks.QuoteWord(k.cfg.Dir)
 	default:
-		s.Remedy = "remove the cause, and restart its agent"
+		s.Remedy = "fix the cause, and restart its agent"
 	}
 }
+
+// withoutHints turns a message with hints into one line, for a table cell or a part of another message.
+var withoutHints = strings.NewReplacer("; hint: ", ", ", "; note: ", ", ", ";", ",")
 
 // faultProblem returns the problem of keepers without a leader if one has a fault, or "".
 func (v *view) faultProblem(hosts []Host) string {
@@ -151,7 +154,7 @@ func (v *view) faultProblem(hosts []Host) string {
 	for _, h := range hosts {
 		s := v.statuses[h.Node]
 		if s.Remedy != "" {
-			faults = append(faults, fmt.Sprintf("the copy of the keeper %s cannot be used: %s", h.Name, strings.ReplaceAll(s.Failure, ";", ",")))
+			faults = append(faults, fmt.Sprintf("the copy of the jobs on keeper %s is unusable: %s", h.Name, withoutHints.Replace(s.Failure)))
 			remedy = s.Remedy
 		}
 	}
@@ -162,5 +165,5 @@ func (v *view) faultProblem(hosts []Host) string {
 	if others := v.copiesOf(hosts).remedy(); others != "" { // a repaired copy may lack jobs
 		remedy = others
 	}
-	return strings.Join(faults, ", and ") + "; " + remedy
+	return strings.Join(faults, ", and ") + "; hint: " + remedy
 }

@@ -253,7 +253,7 @@ func (r *replica) fetchAll(ctx context.Context) {
 
 	if t := r.term.Load(); t != nil && answered {
 		for _, hash := range slices.DeleteFunc(missing, r.files.store.Has) {
-			r.log().Warn("keeper: no keeper has a file of a job", "blob", hash)
+			r.log().Warn("keeper: a job's file is missing from every keeper", "blob", hash)
 			t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash)})
 		}
 	}

@@ -41,6 +41,6 @@ func (v *view) fullProblem(hosts []Host) string {
 	if len(full) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the keepers accept no jobs, because %s %s %s; free at least %d MiB there",
+	return fmt.Sprintf("the keepers can't accept jobs, because %s %s %s; hint: free at least %d MiB there",
 		strings.Join(full, " and "), tasks.Plural(len(full), "lacks", "lack"), lacksSpace, minFreeBytes>>20)
 }

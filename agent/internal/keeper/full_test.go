@@ -15,7 +15,7 @@ func TestFullMajorityIsReportedAtOnceAndByName(t *testing.T) {
 		for _, h := range full {
 			h.free.Store(0)
 		}
-		wantError(t, errors.New(c.report().Problem), "accept no jobs", full[0].Name, full[1].Name)
+		wantError(t, errors.New(c.report().Problem), "can't accept jobs", full[0].Name, full[1].Name)
 
 		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 1<<20)
 		c.must(err)
@@ -30,6 +30,6 @@ func TestFullOnlyKeeperIsReportedAtOnce(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.keep(c.hosts...)
 		c.hosts[0].free.Store(0)
-		wantError(t, errors.New(c.report().Problem), "accept no jobs", "k1 lacks disk space")
+		wantError(t, errors.New(c.report().Problem), "can't accept jobs", "k1 lacks disk space")
 	})
 }

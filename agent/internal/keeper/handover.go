@@ -54,7 +54,7 @@ func (t *Term) handOver() bool {
 		return false
 	}
 
-	t.r.log().Warn("keeper: this keeper hands the lead over, because its disk lacks room",
+	t.r.log().Warn("keeper: handing over leadership, because this host is low on disk space",
 		logs.Quoted("to", next.Name), "free_bytes", own)
 	t.r.post(func() { t.r.node.TransferLeader(next.ID) })
 	return true

@@ -133,14 +133,14 @@ func (k *Keeper) Start() error {
 
 	k.setFault(err)
 	if errors.Is(err, errBackup) {
-		k.log().Warn("keeper: this host has a backup of the pool's jobs. It gets a new copy if the other keepers have a majority; " +
-			"if they are lost, run: scagent keep -recover")
+		k.log().Warn("keeper: this host's copy of the jobs is a backup, which the other keepers will replace if they have a majority " +
+			"(if they are lost, run: scagent keep -recover)")
 		return nil
 	}
 	if isLoss(err) {
-		return fmt.Errorf("keeper: %w; this host gets a new copy if the other keepers have a majority, see: scagent keep", err)
+		return fmt.Errorf("keeper: %w (the other keepers will replace this copy if they have a majority, see: scagent keep)", err)
 	}
-	return fmt.Errorf("keeper: %w; remove the cause, and restart the agent", err)
+	return fmt.Errorf("keeper: %w (fix the cause, and restart the agent)", err)
 }
 
 // startPatience is longer than an agent delays Start, which it does if its state directory comes from another place.
@@ -214,7 +214,7 @@ func (k *Keeper) checkReplace(id uint64) error {
 	if isOpen || id == 0 && !onDisk {
 		return k.ctx.Err()
 	}
-	return errors.New("the host has become a keeper meanwhile, or its agent is starting or stopping; try again")
+	return errors.New("the host has just become a keeper, or its agent is starting or stopping; hint: try again")
 }
 
 // create replaces the replica by an empty one. The caller holds k.changing.
@@ -246,7 +246,7 @@ func (k *Keeper) dispose(r *replica, delay time.Duration, remove func() error) {
 			return
 		}
 		if err := remove(); err != nil {
-			k.log().Error("keeper: the copy cannot be removed", "err", err)
+			k.log().Error("keeper: can't delete this host's copy of the jobs", "err", err)
 		}
 	})
 }

@@ -95,7 +95,7 @@ func TestInterruptedCopyIsRepeatedAndNotRecovered(t *testing.T) {
 			h.kill()
 		}
 		behind.start()
-		wantError(t, behind.process.Load().Recover(t.Context()), "only a part of the jobs")
+		wantError(t, behind.process.Load().Recover(t.Context()), "only some of the jobs")
 		c.startAll()
 		c.wantRecord(1, "new")
 	})
@@ -118,7 +118,7 @@ func TestRestoredKeeperRejoinsUnderNewID(t *testing.T) {
 		h := c.followers()[0]
 		id := h.replica().ID
 		c.restoreOlderCopy(h)
-		if got := h.replica().ID; got == id || !strings.Contains(c.logged(), "restore from a backup") {
+		if got := h.replica().ID; got == id || !strings.Contains(c.logged(), "restored from a backup") {
 			t.Errorf("its id is %d, and was %d; want a new one, and a line about the backup", got, id)
 		}
 	})
@@ -135,7 +135,7 @@ func TestFullDisksRefuseOnlyTry(t *testing.T) {
 		}
 		c.hosts[1].free.Store(1000)
 		c.must(try(1))
-		wantError(t, c.complete(3), "disk space: 1000 bytes are free")
+		wantError(t, c.complete(3), "disk space: only 1000 bytes are free")
 		c.hosts[2].free.Store(1000)
 		if err := try(2); !errors.Is(err, journal.ErrFull) {
 			t.Errorf("Try with two full disks = %v; want ErrFull", err)
@@ -150,7 +150,7 @@ func TestFullDisksRefuseOnlyTry(t *testing.T) {
 func TestSetRefusesHostWithFullDisk(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *cluster) {
 		c.hosts[2].free.Store(5 << 20)
-		wantError(t, c.set(c.hosts...), "k3 cannot become a keeper: 5 MiB are free")
+		wantError(t, c.set(c.hosts...), "k3 can't become a keeper: it has 5 MiB of free disk space")
 		if k := c.report(); len(k.Keepers) > 0 {
 			t.Errorf("the keepers are %+v; want none", k)
 		}
@@ -174,7 +174,7 @@ func TestNewerEntryStopsKeeperAndLosesNothing(t *testing.T) {
 			time.Sleep(time.Second)
 			h.cut.Store(false)
 			time.Sleep(5 * time.Second)
-			wantError(t, c.complete(3), "newer version of scagent; upgrade this host")
+			wantError(t, c.complete(3), "newer scagent, so this host needs an upgrade")
 			entries, err := h.replica().storedEntries()
 			if value, _ := h.replica().journal.Get(1, entryID(1)); string(value) != "one" || len(entries) != 1 || h.replica().ID != r.ID {
 				t.Errorf("%s it has the record %q and %d entries, %v; want its replica unchanged", when, value, len(entries), err)
@@ -369,7 +369,7 @@ func TestReportSaysWhyPoolDoesNotStart(t *testing.T) {
 		}
 		c.must(c.set(c.hosts...))
 		time.Sleep(time.Second)
-		if k := c.report(); k.Running || k.Problem != "the member pool does not start on k1: no port is free" {
+		if k := c.report(); k.Running || k.Problem != "the member pool can't start on k1: no port is free" {
 			t.Errorf("the keepers are %+v", k)
 		}
 		if c.awaitComplete(1); c.report().Problem != "" {
@@ -383,7 +383,7 @@ func TestSetWaitsForHostThatHasJustJoined(t *testing.T) {
 		h := c.hosts[2]
 		h.kill()
 		h.suspect.Store(true)
-		wantError(t, c.set(c.hosts...), "k3 cannot become a keeper")
+		wantError(t, c.set(c.hosts...), "k3 can't become a keeper")
 		time.AfterFunc(time.Second, func() {
 			h.start()
 			h.suspect.Store(false)
@@ -396,7 +396,7 @@ func TestSetWaitsForBusyHost(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *cluster) {
 		h := c.hosts[2]
 		h.cut.Store(true)
-		wantError(t, c.set(c.hosts...), "k3 cannot become a keeper: it does not answer in time")
+		wantError(t, c.set(c.hosts...), "k3 can't become a keeper: it didn't respond in time")
 
 		time.AfterFunc(2*statusTimeout+time.Second, func() { h.cut.Store(false) })
 		c.keep(c.hosts...)
@@ -438,7 +438,7 @@ func TestFileThatNoKeeperHasLeavesListWhenAllHaveAnswered(t *testing.T) {
 			t.Errorf("while a keeper is off, the leader lacks %v; want the file", got)
 		}
 		c.startAll()
-		if !strings.Contains(c.logged(), "no keeper has a file of a job") {
+		if !strings.Contains(c.logged(), "a job's file is missing from every keeper") {
 			t.Error("the leader has not logged the loss of the file")
 		}
 	})

@@ -193,7 +193,7 @@ func TestCopyHoldsBoundedEntries(t *testing.T) {
 		if n := tailSegments(leader); n != 1 {
 			t.Errorf("the leader has %d segments, want 1", n)
 		}
-		if want := "write faster than its line carries"; !strings.Contains(c.logged(), want) {
+		if want := "change faster than its connection can keep up"; !strings.Contains(c.logged(), want) {
 			t.Errorf("the log lacks %q", want)
 		}
 		c.awaitComplete(3)

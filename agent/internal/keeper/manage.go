@@ -20,9 +20,9 @@ import (
 func CheckCount(n int) error {
 	switch {
 	case n == 2:
-		return errors.New("two keepers would stop when either is lost, because a majority of two is two; name one or three")
+		return errors.New("can't use two keepers, because losing either would stop both; hint: choose one host or three")
 	case n < 1 || n > 3:
-		return fmt.Errorf("%d keepers were named; name one or three: each job waits for a majority of them, and three survive the loss of any host", n)
+		return fmt.Errorf("can't use %d keepers; note: each job waits for a majority of them, and three already survive the loss of any host; hint: choose one host or three", n)
 	}
 	return nil
 }
@@ -33,7 +33,7 @@ const joinPatience = 5 * time.Second
 // answerPatience is how long the leader repeats its question to a named host that is alive and answers too late.
 const answerPatience = 10 * time.Second
 
-var errNotLeader = errors.New("the keepers have just changed their leader; try again")
+var errNotLeader = errors.New("the keepers have just elected a new leader; hint: try again")
 
 // changeRequest is the body of the route change.
 type changeRequest struct {
@@ -78,7 +78,7 @@ func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struc
 	}
 
 	if len(req.Wanted) == 0 {
-		t.set(&t.ending, errors.New("the keepers are ending; try again"))
+		t.set(&t.ending, errors.New("the keepers are shutting down; hint: try again"))
 		if err := t.checkEnd(ctx); err != nil {
 			t.set(&t.ending, nil)
 			return none, err
@@ -118,13 +118,13 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		case st.err != nil && hasNode(own.Wanted, h.Node): // it stays, and may come back
 			continue
 		case errors.Is(st.err, context.DeadlineExceeded):
-			return fmt.Errorf("%s cannot become a keeper: it does not answer in time; check its load and its network, and try again", h.Name)
+			return fmt.Errorf("%s can't become a keeper: it didn't respond in time; hint: check its load and its network, and try again", h.Name)
 		case st.err != nil:
-			return fmt.Errorf("%s cannot become a keeper: %v", h.Name, st.err)
+			return fmt.Errorf("%s can't become a keeper: %v", h.Name, st.err)
 		case st.Pool != "" && st.Pool != own.Pool:
-			return fmt.Errorf("%s cannot become a keeper: %w", h.Name, errOtherPool)
+			return fmt.Errorf("%s can't become a keeper: %w", h.Name, errOtherPool)
 		case st.Pool == "" && st.FreeBytes < need:
-			return fmt.Errorf("%s cannot become a keeper: %d MiB are free on its disk, and it needs %d; free some space there", h.Name, st.FreeBytes>>20, need>>20)
+			return fmt.Errorf("%s can't become a keeper: it has %d MiB of free disk space, but needs %d MiB; hint: free some space on that host", h.Name, st.FreeBytes>>20, need>>20)
 		}
 
 		if !hasNode(own.Wanted, h.Node) {
@@ -137,7 +137,7 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 	s.Releases = releasesOf(uniqueHosts(s.Wanted, own.hosts()), statuses, own.Releases)
 
 	if len(limits) == 0 {
-		return errors.New("none of these hosts answers; name one that is in the pool")
+		return errors.New("none of these hosts is responding; hint: choose a host that is in the pool")
 	}
 	if s.RetainBytes == 0 {
 		s.RetainBytes = max(slices.Min(limits), own.FileBytes)
@@ -196,16 +196,16 @@ func (t *Term) checkEnd(ctx context.Context) error {
 
 	switch open, unfetched := (*m).Keeps(); {
 	case open > 0:
-		return fmt.Errorf("the keepers have %d %s that %s not ended; wait, or cancel %s: scagent tasks",
-			open, tasks.Plural(open, "task", "tasks"), tasks.Plural(open, "has", "have"), tasks.Plural(open, "it", "them"))
+		return fmt.Errorf("the keepers still have %d unfinished %s; hint: wait, or find and cancel %s with: scagent tasks",
+			open, tasks.Plural(open, "task", "tasks"), tasks.Plural(open, "it", "them"))
 	case unfetched > 0:
-		return fmt.Errorf("the keepers have the files of %d %s; get them with: scagent fetch ID", unfetched, tasks.Plural(unfetched, "run", "runs"))
+		return fmt.Errorf("the keepers still have the files of %d %s; hint: download them with: scagent fetch ID", unfetched, tasks.Plural(unfetched, "job", "jobs"))
 	}
 
 	v := t.inspectKeepers(ctx)
 	for _, m := range v.Members {
 		if v.statuses[m.Node].err != nil {
-			return fmt.Errorf("the keeper %s is away, and would not learn of the end; start its agent, or first run: scagent keep %s", t.r.nameOf(m.Host), tasks.QuoteWord(t.r.cfg.Self.Name))
+			return fmt.Errorf("keeper %s is away, and would miss this change; hint: start its agent, or first run: scagent keep %s", t.r.nameOf(m.Host), tasks.QuoteWord(t.r.cfg.Self.Name))
 		}
 	}
 	return t.dismissFormer(v)
@@ -221,7 +221,7 @@ func (t *Term) dismissFormer(v *view) error {
 		}
 
 		if err := t.assign(v, node, 0); err != nil {
-			return fmt.Errorf("a former keeper still has its copy: %w; try again", err)
+			return fmt.Errorf("a former keeper still has its copy: %w; hint: try again", err)
 		}
 	}
 	return nil
@@ -235,7 +235,7 @@ func (k *Keeper) Recover(ctx context.Context) error {
 	k.awaitStart(ctx)
 
 	if _, leader := k.report(ctx); leader != "" {
-		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all three again: scagent keep HOST HOST HOST")
+		return errors.New("nothing to recover: the keepers have a majority; hint: to replace one, list all three with: scagent keep HOST HOST HOST")
 	}
 	if journal.IsBackup(k.journalDir()) {
 		if err := k.checkNoNewerCopy(ctx); err != nil {
@@ -250,12 +250,12 @@ func (k *Keeper) Recover(ctx context.Context) error {
 		if f.isRecoverable() {
 			return k.open(k.recoverSalvaged)
 		}
-		return fmt.Errorf("the copy of this host cannot be used: %s; see: scagent keep", f.describe())
+		return fmt.Errorf("this host's copy of the jobs is unusable: %s; hint: check the keepers with: scagent keep", f.describe())
 	}
 
 	r := k.replica.Load()
 	if r == nil {
-		return errors.New("this host is not a keeper; run this on a remaining keeper, see: scagent keep")
+		return errors.New("this host is not a keeper; hint: run this on one of the remaining keepers listed by: scagent keep")
 	}
 	if last, _ := r.LastIndex(); last == 0 || last < r.current().Whole {
 		return errPartial

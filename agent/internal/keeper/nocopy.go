@@ -60,9 +60,9 @@ func (c copies) remedy() string {
 	case others <= unusable:
 		return "run scagent keep -recover on " + c.working[0]
 	case len(c.unknown) > 0:
-		return start + ", or, if that is lost for good, run scagent keep -recover on " + c.working[0]
+		return start + ", or if it is lost for good, run scagent keep -recover on " + c.working[0]
 	}
-	return "a new copy follows when " + strings.Join(c.working, " and ") + " have a leader; if that lasts, see: scagent doctor"
+	return "wait for " + strings.Join(c.working, " and ") + " to elect a leader, which sends a new copy, or find the cause with: scagent doctor"
 }
 
 // noCopyProblem returns the problem of keepers without a leader if some have no replica, or "".
@@ -75,8 +75,8 @@ func (v *view) noCopyProblem(hosts []Host) string {
 	n := len(c.none)
 	names := strings.Join(c.none, " and ")
 	if remedy := c.remedy(); remedy != "" {
-		return fmt.Sprintf("%s %s no copy; %s", names, tasks.Plural(n, "has", "have"), remedy)
+		return fmt.Sprintf("%s %s no copy of the jobs; hint: %s", names, tasks.Plural(n, "has", "have"), remedy)
 	}
-	return fmt.Sprintf("%s %s; restore %s, or run scagent force-leave %s, which forgets the jobs",
+	return fmt.Sprintf("%s %s of the jobs; hint: restore %s, or give up the jobs with: scagent force-leave %s",
 		names, tasks.Plural(n, "has lost its copy", "have lost their copies"), tasks.Plural(n, "it", "one"), Name)
 }

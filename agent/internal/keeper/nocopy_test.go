@@ -23,7 +23,7 @@ func TestReportNamesTheOnlyKeeperWithACopy(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 
-		wantError(t, errors.New(c.report().Problem), "k1 and k2 have no copy; run scagent keep -recover on k3")
+		wantError(t, errors.New(c.report().Problem), "k1 and k2 have no copy of the jobs; hint: run scagent keep -recover on k3")
 		c.must(c.hosts[2].process.Load().Recover(t.Context()))
 		c.wantRecord(1, "one")
 	})

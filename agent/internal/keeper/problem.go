@@ -9,6 +9,9 @@ import (
 // The sentences of this file state what this host has seen. A keeper that does not answer may be off, or only out of
 // this host's reach. The first "; " separates the finding from the remedy.
 
+// nextProblem joins problems, so that each starts a line of its own after the hints of the previous one.
+const nextProblem = "; note: "
+
 // withCurrentNames returns hosts under the names that they have as members. The log has the name that a host had
 // when it became a keeper.
 func (k *Keeper) withCurrentNames(hosts []Host) []Host {
@@ -54,27 +57,27 @@ func (v *view) silentLeader(hosts []Host) (leader Host, followers []string) {
 
 // silentLeaderProblem describes the result of silentLeader.
 func silentLeaderProblem(leader Host, followers []string) string {
-	return fmt.Sprintf("%s leads the keepers according to %s, but does not answer this host; if that lasts, check the connection to %s: scagent doctor",
+	return fmt.Sprintf("%s leads the keepers according to %s, but isn't responding to this host; hint: if this continues, check the connection to %s with: scagent doctor",
 		leader.Name, strings.Join(followers, " and "), leader.Name)
 }
 
 // silentKeeperProblem describes a keeper that does not answer this host, while the leader does.
 func (v *view) silentKeeperProblem(h Host) string {
 	if _, missed := v.Lacking[h.Node]; missed {
-		return fmt.Sprintf("the keeper %s is away; start its agent, or name another in its place with: scagent keep", h.Name)
+		return fmt.Sprintf("keeper %s is away; hint: start its agent, or replace it with: scagent keep HOST HOST HOST", h.Name)
 	}
-	return fmt.Sprintf("the keeper %s does not answer this host, but the leader does not miss it so far; if that lasts, check the connection to %s: scagent doctor", h.Name, h.Name)
+	return fmt.Sprintf("keeper %s isn't responding to this host, but the leader hasn't reported it missing; hint: if this continues, check the connection to %s with: scagent doctor", h.Name, h.Name)
 }
 
 // noLeaderProblem describes keepers of which none is known to lead. here are those that answer.
 func noLeaderProblem(here, away []string) string {
 	switch {
 	case len(here) == 0:
-		return fmt.Sprintf("no keeper answers this host; check its network, or start the agent on %s, or, if all are lost for good, forget their jobs with: scagent force-leave %s",
+		return fmt.Sprintf("no keeper is responding; hint: check this host's network, or start the agent on %s; hint: if all keepers are lost for good, give up their jobs with: scagent force-leave %s",
 			strings.Join(away, ", "), Name)
 	case len(here) <= len(away):
-		return fmt.Sprintf("this host reaches no majority of the keepers; check its network, or start the agent on %s, or, if those are lost for good, run on %s: scagent keep -recover",
+		return fmt.Sprintf("can't reach a majority of the keepers; hint: check this host's network, or start the agent on %s; hint: if they are lost for good, run this on %s: scagent keep -recover",
 			strings.Join(away, " or "), here[0])
 	}
-	return "the keepers have no leader at the moment; if that lasts, check that " + strings.Join(here, " and ") + " reach each other: scagent doctor"
+	return "the keepers have no leader right now; hint: if this continues, check that " + strings.Join(here, " and ") + " can reach each other with: scagent doctor"
 }

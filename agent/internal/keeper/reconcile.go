@@ -59,7 +59,7 @@ func (t *Term) checkSpace(v *view) {
 		m := v.member(id)
 		s := v.statuses[m.Node]
 		if s.err == nil && s.FreeBytes < minFreeBytes {
-			err = fmt.Errorf("%w: the keeper %s has only %d bytes free; free some space there", journal.ErrFull, t.r.nameOf(m.Host), s.FreeBytes)
+			err = fmt.Errorf("%w: keeper %s has only %d bytes free; hint: free some space on that host", journal.ErrFull, t.r.nameOf(m.Host), s.FreeBytes)
 		}
 		return s.err == nil && s.FreeBytes >= minFreeBytes
 	}
@@ -114,7 +114,7 @@ func (t *Term) adopt(v *view, h Host) error {
 		return errors.Join(err, t.commit()) // the host may have got it, and accepts another only from a later index
 	}
 
-	t.r.log().Info("keeper: a host becomes a keeper", logs.Quoted("name", h.Name))
+	t.r.log().Info("keeper: adding a keeper", logs.Quoted("name", h.Name))
 	b, _ := json.Marshal(m) // cannot fail for these fields
 	return t.change(raftpb.ConfChangeV2{
 		Context: b,
@@ -229,9 +229,9 @@ func (k *Keeper) checkAssignment(id assignment) error {
 	case !bytes.Equal(r.Key, id.Key):
 		return errOtherPool
 	case id.Epoch < r.Epoch || id.Epoch == r.Epoch && id.Since <= r.Since:
-		return errors.New("the sender no longer leads")
+		return errors.New("the sender is no longer the leader")
 	}
 	return nil
 }
 
-var errOtherPool = errors.New("it keeps the jobs of other keepers, which were named while these were away; end them there with: scagent keep -none")
+var errOtherPool = errors.New("it already belongs to another set of keepers, chosen while these were away; hint: end that set by running this on that host: scagent keep -none")

@@ -28,7 +28,7 @@ func (t *Term) CheckNeed(need release.Need) error {
 		if need.For != release.Limits.Name { // only the keepers can count a limit
 			remedy += ", or submit the job with -keep here"
 		}
-		return fmt.Errorf("the keeper %s has an older scagent, which cannot keep a job with %s; %s", t.r.nameOf(h), need.For, remedy)
+		return fmt.Errorf("the scagent on keeper %s is too old for a job with %s; hint: %s", t.r.nameOf(h), need.For, remedy)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (k *Keeper) checkRelease(h Host, s status) error {
 	}
 
 	if need := (*m).Need(); k.releaseOf(h.Node, s.Release) < need.Release {
-		return fmt.Errorf("%s cannot become a keeper: its scagent is too old for a stored job with %s; upgrade it", h.Name, need.For)
+		return fmt.Errorf("%s can't become a keeper: its scagent is too old for a stored job with %s; hint: upgrade it", h.Name, need.For)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func TestLeaderNamesKeeperThatIsTooOld(t *testing.T) {
 		}
 
 		old.restartWith(release.Three)
-		if err := term.CheckNeed(setup); !strings.Contains(fmt.Sprint(err), old.Name+" has an older scagent") {
+		if err := term.CheckNeed(setup); !strings.Contains(fmt.Sprint(err), old.Name+" is too old") {
 			t.Errorf("CheckNeed = %v, want an error that names %s", err, old.Name)
 		}
 		if err := term.CheckNeed(release.Need{Release: release.Three}); err != nil {
@@ -74,7 +74,7 @@ func TestHostTooOldForStoredJobsCannotBecomeKeeper(t *testing.T) {
 		term.Started(masterWithSetup{})
 		c.hosts[2].restartWith(release.Three)
 
-		if err := c.set(c.hosts...); !strings.Contains(fmt.Sprint(err), "k3 cannot become a keeper: its scagent is too old") {
+		if err := c.set(c.hosts...); !strings.Contains(fmt.Sprint(err), "k3 can't become a keeper: its scagent is too old") {
 			t.Errorf("Set = %v, want an error that names k3", err)
 		}
 	})

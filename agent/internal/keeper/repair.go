@@ -21,12 +21,12 @@ func (r *replica) repair(hash string) error {
 	for _, h := range r.others() {
 		_, err, _ := r.files.fetching.Do(hash, func() (any, error) { return nil, r.download(h.Node, hash) })
 		if err == nil {
-			r.log().Warn("keeper: a damaged file was replaced by that of another keeper; check this disk",
+			r.log().Warn("keeper: replaced a damaged file with another keeper's copy (check this host's disk)",
 				"blob", hash, logs.Quoted("from", h.Name))
 			return r.files.store.Sync(hash)
 		}
 		if !errors.Is(err, blob.ErrNotFound) {
-			silent = fmt.Errorf("the file is damaged on the keeper %s, and %s has not sent its copy: %v; try again, or see: scagent keep",
+			silent = fmt.Errorf("the file is damaged on keeper %s, and %s didn't send its copy: %v; hint: try again, or check the keepers with: scagent keep",
 				r.cfg.Self.Name, r.nameOf(h), err)
 		}
 	}
@@ -34,7 +34,7 @@ func (r *replica) repair(hash string) error {
 		return silent
 	}
 
-	r.log().Warn("keeper: a file is damaged, and no other keeper has it; check this disk", "blob", hash)
+	r.log().Warn("keeper: a file is damaged, and no other keeper has it (check this host's disk)", "blob", hash)
 	r.files.dropDamaged(hash)
 	return nil
 }

@@ -33,7 +33,7 @@ func TestLeaderTakesDamagedFileFromKeeperWithIntactOne(t *testing.T) {
 
 		intact.kill()
 		_, _, err := term.Blobs().Get(hash)
-		wantError(t, err, "damaged on the keeper "+leader.Name, intact.Name)
+		wantError(t, err, "damaged on keeper "+leader.Name, intact.Name)
 		time.Sleep(2 * removalDelay)
 		intact.start()
 		time.Sleep(2 * removalDelay)

@@ -119,7 +119,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 	r.identity = st.identity
 	r.keepers = server.Peers{Transport: r.cfg.Transport, Header: http.Header{proofHeader: {r.proof()}}}
 	if len(r.Key) != ed25519.SeedSize {
-		return errors.New("the key of the member pool is damaged")
+		return errors.New("the keepers' shared key is damaged")
 	}
 	if r.pool, err = secret.NodeID(ed25519.NewKeyFromSeed(r.Key).Public()); err != nil {
 		return err
@@ -277,13 +277,13 @@ func (r *replica) followRole() {
 	t := r.term.Load()
 	isOver := t != nil && (!leads || t.number != s.Term || t.ctx.Err() != nil)
 	if isOver {
-		r.log().Info("keeper: this keeper no longer leads")
+		r.log().Info("keeper: this host is no longer the leader")
 		r.stepDown()
 		t = nil
 	}
 
 	if t == nil && leads {
-		r.log().Info("keeper: this keeper leads", "term", s.Term)
+		r.log().Info("keeper: this host is now the leader", "term", s.Term)
 		t = newTerm(r, s.Term)
 		r.term.Store(t)
 		r.wg.Go(t.lead)
@@ -386,7 +386,7 @@ func (r *replica) step(node string, m raftpb.Message) {
 	last, _ := r.LastIndex()
 	hasForgotten := m.Commit > 0 && (m.Commit > last || m.Term > r.vote.Term)
 	if m.Type == raftpb.MsgHeartbeat && hasForgotten {
-		r.fail(errors.New("its copy is older than it was; was it restored from a backup?"))
+		r.fail(errors.New("its copy went back to an earlier state, as if restored from a backup"))
 		r.retireRestored(r)
 		return
 	}

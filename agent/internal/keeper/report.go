@@ -100,7 +100,7 @@ func (k *Keeper) status() status {
 		s.Runs = t.master.Load() != nil
 		s.Lacking = t.lacking
 		if t.problem != nil {
-			s.Problem = fmt.Sprintf("the member pool does not start on %s: %v", k.cfg.Self.Name, t.problem)
+			s.Problem = fmt.Sprintf("the member pool can't start on %s: %v", k.cfg.Self.Name, t.problem)
 		}
 	}
 	return s
@@ -178,21 +178,21 @@ func (v *view) deficiency(h Host) string {
 	s := v.statuses[h.Node]
 	switch {
 	case errors.Is(s.err, context.DeadlineExceeded):
-		return "contact: it does not answer"
+		return "contact: it isn't responding"
 	case s.err != nil:
 		return "contact: " + s.err.Error()
 	case s.Pool != "" && s.Pool != v.Pool:
-		return "everything: " + errOtherPool.Error()
+		return "everything: " + withoutHints.Replace(errOtherPool.Error())
 	case s.Failure != "":
-		return "a working copy: " + s.Failure
+		return "a working copy: " + withoutHints.Replace(s.Failure)
 	case s.FreeBytes < minFreeBytes:
-		return fmt.Sprintf("%s: %d bytes are free; free some space there", lacksSpace, s.FreeBytes)
+		return fmt.Sprintf("%s: only %d bytes are free", lacksSpace, s.FreeBytes)
 	case s.ID != v.memberOn(h.Node).ID || s.Last == 0:
 		return "the copy of the jobs"
 	case s.Index < v.Index:
 		return fmt.Sprintf("%d %s", v.Index-s.Index, tasks.Plural(int(v.Index-s.Index), "entry", "entries"))
 	case s.NoRoom != "":
-		return "room for a file: " + s.NoRoom
+		return "space for a file: " + withoutHints.Replace(s.NoRoom)
 	case s.MissingFiles > 0:
 		return fmt.Sprintf("%d %s", s.MissingFiles, tasks.Plural(s.MissingFiles, "file", "files"))
 	}
@@ -292,7 +292,7 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 		case !v.Leads:
 			row.Lacks = "a leader"
 			if s.Failure != "" {
-				row.Lacks = "a working copy: " + s.Failure
+				row.Lacks = "a working copy: " + withoutHints.Replace(s.Failure)
 			}
 			here = append(here, h.Name)
 		case h.Node == leader:
@@ -308,14 +308,14 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 		if row.State == api.KeeperAway {
 			problems = append(problems, v.silentKeeperProblem(h))
 		} else if row.Since != nil && time.Since(since) > lagLimit {
-			problems = append(problems, fmt.Sprintf("the keeper %s lacks %s", h.Name, row.Lacks))
+			problems = append(problems, fmt.Sprintf("keeper %s lacks %s", h.Name, row.Lacks))
 		}
 		report.Keepers = append(report.Keepers, row)
 	}
 
 	switch {
 	case v.Leads || len(hosts) == 0:
-		report.Problem = strings.TrimPrefix(strings.Join(problems, "; "), "; ")
+		report.Problem = strings.TrimPrefix(strings.Join(problems, nextProblem), nextProblem)
 	case ledOutOfReach:
 		report.Problem = silentLeaderProblem(silentLeader, followers)
 	default:

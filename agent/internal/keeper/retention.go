@@ -40,7 +40,7 @@ func (r *replica) warnOfOwnRetention(last *retentionPair) {
 
 func warnIfUnused[T int | ~int64](r *replica, flag string, own, keepers T) {
 	if own != 0 && own != keepers {
-		r.log().Warn("keeper: a setting of this host has no effect on the jobs of the keepers; to apply it, name them again here with scagent keep",
+		r.log().Warn("keeper: a setting of this host doesn't apply to the keepers' jobs (to apply it, choose the keepers again here with scagent keep)",
 			"setting", flag, "own", own, "keepers", keepers)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 var errSalvaged = errors.New(reasonSalvaged)
 
-var errPartial = errors.New("this host has only a part of the jobs, because it was still receiving them; run this on another keeper")
+var errPartial = errors.New("this host has only some of the jobs, because it was still receiving them; hint: run this on another keeper")
 
 // journalDir returns the directory of the records.
 func (k *Keeper) journalDir() string { return filepath.Join(k.cfg.Dir, "journal", Name) }

@@ -70,18 +70,18 @@ func (v *view) setsProblem() string {
 
 	var places []string
 	for _, set := range v.sets {
-		place := fmt.Sprintf("one on %s, whose ids of jobs begin with %.*s", strings.Join(set.names, ", "), len(tasks.ID{}.Owner()), set.pool)
+		place := fmt.Sprintf("one on %s (its job IDs start with %.*s)", strings.Join(set.names, ", "), len(tasks.ID{}.Owner()), set.pool)
 		if !set.runs {
-			place = fmt.Sprintf("one on %s, which does not run, so that lists lack its jobs", strings.Join(set.names, ", "))
+			place = fmt.Sprintf("one on %s (not running, so its jobs aren't listed)", strings.Join(set.names, ", "))
 		}
 		places = append(places, place)
 	}
 
 	last := v.sets[len(v.sets)-1]
-	remedy := fmt.Sprintf("new jobs go to the first; to end either set, wait for its jobs or cancel them, and then run on %s for the first or on %s for the last: scagent keep -none",
+	remedy := fmt.Sprintf("note: new jobs go to the first set; hint: to end a set, wait for its jobs or cancel them, then run this on %s (first set) or %s (last set): scagent keep -none",
 		v.sets[0].names[0], last.names[0])
 	if !last.runs {
-		remedy = fmt.Sprintf("start the other keepers of the last, see scagent keep on %s, and then end it there with: scagent keep -none", last.names[0])
+		remedy = fmt.Sprintf("hint: run scagent keep on %s, start the other keepers that it lists, then end that set there with: scagent keep -none", last.names[0])
 	}
 	return fmt.Sprintf("the pool has %d sets of keepers: %s; %s", len(v.sets), strings.Join(places, ", and "), remedy)
 }
@@ -89,7 +89,7 @@ func (v *view) setsProblem() string {
 // addCopies completes a report with what concerns whole copies: faults, further sets, and copies that were set aside.
 func (k *Keeper) addCopies(ctx context.Context, report *api.Keepers, v *view, hosts []Host) {
 	if problem := v.fullProblem(hosts); problem != "" && !strings.Contains(report.Problem, lacksSpace) {
-		report.Problem = strings.TrimPrefix(report.Problem+"; "+problem, "; ")
+		report.Problem = strings.TrimPrefix(report.Problem+nextProblem+problem, nextProblem)
 	}
 	if problem := v.noCopyProblem(hosts); problem != "" {
 		report.Problem = problem
@@ -98,7 +98,7 @@ func (k *Keeper) addCopies(ctx context.Context, report *api.Keepers, v *view, ho
 		report.Problem = problem
 	}
 	if problem := v.setsProblem(); problem != "" {
-		report.Problem = strings.TrimSuffix(problem+"; "+report.Problem, "; ")
+		report.Problem = strings.TrimSuffix(problem+nextProblem+report.Problem, nextProblem)
 	}
 	report.SetAside = k.collectAside(ctx, v)
 }

@@ -10,5 +10,5 @@ func TestAdviceForTwoSetsOffersToEndEither(t *testing.T) {
 		{pool: "a", names: []string{"k4"}, runs: true},
 		{pool: "b", names: []string{"k1", "k2", "k3"}, runs: true},
 	}}
-	wantError(t, errors.New(v.setsProblem()), "on k4 for the first", "on k1 for the last", "keep -none")
+	wantError(t, errors.New(v.setsProblem()), "on k4 (first set)", "or k1 (last set)", "keep -none")
 }

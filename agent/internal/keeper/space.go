@@ -115,7 +115,7 @@ func (r *replica) checkBacklog() error {
 	}
 	return &api.Error{
 		Code:    api.CodeCannotKeep,
-		Message: fmt.Sprintf("it waits for its disk, on which %d bytes are free", r.freeBytes()),
+		Message: fmt.Sprintf("it is waiting for its disk, which has %d bytes free", r.freeBytes()),
 		Status:  http.StatusServiceUnavailable,
 	}
 }

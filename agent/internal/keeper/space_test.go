@@ -122,7 +122,7 @@ func TestKeeperWithFullDiskIsNotElected(t *testing.T) {
 			leader.start()
 			time.Sleep(2 * time.Second)
 		}
-		if strings.Contains(c.logged(), full.Name+" [INFO] keeper: this keeper leads") {
+		if strings.Contains(c.logged(), full.Name+" [INFO] keeper: this host is now the leader") {
 			t.Errorf("%s was elected with a full disk", full.Name)
 		}
 	})
@@ -173,7 +173,7 @@ func TestKeeperFetchesFileOnlyWhenItFits(t *testing.T) {
 		if n := requests.Load(); small.hasFile(large) || n > 10 {
 			t.Errorf("after %d requests %s has the file: %t; want few requests and no file", n, small.Name, small.hasFile(large))
 		}
-		if n := strings.Count(c.logged(), "the file has 1000 bytes, and there is room for 100"); n != 1 {
+		if n := strings.Count(c.logged(), "the file needs 1000 bytes, but only 100 are available"); n != 1 {
 			t.Errorf("%d lines of the log say why; want 1", n)
 		}
 		fits := c.syncFile("short")

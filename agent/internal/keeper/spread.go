@@ -35,7 +35,7 @@ func (t *Term) Sync(hash string) (err error) {
 	if t.ctx.Err() != nil {
 		return ErrDeposed
 	}
-	return fmt.Errorf("a majority of the keepers cannot store a file: %w", err)
+	return fmt.Errorf("can't store a file on a majority of the keepers: %w", err)
 }
 
 // spread has all keepers fetch a file from this one, and returns when a majority has it.

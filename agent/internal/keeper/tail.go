@@ -118,7 +118,7 @@ func (r *replica) reviewHolds() {
 		outrun := r.tail.bytesAfter(h.index) > min(minHeldBytes+h.sentBytes.Load(), maxHeldBytes)
 
 		if outrun {
-			r.log().Warn("keeper: a keeper needs another copy, because jobs write faster than its line carries",
+			r.log().Warn("keeper: a keeper needs a new copy, because jobs change faster than its connection can keep up",
 				logs.Quoted("name", st.member(id).Name))
 		}
 		if caughtUp || stalled || outrun {

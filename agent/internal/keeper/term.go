@@ -94,7 +94,7 @@ func (t *Term) lead() {
 	for t.ctx.Err() == nil && !t.Ended() {
 		err := t.runPool()
 		if err != nil && t.ctx.Err() == nil {
-			t.r.log().Error("keeper: the member pool does not start", "err", err)
+			t.r.log().Error("keeper: the member pool can't start", "err", err)
 			t.set(&t.problem, err)
 			wake.Wait(t.ctx, time.After(leadRetry))
 		}

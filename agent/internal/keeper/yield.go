@@ -58,6 +58,6 @@ func (t *Term) yield(v *view) {
 		return
 	}
 
-	t.r.log().Warn("keeper: this keeper hands the lead over, because its release cannot read all jobs", logs.Quoted("to", next.Name))
+	t.r.log().Warn("keeper: handing over leadership, because this scagent is too old to read some jobs", logs.Quoted("to", next.Name))
 	t.r.post(func() { t.r.node.TransferLeader(next.ID) })
 }

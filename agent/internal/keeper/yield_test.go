@@ -49,7 +49,7 @@ func TestKeepersOfOneReleaseDoNotTakeTurns(t *testing.T) {
 		_, before := c.leader()
 		time.Sleep(time.Minute)
 
-		if _, after := c.leader(); after != before || strings.Contains(c.logged(), "hands the lead over") {
+		if _, after := c.leader(); after != before || strings.Contains(c.logged(), "handing over leadership") {
 			t.Error("the leader has changed")
 		}
 	})
