@@ -119,7 +119,7 @@ func (backendDefaults) ReleaseOf(tasks.ID) release.Number          { return 0 }
 // ownedBy returns the lists of one owner.
 func (b *fullBackend) ownedBy(owner ownership.Identity) (Lister, error) {
 	if b.shared == nil {
-		return nil, schema.RejectParameter(schema.OwnerParameter, "this agent knows no owners")
+		return nil, schema.RejectParameter(schema.OwnerParameter, "note: this agent doesn't record owners")
 	}
 	return b.shared.OwnedBy(owner), nil
 }
@@ -135,7 +135,7 @@ func (b *fullBackend) cancellerFor(ctx context.Context) Canceller {
 // attempts returns the part that has the output of earlier attempts.
 func (b *fullBackend) attempts() (attemptBackend, error) {
 	if b.attempt == nil {
-		return nil, schema.RejectParameter(schema.AttemptParameter, "this agent keeps no earlier attempts")
+		return nil, schema.RejectParameter(schema.AttemptParameter, "note: this agent doesn't keep earlier attempts")
 	}
 	return b.attempt, nil
 }
@@ -143,7 +143,7 @@ func (b *fullBackend) attempts() (attemptBackend, error) {
 // earlierResults returns the part that finds reusable results.
 func (b *fullBackend) earlierResults() (reusingBackend, error) {
 	if b.reusing == nil {
-		return nil, schema.BadRequest("this agent cannot look for earlier results; submit the tasks")
+		return nil, schema.BadRequest("this agent can't look up earlier results; hint: submit the tasks instead")
 	}
 	return b.reusing, nil
 }
@@ -154,7 +154,7 @@ func (b *fullBackend) canRejoin() bool { return b.rejoining != nil }
 // rejoiner returns the part that gives a batch back to its client.
 func (b *fullBackend) rejoiner() (rejoiningBackend, error) {
 	if !b.canRejoin() {
-		return nil, schema.BadRequest("this agent has no rejoinable batches; leave rejoin out")
+		return nil, schema.BadRequest("this agent doesn't support rejoin")
 	}
 	return b.rejoining, nil
 }

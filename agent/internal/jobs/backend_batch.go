@@ -53,11 +53,11 @@ func (batchDefaults) Rejoinable() bool     { return false }
 func (batchDefaults) OlderWorkers() string { return "" }
 
 func (batchDefaults) Commit() error {
-	return errors.New("this agent cannot store a detached batch")
+	return errors.New("this agent can't store a detached batch")
 }
 
 func (batchDefaults) CountUnsent() error {
-	return schema.BadTask("this agent cannot count unsent tasks; leave the line out")
+	return schema.BadTask("this agent can't count unsent tasks; hint: omit that line")
 }
 
 func (d batchDefaults) Interrupt() {

@@ -35,13 +35,13 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 	}
 
 	if r.InMemory && r.Detached {
-		return options, fmt.Errorf("%w: a detached batch is stored; leave in_memory out", tasks.ErrBadOptions)
+		return options, fmt.Errorf("%w: in_memory can't be used with a detached batch, which is always stored", tasks.ErrBadOptions)
 	}
 
 	if r.ClientHalt != "" {
 		halt, err := tasks.ParseHalt(r.ClientHalt)
 		if err != nil {
-			return options, schema.BadRequest("the header %s is %.80q; %v", schema.ClientHaltHeader, r.ClientHalt, err)
+			return options, schema.BadRequest("invalid %s header %.80q: %v", schema.ClientHaltHeader, r.ClientHalt, err)
 		}
 		options.ClientHalt = &halt
 	}
@@ -64,7 +64,7 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.Reader) (none Answer[schema.Submitted], _ error) {
 	req.Detached = true
 	if !req.HandsOver() {
-		return none, fmt.Errorf("%w: an ephemeral batch cannot be handed over; leave ephemeral out", tasks.ErrBadOptions)
+		return none, fmt.Errorf("%w: ephemeral can't be used with a detached batch", tasks.ErrBadOptions)
 	}
 
 	options, err := req.options(ctx)
@@ -93,7 +93,7 @@ func (svc *Service) OpenBatch(ctx context.Context, req BatchRequest) (*Batch, er
 	}
 
 	if req.Options.HasLimits() {
-		return nil, fmt.Errorf("%w: a limit needs a stored job; submit the batch with detached, and then follow it", tasks.ErrBadOptions)
+		return nil, fmt.Errorf("%w: limits need a stored job; hint: submit the batch with detached, then follow it", tasks.ErrBadOptions)
 	}
 
 	options, err := req.options(ctx)
@@ -287,10 +287,10 @@ func LineError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, bufio.ErrTooLong):
-		return &schema.Error{Code: schema.CodeTooLarge, Message: fmt.Sprintf("a line is longer than %d bytes; send large contents with PUT /v1/blobs", MaxTaskBytes),
+		return &schema.Error{Code: schema.CodeTooLarge, Message: fmt.Sprintf("a line is longer than %d bytes; hint: upload large files with PUT /v1/blobs", MaxTaskBytes),
 			Status: http.StatusRequestEntityTooLarge}
 	default:
-		return schema.BadRequest("the body did not arrive whole: %v", err)
+		return schema.BadRequest("the body is incomplete: %v", err)
 	}
 }
 

@@ -47,7 +47,7 @@ func (b *Batch) signDraft(t *tasks.Task) error {
 		return nil
 	}
 	if b.handsOver {
-		return schema.BadTask("a detached batch takes no draft; send the task with its files")
+		return schema.BadTask("a detached batch can't contain a draft; hint: send the task with its files")
 	}
 
 	t.Draft.By = t.By
@@ -73,7 +73,7 @@ func (svc *Service) unfinished(id tasks.ID) (*master.Repetition, error) {
 		}
 
 		if err := svc.readList(again.Rest, again.Options.Round.FirstNew, yield); err != nil {
-			again.Err = schema.BadTask("the stored list of %s cannot be read: %v; submit it again", id.Short(), err)
+			again.Err = schema.BadTask("can't read the stored list of job %s: %v; hint: submit the job again", id.Short(), err)
 		}
 	}
 	return again, nil
@@ -128,7 +128,7 @@ func (svc *Service) completeDraft(ctx context.Context, t *tasks.Task, index uint
 
 	sent, isSent := c.Drafts[index]
 	if !isSent || sent.Reason != "" {
-		t.Draft.Reason = cmp.Or(sent.Reason, "its files were not sent; run scagent retry as "+t.Draft.Place)
+		t.Draft.Reason = cmp.Or(sent.Reason, "its files weren't uploaded, so run scagent retry as "+t.Draft.Place)
 		return nil
 	}
 

@@ -16,7 +16,7 @@ func (svc *Service) Change(ctx context.Context, id tasks.ID, change tasks.Change
 
 	var rejected *schema.Error
 	if errors.As(err, &rejected) && rejected.Code == schema.CodeNotFound { // an older owner lacks the route
-		rejected.Message = "the agent that keeps " + id.Short() + " is too old to change jobs; restart it with this version of scagent"
+		rejected.Message = "the agent that stores " + id.Short() + " is too old to change jobs; hint: restart it with this version of scagent"
 		return s, rejected
 	}
 	return s, err
@@ -28,7 +28,7 @@ func (svc *Service) change(ctx context.Context, id tasks.ID, c tasks.Change) (no
 		return none, svc.unknown(id, err)
 	}
 	if id != run.ID() && run.Several() {
-		return none, schema.BadRequest("%s is one task of a job, and a change applies to all of them; give the id of the job, %s", id.Short(), run.ID())
+		return none, schema.BadRequest("%s is a single task, but only a whole job can be changed; hint: use the job's ID, %s", id.Short(), run.ID())
 	}
 
 	if err := run.Change(ctx, c); err != nil {

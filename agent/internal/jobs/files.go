@@ -37,7 +37,7 @@ func (svc *Service) OpenOwnFile(ctx context.Context, task tasks.ID, hash string)
 	case !tasks.IsHash(hash):
 		return nil, BadHash(hash)
 	case maker == nil:
-		return nil, &schema.Error{Code: schema.CodeUnknownBlob, Message: "task " + task.String() + " has made no file with this hash", Status: http.StatusNotFound}
+		return nil, &schema.Error{Code: schema.CodeUnknownBlob, Message: "task " + task.String() + " has no output with this hash", Status: http.StatusNotFound}
 	case !hasReturned(maker, hash):
 		return svc.openTemp(ctx, maker, hash)
 	}
@@ -108,5 +108,5 @@ func (svc *Service) eachPart(ref Ref, do func(tasks.ID) error) error {
 
 // BadHash returns the error for a text that is not a hash.
 func BadHash(hash string) error {
-	return schema.BadRequest("the hash is %.80q; want 64 hexadecimal digits in lower case", hash)
+	return schema.BadRequest("invalid hash %.80q: expected 64 lower-case hexadecimal digits", hash)
 }

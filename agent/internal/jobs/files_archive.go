@@ -27,7 +27,7 @@ func (svc *Service) PutTree(ctx context.Context, archive io.Reader) (hash string
 	from.Close()
 
 	if invalid := <-converted; invalid != nil && !errors.Is(invalid, io.ErrClosedPipe) {
-		return "", 0, schema.BadRequest("the archive is rejected: %v", invalid)
+		return "", 0, schema.BadRequest("invalid archive: %v", invalid)
 	}
 	return hash, size, err
 }
@@ -51,7 +51,7 @@ func (svc *Service) OwnArchive(ref Ref) (*Archive, error) {
 		return nil, svc.unknown(id, err)
 	}
 	if !t.State.Final() {
-		return nil, schema.BadRequest("task %s has not ended; wait for it with GET /v1/runs/ID/events", id)
+		return nil, schema.BadRequest("task %s hasn't finished; hint: wait for it with GET /v1/runs/ID/events", id)
 	}
 
 	a := &Archive{backend: svc.backend, ended: t.FinishedAt}
@@ -59,7 +59,7 @@ func (svc *Service) OwnArchive(ref Ref) (*Archive, error) {
 		// An error cannot be reported once the archive has begun.
 		f, err := openContent(svc.backend, &out.Content)
 		if err != nil {
-			return nil, fmt.Errorf("the files of task %s are not available; they may have been fetched before: %w", id, err)
+			return nil, fmt.Errorf("the files of task %s aren't available, and may have been fetched already: %w", id, err)
 		}
 		f.Close()
 
@@ -113,7 +113,7 @@ func (a *Archive) addTree(w *tree.TarWriter) error {
 			return w.Add(e, r.File(e))
 		}
 		if apart[e.Name] == nil {
-			return fmt.Errorf("the task has not returned the content of %.200q", e.Name)
+			return fmt.Errorf("the content of %.200q is missing from the task's outputs", e.Name)
 		}
 		return a.addContent(w, e, apart[e.Name])
 	})

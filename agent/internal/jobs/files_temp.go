@@ -38,11 +38,11 @@ func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) 
 	case !errors.As(err, &missing):
 		return f, err
 	case missing.Lost:
-		text := fmt.Sprintf("%s no longer has this file of -out-temp; run its job again", t.Worker)
+		text := fmt.Sprintf("%s no longer has this -out-temp file; hint: run the job that created it again", t.Worker)
 		return nil, &schema.Error{Code: schema.CodeTempLost, Message: text, Status: http.StatusGone}
 	}
 
-	text := fmt.Sprintf("%s keeps this file of -out-temp, and does not answer; try again when it is back", t.Worker)
+	text := fmt.Sprintf("this -out-temp file is on %s, which isn't responding; hint: try again when it is back", t.Worker)
 	return nil, &schema.Error{Code: schema.CodeTempUnreachable, Message: text, Status: http.StatusBadGateway}
 }
 

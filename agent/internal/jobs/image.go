@@ -45,7 +45,7 @@ func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.
 		return image, nil
 	}
 	if ri.svc == nil || ri.svc.cfg.ResolveImage == nil {
-		return nil, badImage(fmt.Errorf("this agent does not ask registries for the image %.80q; use scagent submit -image, or send the layers with PUT /v1/layers and the image as an object", reference))
+		return nil, badImage(fmt.Errorf("this agent can't pull the image %.80q from a registry; hint: use scagent submit -image, or upload the layers with PUT /v1/layers and send image as an object", reference))
 	}
 
 	platforms, err := ri.svc.Platforms(ctx, ri.target)
@@ -126,7 +126,7 @@ func explainFullKeepers(err error, image, furtherRemedy string) error {
 	if !errors.Is(err, blob.ErrFull) {
 		return err
 	}
-	return fmt.Errorf("the keepers have no room for the image %s: %w, or add: -keep here%s", tasks.Line(image), errors.Unwrap(err), furtherRemedy)
+	return fmt.Errorf("the keepers can't store the image %s: %w; hint: or store the job on this host with -keep here%s", tasks.Line(image), errors.Unwrap(err), furtherRemedy)
 }
 
 // checkBeforePull returns an error if a task is invalid with any image.

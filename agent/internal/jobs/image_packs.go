@@ -31,7 +31,7 @@ func (svc *Service) KeepPack(hash, link string) (size int64, err error) {
 	case link == "":
 		return store.KeepUnchecked(hash)
 	case !strings.HasPrefix(link, schema.LinkPrefix) || filepath.Base(link) != link:
-		return 0, schema.BadRequest("the header %s is %.80q; want the name of a link among the blobs", schema.LinkHeader, link)
+		return 0, schema.BadRequest("invalid %s header %.80q: expected the name of a link in the blob store", schema.LinkHeader, link)
 	}
 	return store.AdoptLinked(hash, link, svc.cfg.Temporary)
 }
@@ -75,5 +75,5 @@ func (c *converter) smallerSnapshot(v *tasks.ImageVariant) string {
 	if err != nil {
 		return ""
 	}
-	return "; or " + catalog.Remedy(l.Largest)
+	return "; hint: or " + catalog.Remedy(l.Largest)
 }

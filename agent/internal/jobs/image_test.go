@@ -23,7 +23,7 @@ func TestFullKeepersNameTheImageAndTheRemedy(t *testing.T) {
 	c := &converter{ctx: context.Background(), b: fullKeeper{}}
 	err := c.settle(&tasks.Task{Image: placeholderImage([]string{tasks.Platform})})
 
-	if !errors.Is(err, blob.ErrFull) || !strings.HasPrefix(err.Error(), "the keepers have no room for the image any: ") {
+	if !errors.Is(err, blob.ErrFull) || !strings.HasPrefix(err.Error(), "the keepers can't store the image any: ") {
 		t.Errorf("settle = %v; want ErrFull with the name of the image", err)
 	}
 }
@@ -72,7 +72,7 @@ func TestFullKeepersSayThatTheDiskIsTheirs(t *testing.T) {
 	c := &converter{ctx: ctx, b: fullKeeper{}}
 	err := c.settle(&tasks.Task{Stdin: &tasks.Content{Blob: strings.Repeat("a", 64)}})
 
-	if !errors.Is(err, blob.ErrFull) || !strings.Contains(err.Error(), "on the leader of the keepers") {
+	if !errors.Is(err, blob.ErrFull) || !strings.Contains(err.Error(), "on the keepers' leader") {
 		t.Errorf("settle = %v; want ErrFull with its place", err)
 	}
 }

@@ -76,7 +76,7 @@ func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (stri
 	if err != nil {
 		text := fmt.Sprintf("the job was not accepted: %v", err)
 		if !options.HasLimits() { // only the keepers can count a limit
-			text += "; to keep it on this host, add: -keep here"
+			text += "; hint: to store the job on this host instead, add -keep here"
 		}
 		return "", &schema.Error{Code: schema.CodeNoMajority, Message: text, Status: http.StatusServiceUnavailable}
 	}
@@ -107,7 +107,7 @@ func (o *Owners) siblings() []string {
 func (o *Owners) submitToPool(ctx context.Context, pool string, c call, body io.Reader) (*http.Response, error) {
 	res, err := o.ask(ctx, o.Pool.Transport, pool, c.request(), body)
 	if err != nil {
-		return nil, &schema.Error{Code: schema.CodeNoMajority, Message: "the leader of the keepers has stopped answering this host, but they may have stored the job; see: scagent tasks", Status: http.StatusServiceUnavailable}
+		return nil, &schema.Error{Code: schema.CodeNoMajority, Message: "the keepers' leader stopped responding, but may have stored the job; hint: check with: scagent tasks", Status: http.StatusServiceUnavailable}
 	}
 	return successOf(res, nil)
 }

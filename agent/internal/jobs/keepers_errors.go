@@ -38,7 +38,7 @@ func (o *Owners) CheckAskKeepers() error {
 	return &schema.Error{
 		Code:    schema.CodeWorkerToken,
 		Status:  http.StatusForbidden,
-		Message: "the pool has " + keepers + ", but a worker token does not let this host ask them; run this on a host with the whole secret",
+		Message: "the pool has " + keepers + ", but this host can't query them with a worker token; hint: run this on a host with the full secret",
 	}
 }
 
@@ -71,13 +71,13 @@ func explainLostLeader(err error, method string, id tasks.ID) error {
 		return err
 	}
 
-	remedy := "try again"
+	remedy := "hint: try again"
 	if method != http.MethodGet {
-		remedy = fmt.Sprintf("the request may have taken effect, see: scagent status %s", id)
+		remedy = fmt.Sprintf("hint: check whether the request took effect with: scagent status %s", id)
 	}
 	return &schema.Error{
 		Code:        schema.CodeOwnerAway,
-		Message:     fmt.Sprintf("task %s is with the keepers, and their leader has stopped answering this host; %s", id, remedy),
+		Message:     fmt.Sprintf("task %s is with the keepers, whose leader stopped responding; %s", id, remedy),
 		Status:      e.Status,
 		WithKeepers: true,
 	}
@@ -109,7 +109,7 @@ func (o *Owners) findKeptID(ctx context.Context, ending string) ([]tasks.ID, err
 }
 
 // errLeaderSilent says that a member pool has not answered a question about an id.
-var errLeaderSilent = errors.New("their leader has stopped answering this host; try again")
+var errLeaderSilent = errors.New("their leader stopped responding; hint: try again")
 
 // askForID returns the ids with an ending that the present members pool have.
 func (o *Owners) askForID(ctx context.Context, ending string) (ids []tasks.ID, err error) {

@@ -81,7 +81,7 @@ func (ts *tickets) revoke(ticket string) (wasOpen bool) {
 // ServeTicket answers the leader of the keepers, below UploadPath. The route has the wildcard ticket.
 func (o *Owners) ServeTicket(w http.ResponseWriter, r *http.Request) {
 	if valid := o.tickets.set(r.PathValue("ticket"), r.Method == http.MethodPut); !valid {
-		http.Error(w, "the sender has given up this submission", http.StatusNotFound)
+		http.Error(w, "the sender abandoned this submission", http.StatusNotFound)
 	}
 }
 
@@ -159,7 +159,7 @@ func (o *Owners) uploadAs(ctx context.Context, request string, send sendFunc) (*
 	return nil, notAccepted(uploadBroken)
 }
 
-const uploadBroken = "the connection to the leader of the keepers was lost while its files travelled; submit it again"
+const uploadBroken = "lost the connection to the keepers' leader during the upload; hint: submit the job again"
 
 func notAccepted(why string) error {
 	return &schema.Error{

@@ -37,7 +37,7 @@ func (s *sender) openTicket(ctx context.Context) error {
 
 func (s *sender) callTicket(ctx context.Context, method string) error {
 	if err := s.peers.Call(ctx, method, s.node, UploadPath+url.PathEscape(s.ticket), nil, nil); err != nil {
-		return notAccepted("the leader of the keepers cannot reach this host: " + err.Error())
+		return notAccepted("the keepers' leader can't reach this host: " + err.Error())
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func attemptQuery(n uint32) url.Values {
 func errNoAttempt(id tasks.ID, n uint32) error {
 	return &schema.Error{
 		Code:    schema.CodeUnknownAttempt,
-		Message: fmt.Sprintf("%s has no attempt %d; for the attempts of a task, see: scagent status %s", id.Short(), n, id.Short()),
+		Message: fmt.Sprintf("%s has no attempt %d; hint: list a task's attempts with: scagent status %s", id.Short(), n, id.Short()),
 		Status:  http.StatusNotFound,
 	}
 }

@@ -96,7 +96,7 @@ func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r 
 	present, cancel := o.WhilePresent(ctx, node)
 	res, err := via.RoundTrip(req.WithContext(present))
 	if err != nil {
-		why := fmt.Sprintf("does not answer: %v", err)
+		why := fmt.Sprintf("isn't responding: %v", err)
 		if present.Err() != nil && ctx.Err() == nil {
 			why = notInPool
 		}
@@ -110,7 +110,7 @@ func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r 
 	case res.StatusCode == http.StatusRequestedRangeNotSatisfiable: // the client has asked for too much
 	case res.StatusCode >= 300 && res.Header.Get("Content-Type") != "application/json":
 		res.Body.Close()
-		return nil, &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("answers %s; is its scagent older than this one?", res.Status), Status: http.StatusBadGateway}
+		return nil, &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("responded with %s; note: its scagent may be older than this one", res.Status), Status: http.StatusBadGateway}
 	case isRejection(res.StatusCode):
 		o.attributeAnswer(res, node)
 	}

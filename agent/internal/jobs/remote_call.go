@@ -86,7 +86,7 @@ func successOf(res *http.Response, err error) (*http.Response, error) {
 
 // brokenAnswer returns the error for an answer of an owner that cannot be read.
 func brokenAnswer(err error) error {
-	message := fmt.Sprintf("the agent that keeps the job has not answered completely: %v; see: scagent tasks", err)
+	message := fmt.Sprintf("the agent that stores the job sent an incomplete response: %v; hint: check the job with: scagent tasks", err)
 	return &schema.Error{Code: schema.CodeOwnerAway, Message: tasks.Clean(message), Status: http.StatusServiceUnavailable}
 }
 

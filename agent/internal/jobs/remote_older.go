@@ -73,7 +73,7 @@ func (o *Owners) checkLeaderReads(pool string, options *schema.OptionsSpec) erro
 
 	for _, m := range o.Members() {
 		if m.ID == pool && !ReleaseOf(&m).Has(release.CronDays) {
-			return schema.BadRequest("the leader of the keepers is too old, and would run %q on other days; upgrade all keepers, see: scagent keep", options.Every)
+			return schema.BadRequest("the keepers' leader is too old, and would run %q on the wrong days; hint: upgrade the hosts listed by: scagent keep", options.Every)
 		}
 	}
 	return nil

@@ -24,7 +24,7 @@ import (
 // OwnedPrefix precedes the paths of the API in requests to other nodes.
 const OwnedPrefix = "/scagent"
 
-const notInPool = "is not in the pool now; its tasks go on when it is back"
+const notInPool = "is not in the pool right now; note: its tasks continue when it is back"
 
 // Owners finds the nodes that keep jobs. Its exported fields are released as those of server.Owners.
 type Owners struct {
@@ -136,7 +136,7 @@ func (o *Owners) away(id tasks.ID, status int, why string) error {
 	}
 
 	name := ownerName(each(o.Members(), func(m membership.Member) schema.Member { return schema.Member{ID: m.ID, Name: m.Name} }), id)
-	text := fmt.Sprintf("task %s was submitted by node %s, which %s", id, name, why)
+	text := fmt.Sprintf("task %s was submitted on %s, which %s", id, name, why)
 	if o.WaitHere != nil {
 		text += o.WaitHere(id)
 	}
@@ -155,7 +155,7 @@ func (o *Owners) checkRemoved(id tasks.ID) error {
 		return nil
 	}
 
-	text := fmt.Sprintf("task %s was submitted by node %s, which was removed from the pool; its tasks were stopped, so submit them again", id, name)
+	text := fmt.Sprintf("task %s was submitted on %s, which was removed from the pool; note: that host's tasks were stopped; hint: submit them again", id, name)
 	return &schema.Error{Code: schema.CodeUnknownTask, Status: http.StatusNotFound, Message: text}
 }
 

@@ -23,7 +23,7 @@ func (svc *Service) Forget(ctx context.Context, id tasks.ID, req schema.ForgetRe
 	}
 
 	if isPart := id != first.ID() && (first.Several() || run.ID() != first.ID()); isPart {
-		return none, schema.BadRequest("%s is a part of a job, which goes only as a whole; give its id, %s", id.Short(), first.ID())
+		return none, schema.BadRequest("%s is part of a job, but only a whole job can be forgotten; hint: use the job's ID, %s", id.Short(), first.ID())
 	}
 
 	caller := ownership.Identity{Owner: CallerOf(ctx), Hosts: req.OwnerHosts, Node: req.OwnerNode}
@@ -50,7 +50,7 @@ func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) 
 	}
 
 	explained := *schema.ErrorOf(err)
-	explained.Message += " (removed " + job.Removed.String() + ")"
+	explained.Message += "; note: the job's files were removed " + job.Removed.String()
 	return &explained
 }
 
@@ -72,5 +72,5 @@ func (svc *Service) checkNotForgotten(run tasks.ID) error {
 	if _, err := svc.backend.Run(run); removal == nil || !errors.Is(err, tasks.ErrUnknown) {
 		return nil
 	}
-	return schema.BadRequest("nothing was submitted: a job with the same -key has succeeded, and was removed %s; to run it again, give another key", removal)
+	return schema.BadRequest("nothing was submitted: a job with the same -key already succeeded; note: it was removed %s; hint: to run it again, use another key", removal)
 }

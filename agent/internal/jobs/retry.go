@@ -47,7 +47,7 @@ func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answe
 // explain gives the error for a round without tasks its code.
 func (r *Retry) explain(id tasks.ID, err error) error {
 	if r.RoundOnly && errors.Is(err, master.ErrNothingToRepeat) {
-		message := "the tasks of " + id.Short() + " have succeeded by now or are being repeated, so there is nothing to repeat"
+		message := "nothing to retry: every task of " + id.Short() + " has succeeded or is already being retried"
 		return &schema.Error{Code: schema.CodeNothingToRepeat, Message: message, Status: http.StatusConflict}
 	}
 	return err
@@ -221,7 +221,7 @@ func (svc *Service) nextRun(ctx context.Context, id tasks.ID, c *retryChanges) (
 		return s, err
 	}
 	if s.Task.StdinStream != "" {
-		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "its standard input was not kept; submit it again", Status: http.StatusConflict}
+		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "can't retry a job whose standard input wasn't saved; hint: submit it again", Status: http.StatusConflict}
 	}
 
 	if c.Options.WaitWorkersSeconds == nil {
@@ -249,9 +249,9 @@ func (svc *Service) repeat(id tasks.ID, change *master.TargetChange) (s tasks.Su
 
 	switch {
 	case errors.Is(err, master.ErrNoSubmission):
-		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "this agent does not keep the submission of these tasks; submit them again, or for tasks of map, run: scagent map -resume-failed", Status: http.StatusConflict}
+		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "can't retry these tasks, because this agent didn't store their submission; hint: submit them again, or for a map, use: scagent map -resume-failed", Status: http.StatusConflict}
 	case errors.Is(err, tasks.ErrUnknown) && !strings.HasPrefix(svc.backend.Info().ID, id.Owner()):
-		return s, &schema.Error{Code: schema.CodeUnknownTask, Message: id.String() + " was submitted to node " + ownerName(svc.backend.APIMembers(), id) + "; repeat it there", Status: http.StatusNotFound}
+		return s, &schema.Error{Code: schema.CodeUnknownTask, Message: id.String() + " was submitted on " + ownerName(svc.backend.APIMembers(), id) + "; hint: retry it on that host", Status: http.StatusNotFound}
 	}
 	return s, svc.unknown(id, err)
 }
@@ -261,7 +261,7 @@ func filesGone(err error) error {
 	if !errors.Is(err, blob.ErrNotFound) {
 		return err
 	}
-	return &schema.Error{Code: schema.CodeUnknownBlob, Message: "this agent does not have (any more) the files that were sent with it; submit it again", Status: http.StatusBadRequest}
+	return &schema.Error{Code: schema.CodeUnknownBlob, Message: "the job's uploaded files are no longer stored; hint: submit it again", Status: http.StatusBadRequest}
 }
 
 // addRepeated adds the changed tasks of a retry to its batch.

@@ -38,7 +38,7 @@ func (c *retryChanges) changeTarget(t *tasks.Target) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: the job runs only on %s, which -except excludes; name other workers with -on or -where",
+	return fmt.Errorf("%w: the job runs only on %s, which -except excludes; hint: choose other workers with -on or -where",
 		tasks.ErrNoMatch, tasks.Shorten(strings.Join(t.On, ","), 200))
 }
 
@@ -69,8 +69,8 @@ func (c *retryChanges) changeImage(t *tasks.Task) error {
 
 	image := c.Image.Image()
 	if t.Entrypoint && lacksConfig(image) {
-		return schema.BadRequest("the job uses the ENTRYPOINT of its image, and %s came without a configuration; "+
-			"upgrade the scagent command, or submit the tasks again", tasks.Shorten(image.Name, 100))
+		return schema.BadRequest("the job uses its image's ENTRYPOINT, but %s was uploaded without a configuration; "+
+			"hint: upgrade the scagent command, or submit the tasks again", tasks.Shorten(image.Name, 100))
 	}
 
 	t.Image = image
@@ -105,7 +105,7 @@ func (svc *Service) changesOf(ctx context.Context, req Retry) (c *retryChanges, 
 // changeSubmission applies the changes of a retry to the task and the options of a submission.
 func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c *retryChanges) (err error) {
 	if len(c.TaskFiles) > 0 {
-		return schema.BadRequest("task_files are for the tasks of a batch; use files")
+		return schema.BadRequest("task_files applies only to a batch; hint: use files")
 	}
 
 	old := s.Task
@@ -147,7 +147,7 @@ func (c *retryChanges) changeOptions(o *tasks.Options) (err error) {
 			o.Priority = 0
 		case schema.ClearSetupTimeout: // see changeSetupTimeout
 		default:
-			return schema.BadRequest("clear has %.80q; want timeout_seconds, setup_timeout_seconds, retry or priority", name)
+			return schema.BadRequest("invalid value %.80q in clear: expected timeout_seconds, setup_timeout_seconds, retry or priority", name)
 		}
 	}
 

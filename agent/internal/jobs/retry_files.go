@@ -79,7 +79,7 @@ func (r *replacedInputs) apply(t *tasks.Task) error {
 		return nil
 	}
 	if t.Kind == tasks.Function || t.Kind == tasks.JS {
-		return schema.BadRequest("files are for tasks that have a work directory, and the task is of kind %s", t.Kind)
+		return schema.BadRequest("a %s task can't take files, because it has no work directory", t.Kind)
 	}
 
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return !r.keeps(in.Name) })

@@ -15,7 +15,7 @@ func newProject(ctx context.Context, b Backend, sent *schema.RetryProject) (*tas
 		return nil, nil
 	}
 	if sent.Project == nil {
-		return nil, schema.BadRequest("project.project is missing; want the project of the preview, with a new sent_at")
+		return nil, schema.BadRequest("project.project is missing: expected the project from the preview, with a new sent_at")
 	}
 
 	t, err := schema.ParseRetryFiles(schema.RetryFiles{Inputs: sent.Parts})
@@ -33,7 +33,7 @@ func (c *retryChanges) changeProject(t *tasks.Task) error {
 		return nil
 	}
 	if t.Project == nil {
-		return schema.BadRequest("the job has no project; submit it again with one")
+		return schema.BadRequest("the job has no project; hint: submit it again with one")
 	}
 
 	inputs := &t.Inputs

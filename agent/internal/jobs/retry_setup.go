@@ -50,7 +50,7 @@ func (c *retryChanges) changeSetupTimeout(t *tasks.Task) error {
 		return err
 	}
 	if t.Setup == nil {
-		return schema.BadRequest("-setup-timeout needs a setup, and the job has none; to limit its tasks, use -timeout")
+		return schema.BadRequest("-setup-timeout doesn't apply, because the job has no setup; hint: to limit its tasks, use -timeout")
 	}
 
 	t.Setup.Timeout = timeout
@@ -77,7 +77,7 @@ func (r *replacedInputs) applyToSetup(t *tasks.Task) error {
 		return nil
 	}
 	if t.Setup == nil {
-		return schema.BadRequest("the job has no setup that could read these files; give it one with -setup, or send them with -in")
+		return schema.BadRequest("the job has no setup to read these files; hint: add one with -setup, or upload the files with -in")
 	}
 
 	t.Setup.Apart = true

@@ -79,11 +79,11 @@ func (svc *Service) unknown(id tasks.ID, err error) error {
 		return err
 	}
 
-	text := "no task or job " + id.String() + " is known to the agent of node " + ownerName(svc.backend.APIMembers(), id)
+	text := "no job on " + ownerName(svc.backend.APIMembers(), id) + " matches " + id.String()
 	if removal := cmp.Or(svc.removalOf(id), svc.removalOf(id.Plus(-1))); removal != nil { // a single task follows its run
-		text += ", which has removed it " + removal.String()
+		text += "; note: it was removed " + removal.String()
 	} else {
-		text += ", which forgets the oldest"
+		text += "; note: old jobs are removed automatically"
 	}
 	return &schema.Error{Code: schema.CodeUnknownTask, Message: text, Status: http.StatusNotFound}
 }

@@ -38,9 +38,9 @@ func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 	case err != nil:
 		return tasks.ID{}, err
 	case len(ids) == 0:
-		return tasks.ID{}, &schema.Error{Code: schema.CodeUnknownTask, Message: fmt.Sprintf("this agent knows no task or job whose id ends in %q; if it was submitted on another host, give the whole id", e), Status: http.StatusNotFound}
+		return tasks.ID{}, &schema.Error{Code: schema.CodeUnknownTask, Message: fmt.Sprintf("no job matches %q; hint: if it was submitted on another host, use its full ID", e), Status: http.StatusNotFound}
 	case len(ids) > 1:
-		return tasks.ID{}, &schema.Error{Code: schema.CodeSeveralIDs, Message: fmt.Sprintf("several ids end in %q; give more letters of one of these: %s", e, strings.Join(each(ids, tasks.ID.String), ", ")), Status: http.StatusConflict}
+		return tasks.ID{}, &schema.Error{Code: schema.CodeSeveralIDs, Message: fmt.Sprintf("several IDs end in %q; hint: use one of: %s", e, strings.Join(each(ids, tasks.ID.String), ", ")), Status: http.StatusConflict}
 	}
 	return ids[0], nil
 }

@@ -77,7 +77,7 @@ func (f TaskFilter) query() url.Values {
 func (svc *Service) listerFor(f Filter) (Lister, error) {
 	switch {
 	case f.Limit < 0 || f.Limit > MaxListed:
-		return nil, schema.BadRequest("limit is %d; want 1 to %d", f.Limit, MaxListed)
+		return nil, schema.BadRequest("invalid limit %d: expected 1 to %d", f.Limit, MaxListed)
 	case !f.hasOwner():
 		return svc.backend, nil
 	}

@@ -95,7 +95,7 @@ func (svc *Service) prepare(ctx context.Context, req *Submission, dryRun bool) (
 	}
 
 	if s.Options.Limits != "" && (s.Task.StdinStream != "" || s.Task.Terminal != nil) {
-		return s, fmt.Errorf("%w: a limit needs a stored job, and live input cannot be stored; give the input as a file", tasks.ErrBadOptions)
+		return s, fmt.Errorf("%w: limits need a stored job, which can't have live input; hint: pass the input as a file", tasks.ErrBadOptions)
 	}
 
 	s.Task.By = schema.UserOf(ctx)

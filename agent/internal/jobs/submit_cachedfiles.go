@@ -38,7 +38,7 @@ func (svc *Service) PutBlobAgain(_ context.Context, hash string) (size int64, er
 func (svc *Service) PutLinkedBlob(ctx context.Context, name string) (hash string, size int64, err error) {
 	store := svc.cfg.Layers()
 	if store == nil || !strings.HasPrefix(name, schema.LinkPrefix) || filepath.Base(name) != name {
-		return "", 0, schema.BadRequest("the header %s is %.80q; want the name of a link among the blobs", schema.LinkHeader, name)
+		return "", 0, schema.BadRequest("invalid %s header %.80q: expected the name of a link in the blob store", schema.LinkHeader, name)
 	}
 	return store.PutLinked(ctx, name)
 }

@@ -94,7 +94,7 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 		return nil
 	}
 	if !tasks.IsHash(to.Blob) {
-		return schema.BadTask("%s is %.80q; want the 64 hexadecimal digits that PUT /v1/blobs answered", field, to.Blob)
+		return schema.BadTask("invalid %s %.80q: expected the 64 hexadecimal digits that PUT /v1/blobs returned", field, to.Blob)
 	}
 
 	f, size, err := c.b.OpenBlob(to.Blob)
@@ -106,10 +106,10 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 	}
 
 	if errors.Is(err, blob.ErrNotFound) {
-		return &schema.Error{Code: schema.CodeUnknownBlob, Message: fmt.Sprintf("%s is %s, which this agent does not have (any more); send it with PUT /v1/blobs first", field, to.Blob), Status: http.StatusBadRequest}
+		return &schema.Error{Code: schema.CodeUnknownBlob, Message: fmt.Sprintf("%s is %s, which this agent doesn't have; hint: upload it first with PUT /v1/blobs", field, to.Blob), Status: http.StatusBadRequest}
 	}
 	if err != nil && senderOf(c.ctx) != nil {
-		return fmt.Errorf("%s, on the leader of the keepers: %w", field, err)
+		return fmt.Errorf("%s, on the keepers' leader: %w", field, err)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", field, err)

@@ -123,7 +123,7 @@ func originalRequest(body []byte) (r schema.SubmitRequest, is bool, err error) {
 	r.Options = rest.Options
 	r.Task.Task, err = original.Task(rest.Task, func(name string) (tasks.Content, error) {
 		if !filepath.IsAbs(name) {
-			return tasks.Content{}, fmt.Errorf("fileName is %.200q; want an absolute path here", name)
+			return tasks.Content{}, fmt.Errorf("invalid fileName %.200q: expected an absolute path", name)
 		}
 		b, err := original.ReadFile(name, MaxTaskBytes)
 		return tasks.Content{Inline: b}, err

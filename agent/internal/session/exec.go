@@ -86,8 +86,8 @@ func obey(control io.Reader, terminal *process.Terminal, stop context.CancelCaus
 func (s *Service) whyNotStarted(task tasks.ID, err error) *schema.Error {
 	switch {
 	case errors.Is(err, worker.ErrNotRunning):
-		return refusal(schema.CodeNotRunning, "%s has removed the directory of task %s; -keep-failed lasts only until its time is over, "+
-			"the disk or the cache needs room, the cache is cleared or the agent ends; see: scagent status %[2]s", s.Name, task)
+		return refusal(schema.CodeNotRunning, "%s has deleted the directory of task %s; note: -keep-failed ends when its time is up, "+
+			"space runs low, the cache is cleared or the agent stops; hint: see the result with: scagent status %[2]s", s.Name, task)
 	case errors.Is(err, worker.ErrPreparing):
 		return refusal(schema.CodeNotRunning, "%s: %v", s.Name, err)
 	}

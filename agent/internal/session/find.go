@@ -82,7 +82,7 @@ func choose(id tasks.ID, job *schema.RunOverview, wish schema.SessionRequest) (*
 	case canEnter(task, wish):
 		return task, nil
 	case task.State == tasks.StateQueued:
-		return nil, refusal(schema.CodeNotRunning, "task %s does not run yet; for the reason, see: scagent status %[1]s", task.ID)
+		return nil, refusal(schema.CodeNotRunning, "task %s hasn't started yet; hint: see why with: scagent status %[1]s", task.ID)
 	case task.State == tasks.StateFailed && wish.Exec != nil:
 		return nil, notKept(task.ID, job)
 	}
@@ -107,14 +107,14 @@ func listChoices(job *schema.RunOverview, wish schema.SessionRequest) error {
 		if job.Failed > 0 && wish.Exec != nil {
 			return notKept(job.Run, job)
 		}
-		return refusal(schema.CodeNotRunning, "no task of job %s runs now; see: scagent status %[1]s", job.Run)
+		return refusal(schema.CodeNotRunning, "job %s has no running tasks; hint: see its state with: scagent status %[1]s", job.Run)
 	}
 
 	list := strings.Join(choices[:min(len(choices), maxChoices)], ", ")
 	if len(choices) > maxChoices {
-		list += fmt.Sprintf("; for more, see: scagent status %s", job.Run)
+		list += fmt.Sprintf("; hint: see the rest with: scagent status %s", job.Run)
 	}
-	return refusal(schema.CodeSeveralTasks, "the job has %d tasks; give the id of one: %s", job.Count, list)
+	return refusal(schema.CodeSeveralTasks, "the job has %d tasks; hint: use the ID of one of them: %s", job.Count, list)
 }
 
 func describe(task *schema.TaskStatus) string {
@@ -126,16 +126,16 @@ func describe(task *schema.TaskStatus) string {
 }
 
 func ended(task tasks.ID) *schema.Error {
-	return refusal(schema.CodeNotRunning, "task %s has ended; see: scagent status %[1]s", task)
+	return refusal(schema.CodeNotRunning, "task %s has already finished; hint: see the result with: scagent status %[1]s", task)
 }
 
 // notKept advises -keep-failed, unless a worker has already declined that.
 func notKept(id tasks.ID, job *schema.RunOverview) *schema.Error {
 	for _, task := range job.Tasks {
 		if why := task.Cause.OrZero().NotKept; why != "" {
-			return refusal(schema.CodeNotRunning, "the directory of task %s is not kept on %s: %s", task.ID, task.Worker, schema.WhyNotKept(why))
+			return refusal(schema.CodeNotRunning, "the directory of task %s wasn't kept on %s: %s", task.ID, task.Worker, schema.WhyNotKept(why))
 		}
 	}
 
-	return refusal(schema.CodeNotRunning, "%s does not run, and no worker keeps its directory; run it again with: scagent retry -keep-failed 1h %[1]s", id)
+	return refusal(schema.CodeNotRunning, "%s isn't running, and no worker kept its directory; hint: run it again with: scagent retry -keep-failed 1h %[1]s", id)
 }

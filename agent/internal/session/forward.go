@@ -64,7 +64,7 @@ func (f *forwarder) carry(ctx context.Context, stream *duplex.Stream) {
 	}
 
 	if !f.open.TryAcquire(1) {
-		stream.Refuse(fmt.Sprintf("%d connections are open, which is the limit; close some", maxConnections))
+		stream.Refuse(fmt.Sprintf("too many open connections (the limit is %d)", maxConnections))
 		return
 	}
 	defer f.open.Release(1)

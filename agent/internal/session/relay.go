@@ -71,7 +71,7 @@ func (s *Service) connect(ctx context.Context, req *request, task *schema.TaskSt
 
 	res, err := s.Conns.Client.Transport.RoundTrip(post)
 	if err != nil {
-		return nil, refusal(schema.CodeWorkerAway, "worker %s, which has the task, does not answer; see: scagent doctor", task.Worker)
+		return nil, refusal(schema.CodeWorkerAway, "the task is on worker %s, which isn't responding; hint: find the cause with: scagent doctor", task.Worker)
 	}
 
 	conn, ok := duplex.Upgraded(res)
@@ -90,9 +90,9 @@ func errorOf(res *http.Response, worker string) error {
 	lacksRoute := res.StatusCode == http.StatusNotFound || res.StatusCode == http.StatusMethodNotAllowed
 	switch {
 	case lacksRoute || e.UnknownField != "":
-		return refusal(schema.CodeUnsupported, "this command needs a newer scagent on worker %s; upgrade and restart its agent", worker)
+		return refusal(schema.CodeUnsupported, "this command needs a newer scagent on worker %s; hint: upgrade and restart its agent", worker)
 	case e.Message == "":
-		return refusal(schema.CodeWorkerAway, "worker %s answers %s; see: scagent doctor", worker, res.Status)
+		return refusal(schema.CodeWorkerAway, "worker %s responded with %s; hint: find the cause with: scagent doctor", worker, res.Status)
 	}
 	return &schema.Error{Code: e.Code, Message: tasks.Clean(e.Message), Status: res.StatusCode}
 }

@@ -70,7 +70,7 @@ func (s *Service) ServeClient(w http.ResponseWriter, r *http.Request, id tasks.I
 // check returns an error if a request is not a valid start of a session.
 func check(r *http.Request, wish schema.SessionRequest) error {
 	if !duplex.HasUpgrade(r.Header) {
-		return schema.BadRequest("this route switches protocols; send the headers Connection: Upgrade and Upgrade: %s", duplex.Protocol)
+		return schema.BadRequest("this route requires a protocol upgrade; hint: send the headers Connection: Upgrade and Upgrade: %s", duplex.Protocol)
 	}
 	return wish.Check()
 }
