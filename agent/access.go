@@ -28,9 +28,9 @@ func (c *Config) access() (a reach.Access, err error) {
 	a.Insecure = c.Insecure
 	switch {
 	case c.Insecure && c.SecretFile != "":
-		err = errors.New("-insecure and a secret exclude each other; leave one out")
+		err = errors.New("-insecure can't be used with a secret; hint: remove one of them")
 	case c.PKI != nil && c.SecretFile == "":
-		err = errors.New("-tls-ca, -tls-cert and -tls-key need a secret too, for gossip and beacon; make one with: scagent secret new")
+		err = errors.New("-tls-ca, -tls-cert and -tls-key also need a secret, for gossip and discovery; hint: create one with: scagent secret new")
 	case !c.Insecure && c.SecretFile == "" && c.Network == port.Machine: // other networks are for tests
 		a.LAN = port.NewNeighbours(c.Iface)
 	}
@@ -130,13 +130,13 @@ func (c *Config) taskUser(stateDir, before string) (*process.User, error) {
 	u, err := process.LookupUser(name)
 	switch {
 	case err != nil && c.Policy.RunAs == "":
-		return nil, fmt.Errorf("an agent of root without a secret runs tasks as %s, but %w; name another user with -run-as", nobody, err)
+		return nil, fmt.Errorf("without a secret, an agent that runs as root runs tasks as %s, but %w; hint: choose another user with -run-as", nobody, err)
 	case err != nil:
 		return nil, fmt.Errorf("-run-as: %w", err)
 	case int(u.UID) == os.Geteuid():
 		return nil, nil
 	case !root:
-		return nil, fmt.Errorf("-run-as %s: only an agent of root can run tasks as another user", name)
+		return nil, fmt.Errorf("-run-as %s: the agent must run as root to run tasks as another user", name)
 	}
 	return u, checkPassable(stateDir, u)
 }
@@ -156,8 +156,8 @@ func checkPassable(dir string, u *process.User) error {
 		case err != nil:
 			return err
 		case !u.MayPass(st):
-			return fmt.Errorf("tasks run as user %s, who cannot pass through %s to the work directories; "+
-				"run: chmod o+x %s, or choose another place with -state-dir, or another user with -run-as", u.Name, dir, tasks.QuoteWord(dir))
+			return fmt.Errorf("tasks run as user %s, who can't enter %s to reach their work directories; "+
+				"hint: use another -state-dir or -run-as user, or allow access with: chmod o+x %s", u.Name, dir, tasks.QuoteWord(dir))
 		}
 
 		up := filepath.Dir(dir)

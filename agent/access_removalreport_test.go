@@ -36,7 +36,7 @@ func TestRepeatedRemovalKeepsSecretAndAsksMembers(t *testing.T) {
 	t.Parallel()
 	agentlab.InRemovalPool(t, 3, nil, func(t *testing.T, p *agentlab.RemovalPool) {
 		heal := p.Isolate(2, 1)
-		if h := p.Remove(1, "n3").Stay[1]; h.Updated || !strings.Contains(h.Problem, "may or may not") {
+		if h := p.Remove(1, "n3").Stay[1]; h.Updated || !strings.Contains(h.Problem, "may not have the new secret") {
 			t.Errorf("the member that is cut off is %+v, want a cause", h)
 		}
 		before := p.Chain(1)

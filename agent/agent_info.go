@@ -10,7 +10,6 @@ import (
 	"os/user"
 	"runtime"
 	"slices"
-	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/metrics"
@@ -77,13 +76,13 @@ func (a *Agent) Info() api.Info {
 		i.TaskAccess = a.taskAccess()
 		a.describeCaches(&i)
 		if a.requiresImages() {
-			i.Trust += ", programs only in images"
+			i.Trust += ", with programs confined to images"
 		}
 	} else {
-		i.Trust += " may be in the pool; this node runs no tasks of others"
+		i.Trust += " can join, but this host runs no tasks for others"
 	}
 	if !a.access.Secured() && a.invitations.Keys() != nil {
-		i.Trust += "; to admit only hosts that you invite: scagent invite"
+		i.Trust += " (secure the pool with: scagent invite)"
 	}
 
 	if err := a.JoinError(); err != nil {
@@ -97,30 +96,30 @@ func (a *Agent) Info() api.Info {
 	return i
 }
 
-// mayRun returns the part of Info.Trust that says which tasks run here, and as which user.
+// mayRun returns the part of Info.Trust that says what others can run here, and as which user.
 func (d *ownDocument) mayRun(runAs *process.User) string {
 	user := nameOf(runAs)
 	switch {
 	case slices.Equal(d.Kinds, []string{string(tasks.Function)}):
-		user = nameOf(nil)
+		return " can call functions here as user " + nameOf(nil)
 	case runAs != nil && slices.ContainsFunc(d.Functions, function.IsUsers):
-		user += ", and the registered functions as user " + nameOf(nil)
+		user += ", and registered functions as user " + nameOf(nil)
 	}
-	return fmt.Sprintf(" may run tasks here (%s) as user %s", strings.Join(d.Kinds, ", "), user)
+	return " can run tasks here as user " + user
 }
 
 // warnTrust warns that others may run more than registered functions here, because a program that
 // embeds an agent may not expect that.
 func warnTrust(logger *log.Logger, trust string) {
-	warnAloud(logger, "agent: "+trust+"; agent.EmbeddedConfig serves registered functions alone")
+	warnAloud(logger, "agent: "+trust+" (to allow only registered functions, use agent.EmbeddedConfig)")
 }
 
 // warnOfOpenListener says that a program's own listener accepts more hosts than the default one.
 func (a *Agent) warnOfOpenListener() {
 	isOpen := !a.cfg.onRealNetwork() && a.cfg.SecretFile == "" && !a.cfg.Insecure
 	if isOpen && a.host == nil && a.port.IsOfSystem() && !a.port.Addr().Addr().IsLoopback() {
-		warnAloud(a.cfg.Logger, "agent: with an own Config.Network and no secret, each host that reaches the listener may join, "+
-			"also beyond the LAN; set Config.SecretFile, or Config.Insecure if that is intended")
+		warnAloud(a.cfg.Logger, "agent: with a custom Config.Network and no secret, any host that reaches the listener can join, "+
+			"even from outside the LAN (set Config.SecretFile, or Config.Insecure if you intend this)")
 	}
 }
 

@@ -35,7 +35,7 @@ const (
 
 // Errors of an agent that is not up. Their codes tell clients of the API to ask again.
 var (
-	ErrNotStarted error = &api.Error{Code: api.CodeStarting, Message: "the agent is not started", Status: http.StatusServiceUnavailable}
+	ErrNotStarted error = &api.Error{Code: api.CodeStarting, Message: "the agent hasn't started yet", Status: http.StatusServiceUnavailable}
 	ErrClosed     error = &api.Error{Code: api.CodeClosing, Message: "the agent is closed", Status: http.StatusServiceUnavailable}
 )
 
@@ -56,7 +56,7 @@ func (l *lifetime) serve(at net.Listener, s *http.Server) {
 	l.servers = append(l.servers, s)
 	l.wg.Go(func() {
 		if err := s.Serve(at); err != nil && !errors.Is(err, http.ErrServerClosed) && l.ctx.Err() == nil {
-			l.logger.Error("agent: HTTP server ended", "addr", at.Addr(), "err", err)
+			l.logger.Error("agent: HTTP server stopped", "addr", at.Addr(), "err", err)
 		}
 	})
 }

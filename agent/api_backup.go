@@ -14,13 +14,13 @@ func (a *Agent) writeBackup(w io.Writer) error {
 		return err
 	}
 	if a.journal == nil {
-		return schema.BadRequest("this agent is temporary, and has no state to back up")
+		return schema.BadRequest("a temporary agent has no state to back up")
 	}
 
 	source := backup.Source{StateDir: a.home.StateDir, Node: a.id.ID, Journal: a.journal, Blobs: a.contents.Blobs, Keeper: a.keeper}
 	if err := source.WriteTar(a.ctx, w); err != nil {
 		a.logger.Warn("agent: backup failed", "err", err) // the client may see only a broken connection
-		return fmt.Errorf("the agent cannot copy its state: %w", err)
+		return fmt.Errorf("can't back up the agent's state: %w", err)
 	}
 
 	a.logger.Info("agent: backup sent")

@@ -35,12 +35,12 @@ func (a *Agent) changeHosts(ctx context.Context, r api.HostsRequest) ([]api.Host
 
 // refusalOfRemoteChanges returns why other members may not change this host, or nil if they may.
 func (a *Agent) refusalOfRemoteChanges() error {
-	const remedy = "run the command on that host, without -on"
+	const remedy = "hint: run the command on that host, without -on"
 	if a.cfg.Guest {
-		return errors.New("it is a guest, and only its owner controls it; " + remedy)
+		return errors.New("it is a guest, so only its owner can change it; " + remedy)
 	}
 	if a.cfg.Policy.Check(&tasks.Task{Kind: tasks.Command}) != nil {
-		return errors.New("its policy allows no plain commands, so it accepts no remote changes either; " + remedy)
+		return errors.New("its policy forbids commands, and therefore remote changes too; " + remedy)
 	}
 	return nil
 }

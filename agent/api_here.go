@@ -64,7 +64,7 @@ func (a *Agent) waitHere(id tasks.ID) string {
 
 	for _, l := range a.worker.List() {
 		if l.Waiting != "" && (l.Key.Task == id || l.Run == id) {
-			return "; it waits on this host, because " + l.Waiting
+			return "; note: it is waiting on this host, because " + l.Waiting
 		}
 	}
 	return ""

@@ -233,36 +233,36 @@ func EmbeddedConfig() Config {
 func (c *Config) check() error {
 	switch {
 	case c.Slots < 1:
-		return fmt.Errorf("agent: Slots is %d; want at least 1", c.Slots)
+		return fmt.Errorf("agent: invalid Slots %d: expected at least 1", c.Slots)
 	case c.Lease < 100*time.Millisecond:
-		return fmt.Errorf("agent: Lease is %v; want at least 100ms", c.Lease)
+		return fmt.Errorf("agent: invalid Lease %v: expected at least 100ms", c.Lease)
 	case c.Retain <= 0 || c.RetainTasks < 1:
-		return fmt.Errorf("agent: Retain is %v and RetainTasks %d; want both above 0", c.Retain, c.RetainTasks)
+		return fmt.Errorf("agent: invalid Retain %v or RetainTasks %d: both must be positive", c.Retain, c.RetainTasks)
 	case c.RetainBytes < 0:
-		return fmt.Errorf("agent: RetainBytes is %d; want above 0, or 0 for the default", c.RetainBytes)
+		return fmt.Errorf("agent: invalid RetainBytes %d: expected a positive size, or 0 for the default", c.RetainBytes)
 	case c.HookTimeout <= 0:
-		return fmt.Errorf("agent: HookTimeout is %v; want above 0", c.HookTimeout)
+		return fmt.Errorf("agent: invalid HookTimeout %v: expected a positive duration", c.HookTimeout)
 	case c.Grace <= 0:
-		return fmt.Errorf("agent: Grace is %v; want above 0", c.Grace)
+		return fmt.Errorf("agent: invalid Grace %v: expected a positive duration", c.Grace)
 	case c.IdleExit < 0:
-		return fmt.Errorf("agent: IdleExit is %v; want above 0, or 0 to stay", c.IdleExit)
+		return fmt.Errorf("agent: invalid IdleExit %v: expected a positive duration, or 0 to keep running", c.IdleExit)
 	case c.Network == nil:
-		return fmt.Errorf("agent: Network is nil; want that of DefaultConfig, or one that embeds it")
+		return fmt.Errorf("agent: Network is nil; hint: use or embed the Network of DefaultConfig")
 	case c.Logger == nil:
-		return fmt.Errorf("agent: Logger is nil; start from DefaultConfig")
+		return fmt.Errorf("agent: Logger is nil; hint: start from DefaultConfig")
 	case !utf8.Valid(c.Data):
-		return fmt.Errorf("agent: Data is JSON, but not in UTF-8")
+		return fmt.Errorf("agent: Data is not valid UTF-8")
 	case small && (c.Metrics != "" || slices.Contains(c.Policy.Kinds, tasks.JS)):
-		return errors.New("agent: Metrics and the kind js in Policy need parts that this program lacks; build it without -tags scagent_small")
+		return errors.New("agent: this build supports neither Metrics nor the kind js in Policy; hint: build without -tags scagent_small")
 	case c.Temporary && c.APIGroup != "":
-		return fmt.Errorf("agent: APIGroup is %q, but an agent with Temporary has no socket; leave one of them out", c.APIGroup)
+		return fmt.Errorf("agent: APIGroup %q can't be used with Temporary, because a temporary agent has no socket", c.APIGroup)
 	}
 
 	if c.HTTP != "" {
 		if _, err := api.ParseTCP(c.HTTP); errors.Is(err, api.ErrNotLoopback) {
-			return fmt.Errorf("-http is %q: %w, and the API is for this host alone; want 127.0.0.1:PORT, and from elsewhere: ssh -L PORT:127.0.0.1:PORT HOST", c.HTTP, err)
+			return fmt.Errorf("-http %q: %w; hint: use 127.0.0.1:PORT, and connect from other hosts with: ssh -L PORT:127.0.0.1:PORT HOST", c.HTTP, err)
 		} else if err != nil {
-			return fmt.Errorf("-http is %q; %w", c.HTTP, err)
+			return fmt.Errorf("-http %q: %w", c.HTTP, err)
 		}
 	}
 
@@ -279,7 +279,7 @@ func (c *Config) check() error {
 		return err
 	}
 	if _, err := tasks.ParseResources(c.Resources.String()); err != nil {
-		return fmt.Errorf("agent: Resources are %s; %w", c.Resources, err)
+		return fmt.Errorf("agent: invalid Resources %s: %w", c.Resources, err)
 	}
 	if err := c.Policy.Validate(); err != nil {
 		return fmt.Errorf("agent: Policy: %w", err)
@@ -341,7 +341,7 @@ func (c *Config) advertise(bound netip.AddrPort) (netip.AddrPort, error) {
 	at, hasPort, err := port.ParseBind(c.Advertise)
 	isIncomplete := strings.HasPrefix(c.Advertise, ":") || hasPort && at.Port() == 0
 	if err != nil || isIncomplete {
-		return at, fmt.Errorf("advertise address %q: want ADDR or ADDR:PORT with an IP address, and a port from 1 to 65535", c.Advertise)
+		return at, fmt.Errorf("invalid advertise address %q: expected IP or IP:PORT, with a port from 1 to 65535", c.Advertise)
 	}
 
 	if !hasPort {
@@ -419,7 +419,7 @@ func (a *Agent) SetRetain(age time.Duration, tasks int, bytes int64) error {
 		return err
 	}
 	if age <= 0 || tasks < 1 || bytes < 0 {
-		return fmt.Errorf("agent: Retain is %v, RetainTasks %d and RetainBytes %d; want the first two above 0", age, tasks, bytes)
+		return fmt.Errorf("agent: invalid Retain %v, RetainTasks %d or RetainBytes %d: the first two must be positive, and the third can't be negative", age, tasks, bytes)
 	}
 
 	a.changedRetention.Store(&keeper.Retention{Age: age, Tasks: tasks, Bytes: bytes})

@@ -70,7 +70,7 @@ func (e *SendError) Error() string {
 	f := e.Failed[0]
 	text := fmt.Sprintf("%s: %v", f.Name, f.Err)
 	if n := len(e.Failed); n > 1 {
-		text += fmt.Sprintf(" (and %d others)", n-1)
+		text += fmt.Sprintf(" (and %d more)", n-1)
 	}
 	return text
 }
@@ -352,7 +352,7 @@ func (s *events) On(pattern string, f func(Event)) (stop func(), err error) {
 func (s *events) guard(given, event string, f func()) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			s.logger.Error(fmt.Sprintf("agent: a function given to %s panicked", given),
+			s.logger.Error(fmt.Sprintf("agent: a function passed to %s panicked", given),
 				"event", event, logs.Quoted("panic", fmt.Sprint(r)), logs.Quoted("stack", debug.Stack()))
 			err = fmt.Errorf("panic: %v", r)
 		}

@@ -117,8 +117,8 @@ func TestHooksEndWithAgent(t *testing.T) {
 
 func TestInvalidHooks(t *testing.T) {
 	for want, change := range map[string]func(*agent.Config){
-		`agent: hook "a*=x": not the name of an event`: func(c *agent.Config) { c.Hooks = []hook.Hook{{Pattern: "a*", Command: "x"}} },
-		`agent: HookTimeout is 0s; want above 0`:       func(c *agent.Config) { c.HookTimeout = 0 },
+		`agent: hook "a*=x": not the name of an event`:                func(c *agent.Config) { c.Hooks = []hook.Hook{{Pattern: "a*", Command: "x"}} },
+		`agent: invalid HookTimeout 0s: expected a positive duration`: func(c *agent.Config) { c.HookTimeout = 0 },
 	} {
 		cfg := agent.DefaultConfig()
 		change(&cfg)

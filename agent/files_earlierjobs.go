@@ -32,7 +32,7 @@ func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, er
 		err = fmt.Errorf("%w: %v", tasks.ErrBadTask, err)
 	} else if errors.Is(err, blob.ErrNotFound) {
 		gone := &api.Error{Code: api.CodeUnknownBlob, Message: "its files are gone"}
-		err = fmt.Errorf("%w: %v; run that job again", tasks.ErrBadTask, f.service.ExplainRemoval(ctx, id, gone))
+		err = fmt.Errorf("%w: %v; hint: run that job again", tasks.ErrBadTask, f.service.ExplainRemoval(ctx, id, gone))
 	}
 	return f.named(), err
 }
@@ -138,7 +138,7 @@ func (f *jobFiles) directory(t *taskFiles, sharesWorker bool) string {
 }
 
 // errRetriedMeanwhile makes the master wait for a job once more, and then take its files again.
-var errRetriedMeanwhile = errors.New("it was retried while its files were copied")
+var errRetriedMeanwhile = errors.New("it was retried while its files were being copied")
 
 // addAllOfEnded is addAll for a job that must not get another round meanwhile, because files would then be missing.
 func (f *jobFiles) addAllOfEnded(ctx context.Context, id tasks.ID) error {
@@ -310,7 +310,7 @@ func (c *taskCopier) addEntry(ctx context.Context, r *tree.Reader, e *tree.Entry
 
 	same, ok := c.byPath[e.Same]
 	if !ok {
-		return fmt.Errorf("%w: %.200q is a hard link to %.200q, which the task has not returned", tasks.ErrBadTask, e.Name, e.Same)
+		return fmt.Errorf("%w: %.200q is a hard link to %.200q, which is not among the task's outputs", tasks.ErrBadTask, e.Name, e.Same)
 	}
 	c.blobs.Hold(same.Blob) // it is held already, so it is there
 	c.add(e.Name, same)

@@ -56,13 +56,13 @@ type JobFilter struct {
 }
 
 // ErrIncompleteList is the error of Jobs.List if the keepers do not answer. The list then has the other jobs.
-var ErrIncompleteList = errors.New("the list lacks the jobs of the keepers, which do not answer; see: scagent keep")
+var ErrIncompleteList = errors.New("the list is incomplete, because the keepers aren't responding; hint: check them with: scagent keep")
 
 // List returns the jobs of this agent and of the keepers, the oldest first.
 // It includes the jobs of the program's other copies.
 func (j Jobs) List(ctx context.Context, f JobFilter) ([]api.RunSummary, error) {
 	if f.Limit < 0 || f.Limit > jobs.MaxListed {
-		return nil, fmt.Errorf("%w: Limit is %d; want 0 to %d", tasks.ErrBadOptions, f.Limit, jobs.MaxListed)
+		return nil, fmt.Errorf("%w: Limit is %d, expected 0 to %d", tasks.ErrBadOptions, f.Limit, jobs.MaxListed)
 	}
 
 	list, err := withJobs(ctx, &j.a.queue, func(ctx context.Context) (jobs.List[api.RunSummary], error) {
@@ -122,7 +122,7 @@ func failureOf(job *api.RunOverview) error {
 	err := fmt.Errorf("%w: %d of %d done", ErrJobFailed, job.Done, job.Count)
 	for _, t := range job.Tasks {
 		if t.State != tasks.StateDone {
-			return fmt.Errorf("%w; task %s: %s", err, t.ID.Short(), cmp.Or(t.Error, string(t.State)))
+			return fmt.Errorf("%w; note: task %s: %s", err, t.ID.Short(), cmp.Or(t.Error, string(t.State)))
 		}
 	}
 	return err

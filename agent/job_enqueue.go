@@ -72,7 +72,7 @@ func explainOldKeepers(err error) error {
 	}
 
 	explained := *rejected // withJobs would drop the text of a wrapping error
-	explained.Message = feature.Name + " needs a newer scagent on the keepers; upgrade them, see: scagent keep"
+	explained.Message = feature.Name + " needs a newer scagent on the keepers; hint: upgrade the hosts listed by: scagent keep"
 	return &explained
 }
 
@@ -216,7 +216,7 @@ const scheduleKeyPrefix = "every/"
 // If the name belongs to another function of another Config.Program, Every changes nothing and returns an error. o.Key must be empty.
 func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f tasks.Func[In, Out], in In, o tasks.JobOptions) (tasks.ID, error) {
 	if name == "" || schedule == "" || o.Key != "" {
-		return tasks.ID{}, fmt.Errorf("%w: Every needs a name, a schedule such as 15m, and no Key; the name makes the schedule unique", tasks.ErrBadOptions)
+		return tasks.ID{}, fmt.Errorf("%w: Every needs a name and a schedule such as 15m, and takes no Key; note: the name already identifies the schedule", tasks.ErrBadOptions)
 	}
 
 	t, err := f.JobTask(in, &o)
@@ -244,7 +244,7 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	zone, warning := calendar.FindLocalZone()
 	req.Options.Zone = zone
 	if warning != nil && calendar.DependsOnZone("", schedule) {
-		a.logger.Warn("agent: a schedule may run at other times than intended", "name", name, logs.Quoted("err", warning))
+		a.logger.Warn("agent: a schedule may run at the wrong times", "name", name, logs.Quoted("err", warning))
 	}
 
 	req.Options.Program = a.cfg.Program

@@ -28,7 +28,7 @@ func (a *Agent) checkDuplicate(ctx context.Context, id tasks.ID, key string, t *
 	case t.Kind != tasks.Function || callsFunction(&holder, t):
 		return nil
 	}
-	return fmt.Errorf("%w: the key %q belongs to job %s of %s, so %s was not enqueued; give each function its own keys, such as %q",
+	return fmt.Errorf("%w: the key %q belongs to job %s of %s, so %s was not enqueued; hint: give each function its own keys, such as %q",
 		tasks.ErrBadOptions, key, id, holder.Command, t.Name, t.Name+"/"+key)
 }
 
@@ -66,6 +66,6 @@ func (a *Agent) checkReplaceable(old *api.RunOverview, name string, t *tasks.Tas
 	if program == "" || program == tasks.Line(a.cfg.Program) || callsFunction(old, t) {
 		return nil
 	}
-	return fmt.Errorf("%w: the schedule %q calls %s for the program %s, so %s was not scheduled; choose another name, or run: scagent cancel %s",
+	return fmt.Errorf("%w: the schedule %q already calls %s for the program %s, so %s was not scheduled; hint: choose another name, or cancel it with: scagent cancel %s",
 		tasks.ErrBadOptions, name, old.Command, program, t.Name, old.Run)
 }

@@ -56,7 +56,7 @@ func (s *jobSender) sharedOfRetry(ctx context.Context, id tasks.ID, spec *RetryS
 		return shared, err
 	}
 	if s.project == nil || !s.jobs.identity().Owns(job.Owner, "") {
-		return shared, fmt.Errorf("%w: the job has no project of this user; submit it again with JobSpec.Project", tasks.ErrBadOptions)
+		return shared, fmt.Errorf("%w: the job has no project, or belongs to another user; hint: submit it again with JobSpec.Project", tasks.ErrBadOptions)
 	}
 
 	shared.Project = &taskbuild.Project{MaxBytes: omit.ParseRecord(preview.Packing).ProjectMax}

@@ -96,7 +96,7 @@ func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []strin
 func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patterns ...string) (paths []string, err error) {
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil {
-			return nil, schema.BadRequest("the pattern %.80q is wrong; want one such as *.gz", pattern)
+			return nil, schema.BadRequest("invalid pattern %.80q: expected a glob such as *.gz", pattern)
 		}
 	}
 
@@ -168,7 +168,7 @@ func explainDropped(task tasks.ID, err error) error {
 	}
 
 	gone := *api.ErrorOf(err)
-	gone.Message = "the files of task " + task.Short() + " are gone; they may have been dropped or fetched before, so submit the job again"
+	gone.Message = "the files of task " + task.Short() + " are no longer stored; note: they may have been fetched or removed already; hint: submit the job again"
 	return &gone
 }
 
@@ -188,7 +188,7 @@ func unlessEOF(err error) error {
 // resumedResults returns the results of a job. They continue after a restart of the agent that stores it.
 func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *jobstream.Events {
 	waiting := func(err error) {
-		j.a.logger.Warn("agent: the owner of a job is away", "job", id, logs.Quoted("err", err))
+		j.a.logger.Warn("agent: can't reach the master of a job", "job", id, logs.Quoted("err", err))
 	}
 
 	open := func(ctx context.Context) (jobstream.Stream, error) {

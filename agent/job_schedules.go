@@ -47,6 +47,6 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first m
 	}
 
 	if err := j.a.Send(j.a.ctx, to, EventScheduleFailed, data); err != nil {
-		j.a.logger.Warn("agent: not all members have learnt that a run of a schedule failed", "run", run.Run, "err", err)
+		j.a.logger.Warn("agent: can't tell every member that a scheduled run failed", "run", run.Run, "err", err)
 	}
 }

@@ -195,12 +195,12 @@ func TestAnswersOfOwners(t *testing.T) {
 		{"the first knows", []string{good, unknown}, 200, "good", 1, false},
 		{"the second is reached", []string{"", good}, 200, "good", 2, false},
 		{"nobody knows", []string{unknown, unknown}, 404, "{}", 2, false},
-		{"nobody is reached", []string{""}, 503, "does not answer: no way", 1, false},
+		{"nobody is reached", []string{""}, 503, "isn't responding: no way", 1, false},
 		{"an older agent", []string{"HTTP/1.1 404 Not Found\r\nContent-Type: text/plain\r\nContent-Length: 3\r\n\r\n404"}, 502, "404 Not Found", 1, false},
 		{"elsewhere", []string{"HTTP/1.1 302 Found\r\nLocation: http://10.0.0.1/\r\nContent-Length: 0\r\n\r\n"}, 502, "302", 1, false},
 		{"half of it", []string{"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\ngood"}, 200, "good", 1, true},
-		{"a head without end", []string{"HTTP/1.1 200 OK\r\nA: " + strings.Repeat("b", 1<<20)}, 503, "does not answer", 1, false},
-		{"no HTTP", []string{"\x00\x1b[2J\r\n"}, 503, "does not answer", 1, false},
+		{"a head without end", []string{"HTTP/1.1 200 OK\r\nA: " + strings.Repeat("b", 1<<20)}, 503, "isn't responding", 1, false},
+		{"no HTTP", []string{"\x00\x1b[2J\r\n"}, 503, "isn't responding", 1, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := agenttest.Loopback(t, 1).Agent(1)

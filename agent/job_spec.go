@@ -111,7 +111,7 @@ func (s *RetrySpec) filter(job omit.Record, dirs []omit.Dir) (*omit.Filter, erro
 
 	hasPatterns := job.Complete || s.Exclude != nil
 	if len(dirs) > 0 && !hasPatterns {
-		return nil, fmt.Errorf("%w: the job has no record of the files that it left out; set RetrySpec.Exclude, to an empty list for none", tasks.ErrBadOptions)
+		return nil, fmt.Errorf("%w: the job didn't record which files it excluded; hint: set RetrySpec.Exclude (an empty list excludes nothing)", tasks.ErrBadOptions)
 	}
 	return omit.New(s.Exclude, job), nil
 }
@@ -158,10 +158,10 @@ func (s *JobSpec) options() (api.OptionsSpec, error) {
 // check rejects what the job service would not see.
 func (s *JobSpec) check() error {
 	if len(s.SetupFiles) > 0 && s.Task.Setup == nil {
-		return fmt.Errorf("%w: SetupFiles need a Task.Setup that reads them; to send files to the task, use Files", tasks.ErrBadTask)
+		return fmt.Errorf("%w: SetupFiles requires Task.Setup; hint: to upload files for the task itself, use Files", tasks.ErrBadTask)
 	}
 	if s.Task.Packed != nil {
-		return fmt.Errorf("%w: the arguments of a job are JSON; set Task.Args, or use Func.Enqueue", tasks.ErrBadTask)
+		return fmt.Errorf("%w: a job's arguments must be JSON; hint: set Task.Args, or use Func.Enqueue", tasks.ErrBadTask)
 	}
 	if err := omit.CheckPatterns(s.Exclude); err != nil {
 		return fmt.Errorf("%w: %w", tasks.ErrBadOptions, err)

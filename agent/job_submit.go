@@ -31,7 +31,7 @@ func (j Jobs) Submit(ctx context.Context, spec JobSpec) (api.Submitted, error) {
 // target. After an error no task runs. Fetch writes the files of each task into a directory with its number, from 1.
 func (j Jobs) SubmitBatch(ctx context.Context, spec JobSpec, items []BatchItem) (api.Submitted, error) {
 	if len(items) == 0 {
-		return api.Submitted{}, fmt.Errorf("%w: the batch has no items; want at least one", tasks.ErrBadTask)
+		return api.Submitted{}, fmt.Errorf("%w: the batch has no items", tasks.ErrBadTask)
 	}
 
 	return j.submit(ctx, spec, items, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {

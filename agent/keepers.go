@@ -160,9 +160,9 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 	s := keeper.Settings{Retain: own.Age, RetainTasks: own.Tasks, RetainBytes: own.Bytes}
 	switch {
 	case !a.access.Secured():
-		return errors.New("keepers need a secured pool, because every host of this one could change their jobs; secure it with: scagent invite")
+		return errors.New("keepers need a pool with a secret; note: without one, any host could change their jobs; hint: secure the pool with: scagent invite")
 	case a.cfg.PKI != nil:
-		return errors.New("keepers run a member of their own, and this pool takes only certificates of your authority; keepers need a pool with a secret alone")
+		return errors.New("keepers can't be used in a pool with its own certificate authority; note: they run an extra member, which would have no certificate; hint: use only a secret")
 	case r.Recover:
 		return a.keeper.Recover(ctx)
 	case !r.None:
@@ -205,13 +205,13 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 		switch {
 		case !m.Status.Present() || m.Traits.Has(membership.Replicated):
 		case m.Name == keeper.Name:
-			return nil, fmt.Errorf("the host at %s is named %s, and the keepers need that name; start its agent with another -name", m.AddrPort.Addr(), keeper.Name)
+			return nil, fmt.Errorf("the host at %s is named %s, which is reserved for the keepers; hint: restart its agent with another -name", m.AddrPort.Addr(), keeper.Name)
 		case !jobs.ReleaseOf(&m).Has(release.Keepers):
 			old = append(old, m.Name)
 		}
 	}
 	if len(old) > 0 {
-		return nil, fmt.Errorf("keepers need this version of scagent on all members; upgrade %s", strings.Join(old, ", "))
+		return nil, fmt.Errorf("keepers need a newer scagent on some hosts; hint: upgrade %s", strings.Join(old, ", "))
 	}
 
 	for _, name := range names {
@@ -226,11 +226,11 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 		}
 		switch {
 		case len(found) == 0:
-			return nil, fmt.Errorf("no host in the pool is named %q; see: scagent members", name)
+			return nil, fmt.Errorf("no host in the pool is named %q; hint: list the hosts with: scagent members", name)
 		case len(found) > 1:
-			return nil, fmt.Errorf("several hosts are named %q; use one of their ids, such as %s", name, found[0].ID)
+			return nil, fmt.Errorf("several hosts are named %q; hint: use an ID instead, such as %s", name, found[0].ID)
 		case slices.ContainsFunc(hosts, func(h keeper.Host) bool { return h.Node == found[0].ID }):
-			return nil, fmt.Errorf("%s is named twice; name one or three different hosts", name)
+			return nil, fmt.Errorf("%s is listed twice; hint: choose one host or three different hosts", name)
 		}
 		hosts = append(hosts, keeper.Host{Node: found[0].ID, Name: found[0].Name})
 	}
@@ -257,7 +257,7 @@ func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
 	removeSurplus := a.budget.AddSurplus(p.master.Delivered())
 	defer removeSurplus()
 
-	a.logger.Info("agent: this host runs the member pool", "addr", p.port.Addr())
+	a.logger.Info("agent: this host now runs the keepers' member pool", "addr", p.port.Addr())
 
 	<-ctx.Done()
 	if t.Ended() {
@@ -319,7 +319,7 @@ func (f *fence) check(peer wire.Hello, m *membership.Member) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if membership.OlderBoot(peer.Boot, m.Boot) || membership.OlderBoot(peer.Boot, f.boots[peer.Node]) {
-		return errors.New("another keeper leads now")
+		return errors.New("another keeper is now the leader")
 	}
 
 	if f.boots == nil {

@@ -214,7 +214,7 @@ func (m *keeperMemory) change(edit func(*knownKeepers)) {
 		return
 	}
 	if err := m.store(k); err != nil { // the next update tries again
-		m.a.logger.Warn("agent: the keepers of the pool cannot be recorded for the next start", "file", m.path, "err", err)
+		m.a.logger.Warn("agent: can't save the list of keepers for the next start", "file", m.path, "err", err)
 		return
 	}
 	m.stored = k

@@ -130,17 +130,17 @@ func TestInvalidBench(t *testing.T) {
 			code    string
 			want    []string // in the text
 		}{
-			{"unknown group", 1, api.BenchRequest{Only: []string{"speed"}}, api.CodeBadRequest, []string{`only has "speed"`, "latency, throughput, command, payload, fanout"}},
-			{"few tasks", 1, api.BenchRequest{N: -1}, api.CodeBadRequest, []string{"n is -1; want 1 to 1000000"}},
-			{"many tasks", 1, api.BenchRequest{N: 1_000_001}, api.CodeBadRequest, []string{"n is 1000001"}},
-			{"many at once", 1, api.BenchRequest{Inflight: 100_001}, api.CodeBadRequest, []string{"inflight is 100001; want 1 to 100000"}},
-			{"none at once", 1, api.BenchRequest{Inflight: -1}, api.CodeBadRequest, []string{"inflight is -1"}},
-			{"large", 1, api.BenchRequest{Size: 16<<30 + 1}, api.CodeBadRequest, []string{"size is 17179869185; want 1 to 17179869184"}},
-			{"smaller than nothing", 1, api.BenchRequest{Size: -1}, api.CodeBadRequest, []string{"size is -1"}},
+			{"unknown group", 1, api.BenchRequest{Only: []string{"speed"}}, api.CodeBadRequest, []string{`invalid value "speed" in only`, "latency, throughput, command, payload, fanout"}},
+			{"few tasks", 1, api.BenchRequest{N: -1}, api.CodeBadRequest, []string{"invalid n -1: expected 1 to 1000000"}},
+			{"many tasks", 1, api.BenchRequest{N: 1_000_001}, api.CodeBadRequest, []string{"invalid n 1000001"}},
+			{"many at once", 1, api.BenchRequest{Inflight: 100_001}, api.CodeBadRequest, []string{"invalid inflight 100001: expected 1 to 100000"}},
+			{"none at once", 1, api.BenchRequest{Inflight: -1}, api.CodeBadRequest, []string{"invalid inflight -1"}},
+			{"large", 1, api.BenchRequest{Size: 16<<30 + 1}, api.CodeBadRequest, []string{"invalid size 17179869185: expected 1 to 17179869184"}},
+			{"smaller than nothing", 1, api.BenchRequest{Size: -1}, api.CodeBadRequest, []string{"invalid size -1"}},
 			{"bad expression", 1, api.BenchRequest{Where: "(("}, api.CodeBadRequest, []string{"where: query: column 2"}},
 			{"no master", 2, api.BenchRequest{}, "not_master", []string{"-role worker,master"}},
 			{"nobody matches", 1, api.BenchRequest{Where: `name == "n9"`}, api.CodeNoMatch, []string{"0 of 2 workers match", "n9"}},
-			{"commands are not run", 1, api.BenchRequest{}, api.CodeNoMatch, []string{"2 are without kind command; ask only for latency, throughput and fanout"}},
+			{"commands are not run", 1, api.BenchRequest{}, api.CodeNoMatch, []string{"2 are without kind command; hint: measure only latency, throughput and fanout"}},
 			{"only commands", 1, api.BenchRequest{Only: []string{api.BenchPayload}}, api.CodeNoMatch, []string{"2 are without kind command"}},
 		} {
 			fs, err := benched(t, c.Agent(one.agent), one.request)

@@ -18,7 +18,7 @@ func (a *Agent) SetData(data json.RawMessage) error {
 		return err
 	}
 	if !utf8.Valid(data) {
-		return errors.New("data is JSON, but not in UTF-8")
+		return errors.New("the data is not valid UTF-8")
 	}
 
 	return a.settings.Change(func(s *state.Values) error { return a.setData(s, data, s.Given) })
@@ -36,7 +36,7 @@ func (a *Agent) ChangeData(change api.DataChange) error {
 			return err
 		}
 		if !utf8.Valid(data) {
-			return errors.New("data is JSON, but not in UTF-8")
+			return errors.New("the data is not valid UTF-8")
 		}
 		return a.setData(s, data, s.Given)
 	})

@@ -38,7 +38,7 @@ const resourcesInterval = 15 * time.Second
 func (a *Agent) watchResources() {
 	for wake.Wait(a.ctx, a.conns.Beat(resourcesInterval)) {
 		if err := a.document.change(a.resources.Describe); err != nil {
-			a.logger.Warn("agent: a change of this host is not announced", "err", err)
+			a.logger.Warn("agent: can't announce a change of this host", "err", err)
 		}
 	}
 }

@@ -284,11 +284,11 @@ func (a *Agent) JoinError() error {
 
 		var rejected *membership.NotAllowedError
 		if errors.As(f.Err, &rejected) {
-			return fmt.Errorf("this agent has not joined %s: %w", f.Seed, rejected)
+			return fmt.Errorf("can't join %s: %w", f.Seed, rejected)
 		}
 
 		cause, _, _ := strings.Cut(f.Err.Error(), "\n") // a name may have many addresses
-		return fmt.Errorf("this agent has not joined %s, and keeps trying (%s); for the cure, run: scagent doctor %s", f.Seed, cause, tasks.QuoteWord(f.Seed))
+		return fmt.Errorf("can't join %s (still trying): %s; hint: find the cause with: scagent doctor %s", f.Seed, cause, tasks.QuoteWord(f.Seed))
 	}
 	return nil
 }

@@ -92,7 +92,7 @@ func TestOwnListenerWithoutSecretGetsWarning(t *testing.T) {
 	})
 	c.Kill(1)
 
-	if !strings.Contains(logged.String(), "also beyond the LAN") {
+	if !strings.Contains(logged.String(), "even from outside the LAN") {
 		t.Errorf("the log has no warning: %s", &logged)
 	}
 }

@@ -106,4 +106,4 @@ func (c *Config) withFields(err error) error {
 }
 
 // keepHereAdvice ends an error about the keepers. A job of Enqueue has no such option.
-const keepHereAdvice = "; to keep it on this host, add: -keep here"
+const keepHereAdvice = "; hint: to store the job on this host instead, add -keep here"

@@ -86,7 +86,7 @@ func (s *siblings) startCaretaker(d home.ProgramDir) {
 		s.noteFailure(d, err)
 		return
 	}
-	s.a.logger.Info("agent: this copy of the program takes over the jobs of a stopped one", "dir", d.Path)
+	s.a.logger.Info("agent: taking over the jobs of a stopped copy of this program", "dir", d.Path)
 
 	was, _ := home.ReadOwner(d.Path)
 	s.a.warnOfTakeover(d.Path, was)
@@ -117,7 +117,7 @@ func (s *siblings) noteFailure(d home.ProgramDir, err error) {
 	}
 
 	if _, wasTried := s.passed[d.Path]; !wasTried {
-		s.a.logger.Warn("agent: the jobs of a stopped copy of this program wait for its next start", "dir", d.Path, logs.Quoted("err", err))
+		s.a.logger.Warn("agent: the jobs of a stopped copy of this program must wait until it restarts", "dir", d.Path, logs.Quoted("err", err))
 	}
 	s.passed[d.Path] = d.LastStart()
 }
@@ -149,7 +149,7 @@ func (c *caretaker) end(ctx context.Context) {
 
 	c.agent.Leave(bye) // members that miss the announcement detect the failure
 	if err := c.agent.Close(); err != nil {
-		c.agent.logger.Warn("agent: a caretaker has not closed cleanly", logs.Quoted("err", err))
+		c.agent.logger.Warn("agent: can't cleanly close the state of a stopped copy of this program", logs.Quoted("err", err))
 	}
 	c.release()
 }

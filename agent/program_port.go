@@ -75,7 +75,7 @@ func (a *Agent) tendInheritedPort() {
 	case !isWanted && h.stop == nil:
 		if stop, err := a.port.AlsoAccept(port.DefaultNumber); err == nil { // otherwise it is still taken
 			h.stop = stop
-			a.logger.Info("agent: this copy of the program also accepts joins at the port of a stopped one", "port", port.DefaultNumber)
+			a.logger.Info("agent: also accepting joins on the port of a stopped copy of this program", "port", port.DefaultNumber)
 		}
 	}
 

@@ -79,7 +79,7 @@ func TestOnlyCopiesOfOneServiceTakeOver(t *testing.T) {
 		},
 		"other name": {
 			old: deployment{name: "blue", secret: "a"}, next: deployment{name: "green", secret: "a"},
-			takesOver: true, said: "green takes over the jobs of blue",
+			takesOver: true, said: "green is taking over the jobs of blue",
 		},
 		"added secret": {
 			next:      deployment{secret: "a"},
@@ -107,7 +107,7 @@ func TestOnlyCopiesOfOneServiceTakeOver(t *testing.T) {
 		"release 8 under another name": {
 			old: deployment{name: "staging", secret: "a"}, next: deployment{name: "production", secret: "b"},
 			between: ofRelease8,
-			said:    "without a record of its secret",
+			said:    "with no record of its secret",
 		},
 		"release 8 under another name, in an open pool": {
 			old: deployment{name: "blue"}, next: deployment{name: "green"},
@@ -119,7 +119,7 @@ func TestOnlyCopiesOfOneServiceTakeOver(t *testing.T) {
 				h.makeLegacy()
 				h.must(os.MkdirAll(filepath.Join(h.stateDirs()[0], "pool", "blobs"), 0o700))
 			},
-			said: "the directory of a keeper",
+			said: "belongs to a keeper",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -223,8 +223,8 @@ func (s *siblings) keyOwner(ctx context.Context, key string) (node string, err e
 		return isReady()
 	})
 	if !found {
-		text := fmt.Sprintf("the job was not accepted: the copy of this program that has the keys, in %s, does not answer; "+
-			"check that its process runs, that it has the same secret, and that the network of this host is up", keys.Path)
+		text := fmt.Sprintf("the job was not accepted: the copy of this program that stores job keys (%s) isn't responding; "+
+			"hint: check that it is running with the same secret, and that this host's network is up", keys.Path)
 		return "", &api.Error{Code: api.CodeOwnerAway, Status: http.StatusBadGateway, Message: text, NotAccepted: true}
 	}
 	return node, nil

@@ -225,7 +225,7 @@ func TestNextVersionRunsTheJobsOfTheOneThatItOverlaps(t *testing.T) {
 		if n, err := next.remind.Job(next.Agent, job.ID).Wait(ctx); n != 3 || err != nil {
 			t.Errorf("Wait = %d, %v; want 3", n, err)
 		}
-		if h.logged("until this program starts again") {
+		if h.logged("until this program restarts") {
 			t.Error("Stop has warned although a copy was running")
 		}
 	})
@@ -241,7 +241,7 @@ func TestStopWarnsOfJobsThatNothingWillRun(t *testing.T) {
 		shop.enqueue(t, "ann", "", time.Hour)
 		shop.stop(t)
 
-		if !h.logged("1 job waits in ") {
+		if !h.logged("1 job will wait in ") {
 			t.Error("Stop has not warned")
 		}
 	})
@@ -383,7 +383,7 @@ func TestCopiesThatStopTogetherWarn(t *testing.T) {
 		}
 		stops.Wait()
 
-		if !h.logged("1 job waits in ") {
+		if !h.logged("1 job will wait in ") {
 			t.Error("no copy has warned")
 		}
 	})
@@ -400,7 +400,7 @@ func TestStopDoesNotWarnOfCalls(t *testing.T) {
 		time.Sleep(time.Second)
 		c.stop(t)
 
-		if h.logged("until this program starts again") {
+		if h.logged("until this program restarts") {
 			t.Error("Stop has warned")
 		}
 	})

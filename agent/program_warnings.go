@@ -25,8 +25,8 @@ func (a *Agent) warnOfUnusedSecret() {
 
 	file := DefaultSecretFile()
 	if _, err := os.Stat(file); err == nil {
-		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: this program has no secret, so it does not join the pool of the secret in %s; "+
-			"to join it, set Config.SecretFile = agent.DefaultSecretFile()", file))
+		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: this program has no secret, so it won't join the pool whose secret is in %s "+
+			"(to join it, set Config.SecretFile = agent.DefaultSecretFile())", file))
 	}
 }
 
@@ -40,8 +40,8 @@ func (a *Agent) warnOfTakeover(dir string, was home.Owner) {
 	if before == "" {
 		before = "the copy without Config.Name"
 	}
-	warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %s takes over the jobs of %s in %s, because both are copies of %s; "+
-		"if they are different services, give each its own Config.Program", a.name, before, dir, a.cfg.Program))
+	warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %s is taking over the jobs of %s in %s, because both are copies of %s "+
+		"(if they are different services, give each its own Config.Program)", a.name, before, dir, a.cfg.Program))
 }
 
 // warnOfStrandedJobs names the stopped directories that this program does not use, and that may have been its own.
@@ -77,7 +77,7 @@ func (a *Agent) strandedIn(dir string, isEmpty bool) string {
 		if a.home.Predecessor != (home.Owner{}) {
 			return ""
 		}
-		return fmt.Sprintf("this program starts empty, because %s is the directory of a keeper; if this program was that keeper, %s", dir, useDir)
+		return fmt.Sprintf("this program is starting without jobs, because %s belongs to a keeper (if this program was that keeper, %s)", dir, useDir)
 	case was.Cluster != a.cfg.Cluster:
 		reason = "belongs to the cluster " + was.Cluster
 		remedy = "set Config.Cluster to " + was.Cluster
@@ -106,7 +106,7 @@ func (a *Agent) strandedIn(dir string, isEmpty bool) string {
 	if len(functions) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("jobs of %s wait in %s, which %s; if they are for this program, %s", strings.Join(functions, ", "), dir, reason, remedy)
+	return fmt.Sprintf("jobs of %s are waiting in %s, which %s (if they are for this program, %s)", strings.Join(functions, ", "), dir, reason, remedy)
 }
 
 // strandedByRename returns the warning about a directory that an older release has left under another name, or "".
@@ -128,7 +128,7 @@ func (a *Agent) strandedByRename(dir string, was home.Owner) string {
 	var what string
 	switch {
 	case slices.ContainsFunc(functions, func(name string) bool { return stored[name] }):
-		what = "jobs of " + strings.Join(functions, ", ") + " wait"
+		what = "jobs of " + strings.Join(functions, ", ") + " are waiting"
 	case len(functions) > 0:
 		what = "jobs of " + strings.Join(functions, ", ") + " are stored"
 	case was.Program == a.cfg.Program && state.HasForgottenKeys(dir):
@@ -148,16 +148,16 @@ func (a *Agent) strandedByRename(dir string, was home.Owner) string {
 		}
 	}
 
-	return fmt.Sprintf("%s in %s, which %s; this program does not know their keys, and may repeat their work; "+
-		"if they are for this program, %s; if no service needs them, remove %s",
+	return fmt.Sprintf("%s in %s, which %s. This program doesn't know their keys, so it may repeat their work. "+
+		"If they are for this program, %s. If no service needs them, remove %s",
 		what, dir, reasonsToStayApart[service.Unknown], remedy, dir)
 }
 
 var reasonsToStayApart = [...]string{
-	service.Copy:           "an older release has left",
+	service.Copy:           "was left by an older release",
 	service.OtherSecret:    "belongs to a service with another secret",
 	service.OtherFunctions: "belongs to a service with another name and other functions",
-	service.Unknown:        "an older release has left under another name, without a record of its secret",
+	service.Unknown:        "was left by an older release under another name, with no record of its secret",
 }
 
 // warnOfWaitingJobs says that Stop leaves jobs which only the next start runs. Of several copies, the last one says that for all.
@@ -178,7 +178,7 @@ func (a *Agent) warnOfWaitingJobs() {
 	}
 
 	if open > 0 {
-		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %d %s in %s until this program starts again on this host; keepers would run them meanwhile",
-			open, tasks.Plural(open, "job waits", "jobs wait"), place))
+		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %d %s in %s until this program restarts on this host (use keepers to run jobs while it is stopped)",
+			open, tasks.Plural(open, "job will wait", "jobs will wait"), place))
 	}
 }

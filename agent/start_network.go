@@ -35,7 +35,7 @@ func (a *Agent) serveMetrics(ctx context.Context) error {
 	}
 
 	a.serve(l, metrics.NewServer(metricsHandler(&a.parts, a.Ready)))
-	a.logger.Info("agent: metrics are served", "url", "http://"+l.Addr().String()+metrics.Path)
+	a.logger.Info("agent: serving metrics", "url", "http://"+l.Addr().String()+metrics.Path)
 	return nil
 }
 

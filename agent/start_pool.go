@@ -132,7 +132,7 @@ func (a *Agent) membershipConfig(addrs []netip.AddrPort) membership.Config {
 	// Stored data must not prevent the start.
 	err := cfg.Validate()
 	if a.settings.Data != nil && errors.Is(err, membership.ErrDocumentTooLarge) {
-		a.logger.Warn("agent: the data of earlier starts is ignored", "err", err)
+		a.logger.Warn("agent: ignoring the data saved by an earlier start", "err", err)
 		cfg.Document.Data = a.cfg.Data
 	}
 	return cfg

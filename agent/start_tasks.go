@@ -346,10 +346,10 @@ func (a *Agent) findIdleQueues(context.Context) error {
 	why := ""
 	switch a.checkMaster() {
 	case ErrWorkerToken:
-		why = "the agent has a worker token, or a certificate that says the same; start it with the whole secret, or with another certificate"
+		why = "the agent has only a worker token or a worker certificate; hint: restart it with the full secret or another certificate"
 	case ErrNotMaster:
 		roles := append(words[string](a.cfg.Roles), string(membership.RoleMaster))
-		why = "the agent does not have the role master; start it with -role " + strings.Join(roles, ",")
+		why = "the agent doesn't have the master role; hint: restart it with -role " + strings.Join(roles, ",")
 	}
 
 	a.idle = state.FindIdleQueues(a.home, a.id.ID, a.journal, why, a.logger)

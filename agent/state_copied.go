@@ -38,7 +38,7 @@ import (
 
 // ErrCopied is returned when the state directory was a copy of another live node's. It has
 // a new identity now: create the agent again with the same configuration.
-var ErrCopied = errors.New("the state directory was a copy, and has a new identity now; start the agent again")
+var ErrCopied = errors.New("the state directory was copied from another host, so it now has a new identity; hint: start the agent again")
 
 // An agent whose state directory comes from another host searches the pool for that host. Until then
 // it does not run the tasks in the directory, and accepts no others. Only tests change the variables.
@@ -140,11 +140,11 @@ func (c *copies) check(ctx context.Context) error {
 		case other.Boot == c.self.Boot: // another address of this host
 			continue
 		case membership.OlderBoot(c.self.Boot, other.Boot):
-			c.conns.Logger.Warn("agent: another host runs with a copy of this node's state directory, and will take a new identity",
+			c.conns.Logger.Warn("agent: another host is using a copy of this state directory, and will get a new identity",
 				logs.Quoted("name", other.Name), "addr", m.AddrPort)
 			continue
 		case c.pki:
-			c.conns.Logger.Error("agent: another host has the same certificate; give each host its own",
+			c.conns.Logger.Error("agent: another host has the same certificate (each host needs its own)",
 				logs.Quoted("name", other.Name), "addr", m.AddrPort)
 			continue
 		}
@@ -155,8 +155,8 @@ func (c *copies) check(ctx context.Context) error {
 		}
 		c.dir.Store(&dir)
 
-		c.conns.Logger.Warn(fmt.Sprintf("agent: the state directory is a copy of that of %q at %s, which runs: this node takes a new identity, and does not run the copied queue. "+
-			"To adopt that queue, once the other host is gone for good: scagent agent -state-dir %s", other.Name, m.AddrPort, tasks.QuoteWord(dir)))
+		c.conns.Logger.Warn(fmt.Sprintf("agent: the state directory was copied from %q at %s, which is still running. This host gets a new identity and won't run the copied queue. "+
+			"If that host is ever gone for good, take over its queue with: scagent agent -state-dir %s", other.Name, m.AddrPort, tasks.QuoteWord(dir)))
 		return ErrCopied
 	}
 	return nil
@@ -202,7 +202,7 @@ func (c *copies) checkPeer(conn net.Conn, peer wire.Hello) error {
 	if restarted {
 		return nil
 	}
-	return fmt.Errorf("%q at %s has the same identity and runs; the state directory was copied", m.Name, m.AddrPort)
+	return fmt.Errorf("%q at %s is running with the same identity, because the state directory was copied", m.Name, m.AddrPort)
 }
 
 // members returns the nodes that run with the identity of another member. They get no tasks.
@@ -210,7 +210,7 @@ func (c *copies) members(d *server.Directory) (list []api.Member) {
 	for _, m := range c.conns.Pool.Copies() {
 		am := d.Member(&m)
 		am.Available = false
-		am.Reason = "it has the same identity as another host, and gets no tasks until it has its own: the state directory was copied"
+		am.Reason = "its state directory was copied from another host, so it gets no tasks until it has its own identity"
 		list = append(list, am)
 	}
 	return list
@@ -235,13 +235,13 @@ func (a *Agent) startQueue(ctx context.Context) error {
 			return
 		}
 		if err := a.keeper.Start(); err != nil {
-			a.logger.Error("agent: this host cannot keep the jobs of the pool", "err", err)
+			a.logger.Error("agent: this host can't act as a keeper", "err", err)
 		}
 	}
 
 	moved := a.copies.moved()
 	if moved {
-		a.logger.Info("agent: the state directory comes from another host, so its tasks wait while that host is looked for in the pool",
+		a.logger.Info("agent: the state directory came from another host, so its tasks wait until the pool has been searched for that host",
 			"dir", a.home.StateDir)
 		if err := a.copies.searchOriginal(ctx, searchTimeAtStart); err != nil {
 			a.pool.Leave(ctx)

@@ -50,7 +50,7 @@ func (a *Agent) rememberNames(context.Context) error {
 		return nil
 	}
 	if err := home.WriteJSON(a.home.Path(namesFile), a.names); err != nil {
-		a.logger.Warn("agent: under another host name, new jobs may not count as those of their users", "err", err)
+		a.logger.Warn("agent: can't save the host name, so users may not be recognized as the owners of new jobs if it changes", "err", err)
 	}
 	return nil
 }

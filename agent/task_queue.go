@@ -31,7 +31,7 @@ import (
 
 // ErrNotMaster is returned by submissions to an agent without the role master.
 var ErrNotMaster error = &api.Error{Code: "not_master", Status: http.StatusConflict,
-	Message: "this agent does not have the role master; add it to its roles, as in -role worker,master"}
+	Message: "this agent doesn't have the master role; hint: restart it with -role worker,master"}
 
 // ErrWorkerToken is returned by submissions to an agent that has only a worker token, or a
 // certificate with the same rights.
@@ -88,7 +88,7 @@ func refuseLimits(o *tasks.Options) error {
 	if o.Limits == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: limits are for stored jobs, not for plain calls and runs; use Func.Enqueue or Jobs.Submit", tasks.ErrBadOptions)
+	return fmt.Errorf("%w: limits apply only to stored jobs; hint: use Func.Enqueue or Jobs.Submit", tasks.ErrBadOptions)
 }
 
 // submit is Submit for the job service, which has chosen this agent.
@@ -337,7 +337,7 @@ func (q *queue) prepareCall(ctx context.Context, t *tasks.Task) (done func(), er
 // moveArgumentsToBlob replaces the arguments of a function by a blob with args, their encoding.
 func (q *queue) moveArgumentsToBlob(ctx context.Context, t *tasks.Task, args []byte) (done func(), err error) {
 	if n := len(args); n > tasks.MaxLargeValueBytes {
-		return nil, fmt.Errorf("%w: the arguments of %s take %d bytes, at most %d", tasks.ErrBadTask, t.Name, n, tasks.MaxLargeValueBytes)
+		return nil, fmt.Errorf("%w: the arguments of %s are too large (%d bytes, the limit is %d)", tasks.ErrBadTask, t.Name, n, tasks.MaxLargeValueBytes)
 	}
 
 	hash, size, err := q.PutBlob(ctx, bytes.NewReader(args))

@@ -53,7 +53,7 @@ func (p *ownProgram) attach(ctx context.Context, blobs *blob.Store, t *tasks.Tas
 		return nil
 	}
 	if _, ok := shippable.Load(t.Name); !ok {
-		return fmt.Errorf("%w: the program would run its whole main on each worker to call %s; pass the function to agent.RunShipped first thing in main", tasks.ErrBadOptions, t.Name)
+		return fmt.Errorf("%w: calling %s would run the program's whole main on each worker; hint: pass the function to agent.RunShipped at the start of main", tasks.ErrBadOptions, t.Name)
 	}
 
 	p.mu.Lock()
@@ -68,7 +68,7 @@ func (p *ownProgram) attach(ctx context.Context, blobs *blob.Store, t *tasks.Tas
 // storeProgram copies this program to the store, and holds it there.
 func storeProgram(ctx context.Context, blobs *blob.Store) ([]tasks.Input, error) {
 	if runtime.GOOS != "linux" {
-		return nil, fmt.Errorf("%w: only programs for linux can be shipped; start the program on each host, with Agent.Handle", tasks.ErrBadOptions)
+		return nil, fmt.Errorf("%w: only Linux programs can be shipped; hint: start the program on each host, and use Agent.Handle", tasks.ErrBadOptions)
 	}
 
 	f, err := os.Open(programFile)
@@ -82,7 +82,7 @@ func storeProgram(ctx context.Context, blobs *blob.Store) ([]tasks.Input, error)
 		return nil, fmt.Errorf("read %s: %w", programFile, err)
 	}
 	if slices.ContainsFunc(header.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
-		return nil, fmt.Errorf("%w: this program needs a C library, which workers may lack; build it with CGO_ENABLED=0", tasks.ErrBadOptions)
+		return nil, fmt.Errorf("%w: this program needs a C library that workers may not have; hint: build it with CGO_ENABLED=0", tasks.ErrBadOptions)
 	}
 
 	hash, size, err := blobs.Take(ctx, f, MaxBlobBytes)

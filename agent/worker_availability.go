@@ -52,7 +52,7 @@ func (a *Agent) ChangeAvailability(r api.AvailableRequest) (api.Availability, er
 }
 
 // errSetLocally is the answer to a member that tries to undo what this host's own user has set.
-var errSetLocally = errors.New("it stays out of use, because that was set on the host itself; run there: scagent available on")
+var errSetLocally = errors.New("it was made unavailable on the host itself; hint: run this on that host: scagent available on")
 
 // changeRemoteAvailability is ChangeAvailability for another member.
 func (a *Agent) changeRemoteAvailability(r api.AvailableRequest) (api.Availability, error) {
@@ -100,7 +100,7 @@ func (a *Agent) applyOutageLocked(s *state.Values, r api.AvailableRequest, answe
 		v := a.worker.Vacate(r.Spare)
 		answer.Stopping = v.Stopped
 		answer.AtMostOnce = v.AtMostOnce
-		a.logger.Info("agent: this worker is taken out of use, and stops its tasks", "tasks", v.Stopped)
+		a.logger.Info("agent: this worker is now unavailable, and is stopping its tasks", "tasks", v.Stopped)
 	case !s.RejectsForced():
 		a.worker.Reopen()
 	}
@@ -131,7 +131,7 @@ func (a *Agent) restoreAvailability() {
 		return
 	}
 
-	const text = "agent: this worker gets no tasks, because it was set unavailable before this start; to change that: scagent available on"
+	const text = "agent: this worker is still marked unavailable, so it gets no tasks (undo this with: scagent available on)"
 	if until := a.returnTime(s); !until.IsZero() {
 		a.logger.Warn(text, "until", until.Format(time.RFC3339))
 		return
@@ -234,13 +234,13 @@ func (a *Agent) returnIfDue() {
 			a.health.EndRemoteUnavailable()
 		}
 		if available {
-			a.logger.Info("agent: this worker is available again, because its time out of use has ended")
+			a.logger.Info("agent: this worker is available again, as scheduled")
 		}
 		return nil
 	})
 
 	if err != nil && !errors.Is(err, errNotDue) { // the next start sees from the old file that the time has passed
-		a.logger.Debug("agent: the settings are not stored", "err", err)
+		a.logger.Debug("agent: can't save the settings", "err", err)
 	}
 }
 

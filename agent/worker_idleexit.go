@@ -25,7 +25,7 @@ func (a *Agent) Err() error {
 	if !a.gaveUpJoining.Load() {
 		return nil
 	}
-	return fmt.Errorf("the agent has not joined the pool at %s within -idle-exit %v; check the address, the firewall and the secret",
+	return fmt.Errorf("couldn't join the pool at %s within -idle-exit %v; hint: check the address, the firewall and the secret",
 		strings.Join(a.cfg.Join, ", "), a.cfg.IdleExit)
 }
 
@@ -118,7 +118,7 @@ func (a *Agent) currentUse() agentUse {
 	case a.pool.Self().Traits.Has(membership.Keeper):
 		use.duty = "this host is a keeper"
 	case a.contents.HoldsTemp():
-		use.duty = "files of -out-temp are new or in use"
+		use.duty = "-out-temp files are new or in use"
 	}
 	return use
 }

@@ -25,7 +25,7 @@ func (a *Agent) openMounts() {
 		a.mounts.ProbeImages()
 	}
 	for _, f := range a.imageFindings() {
-		a.logger.Warn("agent: " + f.Text + "; " + f.Remedy)
+		a.logger.Warn("agent: " + f.Text + " (" + f.Remedy + ")")
 	}
 
 	a.mounts.Describe(&a.document.Document)
@@ -47,7 +47,7 @@ func (a *Agent) probeImages() (final bool) {
 	final = a.mounts.ProbeImages()
 
 	if err := a.document.change(a.mounts.Describe); err != nil && a.ctx.Err() == nil {
-		a.logger.Warn("agent: a change of this host is not announced", "err", err)
+		a.logger.Warn("agent: can't announce a change of this host", "err", err)
 	}
 	return final
 }
@@ -63,13 +63,13 @@ func (a *Agent) imageFindings() []api.Finding {
 		return nil
 	}
 
-	remedy := `change "images" in the file of -policy`
+	remedy := `change "images" in the -policy file`
 	if lack.Remedy != "" {
 		remedy = lack.Remedy
 	}
 	return []api.Finding{{
 		Cause:  api.CauseNoImages,
-		Text:   "this worker runs no programs, because its policy requires images and it cannot run any: " + lack.Reason,
+		Text:   "this worker can't run programs, because its policy requires images and images don't work here: " + lack.Reason,
 		Remedy: remedy,
 	}}
 }
@@ -93,10 +93,10 @@ func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
 
 	noOverlays, noImages := mounts.ProbeOverlays(), mounts.NoImages()
 	if noOverlays != nil {
-		d.Remarks = append(d.Remarks, "this host cannot mount overlay file systems, so -setup makes a copy for each task, which is slower: "+noOverlays.Error())
+		d.Remarks = append(d.Remarks, "-setup is slower on this host, which can't mount overlays and must copy the setup for each task: "+noOverlays.Error())
 	}
 	if noImages != nil && len(findings) == 0 {
-		d.Remarks = append(d.Remarks, "this host runs no tasks with -image: "+noImages.Error())
+		d.Remarks = append(d.Remarks, "this host can't run tasks with -image: "+noImages.Error())
 	}
 }
 
@@ -106,11 +106,11 @@ func projectRemark(noMount, noProtection *sandbox.Unavailable) string {
 		return ""
 	}
 
-	effect := "tools that have stored the path fail"
+	effect := "tools that saved that path will fail"
 	if noProtection != nil {
-		effect = "tools that have stored the path can change the real directory"
+		effect = "tools that saved that path can change the real directory"
 	}
-	return fmt.Sprintf("this host cannot show a -project at its own path, so %s: %v", effect, noMount)
+	return fmt.Sprintf("this host can't mount a -project at its original path, so %s: %v", effect, noMount)
 }
 
 // taskAccess returns Info.TaskAccess for a worker.
@@ -120,11 +120,11 @@ func (a *Agent) taskAccess() string {
 
 	switch {
 	case !slices.ContainsFunc(a.document.Kinds, isProgram):
-		return "tasks run no programs on this host"
+		return "tasks can't run programs on this host"
 	case a.requiresImages() && lack != nil:
-		return "tasks run no programs on this host, because its policy requires images and it cannot run any; see: scagent doctor"
+		return "tasks can't run programs on this host: its policy requires images, which don't work here (see: scagent doctor)"
 	case a.requiresImages():
-		return "programs of tasks run only in images here: they cannot read the files of this host, but they share its kernel and network"
+		return "tasks run programs only in images, so they can't read this host's files, but they share its kernel and network"
 	}
 
 	access := fmt.Sprintf("tasks can read every file on this host that user %s can", nameOf(a.runAs))
@@ -133,9 +133,9 @@ func (a *Agent) taskAccess() string {
 	}
 
 	if lack != nil && a.cfg.Policy.Images != policy.RefuseImages {
-		return access + "; to confine them, run the agent or its tasks (-run-as) as a user without files; see: scagent help policy"
+		return access + " (to limit that, run the agent or its tasks (-run-as) as a dedicated user, see: scagent help policy)"
 	}
-	return access + `; to confine them to images, start the agent with -policy FILE, where FILE has {"images": "require"}`
+	return access + ` (to confine them to images, start the agent with a -policy file that contains {"images": "require"})`
 }
 
 // describeCaches adds the environments and images of the worker to i.

@@ -17,9 +17,9 @@ func (a *Agent) diagnoseMemoryLimit(d *api.Diagnosis) {
 		return
 	}
 
-	remark := "this host reserves memory for -need memory, but cannot enforce it as a limit: " + why
+	remark := "this host reserves memory for -need memory, but can't enforce the limit: " + why
 	if runtime.GOOS == "linux" {
-		remark += "; a limit needs cgroups of version 2, and a service of systemd with Delegate=yes, as scagent install makes it"
+		remark += " (that needs cgroups v2 and a systemd service with Delegate=yes, which scagent install sets up)"
 	}
 	d.Remarks = append(d.Remarks, remark)
 }

@@ -88,7 +88,7 @@ func start(t testing.TB, network *memnet.Network, n int, opts []any) *Cluster {
 		case func(int, *agent.Agent):
 			c.setups = append(c.setups, o)
 		default:
-			t.Fatalf("agenttest: an option is a %T; want an agenttest.Option or an agenttest.Setup", o)
+			t.Fatalf("agenttest: invalid option of type %T: expected an agenttest.Option or an agenttest.Setup", o)
 		}
 	}
 

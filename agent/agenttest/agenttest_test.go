@@ -43,7 +43,7 @@ func TestUnknownOptionFailsTheTest(t *testing.T) {
 		agenttest.New(f, 1, func(cfg *agent.Config) { cfg.Slots = 5 })
 	}()
 	<-done
-	if !strings.Contains(f.text, "func(*agent.Config); want an agenttest.Option") {
+	if !strings.Contains(f.text, "func(*agent.Config): expected an agenttest.Option") {
 		t.Errorf("the test failed with %q", f.text)
 	}
 }

@@ -63,11 +63,11 @@ func (i *Invitations) Open(cfg Config) (err error) {
 
 	switch {
 	case i.cfg.OwnAuthority:
-		i.unable = errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
+		i.unable = errors.New("can't invite hosts to a pool with its own certificate authority; hint: issue a certificate for the new host, and copy the secret to it")
 	case i.cfg.Access.Insecure:
-		i.unable = errors.New("this agent accepts everybody; start it again without -insecure")
+		i.unable = errors.New("invitations don't work with -insecure; hint: restart the agent without it")
 	case !i.cfg.Settings.Stored() || (!i.cfg.Access.Secured() && i.cfg.NewSecretFile == ""):
-		i.unable = errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
+		i.unable = errors.New("this agent is part of a Go program, which must be restarted with a secret; hint: set Config.SecretFile to a file created with: scagent secret new")
 	case i.cfg.Access.Secured():
 		i.keys = i.cfg.Access.Keys
 		i.bindStored()
@@ -91,7 +91,7 @@ func (i *Invitations) checkAble() error {
 
 	for _, other := range home.Running() {
 		if other.ID != i.cfg.Identity.ID && other.SecretFile == i.cfg.NewSecretFile {
-			return fmt.Errorf("the agent %q on this host reads %s too; stop it first, or start it with -secret-file and another file", other.Name, other.SecretFile)
+			return fmt.Errorf("the agent %q on this host also uses %s; hint: stop it first, or restart it with another -secret-file", other.Name, other.SecretFile)
 		}
 	}
 	return nil
@@ -106,12 +106,12 @@ func (i *Invitations) Serve(w http.ResponseWriter, r *http.Request) {
 	chain, err := i.admit(r, from)
 	if err != nil {
 		i.cfg.Refused()
-		i.cfg.Logger.Debug("agent: an invitation was rejected", logs.Quoted("name", name), "from", from, "err", err)
+		i.cfg.Logger.Debug("agent: rejected an invitation", logs.Quoted("name", name), "from", from, "err", err)
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	}
 
-	i.cfg.Logger.Info("agent: an invited host gets the secret",
+	i.cfg.Logger.Info("agent: sending the secret to an invited host",
 		logs.Quoted("name", name), "from", from, "worker", !chain.Current().Full())
 	w.Header().Set(invite.NameHeader, i.cfg.Name)
 	if _, err = w.Write(chain.Text()); err == nil {
@@ -122,7 +122,7 @@ func (i *Invitations) Serve(w http.ResponseWriter, r *http.Request) {
 // admit uses an invitation, and returns the secret for its host. An open node stores the secret for its next start.
 func (i *Invitations) admit(r *http.Request, from string) (secret.Chain, error) {
 	if r.TLS == nil {
-		return nil, errors.New("want an invitation, over TLS")
+		return nil, errors.New("expected an invitation over TLS")
 	}
 	request := invite.ReadRequest(r, from)
 
@@ -153,9 +153,9 @@ func (i *Invitations) Invite(r api.InviteRequest) (api.Invitation, error) {
 	case err != nil:
 		return api.Invitation{}, err
 	case r.Seconds < 1 || r.Uses < 1:
-		return api.Invitation{}, fmt.Errorf("%w: the invitation is for %d seconds and %d hosts; want at least 1 of both", tasks.ErrBadOptions, r.Seconds, r.Uses)
+		return api.Invitation{}, fmt.Errorf("%w: an invitation needs at least 1 second and 1 use, not %d and %d", tasks.ErrBadOptions, r.Seconds, r.Uses)
 	case !i.cfg.Access.Submits() && !r.Worker:
-		return api.Invitation{}, errors.New("this node has a worker token, and can only invite with -worker")
+		return api.Invitation{}, errors.New("this host has only a worker token, so it can invite only workers; hint: add -worker")
 	}
 
 	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)

@@ -49,15 +49,15 @@ func (i *Invitations) redeem(code *invite.Code) (pool string, err error) {
 	case own && hasSecret:
 		return i.cfg.Name, nil
 	case own:
-		return "", errors.New("this host has made the invitation itself; run the line on the other host")
+		return "", errors.New("this invitation was created on this host; hint: run the command on the host that you want to add")
 	case hasSecret:
-		return "", errors.New("this host has got a secret by another invitation, and starts again with it when its tasks have ended; run this line after that")
+		return "", errors.New("this host has already accepted another invitation; hint: try again after its tasks have finished and its agent has restarted")
 	case err != nil:
 		return "", err
 	case code.Cluster != i.cfg.Cluster:
-		return "", fmt.Errorf("the invitation is for the cluster %q, and this agent is in %q; start it with -cluster %s", code.Cluster, i.cfg.Cluster, tasks.QuoteWord(code.Cluster))
+		return "", fmt.Errorf("the invitation is for the cluster %q, but this agent is in %q; hint: restart it with -cluster %s", code.Cluster, i.cfg.Cluster, tasks.QuoteWord(code.Cluster))
 	case code.Worker && !i.cfg.Agent.OnlyWorks():
-		return "", errors.New("the invitation is for a worker that submits nothing, but this node runs no tasks or has submitted some; invite without -worker")
+		return "", errors.New("the invitation is only for a worker, but this host isn't a worker or has submitted tasks; hint: create an invitation without -worker")
 	}
 
 	pool, err = code.Join(i.cfg.Name, i.cfg.NewSecretFile, i.conns.Port.Dial)
@@ -75,17 +75,17 @@ func (i *Invitations) confirmJoined(code *invite.Code) (pool string, err error) 
 
 	inviter, known := i.conns.Pool.Member(code.Node)
 	if !known {
-		return "", fmt.Errorf("this host is in a secured pool already; to leave that for good, %s", remedy)
+		return "", fmt.Errorf("this host is already in a pool with a secret; hint: to leave that pool for good, %s", remedy)
 	}
 
 	i.awaitSecretFile()
 	if err := i.checkAcceptedBy(code.Node); err != nil {
-		i.cfg.Logger.Debug("agent: the inviting node has not confirmed the secret", logs.Quoted("name", inviter.Name), "err", err)
-		return "", fmt.Errorf("this host has a secret already, and cannot reach the inviting host %q with it; if the secret was replaced there, %s", inviter.Name, remedy)
+		i.cfg.Logger.Debug("agent: the inviting host didn't confirm the secret", logs.Quoted("name", inviter.Name), "err", err)
+		return "", fmt.Errorf("this host already has a secret, but can't reach the inviting host %q with it; hint: if that host has a new secret, %s", inviter.Name, remedy)
 	}
 
 	if own := i.cfg.Access.Keys.Chain().Current(); !code.Grants(own) {
-		return "", fmt.Errorf("the invitation is for %s, but this host has %s already; to change that, %s", invite.Rights(code.Worker), invite.Rights(!own.Full()), remedy)
+		return "", fmt.Errorf("the invitation is for %s, but this host already has %s; hint: to change that, %s", invite.Rights(code.Worker), invite.Rights(!own.Full()), remedy)
 	}
 	return inviter.Name, nil
 }

@@ -78,7 +78,7 @@ func (i *Invitations) bindStored() {
 	}
 
 	if err := i.cfg.Settings.BindInvitations(history); err != nil {
-		i.cfg.Logger.Warn("agent: the secret of the open invitations is not stored", "err", err)
+		i.cfg.Logger.Warn("agent: can't save the secret for the open invitations", "err", err)
 	}
 }
 

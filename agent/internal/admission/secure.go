@@ -45,7 +45,7 @@ func (w Work) String() string {
 	if w == (Work{}) {
 		return ""
 	}
-	return fmt.Sprintf("tasks that run here (%d), tasks of this host (%d), runs of scagent map (%d)", w.Here, w.Sent, w.InMemory)
+	return fmt.Sprintf("tasks running here (%d), tasks submitted here (%d), map commands (%d)", w.Here, w.Sent, w.InMemory)
 }
 
 // Waits lists the work that delays the change to the secured pool, or returns "".
@@ -75,7 +75,7 @@ func (i *Invitations) SecureWhenSettled() {
 		waits := work.String()
 		before, _ := i.waits.Swap(waits).(string)
 		if before == "" && waits != "" {
-			i.cfg.Logger.Info("agent: this host joins the secured pool when these have ended: " + waits)
+			i.cfg.Logger.Info("agent: waiting for work to finish before joining the secured pool: " + waits)
 		}
 
 		// Unless the agent is suspended, a task could still start.
@@ -89,7 +89,7 @@ func (i *Invitations) SecureWhenSettled() {
 		ctx, cancel := context.WithTimeout(i.conns.Context, secureInterval)
 		maySuspend := work.InMemory == 0
 		if maySuspend {
-			i.cfg.Agent.Hold(ctx, "this host joins a secured pool first")
+			i.cfg.Agent.Hold(ctx, "this host is joining a secured pool")
 		} else if suspended {
 			i.cfg.Agent.Release()
 		}
@@ -119,7 +119,7 @@ func (i *Invitations) leaveOpenPool() {
 	for _, m := range members { // Uninvited excludes this node
 		m.Status = string(membership.Left)
 		m.Available = false
-		m.Reason = "it was in the open pool, and is not invited yet; run there what this prints: scagent invite"
+		m.Reason = "not invited since the pool was secured (run \"scagent invite\" here, then run the command that it prints on that host)"
 		p.Members = append(p.Members, m)
 	}
 
@@ -128,7 +128,7 @@ func (i *Invitations) leaveOpenPool() {
 		return nil
 	})
 	if err != nil {
-		i.cfg.Logger.Warn("agent: the user of the tasks and the members of the open pool are not kept", "err", err)
+		i.cfg.Logger.Warn("agent: can't save the task user and the members of the open pool", "err", err)
 	}
 
 	i.cfg.Agent.End()

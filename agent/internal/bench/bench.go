@@ -23,7 +23,7 @@ const workerWait = 3 * time.Second
 
 // ErrRunning is returned by a bench while another one runs.
 var ErrRunning error = &api.Error{Code: api.CodeTooMany, Status: http.StatusServiceUnavailable,
-	Message: "another bench runs on this agent; wait for its end, because two at once would measure each other"}
+	Message: "another benchmark is running on this agent, and would distort the results; hint: wait for it to finish"}
 
 // Agent is the part of an agent through which a bench submits its tasks.
 type Agent interface {
@@ -129,7 +129,7 @@ func (b *bench) findWorkers(ctx context.Context, t *tasks.Task) error {
 
 	choices, err := b.agent.DryRun(ctx, b.submission(t, b.all()))
 	if errors.Is(err, tasks.ErrNoMatch) && len(b.others) > 0 {
-		err = fmt.Errorf("%w; ask only for latency, throughput and fanout, which need no commands", err)
+		err = fmt.Errorf("%w; hint: measure only latency, throughput and fanout, which don't run commands", err)
 	}
 	if err != nil {
 		return err

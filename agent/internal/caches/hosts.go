@@ -106,5 +106,5 @@ func (s *Service) request(ctx context.Context, host schema.Member, clears bool) 
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		return cache, fleet.ErrOld
 	}
-	return cache, fmt.Errorf("its agent answers %s; see: scagent doctor", res.Status)
+	return cache, fmt.Errorf("its agent responded with %s; hint: find the cause with: scagent doctor", res.Status)
 }

@@ -96,7 +96,7 @@ func joinPrograms(entries []budget.Entry) (joined []budget.Entry) {
 	if count == 0 {
 		return joined
 	}
-	all.Label = fmt.Sprintf("%d %s of -image mine", count, tasks.Plural(count, "file", "files"))
+	all.Label = fmt.Sprintf("%d %s for -image mine", count, tasks.Plural(count, "file", "files"))
 	return append(joined, all)
 }
 

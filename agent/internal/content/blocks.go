@@ -142,7 +142,7 @@ func (s *Store) downloadBlock(ctx context.Context, node, name string, data []byt
 	defer res.Body.Close()
 
 	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("%w: the answer was %s", blob.ErrNotFound, res.Status)
+		return fmt.Errorf("%w: the response was %s", blob.ErrNotFound, res.Status)
 	}
 
 	for piece := range slices.Chunk(data, 64<<10) {

@@ -169,7 +169,7 @@ func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string)
 	case !known || !tasks.IsHash(hash) || !s.Blobs.Has(hash):
 		http.Error(w, "no such blob or member", http.StatusNotFound)
 	case err != nil || left > MaxBytes:
-		http.Error(w, "want left=BYTES", http.StatusBadRequest)
+		http.Error(w, "expected left=BYTES", http.StatusBadRequest)
 	default:
 		most, _ := strconv.Atoi(r.URL.Query().Get("peers")) // older workers name no number
 		peers := s.chains.note(hash, &m, sourceAddr(r), int64(left), min(max(most, olderPeers), blob.MaxPeers))

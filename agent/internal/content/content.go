@@ -196,7 +196,7 @@ func (s *Store) KeepValue(value []byte) (tasks.Content, error) {
 // Value returns the result of a function that arrived as a file.
 func (s *Store) Value(c *tasks.Content) ([]byte, error) {
 	if c.Size > tasks.MaxLargeValueBytes {
-		return nil, fmt.Errorf("the result takes %d bytes, at most %d", c.Size, tasks.MaxLargeValueBytes)
+		return nil, fmt.Errorf("the result is too large (%d bytes, the limit is %d)", c.Size, tasks.MaxLargeValueBytes)
 	}
 
 	f, _, err := s.Blobs.Get(c.Blob)
@@ -265,7 +265,7 @@ func (s *Store) Hold(c *tasks.Content) {
 		return
 	}
 	if err := s.Blobs.Hold(c.Blob); err != nil {
-		s.Logger.Warn("agent: content is gone", "blob", c.Blob, "err", err)
+		s.Logger.Warn("agent: a stored file is missing", "blob", c.Blob, "err", err)
 	}
 }
 

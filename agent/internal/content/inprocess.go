@@ -5,7 +5,7 @@ package content
 // writeOut turns a value into a blob, if a process has it.
 func (s *Store) writeOut(name string) {
 	if err := s.InProcess.WriteOut(name); err != nil {
-		s.Logger.Warn("agent: the value of a call is lost", "err", err)
+		s.Logger.Warn("agent: lost the result of a call", "err", err)
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 	peerSilence   = 2 * keepAliveInterval
 )
 
-var errSilent = errors.New("the sender is silent")
+var errSilent = errors.New("the sender stopped responding")
 
 // packedFetch is one try to fetch some files.
 type packedFetch struct {
@@ -159,7 +159,7 @@ func (s *Store) requestPacked(ctx context.Context, node string, req *packedReque
 	}
 	if res.StatusCode != http.StatusOK {
 		res.Body.Close()
-		return nil, fmt.Errorf("the answer was %s", res.Status)
+		return nil, fmt.Errorf("the response was %s", res.Status)
 	}
 	return res.Body, nil
 }
@@ -191,7 +191,7 @@ func (r *SnapshotReader) store(ctx context.Context, a *arrival, form packedForm,
 }
 
 // errBrokenOff is not io.ErrUnexpectedEOF, which a decoder takes for a short frame.
-var errBrokenOff = errors.New("the answer has broken off")
+var errBrokenOff = errors.New("the response was cut off")
 
 // exactReader reads a number of bytes, and fails if fewer come.
 type exactReader struct {

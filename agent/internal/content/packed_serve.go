@@ -20,7 +20,7 @@ const keepAliveInterval = 5 * time.Second
 func (s *Store) servePacked(w http.ResponseWriter, r *http.Request) {
 	var req packedRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxPackedLineBytes)).Decode(&req); err != nil || len(req.Files) > maxPackedFiles {
-		http.Error(w, "want a list of files in JSON", http.StatusBadRequest)
+		http.Error(w, "expected a JSON list of files", http.StatusBadRequest)
 		return
 	}
 

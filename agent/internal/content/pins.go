@@ -48,7 +48,7 @@ type pinSet struct {
 func (s *Store) ServePins(w http.ResponseWriter, r *http.Request) {
 	var c pinChange
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxPinsBytes)).Decode(&c); err != nil {
-		http.Error(w, "want a change of pins in JSON", http.StatusBadRequest)
+		http.Error(w, "expected a change of pins in JSON", http.StatusBadRequest)
 		return
 	}
 

@@ -196,7 +196,7 @@ func (f *remoteFile) request(method string) (io.ReadCloser, error) {
 	if res.StatusCode == http.StatusNotFound {
 		return nil, blob.ErrNotFound
 	}
-	return nil, fmt.Errorf("the answer was %s", res.Status)
+	return nil, fmt.Errorf("the response was %s", res.Status)
 }
 
 func (f *remoteFile) Read(p []byte) (n int, err error) {

@@ -32,7 +32,7 @@ type treeRequest struct {
 func (s *Store) serveTree(w http.ResponseWriter, r *http.Request) {
 	var req treeRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxTreeRequestBytes)).Decode(&req); err != nil {
-		http.Error(w, "want a list of blobs in JSON", http.StatusBadRequest)
+		http.Error(w, "expected a JSON list of blobs", http.StatusBadRequest)
 		return
 	}
 
@@ -115,7 +115,7 @@ func (s *Store) openTree(ctx context.Context, holder string, what treeRequest) (
 	packed := &remoteTree{body: res.Body, cancel: cancel}
 	if res.StatusCode != http.StatusOK {
 		packed.Close()
-		return nil, fmt.Errorf("node %s answers %s", holder, res.Status)
+		return nil, fmt.Errorf("host %s responded with %s", holder, res.Status)
 	}
 	return packed, nil
 }

@@ -202,7 +202,7 @@ func (s *Store) sendPins(holder string, c *pinChange) error {
 	defer res.Body.Close()
 
 	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("node %s answers %s", holder, res.Status)
+		return fmt.Errorf("host %s responded with %s", holder, res.Status)
 	}
 	return nil
 }

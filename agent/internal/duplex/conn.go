@@ -11,7 +11,7 @@ import (
 )
 
 // ErrLost is the error of a stream whose connection has ended.
-var ErrLost = errors.New("the connection has ended")
+var ErrLost = errors.New("the connection was closed")
 
 // Conn is one end of a connection.
 type Conn struct {

@@ -22,8 +22,8 @@ const (
 
 // These errors describe a host that was asked in vain.
 var (
-	ErrAbsent = errors.New("its agent does not answer; repeat the command when it is back")
-	ErrOld    = errors.New("its scagent is too old for this command; upgrade and restart its agent")
+	ErrAbsent = errors.New("its agent isn't responding; hint: try again when it is back")
+	ErrOld    = errors.New("its scagent is too old for this command; hint: upgrade and restart its agent")
 )
 
 // Change applies a valid change to the named hosts, and waits for all of them. They are asked at the same time,
@@ -113,5 +113,5 @@ func (s *Service) ask(ctx context.Context, host schema.Member, change schema.Hos
 	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusBadRequest:
 		return outcome, ErrOld
 	}
-	return outcome, fmt.Errorf("its agent answers %s; see: scagent doctor", res.Status)
+	return outcome, fmt.Errorf("its agent responded with %s; hint: find the cause with: scagent doctor", res.Status)
 }

@@ -40,11 +40,11 @@ func isNamed(m schema.Member, name string) bool {
 }
 
 func errUnknown(hosts []schema.Member, name string) error {
-	advice := "see: scagent members"
+	advice := "list the hosts with: scagent members"
 	if i := slices.IndexFunc(hosts, func(m schema.Member) bool { return tasks.NameExcludes(name, m.Name) }); i >= 0 {
 		advice = "did you mean " + hosts[i].Name + "?"
 	}
 
-	message := fmt.Sprintf("no host of the pool has the name or id %.80q; %s", name, advice)
+	message := fmt.Sprintf("no host matches %.80q; hint: %s", name, advice)
 	return &schema.Error{Code: schema.CodeNoMember, Status: http.StatusNotFound, Message: message}
 }

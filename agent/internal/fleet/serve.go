@@ -25,7 +25,7 @@ const Path = "/scagent/v1/host"
 
 const maxRequestBytes = 1 << 20
 
-var errOpenPool = errors.New("changing another host needs a pool with a secret; to secure this one: scagent invite")
+var errOpenPool = errors.New("can't change another host in a pool without a secret; hint: secure the pool with: scagent invite")
 
 // Service changes this host for other members, and asks them in turn. Its fields are constant.
 type Service struct {
@@ -69,11 +69,11 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Service) changeHere(ctx context.Context, asker string, change schema.HostChange) (outcome schema.HostOutcome) {
 	by, what := logs.Quoted("by", asker), logs.Quoted("change", describe(change))
 	if s.Refusal != nil {
-		s.Log.Info("agent: refused a remote change of this host", by, what)
+		s.Log.Info("agent: refused a remote change to this host", by, what)
 		return schema.HostOutcome{Error: s.Refusal.Error()}
 	}
 
-	s.Log.Info("agent: remote change of this host", by, what)
+	s.Log.Info("agent: remote change to this host", by, what)
 	availability, err := s.Apply(ctx, change)
 	if err != nil {
 		return schema.HostOutcome{Error: err.Error()}

@@ -74,7 +74,7 @@ func (e *Entrance) Dial(ctx context.Context, port int) (net.Conn, error) {
 
 	conn, err = e.Network.Dial(ctx, net.JoinHostPort("::1", strconv.Itoa(port)))
 	if err != nil { // also on a host without IPv6
-		return nil, fmt.Errorf("nothing listens on port %d of the worker's loopback; check the port, or wait until the task opens it", port)
+		return nil, fmt.Errorf("nothing is listening on localhost:%d on the worker; hint: check the port, or wait for the task to open it", port)
 	}
 	return conn, nil
 }

@@ -21,7 +21,7 @@ func FindGPUs(cfg *Config) *facts.GPUs {
 
 	gpus.Resize(int(wanted))
 	if offered := len(gpus.Offered); offered < int(wanted) {
-		cfg.Logger.Warn("agent: CUDA_VISIBLE_DEVICES or a similar variable allows fewer GPUs than -resource; unset it to offer all",
+		cfg.Logger.Warn("agent: CUDA_VISIBLE_DEVICES or a similar variable allows fewer GPUs than -resource (unset it to offer all)",
 			"wanted", wanted, "offered", offered)
 	}
 	return gpus

@@ -44,15 +44,15 @@ func (m *Mounts) evidentLack() *sandbox.Unavailable {
 
 	switch {
 	case m.policy.Images == policy.RefuseImages:
-		return &sandbox.Unavailable{Reason: "its policy refuses images", Remedy: `to allow them, remove "images" from the file of -policy`}
+		return &sandbox.Unavailable{Reason: "its policy refuses images", Remedy: `to allow them, remove "images" from the -policy file`}
 	case !runsPrograms:
-		return &sandbox.Unavailable{Reason: "its policy allows no programs", Remedy: "to allow them, add the kind command to -allow"}
+		return &sandbox.Unavailable{Reason: "its policy allows no programs", Remedy: "to allow them, add \"command\" to -allow"}
 	case runtime.GOOS != "linux":
 		return sandbox.ProbeImage(m.dir, nil) // it only names the reason there
 	case m.simulated:
 		return nil
 	case err != nil:
-		return &sandbox.Unavailable{Reason: "this program has no helper processes", Remedy: "call agent.RunHelper first thing in main"}
+		return &sandbox.Unavailable{Reason: "this program has no helper processes", Remedy: "call agent.RunHelper at the start of main"}
 	case !m.machine:
 		return &sandbox.Unavailable{Reason: "it is on a test network"}
 	}
@@ -108,7 +108,7 @@ func (m *Mounts) Check(t *tasks.Task) error {
 	}
 
 	if lack := m.NoImages(); lack != nil && t.Image != nil {
-		return &policy.Refusal{Code: policy.ImageNotAllowed, Text: "this worker runs no images: " + lack.Error()}
+		return &policy.Refusal{Code: policy.ImageNotAllowed, Text: "this worker can't run images: " + lack.Error()}
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (r *Resources) Describe(d *membership.Document) {
 
 	have, gpus := r.current()
 	if was := d.Resources[tasks.GPU]; have[tasks.GPU] < was {
-		r.cfg.Logger.Error("agent: a GPU is gone, and tasks get only the others", "before", was, "now", have[tasks.GPU])
+		r.cfg.Logger.Error("agent: a GPU has disappeared, so tasks will use only the remaining ones", "before", was, "now", have[tasks.GPU])
 	}
 
 	d.Resources = have

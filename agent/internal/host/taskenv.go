@@ -19,11 +19,11 @@ func CheckTaskEnv(entries []string) error {
 		name, value, _ := strings.Cut(entry, "=")
 		switch {
 		case !variableName.MatchString(name):
-			return fmt.Errorf("-task-env has the name %.40q; want NAME or NAME=VALUE, with letters, digits and _ in NAME", name)
+			return fmt.Errorf("-task-env: invalid name %.40q: expected NAME or NAME=VALUE, with only letters, digits and _ in NAME", name)
 		case name == "HOME" || strings.HasPrefix(name, "SCAGENT_"):
-			return fmt.Errorf("-task-env %s: scagent sets HOME and the names that begin with SCAGENT_; choose another", name)
+			return fmt.Errorf("-task-env %s: HOME and names that start with SCAGENT_ are reserved", name)
 		case strings.ContainsRune(value, 0):
-			return fmt.Errorf("-task-env %s has a NUL byte, which no variable can have; remove it", name)
+			return fmt.Errorf("-task-env %s: the value can't contain a NUL byte", name)
 		}
 	}
 	return nil
@@ -39,14 +39,14 @@ func taskEnv(cfg *Config) map[string]string {
 		}
 
 		if !isSet {
-			cfg.Logger.Warn("agent: -task-env names a variable that the agent does not have; set it, or write NAME=VALUE", "name", name)
+			cfg.Logger.Warn("agent: a -task-env variable is not set (set it for the agent, or use NAME=VALUE)", "name", name)
 			continue
 		}
 		env[name] = value
 	}
 
 	if _, isPassed := env[libraryPath]; !isPassed && os.Getenv(libraryPath) != "" {
-		cfg.Logger.Info("agent: tasks do not get a variable that programs may need; -task-env passes it on", "name", libraryPath)
+		cfg.Logger.Info("agent: tasks don't inherit a variable that programs may need (pass it with -task-env)", "name", libraryPath)
 	}
 	return env
 }

@@ -316,7 +316,7 @@ func Listen(ctx context.Context, addr string) (net.Listener, error) {
 	_, port, err := net.SplitHostPort(addr)
 	_, portErr := strconv.ParseUint(port, 10, 16)
 	if err != nil || portErr != nil {
-		return nil, fmt.Errorf("-metrics is %.100q; want ADDR:PORT, such as 127.0.0.1:9464, or :9464 for all addresses", addr)
+		return nil, fmt.Errorf("-metrics %.100q: expected ADDR:PORT, such as 127.0.0.1:9464, or :9464 for all addresses", addr)
 	}
 
 	l, err := server.Listen(ctx, "tcp", addr, maxConns)

@@ -37,7 +37,7 @@ func answer[Question any](w http.ResponseWriter, r *http.Request, validate func(
 
 	var question Question
 	if err := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&question); err != nil {
-		http.Error(w, "want the directories in JSON", http.StatusBadRequest)
+		http.Error(w, "expected the directories in JSON", http.StatusBadRequest)
 		return
 	}
 	if err := validate(question); err != nil {
@@ -73,7 +73,7 @@ func ask(ctx context.Context, client *http.Client, url string, question any) (ta
 	defer res.Body.Close()
 
 	if res.StatusCode != http.StatusOK {
-		return tasks.Mismatch{}, fmt.Errorf("the worker answers %s", res.Status)
+		return tasks.Mismatch{}, fmt.Errorf("the worker responded with %s", res.Status)
 	}
 
 	var why tasks.Mismatch

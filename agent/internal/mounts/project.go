@@ -19,7 +19,7 @@ type Project struct {
 
 func (q Project) validate() error {
 	if q.Project == nil {
-		return errors.New("want a project")
+		return errors.New("expected a project")
 	}
 
 	sample := tasks.Task{Kind: tasks.Command, Shell: "true", Project: q.Project}

@@ -67,7 +67,7 @@ func (a *Access) MayDial(addr string) error {
 
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return fmt.Errorf("dial %s: want ip:port", addr)
+		return fmt.Errorf("dial %s: expected IP:PORT", addr)
 	}
 	if err := a.LAN.Check(to.Addr()); err != nil {
 		return fmt.Errorf("dial %s: %w", addr, err)
@@ -80,7 +80,7 @@ func (a *Access) MayDial(addr string) error {
 func (a *Access) CheckSeeds(addrs []string) error {
 	for _, s := range addrs {
 		if a.Secured() && strings.HasPrefix(strings.ToLower(s), "http://") {
-			return fmt.Errorf("join %s: a pool with a secret talks to trackers only over TLS; use https", s)
+			return fmt.Errorf("can't join %s: a pool with a secret connects to trackers only over TLS; hint: use https", s)
 		}
 
 		host := s
@@ -89,19 +89,19 @@ func (a *Access) CheckSeeds(addrs []string) error {
 		}
 		if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil && a.LAN != nil {
 			if err := a.checkJoinable(ip); err != nil {
-				return fmt.Errorf("join %s: %w", s, err)
+				return fmt.Errorf("can't join %s: %w", s, err)
 			}
 		}
 	}
 	return nil
 }
 
-// checkJoinable returns an error, which begins with the cure, for an address beyond the LAN.
+// checkJoinable returns an error with a hint for an address beyond the LAN.
 func (a *Access) checkJoinable(ip netip.Addr) error {
 	if a.LAN.Has(ip) {
 		return nil
 	}
-	return fmt.Errorf("give all hosts one secret (scagent secret new), or use -insecure, because %s is on another subnet or a public network", ip)
+	return fmt.Errorf("%s is on another subnet or a public network, which needs a secret; hint: give all hosts the same secret (scagent secret new), or use -insecure", ip)
 }
 
 // ConfigurePort configures which hosts the port accepts.
@@ -135,7 +135,7 @@ func (a *Access) LinkRights(c net.Conn, node string) (wire.Rights, error) {
 	case err != nil:
 		return 0, err
 	case p.Node != node:
-		return 0, fmt.Errorf("it says that it is node %s, but it has the certificate of node %s", node, p.Node)
+		return 0, fmt.Errorf("it claims to be host %s, but has the certificate of host %s", node, p.Node)
 	case p.Submit:
 		return wire.AllRights, nil
 	}
@@ -147,15 +147,15 @@ func (a *Access) LinkRights(c net.Conn, node string) (wire.Rights, error) {
 func (c *Connector) Admitted(pki bool) string {
 	switch {
 	case c.Secured() && pki:
-		return "every host with a certificate of the authority"
+		return "any host with a certificate from the pool's authority"
 	case c.Secured():
-		return "every host with the secret"
+		return "any host with the secret"
 	case c.Insecure:
-		return "no secret, and -insecure: EVERYBODY who can reach " + c.Pool.Self().AddrPort.String()
+		return "-insecure is set, so ANYONE who can reach " + c.Pool.Self().AddrPort.String()
 	case c.Port.Addr().Addr().IsLoopback() || c.LAN != nil && c.LAN.Networks() == "":
-		return "no secret: every user of this host"
+		return "there is no secret, so any user of this host"
 	case c.LAN == nil: // a network for tests
-		return "no secret: every host"
+		return "there is no secret, so any host"
 	}
-	return "no secret: every host on " + c.LAN.Networks()
+	return "there is no secret, so any host on " + c.LAN.Networks()
 }

@@ -332,7 +332,7 @@ func (c *Connector) newTrackerClient() *http.Client {
 				return nil, err
 			}
 			if conn, err = c.secure(ctx, port.SortHTTP, "", conn); err != nil {
-				return nil, fmt.Errorf("%s: %w; does it have the same secret?", addr, err)
+				return nil, fmt.Errorf("%s: %w; hint: check that it has the same secret", addr, err)
 			}
 			return conn, nil
 		}
@@ -352,7 +352,7 @@ func (c *Connector) Request(ctx context.Context, client *http.Client, method, no
 	res, err := client.Do(req)
 	if err == nil && res.StatusCode >= http.StatusMultipleChoices {
 		res.Body.Close()
-		return nil, fmt.Errorf("node %s answers %s", node, res.Status)
+		return nil, fmt.Errorf("host %s responded with %s", node, res.Status)
 	}
 	return res, err
 }

@@ -73,7 +73,7 @@ func (c *Connector) FirstEndpoints() ([]netip.AddrPort, error) {
 		if !c.Port.Addr().Addr().IsUnspecified() {
 			return nil, fmt.Errorf("-bind: %w", alone)
 		}
-		c.Logger.Warn(fmt.Sprintf("agent: without a secret only agents on this host are reached: %v", alone))
+		c.Logger.Warn(fmt.Sprintf("agent: without a secret, only agents on this host can be reached: %v", alone))
 	}
 	return list, nil
 }
@@ -116,7 +116,7 @@ func (c *Connector) Follow(b *beacon.Beacon) {
 		}
 
 		if err := c.Pool.SetEndpoints(list); err != nil {
-			c.Logger.Warn("agent: addresses not announced", "addrs", list, "err", err)
+			c.Logger.Warn("agent: can't announce this host's addresses", "addrs", list, "err", err)
 			c.addrsChanged.Send()
 			continue
 		}

@@ -116,7 +116,7 @@ func upgrade(conn net.Conn, node string) (*bufio.Reader, error) {
 	in := bufio.NewReader(conn)
 	res, err := http.ReadResponse(in, nil)
 	if err == nil && res.StatusCode != http.StatusSwitchingProtocols {
-		err = fmt.Errorf("it answers %s", res.Status)
+		err = fmt.Errorf("it responded with %s", res.Status)
 	}
 	return in, err
 }
@@ -154,7 +154,7 @@ func (c *Connector) ServeRelay(w http.ResponseWriter, r *http.Request) {
 func (c *Connector) ServeMeeting(w http.ResponseWriter, r *http.Request) {
 	b, err := hex.DecodeString(r.PathValue("token"))
 	if err != nil || len(b) != len(port.Token{}) {
-		http.Error(w, "want a token of 32 hexadecimal digits", http.StatusBadRequest)
+		http.Error(w, "expected a token of 32 hexadecimal digits", http.StatusBadRequest)
 		return
 	}
 
@@ -213,7 +213,7 @@ func (c *Connector) isForeign(m *membership.Member) bool {
 func (c *Connector) meet(ctx context.Context, sort port.Sort, node string) (net.Conn, error) {
 	list := c.relaysFor(node)
 	if len(list) == 0 {
-		return nil, fmt.Errorf("node %s has no relay any more", node)
+		return nil, fmt.Errorf("host %s no longer has a relay", node)
 	}
 
 	return membership.DialFirst(ctx, list, nextRelay, func(ctx context.Context, relay string) (net.Conn, error) {

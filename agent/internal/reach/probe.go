@@ -85,13 +85,13 @@ func (c *Connector) Asker(node string) *doctor.Asker {
 func (c *Connector) ServeProbe(w http.ResponseWriter, r *http.Request) {
 	m, ok := c.Sender(r)
 	if !ok {
-		http.Error(w, "this node does not know the member that asks", http.StatusNotFound)
+		http.Error(w, "this host doesn't know the requesting member", http.StatusNotFound)
 		return
 	}
 
 	defer c.probing.Add(-1)
 	if c.probing.Add(1) > maxProbes || !c.probed.PutOnce(m.ID, struct{}{}, probePatience) {
-		http.Error(w, "too many tests; try again later", http.StatusTooManyRequests)
+		http.Error(w, "too many connection tests, try again later", http.StatusTooManyRequests)
 		return
 	}
 
@@ -272,14 +272,14 @@ func (c *Connector) setClosed(closed bool, at netip.AddrPort) {
 		return
 	}
 
-	instead := "members that also accept no connections reach it through relays"
+	instead := "Members that also block connections reach it through relays"
 	if c.Keys == nil {
-		instead = "members that also accept no connections cannot reach it, because relays need a secret (scagent secret new)"
+		instead = "Members that also block connections can't reach it, because relays need a secret (scagent secret new)"
 	}
 	open := doctor.OpenPort(c.Context, at.Port())
 	if open != "" {
 		open = ", e.g. " + open
 	}
 
-	c.Logger.Warn(fmt.Sprintf("agent: others cannot connect to %s, and ask this node to connect to them instead; %s; to change that, open port %d there for TCP and UDP%s", at, instead, at.Port(), open))
+	c.Logger.Warn(fmt.Sprintf("agent: other hosts can't connect to %s, so they ask this host to connect to them. %s. To fix this, open port %d for TCP and UDP%s", at, instead, at.Port(), open))
 }

@@ -214,7 +214,7 @@ func (d *Dialer) afterDial(node string, last way, err error) (time.Duration, err
 	refused := errno.Is(err, syscall.ECONNREFUSED)
 	switch {
 	case d.cfg.Closed(node): // in this network, another host may have the node's address and refuse
-		return d.patience(node), fmt.Errorf("others cannot connect to node %s: %v", node, err)
+		return d.patience(node), fmt.Errorf("host %s doesn't accept connections: %v", node, err)
 	case !unanswered(err), refused && last == byDial:
 		return 0, err
 	case refused:
@@ -258,9 +258,9 @@ func (d *Dialer) remember(node string, w way) {
 	switch {
 	case w == old:
 	case w == byCall:
-		d.cfg.Logger.Info("reach: a node accepts no connections, but connects to this one when asked", "node", node)
+		d.cfg.Logger.Info("reach: a host doesn't accept connections, but connects to this one on request", "node", node)
 	case w == byRelay:
-		d.cfg.Logger.Info("reach: connected through a relay, because neither node accepts connections", "node", node)
+		d.cfg.Logger.Info("reach: connected through a relay, because neither host accepts connections", "node", node)
 	}
 }
 
@@ -277,7 +277,7 @@ func (d *Dialer) Called(node string, t port.Token) {
 
 	started := d.cfg.Spawn(func(ctx context.Context) {
 		if err := d.cfg.Answer(ctx, node, t); err != nil {
-			d.cfg.Logger.Debug("reach: cannot open the connection that a node requested", "node", node, "err", err)
+			d.cfg.Logger.Debug("reach: can't open the connection that a host requested", "node", node, "err", err)
 		}
 	})
 	if !started {

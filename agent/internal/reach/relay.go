@@ -21,7 +21,7 @@ const (
 )
 
 // ErrFull is the error when a relay has no room.
-var ErrFull = errors.New("this relay has no room; try another")
+var ErrFull = errors.New("this relay is full")
 
 // Relay serves nodes that accept no connections. It forwards gossip packets for its clients, the
 // nodes that are connected to it, and joins connections of two nodes. It cannot decrypt this

@@ -106,7 +106,7 @@ func (s *Server) Handle(pattern string, to Caller, h http.HandlerFunc) {
 			case err != nil:
 				s.Refused.Add(1)
 				w.Header().Set("WWW-Authenticate", "SC1")
-				http.Error(w, "this pool has a secret: "+err.Error(), http.StatusUnauthorized)
+				http.Error(w, "this pool requires a secret: "+err.Error(), http.StatusUnauthorized)
 				return
 			case to == Submitters && !p.Submit:
 				s.Refused.Add(1)

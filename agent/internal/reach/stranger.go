@@ -141,6 +141,6 @@ func (c *Connector) logNotJoined(h beacon.Heard, err error) {
 	}
 
 	c.notJoined.Do(func() {
-		c.Logger.Warn("agent: a node that announced itself was not joined", logs.Quoted("name", h.Name), "addr", h.Addr, "err", err)
+		c.Logger.Warn("agent: can't join a host that announced itself", logs.Quoted("name", h.Name), "addr", h.Addr, "err", err)
 	})
 }

@@ -79,7 +79,7 @@ func (t *Tether) choose() string {
 func (t *Tether) serve(ctx context.Context, node string) bool {
 	conn, in, err := t.conns.connectRelay(ctx, node)
 	if err != nil {
-		t.conns.Logger.Debug("reach: a node does not relay", "node", node, "err", err)
+		t.conns.Logger.Debug("reach: a host does not relay", "node", node, "err", err)
 		return false
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()

@@ -90,7 +90,7 @@ func (r *Remover) deliver(hosts []api.KnownHost, absentToo bool) {
 // recordAnswer records whether a member has the secret of the newest removal, or a later one.
 func (r *Remover) recordAnswer(h *api.KnownHost, answer exchange, err error) {
 	if err != nil {
-		h.Problem = "it may or may not have the new secret, because the request failed: " + err.Error()
+		h.Problem = "the request failed, so it may not have the new secret: " + err.Error()
 		return
 	}
 
@@ -101,8 +101,8 @@ func (r *Remover) recordAnswer(h *api.KnownHost, answer exchange, err error) {
 	}
 
 	if len(r.rivalRemovals(answer)) > 0 {
-		h.Problem = "it has adopted another removal, so the pool is split; for the remedy, run: scagent doctor"
+		h.Problem = "it accepted a different removal, so the pool is split, see: scagent doctor"
 		return
 	}
-	h.Problem = "it answers, but does not have the new secret: " + cmp.Or(answer.Refusal, "see the log of its agent")
+	h.Problem = "it responded, but doesn't have the new secret: " + cmp.Or(answer.Refusal, "see its agent's log")
 }

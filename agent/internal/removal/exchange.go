@@ -62,7 +62,7 @@ func (r *Remover) message(node string, claims secret.Claims) exchange {
 func (r *Remover) Serve(w http.ResponseWriter, req *http.Request) {
 	node, err := secret.KeyHolder(req.TLS)
 	if err != nil || !r.recognizes(req.Context(), node) {
-		http.Error(w, "want the key of a known member", http.StatusForbidden)
+		http.Error(w, "expected the key of a known member", http.StatusForbidden)
 		return
 	}
 
@@ -129,7 +129,7 @@ func (r *Remover) consider(from string, g *grant) error {
 
 	err := r.adopt(*g)
 	if err != nil {
-		r.conns.Logger.Warn("agent: a removal was not adopted", "from", from, "err", err)
+		r.conns.Logger.Warn("agent: can't apply a removal", "from", from, "err", err)
 	}
 	return err
 }
@@ -165,7 +165,7 @@ func (r *Remover) send(ctx context.Context, node string, out exchange) (in excha
 	defer res.Body.Close()
 
 	if res.StatusCode != http.StatusOK {
-		return in, fmt.Errorf("node %s answers %s", node, res.Status)
+		return in, fmt.Errorf("host %s responded with %s", node, res.Status)
 	}
 	if err := json.NewDecoder(io.LimitReader(res.Body, maxExchangeBytes)).Decode(&in); err != nil {
 		return in, err
@@ -282,7 +282,7 @@ func (r *Remover) catchUp(offered map[string]*grant) error {
 		err = r.adopt(*g)
 	}
 	if err != nil {
-		r.notAdopted.Do(func() { r.conns.Logger.Error("agent: a removal was not adopted", "err", err) })
+		r.notAdopted.Do(func() { r.conns.Logger.Error("agent: can't apply a removal", "err", err) })
 	}
 	return err
 }
@@ -302,7 +302,7 @@ func mostWitnessed(offers map[string]*grant) (*grant, error) {
 
 	ids := slices.SortedFunc(maps.Keys(witnesses), func(a, b string) int { return witnesses[b] - witnesses[a] })
 	if len(ids) > 1 && witnesses[ids[0]] == witnesses[ids[1]] {
-		return nil, errors.New("equally many members have different removals; copy the secret file from a host that you trust, and start this agent again")
+		return nil, errors.New("the members are evenly split between different removals; hint: copy the secret file from a host that you trust, and restart this agent")
 	}
 	return grants[ids[0]], nil
 }

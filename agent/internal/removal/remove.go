@@ -36,11 +36,11 @@ func (r *Remover) Remove(ctx context.Context, req api.RemoveRequest) (api.Remova
 func (r *Remover) checkRemoves() error {
 	switch {
 	case !r.conns.Secured():
-		return errors.New("this pool has no secret, so it cannot shut a host out; secure it, and invite only the hosts that you trust: scagent invite")
+		return errors.New("can't remove a host from a pool without a secret; hint: secure the pool, and invite only hosts that you trust, with: scagent invite")
 	case r.rotation.PKI != nil:
-		return errors.New("this pool has its own authority, whose certificates scagent cannot revoke; give the other hosts certificates of a new authority, and a new secret: scagent secret rotate -now")
+		return errors.New("can't revoke certificates from the pool's own authority; hint: give the other hosts certificates from a new authority, then run: scagent secret rotate -now")
 	case !r.conns.Submits():
-		return errors.New("this host has a worker token; run the command on a host with the whole secret")
+		return errors.New("this host has only a worker token; hint: run the command on a host with the full secret")
 	}
 	return nil
 }
@@ -130,13 +130,13 @@ func (r *Remover) findHost(hosts []api.KnownHost, name string) (api.KnownHost, e
 	namesPool := pool.ID != "" && (name == pool.Name || name == pool.ID)
 	switch {
 	case len(found) == 0 && namesPool:
-		return api.KnownHost{}, errors.New("the member \"pool\" is not a host: the keepers run it; to end them: scagent keep -none")
+		return api.KnownHost{}, errors.New("\"pool\" is not a host, but a member that the keepers run; hint: stop using keepers with: scagent keep -none")
 	case len(found) == 0:
-		return api.KnownHost{}, fmt.Errorf("this host knows no member %q; see: scagent members, or shut out all holders of the secret with: scagent secret rotate -now", name)
+		return api.KnownHost{}, fmt.Errorf("no host matches %q; hint: list the hosts with: scagent members; hint: to lock out everyone who has the secret, run: scagent secret rotate -now", name)
 	case len(found) > 1:
-		return api.KnownHost{}, fmt.Errorf("several hosts are named %q; name those to remove by their ids: %v", name, ids)
+		return api.KnownHost{}, fmt.Errorf("several hosts are named %q; hint: use the IDs of the ones to remove: %v", name, ids)
 	case found[0].ID == r.conns.ID:
-		return api.KnownHost{}, fmt.Errorf("%s is this host, which would know the new secret; run the command on a host that stays", name)
+		return api.KnownHost{}, fmt.Errorf("%s can't remove itself, because it would know the new secret; hint: run the command on a host that stays in the pool", name)
 	}
 	return found[0], nil
 }
@@ -154,13 +154,13 @@ func (r *Remover) checkKeepersStay(ctx context.Context, plan *api.Removal) error
 
 	for _, h := range plan.Removed {
 		if isKeeper(h.ID) {
-			return fmt.Errorf("%s is a keeper; first name keepers without it: scagent keep HOST…", h.Name)
+			return fmt.Errorf("%s is a keeper; hint: first choose keepers without it: scagent keep HOST…", h.Name)
 		}
 	}
 
 	for _, h := range plan.Stay {
 		if h.Outdated && isKeeper(h.ID) {
-			return fmt.Errorf("the keeper %s has an older version, which cannot receive the new secret; upgrade it first", h.Name)
+			return fmt.Errorf("the scagent on keeper %s is too old to receive the new secret; hint: upgrade it first", h.Name)
 		}
 	}
 	return nil

@@ -177,7 +177,7 @@ func forEachNode[T any](ids []string, f func(id string) (T, error)) map[string]T
 func (r *Remover) saveLocked() {
 	r.saved = time.Now()
 	if err := home.WriteJSON(r.path, &r.state); err != nil {
-		r.conns.Logger.Warn("agent: the keys of the members are not stored", "err", err)
+		r.conns.Logger.Warn("agent: can't save the members' keys", "err", err)
 	}
 }
 
@@ -256,7 +256,7 @@ func (r *Remover) store(g grant) error {
 	bases := r.state.bases(keys.Chain(), time.Now())
 	switch {
 	case !r.applies(&g, bases):
-		return errors.New("the removal does not replace a secret of this node")
+		return errors.New("the removal doesn't replace any of this host's secrets")
 	case !keys.Submits():
 		g.Secret.Secret = g.Secret.Token()
 	case !g.Secret.Full():
@@ -265,7 +265,7 @@ func (r *Remover) store(g grant) error {
 
 	next := r.state.after(g, slices.Concat(bases, keys.History()))
 	if err := home.WriteJSON(r.path, &next); err != nil {
-		return fmt.Errorf("the new secret cannot be stored: %w", err)
+		return fmt.Errorf("can't save the new secret: %w", err)
 	}
 	r.state = next
 	return keys.Reset(g.Secret.Secret)

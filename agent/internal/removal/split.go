@@ -81,7 +81,7 @@ func (r *Remover) logSplit(node string, answer exchange) {
 	}
 
 	r.splitLog.Do(func() {
-		r.conns.Logger.Error("agent: two removals have split the pool; for the remedy, run: scagent doctor", "member", node)
+		r.conns.Logger.Error("agent: two removals have split the pool (to fix this, run: scagent doctor)", "member", node)
 	})
 }
 
@@ -140,12 +140,12 @@ func splitFinding(otherPart, removedThere []string) api.Finding {
 	others := strings.Join(otherPart, ", ")
 	steps := fmt.Sprintf("copy this host's secret file, or a new worker token, to %s, and restart the agent there", others)
 	if len(removedThere) > 0 {
-		steps = fmt.Sprintf("first repeat the other part's removal here: scagent remove %s; then %s", strings.Join(removedThere, " "), steps)
+		steps = fmt.Sprintf("first repeat the other part's removal here (scagent remove %s), then %s", strings.Join(removedThere, " "), steps)
 	}
 
 	return api.Finding{
 		Cause:  api.CauseSplit,
-		Text:   "two removals have split the pool; the other part includes " + others,
-		Remedy: "on only one host that you trust, which has the whole secret: " + steps,
+		Text:   "two removals have split the pool, and the other part includes " + others,
+		Remedy: "on just one trusted host that has the full secret: " + steps,
 	}
 }

@@ -88,7 +88,7 @@ func loadState(path string) (state, error) {
 		err = errors.New("a secret is missing or wrong")
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return s, fmt.Errorf("read %s: %w; move it away if the secret file has the pool's newest secret", path, err)
+		return s, fmt.Errorf("can't read %s: %w; hint: if the secret file has the pool's newest secret, move this file away", path, err)
 	}
 
 	if s.Known == nil {

@@ -117,7 +117,7 @@ func (r *Rotation) load() (secret.Chain, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
-		return nil, fmt.Errorf("%w; move it away if the one in %s is right", err, r.File)
+		return nil, fmt.Errorf("%w; hint: if the secret in %s is correct, move this file away", err, r.File)
 	case r.withdrawn(chain): // the agent may not write to the file
 		chain = kept
 	case kept.Has(chain.Current()) && kept.Current().Full() == chain.Current().Full():
@@ -183,17 +183,17 @@ func (r *Rotation) reload() {
 
 	c, err := secret.Load(r.File)
 	if err != nil {
-		r.Conns.Logger.Error("agent: the secret cannot be read again, and the old one stays in force", "err", err)
+		r.Conns.Logger.Error("agent: can't reload the secret, so the old one stays in use", "err", err)
 		return
 	}
 	if r.withdrawn(c) {
-		r.Conns.Logger.Warn("agent: the file has a secret that a removed host knows, and the agent ignores it", "file", r.File)
+		r.Conns.Logger.Warn("agent: ignoring the secret file, because a removed host knows its secret", "file", r.File)
 		return
 	}
 
 	r.mergeLocked(c, r.File, r.Conns.Keys.Reload)
 	if !r.Conns.Keys.Chain().Has(c.Current()) {
-		r.Conns.Logger.Warn("agent: the file has another secret, which does not replace the one in force; the agent will use it from the next start on",
+		r.Conns.Logger.Warn("agent: the secret file has an unrelated secret, which the agent will use only after a restart",
 			"file", r.File)
 	}
 }
@@ -239,7 +239,7 @@ func (r *Rotation) mergeLocked(c secret.Chain, from string, merge func(secret.Ch
 			"from", from, "old_until", r.Conns.Keys.History()[1].Until.Format(time.RFC3339))
 	}
 	if err := r.Conns.Pool.Broadcast([]byte{reach.MessageRotated}); err != nil {
-		r.Conns.Logger.Warn("agent: the new secret was not announced", "err", err)
+		r.Conns.Logger.Warn("agent: can't announce the new secret", "err", err)
 	}
 }
 
@@ -258,13 +258,13 @@ func (r *Rotation) renewCertificates() {
 
 	if text := fmt.Sprint(err); err != nil && text != r.loggedReloadErr {
 		r.loggedReloadErr = text
-		r.Conns.Logger.Warn("agent: the new certificates cannot be used, and the old ones stay",
+		r.Conns.Logger.Warn("agent: can't use the new certificates, so the old ones stay in use",
 			"until", end.Format(time.RFC3339), "err", err)
 	}
 
 	if time.Now().After(warn) && !end.Equal(r.loggedEnd) {
 		r.loggedEnd = end
-		r.Conns.Logger.Warn("agent: this node's certificate ends, and then other nodes reject this one; renew the file of -tls-cert",
+		r.Conns.Logger.Warn("agent: this host's certificate is expiring, and other hosts will then reject it (renew the -tls-cert file)",
 			"until", end.Format(time.RFC3339))
 	}
 }
@@ -280,7 +280,7 @@ func (r *Rotation) keepLocked() {
 	}
 
 	if err := chain.Save(r.Copy); err != nil {
-		r.Conns.Logger.Error("agent: the new secret cannot be stored, and the agent may not find the pool after a restart", "err", err)
+		r.Conns.Logger.Error("agent: can't save the new secret, so the agent may not find the pool after a restart", "err", err)
 	}
 	r.read = secret.Modified(r.File)
 }
@@ -330,7 +330,7 @@ func (r *Rotation) fetch(node string) (secret.Chain, error) {
 func (r *Rotation) Serve(w http.ResponseWriter, req *http.Request) {
 	peer, err := r.Conns.Keys.PeerOfTLS(req.TLS)
 	if err != nil { // does not happen: authorized has checked it
-		http.Error(w, "want a node's certificate", http.StatusForbidden)
+		http.Error(w, "expected a host's certificate", http.StatusForbidden)
 		return
 	}
 

@@ -41,7 +41,7 @@ func (r *Rotation) repairFile() {
 	if err := r.saveFileLocked(r.Conns.Keys.History()); err != nil {
 		return
 	}
-	r.Conns.Logger.Warn("agent: the file had a secret that a removed host knows, and now has the one in force", "file", r.File)
+	r.Conns.Logger.Warn("agent: updated the secret file, because a removed host knew its old secret", "file", r.File)
 }
 
 // StaleFile describes the file if it is stale. Otherwise it returns nil.

@@ -45,11 +45,11 @@ func loadKey(path string) (ed25519.PrivateKey, error) {
 		err = home.WriteFile(path, seed, 0o600)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("node key: %w", err)
+		return nil, fmt.Errorf("can't load the agent's key: %w", err)
 	}
 
 	if len(seed) != ed25519.SeedSize {
-		return nil, fmt.Errorf("node key %s has %d bytes, want %d; move it away, and the node gets a new id", path, len(seed), ed25519.SeedSize)
+		return nil, fmt.Errorf("the key file %s is damaged (%d bytes, expected %d); hint: move it away, which gives this host a new ID", path, len(seed), ed25519.SeedSize)
 	}
 	return ed25519.NewKeyFromSeed(seed), nil
 }

@@ -37,8 +37,7 @@ func (qs *IdleQueues) add(stateDir string, q master.KeptQueue, why string) {
 	}
 
 	what := tasks.Plural(q.Tasks, "task", "tasks")
-	do := tasks.Plural(q.Tasks, "does", "do")
-	*qs = append(*qs, idleQueue{q, fmt.Sprintf("%d queued %s in %s %s not run: %s", q.Tasks, what, stateDir, do, why)})
+	*qs = append(*qs, idleQueue{q, fmt.Sprintf("%d queued %s in %s can't run: %s", q.Tasks, what, stateDir, why)})
 }
 
 // Reasons returns a sentence for each queue: the number of its tasks, the reason, and the remedy.
@@ -54,7 +53,7 @@ func (qs IdleQueues) Reasons() (list []string) {
 func (qs IdleQueues) Explain(id tasks.ID, err error) error {
 	for i := range qs {
 		if errors.Is(err, tasks.ErrUnknown) && qs[i].Has(id) {
-			return &api.Error{Code: api.CodeOwnerAway, Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("task %s waits: %s", id, qs[i].why)}
+			return &api.Error{Code: api.CodeOwnerAway, Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("task %s is waiting: %s", id, qs[i].why)}
 		}
 	}
 	return err
@@ -79,7 +78,7 @@ func readQueues(stateDir, open string) (map[string]master.KeptQueue, error) {
 		})
 
 		if readErr != nil && !isAbsent(readErr) {
-			err = errors.Join(err, fmt.Errorf("journal of node %s: %w", e.Name(), readErr))
+			err = errors.Join(err, fmt.Errorf("journal of host %s: %w", e.Name(), readErr))
 		}
 	}
 	return queues, err
@@ -103,13 +102,13 @@ func CountQueued(stateDir string) (n int, err error) {
 // queue; why says why that does not run either, or is empty.
 func FindIdleQueues(h *home.Home, node string, own journal.Reader, why string, logger *slog.Logger) (idle IdleQueues) {
 	for _, err := range h.Passed {
-		logger.Warn(fmt.Sprintf("agent: this agent does not use a free state directory, because %v", err))
+		logger.Warn(fmt.Sprintf("agent: skipping an unused state directory, because %v", err))
 	}
 
 	queues, err := readQueues(h.StateDir, node)
 	for other, kept := range queues {
-		idle.add(h.StateDir, kept, fmt.Sprintf("they were submitted to node %s, but the agent has another key now, and is node %s. "+
-			"To run them, start the agent with the old key (the file node.key in the state directory, or -tls-key). Otherwise submit them again, and remove %s",
+		idle.add(h.StateDir, kept, fmt.Sprintf("the agent's key has changed (its ID was %s, and is now %s); "+
+			"hint: restart the agent with the old key (node.key in the state directory, or -tls-key); hint: or submit the tasks again, and remove %s",
 			other, node, filepath.Join(h.Path("journal"), other)))
 	}
 
@@ -120,7 +119,7 @@ func FindIdleQueues(h *home.Home, node string, own journal.Reader, why string, l
 	}
 
 	if err != nil {
-		logger.Warn("agent: cannot read all journals, which may have queued tasks", "err", err)
+		logger.Warn("agent: can't read some journals, which may contain queued tasks", "err", err)
 	}
 	for _, q := range idle {
 		logger.Warn("agent: " + q.why)

@@ -86,7 +86,7 @@ func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *slog.L
 	old, err := readSettings(k.path)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			logger.Warn("agent: the settings of earlier starts are ignored, because their file cannot be read", "file", k.path, "err", err)
+			logger.Warn("agent: can't read the saved settings, so they are ignored", "file", k.path, "err", err)
 		}
 		return k, nil
 	}
@@ -117,7 +117,7 @@ func readSettings(path string) (s Values, err error) {
 		err = json.Unmarshal(b, &s)
 	}
 	if err == nil && s.Version != settingsVersion {
-		err = fmt.Errorf("it has version %d, and this program knows version %d", s.Version, settingsVersion)
+		err = fmt.Errorf("it has format version %d, but this binary reads version %d", s.Version, settingsVersion)
 	}
 	return s, err
 }
@@ -138,7 +138,7 @@ func (k *Settings) save() error {
 		return nil
 	}
 	if err := home.WriteJSON(k.path, k.Values); err != nil {
-		return fmt.Errorf("this is set now, but will be lost after a restart: %w", err)
+		return fmt.Errorf("the change took effect, but will be lost after a restart: %w", err)
 	}
 	return nil
 }

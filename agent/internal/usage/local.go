@@ -39,7 +39,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	var ids []tasks.ID
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes)).Decode(&ids); err != nil {
-		http.Error(w, "the body cannot be read; want a JSON array of ids", http.StatusBadRequest)
+		http.Error(w, "invalid body: expected a JSON array of IDs", http.StatusBadRequest)
 		return
 	}
 
