@@ -201,16 +201,16 @@ func (c *Config) Validate() error {
 	}
 
 	if len(c.Roles) == 0 {
-		return errors.New("config: Roles is empty; want at least one of worker, master, tracker")
+		return errors.New("config: Roles is empty: expected at least one of worker, master and tracker")
 	}
 	for _, r := range c.Roles {
 		if !slices.Contains(roles[:], r) {
-			return fmt.Errorf("config: Roles has %q; want worker, master or tracker", r)
+			return fmt.Errorf("config: invalid role %q in Roles: expected worker, master or tracker", r)
 		}
 	}
 
 	if c.Slots < 0 || c.Slots > maxSlots {
-		return fmt.Errorf("config: Slots is %d; want 0 to %d", c.Slots, maxSlots)
+		return fmt.Errorf("config: invalid Slots %d: expected 0 to %d", c.Slots, maxSlots)
 	}
 
 	if _, err := c.Document.encode(); err != nil {
@@ -225,26 +225,26 @@ func (c *Config) Validate() error {
 
 func (c *Config) check() error {
 	if !guard.ValidID(c.ID) {
-		return fmt.Errorf("config: ID is %q; want %d characters of lower-case base32", c.ID, guard.IDChars)
+		return fmt.Errorf("config: invalid ID %q: expected %d characters of lower-case base32", c.ID, guard.IDChars)
 	}
 	if !guard.ValidBoot(c.Boot) {
-		return fmt.Errorf("config: Boot is %q; want 1 to %d digits and lower-case letters", c.Boot, guard.MaxBootChars)
+		return fmt.Errorf("config: invalid Boot %q: expected 1 to %d digits and lower-case letters", c.Boot, guard.MaxBootChars)
 	}
 	if c.Name == "" {
-		return errors.New("config: Name is empty; want a display name, such as the host's")
+		return errors.New("config: Name is empty: expected a display name, such as the host name")
 	}
 
 	canReceive := c.Listener != nil && c.Packets != nil
 	canConnect := c.Dial != nil && c.DialNode != nil && c.HTTP != nil
 	if !canReceive || !canConnect {
-		return errors.New("config: Listener, Packets, Dial, DialNode or HTTP is missing; want all five")
+		return errors.New("config: Listener, Packets, Dial, DialNode and HTTP are all required")
 	}
 	if err := checkEndpoints(c.Endpoints); err != nil {
-		return fmt.Errorf("config: Advertise: %w; want the address at which others reach this node", err)
+		return fmt.Errorf("config: Advertise: %w; hint: use the address at which other hosts reach this one", err)
 	}
 
 	if c.LeftTTL < 0 || c.FailedTTL < 0 || c.RejoinTTL < 0 {
-		return fmt.Errorf("config: LeftTTL is %v, FailedTTL is %v, RejoinTTL is %v; want all above 0", c.LeftTTL, c.FailedTTL, c.RejoinTTL)
+		return fmt.Errorf("config: LeftTTL (%v), FailedTTL (%v) and RejoinTTL (%v) can't be negative", c.LeftTTL, c.FailedTTL, c.RejoinTTL)
 	}
 	return c.Validate()
 }
@@ -272,7 +272,7 @@ func (c *Config) memberlist() (*memberlist.Config, error) {
 		// One second is too short for a busy host.
 		m.TCPTimeout = 5 * time.Second
 	default:
-		return nil, fmt.Errorf("config: Profile is %q; want %s, %s or %s", c.Profile, ProfileLAN, ProfileWAN, ProfileLocal)
+		return nil, fmt.Errorf("config: invalid Profile %q: expected %s, %s or %s", c.Profile, ProfileLAN, ProfileWAN, ProfileLocal)
 	}
 
 	if c.Profile != ProfileWAN {
@@ -323,11 +323,11 @@ func checkHostAddr(a netip.AddrPort) error {
 func checkText(field, s string, maxBytes int) error {
 	switch {
 	case len(s) > maxBytes:
-		return fmt.Errorf("%s is %d bytes; want at most %d", field, len(s), maxBytes)
+		return fmt.Errorf("%s is too long: %d bytes, and the limit is %d", field, len(s), maxBytes)
 	case !utf8.ValidString(s):
-		return fmt.Errorf("%s is %q; want UTF-8", field, s)
+		return fmt.Errorf("%s %q isn't valid UTF-8", field, s)
 	case strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return fmt.Errorf("%s is %q; want printable characters only", field, s)
+		return fmt.Errorf("%s %q contains unprintable characters", field, s)
 	}
 	return nil
 }

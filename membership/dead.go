@@ -69,7 +69,7 @@ func (p *Pool) reportDead(name string, incarnation uint32) {
 	}
 
 	p.spawn(func() {
-		p.log.Info("membership: suspect refuses connections, reported dead", quoted("node", name))
+		p.log.Info("membership: unresponsive member refuses connections, marking it failed", quoted("node", name))
 		if wake.Put(p.ctx, p.transport.packetCh, packet) {
 			p.probeOthers()
 		}

@@ -108,7 +108,7 @@ func (p *Pool) checkAddr(at netip.AddrPort) error {
 		return err
 	}
 	if own := p.ownEndpoints()[0]; at.Addr().IsLoopback() && !own.Addr().IsLoopback() {
-		return fmt.Errorf("a loopback address, but this node is at %v", own.Addr())
+		return fmt.Errorf("it's a loopback address, but this host is at %v", own.Addr())
 	}
 	if p.config.Allow != nil {
 		return p.config.Allow(at.Addr())

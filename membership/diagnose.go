@@ -16,7 +16,7 @@ import (
 // The methods in this file help to find out why a member is missing.
 
 // ErrCluster is returned if the node at an address belongs to another cluster.
-var ErrCluster = errors.New("a node of another cluster")
+var ErrCluster = errors.New("that agent belongs to another cluster")
 
 // Ping pings a member over UDP, or through its relays, and waits for the ack. It tries twice.
 func (p *Pool) Ping(node string) error {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net/netip"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,6 +78,40 @@ func TestSecretIsDetectedByPlainHTTPResponse(t *testing.T) {
 			if got := n.hasSecret(netip.AddrPortFrom(netip.MustParseAddr(ip), DefaultPort)); got != (answer != "") {
 				t.Errorf("hasSecret with the response %q = %t", answer, got)
 			}
+		}
+	})
+}
+
+func TestJoinSaysThatPoolRequiresSecret(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		listener, packets, err := l.net.Host("10.5.5.5").Listen(t.Context(), "10.5.5.5:44201")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer packets.Close()
+		defer listener.Close()
+
+		go func() {
+			for c, err := listener.Accept(); err == nil; c, err = listener.Accept() {
+				c.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
+				if request, _ := io.ReadAll(c); strings.HasPrefix(string(request), "GET ") {
+					io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\nthis pool has a secret: use https instead\n")
+				}
+				c.Close()
+			}
+		}()
+
+		n := l.start(0, func(c *Config) { c.Seeds = []string{"10.5.5.5"} })
+		const want = "can't join 10.5.5.5: its pool requires a secret; hint: "
+		if _, err := n.Join(t.Context(), "10.5.5.5"); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("Join = %v, want %q", err, want)
+		}
+
+		time.Sleep(10 * time.Second)
+		if got := n.SeedFailures(); len(got) != 1 || got[0].Err.Error() != "its pool requires a secret" {
+			t.Errorf("SeedFailures = %v, want only the missing secret", got)
 		}
 	})
 }

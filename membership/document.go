@@ -86,7 +86,7 @@ func depthOf(data []byte) (deepest int) {
 // encode returns d as compact JSON, or ErrDocumentTooLarge.
 func (d Document) encode() ([]byte, error) {
 	if depth := depthOf(d.Data); depth > maxDataDepth {
-		return nil, fmt.Errorf("%w: the data is nested %d levels deep, and other members can read %d; flatten it", ErrDocumentTooLarge, depth, maxDataDepth)
+		return nil, fmt.Errorf("%w: the data is nested %d levels deep, and the limit is %d; hint: flatten it", ErrDocumentTooLarge, depth, maxDataDepth)
 	}
 
 	b, err := packet.JSON(d)
@@ -95,7 +95,7 @@ func (d Document) encode() ([]byte, error) {
 	}
 
 	if len(b) > MaxDocumentBytes {
-		return nil, fmt.Errorf("%w: %d bytes as JSON, at most %d; shorten the node's data",
+		return nil, fmt.Errorf("%w: %d bytes as JSON, and the limit is %d; hint: shorten this host's data",
 			ErrDocumentTooLarge, len(b), MaxDocumentBytes)
 	}
 	return b, nil

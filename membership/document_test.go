@@ -108,7 +108,7 @@ func TestDocumentTooLarge(t *testing.T) {
 		l := newLab(t)
 		n := l.start(0, nil)
 		err := n.SetDocument(Document{Data: incompressible(MaxDocumentBytes+10, 1)})
-		if !errors.Is(err, ErrDocumentTooLarge) || !strings.Contains(err.Error(), "at most 262144") {
+		if !errors.Is(err, ErrDocumentTooLarge) || !strings.Contains(err.Error(), "the limit is 262144") {
 			t.Errorf("SetDocument = %v, want ErrDocumentTooLarge with the limit", err)
 		}
 		if err := n.SetDocument(Document{Facts: []byte("nope")}); err == nil {

@@ -70,7 +70,7 @@ func readEndpoints(r *packet.Reader) (list []netip.AddrPort) {
 // checkEndpoints returns an error if a node cannot announce the list.
 func checkEndpoints(list []netip.AddrPort) error {
 	if len(list) == 0 || len(list) > MaxEndpoints {
-		return fmt.Errorf("%d endpoints; want 1 to %d", len(list), MaxEndpoints)
+		return fmt.Errorf("%d endpoints: expected 1 to %d", len(list), MaxEndpoints)
 	}
 	for _, e := range list {
 		if err := checkHostAddr(e); err != nil {
@@ -93,7 +93,7 @@ func (p *Pool) SetEndpoints(list []netip.AddrPort) error {
 		return nil
 	}
 
-	p.log.Info("membership: addresses of this node changed", "addrs", list)
+	p.log.Info("membership: this host's addresses changed", "addrs", list)
 	p.changeRoster(func(r *roster) { // the preferred endpoint of each member may change
 		for id := range r.nodes {
 			r.dirty[id] = struct{}{}
@@ -110,7 +110,7 @@ func (p *Pool) SetClosed(closed bool) bool { return p.changeMeta(func(m *meta) {
 func (p *Pool) Endpoints(id string) ([]netip.AddrPort, error) {
 	m, ok := p.Member(id)
 	if !ok {
-		return nil, fmt.Errorf("node %s is not a member", id)
+		return nil, fmt.Errorf("host %s isn't a member of the pool", id)
 	}
 
 	if list := p.endpointsOf(guard.Name(m.ID, m.Boot)); len(list) > 0 {
@@ -142,7 +142,7 @@ func (p *Pool) ownEndpoints() []netip.AddrPort { return p.local.about.Load().end
 
 // errUnreachable is returned if no endpoint of a member is usable. It is a net.OpError, so that callers
 // treat it like a dial without an answer.
-var errUnreachable error = &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("none of its addresses is reachable from this node")}
+var errUnreachable error = &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("none of its addresses is reachable from this host")}
 
 // usableEndpoints returns the endpoints of another node that this node may use, the best first, or an
 // error if it may use none. The list omits addresses that this node has too, because they belong to

@@ -23,12 +23,12 @@ const maxJoins = 8
 // cluster name merges the two pools.
 func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
 	if !p.running() {
-		return 0, fmt.Errorf("join: %w", ErrNotRunning)
+		return 0, fmt.Errorf("can't join: %w", ErrNotRunning)
 	}
 
 	seeds, err := parseSeeds(addrs)
 	if err != nil {
-		return 0, fmt.Errorf("join: %w", err)
+		return 0, fmt.Errorf("can't join: %w", err)
 	}
 
 	var targets []netip.AddrPort
@@ -43,7 +43,10 @@ func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
 	if n > 0 {
 		return n, nil
 	}
-	return 0, fmt.Errorf("join: %w", cmp.Or(errors.Join(errs, err), errors.New("no address to join")))
+	if len(addrs) == 1 && errors.Is(err, errNeedsSecret) {
+		return 0, fmt.Errorf(`can't join %s: %w; hint: run "scagent invite" on that host, then run the command that it prints here`, addrs[0], errNeedsSecret)
+	}
+	return 0, fmt.Errorf("can't join: %w", cmp.Or(errors.Join(errs, err), errors.New("found no other host's address")))
 }
 
 // join contacts addresses concurrently and returns how many answered before ctx ended. It skips this
@@ -147,6 +150,9 @@ type NotAllowedError struct{ Err error }
 func (e *NotAllowedError) Error() string { return e.Err.Error() }
 func (e *NotAllowedError) Unwrap() error { return e.Err }
 
+// errNeedsSecret is the error of a node without a secret that tries to join a pool with one.
+var errNeedsSecret = errors.New("its pool requires a secret")
+
 // pushPull exchanges the full state with a node. name is the node's name in gossip, or unknownName if
 // only its address is known.
 func (p *Pool) pushPull(name string, at netip.AddrPort) error {
@@ -164,7 +170,10 @@ func (p *Pool) pushPull(name string, at netip.AddrPort) error {
 				return older
 			}
 		}
-		return fmt.Errorf("%v did not answer as a member of cluster %q: %s", at, p.config.Cluster, p.joinFailure(at, err))
+		if closedByPeer(err) && p.config.GossipKeys == nil && p.hasSecret(at) {
+			return fmt.Errorf("%v: %w", at, errNeedsSecret)
+		}
+		return fmt.Errorf("no agent of cluster %q answered at %v: %s", p.config.Cluster, at, joinFailure(err))
 	}
 
 	p.joins.Add(1)
@@ -172,19 +181,12 @@ func (p *Pool) pushPull(name string, at netip.AddrPort) error {
 }
 
 // joinFailure returns the reason for a failed join on one line. memberlist reports it as a list.
-func (p *Pool) joinFailure(at netip.AddrPort, err error) string {
+func joinFailure(err error) string {
 	text := err.Error()
 	if _, one, ok := strings.Cut(text, "* failed to join "); ok {
 		_, text, _ = strings.Cut(one, ": ") // the address
 	}
-	text = strings.Join(strings.Fields(text), " ")
-
-	if closedByPeer(err) && p.config.GossipKeys == nil {
-		if secret := p.hasSecret(at); secret {
-			text += "; that pool has a secret, which this node needs too"
-		}
-	}
-	return text
+	return strings.Join(strings.Fields(text), " ")
 }
 
 // closedByPeer reports whether an error from memberlist was caused by the peer closing the connection.

@@ -126,7 +126,7 @@ func (p *Pool) SetAvailable(available bool, reason string) {
 // SetSlots changes the number of slots.
 func (p *Pool) SetSlots(slots int) error {
 	if slots < 0 || slots > maxSlots {
-		return fmt.Errorf("slots is %d; want 0 to %d", slots, maxSlots)
+		return fmt.Errorf("invalid slots %d: expected 0 to %d", slots, maxSlots)
 	}
 	p.changeMeta(func(m *meta) { m.slots = slots })
 	return nil

@@ -65,7 +65,7 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 		return len(line), nil
 	}
 	if g.missed > 0 {
-		g.logger.Warn("membership: lines of the gossip log dropped", "lines", g.missed)
+		g.logger.Warn("membership: dropped some gossip log lines", "lines", g.missed)
 		g.missed = 0
 	}
 

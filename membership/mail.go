@@ -186,7 +186,7 @@ func (p *Pool) newMessage(typ mailType, payload []byte) *userMessage {
 // TCP if UDP is blocked. Messages may be lost or reordered without an error.
 func (p *Pool) Send(node string, msg []byte) error {
 	if len(msg) > MaxSendBytes {
-		return fmt.Errorf("%w: %d bytes, at most %d", ErrMessageTooLarge, len(msg), MaxSendBytes)
+		return fmt.Errorf("%w: %d bytes, and the limit is %d", ErrMessageTooLarge, len(msg), MaxSendBytes)
 	}
 
 	m := p.view.get(node)
@@ -228,7 +228,7 @@ func (p *Pool) Broadcast(msg []byte) error {
 
 func (p *Pool) checkBroadcast(msg []byte) error {
 	if len(msg) > MaxBroadcastBytes {
-		return fmt.Errorf("%w: %d bytes, at most %d", ErrMessageTooLarge, len(msg), MaxBroadcastBytes)
+		return fmt.Errorf("%w: %d bytes, and the limit is %d", ErrMessageTooLarge, len(msg), MaxBroadcastBytes)
 	}
 	if !p.running() {
 		return fmt.Errorf("broadcast: %w", ErrNotRunning)

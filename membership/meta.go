@@ -136,7 +136,7 @@ func validReason(s string) bool {
 // decodeMeta is the reverse of encode. The result does not share memory with b.
 func decodeMeta(b []byte) (*meta, error) {
 	if len(b) > memberlist.MetaMaxSize {
-		return nil, fmt.Errorf("%w: %d bytes, at most %d", errBadMeta, len(b), memberlist.MetaMaxSize)
+		return nil, fmt.Errorf("%w: %d bytes, and the limit is %d", errBadMeta, len(b), memberlist.MetaMaxSize)
 	}
 	if len(b) < 3 {
 		return nil, fmt.Errorf("%w: %d bytes are too short", errBadMeta, len(b))

@@ -174,7 +174,7 @@ func (ps *peers) load() error {
 		return fmt.Errorf("read %s: %w", ps.config.PeersFile, err)
 	}
 	if content.Version != 1 {
-		return fmt.Errorf("read %s: version %d; this version of scagent knows 1", ps.config.PeersFile, content.Version)
+		return fmt.Errorf("read %s: unsupported version %d: expected 1", ps.config.PeersFile, content.Version)
 	}
 
 	now := time.Now()

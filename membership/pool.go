@@ -173,7 +173,7 @@ func (p *Pool) Start(ctx context.Context) error {
 
 	if err := p.peers.load(); err != nil {
 		// The seeds and the beacon can still find the pool.
-		p.log.Warn("membership: peers file not read", quoted("error", err.Error()))
+		p.log.Warn("membership: can't read the peers file", quoted("error", err.Error()))
 	}
 
 	list, err := memberlist.Create(p.gossip)

@@ -100,7 +100,7 @@ var ErrAmbiguous = poolerr.ErrAmbiguous
 // member that comes back is listed again.
 func (p *Pool) ForceLeave(node string) (Member, error) {
 	if !p.running() {
-		return Member{}, fmt.Errorf("force %q to leave: %w", node, ErrNotRunning)
+		return Member{}, fmt.Errorf("can't remove %q: %w", node, ErrNotRunning)
 	}
 
 	m, err := p.findAbsent(node)
@@ -152,9 +152,9 @@ func (p *Pool) findAbsent(node string) (*Member, error) {
 		for i, m := range absent {
 			ids[i] = m.ID
 		}
-		return nil, fmt.Errorf("%w: %q; use one of the ids %s", ErrAmbiguous, node, strings.Join(ids, ", "))
+		return nil, fmt.Errorf("%w: %q; hint: use one of these IDs: %s", ErrAmbiguous, node, strings.Join(ids, ", "))
 	case present != nil:
-		return nil, fmt.Errorf("member %q is not removed: %w", node, ErrPresent)
+		return nil, fmt.Errorf("can't remove member %q: %w", node, ErrPresent)
 	}
 	return nil, fmt.Errorf("%w: %q", ErrUnknownMember, node)
 }

@@ -29,7 +29,7 @@ func TestForceLeaveRemovesFromAllLists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
 		nodes := l.pool(4, nil)
-		if _, err := nodes[0].ForceLeave("n003"); !errors.Is(err, ErrPresent) || !strings.Contains(err.Error(), "scagent leave on its host") {
+		if _, err := nodes[0].ForceLeave("n003"); !errors.Is(err, ErrPresent) || !strings.Contains(err.Error(), `"scagent leave" on its host`) {
 			t.Errorf("ForceLeave of a live member = %v, want ErrPresent", err)
 		}
 		if _, err := nodes[0].ForceLeave("nobody"); !errors.Is(err, ErrUnknownMember) {

@@ -39,13 +39,13 @@ const invalidHostChars = "/ \t\n@?#"
 // parseSeed parses an element of Config.Seeds.
 func parseSeed(s string) (seed, error) {
 	bad := func(why string) (seed, error) {
-		return seed{}, fmt.Errorf("seed %q: %s; want host, host:port, [v6]:port, srv:NAME or http://tracker:port", s, why)
+		return seed{}, fmt.Errorf("invalid address %q: %s; hint: use HOST, HOST:PORT, [IPV6]:PORT, srv:NAME or http://TRACKER:PORT", s, why)
 	}
 
 	sd := seed{kind: seedHost, text: s, port: DefaultPort}
 	if name, ok := strings.CutPrefix(s, "srv:"); ok {
 		if name == "" || strings.ContainsAny(name, invalidHostChars+":%") {
-			return bad("no name of a service record")
+			return bad("expected the name of an SRV record")
 		}
 		sd.kind = seedSRV
 		sd.host = name
@@ -56,7 +56,7 @@ func parseSeed(s string) (seed, error) {
 		u, err := url.Parse(s)
 		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
 		if !isHTTP || u.Host == "" {
-			return bad("not a URL of a tracker")
+			return bad("expected a tracker's http or https URL")
 		}
 		sd.kind = seedURL
 		return sd, nil
@@ -68,21 +68,21 @@ func parseSeed(s string) (seed, error) {
 	} else if strings.Contains(s, ":") {
 		host, port, err := net.SplitHostPort(s)
 		if err != nil {
-			return bad("not an address")
+			return bad("expected a host and a port")
 		}
 		n, err := strconv.ParseUint(port, 10, 16)
 		if err != nil || n == 0 {
-			return bad("port is not 1 to 65535")
+			return bad("the port must be 1 to 65535")
 		}
 		sd.host = host
 		sd.port = uint16(n)
 	}
 
 	if sd.host == "" || strings.ContainsAny(sd.host, invalidHostChars) {
-		return bad("no host")
+		return bad("the host is missing or invalid")
 	}
 	if strings.Contains(sd.host, "%") {
-		return bad("addresses with a zone cannot be announced to others")
+		return bad("IPv6 zones aren't supported")
 	}
 	return sd, nil
 }
@@ -100,18 +100,18 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 	switch sd.kind {
 	case seedURL:
 		if p.config.Hosts == nil {
-			return nil, fmt.Errorf("seed %q: trackers are not supported", sd.text)
+			return nil, fmt.Errorf("%q: trackers aren't supported", sd.text)
 		}
 		listed, err := p.config.Hosts(ctx, sd.text)
 		if err != nil {
-			return nil, fmt.Errorf("seed %q: %w", sd.text, err)
+			return nil, fmt.Errorf("look up %q: %w", sd.text, err)
 		}
 
 		shuffle(listed)
 		for _, h := range listed[:min(len(listed), maxSeedAddrs)] {
 			host, err := parseSeed(h)
 			if err != nil || host.kind != seedHost {
-				errs = errors.Join(errs, fmt.Errorf("seed %q: tracker answered with %s, not an address", sd.text, quote(h)))
+				errs = errors.Join(errs, fmt.Errorf("tracker %q listed %s, which isn't an address", sd.text, quote(h)))
 				continue
 			}
 			hosts = append(hosts, host)
@@ -120,7 +120,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 	case seedSRV:
 		_, records, err := p.config.Resolver.LookupSRV(ctx, "", "", sd.host)
 		if err != nil {
-			return nil, fmt.Errorf("seed %q: %w", sd.text, err)
+			return nil, fmt.Errorf("look up %q: %w", sd.text, err)
 		}
 		for _, r := range records[:min(len(records), maxSeedAddrs)] {
 			hosts = append(hosts, seed{text: sd.text, host: strings.TrimSuffix(r.Target, "."), port: r.Port})
@@ -133,7 +133,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 
 		ips, err := p.config.Resolver.LookupNetIP(ctx, "ip", sd.host)
 		if err != nil {
-			return nil, fmt.Errorf("seed %q: %w", sd.text, err)
+			return nil, fmt.Errorf("look up %q: %w", sd.text, err)
 		}
 		for _, ip := range ips {
 			addrs = append(addrs, netip.AddrPortFrom(ip.Unmap().WithZone(""), sd.port))

@@ -42,7 +42,7 @@ func TestParseSeed(t *testing.T) {
 	}
 	for _, in := range []string{"", " ", ":1", "a:", "a:0", "a:65536", "a:-1", "a:b", "a b", "a/b", "srv:", "srv:a/b", "ftp://x", "http://",
 		"fe80::1%eth0", "[fe80::1%eth0]:1", "1:2:3", "user@host", "a\nb"} {
-		if got, err := parseSeed(in); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("seed %q", in)) {
+		if got, err := parseSeed(in); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("invalid address %q", in)) {
 			t.Errorf("parseSeed(%q) = %+v, %v; want an error that quotes it", in, got, err)
 		}
 	}

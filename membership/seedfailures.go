@@ -33,7 +33,7 @@ func (p *Pool) SeedFailures() (list []SeedFailure) {
 	return list
 }
 
-var errNoAnswerYet = errors.New("it has not answered yet")
+var errNoAnswerYet = errors.New("it hasn't answered yet")
 
 // SettleSeeds ends the reports of SeedFailures as the answer of a seed does. It is for a user who has named another address.
 func (p *Pool) SettleSeeds() { p.seedTries.succeed() }

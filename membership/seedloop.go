@@ -68,6 +68,9 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 	for ctx.Err() == nil {
 		before := p.numAlive()
 		found, err := p.trySeed(ctx, sd)
+		if errors.Is(err, errNeedsSecret) {
+			err = errNeedsSecret // without the address, because each message names the seed
+		}
 		if found && (!answered || p.numAlive() > before) {
 			p.log.Info("membership: joined", quoted("seed", sd.text), "members", p.numAlive()+1)
 		}
@@ -97,11 +100,11 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 func (p *Pool) logSeedFailure(sd seed, err error, wait time.Duration) {
 	var rejected *NotAllowedError
 	if errors.As(err, &rejected) {
-		p.log.Warn("membership: to join, "+rejected.Error(), quoted("seed", sd.text))
+		p.log.Warn("membership: can't join: "+rejected.Error(), quoted("seed", sd.text))
 		return
 	}
 
-	p.log.Warn("membership: seed did not answer, will try again",
+	p.log.Warn("membership: can't join, will try again",
 		quoted("seed", sd.text), "in", wait.Round(time.Millisecond), quoted("error", err.Error()))
 }
 

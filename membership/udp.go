@@ -57,7 +57,7 @@ func (p *Pool) answeredOverTCP(name string) {
 	if m := p.view.get(id); m != nil {
 		who = m.Name
 	}
-	p.log.Warn(fmt.Sprintf("membership: UDP is blocked, TCP is used: node=%s addr=%s; a firewall between the two should let UDP port %d pass", quote(who), at, at.Port()))
+	p.log.Warn(fmt.Sprintf("membership: UDP is blocked, using TCP instead: node=%s addr=%s; open UDP port %d in the firewall between the two hosts", quote(who), at, at.Port()))
 }
 
 // sendOverTCP sends a message in the background.

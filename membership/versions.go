@@ -35,7 +35,7 @@ func (p *Pool) noteVersion(at netip.AddrPort, what string, err error) {
 // noteOldVersion records a node of version 1 that tried to join this one.
 func (p *Pool) noteOldVersion(from netip.AddrPort) {
 	at := netip.AddrPortFrom(from.Addr(), 0) // the port of an incoming connection is arbitrary
-	p.noteVersion(at, "refused", fmt.Errorf("a node at %v runs %w", from.Addr(), ErrVersion))
+	p.noteVersion(at, "refused", fmt.Errorf("an agent at %v runs %w", from.Addr(), ErrVersion))
 }
 
 // askVersion determines whether the node at an address, which closed the connection, runs version 1. It
@@ -45,5 +45,5 @@ func (p *Pool) askVersion(at netip.AddrPort) error {
 	if !answers {
 		return nil
 	}
-	return fmt.Errorf("the node at %v runs %w; install %s there too", at, ErrVersion, p.config.Version)
+	return fmt.Errorf("the agent at %v runs %w; hint: install %s there too", at, ErrVersion, p.config.Version)
 }

@@ -71,7 +71,7 @@ func TestOldVersionSeedIsNamedAndRetriedLater(t *testing.T) {
 		n := l.start(0, func(c *Config) { c.Seeds = []string{"10.5.5.5"} })
 		time.Sleep(time.Second)
 		_, err := n.Join(t.Context(), "10.5.5.5")
-		if !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), "the node at 10.5.5.5:44201") || !strings.Contains(err.Error(), "v1.2.3") {
+		if !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), "the agent at 10.5.5.5:44201") || !strings.Contains(err.Error(), "v1.2.3") {
 			t.Errorf("Join = %v", err)
 		}
 		time.Sleep(10 * time.Minute)

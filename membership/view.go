@@ -246,7 +246,7 @@ func (p *Pool) expire() {
 	p.mu.Unlock()
 
 	if twin && !p.twin.Swap(true) {
-		p.log.Error("membership: another process runs with this node's id; give each node a state directory of its own")
+		p.log.Error("membership: another agent is using this agent's ID; give each agent its own state directory")
 	}
 
 	p.docs.trim(now)

@@ -94,15 +94,15 @@ func (a *announcement) check() error {
 	ip := a.addr.Addr()
 	switch {
 	case !isWord(a.node, MaxNodeBytes, "-_."):
-		return fmt.Errorf("node is %q; want 1 to %d letters and digits", a.node, MaxNodeBytes)
+		return fmt.Errorf("invalid node %q: expected 1 to %d letters and digits", a.node, MaxNodeBytes)
 	case !isWord(a.boot, MaxBootBytes, "") || strings.ToLower(a.boot) != a.boot:
-		return fmt.Errorf("boot is %q; want a number in base 36, at most %d digits", a.boot, MaxBootBytes)
+		return fmt.Errorf("invalid boot %q: expected a number in base 36, at most %d digits", a.boot, MaxBootBytes)
 	case len(a.name) > MaxNameBytes || !utf8.ValidString(a.name) || strings.ContainsFunc(a.name, unicode.IsControl):
-		return fmt.Errorf("name is %.100q; want at most %d bytes of UTF-8 without control characters", a.name, MaxNameBytes)
+		return fmt.Errorf("invalid name %.100q: expected at most %d bytes of UTF-8 without control characters", a.name, MaxNameBytes)
 	case !a.addr.IsValid() || a.addr.Port() == 0:
-		return fmt.Errorf("addr is %v; want an address and a port other than 0", a.addr)
+		return fmt.Errorf("invalid addr %v: expected an address and a port other than 0", a.addr)
 	case ip.IsUnspecified() || ip.IsMulticast() || ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-		return fmt.Errorf("addr is %v; want an address that others can reach", a.addr)
+		return fmt.Errorf("invalid addr %v: expected an address that others can reach", a.addr)
 	}
 	return nil
 }

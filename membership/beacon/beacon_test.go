@@ -329,7 +329,7 @@ func TestNetworkFailureIsRetriedAndLoggedOnce(t *testing.T) {
 		if s := b.Stats(); s.Sent != 0 || s.SendErrors < 12 {
 			t.Errorf("stats of a minute without network: %+v, want errors only", s)
 		}
-		if got := log.String(); strings.Count(got, "\n") != 1 || !strings.HasPrefix(got, "[WARN] beacon: not announced") {
+		if got := log.String(); strings.Count(got, "\n") != 1 || !strings.HasPrefix(got, "[WARN] beacon: can't announce this agent") {
 			t.Errorf("logged %q, want one warning", got)
 		}
 		net.set(false)
@@ -374,11 +374,11 @@ func TestInvalidConfigsAreRejected(t *testing.T) {
 		change func(*beacon.Config)
 		says   string
 	}{
-		{"no node", func(c *beacon.Config) { c.Node = "" }, `node is ""`},
-		{"no boot", func(c *beacon.Config) { c.Boot = "" }, `boot is ""`},
+		{"no node", func(c *beacon.Config) { c.Node = "" }, `invalid node ""`},
+		{"no boot", func(c *beacon.Config) { c.Boot = "" }, `invalid boot ""`},
 		{"long name", func(c *beacon.Config) { c.Name = strings.Repeat("x", 65) }, "at most 64 bytes"},
-		{"no address", func(c *beacon.Config) { c.Addr = netip.AddrPort{} }, "addr is"},
-		{"wildcard address", func(c *beacon.Config) { c.Addr = netip.MustParseAddrPort("0.0.0.0:1") }, "addr is 0.0.0.0:1"},
+		{"no address", func(c *beacon.Config) { c.Addr = netip.AddrPort{} }, "invalid addr"},
+		{"wildcard address", func(c *beacon.Config) { c.Addr = netip.MustParseAddrPort("0.0.0.0:1") }, "invalid addr 0.0.0.0:1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := config(beacontest.New(), newPool(), 1)

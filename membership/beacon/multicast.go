@@ -115,7 +115,7 @@ func (c *multicastConn) Send(b []byte) error {
 	}
 	c.failures.record(results, c.options.Logger)
 
-	err := errors.New("no interface can multicast")
+	err := errors.New("no interface supports multicast")
 	for _, err = range results {
 		if err == nil {
 			break
@@ -169,7 +169,7 @@ func (c *multicastConn) rescan() {
 
 	reachesOthers := func(k socketKey) bool { return len(c.options.Interfaces) > 0 || !k.src.IsLoopback() }
 	if !slices.ContainsFunc(want, reachesOthers) {
-		c.warn("reach other hosts", errors.New("no network interface can multicast"))
+		c.warn("reach other hosts", errors.New("no network interface supports multicast"))
 	}
 
 	c.setSockets(c.options.choose(want))

@@ -213,7 +213,7 @@ func (r *receiver) receiveOwnID(a *announcement, from netip.Addr) {
 	r.b.count(&r.b.stats.Conflicts)
 	if !r.conflict {
 		r.conflict = true
-		r.b.cfg.log().Warn("beacon: another node announces our id; was a state directory copied?",
+		r.b.cfg.log().Warn("beacon: another agent is using this agent's ID; was a state directory copied?",
 			"node", a.node, logs.Quoted("name", a.name), "from", from)
 	}
 }

@@ -129,7 +129,7 @@ func TestOwnAnnouncementsAreIgnored(t *testing.T) {
 	l.announce("me", "6", 1)
 	l.announce("me", "6", 2)
 	l.expect(t, Stats{Received: 4, Echoed: 2, Conflicts: 2})
-	if got := l.log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "[WARN] beacon: another node announces our id") {
+	if got := l.log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "[WARN] beacon: another agent is using this agent's ID") {
 		t.Errorf("logged %q, want one warning", got)
 	}
 	if got := l.takeReports(); got != nil {

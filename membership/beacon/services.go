@@ -62,7 +62,7 @@ func encodeMap(node string, services []Service) ([]byte, error) {
 	}
 
 	if err == nil && len(b) > maxSentMapBytes {
-		err = fmt.Errorf("the services take %d bytes without their data, at most %d", len(b), maxSentMapBytes)
+		err = fmt.Errorf("the services take %d bytes without their data, and the limit is %d", len(b), maxSentMapBytes)
 	}
 	return b, err
 }

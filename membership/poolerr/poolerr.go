@@ -7,8 +7,8 @@ import "errors"
 // The variables in package membership document these errors.
 var (
 	ErrUnknownMember    = errors.New("no such member")
-	ErrPresent          = errors.New("it is alive; to remove it, run scagent leave on its host")
+	ErrPresent          = errors.New(`it's still alive; hint: to remove it, run "scagent leave" on its host`)
 	ErrAmbiguous        = errors.New("several failed members have that name")
-	ErrNotRunning       = errors.New("not in the pool: not started, or already left")
+	ErrNotRunning       = errors.New("the agent hasn't started yet, or has already left the pool")
 	ErrDocumentTooLarge = errors.New("document too large")
 )

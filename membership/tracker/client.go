@@ -38,7 +38,7 @@ func Announce(ctx context.Context, client *http.Client, baseURL string, h Host) 
 		return Hosts{}, fmt.Errorf("announce to tracker: data is not JSON: %w", err)
 	}
 	if len(b) > MaxBodyBytes || len(h.Data) > MaxDataBytes {
-		return Hosts{}, fmt.Errorf("announce to tracker: data takes %d bytes, at most %d", len(h.Data), MaxDataBytes)
+		return Hosts{}, fmt.Errorf("announce to tracker: data is too large: %d bytes, and the limit is %d", len(h.Data), MaxDataBytes)
 	}
 
 	return exchange(ctx, client, http.MethodPost, baseURL, b)
@@ -53,7 +53,7 @@ func exchange(ctx context.Context, client *http.Client, method, baseURL string, 
 	u, err := url.Parse(baseURL)
 	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
 	if !isHTTP || u.Host == "" {
-		return Hosts{}, fmt.Errorf("tracker %q: want http://host:port or https://host:port", baseURL)
+		return Hosts{}, fmt.Errorf("invalid tracker URL %q: expected http://HOST:PORT or https://HOST:PORT", baseURL)
 	}
 
 	u.RawQuery = ""
@@ -95,9 +95,9 @@ func roundTrip(ctx context.Context, client *http.Client, method, target string, 
 	case err != nil:
 		return Hosts{}, fmt.Errorf("read the answer: %w", err)
 	case len(b) > MaxAnswerBytes:
-		return Hosts{}, fmt.Errorf("the answer is more than %d bytes", MaxAnswerBytes)
+		return Hosts{}, fmt.Errorf("the response is larger than %d bytes", MaxAnswerBytes)
 	case resp.StatusCode/100 == 3:
-		return Hosts{}, fmt.Errorf("it redirects to %.200q; use the address of the tracker itself", resp.Header.Get("Location"))
+		return Hosts{}, fmt.Errorf("it redirects to %.200q; hint: use the tracker's own address", resp.Header.Get("Location"))
 	case resp.StatusCode != http.StatusOK:
 		return Hosts{}, statusError(resp.Status, b)
 	}
@@ -110,7 +110,7 @@ func statusError(status string, body []byte) error {
 	if json.Unmarshal(body, &e) == nil && e.Error.Message != "" {
 		return fmt.Errorf("%q: %.200q", status, e.Error.Message)
 	}
-	return fmt.Errorf("it answered %.100q; is that a tracker?", status)
+	return fmt.Errorf("it answered %.100q, so it may not be a tracker", status)
 }
 
 // parseHosts parses a tracker's list. It omits invalid hosts.
@@ -121,7 +121,7 @@ func parseHosts(b []byte, contentType string) (Hosts, error) {
 	}
 
 	if err := json.Unmarshal(b, &lists); err != nil || lists.Masters == nil || lists.Workers == nil {
-		return Hosts{}, fmt.Errorf("the answer (%.60q) is not a list of masters and workers; is that a tracker?", contentType)
+		return Hosts{}, fmt.Errorf("the response (%.60q) isn't a list of masters and workers, so it may not be a tracker", contentType)
 	}
 	return Hosts{Masters: validHosts(*lists.Masters, Master), Workers: validHosts(*lists.Workers, Worker)}, nil
 }

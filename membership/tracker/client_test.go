@@ -56,8 +56,8 @@ func TestClientErrorsNameCause(t *testing.T) {
 		says string
 	}{
 		{"refused", NewHandler(Config{}).ServeHTTP, `"400 Bad Request": "role is missing`},
-		{"page", answer(200, "<html>"), "is that a tracker?"},
-		{"other JSON", answer(200, `{"a":1}`), "is that a tracker?"},
+		{"page", answer(200, "<html>"), "may not be a tracker"},
+		{"other JSON", answer(200, `{"a":1}`), "may not be a tracker"},
 		{"no content", answer(204, ""), "204 No Content"},
 		{"not found", answer(404, "nope"), "404 Not Found"},
 		{"redirect", answer(307, ""), "redirects"},
@@ -67,7 +67,7 @@ func TestClientErrorsNameCause(t *testing.T) {
 					return
 				}
 			}
-		}, "more than 16777216 bytes"},
+		}, "larger than 16777216 bytes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			url := serve(t, c.h)
@@ -81,7 +81,7 @@ func TestClientErrorsNameCause(t *testing.T) {
 
 func TestInvalidURLsAreRejected(t *testing.T) {
 	for _, u := range []string{"", "tracker:44201", "ftp://x/", "http://", "/x", "http://a b/"} {
-		if _, err := List(t.Context(), nil, u); err == nil || !strings.Contains(err.Error(), "want http://host:port") {
+		if _, err := List(t.Context(), nil, u); err == nil || !strings.Contains(err.Error(), "expected http://HOST:PORT") {
 			t.Errorf("List(%q) = %v, want an error with the expected form", u, err)
 		}
 	}
@@ -98,7 +98,7 @@ func TestPasswordInURLIsRedacted(t *testing.T) {
 
 func TestAnnounceRejectsOversizedData(t *testing.T) {
 	h := Host{Port: 1, Data: json.RawMessage(`"` + strings.Repeat("x", MaxDataBytes) + `"`)}
-	if _, err := Announce(t.Context(), nil, "http://127.0.0.1:1", h); err == nil || !strings.Contains(err.Error(), "at most 65536") {
+	if _, err := Announce(t.Context(), nil, "http://127.0.0.1:1", h); err == nil || !strings.Contains(err.Error(), "the limit is 65536") {
 		t.Errorf("Announce(large data) = %v, want an error naming the limit", err)
 	}
 	h.Data = json.RawMessage(`{`)

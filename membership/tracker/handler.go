@@ -81,14 +81,14 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == ServicesPath && r.Method == http.MethodPost:
 		h.announce(w, r, parseServices, "bad_service", h.listServices)
 	case r.URL.Path != Path:
-		fail(w, http.StatusNotFound, "not_found", "unknown path; want "+Path+", or POST "+ServicesPath)
+		fail(w, http.StatusNotFound, "not_found", "unknown path: expected "+Path+", or POST "+ServicesPath)
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		h.list(w)
 	case r.Method == http.MethodPost:
 		h.announce(w, r, parseHostEntry, "bad_host", h.list)
 	default:
 		w.Header().Set("Allow", "GET, HEAD, POST")
-		fail(w, http.StatusMethodNotAllowed, "method_not_allowed", fmt.Sprintf("method %.20q is not supported; want GET or POST", r.Method))
+		fail(w, http.StatusMethodNotAllowed, "method_not_allowed", fmt.Sprintf("unsupported method %.20q: expected GET or POST", r.Method))
 	}
 }
 
@@ -96,18 +96,18 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // invalid fields.
 func (h *Handler) announce(w http.ResponseWriter, r *http.Request, parse func([]byte, netip.AddrPort) ([]*entry, error), code string, list func(http.ResponseWriter)) {
 	if err := h.origin.Check(r); err != nil {
-		fail(w, http.StatusForbidden, "cross_origin", "a page of another site may not announce hosts")
+		fail(w, http.StatusForbidden, "cross_origin", "cross-origin requests can't announce hosts")
 		return
 	}
 
 	if e := r.Header.Get("Content-Encoding"); e != "" && !strings.EqualFold(e, "identity") {
-		fail(w, http.StatusUnsupportedMediaType, "bad_encoding", fmt.Sprintf("the body is encoded as %.20q; send it plain", e))
+		fail(w, http.StatusUnsupportedMediaType, "bad_encoding", fmt.Sprintf("unsupported Content-Encoding %.20q: expected an uncompressed body", e))
 		return
 	}
 
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxBodyBytes))
 	if big := (*http.MaxBytesError)(nil); errors.As(err, &big) {
-		fail(w, http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body is more than %d bytes", MaxBodyBytes))
+		fail(w, http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body is larger than %d bytes", MaxBodyBytes))
 		return
 	}
 	if err != nil {

@@ -61,18 +61,18 @@ func (h *Host) Validate() error {
 
 	switch {
 	case h.Port < 1 || h.Port > 65535:
-		return fmt.Errorf("port is %d; want 1 to 65535", h.Port)
+		return fmt.Errorf("invalid port %d: expected 1 to 65535", h.Port)
 	case len(h.Data) > MaxDataBytes:
-		return fmt.Errorf("data takes %d bytes, at most %d", len(h.Data), MaxDataBytes)
+		return fmt.Errorf("data is too large: %d bytes, and the limit is %d", len(h.Data), MaxDataBytes)
 	case h.Slots < 0 || h.Slots > maxSlots:
-		return fmt.Errorf("slots is %d; want 0 to %d", h.Slots, maxSlots)
+		return fmt.Errorf("invalid slots %d: expected 0 to %d", h.Slots, maxSlots)
 	case len(h.Roles) > 3:
-		return fmt.Errorf("roles has %d entries; want at most 3", len(h.Roles))
+		return fmt.Errorf("roles has %d entries: expected at most 3", len(h.Roles))
 	}
 
 	for _, r := range h.Roles {
 		if r != Master && r != Worker && r != Tracker {
-			return fmt.Errorf("role is %.40q; want worker, master or tracker", r)
+			return fmt.Errorf("invalid role %.40q: expected worker, master or tracker", r)
 		}
 	}
 
@@ -84,7 +84,7 @@ func (h *Host) is(role string) bool { return slices.Contains(h.Roles, role) }
 
 func checkText(field, s string) error {
 	if len(s) > MaxNameBytes || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
-		return fmt.Errorf("%s is %.40q; want at most %d bytes of UTF-8 without control characters", field, s, MaxNameBytes)
+		return fmt.Errorf("invalid %s %.40q: expected at most %d bytes of UTF-8 without control characters", field, s, MaxNameBytes)
 	}
 	return nil
 }
@@ -94,15 +94,15 @@ func checkAddr(s string) error {
 	if ip, err := netip.ParseAddr(s); err == nil {
 		switch {
 		case ip.Zone() != "":
-			return fmt.Errorf("addr is %.80q; an address with a zone is valid only on its own host", s)
+			return fmt.Errorf("invalid addr %.80q: an address with a zone is valid only on its own host", s)
 		case ip.IsUnspecified() || ip.IsMulticast() || ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-			return fmt.Errorf("addr is %q; want the address of one host", s)
+			return fmt.Errorf("invalid addr %q: expected the address of one host", s)
 		}
 		return nil
 	}
 
 	if !isHostName(s) {
-		return fmt.Errorf("addr is %.80q; want an IP address or a host name", s)
+		return fmt.Errorf("invalid addr %.80q: expected an IP address or a host name", s)
 	}
 	return nil
 }

@@ -67,11 +67,11 @@ func parseHost(body []byte, source string) (Host, error) {
 	case a.Addr != nil:
 		h.Addr = canonical(*a.Addr)
 	case source == "":
-		return Host{}, errors.New("addr is missing, and the request came from no address; want an IP address or a host name")
+		return Host{}, errors.New("addr is missing, and the request has no source address: expected an IP address or a host name")
 	}
 
 	if a.Port == nil {
-		return Host{}, errors.New("port is missing; want 1 to 65535")
+		return Host{}, errors.New("port is missing: expected 1 to 65535")
 	}
 	h.Port = *a.Port
 
@@ -79,7 +79,7 @@ func parseHost(body []byte, source string) (Host, error) {
 		return Host{}, err
 	}
 	if !h.is(Master) && !h.is(Worker) {
-		return Host{}, errors.New("role is missing; want worker, master or both in roles")
+		return Host{}, errors.New("role is missing: expected worker, master or both in roles")
 	}
 	return h, nil
 }
@@ -117,7 +117,7 @@ func decodeObject(body []byte, v any) error {
 	err := json.Unmarshal(body, v)
 	if e := (*json.UnmarshalTypeError)(nil); errors.As(err, &e) {
 		field, _, _ := strings.Cut(e.Field, ".")
-		return fmt.Errorf("%s is a %.40s; want %s", field, e.Value, fieldTypes[field])
+		return fmt.Errorf("%s is a %.40s: expected %s", field, e.Value, fieldTypes[field])
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotJSON, err)

@@ -84,7 +84,7 @@ func parseServices(body []byte, source netip.AddrPort) ([]*entry, error) {
 		return nil, err
 	}
 	if len(a.Services) > 0 && !source.IsValid() {
-		return nil, errors.New("the request came from no address; services are announced over TCP")
+		return nil, errors.New("the request has no source address: services must be announced over TCP")
 	}
 
 	all := make([]*entry, 0, len(a.Services))
@@ -105,11 +105,11 @@ func parseServices(body []byte, source netip.AddrPort) ([]*entry, error) {
 func (s *announcedService) entry(id string, source netip.AddrPort) (*entry, error) {
 	switch {
 	case s == nil:
-		return nil, errors.New("it is null; want {id, name, data, available}")
+		return nil, errors.New("it is null: expected {id, name, data, available}")
 	case s.Name == "":
-		return nil, errors.New("name is missing; want a role or another text")
+		return nil, errors.New("name is missing: expected a role or another text")
 	case id == "" || objectProperties[id]:
-		return nil, errors.New("the id is empty or a property of every JavaScript object; want another id")
+		return nil, errors.New("invalid id: it can't be empty or a property of every JavaScript object")
 	}
 
 	h := Host{

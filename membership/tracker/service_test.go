@@ -202,21 +202,21 @@ func TestInvalidServicesAreRejected(t *testing.T) {
 		{"two values", `{}{}`, 400, "bad_json", "after top-level value"},
 		{"deep", `{"services":{"a":{"name":"w","data":` + strings.Repeat("[", 60_000), 400, "bad_json", "depth"},
 		{"large body", `{"services":{"a":{"name":"` + strings.Repeat("x", MaxBodyBytes) + `"}}}`, 413, "too_large", "131072"},
-		{"services a list", `{"services":[]}`, 400, "bad_service", "want a map"},
-		{"services a number", `{"services":5}`, 400, "bad_service", "services is a number; want a map"},
-		{"service a text", `{"services":{"a":"b"}}`, 400, "bad_service", "want"},
+		{"services a list", `{"services":[]}`, 400, "bad_service", "expected a map"},
+		{"services a number", `{"services":5}`, 400, "bad_service", "services is a number: expected a map"},
+		{"service a text", `{"services":{"a":"b"}}`, 400, "bad_service", "expected"},
 		{"service null", `{"services":{"a":null}}`, 400, "bad_service", `service "a": it is null`},
 		{"no name", `{"services":{"a":{"id":"a"}}}`, 400, "bad_service", `service "a": name is missing`},
-		{"name a number", `{"services":{"a":{"name":5}}}`, 400, "bad_service", "want"},
-		{"long name", `{"services":{"a":{"name":"` + long + `"}}}`, 400, "bad_service", "name is"},
-		{"control in name", `{"services":{"a":{"name":"\u001b[2J"}}}`, 400, "bad_service", "name is"},
-		{"empty id", `{"services":{"":{"name":"w"}}}`, 400, "bad_service", "another id"},
-		{"long id", `{"services":{"` + long + `":{"name":"w"}}}`, 400, "bad_service", "id is"},
-		{"control in id", `{"services":{"a\u0000":{"name":"w"}}}`, 400, "bad_service", "id is"},
-		{"prototype", `{"services":{"__proto__":{"name":"w"}}}`, 400, "bad_service", "another id"},
-		{"method of objects", `{"services":{"constructor":{"name":"w"}}}`, 400, "bad_service", "another id"},
-		{"available a text", `{"services":{"a":{"name":"w","available":"no"}}}`, 400, "bad_service", "want"},
-		{"large data", `{"services":{"a":{"name":"w","data":"` + strings.Repeat("x", MaxDataBytes) + `"}}}`, 400, "bad_service", "data takes"},
+		{"name a number", `{"services":{"a":{"name":5}}}`, 400, "bad_service", "expected"},
+		{"long name", `{"services":{"a":{"name":"` + long + `"}}}`, 400, "bad_service", "invalid name"},
+		{"control in name", `{"services":{"a":{"name":"\u001b[2J"}}}`, 400, "bad_service", "invalid name"},
+		{"empty id", `{"services":{"":{"name":"w"}}}`, 400, "bad_service", "invalid id: it can't be"},
+		{"long id", `{"services":{"` + long + `":{"name":"w"}}}`, 400, "bad_service", "invalid id"},
+		{"control in id", `{"services":{"a\u0000":{"name":"w"}}}`, 400, "bad_service", "invalid id"},
+		{"prototype", `{"services":{"__proto__":{"name":"w"}}}`, 400, "bad_service", "invalid id: it can't be"},
+		{"method of objects", `{"services":{"constructor":{"name":"w"}}}`, 400, "bad_service", "invalid id: it can't be"},
+		{"available a text", `{"services":{"a":{"name":"w","available":"no"}}}`, 400, "bad_service", "expected"},
+		{"large data", `{"services":{"a":{"name":"w","data":"` + strings.Repeat("x", MaxDataBytes) + `"}}}`, 400, "bad_service", "data is too large"},
 		{"one of two", `{"services":{"a":{"name":"worker"},"b":{}}}`, 400, "bad_service", `service "b"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -267,7 +267,7 @@ func TestServicesRequireSourceAddress(t *testing.T) {
 	r.RemoteAddr = "@"
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
-	if w.Code != 400 || !strings.Contains(w.Body.String(), "came from no address") {
+	if w.Code != 400 || !strings.Contains(w.Body.String(), "has no source address") {
 		t.Errorf("POST over a unix socket = %d %s, want 400", w.Code, w.Body)
 	}
 }

@@ -58,9 +58,9 @@ func (t *table) add(e *entry) (isNew bool, err error) {
 	}
 	switch {
 	case old == nil && len(t.byKey) >= MaxHosts:
-		return false, fmt.Errorf("there are %d announced hosts already; try again later", MaxHosts)
+		return false, fmt.Errorf("the tracker already lists %d hosts, which is its limit; hint: try again later", MaxHosts)
 	case data > MaxTotalDataBytes:
-		return false, fmt.Errorf("the data of all announced hosts would exceed %d bytes; try again later, or with less data", MaxTotalDataBytes)
+		return false, fmt.Errorf("the data of all announced hosts would exceed %d bytes; hint: try again later, or send less data", MaxTotalDataBytes)
 	}
 
 	if old != nil {
