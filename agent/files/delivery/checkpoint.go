@@ -55,7 +55,7 @@ func (r *Receiver) deliverCheckpoint(ctx context.Context, t *api.TaskStatus, dir
 	if taken := slices.IndexFunc(c.tops, c.mustStay); taken >= 0 {
 		aside := "checkpoint-" + t.ID.Short()
 		err = c.replace(c.arrived("."), aside)
-		notes = append(notes, note.New(note.Kept, "kept %s; the checkpoint is in %s", filepath.Join(dir, c.tops[taken]), filepath.Join(dir, aside)))
+		notes = append(notes, note.New(note.Kept, "kept the existing %s, and wrote the checkpoint to %s", filepath.Join(dir, c.tops[taken]), filepath.Join(dir, aside)))
 		dir = filepath.Join(dir, aside)
 	} else {
 		err = c.moveIn(len(r.cfg.Only) == 0)

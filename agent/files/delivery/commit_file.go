@@ -16,7 +16,7 @@ import (
 func (d *outputs) move(f *arrival) error {
 	switch f.staged {
 	case "":
-		return fmt.Errorf("%s: the worker has not sent its content", f.to.path)
+		return fmt.Errorf("%s: the worker didn't send its contents", f.to.path)
 	case f.to.path: // see keepIfPresent
 		d.countWritten(f)
 		return nil
@@ -39,7 +39,7 @@ func (d *outputs) move(f *arrival) error {
 		d.keep(f, decision)
 		return nil
 	case decide.Conflict:
-		return fmt.Errorf("%s: %s; get this one by: scagent fetch -out-dir DIR ID", f.to.path, decision.Reason)
+		return fmt.Errorf("%s: %s; hint: download this one to another directory with: scagent fetch -out-dir DIR ID", f.to.path, decision.Reason)
 	}
 
 	if dir.returnedLink != "" && s.Present != nil && decision.Action != decide.Refresh {
@@ -59,9 +59,9 @@ func (d *outputs) keep(f *arrival, decision decide.Decision) {
 	switch isNamed := d.decided.Add(decision, f.to.path); {
 	case isNamed:
 	case decision.Reason == decide.Newer:
-		d.addNote(note.Kept, "kept %s, which %s; to replace it: scagent fetch %s", f.to.path, decision.Reason, d.task.ID.Short())
+		d.addNote(note.Kept, "kept %s, which %s; hint: replace it with: scagent fetch %s", f.to.path, decision.Reason, d.task.ID.Short())
 	default:
-		d.addNote(note.Kept, "kept %s: it %s", f.to.path, decision.Reason)
+		d.addNote(note.Kept, "kept %s, which %s", f.to.path, decision.Reason)
 	}
 }
 
@@ -142,7 +142,7 @@ func (d *outputs) save(s *subject, decision decide.Decision) error {
 	case err != nil:
 		return err
 	case renamed != "":
-		d.addNote(note.Saved, "replaced %s; the old file is %s", s.to.path, renamed)
+		d.addNote(note.Saved, "replaced %s, and renamed the old file to %s", s.to.path, renamed)
 	default:
 		d.decided.Add(decision, s.to.path)
 	}

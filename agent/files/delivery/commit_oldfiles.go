@@ -25,8 +25,8 @@ func (d *outputs) noteOldFiles() {
 
 		if old := d.oldFilesIn(f); old.Count > 0 {
 			r.saidOldFiles = true
-			d.notes = append(d.notes, note.New(note.Kept, "%s still contains older files that the task did not produce: %s; remove them before the job, "+
-				"or use -project in place of -out, which applies removals too", f.to.path, old))
+			d.notes = append(d.notes, note.New(note.Kept, "%s still contains older files that the task didn't produce: %s; hint: remove them before the job, "+
+				"or use -project instead of -out to apply removals too", f.to.path, old))
 			return
 		}
 	}

@@ -15,7 +15,7 @@ func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tr
 	open := run.Queued + run.Running
 	later := ""
 	if open > 0 {
-		later = fmt.Sprintf("; %d of its tasks %s not ended", open, tasks.Plural(open, "has", "have"))
+		later = fmt.Sprintf("; note: %d of its tasks %s finished yet", open, tasks.Plural(open, "hasn't", "haven't"))
 	}
 
 	switch {
@@ -24,15 +24,15 @@ func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tr
 		for _, p := range patterns {
 			quoted = append(quoted, fmt.Sprintf("%.80q", p))
 		}
-		return fmt.Errorf("%s has made no file that matches %s; it has made %s%s", id.Short(), strings.Join(quoted, " or "), made, later)
+		return fmt.Errorf("job %s has no file that matches %s; note: it produced %s%s", id.Short(), strings.Join(quoted, " or "), made, later)
 	case open > 0:
-		return fmt.Errorf("%s has made no files so far%s", id.Short(), later)
+		return fmt.Errorf("job %s hasn't produced any files yet%s", id.Short(), later)
 	case run.Retries != nil:
-		return fmt.Errorf("%s has no files to fetch; only the newest round of each task counts", id.Short())
+		return fmt.Errorf("job %s has no files to fetch; note: only each task's latest retry is fetched", id.Short())
 	case run.Done < run.Count: // it may have -out
-		return fmt.Errorf("%s has no files to fetch; see how it ended: scagent status %s", id.Short(), id.Short())
+		return fmt.Errorf("job %s has no files to fetch; hint: see how it ended with: scagent status %s", id.Short(), id.Short())
 	}
-	return fmt.Errorf("%s has made no files to fetch; submit and map keep those that match -out", id.Short())
+	return fmt.Errorf("job %s has no files to fetch; hint: to keep a job's files, list them with -out when you submit it", id.Short())
 }
 
 // ExplainEarlierFiles returns the notes and the error of writing the files of a task, if -key has selected the earlier
@@ -40,12 +40,12 @@ func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tr
 func ExplainEarlierFiles(t *api.TaskStatus, notes []string, err error) ([]string, error) {
 	var rejected *api.Error
 	if errors.As(err, &rejected) && rejected.Code == api.CodeUnknownBlob {
-		return notes, fmt.Errorf("the files of %s were fetched before, and the agent has removed them; to make them again, give another -key", t.ID.Short())
+		return notes, fmt.Errorf("the files of %s were already downloaded, and the agent has removed its copy; hint: to run the job again, use a different -key", t.ID.Short())
 	}
 
 	madeNoFiles := t.State == tasks.StateDone && len(t.Outputs) == 0
 	if madeNoFiles && err == nil && len(notes) == 0 {
-		return []string{fmt.Sprintf("%s has made no files; it ran with the -out of its own submission", t.ID.Short())}, nil
+		return []string{fmt.Sprintf("the earlier job %s produced no files; note: it ran with the -out flags that it was first submitted with", t.ID.Short())}, nil
 	}
 	return notes, err
 }

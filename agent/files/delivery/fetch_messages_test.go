@@ -12,7 +12,7 @@ import (
 func TestFetchOfCancelledOrRetriedJobDoesNotAdviseOut(t *testing.T) {
 	for want, run := range map[string]api.RunSummary{
 		"see how it ended": {Count: 1, Cancelled: 1},
-		"newest round":     {Count: 1, Done: 1, Retries: &[]tasks.ID{{}}},
+		"latest retry":     {Count: 1, Done: 1, Retries: &[]tasks.ID{{}}},
 	} {
 		got := NothingFetched(tasks.ID{}, &run, nil, tree.NameList{}).Error()
 		if !strings.Contains(got, want) || strings.Contains(got, "-out") {

@@ -95,7 +95,7 @@ func (f *Fetch) await(ctx context.Context, blobs []string) error {
 
 		switch {
 		case state.Job != f.Job:
-			return fmt.Errorf("temporary files of the round %s are missing; fetch those of its job, %s", f.Job.Short(), state.Job.Short())
+			return fmt.Errorf("the temporary files of retry round %s are missing; hint: fetch them from its job, %s", f.Job.Short(), state.Job.Short())
 		case state.Wait == nil:
 			return nil
 		case !said[state.Waits]:

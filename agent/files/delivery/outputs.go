@@ -78,7 +78,7 @@ func (r *Receiver) deliverOutputs(ctx context.Context, t *api.TaskStatus, p Plan
 
 	notes := slices.Concat(r.names.takeNotes(), d.paths.notes, d.notes, d.decided.Notes(d.binDir), d.bin().TakeNotes(), failed)
 	if d.partial != "" {
-		notes = append(notes, note.New(note.Renamed, "its result, which may be incomplete, is in %s", d.partial))
+		notes = append(notes, note.New(note.Renamed, "the task's result may be incomplete, and was saved in %s", d.partial))
 	}
 	return notes, err
 }
@@ -111,7 +111,7 @@ func (d *outputs) admit(f *arrival) error {
 	if d.isValue(f) {
 		f.isWanted = d.plan.ValueFile != ""
 	} else if !d.wasAskedFor(f.Name) {
-		return fmt.Errorf("%.200q: the worker %s has sent this file, but no output of the job matches it", f.Name, d.task.Worker)
+		return fmt.Errorf("%.200q: worker %s sent this file, but it matches none of the job's outputs", f.Name, d.task.Worker)
 	}
 
 	if f.Mode.IsDir() && f.Mode&0o200 == 0 { // an earlier run may have delivered it so

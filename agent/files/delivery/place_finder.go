@@ -122,7 +122,7 @@ func (p *pathFinder) followReturned(dir directory, link destination) (directory,
 
 	contains := func(bound string) bool { return isWithin(bound, target.real) }
 	if !contains(top.real) && !slices.ContainsFunc(dir.linked, contains) {
-		return dir, returnedLinkError(link.path, "it leads outside")
+		return dir, returnedLinkError(link.path, "it points outside the output directory")
 	}
 
 	target.returnedLink = link.path
@@ -130,18 +130,18 @@ func (p *pathFinder) followReturned(dir directory, link destination) (directory,
 }
 
 func returnedLinkError(link, problem string) error {
-	return fmt.Errorf("%s: a task has returned this symbolic link, and %s; remove it, or make it your own: touch -h %s",
+	return fmt.Errorf("%s: this symbolic link came from a task, and %s; hint: remove the link, or mark it as yours with: touch -h %s",
 		link, problem, tasks.QuoteWord(link))
 }
 
 // ErrLinkNotFollowed is the error for a link of the user that a result may not pass.
-var ErrLinkNotFollowed = errors.New("this symbolic link leads outside, and the files are not known to come from your own job on a " +
-	"trusted worker; use another output directory")
+var ErrLinkNotFollowed = errors.New("this symbolic link points outside the output directory; note: such links are followed only for your own jobs on " +
+	"trusted workers; hint: use another output directory")
 
 // follow returns the target of the user's link in dir.
 func (p *pathFinder) follow(dir directory, link destination) (directory, error) {
 	if st, err := os.Stat(link.path); err != nil || !st.IsDir() {
-		return dir, fmt.Errorf("%s: it is not a directory, nor a link to one; move it away", link.path)
+		return dir, fmt.Errorf("%s: not a directory or a link to one; hint: move it out of the way", link.path)
 	}
 
 	target, err := tree.RealPath(link.path)
@@ -172,7 +172,7 @@ func (p *pathFinder) make(at destination) (directory, error) {
 		if err := os.Remove(at.path); err != nil {
 			return directory{}, err
 		}
-		p.notes = append(p.notes, note.New(note.Replaced, "the directory %s replaces a symbolic link that an earlier task has returned", at.path))
+		p.notes = append(p.notes, note.New(note.Replaced, "the directory %s replaces a symbolic link from an earlier task", at.path))
 	}
 
 	if err := os.Mkdir(at.path, 0o777); err != nil && !errors.Is(err, fs.ErrExist) { // another command may have made it

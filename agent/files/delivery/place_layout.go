@@ -40,7 +40,7 @@ func (r *Receiver) allow(at string) (string, error) {
 	case r.cfg.Job.IsFromHere, filepath.IsLocal(at):
 		return at, nil
 	case r.cfg.Purpose != decide.Program && !r.cfg.DirIsChosen:
-		return "", fmt.Errorf("a file belongs to %s on the host that submitted its task; fetch it there, or set -out-dir", printable.Text(at))
+		return "", fmt.Errorf("a result belongs in %s on the host that submitted the job; hint: fetch it on that host, or use -out-dir", printable.Text(at))
 	}
 
 	at = filepath.Join(string(filepath.Separator), strings.TrimPrefix(at, filepath.VolumeName(at))) // without any ..

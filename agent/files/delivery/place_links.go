@@ -53,7 +53,7 @@ func (d *outputs) moveLink(f *arrival) error {
 
 	contains := func(bound string) bool { return isWithin(bound, reaches) }
 	if !tree.LeadsInside(f.Name, f.Target) || !slices.ContainsFunc(d.linkBounds(dir), contains) {
-		return fmt.Errorf("%s: it is a symbolic link to %.200q, which is outside of the results here; let the task copy the file instead",
+		return fmt.Errorf("%s: it's a symbolic link to %.200q, which is outside the results; hint: have the task copy the file instead",
 			f.to.path, f.Target)
 	}
 

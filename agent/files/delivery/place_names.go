@@ -59,7 +59,7 @@ func (n *localNames) local(wanted string, isDir bool) string {
 	local := path.Join(parent, allowed)
 	why := ""
 	if allowed != element {
-		why = "this system does not allow its name"
+		why = "this system doesn't allow the original name"
 	}
 
 	for number := 2; ; number++ {
@@ -72,13 +72,13 @@ func (n *localNames) local(wanted string, isDir bool) string {
 			break
 		}
 
-		why = fmt.Sprintf("on this system %.200q has the same name", owner.wanted)
+		why = fmt.Sprintf("this system can't tell its name from %.200q", owner.wanted)
 		local = path.Join(parent, numbered(allowed, number))
 	}
 
 	n.given[wanted] = local
 	if why != "" {
-		n.notes = append(n.notes, note.New(note.Renamed, "%.200q arrives as %s: %s", wanted, filepath.FromSlash(local), why))
+		n.notes = append(n.notes, note.New(note.Renamed, "saved %.200q as %s, because %s", wanted, filepath.FromSlash(local), why))
 	}
 	return local
 }

@@ -93,7 +93,7 @@ func TestResultsOfTwoTasksDoNotCollide(t *testing.T) {
 	}
 
 	wantContents(t, w.cfg.Dir, map[string]string{"out/N.txt": "N.txt", "out/n.scagent-2.txt": "n.txt", "out/12%3A30/log": "12:30/log"})
-	if len(said) != 2 || !strings.Contains(said[0], `N.txt" has the same name`) || !strings.Contains(said[1], "does not allow") {
+	if len(said) != 2 || !strings.Contains(said[0], "can't tell its name from") || !strings.HasSuffix(said[0], `N.txt"`) || !strings.Contains(said[1], "doesn't allow") {
 		t.Errorf("the notes are %q; want one on the collision and one on the colon", said)
 	}
 }

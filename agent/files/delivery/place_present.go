@@ -58,7 +58,7 @@ func (f PresentFile) Upload(ctx context.Context, c *client.Client) error {
 
 	hash, _, err := c.PutBlob(ctx, content)
 	if err == nil && hash != f.Blob {
-		return fmt.Errorf("%s changed while it was read; run the same line again", printable.Text(f.Path))
+		return fmt.Errorf("%s changed while it was being read; hint: run the command again", printable.Text(f.Path))
 	}
 	return err
 }

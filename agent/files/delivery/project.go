@@ -27,16 +27,16 @@ type OtherPlaceError struct {
 }
 
 func (e *OtherPlaceError) Error() string {
-	where := printable.Text(e.Path) + "; run this command there, or"
+	where := printable.Text(e.Path) + "; hint: run this command in that directory; hint: or"
 	if e.Owner != "" {
-		where = "a project of " + printable.Text(e.Owner) + ";"
+		where = "a project of " + printable.Text(e.Owner) + "; hint:"
 	}
 
 	fetch := "scagent fetch"
 	if e.Always {
 		fetch += " -always"
 	}
-	return fmt.Sprintf("the changes of the job belong to %s get its new and changed files by: %s -out-dir DIR %s", where, fetch, e.Job.Short())
+	return fmt.Sprintf("the job's changes belong to %s download its new and changed files with: %s -out-dir DIR %s", where, fetch, e.Job.Short())
 }
 
 // deliverChanges applies the changes of a task with a project. It receives all of them before it applies any.
@@ -189,6 +189,6 @@ func (r *Receiver) noteChangedMeanwhile() []note.Note {
 	if changed.Count == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.ChangedMeanwhile, "the job did not see changes made here while it ran: %s; "+
-		"before the next build, touch these files if they are sources, or delete them if they are build products", changed)}
+	return []note.Note{note.New(note.ChangedMeanwhile, "the job didn't see these files change while it ran: %s; "+
+		"hint: before the next build, touch them if they're sources, or delete them if they're build products", changed)}
 }

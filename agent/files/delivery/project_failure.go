@@ -63,7 +63,7 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	}
 	names, isPartial := r.listChanges(ctx, t, kept)
 	if names.Count == 0 && isPartial {
-		r.keptNote = &note.Note{Code: note.KeptChanges, Text: "the changes of a failed task were not kept, for lack of room; to get such changes, add -always"}
+		r.keptNote = &note.Note{Code: note.KeptChanges, Text: "a failed task's changes weren't kept, because there wasn't enough space; hint: to apply changes even if a task fails, add -always"}
 	}
 	if names.Count == 0 {
 		return
@@ -74,15 +74,15 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 		fetch = "scagent fetch -always -out-dir DIR " + t.Run.Short()
 	}
 
-	ways := "to get such changes, add -always"
+	ways := "to apply changes even if a task fails, add -always"
 	switch {
 	case r.cfg.Followed.EndsWithCommand && t.Reason != tasks.Exit: // -always would not apply them
-		ways = "to get such files, name them with -out-always"
+		ways = "to download files even if a task fails, list them with -out-always"
 	case r.cfg.Followed.EndsWithCommand:
 	default:
-		ways = "to get them: " + fetch
+		ways = "download them with: " + fetch
 	}
-	r.keptNote = &note.Note{Code: note.KeptChanges, Text: fmt.Sprintf("a task failed, so its changes to %s were not applied; %s", names, ways)}
+	r.keptNote = &note.Note{Code: note.KeptChanges, Text: fmt.Sprintf("a task failed, so its changes to %s weren't applied; hint: %s", names, ways)}
 }
 
 // listChanges returns the names in kept changes, as far as it can read them. It omits hidden files and caches.
@@ -153,17 +153,17 @@ func (r *Receiver) takeKeptNote() []note.Note {
 
 // refusePart is called for the changes of a failed task that must not be applied in place. Only fetch fails for that.
 func (r *Receiver) refusePart(t *api.TaskStatus) ([]note.Note, error) {
-	why := "only a part of its changes is kept"
+	why := "only some of them were kept"
 	switch t.Reason {
 	case tasks.Exit:
 	case tasks.Failed:
 		why = "its results are incomplete"
 	case tasks.Timeout:
-		why = "it has timed out"
+		why = "it timed out"
 	default:
 		why = "it was killed"
 	}
-	err := fmt.Errorf("task %s changes nothing here, because %s; to get its files: scagent fetch -always -out-dir DIR %[1]s", t.ID.Short(), why)
+	err := fmt.Errorf("the changes of task %s weren't applied, because %s; hint: download its files with: scagent fetch -always -out-dir DIR %[1]s", t.ID.Short(), why)
 
 	if r.cfg.Purpose == decide.Fetching {
 		return nil, err

@@ -68,7 +68,7 @@ func (p *projectSite) screenRepository(s *stage, repository string, files []*arr
 	}
 
 	if !p.fitsPlace(repository, data) {
-		s.notes = append(s.notes, note.New(note.LeftOut, "the task's changes in %.200q are left out, because they do not fit what is here", repository))
+		s.notes = append(s.notes, note.New(note.LeftOut, "skipped the task's changes in %.200q, because they don't match your local repository", repository))
 		return nil
 	}
 

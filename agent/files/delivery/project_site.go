@@ -72,7 +72,7 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 
 	_, err := s.report()
 	if len(s.unfit.names) > 0 {
-		err = fmt.Errorf("%w, so no change of the task was applied", err)
+		err = fmt.Errorf("%w, so none of the task's changes were applied", err)
 	}
 	return c, err
 }
@@ -94,7 +94,7 @@ func (p *projectSite) omission() error {
 	if p.omittedLinks.Count == 0 {
 		return nil
 	}
-	return fmt.Errorf("this disk has no symbolic links, so %s did not arrive, and nothing was removed; let the task copy the files instead", p.omittedLinks)
+	return fmt.Errorf("can't create %s, because this disk doesn't support symbolic links; note: nothing was removed; hint: have the task copy the files instead", p.omittedLinks)
 }
 
 func addEntry(c *inplace.Changes, f *arrival) error {
@@ -103,7 +103,7 @@ func addEntry(c *inplace.Changes, f *arrival) error {
 	switch {
 	case f.Mode.IsDir():
 	case f.staged == "":
-		return fmt.Errorf("%s: the worker has not sent its content", f.Name)
+		return fmt.Errorf("%s: the worker didn't send its contents", f.Name)
 	default:
 		entry.Staged = filepath.Base(f.staged)
 	}

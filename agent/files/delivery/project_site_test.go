@@ -30,7 +30,7 @@ func TestFilesArriveOnDiskWithoutLinks(t *testing.T) {
 	task.Outputs = []api.OutputStatus{{Name: ".", Type: api.TypeTree, ContentBase64: packed.Bytes()}}
 
 	_, err := newReceiver(t, Config{Dir: top}).Receive(t.Context(), task, Plan{Own: true})
-	if err == nil || !strings.Contains(err.Error(), `"latest" did not arrive`) {
+	if err == nil || !strings.Contains(err.Error(), `can't create "latest"`) {
 		t.Errorf("Receive = %v, want an error about the link", err)
 	}
 	wantContents(t, top, map[string]string{"result": ""})

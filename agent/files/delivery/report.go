@@ -53,7 +53,7 @@ func errorImplies(t *api.TaskStatus, n note.Note) bool {
 // writeError is an error whose text may have names from a worker.
 type writeError struct{ error }
 
-func (e writeError) Error() string { return "write " + printable.Text(e.error.Error()) }
+func (e writeError) Error() string { return "can't write " + printable.Text(e.error.Error()) }
 func (e writeError) Unwrap() error { return e.error }
 
 // failures has the files of a task that have not arrived.

@@ -19,7 +19,7 @@ func (e *NoRoomError) Error() string {
 	for _, name := range e.names {
 		list.Add(name)
 	}
-	return fmt.Sprintf("write %s: %v", list, e.cause)
+	return fmt.Sprintf("can't write %s: %v", list, e.cause)
 }
 
 func (e *NoRoomError) Unwrap() error { return e.cause }

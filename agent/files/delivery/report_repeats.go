@@ -43,5 +43,5 @@ func (r *repeats) summary() []note.Note {
 	if n == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.Saved, "%d more %s like those above", n, tasks.Plural(n, "task has a notice", "tasks have notices"))}
+	return []note.Note{note.New(note.Saved, "%d more %s like those above", n, tasks.Plural(n, "task has a warning", "tasks have warnings"))}
 }

@@ -281,7 +281,7 @@ func createFile(at string, e *tree.Entry, fill func(*os.File) error) error {
 func (s *stage) stageHardLink(f *arrival) error {
 	same := s.byName[path.Clean(f.Same)]
 	if same == nil || same.staged == "" || !same.Mode.IsRegular() {
-		return fmt.Errorf("%s: it is a hard link to %.200q, which has not arrived", cmp.Or(f.to.path, f.Name), f.Same)
+		return fmt.Errorf("%s: it's a hard link to %.200q, which wasn't downloaded", cmp.Or(f.to.path, f.Name), f.Same)
 	}
 
 	at, err := s.temporaryPath(f)

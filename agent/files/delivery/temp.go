@@ -21,7 +21,7 @@ const TempPlace = "/temp"
 
 // TempNote says that files of a job have stayed on their workers.
 func TempNote(id tasks.ID) string {
-	return fmt.Sprintf("the files of -out-temp stay on their workers; to get them: scagent fetch %s '*'", id.Short())
+	return fmt.Sprintf("the -out-temp files are still on their workers; hint: download them with: scagent fetch %s '*'", id.Short())
 }
 
 // deliverTemp writes the files that a task has left on its worker, if a pattern selects them.
@@ -58,7 +58,7 @@ type verifiedFile struct {
 	sum  hash.Hash
 }
 
-var errOtherContents = errors.New("its worker has sent other bytes than the task has made")
+var errOtherContents = errors.New("the data from the worker doesn't match what the task wrote")
 
 func newVerifiedFile(r io.ReadCloser, f *api.OutputStatus) *verifiedFile {
 	return &verifiedFile{ReadCloser: r, left: f.Size, want: f.Blob, sum: sha256.New()}

@@ -21,7 +21,7 @@ const (
 	maxLinks = 8
 )
 
-var errNoImage = errors.New("it is not an image; want an archive of docker save or podman save, plain or with gzip, or an OCI layout")
+var errNoImage = errors.New("not an image: expected an archive from docker save or podman save (plain or gzip), or an OCI layout")
 
 // files is a directory or an archive. It is safe for concurrent use.
 type files interface {
@@ -85,7 +85,7 @@ func (d directory) open(name string) (io.ReadCloser, int64, error) {
 func (directory) Close() error { return nil }
 
 func lacks(name string) error {
-	return fmt.Errorf("it is incomplete: %.100q: %w; save the image again", name, fs.ErrNotExist)
+	return fmt.Errorf("the image is incomplete: %.100q: %w; hint: save the image again", name, fs.ErrNotExist)
 }
 
 // archive is a tar file with the positions of its members.
@@ -152,7 +152,7 @@ func (a *archive) makeSeekable(ctx context.Context) error {
 	var ofFile *fs.PathError
 	switch {
 	case errors.As(err, &ofFile) && ofFile.Path == plain.Name():
-		return fmt.Errorf("unpack it in %s: %w; set TMPDIR to a directory with more space", os.TempDir(), ofFile.Err)
+		return fmt.Errorf("can't unpack it in %s: %w; hint: set TMPDIR to a directory with more space", os.TempDir(), ofFile.Err)
 	case err != nil:
 		return damagedArchive(err)
 	}
@@ -161,7 +161,7 @@ func (a *archive) makeSeekable(ctx context.Context) error {
 }
 
 func damagedArchive(err error) error {
-	return fmt.Errorf("the archive is damaged or incomplete (%w); save the image again", err)
+	return fmt.Errorf("the archive is damaged or incomplete (%w); hint: save the image again", err)
 }
 
 // list finds the members.

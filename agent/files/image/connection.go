@@ -53,7 +53,7 @@ func (r *registry) explainTLS(err error) error {
 	var unverified *tls.CertificateVerificationError
 	if errors.As(err, &unverified) {
 		cause := tasks.Line(strings.TrimPrefix(unverified.Err.Error(), "x509: "))
-		return fmt.Errorf("%s is not trusted: %s; %s%s", server, cause, remedyForCertificate(unverified.Err, dir), r.ignoredSettings())
+		return fmt.Errorf("%s isn't trusted: %s; hint: %s%s", server, cause, remedyForCertificate(unverified.Err, dir), r.ignoredSettings())
 	}
 
 	var alert *net.OpError
@@ -63,9 +63,9 @@ func (r *registry) explainTLS(err error) error {
 
 	remedy := "put client.cert and client.key into " + dir
 	if r.anonymous {
-		remedy = "use scagent submit -image, because an agent uses no credentials"
+		remedy = "use scagent submit -image, because agents don't use credentials"
 	}
-	return fmt.Errorf("%s refuses the connection (%v); if it wants a client certificate, %s%s", server, alert.Err, remedy, r.ignoredSettings())
+	return fmt.Errorf("%s refused the connection (%v); hint: if it requires a client certificate, %s%s", server, alert.Err, remedy, r.ignoredSettings())
 }
 
 func remedyForCertificate(err error, dir string) string {
@@ -73,11 +73,11 @@ func remedyForCertificate(err error, dir string) string {
 
 	switch {
 	case errors.As(err, &x509.HostnameError{}):
-		return "use a name that the certificate lists, or have it issued for this one"
+		return "use a name that the certificate lists, or have it reissued for this name"
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return "check the clock of this host, or have the certificate renewed"
+		return "check this host's clock, or have the certificate renewed"
 	}
-	return "save the certificate of its authority as " + filepath.Join(dir, "ca.crt")
+	return "save its CA certificate as " + filepath.Join(dir, "ca.crt")
 }
 
 func (r *registry) explainNetwork(err error) error {
@@ -92,21 +92,21 @@ func (r *registry) explainNetwork(err error) error {
 
 	switch {
 	case errors.As(err, new(proxyRefusal)):
-		return fmt.Errorf("the proxy for %s answers %s; check the name, and %s", server, cause, proxyRemedy)
+		return fmt.Errorf("the proxy for %s answered %s; hint: check the image name; hint: %s", server, cause, proxyRemedy)
 	case network != nil && network.Op == "proxyconnect":
-		return fmt.Errorf("cannot reach the proxy for %s: %s; %s", server, cause, proxyRemedy)
+		return fmt.Errorf("can't reach the proxy for %s: %s; hint: %s", server, cause, proxyRemedy)
 	case isBreak(err) && isFirstContact:
-		return fmt.Errorf("%s has not answered %d requests (%s); check the name, the port and the network", server, maxTries, cause)
+		return fmt.Errorf("%s didn't answer after %d tries (%s); hint: check the name, the port and the network", server, maxTries, cause)
 	case isBreak(err):
-		return fmt.Errorf("%s broke off %d times (%s); try again later", server, maxTries, cause)
+		return fmt.Errorf("the connection to %s broke %d times (%s); hint: try again later", server, maxTries, cause)
 	case errors.Is(err, http.ErrSchemeMismatch) && !r.settings.Insecure:
-		return fmt.Errorf("%s speaks plain HTTP; to allow that, %s", server, r.remedyForPlainHTTP())
+		return fmt.Errorf("%s uses plain HTTP; hint: to allow that, %s", server, r.remedyForPlainHTTP())
 	case errno.Is(err, syscall.ECONNREFUSED) && r.mayListenOnPort80():
-		return fmt.Errorf("cannot reach %s: %s; check the name and the network, or for plain HTTP %s", server, cause, r.remedyForPlainHTTP())
+		return fmt.Errorf("can't reach %s: %s; hint: check the name and the network; hint: if it uses plain HTTP, %s", server, cause, r.remedyForPlainHTTP())
 	case isFirstContact && !errors.As(err, new(*url.Error)):
-		return fmt.Errorf("cannot log in to %s: %s; ask the operator of the registry, or use a file of docker save", server, cause)
+		return fmt.Errorf("can't log in to %s: %s; hint: ask the registry's operator, or use an archive from docker save", server, cause)
 	}
-	return fmt.Errorf("cannot reach %s: %s; check the name and the network", server, cause)
+	return fmt.Errorf("can't reach %s: %s; hint: check the name and the network", server, cause)
 }
 
 // mayListenOnPort80 reports whether plain HTTP would use another port than the one that was tried.

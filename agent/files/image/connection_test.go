@@ -84,7 +84,7 @@ func TestPlainHTTPNeedsASetting(t *testing.T) {
 		intel := registrytest.NewImage(amd64, "")
 		digest := r.Push(intel)
 		serve(t, r, nil)
-		wantFailure(t, registrytest.Reference, `speaks plain HTTP; to allow that, add "registry.test" to "insecure-registries"`)
+		wantFailure(t, registrytest.Reference, `uses plain HTTP; hint: to allow that, add "registry.test" to "insecure-registries"`)
 
 		file := inHome(".config/containers/registries.conf")
 		writeFile(t, file, "[[registry")
@@ -103,7 +103,7 @@ func TestCertificateIsCheckedAgainstTheAuthoritiesOfItsRegistry(t *testing.T) {
 		serve(t, r, config).TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
 
 		file := inHome(".config/containers/certs.d/registry.test/ca.crt")
-		wantFailure(t, registrytest.Reference, "save the certificate of its authority as "+file)
+		wantFailure(t, registrytest.Reference, "save its CA certificate as "+file)
 
 		writeFile(t, file, certificate)
 		wantImage(t, registrytest.Reference, digest, intel)
@@ -135,7 +135,7 @@ func TestClientCertificateIsUsedButNotByAnAgent(t *testing.T) {
 		wantImage(t, registrytest.Reference, digest, intel)
 
 		_, err := image.Resolve(t.Context(), registrytest.Reference, []string{amd64}, &memoryStore{})
-		wantLine(t, err, "an agent uses no credentials")
+		wantLine(t, err, "agents don't use credentials")
 	})
 }
 
@@ -143,7 +143,7 @@ func TestProxyThatRefusesIsNamed(t *testing.T) {
 	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
 		r.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
 		serve(t, r, nil).Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"})
-		wantFailure(t, registrytest.Reference, "the proxy for registry.test answers 403 Forbidden")
+		wantFailure(t, registrytest.Reference, "the proxy for registry.test answered 403 Forbidden")
 	})
 }
 

@@ -117,21 +117,21 @@ func TestBadFilesAreOneLineAndAskNoRegistry(t *testing.T) {
 
 	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
 		for name, want := range map[string]string{
-			"text":           "it is not an image",
-			"empty.tar":      "it is not an image",
-			"rootfs.tar":     "it is not an image",
-			"page.tar":       "it is not an image",
-			"./build":        "it is not an image",
+			"text":           "not an image",
+			"empty.tar":      "not an image",
+			"rootfs.tar":     "not an image",
+			"page.tar":       "not an image",
+			"./build":        "not an image",
 			"cut.tar":        "damaged or incomplete",
 			"cut.tgz":        "damaged or incomplete",
 			"damaged.tar":    "is damaged",
-			"incomplete.tar": "it is incomplete",
+			"incomplete.tar": "the image is incomplete",
 			"two.tar":        "several images",
 			"arm.tar":        "it is for linux/arm64, and the workers need linux/amd64",
 			"missing.tar":    "no such file",
 			"./missing":      "no such file",
 			"build/missing":  "no such file",
-			"Not A Name":     "not a valid reference",
+			"Not A Name":     "invalid image",
 		} {
 			_, err := fetch(t, name, &memoryStore{}, amd64)
 			wantLine(t, err, want)

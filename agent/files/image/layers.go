@@ -20,7 +20,7 @@ import (
 // layersAtOnce is how many layers are copied at the same time.
 const layersAtOnce = 3
 
-var errDamaged = errors.New("it is damaged: its content does not match its digest; push or save the image again")
+var errDamaged = errors.New("the data is damaged: it doesn't match its digest; hint: push or save the image again")
 
 // Progress counts the layers that the agent lacked, and their bytes.
 type Progress struct {
@@ -126,7 +126,7 @@ func copyLayer(ctx context.Context, layer tasks.Content, from origin, to schema.
 	case readErr != nil && !errors.Is(readErr, io.ErrClosedPipe):
 		return readErr
 	case storeErr != nil:
-		return fmt.Errorf("the agent did not store it: %w", storeErr)
+		return fmt.Errorf("the agent couldn't store it: %w", storeErr)
 	}
 	m.add(1, 0)
 	return nil

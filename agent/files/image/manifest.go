@@ -93,7 +93,7 @@ func (c *configuration) platform() string { return c.OS + "/" + c.Architecture }
 func (s *selection) walk(ctx context.Context, from manifests, m *manifest, depth int) error {
 	switch {
 	case m.SchemaVersion == 1:
-		return errors.New("its manifest has Docker's old schema 1; push it again with a current tool")
+		return errors.New("its manifest uses Docker's old schema 1; hint: push the image again with a current tool")
 	case m.Config != nil:
 		return s.addManifest(ctx, from, m)
 	case depth > maxIndexDepth:
@@ -174,10 +174,10 @@ func (s *selection) addManifest(ctx context.Context, from manifests, m *manifest
 	for n, layer := range m.Layers {
 		kind := string(layer.MediaType)
 		if !isTar(layer) || strings.HasSuffix(kind, "+encrypted") {
-			return fmt.Errorf("layer %d has the type %.80q; want a tar archive, plain or compressed", n+1, kind)
+			return fmt.Errorf("layer %d has the unsupported type %.80q: expected a tar archive, plain or compressed", n+1, kind)
 		}
 		if layer.Digest.Algorithm != "sha256" || layer.Size <= 0 {
-			return fmt.Errorf("layer %d has the digest %.80q and the size %d; want sha256 and a size above 0", n+1, layer.Digest, layer.Size)
+			return fmt.Errorf("layer %d has digest %.80q and size %d: expected a sha256 digest and a size above 0", n+1, layer.Digest, layer.Size)
 		}
 		layers = append(layers, tasks.Content{Blob: layer.Digest.Hex, Size: layer.Size})
 	}
@@ -187,7 +187,7 @@ func (s *selection) addManifest(ctx context.Context, from manifests, m *manifest
 // readDocument reads the JSON with a digest into v.
 func readDocument(ctx context.Context, open func(context.Context, string) (io.ReadCloser, error), digest v1.Hash, v any) error {
 	if digest.Algorithm != "sha256" {
-		return fmt.Errorf("a part has the digest %.80q; want sha256", digest)
+		return fmt.Errorf("unsupported digest %.80q: expected sha256", digest)
 	}
 
 	r, err := open(ctx, digest.Hex)
@@ -196,7 +196,7 @@ func readDocument(ctx context.Context, open func(context.Context, string) (io.Re
 	}
 	got, err := decode(r, v)
 	if got != "" && got != digest.String() {
-		return fmt.Errorf("its part %.19s is damaged: it does not match its digest", digest)
+		return fmt.Errorf("part %.19s of the image is damaged: it doesn't match its digest", digest)
 	}
 	return err
 }
@@ -210,7 +210,7 @@ func decode(r io.ReadCloser, v any) (digest string, err error) {
 		return "", err
 	}
 	if len(b) > maxDocumentBytes {
-		return "", fmt.Errorf("a manifest or configuration has more than %d bytes", maxDocumentBytes)
+		return "", fmt.Errorf("a manifest or configuration is larger than %d bytes", maxDocumentBytes)
 	}
 
 	sum := sha256.Sum256(b)

@@ -45,25 +45,26 @@ func (r *registry) explainRefusal(refusal *transport.Error, missing string) erro
 		server = r.server(req.URL.Host)
 		isStorage = req.Response != nil && server != r.host()
 	}
-	answer := strings.TrimSpace(fmt.Sprintf("%s answers %d %s", server, status, http.StatusText(status))) + reason
+	answer := strings.TrimSpace(fmt.Sprintf("%s answered %d %s", server, status, http.StatusText(status))) + reason
 
 	switch {
 	case status == http.StatusTooManyRequests:
-		return fmt.Errorf("%s limits the rate of requests, also after %d tries%s; %s", server, maxTries, reason, r.remedyForLimit())
+		return fmt.Errorf("%s is still rate-limiting requests after %d tries%s; hint: %s", server, maxTries, reason, r.remedyForLimit())
 	case isBusy(status):
-		return fmt.Errorf("%s; try again later", answer)
+		return fmt.Errorf("%s; hint: try again later", answer)
 	case status == http.StatusProxyAuthRequired:
-		return fmt.Errorf("the proxy for %s; %s", answer, proxyRemedy)
+		return fmt.Errorf("the proxy for %s; hint: %s", answer, proxyRemedy)
 	case isStorage:
-		return fmt.Errorf("%s; check that your network allows this host, or ask the operator of the registry", answer)
+		return fmt.Errorf("%s; hint: check that your network allows access to that server, or ask the registry's operator", answer)
 	case status == http.StatusNotFound && server == r.host():
-		return fmt.Errorf("%s has no %s%s", server, missing, reason)
+		what, hint, _ := strings.Cut(missing, "; ")
+		return fmt.Errorf("%s has no %s%s; %s", server, what, reason, hint)
 	case status == http.StatusForbidden && r.hasLogin:
-		return fmt.Errorf("%s; check the name and the rights of your account, or log in again: docker login %s", answer, r.host())
+		return fmt.Errorf("%s; hint: check the name and your account's permissions, or log in again with: docker login %s", answer, r.host())
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return r.explainRefusedLogin(reason)
 	}
-	return fmt.Errorf("%s; check the name, or ask the operator of the registry", answer)
+	return fmt.Errorf("%s; hint: check the name, or ask the registry's operator", answer)
 }
 
 // server names a host that was asked: the registry, or its service for tokens or layers.
@@ -78,23 +79,23 @@ func (r *registry) remedyForLimit() string {
 	if r.hasLogin || r.anonymous {
 		return "try again later"
 	}
-	return "wait, or log in for a higher limit: docker login " + r.host()
+	return "wait, or log in for a higher limit with: docker login " + r.host()
 }
 
 // explainRefusedLogin allows for registries that give the same answer for an image that does not exist.
 func (r *registry) explainRefusedLogin(reason string) error {
-	cause := r.host() + " wants a login or has no such image" + reason
+	cause := r.host() + " requires a login or has no such image" + reason
 
 	switch {
 	case r.anonymous:
-		return fmt.Errorf("%s, and an agent uses no credentials; check the name, or use scagent submit -image", cause)
+		return fmt.Errorf("%s; note: agents don't use credentials; hint: check the name, or use scagent submit -image", cause)
 	case r.hasLogin:
-		return fmt.Errorf("%s refuses your login or has no such image%s; check the name, or log in again: docker login %[1]s", r.host(), reason)
+		return fmt.Errorf("%s rejected your login or has no such image%s; hint: check the name, or log in again with: docker login %[1]s", r.host(), reason)
 	case r.absentHelper != "":
-		return fmt.Errorf("%s, and %s names the credential helper %s, which is not installed; install it, or remove it from that file and log in: docker login %s",
+		return fmt.Errorf("%s; note: %s lists the credential helper %s, which isn't installed; hint: install it, or remove it from that file and log in with: docker login %s",
 			cause, configurationFile(), tasks.Line(r.absentHelper), r.host())
 	}
-	return fmt.Errorf("%s; check the name, or log in: docker login %s", cause, r.host())
+	return fmt.Errorf("%s; hint: check the name, or log in with: docker login %s", cause, r.host())
 }
 
 // reasonOf returns the server's own words as one line, or "".

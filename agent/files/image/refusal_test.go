@@ -22,9 +22,9 @@ func TestRefusalGivesItsReasonAndAdvisesWaitingOnlyIfThatHelps(t *testing.T) {
 		"forbidden":       {403, denied, "only signed images", false},
 		"missing":         {404, denied, "only signed images", false},
 		"token service":   {401, `{"details": "token has expired"}`, "(it says: token has expired)", false},
-		"long web page":   {400, "<html>" + strings.Repeat("x", 1<<20), "400 Bad Request; check", false},
+		"long web page":   {400, "<html>" + strings.Repeat("x", 1<<20), "400 Bad Request; hint: check", false},
 		"proxy":           {407, "", "HTTPS_PROXY", false},
-		"not implemented": {501, "", "answers 501", false},
+		"not implemented": {501, "", "answered 501", false},
 		"maintenance":     {503, "back at noon\nsorry\n", "back at noon", true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,6 +61,6 @@ func TestRefusalOfAStorageServerNamesItWithoutTheSignature(t *testing.T) {
 		}
 
 		_, err := fetch(t, registrytest.Reference, &memoryStore{}, amd64)
-		wantLine(t, err, "store.test (a server of registry.test) answers 403 Forbidden (it says: expired); check that your network")
+		wantLine(t, err, "store.test (a server of registry.test) answered 403 Forbidden (it says: expired); hint: check that your network")
 	})
 }

@@ -40,7 +40,7 @@ func openRegistry(ctx context.Context, s *Source) (origin, error) {
 	if !s.Anonymous {
 		var err error
 		if login, r.absentHelper, err = findLogin(ctx, repository); err != nil {
-			return nil, fmt.Errorf("read the credentials for %s: %s", r.host(), tasks.Line(err.Error()))
+			return nil, fmt.Errorf("can't read the credentials for %s: %s", r.host(), tasks.Line(err.Error()))
 		}
 	}
 	r.hasLogin = login != authn.Anonymous
@@ -61,7 +61,7 @@ func openRegistry(ctx context.Context, s *Source) (origin, error) {
 
 	if err := r.logIn(ctx, login, base); err != nil {
 		r.Close()
-		return nil, r.explain(err, "registry; check the name")
+		return nil, r.explain(err, "registry; hint: check the name")
 	}
 	return r, nil
 }
@@ -99,7 +99,7 @@ func (r *registry) Close() error {
 
 func (r *registry) describe(ctx context.Context, platforms []string) (*tasks.Image, error) {
 	identifier := r.reference.Identifier()
-	body, err := r.download(ctx, "manifests/"+identifier, "such image or tag; check the name")
+	body, err := r.download(ctx, "manifests/"+identifier, "such image or tag; hint: check the name")
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (r *registry) describe(ctx context.Context, platforms []string) (*tasks.Ima
 		return nil, err
 	}
 	if _, byDigest := r.reference.(name.Digest); byDigest && digest != identifier {
-		return nil, fmt.Errorf("its manifest is damaged: %s has sent one with the digest %s", r.host(), digest)
+		return nil, fmt.Errorf("its manifest is damaged: %s sent one with the digest %s", r.host(), digest)
 	}
 
 	s := selection{wanted: platforms}
@@ -121,11 +121,11 @@ func (r *registry) describe(ctx context.Context, platforms []string) (*tasks.Ima
 }
 
 func (r *registry) openManifest(ctx context.Context, hash string) (io.ReadCloser, error) {
-	return r.download(ctx, "manifests/sha256:"+hash, "manifest for a platform that the image lists; push the image again")
+	return r.download(ctx, "manifests/sha256:"+hash, "manifest for a platform that the image lists; hint: push the image again")
 }
 
 func (r *registry) openBlob(ctx context.Context, hash string) (io.ReadCloser, error) {
-	return r.download(ctx, "blobs/sha256:"+hash, "such part of the image; push the image again")
+	return r.download(ctx, "blobs/sha256:"+hash, "such part of the image; hint: push the image again")
 }
 
 // download opens a path below the repository. missing completes the error "HOST has no".

@@ -164,10 +164,10 @@ func TestFaultsOfARegistryAreOneLineAndStoreNoBadLayer(t *testing.T) {
 		want       string
 	}{
 		{"missing tag", "/v2/app/manifests/1", status(404), "image registry.test/app:1: registry.test has no such image or tag"},
-		{"login", "/v2/app/manifests/1", status(401), "wants a login or has no such image; check the name, or log in: docker login registry.test"},
-		{"rate limit", registrytest.LayerPath(registrytest.BaseLayer), status(429), "limits the rate of requests, also after 4 tries"},
-		{"outage", "/v2/", status(503), "answers 503"},
-		{"break", registrytest.LayerPath(registrytest.BaseLayer), func(a *http.Response) { breakAfter(100, a) }, "registry.test broke off 4 times"},
+		{"login", "/v2/app/manifests/1", status(401), "requires a login or has no such image; hint: check the name, or log in with: docker login registry.test"},
+		{"rate limit", registrytest.LayerPath(registrytest.BaseLayer), status(429), "is still rate-limiting requests after 4 tries"},
+		{"outage", "/v2/", status(503), "answered 503"},
+		{"break", registrytest.LayerPath(registrytest.BaseLayer), func(a *http.Response) { breakAfter(100, a) }, "the connection to registry.test broke 4 times"},
 		{"changed layer", registrytest.LayerPath(registrytest.BaseLayer), replace(strings.ToUpper(registrytest.BaseLayer)), "is damaged"},
 		{"short layer", registrytest.LayerPath(registrytest.BaseLayer), replace("base"), "is damaged"},
 		{"long layer", registrytest.LayerPath(registrytest.BaseLayer), replace(registrytest.BaseLayer + "more"), "is damaged"},
@@ -232,7 +232,7 @@ func TestCredentialsOfDockerAndPodmanAreUsed(t *testing.T) {
 
 		writeLogin(t, "DOCKER_CONFIG", "config.json", "registry.test", "wrong")
 		_, err := fetch(t, registrytest.Reference, &memoryStore{}, amd64)
-		wantLine(t, err, "registry.test refuses your login")
+		wantLine(t, err, "registry.test rejected your login")
 
 		writeLogin(t, "DOCKER_CONFIG", "config.json", "registry.test", "right")
 		wantImage(t, registrytest.Reference, digest, intel)
@@ -242,7 +242,7 @@ func TestCredentialsOfDockerAndPodmanAreUsed(t *testing.T) {
 		wantImage(t, registrytest.Reference, digest, intel)
 
 		_, err = image.Resolve(t.Context(), registrytest.Reference, []string{amd64}, &memoryStore{})
-		wantLine(t, err, "an agent uses no credentials")
+		wantLine(t, err, "agents don't use credentials")
 	})
 }
 
@@ -256,7 +256,7 @@ func TestAbsentCredentialHelperBlocksOnlyImagesThatNeedALogin(t *testing.T) {
 
 		requireLogin(r)
 		_, err := fetch(t, registrytest.Reference, &memoryStore{}, amd64)
-		wantLine(t, err, file+" names the credential helper docker-credential-scagent-absent, which is not installed")
+		wantLine(t, err, file+" lists the credential helper docker-credential-scagent-absent, which isn't installed")
 
 		writeLogin(t, "XDG_RUNTIME_DIR", "containers/auth.json", "registry.test", "right")
 		wantImage(t, registrytest.Reference, digest, intel)

@@ -30,7 +30,7 @@ const (
 // retryPauses separate the tries.
 var retryPauses = backoff.Pauses{First: time.Second, Max: maxPause}
 
-var errSilent = errors.New("it was silent for too long")
+var errSilent = errors.New("timed out waiting for data")
 
 // isBreak reports whether a connection was made, and has ended too early.
 func isBreak(err error) bool {

@@ -75,7 +75,7 @@ func (s *saved) decode(name string, v any) (digest string, err error) {
 func (s *saved) addVariant(to *selection, config *configuration, paths []string) error {
 	diffIDs := config.RootFS.DiffIDs
 	if len(diffIDs) != len(paths) {
-		return fmt.Errorf("it has %d layers, and its configuration lists %d; save the image again", len(paths), len(diffIDs))
+		return fmt.Errorf("it has %d layers, but its configuration lists %d; hint: save the image again", len(paths), len(diffIDs))
 	}
 
 	var layers []tasks.Content

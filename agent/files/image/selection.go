@@ -15,7 +15,7 @@ import (
 // arm32 is the platform whose workers choose a level. Its lowest lacks hardware floats, and few packages exist for it.
 const arm32 = "linux/arm"
 
-var errSeveralImages = errors.New("it contains several images for one platform; save only the one that the task needs")
+var errSeveralImages = errors.New("it contains several images for one platform; hint: save only the one that the task needs")
 
 // selection collects the variants of an image for some platforms.
 type selection struct {
@@ -64,7 +64,7 @@ func (s *selection) lacks(platform, level string) bool {
 // add adds the variant with a configuration and layers.
 func (s *selection) add(config *configuration, layers []tasks.Content) error {
 	if len(layers) == 0 || len(layers) > tasks.MaxLayers {
-		return fmt.Errorf("it has %d layers; want 1 to %d", len(layers), tasks.MaxLayers)
+		return fmt.Errorf("it has %d layers: expected 1 to %d", len(layers), tasks.MaxLayers)
 	}
 
 	variant := tasks.ImageVariant{
@@ -106,7 +106,7 @@ func compareCandidates(a, b candidate) int {
 func (s *selection) image(digest string) (*tasks.Image, error) {
 	switch {
 	case len(s.offered) == 0 && s.artifact != "":
-		return nil, fmt.Errorf("it is an artifact of type %.80q; want a container image", s.artifact)
+		return nil, fmt.Errorf("it's an artifact of type %.80q, not a container image", s.artifact)
 	case len(s.offered) == 0:
 		return nil, errors.New("it contains no image for any platform")
 	case len(s.found) == 0:

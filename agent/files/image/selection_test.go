@@ -43,7 +43,7 @@ func TestArtifactsBesideAnImageAreIgnored(t *testing.T) {
 		wantImage(t, archiveWithoutPlatforms(t, sbom, intel, attestation), "sha256:"+registrytest.Hash(intel.Manifest), intel)
 
 		_, err := fetch(t, archiveWithoutPlatforms(t, sbom), &memoryStore{}, amd64)
-		wantLine(t, err, `it is an artifact of type "application/spdx+json"`)
+		wantLine(t, err, `it's an artifact of type "application/spdx+json"`)
 	})
 }
 

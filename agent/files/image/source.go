@@ -52,7 +52,7 @@ func Parse(text string) (*Source, error) {
 
 	_, err := os.Stat(text)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("image %s: there is no such file; want an archive of docker save, or for a registry: %sNAME", text, registryPrefix)
+		return nil, fmt.Errorf("image %s: no such file; hint: give an archive from docker save, or for an image in a registry use %sNAME", text, registryPrefix)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("image: %w", err)
@@ -66,12 +66,12 @@ func IsMine(text string) bool { return text == mine.Name && !isHere(text) }
 // ParseReference is Parse for a text that must not name a file.
 func ParseReference(text string) (*Source, error) {
 	if hasFormOfPath(text) {
-		return nil, fmt.Errorf("image %.80q is a path; want a reference in a registry, or send the file with scagent submit -image", text)
+		return nil, fmt.Errorf("image %.80q is a path, not a registry reference; hint: upload the file with scagent submit -image", text)
 	}
 
 	reference, err := name.ParseReference(strings.TrimPrefix(text, registryPrefix))
 	if err != nil || strings.Contains(reference.Name(), "//") {
-		return nil, fmt.Errorf("image %.80q is not a valid reference; want [REGISTRY/]NAME[:TAG|@DIGEST] in lower case, or a file", text)
+		return nil, fmt.Errorf("invalid image %.80q: expected [REGISTRY/]NAME[:TAG|@DIGEST] in lower case, or a file", text)
 	}
 	return &Source{name: text, reference: reference}, nil
 }
@@ -115,7 +115,7 @@ func (s *Source) Fetch(ctx context.Context, platforms []string, to schema.LayerS
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case s.name == mine.Name && !s.isMine:
-		return nil, fmt.Errorf("image %s: the file with that name in this directory: %w; for the programs of this host, rename it", s.name, err)
+		return nil, fmt.Errorf("image %s: a file in this directory has that name: %w; hint: to use this host's programs, rename the file", s.name, err)
 	}
 	return nil, fmt.Errorf("image %s: %w", s.name, err)
 }

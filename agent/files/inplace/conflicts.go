@@ -91,7 +91,7 @@ func (v *delivery) clearStage() error {
 	}
 
 	aside := fmt.Sprintf("%sunplaced-%s-%s", tree.TemporaryPrefix, v.Task.Short(), shortSum(fmt.Sprint(os.Getpid())))
-	v.addNote(note.Unwritten, "the task's versions are in %s, without their names: %v", v.shown(aside), tree.WithoutTemporary(failure))
+	v.addNote(note.Unwritten, "the task's versions were saved in %s without their original names: %v", v.shown(aside), tree.WithoutTemporary(failure))
 	return v.disk.root.Rename(v.stage, aside)
 }
 

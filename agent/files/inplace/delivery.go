@@ -99,7 +99,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 
 		outcome = v.outcome()
 		if err := v.record(outcome); err != nil {
-			return v.report, fmt.Errorf("record the delivery: %w; the next command in the project finishes it", err)
+			return v.report, fmt.Errorf("can't record the applied changes: %w; note: the next command in this project will finish applying them", err)
 		}
 	}
 
@@ -176,9 +176,14 @@ func (v *delivery) addProblem(name string, err error) {
 		v.hasConflict = true
 	} else {
 		v.unstorable[name] = rejectsName(err)
-		err = fmt.Errorf("cannot be changed: %w", tree.WithoutTemporary(err))
+		err = fmt.Errorf("can't be changed: %w", tree.WithoutTemporary(err))
 	}
-	v.problems = append(v.problems, fmt.Sprintf("%.200q %v", name, err))
+
+	text := fmt.Sprintf("%.200q %v", name, err)
+	if err == conflict(decide.OfOtherTask) { // a removal wraps it
+		text = fmt.Sprintf("tasks wrote different contents to %.200q", name)
+	}
+	v.problems = append(v.problems, text)
 }
 
 // outcome returns the error for the first problem, and adds notes for further ones.
@@ -195,16 +200,16 @@ func (v *delivery) outcome() error {
 		}
 	}
 	if i := slices.IndexFunc(v.Entries, v.isStaged); i >= 0 {
-		text += "; the task's version is in " + v.shown(v.keptName(&v.Entries[i]))
+		text += "; note: the task's version is in " + v.shown(v.keptName(&v.Entries[i]))
 	}
 	if len(v.removals()) > 0 && v.report.Removed == 0 {
-		text += "; nothing was removed"
+		text += "; note: nothing was removed"
 	}
 	if len(v.rivalled) > 0 {
-		text += "; " + note.OwnFiles
+		text += "; hint: " + note.OwnFiles
 	}
 	if flags := discardFlags(v.rivalled); flags != "" {
-		text += ", or if you do not need these changes, submit the job with: " + flags
+		text += "; hint: if you don't need these changes, submit the job with " + flags
 	}
 
 	if v.hasConflict {

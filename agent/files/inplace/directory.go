@@ -151,7 +151,7 @@ func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Repo
 
 	c.Project = d.project
 	if err := writeRecord(stage, c); err != nil {
-		return Report{}, fmt.Errorf("write into %s: %w", d.top, tree.WithoutTemporary(err))
+		return Report{}, fmt.Errorf("can't write to %s: %w", d.top, tree.WithoutTemporary(err))
 	}
 
 	unlock, err := lock(ctx, d.top)

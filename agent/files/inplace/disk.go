@@ -48,16 +48,16 @@ func newDisk(root *os.Root) *disk {
 type blockedError struct{ name, why string }
 
 func (e *blockedError) Error() string {
-	return fmt.Sprintf("is left alone, because %.200q %s", e.name, e.why)
+	return fmt.Sprintf("wasn't updated, because %.200q %s", e.name, e.why)
 }
 
-const otherSpelling = "is the same name as that of another file on this disk"
+const otherSpelling = "has the same name as another file on this disk"
 
 func notADirectory(name string, info fs.FileInfo) error {
 	if info.Mode().Type() == fs.ModeSymlink {
-		return &blockedError{name, "is a symbolic link here"}
+		return &blockedError{name, "is a symbolic link locally"}
 	}
-	return &blockedError{name, "is a file here"}
+	return &blockedError{name, "is a file locally"}
 }
 
 // fold returns the same text for the spellings that some disks take for one name.

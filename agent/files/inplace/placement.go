@@ -19,9 +19,9 @@ import (
 func checkName(e *Entry) error {
 	switch {
 	case tree.CheckStorable(e.Name) != nil || path.Clean(e.Name) != e.Name:
-		return conflict("is a name that this system does not allow")
+		return conflict("isn't a valid file name on this system")
 	case projectdir.IsReserved(e.Name) && (!e.Mode.IsRegular() || strings.Contains(e.Name, "/")):
-		return conflict("is a name that scagent uses itself")
+		return conflict("is a name that scagent reserves")
 	}
 	return checkNameInGit(e)
 }
@@ -52,7 +52,7 @@ func (v *delivery) place(e *Entry) error {
 		return err
 	}
 	if here != nil && here.IsDir() {
-		return &blockedError{e.Name, "is a directory here"}
+		return &blockedError{e.Name, "is a directory locally"}
 	}
 
 	s := v.subjectAt(e.Name, here, arriving)

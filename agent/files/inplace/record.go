@@ -125,17 +125,17 @@ func finishStage(top, name string, l *ledger.Ledger) (notes []note.Note, _ error
 	stage := filepath.Join(top, name)
 	c, err := readRecord(stage)
 	if err != nil {
-		return nil, fmt.Errorf("finish an interrupted delivery: %w", err)
+		return nil, fmt.Errorf("can't finish an interrupted download: %w", err)
 	}
 	if c == nil {
 		return nil, os.RemoveAll(stage)
 	}
 
 	c.Project.Path = filepath.ToSlash(top)
-	notes = []note.Note{note.New(note.Interrupted, "finishing the interrupted delivery of task %s", c.Task.Short())}
+	notes = []note.Note{note.New(note.Interrupted, "finishing the interrupted download of task %s", c.Task.Short())}
 	if !c.needsSyncs() && c.dropTornFiles(top, stage) {
 		c.IsPartial = true
-		notes = append(notes, note.New(note.Interrupted, "some of its files had not reached the disk; to get them: scagent fetch %s", c.Task.Short()))
+		notes = append(notes, note.New(note.Interrupted, "some of the task's files weren't saved before the interruption; hint: download them with: scagent fetch %s", c.Task.Short()))
 	}
 
 	report, err := Open(c.Project, l).apply(name, c)
@@ -155,7 +155,7 @@ func readRecord(stage string) (*Changes, error) {
 	case err != nil || len(record) == 0:
 		return nil, err
 	case record[0] > recordVersion:
-		return nil, fmt.Errorf("%s is from a newer scagent; repeat the command with that one", stage)
+		return nil, fmt.Errorf("%s was written by a newer version of scagent; hint: run the command again with that version", stage)
 	}
 
 	c := &Changes{}

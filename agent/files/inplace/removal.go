@@ -101,7 +101,7 @@ func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
 	case decide.Write:
 		return s, nil
 	case decide.Conflict:
-		return nil, fmt.Errorf("%w, and the task has removed it", conflict(d.Reason))
+		return nil, fmt.Errorf("%w, but this task removed it", conflict(d.Reason))
 	default:
 		v.decided.Add(d, f.Name)
 		v.keepDirsAbove(f.Name)
@@ -139,7 +139,7 @@ func (v *delivery) remove(present []*subject) {
 	}
 
 	if stayed.Count > 0 {
-		v.addNote(note.Kept, "kept directories that the task removed, because they contain files that were not uploaded: %s", stayed)
+		v.addNote(note.Kept, "kept directories that the task removed, because they contain files that weren't uploaded: %s", stayed)
 	}
 }
 
@@ -161,7 +161,7 @@ func (v *delivery) save(s *subject) error {
 
 	isExpendable := s.Holds(decide.MadeByJob) && !v.IsDoubtful
 	if err := v.bin.Take(filepath.Join(v.top, s.name), filepath.FromSlash(s.name), isExpendable); err != nil {
-		return fmt.Errorf("keep it in the cache, %s: %w", v.bin.Dir(), err)
+		return fmt.Errorf("back it up in %s: %w", v.bin.Dir(), err)
 	}
 
 	v.hasChanged = true
@@ -173,6 +173,6 @@ func (v *delivery) save(s *subject) error {
 func (v *delivery) mentionBin() {
 	if !v.bin.isMentioned {
 		v.bin.isMentioned = true
-		v.addNote(note.Removed, "the job removed or replaced files; the old versions are kept for 7 days in %s", v.bin.Dir())
+		v.addNote(note.Removed, "the job removed or replaced files; note: the old versions are kept for 7 days in %s", v.bin.Dir())
 	}
 }

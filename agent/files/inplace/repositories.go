@@ -20,11 +20,11 @@ func checkNameInGit(e *Entry) error {
 	case repository == "":
 		return nil
 	case !gitdir.IsNested(repository):
-		return conflict("is left out, because no task writes into the .git of a project; run git here, or name the results with -out")
+		return conflict("was skipped, because tasks can't change the project's .git; hint: run git locally, or list the results with -out")
 	case below == "":
-		return conflict("is left out: initialize a submodule here; other repositories return only if the agent, the keepers and the worker have release 9")
+		return conflict("was skipped; note: new repositories are downloaded only if the agent, keepers and worker run release 9 or later; hint: if it's a submodule, initialize it locally")
 	case e.Mode.Type()&^fs.ModeDir != 0, gitdir.KindOf(below, e.Mode.IsDir()) == gitdir.Other:
-		return conflict("is left out, because only data returns into a .git")
+		return conflict("was skipped, because only repository data is downloaded into a .git")
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (v *delivery) ownWorkIn(repository string) error {
 			}
 
 			if v.isUnseenWork(name, isUnsent) {
-				found = conflict(fmt.Sprintf("is left alone, because the task has not seen your %.200q", name))
+				found = conflict(fmt.Sprintf("wasn't changed, because the task didn't see your %.200q", name))
 			}
 			return nil
 		})
@@ -140,6 +140,6 @@ func (v *delivery) checkWorkInGit(name string) error {
 // noteMovedRepository is called for a saved repository. If a new one has arrived, the task may have renamed it.
 func (v *delivery) noteMovedRepository(name string) {
 	if slices.ContainsFunc(v.Entries, func(e Entry) bool { return strings.HasSuffix(e.Name, "/.git/config") }) {
-		v.addNote(note.Removed, "the hooks, settings, reflogs and stashes of %.200q are not moved to the new repository; they are kept for 7 days in %s", name, v.bin.Dir())
+		v.addNote(note.Removed, "the hooks, settings, reflogs and stashes of %.200q weren't moved to the new repository; note: they're kept for 7 days in %s", name, v.bin.Dir())
 	}
 }

@@ -186,9 +186,9 @@ func TestFlagsAddAndLeaveOutPaths(t *testing.T) {
 
 func TestHomeAndStateAreRefusedAsAdditions(t *testing.T) {
 	for path, want := range map[string]string{
-		"home/me":                        "never travel as a whole",
-		"home/me/.local":                 "never travel as a whole",
-		"home/me/.local/state/scagent/1": "belongs to an agent",
+		"home/me":                        "refusing to upload all of your home directory",
+		"home/me/.local":                 "refusing to upload all of your home directory",
+		"home/me/.local/state/scagent/1": "an agent's directory",
 		"absent":                         "no such file",
 	} {
 		h := snapshottest.NewHost(t)

@@ -64,7 +64,7 @@ func CheckHost() error { return checkSystem(runtime.GOOS) }
 
 func checkSystem(goos string) error {
 	if goos != "linux" {
-		return fmt.Errorf("the programs of this host are for %s, and only Linux can send its own; use -setup or a container image", goos)
+		return fmt.Errorf("this host runs %s, and only a Linux host can upload its programs; hint: use -setup or a container image", goos)
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, 
 
 	dir := storeDir(o.Getenv)
 	if dir == "" {
-		return nil, errors.New("there is no directory for its frozen copy; set HOME or XDG_CACHE_HOME")
+		return nil, errors.New("no cache directory for the snapshot; hint: set HOME or XDG_CACHE_HOME")
 	}
 
 	found, err := survey.Take(ctx, o.wish())
@@ -98,7 +98,7 @@ func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, 
 		image, err = o.freeze(ctx, dir, found, to)
 	}
 	if errno.DiskFull(err) {
-		return nil, fmt.Errorf("the disk of %s has no room for its frozen copy; set XDG_CACHE_HOME to another disk, or %s", dir, remedyFor(found))
+		return nil, fmt.Errorf("not enough free space for the snapshot in %s; hint: set XDG_CACHE_HOME to another disk; hint: or %s", dir, remedyFor(found))
 	}
 	if err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, 
 	return image, nil
 }
 
-var errDamaged = errors.New("its frozen copy is damaged; remove it with: scagent cache -clear")
+var errDamaged = errors.New("the cached snapshot is damaged; hint: remove it with: scagent cache -clear")
 
 // unknownDigest matches that of no earlier job.
 var unknownDigest = "sha256:" + strings.Repeat("0", 64)
@@ -192,7 +192,7 @@ func remedyFor(found *survey.Survey) string {
 func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, to schema.LayerStore) (*tasks.Image, error) {
 	store, err := frozen.Open(ctx, dir, o.Waiting)
 	if err != nil && ctx.Err() == nil {
-		return nil, fmt.Errorf("%w; set XDG_CACHE_HOME to a directory for its frozen copy", err)
+		return nil, fmt.Errorf("%w; hint: set XDG_CACHE_HOME to a directory that can store the snapshot", err)
 	}
 	if err != nil {
 		return nil, err
@@ -206,7 +206,7 @@ func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, 
 
 	err = handOver(ctx, snap, to)
 	if isFull(err) {
-		return nil, fmt.Errorf("the agent has no room for it; free some space in its state directory, or %s", remedyFor(found))
+		return nil, fmt.Errorf("the agent doesn't have enough free space for the snapshot; hint: free some space in its state directory; hint: or %s", remedyFor(found))
 	}
 	return imageOf(snap, found.Env), err
 }
@@ -218,7 +218,7 @@ const maxRescans = 2
 func (o *Options) freezeOneMoment(ctx context.Context, store *frozen.Store, found *survey.Survey) (*frozen.Snapshot, *survey.Survey, error) {
 	for rescans := 0; ; rescans++ {
 		if len(found.Parts) > catalog.MaxParts {
-			return nil, nil, fmt.Errorf("it would have %d installations, and the limit is %d; shorten PATH", len(found.Parts), catalog.MaxParts)
+			return nil, nil, fmt.Errorf("the snapshot would contain %d installations, and the limit is %d; hint: shorten PATH", len(found.Parts), catalog.MaxParts)
 		}
 		o.reportEntered(store, found)
 

@@ -171,9 +171,9 @@ func (w *Walk) askGit(dir, sub string) *scope {
 	switch {
 	case err == nil:
 	case w.filter.gitignore:
-		w.err = fmt.Errorf("-gitignore cannot learn which files of %s are ignored: %w; mend that, or use -exclude", tasks.Shorten(dir, 200), err)
+		w.err = fmt.Errorf("-gitignore can't list the ignored files in %s: %w; hint: fix that, or use -exclude instead", tasks.Shorten(dir, 200), err)
 	case exists(filepath.Join(dir, ".gitignore")):
-		w.findings.unknown = fmt.Sprintf("%s has a .gitignore, and the files that it names travel too (%v)", dir, err)
+		w.findings.unknown = fmt.Sprintf("the files listed in the .gitignore of %s are uploaded too (%v)", dir, err)
 	}
 	return s
 }

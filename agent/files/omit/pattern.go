@@ -16,7 +16,7 @@ import (
 func CheckPatterns(patterns []string) error {
 	for _, x := range patterns {
 		if _, err := path.Match(x, ""); err != nil || strings.Trim(x, "/") == "" {
-			return fmt.Errorf("-exclude is %q; want a pattern such as node_modules or *.o", tasks.Shorten(x, 80))
+			return fmt.Errorf("invalid -exclude %q: expected a pattern such as node_modules or *.o", tasks.Shorten(x, 80))
 		}
 	}
 	return nil
@@ -132,17 +132,17 @@ func deeperForm(text string) string {
 func foreignSyntax(text string) string {
 	switch {
 	case strings.HasPrefix(text, "!"):
-		return "a leading ! makes no exception; to send such a file, name it with its own -in"
+		return "a leading ! doesn't negate a pattern; hint: to upload an excluded file, give it its own -in"
 	case strings.HasPrefix(text, "- ") || strings.HasPrefix(text, "+ "):
-		return "the rules of rsync do not apply; give only the pattern"
+		return "rsync's filter rules aren't supported; hint: give only the pattern"
 	case strings.HasPrefix(text, "~/"):
-		return "the shell has not replaced ~; write $HOME"
+		return "your shell didn't expand ~; hint: use $HOME instead"
 	case strings.ContainsAny(text, ",| \n"):
-		return "if this is a list, give one -exclude for each pattern"
+		return "it looks like a list; hint: use one -exclude for each pattern"
 	case strings.HasPrefix(text, "^") || strings.HasSuffix(text, "$"):
-		return "it is a pattern such as *.o, not a regular expression"
+		return "regular expressions aren't supported; hint: use a pattern such as *.o"
 	case strings.Contains(text, `\`):
-		return "a backslash quotes the next character; separate directories with /"
+		return "a backslash escapes the next character; hint: separate directories with /"
 	}
 	return ""
 }
@@ -151,9 +151,9 @@ func foreignSyntax(text string) string {
 func foreignClass(text string) string {
 	switch {
 	case strings.Contains(text, "[[:"):
-		return "classes such as [[:digit:]] have no meaning here; write a range such as [0-9]"
+		return "classes such as [[:digit:]] aren't supported; hint: use a range such as [0-9]"
 	case strings.Contains(strings.ReplaceAll(text, `\[`, ""), "[!"):
-		return "[! matches the character ! and does not negate; write [^"
+		return "[! matches a literal ! and doesn't negate; hint: use [^ instead"
 	}
 	return ""
 }

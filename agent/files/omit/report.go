@@ -62,12 +62,12 @@ func (f *Filter) Report(note func(string), remedy string) {
 	found := &f.findings
 	switch {
 	case found.ignored.Count > 0:
-		found.say(note, aboutIgnored, fmt.Sprintf("files that git ignores travel too: %s; leave them out with %s", found.ignored, remedy))
+		found.say(note, aboutIgnored, fmt.Sprintf("files that git ignores are uploaded too: %s; hint: leave them out with %s", found.ignored, remedy))
 	case found.unknown != "":
-		found.say(note, aboutIgnored, found.unknown+"; leave them out with -exclude")
+		found.say(note, aboutIgnored, found.unknown+"; hint: leave them out with -exclude")
 	}
 	if found.whole != "" {
-		found.say(note, aboutWhole, fmt.Sprintf("git ignores the directory %s, but -in names it, so its files travel", found.whole))
+		found.say(note, aboutWhole, fmt.Sprintf("uploading %s although git ignores it, because you listed it with -in", found.whole))
 	}
 
 	for _, text := range f.exclude {
@@ -88,7 +88,7 @@ func (f *Filter) ReportUnmatched(note func(string)) {
 	}
 
 	if len(unmatched) > 0 {
-		note(fmt.Sprintf("-exclude %s %s no file in the directories and patterns of -in",
+		note(fmt.Sprintf("-exclude %s %s none of the files selected by -in",
 			strings.Join(unmatched, ", "), tasks.Plural(len(unmatched), "matches", "match")))
 	}
 }
@@ -99,7 +99,7 @@ func (f *findings) problemOf(text string) string {
 	case foreignClass(text) != "":
 		return ": " + foreignClass(text)
 	case f.deeper[text] != "":
-		return fmt.Sprintf(" matches only from the top of a directory of -in, so %.200q travels; for any depth, write %q", f.deeper[text], deeperForm(text))
+		return fmt.Sprintf(" matches only at the top of an -in directory, so %.200q is uploaded; hint: to match at any depth, use %q", f.deeper[text], deeperForm(text))
 	case !f.matched[text] && foreignSyntax(text) != "":
 		return " matches no file: " + foreignSyntax(text)
 	}

@@ -27,7 +27,7 @@ func Locate(start, top string) (*tasks.Project, error) {
 	p := &tasks.Project{Path: filepath.ToSlash(realTop)}
 	below, isInside := NameOf(p, realStart)
 	if !isInside {
-		return nil, fmt.Errorf("%s does not contain %s; name a directory above it", realTop, realStart)
+		return nil, fmt.Errorf("%s doesn't contain %s; hint: choose a parent of that directory", realTop, realStart)
 	}
 	if err := checkNotHome(realTop); err != nil {
 		return nil, err
@@ -42,9 +42,9 @@ func Locate(start, top string) (*tasks.Project, error) {
 
 // checkNotHome rejects the root and the home directory.
 func checkNotHome(top string) error {
-	const remedy = "change into the directory of your project, or name files with -in"
+	const remedy = "change to your project's directory, or upload individual files with -in"
 	if top == filepath.Dir(top) {
-		return fmt.Errorf("%s is the root directory, and not a project; %s", top, remedy)
+		return fmt.Errorf("refusing to upload the root directory; hint: %s", remedy)
 	}
 
 	home, err := os.UserHomeDir()
@@ -52,7 +52,7 @@ func checkNotHome(top string) error {
 		return nil
 	}
 	if isSameDir(home, top) || isSameDir(filepath.Dir(home), top) && isParentOfHomes(top) {
-		return fmt.Errorf("%s has your home directory, with your keys and settings; %s", top, remedy)
+		return fmt.Errorf("refusing to upload your home directory; note: %s contains your keys and settings; hint: %s", top, remedy)
 	}
 	return nil
 }

@@ -156,7 +156,7 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, listed *entry) (isTorn b
 		return false, err
 	}
 	if !info.Mode().IsRegular() {
-		return false, fmt.Errorf("%s was replaced while it was read", e.Name)
+		return false, fmt.Errorf("%s was replaced while it was being read", e.Name)
 	}
 	if !listed.stamp.LooksLikeSameFile(changes.StampOf(info)) {
 		if err := p.listing.checkInPlace(); err != nil {

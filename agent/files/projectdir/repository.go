@@ -34,7 +34,7 @@ func (s *scanner) addRepository(name string) {
 		return
 	}
 	if err != nil {
-		s.warn(fmt.Sprintf("%s stays here, so tasks cannot ask git: %v", name, err))
+		s.warn(fmt.Sprintf("%s isn't uploaded, so git won't work in tasks: %v", name, err))
 		return
 	}
 
@@ -73,11 +73,11 @@ func entryOf(repository string, f gitcopy.File) entry {
 }
 
 func (s *scanner) adviceOnHistory(name string, c *gitcopy.Copy) string {
-	const effect = "; git log and git describe may differ"
+	const effect = "; note: git log and git describe may give different results"
 	if !c.IsSelfContained {
 		return effect
 	}
-	return effect + "; for the history, add -in " + strings.Repeat("../", countElements(s.Project.Start)) + name
+	return effect + "; hint: to upload the full history, add -in " + strings.Repeat("../", countElements(s.Project.Start)) + name
 }
 
 func (s *scanner) reportRepositories() {
@@ -86,7 +86,7 @@ func (s *scanner) reportRepositories() {
 	case 1:
 		s.warn(s.lacks[0])
 	default:
-		s.warn(fmt.Sprintf("%d repositories lack history; %s", len(s.lacks), s.lacks[0]))
+		s.warn(fmt.Sprintf("%d repositories are uploaded without their full history; note: %s", len(s.lacks), s.lacks[0]))
 	}
 }
 

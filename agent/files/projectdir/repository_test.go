@@ -116,7 +116,7 @@ func TestArrivingRepositoryIsValid(t *testing.T) {
 		"long with split index": {clone + "git update-index --split-index; ", ofContents, "only its last commit", 32 << 10},
 		"long and sparse":       {clone + "git sparse-checkout set --sparse-index a; ", ofContents, "only its last commit", 32 << 10},
 		"large commit": {
-			clone + "git checkout -q v1 video; git commit -qm third; git tag -am three v3; ", ofCommit, "without the contents", 32 << 10,
+			clone + "git checkout -q v1 video; git commit -qm third; git tag -am three v3; ", ofCommit, "no file contents", 32 << 10,
 		},
 		"no room": {clone, ofIndex + "git status >/dev/null", "without commits", 10},
 	} {

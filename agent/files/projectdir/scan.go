@@ -121,7 +121,7 @@ func nowOnDisk(dir string) time.Time {
 
 func explainUnreadable(err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w; make it readable, or leave it out with -exclude", err)
+		return fmt.Errorf("%w; hint: make it readable, or leave it out with -exclude", err)
 	}
 	return err
 }
@@ -336,9 +336,9 @@ func (s *scanner) leadsInside(name, target string) bool {
 
 func (s *scanner) report() {
 	if s.outside.Count > 0 {
-		s.Note(fmt.Sprintf("links that lead out of the project travel as links: %s; -links copy sends their files", s.outside))
+		s.Note(fmt.Sprintf("symbolic links that point outside the project are uploaded as links: %s; hint: to upload their targets, add -links copy", s.outside))
 	}
 	if s.irregular.Count > 0 {
-		s.Note(fmt.Sprintf("pipes, sockets and devices do not travel: %s", s.irregular))
+		s.Note(fmt.Sprintf("pipes, sockets and devices aren't uploaded: %s", s.irregular))
 	}
 }

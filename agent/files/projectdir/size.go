@@ -97,6 +97,6 @@ func (t *tally) check() error {
 	if t.hasSeenEnough() {
 		size = "at least " + size
 	}
-	e.text = fmt.Sprintf("the project has %s, and the limit is %s; the largest parts are %s", size, t.total.Limit(t.maxBytes), strings.Join(largest, ", "))
+	e.text = fmt.Sprintf("the project is too large: it contains %s, and the limit is %s; note: the largest parts are %s", size, t.total.Limit(t.maxBytes), strings.Join(largest, ", "))
 	return e
 }

@@ -66,11 +66,11 @@ func (b *Builder) placeCode() ([]transfer.InputFile, error) {
 	case errors.Is(err, fs.ErrNotExist) && mayBeInRepository:
 		return nil, nil
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("there is no file %q here; want the path of the file that defines the function", tasks.Shorten(file, 200))
+		return nil, fmt.Errorf("file %q doesn't exist; hint: give the path of the file that defines the function", tasks.Shorten(file, 200))
 	case err != nil:
 		return nil, err
 	case !st.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is not a regular file; want the file that defines the function", file)
+		return nil, fmt.Errorf("%s isn't a regular file; hint: give the path of the file that defines the function", file)
 	}
 
 	if t.Project != nil && !opaque.IsPackageFile(t.Callee.File) {
@@ -96,7 +96,7 @@ func (b *Builder) placeCode() ([]transfer.InputFile, error) {
 
 	for _, in := range b.sharedFiles() {
 		if in.Name == t.Callee.File {
-			return nil, fmt.Errorf("%s and %s both get the name %s; give one another with -in FILE:NAME", file, in.Path, in.Name)
+			return nil, fmt.Errorf("%s and %s would both be uploaded as %s; hint: rename one with -in FILE:NAME", file, in.Path, in.Name)
 		}
 	}
 	return []transfer.InputFile{{Path: file, Name: t.Callee.File}}, nil

@@ -52,7 +52,7 @@ func (b *Builder) expand(all []transfer.InputFile, note func(string)) ([]transfe
 				list = append(list, f)
 				paths[f.Name] = filepath.Clean(f.Path)
 			case !isSamePath(path, f.Path):
-				return nil, fmt.Errorf("%s and %s both get the name %s; give one another with FILE:NAME", path, f.Path, f.Name)
+				return nil, fmt.Errorf("%s and %s would both be uploaded as %s; hint: rename one with FILE:NAME", path, f.Path, f.Name)
 			}
 		}
 	}
@@ -72,7 +72,7 @@ func (b *Builder) checkStrictNames(inputs []transfer.InputFile) error {
 	paths := map[string]string{} // by name
 	for _, in := range inputs {
 		if other, taken := paths[in.Name]; taken {
-			return fmt.Errorf("%w: %s and %s both get the name %s; give one another File.Name", tasks.ErrBadTask, other, in.Path, in.Name)
+			return fmt.Errorf("%w: %s and %s would both be uploaded as %s; hint: give one a different File.Name", tasks.ErrBadTask, other, in.Path, in.Name)
 		}
 		paths[in.Name] = in.Path
 
@@ -147,9 +147,9 @@ func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer
 	case len(found) == 0 && unreadable != nil:
 		return nil, fmt.Errorf("%s: %w", shown, unreadable)
 	case len(found) == 0 && omitted:
-		return nil, fmt.Errorf("no file here matches %s, apart from those that -exclude or -gitignore leaves out", shown)
+		return nil, fmt.Errorf("every file that matches %s is left out by -exclude or -gitignore", shown)
 	case len(found) == 0:
-		return nil, fmt.Errorf("no file here matches %s", shown)
+		return nil, fmt.Errorf("no local file matches %s", shown)
 	case len(found) == 1 && in.Name != "." && !strings.HasSuffix(in.Name, "/"):
 		found[0].Name = path.Clean(in.Name)
 	}

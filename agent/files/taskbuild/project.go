@@ -49,7 +49,7 @@ func (b *Builder) readProject() (err error) {
 
 	saved.RemoveExpired(b.located.Path)
 	if dir := inplace.OpenConflicts(b.located); dir != "" {
-		b.Note(dir + " contains files from earlier conflicts; compare them with yours, and then delete that directory")
+		b.Note(dir + " contains files from earlier conflicts; hint: compare them with yours, then delete that directory")
 	}
 
 	if b.Project.MaxBytes > 0 {
@@ -175,7 +175,7 @@ func (b *Builder) nameInProject(f transfer.InputFile) (string, error) {
 	}
 
 	if !isInside {
-		return "", fmt.Errorf("%s is outside of the project; name it with FILE:NAME, or send more with -project-root", f.Path)
+		return "", fmt.Errorf("%s is outside the project; hint: give it a name inside the project with FILE:NAME, or upload a parent with -project-root", f.Path)
 	}
 	return name, nil
 }

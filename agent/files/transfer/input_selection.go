@@ -37,7 +37,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 		case !st.IsDir() && !st.Mode().IsRegular():
 			return fmt.Errorf("%s is not a regular file", in.Path)
 		case !st.IsDir() && in.Name == ".":
-			return fmt.Errorf("%s is a file, which cannot be named \".\"; want -in FILE:NAME", in.Path)
+			return fmt.Errorf(`can't upload the file %s as "."; hint: give it a name with -in FILE:NAME`, in.Path)
 		case in.Name == p.Script && !st.IsDir(): // the agent does not look for it in the tree
 		case NeedsTree(in) || len(all) > MaxSeparateFiles || joined[in]:
 			inTree = append(inTree, in)
@@ -63,7 +63,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 		return nil
 	}
 	if *into.Tree != nil {
-		return errors.New("the file of -task has a tree already; name its directories with -in too")
+		return errors.New("the -task file already has a tree of input directories; hint: list those directories with -in instead")
 	}
 
 	p.dirs = append(p.dirs, statDirs(inTree)...)
@@ -163,7 +163,7 @@ func (s Selection) addToTree(to *tree.Packer, in InputFile, walk *omit.Walk) err
 func explainUnreadable(err error, in InputFile) error {
 	var at *fs.PathError
 	if errors.As(err, &at) && at.Path != in.Path && errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w; make it readable, or leave it out with -exclude", err)
+		return fmt.Errorf("%w; hint: make it readable, or leave it out with -exclude", err)
 	}
 	return err
 }
@@ -206,5 +206,5 @@ func ExplainMissingInput(in InputFile, err error) error {
 	if !errors.Is(err, fs.ErrNotExist) || !looksLikeID || !hasColon {
 		return err
 	}
-	return fmt.Errorf("%w; if %s is a job whose files the task needs, add -after %s", err, job, job)
+	return fmt.Errorf("%w; hint: if %s is a job whose files the task needs, add -after %s", err, job, job)
 }

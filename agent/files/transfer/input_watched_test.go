@@ -105,7 +105,7 @@ func TestReadErrorDuringUploadDoesNotBlameAgent(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		const want = "send the data: read db: input/output error"
+		const want = "upload the data: read db: input/output error"
 		if err := p.SendUploads(t.Context(), agentThatCalls(t, func() {})); err == nil || err.Error() != want {
 			t.Errorf("SendUploads = %v, want %s", err, want)
 		}

@@ -112,7 +112,7 @@ func (p *Packer) PackFile(path string, c *tasks.Content) (fs.FileInfo, error) {
 	switch {
 	case err != nil: // pack returns a similar one
 	case st.IsDir():
-		return nil, fmt.Errorf("%s is a directory; want a regular file", path)
+		return nil, fmt.Errorf("%s is a directory, not a regular file", path)
 	case !st.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
@@ -185,7 +185,7 @@ func (p *Packer) send(ctx context.Context, u upload, put func(context.Context, i
 	hash, size, err := put(ctx, r)
 	r.Close()
 	if err != nil {
-		return fmt.Errorf("send %s: %w", u.what, err)
+		return fmt.Errorf("upload %s: %w", u.what, err)
 	}
 
 	u.To.Blob = hash
@@ -236,7 +236,7 @@ func (p *Packer) PackScript(file string, c *tasks.Content) error {
 		return err
 	}
 
-	p.Note(file + ": left out " + removed + ", which its interpreter does not accept")
+	p.Note(file + ": uploaded without " + removed + ", which its interpreter doesn't accept")
 	return p.PackReader(file, bytes.NewReader(text), c)
 }
 
@@ -282,14 +282,14 @@ func fromWindows(file string, note func(string)) (script []byte, removed string,
 
 	var parts []string
 	if mark != text.None {
-		parts = append(parts, "the byte-order mark of "+string(mark))
+		parts = append(parts, "the "+string(mark)+" byte-order mark")
 	}
 	if bytes.Contains(script, []byte("\r\n")) {
 		script = bytes.ReplaceAll(script, []byte("\r\n"), []byte("\n"))
-		parts = append(parts, "CRLF line ends")
+		parts = append(parts, "CRLF line endings")
 	}
 	if old {
-		parts = append(parts, "CR line ends")
+		parts = append(parts, "CR line endings")
 	}
 
 	if len(parts) == 0 {
@@ -375,7 +375,7 @@ func (l *LiveInput) SendRest(ctx context.Context, c *client.Client) (end func())
 		sending.Wait()
 
 		if l.failed.Load() {
-			l.note(fmt.Sprintf("standard input could not be read here: %v", l.err))
+			l.note(fmt.Sprintf("can't read standard input: %v", l.err))
 		}
 		warnIfChanged(l.from, "standard input", l.note)
 	}

@@ -48,7 +48,7 @@ func (p *Packer) PackTree(into Files, add func(*tree.Packer) error) error {
 		return r, nil
 	}
 
-	u := upload{what: "the directories of -in", Open: open, To: *into.Tree, sent: func() {
+	u := upload{what: "the -in directories", Open: open, To: *into.Tree, sent: func() {
 		for _, n := range last.notes {
 			p.Note(n)
 		}

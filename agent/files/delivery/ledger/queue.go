@@ -116,7 +116,7 @@ func (q *queue) store(g, before *group) {
 func (g *group) store() error {
 	for top, paths := range g.paths {
 		if err := SyncBelow(top, paths); err != nil {
-			return fmt.Errorf("results have not reached the disk: %w", err)
+			return fmt.Errorf("can't flush the results to disk: %w", err)
 		}
 	}
 

@@ -9,7 +9,7 @@ import (
 )
 
 // OwnFiles is the cure for tasks that write the same file.
-const OwnFiles = "give each task a file of its own, as with {#} in its name"
+const OwnFiles = "give each task its own file, for example with {#} in the name"
 
 // sentence is the note for all files of a task with one decision. Its text gets their names.
 type sentence struct {
@@ -21,13 +21,13 @@ type sentence struct {
 
 var sentences = []sentence{
 	{decide.Save, decide.Edited, Saved, "replaced files that you had changed: %s"},
-	{decide.Save, decide.Unseen, Saved, "replaced files that were not uploaded: %s"},
-	{decide.Save, decide.Open, Saved, "replaced files that another program is writing to, so it now writes to the old versions: %s"},
-	{decide.Save, decide.Doubted, SavedInDoubt, "a result that may be wrong replaced %s"},
+	{decide.Save, decide.Unseen, Saved, "replaced local files that weren't uploaded: %s"},
+	{decide.Save, decide.Open, Saved, "replaced files that another program has open, so it's now writing to the old versions: %s"},
+	{decide.Save, decide.Doubted, SavedInDoubt, "replaced %s with a result that may be wrong"},
 	{decide.Keep, decide.Open, StaysOpen, "kept files that the task removed, because another program is writing to them: %s"},
 	{decide.Keep, decide.OfNewerJob, Superseded, "kept cache files from a newer job: %s"},
-	{decide.Keep, decide.OfOtherTask, Superseded, "several tasks changed %s, and only the first change was applied; run git add again if you need the files of the others staged"},
-	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks appended the same text to %s, and it was added only once; " + OwnFiles},
+	{decide.Keep, decide.OfOtherTask, Superseded, "several tasks changed %s, and only the first change was applied; hint: to stage the other tasks' files, run git add again"},
+	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks appended the same text to %s, and it was added only once; hint: " + OwnFiles},
 }
 
 func (s sentence) decision() decide.Decision {
@@ -65,7 +65,7 @@ func (d *Decided) Notes(savedIn func() string) (notes []Note) {
 
 		text := fmt.Sprintf(s.text, names)
 		if s.action == decide.Save {
-			text += "; the old versions are kept for 7 days in " + savedIn()
+			text += "; note: the old versions are kept for 7 days in " + savedIn()
 		}
 		notes = append(notes, Note{Code: s.code, Text: text})
 	}

@@ -127,5 +127,5 @@ func (b *Bin) TakeNotes() []note.Note {
 	if deleted.Count == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.Yielded, "for lack of room, old versions of your files were deleted early, in %s: %s", filepath.Dir(b.Dir()), deleted)}
+	return []note.Note{note.New(note.Yielded, "deleted old versions of your files early to free space in %s: %s", filepath.Dir(b.Dir()), deleted)}
 }

@@ -44,7 +44,7 @@ func Run(ctx context.Context, cmd *exec.Cmd) error {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
-		return errors.New("git has not answered in time")
+		return errors.New("git timed out")
 	case errors.Is(err, exec.ErrNotFound):
 		return errors.New("git is not installed")
 	case errors.As(err, &exit) && exit.ExitCode() != 1 && message.Len() > 0:

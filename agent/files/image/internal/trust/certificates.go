@@ -42,7 +42,7 @@ func (s *Settings) readCertificates(dir string) {
 
 func (s *Settings) addAuthority(pem []byte) error {
 	if valid := x509.NewCertPool().AppendCertsFromPEM(pem); !valid {
-		return errors.New("it has no certificate in PEM format")
+		return errors.New("it contains no PEM certificate")
 	}
 
 	s.authorities = append(s.authorities, pem)

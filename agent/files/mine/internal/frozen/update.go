@@ -189,7 +189,7 @@ func (u *update) read(ctx context.Context, r *reader, f *unreadFile) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("%w; leave it out with -image-exclude", err)
+		return fmt.Errorf("%w; hint: leave it out with -image-exclude", err)
 	}
 	defer file.Close()
 

@@ -131,13 +131,13 @@ func (c *choice) include(path string) error {
 	real := c.trace(path)
 	switch {
 	case isVolatile(realPath(path)):
-		return fmt.Errorf("-image-in %s: each task has its own /dev, /proc and /sys; copy it to another place", path)
+		return fmt.Errorf("-image-in %s: tasks have their own /dev, /proc and /sys; hint: copy it somewhere else first", path)
 	case real == "":
-		return fmt.Errorf("-image-in %s: there is no such file or directory", path)
+		return fmt.Errorf("-image-in %s: no such file or directory", path)
 	case c.isTooWide(real):
-		return fmt.Errorf("-image-in %s: the home directory and ~/.local never travel as a whole; name the directories that the programs need", path)
+		return fmt.Errorf("-image-in %s: refusing to upload all of your home directory or ~/.local; hint: list only the directories that your programs need", path)
 	case c.isOfAgent(real):
-		return fmt.Errorf("-image-in %s: it belongs to an agent, and has its keys; leave it out", path)
+		return fmt.Errorf("-image-in %s: refusing to upload an agent's directory, which contains its keys", path)
 	}
 
 	c.asked[real] = true

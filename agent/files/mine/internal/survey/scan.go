@@ -120,7 +120,7 @@ func (s *scan) fill(ctx context.Context, dir *Entry, path string, r reach) {
 
 	infos, err := readDir(path)
 	if err != nil && !IsUnavailable(err) {
-		s.fail(fmt.Errorf("%w; leave it out with -image-exclude", err))
+		s.fail(fmt.Errorf("%w; hint: leave it out with -image-exclude", err))
 	}
 	if isStateDir(infos) {
 		return

@@ -85,7 +85,7 @@ func Make(dotGit string, o Options) (*Copy, error) {
 
 func (r *repository) chooseHistory() *history {
 	if name := r.config.UnknownExtension(); name != "" {
-		return r.withoutCommits(fmt.Sprintf("it has the unknown extension %.40q", name))
+		return r.withoutCommits(fmt.Sprintf("it uses the unknown extension %.40q", name))
 	}
 
 	h, err := r.wholeHistory()
@@ -93,9 +93,9 @@ func (r *repository) chooseHistory() *history {
 		return h
 	}
 
-	why := fmt.Sprintf("its history cannot be read (%v)", err)
+	why := fmt.Sprintf("its history can't be read (%v)", err)
 	if errors.Is(err, errTooLarge) {
-		why = fmt.Sprintf("the objects of git exceed %s or %s files", humanize.IBytes(uint64(r.Limit.Bytes)), humanize.Comma(int64(r.Limit.Files)))
+		why = fmt.Sprintf("the git history exceeds %s or %s files", humanize.IBytes(uint64(r.Limit.Bytes)), humanize.Comma(int64(r.Limit.Files)))
 	}
 
 	h, errShallow := r.lastCommit(why)
@@ -103,7 +103,7 @@ func (r *repository) chooseHistory() *history {
 	case errShallow == nil:
 		return h
 	case errors.Is(err, errTooLarge):
-		why += fmt.Sprintf(", and a shallow copy has failed (%v)", errShallow)
+		why += fmt.Sprintf(", and making a shallow copy failed (%v)", errShallow)
 	}
 	return r.withoutCommits(why)
 }

@@ -131,14 +131,14 @@ func (r *repository) lastCommit(why string) (*history, error) {
 	}
 	head := all[0]
 
-	h := &history{files: fileSet{}, lack: "travels with only its last commit, because " + why}
+	h := &history{files: fileSet{}, lack: "is uploaded with only its last commit, because " + why}
 	r.addReferences(h, all)
 	h.files.addText("shallow", head.object+"\n", nil)
 
 	order := packOrder{tips: head.object + "\n", options: []string{"--no-walk"}, isPartial: r.isPartialClone()}
 	err = r.addPack(h, order)
 	if errors.Is(err, errTooLarge) {
-		h.lack = "travels with only its last commit and without the contents of its files, because " + why
+		h.lack = "is uploaded with only its last commit and no file contents, because " + why
 		if !order.isPartial {
 			h.settings = h.settings.With("extensions.partialclone", "scagent-has-not-sent-this-object")
 		}
@@ -162,7 +162,7 @@ func (r *repository) withoutCommits(why string) *history {
 		head.target = target
 	}
 
-	h := &history{files: fileSet{}, lack: "travels without commits, because " + why}
+	h := &history{files: fileSet{}, lack: "is uploaded without commits, because " + why}
 	h.files.addDirs("objects")
 	r.addReferences(h, []reference{{name: "HEAD", target: cmp.Or(head.target, "refs/heads/main")}})
 	return h
