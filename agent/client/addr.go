@@ -13,7 +13,7 @@ import (
 )
 
 func badAddr(addr, why string) error {
-	return fmt.Errorf("agent address %q %s; want unix:///path or http://127.0.0.1:PORT", addr, why)
+	return fmt.Errorf("invalid agent address %q: %s; hint: use unix:///path or http://127.0.0.1:PORT", addr, why)
 }
 
 // parseURL parses the URL of an agent on this host. tcp is the address to dial. Errors do not
@@ -22,20 +22,20 @@ func parseURL(addr string) (u *url.URL, tcp netip.AddrPort, err error) {
 	u, err = url.Parse(addr)
 	switch {
 	case err != nil && strings.ContainsAny(addr, "@?#"):
-		err = errors.New("the agent address cannot be read; want unix:///path or http://127.0.0.1:PORT")
+		err = errors.New("invalid agent address: not a URL; hint: use unix:///path or http://127.0.0.1:PORT")
 	case err != nil:
-		err = badAddr(addr, "cannot be read")
+		err = badAddr(addr, "it's malformed")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		err = fmt.Errorf("agent address %s://%s has more than a host and a port; want http://127.0.0.1:PORT, and a token comes from the agent's own file or the one that %s names, never from the address",
+		err = fmt.Errorf("invalid agent address %s://%s: it must contain only a host and a port; hint: use http://127.0.0.1:PORT, and if you need to pass a token, set %s to its file",
 			u.Scheme, u.Host, tokenFileVariable)
 	case u.Scheme == "https":
-		err = badAddr(addr, "is an https URL, but the local API has no TLS")
+		err = badAddr(addr, "the local API doesn't support https")
 	case u.Scheme != "http" || u.Host == "":
-		err = badAddr(addr, "is not a URL of a socket or a TCP port")
+		err = badAddr(addr, "not the URL of a socket or a TCP port")
 	case u.Path != "" && u.Path != "/":
-		err = badAddr(addr, "has more than a host and a port")
+		err = badAddr(addr, "it must contain only a host and a port")
 	case u.Port() == "" || u.Port() == "0":
-		err = badAddr(addr, "has no port")
+		err = badAddr(addr, "the port is missing")
 	}
 	if err != nil {
 		return nil, tcp, err
@@ -43,9 +43,9 @@ func parseURL(addr string) (u *url.URL, tcp netip.AddrPort, err error) {
 
 	tcp, err = schema.ParseTCP(u.Host)
 	if errors.Is(err, schema.ErrNotLoopback) {
-		err = fmt.Errorf("agent address %q is not on this host, and the token must not leave this host; run the command there, or forward a port: ssh -L PORT:127.0.0.1:PORT HOST, and %s", addr, tokenFileVariable)
+		err = fmt.Errorf("agent address %q isn't on this host, and the API token must not cross the network; hint: run the command on that host; hint: or set %s, and forward a port with: ssh -L PORT:127.0.0.1:PORT HOST", addr, tokenFileVariable)
 	} else if err != nil {
-		err = badAddr(addr, "cannot be read")
+		err = badAddr(addr, "it's malformed")
 	}
 	return u, tcp, err
 }
@@ -81,7 +81,7 @@ func findToken(host string, tcp netip.AddrPort) (token, netip.AddrPort, error) {
 
 	a, err := home.FindHTTP(urls...)
 	if errors.Is(err, home.ErrNoAgent) {
-		return token{why: fmt.Errorf("no agent of this user or of root has announced this address; name the file with the token in %s", tokenFileVariable)}, tcp, nil
+		return token{why: fmt.Errorf("neither your agents nor root's use this address; hint: set %s to the file that contains the token", tokenFileVariable)}, tcp, nil
 	}
 	if err != nil {
 		return token{}, tcp, err
@@ -93,7 +93,7 @@ func findToken(host string, tcp netip.AddrPort) (token, netip.AddrPort, error) {
 
 	text, err := home.ReadToken(a.TokenFile)
 	if errors.Is(err, os.ErrPermission) {
-		err = fmt.Errorf("only the user of that agent may read %s; use the agent's socket, -addr unix://%s, or name a file with the token in %s", a.TokenFile, a.Socket, tokenFileVariable)
+		err = fmt.Errorf("only the agent's user can read %s; hint: use -addr unix://%s, or set %s to a file that contains the token", a.TokenFile, a.Socket, tokenFileVariable)
 	}
 	return token{text: text, source: a.TokenFile, why: err}, tcp, nil
 }

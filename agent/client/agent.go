@@ -122,7 +122,7 @@ func (c *Client) Bench(ctx context.Context, r schema.BenchRequest, each func(sch
 		case l.Error != nil:
 			return l.Error
 		case l.Figure == nil:
-			return fmt.Errorf("the agent at %s sent a line without a figure; does it run another version?", c.addr)
+			return fmt.Errorf("the agent at %s sent a benchmark result without a figure; hint: check that it runs the same version of scagent", c.addr)
 		}
 
 		if err := each(*l.Figure); err != nil {

@@ -23,7 +23,7 @@ type Batch struct {
 }
 
 // ErrBatchEnded is the error of Add when the agent accepts no more tasks. Next returns the reason.
-var ErrBatchEnded = errors.New("the agent accepts no more tasks of the batch")
+var ErrBatchEnded = errors.New("the agent accepts no more tasks for this batch")
 
 // OpenBatch begins a batch. Unfinished tasks are cancelled if ctx ends, or if the stream is closed
 // before its end.

@@ -17,7 +17,7 @@ func (c *Client) Change(ctx context.Context, id tasks.ID, change tasks.Change) (
 
 	var rejected *schema.Error
 	if errors.As(err, &rejected) && rejected.Code == schema.CodeNotFound { // an older agent lacks the route
-		rejected.Message = "the agent of this host, or the one that keeps " + id.Short() + ", is too old to change jobs; restart it with this version of scagent"
+		rejected.Message = "this host's agent, or the one that manages job " + id.Short() + ", is too old to change jobs; hint: restart it with this version of scagent"
 		return s, rejected
 	}
 	return s, err

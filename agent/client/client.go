@@ -10,9 +10,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
@@ -46,7 +48,7 @@ var dialer = net.Dialer{Timeout: 5 * time.Second}
 func New(addr string) (*Client, error) {
 	if socket, ok := strings.CutPrefix(addr, "unix://"); ok {
 		if !filepath.IsAbs(socket) {
-			return nil, badAddr(addr, "has no absolute path")
+			return nil, badAddr(addr, "the path must be absolute")
 		}
 		return NewDial(addr, func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, "unix", socket) }), nil
 	}
@@ -110,7 +112,7 @@ func Find(addr string) (*Client, error) {
 
 	switch {
 	case env.NoSockets && a.HTTP == "":
-		return nil, errors.New("this system has no unix sockets, and its agent serves no HTTP; start the agent with -http 127.0.0.1:0")
+		return nil, errors.New("can't reach the agent: this system has no Unix sockets, and the agent doesn't serve HTTP; hint: start the agent with -http 127.0.0.1:0")
 	case env.NoSockets:
 		return New(a.HTTP)
 	}
@@ -135,7 +137,10 @@ type NoAnswerError struct {
 }
 
 func (e *NoAnswerError) Error() string {
-	return fmt.Sprintf("no agent answers at %s (%v); start one with `scagent agent`, or name another with -addr", e.Addr, e.Err)
+	if !errors.Is(e.Err, os.ErrNotExist) && !errno.Is(e.Err, syscall.ECONNREFUSED) {
+		return fmt.Sprintf("can't reach an agent at %s: %v; hint: check that it's running, or choose another with -addr", e.Addr, e.Err)
+	}
+	return fmt.Sprintf(`no agent is running at %s (%v); hint: start one with "scagent agent", or choose another with -addr`, e.Addr, e.Err)
 }
 
 func (e *NoAnswerError) Unwrap() error { return e.Err }

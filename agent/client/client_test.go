@@ -616,7 +616,7 @@ func TestRequestEvent(t *testing.T) {
 		if err != why || len(names) != 1 || stopped == nil {
 			t.Errorf("a caller that gave up got %v, %v; the request was stopped: %v", names, err, stopped)
 		}
-		if names, err := ask(t.Context(), "breaks", 9); err == nil || !strings.Contains(err.Error(), "hung up") || len(names) != 2 {
+		if names, err := ask(t.Context(), "breaks", 9); err == nil || !strings.Contains(err.Error(), "closed the connection") || len(names) != 2 {
 			t.Errorf("an agent that ends has sent %v, %v; want two replies and that it hung up", names, err)
 		}
 		if names, err := ask(t.Context(), "a b", 9); !errors.Is(err, bus.ErrBadName) || len(names) != 0 {

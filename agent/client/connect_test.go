@@ -29,17 +29,17 @@ func TestNewChecksAddress(t *testing.T) {
 			t.Errorf("New(%q) = %v", addr, err)
 		}
 	}
-	const form, secret = "want unix:///path or http://127.0.0.1:PORT", "hunter2"
+	const form, secret = "use unix:///path or http://127.0.0.1:PORT", "hunter2"
 	for addr, want := range map[string]string{
 		"": form, "/run/x.sock": form, "unix://run/x": form, "unix:/run/x": form, "127.0.0.1:80": form, "ftp://127.0.0.1:80": form,
-		"http://127.0.0.1": "has no port", "http://127.0.0.1:": "has no port", "http://127.0.0.1:0": "has no port", "http://127.0.0.1:99999": form, "http://%zz:1": form, "http:///x": form,
-		"http://127.0.0.1:1/b": "more than a host and a port", "https://127.0.0.1:1": "has no TLS",
+		"http://127.0.0.1": "the port is missing", "http://127.0.0.1:": "the port is missing", "http://127.0.0.1:0": "the port is missing", "http://127.0.0.1:99999": form, "http://%zz:1": form, "http:///x": form,
+		"http://127.0.0.1:1/b": "only a host and a port", "https://127.0.0.1:1": "doesn't support https",
 		// A token in the URL is neither sent nor repeated in the error.
-		"http://" + secret + "@127.0.0.1:1": "never from the address", "http://x:" + secret + "@127.0.0.1:1": "never from the address",
-		"http://127.0.0.1:1?token=" + secret: "never from the address", "http://127.0.0.1:1/#t=" + secret: "never from the address", "http://10.0.0.1:1?" + secret: "never from the address",
+		"http://" + secret + "@127.0.0.1:1": "if you need to pass a token", "http://x:" + secret + "@127.0.0.1:1": "if you need to pass a token",
+		"http://127.0.0.1:1?token=" + secret: "if you need to pass a token", "http://127.0.0.1:1/#t=" + secret: "if you need to pass a token", "http://10.0.0.1:1?" + secret: "if you need to pass a token",
 		"http://%" + secret + "@127.0.0.1:1": form,
-		"http://10.0.0.1:1":                  "is not on this host", "http://0.0.0.0:1": "is not on this host", "http://[::]:1": "is not on this host", "http://example.com:1": "is not on this host",
-		"http://localhost.example.com:1": "is not on this host", "http://127.0.0.1.nip.io:1": "is not on this host", "http://[fe80::1%25lo]:1": "is not on this host", "http://[::ffff:8.8.8.8]:1": "is not on this host",
+		"http://10.0.0.1:1":                  "isn't on this host", "http://0.0.0.0:1": "isn't on this host", "http://[::]:1": "isn't on this host", "http://example.com:1": "isn't on this host",
+		"http://localhost.example.com:1": "isn't on this host", "http://127.0.0.1.nip.io:1": "isn't on this host", "http://[fe80::1%25lo]:1": "isn't on this host", "http://[::ffff:8.8.8.8]:1": "isn't on this host",
 	} {
 		if _, err := New(addr); err == nil || !strings.Contains(err.Error(), want) || strings.ContainsAny(err.Error(), "\n") || strings.Contains(err.Error(), secret) {
 			t.Errorf("New(%q) = %v; want one line with %q, without a secret", addr, err, want)
@@ -218,7 +218,7 @@ func TestAnswerOfOtherServerIsError(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := ForHandler(h)
 			defer c.Close()
-			if _, err := c.Info(t.Context()); err == nil || !strings.Contains(err.Error(), "not an agent") {
+			if _, err := c.Info(t.Context()); err == nil || !strings.Contains(err.Error(), "isn't a scagent agent") {
 				t.Errorf("Info = %v; want that it is not an agent", err)
 			}
 		})
@@ -233,12 +233,12 @@ func TestBrokenStreamsAreErrors(t *testing.T) {
 		early bool // SubmitFollow fails
 		want  string
 	}{
-		"nothing":            {"", false, true, "hung up"},
-		"cut at once":        {"", true, true, "hung up"},
-		"another stream":     {`{"type":"started"}`, false, true, "not an agent"},
-		"cut":                {first, true, false, "hung up"},
-		"cut in an event":    {first + `{"type":"out`, true, false, "hung up"},
-		"half an event":      {first + `{"type":"out`, false, false, "hung up"},
+		"nothing":            {"", false, true, "closed the connection"},
+		"cut at once":        {"", true, true, "closed the connection"},
+		"another stream":     {`{"type":"started"}`, false, true, "isn't a scagent agent"},
+		"cut":                {first, true, false, "closed the connection"},
+		"cut in an event":    {first + `{"type":"out`, true, false, "closed the connection"},
+		"half an event":      {first + `{"type":"out`, false, false, "closed the connection"},
 		"ended by the agent": {first + `{"type":"error","error":{"code":"closing","message":"is closing"}}`, false, false, "is closing"},
 	} {
 		t.Run(name, func(t *testing.T) {

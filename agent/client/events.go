@@ -64,7 +64,7 @@ func (s *EventStream) Next() (schema.Event, error) {
 		}
 
 		if err := json.Unmarshal([]byte(data), &e); err != nil {
-			return e, fmt.Errorf("the agent at %s sent an event that cannot be read: %w", s.c.addr, err)
+			return e, fmt.Errorf("the agent at %s sent an invalid event: %w", s.c.addr, err)
 		}
 
 		schema.FillOlder(&e)

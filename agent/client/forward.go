@@ -37,7 +37,7 @@ func (f *Forwarding) Carry(local net.Conn) error {
 	}
 
 	if err != nil && f.isCut(err) {
-		return fmt.Errorf("a connection to %s was cut short and reset; its data may be incomplete", f.Worker)
+		return fmt.Errorf("a connection to %s was reset, so its data may be incomplete", f.Worker)
 	}
 	return nil
 }

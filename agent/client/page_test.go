@@ -52,7 +52,7 @@ func TestProxyReportsMissingAgent(t *testing.T) {
 	w := httptest.NewRecorder()
 	c.Proxy().ServeHTTP(w, httptest.NewRequest("GET", "/v1/info", nil))
 	b, _ := io.ReadAll(w.Body)
-	if w.Code != 502 || !strings.Contains(string(b), `"code":"no_agent"`) || !strings.Contains(string(b), "no agent answers at here") {
+	if w.Code != 502 || !strings.Contains(string(b), `"code":"no_agent"`) || !strings.Contains(string(b), "can't reach an agent at here") {
 		t.Errorf("answer is %d %s; want 502 and why", w.Code, b)
 	}
 }

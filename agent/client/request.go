@@ -175,7 +175,7 @@ func (c *Client) failed(ctx context.Context, err error) error {
 }
 
 // ErrHungUp is part of the error for a connection that broke during a request.
-var ErrHungUp = errors.New("hung up")
+var ErrHungUp = errors.New("closed the connection")
 
 // refused returns the error that an answer contains.
 func (c *Client) refused(resp *http.Response) error {
@@ -184,7 +184,7 @@ func (c *Client) refused(resp *http.Response) error {
 	var e schema.ErrorBody
 	err := json.Unmarshal(b, &e)
 	if err != nil || e.Error == nil || e.Error.Message == "" {
-		return fmt.Errorf("the program at %s is not an agent: %s", c.addr, resp.Status)
+		return fmt.Errorf("the program at %s isn't a scagent agent: it answered %s", c.addr, resp.Status)
 	}
 	e.Error.Status = resp.StatusCode
 
@@ -195,9 +195,9 @@ func (c *Client) refused(resp *http.Response) error {
 	// The client knows better than the agent why it has no valid token.
 	switch {
 	case c.token.text != "":
-		e.Error.Message = fmt.Sprintf("the agent at %s rejects the token in %s; does it belong to another agent?", c.addr, c.token.source)
+		e.Error.Message = fmt.Sprintf("the agent at %s rejected the token in %s; hint: check whether the token belongs to another agent", c.addr, c.token.source)
 	case c.token.why != nil:
-		e.Error.Message = fmt.Sprintf("the agent at %s requires a token, which was not found: %v", c.addr, c.token.why)
+		e.Error.Message = fmt.Sprintf("the agent at %s requires a token: %v", c.addr, c.token.why)
 	}
 	return e.Error
 }

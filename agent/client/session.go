@@ -96,9 +96,9 @@ func (s *session) whyLost() error {
 	case s.ctx.Err() != nil:
 		return context.Cause(s.ctx)
 	case err != nil:
-		return fmt.Errorf("the local agent at %s was lost; the task may go on; when the agent runs again, see: scagent status %s", s.client.addr, s.Task)
+		return fmt.Errorf("lost the connection to the local agent at %s; note: the task may still be running; hint: once the agent is back, check with: scagent status %s", s.client.addr, s.Task)
 	}
-	return fmt.Errorf("the connection to worker %s was lost; see: scagent status %s", s.Worker, s.Task)
+	return fmt.Errorf("lost the connection to worker %s; hint: check the task with: scagent status %s", s.Worker, s.Task)
 }
 
 // Close ends the session. The worker kills a command that still runs, and closes forwarded connections.

@@ -31,9 +31,9 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 	e, err := s.Next()
 	switch {
 	case err == io.EOF:
-		err = fmt.Errorf("the agent at %s hung up before it confirmed the submission", c.addr)
+		err = fmt.Errorf("the agent at %s closed the connection before it confirmed the job", c.addr)
 	case err == nil && (e.Type != schema.StreamSubmitted || e.Submitted == nil):
-		err = fmt.Errorf("the program at %s is not an agent: its stream begins with %q", c.addr, e.Type)
+		err = fmt.Errorf("the program at %s isn't a scagent agent: its stream begins with %q", c.addr, e.Type)
 	}
 	if err != nil {
 		s.Close()

@@ -34,7 +34,7 @@ type Events struct {
 }
 
 // errHungUp is the error of a stream that ends before its last result.
-var errHungUp = errors.New("the agent hung up")
+var errHungUp = errors.New("the agent closed the connection")
 
 // Next returns the next new event, or io.EOF after the last.
 func (l *Events) Next(ctx context.Context) (api.StreamEvent, error) {
@@ -70,7 +70,7 @@ func (l *Events) Next(ctx context.Context) (api.StreamEvent, error) {
 			return e, err
 		}
 	}
-	return api.StreamEvent{}, errors.New("the fetch is not complete; the files are kept, so repeat it later")
+	return api.StreamEvent{}, errors.New("the download is incomplete; hint: the job's files are still stored, so fetch them again later")
 }
 
 func isOwnerAway(err error) bool {

@@ -43,26 +43,26 @@ func (p *Printer) Finish() {
 }
 
 func missedNotice(found missed.Findings, isCall bool) Notice {
-	text := "tasks looked for files on this host that -image mine does not include, so results may differ"
+	text := "results may differ, because tasks looked for files on this host that -image mine doesn't include"
 	if len(found.Listed) > 0 {
-		text += "; they listed " + listPaths(found.Listed, ", ", tasks.QuoteWord) + ", where they see only the files added with -image-in"
+		text += "; note: they listed " + listPaths(found.Listed, ", ", tasks.QuoteWord) + ", where they see only the files added with -image-in"
 	}
 	if len(found.Private) > 0 {
-		text += "; these are private, and are sent only if you add them: " + listPaths(found.Private, ", ", tasks.QuoteWord)
+		text += "; note: these paths are private, and are uploaded only if you add them: " + listPaths(found.Private, ", ", tasks.QuoteWord)
 	}
 
 	if len(found.Public) > maxMissedPaths {
-		text += "; there are more than these, so add their directory"
+		text += "; hint: too many files are missing to list them all, so add their directory"
 	}
 	if slices.ContainsFunc(found.Public, isDir) {
-		text += "; a directory is sent with its private files, so check it first"
+		text += "; hint: check a directory before you add it, because its private files are uploaded too"
 	}
 
 	switch {
 	case len(found.Public) > 0 && isCall:
-		text += "; add to the flags: " + listPaths(found.Public, ", ", func(path string) string { return fmt.Sprintf(`"-image-in", %q`, path) })
+		text += "; hint: add to the flags: " + listPaths(found.Public, ", ", func(path string) string { return fmt.Sprintf(`"-image-in", %q`, path) })
 	case len(found.Public) > 0:
-		text += "; add: " + listPaths(found.Public, " ", func(path string) string { return "-image-in " + tasks.QuoteWord(path) })
+		text += "; hint: add " + listPaths(found.Public, " ", func(path string) string { return "-image-in " + tasks.QuoteWord(path) })
 	}
 	return Notice{Code: MissedPaths, Text: text, topic: text, found: &found}
 }

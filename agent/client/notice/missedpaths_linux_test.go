@@ -13,7 +13,7 @@ import (
 func TestJobEndsWithTheMissedPathsOfAllTasks(t *testing.T) {
 	var got []string
 	p := notice.Printer{Write: func(n notice.Notice) {
-		_, line, _ := strings.Cut(n.Text, "add: ")
+		_, line, _ := strings.Cut(n.Text, "hint: add ")
 		got = append(got, line)
 	}}
 

@@ -96,7 +96,7 @@ func Of(t *schema.TaskStatus, c Context) []Notice {
 	r.readPrograms()
 	r.readMissedPaths()
 	if source := r.cause.DoubtfulInput; source != "" {
-		r.add(DoubtfulInput, "the result may be wrong, because it depends on a file of an earlier task that got a warning; see: scagent status %s", source)
+		r.add(DoubtfulInput, "the result may be wrong, because it uses a file from a task that had a warning; hint: see that warning with: scagent status %s", source)
 	}
 
 	for i := range r.notices {

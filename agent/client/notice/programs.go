@@ -21,7 +21,7 @@ func AdviceOnPrograms() string {
 	if !canSendPrograms {
 		return ""
 	}
-	return "; to run with the programs of this host, add -image mine"
+	return "; hint: to use this host's programs, add -image mine"
 }
 
 var (
@@ -39,17 +39,17 @@ func (r *reading) readPrograms() {
 		place = "in the image"
 	}
 	if r.hasImage() || r.IsCall {
-		advice = "; install it there"
+		advice = "; hint: install it there"
 	}
 
 	if construct, isOldBash := strings.CutSuffix(r.cause.BashSyntax, shell.NewerBashMark); isOldBash {
-		r.add(OtherShell, "the command ran in the old bash of macOS %s, so %.40q may have meant something else; run there: brew install bash", place, construct)
+		r.add(OtherShell, "the command ran in macOS's old bash %s, which may have misread %.40q; hint: install a newer bash there with: brew install bash", place, construct)
 	} else if construct != "" {
-		r.add(OtherShell, "the command ran without bash %s, so %.40q may have meant something else; install bash and scagent release 9 or later there, or write the command for sh", place, construct)
+		r.add(OtherShell, "the command ran without bash %s, so %.40q may have been misread; hint: install bash and scagent release 9 or later there, or write the command for sh", place, construct)
 	}
 
 	if name := r.cause.ProgramInHome; name != "" {
-		r.add(ProgramInHome, "%s is installed in a home directory %s, but tasks get an empty home; if it needs its files there, add -host-home", tasks.Shorten(name, 80), place)
+		r.add(ProgramInHome, "%s is installed in a home directory %s, but tasks get an empty home directory; hint: if it needs its files there, add -host-home", tasks.Shorten(name, 80), place)
 	}
 
 	if name := r.skippedProgram(); name != "" {

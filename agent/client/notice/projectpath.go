@@ -16,7 +16,7 @@ func (r *reading) readProjectPath() {
 	facts := oldtext.OtherProjectPath(r.cause.NoProjectPath)
 
 	if !r.IsCall { // the Python package has asked the workers before its first call
-		text := fmt.Sprintf("%s runs the project at a different path, so use relative paths in your commands; the reason: %s", t.Worker, facts.Reason)
+		text := fmt.Sprintf("%s runs the project at a different path; note: %s; hint: use relative paths in your commands", t.Worker, facts.Reason)
 		condition := fmt.Sprintf("%s %q %q", OtherPath, r.projectPath(), t.Worker)
 		r.notices = append(r.notices, Notice{Code: OtherPath, Text: text, topic: facts.Reason, condition: condition})
 	}
@@ -25,11 +25,11 @@ func (r *reading) readProjectPath() {
 		return
 	}
 
-	risk := "can fail or use old results"
+	risk := "may fail or use old results"
 	if facts.IsExposed {
-		risk = "can change your real files even if it fails, or succeed with old results"
+		risk = "may change your real files even if it fails, or succeed with old results"
 	}
-	r.addAbout(facts.StoredIn, StoredPath, "%s contains the project's absolute path, so a task on %s %s; leave it out with -exclude", facts.StoredIn, t.Worker, risk)
+	r.addAbout(facts.StoredIn, StoredPath, "%s contains the project's absolute path; note: a task on %s %s; hint: leave the file out with -exclude", facts.StoredIn, t.Worker, risk)
 }
 
 func (r *reading) projectPath() string {

@@ -57,7 +57,7 @@ func (r *reading) readRemarks() {
 	}
 
 	if cause.NotReusable != "" {
-		r.add(NotReusable, "a result is not kept for -reuse, because %s", cause.NotReusable)
+		r.add(NotReusable, "a result wasn't saved for -reuse, because %s", cause.NotReusable)
 	}
 }
 
@@ -66,8 +66,8 @@ func (r *reading) readFiles() {
 	t, cause := r.task, &r.cause
 
 	if name := cause.UnfinishedFile; name != "" {
-		r.addAbout(name, UnfinishedFile, "%s may be incomplete, because a background process still had it open and was killed when its task ended; "+
-			"end the command or script with: wait", shownFile(name))
+		r.addAbout(name, UnfinishedFile, "%s may be incomplete: a background process still had it open when the task ended, and was killed; "+
+			"hint: to let background processes finish, end your command or script with: wait", shownFile(name))
 	}
 
 	switch {
@@ -76,37 +76,37 @@ func (r *reading) readFiles() {
 	case cause.StrayFile != "":
 		r.readStrayFile(tasks.Shorten(cause.StrayFile, 200))
 	case cause.MissingOutputDir != "":
-		r.add(MissingOutputDir, "the directory %s does not exist on the worker; -relative makes the directories above each -out, or use mkdir -p in the command",
+		r.add(MissingOutputDir, "the directory %s doesn't exist on the worker; hint: create it with mkdir -p in your command, or add -relative to create the parents of each -out",
 			shownFile(cause.MissingOutputDir))
 	case oldtext.IsHarmlessChangeInRepository(t.Error):
-		r.add(OlderWorker, "without -in .git, such a change of .git fails only on a worker up to release 7; upgrade it, or add -exclude .git")
+		r.add(OlderWorker, "unless you passed -in .git, this change to .git fails only on workers with release 7 or older; hint: upgrade the worker, or add -exclude .git")
 	}
 }
 
 func (r *reading) readDiscardedFile(name string) {
-	advice := "to get files back, use -project, or name them with -out"
+	advice := "to download files, use -project or list them with -out"
 	if r.HowToKeep != nil {
 		advice = r.HowToKeep(name)
 	}
 
 	if r.IsCall {
-		r.add(DiscardedFile, "%s wrote %s, which was discarded; %s", r.Name, name, advice)
+		r.add(DiscardedFile, "%s wrote %s, which was discarded; hint: %s", r.Name, name, advice)
 		return
 	}
-	r.add(DiscardedFile, "the job wrote %s, but it was not downloaded; %s", shownFile(name), advice)
+	r.add(DiscardedFile, "the job wrote %s, but it wasn't downloaded; hint: %s", shownFile(name), advice)
 }
 
 func (r *reading) readStrayFile(name string) {
-	advice := "write it into the project"
+	advice := "write it inside the project"
 	if r.IsCall {
-		r.add(StrayFile, "%s wrote %s, which is outside of the project and was discarded; %s", r.Name, name, advice)
+		r.add(StrayFile, "%s wrote %s, which is outside the project and was discarded; hint: %s", r.Name, name, advice)
 		return
 	}
 
 	if strings.HasPrefix(name, "../") {
 		advice += ", or upload a parent directory with -project-root"
 	}
-	r.add(StrayFile, "the job wrote %s on %s, which is outside the project and was not downloaded; %s", name, r.task.Worker, advice)
+	r.add(StrayFile, "the job wrote %s on %s, which is outside the project and wasn't downloaded; hint: %s", name, r.task.Worker, advice)
 }
 
 func shownFile(name string) string { return tasks.QuoteWord(tasks.Shorten(name, 200)) }
