@@ -177,7 +177,7 @@ func request(ctx context.Context, c net.Conn, at netip.AddrPort, ballast int) An
 	case strings.HasPrefix(string(body), secured):
 		return Answer{What: Secured}
 	case res.StatusCode != http.StatusOK || json.Unmarshal(body, &node) != nil || node.ID == "":
-		return Answer{What: NotAgent, Err: fmt.Errorf("it answers %.80q", res.Status)}
+		return Answer{What: NotAgent, Err: fmt.Errorf("it answered %.80q", res.Status)}
 	}
 
 	answer := Answer{What: Node, Process: node}

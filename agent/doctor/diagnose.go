@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
 )
 
 const (
@@ -91,14 +92,14 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	peers = slices.DeleteFunc(peers, isOfEndedCommand)
 
 	if keepers.Problem != "" {
-		text, remedy, _ := strings.Cut(keepers.Problem, "; ")
+		text, remedy, _ := strings.Cut(withoutLabels.Replace(keepers.Problem), "; ")
 		unresolved = append(unresolved, api.Finding{
 			Cause:  api.CauseKeepers,
 			Text:   text,
-			Remedy: cmp.Or(remedy, "see the state of each keeper: scagent keep"),
+			Remedy: cmp.Or(remedy, "see each keeper's state with: scagent keep"),
 		})
 	} else if len(keepers.Keepers) > 0 {
-		out.Checked = append(out.Checked, fmt.Sprintf("%s; each needs the port after that of its agent too, %d by default", keepers.Summary(), port.DefaultNumber+1))
+		out.Checked = append(out.Checked, fmt.Sprintf("%s (each also needs the port after its agent's, %d by default)", keepers.Summary(), port.DefaultNumber+1))
 	}
 	for _, aside := range keepers.SetAside {
 		out.Checked = append(out.Checked, aside.String())
@@ -108,7 +109,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 		peers = slices.DeleteFunc(peers, func(p Peer) bool {
 			foreign := p.Heard == beacon.OtherCluster && !p.Asked
 			if foreign {
-				out.Checked = append(out.Checked, fmt.Sprintf("%s announces itself in another cluster", &p))
+				out.Checked = append(out.Checked, fmt.Sprintf("%s belongs to another cluster", &p))
 			}
 			return foreign
 		})
@@ -126,6 +127,9 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	out.Checked = append(d.checked(here, peers), out.Checked...)
 	return out, nil
 }
+
+// withoutLabels removes the labels from the further lines of a message, because a finding has its own field for the remedy.
+var withoutLabels = strings.NewReplacer("; hint: ", "; ", "; note: ", "; ")
 
 func hasCause(c api.Cause) func(api.Finding) bool {
 	return func(f api.Finding) bool { return f.Cause == c }
@@ -207,8 +211,8 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 		if err != nil || len(found) == 0 {
 			unresolved = append(unresolved, api.Finding{
 				Cause:  api.CauseName,
-				Text:   fmt.Sprintf("%s leads to no address: %v", s, err),
-				Remedy: "correct the name, or give an address",
+				Text:   fmt.Sprintf("can't resolve %s: %v", s, err),
+				Remedy: "correct the name, or use an IP address",
 			})
 		}
 
@@ -336,7 +340,7 @@ func interfaceTo(at netip.AddrPort) string {
 
 // checked lists what was examined.
 func (d *Doctor) checked(h *Here, peers []Peer) []string {
-	list := []string{fmt.Sprintf("this node: its address %s, its firewall, its disk and whether it takes tasks", d.Pool.Self().AddrPort)}
+	list := []string{fmt.Sprintf("this host: its address %s, firewall, disk and whether it accepts tasks", d.Pool.Self().AddrPort)}
 
 	members := 0
 	for i := range peers {
@@ -346,13 +350,13 @@ func (d *Doctor) checked(h *Here, peers []Peer) []string {
 	}
 
 	if h.Others > 0 {
-		list = append(list, fmt.Sprintf("%d of %d other members: TCP, UDP, large packets and clocks", members, h.Others))
+		list = append(list, fmt.Sprintf("%d of %d other %s: TCP, UDP, large packets and clocks", members, h.Others, tasks.Plural(h.Others, "member", "members")))
 	}
 	if d.Beacon != nil {
-		list = append(list, "announcements on the network, of the last minute")
+		list = append(list, "announcements on the network in the last minute")
 	}
 	if others := len(peers) - members; others > 0 {
-		list = append(list, fmt.Sprintf("%d nodes that are not members", others))
+		list = append(list, fmt.Sprintf("%d %s outside the pool", others, tasks.Plural(others, "host", "hosts")))
 	}
 	return list
 }

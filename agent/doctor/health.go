@@ -127,7 +127,7 @@ func (h *Health) SetUnfit(reason string) {
 		case fitness.Fit:
 			h.Logger.Info("agent: this host can run tasks again")
 		default:
-			h.Logger.Warn("agent: this host can run no tasks, and gets none until it can",
+			h.Logger.Warn("agent: this host can't run tasks, and gets none until that is fixed",
 				"reason", reason, logs.Quoted("dir", h.Fitness.Root))
 		}
 		h.unfit = reason
@@ -153,7 +153,7 @@ func (h *Health) SetStateError(err error) {
 	h.change(func() {
 		switch {
 		case err != nil && h.stateErr == nil:
-			h.Logger.Error("agent: tasks are rejected, because they cannot be stored; restart the agent", "err", err)
+			h.Logger.Error("agent: rejecting tasks because they can't be stored; restart the agent", "err", err)
 			h.stateErr = err
 		case err == nil && h.stateErr != nil:
 			h.Logger.Info("agent: the state directory is back, and tasks are accepted again")
@@ -167,7 +167,7 @@ func (h *Health) CheckState() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stateErr != nil {
-		return fmt.Errorf("%w: %w; restart the agent", tasks.ErrNotKept, h.stateErr)
+		return fmt.Errorf("%w: %w; hint: restart the agent", tasks.ErrNotKept, h.stateErr)
 	}
 	return nil
 }

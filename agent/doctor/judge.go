@@ -73,10 +73,13 @@ type Peer struct {
 
 func (p *Peer) String() string {
 	if p.Name == "" {
-		return "the node at " + p.At.String()
+		return "the agent at " + p.At.String()
 	}
 	return fmt.Sprintf("%q at %s", p.Name, p.At)
 }
+
+// host returns the name of the peer's host, or its address if the name is unknown.
+func (p *Peer) host() string { return cmp.Or(tasks.Line(p.Name), p.At.Addr().String()) }
 
 // order has the most important cause first.
 var order = []api.Cause{
@@ -133,24 +136,24 @@ func finding(c api.Cause, remedy, format string, a ...any) api.Finding {
 func (h *Here) network() (list []api.Finding) {
 	switch {
 	case h.Loopback && h.Bound:
-		list = append(list, finding(api.CauseLoopback, "start it without -bind and -advertise, or with an address of this host's network",
-			"this agent has a loopback address, which no other host can reach"))
+		list = append(list, finding(api.CauseLoopback, "restart it without -bind and -advertise, or give them an address on this host's network",
+			"this agent uses a loopback address, which other hosts can't reach"))
 	case h.Loopback && h.Far != nil:
-		list = append(list, finding(api.CauseNoNetwork, "connect this host to the private network of the others, or give all nodes one secret: scagent secret new",
+		list = append(list, finding(api.CauseNoNetwork, "connect this host to the same private network as the others, or give all hosts the same secret, created with: scagent secret new",
 			"this agent can reach only agents on this host: %s", reason(h.Far)))
 	case h.Loopback, h.Mute && h.Others == 0:
-		list = append(list, finding(api.CauseNoNetwork, "bring up its network interface (see: ip address), or name a member: scagent join ADDR",
-			"this host has no network on which agents can look for each other"))
+		list = append(list, finding(api.CauseNoNetwork, `bring up a network interface (see "ip address"), or join a member directly with: scagent join ADDR`,
+			"this host has no network on which to discover other agents"))
 	}
 
 	if !h.CertificateEnd.IsZero() {
-		list = append(list, finding(api.CauseCertificate, "renew it in the file of -tls-cert; the agent reads the file when it changes",
-			"this node's certificate is valid until %s; after that, other nodes reject this one", h.CertificateEnd.Format(time.RFC3339)))
+		list = append(list, finding(api.CauseCertificate, "put a renewed certificate in the -tls-cert file, which the agent reloads when it changes",
+			"this host's certificate is valid only until %s, after which other hosts will reject it", h.CertificateEnd.Format(time.RFC3339)))
 	}
 
 	remedy := "open the port"
 	if h.Open == "" {
-		remedy = fmt.Sprintf("open port %d for TCP and UDP in the firewall of this host", h.Port)
+		remedy = fmt.Sprintf("open port %d for TCP and UDP in this host's firewall", h.Port)
 	}
 	closed := func(c api.Cause, format string, port uint16) {
 		f := finding(c, remedy, format, port)
@@ -161,12 +164,12 @@ func (h *Here) network() (list []api.Finding) {
 	switch {
 	case h.mayLackPermission(h.Unsent):
 		list = append(list, finding(api.CauseNoNetwork, allowLocalNetwork,
-			"this agent cannot announce itself (no route to host), probably because it lacks the Local Network permission of macOS 15 and later"))
+			"this agent can't announce itself (no route to host), probably because it lacks the Local Network permission of macOS 15 and later"))
 	case h.Deaf && !h.Loopback:
-		closed(api.CauseUDP, "the firewall of this host drops UDP packets to port %d, so the agent receives no announcements", beacon.Port)
+		closed(api.CauseUDP, "this host's firewall drops UDP packets to port %d, so the agent can't discover other agents", beacon.Port)
 	}
 	if h.Closed {
-		closed(api.CauseTCP, "other members cannot connect to TCP port %d of this host", h.Port)
+		closed(api.CauseTCP, "other members can't connect to TCP port %d on this host", h.Port)
 	}
 	return list
 }
@@ -174,11 +177,11 @@ func (h *Here) network() (list []api.Finding) {
 // alone returns the finding for a node without other members and without a known cause.
 func (h *Here) alone() api.Finding {
 	if !h.Multicast {
-		return finding(api.CauseAlone, "name a member: scagent join ADDR, or start the agent with -join ADDR",
-			"this agent does not look for others on its network (-no-multicast), and knows no member")
+		return finding(api.CauseAlone, `run "scagent join ADDR" with a member's address, or start the agent with -join ADDR`,
+			"this agent knows no other members, and -no-multicast stops it from discovering any")
 	}
-	return finding(api.CauseAlone, "start one on another host (scagent agent); if one runs, find out why it is not seen: scagent doctor ADDR",
-		"no other agent announces itself: none runs on this network, or the network does not pass multicast")
+	return finding(api.CauseAlone, `run "scagent agent" on another host, or if one is already running, check it with: scagent doctor ADDR`,
+		"no other agents found: either none is running on this network, or the network blocks multicast")
 }
 
 // peer returns the most important problem between this node and another one. Its cause is empty
@@ -196,28 +199,28 @@ func (h *Here) mismatch(p *Peer) api.Finding {
 
 	switch {
 	case p.Answer.What == Secured || p.Heard == beacon.SecretThere:
-		return finding(api.CauseSecretHere, "run there: scagent invite, and here the line that it prints",
-			"%s has a secret, and this node has none", p)
+		return finding(api.CauseSecretHere, `run "scagent invite" on `+p.host()+", then run the command that it prints here",
+			"%s has a secret, but this host has none", p)
 	case p.Answer.What == Unsecured || p.Heard == beacon.SecretHere:
-		return finding(api.CauseSecretThere, "run here: scagent invite, and there the line that it prints",
-			"%s has no secret, and this node has one", p)
+		return finding(api.CauseSecretThere, `run "scagent invite" here, then run the command that it prints on `+p.host(),
+			"%s has no secret, but this host has one", p)
 	case p.Answer.What == OtherSecret && h.PKI && p.Heard != beacon.OtherSecret:
-		return finding(api.CauseSecret, "run scagent doctor on that host too; one of the two sees whether the authority, the time or the secret is wrong",
-			"%s and this node do not accept each other's certificates", p)
+		return finding(api.CauseSecret, `run "scagent doctor" on that host too: one of the two can tell whether the CA, the clock or the secret is wrong`,
+			"%s and this host reject each other's certificates", p)
 	case p.Answer.What == OtherSecret || p.Heard == beacon.OtherSecret:
-		return finding(api.CauseSecret, "copy the -secret-file with the current secret"+byDefault+" over the other, and start that agent again; "+
+		return finding(api.CauseSecret, "copy the current -secret-file"+byDefault+" to the host with the old one, and restart its agent; "+
 			"a host with a worker token needs only the output of: scagent secret token",
-			"%s has another secret than this node", p)
+			"%s and this host have different secrets", p)
 	case p.Heard == beacon.OtherVersion:
-		return finding(api.CauseVersion, h.sameVersion(), "%s sends announcements that this version cannot read", p)
+		return finding(api.CauseVersion, h.sameVersion(), "%s sends announcements that this version of scagent can't read", p)
 	case p.Heard == beacon.OtherCluster || errors.Is(p.Cluster, membership.ErrCluster):
-		return finding(api.CauseCluster, "start both agents with the same -cluster", "%s is in another cluster than this node, whose cluster is %q", p, h.Cluster)
+		return finding(api.CauseCluster, "start both agents with the same -cluster", "%s is in a different cluster (this host is in %q)", p, h.Cluster)
 	}
 	return api.Finding{}
 }
 
 func (h *Here) sameVersion() string {
-	return "install the same version of scagent on both hosts; this one has " + h.Version
+	return "install the same version of scagent on both hosts (this one has " + h.Version + ")"
 }
 
 // reason returns the text of an error without the remedy.
@@ -228,37 +231,37 @@ func reason(err error) string {
 
 // unreached returns the finding for a node that this one cannot connect to.
 func unreached(p *Peer) api.Finding {
-	const sameNetwork = "run both agents on one network: a container with --network host, a virtual machine with a bridged one"
+	const sameNetwork = "run both agents on the same network: use --network host for a container, or bridged networking for a virtual machine"
 	switch p.Answer.What {
 	case NotAllowed:
 		if p.Heard != 0 {
-			return finding(api.CauseFarAway, sameNetwork, "%s announces itself to this host, but this node must not connect to it: %s", p, reason(p.Answer.Err))
+			return finding(api.CauseFarAway, sameNetwork, "%s was discovered, but this agent isn't allowed to connect to it: %s", p, reason(p.Answer.Err))
 		}
-		return finding(api.CauseFarAway, "give both nodes one secret (scagent secret new); then they can connect on any network",
-			"this node must not connect to %s: %s", p, reason(p.Answer.Err))
+		return finding(api.CauseFarAway, `to connect across networks, give both hosts the same secret, created with "scagent secret new"`,
+			"this agent isn't allowed to connect to %s: %s", p, reason(p.Answer.Err))
 	case Expired:
-		return finding(api.CauseClock, "set the clocks (timedatectl set-ntp true), or issue that certificate again",
-			"the certificate of %s is not valid at this host's time, %s", p, time.Now().UTC().Format(time.RFC3339))
+		return finding(api.CauseClock, `set the clocks with "timedatectl set-ntp true", or reissue that certificate`,
+			"the certificate of %s isn't valid at this host's current time, %s", p, time.Now().UTC().Format(time.RFC3339))
 	case NoHost:
-		return finding(api.CauseNoHost, forGood(p, "start that host, or correct the address"), "%s cannot be reached: %v", p, p.Answer.Err)
+		return finding(api.CauseNoHost, forGood(p, "start that host, or correct the address"), "can't reach %s: %v", p, p.Answer.Err)
 	case NoAnswer:
 		if !p.Member && p.Heard == 0 && p.MTU == 0 {
-			return finding(api.CauseNoHost, forGood(p, fmt.Sprintf("start that host or correct the address; if it is up, its firewall drops everything: open port %d there", p.At.Port())),
-				"%s cannot be reached: nothing answers at the address", p)
+			return finding(api.CauseNoHost, forGood(p, fmt.Sprintf("start that host or correct the address, or if it's already up, open port %d in its firewall", p.At.Port())),
+				"can't reach %s: nothing answers at that address", p)
 		}
-		return finding(api.CauseTCP, openThere(p), "connections to %s are dropped: TCP port %d is blocked there or on the way", p, p.At.Port())
+		return finding(api.CauseTCP, openThere(p), "connections to %s are dropped: a firewall on or before that host blocks TCP port %d", p, p.At.Port())
 	case Refused:
-		return finding(api.CauseNotRunning, forGood(p, "start it there: scagent agent; one that was started with -bind may have another address or port"),
-			"no agent listens at %s", p.At)
+		return finding(api.CauseNotRunning, forGood(p, `run "scagent agent" on that host, or check whether -bind gave its agent another address or port`),
+			"no agent is listening at %s", p.At)
 	case HangsUp:
 		if p.Heard != 0 {
 			return finding(api.CauseFarAway, sameNetwork,
-				"%s closes connections from this host: it accepts only its own LAN, without networks of containers and virtual machines", p)
+				"%s closes connections from this host: it accepts only its own LAN, which excludes container and VM networks", p)
 		}
-		return finding(api.CauseStranger, "correct the address; an agent also does so if this host is not on its LAN, as in a container",
+		return finding(api.CauseStranger, "check the address: an agent also does this if this host is outside its LAN, for example in a container",
 			"the program at %s closes connections from this host", p.At)
 	case NotAgent:
-		return finding(api.CauseStranger, "correct the address, or stop that program and start scagent agent there", "another program than scagent listens at %s: %v", p.At, p.Answer.Err)
+		return finding(api.CauseStranger, `correct the address, or stop that program and run "scagent agent" there`, "the program listening at %s isn't scagent: %v", p.At, p.Answer.Err)
 	}
 	return api.Finding{}
 }
@@ -273,21 +276,21 @@ func (h *Here) blocked(p *Peer) api.Finding {
 	case errors.Is(p.Cluster, membership.ErrVersion):
 		return finding(api.CauseVersion, h.sameVersion(), "%s", reason(p.Cluster))
 	case p.MTU > 0 && p.MTU < GossipBytes:
-		f := finding(api.CauseMTU, "set the MTU on both hosts to the size that arrives", "packets of more than %d bytes to %s are lost, and gossip sends up to %d", p.MTU, p, GossipBytes)
+		f := finding(api.CauseMTU, "lower the MTU on both hosts to the largest size that gets through", "packets over %d bytes don't reach %s, but gossip sends up to %d bytes", p.MTU, p, GossipBytes)
 		if p.NIC != "" {
 			f.Command = fmt.Sprintf("ip link set dev %s mtu %d", tasks.QuoteWord(p.NIC), p.MTU)
 		}
 		return f
 	case p.UDP != nil && !h.Deaf:
-		return finding(api.CauseUDP, openThere(p), "%s answers on TCP, but not on UDP: UDP port %d is blocked there or on the way", p, p.At.Port())
+		return finding(api.CauseUDP, openThere(p), "%s answers on TCP but not on UDP: a firewall on or before that host blocks UDP port %d", p, p.At.Port())
 	case p.Answer.Dated && p.Answer.Ahead.Abs() > maxSkew:
 		which := "ahead of"
 		if p.Answer.Ahead < 0 {
 			which = "behind"
 		}
-		return finding(api.CauseClock, "set the clock of the host that is wrong: timedatectl set-ntp true", "the clock of %s is %s %s this host's", p, p.Answer.Ahead.Abs(), which)
+		return finding(api.CauseClock, "correct the clock that is wrong with: timedatectl set-ntp true", "the clock of %s is %s %s this host's", p, p.Answer.Ahead.Abs(), which)
 	case isUnheardNode && expectsAnnouncements:
-		f := finding(api.CauseMulticast, "name it, now and with -join at each start", "%s is in this cluster, but its announcements do not arrive: the network between the two does not pass multicast", p)
+		f := finding(api.CauseMulticast, "add -join whenever you start the agent, and join it now with", "%s is in this cluster, but can't be discovered: the network between the hosts blocks multicast", p)
 		f.Command = "scagent join " + tasks.QuoteWord(p.At.String())
 		return f
 	}
@@ -295,13 +298,13 @@ func (h *Here) blocked(p *Peer) api.Finding {
 }
 
 func openThere(p *Peer) string {
-	return "open it on that host, with its firewall's tool: " + OpenPortElsewhere(p.At.Port())
+	return "open the port in that host's firewall with: " + OpenPortElsewhere(p.At.Port())
 }
 
 // forGood adds the remedy for a failed member that will not return.
 func forGood(p *Peer, remedy string) string {
 	if p.Failed && p.Name != "" && !p.Pool { // the member pool moves to the next leader
-		return remedy + "; if it is gone for good: scagent force-leave " + tasks.QuoteWord(p.Name)
+		return remedy + "; if it's gone for good, remove it with: scagent force-leave " + tasks.QuoteWord(p.Name)
 	}
 	return remedy
 }
@@ -309,20 +312,20 @@ func forGood(p *Peer, remedy string) string {
 // work returns the problems that keep tasks from this node.
 func (h *Here) work() (list []api.Finding) {
 	if h.StateGone != nil {
-		list = append(list, finding(api.CauseStateGone, "start the agent again", "this node rejects tasks: %v", h.StateGone))
+		list = append(list, finding(api.CauseStateGone, "restart the agent", "this host rejects tasks: %v", h.StateGone))
 	}
-	if f := unfit(h.Unfit, "this node", "with "+h.Dir); f.Cause != "" {
+	if f := unfit(h.Unfit, "this host", "that contains "+h.Dir); f.Cause != "" {
 		list = append(list, f)
 	}
 
 	if p, ok := pauses[h.Paused]; ok {
-		list = append(list, finding(api.CauseUnavailable, p.remedy, "this node is a guest (-guest), and gets no tasks while %s", p.text))
+		list = append(list, finding(api.CauseUnavailable, p.remedy, "this host is a guest (-guest), so it gets no tasks while %s", p.text))
 	}
 
 	if h.Worker && (h.Draining || h.Unavailable) {
-		f := finding(api.CauseUnavailable, "make it available again", "this node was set unavailable, and gets no tasks")
+		f := finding(api.CauseUnavailable, "make it available again", "this host is marked unavailable, so it gets no tasks")
 		if h.Draining {
-			f = finding(api.CauseDraining, "let it accept tasks again", "this node rejects new tasks since scagent drain")
+			f = finding(api.CauseDraining, "let it accept tasks again", `this host was drained with "scagent drain", so it rejects new tasks`)
 		}
 		f.Command = "scagent available on"
 		list = append(list, f)
@@ -332,19 +335,19 @@ func (h *Here) work() (list []api.Finding) {
 
 // pauses has a text and a remedy for each reason of a guest.
 var pauses = map[string]struct{ text, remedy string }{
-	fitness.OnBattery: {"the host is on battery", "connect its power supply, and wait a minute"},
-	fitness.HostBusy:  {"other programs use more than half of the processors", "wait until a minute after they have ended"},
+	fitness.OnBattery: {"it's on battery", "connect its power supply, and wait a minute"},
+	fitness.HostBusy:  {"other programs use more than half of its CPUs", "wait until a minute after they finish"},
 }
 
 // unfitness has a text and a remedy for each reason of package fitness. WHERE in a remedy is
 // replaced by the location of the file system.
 var unfitness = map[string]struct{ text, remedy string }{
-	fitness.DiskFull:    {"the disk is full", "remove files from the disk WHERE"},
-	fitness.InodesFull:  {"the file system has no room for further files", "remove files from the file system WHERE"},
-	fitness.NoExec:      {"nothing can be executed in its work directories", "mount the file system WHERE without noexec, or start the agent with another -state-dir"},
-	fitness.NotWritable: {"no work directory can be made", "make the file system WHERE writable for the user of the agent"},
-	fitness.NoProcesses: {"no program can be started", "end processes, or raise the limit of the agent's user (ulimit -u, TasksMax of its service)"},
-	fitness.NoLimits:    {"no program can be started with the limits of its policy", "raise the limits in the policy, see: scagent help policy"},
+	fitness.DiskFull:    {"the disk is full", "free some space on the disk WHERE"},
+	fitness.InodesFull:  {"the file system is out of inodes", "remove files from the file system WHERE"},
+	fitness.NoExec:      {"programs can't be executed in its work directories", "mount the file system WHERE without noexec, or start the agent with another -state-dir"},
+	fitness.NotWritable: {"it can't create work directories", "make the file system WHERE writable for the agent's user"},
+	fitness.NoProcesses: {"it can't start any more processes", "stop some processes, or raise the limit for the agent's user (ulimit -u, or TasksMax in its service)"},
+	fitness.NoLimits:    {"programs can't start within its policy's limits", `raise the limits in the policy (see "scagent help policy")`},
 }
 
 // unfit returns the finding for a worker that cannot run tasks, or none if reason is empty or

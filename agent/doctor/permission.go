@@ -25,5 +25,5 @@ func (h *Here) unpermitted(p *Peer) api.Finding {
 	}
 
 	return finding(api.CauseNoHost, forGood(p, "if that host is up, "+allowLocalNetwork),
-		"%s cannot be reached (no route to host): it is down, or this agent lacks the Local Network permission of macOS 15 and later", p)
+		"can't reach %s (no route to host): it's down, or this agent lacks the Local Network permission of macOS 15 and later", p)
 }

@@ -17,8 +17,8 @@ func (d *Doctor) staleSecretFile() []api.Finding {
 	if f == nil {
 		return nil
 	}
-	return []api.Finding{finding(api.CauseSecretFile, "let the agent write the file, or put the secret file of another member in its place",
-		"%s still has the secret from before scagent remove, and the new one is only in the state directory: %s", f.Path, f.Cause)}
+	return []api.Finding{finding(api.CauseSecretFile, "make the file writable for the agent, or replace it with another member's secret file",
+		`%s still contains the secret from before "scagent remove", and the new one is only in the state directory: %s`, f.Path, f.Cause)}
 }
 
 // findSplit returns the finding for a pool that two removals have split, if there is one.
@@ -61,7 +61,7 @@ func (d *Doctor) withoutRemoved(ctx context.Context, peers []Peer) (others []Pee
 	wg.Wait()
 
 	for i, p := range peers {
-		line := fmt.Sprintf("%s was removed from the pool, and must not get the secret", tasks.Clean(names[i]))
+		line := fmt.Sprintf("%s was removed from the pool, so don't give it the secret", tasks.Clean(names[i]))
 		switch {
 		case !removed[i]:
 			others = append(others, p)
@@ -89,7 +89,7 @@ func (d *Doctor) withZone(at netip.AddrPort) netip.AddrPort {
 func (d *Doctor) warnOfRemoved(findings []api.Finding) {
 	for i, f := range findings {
 		if d.RemovedAt != nil && f.Cause == api.CauseSecret {
-			findings[i].Remedy = "if it is a host that was removed, do nothing; otherwise " + f.Remedy
+			findings[i].Remedy = "if you removed that host, do nothing; otherwise " + f.Remedy
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // errSilent is the error of a program that accepts a connection and sends nothing.
-var errSilent = errors.New("it does not answer")
+var errSilent = errors.New("it doesn't answer")
 
 // silentMember returns the finding for a member that does not answer, if the advice for an unknown address would be
 // wrong for it.
@@ -15,11 +15,11 @@ func silentMember(p *Peer) api.Finding {
 	known := p.Member || p.Failed
 	switch {
 	case known && p.Answer.What == NotAgent && errors.Is(p.Answer.Err, errSilent):
-		return finding(api.CauseStranger, "check whether the agent there is paused, or its host is overloaded",
-			"%s accepts connections, but does not answer", p)
+		return finding(api.CauseStranger, "check whether that agent is suspended or its host is overloaded",
+			"%s accepts connections, but doesn't answer", p)
 	case p.Pool && p.Answer.What == Refused:
-		return finding(api.CauseNotRunning, "the leader of the keepers starts it, possibly on another host; see: scagent keep",
-			"the member pool no longer listens at %s", p.At)
+		return finding(api.CauseNotRunning, "the keepers' leader restarts it, possibly on another host; check with: scagent keep",
+			`the keepers' member "pool" is no longer listening at %s`, p.At)
 	}
 	return api.Finding{}
 }

@@ -12,7 +12,7 @@ func TestSilentMemberGetsNoAdviceForStrangers(t *testing.T) {
 		peer        Peer
 		want, wrong string
 	}{
-		{"paused agent", Peer{Member: true, Answer: Answer{What: NotAgent, Err: errSilent}}, "paused", "another program"},
+		{"paused agent", Peer{Member: true, Answer: Answer{What: NotAgent, Err: errSilent}}, "suspended", "isn't scagent"},
 		{"ended member pool", Peer{Pool: true, Failed: true, Answer: Answer{What: Refused}}, "scagent keep", "scagent agent"},
 		{"member pool on a lost host", Peer{Pool: true, Failed: true, Answer: Answer{What: NoHost}}, "start that host", "force-leave"},
 	} {

@@ -24,11 +24,11 @@ func judgeStorage(all []schema.Storage) (list []api.Finding) {
 	}
 
 	if len(full) > 0 {
-		const remedy = "free space in its state directory, or remove results: scagent fetch ID, scagent forget ID"
+		const remedy = `free some space in its state directory, or remove results with "scagent fetch ID" or "scagent forget ID"`
 		list = append(list, finding(fitness.DiskFull, remedy, "the disk of %s is full, so jobs are refused or wait", strings.Join(full, " and of ")))
 	}
 	if len(unread) > 0 {
-		const remedy = "fetch or forget these jobs, hold such a schedule, or raise -retain-bytes"
+		const remedy = "fetch or forget these jobs, hold the schedule that creates them, or raise -retain-bytes"
 		list = append(list, finding(schema.CauseUnread, remedy, "%s", strings.Join(unread, "; ")))
 	}
 	return list
@@ -40,6 +40,6 @@ func describeUnread(s schema.Storage) string {
 		jobs = append(jobs, fmt.Sprintf("%s (%s)", tasks.Line(job.ID.Short()+" "+job.Name), humanize.IBytes(uint64(job.Bytes))))
 	}
 
-	return fmt.Sprintf("%s keeps %s of unread results, above its -retain-bytes of %s: %s",
+	return fmt.Sprintf("%s stores %s of results that haven't been downloaded, above its -retain-bytes of %s: %s",
 		tasks.Line(s.Host), humanize.IBytes(uint64(s.UnfetchedBytes)), humanize.IBytes(uint64(s.LimitBytes)), strings.Join(jobs, ", "))
 }
