@@ -104,7 +104,7 @@ func TestCutBackupIsNotAStateDirectory(t *testing.T) {
 		if err := Unpack(bytes.NewReader(archive.Bytes()[:size]), dir); err == nil {
 			t.Errorf("Unpack of %d bytes succeeded", size)
 		}
-		if _, err := home.Unlisted(dir); err == nil || !strings.Contains(err.Error(), "has not finished") {
+		if _, err := home.Unlisted(dir); err == nil || !strings.Contains(err.Error(), "is an incomplete backup") {
 			t.Errorf("Unlisted after %d bytes = %v, want a refusal", size, err)
 		}
 	}
@@ -115,7 +115,7 @@ func TestBadDestinationIsRefused(t *testing.T) {
 	for dir, want := range map[string]string{
 		state:                          "is inside",
 		filepath.Join(state, "a", "b"): "is inside",
-		filepath.Dir(state):            "is not empty",
+		filepath.Dir(state):            "isn't empty",
 	} {
 		if err := CheckDestination(dir, state); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("CheckDestination(%s) = %v, want %q", dir, err, want)

@@ -17,12 +17,12 @@ import (
 // CheckDestination returns an error unless dir is missing or empty, and outside the state directory.
 func CheckDestination(dir, stateDir string) error {
 	if isInside(dir, stateDir) {
-		return fmt.Errorf("%s is inside the state directory %s; name a directory outside it", dir, stateDir)
+		return fmt.Errorf("%s is inside the state directory %s; hint: choose a directory outside it", dir, stateDir)
 	}
 
 	entries, err := os.ReadDir(dir)
 	if len(entries) > 0 {
-		return fmt.Errorf("%s is not empty; name a new or empty directory", dir)
+		return fmt.Errorf("%s isn't empty; hint: choose a new or empty directory", dir)
 	}
 	return unlessMissing(err)
 }
@@ -65,7 +65,7 @@ func Unpack(archive io.Reader, dir string) error {
 	}
 
 	if err := unpackFiles(tar.NewReader(archive), root); err != nil {
-		return fmt.Errorf("the backup in %s is incomplete: %w; remove it and try again", dir, err)
+		return fmt.Errorf("the backup in %s is incomplete: %w; hint: remove it and try again", dir, err)
 	}
 
 	if err := root.Remove(home.IncompleteBackup); err != nil {
@@ -83,7 +83,7 @@ func unpackFiles(archive *tar.Reader, root *os.Root) error {
 			err = create(root, header.Name, archive)
 		}
 		if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
-			return errors.New("the agent has stopped sending, see its log")
+			return errors.New("the agent stopped sending data (see its log)")
 		}
 		if err != nil {
 			return err

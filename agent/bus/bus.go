@@ -53,9 +53,9 @@ func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 var (
 	ErrNoMatch  = message.ErrNoMatch
 	ErrClosed   = message.ErrClosed
-	ErrNoAnswer = errors.New("nothing there answers such requests")
-	ErrBusy     = errors.New("it answers too many requests already")
-	ErrGone     = errors.New("it is not in the pool any more")
+	ErrNoAnswer = errors.New("nothing on that host answers this request")
+	ErrBusy     = errors.New("it's already handling too many requests")
+	ErrGone     = errors.New("it's no longer in the pool")
 )
 
 // A node sends its events at a limited rate, so that a loop of events leaves room for gossip
@@ -162,7 +162,7 @@ func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
 // admit checks an event, and waits until this node may send it to a number of nodes.
 func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
 	if d.Len() > MaxDataBytes {
-		return fmt.Errorf("%w: %d bytes, at most %d; send a file with a task, or a name under which it can be fetched", ErrTooLarge, d.Len(), MaxDataBytes)
+		return fmt.Errorf("%w: %d bytes, and the limit is %d; hint: upload a file with a task instead, or send a name to fetch it by", ErrTooLarge, d.Len(), MaxDataBytes)
 	}
 	if err := CheckName(name); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
 			if b.ctx.Err() != nil {
 				return ErrClosed
 			}
-			return fmt.Errorf("events are sent faster than %d MB a second: %w", sendRate>>20, err)
+			return fmt.Errorf("events are being sent faster than the limit of %d MB a second: %w", sendRate>>20, err)
 		}
 	}
 	return nil

@@ -23,10 +23,10 @@ const (
 
 // errUnknown is the answer to a direct event if this node does not know the sender, or did not
 // receive the sender's earlier events to all.
-var errUnknown = errors.New("it does not know the sender, or has not received the sender's earlier events")
+var errUnknown = errors.New("it doesn't know the sender, or hasn't received the sender's earlier events")
 
 // errTwice is the answer to the repetition of a request that this node has already received.
-var errTwice = errors.New("the connection broke while it answered")
+var errTwice = errors.New("the connection broke while it was answering")
 
 // Handler answers other nodes, below Path. sender returns the id of the node that sent a
 // request, or "" if the connection does not authenticate the node.
@@ -44,10 +44,10 @@ func (b *Bus) serveLog(w http.ResponseWriter, r *http.Request) {
 	age, ageErr := strconv.ParseUint(cmp.Or(q.Get("age"), strconv.FormatInt(logAge.Milliseconds(), 10)), 10, 40)
 	switch {
 	case fromErr != nil || ageErr != nil:
-		http.Error(w, "want numbers", http.StatusBadRequest)
+		http.Error(w, "expected numbers", http.StatusBadRequest)
 		return
 	case q.Get("boot") != b.cfg.Self.Boot:
-		http.Error(w, "this node has restarted", http.StatusGone)
+		http.Error(w, "this agent has restarted", http.StatusGone)
 		return
 	}
 
@@ -86,7 +86,7 @@ const contentType = "application/octet-stream"
 func (b *Bus) serveEvent(w http.ResponseWriter, r *http.Request, sender string) {
 	fromBrowser := r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != ""
 	if r.Header.Get("Content-Type") != contentType || fromBrowser {
-		http.Error(w, "want "+contentType+", and not from a browser", http.StatusForbidden)
+		http.Error(w, "expected "+contentType+", and not from a browser", http.StatusForbidden)
 		return
 	}
 
@@ -154,7 +154,7 @@ func (b *Bus) receive(ctx context.Context, e *direct) (Data, error) {
 	d, err := b.answer(ctx, event)
 	switch {
 	case err == nil && d.Len() > MaxDataBytes:
-		err = &AnswerError{fmt.Sprintf("the reply has %d bytes; at most %d", d.Len(), MaxDataBytes)}
+		err = &AnswerError{fmt.Sprintf("the reply is too large: %d bytes, and the limit is %d", d.Len(), MaxDataBytes)}
 	case err != nil && !errors.Is(err, ErrNoAnswer) && !errors.Is(err, ErrBusy):
 		err = &AnswerError{err.Error()}
 	}
@@ -176,7 +176,7 @@ func (b *Bus) deliver(e *direct, event Event) error {
 		case s == nil || s.peer.Boot != e.boot:
 			return errUnknown
 		case s.direct.Old(e.number):
-			return errors.New("the event was under way for too long")
+			return errors.New("the event took too long to arrive")
 		case !s.direct.Seen(e.number):
 			s.direct.Add(e.number)
 		case e.request:
@@ -210,6 +210,6 @@ func (b *Bus) answer(ctx context.Context, e Event) (Data, error) {
 	case r := <-done:
 		return r.Data, r.Err
 	case <-ctx.Done():
-		return Data{}, fmt.Errorf("it did not answer in time: %w", context.Cause(ctx))
+		return Data{}, fmt.Errorf("it didn't answer in time: %w", context.Cause(ctx))
 	}
 }

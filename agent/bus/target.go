@@ -48,13 +48,13 @@ func Check(event string, to tasks.Target) error {
 
 	switch {
 	case slices.Contains(reserved, event):
-		return fmt.Errorf("%w: %q is reserved for the events of agents; choose another name", ErrBadName, event)
+		return fmt.Errorf("%w: %q is reserved for the agent's own events; hint: choose another name", ErrBadName, event)
 	case to.N != 0 || to.Prefer != "" || to.Force:
-		return fmt.Errorf("%w: n, prefer and force are for tasks; want on, all, where and except", tasks.ErrBadTarget)
+		return fmt.Errorf("%w: n, prefer and force apply only to tasks; hint: use on, all, where or except", tasks.ErrBadTarget)
 	case to.Trusted:
-		return fmt.Errorf("%w: trusted is for tasks; want on, all, where and except", tasks.ErrBadTarget)
+		return fmt.Errorf("%w: trusted applies only to tasks; hint: use on, all, where or except", tasks.ErrBadTarget)
 	case !to.All && len(to.On) == 0 && to.Where == "":
-		return fmt.Errorf("%w: it is empty; want tasks.All, On or Where", tasks.ErrBadTarget)
+		return fmt.Errorf("%w: it's empty; hint: use tasks.All, On or Where", tasks.ErrBadTarget)
 	}
 
 	if to.Where != "" {
@@ -95,7 +95,7 @@ func named(present []*membership.Member, names []string) (found []*membership.Me
 		case last == nil:
 			return nil, errNotInPool(present, name)
 		case len(ids) > 1:
-			return nil, fmt.Errorf("%w: several members have the name %q; use one of the ids %q", tasks.ErrBadTarget, name, ids)
+			return nil, fmt.Errorf("%w: several members are named %q; hint: use one of these IDs: %q", tasks.ErrBadTarget, name, ids)
 		case !slices.Contains(found, last):
 			found = append(found, last)
 		}
@@ -110,10 +110,10 @@ func named(present []*membership.Member, names []string) (found []*membership.Me
 func errNotInPool(present []*membership.Member, name string) error {
 	for _, m := range present {
 		if tasks.NameExcludes(name, m.Name) {
-			return fmt.Errorf("%w: %q is not in the pool; did you mean %s?", ErrNoMatch, name, m.Name)
+			return fmt.Errorf("%w: %q isn't in the pool; hint: did you mean %s?", ErrNoMatch, name, m.Name)
 		}
 	}
-	return fmt.Errorf("%w: %q is not in the pool; see scagent members", ErrNoMatch, name)
+	return fmt.Errorf("%w: %q isn't in the pool; hint: list its hosts with: scagent members", ErrNoMatch, name)
 }
 
 // matching returns the members that match an expression.

@@ -69,7 +69,7 @@ func Claim(o Options) (*Home, error) {
 		err = h.takeNumbered(&o)
 	}
 	if errors.Is(err, errNumber) {
-		return nil, fmt.Errorf("%d agents run under this user already; stop one, or see %s", maxN, dir)
+		return nil, fmt.Errorf("you already have %d agents running; note: their sockets are in %s; hint: stop one of them", maxN, dir)
 	}
 	if err != nil {
 		return nil, err
@@ -99,7 +99,7 @@ func (e *Env) CheckGroup(group string) (gid int, err error) {
 func (h *Home) takeNumbered(o *Options) error {
 	base := h.env.stateBase()
 	if base == "" {
-		return errors.New("HOME is not set, so there is no place for the agent's state; set HOME or give -state-dir")
+		return errors.New("HOME isn't set, so the agent has nowhere to store its state; hint: set HOME, or use -state-dir")
 	}
 
 	inUse := func(err error) bool {
@@ -175,10 +175,10 @@ func (h *Home) take(o *Options, stateDir string, n, last int) (err error) {
 
 	err = h.lockState()
 	if errors.Is(err, filelock.ErrLocked) {
-		return fmt.Errorf("the state directory %s %w by another agent; give this one its own with -state-dir", h.StateDir, err)
+		return fmt.Errorf("the state directory %s %w by another agent; hint: give this agent its own with -state-dir", h.StateDir, err)
 	}
 	if err != nil {
-		return fmt.Errorf("the state directory %s cannot be used (%w); make it writable for this user, or give another with -state-dir", h.StateDir, Cause(err))
+		return fmt.Errorf("can't use the state directory %s: %w; hint: make it writable for this user, or choose another with -state-dir", h.StateDir, Cause(err))
 	}
 
 	if err := h.takeOwnership(o); err != nil {
@@ -195,7 +195,7 @@ const IncompleteBackup = "backup-incomplete"
 
 func checkComplete(stateDir string) error {
 	if _, err := os.Lstat(filepath.Join(stateDir, IncompleteBackup)); err == nil {
-		return fmt.Errorf("%s is a backup that has not finished; use another one", stateDir)
+		return fmt.Errorf("%s is an incomplete backup; hint: use another backup", stateDir)
 	}
 	return nil
 }
@@ -278,7 +278,7 @@ func Unlisted(stateDir string) (*Home, error) {
 
 	h := &Home{StateDir: stateDir, env: OSEnv()}
 	if err := h.lockState(); err != nil {
-		return nil, fmt.Errorf("the state directory %s cannot be used: %w; give each agent its own, writable one", stateDir, Cause(err))
+		return nil, fmt.Errorf("can't use the state directory %s: %w; hint: give each agent its own writable directory", stateDir, Cause(err))
 	}
 	return h, nil
 }
@@ -288,7 +288,7 @@ func Unlisted(stateDir string) (*Home, error) {
 func Temporary(parent string) (*Home, error) {
 	dir, err := os.MkdirTemp(parent, "scagent-")
 	if err != nil {
-		return nil, fmt.Errorf("no place for a temporary state directory: %w; set TMPDIR to a writable directory", err)
+		return nil, fmt.Errorf("can't create a temporary state directory: %w; hint: set TMPDIR to a writable directory", err)
 	}
 
 	h := &Home{StateDir: dir, env: OSEnv()}

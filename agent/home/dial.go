@@ -14,8 +14,8 @@ import (
 const dialTimeout = 5 * time.Second
 
 var (
-	errOtherNetNS   = errors.New("the agent there is in another network namespace")
-	errUnknownNetNS = errors.New("the agent there has not announced its network namespace yet")
+	errOtherNetNS   = errors.New("that agent is in another network namespace")
+	errUnknownNetNS = errors.New("that agent hasn't announced its network namespace yet")
 )
 
 // Dialer connects to an agent that Find returned. The number of an agent that ends can pass to an

@@ -140,7 +140,7 @@ func (e *Env) stateBase() string {
 func claimDir(env *Env, shared bool) (string, error) {
 	dirs := env.runtimeDirs(env.UID)
 	if len(dirs) == 0 {
-		return "", errors.New("LOCALAPPDATA is not set, so there is no place for the agent's socket; set it")
+		return "", errors.New("LOCALAPPDATA isn't set, so the agent has nowhere to put its socket; hint: set LOCALAPPDATA")
 	}
 
 	dir := dirs[0]
@@ -193,7 +193,7 @@ func makeRuntimeDir(env *Env, dir string, shared bool) error {
 	return nil
 }
 
-func noPlace(err error) error { return fmt.Errorf("no place for the agent's socket: %w", err) }
+func noPlace(err error) error { return fmt.Errorf("can't create the agent's socket: %w", err) }
 
 // makeDirs creates a directory and its missing parents with exactly this mode. os.MkdirAll would
 // apply the umask. Each new directory is synced in its parent.
@@ -232,13 +232,13 @@ func checkDir(dir string, uid int) error {
 	owner, _, owned := FileOwner(fi)
 	switch perm := fi.Mode().Perm(); {
 	case !fi.IsDir():
-		return fmt.Errorf("%s is not a directory, so the agent's socket is not safe there; remove it", dir)
+		return fmt.Errorf("%s isn't a directory, so it's not a safe place for the socket; hint: remove it", dir)
 	case !owned: // this system has no owners
 		return nil
 	case owner != uid && uid != anyUser:
-		return fmt.Errorf("%s belongs to user %d, so the agent's socket is not safe there; remove it", dir, owner)
+		return fmt.Errorf("%s belongs to user %d, so it's not a safe place for the socket; hint: remove it", dir, owner)
 	case perm&0o022 != 0:
-		return fmt.Errorf("%s can be written by others (mode %o), so the agent's socket is not safe there; run: chmod go-w %s", dir, perm, tasks.QuoteWord(dir))
+		return fmt.Errorf("%s is writable by others (mode %o), so it's not a safe place for the socket; hint: fix that with: chmod go-w %s", dir, perm, tasks.QuoteWord(dir))
 	}
 	return nil
 }

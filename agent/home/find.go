@@ -23,7 +23,7 @@ type Agent struct {
 }
 
 // ErrNoAgent is the error when no agent runs on this host, as far as this user can see.
-var ErrNoAgent = errors.New("no agent answers")
+var ErrNoAgent = errors.New("no agent is running")
 
 // cannotUse returns the error when agents run on this host, but a client without an address may use none of
 // them.
@@ -36,7 +36,7 @@ func cannotUse(agents []Agent) error {
 			list[i] = fmt.Sprintf("unix://%s is still starting", a.Socket)
 		}
 	}
-	return fmt.Errorf("no agent runs in this network namespace, but %s; name one with -addr, wait until it has started, or start one here with `scagent agent`", strings.Join(list, ", "))
+	return fmt.Errorf("no agent is running in this network namespace; note: %s; hint: wait for a starting agent, choose one with -addr, or start one here with: scagent agent", strings.Join(list, ", "))
 }
 
 // NoAccessError is the error when this user may not open the socket of an agent.
@@ -47,9 +47,9 @@ type NoAccessError struct {
 
 func (e *NoAccessError) Error() string {
 	if e.Group == "" {
-		return fmt.Sprintf("the agent at unix://%s serves its owner alone; run this as that user, or restart the agent with -api-group GROUP, a group that you are in", e.Socket)
+		return fmt.Sprintf("the agent at unix://%s is restricted to its owner; hint: run this as that user, or restart the agent with -api-group and a group that you're in", e.Socket)
 	}
-	return fmt.Sprintf("the agent at unix://%s serves its owner and the group %q; join that group, or run this as a user who is in it", e.Socket, e.Group)
+	return fmt.Sprintf("the agent at unix://%s is restricted to its owner and the group %q; hint: join that group, or run this as one of its members", e.Socket, e.Group)
 }
 
 // Unwrap returns fs.ErrPermission.
@@ -105,7 +105,7 @@ func (e *Env) Find() (*Agent, error) {
 	for _, uid := range e.users() {
 		tried = append(tried, e.searchedDirs(uid)...)
 	}
-	return nil, fmt.Errorf("%w: there is none in %s; start one with `scagent agent`, or name another with -addr", ErrNoAgent, strings.Join(tried, " or "))
+	return nil, fmt.Errorf(`%w; note: looked in %s; hint: start one with "scagent agent", or choose another with -addr`, ErrNoAgent, strings.Join(tried, " or "))
 }
 
 // FindHTTP returns the agent that serves its API over TCP at one of the URLs, of which earlier

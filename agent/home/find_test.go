@@ -137,7 +137,7 @@ func TestFindAsAnotherUser(t *testing.T) {
 	}
 	h := up(t, e)
 	listener(t, h)
-	if got := find(); !strings.Contains(got, h.Socket+" serves its owner alone") {
+	if got := find(); !strings.Contains(got, h.Socket+" is restricted to its owner;") {
 		t.Errorf("with root's agent: %s", got)
 	}
 	h.Release()

@@ -123,10 +123,10 @@ func (h *Home) listen() (*net.UnixListener, error) {
 }
 
 // errNotGiven is the error when the system does not let the agent change the group of the socket.
-var errNotGiven = errors.New("the group of the socket cannot be set")
+var errNotGiven = errors.New("can't set the socket's group")
 
 func cannotGive(group string) error {
-	return fmt.Errorf("this user may not give the API's socket to the group %q; join the group, run the agent as root, or give another with -api-group", group)
+	return fmt.Errorf("this user can't assign the API socket to the group %q; hint: join the group, run the agent as root, or choose another group with -api-group", group)
 }
 
 // Access returns the mode of the socket, and the group that may open it besides its owner, as the

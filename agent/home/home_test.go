@@ -275,13 +275,13 @@ func TestClaimRejectsUnsafeDirectory(t *testing.T) {
 	}{
 		{"world writable", "chmod go-w", func(t *testing.T, dir string) { mkdir(t, dir, 0o777) }},
 		{"group writable", "chmod go-w", func(t *testing.T, dir string) { mkdir(t, dir, 0o770) }},
-		{"a symbolic link", "not a directory", func(t *testing.T, dir string) {
+		{"a symbolic link", "isn't a directory", func(t *testing.T, dir string) {
 			mkdir(t, dir+"-elsewhere", 0o700)
 			if err := os.Symlink(dir+"-elsewhere", dir); err != nil {
 				t.Fatal(err)
 			}
 		}},
-		{"a file", "not a directory", func(t *testing.T, dir string) {
+		{"a file", "isn't a directory", func(t *testing.T, dir string) {
 			if err := os.WriteFile(dir, nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -372,7 +372,7 @@ func TestSocketModeWithGroup(t *testing.T) {
 // Claim must reject such a group, before other nodes know of the agent.
 func TestClaimRejectsGroupOfOthers(t *testing.T) {
 	_, err := Claim(Options{Env: testEnv(t), Group: "4242"})
-	if err == nil || !strings.Contains(err.Error(), `may not give the API's socket to the group "4242"`) || !strings.Contains(err.Error(), "-api-group") {
+	if err == nil || !strings.Contains(err.Error(), `can't assign the API socket to the group "4242"`) || !strings.Contains(err.Error(), "-api-group") {
 		t.Errorf("Claim = %v; want what this user may not do, and -api-group", err)
 	}
 }
@@ -381,7 +381,7 @@ func TestClaimRejectsUnknownGroup(t *testing.T) {
 	e := rootEnv(t, testEnv(t))
 	// The last three would mean another group to chown(2), or in a smaller integer.
 	for _, group := range []string{"no such group", " ", "0x1", "1.5", "-1", "4294967295", "4294967296"} {
-		if _, err := Claim(Options{Env: e, Group: group}); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("no group %q", group)) || !strings.Contains(err.Error(), "-api-group") {
+		if _, err := Claim(Options{Env: e, Group: group}); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("group %q doesn't exist", group)) || !strings.Contains(err.Error(), "-api-group") {
 			t.Errorf("Claim for the group %q = %v; want that there is none, and -api-group", group, err)
 		}
 	}

@@ -241,7 +241,7 @@ func TestGroupOfMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := others.command(syscall.Credential{Uid: nobody, Gid: nobody}, claim, "HOME_TEST_GROUP=4242").Output()
-	if err == nil || !strings.Contains(string(out), `may not give the API's socket to the group "4242"`) || !strings.Contains(string(out), "-api-group") {
+	if err == nil || !strings.Contains(string(out), `can't assign the API socket to the group "4242"`) || !strings.Contains(string(out), "-api-group") {
 		t.Errorf("an agent whose user is not in the group: %v, %s; want what it may not do, and -api-group", err, out)
 	}
 	if got := others.agent(t, member, claim, "HOME_TEST_GROUP=4242"); got != "1" {
@@ -260,7 +260,7 @@ func TestGroupOfMember(t *testing.T) {
 		who        syscall.Credential
 	}{
 		{"in the group", "connected", syscall.Credential{Uid: 1000, Gid: 1000, Groups: []uint32{4242}}},
-		{"not in the group", `serves its owner and the group "4242"; join that group`, syscall.Credential{Uid: 1000, Gid: 1000}},
+		{"not in the group", `is restricted to its owner and the group "4242"; hint: join that group`, syscall.Credential{Uid: 1000, Gid: 1000}},
 	} {
 		if got := others.run(t, c.who, "HOME_TEST_DIAL="+socket); !strings.Contains(got, c.want) {
 			t.Errorf("a client %s: %s; want %q", c.name, got, c.want)

@@ -74,11 +74,11 @@ func (h *Home) Watch(ctx context.Context, tick func() <-chan time.Time, journal 
 	for wake.Wait(ctx, tick()) {
 		restored, err := h.Mend()
 		if restored {
-			logger.Info("agent: restored the socket and the files by which commands find this agent", "socket", h.Where())
+			logger.Info("agent: restored the socket and the files that commands use to find this agent", "socket", h.Where())
 		}
 
 		if err == nil && missing(journal) {
-			err = fmt.Errorf("%w: %s has no journal any more", ErrStateGone, h.StateDir)
+			err = fmt.Errorf("%w: the journal in %s is missing", ErrStateGone, h.StateDir)
 		}
 		if errors.Is(err, ErrStateGone) {
 			gone(err)
@@ -88,7 +88,7 @@ func (h *Home) Watch(ctx context.Context, tick func() <-chan time.Time, journal 
 		gone(nil)
 		text := fmt.Sprint(err)
 		if err != nil && text != logged {
-			logger.Warn("agent: commands cannot find this agent, because its socket cannot be restored",
+			logger.Warn("agent: can't restore the socket, so commands can't find this agent",
 				"socket", h.Where(), logs.Quoted("err", text))
 		}
 		logged = text

@@ -144,11 +144,11 @@ type queueError struct {
 }
 
 func (e *queueError) Error() string {
-	what := fmt.Sprintf("has %d queued %s of the cluster %q", e.n, tasks.Plural(e.n, "task", "tasks"), e.cluster)
+	what := fmt.Sprintf("contains %d queued %s for the cluster %q", e.n, tasks.Plural(e.n, "task", "tasks"), e.cluster)
 	if e.err != nil {
-		what = fmt.Sprintf("belongs to an agent of the cluster %q, and may have queued tasks (%v)", e.cluster, e.err)
+		what = fmt.Sprintf("belongs to the cluster %q, and may contain queued tasks (%v)", e.cluster, e.err)
 	}
-	return fmt.Sprintf("the state directory %s %s; an agent with -cluster %s can use it, and one of another cluster needs its own, see -state-dir", e.stateDir, what, tasks.QuoteWord(e.cluster))
+	return fmt.Sprintf("the state directory %s %s; hint: start the agent with -cluster %s, or give it another -state-dir", e.stateDir, what, tasks.QuoteWord(e.cluster))
 }
 
 // errForeign is the error for a free state directory of another program.

@@ -24,7 +24,7 @@ const maxSocketPath = len(unix.RawSockaddrUnix{}.Path) - 1
 
 func checkSocketPath(path string) error {
 	if n := len(path) + len(bindSuffix); n > maxSocketPath { // listen creates it under the longer path
-		return fmt.Errorf("the path of the agent's socket, %s, is %d bytes too long for a socket; set XDG_RUNTIME_DIR to a shorter one", path, n-maxSocketPath)
+		return fmt.Errorf("the agent's socket path %s is %d bytes too long; hint: set XDG_RUNTIME_DIR to a shorter path", path, n-maxSocketPath)
 	}
 	return nil
 }
@@ -86,7 +86,7 @@ func groupID(group string) (int, error) {
 	// 31 bits, because the largest number of 32 bits means "no change" to chown(2).
 	n, err := strconv.ParseUint(number, 10, 31)
 	if err != nil {
-		return 0, fmt.Errorf("there is no group %q; make it, or give another with -api-group", group)
+		return 0, fmt.Errorf("group %q doesn't exist; hint: create it, or choose another with -api-group", group)
 	}
 	return int(n), nil
 }

@@ -34,7 +34,7 @@ func listen(path string, _ int) (*net.UnixListener, error) {
 }
 
 func groupID(string) (int, error) {
-	return 0, errors.New("sockets have no group on Windows; leave -api-group out")
+	return 0, errors.New("-api-group isn't supported on Windows")
 }
 
 func socketGroup(string) string { return "" }

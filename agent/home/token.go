@@ -31,7 +31,7 @@ func (h *Home) Token() (token, path string, err error) {
 	rand.Read(b) // never fails
 	token = hex.EncodeToString(b)
 	if err := WriteFile(path, []byte(token+"\n"), 0o600); err != nil {
-		return "", "", fmt.Errorf("make the token of the API: %w", err)
+		return "", "", fmt.Errorf("create the API token: %w", err)
 	}
 	return token, path, nil
 }
@@ -43,13 +43,13 @@ func ReadToken(path string) (string, error) {
 		return "", err
 	}
 	if _, _, owned := FileOwner(fi); owned && fi.Mode().Perm()&0o077 != 0 {
-		return "", fmt.Errorf("other users can access the token in %s (mode %04o): remove the file and restart the agent, which makes another, or if nobody has read it run: chmod 600 %s",
+		return "", fmt.Errorf("other users can access the token in %s (mode %04o); hint: remove the file and restart the agent to get a new token; hint: or, if nobody has read it, run: chmod 600 %s",
 			path, fi.Mode().Perm(), tasks.QuoteWord(path))
 	}
 
 	token := strings.TrimSpace(string(b))
 	if len(token) != hex.EncodedLen(tokenBytes) || strings.Trim(token, "0123456789abcdef") != "" {
-		return "", fmt.Errorf("there is no token in %s; want 64 hexadecimal digits: remove the file and restart the agent, which makes another", path)
+		return "", fmt.Errorf("invalid token in %s: expected 64 hexadecimal digits; hint: remove the file and restart the agent to get a new token", path)
 	}
 	return token, nil
 }

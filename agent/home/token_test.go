@@ -62,12 +62,12 @@ func TestReadTokenErrors(t *testing.T) {
 		{"others can read it", "chmod 600", write(good+"\n", 0o644)},
 		{"the group can read it", "chmod 600", write(good+"\n", 0o640)},
 		{"others can write to it", "chmod 600", write(good+"\n", 0o602)},
-		{"empty", "no token", write("", 0o600)},
-		{"short", "no token", write(good[:63]+"\n", 0o600)},
-		{"long", "no token", write(good+"0\n", 0o600)},
-		{"two", "no token", write(good+"\n"+good+"\n", 0o600)},
-		{"binary", "no token", write(strings.Repeat("\x00", 64), 0o600)},
-		{"large", "no token", write(strings.Repeat("0", 16<<20), 0o600)},
+		{"empty", "invalid token", write("", 0o600)},
+		{"short", "invalid token", write(good[:63]+"\n", 0o600)},
+		{"long", "invalid token", write(good+"0\n", 0o600)},
+		{"two", "invalid token", write(good+"\n"+good+"\n", 0o600)},
+		{"binary", "invalid token", write(strings.Repeat("\x00", 64), 0o600)},
+		{"large", "invalid token", write(strings.Repeat("0", 16<<20), 0o600)},
 		{"a directory", "not a regular file", func(t *testing.T, path string) { mkdir(t, path, 0o700) }},
 		{"a FIFO", "not a regular file", func(t *testing.T, path string) {
 			if err := syscall.Mkfifo(path, 0o600); err != nil {

@@ -68,10 +68,10 @@ func TestFailedAnswerErrors(t *testing.T) {
 		{"no output", `a=exit 3`, "the hook failed: exit status 3"},
 		{"missing", `a=exec ./nope`, "the hook failed: exit status 127: "},
 		{"a signal", `a=kill -9 $$`, "the hook failed: killed by SIGKILL"},
-		{"a flood", `a=exec yes`, "the hook failed: the reply has more than 1048576 bytes"},
-		{"too large", `a=head -c 1048577 /dev/zero`, "the hook failed: the reply has more than 1048576 bytes"},
-		{"too large once quoted", `a=head -c 1048000 /dev/zero`, "the reply has more than 1048576 bytes once it is JSON"},
-		{"too slow", `a=exec sleep 300`, "the hook failed: it had not ended after"},
+		{"a flood", `a=exec yes`, "the hook failed: the reply is larger than 1048576 bytes"},
+		{"too large", `a=head -c 1048577 /dev/zero`, "the hook failed: the reply is larger than 1048576 bytes"},
+		{"too large once quoted", `a=head -c 1048000 /dev/zero`, "the reply is larger than 1048576 bytes when encoded as JSON"},
+		{"too slow", `a=exec sleep 300`, "the hook failed: timed out after"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := start(t, func(cfg *hook.Config) {
@@ -93,7 +93,7 @@ func TestAnswerEndsWithContext(t *testing.T) {
 	f := start(t, nil, `a=exec sleep `+m)
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, ok, err := f.Answer(ctx, request("a")); !ok || err == nil || !strings.Contains(err.Error(), "had not ended") {
+	if _, ok, err := f.Answer(ctx, request("a")); !ok || err == nil || !strings.Contains(err.Error(), "timed out after") {
 		t.Errorf("Answer = %v, %v, want that it took too long", ok, err)
 	}
 	ctx, cancel = context.WithCancel(t.Context())

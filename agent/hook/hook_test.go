@@ -26,14 +26,14 @@ func TestParse(t *testing.T) {
 
 func TestParseErrors(t *testing.T) {
 	for _, c := range []struct{ name, in, want string }{
-		{"empty", "", "there is no =; want NAME=COMMAND"},
-		{"no command", "a", "there is no =; want NAME=COMMAND"},
-		{"an empty command", "a=", "there is no command; want NAME=COMMAND"},
-		{"a blank command", "a= \t\n", "there is no command; want NAME=COMMAND"},
-		{"no name", "=x", "the name has 0 bytes"},
-		{"a bad name", "a b=x", "not the name of an event"},
-		{"a bad pattern", "a*=x", "* stands for a whole part"},
-		{"a NUL", "a=x\x00", "there is a NUL in the command"},
+		{"empty", "", "expected NAME=COMMAND"},
+		{"no command", "a", "expected NAME=COMMAND"},
+		{"an empty command", "a=", "the command is missing: expected NAME=COMMAND"},
+		{"a blank command", "a= \t\n", "the command is missing: expected NAME=COMMAND"},
+		{"no name", "=x", "it's 0 bytes long"},
+		{"a bad name", "a b=x", "invalid event name"},
+		{"a bad pattern", "a*=x", "use * for one whole part"},
+		{"a NUL", "a=x\x00", "the command can't contain a NUL byte"},
 	} {
 		h, err := hook.Parse(c.in)
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "\n") {

@@ -125,7 +125,7 @@ func New(cfg Config) (*Hooks, error) {
 		}
 	}
 	if cfg.Timeout <= 0 {
-		return nil, fmt.Errorf("hook: Timeout is %v; want above 0", cfg.Timeout)
+		return nil, fmt.Errorf("hook: invalid Timeout %v: expected a duration above 0", cfg.Timeout)
 	}
 
 	h := &Hooks{
@@ -212,7 +212,7 @@ type Hook struct {
 func Parse(s string) (Hook, error) {
 	name, command, ok := strings.Cut(s, "=")
 	if !ok {
-		return Hook{}, errors.New("there is no =; want NAME=COMMAND, such as workerAvailable=./script")
+		return Hook{}, errors.New("expected NAME=COMMAND, such as workerAvailable=./script")
 	}
 	h := Hook{bus.Pattern(name), command}
 	return h, h.Check()
@@ -226,9 +226,9 @@ func (h Hook) Check() error {
 
 	switch {
 	case strings.TrimSpace(h.Command) == "":
-		return errors.New("there is no command; want NAME=COMMAND, such as workerAvailable=./script")
+		return errors.New("the command is missing: expected NAME=COMMAND, such as workerAvailable=./script")
 	case strings.Contains(h.Command, "\x00"):
-		return errors.New("there is a NUL in the command, which a command line cannot have")
+		return errors.New("the command can't contain a NUL byte")
 	}
 	return nil
 }

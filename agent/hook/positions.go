@@ -104,7 +104,7 @@ func (p *positions) load() {
 	const fileBytes = maxPositions * positionBytes
 	b, _, err := home.ReadFile(p.path, fileBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		p.log.Warn("hook: cannot read the positions of the hooks, so they may run again for recent events", logs.Quoted("err", err))
+		p.log.Warn("hook: can't read which events were handled, so hooks may run again for recent events", logs.Quoted("err", err))
 	}
 
 	p.records = make([]position, maxPositions)
@@ -180,7 +180,7 @@ func (p *positions) indexLocked(key positionKey) int {
 func (p *positions) writeLocked(b []byte, offset int) {
 	err := writeAt(p.path, b, offset)
 	if err != nil && !p.isFailing {
-		p.log.Warn("hook: cannot record the positions of the hooks; they still run, but a restart may repeat recent events", logs.Quoted("err", err))
+		p.log.Warn("hook: can't record which events were handled, so hooks may run again for recent events after a restart", logs.Quoted("err", err))
 	}
 	p.isFailing = err != nil
 }

@@ -141,5 +141,5 @@ func TestHooksRunIfPositionsCannotBeWritten(t *testing.T) {
 
 	f := r.start(3, appendTo("out"))
 	r.await(f, "out", "e.1 e.2 e.3")
-	f.wantCount("cannot record the positions", 1)
+	f.wantCount("can't record which events were handled", 1)
 }

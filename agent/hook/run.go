@@ -67,14 +67,14 @@ func (r *runner) follow(events Source) {
 		e, err := events.Next(r.h.ctx)
 		if err != nil {
 			if r.h.ctx.Err() == nil && !errors.Is(err, api.ErrFeedClosed) {
-				r.h.cfg.log().Error("hook: no more events are read", "hook", r.name, "err", err)
+				r.h.cfg.log().Error("hook: stopped reading events", "hook", r.name, "err", err)
 			}
 			return
 		}
 
 		if e.Event == api.EventMissed {
 			r.h.missed.Add(max(e.Missed, 1))
-			r.warn(missed, "events came faster than the command runs, and the oldest were lost", "missed", e.Missed)
+			r.warn(missed, "events arrived faster than the command could handle them, so the oldest were dropped", "missed", e.Missed)
 		}
 
 		answeredHere := e.Request && r.h.answerer(e.Event) == r // Answer runs the command for it
@@ -139,7 +139,7 @@ func (r *runner) run(ctx context.Context, e *api.Event, origin feed.Origin, repl
 func (r *runner) execute(ctx context.Context, e *api.Event, origin feed.Origin, asked bool, stdout, stderr io.Writer) *failure {
 	in, err := json.Marshal(e)
 	if err != nil {
-		return &failure{notEncoded, "the event cannot be written as JSON: " + err.Error()}
+		return &failure{notEncoded, "can't encode the event as JSON: " + err.Error()}
 	}
 
 	mark := r.h.cfg.Mark + strconv.FormatUint(r.h.runs.Add(1), 10)
@@ -174,7 +174,7 @@ func (r *runner) execute(ctx context.Context, e *api.Event, origin feed.Origin, 
 	case ex.Stopped != 0 && (errors.Is(cause, context.Canceled) || errors.Is(cause, ErrClosed)):
 		return &failure{"", "it was cancelled"}
 	case ex.Stopped != 0:
-		return &failure{timedOut, fmt.Sprintf("it had not ended after %s and was stopped", limit.Round(time.Millisecond))}
+		return &failure{timedOut, fmt.Sprintf("timed out after %s", limit.Round(time.Millisecond))}
 	case ex.Signal != "":
 		return &failure{exited, "killed by " + ex.Signal}
 	case ex.Status != 0:
@@ -200,7 +200,7 @@ func (r *runner) ended(f *failure, out *output, first string) {
 		if f.reason == timedOut {
 			r.h.timedOut.Add(1)
 		}
-		warned = r.warn(f.reason, "the command failed; no further failure is logged until it succeeds",
+		warned = r.warn(f.reason, "the command failed (further failures aren't logged until it succeeds)",
 			event, logs.Quoted("err", f.text), logs.Quoted("stderr", first))
 	}
 
@@ -214,7 +214,7 @@ func (r *runner) ended(f *failure, out *output, first string) {
 		r.mu.Unlock()
 	}
 	if flood {
-		r.warn(flooded, "the command writes too much for the log; this is not repeated until it writes less",
+		r.warn(flooded, "the command writes too much output to log (not reported again until it writes less)",
 			event, "dropped_bytes", out.dropped, "dropped_lines", out.lines)
 	}
 }
@@ -236,7 +236,7 @@ func (r *runner) warn(why reason, text string, fields ...any) bool {
 // MaxReplyBytes is the largest reply.
 const MaxReplyBytes = 1 << 20
 
-var errTooLarge = fmt.Errorf("the reply has more than %d bytes", MaxReplyBytes)
+var errTooLarge = fmt.Errorf("the reply is larger than %d bytes", MaxReplyBytes)
 
 // Answer answers a request with the first hook whose pattern matches, or returns false if no
 // pattern does. The reply is the standard output of the command: as JSON if it is valid JSON,
@@ -288,7 +288,7 @@ func replyData(b []byte) (bus.Data, error) {
 
 	quoted, err := json.Marshal(text)
 	if err == nil && len(quoted) > MaxReplyBytes {
-		err = fmt.Errorf("%w once it is JSON", errTooLarge)
+		err = fmt.Errorf("%w when encoded as JSON", errTooLarge)
 	}
 	if err != nil {
 		return bus.Data{}, err

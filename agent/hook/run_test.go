@@ -167,7 +167,7 @@ func TestHangingCommandIsStoppedWithOneWarning(t *testing.T) {
 		t.Errorf("%d processes are left", n)
 	}
 	f.wantCount("[WARN] hook: the command failed", 1)
-	f.wantCount("it had not ended after", 1)
+	f.wantCount("timed out after", 1)
 	if n := f.count(`text="up"`); n > 1 { // 0 on a busy machine, if the command had not got so far
 		t.Errorf("output was logged %d times, want at most once: after a warning it is not", n)
 	}
@@ -229,7 +229,7 @@ func TestEachReasonForFailureIsLogged(t *testing.T) {
 	f.await("three failures", func() bool { return f.Stats().Failed == 3 })
 	f.wantCount("[WARN]", 2)
 	f.wantCount(`err="exit status 7" stderr="why"`, 1)
-	f.wantCount("cannot be written as JSON", 1)
+	f.wantCount("can't encode the event as JSON", 1)
 }
 
 func TestStartErrorIsLogged(t *testing.T) {
@@ -354,7 +354,7 @@ func TestLostEventsAreCountedAndLogged(t *testing.T) {
 	if n := f.Stats().Missed; n != 16 {
 		t.Errorf("%d events were missed, want 7 and one of which the number is not known, for each of two hooks", n)
 	}
-	f.wantCount(`[WARN] hook: events came faster than the command runs, and the oldest were lost: hook="a=true" missed=7`, 1)
+	f.wantCount(`[WARN] hook: events arrived faster than the command could handle them, so the oldest were dropped: hook="a=true" missed=7`, 1)
 	f.wantCount(`text="missed"`, 2) // also an event for hooks whose pattern matches it
 }
 
@@ -364,7 +364,7 @@ func TestEncodingErrorIsLoggedOnce(t *testing.T) {
 	f.emit(bad)
 	f.emit(bad)
 	f.await("two failures", func() bool { return f.Stats().Failed == 2 })
-	f.wantCount("cannot be written as JSON", 1)
+	f.wantCount("can't encode the event as JSON", 1)
 	if f.exists("ran") {
 		t.Error("the command ran without its event")
 	}
@@ -409,9 +409,9 @@ func TestNewErrors(t *testing.T) {
 		change func(*hook.Config)
 		want   string
 	}{
-		{"a bad pattern", func(c *hook.Config) { c.Hooks = []hook.Hook{{Pattern: "a*", Command: "x"}} }, `hook: "a*=x": not the name of an event`},
-		{"no command", func(c *hook.Config) { c.Hooks = []hook.Hook{{Pattern: "a"}} }, "there is no command"},
-		{"no timeout", func(c *hook.Config) { c.Timeout = 0 }, "Timeout is 0s; want above 0"},
+		{"a bad pattern", func(c *hook.Config) { c.Hooks = []hook.Hook{{Pattern: "a*", Command: "x"}} }, `hook: "a*=x": invalid event name`},
+		{"no command", func(c *hook.Config) { c.Hooks = []hook.Hook{{Pattern: "a"}} }, "the command is missing"},
+		{"no timeout", func(c *hook.Config) { c.Timeout = 0 }, "invalid Timeout 0s: expected a duration above 0"},
 	} {
 		cfg := hook.DefaultConfig()
 		cfg.Subscribe, cfg.Mark, cfg.Logger = func(bus.Pattern) hook.Source { return make(queue) }, "X=", good.logger()
@@ -426,5 +426,5 @@ func TestSourceErrorIsLogged(t *testing.T) {
 	f := start(t, func(cfg *hook.Config) {
 		cfg.Subscribe = func(bus.Pattern) hook.Source { return broken{} }
 	}, `a=true`)
-	f.awaitLog(`[ERR] hook: no more events are read: hook="a=true" err="broken"`, 1)
+	f.awaitLog(`[ERR] hook: stopped reading events: hook="a=true" err="broken"`, 1)
 }

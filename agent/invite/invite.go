@@ -62,7 +62,7 @@ func Parse(text string) (*Code, error) {
 	checksumMatches := secret.Checksum([]byte(body[:end]+at)) == body[end:]
 	isComplete := ok && err == nil && len(rest) > keyBytes
 	if !isComplete || !checksumMatches {
-		return nil, errors.New("the invitation is cut off or has a typing error; copy the whole line of scagent invite again")
+		return nil, errors.New(`the invitation is incomplete or contains a typo; hint: copy the whole command that "scagent invite" printed`)
 	}
 
 	return &Code{

@@ -43,10 +43,10 @@ func (c *Code) Join(name, file string, dial Dial) (pool string, err error) {
 	// Both files are written first, so that a host that cannot store the secret does not use up the invitation.
 	guestKey, err := c.guestKey(file + guestSuffix)
 	if err != nil {
-		return "", fmt.Errorf("the secret could not be stored: %w", err)
+		return "", fmt.Errorf("can't store the secret: %w", err)
 	}
 	if err := home.RewriteFile(file+seedsSuffix, []byte(strings.Join(c.Addrs, "\n")+"\n"), 0o600); err != nil {
-		return "", fmt.Errorf("the secret could not be stored: %w", err)
+		return "", fmt.Errorf("can't store the secret: %w", err)
 	}
 
 	chain, pool, err := c.redeem(name, guestKey, dial)
@@ -87,7 +87,7 @@ func (c *Code) redeem(name, guestKey string, dial Dial) (chain secret.Chain, poo
 		"id":        {hashGuestKey(guestKey)}, // for nodes that ignore guest_key
 	}
 
-	err = fmt.Errorf("the inviting host does not answer at %s; invite from a host that this one can reach, or open its port for TCP", strings.Join(c.Addrs, " or "))
+	err = fmt.Errorf("can't reach the inviting host at %s; hint: open its TCP port, or invite from a host that this one can reach", strings.Join(c.Addrs, " or "))
 	for _, at := range c.Addrs {
 		res, failed := client.PostForm("https://"+at+Path, form)
 		if failed == nil {
@@ -95,7 +95,7 @@ func (c *Code) redeem(name, guestKey string, dial Dial) (chain secret.Chain, poo
 			return chain, res.Header.Get(NameHeader), err
 		}
 		if errors.Is(failed, errOtherKey) {
-			err = fmt.Errorf("the machine at %s does not have the key of the inviting host, so it may be between the two; it got nothing from this one", at)
+			err = fmt.Errorf("the host at %s doesn't have the inviting host's key, so it may be intercepting the connection; note: nothing was sent to it", at)
 		}
 	}
 	return nil, "", err
@@ -107,7 +107,7 @@ func (c *Code) readAnswer(res *http.Response) (secret.Chain, error) {
 
 	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
 	if err != nil {
-		return nil, fmt.Errorf("the answer of the inviting host broke off (%w); run the line again", err)
+		return nil, fmt.Errorf("lost the connection to the inviting host (%w); hint: run the command again", err)
 	}
 	if res.StatusCode != http.StatusOK {
 		return nil, errors.New(strings.TrimSpace(string(answer)))
@@ -118,7 +118,7 @@ func (c *Code) readAnswer(res *http.Response) (secret.Chain, error) {
 		return nil, err
 	}
 	if sent := chain.Current(); !c.Grants(sent) {
-		return nil, fmt.Errorf("the invitation is for %s, but the inviting host has sent %s; invite again: scagent invite", Rights(c.Worker), Rights(!sent.Full()))
+		return nil, fmt.Errorf("the invitation is for %s, but the inviting host sent %s; hint: run \"scagent invite\" again on the inviting host", Rights(c.Worker), Rights(!sent.Full()))
 	}
 	return chain, nil
 }
@@ -131,7 +131,7 @@ func Rights(worker bool) string {
 	if worker {
 		return "a worker token"
 	}
-	return "the whole secret"
+	return "the full secret"
 }
 
 // checkKey replaces the standard verification of TLS: it accepts only the key of the inviting node.

@@ -11,7 +11,7 @@ import (
 // joinAgain is Join for a host that has a secret file. It changes nothing, and succeeds if this invitation has
 // written the file and the inviting node still accepts its secret.
 func (c *Code) joinAgain(name, file string, dial Dial) (pool string, err error) {
-	exists := fmt.Errorf("there is a secret in %s already; if it is of no use, move it away", file)
+	exists := fmt.Errorf("this host already has a secret in %s; hint: if you no longer need it, move the file away and try again", file)
 
 	guest, _ := os.ReadFile(file + guestSuffix) // missing without an earlier attempt
 	id, guestKey, _ := strings.Cut(strings.TrimSpace(string(guest)), " ")
@@ -28,7 +28,7 @@ func (c *Code) joinAgain(name, file string, dial Dial) (pool string, err error) 
 	// The same guest key does not count as a further use.
 	chain, pool, err := c.redeem(name, guestKey, dial)
 	if err != nil {
-		return "", fmt.Errorf("this host has joined with the code before, and has a secret in %s, but the inviting host does not confirm it: %w", file, err)
+		return "", fmt.Errorf("this host already joined with this invitation (its secret is in %s), but the inviting host didn't confirm it: %w", file, err)
 	}
 	if !chain.Has(stored.Current()) || !c.Grants(stored.Current()) {
 		return "", exists

@@ -61,11 +61,11 @@ func (i *Invitation) check(chain secret.Chain) error {
 	now := time.Now()
 	switch {
 	case i.Withdrawn:
-		return errors.New("the invitation was withdrawn; invite again: scagent invite")
+		return errors.New(`the invitation was withdrawn; hint: run "scagent invite" again on the inviting host`)
 	case !now.Before(i.Until):
-		return fmt.Errorf("the invitation has expired at %s; invite again: scagent invite", i.Until.Format(time.DateTime))
+		return fmt.Errorf(`the invitation expired at %s; hint: run "scagent invite" again on the inviting host`, i.Until.Format(time.DateTime))
 	case !now.Before(i.End(chain)):
-		return errors.New("the invitation has ended, because the secret of the pool was replaced; invite again: scagent invite")
+		return errors.New(`the invitation is no longer valid, because the pool's secret was replaced; hint: run "scagent invite" again on the inviting host`)
 	}
 	return nil
 }
@@ -144,14 +144,14 @@ func (l *List) Admit(r Request, chain secret.Chain) (secret.Chain, error) {
 		return nil, err
 	}
 	if !i.Worker && !chain.Current().Full() {
-		return nil, errors.New("the invitation is for the whole secret, but the inviting host has only a worker token now; invite from another host")
+		return nil, errors.New("the invitation is for the full secret, but the inviting host now has only a worker token; hint: invite from another host")
 	}
 
 	guest := r.guest()
 	asksAgain := guest != "" && slices.Contains(i.Guests, guest)
 	if !asksAgain {
 		if len(i.Guests) >= i.Uses {
-			return nil, errors.New("another host has used the invitation; invite again: scagent invite, with -uses N for several hosts")
+			return nil, errors.New(`another host has already used the invitation; hint: run "scagent invite" again on the inviting host, with -uses N for several hosts`)
 		}
 		i.Guests = append(i.Guests, guest)
 		i.Hosts = append(i.Hosts, fmt.Sprintf("%.64s (%s)", r.Name, r.Source))
@@ -170,14 +170,14 @@ func (l *List) find(r Request) (*Invitation, error) {
 		l.wrong = map[string]int{}
 	}
 	if l.wrong[r.Source] >= maxWrong {
-		return nil, errors.New("too many wrong invitations came from this address; try again in a minute")
+		return nil, errors.New("too many invalid invitations came from this address; hint: try again in a minute")
 	}
 
 	hash := sha256.Sum256(r.Key)
 	n := slices.IndexFunc(l.Invitations, func(i Invitation) bool { return i.Hash == hash })
 	if n < 0 {
 		l.wrong[r.Source]++
-		return nil, errors.New("the invitation is not known here, or was made more than a day ago; invite again: scagent invite")
+		return nil, errors.New(`the invitation is unknown or more than a day old; hint: run "scagent invite" again on the inviting host`)
 	}
 	return &l.Invitations[n], nil
 }

@@ -51,7 +51,7 @@ func (n *inviter) want(t *testing.T, r Request, why string) {
 }
 
 func TestOnlyTheSameGuestMayAskAgain(t *testing.T) {
-	const used = "another host has used"
+	const used = "another host has already used"
 	node := testCode().Node
 	withKey := Request{GuestKey: "a", Name: "pi", Source: "10.0.0.2"}
 	olderAgent := Request{ID: node, Name: "pi", Source: "10.0.0.2"}
@@ -126,7 +126,7 @@ func TestWrongKeysAreLimitedBySource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newInviter(time.Hour, 2)
 		for range maxWrong {
-			n.want(t, Request{Key: []byte("guess"), Source: "10.0.0.3"}, "not known")
+			n.want(t, Request{Key: []byte("guess"), Source: "10.0.0.3"}, "is unknown")
 		}
 		n.want(t, Request{Source: "10.0.0.3"}, "too many")
 		n.want(t, Request{Source: "10.0.0.2"}, "")

@@ -126,7 +126,7 @@ func chooseAddr(bound netip.Addr, name string, interfaces []iface, routes []rout
 					up = append(up, i.name)
 				}
 			}
-			return netip.Addr{}, fmt.Errorf("interface %q is not up or does not exist; up are: %s", name, strings.Join(up, ", "))
+			return netip.Addr{}, fmt.Errorf("interface %q is down or doesn't exist; note: these interfaces are up: %s", name, strings.Join(up, ", "))
 		}
 		routes = nil
 		want = netip.Addr.IsGlobalUnicast
@@ -161,10 +161,10 @@ func chooseAddr(bound netip.Addr, name string, interfaces []iface, routes []rout
 		return a, nil
 	}
 	if name != "" {
-		return netip.Addr{}, fmt.Errorf("interface %q has no address of the family that the agent is bound to; "+
-			"choose another interface with -iface, or include IPv6 with -bind [::]", name)
+		return netip.Addr{}, fmt.Errorf("interface %q has no address in the IP family that the agent is bound to; "+
+			"hint: choose another interface with -iface, or include IPv6 with -bind [::]", name)
 	}
-	return netip.Addr{}, errors.New("no address to announce: no interface is up, not even loopback; write one with -advertise")
+	return netip.Addr{}, errors.New("no address to announce: no interface is up, not even loopback; hint: set one with -advertise")
 }
 
 // firstAddr returns the first address that satisfies want.

@@ -67,15 +67,15 @@ func TestChooseAddr(t *testing.T) {
 		{"no private address", "0.0.0.0", "", []iface{lo, docker, only6, zero}, nil, "169.254.3.4"},
 		{"private IPv6", "::", "", []iface{lo, docker, only6, zero}, nil, "fd00::3"},
 		{"nothing but loopback", "0.0.0.0", "", []iface{docker, lo}, nil, "127.0.0.1"},
-		{"only a virtual interface", "0.0.0.0", "", []iface{docker}, nil, "write one with -advertise"},
+		{"only a virtual interface", "0.0.0.0", "", []iface{docker}, nil, "set one with -advertise"},
 		{"interface named", "0.0.0.0", "eth1", []iface{lo, eth0, eth1}, []route{{iface: "eth0"}}, "10.1.0.7"},
 		{"VPN named", "0.0.0.0", "wg0", []iface{lo, eth0, wg}, []route{{iface: "eth0"}}, "10.8.0.2"},
 		{"loopback named", "0.0.0.0", "lo", []iface{lo, eth0}, nil, "127.0.0.1"},
 		{"IPv6 interface named", "::", "eth3", []iface{lo, only6}, nil, "fd00::3"},
-		{"IPv6 interface named for IPv4", "0.0.0.0", "eth3", []iface{lo, only6}, nil, "no address of the family"},
-		{"interface without address named", "::", "eth5", []iface{lo, empty}, nil, "no address of the family"},
+		{"IPv6 interface named for IPv4", "0.0.0.0", "eth3", []iface{lo, only6}, nil, "no address in the IP family"},
+		{"interface without address named", "::", "eth5", []iface{lo, empty}, nil, "no address in the IP family"},
 		{"unknown interface named", "0.0.0.0", "eth9", []iface{lo, eth0}, nil,
-			`interface "eth9" is not up or does not exist; up are: lo, eth0`},
+			`interface "eth9" is down or doesn't exist; note: these interfaces are up: lo, eth0`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := chooseAddr(netip.MustParseAddr(c.bound), c.iface, c.interfaces, c.routes)

@@ -21,7 +21,7 @@ func ParseBind(s string) (bind netip.AddrPort, hasPort bool, err error) {
 		hasPort = true
 		n, err := strconv.ParseUint(s[i+1:], 10, 16)
 		if err != nil {
-			return bind, false, fmt.Errorf("bind address %q: port %q is not a number from 0 to 65535", s, s[i+1:])
+			return bind, false, fmt.Errorf("bind address %q has an invalid port %q: expected 0 to 65535", s, s[i+1:])
 		}
 		number = uint16(n)
 	}
@@ -29,21 +29,21 @@ func ParseBind(s string) (bind netip.AddrPort, hasPort bool, err error) {
 	if inner, ok := strings.CutPrefix(host, "["); ok {
 		host, ok = strings.CutSuffix(inner, "]")
 		if !ok || !strings.Contains(host, ":") {
-			return bind, false, fmt.Errorf("bind address %q: brackets belong around an IPv6 address, as in [::]:%d", s, DefaultNumber)
+			return bind, false, fmt.Errorf("bind address %q: use brackets only around an IPv6 address, as in [::]:%d", s, DefaultNumber)
 		}
 	}
 
 	addr := netip.IPv6Unspecified()
 	if host != "" {
 		if addr, err = netip.ParseAddr(host); err != nil {
-			return bind, false, fmt.Errorf("bind address %q: %q is not an IP address; want an IP address of this host, "+
+			return bind, false, fmt.Errorf("bind address %q: %q isn't an IP address; hint: use one of this host's addresses, "+
 				"or 0.0.0.0 or [::] for all of them, optionally with :PORT", s, host)
 		}
 	}
 
 	addr = addr.Unmap()
 	if addr.IsMulticast() || addr == netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
-		return bind, false, fmt.Errorf("bind address %q is a multicast or broadcast address; want an IP address of this host", s)
+		return bind, false, fmt.Errorf("bind address %q is a multicast or broadcast address; hint: use one of this host's IP addresses", s)
 	}
 	return netip.AddrPortFrom(addr, number), hasPort, nil
 }
@@ -72,11 +72,11 @@ func explain(bind netip.AddrPort, err error) error {
 
 	switch {
 	case isTaken(err):
-		return &bindError{what + " is taken by another program; choose another port with -bind, or leave the port out", err}
+		return &bindError{what + " is already in use; hint: choose another port with -bind, or leave the port out", err}
 	case isNotOurs(err):
-		return &bindError{what + " is not this host's; choose one of its own with -bind, or 0.0.0.0 for all", err}
+		return &bindError{what + " doesn't belong to this host; hint: give -bind one of this host's addresses, or 0.0.0.0 for all", err}
 	case isDenied(err):
-		return &bindError{what + " may not be used by this user; choose a port above 1023 with -bind", err}
+		return &bindError{what + " isn't permitted for this user; hint: choose a port above 1023 with -bind", err}
 	}
 	return fmt.Errorf("listen on %s: %w", bind, err)
 }

@@ -234,7 +234,7 @@ func TestSecondAgentGetsAnotherPort(t *testing.T) {
 			t.Errorf("two agents are at %s and %s; want the first at the default port", first.Addr(), second.Addr())
 		}
 		_, err := port.Open(t.Context(), port.Config{Bind: ipA, Strict: true, Network: n.Host(ipA)})
-		if err == nil || !strings.Contains(err.Error(), "taken by another program") {
+		if err == nil || !strings.Contains(err.Error(), "is already in use") {
 			t.Errorf("a third that is strict = %v, want that the port is taken", err)
 		}
 	})

@@ -72,7 +72,7 @@ func (n *Neighbours) Check(a netip.Addr) error {
 }
 
 func notOnNetwork(a netip.Addr) error {
-	return fmt.Errorf("%s is on another subnet or a public network; to allow it, give all hosts one secret (scagent secret new), or use -insecure", a)
+	return fmt.Errorf(`%s is on another subnet or a public network; hint: to allow it, give all hosts the same secret (see "scagent secret new"), or use -insecure`, a)
 }
 
 // CheckOwn returns an error if neighbours cannot reach this host under its own address a, which

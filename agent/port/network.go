@@ -47,7 +47,7 @@ type machine struct{}
 func (machine) Listen(ctx context.Context, addr string) (net.Listener, net.PacketConn, error) {
 	ap, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return nil, nil, fmt.Errorf("listen on %q: want ip:port", addr)
+		return nil, nil, fmt.Errorf("listen on %q: expected IP:PORT", addr)
 	}
 
 	for try := 1; ; try++ {

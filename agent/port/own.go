@@ -40,7 +40,7 @@ func (c *Config) adopt(tcp net.Listener, packets net.PacketConn) error {
 	tcpAddr := addrPortOf(tcp.Addr())
 	udpAddr := addrPortOf(packets.LocalAddr())
 	if udpAddr.IsValid() && udpAddr.Port() != tcpAddr.Port() {
-		return fmt.Errorf("Config.Network has opened TCP port %d and UDP port %d; open UDP at the address of the listener",
+		return fmt.Errorf("Config.Network opened TCP port %d but UDP port %d; hint: open the UDP socket at the listener's address",
 			tcpAddr.Port(), udpAddr.Port())
 	}
 
@@ -48,7 +48,7 @@ func (c *Config) adopt(tcp net.Listener, packets net.PacketConn) error {
 	if !ok {
 		// Beside a listener of the system, this is a wrapper and not a network in memory.
 		if _, isOfSystem := tcp.(syscall.Conn); isOfSystem && !c.hasSecret() {
-			c.log().Warn("port: the UDP socket of Config.Network has no method SyscallConn, so nodes without a secret may drop its packets; " +
+			c.log().Warn("port: the UDP socket of Config.Network has no SyscallConn method, so hosts without a secret may drop its packets; " +
 				"add the method, or use a secret")
 		}
 		return nil
@@ -90,7 +90,7 @@ func (p *Port) checkDialed(c net.Conn) {
 	}
 
 	p.lowHops.Do(func() {
-		p.config.log().Warn("port: Config.Network dials with a TTL below 255, so nodes without a secret may refuse its connections; "+
+		p.config.log().Warn("port: Config.Network dials with a TTL below 255, so hosts without a secret may refuse its connections; "+
 			"dial with the Network of DefaultConfig, or use a secret", "ttl", hops)
 	})
 }

@@ -86,7 +86,7 @@ func TestOwnSocketsThatCannotWorkAreRejected(t *testing.T) {
 		network *ownNetwork
 		want    string
 	}{
-		"two ports": {&ownNetwork{udpAddr: "127.0.0.1:0"}, "open UDP at the address of the listener"},
+		"two ports": {&ownNetwork{udpAddr: "127.0.0.1:0"}, "open the UDP socket at the listener's address"},
 		"no UDP":    {&ownNetwork{wrap: closeUDP}, "both a TCP listener and a UDP socket"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -120,7 +120,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 		free := netip.AddrPortFrom(bind.Addr(), 0)
 		tcp, packets, err = config.openSockets(ctx, free.String())
 		if err == nil {
-			config.log().Info("port: taken, another is used", "taken", bind, "used", tcp.Addr())
+			config.log().Info("port: already in use, using another one", "taken", bind, "used", tcp.Addr())
 		}
 	}
 	if err != nil {
@@ -163,7 +163,7 @@ func (c *Config) listen(ctx context.Context, bind netip.AddrPort) (net.Listener,
 			return tcp, packets, err
 		}
 
-		c.log().Warn("port: taken by a connection of another program; trying again", "addr", bind, "until", until.Format(time.TimeOnly))
+		c.log().Warn("port: in use by another program's connection, trying again", "addr", bind, "until", until.Format(time.TimeOnly))
 		select {
 		case <-time.After(5 * time.Second):
 		case <-ctx.Done():

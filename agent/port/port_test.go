@@ -87,8 +87,8 @@ func TestOpenChecksConfig(t *testing.T) {
 		config port.Config
 		want   string
 	}{
-		{port.Config{Bind: "nonsense"}, `bind address "nonsense": "nonsense" is not an IP address; ` +
-			"want an IP address of this host, or 0.0.0.0 or [::] for all of them, optionally with :PORT"},
+		{port.Config{Bind: "nonsense"}, `bind address "nonsense": "nonsense" isn't an IP address; ` +
+			"hint: use one of this host's addresses, or 0.0.0.0 or [::] for all of them, optionally with :PORT"},
 	} {
 		if p, err := port.Open(t.Context(), c.config); err == nil || err.Error() != c.want {
 			t.Errorf("Open(%+v) = %v, %v; want %q", c.config, p, err, c.want)
@@ -105,13 +105,13 @@ func TestOpenWithTakenPort(t *testing.T) {
 	if second.Addr() == first.Addr() || second.Addr().Port() == 0 {
 		t.Errorf("second Open on %s is at %s, want another port", taken, second.Addr())
 	}
-	want := "[INFO] port: taken, another is used: taken=" + taken + " used=" + second.Addr().String() + "\n"
+	want := "[INFO] port: already in use, using another one: taken=" + taken + " used=" + second.Addr().String() + "\n"
 	if lines.String() != want {
 		t.Errorf("log = %q, want %q", lines.String(), want)
 	}
 
 	_, err := port.Open(t.Context(), port.Config{Bind: taken, Strict: true})
-	want = "address " + taken + " is taken by another program; choose another port with -bind, or leave the port out"
+	want = "address " + taken + " is already in use; hint: choose another port with -bind, or leave the port out"
 	if err == nil || err.Error() != want || !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("strict Open on %s = %v, want %q", taken, err, want)
 	}
@@ -119,7 +119,7 @@ func TestOpenWithTakenPort(t *testing.T) {
 
 func TestOpenRejectsAddressOfAnotherHost(t *testing.T) {
 	_, err := port.Open(t.Context(), port.Config{Bind: "192.0.2.222:0"})
-	if err == nil || !strings.HasPrefix(err.Error(), "address 192.0.2.222:0 is not this host's; ") {
+	if err == nil || !strings.HasPrefix(err.Error(), "address 192.0.2.222:0 doesn't belong to this host; ") {
 		t.Errorf("Open = %v, want it to say that the address is not this host's", err)
 	}
 }

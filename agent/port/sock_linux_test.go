@@ -185,7 +185,7 @@ func TestOpenWithTakenUDPPort(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			taken := c.bind + numberOf(udpAlone(t, c.taken, c.shared))
 			_, err := port.Open(t.Context(), port.Config{Bind: taken, Strict: true})
-			if err == nil || !strings.HasPrefix(err.Error(), "UDP address "+taken+" is taken by another program; ") {
+			if err == nil || !strings.HasPrefix(err.Error(), "UDP address "+taken+" is already in use; ") {
 				t.Errorf("strict Open(%s) = %v, want that UDP of it is taken", taken, err)
 			}
 			p := open(t, port.Config{Bind: taken})

@@ -77,7 +77,7 @@ func (p *Port) accept(tcp net.Listener) {
 		// trying again at once would only use CPU time.
 		p.counts.acceptErrors.Add(1)
 		if pause == 0 {
-			p.config.log().Warn("port: cannot accept, trying again", "err", err)
+			p.config.log().Warn("port: can't accept connections, trying again", "err", err)
 		}
 
 		pause = pauses.Next(pause)
@@ -200,7 +200,7 @@ func (p *Port) refuse(c net.Conn, reason Reason) {
 	drop(c)
 	if reason.isLimit() {
 		p.refusals.Do(func() {
-			p.config.log().Warn("port: too many connections, closed",
+			p.config.log().Warn("port: too many connections, closed one",
 				"limit", reason, "from", c.RemoteAddr(), "total", p.counts.refused[reason].Load())
 		})
 	}

@@ -71,7 +71,7 @@ type HandshakeError struct {
 }
 
 func (e *HandshakeError) Error() string {
-	return fmt.Sprintf("handshake with %s: %v; do both nodes have the same secret?", e.Addr, e.Err)
+	return fmt.Sprintf("TLS handshake with %s failed: %v (do both hosts have the same secret?)", e.Addr, e.Err)
 }
 
 func (e *HandshakeError) Unwrap() error { return e.Err }
@@ -101,7 +101,7 @@ func (p *Port) warnStranger(c net.Conn, err error) {
 	}
 
 	p.unproved.Do(func() {
-		p.config.log().Warn("port: connection refused, because it does not prove that it has the secret",
+		p.config.log().Warn("port: refused a connection that didn't prove it has the secret",
 			"from", c.RemoteAddr(), "err", err)
 	})
 }
@@ -117,7 +117,7 @@ func isHangUp(err error) bool {
 // refusePlain closes a connection without TLS. HTTP clients get an answer.
 func (p *Port) refusePlain(c net.Conn, sort Sort) {
 	if sort != SortHTTP {
-		p.warnStranger(c, errors.New("it does not use TLS; it may have no secret"))
+		p.warnStranger(c, errors.New("it doesn't use TLS, so it may have no secret"))
 		p.refuse(c, RefusedPlain)
 		return
 	}

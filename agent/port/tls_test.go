@@ -138,7 +138,7 @@ func TestDialAsErrors(t *testing.T) {
 		p := open(t, port.Config{Bind: ipA, Network: n.Host(ipA)})
 		client := open(t, port.Config{Bind: ipB, Network: n.Host(ipB)})
 		_, err := client.DialAs(t.Context(), port.SortLink, p.Addr().String(), &tls.Config{InsecureSkipVerify: true})
-		if err == nil || !strings.Contains(err.Error(), "do both nodes have the same secret?") {
+		if err == nil || !strings.Contains(err.Error(), "do both hosts have the same secret?") {
 			t.Errorf("TLS to a port without: %v", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -109,7 +109,7 @@ func (s *Secret) issuer() (authority, ed25519.PrivateKey) {
 // curl, use it to check the certificates of nodes that may submit.
 func (s *Secret) Root() ([]byte, error) {
 	if !s.Full() {
-		return nil, errors.New("a worker token cannot make the root certificate; take it from where the whole secret is")
+		return nil, errors.New("a worker token can't create the root certificate; hint: get it from a host that has the full secret")
 	}
 
 	a, key := s.issuer()
@@ -149,7 +149,7 @@ func (s *Secret) certificate(key ed25519.PrivateKey, hosts []string) (*tls.Certi
 
 	der, err := x509.CreateCertificate(rand.Reader, t, a.cert, pub, issuer)
 	if err != nil {
-		return nil, fmt.Errorf("issue the node's certificate: %w", err)
+		return nil, fmt.Errorf("issue this host's certificate: %w", err)
 	}
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
@@ -164,7 +164,7 @@ func isDNSName(s string) bool {
 	return s != "" && len(s) <= 253 && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.") == ""
 }
 
-var errStranger = errors.New("its certificate was issued with another secret")
+var errStranger = errors.New("its certificate was issued with a different secret")
 
 // maxVerified is the number of certificates whose check a secret remembers.
 const maxVerified = 2048
@@ -197,7 +197,7 @@ func (s *Secret) checkIssuer(leaf *x509.Certificate) (Peer, error) {
 
 		want := nodeURI(s.Cluster(), a.role, node).String()
 		if len(leaf.URIs) != 1 || leaf.URIs[0].String() != want || leaf.IsCA {
-			return Peer{}, errors.New("its certificate does not name the node that it is for")
+			return Peer{}, errors.New("its certificate doesn't match its ID")
 		}
 		return Peer{Node: node, Submit: a.role == roleMaster}, nil
 	}

@@ -53,7 +53,7 @@ func (c Chain) index(s *Secret) int {
 // they are locked out until somebody gives them the new file. A worker token cannot be rotated.
 func (c Chain) Rotate(now time.Time, grace time.Duration) (Chain, error) {
 	if !c.Current().Full() {
-		return nil, errors.New("this is a worker token; rotate where the whole secret is")
+		return nil, errors.New("a worker token can't be rotated; hint: run this on a host that has the full secret")
 	}
 
 	next := Chain{{Secret: New()}, {Secret: c[0].Secret, Until: now.Add(grace)}}
@@ -152,7 +152,7 @@ func (c Chain) Text() []byte {
 // #.
 func ParseChain(b []byte) (Chain, error) {
 	if len(b) > maxFileBytes {
-		return nil, fmt.Errorf("this is not a secret: %d bytes, want at most %d", len(b), maxFileBytes)
+		return nil, fmt.Errorf("not a secret: it's %d bytes long, and the limit is %d", len(b), maxFileBytes)
 	}
 
 	var c Chain
@@ -173,13 +173,13 @@ func ParseChain(b []byte) (Chain, error) {
 		e := Entry{Secret: s}
 		switch {
 		case replaced && len(c) == 0:
-			return nil, fmt.Errorf("line %d: the first secret is the current one and does not expire; remove the text after it", n)
+			return nil, fmt.Errorf("line %d: the first secret is the current one, and can't expire; hint: remove the text after it", n)
 		case replaced:
 			if e.Until, err = time.Parse(time.RFC3339, strings.TrimSpace(until)); err != nil {
-				return nil, fmt.Errorf("line %d: the time after \"until\" is not in the format of RFC 3339, as in 2026-11-25T09:00:00Z", n)
+				return nil, fmt.Errorf(`line %d: invalid time after "until": expected RFC 3339, as in 2026-11-25T09:00:00Z`, n)
 			}
 		case len(c) > 0:
-			return nil, fmt.Errorf("line %d: a second secret needs the time until which it is accepted, as in: sck1-… until 2026-11-25T09:00:00Z", n)
+			return nil, fmt.Errorf("line %d: an older secret needs an expiry time, as in: sck1-… until 2026-11-25T09:00:00Z", n)
 		}
 
 		if len(c) == maxLines {
@@ -214,7 +214,7 @@ func load(path string) (Chain, error) {
 	}
 
 	if b, err = text.Decode(b); err != nil {
-		return nil, fmt.Errorf("this is not a secret: %w", err)
+		return nil, fmt.Errorf("not a secret: %w", err)
 	}
 	return ParseChain(b)
 }
@@ -230,7 +230,7 @@ func checkAccess(path string, fi fs.FileInfo) error {
 	case !ok:
 		return nil
 	case perm&0o077 != 0 && !isMounted(perm, uid, gid):
-		return fmt.Errorf("it has mode %04o, so other users can access it; run: chmod 600 %s", perm, tasks.QuoteWord(path))
+		return fmt.Errorf("other users can access it (mode %04o); hint: fix that with: chmod 600 %s", perm, tasks.QuoteWord(path))
 	case uid != self && uid != 0 && self != 0:
 		return errors.New("it belongs to another user")
 	}

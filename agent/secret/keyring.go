@@ -205,7 +205,7 @@ func (k *Keyring) change(c Chain, merge func(_, c Chain) Chain) (bool, error) {
 	case merged.Equal(st.all):
 		return false, nil
 	case st.all.Current().Full() && slices.ContainsFunc(merged, isToken):
-		return false, errors.New("the new secret is a worker token, the current one is not")
+		return false, errors.New("can't replace the full secret with a worker token")
 	}
 	return true, k.set(merged, st.seal, k.now().Add(learnTime))
 }

@@ -276,28 +276,28 @@ func TestSignedRequests(t *testing.T) {
 		name, auth, want string
 	}{
 		{"good", good, ""},
-		{"again", good, "already accepted"},
+		{"again", good, "already used"},
 		{"by a worker token", sign(s.Token(), now), ""},
 		{"a minute old", sign(s, now.Add(-time.Minute)), ""},
 		{"missing", "", "signed request"},
 		{"bearer", "Bearer x", "signed request"},
-		{"scheme alone", "SC1", "cannot be read"},
+		{"scheme alone", "SC1", "invalid Authorization header"},
 		{"expired", sign(s, now.Add(-time.Hour)), "set the clocks"},
 		{"from the future", sign(s, now.Add(time.Hour)), "set the clocks"},
-		{"other secret", sign(New(), now), "signature is wrong"},
-		{"other path", s.SignRequest("POST", "/other", []byte(`{"a":1}`), now), "signature is wrong"},
-		{"other method", s.SignRequest("GET", "/hostsAvailable?x=1", []byte(`{"a":1}`), now), "signature is wrong"},
-		{"other body", s.SignRequest("POST", "/hostsAvailable?x=1", []byte(`{"a":2}`), now), "not the one that was signed"},
-		{"other digest", strings.Replace(good, "body="+bodySum([]byte(`{"a":1}`)), "body="+bodySum(nil), 1), "signature is wrong"},
-		{"field twice", good + ",ts=1", "cannot be read"},
-		{"short nonce", strings.Replace(good, "nonce=", "nonce=zz", 1), "cannot be read"},
-		{"nonce in capitals", upper(good, "nonce="), "signature is wrong"},
+		{"other secret", sign(New(), now), "invalid signature"},
+		{"other path", s.SignRequest("POST", "/other", []byte(`{"a":1}`), now), "invalid signature"},
+		{"other method", s.SignRequest("GET", "/hostsAvailable?x=1", []byte(`{"a":1}`), now), "invalid signature"},
+		{"other body", s.SignRequest("POST", "/hostsAvailable?x=1", []byte(`{"a":2}`), now), "doesn't match the signature"},
+		{"other digest", strings.Replace(good, "body="+bodySum([]byte(`{"a":1}`)), "body="+bodySum(nil), 1), "invalid signature"},
+		{"field twice", good + ",ts=1", "invalid Authorization header"},
+		{"short nonce", strings.Replace(good, "nonce=", "nonce=zz", 1), "invalid Authorization header"},
+		{"nonce in capitals", upper(good, "nonce="), "invalid signature"},
 		{"signature in capitals", upper(sign(s, now), "sig="), ""},
-		{"a nonce that is no ASCII", strings.Replace(good, "nonce=", "nonce=ü", 1), "cannot be read"},
+		{"a nonce that is no ASCII", strings.Replace(good, "nonce=", "nonce=ü", 1), "invalid Authorization header"},
 		{"ts past the end of time", strings.Replace(good, "ts=", "ts=9", 1), "set the clocks"},
-		{"ts of 2^64", strings.Replace(good, "ts=", "ts=18446744073709551616", 1), "cannot be read"},
-		{"10,000 fields", good + strings.Repeat(",a", 10_000), "cannot be read"},
-		{"no signature", good[:strings.Index(good, ",sig")], "signature is wrong"},
+		{"ts of 2^64", strings.Replace(good, "ts=", "ts=18446744073709551616", 1), "invalid Authorization header"},
+		{"10,000 fields", good + strings.Repeat(",a", 10_000), "invalid Authorization header"},
+		{"no signature", good[:strings.Index(good, ",sig")], "invalid signature"},
 	} {
 		nonces := &Nonces{}
 		if c.name == "again" {
@@ -553,7 +553,7 @@ func TestPKI(t *testing.T) {
 	if _, err := LoadPKI(ca, cert, key); err == nil || !strings.Contains(err.Error(), "chmod 600") {
 		t.Errorf("a key that others can read: %v", err)
 	}
-	if _, err := LoadPKI(ca, cert, ""); err == nil || !strings.Contains(err.Error(), "belong together") {
+	if _, err := LoadPKI(ca, cert, ""); err == nil || !strings.Contains(err.Error(), "must be used together") {
 		t.Errorf("without a key: %v", err)
 	}
 }

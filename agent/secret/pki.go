@@ -43,7 +43,7 @@ type certificates struct {
 // ones, and its key.
 func LoadPKI(ca, cert, key string) (*PKI, error) {
 	if ca == "" || cert == "" || key == "" {
-		return nil, errors.New("-tls-ca, -tls-cert and -tls-key belong together; give all three or none")
+		return nil, errors.New("-tls-ca, -tls-cert and -tls-key must be used together")
 	}
 
 	p := &PKI{files: [3]string{ca, cert, key}}
@@ -62,7 +62,7 @@ func (p *PKI) load() (*certificates, error) {
 		return nil, fmt.Errorf("-tls-ca: %w", err)
 	}
 	if !c.roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("-tls-ca: %s has no certificate in PEM", ca)
+		return nil, fmt.Errorf("-tls-ca: %s contains no PEM certificate", ca)
 	}
 
 	st, err := os.Stat(key)
@@ -84,7 +84,7 @@ func (p *PKI) load() (*certificates, error) {
 
 	peer, err := c.verify(c.chain, time.Now())
 	if err != nil {
-		return nil, fmt.Errorf("-tls-cert: %s is not valid under -tls-ca: %w", cert, err)
+		return nil, fmt.Errorf("-tls-cert: can't verify %s against -tls-ca: %w", cert, err)
 	}
 	c.node = peer.Node
 	return c, nil
@@ -113,7 +113,7 @@ func (p *PKI) Reload() (bool, error) {
 	case err != nil:
 		return false, err
 	case c.node != p.own.Load().node:
-		return false, fmt.Errorf("-tls-cert: %s has another key, and thus another node id; restart the agent to use it", p.files[1])
+		return false, fmt.Errorf("-tls-cert: %s has a different key, which changes this agent's ID; hint: restart the agent to use it", p.files[1])
 	}
 
 	p.own.Store(c)

@@ -46,7 +46,7 @@ func (c Chain) Remove(maker string, removed []string, heirs []Heir) (*Removal, *
 	r := &Removal{Maker: maker, Removed: removed, Heirs: heirs, Digest: next.digest()}
 	for _, e := range c {
 		if !e.Secret.Full() {
-			return nil, nil, errors.New("this is a worker token; remove hosts where the whole secret is")
+			return nil, nil, errors.New("a worker token can't remove hosts; hint: run this on a host that has the full secret")
 		}
 		r.Bases = append(r.Bases, Base{
 			Cluster: e.Secret.Cluster(),
@@ -203,7 +203,7 @@ func (k *Keyring) KeyOnlyClient(node string) *tls.Config {
 	c.VerifyConnection = func(cs tls.ConnectionState) error {
 		holder, err := KeyHolder(&cs)
 		if err == nil && holder != node {
-			return fmt.Errorf("node %s answers, want %s", holder, node)
+			return fmt.Errorf("reached agent %s instead of %s", holder, node)
 		}
 		return err
 	}

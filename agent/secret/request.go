@@ -89,7 +89,7 @@ func (n *Nonces) take(nonce string, now time.Time) bool {
 func (k *Keyring) CheckRequest(r *http.Request, nonces *Nonces) error {
 	kind, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(kind, scheme) {
-		return errors.New("want a node's certificate, or a signed request: see scagent secret header")
+		return errors.New("expected a member's certificate or a signed request; hint: sign the request with: scagent secret header")
 	}
 
 	fields := map[string]string{}
@@ -111,29 +111,29 @@ func (k *Keyring) CheckRequest(r *http.Request, nonces *Nonces) error {
 
 	now := k.now()
 	if age := now.Sub(time.Unix(ts, 0)); age > requestAge || age < -requestAge {
-		return fmt.Errorf("the request was signed %v from now, want at most %v: set the clocks, and sign again", age.Round(time.Second), requestAge)
+		return fmt.Errorf("the request's timestamp is off by %v, and the limit is %v; hint: set the clocks, and sign it again", age.Round(time.Second), requestAge)
 	}
 
 	signed := slices.ContainsFunc(k.current().chain, func(e Entry) bool {
 		return hmac.Equal(sig, e.Secret.signature(r.Method, r.URL.RequestURI(), fields["ts"], fields["nonce"], fields["body"]))
 	})
 	if !signed {
-		return errors.New("the signature is wrong; sign with this cluster's secret")
+		return errors.New("invalid signature; hint: sign the request with this cluster's secret")
 	}
 
 	body, err := io.ReadAll(io.LimitReader(r.Body, MaxSignedBytes+1))
 	if err != nil || len(body) > MaxSignedBytes {
-		return fmt.Errorf("the body cannot be read, or has more than %d bytes", MaxSignedBytes)
+		return fmt.Errorf("the body can't be read, or is larger than %d bytes", MaxSignedBytes)
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	if bodySum(body) != fields["body"] {
-		return errors.New("the body is not the one that was signed; give it to scagent secret header too")
+		return errors.New(`the body doesn't match the signature; hint: pass the same body to "scagent secret header"`)
 	}
 
 	if !nonces.take(fields["nonce"], now) {
-		return errors.New("a request with this signature was already accepted, or too many were signed lately; sign each request again")
+		return errors.New("this signature was already used, or too many requests were signed recently; hint: sign each request separately")
 	}
 	return nil
 }
 
-var errHeader = errors.New("the Authorization header cannot be read")
+var errHeader = errors.New("invalid Authorization header")

@@ -132,7 +132,7 @@ func (s *Secret) GoString() string { return s.String() }
 func Parse(text string) (*Secret, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if text == "" {
-		return nil, errors.New("the secret is empty; make one with: scagent secret new")
+		return nil, errors.New("the secret is empty; hint: create one with: scagent secret new")
 	}
 
 	forms := []struct {
@@ -152,7 +152,7 @@ func Parse(text string) (*Secret, error) {
 			return form.secret(b), nil
 		}
 	}
-	return nil, fmt.Errorf("this is not a secret: want one line that begins with %s, as scagent secret new makes, or %s, as scagent secret token", fullPrefix, workerPrefix)
+	return nil, fmt.Errorf(`not a secret: expected one line that starts with %s (from "scagent secret new") or %s (from "scagent secret token")`, fullPrefix, workerPrefix)
 }
 
 func fromToken(b []byte) *Secret {
@@ -181,12 +181,12 @@ func decode(text string, n int) ([]byte, error) {
 	body, sum, _ := strings.Cut(text, "-")
 	want := Base32.EncodedLen(n)
 	if len(body) != want || len(sum) != checkChars {
-		return nil, fmt.Errorf("has the wrong length: %d characters after its prefix, want %d; copy it again", len(text), want+1+checkChars)
+		return nil, fmt.Errorf("has the wrong length: %d characters after its prefix, expected %d; hint: copy it again", len(text), want+1+checkChars)
 	}
 
 	b, err := Base32.DecodeString(body)
 	if err != nil || Checksum(b)[:checkChars] != sum || Base32.EncodeToString(b) != body {
-		return nil, errors.New("has a typing error: its checksum is wrong; copy it again")
+		return nil, errors.New("contains a typo (its checksum is wrong); hint: copy it again")
 	}
 	return b, nil
 }

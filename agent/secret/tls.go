@@ -141,7 +141,7 @@ func (k *Keyring) Client(protocol, node string) *tls.Config {
 	c.VerifyConnection = func(cs tls.ConnectionState) error {
 		peer, err := k.verify(cs)
 		if err == nil && node != "" && peer.Node != node {
-			err = fmt.Errorf("node %s answers, want %s", peer.Node, node)
+			err = fmt.Errorf("reached agent %s instead of %s", peer.Node, node)
 		}
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 const MaxNameBytes = 128
 
 // ErrBadName is returned for an invalid name of an event, or an invalid pattern.
-var ErrBadName = errors.New("not the name of an event")
+var ErrBadName = errors.New("invalid event name")
 
 var (
 	isName    = text.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
@@ -24,9 +24,9 @@ var (
 func CheckName(s string) error {
 	switch {
 	case s == "" || len(s) > MaxNameBytes:
-		return fmt.Errorf("%w: the name has %d bytes; want 1 to %d", ErrBadName, len(s), MaxNameBytes)
+		return fmt.Errorf("%w: it's %d bytes long, expected 1 to %d", ErrBadName, len(s), MaxNameBytes)
 	case !isName.MatchString(s):
-		return fmt.Errorf("%w: %q; want parts of letters, digits, _ and -, with dots between them, such as build.done", ErrBadName, s)
+		return fmt.Errorf("%w %q: expected letters, digits, _ and -, in parts separated by dots, such as build.done", ErrBadName, s)
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func ParsePattern(s string) (Pattern, error) {
 	case len(s) <= MaxNameBytes && isPattern.MatchString(s):
 		return Pattern(s), nil
 	case strings.Contains(s, "*"):
-		return "", fmt.Errorf("%w: %q; * stands for a whole part, and ** for one or more at the end, as in build.* and build.**", ErrBadName, s)
+		return "", fmt.Errorf("%w %q; hint: use * for one whole part, or ** at the end for one or more, as in build.* and build.**", ErrBadName, s)
 	}
 	return "", CheckName(s)
 }
