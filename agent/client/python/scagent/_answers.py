@@ -73,14 +73,14 @@ def outcome_of(answer: Message, codec: Decoder) -> Any:
     cause = RemoteTraceback(f"on {worker}:\n{traceback.rstrip()}")
     if outcome == BROKEN:
         has_script = getattr(codec, "script", None) is not None
-        what = "script's top or the " if has_script else ""
-        message = f"the {what}initializer failed on {worker}: {summary}"
+        what = "script's top-level code or the " if has_script else ""
+        message = f"The {what}initializer failed on {worker}: {summary}"
         raise BrokenPool(message) from cause
 
     try:
         error = codec.decode(pickled)
     except Exception:
-        message = f"{summary} (this exception cannot travel from {worker})"
+        message = f"{summary} (raised on {worker}, but can't be unpickled)"
         error = TaskError(message, "exception", worker)
 
     # An exception that is a frozen dataclass rejects a plain assignment.

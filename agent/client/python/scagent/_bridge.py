@@ -10,20 +10,24 @@ import subprocess
 from typing import IO, Any, cast
 
 from ._errors import BrokenPool
-from ._notices import warn
+from ._notices import split_hints, warn
 
 PROTOCOL = 1
 
 # The program also answers each open call with these errors, before it ends.
 FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
 
+TOO_OLD = "the scagent binary is too old for this package; hint: upgrade it"
+
 # The program's messages name flags, and the caller knows only options.
 TERMS = {
-    "unknown flag -stream": "the program scagent is too old; upgrade it",
-    "unknown flag -project-root": "the program scagent is too old; upgrade it",
+    "unknown flag -stream": TOO_OLD,
+    "unknown flag -project-root": TOO_OLD,
     "-project-root: ": "project: ",
     "name files with -in": "name files with inputs=",
+    "individual files with -in": "individual files with inputs=",
     "-project in place of -out": "project=True in place of outputs=",
+    "-project instead of -out": "project=True instead of outputs=",
     "too old for -py": "too old for Python functions",
     "use -interpreter or -image": "use environment=, setup= or image=",
     "only a worker token": "only a worker token (see allow_token_workers=)",
@@ -44,8 +48,8 @@ def find_program() -> str:
     )
     if not program:
         raise BrokenPool(
-            "the program scagent is not in PATH; "
-            "install it, or name it in SCAGENT_PROGRAM"
+            "Can't find the scagent binary in PATH. "
+            "Install it, or set SCAGENT_PROGRAM to its path."
         )
     return program
 
@@ -53,15 +57,24 @@ def find_program() -> str:
 def _reword(text: str) -> str:
     for term, replacement in TERMS.items():
         text = text.replace(term, replacement)
-    return text
+    return split_hints(text)
 
 
 class Bridge:
-    """The child process. One thread may send while another receives."""
+    """The child process. One thread may send while another receives.
+
+    Args:
+        no_match_hint: is added to the error if no worker matches.
+    """
 
     def __init__(
-        self, flags: list[str], env: dict[str, str], cwd: str | None = None
+        self,
+        flags: list[str],
+        env: dict[str, str],
+        cwd: str | None = None,
+        no_match_hint: str = "",
     ) -> None:
+        self._no_match_hint = no_match_hint
         self._program = find_program()
         if cwd:
             found = shutil.which(self._program) or self._program
@@ -77,8 +90,8 @@ class Bridge:
             )
         except OSError as error:
             raise BrokenPool(
-                f"cannot start {self._program}: {error.strerror}; "
-                "name the program scagent in SCAGENT_PROGRAM"
+                f"Can't start {self._program}: {error.strerror}. "
+                "Set SCAGENT_PROGRAM to the path of the scagent binary."
             ) from None
 
         self._stdin = cast(IO[bytes], self._process.stdin)
@@ -97,8 +110,8 @@ class Bridge:
 
         if ready.get("protocol") != PROTOCOL:
             raise BrokenPool(
-                f"{self._program} does not work with this package; "
-                "install both from the same release"
+                f"{self._program} isn't compatible with this package. "
+                "Install both from the same scagent release."
             )
         return dict(ready)
 
@@ -120,6 +133,8 @@ class Bridge:
 
             if error := message.get("error"):
                 error["message"] = _reword(error["message"])
+                if self._no_match_hint and error["reason"] == "no_match":
+                    error["message"] += f"\nhint: {self._no_match_hint}"
                 if "id" not in message or error["reason"] in FATAL_REASONS:
                     raise BrokenPool(error["message"])
             return message

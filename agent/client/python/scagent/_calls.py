@@ -37,7 +37,9 @@ class Call(Future[Any]):
         self.dispatcher = dispatcher
 
     def __reduce__(self) -> tuple[Any, ...]:
-        raise TypeError("a future can only be an argument, not a variable")
+        raise TypeError(
+            "A future can't be pickled. Pass it to the call as an argument."
+        )
 
     def set_result(self, result: Any) -> None:
         if self.is_awaited and not self.stored:

@@ -40,7 +40,8 @@ class Companions:
             if total > MAX_DATA_BYTES:
                 warn(
                     f"the package {package.name} has too much data, so "
-                    f"{file.name} and larger files need inputs or project=True"
+                    f"{file.name} and larger files aren't uploaded"
+                    "; hint: to upload them, pass inputs= or project=True"
                 )
                 return files[:count]
         return files

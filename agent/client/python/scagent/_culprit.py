@@ -32,7 +32,7 @@ def explain(
     with contextlib.suppress(Exception):  # the error is still true
         place = _find(parts, pickle)
         if place and len(error.args) == 1 and isinstance(error.args[0], str):
-            error.args = (f"{error.args[0]}; {place}",)
+            error.args = (f"{error.args[0].rstrip('.')}. {place}",)
 
 
 def _find(parts: list[Part], pickle: Callable[[object], object]) -> str:
@@ -62,10 +62,13 @@ def _find(parts: list[Part], pickle: Callable[[object], object]) -> str:
         parts = list(itertools.islice(_parts_of(value), MAX_CHILDREN))
 
     if shared_type:
-        return f"it is {place}, and {cannot_share(shared_type)}"
+        return f"The object is {place}. {cannot_share(shared_type)}"
     if place.startswith("the global"):
-        return f"it is {place}; make it in the function, or in an initializer"
-    return place and f"it is {place}"
+        return (
+            f"The object is {place}. "
+            "Create it inside the function or in an initializer."
+        )
+    return place and f"The object is {place}."
 
 
 def _parts_of(value: Any) -> Iterable[Part]:

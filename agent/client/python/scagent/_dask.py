@@ -54,8 +54,8 @@ def submit_batch(pool: Executor, function: Any, *args: Any) -> Future[Any]:
     _check_path(pool, survey.path)
     if survey.shuffles:
         raise ValueError(
-            "the graph shuffles through the disk of one host; "
-            "use scheduler=pool.get, or shuffle='tasks'"
+            "This graph uses a disk shuffle, which only works on one host. "
+            "Pass scheduler=pool.get or shuffle='tasks'."
         )
     return _view_of(pool, lazy=False).submit(run_dask_batch, function, *args)
 
@@ -73,8 +73,9 @@ def _tasks_of(graph: Any) -> dict[Any, Any]:
 
     if any(DISK_SHUFFLE_PREFIX in str(key) for key in tasks):
         raise ValueError(
-            "the graph shuffles through the disk of one host; "
-            f"build it after dask.config.set({{{SHUFFLE!r}: 'tasks'}})"
+            "This graph uses a disk shuffle, which only works on one host. "
+            f"Call dask.config.set({{{SHUFFLE!r}: 'tasks'}}) before you "
+            "build it."
         )
     return _convert(tasks)
 
@@ -108,8 +109,8 @@ def _examine(pool: Executor, plan: Plan) -> list[Any]:
     if shuffles:
         pool._codec.notices.once(
             "shuffle",
-            "groupby shuffles through the disk of this host; "
-            "with shuffle='tasks' the data stays on the workers",
+            "groupby downloads its data to shuffle it on this host's disk"
+            "; hint: to keep the data on the workers, pass shuffle='tasks'",
         )
     return stores
 
@@ -128,16 +129,21 @@ def _paths_of(pool: Executor) -> LocalPaths | UnsentPaths:
 def _check_path(pool: Executor, path: str | None) -> None:
     if path and pool._lacks_path:
         raise ValueError(
-            f"the graph has the path {path}, and no worker can show the "
-            "project there; add a worker with the mount namespaces of Linux"
+            f"This graph uses the path {path}, but no worker can mount the "
+            "project there. Add a Linux worker that supports mount namespaces."
         )
 
     if path:
-        remedy = "a project that has it" if pool._project else "project=True"
+        remedy = (
+            "include it in the project"
+            if pool._project
+            else "pass project=True"
+        )
         pool._codec.notices.once(
             "path",
-            f"the graph has the path {path}; unless the workers share this "
-            f"disk, results may be wrong without {remedy}",
+            f"results may be wrong, because the graph uses {path}, which "
+            "workers may not have"
+            f"; hint: unless they share this disk, {remedy}",
         )
 
 
@@ -145,8 +151,10 @@ def _store_here(pool: Executor, plan: Plan, stores: list[Any]) -> None:
     """Moves tasks to the caller, with the constants that may be targets."""
     pool._codec.notices.once(
         "store",
-        "the target of store is in this process, so the last steps run here; "
-        "target[...] = array.compute(scheduler=pool.get) avoids that",
+        "the last steps of store() run locally, because its target is in "
+        "this process"
+        "; hint: to run them on the workers, use: "
+        "target[...] = array.compute(scheduler=pool.get)",
     )
 
     left = list(stores)

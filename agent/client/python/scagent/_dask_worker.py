@@ -83,8 +83,8 @@ def checked_store(
 def _reject_if(is_in_memory: object, target: object) -> None:
     if is_in_memory:
         raise TargetInMemory(
-            f"store would fill a copy of the {type(target).__name__}; "
-            "use scheduler=pool.get"
+            "store() would write to a worker's copy of your "
+            f"{type(target).__name__}. Pass scheduler=pool.get instead."
         )
 
 

@@ -82,7 +82,10 @@ class Dispatcher:
 
     def check_open(self) -> None:
         if self._disowned:
-            raise RuntimeError("a forked process needs its own executor")
+            raise RuntimeError(
+                "This executor belongs to the parent process. "
+                "Create a new one after the fork."
+            )
         if self.broken:
             raise _copy(self.broken)
         if self._closing:
@@ -372,11 +375,11 @@ class Dispatcher:
                     printer.add(message)
 
             if not self._is_drained():
-                raise BrokenPool("the program scagent ended unexpectedly")
+                raise BrokenPool("The scagent process exited unexpectedly.")
         except BrokenPool as error:
             self._fail_all(error)
         except BaseException as error:
-            self._fail_all(BrokenPool(f"cannot handle an answer: {error!r}"))
+            self._fail_all(BrokenPool(f"Can't process a result: {error!r}"))
         finally:
             self._sender.join()
             self._bridge.close()
@@ -434,7 +437,7 @@ class Dispatcher:
             self.close()
 
         if calls:
-            warn(f"all open calls have failed: {error}")
+            warn(f"all pending calls failed: {error}")
 
         for call in calls:
             if not call.done():

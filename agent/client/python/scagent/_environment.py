@@ -44,10 +44,10 @@ LINE_BESIDE_PROJECT = (
 SETUP_TIMEOUT = "1h"
 
 REJECTED_FLAGS = {
-    "image": "both supply the Python of the calls",
-    "interpreter": "both supply the Python of the calls",
-    "setup": "use setup=",
-    "where": "use where=",
+    "image": "Both choose the Python that runs the calls.",
+    "interpreter": "Both choose the Python that runs the calls.",
+    "setup": "Pass setup= instead.",
+    "where": "Pass where= instead.",
 }
 
 # The flags by which a command finds its pool.
@@ -63,7 +63,7 @@ fail() {
 %(system_check)s
 %(libc_check)s
 %(find_python)s
-echo 'all files have arrived' >&2
+echo 'upload complete' >&2
 "$python" -I -S -B "$venv/.scagent/relocate.py" move || exit
 export VIRTUAL_ENV="$venv" PATH="$venv/bin:$PATH"
 python -I -B -W ignore "$venv/.scagent/relocate.py" complete || exit
@@ -84,9 +84,12 @@ done
 def _check(value: object, options: dict[str, Any], flags: list[str]) -> None:
     """Rejects an invalid environment=, and the options that contradict it."""
     if value != "mine":
-        raise ValueError(f'environment is {value!r}; want "mine" or None')
+        raise ValueError(f'environment must be "mine" or None, not {value!r}')
     if os.name == "nt":
-        raise ValueError('environment="mine" fails on Windows; use setup=')
+        raise ValueError(
+            'environment="mine" is not supported on Windows. '
+            "Pass setup= to install your packages on the workers."
+        )
 
     for name in "image", "interpreter":
         if options[name]:
@@ -99,8 +102,8 @@ def _check(value: object, options: dict[str, Any], flags: list[str]) -> None:
     if not all(p.startswith("/") for p in values_of(flags, "exclude")):
         raise _conflict(
             "the flag -exclude",
-            "it would remove files of packages too; "
-            "begin the pattern with a slash, or use -gitignore",
+            "The pattern would also match files in your packages. "
+            "Start it with a slash, or use -gitignore.",
         )
 
 
@@ -125,7 +128,7 @@ def add_environment(
         layout = Layout()
         stage = _make_stage(f"{scratch}/environment", layout, project)
     except OSError as error:
-        raise BrokenPool(f"cannot pack your environment: {error}") from None
+        raise BrokenPool(f"Can't pack your environment: {error}") from None
 
     installed = set(map(Path, layout.roots))
     codec.modules.companions = Companions(layout.editable, installed)
@@ -160,7 +163,9 @@ def _add_setup(
 
 
 def _conflict(other: str, reason: str) -> ValueError:
-    return ValueError(f'environment="mine" excludes {other}: {reason}')
+    return ValueError(
+        f'environment="mine" can\'t be combined with {other}. {reason}'
+    )
 
 
 def _flag_name(word: str) -> str:
@@ -175,7 +180,7 @@ def _arrange_inputs(options: dict[str, Any]) -> None:
         path, _, name = word.partition(":")
         arrival = Path(name or Path(path).name)
         if arrival == Path(VENV):
-            raise _conflict(f"the input {word}", f"both arrive as {VENV}")
+            raise _conflict(f"the input {word}", f"Both upload to {VENV}.")
         if arrival == Path() and Path(path, VENV).exists():
             options["exclude"].append(f"/{VENV}")
 

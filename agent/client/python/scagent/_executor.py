@@ -14,7 +14,6 @@ from typing import Any, Callable
 
 from ._bridge import Bridge, Message
 from ._dispatch import Dispatcher
-from ._errors import BrokenPool
 from ._graph import Graph
 from ._iterables import are_passive
 from ._job import Job, hand_over, label_of
@@ -126,7 +125,7 @@ class Executor(Submitter):
         check_limits(slots, timeout, retry)
         further = split_flags(flags)
         if values_of(further, "project", "project-root"):
-            raise ValueError("flags has -project; use project=")
+            raise ValueError("Pass project= instead of -project in flags.")
         self._project = project_of(project)
 
         options: dict[str, Any] = {
@@ -287,7 +286,7 @@ class Executor(Submitter):
         inputs = self._dispatcher.shared_inputs()
         inputs[SETTINGS] = self._dispatcher.spool.store([settings])
 
-        with self._codec.notices.waiting("handing over the job"):
+        with self._codec.notices.waiting("submitting the job"):
             run = hand_over(self._dispatcher, about, inputs, calls)
 
         job = Job(run, **self._place)
@@ -364,9 +363,4 @@ def _connect(
         programs.insert(0, os.path.dirname(sys.executable))
         variables["PATH"] = os.pathsep.join(programs)
 
-    try:
-        return Bridge(flags, variables, project.start if project else None)
-    except BrokenPool as error:
-        if remedy and str(error).startswith("no worker"):
-            raise BrokenPool(f"{error}; {remedy}") from None
-        raise
+    return Bridge(flags, variables, project.start if project else None, remedy)

@@ -98,7 +98,8 @@ class LazyCall(Call):
 
         if self.dispatcher.is_receiving_thread():
             raise RuntimeError(
-                "the callback of a plain future cannot fetch a lazy result"
+                "Can't download a lazy result in the callback of a future "
+                "that isn't lazy. Call result() outside the callback."
             )
 
         with self._fetch_lock:
@@ -122,8 +123,8 @@ class LazyCall(Call):
     def _begin_fetch(self) -> Call:
         if self.dispatcher.is_closing() and not self.dispatcher.broken:
             raise RuntimeError(
-                "this lazy result was not fetched before the shutdown; "
-                "call result() earlier"
+                "Can't download a lazy result after shutdown. "
+                "Call result() before the executor shuts down."
             )
 
         fetching = Call(self.dispatcher)
@@ -192,8 +193,8 @@ class Node:
         dispatcher = self.graph.dispatcher
         if not isinstance(future, Call) or future.dispatcher is not dispatcher:
             raise TypeError(
-                "only a future of the same executor can be an argument; "
-                "pass its result()"
+                "A future can only be an argument in the executor that "
+                "created it. Pass its result() instead."
             )
 
         if isinstance(future, LazyCall):
@@ -333,8 +334,9 @@ class Node:
     def _accept(self, answer: Message, used: list[Node]) -> None:
         if self._contradicts_a_use(answer):
             raise TaskError(
-                "a lost result was made again with other bytes, after a call "
-                "had used it; seed the function, or do not make it lazy",
+                "A lost result was recomputed, and differs from the value "
+                "that another call has already used. Make the function "
+                "deterministic (seed it), or don't use lazy=True.",
                 "temp_changed",
                 answer["worker"],
             )

@@ -15,8 +15,8 @@ SHARED_MEMORY = "multiprocessing.shared_memory"
 
 def cannot_share(kind: str) -> str:
     return (
-        f"hosts cannot share a {kind} of multiprocessing; "
-        "return results from the calls instead"
+        f"Hosts can't share a multiprocessing {kind}. "
+        "Return results from the calls instead."
     )
 
 

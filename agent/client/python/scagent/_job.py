@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import numbers
 import os
+import re
 import reprlib
 import subprocess
 import threading
@@ -22,6 +23,9 @@ from ._options import flags_of
 from ._pickling import Decoder, Pickled
 from ._spool import File, Spool
 from ._worker import call_args
+
+# The start of each line that a failed command prints.
+_PREFIX = re.compile(r"^scagent: (error: )?", re.MULTILINE)
 
 
 class _HandOver(Call):
@@ -57,7 +61,7 @@ def hand_over(
 ) -> str:
     """Returns the id of the job, when the agent or the keepers have it."""
     if dispatcher.is_receiving_thread():
-        raise RuntimeError("the callback of a future cannot detach a sweep")
+        raise RuntimeError("Can't call detach() from a future's callback.")
 
     sweep = {
         "inputs": [f"{file.path}:{name}" for name, file in inputs.items()],
@@ -102,7 +106,7 @@ class Job:
         allow_token_workers: bool = False,
     ) -> None:
         if not isinstance(id, str) or not id.strip():
-            raise ValueError(f"the id is {id!r}; want the text of job.id")
+            raise ValueError(f"id must be a job ID (job.id), not {id!r}")
 
         self.id = id.strip()
         self._decoder = Decoder()
@@ -138,7 +142,7 @@ class Job:
 
         done = subprocess.run(command, capture_output=True, text=True)
         if done.returncode:
-            raise BrokenPool(done.stderr.strip().removeprefix("scagent: "))
+            raise BrokenPool(_PREFIX.sub("", done.stderr.strip()))
 
 
 class _StoredCall(Future[Any]):
@@ -175,7 +179,7 @@ class _Reader:
         self._bridge.hang_up()
 
     def _run(self) -> None:
-        why = "the job has no result of this call"
+        why = "The job has no result for this call."
         try:
             while (answer := self._bridge.receive()) is not None:
                 if call := self._open.pop(answer["id"], None):
@@ -200,7 +204,7 @@ class _Reader:
         except BrokenPool as error:
             call.set_exception(error)
         except (KeyError, TypeError, ValueError):
-            call.set_exception(TaskError("the job is no sweep of detach"))
+            call.set_exception(TaskError("This job isn't from detach()."))
 
         if "file" in answer:
             self._spool.remove(answer["file"])

@@ -204,7 +204,7 @@ def _is_unusable(executor: Executor) -> bool:
 
 def _count_jobs(n_jobs: int | None, executor: Callable[[], Executor]) -> int:
     if n_jobs == 0:
-        raise ValueError("n_jobs is 0; use -1 for all slots")
+        raise ValueError("n_jobs can't be 0. Pass -1 to use all slots.")
     if n_jobs is not None and n_jobs > 0:
         return n_jobs
 

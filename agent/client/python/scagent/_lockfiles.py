@@ -55,11 +55,14 @@ def advise_setup() -> str:
                 return _advice(recipe, found)
 
     pip = RECIPES[-1]
-    return "run pip freeze >requirements.txt, and " + _advice(pip, pip.files)
+    return _advice(pip, pip.files, 'run "pip freeze >requirements.txt" and ')
 
 
-def _advice(recipe: Recipe, files: list[str]) -> str:
+def _advice(recipe: Recipe, files: list[str], first_step: str = "") -> str:
     options = f'setup="{recipe.setup}", setup_inputs={json.dumps(files)}'
     if recipe.interpreter:
         options += f', interpreter="{recipe.interpreter}"'
-    return f'for other platforms, replace environment="mine" by: {options}'
+    return (
+        f"to use workers on other platforms, {first_step}"
+        f'replace environment="mine" with: {options}'
+    )

@@ -39,7 +39,7 @@ class Log:
             else:
                 self._append(message["file"], message["text"])
         except Exception as error:
-            self._notices.once("log", f"a line of the log is lost: {error}")
+            self._notices.once("log", f"can't write a log record: {error}")
 
     def _append(self, path: str, text: str) -> None:
         """A worker may name only a log of this process, or a project file."""
@@ -49,7 +49,7 @@ class Log:
             return
 
         if not self._project or not self._project.name_of(path):
-            raise PermissionError(f"{path} is no log of this process")
+            raise PermissionError(f"{path} isn't a log file of this process")
 
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "a", errors="replace") as file:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import re
 import threading
 import time
 from collections.abc import Iterator
@@ -19,8 +20,22 @@ PROGRESS_SECONDS = 5
 QUIET_SECONDS = 2  # a cached environment is ready sooner
 
 
+def split_hints(text: str, prefix: str = "") -> str:
+    """Moves each "; hint: " and "; note: " to a new line, after the prefix.
+
+    It also adds the prefix to hints that are on their own lines already.
+    """
+    return re.sub(r"(; |\n)(?=hint: |note: )", "\n" + prefix, text)
+
+
+def inform(text: str) -> None:
+    """Logs a message at the level WARNING, which Python shows by default."""
+    lines = split_hints(text, "scagent: ")
+    logging.getLogger("scagent").warning("scagent: %s", lines)
+
+
 def warn(text: str) -> None:
-    logging.getLogger("scagent").warning("scagent: %s", text)
+    inform(f"warning: {text}")
 
 
 class Notices:
@@ -45,12 +60,12 @@ class Notices:
     def report_loss(self, error: TaskError) -> None:
         """Nobody may read the future, as with the callbacks of Optuna."""
         if self.reports_losses and error.reason not in INTENDED:
-            place = f" (on {error.worker})" if error.worker else ""
-            warn(f"a call has failed: {error}{place}")
+            place = f" on {error.worker}" if error.worker else ""
+            warn(f"a call failed{place}: {error}")
 
     def report_remake(self, worker: str) -> None:
         if self._is_new(("remake", worker)):
-            warn(f"{worker} has lost results of calls, so these run again")
+            warn(f"rerunning calls whose results were lost on {worker}")
 
     def expect_environment(self, size_bytes: int) -> None:
         self.shows_progress = True
@@ -62,8 +77,8 @@ class Notices:
             return contextlib.nullcontext()
 
         self.shows_progress = True
-        self._subject = f"the image {image}: "
-        return self.waiting("this host reads it")
+        self._subject = f"image {image}: "
+        return self.waiting("reading it on this host")
 
     def progress(self, text: str) -> None:
         if not self.shows_progress:
@@ -74,7 +89,7 @@ class Notices:
             self._next_progress = now + QUIET_SECONDS
         elif now >= self._next_progress:
             self._next_progress = now + PROGRESS_SECONDS
-            warn(self._subject + text)
+            inform(self._subject + text)
 
     @contextlib.contextmanager
     def waiting(self, step: str) -> Iterator[None]:
@@ -98,20 +113,22 @@ class Notices:
         if unused := report.get("unused"):
             self.once(
                 "interpreter",
-                f"calls run in the Python of {worker}, and not in that of the "
-                f"setup; add interpreter={unused!r}",
+                f"calls on {worker} use the host's Python, not the one that "
+                "your setup installed"
+                f"; hint: to use the setup's, pass interpreter={unused!r}",
             )
 
         differences = [
-            f"{name} {theirs} (here {ours})"
+            f"{name} {theirs} (you have {ours})"
             for name, theirs in sorted(report.get("versions", {}).items())
             if self._is_new((name, theirs))
             if (ours := _version_here(name)) not in (None, theirs)
         ]
         if differences:
             warn(
-                f"{worker} has {', '.join(differences)}, so results may "
-                'differ; environment="mine" sends your packages'
+                f"results may differ, because {worker} has "
+                f"{', '.join(differences)}"
+                '; hint: to upload your packages, pass environment="mine"'
             )
 
 

@@ -84,9 +84,10 @@ class OutsidePaths:
         self._left = 0
         self._notices.once(
             "outside",
-            f"the path {text} is outside the project; unless the workers "
-            "share this disk, calls cannot read it, and what they write there "
-            "does not arrive; use a path in the project",
+            f"{text} is outside the project, so it isn't uploaded or "
+            "downloaded"
+            "; hint: use a path inside the project, unless the workers share "
+            "this disk",
         )
 
 

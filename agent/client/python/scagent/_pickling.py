@@ -79,7 +79,8 @@ class Pickled(Opaque):
 
     def __reduce__(self) -> tuple[Any, ...]:
         raise pickle.PicklingError(
-            "pass the result of put as an argument, to the same executor"
+            "The result of put() can only be passed as an argument, and only "
+            "to the executor that created it."
         )
 
 
@@ -302,8 +303,9 @@ class _Pickler(BasePickler):
         if _is_shared_memmap(obj):
             self._codec.notices.once(
                 "memmap",
-                f"calls get a copy of the memmap {obj.filename}, and their "
-                'writes are lost; return the values, or open it with mode="r"',
+                f"writes to the memmap {obj.filename} will be lost, because "
+                "calls get a copy of it"
+                '; hint: return the values instead, or open it with mode="r"',
             )
 
         reduced = super().reducer_override(obj)

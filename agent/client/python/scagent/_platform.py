@@ -44,7 +44,7 @@ fi
 
 GLIBC_CHECK = """\
 libc=$(getconf GNU_LIBC_VERSION 2>/dev/null) ||
-  libc='another libc, or no getconf; use image="mine" in place of environment='
+  libc='another libc or no getconf (use image="mine" instead of environment=)'
 minor=${libc#glibc 2.}
 [ "${minor%%%%.*}" -ge %(minor)d ] 2>/dev/null ||
   fail "needs glibc 2.%(minor)d or later, and this host has $libc"
@@ -92,7 +92,7 @@ def warn_of_other_platforms(where: str | None, pool_flags: list[str]) -> bool:
         names[MAX_NAMED_WORKERS:] = [f"{len(names) - MAX_NAMED_WORKERS} more"]
     if names:
         warn(
-            f"no calls go to {', '.join(names)}: "
+            f"skipping {', '.join(names)}, because "
             f"your environment needs {'/'.join(_own())}"
         )
     return bool(names)

@@ -66,11 +66,11 @@ class Pool:
         **options: Any,
     ) -> None:
         if processes is not None and processes < 1:
-            raise ValueError(f"processes is {processes}; want at least 1")
+            raise ValueError(f"processes must be at least 1, not {processes}")
         if not _is_count(maxtasksperchild):
             raise ValueError(
-                f"maxtasksperchild is {maxtasksperchild!r}; "
-                "want None or an integer of at least 1"
+                "maxtasksperchild must be a positive integer or None, "
+                f"not {maxtasksperchild!r}"
             )
 
         self._executor = Executor(
@@ -312,7 +312,7 @@ class Pool:
 
     def _check_running(self) -> None:
         if self._state != RUN:
-            raise ValueError("the pool is closed or terminated")
+            raise ValueError("The pool has been closed or terminated.")
 
     def _register(self, collector: Collector) -> None:
         with self._lock:
@@ -358,7 +358,7 @@ class Pool:
     def join(self) -> None:
         """Waits for all calls and callbacks, after close or terminate."""
         if self._state == RUN:
-            raise ValueError("call close or terminate before join")
+            raise ValueError("Call close() or terminate() before join().")
 
         try:
             if threading.current_thread() is not self._thread:
@@ -377,7 +377,9 @@ class Pool:
         self.terminate()
 
     def __reduce__(self) -> NoReturn:
-        raise NotImplementedError("a pool cannot travel to another process")
+        raise NotImplementedError(
+            "A pool can't be pickled or passed to another process."
+        )
 
     # It reads _state, and emits the standard ResourceWarning for an open pool.
     __del__: Any = vars(multiprocessing.pool.Pool)["__del__"]
@@ -389,7 +391,7 @@ def _is_count(value: object) -> bool:
 
 def _check_chunksize(chunksize: int) -> None:
     if chunksize < 1:
-        raise ValueError(f"chunksize is {chunksize}; want at least 1")
+        raise ValueError(f"chunksize must be at least 1, not {chunksize}")
 
 
 def _chunks(rows: Rows, size: int) -> Iterator[list[tuple[Any, ...]]]:
@@ -402,8 +404,8 @@ def _warn_of_unused_slots(processes: int | None, slots: int) -> None:
     """A script that passes the number of its cores wants all there are."""
     if processes and processes == os.cpu_count() and processes < slots:
         warn(
-            f"Pool({processes}) runs at most {processes} calls at once; "
-            f"without that number, it uses all {slots} slots"
+            f"Pool({processes}) uses only {processes} of the {slots} slots"
+            "; hint: to use them all, call Pool() without a number"
         )
 
 

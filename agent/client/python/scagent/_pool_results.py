@@ -148,8 +148,8 @@ class Collector:
             return multiprocessing.TimeoutError()
 
         return TaskError(
-            "the calls were stopped by terminate, the end of a with block or "
-            "^C; read the results first, or call close and join",
+            "The calls were stopped by terminate(), Ctrl-C or the end of a "
+            "with block. Read the results first, or call close() and join().",
             "cancelled",
         )
 
@@ -203,7 +203,7 @@ class AsyncResult(Collector, Generic[T]):
     def successful(self) -> bool:
         """Reports whether no call raised. Raises ValueError until ready."""
         if not self.ready():
-            raise ValueError("the calls have not ended yet")
+            raise ValueError("The calls haven't finished yet.")
         return self._error is None
 
     def wait(self, timeout: float | None = None) -> None:
@@ -301,7 +301,7 @@ def _run_callback(callback: Callback[T], value: T) -> None:
         callback(value)
     except BaseException:
         logging.getLogger("scagent").exception(
-            "scagent: a callback of the pool has raised an exception"
+            "scagent: error: a pool callback raised an exception"
         )
 
 

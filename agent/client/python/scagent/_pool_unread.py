@@ -36,11 +36,11 @@ class Unread:
 
         if failures:
             total = sum(count for _, count in failures)
-            number = "1 exception" if total == 1 else f"{total} exceptions"
+            number = "exception" if total == 1 else "exceptions, the first"
             warn(
-                f"the pool has ended with {number} that nobody has read so "
-                f"far, by get or an error_callback; the first: "
+                f"the pool ended with {total} unread {number}: "
                 f"{failures[0][0]}"
+                "; hint: call get() on each result, or pass error_callback="
             )
 
 

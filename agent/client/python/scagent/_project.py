@@ -21,9 +21,11 @@ class Project:
     def __init__(self, choice: Choice) -> None:
         directory = "." if choice is True else choice
         if not isinstance(directory, (str, os.PathLike)):
-            raise TypeError(f"project is {choice!r}; want True or a directory")
+            raise TypeError(
+                f"project must be True or a directory, not {choice!r}"
+            )
         if not os.path.isdir(directory):
-            raise ValueError(f"project is {choice!r}; want a directory")
+            raise ValueError(f"project must be a directory, not {choice!r}")
 
         self.top = os.path.realpath(directory)
         self._typed = os.path.abspath(directory)

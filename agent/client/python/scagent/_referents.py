@@ -93,18 +93,18 @@ def _load(
 def _need_modules(*names: str) -> None:
     for name in names:
         if not _has_module(name):
-            raise LookupError(f"it lacks the module {name}")
+            raise LookupError(f"the module {name} isn't installed")
 
 
 def _need_program(name: str) -> None:
     if not shutil.which(name):
-        raise LookupError(f"it lacks the program {name}")
+        raise LookupError(f"{name} isn't in PATH")
 
 
 def _need_colour_map(name: str) -> None:
     registry = _colour_maps()
     if registry and name not in registry:
-        raise LookupError(f"it lacks the colour map {name}")
+        raise LookupError(f"the colormap {name} isn't registered")
 
 
 def _lend_colour_map(

@@ -22,8 +22,8 @@ from . import _records, _state
 NAME = _state.LOADED_MAIN
 
 NEEDS_GUARD = (
-    "with import_main=True each worker process runs the top of the script, "
-    'so start the pool under `if __name__ == "__main__":`'
+    "With import_main=True, each worker process runs the script's top-level "
+    'code. Start the pool under `if __name__ == "__main__":`.'
 )
 
 

@@ -266,8 +266,8 @@ class Settings:
         except Exception as error:
             self._warn_once(
                 setting,
-                f"calls do not get the setting {setting}: {error}; "
-                "set it in an initializer",
+                f"can't send the setting {setting} to the workers: {error}"
+                "; hint: set it in an initializer",
             )
             return b""
 
@@ -331,8 +331,8 @@ def _apply_to(name: str) -> None:
             setting = f"{key} of {name}"
             _records.notify(
                 setting,
-                f"calls on {os.environ.get('SCAGENT_NODE')} do not get the "
-                f"setting {setting}: {error}",
+                f"can't apply the setting {setting} on "
+                f"{os.environ.get('SCAGENT_NODE')}: {error}",
             )
 
 

@@ -50,9 +50,11 @@ class Stage:
             self._add(path, place)
 
         if self._unreadable:
+            count = len(self._unreadable)
+            files = "file" if count == 1 else "files"
             warn(
-                f"{len(self._unreadable)} unreadable files of your "
-                f"environment do not travel, such as {self._unreadable[0]}"
+                f"skipping {count} unreadable {files} in your environment, "
+                f"such as {self._unreadable[0]}"
             )
 
     def write(self, place: str, data: bytes) -> None:

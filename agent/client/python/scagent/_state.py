@@ -148,7 +148,8 @@ def _substitute(module_name: str, qualname: str, pickled: bytes) -> object:
         return found
     if not pickled:
         raise pickle.UnpicklingError(
-            f"the result needs the class {qualname}; define or import it here"
+            f"Can't load the result without the class {qualname}. "
+            "Define or import it in this program."
         )
     return pickle.loads(pickled)
 

@@ -9,7 +9,7 @@ import re
 import sys
 from collections.abc import Container, Iterable
 
-from ._notices import warn
+from ._notices import inform, warn
 
 # These describe a host, or choose its devices.
 OF_HOST = re.compile(
@@ -48,7 +48,7 @@ class Variables:
         """Returns the variables that travel, and names the new ones."""
         variables = self._of_script()
         if names := self._take_unreported(variables):
-            warn(f"calls get these variables of the script: {names}")
+            inform(f"note: passing environment variables to calls: {names}")
         return variables
 
     def warn_of_missing(self, named: Container[str]) -> None:
@@ -60,8 +60,8 @@ class Variables:
         ]
         if names := self._take_unreported(missing):
             warn(
-                f"the script has set {names}, which calls do not get; "
-                "add project=True, or env="
+                f"your script set {names} in os.environ, which calls won't see"
+                "; hint: pass env= or project=True"
             )
 
     def _take_unreported(self, names: Iterable[str]) -> str:

@@ -357,8 +357,8 @@ def _encode(value: object, path: str | None) -> str | list[int]:
 
     if size > MAX_RESULT_BYTES:
         raise ValueError(
-            f"the result exceeds {MAX_RESULT_BYTES >> 20} MiB; "
-            f"upgrade scagent on {os.environ.get('SCAGENT_NODE')}"
+            f"This worker can't return more than {MAX_RESULT_BYTES >> 20} "
+            f"MiB. Upgrade scagent on {os.environ.get('SCAGENT_NODE')}."
         )
     return _base64(b"".join(sink.chunks))
 

@@ -31,8 +31,8 @@ class Executor(base.AbstractExecutor):  # type: ignore[misc]
         super().__init__(workflow, logger)
         if workflow.remote_execution_settings.immediate_submit:
             raise WorkflowError(
-                "scagent: Snakemake must wait for the files of each job; "
-                "remove --immediate-submit"
+                "scagent: --immediate-submit isn't supported, because "
+                "Snakemake must wait for each job's files. Run without it."
             )
 
         self._project = _project_of(workflow)
@@ -102,7 +102,8 @@ class Executor(base.AbstractExecutor):  # type: ignore[misc]
         if status == 0:
             self.report_job_success(info)
         else:
-            self.report_job_error(info, f"scagent submit exited with {status}")
+            message = f"scagent submit exited with status {status}"
+            self.report_job_error(info, message)
 
 
 def _project_of(workflow: Any) -> Project:

@@ -88,14 +88,14 @@ def _check_supported(job: Any) -> None:
     for file in job.output:
         if file.flags.get("update"):
             raise UpdatesOutput(
-                f"{file} cannot be updated on a worker; "
-                "add the rule to localrules"
+                f"{file} cannot be updated on a worker. "
+                "Add the rule to localrules."
             )
 
     if job.is_group():
         raise Unsupported(
-            "a group or a pipe cannot run on a worker; "
-            "remove the group, or write the pipe to a temp() file"
+            "a group or a pipe cannot run on a worker. "
+            "Remove the group, or replace pipe() with temp()."
         )
 
 
@@ -103,8 +103,8 @@ def _in_project(name: str) -> Path:
     path = Path(os.path.normpath(name))
     if path.is_absolute() or ".." in path.parts:
         raise Unsupported(
-            f"{name} cannot travel; use a relative path inside the working "
-            "directory, or add the rule to localrules"
+            f"{name} cannot be copied to or from a worker. Use a relative "
+            "path inside the working directory, or add the rule to localrules."
         )
     return path
 
@@ -154,7 +154,10 @@ def _further_flags(job: Any) -> list[str]:
     try:
         return shlex.split(line)
     except ValueError as error:
-        raise Unsupported(f"the further options: {error}") from None
+        raise Unsupported(
+            "cannot parse the flags in SCAGENT_SNAKEMAKE_OPTIONS or the "
+            f"rule's scagent resource: {error}"
+        ) from None
 
 
 def _named_inputs(flags: list[str]) -> set[Path]:

@@ -17,7 +17,10 @@ from typing import Callable
 from scagent._bridge import find_program
 
 PACKAGE = Path(__file__).resolve().parent.parent
-LOSS = re.compile(r"scagent: (a call has|all open calls have) failed: .*\n")
+LOSS = re.compile(
+    r"scagent: warning: (a call|all pending calls) failed( on \S+)?: .*\n"
+    r"(scagent: (hint|note): .*\n)*"
+)
 
 needs_mounts = unittest.skipIf(
     subprocess.call("unshare -rm true 2>/dev/null", shell=True),

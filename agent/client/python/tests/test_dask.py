@@ -30,7 +30,7 @@ class DaskTest(Case):
             except ValueError as error:
                 print(error)
         """)
-        self.assertIn("use scheduler=pool.get", output)
+        self.assertIn("Pass scheduler=pool.get", output)
 
     def test_store_fills_a_target_in_memory(self) -> None:
         self.output("""
@@ -92,7 +92,7 @@ class DaskTest(Case):
             for _ in range(2):
                 dask.delayed(lambda: path)().compute()
         """)
-        self.assertRegex(output, "^quiet\n.*a.zarr.*project=True\n$")
+        self.assertRegex(output, "^quiet\n.*a.zarr.*\n.*project=True\n$")
 
     def test_linear_chain_is_one_call(self) -> None:
         self.output("""

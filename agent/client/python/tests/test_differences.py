@@ -32,7 +32,8 @@ class DifferenceTest(Case):
             while all(pool.map(other, range(4))): pass
             assert pool.submit(late).exception().name == "absent"
         """)
-        self.assertRegex(output, r"\A.*bare gets no more calls of work.*\n\Z")
+        warning = r"\A.*bare gets no more calls of work.*\n"
+        self.assertRegex(output, warning + r"(scagent: (hint|note): .*\n)*\Z")
 
     def test_other_version_gets_one_warning(self) -> None:
         self.install(2)
@@ -43,7 +44,7 @@ class DifferenceTest(Case):
             pool = scagent.Executor(max_tasks_per_child=1)
             for _ in range(3): pool.submit(solver.solve).result()
         """)
-        self.assertEqual(output.count("old has the-solver 1 (here 2)"), 1)
+        self.assertEqual(output.count("old has the-solver 1 (you have 2)"), 1)
 
     def test_unused_python_of_a_setup_is_named(self) -> None:
         output = self.output("""

@@ -194,7 +194,7 @@ class VenvTest(Case):
             with scagent.Executor(environment="mine", flags="-on n1") as pool:
                 print(pool.submit(int).exception())
         """)
-        self.assertRegex(output, "no calls go to n1: .* needs .*/vax")
+        self.assertRegex(output, "skipping n1, because .* needs .*/vax")
         self.assertRegex(output, 'setup="uv sync.*setup_inputs=."uv.lock')
         self.assertIn("vax, and this host has", output)
 
@@ -202,12 +202,12 @@ class VenvTest(Case):
 class PartsTest(Case):
     def test_invalid_options(self) -> None:
         cases: dict[str, dict[str, Any]] = {
-            'want "mine"': {"environment": True},
-            "excludes image=": {"image": "python"},
-            "excludes interpreter=": {"interpreter": "python"},
-            "use where=": {"flags": ["-where=true"]},
+            'must be "mine"': {"environment": True},
+            "can't be combined with image=": {"image": "python"},
+            "combined with interpreter=": {"interpreter": "python"},
+            "Pass where=": {"flags": ["-where=true"]},
             "use -gitignore": {"flags": "-exclude data"},
-            "both arrive as .venv": {"inputs": ["env:.venv"]},
+            "Both upload to .venv": {"inputs": ["env:.venv"]},
         }
         for want, options in cases.items():
             options.setdefault("environment", "mine")

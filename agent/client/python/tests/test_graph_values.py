@@ -137,7 +137,7 @@ class GraphValuesTest(Case):
         self.agent("n1", "-slots", "1")
         self.agent("n2", "-slots", "1")
 
-        notice = r"scagent: n\d has lost results of calls, so these run again"
+        notice = r"warning: rerunning calls whose results were lost on n\d"
         output = self.output(CRASH % "pool.options(lazy=True)")
         self.assertRegex(output, notice + r"\n\{3} 2\n$")
 

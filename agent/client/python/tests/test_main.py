@@ -182,5 +182,5 @@ class ImportMain(ProgramCase):
             self.program("run.py", unguarded + rest)
 
             output = self.python("run.py")
-            self.assertRegex(output, "__main__ has .*start the pool under")
+            self.assertRegex(output, "__main__ has .*Start the pool under")
             self.assertNotIn("started in __mp_main__", output)

@@ -196,8 +196,8 @@ class TestLifeCycle(Case):
             for processes in None, 2, 3:
                 scagent.Pool(processes).terminate()
         """)
-        self.assertEqual(output.count("\n"), 1, output)
-        self.assertRegex(output, r"Pool\(3\) .* all 5 slots")
+        self.assertEqual(output.count("\n"), 2, output)  # with the hint
+        self.assertRegex(output, r"Pool\(3\) .* of the 5 slots")
 
     def test_end_logs_the_first_unread_exception(self) -> None:
         output = self.output("""
@@ -214,8 +214,8 @@ class TestLifeCycle(Case):
             pool.close()
             pool.join()
         """)
-        self.assertRegex(output, r"^scagent: .* 4 exceptions .*'first'\n")
-        self.assertEqual(output.count("scagent: "), 1)
+        self.assertRegex(output, "^scagent: .* 4 unread exceptions.*'first'\n")
+        self.assertEqual(output.count("scagent: warning: "), 1)
 
     def test_objects_of_one_host_are_explained(self) -> None:
         self.check("""
@@ -233,5 +233,5 @@ class TestLifeCycle(Case):
                 ]:
                     try: print(p.apply(f, [arg]))
                     except Exception as error:
-                        assert "hosts cannot share a" in str(error), error
+                        assert "Hosts can't share a" in str(error), error
         """)

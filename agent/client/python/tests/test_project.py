@@ -103,7 +103,10 @@ class FilesTest(ProjectCase):
                 with start(flags=["-exclude=raw"]) as pool:
                     dask.delayed(len)(path).compute(scheduler=pool.get)
         """)
-        self.assertRegex(output, "^.*path raw/a;.*\n.*path ../main.py;.*\n$")
+        warning = ".*uses %s, .*\nscagent: hint: .*\n"
+        self.assertRegex(
+            output, f"^{warning % 'raw/a'}{warning % '../main.py'}$"
+        )
 
     def test_call_that_raises_changes_nothing(self) -> None:
         self.check("""
@@ -215,10 +218,10 @@ class FilesTest(ProjectCase):
                     print(error)
         """)
         self.assertEqual(output.count("use relative paths"), 1, output)
-        self.assertRegex(output, "the graph has the path .*/p/data")
+        self.assertRegex(output, "This graph uses the path .*/p/data")
 
     def test_project_must_be_a_directory(self) -> None:
-        with self.assertRaisesRegex(ValueError, "want a directory"):
+        with self.assertRaisesRegex(ValueError, "must be a directory"):
             scagent.Executor(project=self.dir / "p/data")
 
 
@@ -236,7 +239,7 @@ class VariablesTest(ProjectCase):
                 os.environ["A"] = "other"
                 pool.submit(os.system, "echo is $A; echo $A >&2").result()
         """)
-        self.assertEqual(output.count("variables of the script: A\n"), 1)
+        self.assertEqual(output.count("variables to calls: A\n"), 1)
         self.assertIn("hidden 2 None None None\n", output)
         self.assertEqual(output.count("other"), 1, output)
 
@@ -249,8 +252,8 @@ class VariablesTest(ProjectCase):
                 pool.submit(int).result()
                 pool.submit(lambda: os.getenv("RATE", "GIVEN")).result()
         """)
-        self.assertRegex(output, "set SCALE, which.*project=True")
-        self.assertRegex(output, "set RATE, which")
+        self.assertRegex(output, "set SCALE in .*\n.*hint: .*project=True")
+        self.assertRegex(output, "set RATE in os.environ")
         self.assertNotRegex(output, "GIVEN|OTHER")
 
     def test_first_variables_are_found_on_a_mac(self) -> None:

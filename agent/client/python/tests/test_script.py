@@ -159,8 +159,8 @@ class Libraries(Case):
             with scagent.Executor(local=True, max_tasks_per_child=1) as pool:
                 assert set(pool.map(look, "ab")) == {(False, "default")}
         """)
-        self.assertEqual(output.count("lacks the program latex"), 1, output)
-        self.assertEqual(output.count("lacks the module engine"), 1, output)
+        self.assertEqual(output.count("latex isn't in PATH"), 1, output)
+        self.assertEqual(output.count("engine isn't installed"), 1, output)
 
 
 class Filters(Case):
@@ -310,7 +310,7 @@ class Messages(Case):
                 pool.submit(lambda: 1 / 0)
                 pool.options(timeout=0.1).submit(time.sleep, 60)
         """)
-        self.assertEqual(output.count("scagent: a call has failed"), 1, output)
+        self.assertEqual(output.count("warning: a call failed"), 1, output)
 
     def test_object_that_cannot_be_pickled_is_named(self) -> None:
         output = self.output("""
@@ -326,7 +326,7 @@ class Messages(Case):
                 except TypeError as error: print(error)
         """)
         self.assertEqual(output.count("global store.locks['a']"), 2, output)
-        self.assertIn("it is argument 2[0].locks['a']", output)
+        self.assertIn("The object is argument 2[0].locks['a']", output)
 
     @needs_mounts
     def test_path_outside_the_project_gets_one_warning(self) -> None:
@@ -372,7 +372,9 @@ class Messages(Case):
             try: scagent.Pool(1, id, [multiprocessing.Lock()], local=True)
             except RuntimeError as error: print(error)
         """)
-        self.assertIn("argument 1, and hosts cannot share a Lock", output)
+        self.assertIn(
+            "argument 1. Hosts can't share a multiprocessing Lock", output
+        )
 
     def test_lock_of_tqdm_stays_here(self) -> None:
         self.write("tqdm/__init__.py", "from .std import tqdm")
@@ -402,7 +404,7 @@ class Messages(Case):
             try: scagent.Executor(image="mine")
             except scagent.BrokenPool: print(open("log").read())
         """)
-        self.assertIn("the image mine: this host reads it", output)
+        self.assertIn("image mine: reading it on this host", output)
 
 
 class Maps(Case):

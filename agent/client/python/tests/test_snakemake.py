@@ -88,8 +88,8 @@ class Description(ProjectCase):
 
     def test_unsupported_jobs_are_refused(self) -> None:
         cases: dict[str, dict[str, Any]] = {
-            "../a cannot travel": {"input": [File("../a")]},
-            "/a cannot travel": {"output": [File("/a")]},
+            "../a cannot be copied": {"input": [File("../a")]},
+            "/a cannot be copied": {"output": [File("/a")]},
             "cannot be updated": {"output": [UpdatedFile("a")]},
             "a group": {"is_group": lambda: True},
             "quotation": {"resources": {"scagent": "-name '"}},

@@ -7,7 +7,7 @@ import re
 from .support import Case
 
 # The name of the worker is that of this host.
-REMAKE = re.compile(r"scagent: \S+ has lost results of calls, .*")
+REMAKE = re.compile(r"scagent: warning: rerunning calls whose results .*")
 
 # Each result has a file in the state directory of the private agent.
 LOSE = """

@@ -17,8 +17,8 @@ class Executor(local.Executor):  # type: ignore[misc]
         if part:
             raise WorkflowError(
                 f"scagent: rule {job.name} has different {part} on the "
-                "worker; declare the files and envvars that they depend on, "
-                "sort lists of files, or add the rule to localrules"
+                "worker. Declare the files and envvars that they depend on, "
+                "sort any lists of files, or add the rule to localrules."
             )
 
         # The submitting host retries, with the resources of the next attempt.
