@@ -78,7 +78,7 @@ function agentFlags(role, config, cleanup) {
     config: cleanup.write('{}'), // the host's file has the port and the directory of the host's agent
     name: config.name ?? `${os.hostname().split('.')[0].slice(0, 50)}-${randomBytes(3).toString('hex')}`,
     cluster: config.cluster,
-    data: data === undefined ? undefined : `@${cleanup.write(toJSON(data, 'the option data'))}`,
+    data: data === undefined ? undefined : `@${cleanup.write(toJSON(data, 'the "data" option'))}`,
     bind: port === undefined ? host : address(host ?? '', port),
     advertise: config.advertise,
     join: tracker && address(tracker.addr, tracker.port),

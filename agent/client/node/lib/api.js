@@ -75,8 +75,8 @@ class Api {
     });
     if (failed.length === 0 || target.where) return sent;
 
-    const reasons = failed.map(({ name, error }) => `${name}: ${error}`).join('; ');
-    throw new ScagentError('not_delivered', `the event ${event} did not reach ${reasons}`);
+    const reasons = failed.map(({ name, error }) => `${name}: ${error}`).join('\nor to ');
+    throw new ScagentError('not_delivered', `Can't deliver the event "${event}" to ${reasons}`);
   }
 
   /** Subscribes to all events. They end when the agent stops. */
@@ -88,7 +88,7 @@ class Api {
 
   /** Returns the error for an agent that does not answer. */
   lost() {
-    return new ScagentError('agent_lost', `the agent at ${this.addr} has stopped or does not answer`);
+    return new ScagentError('agent_lost', `The agent at ${this.addr} has stopped or isn't responding.`);
   }
 
   close() {

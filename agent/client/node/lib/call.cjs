@@ -41,7 +41,7 @@ function lossyPart(value) {
   if (typeof value !== 'object' || value === null) return undefined;
 
   const type = typeOf(value);
-  return type === 'Object' || type === 'Array' ? undefined : `an object of the type ${type}`;
+  return type === 'Object' || type === 'Array' ? undefined : `an object of type ${type}`;
 }
 
 /**
@@ -59,7 +59,7 @@ function toJSON(value, subject, replace = (part) => part) {
     });
   } catch (cause) {
     const reason = /** @type {Error} */ (cause).message.split('\n')[0];
-    throw new TypeError(`${subject} cannot travel as JSON: ${reason}`, { cause });
+    throw new TypeError(`Can't serialize ${subject} as JSON: ${reason}`, { cause });
   }
 }
 
@@ -153,7 +153,7 @@ function viewOf(type, bytes) {
   if (type === 'ArrayBuffer') return bytes.buffer;
 
   const View = VIEW_TYPES.test(type) && Reflect.get(globalThis, type);
-  if (!View) throw new TypeError(`Node.js ${process.version} has no binary type ${type}`);
+  if (!View) throw new TypeError(`Node.js ${process.version} doesn't support ${type}.`);
   return new View(bytes.buffer);
 }
 
@@ -194,7 +194,7 @@ function packResult(value, file) {
 
   if (chunks) {
     if (!file) {
-      const message = `the worker ${process.env.SCAGENT_NODE} is too old to return more than 190 MiB of bytes; upgrade it`;
+      const message = `The worker ${process.env.SCAGENT_NODE} is too old to return more than 190 MiB of binary data. Upgrade scagent there.`;
       throw Object.assign(new Error(message), { code: 'too_old' });
     }
     writeChunks(file, chunks);

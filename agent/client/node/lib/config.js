@@ -50,13 +50,13 @@ function typeOf(value) {
  * @param {Record<string, string>} types
  */
 function checkTypes(config, types) {
-  if (typeOf(config) !== 'object') throw new TypeError(`the options have the type ${typeOf(config)}; want an object`);
+  if (typeOf(config) !== 'object') throw new TypeError(`The options must be an object, not ${typeOf(config)}.`);
 
   for (const [name, value] of Object.entries(config)) {
     const want = types[name];
-    if (!want) throw new TypeError(`unknown option ${name}; want one of ${Object.keys(types).join(', ')}`);
+    if (!want) throw new TypeError(`Unknown option "${name}". Valid options are: ${Object.keys(types).join(', ')}.`);
     if (value === undefined || want === 'any') continue;
-    if (!want.includes(typeOf(value))) throw new TypeError(`the option ${name} has the type ${typeOf(value)}; want ${want}`);
+    if (!want.includes(typeOf(value))) throw new TypeError(`The "${name}" option must be of type ${want}, not ${typeOf(value)}.`);
   }
 }
 
@@ -79,11 +79,11 @@ function checkConfig(role, config) {
 
   if (config.tracker) {
     checkTypes(config.tracker, { addr: 'string', port: 'number', bindTo: 'string' });
-    if (!config.tracker.addr) throw new TypeError('the option tracker needs an addr');
+    if (!config.tracker.addr) throw new TypeError('The "tracker" option must have an "addr" property.');
   }
 
   const choices = [config.addr && 'addr', config.local && 'local', agentOptions(config)[0]].filter(Boolean);
-  if (choices.length > 1) throw new TypeError(`the options ${choices.join(' and ')} exclude each other; leave one out`);
+  if (choices.length > 1) throw new TypeError(`The options "${choices.join('" and "')}" can't be used together.`);
 }
 
 exports.agentOptions = agentOptions;

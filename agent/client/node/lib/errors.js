@@ -1,16 +1,26 @@
 'use strict';
 
+/**
+ * Moves each "; hint: " and "; note: " in a message of the binary to a new line.
+ * @param {string} text
+ * @param {string} prefix starts each new line
+ */
+function splitHints(text, prefix = '') {
+  return text.replace(/; (?=hint: |note: )/g, `\n${prefix}`);
+}
+
 /** A failure of scagent, as opposed to an exception of a function. */
 class ScagentError extends Error {
   /**
    * @param {string} code
-   * @param {string} message
+   * @param {string} [message]
    */
-  constructor(code, message) {
-    super(message);
+  constructor(code, message = '') {
+    super(splitHints(message));
     this.code = code;
   }
 }
 ScagentError.prototype.name = 'ScagentError';
 
 exports.ScagentError = ScagentError;
+exports.splitHints = splitHints;

@@ -10,16 +10,16 @@ function namesOf(words) {
 
 /** @param {string[]} [words] */
 function checkFlags(words = []) {
-  if (words.some((word) => typeof word !== 'string')) throw new TypeError('the option flags must contain only strings');
+  if (words.some((word) => typeof word !== 'string')) throw new TypeError('The "flags" option must contain only strings.');
 
   const name = namesOf(words).find((each) => RESERVED.has(each));
-  if (name) throw new TypeError(`the option flags cannot have -${name}; the package decides where tasks go and how they answer`);
+  if (name) throw new TypeError(`The "flags" option can't include -${name}, because this package controls where tasks run and how results return.`);
 }
 
 /** @param {string[]} words */
 function checkSubmitFlags(words) {
   const name = namesOf(words).find((each) => !FOR_ALL_TASKS.has(each));
-  if (name) throw new TypeError(`this task runs as a job of its own, and cannot have the flag -${name}; send it from a master without that flag`);
+  if (name) throw new TypeError(`This task runs as a separate job, so it can't use -${name}. Send it from a master without that flag.`);
 }
 
 exports.checkFlags = checkFlags;

@@ -37,7 +37,7 @@ class Master extends PoolNode {
 
     return this._call(callback, async ({ api }) => {
       const target = to === undefined || to === null ? {} : await this._resolve(to);
-      if (target.on?.length === 0) throw new ScagentError('no_match', 'no worker matches the target');
+      if (target.on?.length === 0) throw new ScagentError('no_match', 'No worker matches the target.');
 
       const results = await this.#run(api, target, task, encoded);
       const error = results.find((result) => result.error)?.error;

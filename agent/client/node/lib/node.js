@@ -7,7 +7,7 @@ const { openAgent } = require('./agent');
 const { toJSON } = require('./call.cjs');
 const { Cleanup } = require('./cleanup');
 const { checkConfig } = require('./config');
-const { ScagentError } = require('./errors');
+const { ScagentError, splitHints } = require('./errors');
 const { Members } = require('./members');
 const { WORKERS, apiTarget } = require('./target');
 
@@ -42,7 +42,7 @@ function deliver(promise, callback) {
 function checkCallback(callback) {
   if (callback === undefined || callback === null || typeof callback === 'function') return;
 
-  throw new TypeError(`the callback must be a function, but its type is ${typeof callback}; omit it to get a promise`);
+  throw new TypeError(`The callback must be a function, not ${typeof callback}. Omit it to get a promise.`);
 }
 
 /**
@@ -100,7 +100,7 @@ class PoolNode extends EventEmitter {
   /** @param {Function} [callback] */
   close(callback) {
     checkCallback(callback);
-    return deliver(this.#close(new ScagentError('closed', `the ${this.#role} is closed`)), callback);
+    return deliver(this.#close(new ScagentError('closed', `The ${this.#role} has been closed.`)), callback);
   }
 
   /**
@@ -156,7 +156,7 @@ class PoolNode extends EventEmitter {
 
     let data;
     try {
-      if (LOCAL_EVENTS.has(event)) throw new TypeError(`the event ${event} is reserved; choose another name`);
+      if (LOCAL_EVENTS.has(event)) throw new TypeError(`The event name "${event}" is reserved. Choose another name.`);
       data = JSON.parse(toJSON(given ?? null, 'the data')); // a copy, because the caller may change it
     } catch (error) {
       return deliver(Promise.reject(error), callback);
@@ -182,8 +182,8 @@ class PoolNode extends EventEmitter {
 
   /** @param {string} text */
   _notice(text) {
-    if (this.listenerCount('notice') > 0) this._emit('notice', text);
-    else if (!this.#closing) console.error(`scagent: ${text}`);
+    if (this.listenerCount('notice') > 0) this._emit('notice', splitHints(text));
+    else if (!this.#closing) console.error(`scagent: ${text.startsWith('note: ') ? '' : 'warning: '}${splitHints(text, 'scagent: ')}`);
   }
 
   /**

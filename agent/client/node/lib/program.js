@@ -65,9 +65,11 @@ class Child {
     onLines(this.process.stderr, listener);
   }
 
-  /** Returns the latest messages of scagent itself. */
+  /** Returns the latest messages of scagent itself. Each includes its hints and notes, in the form that splitHints reads. */
   messages() {
-    return this.#stderr.match(/(?<=^scagent( \w+)?: )[^\n]*/gm) ?? [];
+    const lines = this.#stderr.match(/(?<=^scagent( \w+)?: )[^\n]*/gm) ?? [];
+    const joined = lines.join('\n').replace(/\n(?=hint: |note: )/g, '; ');
+    return joined.replace(/^(error|warning): /gm, '').match(/[^\n]+/g) ?? [];
   }
 
   /** Closes the input, which stops an agent or a bridge, and waits for the end. */
@@ -81,7 +83,7 @@ class Child {
 
   /** Returns the error for a program that lacks a command or a flag of this package. */
   tooOld() {
-    return new ScagentError('too_old', `the program ${this.process.spawnfile} is too old for this package; upgrade it`);
+    return new ScagentError('too_old', `The scagent binary (${this.process.spawnfile}) is too old for this package. Upgrade it.`);
   }
 
   /**
@@ -92,13 +94,14 @@ class Child {
     const status = await this.ended;
 
     if (this.#spawnError) {
-      const remedy = 'install scagent in PATH, or set SCAGENT_PROGRAM';
-      return new ScagentError('no_program', `cannot start the program (${this.#spawnError.message}); ${remedy}`);
+      const remedy = 'Install it in PATH, or set SCAGENT_PROGRAM to its path.';
+      return new ScagentError('no_program', `Can't start the scagent binary (${this.#spawnError.message}). ${remedy}`);
     }
-    if (/^scagent( \w+)?: unknown (flag|command)/.test(this.#stderr)) return this.tooOld();
+    if (/^scagent( \w+)?: (error: )?unknown (flag|command)/.test(this.#stderr)) return this.tooOld();
 
     const explanation = typeof status === 'number' ? this.messages().at(-1) : undefined;
-    return new ScagentError(code, explanation ?? `scagent ${this.command} ended with ${status}`);
+    const end = typeof status === 'number' ? `exited with status ${status}` : `was killed by ${status}`;
+    return new ScagentError(code, explanation ?? `"scagent ${this.command}" ${end}.`);
   }
 }
 

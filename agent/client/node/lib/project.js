@@ -33,7 +33,7 @@ function localPackages(dependencies) {
   return local.map(([name, version]) => {
     const file = path.posix.normalize(version.slice('file:'.length));
     if (path.isAbsolute(file) || file.startsWith('..')) {
-      throw new TypeError(`the dependency ${name} is outside the project, at ${file}; move it inside, or give the option setup`);
+      throw new TypeError(`Can't upload the dependency "${name}", because ${file} is outside the project. Move it inside, or pass the "setup" option.`);
     }
     return file;
   });

@@ -164,7 +164,7 @@ class Submitter {
 
   /** @param {string[]} args */
   #start(args) {
-    if (this.#isClosed) throw new ScagentError('closed', 'the master is closed');
+    if (this.#isClosed) throw new ScagentError('closed', 'The master has been closed.');
 
     /** @type {NodeJS.ProcessEnv} */
     const env = { ...process.env, ...this.#api.env };
@@ -220,7 +220,7 @@ class Submitter {
 
     answer.file = this.#cleanup.newPath();
     await this.#api.moveOutput(status.id, answer.file).catch((error) => {
-      answer.error = { reason: 'lost', message: `receive the result: ${error.message}` };
+      answer.error = { reason: 'lost', message: `Can't download the result: ${error.message}` };
     });
     return answer;
   }

@@ -23,7 +23,7 @@ function isSeveral(target) {
 /** @param {Peer | string} member */
 function nameOrId(member) {
   const word = typeof member === 'string' ? member : member?.id;
-  if (!word) throw new TypeError('invalid target; want a worker, its name or id, an array of these, or a query');
+  if (!word) throw new TypeError('The target must be a worker, its name or ID, an array of these, or a query.');
   return word;
 }
 

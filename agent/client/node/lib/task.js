@@ -37,7 +37,7 @@ function encodeTask(task, args) {
     case 'github':
       return { type: task.type, json: toJSON(args ? { ...task, args } : task, 'the task') };
     default:
-      throw new TypeError('invalid task; want a function, or an object whose type is file, github or function');
+      throw new TypeError('The task must be a function, or an object whose type is "file", "github" or "function".');
   }
 }
 
@@ -47,14 +47,14 @@ function encodeTask(task, args) {
  * @returns {EncodedTask}
  */
 function encodeCall(f, args = []) {
-  if (!f) throw new TypeError('a task of the type function needs func');
-  if (!Array.isArray(args)) throw new TypeError('the arguments of a function must be an array');
+  if (!f) throw new TypeError('A task of type "function" must have a "func" property.');
+  if (!Array.isArray(args)) throw new TypeError("The function's arguments must be an array.");
 
   const source = String(f);
   try {
     compile(source);
   } catch (cause) {
-    throw new TypeError('the function cannot travel: it is bound or built in, or its source is not valid in CommonJS', { cause });
+    throw new TypeError("Can't send the function to a worker, because it is bound, built in or not valid CommonJS.", { cause });
   }
 
   const { json, chunks } = pack({ source, args: Array.from(args, (value) => ({ value })) }, 'an argument');

@@ -31,7 +31,7 @@ test('flags reach functions and files', async (t) => {
 
 test('a task outside the shared job rejects a flag for that job', async (t) => {
   const master = masterWith(t, ['-hedge']);
-  await assert.rejects(master.sendTaskToAll(seed), { name: 'TypeError', message: /cannot have the flag -hedge/ });
+  await assert.rejects(master.sendTaskToAll(seed), { name: 'TypeError', message: /can't use -hedge/ });
   assert.equal(await master.sendTaskTo(undefined, () => 1), 1);
 });
 
@@ -44,6 +44,6 @@ test('the notice of a discarded file names the flag that keeps it', async (t) =>
 });
 
 test('an invalid flag is named', async (t) => {
-  assert.throws(() => masterWith(t, ['--on=w1']), /cannot have -on/);
+  assert.throws(() => masterWith(t, ['--on=w1']), /can't include -on/);
   await assert.rejects(masterWith(t, ['-bogus']).sendTaskTo(undefined, seed), /unknown flag -bogus/);
 });

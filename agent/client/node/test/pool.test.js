@@ -75,8 +75,8 @@ test('a pool', async (t) => {
   });
 
   await t.test('a value that JSON would lose is an error', async () => {
-    await assert.rejects(master.sendTaskTo(undefined, (a) => a, [{ f() {} }]), /an argument cannot travel as JSON: found a function/);
-    await assert.rejects(master.sendTaskTo(undefined, () => new Map()), /the result cannot travel as JSON: .* Map/);
+    await assert.rejects(master.sendTaskTo(undefined, (a) => a, [{ f() {} }]), /Can't serialize an argument as JSON: found a function/);
+    await assert.rejects(master.sendTaskTo(undefined, () => new Map()), /Can't serialize the result as JSON: .* Map/);
   });
 
   await t.test('a crash costs one call', async () => {
@@ -89,7 +89,7 @@ test('a pool', async (t) => {
     t.after(() => hasty.close());
     await until(async () => (await hasty.workers()).length === 2);
 
-    for (const target of ['w3', 'data.n > 2', []]) await assert.rejects(hasty.sendTaskTo(target, () => 1), /no worker/);
+    for (const target of ['w3', 'data.n > 2', []]) await assert.rejects(hasty.sendTaskTo(target, () => 1), /no worker/i);
     await assert.rejects(hasty.sendTaskTo('w1', () => new Promise((done) => setTimeout(done, 1e6))), { code: 'timeout' });
   });
 

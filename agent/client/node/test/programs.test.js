@@ -145,10 +145,10 @@ test('the printed rows of parallel calls stay whole', async (t) => {
 
 test('invalid options are errors', async () => {
   // @ts-expect-error
-  assert.throws(() => scagent.createWorker({ slot: 1 }), /unknown option slot/);
+  assert.throws(() => scagent.createWorker({ slot: 1 }), /Unknown option "slot"/);
   // @ts-expect-error
-  assert.throws(() => scagent.createMaster({ tracker: 'host' }), /tracker has the type string; want object/);
-  assert.throws(() => scagent.createMaster({ local: true, port: 1 }), /local and port exclude each other/);
+  assert.throws(() => scagent.createMaster({ tracker: 'host' }), /"tracker" option must be of type object, not string/);
+  assert.throws(() => scagent.createMaster({ local: true, port: 1 }), /"local" and "port" can't be used together/);
 
   await assert.rejects(scagent.createWorker({ ...loopback(), slots: 0 }).ready(), /slots is 0/);
   await assert.rejects(scagent.createMaster({ addr: `unix://${__dirname}/absent` }).ready(), { code: 'no_agent' });
