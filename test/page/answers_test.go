@@ -48,7 +48,7 @@ func TestEachAnswerTakesAtMostTwoClicks(t *testing.T) {
 			p.sees(".member li", "mine")
 			p.shoot("host")
 			p.click(".member button", "Run here…")
-			p.sees(".submit .preview", "It runs on 1 worker: w1.")
+			p.sees(".submit .preview", "Will run on 1 worker: w1.")
 		}},
 		{"my files", func(p *tab) {
 			p.click("#lately a", "report")
@@ -60,9 +60,9 @@ func TestEachAnswerTakesAtMostTwoClicks(t *testing.T) {
 			p.click(`.members [aria-label="w2"]`, "")
 			p.clicks = 0 // the hosts are chosen
 			p.shoot("chosen")
-			p.click("#run-on", "Run on these 2")
+			p.click("#run-on", "Run on 2 hosts")
 			p.press("hostname")
-			p.sees(".submit .preview", "It runs on 2 workers: w1, w2.")
+			p.sees(".submit .preview", "Will run on 2 workers: w1, w2.")
 			p.click(".submit .main:enabled", "")
 			p.sees(".tasks .row", "w2")
 			p.sees(".whole .about", "1/2 done")
@@ -128,6 +128,17 @@ func TestListsFollowTheCommands(t *testing.T) {
 			lost: 0, cancelled: 70, queued: 19, running: 1, started_at: new Date(Date.now() - 60000).toISOString() }) / 60)))`)
 		if minutes != "2" {
 			t.Errorf("%s minutes are left after 10 tasks in a minute, with 20 to go", minutes)
+		}
+	})
+
+	t.Run("hints have lines of their own", func(t *testing.T) {
+		got := p.text(`import('./page/rules.js').then((rules) => rules.cause({ reason: 'setup', last_line: 'oops',
+			error: 'setup failed; twice; note: on w1; hint: see its output' }))`)
+		if want := "setup failed; twice: oops\nnote: on w1\nhint: see its output"; got != want {
+			t.Errorf("the cause is %q, want %q", got, want)
+		}
+		if style := p.text(`getComputedStyle(document.querySelector('#why')).whiteSpace`); style != "pre-line" {
+			t.Errorf("a message has white-space: %s, want pre-line", style)
 		}
 	})
 

@@ -118,7 +118,7 @@ func checkOutput(c *cluster, p *tab) {
 	p.sees(".output", "L00300000")
 	p.write("#search", "not shown")
 	p.must(p.b.Wait(onScreen(Find(".output .said", "1.9 MiB of stdout are not shown"))))
-	p.sees(".output", "L00006553\nL00006— 1.9 MiB of stdout are not shown; see scagent logs —\nL00201697\n")
+	p.sees(".output", "L00006553\nL00006— 1.9 MiB of stdout are not shown (see scagent logs) —\nL00201697\n")
 	p.shoot("gap")
 	p.text("document.querySelector('.output').scrollTop = 0")
 	p.sees(".output", "line 0000")
@@ -161,7 +161,7 @@ func TestOutputOfSeveralBlocks(t *testing.T) {
 	p.must(p.b.Wait(Find(".output .stderr", "steps") + ".textContent.replace('between\\n', '') === '18999 steps'"))
 	p.text(`Array.from({ length: 20 }, (_, i) => write('stdout', ('x'.repeat(99) + '\n').repeat(10000) + 'part ' + i + '\n'))`)
 	p.sees(".output", "part 19")
-	p.sees(".written .note", "the page has dropped the first")
+	p.sees(".written .note", "are no longer shown")
 	p.write("#search", "green")
 	p.sees("#matches", "no match")
 }
@@ -170,7 +170,7 @@ func checkFocus(c *cluster, p *tab) {
 	c.run("map", "-name", "three", "echo", ":::", "a", "b", "c")
 	p.focus(".members .row", "w2")
 	p.press(" ")
-	p.sees("#run-on", "Run on this one")
+	p.sees("#run-on", "Run on this host")
 	p.press("\r")
 	p.sees(".member h2", "w2")
 	p.press("\x1b")
@@ -257,13 +257,13 @@ func checkDownloads(c *cluster, p *tab) {
 
 	c.run("cache", "-clear")
 	p.reload()
-	p.sees(".files li", "delivered to the directory")
+	p.sees(".files li", "downloaded to the directory")
 	p.lacks(".files button", "report.html")
 
 	c.run("map", "-name", "placed", "-out", "{}.bin", "-out-dir", "results", "-shell", "head -c 200000 /dev/zero >{}.bin", ":::", "a", "b")
 	c.run("cache", "-clear")
 	p.click(".runs .row", "placed")
-	p.sees(".whole .files li", "delivered to results/b.bin")
+	p.sees(".whole .files li", "downloaded to results/b.bin")
 	p.shoot("delivered")
 }
 

@@ -12,8 +12,8 @@ func TestPageShowsAndStopsTheTasksOfItsHost(t *testing.T) {
 	p.sees("#here li", "% CPU")
 	p.shoot("here")
 
-	p.click("#here button", "Free it now…")
+	p.click("#here button", "Stop all…")
 	p.click(".ask button", "Stop the tasks")
-	p.sees("#now .warn", "waits")
+	p.sees("#now .warn", "waiting")
 	p.lacks("#here li", "frames")
 }

@@ -37,7 +37,7 @@ func TestPage(t *testing.T) {
 	p.click("nav a", "Tasks")
 	p.click(".runs .row", "echo $WORD")
 	p.click(".one button", "Run again…")
-	p.sees(".ask", "The task runs once more")
+	p.sees(".ask", "The task will run again")
 	p.click(".ask button", "Run")
 	p.must(p.b.Wait(`document.querySelectorAll('.runs [title*="echo $WORD"]').length === 2`))
 	p.sees(".output .stdout", "whole")
@@ -51,14 +51,14 @@ func TestPage(t *testing.T) {
 	live.Stdin = bytes.NewReader(make([]byte, 4<<20))
 	p.must(live.Run())
 	p.click(".runs .row", "wc")
-	p.sees(".one .note", "It cannot run again: ")
+	p.sees(".one .note", "Can’t run again: ")
 	p.lacks(".one button", "Run again…")
 
 	// A command on every worker: its output appears while it runs.
 	p.click("#submit", "")
 	p.write("#command", `trap '' TERM; echo "$SCAGENT_NODE <b>begins</b>"; printf '\033[31mred\033[0m 1%%\r2%%\n'; sleep 60`)
 	p.click("#to-all", "")
-	p.sees(".submit .preview", "It runs on 2 workers: w1, w2.")
+	p.sees(".submit .preview", "Will run on 2 workers: w1, w2.")
 	p.click(".submit .main:enabled", "")
 	p.sees(".about", "0/2 done, 2 running")
 	p.sees(".tasks .row", "running")
@@ -69,7 +69,7 @@ func TestPage(t *testing.T) {
 
 	// Before it cancels, the page shows how many tasks that stops.
 	p.click(".one button", "Cancel…")
-	p.sees(".ask", "1 task that runs will be stopped")
+	p.sees(".ask", "1 running task will be stopped")
 	p.click(".ask .danger", "")
 	p.sees(".one .about", "stopping") // the task ignores SIGTERM
 	p.sees(".one .about", "cancelled")
@@ -86,7 +86,7 @@ func TestPage(t *testing.T) {
 	t.Run("what is not done runs again", func(t *testing.T) {
 		p := &tab{t: t, b: p.b}
 		p.click(".whole button", "Run again…")
-		p.sees(".ask", "All 2 tasks run once more on w1, w2.")
+		p.sees(".ask", "All 2 tasks will run again on w1, w2.")
 		p.click(".ask .main", "")
 		p.sees(".about", "0/2 done, 2 running")
 		p.click(".whole button", "Cancel…")
@@ -152,7 +152,7 @@ func TestPage(t *testing.T) {
 	t.Run("the page goes on when the agent is back", func(t *testing.T) {
 		p := &tab{t: t, b: p.b}
 		c.kill("m")
-		p.sees("#link", "does not answer")
+		p.sees("#link", "Can’t reach the agent")
 		c.start("m")
 		p.must(p.b.Wait("document.querySelector('#link').hidden"))
 		p.click("nav a", "Events")

@@ -19,7 +19,7 @@ func TestQueueShowsWhoHoldsTheSlots(t *testing.T) {
 	p.sees(".figures a", "show jobs")
 	p.countRequests("pool/jobs")
 	p.click("#now a", "See who is using them")
-	p.sees("#queue p", "holds 4 slots")
+	p.sees("#queue p", "is using 4 slots")
 	p.sees(".pooljobs .row", "<b>train</b>4 slots6 waiting")
 	p.fitsPhone()
 
@@ -39,7 +39,7 @@ func TestQueueShowsWhoHoldsTheSlots(t *testing.T) {
 
 	c.kill("other")
 	p.skipSeconds(10)
-	p.sees("#queue .warn", "have not answered: other")
+	p.sees("#queue .warn", "didn’t respond: other")
 
 	if got := p.text(`import('./page/rules.js').then((rules) => [2, 1000].map(rules.poolJobsPause))`); got != "10000,100000" {
 		t.Errorf("the pauses for 2 and 1,000 members are %s ms, want 10000,100000", got)
@@ -63,7 +63,7 @@ func TestQueueExplainsMissingJobs(t *testing.T) {
 
 	p.fakeAnswer("pool/jobs", 404, `{"error": {"code": "not_found"}}`)
 	p.skipSeconds(10)
-	p.sees("#queue .warn", "This agent needs an upgrade")
+	p.sees("#queue .warn", "This agent is too old")
 
 	p.fakeAnswer("pool/jobs", 200, `{"jobs": [], "too_old": ["<i>old</i>"]}`)
 	p.skipSeconds(10)

@@ -10,7 +10,7 @@ func TestReportExplainsAnEndedJob(t *testing.T) {
 	p.sees("#lately a", "naps")
 	p.countRequests("/report")
 	p.click("#lately a", "naps")
-	for _, text := range []string{", longest ", "for 2.5 on w", "medians of the slowest: w", "setup 0 s, running ", "% of its need of 64 MiB"} {
+	for _, text := range []string{", longest ", "for 2.5 on w", "slowest by median: w", "setup 0 s, running ", "% of the 64 MiB requested"} {
 		p.sees(".whole .report dd", text)
 	}
 	p.wantRequests(1)
@@ -19,7 +19,7 @@ func TestReportExplainsAnEndedJob(t *testing.T) {
 	p.click(".report a", "2.5")
 	p.sees(".one h2", ": 2.5")
 	p.sees(".one .report", "fetching ")
-	p.sees(".one .report", "% of its need of 64 MiB")
+	p.sees(".one .report", "% of the 64 MiB requested")
 
 	// An older agent lacks the route.
 	p.fakeAnswer("/report", 404, `{"error": {"code": "not_found"}}`)
@@ -42,7 +42,7 @@ func TestReportFollowsARetry(t *testing.T) {
 	address := p.text("location.hash")
 	p.click(`.report a[href="`+address+`/2"]`, "second")
 	p.sees(".one dd", "w2")
-	p.sees(".one .report", "it has no -need memory")
+	p.sees(".one .report", "no memory requested with -need")
 }
 
 func TestScheduleShowsItsFailures(t *testing.T) {

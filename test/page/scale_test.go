@@ -168,7 +168,7 @@ func TestALargePool(t *testing.T) {
 	t.Logf("the last of %d tasks are there after %s", manyTasks, time.Since(began).Round(time.Millisecond))
 	p.click(".runs .row", "resize")
 	p.sees(".causes li", "100 ×")
-	p.sees(".timeline", "has 20,0")
+	p.sees(".timeline", "showing 20,0")
 	p.shoot("run")
 	p.must(b.Wait("document.querySelector('.tasks').scrollHeight > 15000"))
 	began = time.Now()

@@ -2,7 +2,7 @@
 
 import { call, get } from './api.js';
 import { ask, el, say } from './dom.js';
-import { count, names, plural } from './format.js';
+import { count, lines, names, plural } from './format.js';
 import { go, runAddress, taskAddress } from './route.js';
 import { changed, noteRetry, stopping } from './store.js';
 
@@ -15,7 +15,7 @@ export const asRun = (t) => ({
 export const cancelButton = (r) => el('button.act', { onclick: () => cancel(r) }, 'Cancel…');
 
 async function cancel(r) {
-	const text = [r.running && `${plural(r.running, 'task that runs', 'tasks that run')} will be stopped`, r.queued && `${plural(r.queued, 'task that waits', 'tasks that wait')} will not start`].filter(Boolean).join(', and ');
+	const text = [r.running && `${plural(r.running, 'running task')} will be stopped`, r.queued && `${plural(r.queued, 'waiting task')} won’t start`].filter(Boolean).join(', and ');
 	if (!await ask('Cancel', `${text}.`, `Cancel ${plural(r.running + r.queued, 'task')}`, true)) return;
 	stopping.add(r.run);
 	changed('runs');
@@ -25,16 +25,16 @@ async function cancel(r) {
 	} catch (e) {
 		stopping.delete(r.run);
 		changed('runs');
-		ask('Nothing was cancelled', e.message);
+		ask('Can’t cancel', e.message);
 	}
 }
 
 const notDone = (r) => r.count - r.done || r.count;
 
-export const retryButton = (r) => el('button.act', { onclick: () => retry(r).catch((e) => ask('It cannot run again', e.message)) }, notDone(r) < r.count ? `Run ${count(notDone(r))} again…` : 'Run again…');
+export const retryButton = (r) => el('button.act', { onclick: () => retry(r).catch((e) => ask('Can’t run again', e.message)) }, notDone(r) < r.count ? `Run ${count(notDone(r))} again…` : 'Run again…');
 
 // whyNoRetry returns a sentence if the agent cannot repeat a run or a task as it was, otherwise an empty text.
-export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? `It cannot run again: ${e.message}.` : ''));
+export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? `Can’t run again: ${e.message}` : ''));
 
 // retry submits a task again, or the tasks of a job that are not done. If all are done, they run as a new job.
 async function retry(r) {
@@ -42,11 +42,11 @@ async function retry(r) {
 	const where = await call('POST', `${path}?dry_run=1`);
 	const n = notDone(r);
 	const takes = where.workers.filter((w) => w.takes);
-	if (!takes.length) return ask('It cannot run again now', where.error?.message ?? 'No worker can run it.');
-	const which = n < r.count ? `The ${plural(n, 'task of this job that is not done runs', 'tasks of this job that are not done run')}` : n === 1 ? 'The task runs' : `All ${count(n)} tasks run`;
+	if (!takes.length) return ask('Can’t run again now', lines(where.error?.message) ?? 'No worker can run it.');
+	const which = n < r.count ? `The ${plural(n, 'task')} that didn’t succeed` : n === 1 ? 'The task' : `All ${count(n)} tasks`;
 	const on = takes.length > n ? `${n === 1 ? 'one' : n} of ${plural(takes.length, 'worker')}` : names(takes);
 	const how = r.done === r.count ? ', as a new job,' : '';
-	if (!await ask('Run again', `${which} once more${how} on ${on}.`, `Run ${plural(n, 'task')}`)) return;
+	if (!await ask('Run again', `${which} will run again${how} on ${on}.`, `Run ${plural(n, 'task')}`)) return;
 
 	const { run } = await call('POST', path);
 	const job = (await get(`v1/runs/${run}`).catch(() => null))?.retry_of;

@@ -2,6 +2,7 @@
 // With job=1 in a query, the first ids of a job stand for its retries too, and each task has its newest result.
 // Paths are relative, because another program can serve the page below a prefix, and without a token.
 
+import { lines } from './format.js';
 import { unknownParameter } from './oldtext.js';
 
 const stored = `token ${location.pathname}`;
@@ -31,7 +32,7 @@ export async function request(method, path, body, signal, headers = {}) {
 	if (r.ok) return r;
 	const e = (await r.json().catch(() => null))?.error; // without JSON, no agent has sent it
 	if (unknownParameter(e) === 'job') return request(method, path.replace(/job=1&?/, ''), body, signal, headers); // an older agent
-	throw Object.assign(new Error(e?.message ?? `the answer is ${r.status}`), { status: r.status, code: e?.code });
+	throw Object.assign(new Error(lines(e?.message) ?? `HTTP status ${r.status}`), { status: r.status, code: e?.code });
 }
 
 export const call = async (method, path, body, signal) => (await request(method, path, body, signal)).json();
@@ -70,10 +71,10 @@ async function* objects(answer) {
 		for (;;) {
 			const { done, value } = await reader.read();
 			if (done) return;
-			const lines = decoder.decode(value, { stream: true }).split('\n');
-			lines[0] = rest + lines[0];
-			rest = lines.pop();
-			if (lines.length) yield lines.filter((l) => l[0] === '{' || l.startsWith('data: ')).map((l) => JSON.parse(l.slice(l.indexOf('{'))));
+			const rows = decoder.decode(value, { stream: true }).split('\n');
+			rows[0] = rest + rows[0];
+			rest = rows.pop();
+			if (rows.length) yield rows.filter((l) => l[0] === '{' || l.startsWith('data: ')).map((l) => JSON.parse(l.slice(l.indexOf('{'))));
 		}
 	} finally {
 		reader.cancel().catch(() => {});

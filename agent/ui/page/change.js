@@ -18,9 +18,9 @@ async function send(r, change) {
 	noteChange();
 }
 
-const reason = (e) => (e.code === 'not_found' ? 'The agent of this job is too old to change it; restart it with a newer scagent.' : e.message);
+const reason = (e) => (e.code === 'not_found' ? 'This job’s agent is too old to change jobs. Upgrade and restart it.' : e.message);
 
-const hold = (r, held) => send(r, { hold: held }).then(() => say(held ? 'held' : 'released'), (e) => ask('Nothing was changed', reason(e)));
+const hold = (r, held) => send(r, { hold: held }).then(() => say(held ? 'held' : 'released'), (e) => ask('Can’t change the job', reason(e)));
 
 function openChange(r) {
 	const priority = el('input', { id: 'priority', type: 'number', min: -32768, max: 32767, required: true, value: r.priority ?? 0 });
@@ -28,8 +28,8 @@ function openChange(r) {
 	const error = el('p.bad', { role: 'alert' });
 	const form = el('form',
 		el('h2', 'Change the job'), el('p', 'Running tasks continue.'),
-		el('label', { htmlFor: 'priority' }, 'Priority; larger goes first'), priority,
-		el('label', { htmlFor: 'at-once' }, 'Tasks that run at once; 0 is no limit'), limit, error,
+		el('label', { htmlFor: 'priority' }, 'Priority (higher runs first)'), priority,
+		el('label', { htmlFor: 'at-once' }, 'Maximum tasks at once (0 for no limit)'), limit, error,
 		el('div.buttons', closeButton(), el('button.main', 'Change')));
 	const d = dialog('submit', form);
 

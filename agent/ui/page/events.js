@@ -15,7 +15,7 @@ export function make(view) {
 		el('label', el('input', { type: 'checkbox', id: k === 'tasks' && 'task-events', checked: kinds[k], onchange: (e) => { kinds[k] = e.target.checked; draw(); } }), ' ', text));
 	note = el('span.note', { role: 'status' });
 	stay = el('input', { type: 'checkbox', onchange: draw });
-	view.append(el('div.bar', el('label', { htmlFor: 'event-filter' }, 'Filter'), filter, boxes, el('label', stay, ' Hold still'), note));
+	view.append(el('div.bar', el('label', { htmlFor: 'event-filter' }, 'Filter'), filter, boxes, el('label', stay, ' Pause'), note));
 	const box = el('div.events');
 	view.append(box);
 	list = new List(box, { render, key: (e) => e.seq, columns: [['when', 'Time'], ['event', 'Event'], ['from', 'From'], ['text', 'Details']], label: 'Events, newest first', open: openEvent });
@@ -48,11 +48,11 @@ function draw() {
 // about describes an event in one line. For tasks of other nodes it omits the id and the arguments,
 // because everyone who has the id can read and cancel the task.
 function about(e) {
-	if (e.event === 'missed') return `${e.missed ? plural(e.missed, 'event') : 'some events'} came faster than this page could read them`;
+	if (e.event === 'missed') return `${e.missed ? plural(e.missed, 'event') : 'some events'} skipped, because this page couldn’t keep up`;
 	if (e.member) return `${e.member.name}: ${e.member.status}${e.member.available ? '' : ', unavailable'}${e.member.slots ? `, ${e.member.busy} of ${plural(e.member.slots, 'slot')} busy` : ''}`;
 	if (e.task) {
 		const own = !e.from_id || e.from_id === now.info?.id;
-		return `${own ? taskLabel(e.task) : `a ${e.task.kind} of ${e.from || 'another node'}`}: ${e.task.state}${e.task.worker ? ` on ${e.task.worker}` : ''}`;
+		return `${own ? taskLabel(e.task) : `a ${e.task.kind} task from ${e.from || 'another host'}`}: ${e.task.state}${e.task.worker ? ` on ${e.task.worker}` : ''}`;
 	}
 	return json(e.data);
 }

@@ -81,7 +81,7 @@ export class Files {
 			try {
 				let files = [{ ...f, parts: !f.blob && [decode(f.content_base64)] }];
 				if (f.type && f.blob && gone) files = (task.origin?.outputs ?? ['*']).map((name) => ({ name }));
-				else if (f.type && f.size > this.room) files = [{ note: `${bytes(f.size)} of small files are too many for the page; run: scagent fetch ${shortID(task.id)}` }];
+				else if (f.type && f.size > this.room) files = [{ note: `Too many small files for the page (${bytes(f.size)}). Download them with: scagent fetch ${shortID(task.id)}` }];
 				else if (f.type) {
 					this.room -= f.size;
 					files = unpack(f.blob ? new Uint8Array(await (await read(task, f)).arrayBuffer()) : decode(f.content_base64));
@@ -104,15 +104,15 @@ export class Files {
 		};
 		fill(this.box, el('h3', 'Files', unread && ` of the first ${count(this.shown)} tasks`),
 			el('ul', list.slice(0, this.shown).map((f) => (f.note ? el('li.note', f.note) : el('li',
-				f.parts || f.blob && !f.gone ? el('button.link.line', { title: f.name, onclick: () => get(f).catch((e) => ask('File not found', e.message)) }, f.name) : el('span.line', f.name),
-				el('small', [f.size >= 0 && bytes(f.size), run && `of ${f.task.input || f.task.worker}`, where(f)].filter(Boolean).join(' · ')))))),
+				f.parts || f.blob && !f.gone ? el('button.link.line', { title: f.name, onclick: () => get(f).catch((e) => ask('Can’t download the file', e.message)) }, f.name) : el('span.line', f.name),
+				el('small', [f.size >= 0 && bytes(f.size), run && `from ${f.task.input || f.task.worker}`, where(f)].filter(Boolean).join(' · ')))))),
 			(hasMore || run && !run.finished_at) && el('button.link', { onclick: more }, 'Look for more files'));
 	}
 }
 
 function where(f) {
 	const place = placeOf(f.task, f.name);
-	if (f.gone) return `delivered to ${place || 'the directory in which submit, map or fetch ran, or its -out-dir'}`;
-	if (!f.parts && !f.blob) return 'a sparse file, for scagent fetch';
-	return place && `belongs in ${place}`;
+	if (f.gone) return `downloaded to ${place || 'the directory where you ran submit, map or fetch, or its -out-dir'}`;
+	if (!f.parts && !f.blob) return 'sparse file: download it with scagent fetch';
+	return place && `destination: ${place}`;
 }

@@ -4,6 +4,9 @@ const number = new Intl.NumberFormat('en');
 export const count = (n) => number.format(n);
 export const plural = (n, one, many = one + 's') => `${count(n)} ${n === 1 ? one : many}`;
 
+// lines starts a new line at each hint and note in a message from the agent.
+export const lines = (text) => text?.replace(/; (?=hint: |note: )/g, '\n');
+
 // shortID returns the end of an id, which commands accept.
 export const shortID = (id) => id.slice(-8);
 

@@ -25,20 +25,20 @@ const figures = (t) => [t.stopping && 'stopping', took(seconds(t.started_at)),
 const item = (t) => el('li', el('p.line', { title: t.command }, t.name || t.command), el('p.note', `${t.owner ?? `from ${t.from}`} · ${figures(t)}`));
 
 async function vacate() {
-	const text = `${plural(tasks.length, 'task is', 'tasks are')} stopped, to run elsewhere. Tasks with a single attempt fail. This node gets no tasks until it is put back into use.`;
-	if (!await ask(`Free ${now.info.name} now`, text, 'Stop the tasks', true)) return;
+	const text = `${plural(tasks.length, 'task')} will stop and restart elsewhere. Tasks with -attempts 1 will fail. This host gets no tasks until you make it available again.`;
+	if (!await ask(`Stop all tasks on ${now.info.name}`, text, 'Stop the tasks', true)) return;
 	try {
 		const answer = await call('PUT', 'v1/available', { available: false, now: true });
 		now.info.available = false;
-		say(`out of use; stopping ${plural(answer.stopping ?? 0, 'task')}`);
+		say(`unavailable, stopping ${plural(answer.stopping ?? 0, 'task')}`);
 	} catch (e) {
-		ask('The request failed', e.message);
+		ask('Can’t stop the tasks', e.message);
 	}
 }
 
 export function hereCard() {
 	refresh();
 	return tasks.length > 0 && el('div.card', { id: 'here', key: 'here' },
-		el('div.title', el('h2', 'On this host'), el('button.act', { onclick: vacate }, 'Free it now…')),
+		el('div.title', el('h2', 'On this host'), el('button.act', { onclick: vacate }, 'Stop all…')),
 		el('ul', tasks.slice(0, maxTasks).map(item), tasks.length > maxTasks && el('li.note', `and ${count(tasks.length - maxTasks)} more: scagent tasks -here`)));
 }

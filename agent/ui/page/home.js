@@ -3,7 +3,7 @@
 import { retryButton } from './actions.js';
 import { get } from './api.js';
 import { el, fill } from './dom.js';
-import { byName, clock, count } from './format.js';
+import { byName, clock, count, lines } from './format.js';
 import { hereCard } from './here.js';
 import { openMember } from './member.js';
 import { progress, runLink, runWords, timeLeft, timeLimit } from './parts.js';
@@ -83,7 +83,7 @@ export function drawHome(box) {
 	const card = (id, title, empty, ...lists) => el('div.card', { id, key: id }, el('h2', title), lists.some(Boolean) ? lists : el('p.note', runs ? empty : 'Loading…'));
 	fill(box,
 		card('wrong', 'Needs attention', 'No problems found.',
-			problem && el('p.bad', { role: 'alert' }, `Keepers: ${problem}`), items('ill', ill, illHost), items('failed', failed, failedRun)),
+			problem && el('p.bad', { role: 'alert' }, `Keepers: ${lines(problem)}`), items('ill', ill, illHost), items('failed', failed, failedRun)),
 		card('now', 'Running and waiting', 'No jobs from this host are running or queued.', fullPool(), items('open', open, openRun)),
 		hereCard(),
 		card('lately', 'Recently finished', 'No other finished jobs.', items('ended', ended, (r) => endedRun(r))));

@@ -27,7 +27,7 @@ async function show(place) {
 	const view = await views[name]?.();
 	for (const s of document.querySelectorAll('main > section')) s.hidden = s.id !== name;
 	for (const a of document.querySelectorAll('nav a')) a.ariaCurrent = a.dataset.view === name ? 'page' : null;
-	setTitle({ pool: 'Pool', tasks: 'Tasks', queue: 'Queue', events: 'Events' }[name] ?? 'No such page');
+	setTitle({ pool: 'Pool', tasks: 'Tasks', queue: 'Queue', events: 'Events' }[name] ?? 'Page not found');
 	if (view && !made[name]) view.make(byId(name));
 	if (view) made[name] = view;
 	for (const other of Object.values(made)) if (other !== view) other.hide?.();
@@ -63,7 +63,7 @@ function linked() {
 	if (link === 'up' && !byId('link').hidden) say('connected');
 	if (link === 'up' && unresolved) navigate();
 	byId('link').hidden = link !== 'down';
-	if (link === 'down') fill(byId('link'), `The agent does not answer: ${why}. The page will reconnect by itself, and may be out of date until then.`);
+	if (link === 'down') fill(byId('link'), `Can’t reach the agent, so this page may be out of date. Reconnecting…\n${why}`);
 }
 
 function named() {

@@ -2,7 +2,7 @@
 
 import { get, request } from './api.js';
 import { ask, closeButton, dialog, el, fill, say, sleep } from './dom.js';
-import { bytes, count, plural, seconds, took } from './format.js';
+import { bytes, count, lines, plural, seconds, took } from './format.js';
 import { fields, runLink, taskWord } from './parts.js';
 import { hostAddress, taskAddress } from './route.js';
 import { isWorker, loadText, takesTasks, withTasks } from './rules.js';
@@ -10,9 +10,9 @@ import { members, now, running, runs, taskLabel } from './store.js';
 import { openSubmit } from './submit.js';
 
 const reasons = {
-	'disk-full': 'no room on its disk for tasks', 'inodes-full': 'no inodes left on its disk', noexec: 'its work directory is on a file system from which nothing can be executed',
-	'not-writable': 'its work directory cannot be written', 'no-processes': 'it can start no program', 'no-limits': 'it cannot start programs with the limits of its policy',
-	'on-battery': 'it is a guest on a host without mains power', 'host-busy': 'it is a guest, and other programs need the processors',
+	'disk-full': 'its disk is full', 'inodes-full': 'its disk is out of inodes', noexec: 'its work directory is on a noexec file system',
+	'not-writable': 'its work directory isn’t writable', 'no-processes': 'it can’t start processes', 'no-limits': 'it can’t apply its policy’s limits to tasks',
+	'on-battery': 'this guest is running on battery', 'host-busy': 'this guest is leaving the CPUs to other programs',
 };
 
 const maxTasks = 12;
@@ -29,19 +29,19 @@ function about(member, queued) {
 	return [
 		el('h2.line', { id: 'member-title', tabIndex: -1 }, m.name),
 		fields([
-			['State', el('span', { className: m.level }, m.note, m.reason && `; ${reasons[m.reason] ?? 'run scagent doctor there'}`)],
+			['State', el('span', { className: m.level }, m.note, m.reason && ` (${reasons[m.reason] ?? 'run scagent doctor on that host'})`)],
 			['Slots', m.slots && `${m.busy} of ${m.slots} busy`],
 			['Machine', [f.cpus && plural(f.cpus, 'CPU'), f.load >= 0 && `load ${loadText(f.load)}`, f.memory && `${bytes(f.memory)} memory`, f.free_memory && `${bytes(f.free_memory)} free`].filter(Boolean).join(', ')],
 		]),
-		list('This host’s own tasks', m.tasks, (t) => [link(t), el('small', `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
-		list('Waiting for this host', waiting, (t) => [link(t), el('small', t.waits)]),
-		isWorker(m) && list('Other waiting jobs', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', r.waits)]),
+		list('Your agent’s tasks here', m.tasks, (t) => [link(t), el('small', `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
+		list('Waiting for this host', waiting, (t) => [link(t), el('small', lines(t.waits))]),
+		isWorker(m) && list('Other waiting jobs', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', lines(r.waits))]),
 		el('details', { key: 'more' }, el('summary', 'Address, data and facts'), fields([
 			['Roles', m.roles.join(', ')], ['Address', `${m.addr.includes(':') ? `[${m.addr}]` : m.addr}:${m.port}`],
-			['Reached', m.closed && (m.relay ? `via ${m.relay}` : 'by connections that it opens itself')], ['Version', m.version], ['Id', m.id],
+			['Connection', m.closed && (m.relay ? `via ${m.relay}` : 'outgoing only')], ['Version', m.version], ['ID', m.id],
 		]), el('pre', JSON.stringify({ data: m.data, resources: m.resources, facts: f }, null, 2))),
 		el('div.buttons', { key: 'buttons' }, isWorker(m) && el('a', { href: hostAddress(m.name) }, 'All its tasks'), closeButton(),
-			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => setAvailable(!now.info.available) }, now.info.available ? 'Take out of use…' : 'Put back into use…'),
+			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => setAvailable(!now.info.available) }, now.info.available ? 'Make unavailable…' : 'Make available…'),
 			takesTasks(m) && el('button.main', { key: 'run', onclick: () => openSubmit([m]) }, 'Run here…')),
 	];
 }
@@ -61,10 +61,11 @@ export async function openMember(id) {
 
 async function setAvailable(available) {
 	const n = now.info.busy;
-	const text = available ? 'This host takes new tasks again.'
-		: `This node gets no new tasks until it is put back, also when its agent is started again. ${n ? `${plural(n, 'task that runs here goes', 'tasks that run here go')} on.` : 'No tasks are running here.'}`;
-	if (!await ask(`${available ? 'Put' : 'Take'} ${now.info.name} ${available ? 'back into' : 'out of'} use`, text, available ? 'Put back into use' : 'Take out of use')) return;
+	const text = available ? 'This host will get new tasks again.'
+		: `This host gets no new tasks until you make it available again, even after a restart. ${n ? `${plural(n, 'running task')} will continue.` : 'No tasks are running here.'}`;
+	const state = available ? 'available' : 'unavailable';
+	if (!await ask(`Make ${now.info.name} ${state}`, text, `Make ${state}`)) return;
 	await request('PUT', 'v1/available', { available });
 	now.info.available = available;
-	say(available ? 'in use again' : 'out of use');
+	say(state);
 }

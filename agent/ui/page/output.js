@@ -50,7 +50,7 @@ export class Output {
 			const before = headBytes - s.written;
 			const at = before <= data.length ? Math.max(0, before) : 0;
 			this.write(kind, data.subarray(0, at));
-			this.note(`${bytes(cut)} of ${kind} are not shown; see scagent logs`);
+			this.note(`${bytes(cut)} of ${kind} are not shown (see scagent logs)`);
 			return this.write(kind, data.subarray(at));
 		}
 		s.written += data.length;
@@ -101,7 +101,7 @@ export class Output {
 	}
 
 	droppedText() {
-		return `— the page has dropped the first ${bytes(this.dropped)} —\n`;
+		return `— the first ${bytes(this.dropped)} are no longer shown —\n`;
 	}
 
 	// note adds a line that is not from the task.

@@ -23,7 +23,7 @@ export function make(view) {
 	keepers = el('p.figures', { id: 'keepers', hidden: true });
 	const box = el('div.members');
 	view.append(home, el('div.hosts', el('h2.unseen', 'Hosts'), summary, keepers, el('div.bar', search, action, explanation), box));
-	const columns = [['pick', el('span.unseen', 'Chosen')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['memory', 'Memory used'], ['work', 'Tasks'], ['data', el('span.unseen', 'Roles and data')]];
+	const columns = [['pick', el('span.unseen', 'Selected')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['memory', 'Memory used'], ['work', 'Tasks'], ['data', el('span.unseen', 'Roles and data')]];
 	list = new List(box, { render, key: (m) => m.id, open: (m) => openMember(m.id), toggle, label: 'Hosts', columns });
 	for (const what of ['members', 'tasks', 'runs', 'keepers']) on(what, draw);
 	on('second', () => home.checkVisibility() && drawHome(home));
@@ -43,14 +43,14 @@ function draw() {
 	drawHome(home);
 	drawFigures(all);
 	const hosts = all.filter((m) => chosen.has(m.id));
-	fill(action, hosts.length > 0 && el('button.main', { id: 'run-on', onclick: () => openSubmit(hosts) }, hosts.length > 1 ? `Run on these ${hosts.length}…` : 'Run on this one…'));
+	fill(action, hosts.length > 0 && el('button.main', { id: 'run-on', onclick: () => openSubmit(hosts) }, hosts.length > 1 ? `Run on ${hosts.length} hosts…` : 'Run on this host…'));
 	if (word) all = all.filter((m) => [m.name, m.addr, m.status, m.note, m.id, ...m.roles, JSON.stringify(m.data)].join('\n').toLowerCase().includes(word));
 	if (found) for (const m of all) Object.assign(m, { match: found.get(m.id)?.takes ?? false, why: found.get(m.id)?.why ?? m.note });
 	all.sort((a, b) => (a.match === false) - (b.match === false) || a.rank - b.rank || (b.level === 'bad') - (a.level === 'bad') || byName(a.name, b.name));
 	list.box.classList.toggle('asked', found !== null);
 	list.set(all);
 	if (runs && !performance.getEntriesByName('first view').length) performance.mark('first view'); // test/page measures it
-	if (word) explain(`${plural(all.length, 'member')} with “${search.value.trim()}” in name, address, role, state or data`);
+	if (word) explain(`${plural(all.length, 'host')} with “${search.value.trim()}” in name, address, role, state or data`);
 }
 
 function drawFigures(all) {
@@ -59,18 +59,18 @@ function drawFigures(all) {
 	const without = all.filter((m) => isWorker(m) && m.rank < 3).length - usable.length;
 	const figure = (n, text, level) => el('span', { className: level }, el('b', count(n)), ' ', text);
 	const forWhom = sum('busy') > 0 && [': ', el('a', { href: '#/queue' }, 'show jobs')];
-	fill(summary, figure(usable.length, usable.length === 1 ? 'worker takes tasks' : 'workers take tasks'),
+	fill(summary, figure(usable.length, usable.length === 1 ? 'worker available' : 'workers available'),
 		figure(sum('busy'), [`of ${plural(sum('slots'), 'slot')} busy`, forWhom]),
-		without > 0 && figure(without, without === 1 ? 'gets no work' : 'get no work', 'warn'));
+		without > 0 && figure(without, 'unavailable', 'warn'));
 	const kept = now.keepers?.keepers;
 	keepers.hidden = !kept?.length;
-	fill(keepers, 'Keepers:', kept?.map((k) => el(k.lacks ? 'span.warn' : 'span', `${k.name} ${k.state}, ${k.lacks ? `lacks ${k.lacks}` : 'up to date'}`)));
+	fill(keepers, 'Keepers:', kept?.map((k) => el(k.lacks ? 'span.warn' : 'span', `${k.name} ${k.state}, ${k.lacks ? `missing ${k.lacks}` : 'up to date'}`)));
 }
 
 // work names the runs that have tasks on a member.
 function work(m) {
 	const own = [...Map.groupBy(m.tasks, (t) => t.run)].map(([id, tasks]) => `${tasks.length > 1 ? `${tasks.length} × ` : ''}${jobOf(id) ? label(jobOf(id)) : 'a task'}`);
-	return own.join(', ') || (m.busy && m.status === 'alive' ? 'of other nodes' : '');
+	return own.join(', ') || (m.busy && m.status === 'alive' ? 'from other hosts' : '');
 }
 
 // memory shows how much memory all programs of a host use. A free memory of 0 is unknown.
@@ -91,7 +91,7 @@ function render(m) {
 	const text = (kind, t) => el(`span.${kind}`, { title: t }, t);
 	return [
 		el('label.pick', (takesTasks(m) || chosen.has(m.id)) && el('input', { type: 'checkbox', tabIndex: -1, checked: chosen.has(m.id), 'aria-label': m.name, onclick: () => toggle(m) })),
-		el('span.name', { title: m.name }, el(`i.dot.${m.level || (m.rank > 2 ? 'queued' : 'done')}`), el('b', m.name), m.self && el('small', 'this node')),
+		el('span.name', { title: m.name }, el(`i.dot.${m.level || (m.rank > 2 ? 'queued' : 'done')}`), el('b', m.name), m.self && el('small', 'this host')),
 		m.match === undefined ? text(`why.${m.level || 'note'}`, m.note) : text(m.match ? 'why.good' : 'why.note', `${m.match ? '✓' : '–'} ${m.why}`),
 		el('span.slots', isWorker(m) && m.status === 'alive' && [progress({ running: m.busy, free: m.slots - m.busy }), el('small', `${m.busy}/${m.slots}`)]),
 		text('load', load >= 0 && m.status === 'alive' ? `${loadText(load)} / ${cpus} CPU` : ''),

@@ -10,8 +10,8 @@ import { members, on } from './store.js';
 
 const timeout = 60000; // the agent may wait for many silent masters
 const refusals = {
-	not_found: 'This agent needs an upgrade to list the jobs of the pool.',
-	worker_token: 'This host has only a worker token. List the jobs of the pool on a host that may submit.',
+	not_found: 'This agent is too old to list the pool’s jobs. Upgrade it.',
+	worker_token: 'This host has only a worker token. To see the pool’s jobs, use a host that can submit jobs.',
 };
 
 // These jobs do not wait for slots.
@@ -24,10 +24,10 @@ let due = 0; // time of the next request
 export function make(view) {
 	const box = el('div.pooljobs');
 	about = el('div.about');
-	view.append(el('h2', { tabIndex: -1 }, 'Open jobs of the pool'), about, box);
+	view.append(el('h2', { tabIndex: -1 }, 'Unfinished jobs in the pool'), about, box);
 
 	const columns = [['owner', 'Owner'], ['job', 'Name'], ['number', 'Slots in use'], ['number', 'Tasks waiting'], ['number', 'Age']];
-	list = new List(box, { render, key: (j) => j.key, open, label: 'Open jobs', columns });
+	list = new List(box, { render, key: (j) => j.key, open, label: 'Unfinished jobs', columns });
 	on('second', show);
 }
 
@@ -43,7 +43,7 @@ async function read() {
 		const all = await get('v1/pool/jobs', null, timeout);
 		answer = { ...all, jobs: withKeys(all.jobs), at: Date.now() };
 	} catch (e) {
-		answer = { jobs: [], error: refusals[e.code] ?? `The jobs of the pool are unknown: ${e.message}` };
+		answer = { jobs: [], error: refusals[e.code] ?? `Can’t list the pool’s jobs: ${e.message}` };
 	}
 
 	due = Date.now() + poolJobsPause(members.size);
@@ -67,20 +67,20 @@ function holders(jobs) {
 	const byOwner = Map.groupBy(jobs.filter((j) => j.slots > 0), ownerOf);
 	const totals = [...byOwner].map(([owner, own]) => ({ owner, slots: own.reduce((n, j) => n + j.slots, 0) }));
 	totals.sort((a, b) => b.slots - a.slots || byName(a.owner, b.owner));
-	return firstOf(totals.map((t) => `${t.owner} holds ${plural(t.slots, 'slot')}`));
+	return firstOf(totals.map((t) => `${t.owner} is using ${plural(t.slots, 'slot')}`));
 }
 
-const omitted = (agents, why) => agents && el('p.warn', `The list omits the jobs of agents that ${why}: ${firstOf(agents)}`);
+const omitted = (agents, why) => agents && el('p.warn', `Jobs are missing from agents that ${why}: ${firstOf(agents)}`);
 
 function draw() {
 	const { jobs, at, error } = answer;
-	const state = at ? `${plural(jobs.length, 'open job')} at ${clock(at)}.` : 'Asking all agents…';
-	const hint = jobs.some((j) => !j.id) && ' Only jobs of this agent and of the keepers can be opened here.';
+	const state = at ? `${plural(jobs.length, 'unfinished job')} at ${clock(at)}.` : 'Asking all agents…';
+	const hint = jobs.some((j) => !j.id) && ' You can only open this agent’s jobs and the keepers’ jobs.';
 
 	fill(about,
 		el('p', holders(jobs)),
 		error ? el('p.warn', error) : el('p.note', state, hint),
-		omitted(answer.silent, 'have not answered'),
+		omitted(answer.silent, 'didn’t respond'),
 		omitted(answer.too_old, 'need an upgrade'));
 
 	list.box.hidden = !jobs.length;
@@ -91,7 +91,7 @@ function render(j) {
 	const name = j.name || j.command || '(no name)';
 	const number = (text, unit) => el('span.number', text, el('span.unit', ` ${unit}`));
 	return [
-		el('span.owner', { title: `${ownerOf(j)}, at the agent ${j.agent}` }, ownerOf(j)),
+		el('span.owner', { title: `${ownerOf(j)}, submitted on ${j.agent}` }, ownerOf(j)),
 		el(j.id ? 'span.job.opens' : 'span.job', { title: j.command ?? name }, name, waitNotes[j.wait]),
 		number(count(j.slots), j.slots === 1 ? 'slot' : 'slots'),
 		number(count(j.waiting), 'waiting'),
@@ -106,6 +106,6 @@ async function open(j) {
 		const { run } = await get(`v1/runs/${j.id}?job=1`);
 		go(runAddress(run));
 	} catch (e) {
-		ask('The job cannot be opened', e.message);
+		ask('Can’t open the job', e.message);
 	}
 }

@@ -69,7 +69,7 @@ function jobRows(r, addresses) {
 		['Reused', r.reused > 0 && count(r.reused) + ofSample],
 		['Task time', r.measured > 1 && `median ${time(r.median_seconds)}${ofSample}, longest ${time(longest.seconds)}`],
 		['Slowest', longest && slowest(r.slowest).map((t) => el('p', `${time(t.seconds)} for `, task(t)))],
-		['By host', r.hosts?.length > 1 && `medians of the slowest${ofSample}: ${slowest(r.hosts).map(host).join(', ')}`],
+		['By host', r.hosts?.length > 1 && `slowest by median${ofSample}: ${slowest(r.hosts).map(host).join(', ')}`],
 		['Time spent', r.measured > 0 && `${timeSpent(r.mean)}, on average${ofSample}`],
 		['Peak memory', r.largest && peak(r, [' of ', task(r.largest)])],
 	];
@@ -80,9 +80,9 @@ const timeSpent = (mean) => ['waiting', 'fetching', 'setup', 'running'].map((ste
 function peak(r, ofTask) {
 	const used = r.largest.peak_memory_bytes;
 	const need = r.need_memory_bytes;
-	const share = need ? `${Math.round(100 * used / need)} % of its need of ${bytes(need)}` : 'it has no -need memory';
+	const share = need ? `${Math.round(100 * used / need)} % of the ${bytes(need)} requested` : 'no memory requested with -need';
 	const processes = r.largest.peak_is_sum ? 'all processes' : 'the largest process';
-	return [`${bytes(used)} in ${processes}`, ofTask, '; ', el(used > need ? 'span.warn' : 'span', share)];
+	return [`${bytes(used)} in ${processes}`, ofTask, ', ', el(used > need ? 'span.warn' : 'span', share)];
 }
 
 const failure = (f) => el('li', { key: f.run },

@@ -1,7 +1,7 @@
 // The rules by which the page judges members, runs and tasks. They are those of the commands top, tasks
 // and status. ../testdata/rules.json has cases that top and the page must both pass.
 
-import { count, seconds } from './format.js';
+import { count, lines, seconds } from './format.js';
 import { causeOf, waitOf } from './oldtext.js';
 
 const overload = 1.5; // processes for each CPU above which a worker is slow
@@ -62,10 +62,10 @@ export const failedRuns = (x) => x.wait?.schedule?.failed ?? 0;
 
 // waitText returns why a run waits, as a line of its own.
 export function waitText(r) {
-	if (!r.waits) return 'waits for its turn';
+	if (!r.waits) return 'waiting for its turn';
 	const { code, bound } = waitOf(r);
 	const hasOwnVerb = ['resource', 'backlog'].includes(code) && !bound;
-	return isOnTime(r) || hasOwnVerb ? r.waits : `waits: ${r.waits}`;
+	return lines(isOnTime(r) || hasOwnVerb ? r.waits : `waiting: ${r.waits}`);
 }
 
 export function runLevel(r) {
@@ -114,13 +114,16 @@ function failureText(t) {
 	return (error.startsWith(words) ? error : [words, error].filter(Boolean).join(': ')).replace(/^(timeout: )?(failed: )?/, '');
 }
 
-// cause returns in one line why a task or an attempt failed.
-export const cause = (t) => [failureText(t), t.last_line].filter(Boolean).join(': ');
+// cause returns why a task or an attempt failed. Hints follow on further lines.
+export function cause(t) {
+	const [first, ...hints] = lines(failureText(t)).split('\n');
+	return [[first, t.last_line].filter(Boolean).join(': '), ...hints].join('\n');
+}
 
 // details returns what a task waits for, or why it did not succeed.
 export function details(t) {
-	if (t.state === 'cancelled') return ['halted', 'not_started'].includes(causeOf(t).code) ? t.error : '';
-	return hasFailed(t) ? cause(t) : t.waits ?? '';
+	if (t.state === 'cancelled') return ['halted', 'not_started'].includes(causeOf(t).code) ? lines(t.error) : '';
+	return hasFailed(t) ? cause(t) : lines(t.waits) ?? '';
 }
 
 // causes groups failures whose causes differ only in numbers, the most frequent first.

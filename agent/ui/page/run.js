@@ -174,7 +174,7 @@ export class Detail {
 			el('div.title', el('a.back', { href: '#/tasks' }, '← Jobs'), el('h2.line', { tabIndex: -1, title: r?.command }, title),
 				r && (r.finished_at ? this.whyNot === '' && retryButton(r) : r.queued + r.running > 0 && [changeButtons(r), cancelButton(r)])),
 			this.error && el('p.bad', this.error), r && this.facts(r),
-			!this.run && !list.length && el('p.note', 'Tasks appear here when they are submitted to this node: with “Run…”, with scagent submit or map, or by a program.'));
+			!this.run && !list.length && el('p.note', 'No tasks yet. Start one with “Run…”, or with scagent submit or map on this host.'));
 		this.drawCauses(searching ? list.filter((t) => this.tasks.matches(t)) : list, searching);
 		this.find.hidden = this.tasktable.hidden = !list.length && !r?.count && !searching;
 		this.reported.show(this.run, r);
@@ -191,7 +191,7 @@ export class Detail {
 		return [
 			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `job ${shortID(r.retry_of)}`), '.'),
 			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
-			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} a second` : ` · ${Math.round(rate * 60)} a minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
+			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} per second` : ` · ${Math.round(rate * 60)} per minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
 			settings(r) && el('p.note', `Settings: ${settings(r)}`),
 			r.waits && el(r.running || isOnTime(r) ? 'p.note' : 'p.warn', waitText(r)),
 		];
@@ -205,6 +205,6 @@ export class Detail {
 			el('b.bad', `${count(g.tasks.length)} ×`), el('span.mono', { title: g.text }, g.text), el('small', g.where),
 			g.tasks.sort((a, b) => a.index - b.index).slice(0, 5).map((t) => el('a.line', { key: t.id, href: taskAddress(t) }, t.input || `task ${count(t.index + 1)}`)),
 			g.tasks.length > 5 && el('small', '…')))),
-		groups.length > 10 && el('p.note', `and ${plural(groups.length - 10, 'other cause')}`), more > 0 && el('p.note', `${count(more)} more tasks failed; their causes are not listed here`));
+		groups.length > 10 && el('p.note', `and ${plural(groups.length - 10, 'other cause')}`), more > 0 && el('p.note', `and ${plural(more, 'more failure')} not listed here`));
 	}
 }

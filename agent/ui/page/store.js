@@ -225,7 +225,7 @@ export async function start() {
 		if (document.hidden) await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }));
 		leave = new AbortController();
 		const began = Date.now();
-		let why = 'the agent has ended';
+		let why = 'The agent has stopped.';
 		try {
 			await follow(leave.signal);
 		} catch (e) {
@@ -233,8 +233,8 @@ export async function start() {
 				signOut();
 				return;
 			}
-			if (e.status === 401 || e.status === 403) why = `${e.message}; reload the page to sign in`;
-			else why = e.status ? e.message : 'nothing answers at this address (if scagent ui served it, run that again)';
+			if (e.status === 401 || e.status === 403) why = `${e.message}\nReload the page to sign in.`;
+			else why = e.status ? e.message : 'If you have stopped scagent ui, run it again.';
 		}
 		if (document.hidden) continue;
 		if (Date.now() - began > 5000) wait = 100;

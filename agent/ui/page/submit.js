@@ -2,7 +2,7 @@
 
 import { call } from './api.js';
 import { closeButton, debounce, dialog, el, fill } from './dom.js';
-import { names, plural } from './format.js';
+import { lines, names, plural } from './format.js';
 import { go, runAddress } from './route.js';
 
 // dryRun returns for each worker whether it would get a task, and why not.
@@ -37,7 +37,7 @@ export function openSubmit(hosts) {
 		run.disabled = true;
 		const n = ++asked;
 		const ready = line.value.trim() !== '';
-		if (kind() === 'where' && !where.value.trim()) return fill(preview, el('p.note', 'Write which workers, as in scagent submit -where.'));
+		if (kind() === 'where' && !where.value.trim()) return fill(preview, el('p.note', 'Enter a query, as for scagent submit -where.'));
 		try {
 			const answer = await dryRun(target(), ready ? task() : undefined);
 			if (n !== asked) return;
@@ -47,8 +47,8 @@ export function openSubmit(hosts) {
 			run.disabled = !ready || takes.length === 0;
 			run.textContent = `Run on ${one ? 'one worker' : workers}`;
 			fill(preview, takes.length > 0
-				? el('p', 'It runs on ', one ? takes.length > 1 && `one of ${workers}: ` : `${workers}: `, names(takes), '.')
-				: el('p.warn', answer.error?.message ?? 'No worker can run it.'), others(answer.workers.filter((w) => !w.takes)));
+				? el('p', 'Will run on ', one ? takes.length > 1 && `one of ${workers}: ` : `${workers}: `, names(takes), '.')
+				: el('p.warn', lines(answer.error?.message) ?? 'No worker can run it.'), others(answer.workers.filter((w) => !w.takes)));
 		} catch (e) {
 			if (n === asked && e.status) fill(preview, el('p.bad', e.message));
 		}
@@ -75,5 +75,5 @@ export function openSubmit(hosts) {
 // others lists the workers that would not get the command, with the reasons.
 function others(list) {
 	if (!list.length) return null;
-	return el('details', el('summary', `Not on ${plural(list.length, 'worker')}`), el('ul', list.slice(0, 50).map((w) => el('li', el('b', w.name), ` ${w.why}`))), list.length > 50 && el('p.note', `and ${list.length - 50} more`));
+	return el('details', el('summary', `${plural(list.length, 'worker')} skipped`), el('ul', list.slice(0, 50).map((w) => el('li', el('b', w.name), ' ', lines(w.why)))), list.length > 50 && el('p.note', `and ${list.length - 50} more`));
 }

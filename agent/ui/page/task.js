@@ -5,7 +5,7 @@ import { decode, get, stream } from './api.js';
 import { changeButtons, settings } from './change.js';
 import { el, fill, say, sleep } from './dom.js';
 import { Files } from './files.js';
-import { bytes, clock, plural, seconds, shortID, took } from './format.js';
+import { bytes, clock, lines, plural, seconds, shortID, took } from './format.js';
 import { Output } from './output.js';
 import { fields, taskWord, timeLimit } from './parts.js';
 import { Report } from './report.js';
@@ -135,17 +135,17 @@ function about(t, job) {
 		fields([
 			['State', el(hasFailed(t) ? 'span.bad' : 'span', el(`i.dot.${t.state}`), taskWord(t), !open && details(t) && `: ${details(t)}`)],
 			['Settings', job && settings(job)],
-			['Why it is waiting', t.waits && el(isOnTime(t) ? 'span' : 'span.warn', t.waits)],
+			['Why it is waiting', t.waits && el(isOnTime(t) ? 'span' : 'span.warn', lines(t.waits))],
 			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)], ['Retries', t.retry && `${retries(t)}`],
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
-			['Uses', usageText(t)],
+			['Usage', usageText(t)],
 			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`, ofLargest]],
-			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', t.notice],
+			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', lines(t.notice)],
 			['Not found', t.cause?.missing_program ?? t.cause?.not_found], ['Ran without bash', t.cause?.bash_syntax], ['Unfinished', t.cause?.unfinished_file],
 			['Owner', t.owner], ['Cancelled by', t.cancelled_by],
 		]),
 		usageCharts(samplesOf(t)),
 		t.attempts && [el('h3', plural(t.attempts.length, 'attempt')), el('ol.attempts', t.attempts.map((a) => el('li', t.attempts.length > 1 ? { value: a.attempt } : {}, `on ${a.worker}`,
-			a.started_at && a.finished_at && `, ${took(seconds(a.started_at, a.finished_at))}`, ': ', a.finished_at ? a.reason ? el('span.bad', cause(a)) : 'done' : 'under way')))],
+			a.started_at && a.finished_at && `, ${took(seconds(a.started_at, a.finished_at))}`, ': ', a.finished_at ? a.reason ? el('span.bad', cause(a)) : 'done' : 'in progress')))],
 	];
 }

@@ -39,7 +39,7 @@ export class TaskTable {
 	constructor(box, findBox, open, redraw) {
 		const rows = el('div.tasks');
 		this.redraw = redraw;
-		this.bar = el('div.bar.filters', { role: 'group', 'aria-label': 'Which tasks' });
+		this.bar = el('div.bar.filters', { role: 'group', 'aria-label': 'Filter by state' });
 		this.search = searchField('find', 'Find a name, input, worker or cause', 'Find tasks', debounce(() => this.filter(), 150));
 		this.hosts = el('select', { id: 'host', 'aria-label': 'Host', onchange: () => this.onHost(this.hosts.value), onfocus: () => this.drawHosts(true) });
 		this.found = el('span.note', { id: 'found', role: 'status' });
@@ -153,6 +153,6 @@ function render(t, run) {
 		el('span.state', el(`i.dot.${t.state}`), taskWord(t)),
 		el('span.what.mono', { title: t.command }, run && t.input || taskLabel(t)),
 		el('span.worker', { title: t.worker }, t.worker), el('span.time', t.started_at && t.state !== 'queued' && !t.phase && took(seconds(t.started_at, t.finished_at))),
-		el(hasFailed(t) ? 'span.why.bad' : 'span.why.note', { title: why }, why),
+		el(hasFailed(t) ? 'span.why.bad' : 'span.why.note', { title: why }, why.split('\n')[0]),
 	];
 }

@@ -23,7 +23,7 @@ export class Timeline {
 		this.scroll = el('div.chart', { tabIndex: 0, role: 'group', 'aria-label': 'Timeline', onscroll: () => this.paint() }, el('div.space'), this.canvas);
 		this.note = el('p.note');
 		this.at = el('p.note.at');
-		const legend = [['done', 'done'], ['run', 'running'], ['slow', 'far slower than others of its job'], ['bad', 'failed'], ['again', 'tried again elsewhere']];
+		const legend = [['done', 'done'], ['run', 'running'], ['slow', 'unusually slow'], ['bad', 'failed'], ['again', 'tried again elsewhere']];
 		box.append(el('div.bar', el('h3', 'Timeline'), el('small.legend', { 'aria-hidden': 'true' }, legend.map(([k, text]) => el('span', el(`i.${k}`), text)))), this.note, this.scroll, this.at);
 		this.past = new Map(); // earlier attempts, by task and number
 		new ResizeObserver(() => this.paint()).observe(this.scroll);
@@ -111,13 +111,13 @@ export class Timeline {
 		const idle = this.rows.filter((w) => !w.gone && !w.busy && !busy.has(w.name));
 		const slow = kinds('slow').filter((b) => b.open && !this.slow.has(b.worker)).sort((a, b) => a.from - b.from);
 		const again = new Set(kinds('again').map((b) => b.task.id)).size;
-		const words = [...this.slow].map(([w, [mine, rest]]) => `${w} is slow: ${took(mine / 1000)} a task, others ${took(rest / 1000)}`);
+		const words = [...this.slow].map(([w, [mine, rest]]) => `${w} is slow: ${took(mine / 1000)} per task, others ${took(rest / 1000)}`);
 		if (busy.size && idle.length) words.push(`idle: ${idle.length > 5 ? `${idle.length} workers` : idle.map((w) => w.name).join(', ')}`);
 		if (slow.length) words.push(`${plural(slow.length, 'task')} far slower than the rest, the longest for ${took((slow[0].to - slow[0].from) / 1000)} on ${slow[0].worker}`);
 		if (again) words.push(`${plural(again, 'task')} tried again`);
 		if (median < Infinity) words.push(`half of the tasks take ${took(median / 1000)} or less`);
 		if (this.dense) words.push('the height shows the share of busy slots');
-		if (this.lacks) words.push(`the drawing has ${count(this.bars.length)} of ${count(this.lacks)} ended tasks`);
+		if (this.lacks) words.push(`showing ${count(this.bars.length)} of ${count(this.lacks)} finished tasks`);
 		fill(this.note, words.join(' · '));
 		this.canvas.ariaLabel = `${plural(this.bars.length, 'attempt')} on ${plural(this.rows.length, 'worker')} in ${took(this.wide / 1000)}. ${this.note.textContent}`;
 	}
@@ -212,6 +212,6 @@ export class Timeline {
 
 	point(b) {
 		this.canvas.classList.toggle('hit', Boolean(b));
-		fill(this.at, b && `${b.task.input || taskLabel(b.task)} on ${b.worker}, ${b.kind === 'again' ? 'an attempt that did not count' : b.task.state}, ${took((b.to - b.from) / 1000)}`);
+		fill(this.at, b && `${b.task.input || taskLabel(b.task)} on ${b.worker}, ${b.kind === 'again' ? 'discarded attempt' : b.task.state}, ${took((b.to - b.from) / 1000)}`);
 	}
 }
