@@ -45,7 +45,7 @@ func User(name string) (*user.User, error) {
 
 	f := entry("passwd", name, minUserFields)
 	if f == nil {
-		return nil, fmt.Errorf("there is no user %.64q on this host", name)
+		return nil, fmt.Errorf("user %.64q doesn't exist on this host", name)
 	}
 	return &user.User{
 		Username: f[fieldName],
@@ -64,7 +64,7 @@ func Group(name string) (*user.Group, error) {
 
 	f := entry("group", name, minGroupFields)
 	if f == nil {
-		return nil, fmt.Errorf("there is no group %.64q on this host", name)
+		return nil, fmt.Errorf("group %.64q doesn't exist on this host", name)
 	}
 	return &user.Group{Name: f[fieldName], Gid: f[fieldID]}, nil
 }

@@ -19,13 +19,13 @@ const exitNotFound = 127
 func (img *image) adviceFor(exit int, output []byte) string {
 	switch {
 	case managedPython.Match(output):
-		return venvRecipe
+		return "hint: " + venvRecipe
 	case img == nil:
 		return ""
 	case needsRoot.Match(output):
-		return "a setup has no root, so system packages belong in the image"
+		return "hint: put system packages in the image, because a setup doesn't run as root"
 	case exit == exitNotFound && lacksProgram.Match(output):
-		return "the image " + tasks.Shorten(img.name, 60) + " has no such program"
+		return "note: the image " + tasks.Shorten(img.name, 60) + " doesn't include that program"
 	}
 	return ""
 }

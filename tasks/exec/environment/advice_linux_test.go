@@ -30,7 +30,7 @@ func TestFailuresInAnImagePointToTheImage(t *testing.T) {
 		cfg.Images = images
 	})
 
-	const needsRoot = "; a setup has no root, so system packages belong in the image"
+	const needsRoot = "; hint: put system packages in the image, because a setup doesn't run as root"
 	withShell := shellLayer(t)
 	empty := make([]byte, 1024)
 
@@ -42,11 +42,11 @@ func TestFailuresInAnImagePointToTheImage(t *testing.T) {
 		{withShell, "echo dpkg: requested operation requires superuser privilege; echo " + strings.Repeat("x", 300) + "; exit 100", "", needsRoot},
 		{withShell, "echo ERROR: Unable to lock database: Permission denied; exit 99", "", needsRoot},
 		{withShell, "echo no such package; exit 1", "", "exit 1: no such package"},
-		{withShell, "npm ci", "", "not found; the image app has no such program"},
+		{withShell, "npm ci", "", "not found; note: the image app doesn't include that program"},
 		{withShell, "./unsent", "", "not found"},
-		{withShell, "true", "tool", `tool: no such program in the image app; the PATH is "/bin"; ` + tasks.EntrypointAdvice},
-		{withShell, "true", "./unsent", "./unsent: no such program; " + tasks.EntrypointAdvice},
-		{empty, "true", "", "/bin/sh: no such program in the image app; -shell and -setup need an image with this shell"},
+		{withShell, "true", "tool", `tool: no such program in the image app; note: the PATH is "/bin"; hint: ` + tasks.EntrypointAdvice},
+		{withShell, "true", "./unsent", "./unsent: no such program; hint: " + tasks.EntrypointAdvice},
+		{empty, "true", "", "/bin/sh: no such program in the image app; hint: -shell and -setup need this shell, so use an image that includes it"},
 	} {
 		layers := []tasks.Content{{Blob: fmt.Sprintf("%x", sha256.Sum256(c.layer)), Size: int64(len(c.layer))}}
 		variant := tasks.ImageVariant{Platform: tasks.Platform, Env: []string{"PATH=/bin"}, Layers: layers}

@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
-const stepSetup = "sets up"
+const stepSetup = "is setting up"
 
 // build is one try at making an entry.
 type build struct {
@@ -77,12 +77,12 @@ func (c *Cache) metFullDisk(ctx context.Context, err error) bool {
 // keepFiles puts the files of a setup that has succeeded aside.
 func (l layout) keepFiles() error {
 	if st, err := os.Lstat(l.task()); err != nil || !st.IsDir() {
-		return &failure{text: "setup failed: it has removed its own directory"}
+		return &failure{text: "setup failed: it deleted its own directory"}
 	}
 
 	os.Chmod(l.task(), 0o700) // a read-only directory cannot move; an error: the next step fails
 	if err := os.Rename(l.task(), l.files()); err != nil {
-		return fmt.Errorf("keep the files of the setup: %w", err)
+		return fmt.Errorf("save the setup's files: %w", err)
 	}
 	return nil
 }

@@ -135,7 +135,7 @@ func TestSetupThatHangsTimesOut(t *testing.T) {
 		a.Timeout = time.Minute
 
 		out := <-r.start(t.Context(), a, 0)
-		if out.Code != tasks.SetupFailed || out.Text != "setup failed: timed out after 1m0s, which -setup-timeout changes: last" {
+		if out.Code != tasks.SetupFailed || out.Text != "setup failed: timed out after 1m0s: last; hint: allow more time with -setup-timeout" {
 			t.Errorf("Run = %v: %s; want a setup that timed out", out.Code, out.Text)
 		}
 		r.wantDirs(0)

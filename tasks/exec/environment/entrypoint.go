@@ -35,7 +35,7 @@ func usesCmd(t *tasks.Task) bool {
 // checkCommand returns an error if neither a task nor its image has a command.
 func checkCommand(t *tasks.Task, v *tasks.ImageVariant) error {
 	if usesCmd(t) && len(entrypointOf(v)) == 0 && len(v.Cmd) == 0 {
-		return process.BadInput("the image %s has no ENTRYPOINT and no CMD; give a command", tasks.Shorten(t.Image.Name, 100))
+		return process.BadInput("the image %s has no ENTRYPOINT or CMD; hint: add a command to run", tasks.Shorten(t.Image.Name, 100))
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func advisingEntrypoint(t *tasks.Task, do func(*workdir.Dir, *process.Spec) task
 
 		cause.WithoutEntrypoint = true
 		out.Cause = &cause
-		out.Text = withAdvice(out.Text, tasks.EntrypointAdvice)
+		out.Text = withAdvice(out.Text, "hint: "+tasks.EntrypointAdvice)
 		return out
 	}
 }

@@ -105,11 +105,11 @@ func TestEntrypointRunsAnImageAsItWasBuilt(t *testing.T) {
 		{"setup", app, tasks.Task{Entrypoint: true, Setup: &tasks.Setup{Line: `echo " $PWD" >>/app/entry`}}, "/app /root first default /task"},
 		{"removed ENTRYPOINT", tasks.ImageVariant{Entrypoint: []string{""}, Cmd: pwd}, bare, "/"},
 		{"missing WORKDIR", tasks.ImageVariant{Cmd: pwd, WorkDir: "/new/dir"}, bare, "/new/dir"},
-		{"nothing to run", tasks.ImageVariant{}, bare, "the image app has no ENTRYPOINT and no CMD; give a command"},
+		{"nothing to run", tasks.ImageVariant{}, bare, "the image app has no ENTRYPOINT or CMD; hint: add a command to run"},
 		{"output elsewhere", tasks.ImageVariant{}, tasks.Task{Entrypoint: true, Shell: ">out", Outputs: []string{"out"}, PackOutputs: true},
-			`output "out" was not made; the program ran in the image's WORKDIR, and outputs belong in /task`},
+			`output "out" was not made; hint: write outputs to /task, because the program ran in the image's WORKDIR`},
 		{"not found", tasks.ImageVariant{}, tasks.Task{Entrypoint: true, Shell: "tool"}, "exit status 127"},
-		{"without the option", app, tasks.Task{Shell: "echo $PWD $HOME; tool"}, "/task /task\nexit status 127; " + tasks.EntrypointAdvice},
+		{"without the option", app, tasks.Task{Shell: "echo $PWD $HOME; tool"}, "/task /task\nexit status 127; hint: " + tasks.EntrypointAdvice},
 	})
 }
 

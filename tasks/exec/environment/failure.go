@@ -29,10 +29,11 @@ func (f *failure) Outcome() tasks.Outcome {
 	return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: f.text}
 }
 
-var errDiskFull = &failure{text: "setup failed: the disk of the state directory is full; free some space on this worker", full: true}
+var errDiskFull = &failure{text: "setup failed: the worker's disk is full; hint: free some space on the disk with its state directory", full: true}
 
 func timedOut(after time.Duration, lastLine string) error {
-	return &failure{text: withLine("setup failed: timed out after "+after.String()+", which -setup-timeout changes", lastLine), timeout: after}
+	text := withLine("setup failed: timed out after "+after.String(), lastLine)
+	return &failure{text: withAdvice(text, "hint: allow more time with -setup-timeout"), timeout: after}
 }
 
 // resultOf returns the error of a setup whose program had this outcome and the variables env, or nil. img is nil on the host.

@@ -40,12 +40,12 @@ func (img *image) release(out tasks.Outcome, remains *kept.Remains) {
 // openImage returns the image of an attempt for this platform. The caller releases it.
 func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error) {
 	if c.cfg.Images == nil {
-		return nil, &process.Error{Code: tasks.Refused, Text: "this worker runs no images"}
+		return nil, &process.Error{Code: tasks.Refused, Text: "this worker can't run images"}
 	}
 
 	variant := processor.VariantOf(a.Task.Image)
 	if variant == nil {
-		return nil, &failure{text: fmt.Sprintf("image %s is not for %s; build it with --platform %[2]s", a.Task.Image.Name, processor.Platform())}
+		return nil, &failure{text: fmt.Sprintf("image %s wasn't built for %s; hint: build it with --platform %[2]s", a.Task.Image.Name, processor.Platform())}
 	}
 	if err := checkCommand(a.Task, variant); err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 
 const (
 	venvRecipe = "use 'python3 -m venv .venv && .venv/bin/pip install …', and run .venv/bin/python"
-	pathRecipe = "name a path below the setup's directory, such as $PWD/deps"
+	pathRecipe = "use a path inside the setup's directory, such as $PWD/deps"
 )
 
 // installer describes a command that installs on the host.
@@ -33,12 +33,12 @@ func hostCommand(pattern string) text.Regexp {
 
 var installers = []installer{
 	{
-		name:    "an installation at an absolute path",
+		name:    "installing to an absolute path",
 		command: hostCommand(`\S+ (.* )?(install|create|i) (.* )?(--(prefix|target|root|install-dir)|-t)[= ]/|(conda|\w*mamba) (env )?(create|install) (.* )?-p /`),
 		recipe:  pathRecipe,
 	},
 	{
-		name:    "a virtual environment at an absolute path",
+		name:    "a venv at an absolute path",
 		command: hostCommand(`(python[\d.]* -m |uv )?(venv|virtualenv) (--(clear|copies|seed|without-pip|system-site-packages) )*/`),
 		recipe:  venvRecipe,
 	},
@@ -75,10 +75,10 @@ var installers = []installer{
 	{
 		name:    "the system's package manager",
 		command: hostCommand(`(apt|apt-get|dnf|yum|zypper|brew|apk) (-\S+ )*(install|add) `),
-		recipe:  "put system packages into an image, and use -image",
+		recipe:  "put system packages in an image, and use -image",
 	},
 	{
-		name:    "a copy to an absolute path",
+		name:    "copying to an absolute path",
 		command: hostCommand(`(cp|mv|install|rsync) .* /\S* $`),
 		local:   text.MustCompile(`(?m) /dev/(null|stdout|stderr) $| -t `),
 		recipe:  pathRecipe,
@@ -97,7 +97,7 @@ func installerWarning(line string, env map[string]string) string {
 		seen.WriteString(command + "\n")
 		for _, in := range installers {
 			if in.installsOutside(command, seen.String()) {
-				return in.name + " can write outside the setup's directory, where other jobs may replace the files; " + in.recipe
+				return in.name + " can write outside the setup's directory, where other jobs may overwrite it; hint: " + in.recipe
 			}
 		}
 	}

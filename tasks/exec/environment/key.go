@@ -175,7 +175,7 @@ func readDigest(ctx context.Context, a *tasks.Attempt, packed *tasks.Content) (*
 		return digestOf(ctx, bytes.NewReader(packed.Inline))
 	}
 
-	a.Preparing("receives the files of the setup")
+	a.Preparing("is downloading the setup's files")
 	f, err := a.Open(ctx, packed)
 	if err != nil {
 		return nil, err

@@ -78,7 +78,7 @@ func (w *OverlayWatch) Explain(t *tasks.Task, out tasks.Outcome) tasks.Outcome {
 		options = "-setup true -setup-copy"
 	}
 
-	out.Text = withAdvice(out.Text, "the task ran in an overlay, which can cause this; try "+options)
+	out.Text = withAdvice(out.Text, "note: the task ran in an overlay mount, which can cause this; hint: try "+options)
 	out.Cause = &tasks.Cause{Code: tasks.CauseOverlay}
 	return out
 }

@@ -143,9 +143,9 @@ func (e *entry) replacedWarning(sub string, inputs []string) string {
 	if len(made) == 0 { // -exclude would take these files from the setup too
 		return describeReplaced(replaced, "changed", "of -in")
 	}
-	return describeReplaced(made, "made", "with -exclude")
+	return describeReplaced(made, "created", "with -exclude")
 }
 
 func describeReplaced(names []string, verb, remedy string) string {
-	return tasks.ReplacedText + listFiles(names) + ", which the setup " + verb + "; leave " + tasks.Plural(len(names), "it", "them") + " out " + remedy
+	return tasks.ReplacedText + listFiles(names) + ", which the setup " + verb + "; hint: leave " + tasks.Plural(len(names), "it", "them") + " out " + remedy
 }

@@ -25,7 +25,7 @@ func makeProducts(_ context.Context, _ *tasks.Attempt, s *process.Spec) tasks.Ou
 }
 
 func TestInputThatReplacesProductOfSetupCausesWarning(t *testing.T) {
-	const aboutOut = "-in replaces out, which the setup made; leave it out with -exclude"
+	const aboutOut = "-in replaces out, which the setup created; hint: leave it out with -exclude"
 	r := newRig(t, func(cfg *environment.Config) { cfg.RunProgram = makeProducts })
 
 	for _, c := range []struct {
@@ -37,11 +37,11 @@ func TestInputThatReplacesProductOfSetupCausesWarning(t *testing.T) {
 		{name: "new file", inputs: []string{"out", "config", "src/m"}, want: aboutOut},
 		{name: "unchanged files", inputs: []string{"lock", "src/m", "other"}},
 		{name: "file added to a new directory", inputs: []string{"modules/a/mine"}},
-		{name: "changed file", inputs: []string{"config"}, want: "-in replaces config, which the setup changed; leave it out of -in"},
+		{name: "changed file", inputs: []string{"config"}, want: "-in replaces config, which the setup changed; hint: leave it out of -in"},
 		{
 			name:   "files in directories",
 			inputs: []string{"src/m.o", "modules/a/b/c/d"},
-			want:   "-in replaces modules, src/m.o, which the setup made; leave them out with -exclude",
+			want:   "-in replaces modules, src/m.o, which the setup created; hint: leave them out with -exclude",
 		},
 		{
 			name:   "program that fails",

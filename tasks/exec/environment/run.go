@@ -185,7 +185,7 @@ func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layer
 		return process.Failure(ctx, err)
 	}
 
-	a.Preparing("copies the files of the setup")
+	a.Preparing("is copying the setup's files")
 	view := workdir.View{Path: e.task(), Sub: r.source.Sub, Below: layers, InputList: e.inputList()}
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		a.Preparing("")
@@ -216,7 +216,7 @@ func runInMountedCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry
 		view.Mounted = project.Environment
 	}
 
-	a.Preparing("copies the files of the setup")
+	a.Preparing("is copying the setup's files")
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		a.Preparing("")
 		if view.Mounted != "" {

@@ -23,11 +23,11 @@ func (b *build) chooseShell(ctx context.Context, s *process.Spec) error {
 		return nil
 	}
 
-	warning := "the setup runs without bash, and sh misreads its " + misread + "; write the line for sh"
+	warning := "the setup uses " + misread + ", which needs bash, but only sh is available; hint: rewrite the setup for sh"
 	if construct, isOldBash := strings.CutSuffix(misread, shell.NewerBashMark); isOldBash {
-		warning = "the setup runs in the old bash of macOS, which misreads its " + construct + "; run there: brew install bash"
+		warning = "the setup uses " + construct + ", which macOS's old bash doesn't support; hint: on the worker, run: brew install bash"
 	}
-	fmt.Fprintln(s.Stderr, "scagent: "+warning)
+	fmt.Fprintln(s.Stderr, "scagent: warning: "+strings.Replace(warning, "; hint: ", "\nscagent: hint: ", 1))
 	return os.WriteFile(b.entry.shellWarningFile(), []byte(warning), 0o600)
 }
 

@@ -25,7 +25,7 @@ func TestSetupWithoutBashWarnsEachTask(t *testing.T) {
 	r := newSnapshotRig(t, false, "usr/data 644 a")
 	for range 2 {
 		out := r.wantPrinted(withSetupOfBash, "{1..2}")
-		if got := out.Cause.OrZero().SetupWarning; !strings.Contains(got, "without bash") {
+		if got := out.Cause.OrZero().SetupWarning; !strings.Contains(got, "needs bash, but only sh") {
 			t.Errorf("the warning is %q, want one about bash", got)
 		}
 	}

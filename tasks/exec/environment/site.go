@@ -127,7 +127,7 @@ func proxyAdvice(env []string, output []byte) string {
 	for _, name := range proxyVariables {
 		isWithheld := hasLogin(os.Getenv(name)) && !workdir.HasVariable(given, name)
 		if isWithheld && lacksNetwork.Match(output) {
-			return "the worker's proxy has a login, so a setup gets it only with: scagent agent -task-env " + name
+			return "note: the worker's proxy isn't passed to setups because it includes a login; hint: pass it with: scagent agent -task-env " + name
 		}
 	}
 	return ""

@@ -113,14 +113,14 @@ func unreadOutcome(a *tasks.Attempt, err error) tasks.Outcome {
 
 	switch {
 	case errors.Is(err, taskerr.ErrStoreFull), errno.DiskFull(err):
-		reason = "the disk of this worker's state directory is full"
+		reason = "the disk with this worker's state directory is full"
 	case errors.Is(err, taskerr.ErrBlobNotFound):
-		reason = a.Caller + " no longer has the snapshot, or it was damaged; run scagent cache -clear on the submitting host, and submit the job again"
+		reason = a.Caller + " has no intact snapshot; hint: run \"scagent cache -clear\" on the submitting host, then resubmit the job"
 	case errors.Is(err, catalog.ErrDamaged):
-		reason = "its frozen copy is damaged; run scagent cache -clear on the submitting host, and submit the job again"
+		reason = "the snapshot is damaged; hint: run \"scagent cache -clear\" on the submitting host, then resubmit the job"
 	}
 
-	out.Text = tasks.Line(fmt.Sprintf("a file of the image did not arrive: %s", reason))
+	out.Text = tasks.Line(fmt.Sprintf("can't download a file from the image: %s", reason))
 	return out
 }
 

@@ -70,7 +70,7 @@ func differenceWarning(differing, inputs []string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "-setup-in and the commit differ in " + listFiles(names) + ", so the setup may not fit the task; pull or push the change, or leave out -setup-in"
+	return "-setup-in and the commit differ in " + listFiles(names) + ", so the setup may not match the code; hint: pull or push the change, or drop -setup-in"
 }
 
 func listFiles(names []string) string {

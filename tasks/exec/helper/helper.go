@@ -29,7 +29,7 @@ const (
 )
 
 // ErrUnavailable says that the program cannot start helper processes.
-var ErrUnavailable = errors.New("this program has not called agent.RunHelper, so it has no helper processes; call it first thing in main")
+var ErrUnavailable = errors.New("this program can't start helper processes; hint: call agent.RunHelper first thing in main")
 
 // known has the helpers that Offer was called with; nil: none.
 var known atomic.Pointer[map[string]func() int]

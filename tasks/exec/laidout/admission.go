@@ -29,10 +29,10 @@ const (
 	reviewInterval = 200 * time.Millisecond
 )
 
-// The reasons for waiting, as in "n2 waits for disk space for the task's files".
+// The reasons for waiting, as in "n2 is waiting for disk space for the task's files".
 const (
-	waitsForSpace = "waits for disk space for the task's files"
-	waitsForTurn  = "waits for a free copy of the task's files"
+	waitsForSpace = "is waiting for disk space for the task's files"
+	waitsForTurn  = "is waiting for a free copy of the task's files"
 )
 
 // maxFills returns how many large directories are filled at once.

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-var errServerEnded = errors.New("the process that shows the files has ended")
+var errServerEnded = errors.New("the process that serves the image's files has exited")
 
 // Use is the use of a view by the programs of one task, setup or warm interpreter. It is safe for concurrent use.
 type Use struct {
@@ -62,7 +62,7 @@ func (u *Use) waitReason() string {
 	if !isBlocked || !u.view.source.IsAway() {
 		return ""
 	}
-	return fmt.Sprintf("it needs a file of the image mine from %s, which is away", master)
+	return fmt.Sprintf("it needs a file of -image mine from %s, which is unreachable", master)
 }
 
 // Another returns a further use of the view, for programs that may outlast those of u. That may be closed.

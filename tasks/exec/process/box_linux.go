@@ -93,11 +93,11 @@ func (s *Spec) explainInBox(e *boxedError) (string, *tasks.Cause) {
 	text := program + tasks.NotInImageText + image.Name
 	switch {
 	case slices.Equal(s.Argv, defaultShell()):
-		text += "; name one of its programs: scagent exec ID -- COMMAND"
+		text += "; hint: run one of the image's programs with: scagent exec ID -- COMMAND"
 	case program == Shell("")[0]:
-		text += "; -shell and -setup need an image with this shell"
+		text += "; hint: -shell and -setup need this shell, so use an image that includes it"
 	case !strings.HasPrefix(program, "/"):
-		text += fmt.Sprintf("; the PATH is %q", lastValue(s.Env, "PATH"))
+		text += fmt.Sprintf("; note: the PATH is %q", lastValue(s.Env, "PATH"))
 	}
 	return text, &tasks.Cause{Code: tasks.CauseNoProgram, Program: program, Image: image.Name}
 }

@@ -65,7 +65,7 @@ func (memory) peak(reported int64) int64 {
 // startMain starts a program. This system cannot limit another process.
 func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, _ brand) (pid int, err error) {
 	if !l.none() {
-		return 0, errors.New("limits of processes need linux")
+		return 0, errors.New("process limits need Linux")
 	}
 
 	pid, _, err = syscall.StartProcess(path, argv, attr)

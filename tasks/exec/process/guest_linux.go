@@ -42,8 +42,8 @@ func (n *Nets) Yield(logger *slog.Logger) {
 	case len(weights) == 0:
 		n.guest.sessions = openSessions()
 	case !hasLowWeight(weights):
-		logger.Warn("process: the agent's cgroup has an ordinary CPU weight, so tasks may slow programs in other cgroups; " +
-			"install the agent with scagent install -guest, or start it with systemd-run --user --scope --slice=-.slice -p CPUWeight=5")
+		logger.Warn("process: the agent's cgroup has a normal CPU weight, so tasks may slow down other programs; " +
+			"hint: use \"scagent install -guest\", or start the agent with: systemd-run --user --scope --slice=-.slice -p CPUWeight=5")
 	}
 }
 

@@ -31,7 +31,7 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 	case ex.Stopped != 0:
 		out.Code, out.Text = stopped(ctx, ex.Stopped)
 		if ex.NotStarted {
-			out.Text += ", before it was started"
+			out.Text += " before it started"
 		}
 	case ex.Signal != "":
 		out.Code = tasks.Signalled
@@ -42,7 +42,7 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 		out.Text = fmt.Sprintf("exit status %d", ex.Status)
 	case len(ex.Left) > 0:
 		out.Text = tasks.KilledText + strings.Join(ex.Left, ", ") +
-			"; to keep such a process, start it with a service manager, for example with systemd-run"
+			"; hint: to keep a process running, start it with a service manager such as systemd-run"
 		out.Cause = &tasks.Cause{Code: tasks.CauseLeftProcesses}
 	}
 
@@ -65,7 +65,7 @@ func NoteCutOutput(out *tasks.Outcome) {
 		out.Code = tasks.Failed
 		out.Fault = tasks.FaultTask
 	}
-	out.Text = strings.TrimPrefix(out.Text+"; it wrote more than this worker's limit, and the rest was dropped", "; ")
+	out.Text = strings.TrimPrefix(out.Text+"; note: the output was cut off at this worker's limit", "; note: ")
 }
 
 // Outcome returns the outcome of an attempt whose program could not be started.

@@ -21,7 +21,7 @@ func TestOutcomes(t *testing.T) {
 		{Exit{Signal: "SIGSEGV"}, tasks.Signalled, "killed by SIGSEGV"},
 		{Exit{Signal: "SIGKILL", Stopped: tasks.StopTimeout}, tasks.Timeout, "timed out after 5s"},
 		{Exit{Stopped: tasks.StopCancel}, tasks.Cancelled, "stopped: cancel"},
-		{Exit{Stopped: tasks.StopKill, NotStarted: true}, tasks.Cancelled, "stopped: kill, before it was started"},
+		{Exit{Stopped: tasks.StopKill, NotStarted: true}, tasks.Cancelled, "stopped: kill before it started"},
 	} {
 		if out := c.ex.Outcome(ctx); out.Code != c.code || out.Text != c.text || out.Signal != c.ex.Signal {
 			t.Errorf("%+v: %v %q, want %v %q", c.ex, out.Code, out.Text, c.code, c.text)

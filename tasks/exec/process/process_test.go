@@ -108,13 +108,13 @@ func TestStartErrorCodes(t *testing.T) {
 		{"no such path", []string{"./none"}, dir, tasks.NotFound, "./none: no such program"},
 		{"below a file", []string{"./plain/x"}, dir, tasks.NotFound, "no such program"},
 		{"only in the agent's PATH", []string{"true"}, dir, tasks.NotFound, "true: no such program"},
-		{"not executable", []string{"./plain"}, dir, tasks.NotExecutable, "permission denied"},
-		{"not executable in PATH", []string{"plain"}, dir, tasks.NotExecutable, "permission denied"},
+		{"not executable", []string{"./plain"}, dir, tasks.NotExecutable, "plain isn't executable; hint: make it executable with: chmod +x "},
+		{"not executable in PATH", []string{"plain"}, dir, tasks.NotExecutable, "plain isn't executable; hint: make it executable with: chmod +x "},
 		{"directory", []string{"./bin"}, dir, tasks.NotExecutable, "is a directory"},
 		{"format", []string{"./noformat"}, dir, tasks.NotExecutable, "#! line"},
 		{"interpreter", []string{"./nointerpreter"}, dir, tasks.NotExecutable, "interpreter"},
 		{"too long", append([]string{"/bin/sh"}, many...), dir, tasks.NotExecutable, "too long"},
-		{"no directory", []string{"/bin/sh"}, dir + "/none", tasks.BadInput, "no such directory"},
+		{"no directory", []string{"/bin/sh"}, dir + "/none", tasks.BadInput, "none doesn't exist"},
 		{"nothing", nil, dir, tasks.BadInput, "no program"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -37,7 +37,7 @@ func (s *Spec) startFromPath(start func(path string, argv []string) error) error
 			notExecutable = &Error{
 				Code: tasks.NotExecutable,
 				Err:  unix.EACCES,
-				Text: fmt.Sprintf("%s: permission denied: the file is not executable", file),
+				Text: explainNotExecutable(file),
 			}
 			continue
 		}
@@ -87,7 +87,7 @@ func startError(s *Spec, path string, err error) error {
 	if st, err := os.Stat(s.Dir); s.Dir != "" && (err != nil || !st.IsDir()) {
 		e.Fault = tasks.FaultStart
 		e.Code = tasks.BadInput
-		e.Text = fmt.Sprintf("directory %s: there is no such directory here", s.Dir)
+		e.Text = fmt.Sprintf("directory %s doesn't exist on this worker", s.Dir)
 		return e
 	}
 
@@ -103,10 +103,10 @@ func startError(s *Spec, path string, err error) error {
 	switch {
 	case errors.As(err, &call) && call.Syscall == "prlimit":
 		e.Code = tasks.Internal
-		e.Text = fmt.Sprintf("start %s: this agent may not limit processes of another user (%v); give it CAP_SYS_RESOURCE, or run it as that user", path, err)
+		e.Text = fmt.Sprintf("can't start %s: the agent can't set limits for another user (%v); hint: give the agent CAP_SYS_RESOURCE, or run it as that user", path, err)
 	case errors.As(err, &call) && call.Syscall == "ptrace":
 		e.Code = tasks.Internal
-		e.Text = fmt.Sprintf("start %s: limits cannot be set where programs may not be traced (%v)", path, err)
+		e.Text = fmt.Sprintf("can't start %s: setting limits needs ptrace, which this worker forbids (%v)", path, err)
 	case errors.Is(err, syscall.ENOENT) && serr == nil:
 		e.Code = tasks.NotExecutable
 		e.Text, e.Cause = explainMissingInterpreter(path, InterpreterOf(at))
@@ -116,39 +116,47 @@ func startError(s *Spec, path string, err error) error {
 		e.Cause = noProgram(path)
 	case serr == nil && st.IsDir():
 		e.Code = tasks.NotExecutable
-		e.Text = path + ": is a directory, not a program"
+		e.Text = path + " is a directory, not a program"
+	case errors.Is(err, syscall.EACCES) && noExecuteBits:
+		e.Code = tasks.NotExecutable
+		e.Text = explainNotExecutable(path)
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
 		e.Code = tasks.NotExecutable
-		e.Text = path + ": permission denied: the file, its directory or the file system does not allow to execute it"
+		e.Text = "can't run " + path + ": permission denied; hint: check the permissions of the file and its directories, and look for a noexec mount"
 	case errors.Is(err, syscall.ENOEXEC):
 		e.Code = tasks.NotExecutable
-		e.Text = path + ": neither a program for this machine nor a script with a #! line"
+		e.Text = "can't run " + path + ": it isn't a binary for this worker's platform, and has no #! line"
 	case errors.Is(err, syscall.E2BIG):
 		e.Fault = tasks.FaultTask
 		e.Code = tasks.NotExecutable
-		e.Text = path + ": the arguments and environment are too long for this system; send them as standard input or a file"
+		e.Text = "can't run " + path + ": the arguments and environment are too long; hint: pass the data on stdin or in a file"
 	case errors.Is(err, syscall.EINVAL), errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENAMETOOLONG),
 		errors.Is(err, syscall.ETXTBSY):
 		e.Code = tasks.NotExecutable
 		e.Text = fmt.Sprintf("%s: %v", path, err)
 	case Exhausted(err):
 		e.Code = tasks.Busy
-		e.Text = fmt.Sprintf("start %s: %v: this machine is out of processes, files or memory", path, err)
+		e.Text = fmt.Sprintf("can't start %s: this worker is out of processes, file descriptors or memory (%v)", path, err)
 	default:
 		e.Code = tasks.Internal
-		e.Text = fmt.Sprintf("start %s: %v", path, err)
+		e.Text = fmt.Sprintf("can't start %s: %v", path, err)
 	}
 	return e
 }
 
+// explainNotExecutable returns the text for a file that lacks execute permission.
+func explainNotExecutable(path string) string {
+	return path + " isn't executable; hint: make it executable with: chmod +x " + tasks.QuoteWord(path)
+}
+
 // explainMissingInterpreter returns the text and the cause for the file at path. interpreter is "" if it is not known.
 func explainMissingInterpreter(path, interpreter string) (string, *tasks.Cause) {
-	text := path + ": the interpreter that it names is not here"
+	text := "can't run " + path
 	switch {
 	case interpreter == "":
-		return text, nil
+		return text + ": its interpreter wasn't found", nil
 	case strings.HasSuffix(interpreter, "\r"):
-		return text + ", because its #! line ends with CRLF; save the file with LF", nil
+		return text + ": its #! line ends with CRLF; hint: save the file with LF line endings", nil
 	}
-	return fmt.Sprintf("%s: %q", text, interpreter), &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: interpreter}
+	return fmt.Sprintf("%s: its interpreter %q wasn't found", text, interpreter), &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: interpreter}
 }

@@ -99,7 +99,7 @@ func mayLimit(u *User) error {
 	}
 
 	if own.Max != unix.RLIM_INFINITY {
-		return fmt.Errorf("RLIMIT_LOCKS is bounded here, by %d", own.Max)
+		return fmt.Errorf("RLIMIT_LOCKS has a hard limit of %d", own.Max)
 	}
 
 	isOtherUser := u != nil && (int(u.UID) != os.Getuid() || int(u.GID) != os.Getgid())
@@ -108,7 +108,7 @@ func mayLimit(u *User) error {
 	}
 
 	if !mayTrace(u.Credential()) {
-		return errors.New("programs may not be traced here")
+		return errors.New("ptrace isn't allowed on this host")
 	}
 	return nil
 }

@@ -353,7 +353,7 @@ const (
 func findCgroup(self, mounts string) (string, error) {
 	_, path, found := strings.Cut("\n"+self, "\n0::")
 	if !found {
-		return "", errors.New("this system has no cgroups of version 2")
+		return "", errors.New("this system doesn't have cgroup v2")
 	}
 	path, _, _ = strings.Cut(path, "\n")
 
@@ -370,7 +370,7 @@ func findCgroup(self, mounts string) (string, error) {
 		}
 	}
 
-	return "", errors.New("no file system of cgroups version 2 is mounted for this process")
+	return "", errors.New("no cgroup v2 file system is mounted for this process")
 }
 
 // removeDead removes the cgroups of agents that no longer hold their lock.

@@ -27,7 +27,7 @@ const (
 // kill the task that uses too much, and not the agent with all its tasks. The error says why that is impossible.
 func controlMemory(base, dir string) error {
 	if controllers, _ := os.ReadFile(base + "/cgroup.controllers"); !bytes.Contains(controllers, []byte("memory")) {
-		return errors.New("the agent's cgroup lacks the memory controller of version 2")
+		return errors.New("the agent's cgroup lacks the cgroup v2 memory controller")
 	}
 
 	// The kernel controls no memory below a cgroup that has processes.
@@ -89,7 +89,7 @@ func isDelegatedByUserManager(dir string) bool {
 // noMemoryControl returns why the cgroups do not control memory, or nil.
 func (c *cgroups) noMemoryControl() error {
 	if c == nil {
-		return errors.New("the agent cannot make cgroups of version 2")
+		return errors.New("the agent can't create v2 cgroups")
 	}
 	return c.noMemory
 }

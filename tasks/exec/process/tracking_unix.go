@@ -59,7 +59,7 @@ func (n *Nets) startReaper() {
 // openBrands prepares brands and the groupTable, for an agent without cgroups.
 func (n *Nets) openBrands(u *User, logger *slog.Logger) (err error) {
 	if n.brand, err = openBrand(n.brood.Dir, u); err != nil {
-		logger.Info("process: daemons of tasks that clear their environment are not found here", "err", err)
+		logger.Info("process: can't track a task's daemons if they clear their environment", "err", err)
 	}
 	return n.openGroups()
 }

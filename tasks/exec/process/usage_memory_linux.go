@@ -121,8 +121,8 @@ func (g *cgroup) noteOutOfMemory(ex *Exit, limit int64) {
 	size := func(n int64) string { return tasks.Resources{tasks.Memory: n}.Amount(tasks.Memory) }
 
 	if limit > 0 { // the peak of g may be that of an earlier program
-		ex.OutOfMemory = fmt.Sprintf("its limit is %s, its peak was %s; set more, such as -need memory=%s", size(limit), size(min(peak, limit)), size(2*limit))
+		ex.OutOfMemory = fmt.Sprintf("its limit is %s and it peaked at %s; hint: raise the limit, for example with -need memory=%s", size(limit), size(min(peak, limit)), size(2*limit))
 	} else {
-		ex.OutOfMemory = fmt.Sprintf("it has no limit, its peak was %s; reserve enough, such as -need memory=%s", size(peak), size(2*peak))
+		ex.OutOfMemory = fmt.Sprintf("it peaked at %s with no limit set; hint: reserve memory, for example with -need memory=%s", size(peak), size(2*peak))
 	}
 }

@@ -39,8 +39,8 @@ func TestTaskKilledForMemorySaysSo(t *testing.T) {
 		exit         Exit
 		want         string
 	}{
-		{"with a limit", killed, 20e9, Exit{Signal: "SIGKILL"}, "its limit is 20GB, its peak was 19GB; set more, such as -need memory=40GB"},
-		{"without a limit", killed, 0, Exit{Status: 137}, "it has no limit, its peak was 19GB; reserve enough, such as -need memory=38GB"},
+		{"with a limit", killed, 20e9, Exit{Signal: "SIGKILL"}, "its limit is 20GB and it peaked at 19GB; hint: raise the limit, for example with -need memory=40GB"},
+		{"without a limit", killed, 0, Exit{Status: 137}, "it peaked at 19GB with no limit set; hint: reserve memory, for example with -need memory=38GB"},
 		{"killed by another", spared, 20e9, Exit{Signal: "SIGKILL"}, ""},
 		{"succeeded", killed, 20e9, Exit{}, ""},
 	} {

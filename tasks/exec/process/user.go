@@ -19,12 +19,12 @@ func LookupUser(name string) (*User, error) {
 	uid, err1 := strconv.ParseUint(u.Uid, 10, 32)
 	gid, err2 := strconv.ParseUint(u.Gid, 10, 32)
 	if err := errors.Join(err1, err2); err != nil {
-		return nil, fmt.Errorf("user %.64q: this system has no numbers for users", name)
+		return nil, fmt.Errorf("user %.64q: this system doesn't have numeric user IDs", name)
 	}
 
 	groups, err := account.GroupIDs(u)
 	if err != nil {
-		return nil, fmt.Errorf("user %.64q: cannot look up the groups: %w", name, err)
+		return nil, fmt.Errorf("user %.64q: can't look up its groups: %w", name, err)
 	}
 
 	return &User{Name: u.Username, UID: uint32(uid), GID: uint32(gid), Groups: settableGroups(runtime.GOOS, groups)}, nil

@@ -79,8 +79,8 @@ func TestLookupSkipsProgramsForbiddenToUser(t *testing.T) {
 		{"the agent's", dir + "/private:" + dir + "/public", nil, "/private\nin"},
 		{"another's", dir + "/private:" + dir + "/public", nobody, "/public\nin"},
 		{"the last", dir + "/public:" + dir + "/private", nobody, "/public\nin"},
-		{"none after it", dir + "/private:/nowhere", nobody, dir + "/private/tool: permission denied"},
-		{"the only one", dir + "/private", nobody, dir + "/private/tool: permission denied"},
+		{"none after it", dir + "/private:/nowhere", nobody, "can't run " + dir + "/private/tool: permission denied"},
+		{"the only one", dir + "/private", nobody, "can't run " + dir + "/private/tool: permission denied"},
 	} {
 		var out bytes.Buffer
 		in := &closing{Reader: strings.NewReader("in")}

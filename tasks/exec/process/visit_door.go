@@ -12,7 +12,7 @@ import (
 // The errors of Door.Enter.
 var (
 	// ErrShut means that nothing was started, and that the visit may be tried again.
-	ErrShut = errors.New("the task runs no program now")
+	ErrShut = errors.New("the task isn't running a program right now")
 	// ErrHostEnded means that the command was killed because the door was shut.
 	ErrHostEnded = errors.New("the task's program has ended, so the command was killed")
 )

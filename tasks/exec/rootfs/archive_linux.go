@@ -115,9 +115,9 @@ func unreadable(err error) error {
 	case errors.As(err, &known):
 		return err
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return &layerError{damaged, "it ends too early"}
+		return &layerError{damaged, "it is truncated"}
 	case errors.Is(err, tar.ErrHeader):
-		return &layerError{damaged, "it is not a valid tar archive, plain or compressed with gzip or zstd"}
+		return &layerError{damaged, "expected a plain, gzip or zstd tar archive"}
 	}
 	return &layerError{damaged, fmt.Sprintf("%.100s", err)}
 }

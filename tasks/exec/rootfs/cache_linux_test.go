@@ -59,7 +59,7 @@ func TestUnpackingIsSharedAndOutlastsTheFirstAttempt(t *testing.T) {
 		synctest.Wait()
 
 		_, err := c.Acquire(t.Context(), &second, v)
-		if err != nil || *applied != 2 || !slices.Contains(steps, "unpacks layer 2 of 2") {
+		if err != nil || *applied != 2 || !slices.Contains(steps, "is unpacking layer 2 of 2") {
 			t.Errorf("Acquire = %v after %d layers, with the steps %q; want 2 layers with their steps", err, *applied, steps)
 		}
 	})

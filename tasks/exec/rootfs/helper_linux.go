@@ -43,7 +43,7 @@ func applyInHelper(ctx context.Context, o *order, layer io.Reader) (report, erro
 	stop := context.AfterFunc(ctx, func() { cmd.Process.Kill() })
 	defer stop()
 	if err := cmd.Wait(); err != nil {
-		return report{}, fmt.Errorf("the helper has failed: %w", err)
+		return report{}, fmt.Errorf("the helper process failed: %w", err)
 	}
 
 	var r report

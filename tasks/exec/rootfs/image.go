@@ -139,13 +139,13 @@ func markAsTop(h *dircache.Hold) {
 func named(a *tasks.Attempt, err error) error {
 	text := err.Error()
 	if dircache.IsFull(err) {
-		text = "the disk of this worker's state directory is full; free some space there, or use a smaller image"
+		text = "the disk with this worker's state directory is full; hint: free some space there, or use a smaller image"
 	}
 
 	return &process.Error{
 		Code:  tasks.SetupFailed,
 		Fault: tasks.FaultStart,
-		Text:  tasks.Line(fmt.Sprintf("cannot unpack image %.100s: %s", a.Task.Image.Name, text)),
+		Text:  tasks.Line(fmt.Sprintf("can't unpack image %.100s: %s", a.Task.Image.Name, text)),
 		Err:   err,
 	}
 }

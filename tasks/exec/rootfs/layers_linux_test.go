@@ -167,17 +167,17 @@ func TestBadLayerFailsWithOneLineAndIsNotKept(t *testing.T) {
 		layer []byte
 		want  string
 	}{
-		"no archive":       {bytes.Repeat([]byte("text"), 500), "is damaged (it is not a valid tar archive"},
-		"cut":              {small[:1000], "is damaged (it ends too early)"},
-		"cut zstd":         {zstded(small)[:30], "is damaged (it ends too early)"},
+		"no archive":       {bytes.Repeat([]byte("text"), 500), "is damaged (expected a plain, gzip or zstd tar archive"},
+		"cut":              {small[:1000], "is damaged (it is truncated)"},
+		"cut zstd":         {zstded(small)[:30], "is damaged (it is truncated)"},
 		"checksum":         {badSum, "is damaged (gzip: invalid checksum)"},
-		"link to nothing":  {layerOf(t, special(tar.TypeLink, "h", "x")), `is damaged (the hard link "/h" leads to no file)`},
-		"name outside":     {layerOf(t, file("a/../../x\n", "")), `has a name that points outside the image ("a/../../x\n")`},
-		"link outside":     {layerOf(t, special(tar.TypeLink, "h", "../size")), `has a name that points outside the image ("../size")`},
-		"whiteout outside": {layerOf(t, file(".wh...", "")), `has a name that points outside the image ("/.wh...")`},
-		"bytes":            {gzipped(good), "takes the image above the limit of 1.0 MiB"},
-		"padding":          {gzipped(make([]byte, 2<<20)), "takes the image above the limit of 1.0 MiB"},
-		"files":            {layerOf(t, file("1/2/3/4/5", "")), "takes the image above the limit of 5 files"},
+		"link to nothing":  {layerOf(t, special(tar.TypeLink, "h", "x")), `is damaged (the hard link "/h" doesn't point to a file)`},
+		"name outside":     {layerOf(t, file("a/../../x\n", "")), `contains a path that points outside the image ("a/../../x\n")`},
+		"link outside":     {layerOf(t, special(tar.TypeLink, "h", "../size")), `contains a path that points outside the image ("../size")`},
+		"whiteout outside": {layerOf(t, file(".wh...", "")), `contains a path that points outside the image ("/.wh...")`},
+		"bytes":            {gzipped(good), "puts the image over the limit of 1.0 MiB"},
+		"padding":          {gzipped(make([]byte, 2<<20)), "puts the image over the limit of 1.0 MiB"},
+		"files":            {layerOf(t, file("1/2/3/4/5", "")), "puts the image over the limit of 5 files"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, v := attemptWith(good, tc.layer)
@@ -187,7 +187,7 @@ func TestBadLayerFailsWithOneLineAndIsNotKept(t *testing.T) {
 			}
 
 			out := process.Failure(t.Context(), err)
-			want := "cannot unpack image app:1: layer 2 of 2 " + tc.want
+			want := "can't unpack image app:1: layer 2 of 2 " + tc.want
 			if out.Code != tasks.SetupFailed || out.Fault != tasks.FaultStart || !strings.HasPrefix(out.Text, want) {
 				t.Errorf("outcome = %v, %v, %q; want a failed setup with %q", out.Code, out.Fault, out.Text, want)
 			}
@@ -203,7 +203,7 @@ func TestLayerWithAnotherHashIsRejected(t *testing.T) {
 		return io.NopCloser(bytes.NewReader(layerOf(t, file("a", "2")))), nil
 	}
 
-	if _, err := c.Acquire(t.Context(), a, v); err == nil || !strings.Contains(err.Error(), "do not match its hash") {
+	if _, err := c.Acquire(t.Context(), a, v); err == nil || !strings.Contains(err.Error(), "its hash doesn't match") {
 		t.Errorf("Acquire = %v, want an error about the hash", err)
 	}
 	wantLayers(t, c, 0)

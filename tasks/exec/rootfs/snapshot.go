@@ -28,7 +28,7 @@ func (c *Cache) acquireSnapshot(ctx context.Context, a *tasks.Attempt, v *tasks.
 func readListing(ctx context.Context, a *tasks.Attempt, listing *tasks.Content) (*catalog.Listing, error) {
 	r, err := a.Open(ctx, listing)
 	if err != nil {
-		return nil, fetchError{fmt.Errorf("fetch the listing of the image: %w", err)}
+		return nil, fetchError{fmt.Errorf("download the image's file list: %w", err)}
 	}
 	defer r.Close()
 

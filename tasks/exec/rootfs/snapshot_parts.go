@@ -62,5 +62,5 @@ func explainRoom(err error, l *catalog.Listing) error {
 
 	_, unpacked := l.Sizes()
 	largest := l.Largest[:min(len(l.Largest), 1)]
-	return fmt.Errorf("no FUSE, and no room for all %s; %s", humanize.Bytes(uint64(unpacked)), catalog.Remedy(largest))
+	return fmt.Errorf("without FUSE, all %s must fit on the worker's disk; hint: %s", humanize.Bytes(uint64(unpacked)), catalog.Remedy(largest))
 }

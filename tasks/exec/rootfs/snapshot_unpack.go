@@ -151,7 +151,7 @@ func (t *partTree) count(e *catalog.Entry) error {
 	t.used.Bytes += e.Content.Size
 
 	if cfg := &t.cache.cfg; t.used.Files > cfg.ImageFiles || t.used.Bytes > cfg.ImageBytes {
-		return fmt.Errorf("%.200s is too large for a worker without FUSE; leave out directories with -image-exclude", t.part.Path)
+		return fmt.Errorf("%.200s is too large for a worker without FUSE; hint: leave out directories with -image-exclude", t.part.Path)
 	}
 	return nil
 }
@@ -267,10 +267,10 @@ func (t *partTree) openPack(ctx context.Context, number int) (packFile, error) {
 
 	r, err := t.attempt.Open(ctx, &tasks.Content{Blob: pack.Hash, Size: pack.Size})
 	if errors.Is(err, taskerr.ErrBlobNotFound) {
-		return nil, fetchError{errors.New("the snapshot is lost or damaged; run scagent cache -clear on the submitting host, and submit the job again")}
+		return nil, fetchError{errors.New(`the snapshot is lost or damaged; hint: run "scagent cache -clear" on the submitting host, then resubmit the job`)}
 	}
 	if err != nil {
-		return nil, fetchError{fmt.Errorf("fetch a pack of the image: %w", err)}
+		return nil, fetchError{fmt.Errorf("download part of the image: %w", err)}
 	}
 	f, isFile := r.(packFile)
 	if !isFile {

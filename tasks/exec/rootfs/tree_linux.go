@@ -195,7 +195,7 @@ func (t *tree) link(name, linkname string) error {
 	case missing && t.own[target]: // a device that was left out
 		return os.RemoveAll(name)
 	case missing || err == nil && to.IsDir():
-		return &layerError{damaged, fmt.Sprintf("the hard link %.80q leads to no file", name)}
+		return &layerError{damaged, fmt.Sprintf("the hard link %.80q doesn't point to a file", name)}
 	case err != nil:
 		return err
 	}

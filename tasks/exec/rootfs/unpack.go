@@ -54,14 +54,14 @@ func (u *unpacking) unpack(ctx context.Context, b *dircache.Build) error {
 		return err
 	}
 
-	b.SetStep("receives the image")
+	b.SetStep("is downloading the image")
 	layer, err := u.open()
 	if err != nil {
-		return fetchError{fmt.Errorf("fetch %s of the image: %w", u.name, err)}
+		return fetchError{fmt.Errorf("download %s: %w", u.name, err)}
 	}
 	defer layer.Close()
 
-	b.SetStep("unpacks " + u.name)
+	b.SetStep("is unpacking " + u.name)
 	used, err := u.cache.unpackLayer(ctx, o, layer, u.blob)
 	if err != nil {
 		return fmt.Errorf("%s %w", u.name, err)
@@ -120,7 +120,7 @@ func (c *Cache) unpackLayer(ctx context.Context, o *order, layer io.Reader, blob
 	hash := sha256.New()
 	r, err := c.apply(ctx, o, io.TeeReader(layer, hash))
 	if err != nil {
-		return usage{}, fmt.Errorf("is not unpacked: %w", err)
+		return usage{}, fmt.Errorf("failed: %w", err)
 	}
 
 	// An overlay that is mounted on a full disk is read-only, so its errors do not name the reason.
@@ -130,22 +130,22 @@ func (c *Cache) unpackLayer(ctx context.Context, o *order, layer io.Reader, blob
 
 	switch r.Problem {
 	case damaged:
-		return usage{}, fmt.Errorf("is damaged (%s); build or save the image again", r.Detail)
+		return usage{}, fmt.Errorf("is damaged (%s); hint: build or save the image again", r.Detail)
 	case outside:
-		return usage{}, fmt.Errorf("has a name that points outside the image (%s); build the image again without it", r.Detail)
+		return usage{}, fmt.Errorf("contains a path that points outside the image (%s); hint: rebuild the image without it", r.Detail)
 	case tooManyBytes:
-		return usage{}, fmt.Errorf("takes the image above the limit of %s; use a smaller image", humanize.IBytes(uint64(o.MaxBytes)))
+		return usage{}, fmt.Errorf("puts the image over the limit of %s; hint: use a smaller image", humanize.IBytes(uint64(o.MaxBytes)))
 	case tooManyFiles:
-		return usage{}, fmt.Errorf("takes the image above the limit of %s files; use a smaller image", humanize.Comma(o.MaxFiles))
+		return usage{}, fmt.Errorf("puts the image over the limit of %s files; hint: use a smaller image", humanize.Comma(o.MaxFiles))
 	case diskFull:
 		return usage{}, syscall.ENOSPC
 	case failed:
-		return usage{}, fmt.Errorf("is not unpacked: %s", r.Detail)
+		return usage{}, fmt.Errorf("failed: %s", r.Detail)
 	}
 
 	// Other masters get this image by the hashes of its layers.
 	if hex.EncodeToString(hash.Sum(nil)) != blob {
-		return usage{}, errors.New("is damaged (its bytes do not match its hash); submit the task again")
+		return usage{}, errors.New("is damaged (its hash doesn't match); hint: resubmit the job")
 	}
 	return r.Used, nil
 }

@@ -116,7 +116,7 @@ func lendBinary() (*os.File, error) {
 	}
 
 	if found, err := file.Stat(); err != nil || !os.SameFile(running, found) {
-		return nil, fmt.Errorf("%s is no longer the program of this agent; restart the agent", path)
+		return nil, fmt.Errorf("%s was replaced after the agent started; hint: restart the agent", path)
 	}
 	return file, nil
 }

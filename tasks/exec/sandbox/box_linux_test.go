@@ -87,8 +87,8 @@ func TestProgramThatCannotStartIsExplained(t *testing.T) {
 		}{
 			{"missing", 127, "no such program in the PATH"},
 			{"./missing", 127, "no such program"},
-			{"./data", 126, "permission denied"},
-			{"./script", 126, "the interpreter that it names"},
+			{"./data", 126, "isn't executable"},
+			{"./script", 126, "can't run ./script: its interpreter"},
 		} {
 			s := tool(b)
 			s.Argv[0] = c.program

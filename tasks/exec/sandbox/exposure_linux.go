@@ -31,14 +31,14 @@ func CheckExposure(source string, private []string) error {
 
 		for _, hidden := range table.subtrees(resolved) {
 			if slices.ContainsFunc(shown, hidden.overlaps) {
-				return fmt.Errorf("that would show files of the agent (%s); mount a directory that has only the data", path)
+				return fmt.Errorf("it would expose the agent's own files (%s); hint: mount a directory that contains only your data", path)
 			}
 		}
 	}
 
 	// The links in /proc lead to the files of other processes, and not through the read-only mount.
 	if slices.ContainsFunc(shown, func(s subtree) bool { return s.fileSystem == "proc" }) {
-		return errors.New("that would show the processes of the host; mount a directory that has only the data")
+		return errors.New("it would expose the host's processes; hint: mount a directory that contains only your data")
 	}
 	return nil
 }

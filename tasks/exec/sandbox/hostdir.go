@@ -29,7 +29,7 @@ type HostDirError struct {
 
 // Error returns the name and the reason.
 func (e *HostDirError) Error() string {
-	return fmt.Sprintf("cannot mount %.200s: %s", e.Name, e.Reason)
+	return fmt.Sprintf("can't mount %.200s: %s", e.Name, e.Reason)
 }
 
 // Unwrap returns the error of the system.
@@ -46,11 +46,11 @@ func (d *HostDir) Failure(err error) *HostDirError {
 func ExplainSource(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return errors.New("there is no such directory on this worker")
+		return errors.New("no such directory on this worker")
 	case errors.Is(err, syscall.ENOTDIR):
-		return errors.New("it is not a directory; mount the directory that contains the file")
+		return errors.New("it isn't a directory; hint: mount the directory that contains the file")
 	case errors.Is(err, fs.ErrPermission):
-		return errors.New("the user of tasks in images may not enter it; allow that, also for the directories above it")
+		return errors.New("permission denied; hint: give the user that runs tasks in images access to it and its parent directories")
 	}
 	return err
 }

@@ -53,7 +53,7 @@ func (o *order) attachHostDirs(dirs []detachedDir) error {
 func (o *order) detach(source string) (*os.File, error) {
 	fd, err := o.openAsUser(source, unix.O_PATH)
 	if errors.Is(err, unix.ELOOP) {
-		return nil, errors.New("a link has replaced a part of its path; run the task again")
+		return nil, errors.New("part of its path was just replaced by a symbolic link; hint: run the task again")
 	}
 	if err != nil {
 		return nil, ExplainSource(err)
@@ -95,7 +95,7 @@ func (o *order) openAsUser(dir string, access uint64) (fd int, err error) {
 func (o *order) attach(d detachedDir) error {
 	at, err := o.makeMountPoint(d.Target)
 	if errors.Is(err, unix.EROFS) {
-		return fmt.Errorf("%.200s is inside another mount, which has no such directory; choose another path with -mount DIR:PATH", d.Target)
+		return fmt.Errorf("%.200s would be inside another mount, where it doesn't exist; hint: choose another path with -mount DIR:PATH", d.Target)
 	}
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ var (
 func (o *order) makeMountPoint(target string) (string, error) {
 	at := "/"
 	reserved := func() error {
-		return fmt.Errorf("%.200s leads to %.200s, which the task needs; choose another path with -mount DIR:PATH", target, at)
+		return fmt.Errorf("%.200s resolves to %.200s, which the task needs; hint: choose another path with -mount DIR:PATH", target, at)
 	}
 
 	for name := range strings.SplitSeq(target, "/") {

@@ -86,14 +86,14 @@ func TestSourceOfAHostDirIsCheckedAtTheStart(t *testing.T) {
 	p := newDataPlace(t)
 	p.link("swapped", "data")
 
-	p.cannotMount(p.imageWith("swapped", "/d"), "a link has replaced")
-	p.cannotMount(p.imageWith("swapped/sub", "/d"), "a link has replaced")
+	p.cannotMount(p.imageWith("swapped", "/d"), "replaced by a symbolic link")
+	p.cannotMount(p.imageWith("swapped/sub", "/d"), "replaced by a symbolic link")
 	p.cannotMount(p.imageWith("gone", "/d"), "no such directory")
-	p.cannotMount(p.imageWith("data/a", "/d"), "not a directory")
+	p.cannotMount(p.imageWith("data/a", "/d"), "isn't a directory")
 
 	b := p.imageWith("data", "/d")
 	b.Image.Private = []string{p.dir + "/gone", p.dir + "/swapped/a"}
-	p.cannotMount(b, "files of the agent")
+	p.cannotMount(b, "the agent's own files")
 }
 
 func TestHostDirNeedsTheRightsOfTheTasksUser(t *testing.T) {
@@ -105,7 +105,7 @@ func TestHostDirNeedsTheRightsOfTheTasksUser(t *testing.T) {
 	must(t, os.Chmod(p.dir+"/data", 0o750))
 
 	b := p.imageWith("data/sub", "/d")
-	p.cannotMount(b, "may not enter")
+	p.cannotMount(b, "permission denied; hint: give the user")
 
 	s := tool(b, "ls /d")
 	s.User.Groups = []uint32{group}

@@ -178,7 +178,7 @@ func (h *helperProcess) await() (*os.File, error) {
 	file, err := receive(h.socket, &a)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("the helper process has not answered: %w", err)
+		return nil, fmt.Errorf("the helper process didn't respond: %w", err)
 	case a.HostDir != nil:
 		return nil, a.HostDir
 	case a.Failure != "":

@@ -121,7 +121,7 @@ func (s *Supervisor) reserve() {
 func (s *Supervisor) removeDead(dead []os.DirEntry) {
 	for _, d := range dead {
 		if err := workdir.RemoveRoot(s.ctx, filepath.Join(s.cfg.Root, d.Name())); err != nil && s.ctx.Err() == nil {
-			s.cfg.Logger.Warn("supervisor: the directory of a dead agent cannot be removed", logs.Quoted("dir", d.Name()), "err", err)
+			s.cfg.Logger.Warn("supervisor: can't remove the directory of a dead agent", logs.Quoted("dir", d.Name()), "err", err)
 		}
 	}
 }
@@ -225,7 +225,7 @@ func (s *Supervisor) keepRunning(wait func() error) {
 			if s.closed.Load() {
 				return
 			}
-			s.cfg.Logger.Warn("supervisor: the supervisor process has ended and is started again",
+			s.cfg.Logger.Warn("supervisor: restarting the supervisor process, which has exited",
 				"in", pause, logs.Quoted("err", fmt.Sprint(err)))
 		}
 
@@ -237,7 +237,7 @@ func (s *Supervisor) keepRunning(wait func() error) {
 
 		var err error
 		if wait, err = s.startChild(); err != nil {
-			s.cfg.Logger.Warn("supervisor: the supervisor process cannot be started", "err", err)
+			s.cfg.Logger.Warn("supervisor: can't start the supervisor process", "err", err)
 		}
 	}
 }

@@ -156,7 +156,7 @@ func TestKilledSupervisorIsReplaced(t *testing.T) {
 	kill(f.cmd.Process.Pid, syscall.SIGKILL)
 	f.await("all is gone", func() bool { return len(f.tasks()) == 0 && len(f.dirs()) == 0 })
 	f.cmd.Wait()
-	if n := strings.Count(logged.String(), "[WARN] supervisor: the supervisor process has ended"); n != 1 {
+	if n := strings.Count(logged.String(), "[WARN] supervisor: restarting the supervisor process"); n != 1 {
 		t.Errorf("the agent logged %q", logged.String())
 	}
 }

@@ -179,7 +179,7 @@ var errClosed = errors.New("the program has ended")
 func (r *stdinStream) Read(p []byte) (int, error) {
 	n, err := r.ReadCloser.Read(p)
 	if err != nil && err != io.EOF {
-		broken := fmt.Errorf("standard input broke off: %w", err)
+		broken := fmt.Errorf("standard input was interrupted: %w", err)
 		r.end.CompareAndSwap(nil, &broken)
 	}
 	return n, err
@@ -325,7 +325,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 	}
 
 	if a.Task.Entrypoint && a.Task.Project == nil && len(got.Missing) > 0 {
-		got.Notes = append(got.Notes, "the program ran in the image's WORKDIR, and outputs belong in /task")
+		got.Notes = append(got.Notes, "hint: write outputs to /task, because the program ran in the image's WORKDIR")
 	}
 
 	switch {

@@ -244,7 +244,7 @@ func (c *checkpointer) copyLast(ctx context.Context, left snapshot, out *tasks.O
 	case !c.ending.mayHaveTorn(out, c.saved, left):
 		return c.copy(ctx, left, afterEnd)
 	case !left.equal(c.saved):
-		return errors.New("its program was killed, and may have been writing it")
+		return errors.New("the task was killed, possibly while writing it")
 	}
 	return left.missingPath()
 }
@@ -278,7 +278,7 @@ func (c *checkpointer) copy(ctx context.Context, now snapshot, when occasion) er
 	c.saved = now
 	c.reported = ""
 	if c.results.unsaved != nil {
-		return fmt.Errorf("it has the state, but not all results so far: %w", c.results.unsaved)
+		return fmt.Errorf("the state was saved, but some results so far weren't: %w", c.results.unsaved)
 	}
 	return now.missingPath()
 }

@@ -50,7 +50,7 @@ func (c checkpointFiles) resolve(name string) (end string, links []string, err e
 }
 
 func badLink(name string) error {
-	return fmt.Errorf("a symbolic link in %.200q leads to no file or directory inside the work directory", name)
+	return fmt.Errorf("a symbolic link in %.200q is broken or points outside the work directory", name)
 }
 
 // readLink returns the target of a link. An absolute one inside the work directory becomes relative, because the next

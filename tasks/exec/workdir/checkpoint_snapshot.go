@@ -56,9 +56,9 @@ type beingWrittenError struct {
 
 func (e *beingWrittenError) Error() string {
 	if e.name == "" {
-		return "its files change whenever they are read; save less often, or write one file and rename it"
+		return "its files kept changing while they were read; hint: save less often, or write one file and rename it"
 	}
-	return fmt.Sprintf("%.200q is being written whenever it is read; write a new file beside the checkpoint, and rename it", e.name)
+	return fmt.Sprintf("%.200q kept changing while it was read; hint: write to a temporary file next to it, then rename that", e.name)
 }
 
 // snapshot is the state of the files of a checkpoint, without their contents.
@@ -127,7 +127,7 @@ func (s snapshot) missingPath() error {
 	if s.missing == "" {
 		return nil
 	}
-	return fmt.Errorf("the work directory has no file at %.200q; if the task saves elsewhere, correct -checkpoint", s.missing)
+	return fmt.Errorf("%.200q doesn't exist in the work directory; hint: if the task saves somewhere else, fix -checkpoint", s.missing)
 }
 
 // size returns the bytes of all files.

@@ -68,7 +68,7 @@ func large(beginning string) string { return beginning + strings.Repeat(" ", 1<<
 
 func TestCopyThatChangesWhileItIsReadIsDropped(t *testing.T) {
 	for name, c := range map[string]struct{ path, changed, padding, advice string }{
-		"file":                      {"state/a", "state/a", large(""), "write a new file"},
+		"file":                      {"state/a", "state/a", large(""), "write to a temporary file"},
 		"file that was read before": {"state", "state/0", "", "save less often"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -149,7 +149,7 @@ func setAttemptVariables(a *tasks.Attempt, set func(name, value string)) {
 func appendTaskVariables(env []string, t *tasks.Task, names []string) ([]string, error) {
 	for _, name := range names {
 		if strings.HasPrefix(name, ownPrefix) {
-			return nil, process.BadInput("env %s: names that begin with %s are set by scagent; choose another", name, ownPrefix)
+			return nil, process.BadInput("can't set %s: variables that start with %s are reserved; hint: choose another name", name, ownPrefix)
 		}
 		if value, ok := t.Env[name]; ok {
 			env = append(env, name+"="+value)

@@ -21,7 +21,7 @@ func (d *Dir) homeOf(t *tasks.Task) (string, error) {
 
 	home := d.cfg.hostHome()
 	if home == "" {
-		return "", process.BadInput("-host-home: tasks run as %s on this worker, and that user has no home directory; create one, or leave out the option", d.account())
+		return "", process.BadInput("tasks on this worker run as %s, who has no home directory; hint: create one, or drop -host-home", d.account())
 	}
 	return home, nil
 }

@@ -17,10 +17,10 @@ import (
 func internal(what string, err error) error {
 	text := fmt.Sprintf("%s: %v", what, err)
 	if errno.DiskFull(err) {
-		text = what + ": the disk of the work directories is full"
+		text = what + ": the disk with the work directories is full"
 	}
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() > 0 {
-		text += "; this worker is not root, so the owner must be able to read each file and directory (chmod -R u+rX)"
+		text += "; hint: this worker isn't root, so make all files readable by their owner with: chmod -R u+rX"
 	}
 	return &process.Error{Code: tasks.Internal, Text: text, Err: err}
 }

@@ -114,7 +114,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		case fs.ModeSymlink:
 			links = append(links, in)
 		default:
-			err = process.BadInput("input %q: its mode is %s; want that of a file, a directory or a symbolic link", tasks.Shorten(in.Name, 80), mode)
+			err = process.BadInput("input %q has mode %s: expected a file, a directory or a symbolic link", tasks.Shorten(in.Name, 80), mode)
 		}
 		if err != nil {
 			return err
@@ -221,7 +221,7 @@ func putDir(root *os.Root, name string, in *tasks.Input) error {
 	case name == tmpName:
 		return placeError(name, fs.ErrExist)
 	case in.Len() > 0:
-		return process.BadInput("input %q: a directory has no content", tasks.Shorten(name, 80))
+		return process.BadInput("input %q is a directory, so it can't have content", tasks.Shorten(name, 80))
 	}
 	return placeError(name, tree.MkdirAll(root, name))
 }
@@ -233,7 +233,7 @@ func putLinks(root *os.Root, links []*tasks.Input) error {
 		name := path.Clean(in.Name)
 		target := string(in.Inline)
 		if !leadsInside(name, target) {
-			return process.BadInput("input %q is a symbolic link to %.80q, which is not inside the work directory", tasks.Shorten(name, 80), target)
+			return process.BadInput("input %q is a symbolic link to %.80q, which is outside the work directory", tasks.Shorten(name, 80), target)
 		}
 
 		err := tree.MkdirAll(root, path.Dir(name))
@@ -247,7 +247,7 @@ func putLinks(root *os.Root, links []*tasks.Input) error {
 
 	for _, in := range links {
 		if _, err := root.Stat(filepath.FromSlash(path.Clean(in.Name))); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return process.BadInput("input %q is a symbolic link that leads out of the work directory, or nowhere", tasks.Shorten(in.Name, 80))
+			return process.BadInput("input %q is a symbolic link that is broken or points outside the work directory", tasks.Shorten(in.Name, 80))
 		}
 	}
 	return nil
@@ -289,7 +289,7 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 		return placeError(name, err)
 	}
 	if n != in.Len() {
-		return internal(what, fmt.Errorf("has %d bytes; want %d", n, in.Len()))
+		return internal(what, fmt.Errorf("got %d bytes, expected %d", n, in.Len()))
 	}
 
 	if mode&0o111 != 0 {
@@ -398,7 +398,7 @@ func settle(root *os.Root, name string, mode fs.FileMode) (int64, error) {
 
 // notOnThisSystem returns the error for the name of an input that a worker of another system may accept.
 func notOnThisSystem(name, why string) error {
-	text := fmt.Sprintf("input %q: this worker (%s) %s; rename it with -in FILE:NAME", tasks.Shorten(name, 80), runtime.GOOS, why)
+	text := fmt.Sprintf("input %q: this worker (%s) %s; hint: rename it with -in FILE:NAME", tasks.Shorten(name, 80), runtime.GOOS, why)
 	return &process.Error{Code: tasks.BadInput, Fault: tasks.FaultStart, Text: text}
 }
 
@@ -409,18 +409,18 @@ func placeError(name string, err error) error {
 		return nil
 	case errors.Is(err, fs.ErrExist), errors.Is(err, syscall.EISDIR):
 		if name == tmpName {
-			return process.BadInput("input %q: the name is taken by TMPDIR; choose another", name)
+			return process.BadInput("input %q: that name is reserved for TMPDIR; hint: rename it with -in FILE:NAME", name)
 		}
 		if filename.IgnoresCase(runtime.GOOS) {
-			return notOnThisSystem(name, "takes it for another input, also if the case of their names differs")
+			return notOnThisSystem(name, "ignores case in names, and another input has the same name")
 		}
-		return process.BadInput("input %q: another input has this name, or lies below it", name)
+		return process.BadInput("input %q conflicts with another input that has the same name or is inside it", name)
 	case errors.Is(err, syscall.ENOTDIR):
-		return process.BadInput("input %q: a part of its path is another input, a file", name)
+		return process.BadInput("input %q: one of its parent directories has the same name as an input file", name)
 	case errors.Is(err, tree.ErrName):
-		return notOnThisSystem(name, "does not allow the name")
+		return notOnThisSystem(name, "doesn't allow that name")
 	case errors.Is(err, syscall.EILSEQ), errors.Is(err, syscall.EINVAL):
-		return process.BadInput("input %q: this worker (%s) cannot store the name", tasks.Shorten(name, 80), runtime.GOOS)
+		return process.BadInput("input %q: this worker (%s) can't store a file with that name", tasks.Shorten(name, 80), runtime.GOOS)
 	case errors.Is(err, syscall.ENAMETOOLONG):
 		return process.BadInput("input %q: the name is too long for this worker", tasks.Shorten(name, 80))
 	}

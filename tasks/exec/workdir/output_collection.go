@@ -269,7 +269,7 @@ func (c *collector) keepReturned() error {
 		default:
 			err := c.keepFile(&out, i, c.a.Keep)
 			if err == errOtherUser {
-				c.lose("output %q belongs to another user: left out", tasks.Shorten(it.name, 80))
+				c.lose("skipped output %q: it belongs to another user", tasks.Shorten(it.name, 80))
 				continue
 			}
 			if err != nil {
@@ -324,7 +324,7 @@ func (c *collector) keepFile(out *tasks.OutputFile, i int, keep func(path string
 	return err
 }
 
-var errChanged = errors.New("changed while it was collected")
+var errChanged = errors.New("changed while it was being collected")
 
 // pathOf returns the absolute path of a file of the staging directory.
 func (c *collector) pathOf(staged string) string {

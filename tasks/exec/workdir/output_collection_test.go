@@ -69,15 +69,15 @@ func TestOutputPatterns(t *testing.T) {
 		{"below an empty directory", []string{"d/"}, []string{"d/**"}, []string{"d/"}, nil, ""},
 		{"any depth follows no link", []string{"d/x", "l->d", "up->."}, []string{"**/x"}, []string{"d/x"}, nil, ""},
 		{"links inside", []string{"data/1", "latest->data/1", "data/up->../data/1"}, []string{"*"}, []string{"data/1", "data/up->../data/1", "latest->data/1"}, nil, ""},
-		{"link outside", []string{"x->" + outside + "/secret", "y"}, []string{"*"}, []string{"y"}, nil, `"x" is a symbolic link`},
-		{"link upwards", []string{"x->../../secret"}, []string{"x"}, nil, nil, `"x" is a symbolic link`},
+		{"link outside", []string{"x->" + outside + "/secret", "y"}, []string{"*"}, []string{"y"}, nil, `"x": it is a symbolic link`},
+		{"link upwards", []string{"x->../../secret"}, []string{"x"}, nil, nil, `"x": it is a symbolic link`},
 		{"link to nothing", []string{"x->none/y"}, []string{"x"}, []string{"x->none/y"}, nil, ""},
-		{"link through a link outside", []string{"a/b/c/", "a/b/c/top->../..", "y->a/b/c/top/../..", "z->a/b/c/top/../../none"}, []string{"y", "z"}, nil, nil, `"z" is a symbolic link`},
-		{"link to the work directory", []string{"x->."}, []string{"x"}, nil, nil, `"x" is a symbolic link`},
-		{"link with an escape", []string{"x->a\x1b[2J"}, []string{"x"}, nil, nil, `"x" is a symbolic link`},
-		{"directory outside", []string{"d->" + outside}, []string{"d", "d/secret", "d/*"}, nil, []string{"d/secret", "d/*"}, `"d" is a symbolic link`},
+		{"link through a link outside", []string{"a/b/c/", "a/b/c/top->../..", "y->a/b/c/top/../..", "z->a/b/c/top/../../none"}, []string{"y", "z"}, nil, nil, `"z": it is a symbolic link`},
+		{"link to the work directory", []string{"x->."}, []string{"x"}, nil, nil, `"x": it is a symbolic link`},
+		{"link with an escape", []string{"x->a\x1b[2J"}, []string{"x"}, nil, nil, `"x": it is a symbolic link`},
+		{"directory outside", []string{"d->" + outside}, []string{"d", "d/secret", "d/*"}, nil, []string{"d/secret", "d/*"}, `"d": it is a symbolic link`},
 		{"directory inside", []string{"a/x", "d->a"}, []string{"*"}, []string{"a/x", "d->a"}, nil, ""},
-		{"link to itself", []string{"a/x", "a/self->.", "a/l->l"}, []string{"a"}, []string{"a/self->.", "a/x"}, nil, `"a/l" is a symbolic link`},
+		{"link to itself", []string{"a/x", "a/self->.", "a/l->l"}, []string{"a"}, []string{"a/self->.", "a/x"}, nil, `"a/l": it is a symbolic link`},
 		{"name with an escape", []string{"a\x1b[2J", "b"}, []string{"*"}, []string{"b"}, nil, `control characters`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -126,7 +126,7 @@ func TestOnlyRegularFilesAreOutputs(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := d.Collect(t.Context(), a)
-	if err != nil || len(got.Files) > 0 || !strings.Contains(got.Text(), `"fifo" is not a regular file`) {
+	if err != nil || len(got.Files) > 0 || !strings.Contains(got.Text(), `"fifo": it isn't a regular file`) {
 		t.Errorf("Collect = %+v, %v", got, err)
 	}
 }
@@ -144,7 +144,7 @@ func TestNotesOnOutputsAreBounded(t *testing.T) {
 	if err != nil || len(got.Notes) > 100 {
 		t.Errorf("%d notes, %v; want at most 100", len(got.Notes), err)
 	}
-	if text := got.Text(); !strings.HasPrefix(text, `output "000" is not a regular file: left out; `) || !strings.HasSuffix(text, "; and 495 more") {
+	if text := got.Text(); !strings.HasPrefix(text, `skipped output "000": it isn't a regular file; `) || !strings.HasSuffix(text, "; and 495 more") {
 		t.Errorf("the text is %q", text)
 	}
 }
@@ -258,7 +258,7 @@ func TestOutputsOfAnotherUserAreLeftOut(t *testing.T) {
 	if !slices.Equal(names, []string{"own", "sub/own"}) || kept != 2 {
 		t.Errorf("collected %q, %d kept; want what is the user's own", names, kept)
 	}
-	if text := got.Text(); !strings.Contains(text, `output "secret" belongs to another user: left out`) {
+	if text := got.Text(); !strings.Contains(text, `skipped output "secret": it belongs to another user`) {
 		t.Errorf("the text is %q, want that it says what was left out", text)
 	}
 	if st, err := os.Stat(secret); err != nil || st.Mode() != 0 {

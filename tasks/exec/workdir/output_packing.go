@@ -69,7 +69,7 @@ func (c *collector) packNotes(w *tree.Writer) {
 		w.NotePartial()
 	}
 	if c.out.unnoted > 0 {
-		w.Note(fmt.Sprintf("%d more outputs were left out", c.out.unnoted))
+		w.Note(fmt.Sprintf("skipped %d more %s", c.out.unnoted, tasks.Plural(c.out.unnoted, "output", "outputs")))
 	}
 }
 
@@ -126,7 +126,7 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 	case !st.Mode().IsRegular():
 		return errChanged
 	case !ownedBy(st, p.dir.user):
-		p.lose("output %q belongs to another user: left out", tasks.Shorten(e.Name, 80))
+		p.lose("skipped output %q: it belongs to another user", tasks.Shorten(e.Name, 80))
 		return nil
 	}
 
@@ -155,7 +155,7 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 
 	changed, err := p.w.File(e, f)
 	if changed {
-		p.lose("output %q got shorter while it was collected: its end is zeros", tasks.Shorten(e.Name, 80))
+		p.lose("output %q shrank while it was being collected, so it is padded with zeros", tasks.Shorten(e.Name, 80))
 	}
 	return err
 }

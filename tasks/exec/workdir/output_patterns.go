@@ -69,7 +69,7 @@ func (c *collector) listCandidates(dir string) ([]fs.DirEntry, error) {
 }
 
 func (c *collector) loseUnreadable(name string) {
-	c.lose("output %q: cannot be read", tasks.Shorten(name, 80))
+	c.lose("can't read output %q", tasks.Shorten(name, 80))
 }
 
 func (c *collector) stat(name string) (fs.FileInfo, error) {
@@ -142,16 +142,16 @@ func (c *collector) addItem(it item) error {
 		it.mode |= fs.ModePerm
 		it.target = c.target(it.name)
 	default:
-		c.note("output %q is not a regular file: left out", tasks.Shorten(it.name, 80))
+		c.note("skipped output %q: it isn't a regular file", tasks.Shorten(it.name, 80))
 		return nil
 	}
 
 	if err := c.check(it.name); err != nil {
-		c.lose("an output is left out: %v", err)
+		c.lose("skipped an output: %v", err)
 		return nil
 	}
 	if it.mode.Type() == fs.ModeSymlink && it.target == "" {
-		c.note("output %q is a symbolic link that leads nowhere inside the work directory: left out", tasks.Shorten(it.name, 80))
+		c.note("skipped output %q: it is a symbolic link that is broken or points outside the work directory", tasks.Shorten(it.name, 80))
 		return nil
 	}
 
@@ -170,7 +170,7 @@ func (c *collector) addItem(it item) error {
 
 	dirs := len(c.items) - c.files
 	if max(c.files, dirs) > c.maxFiles {
-		return process.BadInput("the outputs are more than %d files or directories; pack them into an archive", MaxOutputs)
+		return process.BadInput("too many outputs: the limit is %d files or directories; hint: pack them into an archive", MaxOutputs)
 	}
 	return nil
 }

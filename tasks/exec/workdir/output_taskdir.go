@@ -96,8 +96,8 @@ func (b *taskDirCopier) list(dir string) ([]fs.DirEntry, error) {
 
 // Reasons why a file is not copied.
 const (
-	unreadable = "the user of the task may not read it"
-	irregular  = "it is not a regular file"
+	unreadable = "the task's user can't read it"
+	irregular  = "it isn't a regular file"
 )
 
 // leaveOut notes why a file that matches the pattern is not copied.
@@ -106,7 +106,7 @@ func (b *taskDirCopier) leaveOut(name, why string) {
 	if why == irregular {
 		note = b.note
 	}
-	note("output %q is left out: %s", tasks.Shorten(name, 80), why)
+	note("skipped output %q: %s", tasks.Shorten(name, 80), why)
 
 	if b.out.explained == nil {
 		b.out.explained = map[string]bool{}

@@ -66,7 +66,7 @@ func TestOutputsInDirectoryOfTheTask(t *testing.T) {
 		{"only there if it is there", []string{"a.csv", "b.csv"}, []string{"a.csv"}, []string{"*.csv"}, "a.csv=a.csv", ""},
 		{"found by two patterns", []string{"ab", "ac", "bc"}, nil, []string{"a*", "*c"}, "ab=ab ac=ac bc=bc", ""},
 		{"links inside", []string{"d/a", "l->d/a"}, nil, []string{"l"}, "l->d/a", ""},
-		{"links outside", []string{"l->/etc/passwd", "d->/etc"}, nil, []string{"l", "d/passwd", "d"}, "", `output "d/passwd" was not made; output "l" is a symbolic link that leads nowhere inside`},
+		{"links outside", []string{"l->/etc/passwd", "d->/etc"}, nil, []string{"l", "d/passwd", "d"}, "", `output "d/passwd" was not made; skipped output "l": it is a symbolic link that is broken or points outside`},
 		{"nowhere", []string{"a"}, nil, []string{"b"}, "", `output "b" was not made`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestOutputsAreReadWithTheRightsOfTheTasksUser(t *testing.T) {
 	if err := os.Chown(filepath.Join(dir, "group"), 0, 4242); err != nil {
 		t.Fatal(err)
 	}
-	const denied = `output %q is left out: the user of the task may not read it`
+	const denied = `skipped output %q: the task's user can't read it`
 	for _, c := range []struct {
 		output, want, text string
 		code               tasks.Code

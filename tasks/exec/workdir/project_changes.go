@@ -125,9 +125,9 @@ func (p *projectCollector) checkSize() {
 	switch {
 	case size.Load(maxBytes) <= 1:
 	case maxBytes == 0:
-		p.note("its changes have %s, and the limit of a project is %s; the next job must leave them out, with -exclude", size, size.Limit(maxBytes))
+		p.note("the task's changes (%s) exceed the project limit of %s; hint: leave them out of the next job with -exclude", size, size.Limit(maxBytes))
 	default:
-		p.lose("its changes have %s, and the limit is %s; submit it again with a higher -project-max, or with fewer results", size, size.Limit(maxBytes))
+		p.lose("the task's changes (%s) exceed the limit of %s; hint: resubmit with a higher -project-max, or write fewer results", size, size.Limit(maxBytes))
 		p.items = nil
 		p.removed = nil
 	}

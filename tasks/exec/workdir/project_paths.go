@@ -63,7 +63,7 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx c
 	lack := ps.WhyNotShown(t.Project, t.Image != nil)
 	if lack != nil && project.NeedsPath(t) {
 		if !project.RequiresPath(t) {
-			lack = fmt.Errorf("%w; the task names this path, so give it relative paths", lack)
+			lack = fmt.Errorf("%w; hint: the task refers to this absolute path, so use relative paths instead", lack)
 		}
 		return process.Failure(ctx, process.MountFailure((&sandbox.HostDir{Name: t.Project.Path}).Failure(lack)))
 	}

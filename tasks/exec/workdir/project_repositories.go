@@ -32,13 +32,13 @@ func (c *collector) addRepository(repository string, mode fs.FileMode) error {
 	switch {
 	case c.dir.baseline.had(repository): // see settleRepository
 	case c.isNewSubmodule(repository):
-		c.lose("the task has initialized the submodule %q, so it changes nothing; do that in your own directory: git submodule update --init",
+		c.lose("the task's changes weren't applied because it initialized the submodule %q; hint: in your own directory, run: git submodule update --init",
 			tasks.Shorten(path.Dir(repository), 80))
 	case gitdir.IsOwn(c.a.Task.Project, repository): // without its entries, so that the submitter can say what is missing
 		return c.addItem(item{name: repository, mode: mode})
 	case !mode.IsDir():
 	case len(c.readGitFile(repository+"/objects/info/alternates")) > 0:
-		c.note("%q borrows its objects: left out; clone with --dissociate", tasks.Shorten(repository, 80))
+		c.note("skipped %q: it borrows objects from another repository; hint: clone with --dissociate", tasks.Shorten(repository, 80))
 	default:
 		return c.addGitData(c.entriesBelow(repository), true)
 	}
@@ -160,7 +160,7 @@ func (p *projectCollector) settleRepository(repository string, returnsAll bool) 
 
 	if p.isGone(repository) && !gitdir.IsOwn(project, repository) {
 		if !takesChanges && p.returnsNewRepository() {
-			p.lose("the task may have moved %q, of which it had only a rebuilt copy; move it in your own directory", tasks.Shorten(repository, 80))
+			p.lose("the task may have moved %q, but it only had a rebuilt copy; hint: move it in your own directory instead", tasks.Shorten(repository, 80))
 		} else if returnsAll {
 			p.removed = append(p.removed, repository)
 		}
@@ -182,7 +182,7 @@ func (p *projectCollector) settleRepository(repository string, returnsAll bool) 
 }
 
 func (p *projectCollector) refuseChangeInGit(name string) {
-	p.lose("the task has changed %q, and nothing returns into .git; run git in your own directory", tasks.Shorten(name, 80))
+	p.lose("the task has changed %q, and nothing returns into .git; hint: run git in your own directory instead", tasks.Shorten(name, 80))
 }
 
 // changeOfInput returns a changed file of a .git that -in has sent, or "". Commands that only read refresh the index.

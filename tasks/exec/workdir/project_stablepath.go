@@ -83,8 +83,8 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 	})
 }
 
-// waitsForPath is the step of an attempt that waits, as in "n2 waits for ...".
-const waitsForPath = "waits for another task of this project, because %.200q contains the path at which that task runs"
+// waitsForPath is the step of an attempt that waits, as in "n2 is waiting for ...".
+const waitsForPath = "is waiting for another task of this project, because %.200q contains that task's path"
 
 // requestPath takes the path that the files of an attempt contain, if it is free. Otherwise it says
 // how to wait for the path, but only if a build file contains it. wanted and buildFile may be empty.
@@ -153,8 +153,8 @@ func (d *Dir) warnOfOtherCopy(name string, sentAt time.Time) {
 	search.once.Do(func() { search.found.Store(findStoredPath(d.root, ".", [][]byte{[]byte(name + "-")})) })
 
 	if file := search.found.Load().(string); file != "" {
-		d.Warn(fmt.Sprintf("%.200q contains the path of another task of the project, which still runs on this worker or was kept by -keep-failed, "+
-			"so the result may come from that task's files; wait until that task is gone, or leave the file out with -exclude", file))
+		d.Warn(fmt.Sprintf("%.200q contains the path of a task that is still running or was kept by -keep-failed, "+
+			"so the result may use that task's files; hint: wait until it is gone, or -exclude the file", file))
 	}
 }
 

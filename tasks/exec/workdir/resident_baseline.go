@@ -185,7 +185,7 @@ func statInLayers(layers []string, name string) fs.FileInfo {
 }
 
 func sharedFileChanged(name string) error {
-	return fmt.Errorf("the call has changed %.80q, which all calls share", name)
+	return fmt.Errorf("the call changed %.80q, which all calls share", name)
 }
 
 func (b *baseline) close() {

@@ -161,14 +161,15 @@ func TestRandomTreesReturnUnchanged(t *testing.T) {
 		want := look(t, here)
 		back, notes := thereAndBack(t, here, dir)
 		for _, n := range notes {
-			if !strings.Contains(n, "left out") && !strings.Contains(n, "outside") {
+			if !strings.Contains(n, "skipped ") && !strings.Contains(n, "outside") {
 				t.Errorf("tree %d: %q", seed, n)
 			}
 		}
 		got := look(t, back)
 		for name := range want {
 			left := slices.ContainsFunc(notes, func(n string) bool {
-				return strings.HasPrefix(n, filepath.Join(here, name)+" is a named pipe") || strings.HasPrefix(n, fmt.Sprintf("output %q is a symbolic link", path.Join("t", name)))
+				return strings.HasPrefix(n, "skipped "+filepath.Join(here, name)+": it is a named pipe") ||
+					strings.HasPrefix(n, fmt.Sprintf("skipped output %q: it is a symbolic link", path.Join("t", name)))
 			})
 			if _, there := got[name]; left != there && got[name] != want[name] && !left {
 				t.Errorf("tree %d: %q came back as\n%s, was\n%s", seed, name, got[name], want[name])

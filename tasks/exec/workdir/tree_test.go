@@ -179,24 +179,24 @@ func TestBadDirectoriesAndLinksAreRefused(t *testing.T) {
 		inputs []tasks.Input
 		text   string
 	}{
-		{"absolute link", []tasks.Input{inline("l", "/etc/passwd", linkMode)}, `"l" is a symbolic link to "/etc/passwd", which is not inside`},
-		{"link upwards", []tasks.Input{inline("d/l", "../../x", linkMode)}, "not inside"},
-		{"link to the work directory", []tasks.Input{inline("l", ".", linkMode)}, "not inside"},
-		{"link to no name", []tasks.Input{inline("l", "", linkMode)}, "not inside"},
-		{"link with an escape", []tasks.Input{inline("l", "a\x1b[2Jb", linkMode)}, "not inside"},
-		{"link with a NUL", []tasks.Input{inline("l", "a\x00b", linkMode)}, "not inside"},
-		{"link through a link", []tasks.Input{inline("a/b/top", "../..", linkMode), inline("l", "a/b/top/../x", linkMode)}, "not inside"},
-		{"link through a deep link", []tasks.Input{inline("a/b/c/top", "../..", linkMode), inline("l", "a/b/c/top/../../x", linkMode)}, `"l" is a symbolic link that leads out`},
-		{"link in a circle", []tasks.Input{inline("l", "m", linkMode), inline("m", "l", linkMode)}, "leads out of the work directory, or nowhere"},
+		{"absolute link", []tasks.Input{inline("l", "/etc/passwd", linkMode)}, `"l" is a symbolic link to "/etc/passwd", which is outside`},
+		{"link upwards", []tasks.Input{inline("d/l", "../../x", linkMode)}, "which is outside"},
+		{"link to the work directory", []tasks.Input{inline("l", ".", linkMode)}, "which is outside"},
+		{"link to no name", []tasks.Input{inline("l", "", linkMode)}, "which is outside"},
+		{"link with an escape", []tasks.Input{inline("l", "a\x1b[2Jb", linkMode)}, "which is outside"},
+		{"link with a NUL", []tasks.Input{inline("l", "a\x00b", linkMode)}, "which is outside"},
+		{"link through a link", []tasks.Input{inline("a/b/top", "../..", linkMode), inline("l", "a/b/top/../x", linkMode)}, "which is outside"},
+		{"link through a deep link", []tasks.Input{inline("a/b/c/top", "../..", linkMode), inline("l", "a/b/c/top/../../x", linkMode)}, `"l" is a symbolic link that is broken or points outside`},
+		{"link in a circle", []tasks.Input{inline("l", "m", linkMode), inline("m", "l", linkMode)}, "is broken or points outside the work directory"},
 		{"link and file", []tasks.Input{inline("l", "x", linkMode), inline("l", "", 0)}, "another input"},
 		{"file below a link", []tasks.Input{inline("d", "", dirMode), inline("l", "d", linkMode), inline("l/x", "", 0)}, "another input"},
 		{"directory and file", []tasks.Input{inline("d", "", dirMode), inline("d", "", 0)}, "another input"},
 		{"file and directory", []tasks.Input{inline("d", "", 0), inline("d", "", dirMode)}, `"d"`},
-		{"directory with content", []tasks.Input{inline("d", "x", dirMode)}, "a directory has no content"},
+		{"directory with content", []tasks.Input{inline("d", "x", dirMode)}, "is a directory, so it can't have content"},
 		{"directory outside", []tasks.Input{inline("../d", "", dirMode)}, "leaves the work directory"},
 		{"TMPDIR", []tasks.Input{inline(".tmp", "", dirMode)}, "TMPDIR"},
-		{"device", []tasks.Input{inline("d", "", uint32(fs.ModeDevice))}, "want that of a file"},
-		{"both", []tasks.Input{inline("d", "", dirMode|linkMode)}, "want that of a file"},
+		{"device", []tasks.Input{inline("d", "", uint32(fs.ModeDevice))}, "expected a file"},
+		{"both", []tasks.Input{inline("d", "", dirMode|linkMode)}, "expected a file"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := attempt(&tasks.Task{Inputs: c.inputs}, nil)

@@ -46,7 +46,7 @@ func takeRights(u *process.User) error {
 	gid, _ := unix.SetfsgidRetGid(-1)
 	uid, _ := unix.SetfsuidRetUid(-1)
 	if uint32(gid) != u.GID || uint32(uid) != u.UID {
-		return fmt.Errorf("this agent cannot take the rights of user %s", u.Name)
+		return fmt.Errorf("this agent can't act as user %s", u.Name)
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 // of another user.
 func asUser(u *process.User, do func() error) error {
 	if u != nil {
-		return errors.New("this system allows it only where tasks run as the agent's own user; write the file to the directory in SCAGENT_WORKDIR")
+		return errors.New("on this system, that only works if tasks run as the agent's user; hint: write the file to $SCAGENT_WORKDIR")
 	}
 	return do()
 }

@@ -21,7 +21,7 @@ type Environments interface {
 
 func runInEnvironment(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if cfg.Environments == nil {
-		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker runs no task with a setup or an image"}
+		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker doesn't support setups or images"}
 	}
 	return cfg.Environments.Run(ctx, a, do)
 }
@@ -173,7 +173,7 @@ func (d *Dir) completeView(ctx context.Context) error {
 	defer base.Close()
 
 	if err := d.copyBelow(ctx, base); err != nil {
-		return cmp.Or(context.Cause(ctx), internal("copy the files of the setup", err))
+		return cmp.Or(context.Cause(ctx), internal("copy the setup's files", err))
 	}
 	if d.layout.isKept() {
 		return d.seal()

@@ -258,17 +258,17 @@ func give(dir *os.Root, uid, gid int) error {
 // cannot run in that directory on this machine.
 func CheckDir(dir string) error {
 	if !filepath.IsAbs(dir) { // it is one of another system
-		return process.BadInput("dir %s is not an absolute path on this worker (%s); choose workers by facts.os with -where", dir, runtime.GOOS)
+		return process.BadInput("%s isn't an absolute path on this worker (%s); hint: use -where with facts.os to choose other workers", dir, runtime.GOOS)
 	}
 
 	st, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return process.BadInput("dir %s: there is no such directory on this worker", dir)
+		return process.BadInput("directory %s doesn't exist on this worker", dir)
 	case err != nil:
-		return process.BadInput("dir %s: %v", dir, err)
+		return process.BadInput("can't use directory %s: %v", dir, err)
 	case !st.IsDir():
-		return process.BadInput("dir %s is not a directory", dir)
+		return process.BadInput("%s isn't a directory on this worker", dir)
 	}
 	return nil
 }

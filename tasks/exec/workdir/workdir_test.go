@@ -150,7 +150,7 @@ func TestBadInputsAreRefused(t *testing.T) {
 		{"directory as file", []tasks.Input{inline("x/y", "", 0), inline("x", "", 0)}, tasks.BadInput, "another input"},
 		{"TMPDIR", []tasks.Input{inline(".tmp", "", 0)}, tasks.BadInput, "TMPDIR"},
 		{"no such blob", []tasks.Input{{Name: "x", Content: tasks.Content{Blob: "a", Size: 1}}}, tasks.Internal, "no such blob"},
-		{"short blob", []tasks.Input{{Name: "x", Content: tasks.Content{Blob: blob, Size: 4}}}, tasks.Internal, "has 3 bytes; want 4"},
+		{"short blob", []tasks.Input{{Name: "x", Content: tasks.Content{Blob: blob, Size: 4}}}, tasks.Internal, "got 3 bytes, expected 4"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := attempt(&tasks.Task{Inputs: c.inputs}, map[string]string{blob: "123"})
@@ -218,7 +218,7 @@ func TestCheckDir(t *testing.T) {
 	if err := workdir.CheckDir(dir); err != nil {
 		t.Errorf("CheckDir(%s) = %v", dir, err)
 	}
-	for path, text := range map[string]string{file: "is not a directory", dir + "/none": "no such directory", `C:data`: "not an absolute path on this worker"} {
+	for path, text := range map[string]string{file: "isn't a directory", dir + "/none": "doesn't exist", `C:data`: "isn't an absolute path on this worker"} {
 		if err := workdir.CheckDir(path); code(err) != tasks.BadInput || !strings.Contains(err.Error(), text) {
 			t.Errorf("CheckDir(%q) = %v, want %q", path, err, text)
 		}
