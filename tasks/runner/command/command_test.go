@@ -107,14 +107,14 @@ func TestOutcomes(t *testing.T) {
 		{"not found", tasks.Task{Argv: []string{"no-such-program"}, Env: map[string]string{"PATH": "/bin"}},
 			tasks.Outcome{Fault: tasks.FaultStart, Code: tasks.NotFound, Exit: 127, Text: `no-such-program: no such program in the PATH of the task, "/bin"`}, ""},
 		{"not executable", tasks.Task{Argv: []string{"./x"}, Inputs: []tasks.Input{{Name: "x", Mode: 0o644}}},
-			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.NotExecutable, Exit: 126, Text: "./x: permission denied: the file, its directory or the file system does not allow to execute it"}, ""},
-		{"directory", tasks.Task{Argv: []string{"/"}}, tasks.Outcome{Fault: tasks.FaultStart, Code: tasks.NotExecutable, Exit: 126, Text: "/: is a directory, not a program"}, ""},
+			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.NotExecutable, Exit: 126, Text: "./x isn't executable; hint: make it executable with: chmod +x ./x"}, ""},
+		{"directory", tasks.Task{Argv: []string{"/"}}, tasks.Outcome{Fault: tasks.FaultStart, Code: tasks.NotExecutable, Exit: 126, Text: "/ is a directory, not a program"}, ""},
 		{"input outside", tasks.Task{Shell: "echo ran", Inputs: []tasks.Input{{Name: "../x"}}},
 			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.BadInput, Text: `input: the file name "../x" leaves the work directory; want a relative path inside it`}, ""},
 		{"own variable", tasks.Task{Shell: "echo ran", Env: map[string]string{"SCAGENT_NODE": "x"}},
-			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.BadInput, Text: "env SCAGENT_NODE: names that begin with SCAGENT_ are set by scagent; choose another"}, ""},
+			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.BadInput, Text: "can't set SCAGENT_NODE: variables that start with SCAGENT_ are reserved; hint: choose another name"}, ""},
 		{"no directory", tasks.Task{Shell: "echo ran", Dir: "/no/such/dir"},
-			tasks.Outcome{Fault: tasks.FaultStart, Code: tasks.BadInput, Text: "dir /no/such/dir: there is no such directory on this worker"}, ""},
+			tasks.Outcome{Fault: tasks.FaultStart, Code: tasks.BadInput, Text: "directory /no/such/dir doesn't exist on this worker"}, ""},
 		{"input as program", tasks.Task{Argv: []string{"./x", "1"}, Inputs: []tasks.Input{{Name: "x", Mode: 0o755, Content: tasks.Content{Inline: []byte("#!/bin/sh\necho $1\n")}}}},
 			tasks.Outcome{}, "1\n"},
 	} {
@@ -194,7 +194,7 @@ func TestOutputs(t *testing.T) {
 		{"true", "*.csv", tasks.Failed, `output "*.csv" was not made`, nil},
 		{"exit 3", "*.csv", tasks.Exit, "exit status 3", nil},
 		{"touch a.csv; exit 3", "*.csv", tasks.Exit, "exit status 3", []string{"a.csv"}},
-		{"ln -s /etc/passwd x", "x", tasks.Failed, `output "x" is a symbolic link that leads nowhere inside the work directory: left out`, nil},
+		{"ln -s /etc/passwd x", "x", tasks.Failed, `skipped output "x": it is a symbolic link that is broken or points outside the work directory`, nil},
 	} {
 		t.Run(c.line, func(t *testing.T) {
 			f := newFixture(t, workdir.Config{}, tasks.Task{Shell: c.line, Outputs: []string{c.pattern}})

@@ -41,7 +41,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 
 	args, err := words(t.Args)
 	if err == nil && t.Content == nil {
-		err = errors.New("the task has no file: its content is missing")
+		err = errors.New("the task is missing the content of the file to run")
 	}
 	if err != nil {
 		return process.Failure(ctx, process.BadInput("%v", err))
@@ -65,7 +65,7 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 
 	argv := choose(name, head, t.Interpreter)
 	if argv == nil {
-		text := fmt.Sprintf("%.80s: its interpreter is not known: it has no #! line and no known extension; name its interpreter with -interpreter", name)
+		text := fmt.Sprintf("can't tell how to run %.80s: it has no #! line or known extension; hint: choose a program with -interpreter", name)
 		return tasks.Outcome{Code: tasks.BadInput, Fault: tasks.FaultTask, Text: text}
 	}
 
@@ -113,9 +113,9 @@ func missingInterpreter(interpreter string, image *tasks.Image) *tasks.Cause {
 // explainMissingInterpreter returns the text for a file whose interpreter was not found. image may be nil.
 func explainMissingInterpreter(name, interpreter string, image *tasks.Image) string {
 	if image == nil {
-		return fmt.Sprintf("%.80s needs %.200q, which this worker does not have; install it there, or choose another with -interpreter", name, interpreter)
+		return fmt.Sprintf("%.80s needs %.200q, which isn't installed on this worker; hint: install it there, or choose another with -interpreter", name, interpreter)
 	}
-	return fmt.Sprintf("%.200s%s%s; %.80s needs it, so use another image, or choose another interpreter with -interpreter", interpreter, tasks.NotInImageText, image.Name, name)
+	return fmt.Sprintf("%.200s%s%s; hint: %.80s needs it, so use another image or another -interpreter", interpreter, tasks.NotInImageText, image.Name, name)
 }
 
 // baseName returns the name that the file gets in the work directory. name may be a path of
@@ -137,9 +137,9 @@ func words(args []json.RawMessage) ([]string, error) {
 		w, err := tasks.Word(a)
 		switch {
 		case err != nil:
-			return nil, fmt.Errorf("args[%d] is %.80q; %w", i, a, err)
+			return nil, fmt.Errorf("args[%d] is %.80q: %w", i, a, err)
 		case strings.ContainsRune(w, 0):
-			return nil, fmt.Errorf("args[%d] has a NUL byte, which no program can be given", i)
+			return nil, fmt.Errorf("args[%d] contains a NUL byte, which can't be passed to a program", i)
 		}
 		list[i] = w
 	}

@@ -137,23 +137,23 @@ func TestFilesThatCannotRun(t *testing.T) {
 		exit int
 		text string
 	}{
-		{"no interpreter for the extension", script("a.py", "x"), tasks.NotFound, 127, `a.py needs "python3", which this worker does not have; install it there, or choose another with -interpreter`},
+		{"no interpreter for the extension", script("a.py", "x"), tasks.NotFound, 127, `a.py needs "python3", which isn't installed on this worker; hint: install it there, or choose another with -interpreter`},
 		{"#! with env", script("a", "#!/usr/bin/env node\n"), tasks.NotFound, 127, `a needs "node"`},
 		{"#! with a path", script("a.sh", "#!/no/such/\x1bshell\n"), tasks.NotFound, 127, `a.sh needs "/no/such/\x1bshell"`},
 		{"-interpreter", with(script("a.sh", "x"), func(t *tasks.Task) { t.Interpreter = "sh -e" }), tasks.NotFound, 127, `a.sh needs "sh -e"`},
-		{"not known", script("a.data", "x"), tasks.BadInput, 0, "a.data: its interpreter is not known: it has no #! line and no known extension; name its interpreter with -interpreter"},
-		{"no extension", script("a", "x"), tasks.BadInput, 0, "a: its interpreter is not known"},
-		{"empty", script("a", ""), tasks.BadInput, 0, "a: its interpreter is not known"},
-		{"empty #!", script("a", "#!\n"), tasks.BadInput, 0, "its interpreter is not known"},
-		{"number", tasks.Task{Name: "a.sh", Content: &tasks.Content{}, Args: []json.RawMessage{[]byte(`"1"`), []byte("2")}}, tasks.BadInput, 0, `args[1] is "2"; want a JSON string`},
+		{"not known", script("a.data", "x"), tasks.BadInput, 0, "can't tell how to run a.data: it has no #! line or known extension; hint: choose a program with -interpreter"},
+		{"no extension", script("a", "x"), tasks.BadInput, 0, "can't tell how to run a:"},
+		{"empty", script("a", ""), tasks.BadInput, 0, "can't tell how to run a:"},
+		{"empty #!", script("a", "#!\n"), tasks.BadInput, 0, "can't tell how to run"},
+		{"number", tasks.Task{Name: "a.sh", Content: &tasks.Content{}, Args: []json.RawMessage{[]byte(`"1"`), []byte("2")}}, tasks.BadInput, 0, `args[1] is "2": want a JSON string`},
 		{"null", tasks.Task{Name: "a.sh", Content: &tasks.Content{}, Args: []json.RawMessage{[]byte("null")}}, tasks.BadInput, 0, "args[0] is"},
-		{"NUL", script("a.sh", "", "a\x00b"), tasks.BadInput, 0, "args[0] has a NUL byte"},
-		{"no content", tasks.Task{Name: "a.sh"}, tasks.BadInput, 0, "its content is missing"},
+		{"NUL", script("a.sh", "", "a\x00b"), tasks.BadInput, 0, "args[0] contains a NUL byte"},
+		{"no content", tasks.Task{Name: "a.sh"}, tasks.BadInput, 0, "missing the content"},
 		{"dots", script("x/..", "#!/bin/sh\n"), tasks.BadInput, 0, "leaves the work directory"},
 		{"escape", script("a\x1b[2J.sh", "#!/bin/sh\n"), tasks.BadInput, 0, "control characters"},
 		{"TMPDIR", script(".tmp", "#!/bin/sh\n"), tasks.BadInput, 0, "TMPDIR"},
-		{"an input has the name", with(script("a.sh", "x"), func(t *tasks.Task) { t.Inputs = []tasks.Input{{Name: "a.sh"}} }), tasks.BadInput, 0, `"a.sh": another input has this name`},
-		{"no directory", with(script("a.sh", "x"), func(t *tasks.Task) { t.Dir = "/no/such" }), tasks.BadInput, 0, "there is no such directory"},
+		{"an input has the name", with(script("a.sh", "x"), func(t *tasks.Task) { t.Inputs = []tasks.Input{{Name: "a.sh"}} }), tasks.BadInput, 0, `"a.sh" conflicts with another input that has the same name`},
+		{"no directory", with(script("a.sh", "x"), func(t *tasks.Task) { t.Dir = "/no/such" }), tasks.BadInput, 0, "directory /no/such doesn't exist"},
 		{"another machine's", script("a", "\x7fELF\x02\x01\x01"+strings.Repeat("\x00", 57)), tasks.NotExecutable, 126, "./a: "},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -41,7 +41,7 @@ func JSONArgs(ctx context.Context, a *tasks.Attempt) ([]json.RawMessage, error) 
 
 func fetchArguments(ctx context.Context, a *tasks.Attempt) (b []byte, err error) {
 	if size := a.Task.Content.Size; size > tasks.MaxLargeValueBytes {
-		return nil, fmt.Errorf("arguments of %s: they take %d bytes, at most %d", a.Task.Name, size, tasks.MaxLargeValueBytes)
+		return nil, fmt.Errorf("the arguments of %s are too large: %d bytes, and the limit is %d", a.Task.Name, size, tasks.MaxLargeValueBytes)
 	}
 
 	r, err := a.Open(ctx, a.Task.Content)

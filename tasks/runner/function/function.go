@@ -40,7 +40,7 @@ func NewRegistry() *Registry {
 // _ . / -. It must be unused, and must not begin with "scagent.".
 func (r *Registry) Register(f tasks.Registered) error {
 	if f == nil {
-		return errors.New("function: got nil; make a function with tasks.NewFunc")
+		return errors.New("function: got nil; hint: create a function with tasks.NewFunc")
 	}
 
 	name := f.FuncName()
@@ -49,15 +49,15 @@ func (r *Registry) Register(f tasks.Registered) error {
 	case name == "":
 		return errors.New("function: the name is empty")
 	case strings.HasPrefix(name, ownPrefix):
-		return fmt.Errorf("function %.80q: names that begin with %q are reserved for the agent; choose another", name, ownPrefix)
+		return fmt.Errorf("function %.80q: names that begin with %q are reserved for the agent; hint: choose another name", name, ownPrefix)
 	case len(name) > maxNameBytes || !goodName.MatchString(name):
-		return fmt.Errorf("function %.80q: want at most 128 letters, digits and _ . / -, the first a letter, a digit or _", name)
+		return fmt.Errorf("function %.80q: expected up to 128 letters, digits and _ . / -, starting with a letter, a digit or _", name)
 	case h == nil:
-		return fmt.Errorf("function %q: it has no Go function; only nodes that call it, and do not run it, may pass nil to tasks.NewFunc", name)
+		return fmt.Errorf("function %q has no implementation; hint: pass nil to tasks.NewFunc only in programs that call the function but don't run it", name)
 	}
 
 	if _, exists := r.funcs.LoadOrStore(name, h); exists {
-		return fmt.Errorf("function %q is registered already", name)
+		return fmt.Errorf("function %q is already registered", name)
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 	case len(value) > tasks.MaxLargeValueBytes:
 		return tasks.Outcome{
 			Code: tasks.Failed,
-			Text: fmt.Sprintf("the result of %s takes %d bytes, at most %d; return less, or write a file", t.Name, len(value), tasks.MaxLargeValueBytes),
+			Text: fmt.Sprintf("the result of %s is too large: %d bytes, and the limit is %d; hint: return less data, or write it to a file", t.Name, len(value), tasks.MaxLargeValueBytes),
 		}
 	case len(value) > 0:
 		return tasks.Outcome{Value: value, Encoding: enc}

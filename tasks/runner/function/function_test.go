@@ -176,13 +176,13 @@ func TestRegisterRejectsBadFunction(t *testing.T) {
 	}{
 		"nil":       {nil, "got nil"},
 		"empty":     {fn("", any), "the name is empty"},
-		"twice":     {sum, `"sum" is registered already`},
+		"twice":     {sum, `"sum" is already registered`},
 		"own":       {fn("scagent.x", any), "reserved for the agent"},
-		"space":     {fn("a b", any), "want at most 128"},
-		"newline":   {fn("a\n", any), "want at most 128"},
-		"dash":      {fn("-a", any), "want at most 128"},
-		"long":      {fn(strings.Repeat("x", 129), any), "want at most 128"},
-		"no handle": {tasks.NewFunc[int, int]("f", nil), "it has no Go function"},
+		"space":     {fn("a b", any), "expected up to 128"},
+		"newline":   {fn("a\n", any), "expected up to 128"},
+		"dash":      {fn("-a", any), "expected up to 128"},
+		"long":      {fn(strings.Repeat("x", 129), any), "expected up to 128"},
+		"no handle": {tasks.NewFunc[int, int]("f", nil), "has no implementation"},
 	} {
 		if err := r.Register(c.f); err == nil || !strings.Contains(err.Error(), c.text) {
 			t.Errorf("%s: Register = %v, want %q", name, err, c.text)

@@ -56,12 +56,12 @@ func (j *job) fetchCommit(m *mirror, ref string, asked time.Time) (string, error
 		return "", &process.Error{
 			Code:  tasks.BadInput,
 			Fault: tasks.FaultStart, // each host has its own repository at a path, and this one may be behind
-			Text:  fmt.Sprintf("repository %.200s: it has no branch, tag or commit %q", m.url, ref),
+			Text:  fmt.Sprintf("repository %.200s has no branch, tag or commit %q", m.url, ref),
 		}
 	case ref == "":
-		return "", process.BadInput("repository %.200s: it has no commits, or its HEAD leads nowhere; name a branch, tag or commit", m.url)
+		return "", process.BadInput("repository %.200s is empty or has no default branch; hint: choose a branch, tag or commit with -ref", m.url)
 	}
-	return "", process.BadInput("repository %.200s: it has no branch, tag or commit %q", m.url, ref)
+	return "", process.BadInput("repository %.200s has no branch, tag or commit %q", m.url, ref)
 }
 
 // withoutFetch returns the commit if ref is a full id and the mirror has it, else "".
@@ -101,13 +101,13 @@ func (j *job) afterFailure(m *mirror, ref string, err error) (string, error) {
 
 	explained := failed.explain(m.url)
 	if explained == error(failed) && m.exists() {
-		failed.hint = "; should the mirror here be broken, remove " + m.dir
+		failed.hint = "; hint: if the worker's mirror is damaged, remove " + m.dir
 	}
 
 	tag := "refs/tags/" + strings.TrimPrefix(ref, "refs/tags/")
 	if ref != "" && failed.unreachable() && m.exists() {
 		if id, err := j.firstCommit(m, tag); err == nil && id != "" {
-			fmt.Fprintf(j.a.Stderr, "scagent: %v; tag %s is used as it was fetched before\n", explained, ref)
+			warnOfEarlierFetch(j.a, "tag "+ref, explained.Error())
 			return id, nil
 		}
 	}
@@ -152,7 +152,7 @@ func (j *job) firstCommit(m *mirror, names ...string) (string, error) {
 		case len(fields) == 3 && answer == "commit" && fullID(subject):
 			return subject, nil
 		case len(fields) == 2 && answer == "ambiguous":
-			return "", process.BadInput("repository %.200s: several commits begin with %s; write more of the id", m.url, strings.TrimSuffix(subject, "^{commit}"))
+			return "", process.BadInput("repository %.200s: several commits start with %s; hint: use more digits of the commit ID", m.url, strings.TrimSuffix(subject, "^{commit}"))
 		}
 	}
 	return "", nil

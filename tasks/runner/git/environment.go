@@ -18,7 +18,7 @@ import (
 // whether the environment was ready, so that a command of the task may have run.
 func (r *Runner) runInEnvironment(ctx context.Context, a *tasks.Attempt, url string, do inClone) (out tasks.Outcome, started bool) {
 	if r.cfg.Cache == nil {
-		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker runs no task with a setup or an image"}, false
+		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker doesn't support setups or images"}, false
 	}
 
 	commit, out := r.findCommit(ctx, a, url)
@@ -69,7 +69,7 @@ func (r *Runner) source(t *tasks.Task, url, commit string) environment.Source {
 	_, err := exec.LookPath("git-lfs")
 	hasLFS := err == nil && !r.cfg.NoLargeFiles
 	key := fmt.Sprintf("git %q %s %t %t %q %q %t", url, commit, t.NoSubmodules, r.cfg.AllowFile, r.cfg.Schemes, r.cfg.Hosts, hasLFS)
-	return environment.Source{Key: key, Label: labelOf(url), Sub: sub, Step: "clones the repository", Fill: fill, Update: update}
+	return environment.Source{Key: key, Label: labelOf(url), Sub: sub, Step: "is cloning the repository", Fill: fill, Update: update}
 }
 
 // cloningTask returns the task that clones for the environment of t. The build may outlive the attempt, and serves other tasks.

@@ -107,7 +107,7 @@ func TestCloneThatCannotBeMadeFailsTheSetup(t *testing.T) {
 	task := tasks.Task{Kind: tasks.Git, URL: t.TempDir(), Ref: strings.Repeat("1", 40), Setup: &tasks.Setup{Line: "true"}, Shell: "true"}
 
 	got := w.run(t.Context(), task)
-	if got.Code != tasks.SetupFailed || got.Fault != tasks.FaultStart || !strings.Contains(got.Text, "no such repository") {
+	if got.Code != tasks.SetupFailed || got.Fault != tasks.FaultStart || !strings.Contains(got.Text, "doesn't exist: ") {
 		t.Errorf("Run = %v, fault %v, %q", got.Code, got.Fault, got.Text)
 	}
 }

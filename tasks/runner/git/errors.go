@@ -37,7 +37,7 @@ func (e *gitError) Error() string { return e.Outcome().Text }
 // Outcome returns the outcome of the attempt, for an error that explain does not know.
 func (e *gitError) Outcome() tasks.Outcome {
 	if e.isFull() {
-		text := fmt.Sprintf("git %s: the disk of the mirrors or of the work directories is full", e.verb)
+		text := fmt.Sprintf("git %s: the disk with the worker's mirrors or work directories is full", e.verb)
 		return tasks.Outcome{Code: tasks.Internal, Text: text, Cause: &tasks.Cause{Code: tasks.CauseDiskFull}}
 	}
 	return tasks.Outcome{Code: tasks.Internal, Text: fmt.Sprintf("git %s: %s%s", e.verb, e.line(), e.hint)}
@@ -107,23 +107,23 @@ func (e *gitError) unreachable() bool { return e.says(networkMessages...) }
 func (e *gitError) explain(url string) error {
 	switch {
 	case e.says("cannot run ssh", "ssh: not found", "ssh: command not found"):
-		return notFound("repository %.200s: ssh is not on this worker; install it, or use an https URL", url)
+		return notFound("can't fetch %.200s: ssh isn't installed on this worker; hint: install it, or use an https URL", url)
 	case !e.says("repository not exported") && e.says(authenticationMessages...):
 		return &process.Error{
 			Code:  tasks.BadInput,
 			Fault: tasks.FaultStart, // another worker may have a key
-			Text:  fmt.Sprintf("repository %.200s: there is none, or it needs authentication: %s; give this worker access by an ssh key, and use an ssh URL", url, e.line()),
+			Text:  fmt.Sprintf("repository %.200s doesn't exist or needs authentication: %s; hint: give the worker an ssh key, and use an ssh URL", url, e.line()),
 		}
 	case e.says("returned error: 3"):
-		return process.BadInput("repository %.200s: the server redirects, which is not followed: %s; give the URL that it redirects to", url, e.line())
+		return process.BadInput("repository %.200s redirects to another URL: %s; hint: use that URL, because redirects aren't followed", url, e.line())
 	case e.says(noRepositoryMessages...):
 		return &process.Error{
 			Code:  tasks.BadInput,
 			Fault: tasks.FaultStart, // another worker may have the path, or a key for which the server shows the repository
-			Text:  fmt.Sprintf("repository %.200s: there is no such repository: %s", url, e.line()),
+			Text:  fmt.Sprintf("repository %.200s doesn't exist: %s", url, e.line()),
 		}
 	case e.unreachable():
-		return &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("repository %.200s: cannot be reached from this worker: %s", url, e.line())}
+		return &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("this worker can't reach repository %.200s: %s", url, e.line())}
 	case e.says("transport '", "not allowed"):
 		return process.BadInput("repository %.200s: %s", url, e.line())
 	}

@@ -65,25 +65,25 @@ func TestCloneErrorsNameTheCause(t *testing.T) {
 		code           tasks.Code
 		text           string
 	}{
-		{"no repository", r.url() + "x", "", tasks.BadInput, "there is no such repository: "},
-		{"no repository at a path", "/no/such/repo", "", tasks.BadInput, "repository /no/such/repo: there is no such repository: "},
-		{"no repository on the web", web.URL + "/u/r", "", tasks.BadInput, "there is no such repository: "},
+		{"no repository", r.url() + "x", "", tasks.BadInput, " doesn't exist: "},
+		{"no repository at a path", "/no/such/repo", "", tasks.BadInput, "repository /no/such/repo doesn't exist: "},
+		{"no repository on the web", web.URL + "/u/r", "", tasks.BadInput, " doesn't exist: "},
 		{"a private one", web.URL + "/private", "", tasks.BadInput, "needs authentication: "},
 		{"a forbidden one", web.URL + "/forbidden", "", tasks.BadInput, "needs authentication: "},
-		{"a broken server", web.URL + "/broken", "", tasks.Internal, "cannot be reached from this worker: "},
-		{"redirected to a file", web.URL + "/redirect", "", tasks.BadInput, "the server redirects, which is not followed: "},
-		{"no such host", "https://host.invalid/u/r", "", tasks.Internal, "repository https://host.invalid/u/r: cannot be reached from this worker: "},
-		{"no server", "http://" + closed + "/u/r", "", tasks.Internal, "cannot be reached from this worker: "},
-		{"no git server", "git://" + closed + "/u/r", "", tasks.Internal, "cannot be reached from this worker: "},
-		{"empty", "file://" + empty, "", tasks.BadInput, "has no commits, or its HEAD leads nowhere"},
+		{"a broken server", web.URL + "/broken", "", tasks.Internal, "this worker can't reach repository "},
+		{"redirected to a file", web.URL + "/redirect", "", tasks.BadInput, "redirects to another URL: "},
+		{"no such host", "https://host.invalid/u/r", "", tasks.Internal, "this worker can't reach repository https://host.invalid/u/r: "},
+		{"no server", "http://" + closed + "/u/r", "", tasks.Internal, "this worker can't reach repository "},
+		{"no git server", "git://" + closed + "/u/r", "", tasks.Internal, "this worker can't reach repository "},
+		{"empty", "file://" + empty, "", tasks.BadInput, "is empty or has no default branch"},
 		{"no branch in an empty one", "file://" + empty, "main", tasks.BadInput, `has no branch, tag or commit "main"`},
-		{"no such ref", r.url(), "v9", tasks.BadInput, `it has no branch, tag or commit "v9"`},
-		{"no such commit", r.url(), "0123abc", tasks.BadInput, `it has no branch, tag or commit "0123abc"`},
-		{"an option as ref", r.url(), "--exec=x", tasks.BadInput, `ref "--exec=x": want`},
-		{"a tree as ref", r.url(), "HEAD:..", tasks.BadInput, "want a branch"},
-		{"an earlier ref", r.url(), "@{-1}", tasks.BadInput, "want a branch"},
-		{"an option as URL", "--upload-pack=touch /tmp/scagent-git-test", "", tasks.BadInput, "begins with -"},
-		{"a helper as URL", "ext::sh -c touch% /tmp/scagent-git-test", "", tasks.BadInput, "is not understood"},
+		{"no such ref", r.url(), "v9", tasks.BadInput, ` has no branch, tag or commit "v9"`},
+		{"no such commit", r.url(), "0123abc", tasks.BadInput, ` has no branch, tag or commit "0123abc"`},
+		{"an option as ref", r.url(), "--exec=x", tasks.BadInput, `invalid ref "--exec=x": expected`},
+		{"a tree as ref", r.url(), "HEAD:..", tasks.BadInput, "expected a branch"},
+		{"an earlier ref", r.url(), "@{-1}", tasks.BadInput, "expected a branch"},
+		{"an option as URL", "--upload-pack=touch /tmp/scagent-git-test", "", tasks.BadInput, "can't start with -"},
+		{"a helper as URL", "ext::sh -c touch% /tmp/scagent-git-test", "", tasks.BadInput, "expected USER/REPO"},
 		{"no URL", "", "", tasks.BadInput, "is missing"},
 		{"a password", "https://u:secret@h/r", "", tasks.BadInput, "has credentials"},
 	} {
@@ -115,7 +115,7 @@ func TestSSHErrorsNameTheCause(t *testing.T) {
 		}
 	}
 	t.Setenv("PATH", bin)
-	if got := newWorker(t, nil).shell("git@127.0.0.1:u/r", "", "echo ran"); got.Code != tasks.NotFound || !strings.Contains(got.Text, "ssh is not on this worker") {
+	if got := newWorker(t, nil).shell("git@127.0.0.1:u/r", "", "echo ran"); got.Code != tasks.NotFound || !strings.Contains(got.Text, "ssh isn't installed on this worker") {
 		t.Errorf("without ssh: %+v", got)
 	}
 	fake := "#!/bin/sh\necho \"$*\" >" + bin + "/args\necho 'me@host: Permission denied (publickey).' >&2\nexit 255\n"
@@ -135,10 +135,10 @@ func TestInvalidTasksAreErrors(t *testing.T) {
 	r := newRepo(t)
 	w := newWorker(t, nil)
 	for text, task := range map[string]tasks.Task{
-		"pre or post is empty":      {Argv: []string{"a"}, Pre: [][]string{{}}},
-		"of pre or post is empty":   {Argv: []string{"a"}, Post: [][]string{{""}}},
-		"begin with SCAGENT_":       {Argv: []string{"a"}, Env: map[string]string{"SCAGENT_X": "1"}},
-		"leaves the work directory": {Argv: []string{"a"}, Inputs: []tasks.Input{{Name: "../x"}}},
+		"pre or post command is empty":   {Argv: []string{"a"}, Pre: [][]string{{}}},
+		"a pre or post command is empty": {Argv: []string{"a"}, Post: [][]string{{""}}},
+		"start with SCAGENT_":            {Argv: []string{"a"}, Env: map[string]string{"SCAGENT_X": "1"}},
+		"leaves the work directory":      {Argv: []string{"a"}, Inputs: []tasks.Input{{Name: "../x"}}},
 	} {
 		task.URL = r.url()
 		if got := w.run(t.Context(), task); got.Code != tasks.BadInput || !strings.Contains(got.Text, text) {
@@ -147,7 +147,7 @@ func TestInvalidTasksAreErrors(t *testing.T) {
 	}
 	w = newWorker(t, func(c *git.Config) { c.AllowFile = false })
 	for _, url := range []string{r.url(), r.dir} {
-		if got := w.shell(url, "", "echo ran"); got.Code != tasks.Refused || !strings.Contains(got.Text, "clones none of its own files") {
+		if got := w.shell(url, "", "echo ran"); got.Code != tasks.Refused || !strings.Contains(got.Text, "this worker doesn't allow cloning from its own file system") {
 			t.Errorf("a file where none is allowed: %+v", got)
 		}
 	}
@@ -156,7 +156,7 @@ func TestInvalidTasksAreErrors(t *testing.T) {
 func TestMissingGitIsNotFound(t *testing.T) {
 	r := newRepo(t)
 	w := newWorker(t, func(c *git.Config) { c.Git = "no-such-git" })
-	if got := w.shell(r.url(), "", "echo ran"); got.Code != tasks.NotFound || got.Exit != 127 || !strings.Contains(got.Text, "git is not on this worker") {
+	if got := w.shell(r.url(), "", "echo ran"); got.Code != tasks.NotFound || got.Exit != 127 || !strings.Contains(got.Text, "git isn't available on this worker") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -196,7 +196,7 @@ func TestOnlyAllowedHostsAndSchemesAreCloned(t *testing.T) {
 		{"ssh for short", "127.0.0.1:r", tasks.Refused, "git_scheme_not_allowed: "},
 		{"a file", "file:///srv/r", tasks.Refused, "git_scheme_not_allowed: "},
 		{"a path", "/srv/r", tasks.Refused, "git_scheme_not_allowed: "},
-		{"by a redirect", redirect.URL + "/project.git", tasks.BadInput, "the server redirects"},
+		{"by a redirect", redirect.URL + "/project.git", tasks.BadInput, "redirects to another URL"},
 	} {
 		if got := w.shell(c.url, "", "cat f"); got.Code != c.code || !strings.Contains(got.Text, c.text) || (got.stdout == "two") != (c.code == tasks.OK) {
 			t.Errorf("%s: %v %q, printed %q; want %v %q", c.name, got.Code, got.Text, got.stdout, c.code, c.text)
@@ -218,8 +218,8 @@ func TestFetchedTagWorksWithoutTheServer(t *testing.T) {
 	id := r.git("rev-parse", "feature/x")
 	for _, ref := range []string{"v1.1", "refs/tags/v1.0"} {
 		got := w.shell(url, ref, "cat f")
-		if got.Code != tasks.OK || got.stdout != "one" || !strings.HasPrefix(got.stderr, "scagent: repository "+url+": cannot be reached") ||
-			!strings.HasSuffix(got.stderr, "; tag "+ref+" is used as it was fetched before\n") {
+		if got.Code != tasks.OK || got.stdout != "one" || !strings.HasSuffix(got.stderr, "\n") ||
+			!strings.HasPrefix(got.stderr, "scagent: warning: using tag "+ref+" from an earlier fetch\nscagent: note: this worker can't reach repository "+url+": ") {
 			t.Errorf("%s: %+v", ref, got)
 		}
 	}
@@ -227,7 +227,7 @@ func TestFetchedTagWorksWithoutTheServer(t *testing.T) {
 		t.Errorf("full id: %+v", got)
 	}
 	for _, ref := range []string{"", "main", "v9"} {
-		if got := w.shell(url, ref, "cat f"); got.Code != tasks.Internal || !strings.Contains(got.Text, "cannot be reached") {
+		if got := w.shell(url, ref, "cat f"); got.Code != tasks.Internal || !strings.Contains(got.Text, "this worker can't reach") {
 			t.Errorf("%q: %+v", ref, got)
 		}
 	}
@@ -319,7 +319,7 @@ func TestStopEndsGit(t *testing.T) {
 	start(waiting, kill)
 	close(kill)
 	stop(&tasks.StopError{Reason: tasks.StopKill})
-	if got := <-outcomes; got.Code != tasks.Cancelled || got.Text != "stopped: kill" && got.Text != "stopped: kill, before it was started" {
+	if got := <-outcomes; got.Code != tasks.Cancelled || got.Text != "stopped: kill" && got.Text != "stopped: kill before it started" {
 		t.Errorf("the one that waits: %+v", got)
 	}
 	cancel(&tasks.StopError{Reason: tasks.StopCancel})
@@ -418,7 +418,7 @@ func TestRunsAsAnotherUser(t *testing.T) {
 		}
 	}
 	task = tasks.Task{URL: dir + "/repo", Dir: given, Argv: []string{"id", "-u"}}
-	if got := w.run(t.Context(), task); got.Code != tasks.BadInput || !strings.HasPrefix(got.Text, "dir "+given+": no directory for the repository can be made there") {
+	if got := w.run(t.Context(), task); got.Code != tasks.BadInput || !strings.HasPrefix(got.Text, "can't create a directory for the repository in "+given+": ") {
 		t.Errorf("a directory of root's: %+v", got)
 	}
 	if err := os.Chmod(given, 0o777); err != nil {
@@ -443,5 +443,5 @@ func ExampleURL() {
 	// Output:
 	// https://github.com/strongloop/slc <nil>
 	// git@example.com:a/b <nil>
-	//  repository "--upload-pack=x": begins with -, as options do
+	//  repository "--upload-pack=x": can't start with -
 }

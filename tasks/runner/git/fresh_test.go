@@ -78,7 +78,7 @@ func TestEachTaskOfSetupLearnsOfPointers(t *testing.T) {
 
 	for range 2 {
 		got := w.run(t.Context(), tasks.Task{Kind: tasks.Git, URL: r.url(), Setup: &tasks.Setup{Line: "true"}, Shell: "true"})
-		if strings.Count(got.stderr, "remain pointers") != 1 {
+		if strings.Count(got.stderr, "LFS file wasn't downloaded") != 1 {
 			t.Errorf("Run = %v %q, stderr %q; want one note about pointers", got.Code, got.Text, got.stderr)
 		}
 	}
@@ -143,7 +143,7 @@ func TestPinnedRunFetchesOnce(t *testing.T) {
 			wantTags(newID(), "new\n")
 
 			os.RemoveAll(r.dir)
-			if said := wantTags(newID(), "new\n"); !strings.Contains(said, "fetched before") {
+			if said := wantTags(newID(), "new\n"); !strings.Contains(said, "scagent: warning: using branches and tags from an earlier fetch\nscagent: note: ") {
 				t.Errorf("without the repository, stderr is %q, want a note", said)
 			}
 		})

@@ -175,7 +175,7 @@ func (r *Runner) check(t *tasks.Task) (string, error) {
 
 	isEmpty := func(argv []string) bool { return len(argv) == 0 || argv[0] == "" }
 	if slices.ContainsFunc(slices.Concat(t.Pre, t.Post), isEmpty) {
-		return "", process.BadInput("a command of pre or post is empty; want the program to run")
+		return "", process.BadInput("a pre or post command is empty: expected a program to run")
 	}
 	return url, r.allowed(url)
 }
@@ -188,12 +188,12 @@ func (r *Runner) allowed(url string) error {
 	}
 
 	refuse := func(code, what string) error {
-		return &process.Error{Code: tasks.Refused, Text: fmt.Sprintf("%s: repository %.200q: this worker clones none %s", code, url, what)}
+		return &process.Error{Code: tasks.Refused, Text: fmt.Sprintf("%s: repository %.200q: this worker doesn't allow cloning %s", code, url, what)}
 	}
 	namesHost := func(allowed string) bool { return isHost(allowed, host) }
 	switch {
 	case s == schemeFile && !r.cfg.AllowFile:
-		return refuse("git_file_not_allowed", "of its own files")
+		return refuse("git_file_not_allowed", "from its own file system")
 	case len(r.cfg.Schemes) > 0 && !slices.Contains(r.cfg.Schemes, s):
 		return refuse("git_scheme_not_allowed", "over "+s)
 	case len(r.cfg.Hosts) > 0 && s != schemeFile && !slices.ContainsFunc(r.cfg.Hosts, namesHost):
@@ -258,7 +258,7 @@ func (j *job) place(tree *workdir.Dir) error {
 	for _, in := range j.a.Task.Inputs {
 		st, err := os.Lstat(filepath.Join(tree.Path(), filepath.FromSlash(in.Name)))
 		if err == nil && !(st.IsDir() && fs.FileMode(in.Mode).IsDir()) {
-			return process.BadInput("input %.80q: the repository has something of this name; choose another", in.Name)
+			return process.BadInput("input %.80q already exists in the repository; hint: rename it with -in FILE:NAME", in.Name)
 		}
 	}
 	return tree.Place(j.ctx, j.a)

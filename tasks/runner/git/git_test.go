@@ -405,7 +405,7 @@ func TestTheWorkTreeIsTheWorkDirectory(t *testing.T) {
 		t.Errorf("outputs %+v", got.Outputs)
 	}
 	task.Inputs[0].Name = "f"
-	if got := w.run(t.Context(), task); got.Code != tasks.BadInput || got.Text != `input "f": the repository has something of this name; choose another` {
+	if got := w.run(t.Context(), task); got.Code != tasks.BadInput || got.Text != `input "f" already exists in the repository; hint: rename it with -in FILE:NAME` {
 		t.Errorf("an input in the place of a file: %+v", got)
 	}
 	task.Inputs, task.Outputs = nil, []string{"none"}
@@ -429,7 +429,7 @@ func TestCloneIsMadeInDir(t *testing.T) {
 		t.Errorf("the clone is left: %v, %v", left, err)
 	}
 	task.Dir = "/no/such/dir"
-	if got := w.run(t.Context(), task); got.Code != tasks.BadInput || got.Text != "dir /no/such/dir: there is no such directory on this worker" {
+	if got := w.run(t.Context(), task); got.Code != tasks.BadInput || got.Text != "directory /no/such/dir doesn't exist on this worker" {
 		t.Errorf("%+v", got)
 	}
 }
@@ -451,10 +451,10 @@ func TestHooksAndFiltersAreOff(t *testing.T) {
 	if got.Exit != 0 || got.stdout != "sub:\nversion https://git-lfs.github.com/spec/v1\n-\n" {
 		t.Errorf("%+v", got)
 	}
-	if want := "scagent: 1 large files (LFS) remain pointers: git-lfs is not on this worker\n"; got.stderr != want && !onPath("git-lfs") {
+	if want := "scagent: warning: 1 LFS file wasn't downloaded: git-lfs isn't installed on this worker\n"; got.stderr != want && !onPath("git-lfs") {
 		t.Errorf("standard error %q, want %q", got.stderr, want)
 	}
-	if got.Code != tasks.Failed || len(got.Outputs) != 1 || !strings.Contains(got.Text, `"link" is a symbolic link that leads nowhere inside`) {
+	if got.Code != tasks.Failed || len(got.Outputs) != 1 || !strings.Contains(got.Text, `"link": it is a symbolic link that is broken or points outside`) {
 		t.Errorf("%v with the outputs %+v, text %q; want a failure for the link, and x", got.Code, got.Outputs, got.Text)
 	}
 }

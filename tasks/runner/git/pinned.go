@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
@@ -89,5 +90,12 @@ func (j *job) updateExisting(url string) error {
 
 // noteOldRefs tells the user of an attempt why its branches and tags may be outdated.
 func noteOldRefs(a *tasks.Attempt, failure *tasks.Outcome) {
-	fmt.Fprintf(a.Stderr, "scagent: %s; branches and tags are used as they were fetched before\n", failure.Text)
+	warnOfEarlierFetch(a, "branches and tags", failure.Text)
+}
+
+// warnOfEarlierFetch writes to the task's standard error that refs may be outdated, and why. The command line prints that stream
+// as it is, so the labels and line breaks are added here.
+func warnOfEarlierFetch(a *tasks.Attempt, refs, reason string) {
+	reason = strings.ReplaceAll(reason, "; hint: ", "\nscagent: hint: ")
+	fmt.Fprintf(a.Stderr, "scagent: warning: using %s from an earlier fetch\nscagent: note: %s\n", refs, reason)
 }

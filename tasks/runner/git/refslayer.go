@@ -50,7 +50,7 @@ func (r *Runner) refsLayer(ctx context.Context, a *tasks.Attempt, kept environme
 	return environment.Source{
 		Key:   fmt.Sprintf("refs %x", key.Sum(nil)),
 		Label: "refs of " + labelOf(a.Task.URL),
-		Step:  "updates branches and tags",
+		Step:  "is updating branches and tags",
 		Fill:  fill,
 	}
 }

@@ -34,7 +34,7 @@ func (j *job) submodules(url, tree string, depth int) error {
 	for _, s := range subs {
 		j.subs++
 		if j.subs > maxSubmodules || depth > maxSubmoduleDepth {
-			return process.BadInput("repository %.200s: it has more than %d submodules, or they are nested more than %d deep; leave them out with -no-submodules", url, maxSubmodules, maxSubmoduleDepth)
+			return process.BadInput("repository %.200s has more than %d submodules, or nests them more than %d deep; hint: skip submodules with -no-submodules", url, maxSubmodules, maxSubmoduleDepth)
 		}
 		if err := j.submodule(relativeURL(url, s.url), tree, &s, depth); err != nil {
 			return submoduleError(s.path, err)
@@ -72,7 +72,7 @@ func submoduleError(path string, err error) error {
 		return err
 	}
 
-	const remedy = "; leave it out with -no-submodules"
+	const remedy = "; hint: skip submodules with -no-submodules"
 	out.Text = fmt.Sprintf("submodule %.100q: %s%s", path, strings.TrimSuffix(out.Text, remedy), remedy)
 	return &out
 }

@@ -55,7 +55,7 @@ func TestPolicyAppliesToSubmodules(t *testing.T) {
 	r.commit("elsewhere", "x")
 	w := newWorker(t, func(cfg *git.Config) { cfg.Hosts = []string{"github.com"} })
 	got := w.shell(r.url(), "", "true")
-	if got.Code != tasks.Refused || !strings.Contains(got.Text, `submodule "sub": git_host_not_allowed`) || !strings.HasSuffix(got.Text, "; leave it out with -no-submodules") || asked.Load() != 0 {
+	if got.Code != tasks.Refused || !strings.Contains(got.Text, `submodule "sub": git_host_not_allowed`) || !strings.HasSuffix(got.Text, "; hint: skip submodules with -no-submodules") || asked.Load() != 0 {
 		t.Errorf("%v %q, %d requests", got.Code, got.Text, asked.Load())
 	}
 	if got := w.run(t.Context(), tasks.Task{Kind: tasks.Git, URL: r.url(), Shell: "ls sub", NoSubmodules: true}); got.Code != tasks.OK || got.stdout != "" {
@@ -100,7 +100,7 @@ func TestOldGitWorks(t *testing.T) {
 	// The runner's git must not read a configuration among the inputs.
 	evil := tasks.Input{Name: ".gitconfig", Content: tasks.Content{Inline: []byte("[http]\n\tfollowRedirects = true\n")}}
 	got := w.run(t.Context(), tasks.Task{Kind: tasks.Git, URL: redirect.URL + "/project.git", Shell: "true", Dir: t.TempDir(), Inputs: []tasks.Input{evil}})
-	if got.Code != tasks.BadInput || !strings.Contains(got.Text, "the server redirects") || asked.Load() != 0 {
+	if got.Code != tasks.BadInput || !strings.Contains(got.Text, "redirects to another URL") || asked.Load() != 0 {
 		t.Errorf("a redirect: %v %q, %d requests elsewhere", got.Code, got.Text, asked.Load())
 	}
 }

@@ -62,13 +62,13 @@ func quote(s string) string {
 func parse(s string) (scheme, host string, err error) {
 	switch {
 	case s == "":
-		err = errors.New("is missing; want a URL, or USER/REPO")
+		err = errors.New("is missing: expected a URL or USER/REPO")
 	case len(s) > maxURLBytes:
-		err = fmt.Errorf("has %d bytes, at most %d", len(s), maxURLBytes)
+		err = fmt.Errorf("is too long: %d bytes, and the limit is %d", len(s), maxURLBytes)
 	case !utf8.ValidString(s) || strings.ContainsFunc(s, isControl):
-		err = errors.New("has control characters or is not UTF-8")
+		err = errors.New("contains control characters or isn't UTF-8")
 	case s[0] == '-':
-		err = errors.New("begins with -, as options do")
+		err = errors.New("can't start with -")
 	case filepath.IsAbs(s):
 		return schemeFile, "", nil
 	case strings.Contains(s, "://"):
@@ -77,7 +77,7 @@ func parse(s string) (scheme, host string, err error) {
 		if host, ok := scpHost(s); ok {
 			return "ssh", host, nil
 		}
-		err = errors.New("is not understood; want USER/REPO, a URL with https, http, ssh, git or file, HOST:PATH, or an absolute path")
+		err = errors.New("expected USER/REPO, HOST:PATH, an absolute path, or an https, http, ssh, git or file URL")
 	}
 	return "", "", err
 }
@@ -113,11 +113,11 @@ func parseURL(s string) (scheme, host string, err error) {
 
 	switch {
 	case !strings.HasPrefix(s, u.Scheme+":"): // url.Parse converts the scheme to lower case
-		err = errors.New("has a scheme in capitals, which git does not know")
+		err = errors.New("has an uppercase scheme, which git doesn't accept")
 	case !file && !slices.Contains([]string{"https", "http", "ssh", "git"}, u.Scheme):
-		err = fmt.Errorf("has the scheme %.20q; want https, http, ssh, git or file", u.Scheme)
+		err = fmt.Errorf("has the unsupported scheme %.20q: expected https, http, ssh, git or file", u.Scheme)
 	case file && (host != "" || !path.IsAbs(u.Path)):
-		err = errors.New("names no file; want file:// and an absolute path")
+		err = errors.New("expected an absolute path after file://")
 	case !file && host == "":
 		err = errors.New("has no host")
 	case !file && !safeHost(host):
@@ -141,7 +141,7 @@ func checkRef(ref string) error {
 	if ref == "" || validRef(ref) {
 		return nil
 	}
-	return fmt.Errorf("ref %s: want a branch, a tag or a commit; git allows no such name, see: git help check-ref-format", quote(ref))
+	return fmt.Errorf("invalid ref %s: expected a branch, tag or commit; hint: see the naming rules with: git help check-ref-format", quote(ref))
 }
 
 // validRef reports whether git allows a name.

@@ -36,7 +36,7 @@ func (j *job) cloneMirror(m *mirror, tree string) error {
 	_, err := j.git(schemeFile, "", "clone", "--quiet", "--shared", "--no-checkout", "--no-recurse-submodules", noTemplate(), "--", m.dir, tree)
 	var failed *gitError
 	if errors.As(err, &failed) && failed.says("could not create") && !failed.isFull() {
-		return process.BadInput("dir %s: no directory for the repository can be made there: %s", filepath.Dir(tree), failed.line())
+		return process.BadInput("can't create a directory for the repository in %s: %s", filepath.Dir(tree), failed.line())
 	}
 	return err
 }
@@ -69,7 +69,7 @@ func (j *job) workTree(m *mirror, commit, tree string) error {
 // writeNote writes a line to the standard error of an attempt, unless note is empty.
 func writeNote(a *tasks.Attempt, note string) {
 	if note != "" {
-		fmt.Fprintf(a.Stderr, "scagent: %s\n", note)
+		fmt.Fprintf(a.Stderr, "scagent: warning: %s\n", note)
 	}
 }
 
@@ -83,7 +83,7 @@ func (j *job) largeFiles(m *mirror, tree string) (note string, err error) {
 	}
 	j.hasLargeFiles = true
 
-	reason := "the policy of this worker bounds the hosts that git may ask"
+	reason := "this worker's policy limits the hosts that git may contact"
 	if len(j.r.cfg.Hosts) == 0 && !j.r.cfg.NoLargeFiles {
 		// Without all three filters, git-lfs considers itself not installed: it fetches the
 		// files, leaves the pointers, and exits with 0.
@@ -99,13 +99,14 @@ func (j *job) largeFiles(m *mirror, tree string) (note string, err error) {
 		case !errors.As(err, &failed) || failed.isFull():
 			return "", err
 		case failed.says("'lfs' is not a git command"):
-			reason = "git-lfs is not on this worker"
+			reason = "git-lfs isn't installed on this worker"
 		case j.keptTree != "": // an environment would keep the pointers after the fault has passed
-			return "", &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("repository %.200s: fetch its large files (LFS): %s", m.url, failed.line())}
+			return "", &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("can't download the LFS files of repository %.200s: %s", m.url, failed.line())}
 		default:
 			reason = failed.line()
 		}
 	}
 
-	return fmt.Sprintf("%d large files (LFS) remain pointers: %s", strings.Count(pointers, "\x00"), reason), nil
+	n := strings.Count(pointers, "\x00")
+	return fmt.Sprintf("%d LFS %s downloaded: %s", n, tasks.Plural(n, "file wasn't", "files weren't"), reason), nil
 }

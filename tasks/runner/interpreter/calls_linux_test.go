@@ -68,7 +68,7 @@ func TestFailuresHaveOneLineAndKeepTheProcess(t *testing.T) {
 		r.wantFailure(tasks.Failed, "no function absent", "absent")
 		r.wantFailure(tasks.Failed, "the result is not JSON", "run", r.code("{1}", "1n"))
 		r.wantFailure(tasks.Failed, "the result is not JSON", "run", r.code("[{1}]", "[new Set([1])]"))
-		r.wantFailure(tasks.Failed, "send it with -in", "run", r.code(`__import__("absent")`, `require("absent")`))
+		r.wantFailure(tasks.Failed, "upload it with -in", "run", r.code(`__import__("absent")`, `require("absent")`))
 		r.wantFailure(tasks.Failed, "absent: no such file", "f", func(a *tasks.Attempt) { a.Task.Callee.File = "absent" })
 		r.wantFailure(tasks.Failed, "SyntaxError", "f", module("bad"+files[r.kind], "("))
 		r.want("2", "count")
@@ -117,7 +117,7 @@ func TestCrashOrHangCostsOneCall(t *testing.T) {
 
 func TestNodeReportsLostPromisesAndLateExceptions(t *testing.T) {
 	r := newRig(t, tasks.Node)
-	r.wantFailure(tasks.Failed, "never settled", "run", argument("new Promise(() => {})"))
+	r.wantFailure(tasks.Failed, "will never settle", "run", argument("new Promise(() => {})"))
 	r.wantFailure(tasks.Failed, "Error: lost", "run", argument("Promise.reject(Error('lost')); 1"))
 	r.wantFailure(tasks.Failed, "Error: late", "run", argument("new Promise(() => setImmediate(() => { throw Error('late') }))"))
 	r.want("1", "count")

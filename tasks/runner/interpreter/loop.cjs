@@ -110,7 +110,7 @@
    */
   function rejectCollection(_name, value) {
     if (value instanceof Map || value instanceof Set) {
-      throw new TypeError(`it has a ${value.constructor.name}; return an object or an array`);
+      throw new TypeError(`it contains a ${value.constructor.name}; hint: return an object or an array`);
     }
     return value;
   }
@@ -132,7 +132,7 @@
 
     const data = Buffer.from(text);
     if (data.length > MAX_VALUE_BYTES) {
-      throw new Failure('the result exceeds 256 MiB; return it as a file');
+      throw new Failure('the result exceeds 256 MiB; hint: return it as a file');
     }
     return [Buffer.from([OK, JSON_ENCODING, 0, 0, 0]), data];
   }
@@ -161,7 +161,7 @@
     if (uncaught) {
       return ' (uncaught; a timer or promise of an earlier call may have thrown it)';
     }
-    return /MODULE_NOT_FOUND$/.test(Object(error).code) ? '; send it with -in, or install it with -setup' : '';
+    return /MODULE_NOT_FOUND$/.test(Object(error).code) ? '; hint: upload it with -in, or install it with -setup' : '';
   }
 
   /** @param {unknown} error */
@@ -206,7 +206,7 @@
     start() {
       this.calls.on('data', (/** @type {Buffer} */ chunk) => this.receive(chunk));
       this.calls.on('close', () => process.exit(0));
-      process.on('beforeExit', () => this.abort(new Failure('a promise is never settled: nothing is left to wait for')));
+      process.on('beforeExit', () => this.abort(new Failure('a promise will never settle: nothing is left to wait for')));
       process.on('uncaughtException', (error) => {
         if (process.listenerCount('uncaughtException') === 1) {
           this.abort(error);

@@ -48,7 +48,7 @@ def plain(value: Any) -> Any:
     """Converts the arrays and numbers of libraries such as NumPy."""
     if hasattr(value, "tolist"):
         return value.tolist()
-    raise TypeError(f"it has a value of type {type(value).__name__}")
+    raise TypeError(f"it contains a value of type {type(value).__name__}")
 
 
 ENCODER = json.JSONEncoder(
@@ -63,7 +63,7 @@ def encode(value: Any) -> bytes:
         raise Failure(f"the result is not JSON: {error}") from None
 
     if len(data) > MAX_VALUE_BYTES:
-        raise Failure("the result exceeds 256 MiB; return it as a file")
+        raise Failure("the result exceeds 256 MiB; hint: return it as a file")
     return data
 
 
@@ -180,7 +180,7 @@ def report(error: BaseException) -> str:
     name = type(error).__name__
     message = " ".join(str(error).split())
     if isinstance(error, ModuleNotFoundError):
-        message += "; send it with -in, or install it with -setup"
+        message += "; hint: upload it with -in, or install it with -setup"
     return f"{name}: {message}" if message else name
 
 

@@ -146,7 +146,7 @@ func release(ctx context.Context, w *children.Warm, a *tasks.Attempt, out *tasks
 
 	if err != nil {
 		if a.Logger != nil {
-			a.Logger.Debug("worker: a process is not used again", "task", a.ID, "err", err)
+			a.Logger.Debug("worker: can't reuse an interpreter process", "task", a.ID, "err", err)
 		}
 		w.End()
 		return

@@ -74,7 +74,7 @@ func (r *Runner) loadInFirstFitting(ctx context.Context, a *tasks.Attempt, h *ho
 	}
 
 	wanted := strings.TrimSpace(lang.name + " " + a.Task.Callee.Version)
-	text := fmt.Sprintf("no %s: %s; install it, or use -interpreter or -image", wanted, strings.Join(reasons, ", "))
+	text := fmt.Sprintf("%s isn't available: %s; hint: install it, or use -interpreter or -image", wanted, strings.Join(reasons, ", "))
 	out := tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: text}
 	out.Cause = &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: programs[0]}
 	addUsage(&out, &failed)

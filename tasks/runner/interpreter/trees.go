@@ -90,7 +90,7 @@ func (t *treeIndexes) remember(content string, index treeIndex) {
 
 func readIndex(ctx context.Context, a *tasks.Attempt) (treeIndex, error) {
 	if a.Preparing != nil {
-		a.Preparing("receives its files")
+		a.Preparing("is downloading the task's files")
 	}
 
 	from, err := a.Open(ctx, a.Task.Tree)

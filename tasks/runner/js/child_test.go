@@ -18,7 +18,7 @@ import (
 
 const (
 	outOfMemory = "the script used more than 128 MiB of memory"
-	tooDeep     = "the script nests too deep: the engine's stack is full"
+	tooDeep     = "the script is nested too deeply: the engine's stack overflowed"
 )
 
 // unboundedScripts are scripts that only a child process can bound, with the text of their outcomes.

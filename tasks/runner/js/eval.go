@@ -121,7 +121,7 @@ func (e *evaluation) run(p *Program, list []json.RawMessage) ([]byte, error) {
 			return nil, err
 		}
 	} else if len(args) > 0 {
-		return nil, process.BadInput("the source is %s and not a function: it takes no arguments", kindOf(v))
+		return nil, process.BadInput("the script is %s, not a function, so it can't take arguments", kindOf(v))
 	}
 
 	if v, err = e.await(v); err != nil {
@@ -178,7 +178,7 @@ func (e *evaluation) await(v goja.Value) (goja.Value, error) {
 	case goja.PromiseStateRejected:
 		return nil, &rejection{reason: p.Result()}
 	}
-	return nil, errors.New("the Promise that was returned never settles: nothing is left to run")
+	return nil, errors.New("the returned Promise will never settle: nothing is left to run")
 }
 
 // track records rejected promises until they are handled.

@@ -99,7 +99,7 @@ func TestResultAsJSON(t *testing.T) {
 }
 
 func TestFailedScript(t *testing.T) {
-	const noJSON = ", which JSON does not have"
+	const noJSON = ", which JSON cannot represent"
 	for source, want := range map[string]string{
 		"function(){\n  undefined.x\n}":                                                       "TypeError: Cannot read property 'x' of undefined (at line 2:13)",
 		"function(){ throw new RangeError('a\\nb') }":                                         "RangeError: a b (at line 1:19)",
@@ -116,8 +116,8 @@ func TestFailedScript(t *testing.T) {
 		"()=>{ let e=new Error('x'); e.stack=5; throw e }":                                    "Error: x",
 		"()=>{ let e=new Error; Object.defineProperty(e,'stack',{get(){throw 1}}); throw e }": "an error that throws when it is read (at line 1:13)",
 		"()=>{ Promise.reject(new Error('lost')); return 1 }":                                 "unhandled rejection: Error: lost (at line 1:22)",
-		"()=>new Promise(()=>{})":                                                             "the Promise that was returned never settles: nothing is left to run",
-		"async()=>{ await new Promise(()=>{}) }":                                              "the Promise that was returned never settles: nothing is left to run",
+		"()=>new Promise(()=>{})":                                                             "the returned Promise will never settle: nothing is left to run",
+		"async()=>{ await new Promise(()=>{}) }":                                              "the returned Promise will never settle: nothing is left to run",
 		"()=>eval('nope()')":                                                                  "ReferenceError: nope is not defined (at line 1:9)",
 		"class A{}":                                                                           "TypeError: Class constructor cannot be invoked without 'new'",
 		"()=>require('fs')":                                                                   "ReferenceError: require is not available in scagent's js: it has no modules (at line 1:12)",
@@ -133,13 +133,13 @@ func TestFailedScript(t *testing.T) {
 		"()=>()=>1":                           "the result is a function" + noJSON,
 		"()=>new Proxy(()=>1, {})":            "the result is a function" + noJSON,
 		"()=>Symbol('q')":                     "the result is a symbol" + noJSON,
-		"()=>1n":                              "the result is a BigInt" + noJSON + "; make it a string or a number",
-		"()=>({a:[1,{b:2n}]})":                "a.1.b in the result is a BigInt" + noJSON + "; make it a string or a number",
+		"()=>1n":                              "the result is a BigInt" + noJSON + "; hint: convert it to a string or a number",
+		"()=>({a:[1,{b:2n}]})":                "a.1.b in the result is a BigInt" + noJSON + "; hint: convert it to a string or a number",
 		"()=>{ let a={}; a.b=[a]; return a }": "b.0 in the result contains itself, which JSON cannot represent",
-		"()=>{ let a=[]; for(let i=0;i<1000;i++) a=[a]; return a }":       "the result nests more than 1000 deep",
-		"()=>{ class X { toJSON(){ return {a: new X} } }; return new X }": "the result nests more than 1000 deep",
-		"()=>'x'.repeat(524287)":                  "the result takes more than 524288 bytes as JSON; return less",
-		"()=>Array(2**32-1)":                      "the result takes more than 524288 bytes as JSON; return less",
+		"()=>{ let a=[]; for(let i=0;i<1000;i++) a=[a]; return a }":       "the result is nested more than 1000 levels deep",
+		"()=>{ class X { toJSON(){ return {a: new X} } }; return new X }": "the result is nested more than 1000 levels deep",
+		"()=>'x'.repeat(524287)":                  "the result is larger than 524288 bytes as JSON; hint: return less data",
+		"()=>Array(2**32-1)":                      "the result is larger than 524288 bytes as JSON; hint: return less data",
 		"()=>new Proxy({},{ownKeys(){throw 1}})":  "thrown: 1 (at line 1:29)",
 		"()=>({get a(){ throw new Error('g') }})": "Error: g (at line 1:22)",
 
@@ -174,8 +174,8 @@ func TestRejectedInput(t *testing.T) {
 		args []json.RawMessage
 		want string
 	}{
-		"":                                 {nil, "SyntaxError: the source is empty; want a function (at line 1:1)"},
-		"/* nothing */":                    {nil, "SyntaxError: the source is empty; want a function (at line 1:1)"},
+		"":                                 {nil, "SyntaxError: the script is empty: expected a function (at line 1:1)"},
+		"/* nothing */":                    {nil, "SyntaxError: the script is empty: expected a function (at line 1:1)"},
 		"function(a){ let x = ; }":         {nil, "SyntaxError: Unexpected token ; (at line 1:22)"},
 		"function(a){\n  let x = ;\n}":     {nil, "SyntaxError: Unexpected token ; (at line 2:11)"},
 		"function(a){\n":                   {nil, "SyntaxError: Unexpected end of input (at line 1:13)"},
@@ -189,7 +189,7 @@ func TestRejectedInput(t *testing.T) {
 		"function(){\n return import(1) }": {nil, "SyntaxError: import is not available in scagent's js: it has no modules (at line 2:9)"},
 		"export default 1":                 {nil, "SyntaxError: export is not available in scagent's js: it has no modules (at line 1:1)"},
 		"\n" + strings.Repeat("[", 10000):  {nil, "SyntaxError: brackets nest more than 2000 deep (at line 2:2001)"},
-		"'text'":                           {args("1", "2"), "the source is a string and not a function: it takes no arguments"},
+		"'text'":                           {args("1", "2"), "the script is a string, not a function, so it can't take arguments"},
 		"x=>x":                             {args("1", "{"), "argument 2 of 2 is not JSON"},
 		"n=>n":                             {args("1e400"), "argument 1 of 1: SyntaxError: json: cannot unmarshal number 1e400 into Go value of type float64"},
 		"m=>m":                             {args("[1e400]"), "argument 1 of 1: SyntaxError: json: cannot unmarshal number 1e400 into Go value of type float64"},

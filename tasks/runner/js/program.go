@@ -42,7 +42,7 @@ func (e *SyntaxError) Error() string {
 func Compile(source string) (p *Program, err error) {
 	defer func() {
 		if r := recover(); r != nil { // a panic in the compiler
-			p, err = nil, errors.New(oneLine(fmt.Sprintf("the source cannot be compiled: %v", r)))
+			p, err = nil, errors.New(oneLine(fmt.Sprintf("can't compile the script: %v", r)))
 		}
 	}()
 
@@ -110,7 +110,7 @@ func compileProgram(source string) (*Program, *SyntaxError) {
 		return nil, err
 	}
 	if len(tree.Body) == 0 {
-		return nil, &SyntaxError{Line: 1, Column: 1, Text: "the source is empty; want a function"}
+		return nil, &SyntaxError{Line: 1, Column: 1, Text: "the script is empty: expected a function"}
 	}
 	return compileTree(tree, 0)
 }

@@ -169,7 +169,7 @@ var absent = map[string]string{
 	"module":         "modules",
 	"exports":        "modules",
 	"process":        "processes",
-	"Buffer":         "Buffer; use Uint8Array",
+	"Buffer":         "Buffer (use Uint8Array)",
 	"setTimeout":     "timers",
 	"setInterval":    "timers",
 	"setImmediate":   "timers",

@@ -41,10 +41,10 @@ type level struct {
 
 // Errors about a result. They follow the name of the value.
 var (
-	errTooLarge = fmt.Errorf("takes more than %d bytes as JSON; return less", tasks.MaxValueBytes)
-	errTooDeep  = fmt.Errorf("nests more than %d deep", MaxDepth)
+	errTooLarge = fmt.Errorf("is larger than %d bytes as JSON; hint: return less data", tasks.MaxValueBytes)
+	errTooDeep  = fmt.Errorf("is nested more than %d levels deep", MaxDepth)
 	errCircular = errors.New("contains itself, which JSON cannot represent")
-	errBigInt   = errors.New("is a BigInt, which JSON does not have; make it a string or a number")
+	errBigInt   = errors.New("is a BigInt, which JSON cannot represent; hint: convert it to a string or a number")
 )
 
 // encodeResult returns v as JSON.
@@ -61,7 +61,7 @@ func encodeResult(rt *goja.Runtime, v goja.Value) ([]byte, error) {
 	case v == nil || goja.IsUndefined(v):
 		return []byte("null"), nil
 	}
-	return nil, fmt.Errorf("the result is %s, which JSON does not have", kindOf(v))
+	return nil, fmt.Errorf("the result is %s, which JSON cannot represent", kindOf(v))
 }
 
 // show returns v for people, cut if it is too long. If a getter throws, show panics with

@@ -29,7 +29,7 @@ func wrongProcessor(path string) tasks.Outcome {
 		Code:  tasks.NotExecutable,
 		Exit:  126,
 		Fault: tasks.FaultStart,
-		Text:  "the program needs instructions that the processor of this worker does not have",
+		Text:  "the program needs instructions that this worker's CPU doesn't support",
 	}
 
 	info, err := buildinfo.ReadFile(path)
@@ -40,7 +40,7 @@ func wrongProcessor(path string) tasks.Outcome {
 	for _, s := range info.Settings {
 		lowest, isLevel := lowestLevels[s.Key]
 		if isLevel && s.Value != lowest {
-			out.Text += fmt.Sprintf("; it was built with %s=%s, build it with %[1]s=%[3]s", s.Key, s.Value, lowest)
+			out.Text += fmt.Sprintf("; hint: build it with %[1]s=%[3]s instead of %[1]s=%[2]s", s.Key, s.Value, lowest)
 		}
 	}
 	return out

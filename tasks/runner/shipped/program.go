@@ -51,7 +51,7 @@ func newProgram(hash string, cfg *workdir.Config, logger *slog.Logger) *program 
 			Check:         check,
 			Crashed:       func(c *children.Crash) tasks.Outcome { return crashed(path, c) },
 			Output: func(a *tasks.Attempt) io.Writer {
-				logger.Info("worker: a shipped program starts",
+				logger.Info("worker: starting a shipped program",
 					"program", shortHash(hash), logs.Quoted("function", a.Task.Name), "node", a.CallerID, logs.Quoted("name", a.Caller))
 				return &lines{logger: logger, hash: hash}
 			},
@@ -85,7 +85,7 @@ func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Conten
 	sum := sha256.New() // the store does not check it for the first user, and the file serves all masters
 	_, err = io.Copy(to, io.TeeReader(from, sum))
 	if err == nil && hex.EncodeToString(sum.Sum(nil)) != g.hash {
-		err = errors.New("it does not have the hash that the task names")
+		err = errors.New("its hash doesn't match the one in the task")
 	}
 	if err = errors.Join(err, to.Chmod(0o711), to.Close()); err != nil {
 		os.Remove(g.path)
@@ -122,6 +122,6 @@ func crashed(path string, c *children.Crash) tasks.Outcome {
 	return tasks.Outcome{
 		Code: tasks.Exit,
 		Exit: c.Status,
-		Text: fmt.Sprintf("the program ended with exit status %d before the function had returned", c.Status),
+		Text: fmt.Sprintf("the program ended with exit status %d before the function returned", c.Status),
 	}
 }

@@ -21,12 +21,12 @@ func (cfg Config) crashed(c *children.Crash) tasks.Outcome {
 	switch {
 	case !c.Ready:
 		reason, _, _ := strings.Cut(strings.TrimSpace(c.Output), "\n")
-		text := "start a process for scripts: " + cmp.Or(reason, "it did not become ready: "+state)
+		text := "can't start the JavaScript process: " + cmp.Or(reason, "it did not become ready: "+state)
 		return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: tasks.OneLine(text, children.MaxTextBytes)}
 	case noMemory.MatchString(c.Output) || starved(c, cfg.MemoryBytes):
 		return tasks.Outcome{Code: tasks.Failed, Text: fmt.Sprintf("the script used more than %d MiB of memory", cfg.MemoryBytes>>20)}
 	case strings.Contains(c.Output, "stack overflow"):
-		return tasks.Outcome{Code: tasks.Failed, Text: "the script nests too deep: the engine's stack is full"}
+		return tasks.Outcome{Code: tasks.Failed, Text: "the script is nested too deeply: the engine's stack overflowed"}
 	case c.Signal != "":
 		return tasks.Outcome{Code: tasks.Signalled, Signal: c.Signal, Text: "the script's process was killed by " + c.Signal}
 	}

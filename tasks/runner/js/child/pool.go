@@ -80,7 +80,7 @@ func (p *Pool) Call(ctx context.Context, a *tasks.Attempt, s *Script) tasks.Outc
 	if len(input) > maxFrameBytes {
 		return tasks.Outcome{
 			Code: tasks.BadInput,
-			Text: fmt.Sprintf("the source and its arguments take %d bytes, at most %d; send data as files", len(input), maxFrameBytes),
+			Text: fmt.Sprintf("the script and its arguments are too large: %d bytes, and the limit is %d; hint: pass the data in files", len(input), maxFrameBytes),
 		}
 	}
 	return p.Pool.Call(ctx, &p.program, &children.Call{Attempt: a, Stdout: a.Stdout, Input: input, Grace: answerTimeout})

@@ -42,7 +42,7 @@ func TestCallReturnsValueAndOutput(t *testing.T) {
 		t.Errorf("a long line came as %v, %d bytes", out.Code, len(out.Text))
 	}
 	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: strings.Repeat("x", maxFrameBytes)})
-	if out.Code != tasks.BadInput || !strings.HasPrefix(out.Text, "the source and its arguments take 15728") || !strings.HasSuffix(out.Text, " bytes, at most 1572864; send data as files") {
+	if out.Code != tasks.BadInput || !strings.HasPrefix(out.Text, "the script and its arguments are too large: 15728") || !strings.HasSuffix(out.Text, " bytes, and the limit is 1572864; hint: pass the data in files") {
 		t.Errorf("too large a call = %v %q", out.Code, out.Text)
 	}
 }
@@ -393,7 +393,7 @@ func TestChildRunsAsAnotherUser(t *testing.T) {
 func TestStartErrorNamesReason(t *testing.T) {
 	p := newPool(t, Config{Helper: "broken"})
 	out := p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "echo"})
-	if want := "start a process for scripts: no  such thing"; out.Code != tasks.Internal || out.Text != want {
+	if want := "can't start the JavaScript process: no  such thing"; out.Code != tasks.Internal || out.Text != want {
 		t.Errorf("%v %q, want internal %q", out.Code, out.Text, want)
 	}
 	if os.Geteuid() == 0 {
@@ -450,7 +450,7 @@ func TestOutcomeOfDeadChild(t *testing.T) {
 		"dies SIGSEGV: segmentation violation\nPC=0x437d3d m=0 sigcode=1 addr=0x1ff8\n":                                      {tasks.Failed, memory},
 		"grows SIGSEGV: segmentation violation\nPC=0x437d3d m=2 sigcode=1 addr=0xc000200000\n":                               {tasks.Failed, memory},
 		"dies panic: nil\n[signal SIGSEGV: segmentation violation code=0x1 addr=0x0 pc=0x437d3d]\n":                          {tasks.Panic, "panic: the script's process ended: exit status 2"},
-		"dies runtime: goroutine stack exceeds 67108864-byte limit\nfatal error: stack overflow":                             {tasks.Failed, "the script nests too deep: the engine's stack is full"},
+		"dies runtime: goroutine stack exceeds 67108864-byte limit\nfatal error: stack overflow":                             {tasks.Failed, "the script is nested too deeply: the engine's stack overflowed"},
 		"dies fatal error: concurrent map writes\n\ngoroutine 1":                                                             {tasks.Panic, "panic: concurrent map writes"},
 		"dies ": {tasks.Panic, "panic: the script's process ended: exit status 2"},
 	} {
