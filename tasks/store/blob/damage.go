@@ -41,7 +41,7 @@ func (c comparison) covers(file fs.FileInfo) bool {
 // damageError wraps ErrDamaged and ErrNotFound.
 type damageError struct{}
 
-func (damageError) Error() string   { return ErrDamaged.Error() + "; run its job again" }
+func (damageError) Error() string   { return ErrDamaged.Error() + "; hint: run its job again" }
 func (damageError) Unwrap() []error { return []error{ErrDamaged, ErrNotFound} }
 
 // SetRepair names a function that replaces a damaged blob by Put. The store then keeps a damaged blob with its holds

@@ -131,7 +131,7 @@ func (d *download) askMarks(ctx context.Context) error {
 
 			marks, err := io.ReadAll(io.LimitReader(resp.Body, min(size+1, maxMarksBytes)))
 			if err == nil && int64(len(marks)) != size {
-				return fmt.Errorf("%w: want %d bytes of marks, got %d", ErrCorrupt, size, len(marks))
+				return fmt.Errorf("%w: expected %d bytes of marks, got %d", ErrCorrupt, size, len(marks))
 			}
 			d.sums.want = marks
 			return err
@@ -210,7 +210,7 @@ func (d *download) checkSum(ctx context.Context) error {
 	}
 
 	if got := fmt.Sprintf("%08x", d.sums.crc); got != d.senderSum {
-		return fmt.Errorf("fetch blob from %s: %w: want checksum %.8q, got %q", d.from, ErrCorrupt, d.senderSum, got)
+		return fmt.Errorf("fetch blob from %s: %w: expected checksum %.8q, got %q", d.from, ErrCorrupt, d.senderSum, got)
 	}
 	return nil
 }
@@ -320,9 +320,9 @@ func (d *download) receive(ctx context.Context, url string) (err error) {
 	case errors.Is(err, squeeze.ErrInvalid):
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	case d.sums.bad.Load(), err == nil && d.size == d.total && !d.sums.check():
-		return fmt.Errorf("%w: the chunk at byte %d has another checksum or hash", ErrCorrupt, d.sums.good.size)
+		return fmt.Errorf("%w: the chunk at byte %d has the wrong checksum or hash", ErrCorrupt, d.sums.good.size)
 	case err == nil && d.size < d.total:
-		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, d.total, d.size)
+		return fmt.Errorf("%w: expected %d bytes, got %d", ErrCorrupt, d.total, d.size)
 	}
 	return err
 }
@@ -330,7 +330,7 @@ func (d *download) receive(ctx context.Context, url string) (err error) {
 // readBody appends the body of an answer.
 func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time.Timer) error {
 	if n := resp.ContentLength; n >= 0 && d.size+n != d.total {
-		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, d.total, d.size+n)
+		return fmt.Errorf("%w: expected %d bytes, got %d", ErrCorrupt, d.total, d.size+n)
 	}
 
 	if !d.isAnswerVouched {

@@ -203,7 +203,7 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 
 	isHashed := d.sums.sha != nil
 	if isHashed && d.sums.hash() != hash {
-		return nil, fmt.Errorf("fetch blob from %s: %w: want %s, got %s", from, ErrCorrupt, hash, d.sums.hash())
+		return nil, fmt.Errorf("fetch blob from %s: %w: expected %s, got %s", from, ErrCorrupt, hash, d.sums.hash())
 	}
 
 	s.advance(t, t.size) // a blob without marks is checked only now

@@ -12,7 +12,7 @@ import (
 // A blob of KeepTemp may be the only copy, so it never moves to a task. If the disk has no room for a copy, one task
 // borrows its file by a hard link. A blob that the task has changed counts as damaged.
 
-var errLent = fmt.Errorf("%w: another task uses the file, and no copy fits", ErrFull)
+var errLent = fmt.Errorf("%w: another task is using the file, and there is no space for a copy", ErrFull)
 
 // UseTemp is Fetch without a download, for the attempt of ctx. A blob of KeepTemp outlasts that attempt, even if the
 // disk is full.

@@ -141,7 +141,7 @@ func (d *download) receiveFromPeer(ctx context.Context, peers []string, receive 
 // checkSmall compares a blob without marks with its hash, if its download has ended without an error.
 func (d *download) checkSmall(err error) error {
 	if err == nil && d.sums.want == nil && d.sums.hash() != d.name {
-		return fmt.Errorf("%w: the data of a peer has another hash", ErrCorrupt)
+		return fmt.Errorf("%w: a peer sent data with the wrong hash", ErrCorrupt)
 	}
 	return err
 }

@@ -63,7 +63,7 @@ func (s *Store) Pull(ctx context.Context, from *Origin, hash string, limit int64
 		return err
 	}
 	if got := d.sums.hash(); got != hash {
-		return fmt.Errorf("fetch blob from %s: %w: want %s, got %s", d.from, ErrCorrupt, hash, got)
+		return fmt.Errorf("fetch blob from %s: %w: expected %s, got %s", d.from, ErrCorrupt, hash, got)
 	}
 
 	e, err := d.commit(hash, &entry{verified: true, puts: 1})

@@ -19,7 +19,7 @@ func (s *Store) roomFor(n int64) bool {
 }
 
 // errDeleted means that a user has deleted the file of an incomplete blob.
-var errDeleted = errors.New("blob store: the file was deleted while it arrived; try again")
+var errDeleted = errors.New("blob store: the file was deleted during the transfer; hint: try again")
 
 // makeFile calls create, which makes a file of the given size in the directory. It calls it again if a user has
 // deleted the directory, or if the disk was full and the caches have made room.

@@ -65,7 +65,7 @@ func (snap *Snapshot) Err() error {
 	defer snap.s.mu.Unlock()
 
 	if snap.isBroken {
-		return errors.New("its disk became full meanwhile; free space there, and try again")
+		return errors.New("its disk filled up in the meantime; hint: free some space there, then try again")
 	}
 	return nil
 }

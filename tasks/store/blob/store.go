@@ -382,7 +382,7 @@ func notFound(hash string) error { return fmt.Errorf("%w: %.64q", ErrNotFound, h
 // writeError adds the directory and a remedy to an error of writing.
 func (s *Store) writeError(err error) error {
 	if errno.DiskFull(err) {
-		return fmt.Errorf("%w: %s; free some space on that disk", ErrFull, s.dir)
+		return fmt.Errorf("%w: %s; hint: free some space on that disk", ErrFull, s.dir)
 	}
 	return fmt.Errorf("blob store: %w", err)
 }

@@ -152,7 +152,7 @@ func TestPutOnAFullDiskLeavesNothing(t *testing.T) {
 	}
 	for _, n := range []int{1, 5 * pieceBytes} {
 		_, _, err := s.Put(t.Context(), bytes.NewReader(noise(n)), 1<<30)
-		if !errors.Is(err, ErrFull) || err.Error() != "the disk of the blob store is full: "+s.dir+"; free some space on that disk" {
+		if !errors.Is(err, ErrFull) || err.Error() != "the disk of the blob store is full: "+s.dir+"; hint: free some space on that disk" {
 			t.Errorf("Put of %d bytes = %v, want ErrFull", n, err)
 		}
 		if n := files(t, s); n != 0 {

@@ -65,7 +65,7 @@ func (s *Store) KeepUnhashed(name string, r io.Reader, size int64) error {
 		return s.writeError(err)
 	}
 	if in.sums.size != size {
-		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, size, in.sums.size)
+		return fmt.Errorf("%w: expected %d bytes, got %d", ErrCorrupt, size, in.sums.size)
 	}
 
 	if _, err := in.commit(name, &entry{verified: true, cached: true, holds: 1}); err != nil {

@@ -51,7 +51,7 @@ func (s *Store) FetchVersion(ctx context.Context, client *http.Client, from, has
 	}
 
 	if got := d.sums.hash(); got != hash {
-		return fmt.Errorf("fetch blob from %s: %w: want %s, got %s", from, ErrCorrupt, hash, got)
+		return fmt.Errorf("fetch blob from %s: %w: expected %s, got %s", from, ErrCorrupt, hash, got)
 	}
 	_, err = d.commit(hash, &entry{holds: 1, verified: true})
 	return err
@@ -71,7 +71,7 @@ func (s *Store) holdIntact(hash string) bool {
 func (s *Store) ensureRoom(n int64) error {
 	for s.freeBytes(s.dir) < n {
 		if made := s.roomFor(n); !made {
-			return fmt.Errorf("%w: %s; free some space on that disk", ErrFull, s.dir)
+			return fmt.Errorf("%w: %s; hint: free some space on that disk", ErrFull, s.dir)
 		}
 	}
 	return nil

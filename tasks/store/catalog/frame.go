@@ -14,7 +14,7 @@ import (
 const windowBytes = 4 << 20
 
 // ErrDamaged means that a frame does not give its content.
-var ErrDamaged = errors.New("a file of the snapshot is damaged")
+var ErrDamaged = errors.New("a file in the snapshot is damaged")
 
 var encoders = sync.Pool{New: func() any {
 	e, _ := zstd.NewWriter(nil, // the options cause no error

@@ -86,7 +86,7 @@ func ReadListing(r io.Reader) (*Listing, error) {
 	case v.Version != version:
 		return nil, fmt.Errorf("%w: it has version %d, and this agent reads version %d", ErrBad, v.Version, version)
 	case len(v.Parts) == 0 || len(v.Parts) > MaxParts:
-		return nil, fmt.Errorf("%w: it has %d parts; want 1 to %d", ErrBad, len(v.Parts), MaxParts)
+		return nil, fmt.Errorf("%w: it has %d parts, expected 1 to %d", ErrBad, len(v.Parts), MaxParts)
 	}
 
 	for _, pack := range v.Packs() {
@@ -124,5 +124,5 @@ func Remedy(largest []DirSize) string {
 	for _, d := range largest {
 		dirs = append(dirs, fmt.Sprintf("%s (%s)", tasks.OneLine(d.Path, 80), humanize.Bytes(uint64(d.Bytes))))
 	}
-	return "leave out directories with -image-exclude; the largest " + tasks.Plural(len(dirs), "is ", "are ") + strings.Join(dirs, ", ")
+	return "leave out directories with -image-exclude; note: the largest " + tasks.Plural(len(dirs), "is ", "are ") + strings.Join(dirs, ", ")
 }

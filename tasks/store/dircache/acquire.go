@@ -13,7 +13,7 @@ var (
 	// ErrTimeout says that the build of another request has outlasted Request.Timeout.
 	ErrTimeout = errors.New("timed out")
 	// ErrDamaged says that a held entry has lost files. The next Acquire replaces it.
-	ErrDamaged = errors.New("files of the cache were deleted")
+	ErrDamaged = errors.New("files were deleted from the cache")
 
 	// errAgain says that the caller must look for an entry again.
 	errAgain = errors.New("look again")

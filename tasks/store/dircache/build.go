@@ -124,7 +124,7 @@ func (c *Cache) fill(ctx context.Context, b *Build) error {
 		return err
 	}
 	if err := c.seal(b.entry); err != nil {
-		return fmt.Errorf("keep the files of the %s: %w", c.cfg.Kind, err)
+		return fmt.Errorf("save the files of the %s: %w", c.cfg.Kind, err)
 	}
 	return nil
 }

@@ -129,6 +129,6 @@ func (c *Cache) moveToTrash(e *entry) string {
 
 func (c *Cache) removeDir(dir string) {
 	if err := c.cfg.RemoveAll(dir); err != nil {
-		c.cfg.Logger.Warn("dircache: a directory cannot be removed", logs.Quoted("dir", dir), "err", err)
+		c.cfg.Logger.Warn("dircache: can't remove a directory", logs.Quoted("dir", dir), "err", err)
 	}
 }

@@ -100,7 +100,7 @@ func (w *writer) size(c *call) (records, files int64, err error) {
 	}
 
 	if records > maxCall {
-		return 0, 0, fmt.Errorf("%w: the records of one call have %d bytes; want at most %d", ErrBad, records, maxCall)
+		return 0, 0, fmt.Errorf("%w: the records of one call have %d bytes, and the limit is %d", ErrBad, records, maxCall)
 	}
 	return records, files, nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // remedy is the advice in each ErrDamaged.
-const remedy = "nothing was changed; restore a copy of the directory, or save the intact records with: scagent journal salvage"
+const remedy = "note: nothing was changed; hint: restore the directory from a backup, or save the intact records with: scagent journal salvage"
 
 // damaged is ErrDamaged with a description of the damage.
 type damaged string
@@ -104,9 +104,9 @@ func readContents(dir string, hashes bool, each func(key, value []byte) error) (
 	switch {
 	case len(c.damage) > 0:
 	case c.stored == nil:
-		c.note("%s: it does not name the node that owns the journal", path)
+		c.note("%s: it doesn't say which agent owns the journal", path)
 	case c.stored.count != c.count || c.stored.sums != c.sums:
-		c.note("%s: the records are not those of the last write: %d are there, and %d were written", path, c.count, c.stored.count)
+		c.note("%s: the records don't match the last write (found %d, wrote %d)", path, c.count, c.stored.count)
 	}
 	return c, nil
 }

@@ -456,7 +456,7 @@ func TestNewerJournalIsRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	db.Close()
-	if _, err := Open(smallConfig(dir)); !errors.Is(err, ErrVersion) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "run the scagent that wrote it") {
+	if _, err := Open(smallConfig(dir)); !errors.Is(err, ErrVersion) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "use the scagent release that wrote it") {
 		t.Errorf("Open of version %d = %v, want ErrVersion and what to do", version+1, err)
 	}
 }

@@ -101,7 +101,7 @@ func TestWriteWaitsForSpaceAndTryFails(t *testing.T) {
 		done2, write2 := recordOutcome()
 		j.Write(done1, put(1, 1, "new"), put(2, 1, "too"))
 		synctest.Wait()
-		if err := j.Err(); !errors.Is(err, ErrFull) || !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "free some space on the disk of "+cfg.Dir) {
+		if err := j.Err(); !errors.Is(err, ErrFull) || !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "free some space on the disk that contains "+cfg.Dir) {
 			t.Errorf("Err = %v, want ErrFull, the reason and what to do", err)
 		}
 		j.Write(done2, put(1, 1, "newest"))

@@ -52,7 +52,7 @@ func readValue(dir string, h sum) ([]byte, error) {
 	}
 
 	if sha256.Sum256(b) != h {
-		return nil, damage(path, "its %d bytes do not have the hash in its name", len(b))
+		return nil, damage(path, "its %d bytes don't match the hash in its name", len(b))
 	}
 	return b, nil
 }
@@ -70,7 +70,7 @@ func checkValue(dir string, h sum, size int64, hashes bool) error {
 		return damage(path, "the file is missing")
 	}
 	if err == nil && st.Size() != size {
-		return damage(path, "it has %d bytes, want %d", st.Size(), size)
+		return damage(path, "it has %d bytes, expected %d", st.Size(), size)
 	}
 	return err
 }

@@ -135,7 +135,7 @@ func openLog1(dir string) (*log1, error) {
 	}
 
 	if l.node == "" {
-		return nil, fmt.Errorf("all headers of segments in %s are damaged, and the file %q does not name the node that owns the journal: no record can be saved", dir, aboutFile)
+		return nil, fmt.Errorf("no records can be saved: all segment headers in %s are damaged, and %q doesn't say which agent owns the journal", dir, aboutFile)
 	}
 
 	slices.SortStableFunc(l.segments, func(a, b segment1) int { return cmp.Compare(a.number, b.number) })
@@ -153,7 +153,7 @@ func openLog1(dir string) (*log1, error) {
 
 	l.segments = slices.DeleteFunc(l.segments, func(s segment1) bool {
 		if s.intact && s.node != l.node {
-			l.note("%s: it belongs to node %q, not %q", s.path, s.node, l.node)
+			l.note("%s: it belongs to agent %q, not %q", s.path, s.node, l.node)
 			return true
 		}
 		return s.number < base // its removal was interrupted
@@ -196,7 +196,7 @@ func (l *log1) header(path string) (s segment1, err error) {
 		return s, fmt.Errorf("%s: %w", path, newerVersion(int(v)))
 	}
 	if of := binary.BigEndian.Uint32(b[16:]); of != number {
-		l.note("%s: the header is that of segment %d", path, of)
+		l.note("%s: the header belongs to segment %d", path, of)
 		s.number = of
 	}
 

@@ -26,11 +26,11 @@ var (
 	// ErrFull: the disk has no space for more records at the moment.
 	ErrFull = errors.New("no disk space for the journal")
 	// ErrFailed: the disk failed. The journal rejects all records until the next Open.
-	ErrFailed = errors.New("the disk of the journal failed")
+	ErrFailed = errors.New("the journal's disk failed")
 	// ErrDamaged: the files differ from what was written.
 	ErrDamaged = errors.New("the journal is damaged")
 	// ErrOther: the journal belongs to another node.
-	ErrOther = errors.New("the journal belongs to another node")
+	ErrOther = errors.New("the journal belongs to another agent")
 	// ErrVersion: a newer program wrote the journal, or the record.
 	ErrVersion = errors.New("the journal has a newer format")
 	// ErrClosed: the journal is closed.
@@ -175,7 +175,7 @@ func open(cfg Config) (*Journal, error) {
 }
 
 func otherNode(cfg *Config, node string) error {
-	return fmt.Errorf("%w: %s is of node %s, this is node %s; give each node a state directory of its own", ErrOther, cfg.Dir, node, cfg.Node)
+	return fmt.Errorf("%w: the owner of %s is %s, and this agent is %s; hint: give each agent its own state directory", ErrOther, cfg.Dir, node, cfg.Node)
 }
 
 // formatOf returns the format of the journal in a directory. If there is no journal, the format is
@@ -199,7 +199,7 @@ func formatOf(dir string) (int, error) {
 	case len(segments) > 0:
 		return 1, nil
 	case has(aboutFile):
-		return 0, damage(dir, "there is the file %q but no journal: someone removed it", aboutFile)
+		return 0, damage(dir, "the journal was deleted, but its file %q is still there", aboutFile)
 	}
 	return 0, fmt.Errorf("no journal in %s: %w", dir, fs.ErrNotExist)
 }

@@ -25,7 +25,7 @@ func migrate(cfg *Config) error {
 		return l.err()
 	})
 	if err == nil && l.torn > 0 {
-		cfg.log().Warn("journal: omitted an incomplete write", "dir", cfg.Dir, "bytes", l.torn)
+		cfg.log().Warn("journal: skipped an incomplete write", "dir", cfg.Dir, "bytes", l.torn)
 	}
 	return err
 }

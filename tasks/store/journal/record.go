@@ -140,5 +140,5 @@ func parseHead(b []byte) (h head, err error) {
 }
 
 func newerVersion(v int) error {
-	return fmt.Errorf("%w: version %d; this program reads up to version %d: run the scagent that wrote it, or a newer one", ErrVersion, v, version)
+	return fmt.Errorf("%w: version %d, but this binary only reads up to version %d; hint: use the scagent release that wrote it, or a newer one", ErrVersion, v, version)
 }

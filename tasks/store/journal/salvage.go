@@ -145,7 +145,7 @@ func Salvage(dir string) (Report, error) {
 		return r, err
 	}
 	if r.Node == "" {
-		return r, fmt.Errorf("salvage journal: %w, and neither it nor the file %q names its node, so nothing can be saved", ErrDamaged, aboutFile)
+		return r, fmt.Errorf("salvage journal: %w, and neither it nor the file %q says which agent owns it, so nothing can be saved", ErrDamaged, aboutFile)
 	}
 
 	if r.Kept, err = copyAll(dir); err == nil {
@@ -154,7 +154,7 @@ func Salvage(dir string) (Report, error) {
 	if err != nil {
 		err = fmt.Errorf("salvage journal: %w", err)
 		if r.Kept != "" {
-			err = fmt.Errorf("%w; copies of all files are in %s", err, r.Kept)
+			err = fmt.Errorf("%w; note: copies of all files are in %s", err, r.Kept)
 		}
 	}
 	return r, err

@@ -83,6 +83,6 @@ func (j *Journal) checkMappable(n int64) error {
 	if n <= j.mappable() {
 		return nil
 	}
-	return fmt.Errorf("%w: the database in %s has reached %d MiB, the limit for a system with 32 bits; wait until tasks have ended",
+	return fmt.Errorf("%w: the database in %s has reached %d MiB, the limit on a 32-bit system; hint: wait for some tasks to finish",
 		ErrFull, j.cfg.Dir, j.cfg.mappedBytes>>20)
 }

@@ -40,7 +40,7 @@ func (w *writer) shrink() {
 	}
 	if err != nil {
 		os.Remove(tmp)
-		w.cfg.log().Warn("journal: cannot shorten the database", "file", path, "error", err)
+		w.cfg.log().Warn("journal: can't compact the database", "file", path, "error", err)
 	}
 
 	w.measure()
@@ -58,7 +58,7 @@ func (w *writer) replaceDB(tmp, path string) error {
 		if _, serr := os.Stat(tmp); serr == nil {
 			return err // the old database is still in place
 		}
-		w.fail(fmt.Errorf("shorten the database: %w", syncError{err}))
+		w.fail(fmt.Errorf("compact the database: %w", syncError{err}))
 		return err
 	}
 

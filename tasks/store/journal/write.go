@@ -180,9 +180,9 @@ func (w *writer) logRejecting() {
 		if w.failed != nil {
 			level = slog.LevelError
 		}
-		w.cfg.log().Log(context.Background(), level, "journal: rejects records", "dir", w.cfg.Dir, "error", err)
+		w.cfg.log().Log(context.Background(), level, "journal: rejecting new records", "dir", w.cfg.Dir, "error", err)
 	} else if err == nil && w.rejecting {
-		w.cfg.log().Info("journal: accepts records again", "dir", w.cfg.Dir)
+		w.cfg.log().Info("journal: accepting records again", "dir", w.cfg.Dir)
 	}
 	w.rejecting = err != nil
 }
@@ -190,10 +190,10 @@ func (w *writer) logRejecting() {
 // fail handles an error of writing: either the disk is full, or the writer gives up.
 func (w *writer) fail(err error) {
 	if temporary(err) {
-		w.full = fmt.Errorf("%w: %w; free some space on the disk of %s", ErrFull, err, w.cfg.Dir)
+		w.full = fmt.Errorf("%w: %w; hint: free some space on the disk that contains %s", ErrFull, err, w.cfg.Dir)
 		w.nextCheck = time.Now().Add(retryInterval)
 	} else if w.failed == nil {
-		w.failed = fmt.Errorf("%w: %w; acknowledged records are safe, but the journal accepts no more: check the disk, then restart the agent", ErrFailed, err)
+		w.failed = fmt.Errorf("%w: %w; note: stored records are safe, but no more can be added; hint: check the disk, then restart the agent", ErrFailed, err)
 	}
 	w.logRejecting()
 }
@@ -218,8 +218,8 @@ func (w *writer) space() (records, files int64) {
 func (w *writer) setLow(low bool, files int64) {
 	w.low = nil
 	if low {
-		w.low = fmt.Errorf("%w: %d bytes are free on the disk of %s, of which %d are reserved for tasks that already run; free some space there",
-			ErrFull, files+w.cfg.MinFree, w.cfg.Dir, w.cfg.MinFree)
+		w.low = fmt.Errorf("%w: %s has %d bytes free, and %d are reserved for running tasks; hint: free some space on that disk",
+			ErrFull, w.cfg.Dir, files+w.cfg.MinFree, w.cfg.MinFree)
 	}
 
 	w.nextCheck = time.Now().Add(retryInterval)

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrBroken is the error of reading a stream whose writer did not finish.
-var ErrBroken = errors.New("the standard input broke off")
+var ErrBroken = errors.New("standard input was interrupted")
 
 const (
 	// maxAhead is how far the writer may be ahead of the foremost reader.
@@ -245,7 +245,7 @@ func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	defer s.mu.Unlock()
 	st := s.streams[name]
 	if st == nil {
-		return nil, fmt.Errorf("%w: the agent does not have it any more", ErrBroken)
+		return nil, fmt.Errorf("%w: the agent no longer has it", ErrBroken)
 	}
 
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -281,7 +281,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	}
 	for r.at == st.size && !st.ended && r.ctx.Err() == nil {
 		if st.file == nil && !time.Now().Before(deadline) {
-			return 0, fmt.Errorf("%w: no client sends it", ErrBroken)
+			return 0, fmt.Errorf("%w: no client is sending it", ErrBroken)
 		}
 		st.changed.Wait()
 	}

@@ -18,7 +18,7 @@ func WrittenSince(f *os.File, before fs.FileInfo) bool {
 
 // ChangedText returns the warning about a file that was written while it was read.
 func ChangedText(file string) string {
-	return file + " changed while it was read, so the task may get a mix of old and new contents; send a copy that nothing writes to"
+	return file + " changed while it was being read, so the task may get a mix of old and new contents; hint: upload a copy that nothing is writing to"
 }
 
 // StatBefore is os.Stat for a result that CheckInPlace will need later.
@@ -42,7 +42,7 @@ func CheckInPlace(dir string, before fs.FileInfo) error {
 	}
 
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s was moved or deleted while it was being read; leave it in place until the upload has finished", dir)
+		return fmt.Errorf("%s was moved or deleted while it was being read; hint: leave it in place until the upload has finished", dir)
 	}
 	return err
 }

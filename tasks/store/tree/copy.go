@@ -18,7 +18,7 @@ func CopyEntries(w *Writer, r *Reader, keep func(name string) bool) error {
 		case note != "" || !keep(e.Name):
 			continue
 		case e.Same != "" && !keep(e.Same):
-			return fmt.Errorf("%s is a hard link to %s, which is replaced; replace both", e.Name, e.Same)
+			return fmt.Errorf("%s is a hard link to %s, which is being replaced; hint: replace both", e.Name, e.Same)
 		}
 
 		if err := copyEntry(w, r, &e); err != nil {

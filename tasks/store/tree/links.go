@@ -22,7 +22,7 @@ func (u *Unpacker) Symlink(e *Entry) error {
 	if !u.Outside {
 		target = WithoutDetours(target)
 		if !LeadsInside(e.Name, e.Target) || !u.resolvesInside(d, target) {
-			return fmt.Errorf("it is a symbolic link to %.200q, outside", e.Target)
+			return fmt.Errorf("it is a symbolic link to %.200q, which is outside the directory", e.Target)
 		}
 	}
 

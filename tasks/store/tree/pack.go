@@ -102,7 +102,7 @@ func CheckDotDot(dir string) error {
 	if err != nil {
 		return fmt.Errorf("resolve %s: %w", dir, err)
 	}
-	return fmt.Errorf("%s has \"..\" after a symbolic link; write %s instead", dir, resolved)
+	return fmt.Errorf("%s has \"..\" after a symbolic link; hint: use %s instead", dir, resolved)
 }
 
 // kinds describes the kinds of files that a tree cannot have.
@@ -131,7 +131,7 @@ func (p *Packer) add(file, below, top string, st fs.FileInfo) error {
 	case fs.ModeSymlink:
 		return p.link(file, below, top, e)
 	}
-	p.Note(fmt.Sprintf("%s is %s: left out", file, cmp.Or(kinds[e.Mode.Type()], "not a regular file")))
+	p.Note(fmt.Sprintf("skipped %s: it is %s", file, cmp.Or(kinds[e.Mode.Type()], "not a regular file")))
 	return nil
 }
 
@@ -219,7 +219,7 @@ func (p *Packer) link(file, below, top string, e *Entry) error {
 	if p.OutsideLink != nil {
 		p.OutsideLink(file)
 	}
-	p.Note(fmt.Sprintf("%s is a symbolic link to %s, outside: sent as a link", file, target))
+	p.Note(fmt.Sprintf("%s was uploaded as a symbolic link, because its target %s is outside the directory", file, target))
 	return p.w.Add(e)
 }
 
@@ -249,14 +249,14 @@ func (p *Packer) file(file string, e *Entry, st fs.FileInfo) error {
 		return err
 	}
 	if !now.Mode().IsRegular() {
-		return fmt.Errorf("%s was replaced while it was read", file)
+		return fmt.Errorf("%s was replaced while it was being read", file)
 	}
 
 	e.Size = now.Size()
 	isShorter, err := p.w.File(e, f)
 	switch {
 	case isShorter:
-		p.Note(fmt.Sprintf("%s got shorter while it was read: its end is zeros", file))
+		p.Note(fmt.Sprintf("%s shrank while it was being read, so it is padded with zeros", file))
 	case WrittenSince(f, now):
 		p.Note(ChangedText(file))
 	}

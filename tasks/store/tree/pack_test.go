@@ -126,7 +126,7 @@ func TestPackerRejectsDotDotAfterLink(t *testing.T) {
 	if err := p.Add("disk/work/../data", "plain"); err != nil {
 		t.Errorf("without a link: %v", err)
 	}
-	if err := p.Add("work/../data", "linked"); err == nil || !strings.Contains(err.Error(), "write disk/data instead") {
+	if err := p.Add("work/../data", "linked"); err == nil || !strings.Contains(err.Error(), "use disk/data instead") {
 		t.Errorf("with a link: got %v, want an error that gives the real path", err)
 	}
 }

@@ -52,9 +52,9 @@ func decompress(from io.Reader) (io.Reader, error) {
 func explainTar(err error) error {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("it ends early; want a whole tar archive, plain or compressed with gzip")
+		return errors.New("it is truncated: expected a complete tar archive, plain or gzipped")
 	case errors.Is(err, tar.ErrHeader):
-		return errors.New("it has an invalid header; want a tar archive, plain or compressed with gzip")
+		return errors.New("it has an invalid header: expected a tar archive, plain or gzipped")
 	}
 	return err
 }
@@ -75,7 +75,7 @@ type padding struct{}
 
 func (padding) Write(p []byte) (int, error) {
 	if len(bytes.TrimLeft(p, "\x00")) > 0 {
-		return 0, errors.New("more data follows its end; want one archive")
+		return 0, errors.New("it has extra data after its end: expected a single archive")
 	}
 	return len(p), nil
 }
@@ -129,13 +129,13 @@ func entryOf(h *tar.Header) (*Entry, error) {
 		e.Same = path.Clean(h.Linkname)
 	case tar.TypeSymlink:
 		if n := len(h.Linkname); n == 0 || n > tasks.MaxNameBytes {
-			return nil, fmt.Errorf("the target of the symbolic link %.200q has %d bytes; want 1 to %d", h.Name, n, tasks.MaxNameBytes)
+			return nil, fmt.Errorf("the target of the symbolic link %.200q is %d bytes long: expected 1 to %d", h.Name, n, tasks.MaxNameBytes)
 		}
 		e.Mode |= fs.ModeSymlink
 		e.Target = h.Linkname
 	default:
 		kind := cmp.Or(kinds[h.FileInfo().Mode().Type()], "not a file, a directory or a link")
-		return nil, fmt.Errorf("%.200q is %s; leave it out", h.Name, kind)
+		return nil, fmt.Errorf("%.200q is %s; hint: leave it out", h.Name, kind)
 	}
 	return e, nil
 }
@@ -152,18 +152,18 @@ func (seen entryTypes) add(e *Entry) error {
 	name := path.Clean(e.Name)
 	earlier, taken := seen[name]
 	if bothDirs := earlier.IsDir() && e.Mode.IsDir(); taken && !bothDirs {
-		return fmt.Errorf("%.200q occurs twice; want each name once", name)
+		return fmt.Errorf("%.200q appears twice in the archive", name)
 	}
 
 	if e.Same != "" {
 		if target, known := seen[path.Clean(e.Same)]; !known || !target.IsRegular() {
-			return fmt.Errorf("%.200q is a hard link to %.200q; want one to an earlier file of the archive", name, e.Same)
+			return fmt.Errorf("%.200q is a hard link to %.200q, which isn't an earlier file in the archive", name, e.Same)
 		}
 	}
 
 	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 		if above, known := seen[dir]; known && !above.IsDir() {
-			return fmt.Errorf("%.200q is below %.200q, which is not a directory; leave out one of them", name, dir)
+			return fmt.Errorf("%.200q is inside %.200q, which isn't a directory; hint: leave out one of them", name, dir)
 		}
 		seen[dir] = fs.ModeDir
 	}
@@ -203,7 +203,7 @@ func (t *TarWriter) Add(e *Entry, content io.Reader) error {
 		h.Typeflag = tar.TypeSymlink
 		h.Linkname = e.Target
 	default:
-		return fmt.Errorf("%.200q is a symbolic link to %.200q, outside", e.Name, e.Target)
+		return fmt.Errorf("%.200q is a symbolic link to %.200q, which is outside the directory", e.Name, e.Target)
 	}
 
 	if err := t.w.WriteHeader(h); err != nil {

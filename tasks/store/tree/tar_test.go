@@ -73,20 +73,20 @@ func TestInvalidArchiveIsOneLine(t *testing.T) {
 	zipped := gzipOf(whole)
 
 	for _, c := range []struct{ name, body, want string }{
-		{"empty", "", "ends early"},
+		{"empty", "", "is truncated"},
 		{"text", strings.Repeat("text", 500), "invalid header"},
-		{"cut in a file", whole[:600], "ends early"},
-		{"cut after a file", whole[:1024], "ends early"},
+		{"cut in a file", whole[:600], "is truncated"},
+		{"cut after a file", whole[:1024], "is truncated"},
 		{"wrong sum", zipped[:len(zipped)-8] + "12345678", "checksum"},
-		{"two archives", whole + whole, "want one archive"},
+		{"two archives", whole + whole, "expected a single archive"},
 		{"parent", archiveOf(t, tar.Header{Name: "d/../../a\n"}), "leaves the work directory"},
 		{"absolute", archiveOf(t, tar.Header{Name: "/a"}), "leaves the work directory"},
 		{"pipe", archiveOf(t, tar.Header{Name: "a", Typeflag: tar.TypeFifo}), "a named pipe"},
 		{"device", archiveOf(t, tar.Header{Name: "a", Typeflag: tar.TypeChar}), "a device"},
-		{"twice", archiveOf(t, file, tar.Header{Name: "./a"}), "occurs twice"},
-		{"below a link", archiveOf(t, link, tar.Header{Name: "a/b/c"}), "not a directory"},
-		{"link in place of a directory", archiveOf(t, tar.Header{Name: "a/b"}, link), "occurs twice"},
-		{"link without target", archiveOf(t, tar.Header{Name: "a", Typeflag: tar.TypeSymlink}), "has 0 bytes"},
+		{"twice", archiveOf(t, file, tar.Header{Name: "./a"}), "appears twice"},
+		{"below a link", archiveOf(t, link, tar.Header{Name: "a/b/c"}), "isn't a directory"},
+		{"link in place of a directory", archiveOf(t, tar.Header{Name: "a/b"}, link), "appears twice"},
+		{"link without target", archiveOf(t, tar.Header{Name: "a", Typeflag: tar.TypeSymlink}), "is 0 bytes long"},
 		{"hard link outside", archiveOf(t, tar.Header{Name: "a", Typeflag: tar.TypeLink, Linkname: "../b"}), "an earlier file"},
 	} {
 		got := fmt.Sprint(FromTar(io.Discard, strings.NewReader(c.body)))

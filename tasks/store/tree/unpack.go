@@ -116,7 +116,7 @@ func (u *Unpacker) Unpack(ctx context.Context, r io.Reader, sub string) error {
 }
 
 // ErrName is the error for a name that this system does not allow.
-var ErrName = errors.New("this system does not allow the name")
+var ErrName = errors.New("this system doesn't allow that name")
 
 // CheckStorable returns an error if this system cannot store a file under a name inside of a directory.
 func CheckStorable(name string) error {
@@ -173,7 +173,7 @@ func (u *Unpacker) File(name string, mode fs.FileMode, from io.Reader, size int6
 func CopyExactly(f *os.File, from io.Reader, size int64) error {
 	n, err := copyToFile(f, from, size+1)
 	if err == nil && n != size {
-		err = fmt.Errorf("its size is not the announced %d bytes", size)
+		err = fmt.Errorf("its size isn't the expected %d bytes", size)
 	}
 	return err
 }

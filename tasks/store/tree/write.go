@@ -148,7 +148,7 @@ func (w *Writer) Bytes(e *Entry, content []byte) error {
 
 // NotePartial adds the note of Partial.
 func (w *Writer) NotePartial() error {
-	return w.NoteOn(&Entry{Change: Partial}, "only a part of its changes is kept")
+	return w.NoteOn(&Entry{Change: Partial}, "only some of the task's changes were kept")
 }
 
 // File adds a file of e.Size bytes with the content of f. If f has more bytes by now, File

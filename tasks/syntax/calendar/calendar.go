@@ -42,11 +42,11 @@ func ParseTime(text, zone string, now time.Time) (time.Time, error) {
 
 	t, ok := parseDate(text, now.Location())
 	if !ok {
-		return time.Time{}, errors.New("want a time such as 22:00, 2026-12-24T06:00 or +2h")
+		return time.Time{}, errors.New("expected a time such as 22:00, 2026-12-24T06:00 or +2h")
 	}
 
 	if t.Before(now) {
-		return t, fmt.Errorf("%s is in the past; it is %s now", text, Format(now))
+		return t, fmt.Errorf("%s is in the past (it is now %s)", text, Format(now))
 	}
 	return t, nil
 }
@@ -94,7 +94,7 @@ func Parse(text, zone string, origin time.Time) (s *Schedule, err error) {
 	s.interval, err = time.ParseDuration(text)
 	if err == nil {
 		if s.interval < time.Second {
-			return nil, errors.New("want at least 1s between two times")
+			return nil, errors.New("expected an interval of at least 1s")
 		}
 		return s, nil
 	}
@@ -108,7 +108,7 @@ func Parse(text, zone string, origin time.Time) (s *Schedule, err error) {
 	const allHours = 1<<24 - 1
 	s.hourly = spec.Hour&allHours == allHours
 	if s.Next(origin).IsZero() {
-		return nil, errors.New("no day matches these fields")
+		return nil, errors.New("no date matches this cron schedule")
 	}
 	return s, nil
 }

@@ -32,10 +32,10 @@ func TestParseTime(t *testing.T) {
 		"2026-12-24 06:00":     "2026-12-24 06:00:00 CET",
 		"2026-12-24T06:00:00Z": "2026-12-24 06:00:00 UTC",
 		"2026-01-01T06:00":     "in the past",
-		"2027-02-29T06:00":     "want a time",
-		"2h":                   "want a time",
-		"25:00":                "want a time",
-		"":                     "want a time",
+		"2027-02-29T06:00":     "expected a time",
+		"2h":                   "expected a time",
+		"25:00":                "expected a time",
+		"":                     "expected a time",
 	} {
 		when, err := ParseTime(text, "Europe/Berlin", now)
 		got := Format(when)

@@ -29,7 +29,7 @@ const (
 // firstValues has the value at which * begins in each field.
 var firstValues = [fieldCount]string{"0", "0", "1", "1", "0"}
 
-var errFields = errors.New("want a duration such as 15m, or the five fields of cron, such as '0 2 * * 1-5'")
+var errFields = errors.New("expected a duration such as 15m, or a five-field cron schedule such as '0 2 * * 1-5'")
 
 // parseFields reads the fields of cron, or a word such as @daily. The result works on clock readings, see clockOf.
 func parseFields(text string) (*cron.SpecSchedule, error) {

@@ -71,7 +71,7 @@ func (h host) zone() (string, error) {
 
 	zone, err := find()
 	if err != nil {
-		return zone, fmt.Errorf("the time zone of this host is unknown, so times are in %s: %w; set TZ to a name such as Europe/Berlin", zone, err)
+		return zone, fmt.Errorf("can't determine this host's time zone, so times are in %s: %w; hint: set TZ to a name such as Europe/Berlin", zone, err)
 	}
 	return zone, nil
 }
@@ -167,7 +167,7 @@ func (h host) zoneOfRule(zone *time.Location, rule string) (string, error) {
 	if _, err := time.Parse(offsetLayout, offset); err != nil {
 		return "UTC", fmt.Errorf("its offset %s is out of range", offset)
 	}
-	return offset, errors.New("its changes of the clock match no known zone")
+	return offset, errors.New("its clock changes don't match any known zone")
 }
 
 // isNameOf reports whether other hosts understand a name as the zone.

@@ -28,9 +28,9 @@ func ParsePast(text, zone string, now time.Time) (time.Time, error) {
 	t, ok := parseDate(text, now.Location())
 	switch {
 	case !ok:
-		return t, errors.New("want a time such as 18:00 or 2026-12-24T06:00, or a duration such as 12h or 3d")
+		return t, errors.New("expected a time such as 18:00 or 2026-12-24T06:00, or a duration such as 12h or 3d")
 	case t.After(now):
-		return t, fmt.Errorf("%s is in the future; it is %s now", text, Format(now))
+		return t, fmt.Errorf("%s is in the future (it is now %s)", text, Format(now))
 	}
 	return t, nil
 }

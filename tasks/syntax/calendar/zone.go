@@ -32,7 +32,7 @@ func In(t time.Time, name string) (time.Time, error) {
 	if zone := loadRule(name); zone != nil && strings.Contains(name, ",") {
 		return t.In(zone), nil
 	}
-	return t, fmt.Errorf("the zone is %.80q; want a name such as Europe/Berlin", name)
+	return t, fmt.Errorf("unknown time zone %.80q: expected a name such as Europe/Berlin", name)
 }
 
 // ruleStart matches the abbreviation and the offset with which a rule of POSIX begins.

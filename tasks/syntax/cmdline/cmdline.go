@@ -45,7 +45,7 @@ func ForShell(parts []tasks.ShellPart, env []string) (Command, error) {
 	parts = joinValues(parts)
 	for _, p := range parts {
 		if p.IsValue && !keepsCmdQuoted(p.Text) {
-			return Command{}, fmt.Errorf("%.80q has a double quote that cmd would misread; run the program without -shell, or send the input as standard input or a file", p.Text)
+			return Command{}, fmt.Errorf("%.80q contains a double quote that cmd would misread; hint: run the program without -shell, or pass the input on stdin or in a file", p.Text)
 		}
 	}
 
@@ -81,7 +81,7 @@ func (b *builder) build(parts []tasks.ShellPart, env []string) (Command, error) 
 	}
 
 	if b.chars > maxChars {
-		return Command{}, fmt.Errorf("the line has %d characters, and cmd takes at most %d; put it into a .bat file, or send long inputs as files", b.chars, maxChars)
+		return Command{}, fmt.Errorf("the command is %d characters long, and cmd's limit is %d; hint: put it in a .bat file, or pass long inputs in files", b.chars, maxChars)
 	}
 
 	line := strings.TrimRight(string(b.line), "\r\n")
@@ -145,11 +145,11 @@ func check(parts []tasks.ShellPart, env []string) error {
 
 		switch {
 		case hasLineBreak && p.IsValue:
-			return fmt.Errorf("%.80q has a line break, which cmd cannot pass on; send it as standard input or a file", text)
+			return fmt.Errorf("%.80q contains a line break, which cmd can't pass to a program; hint: pass it on stdin or in a file", text)
 		case hasLineBreak:
-			return errors.New("the shell line has a line break, and cmd runs only one line; join the commands with &, or put them into a .bat file")
+			return errors.New("the command contains a line break, but cmd runs only one line; hint: join the lines with &, or put them in a .bat file")
 		case p.IsValue && expandsTwice && namesVariable(text, env):
-			return fmt.Errorf("%.80q names a variable, which cmd would replace in a line with |, call, for or cmd; send it as standard input or a file", text)
+			return fmt.Errorf("%.80q contains a variable, which cmd would expand in a command that uses |, call, for or cmd; hint: pass it on stdin or in a file", text)
 		}
 	}
 	return nil

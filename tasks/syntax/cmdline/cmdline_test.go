@@ -53,13 +53,13 @@ func TestValuesStayText(t *testing.T) {
 
 func TestLinesThatCmdWouldChangeAreRejected(t *testing.T) {
 	tests := []struct{ name, line, value, want string }{
-		{"a value of two lines", "p {}", "a\nb", "has a line break"},
+		{"a value of two lines", "p {}", "a\nb", "contains a line break"},
 		{"a single quote character", "p {}", `5" disk`, "would misread"},
 		{"an operator between quotes", "p {}", `"a&b"`, "would misread"},
-		{"two lines", "p\nq", "", "join the commands with &"},
-		{"a variable before a pipe", "echo {} | q", "%path%", "names a variable"},
-		{"a part of a variable after call", "call p {}", "%CMDCMDLINE:~-1%", "names a variable"},
-		{"a long value in a variable", "p {}", strings.Repeat("%", maxChars), "cmd takes at most 8191"},
+		{"two lines", "p\nq", "", "join the lines with &"},
+		{"a variable before a pipe", "echo {} | q", "%path%", "contains a variable"},
+		{"a part of a variable after call", "call p {}", "%CMDCMDLINE:~-1%", "contains a variable"},
+		{"a long value in a variable", "p {}", strings.Repeat("%", maxChars), "cmd's limit is 8191"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -48,14 +48,14 @@ func describeSyntax(b []byte, err *json.SyntaxError) string {
 	switch {
 	case inString:
 	case followsComma && (found == '}' || found == ']'):
-		return fmt.Sprintf("there is a comma before %c; remove it", found)
+		return fmt.Sprintf("JSON doesn't allow a comma before %c", found)
 	case found == '#' || found == '/' && bytes.IndexAny(b[at+1:], "/*") == 0:
-		return "JSON has no comments; remove this one"
+		return "JSON doesn't allow comments"
 	}
 
 	for _, w := range wantedAt {
 		if strings.Contains(said, w.place) {
-			return fmt.Sprintf("unexpected %q; want %s", found, w.wanted)
+			return fmt.Sprintf("unexpected %q, expected %s", found, w.wanted)
 		}
 	}
 	return fmt.Sprintf("unexpected %q", found)

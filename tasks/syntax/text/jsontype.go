@@ -26,7 +26,7 @@ func describeType(b []byte, err *json.UnmarshalTypeError, whole string) string {
 	if keys := listIndex.ReplaceAllString(path, ""); field != "" && strings.HasPrefix(keys+".", field+".") {
 		field = path
 	}
-	return fmt.Sprintf("%s is %s; want %s", cmp.Or(printed(field), whole), foundType(err.Value), wantedType(err.Type))
+	return fmt.Sprintf("%s is %s, expected %s", cmp.Or(printed(field), whole), foundType(err.Value), wantedType(err.Type))
 }
 
 // printed returns a path for a message of one line.
@@ -118,7 +118,7 @@ func wantedType(t reflect.Type) string {
 	case zero.CanInt() || zero.CanUint():
 		return "a whole number in range"
 	case kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		return "a string in base64"
+		return "a base64 string"
 	case kind == reflect.Slice || kind == reflect.Array:
 		return "a list"
 	}

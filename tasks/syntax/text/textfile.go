@@ -65,7 +65,7 @@ func Read(r io.Reader, name string, limit int64) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case int64(len(raw)) > limit:
-		return nil, fmt.Errorf("%s has more than %d bytes", name, limit)
+		return nil, fmt.Errorf("%s is larger than %d bytes", name, limit)
 	}
 
 	b, err := Decode(raw)
@@ -107,13 +107,13 @@ func Check(b []byte, mark Mark) error {
 	case i < 0:
 		return nil
 	case b[i] == 0 && mark == None:
-		return fmt.Errorf("has a NUL: it looks like UTF-16 without a byte-order mark; save it as UTF-8")
+		return fmt.Errorf("contains a NUL byte, and looks like UTF-16 without a byte-order mark; hint: save it as UTF-8")
 	case b[i] == 0:
-		return fmt.Errorf("has a NUL: it looks like UTF-32; save it as UTF-8")
+		return fmt.Errorf("contains a NUL byte, and looks like UTF-32; hint: save it as UTF-8")
 	case mark == UTF16LE || mark == UTF16BE:
-		return fmt.Errorf("is not %s, as its byte-order mark says; save it as UTF-8", mark)
+		return fmt.Errorf("isn't valid %s, despite its byte-order mark; hint: save it as UTF-8", mark)
 	}
-	return fmt.Errorf("is not UTF-8 (byte 0x%02x): it looks like a code page such as Windows-1252; save it as UTF-8", b[i])
+	return fmt.Errorf("isn't UTF-8 (byte 0x%02x), and looks like a code page such as Windows-1252; hint: save it as UTF-8", b[i])
 }
 
 // firstBad returns the index of the first byte that is not text, or -1.

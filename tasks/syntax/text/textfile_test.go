@@ -40,21 +40,21 @@ func TestDecodeEachEncoding(t *testing.T) {
 
 func TestErrorNamesLineAndEncoding(t *testing.T) {
 	for _, c := range []struct{ name, in, want string }{
-		{"a code page", "a\nb\nM\xfcller", "line 3 is not UTF-8 (byte 0xfc)"},
-		{"UTF-16 without a mark", string(saved("a\nb", true)[2:]), "line 1 has a NUL: it looks like UTF-16 without a byte-order mark"},
-		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00", "line 1 has a NUL: it looks like UTF-32"},
-		{"half a character", "\xff\xfea\x00\n\x00\x3d\xd8", "line 2 is not UTF-16, little-endian"},
-		{"half a mark", "\xef\xbb", "line 1 is not UTF-8"},
+		{"a code page", "a\nb\nM\xfcller", "line 3 isn't UTF-8 (byte 0xfc)"},
+		{"UTF-16 without a mark", string(saved("a\nb", true)[2:]), "line 1 contains a NUL byte, and looks like UTF-16 without a byte-order mark"},
+		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00", "line 1 contains a NUL byte, and looks like UTF-32"},
+		{"half a character", "\xff\xfea\x00\n\x00\x3d\xd8", "line 2 isn't valid UTF-16, little-endian"},
+		{"half a mark", "\xef\xbb", "line 1 isn't UTF-8"},
 	} {
 		got, err := Decode([]byte(c.in))
 		if err == nil || !strings.HasPrefix(err.Error(), c.want) || !strings.HasSuffix(err.Error(), "save it as UTF-8") {
 			t.Errorf("%s: Decode = %q, %v, want an error with %q", c.name, got, err, c.want)
 		}
 	}
-	if _, err := Read(strings.NewReader("abc"), "f.txt", 2); err == nil || err.Error() != "f.txt has more than 2 bytes" {
+	if _, err := Read(strings.NewReader("abc"), "f.txt", 2); err == nil || err.Error() != "f.txt is larger than 2 bytes" {
 		t.Errorf("Read of too much = %v", err)
 	}
-	if _, err := Read(strings.NewReader("\xff"), "f.txt", 9); err == nil || !strings.HasPrefix(err.Error(), "f.txt: line 1 is not UTF-8") {
+	if _, err := Read(strings.NewReader("\xff"), "f.txt", 9); err == nil || !strings.HasPrefix(err.Error(), "f.txt: line 1 isn't UTF-8") {
 		t.Errorf("Read of no text = %v", err)
 	}
 }
