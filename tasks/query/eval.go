@@ -42,9 +42,9 @@ func (e *env) pass(u *unknown, k kind) any {
 func (e *env) wrong(n ast.Node, got, want kind) any {
 	hint := ""
 	if got == isText && want == isBool {
-		hint = "; compare it, as in name == \"n1\""
+		hint = "; hint: compare it, as in name == \"n1\""
 	}
-	e.fail(n, "%s is %s, and %s is needed here%s", n, got, want, hint)
+	e.fail(n, "%s is %s, but %s is needed here%s", n, got, want, hint)
 	return &unknown{cause: mismatch, node: n, got: got, want: want}
 }
 
@@ -78,7 +78,7 @@ func (e *env) eval(n ast.Node) any {
 		case c.terms > MaxTerms:
 			return e.fail(n, tooManyTerms)
 		case c.depth > MaxDepth:
-			return e.fail(n, "nested more than %d levels deep; simplify it", MaxDepth)
+			return e.fail(n, "nested more than %d levels deep; hint: simplify it", MaxDepth)
 		}
 	}
 
@@ -123,11 +123,11 @@ func (e *env) eval(n ast.Node) any {
 	case *ast.BuiltinNode:
 		return e.builtin(n)
 	case *ast.SliceNode:
-		return e.fail(n, "slices are not available; index a list, or use filter")
+		return e.fail(n, "slices aren't supported; hint: index a list, or use filter")
 	case *ast.MapNode, *ast.BytesNode:
 		return e.fail(n, "only strings, numbers, true, false, nil and [lists] can be written here")
 	}
-	return e.fail(n, "variables and ; are not available; write one condition")
+	return e.fail(n, "variables and semicolons aren't supported; hint: write one condition")
 }
 
 // name returns the value of a name that every node has.
@@ -162,9 +162,9 @@ func (e *env) name(n *ast.IdentifierNode) any {
 		instead = lower
 	}
 	if instead != "" {
-		return e.fail(n, "unknown name %s; write %s", name, instead)
+		return e.fail(n, "unknown name %s; hint: write %s", name, instead)
 	}
-	return e.fail(n, "unknown name %[1]s; write data.%[1]s or facts.%[1]s, or \"%[1]s\" for a string", name)
+	return e.fail(n, "unknown name %[1]s; hint: write data.%[1]s or facts.%[1]s, or \"%[1]s\" for a string", name)
 }
 
 // read returns the value of x, which is in a document or a list.
@@ -193,7 +193,7 @@ func (e *env) pointer(n *ast.PointerNode) any {
 	case "index":
 		return int64(e.index)
 	}
-	return e.fail(n, "unknown name #%s; write # for the item, or #index", shorten(n.Name, 40))
+	return e.fail(n, "unknown name #%s; hint: write # for the item, or #index", shorten(n.Name, 40))
 }
 
 // member returns a field of an object or an item of a list. Negative indexes count from the end.

@@ -69,12 +69,16 @@ func (q *Query) Explain(what string, nodes []Node) string {
 		}
 	}
 
-	head := fmt.Sprintf("%d of %d %ss match", matches, len(nodes), what)
-	if len(nodes) == 1 {
-		head = fmt.Sprintf("%d of 1 %s matches", matches, what)
-	}
-	if matches == len(nodes) {
+	head := fmt.Sprintf("%d of %d %ss %s", matches, len(nodes), what, verb(matches, "matches", "match"))
+	switch {
+	case len(nodes) == 1 && matches == 1:
+		return "the only " + what + " matches"
+	case matches == len(nodes):
 		return head
+	case matches == 0 && len(order) == 1:
+		return sharedReason(len(nodes), what, order[0].clause, &order[0].why)
+	case matches == 0:
+		head = noneOf(len(nodes), what) + " matches"
 	}
 
 	slices.SortStableFunc(order, func(a, b obstacle) int { return count[b] - count[a] })
@@ -88,20 +92,25 @@ func (q *Query) Explain(what string, nodes []Node) string {
 		}
 
 		rest -= n
-		if o.clause == nil {
-			reasons = append(reasons, plural(n, "1 document", "%d documents")+" not fetched yet")
-			continue
-		}
-		reasons = append(reasons, reason(n, o.clause, &o.why))
+		reasons = append(reasons, fmt.Sprintf("%d %s", n, reason(n, o.clause, &o.why)))
 	}
 	return head + ": " + strings.Join(reasons, ", ")
 }
 
-func plural(n int, one, many string) string {
+// verb returns the form that fits a subject of n nodes.
+func verb(n int, one, many string) string {
 	if n == 1 {
 		return one
 	}
-	return fmt.Sprintf(many, n)
+	return many
+}
+
+// noneOf returns a subject such as "none of the 3 workers". n is at least 2.
+func noneOf(n int, what string) string {
+	if n == 2 {
+		return "neither of the 2 " + what + "s"
+	}
+	return fmt.Sprintf("none of the %d %ss", n, what)
 }
 
 // obstacle returns the first operand of the topmost "and" that is not true for n, and why; nil: it is false. The
@@ -131,29 +140,84 @@ func operands(n ast.Node) []ast.Node {
 	return []ast.Node{n}
 }
 
-// reason says for n nodes that a clause is not true: "2 have no data.gpu". A zero u means that it is false.
+// reason says why a clause is not true for n nodes, as in "have no data.gpu". A zero u means that it is false, and a nil
+// clause that the documents of the nodes have not been fetched.
 func reason(n int, clause ast.Node, u *unknown) string {
-	have := plural(n, "1 has ", "%d have ")
-	call, isHas := clause.(*ast.CallNode) // version is no condition, and all other functions are built into expr
+	if clause == nil {
+		return verb(n, "hasn't reported its", "haven't reported their") + " details yet"
+	}
+
+	have := verb(n, "has ", "have ")
+	if field := absentField(clause, u); field != nil {
+		return have + "no " + source(field)
+	}
+
+	switch field := comparedField(clause); {
+	case u.cause == "" && field != nil:
+		return have + "a different " + source(field)
+	case u.cause == "":
+		return verb(n, "doesn't", "don't") + " satisfy " + source(clause)
+	case !isComplex(clause) && u.cause == mismatch:
+		return fmt.Sprintf("%s%s instead of %s in %s", have, u.got, u.want, source(u.node))
+	}
+	return "can't be checked for " + source(clause) + " (" + u.sentence() + ")"
+}
+
+// sharedReason is reason as a whole sentence, for a reason that applies to all n nodes.
+func sharedReason(n int, what string, clause ast.Node, u *unknown) string {
+	isFalse := clause != nil && u.cause == "" && absentField(clause, u) == nil
 
 	switch {
-	case u.cause == "" && isHas:
-		return have + "no " + source(call.Arguments[0])
-	case u.cause == "":
-		return have + source(clause) + " false"
-	case !isComplex(clause) && u.cause == missing:
-		return have + "no " + source(u.node)
-	case !isComplex(clause) && u.cause == mismatch:
-		return fmt.Sprintf("%s%s as %s, not %s", have, source(u.node), u.got, u.want)
+	case n == 1 && isFalse: // "a different name" wouldn't say from what
+		return "the only " + what + " doesn't satisfy " + source(clause)
+	case n == 1:
+		return "the only " + what + " " + reason(n, clause, u)
+	case isFalse:
+		return noneOf(n, what) + " satisfies " + source(clause)
+	case clause == nil:
+		return noneOf(n, what) + " has reported its details yet"
 	}
-	return have + source(clause) + " unknown (" + u.sentence() + ")"
+
+	if field := absentField(clause, u); field != nil {
+		return noneOf(n, what) + " has " + source(field)
+	}
+	return fmt.Sprintf("%s matches: %d %s", noneOf(n, what), n, reason(n, clause, u))
+}
+
+// absentField returns the field whose absence alone explains why a clause is not true, or nil.
+func absentField(clause ast.Node, u *unknown) ast.Node {
+	call, isHas := clause.(*ast.CallNode) // version is no condition, and all other functions are built into expr
+	switch {
+	case u.cause == "" && isHas:
+		return call.Arguments[0]
+	case u.cause == missing && !isComplex(clause):
+		return u.node
+	}
+	return nil
+}
+
+// comparedField returns the field of a clause such as data.gpu == "h100", or nil for any other clause.
+func comparedField(clause ast.Node) ast.Node {
+	b, isBinary := clause.(*ast.BinaryNode)
+	if !isBinary || b.Operator != "==" {
+		return nil
+	}
+
+	switch b.Left.(type) {
+	case *ast.IdentifierNode, *ast.MemberNode:
+		switch b.Right.(type) {
+		case *ast.StringNode, *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
+			return b.Left
+		}
+	}
+	return nil
 }
 
 // sentence says why a value is unknown.
 func (u *unknown) sentence() string {
 	switch u.cause {
 	case notFetched:
-		return "its document " + string(notFetched)
+		return "it hasn't reported its details yet"
 	case mismatch:
 		return fmt.Sprintf("%s is %s, not %s", source(u.node), u.got, u.want)
 	}

@@ -12,7 +12,7 @@ import (
 const functions = "has, version, len, any, all, none, one, count, filter, map, sum, min, max, abs, int, float, lower, upper and trim"
 
 func (e *env) noFunction(n ast.Node, name string) any {
-	return e.fail(n, "there is no function %s here; there are %s", shorten(name, 40), functions)
+	return e.fail(n, "unknown function %s; note: the functions are %s", shorten(name, 40), functions)
 }
 
 // call evaluates has and version, the functions that expr does not provide.
@@ -20,13 +20,13 @@ func (e *env) call(n *ast.CallNode) any {
 	f, ok := n.Callee.(*ast.IdentifierNode)
 	switch {
 	case !ok:
-		return e.fail(n, `there are no methods; write an operator, as in name startsWith "a"`)
+		return e.fail(n, `methods aren't supported; hint: write an operator, as in name startsWith "a"`)
 	case f.Value == "version":
 		return e.version(n)
 	case f.Value != "has":
 		return e.noFunction(n, f.Value)
 	case len(n.Arguments) != 1 || !isPath(n.Arguments[0]):
-		return e.fail(n, "has wants one field; write has(data.gpu)")
+		return e.fail(n, "has takes one field; hint: write has(data.gpu)")
 	}
 
 	u := firstUnknown(e.eval(n.Arguments[0]))
@@ -58,7 +58,7 @@ func (e *env) builtin(n *ast.BuiltinNode) any {
 		if len(n.Arguments) == 1 {
 			return e.single(n, n.Arguments[0])
 		}
-		return e.fail(n, "%s wants one argument, not %d", n.Name, len(n.Arguments))
+		return e.fail(n, "%s takes one argument, not %d", n.Name, len(n.Arguments))
 	}
 	return e.noFunction(n, n.Name)
 }
@@ -127,7 +127,7 @@ func (e *env) length(v any, argument ast.Node) any {
 	case isText, isList, isObject:
 		return e.pass(v.(*unknown), isNumber)
 	default:
-		e.fail(argument, "%s is %s; len wants a list, a string or an object", argument, k)
+		e.fail(argument, "%s is %s, but len takes a list, a string or an object", argument, k)
 		return &unknown{cause: mismatch, node: argument, got: k, want: isList}
 	}
 }
@@ -135,7 +135,7 @@ func (e *env) length(v any, argument ast.Node) any {
 // extreme evaluates min and max, whose arguments are numbers and lists of numbers.
 func (e *env) extreme(n *ast.BuiltinNode) any {
 	if len(n.Arguments) == 0 {
-		return e.fail(n, "%s wants numbers or a list of them", n.Name)
+		return e.fail(n, "%s takes numbers or a list of them", n.Name)
 	}
 
 	var best any
@@ -147,7 +147,7 @@ func (e *env) extreme(n *ast.BuiltinNode) any {
 
 		numbers, isItems := v.([]any)
 		if k := kindOf(v); !isItems && k != isNumber {
-			e.fail(argument, "%s is %s, and a number or a list of them is needed here", argument, k)
+			e.fail(argument, "%s is %s, but a number or a list of them is needed here", argument, k)
 			return &unknown{cause: mismatch, node: argument, got: k, want: isNumber}
 		}
 		if !isItems {

@@ -54,14 +54,14 @@ func TestWorkIsBounded(t *testing.T) {
 			t.Logf("%-50s %v", source, took)
 		}
 		if u == nil || u.cause != exhausted {
-			t.Errorf("%s = %+v, want unknown because it is too much work", source, u)
+			t.Errorf("%s = %+v, want unknown because it is too expensive to evaluate", source, u)
 		}
 	}
 	q, err := Compile(`any(data.l, any(data.l, any(data.l, # < 0)))`)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := q.Why(n), source(q.root)+" is too much work"; got != want {
+	if got, want := q.Why(n), source(q.root)+" is too expensive to evaluate"; got != want {
 		t.Errorf("Why = %q, want %q", got, want)
 	}
 	for _, source := range []string{`name matches data.big`, `name matches data.rep`} {

@@ -20,12 +20,12 @@ func (e *env) binary(n *ast.BinaryNode) any {
 	isComparison := !strings.Contains("+-**/%^??..", op)
 	if u, ok := n.Left.(*ast.UnaryNode); ok && isNot(u) && isComparison {
 		what := source(&ast.BinaryNode{Operator: op, Left: u.Node, Right: n.Right})
-		return e.fail(u, "%s binds tighter than %s; write %s(%s)", u.Operator, op, strings.Replace(u.Operator, "not", "not ", 1), what)
+		return e.fail(u, "%s binds tighter than %s; hint: write %s(%s)", u.Operator, op, strings.Replace(u.Operator, "not", "not ", 1), what)
 	}
 
 	if e.check != nil && op == "-" {
 		if key, ok := hyphenatedKey(n); ok {
-			return e.fail(n, "a hyphen means minus here; write %s", key)
+			return e.fail(n, "a hyphen means minus here; hint: write %s", key)
 		}
 	}
 
@@ -41,7 +41,7 @@ func (e *env) binary(n *ast.BinaryNode) any {
 	e.left = left
 
 	if isComparison && op != "in" && (kindOf(a) == isVersion) != (kindOf(b) == isVersion) {
-		e.fail(n, `a version can only be compared with a version; write version(data.x) %s version("3.10")`, op)
+		e.fail(n, `a version can only be compared with a version; hint: write version(data.x) %s version("3.10")`, op)
 	}
 
 	switch op {
@@ -56,9 +56,9 @@ func (e *env) binary(n *ast.BinaryNode) any {
 	case "contains", "startsWith", "endsWith", "matches":
 		return e.texts(n, a, b)
 	case "..":
-		return e.fail(n, "ranges are not available; write data.n >= 1 and data.n <= 9")
+		return e.fail(n, "ranges aren't supported; hint: write data.n >= 1 and data.n <= 9")
 	}
-	return e.fail(n, "operator %s is not available", op)
+	return e.fail(n, "operator %s isn't supported", op)
 }
 
 // coalesce is a ?? b: b if a is missing or null.
@@ -102,11 +102,11 @@ func (e *env) order(n *ast.BinaryNode, a, b any) any {
 	k, l := kindOf(a), kindOf(b)
 	switch {
 	case k != "" && !isOrdered(k):
-		e.fail(n, "%s is %s; %s compares numbers or strings", n.Left, k, n.Operator)
+		e.fail(n, "%s is %s, but %s compares numbers or strings", n.Left, k, n.Operator)
 	case l != "" && !isOrdered(l):
-		e.fail(n, "%s is %s; %s compares numbers or strings", n.Right, l, n.Operator)
+		e.fail(n, "%s is %s, but %s compares numbers or strings", n.Right, l, n.Operator)
 	case k != l && k != "" && l != "":
-		e.fail(n, "%s is %s and %s is %s; %s compares two numbers or two strings", n.Left, k, n.Right, l, n.Operator)
+		e.fail(n, "%s is %s and %s is %s, but %s compares two numbers or two strings", n.Left, k, n.Right, l, n.Operator)
 	}
 
 	if u := firstUnknown(a, b); u != nil {
@@ -144,9 +144,9 @@ func (e *env) in(n *ast.BinaryNode, a, b any) any {
 	switch k := kindOf(b); k {
 	case "", isList, isObject:
 	case isText:
-		e.fail(n, "%s is %s; in wants a list or an object, for strings write contains", n.Right, k)
+		e.fail(n, "%s is %s, but in takes a list or an object; hint: for strings, use contains", n.Right, k)
 	default:
-		e.fail(n, "%s is %s; in wants a list or an object", n.Right, k)
+		e.fail(n, "%s is %s, but in takes a list or an object", n.Right, k)
 	}
 
 	if u := firstUnknown(a, b); u != nil {
@@ -171,7 +171,7 @@ func (e *env) in(n *ast.BinaryNode, a, b any) any {
 // texts compares two strings, or searches one for a pattern.
 func (e *env) texts(n *ast.BinaryNode, a, b any) any {
 	if k := kindOf(a); k == isList {
-		e.fail(n, `%s is %s; %s compares strings, for lists write "x" in %s`, n.Left, k, n.Operator, n.Left)
+		e.fail(n, `%s is %s, but %s compares strings; hint: for lists, write "x" in %s`, n.Left, k, n.Operator, n.Left)
 	}
 
 	sides := []struct {

@@ -26,11 +26,11 @@ const (
 func parse(src string) (ast.Node, error) {
 	switch {
 	case len(src) > MaxSourceBytes:
-		return nil, fmt.Errorf("query: %d bytes long, at most %d; shorten it, or add a field to the data of the nodes and test that", len(src), MaxSourceBytes)
+		return nil, fmt.Errorf("query: %d bytes long, but the limit is %d; hint: shorten it, or add a field to the hosts' data and test that", len(src), MaxSourceBytes)
 	case !utf8.ValidString(src):
-		return nil, errors.New("query: not valid UTF-8; retype it")
+		return nil, errors.New("query: not valid UTF-8; hint: retype it")
 	case strings.TrimSpace(src) == "":
-		return nil, errors.New(`query: empty; write a condition such as data.gpu == "a100"`)
+		return nil, errors.New(`query: empty; hint: write a condition such as data.gpu == "a100"`)
 	}
 
 	tree, err := parser.Parse(src)
@@ -73,40 +73,40 @@ func explainSyntax(m string) string {
 		unexpected := match[1]
 		switch unexpected {
 		case "=":
-			return `unexpected "="; write == to compare`
+			return `unexpected "="; hint: write == to compare`
 		case "&":
-			return `unexpected "&"; write "and" or "&&"`
+			return `unexpected "&"; hint: write "and" or "&&"`
 		case ")", "]", "}":
-			return fmt.Sprintf("unexpected %q; it closes nothing, or a value is missing before it", unexpected)
+			return fmt.Sprintf("unexpected %q: it has no opening bracket, or a value is missing before it", unexpected)
 		}
-		return fmt.Sprintf(`unexpected "%s"; join conditions with "and" or "or", and put strings in quotes`, shorten(unexpected, 40))
+		return fmt.Sprintf(`unexpected "%s"; hint: join conditions with "and" or "or", and put strings in quotes`, shorten(unexpected, 40))
 	}
 
 	switch {
 	case m == "unexpected token EOF", m == "unexpected end of expression":
 		return "unexpected end: a value or a closing bracket is missing"
 	case strings.HasPrefix(m, "literal not terminated"):
-		return "a string without its closing quote; add the quote"
+		return "a string is missing its closing quote"
 	case strings.HasPrefix(m, "Operator (") && strings.Contains(m, "??"):
-		return "?? beside another operator; put it in parentheses, as in (data.n ?? 0) > 1"
+		return "?? can't be mixed with other operators; hint: put it in parentheses, as in (data.n ?? 0) > 1"
 	case strings.HasPrefix(m, "invalid integer literal"), strings.HasPrefix(m, "integer literal is too large"):
-		return "an integer beyond 64 bits; write it with a decimal point to compare approximately"
+		return "the integer doesn't fit in 64 bits; hint: write it with a decimal point to compare approximately"
 	case strings.HasPrefix(m, "invalid float literal"), strings.HasPrefix(m, "float literal is too large"):
 		return tooLarge
 	case strings.HasPrefix(m, "invalid hex literal"), strings.HasPrefix(m, "invalid binary literal"), strings.HasPrefix(m, "invalid octal literal"):
-		return "not a number of at most 64 bits; write it in decimal"
+		return "not a number of at most 64 bits; hint: write it in decimal"
 	case m == "expected name":
-		return "a name is missing after the dot; for an index write data.list[0]"
+		return "a name is missing after the dot; hint: for an index, write data.list[0]"
 	case strings.HasPrefix(m, "expected at least"):
-		return "a condition is missing; write any(data.disks, .size > 100)"
+		return "a condition is missing; hint: write any(data.disks, .size > 100)"
 	case strings.HasPrefix(m, "unrecognized character"):
-		return m + `; put strings in straight quotes`
+		return m + `; hint: put strings in straight quotes`
 	case strings.HasPrefix(m, "compilation failed: expression exceeds"):
 		return tooManyTerms
 	}
 	return m
 }
 
-const tooLarge = "a number out of range; the largest is about 1.8e308"
+const tooLarge = "the number is out of range (the largest is about 1.8e308)"
 
-const tooManyTerms = "too many terms (at most 1000); test for membership in a list, or add a field to the data of the nodes and test that"
+const tooManyTerms = "too many terms (at most 1000); hint: use in with a list, or add a field to the hosts' data and test that"

@@ -16,7 +16,7 @@ const (
 	maxDynamicPattern = 256
 )
 
-var errPatternSize = errors.New("the pattern is too large; repeat less")
+var errPatternSize = errors.New("the pattern is too large; hint: use smaller repeat counts")
 
 // pattern is a regular expression with its size, to which the time for a byte of the
 // subject is proportional.
@@ -66,7 +66,7 @@ func (e *env) matches(n *ast.BinaryNode, a, b any) any {
 	if s, ok := n.Right.(*ast.StringNode); ok && e.check != nil {
 		p, err := compilePattern(s.Value)
 		if err != nil {
-			return e.fail(s, "%s", strings.Replace(err.Error(), "error parsing regexp: ", "not a pattern of Go's package regexp: ", 1))
+			return e.fail(s, "%s", strings.Replace(err.Error(), "error parsing regexp: ", "invalid regular expression (Go syntax): ", 1))
 		}
 		e.patterns[n] = p
 	}

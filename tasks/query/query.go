@@ -83,7 +83,7 @@ func CompilePreference(src string) (*Preference, error) {
 	}
 
 	if k != "" && k != isBool && k != isNumber {
-		what := fmt.Sprintf("%s is %s; a preference wants a number or a condition", source(c.root), k)
+		what := fmt.Sprintf("%s is %s, but a preference must be a number or a condition", source(c.root), k)
 		return nil, errorAt(src, c.root.Location().From, what)
 	}
 	return &Preference{c}, nil

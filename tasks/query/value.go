@@ -64,7 +64,7 @@ const (
 	notNumeric cause = "is not a string with a number"
 	notVersion cause = "is not a version"
 	badItem    cause = "has an item that is not a number"
-	exhausted  cause = "is too much work" // see maxSteps
+	exhausted  cause = "is too expensive to evaluate" // see maxSteps
 )
 
 // unknown is the value of a term that has none.

@@ -91,7 +91,7 @@ func (d dotted) compare(other dotted) int {
 // version evaluates version(x).
 func (e *env) version(n *ast.CallNode) any {
 	if len(n.Arguments) != 1 {
-		return e.fail(n, "version wants one argument, not %d", len(n.Arguments))
+		return e.fail(n, "version takes one argument, not %d", len(n.Arguments))
 	}
 	argument := n.Arguments[0]
 	if _, isFraction := argument.(*ast.FloatNode); isFraction { // the parser has already turned 3.10 into 3.1
@@ -121,7 +121,7 @@ func (e *env) version(n *ast.CallNode) any {
 	e.last = reading{}
 	v, ok := parseVersion(spelling)
 	if !ok {
-		e.fail(argument, `%s is not a version; write one such as "3.10"`, argument)
+		e.fail(argument, `%s is not a version; hint: write one such as "3.10"`, argument)
 		return &unknown{cause: notVersion, node: argument}
 	}
 	return v

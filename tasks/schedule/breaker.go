@@ -213,7 +213,7 @@ func (s *Scheduler) limit(b *breaker, w *Worker, t *Task) {
 	r.pause = 0
 	b.limited++
 
-	text := fmt.Sprintf("%s: %d of %d tasks failed (%q: %s); it gets one at a time", w.Info.Name, r.failed, r.failed+r.done, b.program, b.cause)
+	text := fmt.Sprintf("%s: %d of %d tasks failed (%q: %s), so it now gets one at a time", w.Info.Name, r.failed, r.failed+r.done, b.program, b.cause)
 	a := Action{
 		Kind:    Limit,
 		Worker:  w,

@@ -36,11 +36,11 @@ func TestWorkerThatCannotCallIsLeftOut(t *testing.T) {
 		{"fits", "", func(*tasks.Worker, *tasks.Task) {}},
 		{"unknown version", "", func(w *tasks.Worker, _ *tasks.Task) { w.Pythons = nil }},
 		{"patch version", "", func(_ *tasks.Worker, t *tasks.Task) { t.Callee.Version = "3.12.1" }},
-		{"other version", "without interpreter python3.1, with only 3.12", func(_ *tasks.Worker, t *tasks.Task) { t.Callee.Version = "3.1" }},
-		{"no Python", "without interpreter python3", func(w *tasks.Worker, _ *tasks.Task) { w.Pythons, w.Interpreters = nil, nil }},
-		{"no Node.js", "without interpreter node", func(_ *tasks.Worker, t *tasks.Task) { t.Kind = tasks.Node }},
+		{"other version", "without python3.1 (it has 3.12)", func(_ *tasks.Worker, t *tasks.Task) { t.Callee.Version = "3.1" }},
+		{"no Python", "without python3", func(w *tasks.Worker, _ *tasks.Task) { w.Pythons, w.Interpreters = nil, nil }},
+		{"no Node.js", "without node", func(_ *tasks.Worker, t *tasks.Task) { t.Kind = tasks.Node }},
 		{"setup", "", func(_ *tasks.Worker, t *tasks.Task) { t.Kind, t.Setup = tasks.Node, &tasks.Setup{} }},
-		{"no git", "without kind git", func(_ *tasks.Worker, t *tasks.Task) { t.URL = "u/r" }},
+		{"no git", "not set up for git tasks", func(_ *tasks.Worker, t *tasks.Task) { t.URL = "u/r" }},
 		{"older", "too old for -py", func(w *tasks.Worker, _ *tasks.Task) { w.Kinds = w.Kinds[:1] }},
 	} {
 		b := pythonTable(1)

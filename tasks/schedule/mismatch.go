@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"sort"
 	"strconv"
@@ -92,21 +91,30 @@ func (s *Scheduler) Explain(c *Class) string {
 	}
 
 	if n == 0 {
-		return "there are no workers; start `scagent agent` on some host, or -join where they are, or run on this host with -local"
+		return "there are no workers; hint: run \"scagent agent\" on a host, -join a pool that has workers, or add -local to run here"
 	}
 
 	var parts []string
 	for why, names := range lacking {
+		if len(names) == n {
+			return wording.Shared(why, names)
+		}
 		parts = append(parts, wording.Counted(why, names))
 	}
 	sort.Strings(parts)
 
 	if len(asked) > 0 && c.where != nil {
-		text := c.where.Explain("worker", asked)
 		if len(parts) == 0 {
-			return text
+			return c.where.Explain("worker", asked)
 		}
-		parts = append(parts, "of the others "+text)
+		parts = append(parts, "and "+c.where.Explain("other worker", asked))
 	}
-	return fmt.Sprintf("0 of %d workers match: %s", n, strings.Join(parts, ", "))
+
+	switch {
+	case len(parts) > 0:
+		return wording.NoneOf(n, "worker") + " matches: " + strings.Join(parts, ", ")
+	case n == 1:
+		return "the only worker can't take the task"
+	}
+	return wording.NoneOf(n, "worker") + " can take the task"
 }

@@ -43,12 +43,12 @@ func TestNeedThatNoWorkerMeetsIsExplained(t *testing.T) {
 	b.give(1, tasks.Resources{tasks.Memory: 4e9, tasks.Beside: 0})
 	const old = "1 is too old for -need, -slots 0, -slots all and {%} (w2)"
 	for want, change := range map[string]func(*Task, *tasks.Submission){
-		"1 has less than gpu=2, " + old + ", 1 is without gpu": need("gpu=2"),
-		old + ", 2 have less than memory=8.0GB":                need("memory=8GB"),
-		old + ", 2 have a policy that forbids -slots 0":        slots(tasks.NoSlot),
+		"1 has fewer than 2 GPUs, 1 has no GPU, " + old: need("gpu=2"),
+		old + ", 2 have less than 8.0GB of memory":      need("memory=8GB"),
+		old + ", 2 have a policy that forbids -slots 0": slots(tasks.NoSlot),
 	} {
 		task := b.queue(want[len(want)-1:]+"x", change)
-		if did, got := b.act(), b.s.Explain(task.Class); did != "" || got != "0 of 3 workers match: "+want {
+		if did, got := b.act(), b.s.Explain(task.Class); did != "" || got != "none of the 3 workers matches: "+want {
 			t.Errorf("assigned %q; Explain = %q, want %q", did, got, want)
 		}
 	}

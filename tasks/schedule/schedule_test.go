@@ -415,7 +415,7 @@ func TestRunWithoutWorkersDoesNotBlameItsOtherTasks(t *testing.T) {
 		second := b.queue("X 1")
 		b.act()
 
-		if why := b.s.Why(second, nil); strings.Contains(why, "another task") != wantsBlame {
+		if why := b.s.Why(second, nil); strings.Contains(why, "already has a task") != wantsBlame {
 			t.Errorf("with %d workers the task waits because %s", workers, why)
 		}
 	}

@@ -100,15 +100,15 @@ func TestWaitingTaskNamesOtherOwners(t *testing.T) {
 	own := b.queue("own", owner("ann"))
 	other := b.queue("other", owner("bob"))
 
-	if got, want := b.s.Why(own, nil), "1 worker matches, all slots busy"; got != want {
+	if got, want := b.s.Why(own, nil), "all slots are busy on the only matching worker"; got != want {
 		t.Errorf("behind its owner's tasks, Why = %q, want %q", got, want)
 	}
-	if got, want := b.s.Why(other, nil), "1 worker matches, all slots busy (ann holds 3)"; got != want {
+	if got, want := b.s.Why(other, nil), "all slots are busy on the only matching worker (ann uses 3)"; got != want {
 		t.Errorf("Why = %q, want %q", got, want)
 	}
 
 	b.end(b.workers[0], time.Minute)
-	if got, want := b.s.HeldBy(own), " (ann holds 2, bob holds 1)"; got != want {
+	if got, want := b.s.HeldBy(own), " (ann uses 2, bob uses 1)"; got != want {
 		t.Errorf("HeldBy = %q, want %q", got, want)
 	}
 }
@@ -200,7 +200,7 @@ func TestNewOwnerGetsHalfOfSingleSlotWorkers(t *testing.T) {
 		b.end(w, 8*time.Hour)
 	}
 	if ann, bob := b.s.shares["ann"].held, b.s.shares["bob"].held; ann != 2 || bob != 2 {
-		t.Errorf("ann holds %d slots and bob %d, want two each", ann, bob)
+		t.Errorf("ann uses %d slots and bob %d, want two each", ann, bob)
 	}
 }
 

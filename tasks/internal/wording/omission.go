@@ -38,20 +38,20 @@ func omission(r *tasks.CheckpointResults) string {
 		parts = append(parts, tasks.EarlierResultsMissingText)
 	}
 	if !r.Outdated.IsEmpty() {
-		parts = append(parts, "it keeps "+listFiles(r.Outdated)+" from before its command or inputs were changed; to make all files again, submit a new job")
+		parts = append(parts, "it kept "+listFiles(r.Outdated)+" from before its command or inputs changed (submit a new job to recreate all files)")
 	}
 	if len(r.Remade) > 0 {
-		parts = append(parts, "several attempts have made "+firstOf(r.Remade)+", and the last one counts; to continue a file, add it to -checkpoint")
+		parts = append(parts, "several attempts wrote "+firstOf(r.Remade)+", and only the last version was kept (add a file to -checkpoint to continue it)")
 	}
 	if len(r.Unfinished) > 0 {
-		parts = append(parts, "an earlier attempt was still changing "+firstOf(r.Unfinished)+", which may be missing, incomplete or superfluous; to continue a file, add it to -checkpoint")
+		parts = append(parts, "an earlier attempt was still writing "+firstOf(r.Unfinished)+", which may be missing, incomplete or left over (add a file to -checkpoint to continue it)")
 	}
 
 	switch {
 	case r.Output.HasGap:
-		parts = append(parts, "its stored output begins at a checkpoint; logs -attempt prints that of earlier attempts")
+		parts = append(parts, "its stored output begins at a checkpoint (see earlier output with scagent logs -attempt)")
 	case r.Output.MayRepeat:
-		parts = append(parts, "its output may repeat lines from after a checkpoint; logs -attempt prints each attempt")
+		parts = append(parts, "its output may repeat lines from after a checkpoint (see each attempt with scagent logs -attempt)")
 	case r.Output.Bytes != nil:
 		parts = append(parts, joinedOutputText)
 	}
@@ -68,7 +68,7 @@ func firstOf(names []string) string {
 
 // LostResults is the text of tasks.CauseResultsLost.
 func LostResults(lost tasks.FileNames) string {
-	return "it has continued from a checkpoint, and lacks " + listFiles(lost) + " of earlier attempts; run it again from the beginning"
+	return "it resumed from a checkpoint, but lost " + listFiles(lost) + " from earlier attempts; hint: run it again from the beginning"
 }
 
 // listFiles names the first files of a list that is not empty.

@@ -18,13 +18,27 @@ func Wait(w *tasks.Wait) string {
 	case w == nil:
 		return ""
 	case w.Schedule != nil:
-		return fmt.Sprintf("every %s: %s%s", w.Schedule.Every, reason(w), earlierRuns(w.Schedule))
+		return scheduleLine(w)
+	case w.Bound && (w.Code == tasks.WaitResource || w.Code == tasks.WaitBacklog):
+		return "it " + reason(w) + Holders(w.Holders) // the web page puts its own verb before this one
 	case w.Bound:
-		return fmt.Sprintf("it is for worker %q, %s%s", w.Worker, reason(w), Holders(w.Holders))
+		return reason(w) + Holders(w.Holders)
 	case w.Matching > 0:
 		return amongWorkers(w)
 	}
 	return reason(w) + Holders(w.Holders)
+}
+
+// scheduleLine returns the state of a schedule and its earlier runs. A hint stays at the end.
+func scheduleLine(w *tasks.Wait) string {
+	const marker = "; hint: "
+	state, hint, hasHint := strings.Cut(reason(w), marker)
+
+	line := fmt.Sprintf("every %s: %s%s", w.Schedule.Every, state, earlierRuns(w.Schedule))
+	if hasHint {
+		line += marker + hint
+	}
+	return line
 }
 
 // reason returns the part of the line that the code stands for.
@@ -41,86 +55,83 @@ func reason(w *tasks.Wait) string {
 		if w.Detail != "" {
 			return job(w) + ": " + w.Detail
 		}
-		return job(w) + " has not ended"
+		return job(w) + " hasn't ended yet"
 	case tasks.WaitJobAnswer:
-		return job(w) + ": its agent has not answered yet"
+		return job(w) + ": its agent hasn't answered yet"
 	case tasks.WaitHeld:
 		if w.Detail != "" {
-			return "it is held, because " + w.Detail + "; to run it: scagent change -release " + w.Job.Short()
+			return "it is held, because " + w.Detail + "; hint: release it with: scagent change -release " + w.Job.Short()
 		}
-		return "it is held; to continue: scagent change -release " + w.Job.Short()
+		return "it is held; hint: release it with: scagent change -release " + w.Job.Short()
 	case tasks.WaitSelection:
 		return "its workers are being selected"
 
 	case tasks.WaitTurn:
-		return "other tasks of its job come first"
+		return "other tasks of the job are ahead of it"
 	case tasks.WaitRetryDelay:
-		text := "its last attempt did not succeed; it is tried again after a delay"
+		text := "its last attempt failed, and it will be retried "
 		if time.Until(w.At) >= time.Minute {
-			text += ", at " + calendar.Format(w.At)
+			return text + "at " + calendar.Format(w.At)
 		}
-		return text
+		return text + "after a delay"
 	case tasks.WaitLimit:
 		return limitInUse(w.Limit)
 	case tasks.WaitDisk:
-		return "the disk of the agent has no room for the files of this job; scagent fetch makes room"
+		return "the agent's disk is too full for this job's files; hint: free some space with: scagent fetch"
 	case tasks.WaitFiles:
 		return tasks.FilesWaitText + w.Host
 	case tasks.WaitSetAside:
-		return "it is set aside, because this scagent cannot read it; " +
-			"start the agent with the newer scagent that stored it, or submit the job again"
+		return "this version of scagent can't read the job; " +
+			"hint: start the agent with the newer version that stored it, or submit the job again"
 
 	case tasks.WaitHolder:
-		return fmt.Sprintf("worker %q has temporary files of %s, and does not answer", w.Worker, w.Job.Short())
+		return fmt.Sprintf("worker %q has temporary files of job %s, but isn't answering", w.Worker, w.Job.Short())
 	case tasks.WaitRemake:
 		if w.Detail != "" {
-			return fmt.Sprintf("temporary files of %s are missing: %s", w.Job.Short(), w.Detail)
+			return fmt.Sprintf("temporary files of job %s are missing: %s", w.Job.Short(), w.Detail)
 		}
-		return fmt.Sprintf("temporary files of %s were lost, and are being made again", w.Job.Short())
+		return fmt.Sprintf("temporary files of job %s were lost and are being recreated", w.Job.Short())
 
 	case tasks.WaitSpread:
-		return "each worker that matches has another task of the job"
+		return "each matching worker already has a task of this job"
 	case tasks.WaitAvoided:
-		return workersMatch(w.Avoided) + ", " + whyAvoided(w)
+		return whatFailed(w) + " failed on " + allOf(w.Avoided, "matching worker")
 	case tasks.WaitSlots:
 		return busySlots(w)
 	case tasks.WaitResource:
 		return resourceInUse(w.Resource, w.Worker)
 	case tasks.WaitBacklog:
-		return fmt.Sprintf("waits until the files of %d earlier tasks have left %s", w.Backlog, w.Worker)
+		return fmt.Sprintf("waits until %s has sent the files of %d earlier %s", w.Worker, w.Backlog, tasks.Plural(w.Backlog, "task", "tasks"))
 
 	case tasks.WaitWorkerQueue:
 		if w.Need != "" {
-			return fmt.Sprintf("next on worker %q, where tasks of other hosts have its slots or %s", w.Worker, w.Need)
+			return fmt.Sprintf("it is next on worker %q, where other hosts' tasks are using the slots or %s", w.Worker, w.Need)
 		}
-		return fmt.Sprintf("next on worker %q, all slots busy", w.Worker)
+		return fmt.Sprintf("it is next on worker %q, where all slots are busy", w.Worker)
 	case tasks.WaitWorkerUnreached:
-		if w.Bound {
-			return "not reached"
+		if w.Detail != "" && !w.Bound {
+			return fmt.Sprintf("worker %q hasn't answered yet, and %s", w.Worker, w.Detail)
 		}
-		if w.Detail != "" {
-			return fmt.Sprintf("worker %q is not reached yet; %s", w.Worker, w.Detail)
-		}
-		return fmt.Sprintf("worker %q is not reached yet", w.Worker)
+		return fmt.Sprintf("worker %q hasn't answered yet", w.Worker)
 	case tasks.WaitWorkerAway:
-		return "away"
+		return fmt.Sprintf("worker %q is down", w.Worker)
 	case tasks.WaitWorkerDraining:
-		return "draining"
+		return fmt.Sprintf("worker %q is draining", w.Worker)
 	case tasks.WaitWorkerUnavailable:
-		return "unavailable"
+		return fmt.Sprintf("worker %q is unavailable", w.Worker)
 	}
 	return w.Detail
 }
 
 func limitInUse(use *tasks.LimitUse) string {
 	if use == nil {
-		return "a limit is full"
+		return "a limit has been reached"
 	}
 
 	text := "limit " + use.Limit.String()
 	switch {
 	case use.Used < use.Limit.N:
-		return text + ": earlier tasks come first"
+		return text + ": other tasks are ahead of it"
 	case !use.FreeAt.IsZero() && use.Limit.Per >= time.Minute:
 		return text + " is reached until " + calendar.Format(use.FreeAt.Local())
 	case use.Limit.Per > 0:
@@ -165,39 +176,42 @@ func earlierRuns(s *tasks.ScheduleState) string {
 // amongWorkers returns the line of a task that waits for any of the workers that match.
 func amongWorkers(w *tasks.Wait) string {
 	line := reason(w)
-	switch others := w.Matching - 1; {
-	case w.Code == tasks.WaitSlots:
-		line = workersMatch(w.Matching) + ", " + line
-	case others > 0:
-		line += fmt.Sprintf("; %d more %s busy", others, tasks.Plural(others, "worker is", "workers are"))
+	if others := w.Matching - 1; others > 0 && w.Code != tasks.WaitSlots {
+		line += fmt.Sprintf(", and %d other %s busy", others, tasks.Plural(others, "worker is", "workers are"))
 	}
 
 	line += Holders(w.Holders)
 	if w.Avoided > 0 {
-		line += fmt.Sprintf("; %d more, %s", w.Avoided, whyAvoided(w))
+		line += fmt.Sprintf(", and %s failed on %d more", whatFailed(w), w.Avoided)
 	}
 	return line
 }
 
-func workersMatch(n int) string {
-	return fmt.Sprintf("%d %s", n, tasks.Plural(n, "worker matches", "workers match"))
-}
-
-func whyAvoided(w *tasks.Wait) string {
+// whatFailed names what makes a task avoid some workers.
+func whatFailed(w *tasks.Wait) string {
 	if w.SetupFailed {
-		return "on which its setup, or its program, has failed"
+		return "the setup or the program"
 	}
-	return "on which it, or its program, has failed"
+	return "the task or its program"
 }
 
 func busySlots(w *tasks.Wait) string {
+	const noun = "matching worker"
 	switch {
-	case w.AllSlots && !w.Bound:
-		return "none is idle"
-	case w.Slots > 1 && !w.Bound:
-		return fmt.Sprintf("none has %d free slots", w.Slots)
+	case w.Bound:
+		return fmt.Sprintf("all slots are busy on worker %q", w.Worker)
+	case w.AllSlots && w.Matching > 1:
+		return NoneOf(w.Matching, noun) + " is idle"
+	case w.AllSlots:
+		return "the only matching worker isn't idle"
+	case w.Slots > 1 && w.Matching > 1:
+		return fmt.Sprintf("%s has %d free slots", NoneOf(w.Matching, noun), w.Slots)
+	case w.Slots > 1:
+		return fmt.Sprintf("the only matching worker has fewer than %d free slots", w.Slots)
+	case w.Matching == 0:
+		return "all slots are busy"
 	}
-	return "all slots busy"
+	return "all slots are busy on " + allOf(w.Matching, noun)
 }
 
 func resourceInUse(r *tasks.ResourceUse, worker string) string {
@@ -215,7 +229,7 @@ func resourceInUse(r *tasks.ResourceUse, worker string) string {
 func Holders(holders []tasks.SlotHolder) string {
 	var parts []string
 	for _, h := range holders[:min(len(holders), maxHoldersNamed)] {
-		parts = append(parts, fmt.Sprintf("%s holds %d", h.Owner, h.Slots))
+		parts = append(parts, fmt.Sprintf("%s uses %d", h.Owner, h.Slots))
 	}
 	if more := len(holders) - len(parts); more > 0 {
 		parts = append(parts, fmt.Sprintf("and %d more %s", more, tasks.Plural(more, "owner", "owners")))

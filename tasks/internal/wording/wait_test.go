@@ -20,13 +20,15 @@ func TestWordingOfWaits(t *testing.T) {
 		{&tasks.Wait{Code: tasks.WaitTime, At: at}, "it starts at 2026-01-02 03:00:00 CET"},
 		{&tasks.Wait{Code: tasks.WaitSchedule, At: at, Schedule: schedule}, "every 1h: next at 2026-01-02 03:00:00 CET; 1 left out; 2 missed"},
 		{&tasks.Wait{Code: tasks.WaitSlots, Matching: 2, AllSlots: true, Holders: holders, Avoided: 1},
-			"2 workers match, none is idle (ann holds 3); 1 more, on which it, or its program, has failed"},
+			"neither of the 2 matching workers is idle (ann uses 3), and the task or its program failed on 1 more"},
 		{&tasks.Wait{Code: tasks.WaitBacklog, Matching: 2, Worker: "n1", Backlog: 4},
-			"waits until the files of 4 earlier tasks have left n1; 1 more worker is busy"},
-		{&tasks.Wait{Code: tasks.WaitSlots, Worker: "n1", Bound: true, Slots: 2}, `it is for worker "n1", all slots busy`},
-		{&tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: "n1", Bound: true}, `it is for worker "n1", not reached`},
-		{&tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: "n1"}, `worker "n1" is not reached yet`},
-		{&tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: "n1", Holders: holders}, `next on worker "n1", all slots busy (ann holds 3)`},
+			"waits until n1 has sent the files of 4 earlier tasks, and 1 other worker is busy"},
+		{&tasks.Wait{Code: tasks.WaitSlots, Worker: "n1", Bound: true, Slots: 2}, `all slots are busy on worker "n1"`},
+		{&tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: "n1", Bound: true}, `worker "n1" hasn't answered yet`},
+		{&tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: "n1"}, `worker "n1" hasn't answered yet`},
+		{&tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: "n1", Holders: holders}, `it is next on worker "n1", where all slots are busy (ann uses 3)`},
+		{&tasks.Wait{Code: tasks.WaitHeld, Schedule: schedule},
+			"every 1h: it is held; 1 left out; 2 missed; hint: release it with: scagent change -release " + tasks.ID{}.Short()},
 	} {
 		if got := Wait(c.wait); got != c.want {
 			t.Errorf("Wait(%+v) = %q, want %q", c.wait, got, c.want)
