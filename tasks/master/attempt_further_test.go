@@ -81,7 +81,7 @@ func TestPatienceGrowsWithAgeOfAttempt(t *testing.T) {
 	withSilentWorker(t, 4*time.Minute, func(t *testing.T, b *cluster, p *puppets, r *Run, _ func()) {
 		p.expect(t, 40*time.Second, 1, 1)
 		got, _ := b.m.Task(r.Tasks()[0].ID)
-		if !strings.Contains(got.Waits, "has been silent for 4") || !strings.Contains(got.Waits, "another attempt starts in") {
+		if !strings.Contains(got.Waits, "has been silent for 4") || !strings.Contains(got.Waits, "another attempt will start in") {
 			t.Errorf("the task waits for %q, want the silence and what follows", got.Waits)
 		}
 		p.expect(t, 25*time.Second, 2, 2)

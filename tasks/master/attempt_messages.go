@@ -281,7 +281,7 @@ func (m *Master) State(l *wire.Link, ss []wire.AttemptState) {
 	defer m.scheduleAndUnlock()
 
 	w := m.roster.workers[l.Peer().Node]
-	unknown := errors.New("the worker no longer knows it")
+	unknown := errors.New("the worker has no record of it")
 	restarted := w != nil && w.reattaching && w.link == l
 	if restarted { // the first State on a link is the answer to Reattach
 		w.reattaching = false
@@ -362,7 +362,7 @@ func (m *Master) Dropped(l *wire.Link, k wire.Key, s wire.Stream, total int64) {
 
 	t := a.t
 	if gap := a.allocOutput().Drop(s, total); gap > 0 {
-		text := fmt.Sprintf("%s has dropped %d bytes of %s of task %s while it had no connection", l.Peer().Name, gap, s, t.ID.Short())
+		text := fmt.Sprintf("%s dropped %d bytes from the %s of task %s while it was disconnected", l.Peer().Name, gap, s, t.ID.Short())
 		t.run.noticeLocked(text, text)
 	}
 }

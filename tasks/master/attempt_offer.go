@@ -62,9 +62,9 @@ func (m *Master) runActionsLocked(now time.Time) {
 		case schedule.Withdraw:
 			taskOf(a.Task).withdraw(w)
 		case schedule.Refuse:
-			text := fmt.Sprintf("worker %q is now %s", w.Info.Name, cmp.Or(a.Task.Class.LacksEnvironment(a.Worker), a.Task.Class.TooLarge(a.Worker)))
+			text := fmt.Sprintf("worker %q can no longer run the task (%s)", w.Info.Name, cmp.Or(a.Task.Class.LacksEnvironment(a.Worker), a.Task.Class.TooLarge(a.Worker)))
 			if slots := taskOf(a.Task).options().Slots; slots > w.Info.Slots {
-				text = fmt.Sprintf("worker %q has only %d slots now, the task takes %d", w.Info.Name, w.Info.Slots, slots)
+				text = fmt.Sprintf("worker %q now has only %d %s, but the task needs %d", w.Info.Name, w.Info.Slots, tasks.Plural(w.Info.Slots, "slot", "slots"), slots)
 			}
 			taskOf(a.Task).failUnscheduled(tasks.Refused, text)
 		case schedule.GiveUp:

@@ -33,6 +33,6 @@ func (a *attempt) endRestart(cause error) {
 		return
 	}
 
-	text := fmt.Sprintf("it stopped the agent of its worker %q, which did not come back: %v", a.worker().Info.Name, cause)
+	text := fmt.Sprintf("it stopped the agent on worker %q, which didn't come back: %v", a.worker().Info.Name, cause)
 	a.finish(life.Abandon(&tasks.Outcome{Code: tasks.Lost, Text: text}, a.facts()))
 }

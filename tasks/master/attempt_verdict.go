@@ -91,7 +91,7 @@ func (a *attempt) noteReason(r life.Reason) {
 		t.extra.refusedBy = w.Info.Name
 	case life.Unable:
 		stats.Moved++
-		a.log("tasks: attempt moves, its worker could not start it")
+		a.log("tasks: attempt moved, because its worker couldn't start it")
 	case life.Unprepared:
 		stats.Moved++
 	case life.Moved:
@@ -99,9 +99,9 @@ func (a *attempt) noteReason(r life.Reason) {
 	case life.Retried:
 		a.countRetry()
 	case life.RoomMade:
-		a.noticeFullDisk("it has emptied its caches, and the task runs again")
+		a.noticeFullDisk("it cleared its caches and the task will run again")
 	case life.DiskFull:
-		a.noticeFullDisk("the task runs again on another worker")
+		a.noticeFullDisk("the task will run again on another worker")
 	case life.Interrupted:
 		a.log("tasks: attempt interrupted, its worker was stopped")
 	case life.Lost:
@@ -212,8 +212,8 @@ func (t *task) hasAttemptsLeft() bool {
 
 // noticeFullDisk tells the followers why the task of a is repeated.
 func (a *attempt) noticeFullDisk(remedy string) {
-	a.log("tasks: attempt failed on a full disk, and is repeated")
+	a.log("tasks: attempt failed on a full disk and will be retried")
 
-	text := "the disk of " + a.worker().Info.Name + " was full; " + remedy
+	text := "the disk of " + a.worker().Info.Name + " was full, so " + remedy
 	a.t.run.noticeLocked(text, text)
 }

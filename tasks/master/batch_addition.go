@@ -52,7 +52,7 @@ func (b *Batch) add(ctx context.Context, index int64, t *tasks.Task, needs []str
 		return tasks.ID{}, err
 	}
 	if index > math.MaxInt {
-		return tasks.ID{}, fmt.Errorf("%w: the index is %d; want at most %d on a system with 32 bits", tasks.ErrBadOptions, index, math.MaxInt32)
+		return tasks.ID{}, fmt.Errorf("%w: the index is %d, expected at most %d on a system with 32 bits", tasks.ErrBadOptions, index, math.MaxInt32)
 	}
 
 	a := addition{spec: spec, needs: needs, index: index, class: c}

@@ -344,7 +344,7 @@ func TestOverviewNamesRunsWithTheSlots(t *testing.T) {
 		time.Sleep(time.Second)
 		next := b.submit(cmd("x", tasks.Any()))
 		s, _, err := b.m.Overview(next.ID())
-		if err != nil || !strings.Contains(s.Waits, "all slots busy, 1 by nightly") {
+		if err != nil || !strings.Contains(s.Waits, "all slots are busy on the only matching worker (running there: 1 task of nightly") {
 			t.Errorf("it waits for %q, %v", s.Waits, err)
 		}
 	})
@@ -516,7 +516,7 @@ func TestRepetitionLogsUnreadableResult(t *testing.T) {
 			indexes = append(indexes, i)
 		}
 		b.m.cfg.Logger.SetOutput(io.Discard)
-		if !slices.Equal(indexes, []uint32{19}) || !strings.Contains(logged.String(), "is not repeated: task="+damaged.String()) {
+		if !slices.Equal(indexes, []uint32{19}) || !strings.Contains(logged.String(), "won't be retried: task="+damaged.String()) {
 			t.Errorf("tasks %d are repeated, and the log has %q; want 19, and a line about %s", indexes, &logged, damaged)
 		}
 	})

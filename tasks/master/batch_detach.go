@@ -29,11 +29,11 @@ const maxUnlistedHandOver = 100_000
 func (s DetachStep) text(id string) string {
 	switch s {
 	case DetachBegun:
-		return "job " + id + " is being detached; this command hands over the rest of its list"
+		return "job " + id + " will be detached once this command has sent its remaining inputs"
 	case DetachDone:
-		return "job " + id + " is detached, and this command only watches it; to follow it later: scagent attach " + id
+		return "job " + id + " is now detached, so it outlives this command; hint: follow it later with: scagent attach " + id
 	}
-	return "job " + id + " is not detached, and still ends with this command"
+	return "job " + id + " wasn't detached, so it still stops when this command does"
 }
 
 func (f *Follower) noticeDetachLocked(step DetachStep) {
@@ -76,7 +76,7 @@ func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
 	defer m.mu.Unlock()
 
 	if why := r.needOfClientLocked(); why != "" {
-		return nil, refusal.Error(fmt.Sprintf("%s cannot be detached: %s; let it end, or submit it again with -detach", r.id.Short(), why))
+		return nil, refusal.Error(fmt.Sprintf("can't detach %s: %s; hint: let it finish, or submit it again with -detach", r.id.Short(), why))
 	}
 	if b == nil || r.hasEndedLocked() || r.isDetachedLocked() {
 		return nil, nil
@@ -92,7 +92,7 @@ func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
 
 	for before := b.count; !b.sealed; {
 		if b.list.record == nil && b.count-before >= maxUnlistedHandOver {
-			return nil, refusal.Error(fmt.Sprintf("%s cannot be detached: its inputs come as a stream, and more than %d are left; submit them from a file",
+			return nil, refusal.Error(fmt.Sprintf("can't detach %s: its inputs are streamed, and more than %d remain; hint: submit them from a file",
 				r.id.Short(), maxUnlistedHandOver))
 		}
 		if err := m.waitLocked(ctx, &b.taskEnded); err != nil {
@@ -100,7 +100,7 @@ func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
 		}
 	}
 	if b.interrupted {
-		return nil, refusal.Error(fmt.Sprintf("%s was stopped before it had all its inputs; see: scagent status %[1]s", r.id.Short()))
+		return nil, refusal.Error(fmt.Sprintf("%s was stopped before it received all its inputs; hint: see what ran with: scagent status %[1]s", r.id.Short()))
 	}
 
 	inputs := map[string]*tasks.Content{}
@@ -132,17 +132,17 @@ func (r *Run) needOfClientLocked() string {
 	case r.hasEndedLocked():
 		return ""
 	case !r.durable:
-		return "it is not stored, like each job of -pipe or of an agent without a state directory"
+		return "it isn't stored, because it uses -pipe or its agent has no state directory"
 	case r.batch != nil && !o.Detached && !(o.Rejoinable && o.Detachable):
-		return "its client makes the tasks and takes their results, as a program or an older scagent does"
+		return "it depends on the program or the older scagent that submitted it"
 	}
 
 	for _, t := range r.tasks {
 		switch what, _ := wire.DecodeTask(t.Spec); { // an ended task has no spec
 		case what.Terminal != nil:
-			return "it uses the terminal of its command"
+			return "it uses the terminal of the command that submitted it"
 		case what.StdinStream != "":
-			return "it reads the standard input of its command"
+			return "it reads standard input from the command that submitted it"
 		}
 	}
 	return ""

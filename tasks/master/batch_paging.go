@@ -49,7 +49,7 @@ func (b *Batch) loadNextLocked() {
 
 		s.loading = false
 		if err != nil {
-			b.m.cfg.log().Error("tasks: waiting tasks cannot be read, and are tried again", "run", b.id, "err", err)
+			b.m.cfg.log().Error("tasks: can't read waiting tasks, will retry", "run", b.id, "err", err)
 			b.m.after(roomInterval, b.loadNextLocked)
 			return
 		}

@@ -22,7 +22,7 @@ func (c *clientAbsence) add(t *task)    { c.blocked.ReplaceOrInsert(t) }
 func (c *clientAbsence) remove(t *task) { c.blocked.Delete(t) }
 
 func (c *clientAbsence) reason(*task) *tasks.Wait {
-	return &tasks.Wait{Code: tasks.WaitAgent, Detail: "the agent has restarted, and waits for the command of the job"}
+	return &tasks.Wait{Code: tasks.WaitAgent, Detail: "the agent restarted and is waiting for the job's command to reconnect"}
 }
 
 // BeginClose says that the agent is about to cut its clients off. That does not end their rejoinable batches.
@@ -82,9 +82,9 @@ func (r *Run) Rejoin(had int) (_ *Batch, _ *Follower, count int, _ error) {
 	case m.closed:
 		return nil, nil, 0, ErrClosed
 	case b == nil || !r.Options.Rejoinable:
-		return nil, nil, 0, refusal.Error(r.id.Short() + " is not a rejoinable batch; follow its events instead")
+		return nil, nil, 0, refusal.Error(r.id.Short() + " is not a rejoinable batch; hint: follow its events instead")
 	case b.handover.consumer != nil:
-		return nil, nil, 0, refusal.Error(r.id.Short() + " still has its client; follow its events instead")
+		return nil, nil, 0, refusal.Error(r.id.Short() + " still has its client; hint: follow its events instead")
 	}
 
 	// The ends of the last tasks that the client has had may be lost.

@@ -64,7 +64,7 @@ func TestBatchIsCancelledIfItsClientDoesNotReturn(t *testing.T) {
 
 func TestJobThatNeedsItsClientIsNotDetached(t *testing.T) {
 	withJournals(t, 1, new(startCounter).run(time.Second), func(t *testing.T, b *cluster) {
-		for want, o := range map[string]tasks.Options{"not stored": tasks.DefaultOptions(), "makes the tasks": durableOptions(false)} {
+		for want, o := range map[string]tasks.Options{"isn't stored": tasks.DefaultOptions(), "depends on the program": durableOptions(false)} {
 			batch := openNumbers(t, b.m, o, 0)
 			if err := batch.Change(t.Context(), tasks.Change{Detach: true}); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("Change = %v, want %q", err, want)
@@ -88,7 +88,7 @@ func TestEndlessListIsNotHandedOver(t *testing.T) {
 		for range maxUnlistedHandOver {
 			add(t, batch, "x")
 		}
-		if err := <-changed; err == nil || !strings.Contains(err.Error(), "come as a stream") {
+		if err := <-changed; err == nil || !strings.Contains(err.Error(), "are streamed") {
 			t.Errorf("Change = %v, want a refusal", err)
 		}
 	})

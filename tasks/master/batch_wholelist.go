@@ -54,7 +54,7 @@ func (r *Run) SetList(l List) error {
 	b := r.batch
 	switch {
 	case b == nil || !r.durable || r.Options.Detached:
-		return refusal.Error(r.id.Short() + " takes no list; only a stored batch with a client does")
+		return refusal.Error(r.id.Short() + " can't take a list, because it isn't a stored batch with a client")
 	case l.Count <= int(r.count):
 		return nil
 	case r.hasEndedLocked():
@@ -62,7 +62,7 @@ func (r *Run) SetList(l List) error {
 	case b.list.record != nil && b.list.record.Lines.Blob == l.Lines.Blob:
 		return nil
 	case b.list.record != nil:
-		return refusal.Error(r.id.Short() + " has another list; submit a new batch")
+		return refusal.Error(r.id.Short() + " already has a different list; hint: submit a new batch")
 	}
 
 	b.holdListLocked(&record.List{Count: l.Count, Lines: record.File{Blob: l.Lines.Blob, Size: l.Lines.Size}, Common: common})
@@ -134,5 +134,5 @@ func (j *Job) unfinishedList() *List {
 // failDraft ends a task that lacks its files.
 func (t *task) failDraft() {
 	t.run.allocExtraLocked() // for its halt
-	t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.BadInput, Text: cmp.Or(t.extra.draft.Reason, "its files were not sent")})
+	t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.BadInput, Text: cmp.Or(t.extra.draft.Reason, "its files weren't uploaded")})
 }

@@ -101,7 +101,7 @@ func (cs *checkpoints) resume(t *task, what *tasks.Task) {
 	earlier, othersExist := cs.findEqual(t, what)
 	if earlier == nil {
 		if othersExist {
-			r.noticeLocked("resume", fmt.Sprintf("tasks whose command, variables or files have changed start without their checkpoints, such as that of %q", what.InputText))
+			r.noticeLocked("resume", fmt.Sprintf("tasks whose command, variables or files changed won't resume from their checkpoints (for example %q)", what.InputText))
 		}
 		return
 	}

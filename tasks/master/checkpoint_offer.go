@@ -43,7 +43,7 @@ func (t *task) offeredCopies() (copies []tasks.CheckpointCopy) {
 	}
 
 	if len(copies) == 0 {
-		t.noteCheckpointProblem("its copies are gone from the disk of " + t.run.m.hostName() + ", so the task has started from the beginning")
+		t.noteCheckpointProblem("its copies are gone from the disk of " + t.run.m.hostName() + ", so the task started from the beginning")
 	}
 	return copies
 }
@@ -78,7 +78,7 @@ func (cs *checkpoints) hasResults(t *schedule.Task) bool {
 // nameRemedyForLostResults completes the advice of a worker. Only the master knows that it removes the checkpoint, see taskEnded.
 func (t *task) nameRemedyForLostResults(o *tasks.Outcome) {
 	if o.Cause.Is(tasks.CauseResultsLost) && t.run.durable {
-		o.Text += ", by: scagent retry " + t.run.m.retention.RunsOf(t.run.id)[0].Short()
+		o.Text += " with: scagent retry " + t.run.m.retention.RunsOf(t.run.id)[0].Short()
 	}
 }
 

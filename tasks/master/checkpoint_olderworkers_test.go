@@ -73,7 +73,7 @@ func TestSuccessOnRelease5NeedsAllEarlierFiles(t *testing.T) {
 func TestRelease6GetsEarlierFilesOfCorrectedTask(t *testing.T) {
 	resumingCluster(t, []release.Number{release.Six}, func(t *testing.T, b *cluster) {
 		r := b.resume("2", 1)
-		if string(r.Stdout) != "same work" || !strings.Contains(r.Cause.OrZero().Omission, `keeps "1"`) {
+		if string(r.Stdout) != "same work" || !strings.Contains(r.Cause.OrZero().Omission, `kept "1"`) {
 			t.Errorf("the result is %+v, want results that the worker accepts, and a notice", r)
 		}
 	})

@@ -278,7 +278,7 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointC
 
 	answer := answerTo(x.copy, newest)
 	if answer != wire.CheckpointKept {
-		cs.noteProblem(c, x.key.Task, m.hostName()+" has its state, but could not store all results so far")
+		cs.noteProblem(c, x.key.Task, m.hostName()+" stored the task's state, but not all of its results so far")
 	}
 
 	link := x.link

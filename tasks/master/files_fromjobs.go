@@ -33,7 +33,7 @@ func (st *start) takeFiles(ctx context.Context, id, from tasks.ID, thenLocked fu
 	slices.SortFunc(files, func(a, b JobFile) int { return strings.Compare(a.Name, b.Name) })
 	taken := jobfiles.Set{Job: id, Files: files}
 	if len(files) > maxJobFiles {
-		err = fmt.Errorf("%w: it has made %d files, and another job takes at most %d", tasks.ErrBadTask, len(files), maxJobFiles)
+		err = fmt.Errorf("%w: it produced %d files, but another job can use at most %d", tasks.ErrBadTask, len(files), maxJobFiles)
 	}
 	if err == nil && st.run.durable {
 		err = m.syncAll(taken.Contents())

@@ -194,7 +194,7 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 	}
 
 	o.Code = tasks.Cancelled
-	o.Text = "cancelled while its files were fetched: " + o.Text
+	o.Text = "cancelled while its files were being downloaded: " + o.Text
 	if f.w.m.cfg.Contents.Full(err) {
 		o.Text = tasks.FilesDroppedText + f.w.m.hostName()
 		o.Cause = &tasks.Cause{FilesDroppedOn: f.w.m.hostName()}
@@ -239,7 +239,7 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 			m.mu.Lock()
 			f.waitForRoomLocked(1)
 			m.mu.Unlock()
-			m.cfg.log().Warn("tasks: files of a task wait for room", "task", t.ID, "cause", err)
+			m.cfg.log().Warn("tasks: a task's files are waiting for disk space", "task", t.ID, "cause", err)
 		}
 		if !made {
 			select {

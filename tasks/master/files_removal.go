@@ -90,7 +90,7 @@ func (m *Master) releaseFiles(id tasks.ID, fate retention.Fate) error {
 
 // filesInUse returns the error of DropFiles for a run or task that has not ended.
 func filesInUse(noun string, id tasks.ID) error {
-	return fmt.Errorf("%w: %s %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, noun, id)
+	return fmt.Errorf("%w: can't remove the files of %s %s until it has ended", tasks.ErrBadOptions, noun, id)
 }
 
 // filesGone reports whether the files that t made were delivered or removed.

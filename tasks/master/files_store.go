@@ -42,7 +42,7 @@ type Contents interface {
 // A type that needs only some methods of Contents can embed it.
 type NoContents struct{}
 
-var errNoContents = errors.New("this agent keeps no files")
+var errNoContents = errors.New("this agent doesn't store files")
 
 func (NoContents) Fetch(context.Context, string, *tasks.Content) error { return errNoContents }
 func (NoContents) Load(*tasks.Content) ([]byte, error)                 { return nil, errNoContents }

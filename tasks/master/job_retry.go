@@ -20,7 +20,7 @@ var ErrNothingToRepeat error = rounds.ErrNothingToRepeat
 
 // errNothingFailed returns the error for a retry of tasks that are still open or have succeeded.
 func errNothingFailed(id tasks.ID) error {
-	return fmt.Errorf("%w: no task of job %s has ended without success yet", ErrNothingToRepeat, id)
+	return fmt.Errorf("%w: no task of job %s has failed so far", ErrNothingToRepeat, id)
 }
 
 // Repeat returns a submission for the tasks of a job whose newest result is unsuccessful. Its run becomes the next

@@ -36,7 +36,7 @@ func (rs *restore) preventRepetition(r *Run) {
 	} else {
 		c.Held = true
 		c.FromBackup = true
-		rs.m.cfg.log().Warn("tasks: a job with -attempts 1 is held, because it may have run since the backup; see: scagent status", "run", r.id)
+		rs.m.cfg.log().Warn("tasks: a job with -attempts 1 is held, because it may have run since the backup (see scagent status)", "run", r.id)
 	}
 
 	r.setChangeLocked(c)

@@ -28,7 +28,7 @@ func (q *inquiry) add(t *task)    { q.blocked.ReplaceOrInsert(t) }
 func (q *inquiry) remove(t *task) { q.blocked.Delete(t) }
 
 func (q *inquiry) reason(*task) *tasks.Wait {
-	return &tasks.Wait{Code: tasks.WaitAgent, Detail: "the agent has restarted, and asks its workers which tasks they have"}
+	return &tasks.Wait{Code: tasks.WaitAgent, Detail: "the agent restarted and is asking its workers which tasks they have"}
 }
 
 // beginInquiry precedes the tasks of a restored batch.

@@ -81,7 +81,7 @@ func (rs *restore) keepJobsFor(run tasks.ID, outline *record.Run) {
 }
 
 func (m *Master) logAside(run tasks.ID, cause error) {
-	m.cfg.log().Warn("tasks: a job cannot be read, and is set aside; a newer scagent may have stored it", "run", run, "err", cause)
+	m.cfg.log().Warn("tasks: skipping an unreadable job, which a newer scagent may have stored", "run", run, "err", cause)
 }
 
 // setAsideLocked loads no more blocks of b. The tasks in memory continue, and a cancellation ends the others.

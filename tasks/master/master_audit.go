@@ -57,7 +57,7 @@ func (m *Master) auditLocked() {
 		}
 
 		if m.hasNoWorkerLeftLocked(t) {
-			text := fmt.Sprintf("refused by %q, and no other worker is left for it: each has a task of the same job, or has refused this one", t.extra.refusedBy)
+			text := fmt.Sprintf("refused by %q, and every other worker has refused it too or already has a task of this job", t.extra.refusedBy)
 			t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.Refused, Text: text})
 			continue
 		}
@@ -78,7 +78,7 @@ func (m *Master) auditLocked() {
 		}
 
 		m.stats.Stuck++
-		m.cfg.log().Error("tasks: a task made no progress, and is tried again",
+		m.cfg.log().Error("tasks: retrying a task that made no progress",
 			"task", t.ID, "phase", t.phase, "step", t.Step, "attempt", t.attempt)
 		if w := t.worker(); w != nil {
 			w.dial()

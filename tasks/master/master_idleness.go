@@ -9,9 +9,9 @@ func (m *Master) Duty() (duty string, lastEnd time.Time) {
 
 	switch {
 	case m.hasOpenJobsLocked():
-		duty = "jobs of this agent have not ended"
+		duty = "this agent has unfinished jobs"
 	case m.retention.AwaitsClient():
-		duty = "results of this agent's jobs were not fetched"
+		duty = "this agent has results that haven't been downloaded"
 	}
 	return duty, m.figures.lastEnd
 }

@@ -12,7 +12,7 @@ import (
 // pace, and no task waits for it.
 
 // ErrLagged takes the place of io.EOF for a follower that has missed new output.
-var ErrLagged = errors.New("output is missing: it was read too slowly, and the agent had no room to keep it; read faster, or write it to a file of -out")
+var ErrLagged = errors.New("some output was lost, because it was read too slowly and the agent had no space to keep it; hint: read it faster, or write it to an -out file")
 
 // watching is the part of a cursor that only a watcher uses.
 type watching struct {

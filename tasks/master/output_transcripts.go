@@ -136,7 +136,7 @@ func (r *Run) compressorLocked() func([]byte) []byte {
 	return output.CompressQuickly
 }
 
-var errNoRoomForOutput = errors.New("stored output has used its share of the disk or of the retention")
+var errNoRoomForOutput = errors.New("stored output has reached its disk or retention limit")
 
 // storeSegment stores a compressed segment of x.
 func (m *Master) storeSegment(x *transcript, segment []byte) (tasks.Content, error) {

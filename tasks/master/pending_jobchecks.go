@@ -32,7 +32,7 @@ const (
 )
 
 // ErrBlocked is returned for a retry that would wait for an unsuccessful job. It wraps tasks.ErrBadOptions.
-var ErrBlocked error = refusal.Error("the job cannot start")
+var ErrBlocked error = refusal.Error("the job can't start")
 
 // checkJobInputs returns an error if t takes files that its run does not get. when may be nil.
 func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
@@ -59,9 +59,9 @@ func (s *Summary) checkSuccess(id tasks.ID) error {
 	case s.Found || s.Search && s.Open():
 		return nil
 	case bad > 0 && s.Open():
-		return fmt.Errorf("%s, of which %d %s did not end with 0 so far", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
+		return fmt.Errorf("%s, which is still running, but in which %d %s didn't succeed", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
 	case bad > 0:
-		return fmt.Errorf("%s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
+		return fmt.Errorf("%s, in which %d %s didn't succeed", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
 	case s.Interrupted:
 		return fmt.Errorf("%s, which was interrupted", id.Short())
 	}
@@ -93,10 +93,10 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	if when.Every != "" {
 		when.ExactZone = true
 		if _, err := calendar.Parse(when.Every, when.Zone, time.Now()); err != nil {
-			return fmt.Errorf("%w: every is %.80q; %w", tasks.ErrBadOptions, when.Every, err)
+			return fmt.Errorf("%w: every %.80q: %w", tasks.ErrBadOptions, when.Every, err)
 		}
 		if len(when.Files) > 0 {
-			return fmt.Errorf("%w: a schedule cannot take files of other jobs; send them with it", tasks.ErrBadOptions)
+			return fmt.Errorf("%w: a schedule can't use the files of other jobs; hint: upload them with the schedule", tasks.ErrBadOptions)
 		}
 	}
 
@@ -138,7 +138,7 @@ func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed []
 	for _, id := range jobs {
 		s, err := cn.job(ctx, id)
 		if errors.Is(err, tasks.ErrUnknown) {
-			return nil, fmt.Errorf("%w: the job waits for %s, which its agent does not know, or has removed; see: scagent tasks", tasks.ErrBadOptions, id)
+			return nil, fmt.Errorf("%w: can't wait for job %s, which is unknown or was removed; hint: list the jobs with: scagent tasks", tasks.ErrBadOptions, id)
 		}
 
 		if cn.isLocal(id) {
@@ -150,7 +150,7 @@ func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed []
 }
 
 // errOmitted is the reason to wait for a job that its owner does not know at present.
-var errOmitted = errors.New("its agent has returned to a release that cannot read it; upgrade that agent")
+var errOmitted = errors.New("its agent was downgraded and can't read it; hint: upgrade that agent")
 
 // mayBeOmitted reports whether the owner of an awaited job is too old for that job, or for one of its rounds.
 func (cn *conditions) mayBeOmitted(id tasks.ID, when *tasks.Start) bool {
@@ -190,9 +190,9 @@ func (cn *conditions) checkRetryCanStart(ctx context.Context, o *tasks.Options) 
 		switch err := s.checkSuccess(id); {
 		case err == nil:
 		case s.Unsuccessful()+s.Unsent == 0: // no retry can add the missing inputs
-			return fmt.Errorf("%w: it waits for %w; run map for the rest of its inputs, and submit this job again", ErrBlocked, err)
+			return fmt.Errorf("%w: it depends on %w; hint: run map on the remaining inputs, then submit this job again", ErrBlocked, err)
 		default:
-			return fmt.Errorf("%w: it waits for %w; repeat both: scagent retry %s %s", ErrBlocked, err, id, o.Round.Job)
+			return fmt.Errorf("%w: it depends on %w; hint: rerun both with: scagent retry %s %s", ErrBlocked, err, id, o.Round.Job)
 		}
 	}
 	return nil

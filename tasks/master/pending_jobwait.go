@@ -90,7 +90,7 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 
 		name = cmp.Or(name, s.label())
 		if failure := s.checkSuccess(id); failure != nil && all.mustSucceed[id] {
-			return fmt.Errorf("it waited for %w; see: scagent status %s", failure, id.Short())
+			return fmt.Errorf("it depends on %w; hint: see why with: scagent status %s", failure, id.Short())
 		}
 
 		if err == nil && !s.Open() {

@@ -120,10 +120,10 @@ func TestJobAfterFailureIsCancelledWithReason(t *testing.T) {
 		if err := batch.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.summary(after.ID()).Waits; got != "job "+first.Short()+" (fail) has not ended" {
+		if got := b.summary(after.ID()).Waits; got != "job "+first.Short()+" (fail) hasn't ended yet" {
 			t.Errorf("it waits for %q", got)
 		}
-		if r := b.wait(after)[0]; r.State != tasks.StateCancelled || !strings.Contains(r.Text, first.Short()+", of which 1 task did not end with 0") {
+		if r := b.wait(after)[0]; r.State != tasks.StateCancelled || !strings.Contains(r.Text, first.Short()+", in which 1 task didn't succeed") {
 			t.Errorf("the job after the failure is %s: %s", r.State, r.Text)
 		}
 		if rs := b.wait(anyway); len(rs) != 2 || rs[1].State != tasks.StateDone {

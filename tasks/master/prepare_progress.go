@@ -118,7 +118,7 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	p.Prospect = report.Prospect
 
 	if strings.HasPrefix(p.step, tasks.WholeSnapshotStep) {
-		const remedy = "; with /dev/fuse it would fetch only what its tasks read"
+		const remedy = "; note: with /dev/fuse, it would download only the files that its tasks read"
 		a.t.run.noticeLocked(tasks.WholeSnapshotStep, a.worker().Info.Name+" "+p.step+remedy)
 	}
 }

@@ -195,6 +195,7 @@ func TestTaskDoesNotTimeOutWhileAbsentWorkerPrepares(t *testing.T) {
 }
 
 func TestWorkersMatchBySetupAndImage(t *testing.T) {
+	const onlyImages = "restricted to images (add -image)"
 	setup := &tasks.Setup{Line: "make"}
 	layer := tasks.Content{Blob: strings.Repeat("a", 64), Size: 1}
 	image := &tasks.Image{Name: "app", Variants: []tasks.ImageVariant{
@@ -214,8 +215,8 @@ func TestWorkersMatchBySetupAndImage(t *testing.T) {
 		"older, image":      {nil, image, tasks.Worker{}, "too old for -image"},
 		"no namespaces":     {nil, image, tasks.Worker{Setups: true, NoImages: "no namespaces"}, "not running images (no namespaces)"},
 		"other platform":    {nil, image, tasks.Worker{Images: "linux/arm"}, "on linux/arm (the image is for linux/amd64, linux/arm64)"},
-		"only images":       {setup, nil, tasks.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true}, "only running images (add -image)"},
-		"plain, only image": {nil, nil, tasks.Worker{Images: "linux/amd64", OnlyImages: true}, "only running images (add -image)"},
+		"only images":       {setup, nil, tasks.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true}, onlyImages},
+		"plain, only image": {nil, nil, tasks.Worker{Images: "linux/amd64", OnlyImages: true}, onlyImages},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
@@ -235,7 +236,11 @@ func TestWorkersMatchBySetupAndImage(t *testing.T) {
 				if c.want == "" && err != nil {
 					t.Errorf("DryRun: %v, want a match", err)
 				}
-				refused := errors.Is(err, tasks.ErrNoMatch) && strings.Contains(err.Error(), "1 is "+c.want)
+				said := "the only worker is " + c.want
+				if c.want == onlyImages {
+					said = "the only worker runs tasks only in images (add -image)"
+				}
+				refused := errors.Is(err, tasks.ErrNoMatch) && strings.Contains(err.Error(), said)
 				if c.want != "" && (!refused || choices[0].Why != c.want) {
 					t.Errorf("DryRun = %q, %v; want %q", choices[0].Why, err, c.want)
 				}

@@ -148,7 +148,7 @@ func (a *attempt) handleMove(o *tasks.Outcome) (moved bool) {
 	if p.TotalBytes > 0 {
 		from.noteSpeed(int64(float64(p.ArrivedBytes) / max(1, time.Since(p.since).Seconds())))
 	}
-	m.cfg.log().Info("tasks: attempt moves, another worker can start it sooner",
+	m.cfg.log().Info("tasks: attempt moved, because another worker can start it sooner",
 		"task", t.ID, "attempt", a.number, "worker", from.Info.Name, "to", to.Info.Name, "phase", p.Phase)
 
 	a.finish(life.Verdict{Reason: life.Moved, Outcome: o, Uncounted: true, Next: life.Stay})

@@ -136,7 +136,7 @@ func (a *attempt) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 	if failure == nil {
 		failure = &setupFailure{worker: w.Info.Name}
 		env.failures[w.ID] = failure
-		t.run.m.cfg.log().Info("tasks: worker gets no more tasks of a run",
+		t.run.m.cfg.log().Info("tasks: worker gets no more tasks of a job",
 			"run", t.run.id, "worker", w.Info.Name, logs.Quoted("cause", o.Text))
 	}
 	failure.code = o.Code
@@ -246,7 +246,7 @@ func (a *attempt) noteMissingModule(o *tasks.Outcome) {
 	t.run.m.sched.Lacks(a.seat)
 
 	if a.hasOtherWorker(schedule.Unable) {
-		text := fmt.Sprintf("%s gets no more calls of %s: %s", w.Info.Name, *t.Program, tasks.Line(o.Text))
+		text := fmt.Sprintf("%s won't get any more calls of %s: %s", w.Info.Name, *t.Program, tasks.Line(o.Text))
 		t.run.noticeLocked("module "+w.ID+o.Text, text)
 	}
 }

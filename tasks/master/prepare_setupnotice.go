@@ -48,7 +48,7 @@ func (a *attempt) noticeSetupFailure(failure *setupFailure) {
 	r := a.t.run
 	w := a.worker()
 	send := func() {
-		r.noticeLocked("setup "+w.ID, fmt.Sprintf("%s gets no more tasks of this job: %s", w.Info.Name, failure.text))
+		r.noticeLocked("setup "+w.ID, fmt.Sprintf("%s won't get any more tasks of this job: %s", w.Info.Name, failure.text))
 	}
 
 	if len(failure.output) == 0 && r.extra.environment.preparesOn(w) {
@@ -68,7 +68,7 @@ func (a *attempt) noticeSetupOutput(failure *setupFailure) {
 	lines := strings.Split(string(bytes.TrimRight(failure.output, "\r\n")), "\n")
 	if cut := len(lines) - maxSetupLines; cut > 1 {
 		lines = lines[cut-1:]
-		lines[0] = fmt.Sprintf("(%d earlier lines are left out)", cut)
+		lines[0] = fmt.Sprintf("(%d earlier lines omitted)", cut)
 	}
 
 	for f := range a.t.run.followers {

@@ -49,7 +49,7 @@ func (t *task) retrySetup() {
 
 	n := retries.begun + 1
 	delay := max(r.m.drawDelayLocked(life.RetryDelay(r.Options.RetryWait, n)), minSetupRetryDelay)
-	text := fmt.Sprintf("no worker is left; all try again in %v (retry %d of %d)", delay.Round(minSetupRetryDelay), n, r.Options.Retry)
+	text := fmt.Sprintf("no worker is left, so all of them will try again in %v (retry %d of %d)", delay.Round(minSetupRetryDelay), n, r.Options.Retry)
 	r.noticeLocked(text, text)
 
 	r.awaitSetupRetryLocked(r.m.newDelayLocked(delay))

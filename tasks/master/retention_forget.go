@@ -105,7 +105,7 @@ func (m *Master) errNeededByLocked(id, other tasks.ID) error {
 	if r := m.store.run(other); r != nil {
 		other = r.listedIDLocked()
 	}
-	return cannotForget(id, fmt.Sprintf("is needed by %s, which has not ended; wait for that job, or cancel it", other.Short()))
+	return cannotForget(id, fmt.Sprintf("is needed by %s, which hasn't ended; hint: wait for that job, or cancel it", other.Short()))
 }
 
 // checkUnusedLocked returns an error if the job is open, or an open one of this master waits for it.
@@ -117,7 +117,7 @@ func (j *Job) checkUnusedLocked(listed tasks.ID) error {
 	case m.closed:
 		return ErrClosed
 	case m.hasOpenRunLocked(first.id):
-		return cannotForget(listed, "has not ended; to stop it: scagent cancel "+listed.Short())
+		return cannotForget(listed, "hasn't ended; hint: stop it with: scagent cancel "+listed.Short())
 	}
 
 	for _, t := range m.tasks {
@@ -136,7 +136,7 @@ func (j *Job) checkUnusedLocked(listed tasks.ID) error {
 func (j *Job) checkReceivedLocked(listed tasks.ID, caller ownership.Identity) error {
 	first := j.First()
 	if o := first.Options; o.Owner != "" && !caller.Owns(o.Owner, o.From) {
-		return cannotForget(listed, "belongs to "+o.Owner+"; to remove it all the same, add -force")
+		return cannotForget(listed, "belongs to "+o.Owner+"; hint: add -force to remove it anyway")
 	}
 
 	e := first.m.retention.FindEnded(first.id)
@@ -146,9 +146,9 @@ func (j *Job) checkReceivedLocked(listed tasks.ID, caller ownership.Identity) er
 
 	switch files, output := first.m.retention.Unread(e); {
 	case files:
-		return cannotForget(listed, "has unread files; get them with scagent fetch, or add -force")
+		return cannotForget(listed, "has files that haven't been downloaded; hint: download them with scagent fetch, or add -force")
 	case output:
-		return cannotForget(listed, "has unread output; read it with scagent logs, or add -force")
+		return cannotForget(listed, "has unread output; hint: read it with scagent logs, or add -force")
 	}
 	return nil
 }

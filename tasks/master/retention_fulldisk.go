@@ -229,7 +229,7 @@ func (rm *room) unwrittenEnds() (ts []*task) {
 
 // noticeNoRoom tells followers that t cannot end until there is space.
 func (t *task) noticeNoRoom(cause error) {
-	t.run.noticeLocked("room", fmt.Sprintf("waiting: the task has run, and the disk of the agent has no room for what it made: %v", cause))
+	t.run.noticeLocked("room", fmt.Sprintf("waiting: the task has finished, but the agent's disk is too full for its results: %v", cause))
 }
 
 // hostName returns the name of the master's host for messages about its disk.

@@ -60,7 +60,7 @@ func TestScheduleThatCannotStartFailsOnceForEachTime(t *testing.T) {
 		p.mu.Unlock()
 
 		time.Sleep(70 * time.Second)
-		if got := reported.all(); len(got) != 3 || !strings.Contains(got[0].Reason, "cannot start") {
+		if got := reported.all(); len(got) != 3 || !strings.Contains(got[0].Reason, "couldn't start") {
 			t.Errorf("reported %+v, want three runs that cannot start", got)
 		}
 	}, func(cfg *Config) { cfg.Jobs = reported })

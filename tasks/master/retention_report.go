@@ -84,7 +84,7 @@ func (rm *room) warnOfUnfetchedLocked() {
 		for _, job := range s.Largest {
 			jobs = append(jobs, strings.TrimSpace(job.ID.Short()+" "+job.Name))
 		}
-		m.cfg.log().Warn("tasks: unread results exceed -retain-bytes, and may fill the disk; fetch or forget them",
+		m.cfg.log().Warn("tasks: unread results exceed -retain-bytes and may fill the disk unless you fetch or forget them",
 			"bytes", s.UnfetchedBytes, "limit", s.LimitBytes, logs.Quoted("jobs", strings.Join(jobs, ", ")))
 
 		m.mu.Lock()

@@ -234,7 +234,7 @@ func TestNoticeIfDiskIsTooFullForEnd(t *testing.T) {
 			if err != nil {
 				t.Fatalf("no notice: %v", err)
 			}
-			if e.Type == EventNotice && strings.Contains(e.Text, "room") {
+			if e.Type == EventNotice && strings.Contains(e.Text, "disk is too full") {
 				break
 			}
 		}
@@ -332,7 +332,7 @@ func TestUnfetchedFilesStay(t *testing.T) {
 		if n := len(c.held); n != 3 {
 			t.Errorf("%d files are kept, want 3", n)
 		}
-		if r := batch.Tasks()[99]; r.State != tasks.StateQueued || !strings.Contains(r.Waits, "no room") {
+		if r := batch.Tasks()[99]; r.State != tasks.StateQueued || !strings.Contains(r.Waits, "disk is too full") {
 			t.Errorf("the last task is %s, and waits for %q", r.State, r.Waits)
 		}
 		if err := b.m.DropFiles(first.ID()); err != nil {

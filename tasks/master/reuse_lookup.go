@@ -137,7 +137,7 @@ func (t *task) continueAfterLookup(kept *keptResult) {
 	case kept != nil && t.canTake(kept):
 		t.endWithReused(kept)
 	case t.reuse().lacksFiles:
-		const text = "its files were not sent, and the result to reuse is gone; run the same line again"
+		const text = "the result to reuse is gone, and the task's files weren't uploaded; hint: run the same command again"
 		t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.BadInput, Text: text})
 	default:
 		if !t.run.Options.Renew {

@@ -36,19 +36,19 @@ func (t *task) keepForReuse(r *tasks.Result) {
 	case t.worker() == nil || t.worker().Release() < release.Reuse.Since:
 		cause.NotReusable = r.Worker + " is too old for -reuse"
 	case cause.BashSyntax != "":
-		cause.NotReusable = "its line has run without bash"
+		cause.NotReusable = "its command ran without bash"
 	case t.needsNewerWorkerForBash():
-		cause.NotReusable = r.Worker + " is too old to run its line in bash"
+		cause.NotReusable = r.Worker + " is too old to run its command in bash"
 	case !isWhole || !wording.IsWhole(cause) || r.Fault != 0:
-		cause.NotReusable = "a part of it is missing, such as output for which the agent had no room"
+		cause.NotReusable = "part of it is missing, such as output that the agent had no space for"
 	case t.isEmptyInDoubt(r):
 		cause.NotReusable = "a result is empty, and a program was not found or was killed"
 	case saved != nil && saved.Key != key.String():
-		cause.NotReusable = "it has continued from the checkpoint of another task"
+		cause.NotReusable = "it resumed from another task's checkpoint"
 	case key.IsZero() || t.run.takesTempLocked() && key != t.reuse().key:
 		cause.NotReusable = "its temporary inputs may have changed"
 	case !t.storeReusable(key, r, segments):
-		cause.NotReusable = "it does not fit into -retain-bytes"
+		cause.NotReusable = "it doesn't fit within -retain-bytes"
 	default:
 		return
 	}

@@ -57,7 +57,7 @@ func (a *attempt) stop(r tasks.StopReason) {
 	case w.away():
 		w.noteUnconfirmedStop()
 		a.expectLateCopies()
-		text := fmt.Sprintf("cancelled; its worker %q is not reachable, and may still run it", w.Info.Name)
+		text := fmt.Sprintf("cancelled, but worker %q is unreachable and may still be running it", w.Info.Name)
 		a.finish(life.Abandon(&tasks.Outcome{Code: tasks.Cancelled, Text: text}, a.facts()))
 	}
 }

@@ -102,7 +102,7 @@ func (m *Master) planChangeLocked(id tasks.ID, c tasks.Change) (sums []changedRu
 	}
 	runs := m.openRunsLocked(id)
 	if len(runs) == 0 && c != (tasks.Change{Detach: true}) { // a job that has ended needs no client
-		return nil, nil, fmt.Errorf("%w, so %s cannot be changed; to run it again: scagent retry %s", tasks.ErrEnded, id.Short(), id)
+		return nil, nil, fmt.Errorf("%w, so %s can't be changed; hint: rerun it with: scagent retry %s", tasks.ErrEnded, id.Short(), id)
 	}
 
 	for _, r := range runs {
@@ -132,7 +132,7 @@ func (m *Master) planChangeLocked(id tasks.ID, c tasks.Change) (sums []changedRu
 // notStored is the error for a change that the journal has refused. It has the code of tasks.ErrNotKept, but not its text.
 type notStored struct{ cause error }
 
-func (e notStored) Error() string   { return "the change cannot be stored: " + e.cause.Error() }
+func (e notStored) Error() string   { return "can't save the change: " + e.cause.Error() }
 func (e notStored) Unwrap() []error { return []error{tasks.ErrNotKept, e.cause} }
 
 // openRunsLocked returns the runs that an id stands for, as far as they have not ended.
@@ -160,7 +160,7 @@ func (r *Run) checkLimit(atOnce *int) error {
 	clientLimits := r.Options.ClientHalt != nil && !r.Options.Detached && r.set.limit() < leastBatchWindow
 	isHigher := *atOnce == 0 || *atOnce > r.set.limit()
 	if clientLimits && isHigher {
-		return refusal.Error(fmt.Sprintf("%s is a map with -halt that sends at most %d %s at a time; give a limit up to that, or use map -detach",
+		return refusal.Error(fmt.Sprintf("%s is a map with -halt that runs at most %d %s at a time; hint: stay within that limit, or use map -detach",
 			r.id.Short(), r.set.limit(), tasks.Plural(r.set.limit(), "task", "tasks")))
 	}
 	return nil
@@ -267,14 +267,14 @@ func (r *Run) applyChangeLocked(c record.Change) {
 	}
 
 	s := r.settingsLocked()
-	m.cfg.log().Info("tasks: run changed", "run", r.id, "held", s.Held, "priority", s.Priority, "at_once", s.AtOnce)
+	m.cfg.log().Info("tasks: job changed", "run", r.id, "held", s.Held, "priority", s.Priority, "at_once", s.AtOnce)
 }
 
 // holdReason returns the reason why the tasks of a held run wait.
 func (r *Run) holdReason() *tasks.Wait {
 	reason := &tasks.Wait{Code: tasks.WaitHeld, Job: r.id}
 	if r.changeLocked().FromBackup {
-		reason.Detail = "it has -attempts 1, and may have run since the backup that the agent has started from"
+		reason.Detail = "it has -attempts 1 and may have run after the backup that the agent was restored from"
 	}
 	return reason
 }
@@ -317,7 +317,7 @@ func (rs *restore) readChanges() {
 	for id, b := range rs.Records(record.KindChange, tasks.ID{}) {
 		var c record.Change
 		if err := record.Decode(b, &c); err != nil {
-			rs.m.cfg.log().Warn("tasks: the change of a run cannot be read, so the run is held", "run", id, "err", err)
+			rs.m.cfg.log().Warn("tasks: can't read a change to a job, so the job is held", "run", id, "err", err)
 			c = record.Change{Held: true}
 			rs.keepUnread(b)
 		}

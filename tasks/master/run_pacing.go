@@ -157,7 +157,7 @@ func (r *Run) resumePauseLocked(ended *tasks.Result) {
 // listed as interrupted.
 func (b *Batch) CountUnsent() error {
 	if b.durable && b.Options.Detached {
-		return fmt.Errorf("%w: unsent is not for a detached batch; leave the line out", tasks.ErrBadTask)
+		return fmt.Errorf("%w: a detached batch doesn't accept unsent; hint: remove that line", tasks.ErrBadTask)
 	}
 
 	b.m.mu.Lock()

@@ -22,14 +22,14 @@ func (t *task) attemptsText() string {
 		w := a.worker()
 		switch {
 		case a.hasFailed():
-			parts = append(parts, fmt.Sprintf("attempt %d has failed on %s", a.number, w.Info.Name))
+			parts = append(parts, fmt.Sprintf("attempt %d failed on %s", a.number, w.Info.Name))
 		case w.isOutOfReach():
 			parts = append(parts, fmt.Sprintf("%s has been silent for %s", w.Info.Name, spanText(time.Since(w.awaySince()))))
 			if longest == nil || a.giveUpIn() > longest.giveUpIn() {
 				longest = a
 			}
 		case a.hasRivals():
-			parts = append(parts, fmt.Sprintf("attempt %d runs on %s", a.number, w.Info.Name))
+			parts = append(parts, fmt.Sprintf("attempt %d is running on %s", a.number, w.Info.Name))
 		}
 	}
 
@@ -37,15 +37,15 @@ func (t *task) attemptsText() string {
 	case longest != nil:
 		parts = append(parts, longest.outlook())
 	case len(parts) > 0:
-		parts = append(parts, "the first success counts")
+		parts = append(parts, "and the first to succeed is used")
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, ", ")
 }
 
 // restoredText says that the worker of t may have an attempt from an earlier start of the master. Otherwise it is "".
 func (t *task) restoredText() string {
 	if a := t.shownAttempt(); a != nil && a.restored {
-		return fmt.Sprintf("attempt %d may still run there", a.number)
+		return fmt.Sprintf("attempt %d may still be running there", a.number)
 	}
 	return ""
 }
@@ -54,20 +54,20 @@ func (t *task) restoredText() string {
 func (a *attempt) outlook() string {
 	t := a.t
 	if t.run.m.contact.InDoubt() && !a.hasLongLease() {
-		return "this agent reaches no other host, so it waits"
+		return "but this agent can't reach any other host either, so it keeps waiting"
 	}
 
 	giveUpIn := a.giveUpIn()
 	if left, wanted := t.furtherIn(); wanted && left < giveUpIn && t.isMovable() {
 		if left <= 0 {
-			return "another attempt starts on the next free slot"
+			return "so another attempt will start on the next free slot"
 		}
-		return "another attempt starts in " + spanText(left)
+		return "so another attempt will start in " + spanText(left)
 	}
 	if a.outlastsMaster() && !t.run.m.contact.hearsWorker {
-		return "this agent reaches no other worker, so it waits"
+		return "but this agent can't reach any other worker either, so it keeps waiting"
 	}
-	return fmt.Sprintf("attempt %d is given up in %s", a.number, spanText(giveUpIn))
+	return fmt.Sprintf("so attempt %d will be abandoned in %s", a.number, spanText(giveUpIn))
 }
 
 // spanText formats a duration, as in "40 s" or "12 min".

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -177,9 +178,13 @@ func (t *task) slotsHeldBy() string {
 	}
 
 	runs := slices.SortedFunc(maps.Keys(held), func(a, b *Run) int { return cmp.Or(held[b]-held[a], a.id.Compare(b.id)) })
-	text := ""
+	var parts []string
 	for _, r := range runs[:min(len(runs), 2)] {
-		text += fmt.Sprintf(", %d by %s", held[r], cmp.Or(r.Options.Name, r.id.Short()))
+		parts = append(parts, fmt.Sprintf("%d %s of %s", held[r], tasks.Plural(held[r], "task", "tasks"), cmp.Or(r.Options.Name, r.id.Short())))
 	}
-	return text
+
+	if len(parts) == 0 {
+		return ""
+	}
+	return " (running there: " + strings.Join(parts, ", ") + ")"
 }

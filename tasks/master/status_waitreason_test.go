@@ -20,10 +20,10 @@ func TestWaitReason(t *testing.T) {
 			name, want string
 			sub        tasks.Submission
 		}{
-			{"any", "2 workers match, all slots busy", cmd("x", tasks.Any())},
-			{"one", "1 worker matches, all slots busy", cmd("x", tasks.Target{Except: []string{"w1"}})},
-			{"several slots", "2 workers match, none has 2 free slots", cmd("x", tasks.Any(), func(o *tasks.Options) { o.Slots = 2 })},
-			{"named", `it is for worker "w2", all slots busy`, cmd("x", tasks.On("w2"))},
+			{"any", "all slots are busy on both matching workers", cmd("x", tasks.Any())},
+			{"one", "all slots are busy on the only matching worker", cmd("x", tasks.Target{Except: []string{"w1"}})},
+			{"several slots", "neither of the 2 matching workers has 2 free slots", cmd("x", tasks.Any(), func(o *tasks.Options) { o.Slots = 2 })},
+			{"named", `all slots are busy on worker "w2"`, cmd("x", tasks.On("w2"))},
 		} {
 			run, f, err := b.m.SubmitFollowed(t.Context(), c.sub)
 			if err != nil {
@@ -53,7 +53,7 @@ func TestSimilarNameIsSuggested(t *testing.T) {
 			b.m.Update(tasks.Worker{ID: nodeID(string("ab"[i])), Name: name, Slots: 1, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}})
 		}
 		for name, want := range map[string]string{
-			"bigg1": `no worker is named "bigg1"; did you mean big1?`, "node13": `no worker is named "node13"; there are big1, node12`,
+			"bigg1": `no worker is named "bigg1"; hint: did you mean big1?`, "node13": `no worker is named "node13"; note: the workers are big1, node12`,
 		} {
 			_, err := b.m.Submit(t.Context(), cmd("x", tasks.On(name), func(o *tasks.Options) { o.WaitWorkers = 0 }))
 			if err == nil || !strings.HasSuffix(err.Error(), want) {
@@ -61,7 +61,7 @@ func TestSimilarNameIsSuggested(t *testing.T) {
 			}
 		}
 		_, err := b.m.Submit(t.Context(), cmd("x", tasks.On("big1"), func(o *tasks.Options) { o.WaitWorkers, o.Slots = 0, 2 }))
-		if want := `worker "big1" has 1 slots, the task takes 2`; err == nil || !strings.HasSuffix(err.Error(), want) {
+		if want := `worker "big1" has only 1 slot, but the task needs 2`; err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("two slots on big1: %v, want %s", err, want)
 		}
 	})

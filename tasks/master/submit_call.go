@@ -143,12 +143,12 @@ func (c *call) abandon(ctx context.Context) (*tasks.Result, error) {
 	case t.starts == 0:
 		e.Code, e.Text = tasks.NeverReached, "it had not started"
 		if why := t.waitText(); why != "" {
-			e.Text += "; " + why
+			e.Text += ": " + why
 		}
 	case t.worker() == nil && t.extra != nil && t.extra.lostOn != "":
-		e.Code, e.Text = tasks.Lost, fmt.Sprintf("worker %q was lost while it may have run; %s", t.extra.lostOn, t.waitText())
+		e.Code, e.Text = tasks.Lost, fmt.Sprintf("worker %q was lost and may have run it; note: %s", t.extra.lostOn, t.waitText())
 	case t.worker() == nil:
-		e.Code, e.Text = tasks.Failed, "it ran and failed, and waited for another attempt"
+		e.Code, e.Text = tasks.Failed, "it had failed and was waiting for another attempt"
 	default:
 		e.Code, e.Text = tasks.Lost, "it was sent to the worker, and may have run"
 	}
@@ -180,7 +180,7 @@ func (c *call) check() (next chan struct{}) {
 
 	text := m.sched.Explain(t.Class)
 	if t.extra != nil && t.extra.lostOn != "" {
-		text = fmt.Sprintf("worker %q was lost while it may have run it; %s", t.extra.lostOn, text)
+		text = fmt.Sprintf("worker %q was lost and may have run it; note: %s", t.extra.lostOn, text)
 		t.end(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: text})
 		return next
 	}

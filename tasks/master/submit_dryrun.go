@@ -57,7 +57,7 @@ func (m *Master) choicesLocked(s *tasks.Submission, c *schedule.Class, sel selec
 
 		onlySomeGetIt := sel.count > 0 && (sel.bound == nil || s.Target.Percent > 0)
 		if choice.Takes && onlySomeGetIt {
-			choice.Why += fmt.Sprintf(" (%d of those that match)", sel.count)
+			choice.Why += fmt.Sprintf(" (%d of the matching workers will be used)", sel.count)
 		}
 		cs[i] = choice
 	}

@@ -190,5 +190,5 @@ func (k *keys) checkRound(round *tasks.Round) error {
 	if len(m.retention.RunsOf(round.Job)) == round.Number {
 		return nil
 	}
-	return fmt.Errorf("%w: %s was retried or removed meanwhile; see: scagent status %[2]s", ErrNothingToRepeat, round.Job)
+	return fmt.Errorf("%w: %s was retried or removed in the meantime; hint: check it with: scagent status %[2]s", ErrNothingToRepeat, round.Job)
 }

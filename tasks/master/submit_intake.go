@@ -166,7 +166,7 @@ func (in *intake) admitLocked(n *submission) (*pause, error) {
 func (in *intake) checkFullLocked(n int) error {
 	m := in.m
 	if m.figures.open()+n > m.cfg.MaxQueued {
-		return fmt.Errorf("%w: %d have not ended; wait for some", tasks.ErrFull, m.figures.open())
+		return fmt.Errorf("%w: %d haven't ended yet; hint: wait for some of them to finish", tasks.ErrFull, m.figures.open())
 	}
 	return nil
 }

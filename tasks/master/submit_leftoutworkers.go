@@ -106,15 +106,17 @@ func (l leftOut) line() string {
 	}
 
 	byReason := map[string][]string{}
+	reasons := map[string]tasks.Mismatch{}
 	for _, w := range l {
 		why := wording.Mismatch(w.Reason)
+		reasons[why] = w.Reason
 		byReason[why] = append(byReason[why], w.Name)
 	}
 
 	var parts []string
 	for _, why := range slices.Sorted(maps.Keys(byReason)) {
 		names := byReason[why]
-		parts = append(parts, joinFirst(names)+tasks.Plural(len(names), " is ", " are ")+why)
+		parts = append(parts, joinFirst(names)+" "+wording.Predicate(reasons[why], len(names)))
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, ", and ")
 }

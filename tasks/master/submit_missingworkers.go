@@ -1,12 +1,14 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 )
@@ -21,26 +23,36 @@ type Missing struct {
 	At       time.Time
 }
 
-// String returns one line such as "web2: not reached, left 40 s ago". For a worker that failed, it ends with
+// String returns one line such as "web2 is down (left 40 s ago)". For a worker that failed, it ends with
 // the command that removes a host for good.
-func (a Missing) String() string { return a.describe(time.Since(a.At), "ago") }
-
-// Before is String for a run that has started at a given time, such as "web2: not reached, left 40 s before the start".
-func (a Missing) Before(start time.Time) string {
-	return a.describe(start.Sub(a.At), "before the start")
+func (a Missing) String() string {
+	return fmt.Sprintf("%s is down (%s ago)%s", a.Name, a.departure(time.Since(a.At)), a.hint())
 }
 
-func (a Missing) describe(age time.Duration, relation string) string {
-	how, hint := "failed", fmt.Sprintf(" (if it is gone for good: scagent force-leave %s)", tasks.QuoteWord(a.Name))
+// Before is String for a run that has started at a given time, such as "web2 was down (left 40 s before the start)".
+func (a Missing) Before(start time.Time) string {
+	return fmt.Sprintf("%s was down (%s before the start)%s", a.Name, a.departure(start.Sub(a.At)), a.hint())
+}
+
+// departure says how the worker went missing, as in "failed 40 s".
+func (a Missing) departure(age time.Duration) string {
+	how := "failed"
 	if a.Left {
-		how, hint = "left", ""
+		how = "left"
 	}
 
-	amount := fmt.Sprintf("%d s", int(age.Seconds()))
 	if age >= 2*time.Minute {
-		amount = fmt.Sprintf("%d min", int(age.Minutes()))
+		return fmt.Sprintf("%s %d min", how, int(age.Minutes()))
 	}
-	return fmt.Sprintf("%s: not reached, %s %s %s%s", a.Name, how, amount, relation, hint)
+	return fmt.Sprintf("%s %d s", how, int(age.Seconds()))
+}
+
+// hint says how to remove a worker that has failed. It is empty for one that has left.
+func (a Missing) hint() string {
+	if a.Left {
+		return ""
+	}
+	return fmt.Sprintf("; hint: if %s is gone for good, remove it with: scagent force-leave %s", a.Name, tasks.QuoteWord(a.Name))
 }
 
 // MissingAtStart returns the workers that were missing when a run with a Start selected its workers, and that time.
@@ -90,11 +102,16 @@ func (w *worker) missing() bool {
 	return w.m.cfg.Failed(w.ID)
 }
 
-// joinMissing returns one line with all missing workers.
-func joinMissing(missing []Missing) string {
-	lines := make([]string, len(missing))
-	for i, a := range missing {
-		lines[i] = a.String()
+// errMissing returns the error for a submission that expects all workers while some are missing.
+func errMissing(missing []Missing) error {
+	var names, departures []string
+	hint := ""
+	for _, a := range missing {
+		names = append(names, a.Name)
+		departures = append(departures, fmt.Sprintf("%s %s ago", a.Name, a.departure(time.Since(a.At))))
+		hint = cmp.Or(hint, a.hint())
 	}
-	return strings.Join(lines, "; ")
+
+	return wording.NoMatch("nothing was started, because %s %s down; note: %s%s",
+		strings.Join(names, ", "), tasks.Plural(len(names), "is", "are"), strings.Join(departures, ", "), hint)
 }

@@ -18,7 +18,7 @@ func TestMissingAtStartSurvivesRestart(t *testing.T) {
 		b.restartMaster()
 
 		missing, start, err := b.runByID(id).MissingAtStart()
-		const want = "w2: not reached, failed 60 s before the start (if it is gone for good: scagent force-leave w2)"
+		const want = "w2 was down (failed 60 s before the start); hint: if w2 is gone for good, remove it with: scagent force-leave w2"
 		if len(missing) != 1 || missing[0].Before(start) != want {
 			t.Errorf("MissingAtStart = %v, %v, %v; want %q", missing, start, err, want)
 		}

@@ -2,6 +2,7 @@ package master
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -25,9 +26,13 @@ type selection struct {
 // resolveLocked resolves a target with the present workers. The result is provisional if the
 // documents of some workers have not arrived yet, and could change it.
 func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers mountAnswers) (sel selection, provisional bool, err error) {
+	if s.Task.Kind == tasks.Python {
+		defer func() { err = prefixedForPython(err) }()
+	}
+
 	if s.Options.ExpectAll {
 		if missing := ro.missingLocked(s, c); len(missing) > 0 {
-			return selection{mounts: answers}, false, fmt.Errorf("%w: all are expected; %s", tasks.ErrNoMatch, joinMissing(missing))
+			return selection{mounts: answers}, false, errMissing(missing)
 		}
 	}
 
@@ -48,7 +53,7 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers 
 	match := ro.m.sched.Matching(c)
 	if s.Options.ExpectAll {
 		if old := ro.leftOutLocked(&s.Target, c, nil).tooOld(); len(old) > 0 {
-			return sel, false, fmt.Errorf("%w: all are expected; %s; upgrade, or use -except", tasks.ErrNoMatch, old.line())
+			return sel, false, wording.NoMatch("nothing was started, because %s; hint: upgrade scagent there, or use -except", old.line())
 		}
 	}
 
@@ -65,13 +70,13 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers 
 	match = slices.DeleteFunc(match, answers.excludes)
 	if someMatch && len(match) == 0 {
 		sel.allDeclined = true
-		return sel, provisional, fmt.Errorf("%w: %s", tasks.ErrNoMatch, ro.leftOutLocked(&s.Target, c, answers).line())
+		return sel, provisional, wording.NoMatch("%s", ro.leftOutLocked(&s.Target, c, answers).line())
 	}
 
 	want := max(1, s.Options.Expect)
 	if len(match) < want {
 		if len(match) == 0 {
-			return sel, provisional, fmt.Errorf("%w: %s", tasks.ErrNoMatch, ro.m.sched.Explain(c))
+			return sel, provisional, wording.NoMatch("%s", ro.m.sched.Explain(c))
 		}
 		return sel, provisional, errTooFew(len(match), want)
 	}
@@ -96,15 +101,24 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers 
 	return sel, provisional, nil
 }
 
+// prefixedForPython makes an ErrNoMatch begin with "no worker". Released Python clients look for these words
+// before they add their own advice.
+func prefixedForPython(err error) error {
+	if !errors.Is(err, tasks.ErrNoMatch) || strings.HasPrefix(err.Error(), "no worker") {
+		return err
+	}
+	return fmt.Errorf("%w: %v", tasks.ErrNoMatch, err)
+}
+
 func errTooFew(found, expected int) error {
-	return fmt.Errorf("%w: %d %s and %d are expected", tasks.ErrNoMatch, found, tasks.Plural(found, "worker matches", "workers match"), expected)
+	return wording.NoMatch("expected %d matching %s, but found %d", expected, tasks.Plural(expected, "worker", "workers"), found)
 }
 
 // namedLocked returns the workers that the target names.
 func (ro *roster) namedLocked(s *tasks.Submission, c *schedule.Class) ([]*schedule.Worker, error) {
 	names := ro.expandNamesLocked(&s.Target)
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%w: no worker has a name such as %q; %s", tasks.ErrNoMatch, strings.Join(s.Target.On, ","), ro.suggestNameLocked(s.Target.On[0]))
+		return nil, wording.NoMatch("no worker's name matches %q; %s", strings.Join(s.Target.On, ","), ro.suggestNameLocked(s.Target.On[0]))
 	}
 
 	var ws []*schedule.Worker
@@ -162,16 +176,16 @@ func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing 
 	switch {
 	case len(found) == 0:
 		if missing := ro.missingLocked(&tasks.Submission{Target: tasks.On(name)}, nil); len(missing) > 0 {
-			return nil, fmt.Errorf("%w: %s", tasks.ErrNoMatch, missing[0])
+			return nil, wording.NoMatch("%s", missing[0])
 		}
-		return nil, fmt.Errorf("%w: no worker is named %q; %s", tasks.ErrNoMatch, name, ro.suggestNameLocked(name))
+		return nil, wording.NoMatch("no worker is named %q; %s", name, ro.suggestNameLocked(name))
 	case len(found) > 1:
 		schedule.SortWorkers(found)
 		var ids []string
 		for _, w := range found {
 			ids = append(ids, w.Info.ID)
 		}
-		return nil, fmt.Errorf("%w: %d workers are named %q; use one of their ids: %s", tasks.ErrBadTarget, len(found), name, strings.Join(ids, " "))
+		return nil, fmt.Errorf("%w: %d workers are named %q; hint: use one of their IDs: %s", tasks.ErrBadTarget, len(found), name, strings.Join(ids, " "))
 	}
 	return found[0], nil
 }
@@ -180,9 +194,9 @@ func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing 
 func errMismatch(w *schedule.Worker, why tasks.Mismatch) error {
 	remedy := ""
 	if why.Code == tasks.MismatchUnavailable {
-		remedy = "; use -force to run there anyway, unless the worker is draining"
+		remedy = "; hint: add -force to run there anyway (unless it is draining)"
 	}
-	return fmt.Errorf("%w: worker %q %s%s", tasks.ErrNoMatch, w.Info.Name, wording.Predicate(why, 1), remedy)
+	return wording.NoMatch("worker %q %s%s", w.Info.Name, wording.Predicate(why, 1), remedy)
 }
 
 // withoutExceptedLocked returns the names in t.On that t.Except leaves. If it leaves none, all are returned, so that the

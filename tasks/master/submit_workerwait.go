@@ -2,10 +2,10 @@ package master
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -49,7 +49,7 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 	}
 
 	if isEarly {
-		err = fmt.Errorf("%w yet: the agent first looks for another host with its state directory", tasks.ErrNoMatch)
+		err = wording.NoMatch("the agent is still checking whether another host uses a copy of its state directory")
 	} else if later, accepted := unmatchedSelection(s); accepted && err != nil && !sel.allDeclined {
 		search.selection = later
 		return nil, nil

@@ -67,7 +67,7 @@ func TestBreakerLimitsFailingWorker(t *testing.T) {
 				if failed := 400 - done; failed != bad.total() || failed > 40 {
 					t.Errorf("%d tasks failed, %d on w1; want at most 40", failed, bad.total())
 				}
-				if len(notices) != 1 || !strings.HasPrefix(notices[0], "w1: ") || !strings.HasSuffix(notices[0], ` tasks failed ("encode": exit 3); it gets one at a time`) {
+				if len(notices) != 1 || !strings.HasPrefix(notices[0], "w1: ") || !strings.HasSuffix(notices[0], ` tasks failed ("encode": exit 3), so it now gets one at a time`) {
 					t.Errorf("the follower was told %q; want one line about w1", notices)
 				}
 			})

@@ -324,7 +324,7 @@ func (rc *recovery) replaceFiles(ctx context.Context) error {
 
 		switch {
 		case errors.Is(err, tasks.ErrUnknown):
-			return fmt.Errorf("%w, and %s, which made them, was removed; submit it again", ErrCannotRemake, rc.job.Short())
+			return fmt.Errorf("%w, and job %s, which created them, was removed; hint: submit that job again", ErrCannotRemake, rc.job.Short())
 		case errors.Is(err, tasks.ErrBadOptions) || errors.Is(err, tasks.ErrBadTask):
 			return err
 		case err != nil:

@@ -71,8 +71,8 @@ func (t *task) checkVersions(attempt uint32) *tasks.Outcome {
 	return &tasks.Outcome{
 		Code:  tasks.BadInput,
 		Fault: tasks.FaultTask,
-		Text: input + " is from a task that has made its lost temporary files again with other bytes, " +
-			"and this job or one of its inputs has used the other version; submit the jobs after that task again",
+		Text: input + " was lost and recreated with different contents, " +
+			"but this job or one of its inputs used the other version; hint: resubmit the jobs that depend on it",
 		Cause: &tasks.Cause{Code: tasks.CauseTempChanged},
 	}
 }

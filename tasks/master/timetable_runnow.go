@@ -91,7 +91,7 @@ func (st *start) awaitTimesLocked() (*pause, error) {
 	case st.times != nil:
 		return nil, nil
 	case why != nil:
-		return nil, fmt.Errorf("%w: %s; try again when that job has ended", ErrNotNow, wording.Wait(why))
+		return nil, fmt.Errorf("%w: %s; hint: try again when that job has ended", ErrNotNow, wording.Wait(why))
 	case st.run.m.closed:
 		return nil, ErrClosed
 	}

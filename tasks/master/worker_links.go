@@ -36,7 +36,7 @@ var shortLinkPauses = backoff.Pauses{First: 200 * time.Millisecond, Max: 5 * tim
 var (
 	errNotMember = errors.New("it is no longer in the pool")
 	errRestarted = errors.New("its agent was restarted")
-	errUnstable  = errors.New("the connection breaks each time")
+	errUnstable  = errors.New("the connection keeps breaking")
 )
 
 // connection is the state of the connection to one worker. Master.mu guards it.
@@ -189,7 +189,7 @@ func (w *worker) dialled(err error) {
 	}
 
 	if err == nil {
-		err = errors.New("the connection broke at once")
+		err = errors.New("the connection broke immediately")
 	}
 	w.warnUnreachable(err)
 	w.unreachable(err)
@@ -348,7 +348,7 @@ func (m *Master) Down(l *wire.Link, cause error) {
 	}
 
 	delay := w.redialDelay()
-	m.cfg.log().Info("tasks: link broke, dialling again",
+	m.cfg.log().Info("tasks: connection broke, reconnecting",
 		"worker", w.Info.Name, "attempts", assigned, "in", delay, logs.Quoted("cause", cause))
 	if w.shortLinks > maxShortLinks {
 		w.shortLinks = 0

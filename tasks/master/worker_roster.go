@@ -2,12 +2,12 @@ package master
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -130,7 +130,7 @@ func (ro *roster) checkNamesLocked(names []string) error {
 
 	for _, name := range names {
 		if !known[name] && !tasks.IsNamePattern(name) {
-			return fmt.Errorf("%w: no worker is named %q; %s", tasks.ErrNoMatch, name, ro.suggestNameLocked(name))
+			return wording.NoMatch("no worker is named %q; %s", name, ro.suggestNameLocked(name))
 		}
 	}
 	return nil
@@ -143,18 +143,18 @@ func (ro *roster) suggestNameLocked(name string) string {
 		names = append(names, w.Info.Name)
 	}
 	if len(names) == 0 {
-		return "there are no workers"
+		return "note: there are no workers"
 	}
 
 	if i := slices.IndexFunc(names, func(full string) bool { return tasks.NameExcludes(name, full) }); i >= 0 {
-		return "did you mean " + names[i] + "?"
+		return "hint: did you mean " + names[i] + "?"
 	}
 
 	// Names that only differ in their digits are a series, and no typing error.
 	near := text.Nearest(name, names)
 	sameDigits := slices.Equal(digits.FindAllString(near, -1), digits.FindAllString(name, -1))
 	if near != "" && len(name) > 3 && sameDigits && !tasks.IsNamePattern(name) {
-		return "did you mean " + near + "?"
+		return "hint: did you mean " + near + "?"
 	}
 
 	more := ""
@@ -162,5 +162,5 @@ func (ro *roster) suggestNameLocked(name string) string {
 		names = names[:20]
 		more = ", …"
 	}
-	return "there " + tasks.Plural(len(names), "is ", "are ") + strings.Join(names, ", ") + more
+	return "note: " + tasks.Plural(len(names), "the only worker is ", "the workers are ") + strings.Join(names, ", ") + more
 }

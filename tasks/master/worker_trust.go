@@ -14,7 +14,7 @@ import (
 // This file carries out tasks.Target.Trusted. Only a link proves the rights of a worker. So the scheduler may choose a
 // worker that was never dialled, and the master checks the link before it sends a task or accepts a frame about one.
 
-var errTokenOnly = errors.New("it has only a worker token, and the task is for trusted workers")
+var errTokenOnly = errors.New("it has only a worker token, but the task requires a trusted worker")
 
 // hasOnlyToken reports whether the node at the other end of l has only the rights of a worker token.
 func hasOnlyToken(l *wire.Link) bool { return l.PeerRights()&wire.Submit == 0 }
@@ -71,7 +71,7 @@ func (t *task) noticeSecrets(spec []byte) {
 
 	sent, err := wire.DecodeTask(spec)
 	if err == nil && len(sent.SecretEnv) > 0 {
-		r.noticeLocked("secrets", fmt.Sprintf("-secret-env was sent to %s, which has only a worker token; -trusted prevents that", t.Worker.Info.Name))
+		r.noticeLocked("secrets", fmt.Sprintf("-secret-env was sent to %s, which has only a worker token; hint: add -trusted to prevent this", t.Worker.Info.Name))
 	}
 }
 

@@ -33,7 +33,7 @@ func (w *worker) setUnavailable(unavailable bool) {
 	for t := range tasksOf(w.Queue()) {
 		waited := min(time.Since(w.unavailableSince), time.Since(t.waitingSince()))
 		if !t.Class.Forced() && waited >= t.giveUpAfter(w, true) {
-			text := fmt.Sprintf("waited %v for worker %q: it was set unavailable; -force runs a task there", waited.Round(time.Second), w.Info.Name)
+			text := fmt.Sprintf("waited %v for worker %q, which is marked unavailable; hint: add -force to run there anyway", waited.Round(time.Second), w.Info.Name)
 			t.failUnscheduled(tasks.NeverReached, text)
 		}
 	}

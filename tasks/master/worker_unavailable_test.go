@@ -28,7 +28,7 @@ func TestUnavailableWorkerStartsOnlyForcedTasksWithoutGossip(t *testing.T) {
 		time.Sleep(500 * time.Millisecond)
 
 		w.SetAvailable(false)
-		if r := b.wait(hasty)[0]; r.Code != tasks.NeverReached || !strings.Contains(r.Text, "set unavailable") {
+		if r := b.wait(hasty)[0]; r.Code != tasks.NeverReached || !strings.Contains(r.Text, "marked unavailable") {
 			t.Errorf("a task that may wait 10 s ends with %s, %q; want never reached, with the reason", r.Code, r.Text)
 		}
 		if r := b.wait(b.submit(cmd("forced", tasks.Target{On: []string{"w1"}, Force: true})))[0]; r.State != tasks.StateDone {

@@ -28,7 +28,7 @@ const (
 
 var (
 	errStopped  = errors.New("its agent was stopped")
-	errDraining = errors.New("it is draining, and takes no new tasks")
+	errDraining = errors.New("it is draining and accepts no new tasks")
 )
 
 // warnUnreachable logs that w is not reached, once until the next link opens.
@@ -110,7 +110,7 @@ func (a *attempt) timeOut() {
 	w.noteUnconfirmedStop()
 	a.expectLateCopies()
 
-	text := fmt.Sprintf("timed out after %v while its worker %q was not reachable", a.t.options().Timeout, w.Info.Name)
+	text := fmt.Sprintf("timed out after %v while worker %q was unreachable", a.t.options().Timeout, w.Info.Name)
 	a.finish(life.Abandon(&tasks.Outcome{Code: tasks.Timeout, Text: text}, a.facts()))
 }
 
@@ -156,7 +156,7 @@ func (w *worker) watchAway(since time.Time) {
 // noticeAway tells followers that their tasks wait for w.
 func (w *worker) noticeAway() {
 	key := fmt.Sprintf("away %s %d", w.ID, w.linkCount)
-	text := w.Info.Name + " is not reachable; waiting"
+	text := "waiting: " + w.Info.Name + " is unreachable"
 
 	for seat := range w.Tasks() {
 		if t := taskOf(seat); t.bound() != nil || seat.Step > schedule.Recording {

@@ -130,7 +130,7 @@ func TestNoticeIfWorkerIsAway(t *testing.T) {
 				t.Fatalf("no notice: %v", err)
 			}
 			if e.Type == EventNotice {
-				if e.Text != "w1 is not reachable; waiting" || time.Since(start) > 4*time.Second {
+				if e.Text != "waiting: w1 is unreachable" || time.Since(start) > 4*time.Second {
 					t.Errorf("told %q after %v", e.Text, time.Since(start))
 				}
 				break
@@ -188,7 +188,7 @@ func TestMissingWorkersAreReported(t *testing.T) {
 		b.m.Remove(b.workers["w2"].id)
 		b.m.Depart(b.workers["w3"].id)
 		time.Sleep(40 * time.Second)
-		want := []string{"w2: not reached, failed 40 s ago (if it is gone for good: scagent force-leave w2)", "w3: not reached, left 40 s ago"}
+		want := []string{"w2 is down (failed 40 s ago); hint: if w2 is gone for good, remove it with: scagent force-leave w2", "w3 is down (left 40 s ago)"}
 		var got []string
 		for _, m := range b.submit(cmd("x", tasks.All())).Missing() {
 			got = append(got, m.String())
@@ -201,7 +201,11 @@ func TestMissingWorkersAreReported(t *testing.T) {
 		}
 		for _, s := range []tasks.Submission{cmd("x", tasks.On("w2")), cmd("x", tasks.All(), func(o *tasks.Options) { o.ExpectAll = true })} {
 			s.Options.WaitWorkers = time.Second
-			if _, err := b.m.Submit(t.Context(), s); !errors.Is(err, tasks.ErrNoMatch) || !strings.Contains(err.Error(), "w2: not reached, failed 4") {
+			want := "w2 is down (failed 4"
+			if s.Options.ExpectAll {
+				want = "nothing was started, because w2, w3 are down; note: w2 failed 4"
+			}
+			if _, err := b.m.Submit(t.Context(), s); !errors.Is(err, tasks.ErrNoMatch) || !strings.Contains(err.Error(), want) {
 				t.Errorf("Submit for %+v = %v, want that w2 is missing", s.Target, err)
 			}
 		}

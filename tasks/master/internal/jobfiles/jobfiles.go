@@ -171,7 +171,7 @@ func matchSorted[E any](list []E, name func(E) string, pattern string) (position
 // noMatch returns the error for a pattern that selects no file.
 func (j *Set) noMatch(pattern string) error {
 	if len(j.Files) == 0 {
-		return fmt.Errorf("%s has made no files, so none matches %q; a job keeps the files that match its -out", j.Job.Short(), pattern)
+		return fmt.Errorf("job %s produced no files, so nothing matches %q; note: a job keeps only the files that match its -out", j.Job.Short(), pattern)
 	}
 
 	var names tree.NameList
@@ -182,9 +182,9 @@ func (j *Set) noMatch(pattern string) error {
 
 	advice := ""
 	if strings.Contains(pattern, ":") {
-		advice = "; files of jobs cannot be renamed, so leave out :NAME"
+		advice = "; hint: remove :NAME, because a job's files can't be renamed"
 	}
-	return fmt.Errorf("%s has made no file that matches %q; it has made %s%s", j.Job.Short(), pattern, names, advice)
+	return fmt.Errorf("no file of job %s matches %q; note: it produced %s%s", j.Job.Short(), pattern, names, advice)
 }
 
 // inputNames finds files that would get the same name in the work directory of a task.
@@ -202,7 +202,7 @@ type nameOwner struct {
 
 func (o nameOwner) String() string {
 	if o.file == nil {
-		return "a file that was sent with the task"
+		return "an uploaded file"
 	}
 	return fmt.Sprintf("%.200q of %s", o.file.givenName(), o.job.Short())
 }
@@ -242,12 +242,12 @@ func (n *inputNames) claim(job tasks.ID, f *File) bool {
 
 // err returns an error if there are clashes.
 func (n *inputNames) err() error {
-	const remedy = "give the files different names, or narrow the patterns of -in"
+	const remedy = "give the files different names, or use narrower -in patterns"
 	switch n.clashes.Count {
 	case 0:
 		return nil
 	case 1:
-		return fmt.Errorf("%s both get the name %s; %s", n.between, n.clashes, remedy)
+		return fmt.Errorf("%s would both be named %s; hint: %s", n.between, n.clashes, remedy)
 	}
-	return fmt.Errorf("%s get the same name; the names that collide are %s; %s", n.between, n.clashes, remedy)
+	return fmt.Errorf("%s would have the same name; note: the conflicting names are %s; hint: %s", n.between, n.clashes, remedy)
 }

@@ -60,16 +60,16 @@ func TestPatternMatchesNamesThatTasksGave(t *testing.T) {
 func TestFilesWithEqualNamesAreErrorThatNamesThem(t *testing.T) {
 	north, south := filesOfJob(1, "north", "a", "b"), filesOfJob(2, "south", "a", "b")
 	both := `"a" of ` + north.Job.Short() + ` and "a" of ` + south.Job.Short()
-	local := `a file that was sent with the task and "a" of ` + north.Job.Short() + ` both get the name "a"`
+	local := `an uploaded file and "a" of ` + north.Job.Short() + ` would both be named "a"`
 	for name, c := range map[string]struct {
 		task    tasks.Task
 		jobs    []Set
 		pattern string
 		want    string
 	}{
-		"two jobs":      {jobs: []Set{north, south}, pattern: "a", want: both + ` both get the name "a"`},
-		"several names": {jobs: []Set{north, south}, pattern: "*", want: both + ` get the same name; the names that collide are "a", "b"`},
-		"one job":       {jobs: []Set{{Files: slices.Concat(filesOfJob(1, "x", "1/a=a").Files, filesOfJob(1, "y", "1/a").Files)}}, pattern: "*", want: `both get the name "1/a"`},
+		"two jobs":      {jobs: []Set{north, south}, pattern: "a", want: both + ` would both be named "a"`},
+		"several names": {jobs: []Set{north, south}, pattern: "*", want: both + ` would have the same name; note: the conflicting names are "a", "b"`},
+		"one job":       {jobs: []Set{{Files: slices.Concat(filesOfJob(1, "x", "1/a=a").Files, filesOfJob(1, "y", "1/a").Files)}}, pattern: "*", want: `would both be named "1/a"`},
 		"local file":    {task: tasks.Task{Inputs: []tasks.Input{{Name: "./a"}}}, jobs: []Set{north}, pattern: "*", want: local},
 		"script":        {task: tasks.Task{Kind: tasks.File, Name: "a"}, jobs: []Set{north}, pattern: "*", want: local},
 	} {
@@ -88,8 +88,8 @@ func TestEqualFilesArriveOnce(t *testing.T) {
 
 func TestPatternWithoutFilesSaysWhatJobMade(t *testing.T) {
 	for want, job := range map[string]Set{
-		"has made no files,": filesOfJob(1, ""),
-		`no file that matches "x"; it has made "a", "b", "c", "d", "e" and 2 more`: filesOfJob(1, "", "a", "b", "c", "d", "e", "f", "g"),
+		"produced no files,": filesOfJob(1, ""),
+		`matches "x"; note: it produced "a", "b", "c", "d", "e" and 2 more`: filesOfJob(1, "", "a", "b", "c", "d", "e", "f", "g"),
 	} {
 		if got := takeFiles(tasks.Task{}, []Set{job}, "x"); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q in it", got, want)
@@ -124,7 +124,7 @@ func TestRecordKeepsFilesOfEarlierJob(t *testing.T) {
 
 func TestPatternWithNameSaysThatFilesCannotBeRenamed(t *testing.T) {
 	got := takeFiles(tasks.Task{}, []Set{filesOfJob(1, "", "x")}, "x:one")
-	if want := "files of jobs cannot be renamed"; !strings.Contains(got, want) {
+	if want := "a job's files can't be renamed"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q in it", got, want)
 	}
 }

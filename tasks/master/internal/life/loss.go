@@ -42,21 +42,21 @@ func finalLoss(f Facts) *tasks.Outcome {
 	case f.HasRivals:
 		return nil
 	case f.Stopping:
-		text := fmt.Sprintf("cancelled; its worker %q was lost meanwhile", f.Worker)
+		text := fmt.Sprintf("cancelled, and worker %q was lost before the task had stopped", f.Worker)
 		return &tasks.Outcome{Code: tasks.Cancelled, Text: text}
 	case f.Deaths >= MaxDeaths:
-		text := fmt.Sprintf("%d workers ended while they ran it, the last of them %q", f.Deaths, f.Worker)
+		text := fmt.Sprintf("%d workers died while running it, most recently %q", f.Deaths, f.Worker)
 		return &tasks.Outcome{Code: tasks.Poison, Text: text}
 	case f.HasAttemptsLeft:
 		return nil
 	}
 
-	text := fmt.Sprintf("worker %q was lost while it ran", f.Worker)
+	text := fmt.Sprintf("worker %q was lost while running the task", f.Worker)
 	if f.Step < schedule.Started {
-		text = fmt.Sprintf("worker %q was lost; whether it ran is not known", f.Worker)
+		text = fmt.Sprintf("worker %q was lost, so the task may or may not have run", f.Worker)
 	}
 	if f.Starts > 1 {
-		text += fmt.Sprintf(", attempt %d of %d", f.Starts, f.Options.Attempts)
+		text += fmt.Sprintf(" (attempt %d of %d)", f.Starts, f.Options.Attempts)
 	}
 	return &tasks.Outcome{Code: tasks.Lost, Text: text}
 }

@@ -39,7 +39,7 @@ func (j *Job) checkRemade(lost []plannedTask, awaited int) error {
 		ids := j.tasksAt(t.position)
 		last := ids[len(ids)-1]
 		if last != t.id && j.roundOf(last) >= awaited && !j.isWithdrawn(last) {
-			return fmt.Errorf("%w, and %s did not succeed in making them again; try again after a look at: scagent status %s",
+			return fmt.Errorf("%w, and job %s failed to recreate them; hint: before you try again, see why with: scagent status %s",
 				ErrCannotRemake, j.id.Short(), last)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrNothingToRepeat is master.ErrNothingToRepeat.
-var ErrNothingToRepeat error = refusal.Error("nothing to repeat")
+var ErrNothingToRepeat error = refusal.Error("nothing to retry")
 
 // Plan has the tasks of a job that are to run once more.
 type Plan struct {
@@ -44,7 +44,7 @@ func (j *Job) Plan(id tasks.ID, log *slog.Logger) (*Plan, error) {
 		newest := j.newestAt(position)
 		res, err := j.source.Task(newest)
 		if errors.Is(err, record.ErrFormat) && j.rounds[0].FromInputs {
-			log.Error("tasks: a task cannot be read, and is not repeated", "task", newest, "err", err)
+			log.Error("tasks: can't read a task, so it won't be retried", "task", newest, "err", err)
 			continue
 		}
 		if err != nil {

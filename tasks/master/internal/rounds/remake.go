@@ -22,7 +22,7 @@ const (
 )
 
 // ErrCannotRemake is master.ErrCannotRemake.
-var ErrCannotRemake error = refusal.Error("temporary files are lost")
+var ErrCannotRemake error = refusal.Error("temporary files were lost")
 
 // remake asks the holders of some files, and starts a round for those that are lost.
 func (rm *Remaker) remake(ctx context.Context, j *Job, blobs []string, awaited int) (Progress, error) {
@@ -134,7 +134,7 @@ func (rm *Remaker) submit(ctx context.Context, p *Plan) (err error) {
 	j := p.job
 	for _, t := range p.tasks {
 		if j.remakesAt(t.position) >= maxRemakes {
-			return fmt.Errorf("%w, and %s has made them again %d times already; submit it with -out, or give the workers a larger -cache-size",
+			return fmt.Errorf("%w, and job %s has already recreated them %d times; hint: submit it with -out, or give the workers a larger -cache-size",
 				ErrCannotRemake, j.id.Short(), maxRemakes)
 		}
 	}
@@ -147,10 +147,10 @@ func (rm *Remaker) submit(ctx context.Context, p *Plan) (err error) {
 
 	cannotRun := errors.Is(err, archive.ErrNoSubmission) || errors.Is(err, errStdinNotKept) || errors.Is(err, tasks.ErrNoMatch)
 	if cannotRun {
-		return fmt.Errorf("%w, and %s cannot run again: %v; submit it again", ErrCannotRemake, j.id.Short(), err)
+		return fmt.Errorf("%w, and job %s can't be rerun: %v; hint: submit it again", ErrCannotRemake, j.id.Short(), err)
 	}
 	if err == nil {
-		rm.log.Warn("tasks: temporary files are lost, and are made again", "run", j.rounds[0].ID, "tasks", len(p.tasks))
+		rm.log.Warn("tasks: recreating lost temporary files", "run", j.rounds[0].ID, "tasks", len(p.tasks))
 	}
 	return err
 }

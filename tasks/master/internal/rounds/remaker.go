@@ -81,7 +81,7 @@ type check struct {
 
 // CheckingWait returns the reason for waiting while it is unknown whether the files of a job are lost.
 func CheckingWait(job tasks.ID) *tasks.Wait {
-	return &tasks.Wait{Code: tasks.WaitRemake, Job: job, Detail: "their workers are being asked"}
+	return &tasks.Wait{Code: tasks.WaitRemake, Job: job, Detail: "checking whether their workers still have them"}
 }
 
 // Check asks the holders of some files of a job, and starts a round for those that are lost. If answerTime is too short

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -177,8 +178,8 @@ func (p *Plan) moveTasks(s *tasks.Submission, change TargetChange, workers []tas
 	}
 
 	if len(kept) == 0 {
-		return nil, fmt.Errorf("%w: with %s, no worker is left for the tasks to repeat; a worker gets one task of a job, so name one that failed or has none",
-			tasks.ErrNoMatch, change)
+		return nil, wording.NoMatch("%s leaves no worker for the tasks to retry; note: a worker gets only one task of a job; "+
+			"hint: name a worker whose task failed, or one that had none", change)
 	}
 	p.tasks = kept
 	return on, nil

@@ -27,7 +27,7 @@ const ClockInterval = time.Minute
 // The errors of RunNow.
 var (
 	ErrInactive = errors.New("it is not an active schedule")
-	ErrNotNow   = errors.New("the schedule cannot run now")
+	ErrNotNow   = errors.New("can't run the schedule now")
 )
 
 // Host is the master of a schedule.
@@ -172,7 +172,7 @@ func (s *Schedule) checkIdle() error {
 	case !s.Host.IsActiveLocked():
 		return ErrInactive
 	case s.awaitsResultLocked():
-		return fmt.Errorf("%w: its last run has not ended; wait for it, or stop it: scagent cancel %s", ErrNotNow, s.Progress.LastRun.Short())
+		return fmt.Errorf("%w: its last run hasn't ended; hint: wait for it, or stop it with: scagent cancel %s", ErrNotNow, s.Progress.LastRun.Short())
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 	run, err := submit(ctx, now)
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, taskerr.ErrMasterClosed) {
-			s.Log.Warn("tasks: a schedule cannot start a run, and tries again", "schedule", s.ID, "err", err)
+			s.Log.Warn("tasks: a schedule couldn't start its job, will retry", "schedule", s.ID, "err", err)
 			s.noteNoStart(now, err)
 		}
 		return min(ClockInterval, s.Times.Next(now).Sub(now))
@@ -251,7 +251,7 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 
 // noteNoStart counts a submission that has failed as a failed run, unless it has repeated one for the same time.
 func (s *Schedule) noteNoStart(now time.Time, err error) {
-	failure := tasks.FailedRun{At: now.UTC(), Reason: tasks.Line("it cannot start: " + err.Error())}
+	failure := tasks.FailedRun{At: now.UTC(), Reason: tasks.Line("it couldn't start: " + err.Error())}
 
 	s.Mu.Lock()
 	isNew := s.noStart.At.IsZero() || !s.Times.Next(s.noStart.At).After(now)
