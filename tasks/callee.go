@@ -28,17 +28,17 @@ var versionNumber = text.MustCompile(`^[0-9]{1,4}(\.[0-9]{1,4}){0,2}$`)
 func (t *Task) checkCallee() error {
 	switch {
 	case t.Callee == nil:
-		return bad("task.callee is missing; a %s task needs the file of its function there", t.Kind)
+		return bad("a %s task needs task.callee, the file that defines its function", t.Kind)
 	case t.Kind == Python && t.Name == "":
-		return bad("task.name is missing; a python task needs the function's name")
+		return bad("a python task needs task.name, the name of its function")
 	case t.Name != Line(t.Name):
-		return bad("task.name is %.80q; want the name of a function", t.Name)
+		return bad("task.name is %.80q, expected the name of a function", t.Name)
 	case t.Dir != "":
-		return bad("a %s task runs in the work directory of its process; leave out dir", t.Kind)
+		return bad("a %s task can't have dir, because it runs in the work directory of its process", t.Kind)
 	case t.Stdin != nil || t.StdinStream != "":
-		return bad("a %s task has no standard input, because its process serves many calls; send an argument or a file", t.Kind)
+		return bad("a %s task has no standard input, because its process serves many calls; hint: send an argument or a file", t.Kind)
 	case t.URL == "" && (t.Ref != "" || t.NoSubmodules):
-		return bad("ref and no_submodules need a repository; add url")
+		return bad("ref and no_submodules need a repository; hint: add url")
 	}
 
 	if err := checkText(t.Interpreter); err != nil {
@@ -52,7 +52,7 @@ func (c *Callee) validate() error {
 		return bad("callee.file: %v", err)
 	}
 	if c.Version != "" && !versionNumber.MatchString(c.Version) {
-		return bad("callee.version is %.40q; want a version such as 3.12", c.Version)
+		return bad("callee.version is %.40q, expected a version such as 3.12", c.Version)
 	}
 
 	for i, name := range c.OwnInputs {
@@ -62,7 +62,7 @@ func (c *Callee) validate() error {
 	}
 	for i, name := range c.OwnEnv {
 		if !envName.MatchString(name) {
-			return bad("callee.own_env[%d] is %.80q; want the name of a variable", i, name)
+			return bad("callee.own_env[%d] is %.80q, expected the name of a variable", i, name)
 		}
 	}
 	return nil

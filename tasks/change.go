@@ -31,11 +31,11 @@ type Change struct {
 func (c Change) Validate() error {
 	switch {
 	case c == Change{}:
-		return fmt.Errorf("%w: the change is empty; want hold, priority, at_once or detach", ErrBadOptions)
+		return fmt.Errorf("%w: nothing to change: expected hold, priority, at_once or detach", ErrBadOptions)
 	case c.Priority != nil && (*c.Priority < math.MinInt16 || *c.Priority > math.MaxInt16):
-		return fmt.Errorf("%w: priority is %d; want -32768 to 32767", ErrBadOptions, *c.Priority)
+		return fmt.Errorf("%w: priority is %d, expected -32768 to 32767", ErrBadOptions, *c.Priority)
 	case c.AtOnce != nil && (*c.AtOnce < 0 || *c.AtOnce > MaxAtOnce):
-		return fmt.Errorf("%w: the limit of tasks at once is %d; want 1 to %d, or 0 for no limit", ErrBadOptions, *c.AtOnce, MaxAtOnce)
+		return fmt.Errorf("%w: the limit on concurrent tasks is %d, expected 1 to %d, or 0 for no limit", ErrBadOptions, *c.AtOnce, MaxAtOnce)
 	}
 	return nil
 }

@@ -75,13 +75,13 @@ func (t *Task) checkCheckpoint() error {
 	case c == nil:
 		return nil
 	case t.Kind.ReturnsValue():
-		return bad("checkpoint means nothing for a %s, only for command, file, git; leave it out", t.Kind)
+		return bad("a %s task can't have a checkpoint (only command, file and git tasks can)", t.Kind)
 	case t.Dir != "":
-		return bad("a task with a checkpoint runs in its work directory; leave out dir")
+		return bad("a task with a checkpoint can't have dir, because it must run in its work directory")
 	case len(c.Paths) == 0 || len(c.Paths) > MaxCheckpointPaths:
-		return bad("checkpoint has %d paths; want 1 to %d files or directories", len(c.Paths), MaxCheckpointPaths)
+		return bad("checkpoint has %d paths, expected 1 to %d files or directories", len(c.Paths), MaxCheckpointPaths)
 	case c.Every != 0 && c.Every < MinCheckpointEvery:
-		return bad("the interval of the checkpoint is %v; want at least %v", c.Every, MinCheckpointEvery)
+		return bad("the checkpoint interval is %v, expected at least %v", c.Every, MinCheckpointEvery)
 	}
 
 	for i, name := range c.Paths {
@@ -101,7 +101,7 @@ func (t *Task) checkCheckpoint() error {
 func CheckCheckpointPath(name string) error {
 	switch {
 	case name != "" && path.Clean(name) == ".":
-		return errors.New("the work directory itself cannot be a checkpoint; want a file or directory inside it")
+		return errors.New("the work directory itself can't be a checkpoint; hint: name a file or directory inside it")
 	case !utf8.ValidString(name):
 		return fmt.Errorf("the file name %.200q is not UTF-8", name)
 	}

@@ -16,18 +16,18 @@ func (e rejection) Is(target error) bool { return target == ErrNeverStarted }
 // Errors of submissions that were rejected, so no task was started. All except ErrUnknown match
 // ErrNeverStarted.
 var (
-	ErrBadTask    error = rejection("bad task")
-	ErrBadTarget  error = rejection("bad target")
-	ErrBadOptions error = rejection("bad options")
+	ErrBadTask    error = rejection("invalid task")
+	ErrBadTarget  error = rejection("invalid target")
+	ErrBadOptions error = rejection("invalid options")
 	ErrNoMatch    error = rejection("no worker matches")
 	ErrFull       error = rejection("too many tasks are queued")
 	ErrSealed     error = rejection("the batch is sealed and accepts no more tasks")
-	ErrDraining   error = rejection("draining: no new tasks are accepted")
+	ErrDraining   error = rejection("the agent is draining and accepts no new tasks")
 	// ErrDuplicate: a job with the same Options.Key stands for this one. It is returned with the error.
-	ErrDuplicate error = rejection("a job with this key was submitted before")
+	ErrDuplicate error = rejection("a job with this key was already submitted")
 	ErrUnknown         = errors.New("no such task")
 	// ErrNotKept: the task could not be written to disk.
-	ErrNotKept error = rejection("the task could not be written to disk, and was not accepted")
+	ErrNotKept error = rejection("the task was rejected, because it couldn't be saved to disk")
 )
 
 // Code says why a task or an attempt did not succeed.

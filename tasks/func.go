@@ -130,5 +130,5 @@ func decodeArgs(b []byte, enc Encoding, in any) error {
 	case 1:
 		return json.Unmarshal(args[0], in)
 	}
-	return fmt.Errorf("want one argument, got %d; put them into a list or an object", len(args))
+	return fmt.Errorf("expected one argument, got %d; hint: put them in a list or an object", len(args))
 }

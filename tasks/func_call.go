@@ -113,7 +113,7 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 		target.N = 1 // any one of the matching workers
 	}
 	if target.Several() {
-		return zero, fmt.Errorf("%w: Call is for one worker; submit f.Task(in) to reach several", ErrBadTarget)
+		return zero, fmt.Errorf("%w: Call runs on only one worker; hint: submit f.Task(in) to use several", ErrBadTarget)
 	}
 
 	var res Result
@@ -134,7 +134,7 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 }
 
 // errNoAgent is the error of a call with an agent that is nil.
-var errNoAgent = rejection("the agent is nil; a shipped function has no agent, and cannot call other functions")
+var errNoAgent = rejection("the agent is nil; note: a shipped function has no agent, so it can't call other functions")
 
 func checkAgent(a any) error {
 	v := reflect.ValueOf(a)

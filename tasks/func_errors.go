@@ -64,7 +64,7 @@ func Coded(code string, err error, details any) error {
 	b, jsonErr := json.Marshal(details)
 	if jsonErr != nil || len(code)+len(b) > maxDetailsBytes {
 		b = nil
-		err = fmt.Errorf("%w (its details were dropped: they are not JSON, or above 64 KiB)", err)
+		err = fmt.Errorf("%w (its details were dropped, because they aren't JSON or exceed 64 KiB)", err)
 	}
 	if details == nil {
 		b = nil

@@ -109,7 +109,7 @@ func (t Target) OneWorker() (Target, error) {
 		return t, err
 	}
 	if slices.ContainsFunc(t.On, IsNamePattern) || t.Force {
-		return t, fmt.Errorf("%w: a job takes neither patterns of names nor Force; use Where", ErrBadTarget)
+		return t, fmt.Errorf("%w: a job can't use name patterns or Force; hint: use Where", ErrBadTarget)
 	}
 
 	if len(t.On) > 0 {

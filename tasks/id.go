@@ -35,7 +35,7 @@ const (
 var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
 // ErrBadID is returned for text that is not an ID.
-var ErrBadID = errors.New("not an id")
+var ErrBadID = errors.New("invalid ID")
 
 // String returns the ID as text.
 func (id ID) String() string { return idEncoding.EncodeToString(id[:]) }
@@ -76,7 +76,7 @@ func (id ID) OwnedBy(node string) ID {
 func ParseID(s string) (ID, error) {
 	id, ok := decodeID(strings.ToLower(s))
 	if !ok {
-		return ID{}, fmt.Errorf("%w: %.40q; want the 26 letters and digits that submit printed", ErrBadID, s)
+		return ID{}, fmt.Errorf("%w %.40q: expected the 26 letters and digits that submit printed", ErrBadID, s)
 	}
 	return id, nil
 }
@@ -125,12 +125,12 @@ type IDs struct {
 // membership writes it).
 func NewIDs(node string) (*IDs, error) {
 	if len(node) < ownerChars {
-		return nil, fmt.Errorf("node id is %q; want at least %d characters of base32", node, ownerChars)
+		return nil, fmt.Errorf("invalid node ID %q: expected at least %d characters of base32", node, ownerChars)
 	}
 
 	var owner [8]byte
 	if _, err := idEncoding.Decode(owner[len(owner)-ownerBytes:], []byte(node[:ownerChars])); err != nil {
-		return nil, fmt.Errorf("node id %q: %w", node, err)
+		return nil, fmt.Errorf("node ID %q: %w", node, err)
 	}
 	return &IDs{owner: binary.BigEndian.Uint64(owner[:])}, nil
 }
@@ -195,8 +195,17 @@ func ParseEnding(s string) (Ending, error) {
 			return e, nil
 		}
 	}
-	return e, fmt.Errorf("%w: %.40q; want the 26 letters and digits that submit printed, or at least the last %d of them", ErrBadID, s, MinEnding)
+	return e, badEnding(s)
 }
+
+// badEnding is the error for text that can't be the end of an ID. It wraps ErrBadID.
+type badEnding string
+
+func (e badEnding) Error() string {
+	return fmt.Sprintf("no job matches %.40q; hint: use an ID that scagent tasks lists, or at least its last %d characters", string(e), MinEnding)
+}
+
+func (e badEnding) Unwrap() error { return ErrBadID }
 
 // String returns the text.
 func (e Ending) String() string { return e.text }

@@ -65,7 +65,7 @@ func (i *Image) IsSnapshot() bool {
 // CheckNeed returns an error if a task cannot have the resources of an Options.Need.
 func (t *Task) CheckNeed(need string) error {
 	if t.Image != nil && NeedsOf(need, 1)[GPU] > 0 {
-		return bad("a task in an image sees no GPU; leave out the image or the need for gpu")
+		return bad("a task in an image can't use a GPU; hint: run it without the image, or without needing gpu")
 	}
 	return nil
 }
@@ -77,13 +77,13 @@ func (i *Image) validate() error {
 	}
 
 	if i.Name == "" || i.Name != Line(i.Name) {
-		return fmt.Errorf("the name of the image is %.80q; want one line of at most %d bytes", i.Name, MaxLineBytes)
+		return fmt.Errorf("the image name is %.80q, expected one line of at most %d bytes", i.Name, MaxLineBytes)
 	}
 	if len(i.Variants) == 0 {
-		return fmt.Errorf("image %s has no variant; want one for each platform", i.Name)
+		return fmt.Errorf("image %s has no variant, expected one for each platform", i.Name)
 	}
 	if i.IsSnapshot() && len(i.Variants) > 1 {
-		return fmt.Errorf("image %s is a snapshot with %d variants; want one", i.Name, len(i.Variants))
+		return fmt.Errorf("image %s is a snapshot with %d variants, expected one", i.Name, len(i.Variants))
 	}
 
 	for n := range i.Variants {
@@ -97,7 +97,7 @@ func (i *Image) validate() error {
 
 func (v *ImageVariant) validate() error {
 	if v.Platform == "" {
-		return errors.New("the platform is missing; want one such as linux/amd64")
+		return errors.New("the platform is missing, expected one such as linux/amd64")
 	}
 
 	maxLayers := MaxLayers
@@ -105,7 +105,7 @@ func (v *ImageVariant) validate() error {
 		maxLayers = MaxSnapshotLayers
 	}
 	if len(v.Layers) == 0 || len(v.Layers) > maxLayers {
-		return fmt.Errorf("it has %d layers; want 1 to %d", len(v.Layers), maxLayers)
+		return fmt.Errorf("it has %d layers, expected 1 to %d", len(v.Layers), maxLayers)
 	}
 
 	for _, entry := range v.Env {
@@ -123,7 +123,7 @@ func (v *ImageVariant) validate() error {
 	for n := range v.Layers {
 		layer := &v.Layers[n]
 		if layer.Blob == "" {
-			return fmt.Errorf("layer %d is not a blob; upload it first", n+1)
+			return fmt.Errorf("layer %d is not a blob; hint: upload it first", n+1)
 		}
 		if err := layer.validate(); err != nil {
 			return fmt.Errorf("layer %d %v", n+1, err)

@@ -18,5 +18,5 @@ func (t *Task) CheckKeepFailed(o *Options) error {
 	if o.KeepFailed == 0 || t.Kind.RunsPrograms() {
 		return nil
 	}
-	return fmt.Errorf("%w: a task of kind %s has no directory; leave out -keep-failed", ErrBadOptions, t.Kind)
+	return fmt.Errorf("%w: a %s task has no directory to keep; hint: remove -keep-failed", ErrBadOptions, t.Kind)
 }

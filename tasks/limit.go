@@ -30,7 +30,7 @@ const (
 	maxLimitPer       = 366 * 24 * time.Hour
 )
 
-var errLimitSyntax = errors.New("want NAME=N or NAME=N/DURATION, such as api=5 or mail=10/1s")
+var errLimitSyntax = errors.New("expected NAME=N or NAME=N/DURATION, such as api=5 or mail=10/1s")
 
 // ParseLimits reads a comma-separated list such as "api=5,mail=10/1s". An empty text has no limits.
 func ParseLimits(text string) ([]Limit, error) {
@@ -48,7 +48,7 @@ func ParseLimits(text string) ([]Limit, error) {
 	}
 
 	if len(limits) > maxLimits {
-		return nil, fmt.Errorf("%d limits are too many; want at most %d", len(limits), maxLimits)
+		return nil, fmt.Errorf("there are %d limits, but at most %d are allowed", len(limits), maxLimits)
 	}
 	return limits, nil
 }
@@ -101,7 +101,7 @@ func (l *Limit) UnmarshalText(text []byte) error {
 			per = "1" + per
 		}
 		if l.Per, err = time.ParseDuration(per); err != nil || l.Per <= 0 {
-			return errors.New("want a duration such as 1s, 5m or 24h after the slash")
+			return errors.New("expected a duration such as 1s, 5m or 24h after the slash")
 		}
 	}
 	return l.Validate()
@@ -115,11 +115,11 @@ func (l Limit) Validate() error {
 	case l.Name == "":
 		return errLimitSyntax
 	case len(l.Name) > maxLimitNameBytes || !utf8.ValidString(l.Name) || strings.ContainsFunc(l.Name, isForbidden):
-		return fmt.Errorf("want a name of at most %d bytes, without spaces, commas or equals signs", maxLimitNameBytes)
+		return fmt.Errorf("expected a name of at most %d bytes, without spaces, commas or equals signs", maxLimitNameBytes)
 	case l.N < 1 || l.N > maxLimitN:
-		return fmt.Errorf("want a number from 1 to %d; to stop a job for now, hold it", maxLimitN)
+		return fmt.Errorf("expected a number from 1 to %d; hint: to pause a job, use scagent change -hold", maxLimitN)
 	case l.Per < 0 || l.Per > maxLimitPer:
-		return errors.New("want a duration of at most a year")
+		return errors.New("expected a duration of at most a year")
 	}
 	return nil
 }

@@ -24,24 +24,24 @@ func (m Mount) Target() string { return cmp.Or(m.Path, m.Dir) }
 // CheckMounts returns an error if no task can have these mounts.
 func CheckMounts(mounts []Mount) error {
 	if len(mounts) > MaxMounts {
-		return fmt.Errorf("there are %d mounts; want at most %d", len(mounts), MaxMounts)
+		return fmt.Errorf("there are %d mounts, but at most %d are allowed", len(mounts), MaxMounts)
 	}
 
 	taken := map[string]bool{}
 	for _, m := range mounts {
 		if !isMountPath(m.Dir) {
-			return fmt.Errorf("want an absolute path on the worker, not %.200q", m.Dir)
+			return fmt.Errorf("expected an absolute path on the worker, not %.200q", m.Dir)
 		}
 		if !isMountPath(m.Target()) {
-			return fmt.Errorf("want an absolute path in the image, not %.200q", m.Path)
+			return fmt.Errorf("expected an absolute path in the image, not %.200q", m.Path)
 		}
 
 		target := path.Clean(m.Target())
 		if isReservedInImage(target) {
-			return fmt.Errorf("a mount at %.200s would hide files that the task needs; choose another path in the image", target)
+			return fmt.Errorf("a mount at %.200s would hide files that the task needs; hint: choose another path in the image", target)
 		}
 		if taken[target] {
-			return fmt.Errorf("two mounts have the path %.200q in the image; choose another for one of them", target)
+			return fmt.Errorf("two mounts have the path %.200q in the image; hint: choose another for one of them", target)
 		}
 		taken[target] = true
 	}
@@ -71,7 +71,7 @@ func (t *Task) checkMounts() error {
 	}
 
 	if t.Image == nil {
-		return bad("mounts need an image; without one, a task sees the directories of its worker anyway")
+		return bad("mounts need an image; note: without one, a task can already see its worker's directories")
 	}
 	if err := CheckMounts(t.Mounts); err != nil {
 		return bad("mounts: %v", err)

@@ -95,10 +95,10 @@ func (t *Task) ReturnsFiles() bool {
 func (t *Task) checkProject() error {
 	p := t.Project
 	if p == nil && t.Always {
-		return bad("-always needs -project; without a project, use -out-always")
+		return bad("-always needs -project; hint: without a project, use -out-always")
 	}
 	if p == nil && len(t.Discard) > 0 {
-		return bad("-discard needs -project; without a project, only the files of -out are downloaded")
+		return bad("-discard needs -project; note: without a project, only -out files are downloaded")
 	}
 	if p == nil {
 		return nil
@@ -106,13 +106,13 @@ func (t *Task) checkProject() error {
 
 	for _, pattern := range t.Discard {
 		if _, err := path.Match(pattern, ""); err != nil || strings.Trim(pattern, "/") == "" {
-			return bad("-discard is %.80q; want a pattern such as .cache or *.log", pattern)
+			return bad("-discard is %.80q, expected a pattern such as .cache or *.log", pattern)
 		}
 	}
 
 	for _, at := range p.Paths() {
 		if !filename.IsAbsSomewhere(at) || len(at) > MaxNameBytes || strings.ContainsRune(at, 0) {
-			return bad("the project has the path %.200q; want an absolute path", at)
+			return bad("the project has the path %.200q, expected an absolute path", at)
 		}
 	}
 	for _, dir := range append([]string{p.Start}, p.Programs...) {
@@ -131,13 +131,13 @@ func (t *Task) checkProject() error {
 func (t *Task) whyNoProject() string {
 	switch {
 	case t.Dir != "":
-		return "and -dir exclude each other: the task runs in its copy of the project; leave out -dir"
+		return "can't be used with -dir, because the task runs in its copy of the project; hint: remove -dir"
 	case t.URL != "":
-		return "and -git exclude each other; clone the repository, and use -project in the clone"
+		return "can't be used with -git; hint: clone the repository and use -project in the clone"
 	case !t.Kind.RunsPrograms():
-		return "needs a work directory, which -js and -func lack; run a command"
+		return "can't be used with -js or -func, which have no work directory; hint: run a command instead"
 	case t.Checkpoint != nil && len(t.Outputs) == 0:
-		return "with -checkpoint needs -out, because a later attempt lacks the other changes of an earlier one; name the results with -out"
+		return "with -checkpoint needs -out, because other changes are lost when a task resumes; hint: list the result files with -out"
 	}
 	return ""
 }
@@ -152,11 +152,11 @@ func (s *Submission) CheckProject() error {
 	switch o := &s.Options; {
 	case why != "":
 	case o.Reuse:
-		why = "and -reuse exclude each other, because each result changes the project; name the files with -in and -out"
+		why = "can't be used with -reuse, because each result changes the project; hint: list the files with -in and -out"
 	case o.Start != nil && o.Start.Every != "":
-		why = "and -every exclude each other, because later runs would get old files; use -git, or -in and -out"
+		why = "can't be used with -every, because later runs would get outdated files; hint: use -git, or -in and -out"
 	case s.Target.N != 1 && s.Target.Several():
-		why = "is for one target, because all would change the same files; add -one, or use -in . and -out"
+		why = "works on only one worker, because several would change the same files; hint: add -one, or use -in . and -out"
 	default:
 		return nil
 	}

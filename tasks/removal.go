@@ -25,11 +25,11 @@ const (
 )
 
 var removalTexts = map[RemovalReason]string{
-	RemovedForAge:    "its time was over (-retain)",
+	RemovedForAge:    "it was older than -retain",
 	RemovedForNumber: "the agent had more ended tasks than -retain-tasks",
 	RemovedForBytes:  "the agent had more results than -retain-bytes",
-	RemovedForDisk:   "the disk of the agent was full",
-	RemovedOnRequest: "a user or a program asked for that",
+	RemovedForDisk:   "the agent's disk was full",
+	RemovedOnRequest: "a user or a program requested it",
 }
 
 // String returns words that follow "removed", such as: at 2026-01-05T08:00:00Z, because the disk of the agent was full.

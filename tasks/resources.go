@@ -59,11 +59,11 @@ func ParseResources(text string) (r Resources, err error) {
 
 		switch {
 		case !resourceName.MatchString(name):
-			return nil, errors.New("want NAME=N with a name of small letters, digits and _, such as gpu=1")
+			return nil, errors.New("expected NAME=N with a name of lowercase letters, digits and _, such as gpu=1")
 		case name == Memory && (err != nil || !isValidMemory(n)):
-			return nil, errors.New("want at least 1MiB of memory, such as memory=8GB or memory=512MiB")
+			return nil, errors.New("expected at least 1MiB of memory, such as memory=8GB or memory=512MiB")
 		case name != Memory && (err != nil || n > maxUnits):
-			return nil, fmt.Errorf("want %s=N with a number from 0 to %d", name, maxUnits)
+			return nil, fmt.Errorf("expected %s=N with a number from 0 to %d", name, maxUnits)
 		}
 
 		if r == nil {

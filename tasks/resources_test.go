@@ -19,7 +19,7 @@ func TestParseResources(t *testing.T) {
 		t.Errorf("Rounded = %q, want %q", got, want)
 	}
 	for text, want := range map[string]string{
-		"gpu": "want gpu=N", "gpu=-1": "want gpu=N", "gpu=4097": "0 to 4096", "GPU=1": "small letters", "=1": "NAME=N",
+		"gpu": "expected gpu=N", "gpu=-1": "expected gpu=N", "gpu=4097": "0 to 4096", "GPU=1": "lowercase letters", "=1": "NAME=N",
 		"memory=8": "at least 1MiB", "memory=much": "memory=8GB", Beside + "=1": "NAME=N",
 	} {
 		if _, err := ParseResources(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -228,7 +228,7 @@ func (r *Result) Err() error {
 	switch f := r.failure(); {
 	case r.State == StateQueued || r.State == StateRunning:
 		e.class = ErrOutcomeUnknown
-		e.Text = "it has not ended, and is " + string(r.State)
+		e.Text = "it is still " + string(r.State)
 	case r.Kind == Function && r.Code == BadInput && len(r.Past) == 0:
 		e.class = ErrNeverStarted
 	case f.Code != "":

@@ -41,21 +41,21 @@ func (s *Setup) validate() error {
 	}
 
 	if strings.TrimSpace(s.Line) == "" {
-		return bad("setup is empty; want a line for the shell, such as \"npm ci\"")
+		return bad("setup is empty, expected a shell command, such as \"npm ci\"")
 	}
 	if err := checkText(s.Line); err != nil {
 		return bad("setup %v", err)
 	}
 	if s.Timeout < 0 {
-		return bad("the timeout of the setup is %v; want 0 or more", s.Timeout)
+		return bad("the setup timeout is %v, expected 0 or more", s.Timeout)
 	}
 
 	hasFiles := len(s.Inputs) > 0 || s.Tree != nil
 	if hasFiles && !s.Apart {
-		return bad("the setup has files of its own; set Setup.Apart")
+		return bad("the setup has files of its own; hint: set Setup.Apart")
 	}
 	if s.WithoutCommit && !s.Apart {
-		return bad("a setup without the commit sees only files of its own; set Setup.Apart")
+		return bad("a setup without the commit sees only files of its own; hint: set Setup.Apart")
 	}
 	if err := s.Tree.validate(); err != nil {
 		return bad("the tree of the setup %v", err)
@@ -66,7 +66,7 @@ func (s *Setup) validate() error {
 // checkEnvironment checks Setup and Image, and the fields that they exclude.
 func (t *Task) checkEnvironment() error {
 	if t.Entrypoint && t.Image == nil {
-		return bad("entrypoint needs an image; add one, or leave it out")
+		return bad("entrypoint needs an image")
 	}
 	if err := t.checkMounts(); err != nil {
 		return err
@@ -76,16 +76,16 @@ func (t *Task) checkEnvironment() error {
 	}
 
 	if !t.Kind.RunsPrograms() {
-		return bad("setup and image mean nothing for a %s, only for command, file, git, python, node; leave them out", t.Kind)
+		return bad("a %s task can't have a setup or an image (only command, file, git, python and node tasks can)", t.Kind)
 	}
 	if t.Dir != "" {
-		return bad("a task with a setup or an image runs in its work directory; leave out dir")
+		return bad("a task with a setup or an image can't have dir, because it must run in its work directory")
 	}
 	if t.Setup != nil && t.Setup.WithoutCommit && t.URL == "" {
-		return bad("setup_without_commit means nothing for a %s, only for git; leave it out", t.Kind)
+		return bad("a %s task can't have setup_without_commit (only git tasks can)", t.Kind)
 	}
 	if t.Setup != nil && t.Setup.Copy && t.Image != nil {
-		return bad("a task in an image always runs in an overlay; leave out the image or setup_copy")
+		return bad("setup_copy can't be used with an image, which always runs in an overlay")
 	}
 
 	if err := t.Setup.validate(); err != nil {

@@ -53,7 +53,7 @@ func isPlainInAllShells(value string) bool {
 	return QuoteWord(value) == value && !strings.ContainsAny(value, "%=,")
 }
 
-var errStaleValues = errors.New("the metadata " + valuesKey + " does not fit the shell line; leave it out")
+var errStaleValues = errors.New("the metadata " + valuesKey + " doesn't match the shell command; hint: remove it")
 
 // ShellParts returns t.Shell in parts, with the values of SetShell without their quotes. Values that need no quotes
 // are part of the text around them. ShellParts returns an error if the line has changed since SetShell.

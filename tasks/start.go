@@ -91,7 +91,7 @@ func ParseHalt(s string) (h Halt, err error) {
 	validWhat := what == "fail" || what == "success" || what == "done"
 	validNumber := err == nil && percent <= 100
 	if !validWhen || !validWhat || !validNumber {
-		return Halt{}, errors.New("want never, or a condition such as now,fail=1, soon,fail=10%, now,success=1 or soon,done=5")
+		return Halt{}, errors.New("expected never, or a condition such as now,fail=1, soon,fail=10%, now,success=1 or soon,done=5")
 	}
 	return Halt{Now: when == "now", What: what, Count: count, Percent: percent}, nil
 }
@@ -119,7 +119,7 @@ func ParseShare(s string) (count, percent int, err error) {
 	n, err := strconv.ParseInt(digits, 10, 32)
 	switch {
 	case err != nil || n < 1:
-		return 0, 0, errors.New("want a number from 1, or a share such as 50%")
+		return 0, 0, errors.New("expected a number of at least 1, or a percentage such as 50%")
 	case isShare:
 		return 0, int(n), nil
 	}

@@ -61,15 +61,15 @@ func (t Target) Validate() error {
 
 	switch {
 	case t.All && (len(t.On) > 0 || t.Where != ""):
-		return fmt.Errorf("%w: all excludes on and where; want one of the three", ErrBadTarget)
+		return fmt.Errorf("%w: all can't be combined with on or where", ErrBadTarget)
 	case len(t.On) > 0 && (t.Where != "" || hasNumber):
-		return fmt.Errorf("%w: on excludes where and n; it already names the workers", ErrBadTarget)
+		return fmt.Errorf("%w: on can't be combined with where or n, because it already names the workers", ErrBadTarget)
 	case t.N < 0:
-		return fmt.Errorf("%w: n is %d; want at least 1, or 0 for every match", ErrBadTarget, t.N)
+		return fmt.Errorf("%w: n is %d, expected at least 1, or 0 for every match", ErrBadTarget, t.N)
 	case !shareInRange || t.Percent > 0 && t.N > 0:
-		return fmt.Errorf("%w: the share is %d%%; want 1 to 100, without n", ErrBadTarget, t.Percent)
+		return fmt.Errorf("%w: the percentage is %d%%, expected 1 to 100, without n", ErrBadTarget, t.Percent)
 	case t.Force && len(t.On) == 0:
-		return fmt.Errorf("%w: force reaches unavailable workers by name only; add on", ErrBadTarget)
+		return fmt.Errorf("%w: force works only for named workers; hint: add on", ErrBadTarget)
 	case slices.Contains(t.On, ""):
 		return fmt.Errorf("%w: on has an empty name", ErrBadTarget)
 	}
@@ -224,55 +224,55 @@ func (o Options) AtMostOnce() bool { return o.Attempts == 1 }
 // Validate returns an error if an option is out of range.
 func (o Options) Validate() error {
 	if _, err := ParseResources(o.Need); err != nil {
-		return fmt.Errorf("%w: need is %.80q; %w", ErrBadOptions, o.Need, err)
+		return fmt.Errorf("%w: need %.80q: %w", ErrBadOptions, o.Need, err)
 	}
 	if _, err := ParseLimits(o.Limits); err != nil {
-		return fmt.Errorf("%w: limits is %.80q; %w", ErrBadOptions, o.Limits, err)
+		return fmt.Errorf("%w: limits %.80q: %w", ErrBadOptions, o.Limits, err)
 	}
 
 	switch {
 	case o.Name != Line(o.Name):
-		return fmt.Errorf("%w: name is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Name, MaxLineBytes)
+		return fmt.Errorf("%w: name is %.80q, expected one line of at most %d bytes, without leading, trailing or double spaces", ErrBadOptions, o.Name, MaxLineBytes)
 	case o.Command != Line(o.Command):
-		return fmt.Errorf("%w: command is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Command, MaxLineBytes)
+		return fmt.Errorf("%w: command is %.80q, expected one line of at most %d bytes, without leading, trailing or double spaces", ErrBadOptions, o.Command, MaxLineBytes)
 	case !isOwner(o.Owner):
-		return fmt.Errorf("%w: owner is %.80q; want USER@HOST, one line of at most %d bytes", ErrBadOptions, o.Owner, MaxLineBytes)
+		return fmt.Errorf("%w: owner is %.80q, expected USER@HOST, one line of at most %d bytes", ErrBadOptions, o.Owner, MaxLineBytes)
 	case o.Renew && !o.Reuse:
 		return fmt.Errorf("%w: renew needs reuse", ErrBadOptions)
 	case o.Timeout < 0:
-		return fmt.Errorf("%w: timeout is %v; want 0 (none) or more", ErrBadOptions, o.Timeout)
+		return fmt.Errorf("%w: timeout is %v, expected 0 (none) or more", ErrBadOptions, o.Timeout)
 	case o.Attempts < 1 || o.Attempts > 1000:
-		return fmt.Errorf("%w: attempts is %d; want 1 to 1000", ErrBadOptions, o.Attempts)
+		return fmt.Errorf("%w: attempts is %d, expected 1 to 1000", ErrBadOptions, o.Attempts)
 	case o.Hedge && o.AtMostOnce():
-		return fmt.Errorf("%w: hedge starts a task twice, which attempts 1 forbids; allow at least 2 attempts", ErrBadOptions)
+		return fmt.Errorf("%w: hedge needs at least 2 attempts, because it starts a task twice", ErrBadOptions)
 	case o.Retry < 0 || o.Retry > 1000:
-		return fmt.Errorf("%w: retry is %d; want 0 to 1000", ErrBadOptions, o.Retry)
+		return fmt.Errorf("%w: retry is %d, expected 0 to 1000", ErrBadOptions, o.Retry)
 	case o.Slots < AllSlots || o.Slots == 0 || o.Slots > 1<<16:
 		return fmt.Errorf("%w: slots is %d; want 1 to 65536", ErrBadOptions, o.Slots)
 	case o.WaitWorkers < 0:
-		return fmt.Errorf("%w: wait-workers is %v; want 0 or more", ErrBadOptions, o.WaitWorkers)
+		return fmt.Errorf("%w: wait-workers is %v, expected 0 or more", ErrBadOptions, o.WaitWorkers)
 	case o.GiveUp < 0:
-		return fmt.Errorf("%w: give-up is %v; want 0 or more", ErrBadOptions, o.GiveUp)
+		return fmt.Errorf("%w: give-up is %v, expected 0 or more", ErrBadOptions, o.GiveUp)
 	case o.Expect < 0:
-		return fmt.Errorf("%w: expect is %d; want 0 or more", ErrBadOptions, o.Expect)
+		return fmt.Errorf("%w: expect is %d, expected 0 or more", ErrBadOptions, o.Expect)
 	case o.RetryWait < 0 || o.RetryWait > 24*time.Hour:
-		return fmt.Errorf("%w: retry-wait is %v; want 0 to 24h", ErrBadOptions, o.RetryWait)
+		return fmt.Errorf("%w: retry-wait is %v, expected 0 to 24h", ErrBadOptions, o.RetryWait)
 	case o.Grace < 0:
-		return fmt.Errorf("%w: grace is %v; want 0 or more", ErrBadOptions, o.Grace)
+		return fmt.Errorf("%w: grace is %v, expected 0 or more", ErrBadOptions, o.Grace)
 	case o.KeepFailed < 0:
-		return fmt.Errorf("%w: keep-failed is %v; want 0 or more", ErrBadOptions, o.KeepFailed)
+		return fmt.Errorf("%w: keep-failed is %v, expected 0 or more", ErrBadOptions, o.KeepFailed)
 	case o.KeepFailed > 0 && o.Ephemeral:
-		return fmt.Errorf("%w: an ephemeral task is forgotten at its end, so keep-failed has no use; leave out ephemeral", ErrBadOptions)
+		return fmt.Errorf("%w: an ephemeral task can't use keep-failed, because it is forgotten when it ends", ErrBadOptions)
 	case len(o.Key) > MaxLineBytes:
-		return fmt.Errorf("%w: key has %d bytes; want at most %d", ErrBadOptions, len(o.Key), MaxLineBytes)
+		return fmt.Errorf("%w: key has %d bytes, expected at most %d", ErrBadOptions, len(o.Key), MaxLineBytes)
 	case o.Pace != nil && o.Pace.hasNegativeField():
-		return fmt.Errorf("%w: the limit of tasks or their pause is below 0", ErrBadOptions)
+		return fmt.Errorf("%w: the limit on concurrent tasks and the delay between them can't be negative", ErrBadOptions)
 	case o.Ephemeral && (o.Start != nil || o.Key != ""):
-		return fmt.Errorf("%w: an ephemeral task starts at once, and has no key; leave out ephemeral", ErrBadOptions)
+		return fmt.Errorf("%w: an ephemeral task can't have a start condition or a key", ErrBadOptions)
 	case o.Ephemeral && o.Limits != "":
-		return fmt.Errorf("%w: a limit needs a stored job; leave out ephemeral", ErrBadOptions)
+		return fmt.Errorf("%w: an ephemeral task can't have a limit, which needs a stored job", ErrBadOptions)
 	case o.Priority < -1<<15 || o.Priority >= 1<<15:
-		return fmt.Errorf("%w: priority is %d; want -32768 to 32767", ErrBadOptions, o.Priority)
+		return fmt.Errorf("%w: priority is %d, expected -32768 to 32767", ErrBadOptions, o.Priority)
 	}
 	return nil
 }
@@ -300,7 +300,7 @@ type Submission struct {
 // Validate checks the task, the target and the options.
 func (s *Submission) Validate() error {
 	if s.Task.Draft != nil {
-		return fmt.Errorf("%w: only a batch takes a draft; send the task with its files", ErrBadTask)
+		return fmt.Errorf("%w: only a batch takes a draft; hint: send the task with its files", ErrBadTask)
 	}
 	if err := s.checkTerminal(); err != nil {
 		return err

@@ -15,7 +15,7 @@ func (t *Task) CheckTemp(o *Options) error {
 	if len(t.OutputsTemp) == 0 || !o.AtMostOnce() {
 		return nil
 	}
-	return fmt.Errorf("%w: -out-temp runs a task again if its files are lost, which -attempts 1 forbids; use -out, or allow more attempts", ErrBadOptions)
+	return fmt.Errorf("%w: -out-temp can't be used with -attempts 1, because it reruns a task whose files are lost; hint: use -out, or allow more attempts", ErrBadOptions)
 }
 
 // TempError says that the holder of a file of Task.OutputsTemp has not supplied it.
@@ -29,9 +29,9 @@ type TempError struct {
 // Error says what has happened to the file.
 func (e *TempError) Error() string {
 	if e.Lost {
-		return "the worker that made it with -out-temp no longer has it"
+		return "the worker that created it with -out-temp no longer has it"
 	}
-	return "the worker that made it with -out-temp does not answer"
+	return "the worker that created it with -out-temp isn't answering"
 }
 
 // Unwrap returns the error of the transfer.

@@ -17,9 +17,9 @@ func (t *Task) checkTerminal() error {
 	case t.Terminal == nil:
 		return nil
 	case t.StdinStream == "":
-		return bad("terminal needs stdin_stream, which carries the keys")
+		return bad("terminal needs stdin_stream, which carries the keystrokes")
 	case len(t.Terminal.Type) > maxTerminalType || strings.ContainsRune(t.Terminal.Type, 0):
-		return bad("terminal.type is %.80q; want a value of TERM, such as xterm", t.Terminal.Type)
+		return bad("terminal.type is %.80q, expected a value of TERM, such as xterm", t.Terminal.Type)
 	}
 	return nil
 }
@@ -28,7 +28,7 @@ func (t *Task) checkTerminal() error {
 func (s *Submission) checkTerminal() error {
 	runsOnce := s.Options.Attempts == 1 && s.Options.Retry == 0
 	if s.Task.Terminal != nil && !runsOnce {
-		return bad("terminal needs attempts 1 and no retry, because another attempt would repeat all keys")
+		return bad("terminal needs attempts 1 and no retry, because another attempt would repeat every keystroke")
 	}
 	return nil
 }

@@ -34,10 +34,10 @@ func (t *Task) Validate() error {
 	}
 
 	if giturl.HasCredentials(t.URL) {
-		return bad("the URL of the repository %v", giturl.ErrCredentials)
+		return bad("the repository URL %v", giturl.ErrCredentials)
 	}
 	if t.InputText != Line(t.InputText) {
-		return bad("input_text is %.80q; want one line of at most %d bytes", t.InputText, MaxLineBytes)
+		return bad("input_text is %.80q, expected one line of at most %d bytes", t.InputText, MaxLineBytes)
 	}
 	for _, in := range t.JobInputs {
 		if err := CheckRemotePath(in.Pattern); err != nil {
@@ -45,13 +45,13 @@ func (t *Task) Validate() error {
 		}
 	}
 	if t.Checkpoint != nil && (len(t.Checkpoint.From) > 0 || t.Checkpoint.Work != "") {
-		return bad("Checkpoint.From is for the master, like Work; leave it empty")
+		return bad("Checkpoint.From and Checkpoint.Work must be empty, because the master sets them")
 	}
 	if !isOwner(t.Owner) {
-		return bad("the owner is %.80q; want one line of at most %d bytes", t.Owner, MaxLineBytes)
+		return bad("the owner is %.80q, expected one line of at most %d bytes", t.Owner, MaxLineBytes)
 	}
 	if t.By != Line(t.By) {
-		return bad("the submitting user is %.80q; want one line of at most %d bytes", t.By, MaxLineBytes)
+		return bad("the submitting user is %.80q, expected one line of at most %d bytes", t.By, MaxLineBytes)
 	}
 
 	return t.checkValues()
@@ -67,14 +67,14 @@ func (t *Task) Runnable() error {
 }
 
 func (t *Task) checkKind() error {
-	const kinds = "want one of command, file, git, function, js, python, node"
+	const kinds = "expected one of command, file, git, function, js, python, node"
 	switch t.Kind {
 	case Command, File, Git, Function, JS, Python, Node:
 		return nil
 	case "":
-		return bad("task.kind is missing; " + kinds)
+		return bad("task.kind is missing, " + kinds)
 	}
-	return bad("task.kind is %.80q; "+kinds, t.Kind)
+	return bad("task.kind is %.80q, "+kinds, t.Kind)
 }
 
 // checkFields returns an error if the kind needs a field that is missing, or does not use
@@ -117,14 +117,14 @@ func (t *Task) checkFields() error {
 	for _, f := range fields {
 		switch {
 		case f.set && !strings.Contains(f.kinds, string(t.Kind)):
-			return bad("task.%s means nothing for a %s, only for %s; leave it out", f.name, t.Kind, f.kinds)
+			return bad("task.%s doesn't apply to a %s task, only to %s", f.name, t.Kind, f.kinds)
 		case !f.set && f.required && f.kinds == string(t.Kind):
-			return bad("task.%s is missing; a %s needs it", f.name, t.Kind)
+			return bad("task.%s is required for a %s task", f.name, t.Kind)
 		}
 	}
 
 	if t.HostHome && (t.Image != nil || t.OwnHome) {
-		return bad("task.host_home excludes task.image and task.own_home, which give the task another home; choose one")
+		return bad("task.host_home can't be combined with task.image or task.own_home, which set another home")
 	}
 	return nil
 }
@@ -141,12 +141,12 @@ func (t *Task) checkArgs() error {
 			continue
 		}
 		if _, err := Word(a); err != nil {
-			return bad("task.args[%d] is %.80s; the arguments of a file are strings", i, a)
+			return bad("task.args[%d] is %.80s, but the arguments of a file task must be strings", i, a)
 		}
 	}
 
 	if size > MaxValueBytes {
-		return bad("task.args take %d bytes, at most %d; send them as an input file", size, MaxValueBytes)
+		return bad("task.args is %d bytes long, but the limit is %d; hint: send them as an input file", size, MaxValueBytes)
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (t *Task) checkValues() error {
 	switch t.Kind {
 	case Command, Git:
 		if (len(t.Argv) == 0) == (t.Shell == "") && !t.runsImageCommand() {
-			return bad("a %s needs argv or shell, one of the two", t.Kind)
+			return bad("a %s task needs either argv or shell", t.Kind)
 		}
 	case Function:
 		if t.Name == "" {
@@ -200,7 +200,7 @@ func (t *Task) runsImageCommand() bool {
 
 func (t *Task) checkCommand() error {
 	if len(t.Argv) > 0 && t.Argv[0] == "" {
-		return bad("argv[0] is empty; want the program to run")
+		return bad("argv[0] is empty, expected the program to run")
 	}
 	for i, a := range t.Argv {
 		if err := checkText(a); err != nil {
@@ -214,7 +214,7 @@ func (t *Task) checkCommand() error {
 
 	for k, v := range t.Env {
 		if !envName.MatchString(k) {
-			return bad("env has the name %q; want letters, digits and _", k)
+			return bad("invalid variable name %q in env: expected letters, digits and _", k)
 		}
 		if err := checkText(v); err != nil {
 			return bad("env %s %v", k, err)
@@ -225,7 +225,7 @@ func (t *Task) checkCommand() error {
 	}
 
 	if t.Dir != "" && (!filename.IsAbsSomewhere(t.Dir) || strings.ContainsRune(t.Dir, 0)) {
-		return bad("dir is %q; want an absolute path on the worker", t.Dir)
+		return bad("dir is %q, expected an absolute path on the worker", t.Dir)
 	}
 	return nil
 }
@@ -234,16 +234,16 @@ func (t *Task) checkCommand() error {
 func (t *Task) checkSecretEnv() error {
 	for name, value := range t.SecretEnv {
 		if !envName.MatchString(name) {
-			return bad("secret_env has an invalid name; want letters, digits and _")
+			return bad("secret_env has an invalid name, expected letters, digits and _")
 		}
 		if value == taskmeta.RemovedSecret {
-			return bad("the secret %s was removed, because the job is older than -retain; add -secret-env %[1]s", name)
+			return bad("the secret %s was removed, because the job is older than -retain; hint: add -secret-env %[1]s", name)
 		}
 		if err := checkText(value); err != nil {
 			return bad("secret_env %s %v", name, err)
 		}
 		if _, isPlain := t.Env[name]; isPlain {
-			return bad("%s is in both env and secret_env; want one of the two", name)
+			return bad("%s can't be in both env and secret_env", name)
 		}
 	}
 	return nil
@@ -252,10 +252,10 @@ func (t *Task) checkSecretEnv() error {
 // checkText checks a string that a program receives as an argument or in its environment.
 func checkText(s string) error {
 	if strings.IndexByte(s, 0) >= 0 {
-		return fmt.Errorf("has a NUL byte, which programs cannot receive")
+		return fmt.Errorf("contains a NUL byte, which can't be passed to a program")
 	}
 	if len(s) >= MaxArgvBytes {
-		return fmt.Errorf("is %d bytes long, at most %d; send it as standard input or a file", len(s), MaxArgvBytes-1)
+		return fmt.Errorf("is %d bytes long, but the limit is %d; hint: send it as standard input or a file", len(s), MaxArgvBytes-1)
 	}
 	return nil
 }
@@ -276,7 +276,7 @@ func (t *Task) checkContents() error {
 	}
 
 	if t.StdinStream != "" && (t.Stdin != nil || !IsHash(t.StdinStream)) {
-		return bad("stdin_stream is %.80q; want 64 hexadecimal digits, and no other standard input", t.StdinStream)
+		return bad("stdin_stream is %.80q, expected 64 hexadecimal digits, and no other standard input", t.StdinStream)
 	}
 	return t.checkTerminal()
 }
@@ -286,7 +286,7 @@ func (c *Content) validate() error {
 	case c == nil || c.Blob == "":
 		return nil
 	case !IsHash(c.Blob):
-		return fmt.Errorf("has the blob %.80q; want 64 hexadecimal digits", c.Blob)
+		return fmt.Errorf("has the blob %.80q, expected 64 hexadecimal digits", c.Blob)
 	case c.Size < 0:
 		return fmt.Errorf("has a negative size")
 	}
@@ -296,7 +296,7 @@ func (c *Content) validate() error {
 // checkInputs checks a list of files. field is its name in the API.
 func checkInputs(field string, inputs []Input) error {
 	if len(inputs) > MaxInputs {
-		return bad("%s has %d files; want at most %d, pack them into an archive", field, len(inputs), MaxInputs)
+		return bad("%s has %d files, but the limit is %d; hint: pack them into an archive", field, len(inputs), MaxInputs)
 	}
 
 	seen := map[string]bool{}
@@ -314,7 +314,7 @@ func checkInputs(field string, inputs []Input) error {
 		unknownBits := in.Mode&^FileModes != 0
 		twoTypes := fs.FileMode(in.Mode).Type() == fs.ModeDir|fs.ModeSymlink
 		if unknownBits || twoTypes {
-			return bad("%s[%d]: mode is %s; want permission bits of a file, a directory or a symbolic link", field, i, fs.FileMode(in.Mode))
+			return bad("%s[%d]: mode is %s, expected permission bits of a file, a directory or a symbolic link", field, i, fs.FileMode(in.Mode))
 		}
 
 		if err := in.validate(); err != nil {
@@ -341,7 +341,7 @@ func checkPatterns(field string, patterns []string) error {
 			return bad("%s[%d]: %v", field, i, err)
 		}
 		if _, err := path.Match(o, ""); err != nil {
-			return bad("%s[%d]: %q is not a pattern: a [ without its ]?", field, i, o)
+			return bad("%s[%d]: invalid pattern %q; hint: check for a [ without its ]", field, i, o)
 		}
 	}
 	return nil
@@ -360,7 +360,7 @@ func CheckName(name string) error {
 // CheckRemoteName is CheckName for a file of another host, see CheckRemotePath.
 func CheckRemoteName(name string) error {
 	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-		return fmt.Errorf("the file name %.200q has control characters", name)
+		return fmt.Errorf("the file name %.200q contains control characters", name)
 	}
 	return CheckRemotePath(name)
 }
@@ -385,7 +385,7 @@ func checkLocal(name string) error {
 }
 
 func leavesError(name string) error {
-	return fmt.Errorf("the file name %.200q leaves the work directory; want a relative path inside it", name)
+	return fmt.Errorf("the file name %.200q points outside the work directory; hint: use a relative path inside it", name)
 }
 
 // CheckRemotePath is CheckPath for a file of another host: its answer is the same on all systems. A host must call
@@ -396,19 +396,19 @@ func CheckRemotePath(name string) error {
 	case clean == ".":
 		return fmt.Errorf("the file name is empty")
 	case len(name) > MaxNameBytes:
-		return fmt.Errorf("a file name is %d bytes long, at most %d", len(name), MaxNameBytes)
+		return fmt.Errorf("a file name is %d bytes long, but the limit is %d", len(name), MaxNameBytes)
 	case strings.ContainsRune(name, 0):
-		return fmt.Errorf("the file name %.200q has a NUL", name)
+		return fmt.Errorf("the file name %.200q contains a NUL byte", name)
 	case path.IsAbs(clean), clean == "..", strings.HasPrefix(clean, "../"):
 		return leavesError(name)
 	}
 
 	if n := strings.Count(name, "/") + 1; n > MaxNameParts {
-		return fmt.Errorf("the file name %.40q… is %d directories deep, at most %d; pack it into an archive", name, n, MaxNameParts)
+		return fmt.Errorf("the file name %.40q… is %d directories deep, but the limit is %d; hint: pack it into an archive", name, n, MaxNameParts)
 	}
 	for part := range strings.SplitSeq(name, "/") {
 		if len(part) > 255 {
-			return fmt.Errorf("the file name %.40q… has a part of more than 255 bytes", name)
+			return fmt.Errorf("the file name %.40q… has a component longer than 255 bytes", name)
 		}
 	}
 	return nil

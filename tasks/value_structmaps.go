@@ -20,7 +20,7 @@ var errNested = errors.New("decode: the values are nested too deeply")
 func (f *format) unpackStructMaps(b []byte, v any) error {
 	to := reflect.ValueOf(v)
 	if to.IsNil() {
-		return fmt.Errorf("decode into %T: want a pointer that is not nil", v)
+		return fmt.Errorf("decode into %T: expected a non-nil pointer", v)
 	}
 
 	// SetMapIndex panics if a key is not comparable.

@@ -336,7 +336,7 @@ func TestPackErrorNamesField(t *testing.T) {
 	for want, v := range map[string]any{
 		"outer.List[1].Owner is a big.Int inside an interface":                outer{List: []inner{{}, {Owner: big.NewInt(1)}}},
 		"outer.List[0].Err is of type error, and an interface":                outer{List: []inner{{Err: errors.New("x")}}},
-		"outer.F is a func(), which cannot travel":                            outer{F: func() {}},
+		"outer.F is a func(), which can't be sent":                            outer{F: func() {}},
 		"bad.P cannot be written: no text":                                    bad{badText{errors.New("no text")}},
 		"the value[a].Owner is a tasks_test.secretive, which has no exported": map[string]inner{"a": {Owner: secretive{1}}},
 	} {

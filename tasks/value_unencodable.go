@@ -57,7 +57,7 @@ func (in inspection) find(v reflect.Value) *obstacle {
 	switch x := extensionOf(t); {
 	case x == nil:
 	case in.inInterface && x.number != 0:
-		return because("is a %v inside an interface, which does not preserve the type; declare the field as %[1]v, or send the value as text", t)
+		return because("is a %v inside an interface, which does not preserve the type; hint: declare the field as %[1]v, or send the value as text", t)
 	case in.try:
 		err := recovered("encode", t, func() error {
 			_, err := x.write(pointerTo(v))
@@ -81,7 +81,7 @@ func (in inspection) find(v reflect.Value) *obstacle {
 		switch {
 		case v.IsNil():
 		case t.NumMethod() > 0:
-			return because("is of type %v, and an interface with methods cannot be decoded; declare the field with a concrete type, or send the value as text", t)
+			return because("is of type %v, and an interface with methods cannot be decoded; hint: declare the field with a concrete type, or send the value as text", t)
 		default:
 			in.inInterface = true
 			return in.find(v.Elem())
@@ -111,7 +111,7 @@ func (in inspection) find(v reflect.Value) *obstacle {
 
 	case reflect.Struct:
 		if isOpaque(t) && !v.IsZero() {
-			return because("is a %v, which has no exported fields and cannot encode itself: give it MarshalJSON and UnmarshalJSON, or MarshalText and UnmarshalText", t)
+			return because("is a %v, which has no exported fields and can't encode itself; hint: give it MarshalJSON and UnmarshalJSON, or MarshalText and UnmarshalText", t)
 		}
 
 		for f := range encodedFields(t) {
@@ -122,11 +122,11 @@ func (in inspection) find(v reflect.Value) *obstacle {
 
 	case reflect.Func, reflect.Chan:
 		if !v.IsNil() {
-			return because("is a %v, which cannot travel", t)
+			return because("is a %v, which can't be sent to another host", t)
 		}
 
 	case reflect.UnsafePointer, reflect.Complex64, reflect.Complex128:
-		return because("is a %v, which cannot travel", t)
+		return because("is a %v, which can't be sent to another host", t)
 	}
 	return nil
 }

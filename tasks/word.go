@@ -31,7 +31,7 @@ func JSONWord(s string) json.RawMessage {
 	return append(b, '"')
 }
 
-var errNoString = errors.New("want a JSON string")
+var errNoString = errors.New("expected a JSON string")
 
 // Word decodes an argument of a program, a JSON string.
 func Word(arg json.RawMessage) (string, error) {

@@ -84,7 +84,7 @@ func task(b []byte, open func(string) (tasks.Content, error)) (t tasks.Task, err
 	}
 
 	if _, err := d.Token(); err != io.EOF {
-		return t, errors.New("want one object, but more text follows it")
+		return t, errors.New("expected one object, but more text follows it")
 	}
 
 	switch o.Type {
@@ -95,7 +95,7 @@ func task(b []byte, open func(string) (tasks.Content, error)) (t tasks.Task, err
 	case "function":
 		return o.jsTask()
 	}
-	return t, fmt.Errorf("type is %.40q; want file, github or function", o.Type)
+	return t, fmt.Errorf("type is %.40q, expected file, github or function", o.Type)
 }
 
 // fileTask converts an object of type file.
@@ -228,7 +228,7 @@ func ReadFile(name string, limit int64) ([]byte, error) {
 
 	b, err := io.ReadAll(io.LimitReader(f, limit+1)) // not the size of st, which is 0 for files in /proc
 	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("fileName %.200q has more than %d bytes; send it as a task of kind file with a blob", name, limit)
+		err = fmt.Errorf("fileName %.200q has more than %d bytes; hint: send it as a task of kind file with a blob", name, limit)
 	}
 	return b, err
 }

@@ -11,28 +11,28 @@ import (
 // although its author may have meant the opposite. A list that other settings make irrelevant gets no line.
 func Warnings(p *Policy) (lines []string) {
 	if isEmpty(p.Kinds) {
-		lines = append(lines, `"kinds" (or "allow") is an empty list, which allows all kinds of tasks; to run none, start the agent with -role master`)
+		lines = append(lines, `"kinds" (or "allow") is an empty list, which allows all kinds of tasks; hint: to run none, start the agent with -role master`)
 	}
 
 	if isEmpty(p.Dirs) && p.Images != RequireImages {
-		lines = append(lines, `"dirs" is an empty list, which allows every directory for -dir; to allow none, write "dirs": ["`+noDirectory()+`"]`)
+		lines = append(lines, `"dirs" is an empty list, which allows every directory for -dir; hint: to allow none, write "dirs": ["`+noDirectory()+`"]`)
 	}
 
 	imagesAreOptional := p.Images != RequireImages && p.Images != RefuseImages
 	if isEmpty(p.Mounts) && imagesAreOptional {
-		lines = append(lines, `"mounts" is an empty list, which restricts no directory for -mount; to allow none, write "mounts": ["`+noDirectory()+`"]`)
+		lines = append(lines, `"mounts" is an empty list, which doesn't restrict -mount; hint: to allow none, write "mounts": ["`+noDirectory()+`"]`)
 	}
 
 	if isEmpty(p.Env.Allow) && !slices.Contains(p.Env.Refuse, "*") {
-		lines = append(lines, `"allow" of "env" is an empty list, which allows all variables; to allow none, write "refuse": ["*"]`)
+		lines = append(lines, `"allow" of "env" is an empty list, which allows all variables; hint: to allow none, write "refuse": ["*"]`)
 	}
 
-	const withoutGit = `; to allow none, list the other kinds in "kinds", without "git"`
+	const withoutGit = `; hint: to allow none, list the other kinds in "kinds", without "git"`
 	if isEmpty(p.Git.Schemes) && p.Allows(tasks.Git) {
-		lines = append(lines, `"schemes" of "git" is an empty list, which restricts no repository`+withoutGit)
+		lines = append(lines, `"schemes" of "git" is an empty list, which doesn't restrict repositories`+withoutGit)
 	}
 	if isEmpty(p.Git.Hosts) && p.Allows(tasks.Git) {
-		lines = append(lines, `"hosts" of "git" is an empty list, which allows repositories of all hosts`+withoutGit)
+		lines = append(lines, `"hosts" of "git" is an empty list, which allows repositories on any host`+withoutGit)
 	}
 	return lines
 }

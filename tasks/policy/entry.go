@@ -49,7 +49,7 @@ func (p *Policy) checkEntry(e entry) error {
 		return nil
 	}
 
-	return &Refusal{e.code, fmt.Sprintf("this worker refuses %s, because its policy %s; its owner can %s", e.key, cause, remedy)}
+	return &Refusal{e.code, fmt.Sprintf("this worker refuses %s, because its policy %s; hint: ask its owner to %s", e.key, cause, remedy)}
 }
 
 func (p *Policy) validateEntries() error {
@@ -57,7 +57,7 @@ func (p *Policy) validateEntries() error {
 		switch e.value {
 		case "", Allow, Refuse:
 		default:
-			return fmt.Errorf("%s is %.40q; want allow or refuse", e.key, e.value)
+			return fmt.Errorf("%s is %.40q, expected allow or refuse", e.key, e.value)
 		}
 	}
 	return nil

@@ -51,7 +51,7 @@ func wantEntry(t *testing.T, err error, code, text string) {
 func TestUnknownValueOfExecOrForwardIsRejected(t *testing.T) {
 	for _, key := range []string{"exec", "forward"} {
 		_, err := Parse([]byte(`{"` + key + `": "deny"}`))
-		if want := key + ` is "deny"; want allow or refuse`; err == nil || err.Error() != want {
+		if want := key + ` is "deny", expected allow or refuse`; err == nil || err.Error() != want {
 			t.Errorf("Parse = %v, want %s", err, want)
 		}
 	}

@@ -34,19 +34,19 @@ func (p *Policy) validateImages() error {
 		return nil
 	case RequireImages:
 	default:
-		return fmt.Errorf("images is %.40q; want allow, refuse or require", p.Images)
+		return fmt.Errorf("images is %.40q, expected allow, refuse or require", p.Images)
 	}
 
 	for _, s := range p.Git.Schemes {
 		if !slices.Contains(anonymousSchemes, s) {
-			return fmt.Errorf(`git: the scheme %s gives tasks files or keys of this host, which "images": "require" forbids; remove one of the two`, s)
+			return fmt.Errorf(`git: the scheme %s gives tasks access to this host's files or keys, which "images": "require" forbids; hint: remove one of the two`, s)
 		}
 	}
 	if p.Git.Credentials != "" {
-		return errors.New(`git: credentials let tasks use logins of this host, which "images": "require" forbids; remove one of the two`)
+		return errors.New(`git: credentials let tasks use this host's logins, which "images": "require" forbids; hint: remove one of the two`)
 	}
 	if len(p.Dirs) > 0 {
-		return errors.New(`dirs lets tasks run in directories of this host, which "images": "require" forbids; remove one of the two, and list the directories for -mount in "mounts"`)
+		return errors.New(`dirs lets tasks run in this host's directories, which "images": "require" forbids; hint: remove one of the two, and list the directories for -mount in "mounts"`)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func (p *Policy) validateImages() error {
 // to start a program. A registered function is code of the host's owner, not of the submitter.
 func (p *Policy) checkImage(t *tasks.Task) error {
 	if p.Images == RefuseImages && t.Image != nil {
-		return &Refusal{ImageNotAllowed, "this worker runs no images; leave out -image"}
+		return &Refusal{ImageNotAllowed, "this worker doesn't allow images; hint: remove -image"}
 	}
 	if p.Images != RequireImages {
 		return nil
@@ -66,11 +66,11 @@ func (p *Policy) checkImage(t *tasks.Task) error {
 	runsPrograms := t.Kind != tasks.JS && t.Kind != tasks.Function
 	switch {
 	case t.Ship != "":
-		return &Refusal{ImageRequired, "this worker runs programs only in images, and so no shipped programs"}
+		return &Refusal{ImageRequired, "this worker runs programs only in images, so it can't run shipped binaries"}
 	case t.Dir != "":
-		return &Refusal{ImageRequired, "this worker runs programs only in images; leave out -dir, and add -image"}
+		return &Refusal{ImageRequired, "this worker runs programs only in images; hint: use -image instead of -dir"}
 	case runsPrograms && t.Image == nil:
-		return &Refusal{ImageRequired, "this worker runs programs only in images; add -image"}
+		return &Refusal{ImageRequired, "this worker runs programs only in images; hint: add -image"}
 	}
 	return nil
 }

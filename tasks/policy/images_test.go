@@ -39,7 +39,7 @@ func TestImagesDecideWhichTasksRun(t *testing.T) {
 
 func TestRequireRejectsSettingsThatOpenTheHost(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"images": "required"}`:                                "want allow, refuse or require",
+		`{"images": "required"}`:                                "expected allow, refuse or require",
 		`{"images": "require", "git": {"schemes": ["ssh"]}}`:    "git: the scheme ssh",
 		`{"images": "require", "git": {"schemes": ["file"]}}`:   "git: the scheme file",
 		`{"images": "require", "git": {"credentials": "pass"}}`: "git: credentials",

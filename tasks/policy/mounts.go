@@ -20,13 +20,13 @@ func (p *Policy) validateMounts() error {
 // the file system does.
 func (p *Policy) ResolveMount(dir string) (string, error) {
 	if p.Images == RequireImages && len(p.Mounts) == 0 {
-		return "", &Refusal{MountNotAllowed, `this worker mounts no directories; list it under "mounts" in the worker's policy`}
+		return "", &Refusal{MountNotAllowed, `this worker allows mounts only of directories listed under "mounts" in its policy`}
 	}
 
 	// The name comes first, so that the error does not tell which other directories exist.
 	dir = filepath.Clean(dir)
 	if list := p.listWithout(dir, filepath.Clean); list != "" {
-		return "", &Refusal{MountNotAllowed, fmt.Sprintf("this worker mounts only %s and below", list)}
+		return "", &Refusal{MountNotAllowed, fmt.Sprintf("this worker allows mounts only under %s", list)}
 	}
 
 	resolved, err := filepath.EvalSymlinks(dir)
@@ -35,7 +35,7 @@ func (p *Policy) ResolveMount(dir string) (string, error) {
 	}
 
 	if list := p.listWithout(resolved, resolveLinks); list != "" {
-		return "", &Refusal{MountNotAllowed, fmt.Sprintf("it leads through a link out of %s; list the link's target in the worker's policy too", list)}
+		return "", &Refusal{MountNotAllowed, fmt.Sprintf("it is a link that leads outside %s, and the worker's policy doesn't list its target", list)}
 	}
 	return resolved, nil
 }

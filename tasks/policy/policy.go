@@ -165,12 +165,12 @@ func Parse(b []byte) (Policy, error) {
 		if line := errorLine(b, err); line > 0 {
 			described = fmt.Errorf("line %d: %w", line, described)
 		}
-		return Policy{}, fmt.Errorf("%w; the keys are in: scagent help policy", described)
+		return Policy{}, fmt.Errorf("%w; hint: see the valid keys with: scagent help policy", described)
 	}
 
 	if _, err := d.Token(); err != io.EOF {
 		line, _ := text.JSONSyntax(b)
-		return Policy{}, fmt.Errorf("line %d: there is something after the object", line)
+		return Policy{}, fmt.Errorf("line %d: unexpected text after the object", line)
 	}
 	return p, p.Validate()
 }
@@ -179,17 +179,17 @@ func Parse(b []byte) (Policy, error) {
 func (p *Policy) Validate() error {
 	for _, k := range p.Kinds {
 		if k.HasCallee() {
-			return fmt.Errorf("kinds: %s can run any program, and so is a part of command; write command", k)
+			return fmt.Errorf("kinds: %s can run any program, so it is part of the kind command; hint: write command instead", k)
 		}
 		if !slices.Contains([]tasks.Kind{tasks.Command, tasks.File, tasks.Git, tasks.JS, tasks.Function}, k) {
-			return fmt.Errorf("kinds: %.40q is not a kind; want command, file, git, js or function", k)
+			return fmt.Errorf("kinds: unknown kind %.40q: expected command, file, git, js or function", k)
 		}
 	}
 
 	l := &p.Limits
 	for name, seconds := range map[string]float64{"wall_seconds": l.WallSeconds, "grace_seconds": l.GraceSeconds} {
 		if !(seconds >= 0 && seconds <= 1e9) { // also rejects NaN
-			return fmt.Errorf("limits: %s is %v; want 0 to 1e9", name, seconds)
+			return fmt.Errorf("limits: %s is %v, expected 0 to 1e9", name, seconds)
 		}
 	}
 
@@ -206,15 +206,15 @@ func (p *Policy) Validate() error {
 	for _, n := range counts {
 		switch {
 		case n.value != 0 && n.value < n.least:
-			return fmt.Errorf("limits: %s is %d; want 0 for none, or at least %d", n.name, n.value, n.least)
+			return fmt.Errorf("limits: %s is %d, expected 0 for none, or at least %d", n.name, n.value, n.least)
 		case n.value != 0 && n.name != "output_bytes" && runtime.GOOS != "linux":
-			return fmt.Errorf("limits: %s needs linux", n.name)
+			return fmt.Errorf("limits: %s works only on Linux", n.name)
 		}
 	}
 
 	for _, s := range p.Git.Schemes {
 		if !slices.Contains([]string{"https", "http", "ssh", "git", "file"}, s) {
-			return fmt.Errorf("git: scheme %.40q; want https, http, ssh, git or file", s)
+			return fmt.Errorf("git: unknown scheme %.40q: expected https, http, ssh, git or file", s)
 		}
 	}
 
@@ -227,7 +227,7 @@ func (p *Policy) Validate() error {
 	for _, n := range slices.Concat(p.Env.Allow, p.Env.Refuse) {
 		innerStar := strings.Contains(strings.TrimSuffix(n, "*"), "*")
 		if n == "" || innerStar || strings.ContainsAny(n, "=\x00") {
-			return fmt.Errorf("env: %.40q is not a name; want the name of a variable, or the beginning of names followed by *", n)
+			return fmt.Errorf("env: invalid name %.40q: expected a variable name, or a prefix followed by *", n)
 		}
 	}
 
@@ -253,24 +253,24 @@ func (p *Policy) Allows(k tasks.Kind) bool {
 // nil, the caller must call CheckDir and ResolveMount too before the task runs.
 func (p *Policy) Check(t *tasks.Task) error {
 	if !p.Allows(t.Kind) {
-		return &Refusal{KindNotAllowed, fmt.Sprintf("this worker runs no tasks of kind %s", t.Kind)}
+		return &Refusal{KindNotAllowed, fmt.Sprintf("this worker doesn't allow %s tasks", t.Kind)}
 	}
 	if t.Ship != "" && !p.Allows(tasks.File) {
-		return &Refusal{KindNotAllowed, "this worker runs no tasks of kind file, and so no shipped programs"}
+		return &Refusal{KindNotAllowed, "this worker doesn't allow file tasks, so it can't run shipped binaries"}
 	}
 	if t.Kind.HasCallee() && t.URL != "" && !p.Allows(tasks.Git) {
-		return &Refusal{KindNotAllowed, "this worker runs no tasks of kind git, and so no functions in a repository"}
+		return &Refusal{KindNotAllowed, "this worker doesn't allow git tasks, so it can't run functions from a repository"}
 	}
 	if err := p.checkImage(t); err != nil {
 		return err
 	}
 
 	if t.HostHome && !p.allowsVariable("HOME") {
-		return &Refusal{EnvNotAllowed, "this worker lets no task set HOME; leave out -host-home"}
+		return &Refusal{EnvNotAllowed, "this worker doesn't let tasks set HOME; hint: remove -host-home"}
 	}
 	for name := range t.Env {
 		if !p.allowsVariable(name) {
-			return &Refusal{EnvNotAllowed, fmt.Sprintf("this worker lets no task set the variable %.80q", name)}
+			return &Refusal{EnvNotAllowed, fmt.Sprintf("this worker doesn't let tasks set the variable %.80q", name)}
 		}
 	}
 
@@ -310,7 +310,7 @@ func (p *Policy) checkDir(dir string, resolve func(string) string) error {
 	if allowsDir(p.Dirs, resolve(dir), resolve) {
 		return nil
 	}
-	return &Refusal{DirNotAllowed, fmt.Sprintf("this worker runs nothing in %.200q, only in %s and below", dir, strings.Join(p.Dirs, ", "))}
+	return &Refusal{DirNotAllowed, fmt.Sprintf("this worker doesn't allow tasks in %.200q, only under %s", dir, strings.Join(p.Dirs, ", "))}
 }
 
 func matches(names []string, name string) bool {

@@ -81,7 +81,7 @@ func Absent(in tasks.Input) tasks.Input {
 func CheckPresent(t *tasks.Task) error {
 	for _, in := range slices.Concat(t.Inputs, cmp.Or(t.Setup, &tasks.Setup{}).Inputs) {
 		if in.Mode&absentMode != 0 {
-			return fmt.Errorf("the agent no longer has %.200q of the earlier job; submit this job again from the directory that has that file, or run the earlier job again", in.Name)
+			return fmt.Errorf("the agent no longer has %.200q from the earlier job; hint: submit this job from the directory that contains that file, or rerun the earlier job", in.Name)
 		}
 	}
 	return nil

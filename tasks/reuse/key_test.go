@@ -108,7 +108,7 @@ func TestUnknowableTasksAreRefused(t *testing.T) {
 		"registered": {Task: tasks.Task{Kind: tasks.Function}},
 		"main":       {Task: tasks.Task{URL: "https://host/r", Ref: "main"}},
 		"-every":     {Options: tasks.Options{Start: &tasks.Start{Every: "1h"}}},
-		"one target": {Target: tasks.Target{All: true}},
+		"one worker": {Target: tasks.Target{All: true}},
 	} {
 		if err := Check(&s); !errors.Is(err, tasks.ErrBadOptions) || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want one about %s", err, want)

@@ -52,9 +52,9 @@ var reasonTexts = map[Reason][2]string{
 	Commit:      has("a changed commit"),
 	Need:        has("a changed -need or -slots"),
 	Target:      has("a changed choice of workers"),
-	Missing:     {"had no kept result", "had no kept result"},
+	Missing:     {"had no stored result", "had no stored result"},
 	Renewed:     {"is renewed", "are renewed"},
-	NoRoom:      {"result had no room (-retain-bytes)", "results had no room (-retain-bytes)"},
+	NoRoom:      {"result didn't fit within -retain-bytes", "results didn't fit within -retain-bytes"},
 	RemovedHost: {"result came from a removed host", "results came from a removed host"},
 	Tags:        has("changed tags on the commit"),
 }

@@ -20,21 +20,21 @@ func Check(s *tasks.Submission) error {
 	var why string
 	switch {
 	case t.Dir != "":
-		why = "cannot see the files of -dir; send them with -in"
+		why = "can't detect changes to the files in -dir; hint: upload them with -in"
 	case len(t.Mounts) > 0:
-		why = "cannot see the files of -mount; send them with -in"
+		why = "can't detect changes to the files in -mount; hint: upload them with -in"
 	case t.Terminal != nil:
-		why = "cannot see the keys of -tty; leave one of them out"
+		why = "can't be used with -tty, because the result depends on what you type"
 	case t.StdinStream != "":
-		why = "cannot see a stream; send the whole standard input with the task"
+		why = "can't be used with streamed input; hint: send the whole standard input with the task"
 	case t.Kind == tasks.Function && t.Ship == "":
-		why = "cannot see the code of a registered function; ship it, or run a command"
+		why = "can't detect changes to a registered function; hint: ship it, or run a command"
 	case t.URL != "" && !isCommit(t.Ref):
-		why = fmt.Sprintf("cannot resolve %.80q of the repository; give -ref a full commit id", cmp.Or(t.Ref, "HEAD"))
+		why = fmt.Sprintf("can't tell which commit %.80q is; hint: give -ref a full commit ID", cmp.Or(t.Ref, "HEAD"))
 	case o.Start != nil && o.Start.Every != "":
-		why = "would let -every run only once; leave one of them out"
+		why = "can't be used with -every, because the job would run only once"
 	case s.Target.N != 1 && s.Target.Several():
-		why = "is for one target; add -one, or name one worker"
+		why = "works on only one worker; hint: add -one, or name one worker"
 	default:
 		return nil
 	}

@@ -7,7 +7,7 @@ import "errors"
 // The variables in packages master and blob document these errors.
 var (
 	ErrMasterClosed = errors.New("the agent is shutting down")
-	ErrBlobDamaged  = errors.New("the file was damaged on the disk of its agent, and no intact copy is left")
+	ErrBlobDamaged  = errors.New("the file was damaged on its agent's disk, and there is no intact copy")
 	ErrBlobNotFound = errors.New("no such blob")
 	ErrBlobCorrupt  = errors.New("blob does not match its hash")
 	ErrBlobTooLarge = errors.New("blob too large")
@@ -16,4 +16,4 @@ var (
 )
 
 // ErrDeposed is the error of a write at a keeper that no longer leads.
-var ErrDeposed = errors.New("the keepers have lost their leader meanwhile, but the next one may have stored it; see: scagent tasks")
+var ErrDeposed = errors.New("the keepers lost their leader, so the request may or may not have been stored; hint: check with: scagent tasks")

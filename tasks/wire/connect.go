@@ -53,7 +53,7 @@ func (h *Hub) Connect(ctx context.Context, node string) (*Link, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("connect to node %q: %w", node, err)
+		return nil, fmt.Errorf("connect to host %q: %w", node, err)
 	}
 
 	return l.wait(ctx)
@@ -64,7 +64,7 @@ func (l *Link) wait(ctx context.Context) (*Link, error) {
 	select {
 	case <-l.ready:
 	case <-ctx.Done():
-		return nil, fmt.Errorf("connect to node %q: %w", l.peer.Node, context.Cause(ctx))
+		return nil, fmt.Errorf("connect to host %q: %w", l.peer.Node, context.Cause(ctx))
 	}
 
 	if err := l.Err(); err != nil {
@@ -101,7 +101,7 @@ func (h *Hub) linkOrDial(node string) (*Link, *dialing, error) {
 		d.callers++
 		return nil, d, nil
 	case h.cfg.Dial == nil && node != h.cfg.Self.Node:
-		return nil, nil, errors.New("this node cannot dial, and the other node has not connected")
+		return nil, nil, errors.New("this host can't open connections, and the other host hasn't connected to it")
 	case l == nil && len(h.links) >= h.cfg.MaxLinks:
 		return nil, nil, fmt.Errorf("%w: %d here", ErrTooManyLinks, h.cfg.MaxLinks)
 	}
@@ -264,7 +264,7 @@ func (h *Hub) answer(conn net.Conn) {
 
 	h.accepted.Add(1)
 	if _, err := conn.Write(appendHello(nil, self)); err != nil {
-		l.fail(fmt.Errorf("link to node %q: %w", peer.Name, err))
+		l.fail(fmt.Errorf("connection to host %q: %w", peer.Name, err))
 	}
 
 	l.run()

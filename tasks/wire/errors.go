@@ -14,13 +14,13 @@ var (
 	// ErrClosed: this node has closed the link or the hub.
 	ErrClosed = errors.New("link closed")
 	// ErrPeerClosed: the other node closed the link with a close frame.
-	ErrPeerClosed = errors.New("link closed by the other node")
+	ErrPeerClosed = errors.New("connection closed by the other host")
 	// ErrSilent: nothing was received for Config.Lease, or ten times as long from a host that answers.
-	ErrSilent = errors.New("nothing heard from the other node")
+	ErrSilent = errors.New("nothing heard from the other host")
 	// ErrSlowPeer: the other node does not read, or reads too slowly.
-	ErrSlowPeer = errors.New("the other node does not read")
+	ErrSlowPeer = errors.New("the other host has stopped reading")
 	// ErrReplaced: the other node opened a new link in place of this one.
-	ErrReplaced = errors.New("replaced by a newer link")
+	ErrReplaced = errors.New("replaced by a newer connection")
 	// ErrMalformed: the other node sent invalid data.
 	ErrMalformed = errors.New("malformed frame")
 	// ErrFrameTooLarge: a frame is longer than MaxFrameBytes. If a Send method returns it,
@@ -28,22 +28,22 @@ var (
 	ErrFrameTooLarge = errors.New("frame too large")
 
 	// ErrNotALink: the other program does not speak this protocol.
-	ErrNotALink = errors.New("not a scagent link")
+	ErrNotALink = errors.New("not a scagent connection")
 	// ErrWrongNode: the address belongs to another node than the one dialled.
-	ErrWrongNode = errors.New("another node answered")
+	ErrWrongNode = errors.New("a different host answered")
 	// ErrOtherCluster: the two nodes belong to different clusters.
 	ErrOtherCluster = errors.New("the node belongs to another cluster")
 	// ErrVersion: the two nodes have no version of the protocol in common.
-	ErrVersion = errors.New("no common protocol version; upgrade the older scagent")
+	ErrVersion = errors.New("no common protocol version (upgrade the older scagent)")
 	// ErrCollision: both nodes dialled at the same time. This node waited for the other's link,
 	// which did not come.
-	ErrCollision = errors.New("both nodes dialled at once")
+	ErrCollision = errors.New("both hosts connected at the same time")
 	// ErrTooManyLinks: one of the two nodes has Config.MaxLinks links.
-	ErrTooManyLinks = errors.New("too many links")
+	ErrTooManyLinks = errors.New("too many connections")
 	// ErrForbidden: Config.Check rejected the other node, or did not grant it a frame.
 	ErrForbidden = errors.New("not allowed")
 	// ErrSelf: another node has the id of this node, because a state directory was copied.
-	ErrSelf = errors.New("the node has this node's own id")
+	ErrSelf = errors.New("the other host has the same ID as this one")
 )
 
 // closeCodes has the errors by their numbers in a close frame. New errors get new numbers.
@@ -74,7 +74,7 @@ type PeerError struct {
 
 // Error returns one line with the text of the other node.
 func (e *PeerError) Error() string {
-	return "the other node closed the link: " + cmp.Or(e.Text, e.Unwrap().Error())
+	return "the other host closed the connection: " + cmp.Or(e.Text, e.Unwrap().Error())
 }
 
 // Unwrap returns the error for the code (ErrOtherCluster, ErrVersion, ...), or ErrPeerClosed for

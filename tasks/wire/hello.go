@@ -47,11 +47,11 @@ func (h *Hello) validate() error {
 	for _, f := range fields {
 		switch {
 		case f.value == "" && f.required:
-			return fmt.Errorf("%s is empty; want a word", f.name)
+			return fmt.Errorf("%s is empty, expected a word", f.name)
 		case len(f.value) > maxHelloText:
 			return fmt.Errorf("%s is %d bytes long, at most %d", f.name, len(f.value), maxHelloText)
 		case f.value != tasks.Clean(f.value):
-			return fmt.Errorf("%s is %.80q; want UTF-8 without control characters", f.name, f.value)
+			return fmt.Errorf("%s is %.80q, expected UTF-8 without control characters", f.name, f.value)
 		}
 	}
 	return nil
@@ -162,7 +162,7 @@ func greet(conn net.Conn, self *hello, node string) (*hello, error) {
 		return nil, err
 	}
 	if h.Node != node {
-		return nil, fmt.Errorf("%w: node %q, named %q; want node %q", ErrWrongNode, h.Node, h.Name, node)
+		return nil, fmt.Errorf("%w: its ID is %q and its name %q, expected the ID %q", ErrWrongNode, h.Node, h.Name, node)
 	}
 	return h, nil
 }

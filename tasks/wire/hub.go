@@ -147,7 +147,7 @@ func NewHub(cfg Config) (*Hub, error) {
 		return nil, fmt.Errorf("config: Self: %w", err)
 	}
 	if cfg.Lease < 2*cfg.KeepAlive {
-		return nil, fmt.Errorf("config: Lease is %v; want at least twice KeepAlive, %v", cfg.Lease, 2*cfg.KeepAlive)
+		return nil, fmt.Errorf("config: Lease is %v, expected at least twice KeepAlive, %v", cfg.Lease, 2*cfg.KeepAlive)
 	}
 
 	h := &Hub{

@@ -25,7 +25,7 @@ func (l *Link) tick() {
 	case l.Err() != nil:
 		return
 	case l.peerIsGone():
-		l.fail(fmt.Errorf("link to node %q: %w for %v", l.peer.Name, ErrSilent, l.silent.Round(l.hub.cfg.KeepAlive)))
+		l.fail(fmt.Errorf("connection to host %q: %w for %v", l.peer.Name, ErrSilent, l.silent.Round(l.hub.cfg.KeepAlive)))
 		return
 	case now >= l.nextPing:
 		l.nextPing = now + l.untilPing()

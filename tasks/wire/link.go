@@ -217,7 +217,7 @@ func (l *Link) run() {
 
 	// The link that this one replaces must be down before this one is up.
 	if l.prev != nil {
-		l.prev.fail(fmt.Errorf("link to node %q: %w", l.peer.Name, ErrReplaced))
+		l.prev.fail(fmt.Errorf("connection to host %q: %w", l.peer.Name, ErrReplaced))
 		<-l.prev.ended
 		l.prev = nil
 	}
@@ -247,7 +247,7 @@ func (l *Link) run() {
 		l.Close(err) // the other node logs the reason
 		<-l.written
 	}
-	l.fail(fmt.Errorf("link to node %q: %w", l.peer.Name, err))
+	l.fail(fmt.Errorf("connection to host %q: %w", l.peer.Name, err))
 	<-l.written
 
 	h.cfg.log().Info("wire: link down", "node", peer.Node, logs.Quoted("name", peer.Name), "boot", peer.Boot, "error", l.Err())

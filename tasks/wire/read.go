@@ -114,7 +114,7 @@ func (l *Link) handle(t frameType, b []byte) error {
 	ok := true
 	switch {
 	case right&^l.peer.rights != 0:
-		return fmt.Errorf("%w: node %q may not send frames of type %d; a worker token does not let it submit tasks", ErrForbidden, l.peer.Name, t)
+		return fmt.Errorf("%w: host %q has only a worker token, so it can't submit tasks (frame type %d)", ErrForbidden, l.peer.Name, t)
 	case wrongSize, interruptsList, t == typeHello: // a hello belongs to the handshake
 		ok = false
 	case right == 0: // an unknown type

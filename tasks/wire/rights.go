@@ -111,7 +111,7 @@ func (h *Hub) Recheck() {
 
 		granted, err := h.cfg.Check(l.conn, l.peer.Hello)
 		if err != nil || granted|Member != l.peer.rights {
-			l.fail(fmt.Errorf("%w: the node is no longer accepted, or has other rights now", ErrForbidden))
+			l.fail(fmt.Errorf("%w: the host is no longer accepted, or its rights have changed", ErrForbidden))
 		}
 	}
 }

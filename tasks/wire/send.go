@@ -48,7 +48,7 @@ func (l *Link) endSend() error {
 		return nil
 	}
 	if tooMuch {
-		err := fmt.Errorf("link to node %q: %w: %d MiB are waiting", l.peer.Name, ErrSlowPeer, maxControlBytes>>20)
+		err := fmt.Errorf("connection to host %q: %w: %d MiB are waiting", l.peer.Name, ErrSlowPeer, maxControlBytes>>20)
 		l.fail(err)
 		return err
 	}

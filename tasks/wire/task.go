@@ -234,12 +234,12 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 // nil. It checks only the format; Task.Validate checks the task. Errors wrap ErrBadSpec.
 func DecodeTask(b []byte) (tasks.Task, error) {
 	if len(b) > tasks.MaxSpecBytes {
-		return tasks.Task{}, fmt.Errorf("%w: %d bytes, at most %d; send large contents by hash", ErrBadSpec, len(b), tasks.MaxSpecBytes)
+		return tasks.Task{}, fmt.Errorf("%w: %d bytes, but the limit is %d; hint: send large contents by hash", ErrBadSpec, len(b), tasks.MaxSpecBytes)
 	}
 
 	d := decoder{b: b}
 	if v := d.u8(); d.bad || v != specVersion {
-		return tasks.Task{}, fmt.Errorf("%w: version %d, want %d; the submitter runs another scagent", ErrBadSpec, v, specVersion)
+		return tasks.Task{}, fmt.Errorf("%w: version %d instead of %d, so the submitter runs a different version of scagent", ErrBadSpec, v, specVersion)
 	}
 
 	var t tasks.Task
@@ -254,7 +254,7 @@ func DecodeTask(b []byte) (tasks.Task, error) {
 		known := f.taskField(&t, field)
 		switch {
 		case !known && field < fieldOptional:
-			return tasks.Task{}, fmt.Errorf("%w: field %d is not known; the submitter runs a newer scagent", ErrBadSpec, field)
+			return tasks.Task{}, fmt.Errorf("%w: field %d is unknown, so the submitter runs a newer scagent", ErrBadSpec, field)
 		case known && !f.done():
 			return tasks.Task{}, fmt.Errorf("%w: field %d is damaged", ErrBadSpec, field)
 		}

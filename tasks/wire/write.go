@@ -180,7 +180,7 @@ func (l *Link) put(b []byte) error {
 			err = fmt.Errorf("%w: it accepted no data for %v", ErrSlowPeer, writeTimeout)
 		}
 		if err != nil {
-			return fmt.Errorf("link to node %q: %w", l.peer.Name, err)
+			return fmt.Errorf("connection to host %q: %w", l.peer.Name, err)
 		}
 		b = b[n:]
 	}

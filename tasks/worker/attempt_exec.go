@@ -13,9 +13,9 @@ import (
 
 // The errors of Exec. No command was started.
 var (
-	ErrNotRunning = errors.New("the task does not run on this worker")
-	ErrNoProcess  = errors.New("the task is a function without a directory; exec enters tasks of the kinds command, file, git, python and node")
-	ErrPreparing  = errors.New("the task's program does not run now, because the worker is busy with its files, setup or image; try again later")
+	ErrNotRunning = errors.New("the task isn't running on this worker")
+	ErrNoProcess  = errors.New("the task is a function, which has no directory; note: exec works with command, file, git, python and node tasks")
+	ErrPreparing  = errors.New("the task's program isn't running, because the worker is busy with its files, setup or image; hint: try again later")
 )
 
 const (
@@ -116,7 +116,7 @@ func (w *Worker) watchRunning(task tasks.ID) (newest *attempt) {
 func (a *attempt) noteVisit(o *tasks.Outcome) {
 	if a.entered.Load() && a.task.Metadata[taskmeta.ReuseKey] != "" {
 		cause := o.Cause.OrZero()
-		cause.NotReusable = "scagent exec has entered it"
+		cause.NotReusable = "scagent exec was used on it"
 		o.Cause = &cause
 	}
 }

@@ -108,6 +108,6 @@ func TestExecPreventsReuse(t *testing.T) {
 		r.w.Exec(t.Context(), id, &process.Visit{})
 
 		<-ended
-		expect(t, r.heard["m"], "result 1 scagent exec has entered it")
+		expect(t, r.heard["m"], "result 1 scagent exec was used on it")
 	})
 }

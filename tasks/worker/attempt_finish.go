@@ -170,7 +170,7 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	case suspected == maybeTheCause:
 		code = tasks.Lost
 		fault = tasks.FaultFinal
-		text = fmt.Sprintf("its worker's agent was stopped less than %v after it had begun; it may be the cause, and is not started again", suspectAge)
+		text = fmt.Sprintf("its worker's agent was stopped within %v of its start; note: the task may have caused this, so it won't be rerun", suspectAge)
 	case a.atMostOnce:
 		code = tasks.Stopped
 	}
@@ -211,7 +211,7 @@ func (w *Worker) fileValue(o *tasks.Outcome, kind tasks.Kind) {
 
 	*o = tasks.Outcome{
 		Code:     tasks.Internal,
-		Text:     fmt.Sprintf("the result cannot be kept: %v", err),
+		Text:     fmt.Sprintf("can't store the result: %v", err),
 		Outputs:  o.Outputs,
 		Started:  o.Started,
 		Finished: o.Finished,
@@ -234,7 +234,7 @@ func (w *Worker) encode(k wire.Key, o *tasks.Outcome) (wire.Result, []tasks.Cont
 			Code:     tasks.Internal,
 			Started:  o.Started,
 			Finished: o.Finished,
-			Text:     fmt.Sprintf("the result does not fit into a message: %d files, %d bytes of value; pack the files into an archive", len(o.Outputs), len(o.Value)),
+			Text:     fmt.Sprintf("the result is too large to send (files: %d, value: %d bytes); hint: pack the files into an archive", len(o.Outputs), len(o.Value)),
 		}
 		r, _ = wire.NewResult(k, o)
 		return r, nil

@@ -87,7 +87,7 @@ func (c *checkpoints) SaveWithResults(ctx context.Context, r io.Reader, size int
 func (c *checkpoints) take(ctx context.Context, r io.Reader, size int64, last bool) (tasks.Content, error) {
 	w := c.a.w
 	if !last && !w.hasRoomForCopy(size) {
-		return tasks.Content{}, fmt.Errorf("the disk of the worker has no room for a copy of %d bytes; free some space there", size)
+		return tasks.Content{}, fmt.Errorf("the worker's disk is too full for a copy of %d bytes; hint: free some space there", size)
 	}
 	return w.cfg.Checkpoints.Take(ctx, r, size)
 }

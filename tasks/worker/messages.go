@@ -109,7 +109,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 		if known.master == a.master {
 			w.replyLocked(known, l)
 		} else {
-			w.rejectLocked(l, a.key, tasks.Refused, "the attempt is another master's")
+			w.rejectLocked(l, a.key, tasks.Refused, "the attempt belongs to another master")
 		}
 		return false
 	}
@@ -159,18 +159,18 @@ func (w *Worker) refusalLocked(a *attempt, skipsQueue bool, err error) (tasks.Co
 	case unfit != "":
 		return tasks.Refused, unfit
 	case !skipsQueue && w.queue.len() >= w.cfg.MaxQueued && !w.canBorrowLocked(a):
-		return tasks.Busy, fmt.Sprintf("%d attempts wait already", w.queue.len())
+		return tasks.Busy, fmt.Sprintf("the worker's queue is full (%d waiting)", w.queue.len())
 	case err != nil:
-		return tasks.Refused, fmt.Sprintf("the task cannot be read: %v", err)
+		return tasks.Refused, fmt.Sprintf("the worker can't read the task: %v", err)
 	case a.task.Checkpoint != nil && a.checkpoints == nil:
-		return tasks.Refused, "this worker saves no checkpoints"
+		return tasks.Refused, "this worker doesn't save checkpoints"
 	}
 
 	if err := w.cfg.Check(a.task); err != nil {
 		return tasks.Refused, err.Error()
 	}
 	if w.cfg.Runners[a.task.Kind] == nil {
-		return tasks.Refused, fmt.Sprintf("the worker runs no tasks of kind %q", a.task.Kind)
+		return tasks.Refused, fmt.Sprintf("the worker doesn't run tasks of kind %q", a.task.Kind)
 	}
 	return tasks.OK, ""
 }

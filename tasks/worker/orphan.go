@@ -77,7 +77,7 @@ func (w *Worker) expireLocked(a *attempt) {
 		current := w.attempts[a.key] == a && a.expire == timer // otherwise it has started meanwhile
 		if a.link == nil && current {
 			w.cfg.History.Add(history.Event{Name: history.LeaseLost, Task: a.key.Task, N: a.key.N, What: history.ByWorker})
-			w.cfg.log().Warn("worker: master is gone, attempt given up", "task", a.key.Task, "attempt", a.key.N)
+			w.cfg.log().Warn("worker: master is gone, attempt abandoned", "task", a.key.Task, "attempt", a.key.N)
 			w.giveUpLocked(a)
 		}
 	})
@@ -145,7 +145,7 @@ func (w *Worker) Expel(master string) {
 			continue
 		}
 
-		w.cfg.log().Info("worker: master was removed from the pool, attempt given up", "task", a.key.Task, "attempt", a.key.N)
+		w.cfg.log().Info("worker: master was removed from the pool, attempt abandoned", "task", a.key.Task, "attempt", a.key.N)
 		a.stopLocked(byDrop, tasks.StopKill)
 		w.dropLocked(a)
 	}

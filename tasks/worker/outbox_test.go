@@ -186,7 +186,7 @@ func TestOutcomeExpiresAfterRetention(t *testing.T) {
 		if b.w.Outcomes() != 0 || b.disk.len() != 0 {
 			t.Errorf("after 25 hours there are %d outcomes, %d on disk, want none", b.w.Outcomes(), b.disk.len())
 		}
-		if !strings.Contains(b.logs.String(), "attempt given up: task="+key("a", 1).Task.String()) {
+		if !strings.Contains(b.logs.String(), "attempt abandoned: task="+key("a", 1).Task.String()) {
 			t.Errorf("the log does not name the dropped outcome: %s", &b.logs)
 		}
 	})

@@ -59,7 +59,7 @@ func (w *Worker) markMoved(o *tasks.Outcome) {
 	*o = tasks.Outcome{
 		Code:  tasks.Busy,
 		Fault: tasks.FaultStart,
-		Text:  "moved before its start, because another worker could start it sooner",
+		Text:  "moved before it started, because another worker could start it sooner",
 		Cause: &tasks.Cause{Code: tasks.CauseMoved},
 	}
 }

@@ -63,7 +63,7 @@ func (w *Worker) errStillRunning() error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(calls)) {
 		ids := strings.Join(calls[name], " ")
-		errs = append(errs, fmt.Errorf("worker: the function %q has not returned after its context ended; it still runs for the tasks %s", name, ids))
+		errs = append(errs, fmt.Errorf("worker: the function %q has not returned after its context ended, and is still running for the tasks %s", name, ids))
 	}
 	if len(others) > 0 {
 		errs = append(errs, fmt.Errorf("worker: %d runners have not returned after they were stopped: tasks %v", len(others), others))

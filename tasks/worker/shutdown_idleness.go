@@ -9,11 +9,11 @@ func (w *Worker) Duty() (duty string, lastEnd time.Time) {
 
 	switch {
 	case w.holders > 0 || w.queue.len() > 0:
-		duty = "tasks run here"
+		duty = "tasks are running here"
 	case len(w.attempts) > 0:
 		duty = "results or checkpoints have not reached their submitter"
 	case w.failed.Len() > 0:
-		duty = "directories of -keep-failed are kept"
+		duty = "directories are being kept for -keep-failed"
 	}
 	return duty, w.stats.lastEnd
 }

@@ -12,7 +12,7 @@ import (
 // Queued attempts that need more than n are rejected.
 func (w *Worker) SetSlots(n int) error {
 	if n < 1 {
-		return fmt.Errorf("worker: Slots is %d; want at least 1", n)
+		return fmt.Errorf("worker: Slots is %d, expected at least 1", n)
 	}
 
 	w.mu.Lock()

@@ -26,7 +26,7 @@ const (
 
 	descriptorInterval = 100 * time.Millisecond
 
-	waitsForDescriptors = "waits for file descriptors, of which its agent may open too few (see ulimit -n)"
+	waitsForDescriptors = "waits for free file descriptors, because its agent's limit is too low (see ulimit -n)"
 )
 
 // Descriptors tells a worker about the open files of its process.

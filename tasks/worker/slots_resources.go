@@ -49,10 +49,10 @@ func (w *Worker) SetResources(have tasks.Resources, gpus []int) {
 // unfitLocked returns why a could not run even on the idle worker, or "".
 func (w *Worker) unfitLocked(a *attempt) string {
 	if a.slots > w.cfg.Slots {
-		return fmt.Sprintf("the task takes %d slots, the worker has %d", a.slots, w.cfg.Slots)
+		return fmt.Sprintf("the task needs %d slots, but the worker has %d", a.slots, w.cfg.Slots)
 	}
 	if name := w.resources.have.Lacks(a.needs); name != "" {
-		return fmt.Sprintf("the task needs %s=%s, the worker has %s", name, a.needs.Amount(name), w.resources.have.Amount(name))
+		return fmt.Sprintf("the task needs %s=%s, but the worker has %s", name, a.needs.Amount(name), w.resources.have.Amount(name))
 	}
 	return ""
 }

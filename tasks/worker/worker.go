@@ -183,11 +183,13 @@ func DefaultConfig() Config {
 		CheckDir:    func(*tasks.Task) error { return nil },
 		Release:     func(*tasks.Content) {},
 		Hold:        func(*tasks.Content) {},
-		Store:       func([]byte) (tasks.Content, error) { return tasks.Content{}, errors.New("this worker keeps no files") },
-		Busy:        func(int) {},
-		Running:     func([]string) map[string][]string { return nil },
-		Unable:      func() {},
-		Logger:      log.New(io.Discard, "", 0),
+		Store: func([]byte) (tasks.Content, error) {
+			return tasks.Content{}, errors.New("this worker doesn't store files")
+		},
+		Busy:    func(int) {},
+		Running: func([]string) map[string][]string { return nil },
+		Unable:  func() {},
+		Logger:  log.New(io.Discard, "", 0),
 
 		LastContinued: process.LastContinued,
 
@@ -355,7 +357,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 	case w.holders > 0:
 		return fmt.Errorf("drain: %d slots are still in use: %w", w.busy, context.Cause(ctx))
 	case !w.drainedLocked():
-		return fmt.Errorf("drain: the output or the files of a task are still being fetched: %w", context.Cause(ctx))
+		return fmt.Errorf("drain: a task's output or files are still being downloaded: %w", context.Cause(ctx))
 	}
 	return nil
 }
@@ -375,7 +377,7 @@ func (w *Worker) Stop(ctx context.Context) error {
 }
 
 // ErrResumed is returned by Drain when the worker accepts attempts again.
-var ErrResumed = errors.New("drain: the worker was made available again, and accepts new tasks")
+var ErrResumed = errors.New("drain: the worker was made available again and accepts new tasks")
 
 // Resume accepts attempts again after Drain. It does nothing after Close.
 func (w *Worker) Resume() {

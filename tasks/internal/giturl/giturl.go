@@ -7,7 +7,7 @@ import (
 )
 
 // ErrCredentials continues a sentence about a URL for which HasCredentials is true.
-var ErrCredentials = errors.New("has credentials, which everyone who sees the task would see; use ssh with a key of the worker's")
+var ErrCredentials = errors.New("contains credentials, which anyone who can see the task could read; hint: use ssh with a key on the worker")
 
 // HasCredentials reports whether s is a URL with a password or a token.
 func HasCredentials(s string) bool {
