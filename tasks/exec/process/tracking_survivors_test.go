@@ -487,7 +487,7 @@ func TestProcessesThatLeftTheirCgroupAreKilled(t *testing.T) {
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		defer os.Remove(dir)
+		defer removeCgroup(dir)
 	}
 	for _, c := range []struct {
 		name, cgroup, starter string
@@ -536,6 +536,15 @@ func TestProcessesThatLeftTheirCgroupAreKilled(t *testing.T) {
 					}
 				})
 			})
+		}
+	}
+}
+
+// removeCgroup removes a cgroup once it is empty. A killed process stays in it for a moment after it has vanished from /proc.
+func removeCgroup(dir string) {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		if syscall.Rmdir(dir) != syscall.EBUSY {
+			return
 		}
 	}
 }
