@@ -37,6 +37,9 @@ func newWatchedDir(t *testing.T) *watchedDir {
 	d.snapshot = New(TimesShowWrites(d.outside))
 	d.snapshot.Watch(root.Name())
 	t.Cleanup(d.snapshot.Close)
+	if w := d.snapshot.watch; w != nil {
+		ignoreMounts(t, w.notifier)
+	}
 
 	if err := errors.Join(err, d.snapshot.Record(root, names)); err != nil {
 		t.Fatal(err)
@@ -45,6 +48,17 @@ func newWatchedDir(t *testing.T) *watchedDir {
 		t.Skip("this file system reports no changes")
 	}
 	return d
+}
+
+// ignoreMounts hides the machine's mount table from a notifier. Otherwise any mount by another process would cause a scan.
+func ignoreMounts(t *testing.T, n *notifier) {
+	null, err := unix.Open(os.DevNull, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	unix.Close(n.mounts)
+	n.mounts = null
 }
 
 func (d *watchedDir) write(name string) error { return d.WriteFile(name, []byte("text"), 0o644) }
