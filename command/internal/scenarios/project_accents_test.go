@@ -33,11 +33,16 @@ func (p *projectPool) openAsOnMac(name string) {
 }
 
 func TestWordKeepsSpellingIfDiskTellsAccentsApart(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(dir+"/"+decomposed, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Lstat(dir + "/" + composed); err == nil {
+		t.Skip("this disk treats both spellings as one name")
+	}
+
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write," + decomposed + ".csv write," + decomposed + "/a")
-		if _, err := os.Lstat(composed); err == nil {
-			t.Skip("this disk treats both spellings as one name")
-		}
 		p.line("submit -project -name failing edit fail")
 
 		wantAsTyped := func(command string) {
