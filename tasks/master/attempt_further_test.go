@@ -162,6 +162,25 @@ func TestSilentAttemptCanSucceedDuringWaitForRetry(t *testing.T) {
 	})
 }
 
+func TestFailureOfSilentAttemptLeavesThePlannedRetryAlone(t *testing.T) {
+	withRetryBesideSilentAttempt(t, func(*tasks.Options) {}, func(t *testing.T, b *cluster, p *puppets, r *Run, heal func()) {
+		p.end(1) <- tasks.Outcome{Code: tasks.Exit, Exit: 1}
+		heal()
+		p.expect(t, 55*time.Minute, 2, 0)
+		p.expect(t, 25*time.Minute, 3, 1)
+
+		// All three retries are left for attempts 3 to 5.
+		for number := range uint32(2) {
+			p.end(3+number) <- tasks.Outcome{Code: tasks.Exit, Exit: 1}
+		}
+		p.end(5) <- succeeded()
+		time.Sleep(3 * time.Hour)
+		if got := b.wait(r)[0]; got.State != tasks.StateDone {
+			t.Errorf("the task is %s by attempt %d, want it done by its third retry", got.State, got.Attempt)
+		}
+	})
+}
+
 func TestCancelEndsWaitForRetryBesideSilentAttempt(t *testing.T) {
 	withRetryBesideSilentAttempt(t, func(*tasks.Options) {}, func(t *testing.T, b *cluster, _ *puppets, r *Run, _ func()) {
 		began := time.Now()

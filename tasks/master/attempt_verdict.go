@@ -192,10 +192,14 @@ func (a *attempt) hasOtherWorker(why schedule.Aversion) bool {
 	return t.Bound == nil && t.run.m.sched.HasWorker(&t.Task, why, a.seat.Worker)
 }
 
-// wasOvertaken reports whether a newer attempt has started and was lost while a ran.
+// wasOvertaken reports whether a newer attempt has started while a ran, and was lost or is being retried.
 func (a *attempt) wasOvertaken() bool {
 	t := a.t
-	isNewer := func(p record.Past) bool { return p.N > a.number && p.Started != 0 && p.Code == tasks.Lost }
+	isNewer := func(p record.Past) bool {
+		wasLost := p.Started != 0 && p.Code == tasks.Lost
+		wasRetried := !p.StartFailed && t.isRetriedAfter(p.N)
+		return p.N > a.number && (wasLost || wasRetried)
+	}
 	return t.Stop == 0 && t.extra != nil && slices.ContainsFunc(t.extra.past, isNewer)
 }
 
