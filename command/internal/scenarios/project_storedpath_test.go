@@ -37,7 +37,7 @@ func TestTasksTakeTurnsOnlyAtAStoredPath(t *testing.T) {
 }
 
 func TestOnlyBuildFilesMakeTasksTakeTurns(t *testing.T) {
-	for file, takeTurns := range map[string]bool{"old.log": false, "app": false, "build.ninja": true, "pyvenv.cfg": true} {
+	for file, takeTurns := range map[string]bool{"old.log": false, "app": false, "Makefile": true, "pyvenv.cfg": true} {
 		t.Run(file, func(t *testing.T) {
 			inProjectPool(t, func(t *testing.T, p *projectPool) {
 				p.run(0, "submit -on n2 -project edit storepath,%s", file)

@@ -25,7 +25,7 @@ const (
 // objects with debug information.
 func isBuildFile(name string) bool {
 	switch name {
-	case "CMakeCache.txt", "build.ninja", "config.status": // CMake, Meson and Autoconf
+	case "CMakeCache.txt", "build.ninja", "config.status", "Makefile": // CMake, Meson, Autoconf and other generators
 		return true
 	case "pyvenv.cfg", "activate": // a virtualenv
 		return true
