@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -35,9 +36,18 @@ func (e *Env) MayStart(o *Common, err error) bool {
 // HasChosenAgent reports whether the user chose an agent.
 func (e *Env) HasChosenAgent(o *Common) bool { return o.Addr != "" || e.Getenv("SCAGENT_ADDR") != "" }
 
+// NoteKeepers prints the state of the keepers, except with -q.
+func (e *Env) NoteKeepers(k *api.Keepers) {
+	level := message.Status
+	if k.Problem != "" {
+		level = message.Warning
+	}
+	e.Messages().Advise(level, "%s", printable.Text(k.Summary()))
+}
+
 // NoteJoinError tells the user if the agent has not joined the pool that it was started for.
 func (e *Env) NoteJoinError(info *api.Info) {
 	if info.JoinError != "" {
-		e.Note("%s", printable.Text(info.JoinError))
+		e.Messages().Advise(message.Warning, "%s", printable.Text(info.JoinError))
 	}
 }

@@ -190,7 +190,7 @@ func (i *Interrupter) submittedRun() (run tasks.ID, ok bool) {
 // endIfUnanswered ends the command if the agent has not answered the submission.
 func (i *Interrupter) endIfUnanswered() {
 	if _, ok := i.submittedRun(); !ok {
-		i.env.Warn("the agent does not answer, and may have the task; when it answers again, see: scagent tasks")
+		i.env.Warn("the agent isn't responding, but it may have accepted the job; hint: check later with: scagent tasks")
 		i.endCommand()
 	}
 }
@@ -199,7 +199,7 @@ func (i *Interrupter) endIfUnanswered() {
 func (i *Interrupter) endLate() {
 	i.endCommand()
 	if run, ok := i.submittedRun(); ok {
-		i.env.Warn("not all tasks have ended within %s; see: scagent status %s", render.Duration(i.endWithin()), run)
+		i.env.Warn("some tasks still haven't stopped after %s; hint: check on them with: scagent status %s", render.Duration(i.endWithin()), run)
 	}
 }
 
@@ -229,7 +229,7 @@ func (i *Interrupter) requestStop() {
 		i.sayNotStopped(err)
 	})
 
-	i.env.Note("stopping the tasks; ^C once more to kill them")
+	i.env.Status("stopping the tasks (press Ctrl-C again to kill them)")
 	close(said)
 }
 
@@ -249,8 +249,8 @@ func (i *Interrupter) cancel(reason tasks.StopReason, timeout time.Duration) err
 func (i *Interrupter) sayNotStopped(err error) {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		i.env.Warn("cannot stop job %s: the agent does not answer", i.run)
+		i.env.Error("can't stop job %s: the agent isn't responding", i.run)
 	case err != nil:
-		i.env.Warn("cannot stop job %s: %s", i.run, printable.Text(err.Error()))
+		i.env.Error("can't stop job %s: %s", i.run, printable.Text(err.Error()))
 	}
 }

@@ -35,13 +35,13 @@ func (e OldAgentError) Error() string {
 	needs := e.What + " needs a newer scagent on "
 	switch {
 	case e.Node == keepersMember:
-		return needs + "the leader of the keepers; upgrade all keepers, see: scagent keep"
+		return needs + "the keepers' leader; hint: upgrade all keepers, which you can list with: scagent keep"
 	case e.Node != "":
-		return needs + e.Node + ", which keeps the job; upgrade and restart its agent"
+		return needs + e.Node + ", which stores the job; hint: upgrade scagent there and restart the agent"
 	case e.Forwarded:
-		return needs + "the agent of this host, and on the one that keeps the job; upgrade and restart the agent"
+		return needs + "this host's agent and on the agent that stores the job; hint: upgrade and restart them"
 	}
-	return needs + "the agent of this host; upgrade and restart the agent"
+	return needs + "this host's agent; hint: upgrade and restart the agent"
 }
 
 // AgentRelease returns the release of an agent, as far as its API shows it.
@@ -85,7 +85,7 @@ func explainOldAgent(err error, command string) error {
 	old.Node = rejected.Node
 	mayStayHere := (command == "submit" || command == "map") && old.What != release.Limits.Name
 	if old.Node == keepersMember && mayStayHere {
-		return fmt.Errorf("%w; or add: -keep here", old)
+		return fmt.Errorf("%w; hint: or store the job on this host by adding -keep here", old)
 	}
 	return old
 }

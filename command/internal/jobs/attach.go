@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
 )
@@ -46,10 +47,10 @@ func attachFlags(o *AttachOptions, f *cmdflag.Set) {
 
 	f.Finish = func(operands []string) error {
 		switch {
-		case len(operands) != 1:
-			return errors.New("want one id of a task or a job; scagent tasks lists the ids")
+		case len(operands) > 1:
+			return errSeveralIDs
 		case o.Lines && (o.Keep || o.JSON):
-			return errors.New("-lb excludes -k and -json, which print whole tasks")
+			return errors.New("-lb can't be used with -k or -json, which print each task's output as a whole")
 		}
 		return CheckIDs(operands)
 	}
@@ -84,7 +85,7 @@ func runAttach(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *Attach
 
 	status, err := Attach(ctx, e, cl, o, id)
 	if errors.Is(context.Cause(ctx), cmdutil.ErrInterrupted) {
-		e.Note("the job is still running; to stop it: scagent cancel %s", id.Short())
+		e.Note("the job is still running; hint: stop it with: scagent cancel %s", id.Short())
 		return cmdutil.ExitCancelled, nil
 	}
 	return status, err
@@ -159,7 +160,7 @@ func (a *attachment) newPrinter() follow.Printer {
 		log.Printer = follow.NewPrinter(follow.Format{JSONStream: true}, a.Out)
 		return log
 	case a.IsList && o.Lines:
-		format := follow.Format{Advice: "without -lb, attach prints only the attempt that counts"}
+		format := follow.Format{Advice: "to see only each task's final attempt, attach without -lb"}
 		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(a.Out, false, false), a.Out, format)
 		return log
 	case a.IsList && !o.JSON:
@@ -183,7 +184,7 @@ func inputOf(e *api.StreamEvent) *schema.StreamInput {
 	return cmp.Or(e.Input, &schema.StreamInput{Position: e.Index, Seq: e.Index + 1, Command: e.Result.Command})
 }
 
-var errFilesRemoved = errors.New("the agent has removed files of the job, and attach cannot confirm that they are here; use the delivered files, or run the job again")
+var errFilesRemoved = errors.New("the agent no longer has some of the job's files; hint: use the copies that you downloaded earlier, if any, or rerun the job")
 
 // conclude prints the failures, and returns the exit status. It fails unless the user has all that the job has made.
 func (a *attachment) conclude(ctx context.Context) (int, error) {
@@ -199,7 +200,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 
 	run, err := finalOverview(ctx, a.client, a.Resumer, a.id)
 	if run.Unsent > 0 && run.Done < run.Count && !run.Found {
-		a.env.Note("%d more %s never sent; to run all that is left: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
+		a.env.Messages().Advise(message.Warning, "%d more %s never submitted; hint: finish the job with: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
 	}
 
 	var received *api.RunSummary

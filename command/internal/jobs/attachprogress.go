@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -68,7 +69,7 @@ func (a *attachment) draw(ctx context.Context) {
 		Total:     run.Count + run.Unsent,
 		Known:     !run.Growing || run.Unsent > 0,
 	}
-	a.Out.Bar.Draw(counts, render.If(run.Running == 0, printable.Text(run.Waits)), a.env.Width)
+	a.Out.Bar.Draw(counts, render.If(run.Running == 0, printable.Text(message.Summary(run.Waits))), a.env.Width)
 }
 
 // ExplainWait says why a job waits if none of its tasks has started after a moment.
@@ -79,6 +80,6 @@ func ExplainWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, id task
 
 	run, err := cl.Run(ctx, id)
 	if err == nil && run.Queued == run.Count && run.Waits != "" {
-		e.Note("waiting: %s", printable.Text(run.Waits))
+		e.Status("waiting: %s", printable.Text(run.Waits))
 	}
 }

@@ -17,7 +17,7 @@ import (
 func (o *LogsOptions) setAttempt(s string) error {
 	n, err := strconv.ParseUint(s, 10, 32)
 	if err != nil || n == 0 {
-		return errors.New("want the number of an attempt, from 1; scagent status lists them")
+		return errors.New("expected an attempt number, starting at 1; hint: list a task's attempts with: scagent status ID")
 	}
 
 	o.attempt = uint32(n)
@@ -95,6 +95,6 @@ func (a *attemptAdvice) say(o *LogsOptions, out *follow.Streams) {
 	case o.attempt > 0 && !a.sawOutput:
 		out.Note("attempt %d has no stored output", o.attempt)
 	case o.attempt == 0 && a.command != "":
-		out.Note("%s has output too, see: %s", a.which, a.command)
+		out.Note("%s also wrote output; hint: see it with: %s", a.which, a.command)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -36,7 +37,7 @@ func cancelFlags(o *cancelOptions, f *cmdflag.Set) {
 
 	f.Finish = func(operands []string) error {
 		if o.all && o.mine {
-			return errors.New("-all and -mine exclude each other; give one of them")
+			return errors.New("-all and -mine can't be used together")
 		}
 		if !o.all && !o.mine {
 			return CheckIDs(operands)
@@ -76,7 +77,7 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 
 	allCancelled := c.status == cmdutil.ExitOK && err == nil
 	if o.JSON || allCancelled { // -json reports the count also after an error
-		stopping := render.If(running > 0, fmt.Sprintf("; %d of them %s stopping, see: scagent tasks", running, tasks.Plural(running, "is still", "are still")))
+		stopping := render.If(running > 0, fmt.Sprintf("; note: %d %s stopping; hint: check the progress with: scagent tasks", running, tasks.Plural(running, "is still", "are still")))
 		reportErr := o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"), stopping)
 		err = cmp.Or(err, reportErr)
 	}
@@ -89,7 +90,7 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 func noteSilentWorkers(e *cmdutil.Env, names []string) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		e.Note("%s is silent, and may run its cancelled tasks until it answers again", printable.Text(name))
+		e.Messages().Advise(message.Warning, "%s isn't responding, so its cancelled tasks may run until it reconnects", printable.Text(name))
 	}
 }
 
@@ -106,7 +107,7 @@ func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []str
 		return nil, err
 	}
 	if incomplete {
-		return nil, errors.New("nothing was cancelled: the keepers have not answered this host; try again, or see: scagent keep")
+		return nil, errors.New("nothing was cancelled: the keepers didn't respond; hint: try again, or check them with: scagent keep")
 	}
 
 	info, err := cl.Info(ctx)
@@ -125,8 +126,8 @@ func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []str
 		return ids, nil
 	}
 
-	others := render.Prefixed(", including those of ", otherOwners(runs, schema.IdentityOf(&info)))
-	question := fmt.Sprintf("cancel %d %s with %d %s%s?", len(runs), tasks.Plural(len(runs), "run", "runs"), open, tasks.Plural(open, "task", "tasks"), others)
+	others := render.Prefixed(", including jobs owned by ", otherOwners(runs, schema.IdentityOf(&info)))
+	question := fmt.Sprintf("Cancel %d %s with %d %s%s?", len(runs), tasks.Plural(len(runs), "job", "jobs"), open, tasks.Plural(open, "task", "tasks"), others)
 	if confirmed := e.Confirm(question); !confirmed {
 		return nil, errors.New("nothing was cancelled")
 	}

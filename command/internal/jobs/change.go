@@ -46,9 +46,9 @@ func changeFlags(o *changeOptions, f *cmdflag.Set) {
 
 		switch {
 		case hold && release:
-			return errors.New("-hold and -release exclude each other")
+			return errors.New("-hold and -release can't be used together")
 		case o.change == tasks.Change{}:
-			return errors.New("want at least one of -hold, -release, -priority, -j and -detach before the ids")
+			return errors.New("nothing to change; hint: add -hold, -release, -priority, -j or -detach before the IDs")
 		}
 		if err := o.change.Validate(); err != nil {
 			return err

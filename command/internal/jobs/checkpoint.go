@@ -22,13 +22,13 @@ func addCheckpoint(b *render.Fields, t *api.TaskStatus) {
 	}
 
 	if delivery.HasCheckpoint(*t) {
-		b.Add("Checkpoint", fmt.Sprintf("saved %s ago by attempt %d on %s, after %s of running time (%d bytes)",
+		b.Add("Checkpoint", fmt.Sprintf("saved %s ago by attempt %d on %s, after running for %s (%d bytes)",
 			secondsText(c.AgeSeconds), c.Attempt, c.Worker, secondsText(c.RunningSeconds), c.Size))
 	}
 	b.Add("Not saved", c.Problem)
 
 	if canContinue(*t) {
-		b.Add("Continue", "from the checkpoint, by: scagent retry "+t.ID.Short())
+		b.Add("Continue", "from the checkpoint with: scagent retry "+t.ID.Short())
 	}
 }
 
@@ -51,12 +51,12 @@ func addCheckpoints(b *render.Fields, run tasks.ID, list []api.TaskStatus) {
 	}
 
 	if saved > 0 {
-		b.Add("Checkpoints", fmt.Sprintf("of %d %s, the oldest saved %s ago", saved, tasks.Plural(saved, "task", "tasks"), secondsText(oldest)))
+		b.Add("Checkpoints", fmt.Sprintf("for %d %s, the oldest saved %s ago", saved, tasks.Plural(saved, "task", "tasks"), secondsText(oldest)))
 	}
 	b.Add("Not saved", problem)
 
 	if slices.ContainsFunc(list, canContinue) {
-		b.Add("Continue", "from the checkpoints, by: scagent retry "+run.Short())
+		b.Add("Continue", "from the checkpoints with: scagent retry "+run.Short())
 	}
 }
 
@@ -88,7 +88,7 @@ func (f *fetchRun) checkOldAgent(ctx context.Context, listed []api.TaskStatus) e
 
 	for _, brief := range unfinished[:min(len(unfinished), maxShown)] {
 		if t, err := f.client.Task(ctx, brief.ID); err == nil && delivery.HasCheckpoint(t) {
-			return cmdutil.OldAgentError{What: "fetching a checkpoint"}
+			return cmdutil.OldAgentError{What: "downloading a checkpoint"}
 		}
 	}
 	return nil

@@ -13,8 +13,10 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/console"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // ExecCommand is "scagent exec".
@@ -26,7 +28,7 @@ type execOptions struct {
 }
 
 // plainExec is the advice for the flags with which docker and kubectl ask for a terminal.
-const plainExec = "scagent exec ID, which connects your terminal by itself"
+const plainExec = "scagent exec ID, which connects your terminal automatically"
 
 func execFlags(o *execOptions, f *cmdflag.Set) {
 	o.DefineAddr(f)
@@ -38,7 +40,7 @@ func execFlags(o *execOptions, f *cmdflag.Set) {
 // setOperands reads the id and the command. As in submit, the -- before the command is optional.
 func (o *execOptions) setOperands(operands []string) error {
 	if len(operands) == 0 {
-		return errors.New("want the id of a task; scagent tasks lists the ids")
+		return errors.New("missing task ID; hint: list the running tasks with: scagent tasks -state running")
 	}
 
 	o.argv = operands[1:]
@@ -47,7 +49,7 @@ func (o *execOptions) setOperands(operands []string) error {
 	case o.argv[0] == "--":
 		o.argv = o.argv[1:]
 	case strings.HasPrefix(o.argv[0], "-"):
-		return fmt.Errorf("%.80q follows the id; put options before it", o.argv[0])
+		return fmt.Errorf("unexpected flag %.80q after the ID; hint: put flags before the ID", o.argv[0])
 	}
 	return CheckIDs(operands[:1])
 }
@@ -73,7 +75,7 @@ func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOpti
 	}
 
 	if result.Reason != tasks.Exit && result.Error != "" {
-		e.NoteOf(result.Error)
+		e.Messages().Advise(message.Error, "%s", printable.Text(result.Error))
 	}
 
 	status := schema.TaskStatus{State: tasks.StateDone, Reason: result.Reason, ExitCode: result.ExitCode, Signal: result.Signal}

@@ -41,7 +41,7 @@ func fetchFlags(o *FetchOptions, f *cmdflag.Set) {
 		}
 		for _, p := range operands[1:] {
 			if _, err := path.Match(p, ""); err != nil {
-				return fmt.Errorf("the pattern %q is wrong; want one such as *.gz", tasks.Shorten(p, 80))
+				return fmt.Errorf("invalid pattern %q: expected a file pattern such as *.gz", tasks.Shorten(p, 80))
 			}
 		}
 		return nil
@@ -87,7 +87,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		Results:  results,
 		Receiver: files,
 		Write:    func(ctx context.Context, event *api.StreamEvent) error { return Receive(ctx, e, files, event) },
-		Waiting:  func(why string) { e.Note("waiting: %s", why) },
+		Waiting:  func(why string) { e.Status("waiting: %s", why) },
 	}
 
 	if err := f.writeResults(ctx); err != nil {
@@ -128,7 +128,7 @@ func (f *fetchRun) writeResults(ctx context.Context) error {
 
 	addsToEarlierFetch := hadAllGone && f.Receiver.Tally().Written > 0 && f.before.Retries != nil
 	if f.gone > 0 && addsToEarlierFetch {
-		f.env.Note("the files of %d %s were fetched before", f.gone, tasks.Plural(f.gone, "task", "tasks"))
+		f.env.Note("the files of %d %s were already downloaded", f.gone, tasks.Plural(f.gone, "task", "tasks"))
 		f.gone = 0
 	}
 	return cmp.Or(err, checkResultsAreKept(&f.before.RunSummary, job.Results))
@@ -167,9 +167,9 @@ func (f *fetchRun) hasFoundFiles(done *delivery.Tally) bool {
 func (f *fetchRun) report(done delivery.Tally) {
 	e := f.env
 	if done.ProjectTasks > 0 {
-		e.Note("%s", describeChanges(done))
+		e.Status("%s", describeChanges(done))
 	} else if done.Written > 0 {
-		e.Note("fetched %d %s of %d %s", done.Written, tasks.Plural(done.Written, "file", "files"), done.Tasks, tasks.Plural(done.Tasks, "task", "tasks"))
+		e.Status("downloaded %d %s from %d %s", done.Written, tasks.Plural(done.Written, "file", "files"), done.Tasks, tasks.Plural(done.Tasks, "task", "tasks"))
 	}
 	if done.LeftTemp {
 		e.Note("%s", delivery.TempNote(f.Job))
@@ -178,18 +178,19 @@ func (f *fetchRun) report(done delivery.Tally) {
 	if missing := missingResults(f.Job, &f.before.RunSummary); missing != "" {
 		e.Warn("%s", missing)
 	} else if f.before.FinishedAt == nil {
-		e.Warn("%d of the job's tasks had not finished; run fetch again later for their files", f.before.Queued+f.before.Running)
+		open := f.before.Queued + f.before.Running
+		e.Warn("%d %s finished yet; hint: download the rest later with: scagent fetch %s", open, tasks.Plural(open, "task hasn't", "tasks haven't"), f.Job.Short())
 	}
 }
 
 // describeChanges says what fetch has done to a project.
 func describeChanges(done delivery.Tally) string {
-	text := fmt.Sprintf("fetched %d new or changed %s", done.Written, tasks.Plural(done.Written, "file", "files"))
+	text := fmt.Sprintf("downloaded %d new or changed %s", done.Written, tasks.Plural(done.Written, "file", "files"))
 	if n := done.Removed; n > 0 {
-		text += fmt.Sprintf(", and removed %d", n)
+		text += fmt.Sprintf(" and deleted %d", n)
 	}
 	if n := done.Earlier; n > 0 {
-		text += fmt.Sprintf("; the changes of %d %s were already applied", n, tasks.Plural(n, "task", "tasks"))
+		text += fmt.Sprintf("; note: the changes from %d %s were already applied", n, tasks.Plural(n, "task", "tasks"))
 	}
 	return text
 }

@@ -28,7 +28,7 @@ func (l *listFilter) define(f *cmdflag.Set) {
 
 func (l *listFilter) setOwner(s string) error {
 	if s == "" || strings.HasPrefix(s, "@") || strings.HasSuffix(s, "@") {
-		return errors.New("want USER or USER@HOST")
+		return errors.New("expected USER or USER@HOST")
 	}
 
 	l.owner = s
@@ -48,7 +48,7 @@ func (l *listFilter) hasOwner(owner string) bool {
 
 // String returns the filter as the end of a sentence.
 func (l *listFilter) String() string {
-	return render.Prefixed(" of ", l.owner) + render.If(!l.since.IsZero(), " since "+calendar.Format(l.since))
+	return render.Prefixed(" from ", l.owner) + render.If(!l.since.IsZero(), " since "+calendar.Format(l.since))
 }
 
 // listed is what a filter sees of a task or a run.
@@ -77,12 +77,12 @@ func narrow[T any](e *cmdutil.Env, o *tasksOptions, noun string, list []T, descr
 	excess := len(list) - o.limit
 	if excess <= 0 {
 		if mayLackSome {
-			e.Warn("only %d %ss were searched; -state and -owner USER@HOST reach further", maxListed, noun)
+			e.Warn("only %d %ss were searched; hint: to find older ones, add -state or -owner USER@HOST", maxListed, noun)
 		}
 		return list
 	}
 
-	e.Note(listCut, o.limit, tasks.Plural(o.limit, noun, noun+"s"))
+	e.Note(listCut+listCutHint, o.limit, tasks.Plural(o.limit, noun, noun+"s"))
 	if o.after != "" {
 		return list[:o.limit]
 	}

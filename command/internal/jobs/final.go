@@ -30,11 +30,11 @@ func CheckNoInputIsLeft(id tasks.ID, job *api.RunSummary) error {
 	case job.Found:
 		return nil
 	case job.Growing:
-		return fmt.Errorf("%s waits for inputs again since its agent has restarted; to follow it: scagent wait %[1]s", id.Short())
+		return fmt.Errorf("job %s is waiting for more inputs, because its agent restarted; hint: follow it with: scagent wait %[1]s", id.Short())
 	case !job.Interrupted:
 		return nil
 	case job.Unsent > 0:
-		return fmt.Errorf("%s was interrupted before its last input; for the rest: scagent retry %[1]s", id.Short())
+		return fmt.Errorf("job %s was interrupted before its last input; hint: run the rest with: scagent retry %[1]s", id.Short())
 	}
-	return fmt.Errorf("%s was interrupted before its last input; run map for the rest", id.Short())
+	return fmt.Errorf("job %s was interrupted before its last input; hint: run scagent map on the remaining inputs", id.Short())
 }

@@ -33,12 +33,12 @@ func runForget(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forget
 	return eachID(ctx, e, cl, ToRead, ids, func(id tasks.ID) error {
 		job, err := mine.Forget(ctx, id, o.force)
 		if cmdutil.HasCode(err, api.CodeNotFound) {
-			text := "this agent, or the one that keeps " + id.Short() + ", is too old to forget jobs; restart it with this version of scagent"
+			text := "can't delete job " + id.Short() + ": this agent, or the agent that stores the job, is too old; hint: upgrade and restart that agent"
 			return &api.Error{Code: api.CodeNotFound, Message: text}
 		}
 		if err != nil {
 			return err
 		}
-		return o.Report(e, &job, "%s: removed", id.Short())
+		return o.Report(e, &job, "deleted job %s", id.Short())
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -45,10 +46,10 @@ func forwardFlags(o *forwardOptions, f *cmdflag.Set) {
 
 	f.Finish = func(operands []string) error {
 		if o.private && !hasPrivatePorts {
-			return errors.New("-private needs Linux; protect the server of the task with a token or password")
+			return errors.New("-private only works on Linux; hint: protect the task's server with a token or password instead")
 		}
 		if len(operands) != 2 {
-			return errors.New("want the id of a task and one port, as in: scagent forward ID 8888")
+			return errors.New("expected a task ID and a port; hint: for example: scagent forward ID 8888")
 		}
 		if err := CheckIDs(operands[:1]); err != nil {
 			return err
@@ -67,7 +68,7 @@ func (o *forwardOptions) parsePorts(s string) error {
 	local, localErr := strconv.ParseUint(first, 10, 16)
 	remote, remoteErr := strconv.ParseUint(second, 10, 16)
 	if localErr != nil || remoteErr != nil || remote == 0 {
-		return fmt.Errorf("the port is %.40q; want PORT or LOCAL:PORT, from 1 to 65535 and without a host", s)
+		return fmt.Errorf("invalid port %.40q: expected PORT or LOCAL:PORT, from 1 to 65535 and without a host name", s)
 	}
 
 	o.local = int(local)
@@ -115,9 +116,9 @@ func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardO
 	if err := e.Print(o.JSON, port, port.Address+"\n"); err != nil {
 		return err
 	}
-	e.Note("forwarding to port %d on %s, until the task ends or ^C", o.remote, printable.Text(session.Worker))
+	e.Status("forwarding to port %d on %s until the task ends (press Ctrl-C to stop)", o.remote, printable.Text(session.Worker))
 	if !o.private {
-		e.NoteOf(openPortText())
+		e.Messages().Advise(message.Warning, "%s", openPortText())
 	}
 
 	f := &forwarder{env: e, session: session, listener: listener, private: o.private}
@@ -126,7 +127,7 @@ func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardO
 	}
 
 	if ctx.Err() == nil {
-		e.Note("the task no longer runs on %s; see: scagent status %s", printable.Text(session.Worker), session.Task)
+		e.Status("the task is no longer running on %s; hint: see why with: scagent status %s", printable.Text(session.Worker), session.Task)
 	}
 	return nil
 }

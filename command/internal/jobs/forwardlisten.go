@@ -26,7 +26,7 @@ func listenForTask(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *fo
 	// On the task's own port, the command would lock the task out, and forward each connection to itself.
 	local := o.local
 	if local == o.remote && runsOnThisHost(members, worker) {
-		e.Note("the task runs on this host and needs port %d itself, so forward takes a free one", o.remote)
+		e.Note("using a free local port, because the task runs on this host and needs port %d itself", o.remote)
 		local = 0
 	}
 
@@ -36,13 +36,13 @@ func listenForTask(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *fo
 	}
 
 	listener, err := listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(local)))
-	remedy := fmt.Sprintf("name another one as LOCAL:%d, or any free one as 0:%[1]d", o.remote)
+	remedy := fmt.Sprintf("choose another local port with LOCAL:%d, or any free port with 0:%[1]d", o.remote)
 
 	switch {
 	case errno.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("port %d of this host is taken; %s", local, remedy)
+		return nil, fmt.Errorf("local port %d is already in use; hint: %s", local, remedy)
 	case errors.Is(err, os.ErrPermission):
-		return nil, fmt.Errorf("this user may not listen on port %d; %s", local, remedy)
+		return nil, fmt.Errorf("you don't have permission to listen on port %d; hint: %s", local, remedy)
 	}
 	return listener, err
 }

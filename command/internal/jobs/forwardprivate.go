@@ -13,9 +13,9 @@ const hasPrivatePorts = runtime.GOOS == "linux"
 
 // openPortText returns the warning about a port without -private.
 func openPortText() string {
-	const text = "every user of this host can connect to the port"
+	const text = "any user on this host can connect to the port"
 	if hasPrivatePorts {
-		return text + "; to serve only yourself, add -private"
+		return text + "; hint: to accept only your own connections, add -private"
 	}
 	return text
 }
@@ -23,7 +23,7 @@ func openPortText() string {
 // checkPrivate returns an error if the kernel does not name the users of sockets, so that each connection would be refused.
 func checkPrivate(listener net.Listener) error {
 	if _, err := socketOwner(addrPortOf(listener.Addr()), netip.AddrPort{}); err != nil {
-		return fmt.Errorf("-private cannot identify users on this host: %w; it needs the kernel module tcp_diag", err)
+		return fmt.Errorf("-private can't identify users on this host: %w; note: it needs the kernel module tcp_diag", err)
 	}
 	return nil
 }
@@ -32,11 +32,11 @@ func checkPrivate(listener net.Listener) error {
 func checkOwnUser(conn net.Conn) error {
 	uid, err := socketOwner(addrPortOf(conn.RemoteAddr()), addrPortOf(conn.LocalAddr()))
 	if err != nil {
-		return fmt.Errorf("-private has refused a connection whose user is unknown: %w", err)
+		return fmt.Errorf("-private refused a connection from an unknown user: %w", err)
 	}
 
 	if uid != os.Geteuid() {
-		return fmt.Errorf("-private has refused a connection of the user %d", uid)
+		return fmt.Errorf("-private refused a connection from user ID %d", uid)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func TestPrivatePortServesOwnUserAfterHalfClose(t *testing.T) {
 func TestPrivatePortRefusesOtherUser(t *testing.T) {
 	suite.Requires(t, suite.OtherUsers)
 
-	for closes, want := range map[bool]string{false: "user 4242", true: "refused"} {
+	for closes, want := range map[bool]string{false: "user ID 4242", true: "refused"} {
 		dialled, accepted := connectAs(t, 4242)
 		if closes {
 			dialled.Close()

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -25,14 +26,14 @@ func listHere(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 
 	if o.Flags.IsSet("limit") && len(list) > o.limit {
 		list = list[len(list)-o.limit:]
-		e.Note(listCut, o.limit, tasks.Plural(o.limit, "task", "tasks"))
+		e.Note(listCut+listCutHint, o.limit, tasks.Plural(o.limit, "task", "tasks"))
 	}
 
 	if o.JSON {
 		return e.WriteJSON(list)
 	}
 	if len(list) == 0 {
-		e.Note("no task runs on this host")
+		e.Status("no tasks are running on this host")
 	}
 	return e.WriteTable(hereTable(list, time.Now()).Within(e.Columns()))
 }
@@ -54,6 +55,6 @@ func hereTable(list []api.HostTask, now time.Time) render.Table {
 func pointToHere(e *cmdutil.Env, info *api.Info, states []string) {
 	wantsRunning := len(states) == 0 || slices.Contains(states, string(tasks.StateRunning))
 	if n := info.Busy; n > 0 && wantsRunning {
-		e.Warn("%d %s busy on this host; to see who is using them: scagent tasks -here", n, tasks.Plural(n, "slot is", "slots are"))
+		e.Messages().Print(message.Note, "%d %s busy on this host; hint: see what is running with: scagent tasks -here", n, tasks.Plural(n, "slot is", "slots are"))
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
+var errSeveralIDs = errors.New("too many arguments: expected one job or task ID")
+
 // Purpose decides which job a name means if several have it.
 type Purpose int
 
@@ -24,12 +26,12 @@ const (
 // CheckIDs returns an error unless there is at least one operand, and each can be an id or a name.
 func CheckIDs(operands []string) error {
 	if len(operands) == 0 {
-		return errors.New("want at least one id of a task or a job; scagent tasks lists the ids")
+		return errors.New("missing job or task ID; hint: use " + lastJob + " for your latest job, or find an ID with: scagent tasks")
 	}
 
 	for _, word := range operands {
 		if word == "" || word != tasks.Line(word) {
-			return fmt.Errorf("%w: %.40q; scagent tasks lists the ids", tasks.ErrBadID, word)
+			return fmt.Errorf("%w %.40q; hint: find the ID with: scagent tasks", tasks.ErrBadID, word)
 		}
 	}
 	return nil
@@ -125,18 +127,18 @@ func (f *finder) find(ctx context.Context, word string) (tasks.ID, error) {
 	id, err := f.findName(ctx, word)
 	switch {
 	case cannotListByOwner(err) && word == lastJob:
-		return id, cmdutil.OldAgentError{What: `the id "last"`}
+		return id, cmdutil.OldAgentError{What: `the ID "last"`}
 	case cannotListByOwner(err):
 	case err != nil || !id.IsZero():
 		return id, err
 	case word == lastJob:
-		return id, errors.New("there is no last job, because this agent lists none of yours")
-	default:
-		notID = fmt.Errorf("%w; none of your jobs has that name", notID)
+		return id, errors.New("there is no last job, because this agent has none of your jobs")
+	case canBeID: // the agent's answer is only about IDs
+		notID = notedError{notID, "none of your jobs has that name either"}
 	}
 
 	if canBeID {
 		return id, notID
 	}
-	return id, cmdutil.UsageError{Err: fmt.Errorf("%w; scagent tasks lists the ids", notID)}
+	return id, cmdutil.UsageError{Err: notID}
 }

@@ -39,14 +39,14 @@ func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {
-		if len(operands) != 1 {
-			return errors.New("want one id of a task or a job; scagent tasks lists the ids")
+		if len(operands) > 1 {
+			return errSeveralIDs
 		}
 		if o.follow && o.attempt > 0 {
-			return errors.New("-f and -attempt exclude each other; -f follows a task through its attempts")
+			return errors.New("-attempt can't be used with -f, which follows a task through all its attempts")
 		}
 		if o.Stream == setupStream && o.attempt > 0 {
-			return errors.New("-stream setup and -attempt exclude each other; the attempts on a worker share its setup")
+			return errors.New("-attempt can't be used with -stream setup, because attempts on a worker share one setup")
 		}
 		return CheckIDs(operands)
 	}
@@ -121,7 +121,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	case job.Broken != nil && o.follow:
 		return 0, follow.Explain(job.Broken, s.ShownID())
 	case job.Broken != nil:
-		return 0, whyCut(ctx, cl, job.Broken, s.Run)
+		return 0, whyCut(ctx, cl, job.Broken, s.ShownID())
 	case o.attempt > 0: // it prints only parts by design
 		return cmdutil.ExitOK, l.lostValuesError()
 	}
@@ -163,7 +163,7 @@ func (l *logFilter) lostValuesError() error {
 	if l.lostValues == 0 {
 		return nil
 	}
-	return fmt.Errorf("the agent no longer has the results of %d %s", l.lostValues, tasks.Plural(l.lostValues, "function", "functions"))
+	return fmt.Errorf("the agent no longer has %d function %s", l.lostValues, tasks.Plural(l.lostValues, "result", "results"))
 }
 
 // inspect drops the output and the values that -stream does not select.

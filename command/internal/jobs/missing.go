@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -15,18 +16,19 @@ func missingResults(id tasks.ID, job *api.RunSummary) string {
 	open := job.Queued + job.Running
 	notRun := job.Cancelled + job.Lost + job.Unsent
 	total := job.Count + job.Unsent
+	results := tasks.Plural(total, "result", "results")
 
 	switch {
 	case !job.Several || id != job.Run || job.Found:
 		return ""
 	case job.Growing:
-		return fmt.Sprintf("%d of %d results so far are missing, and the job still gets inputs; to follow it: scagent attach %s", open+notRun, total, id.Short())
+		return fmt.Sprintf("missing %d of %d %s so far, and the job is still receiving inputs; hint: follow it with: scagent attach %s", open+notRun, total, results, id.Short())
 	case open > 0:
-		return fmt.Sprintf("%d of %d results are missing, because tasks had not ended; to follow them: scagent attach %s", open+notRun, total, id.Short())
+		return fmt.Sprintf("missing %d of %d %s, because the job hasn't finished; hint: follow it with: scagent attach %s", open+notRun, total, results, id.Short())
 	case notRun > 0:
-		return fmt.Sprintf("%d of %d results are missing, because tasks were cancelled, lost or never sent; for the rest: scagent retry %s", notRun, total, id.Short())
+		return fmt.Sprintf("missing %d of %d %s, because tasks were cancelled, lost or never submitted; hint: run them with: scagent retry %s", notRun, total, results, id.Short())
 	case job.Interrupted:
-		return fmt.Sprintf("%s was interrupted after %d %s, so later ones are missing; run map for the rest", id.Short(), total, tasks.Plural(total, "input", "inputs"))
+		return fmt.Sprintf("job %s was interrupted after %d %s, so later results are missing; hint: run scagent map on the remaining inputs", id.Short(), total, tasks.Plural(total, "input", "inputs"))
 	}
 	return ""
 }
@@ -37,12 +39,13 @@ func checkResultsAreKept(job *api.RunSummary, read int) error {
 	if read >= job.Done {
 		return nil
 	}
-	return fmt.Errorf("the agent has not kept the results of %d of the %d successful tasks; use what their command has written, or run the job again", job.Done-read, job.Done)
+	return fmt.Errorf("the agent didn't keep the results of %d of %d successful %s; hint: use the output that the original command wrote, or rerun the job",
+		job.Done-read, job.Done, tasks.Plural(job.Done, "task", "tasks"))
 }
 
 // FilesGoneError is the error for a number of tasks whose files the agent lacks.
 func FilesGoneError(count int) error {
-	return fmt.Errorf("the agent no longer has the files of %d %s; unless they were fetched before, submit these tasks again", count, tasks.Plural(count, "task", "tasks"))
+	return fmt.Errorf("the agent no longer has the files of %d %s; hint: unless you already downloaded them, submit the %[2]s again", count, tasks.Plural(count, "task", "tasks"))
 }
 
 // ExplainRemoval adds to an error about missing results, which may be nil, when and why the agent has removed them.
@@ -55,8 +58,22 @@ func ExplainRemoval(ctx context.Context, cl *client.Client, id tasks.ID, missing
 	if job.Removed == nil {
 		return missing
 	}
-	return fmt.Errorf("%w (removed %s)", missing, job.Removed)
+	return notedError{missing, "the job's files or output were removed " + job.Removed.String()}
 }
+
+// notedError adds a note to an error, before any hints.
+type notedError struct {
+	err  error
+	note string
+}
+
+func (e notedError) Error() string {
+	text := e.err.Error()
+	summary := message.Summary(text)
+	return summary + "; note: " + e.note + text[len(summary):]
+}
+
+func (e notedError) Unwrap() error { return e.err }
 
 func addRemoval(b *render.Fields, job *api.RunOverview) {
 	if job.Removed != nil {

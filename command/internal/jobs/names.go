@@ -50,7 +50,7 @@ func (f *finder) findName(ctx context.Context, word string) (tasks.ID, error) {
 	isElsewhere := func(j schema.NamedJob) bool { return j.Directory != "" && j.Directory != chosen.Directory }
 	if word != lastJob && slices.ContainsFunc(named, isElsewhere) {
 		dir := cmp.Or(printable.Text(chosen.Directory), "an unknown directory")
-		f.e.Warn("jobs of several directories are named %q; this command takes %s, from %s", word, chosen.ID.Short(), dir)
+		f.e.Warn("jobs from several directories are named %q; note: using job %s, submitted from %s", word, chosen.ID.Short(), dir)
 	}
 	return chosen.ID, nil
 }
@@ -61,7 +61,7 @@ func removedError(word string, removal *tasks.Removal) error {
 		job = "your last job"
 	}
 
-	text := fmt.Sprintf("%s was removed %s; for an older job, give its id: scagent tasks", job, removal)
+	text := fmt.Sprintf("%s was removed %s; hint: for an older job, find its ID with: scagent tasks", job, removal)
 	return &api.Error{Code: api.CodeUnknownTask, Status: http.StatusNotFound, Message: text}
 }
 
@@ -79,7 +79,7 @@ func (f *finder) choose(word string, named []schema.NamedJob) (schema.NamedJob, 
 	return schema.NamedJob{}, &api.Error{
 		Code:    api.CodeSeveralIDs,
 		Status:  http.StatusConflict,
-		Message: fmt.Sprintf("several open jobs are named %q; give one of their ids, here the newest last: %s", word, strings.Join(choices, ", ")),
+		Message: fmt.Sprintf("several unfinished jobs are named %q; hint: use one of their IDs (oldest first): %s", word, strings.Join(choices, ", ")),
 	}
 }
 
@@ -118,7 +118,7 @@ func searchLists(ctx context.Context, mine *client.Client, word string) (named [
 			return nil, err
 		}
 		if incomplete {
-			return nil, fmt.Errorf("cannot tell which job %q is: the keepers have not answered this host; give its id, or see: scagent keep", word)
+			return nil, fmt.Errorf("can't look up job %q: the keepers didn't respond; hint: use the job's ID, or check the keepers with: scagent keep", word)
 		}
 
 		// Lists prefer open and retried jobs. So they can lack only jobs that are older than the first other one.
@@ -161,6 +161,6 @@ func (f *finder) noteHiddenName(ctx context.Context, word string, id tasks.ID) {
 	}
 
 	if named, _ := f.jobsNamed(ctx, word); len(named) > 0 {
-		f.e.Warn("%q means the id %s; for your job with that name, give its id %s", word, id, named[len(named)-1].ID)
+		f.e.Warn("%q matches the ID %s, which takes precedence over names; hint: for your job with that name, use the ID %s", word, id, named[len(named)-1].ID)
 	}
 }

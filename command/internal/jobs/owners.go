@@ -34,7 +34,7 @@ func noteJobsWithoutOwner(ctx context.Context, e *cmdutil.Env, cl *client.Client
 	runs = slices.DeleteFunc(openFromHost(runs, info.ID), func(r api.RunSummary) bool { return r.Owner != "" })
 
 	if n := len(runs); n > 0 {
-		e.Warn("-mine leaves out %d %s that an older version has stored without an owner; cancel by id, see: scagent tasks", n, tasks.Plural(n, "job", "jobs"))
+		e.Warn("-mine skips %d %s that an older version stored without an owner; hint: cancel by ID instead, using the list from: scagent tasks", n, tasks.Plural(n, "job", "jobs"))
 	}
 }
 

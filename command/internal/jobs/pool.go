@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -35,7 +36,7 @@ func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 
 	list := slices.DeleteFunc(all.Jobs, func(j schema.PoolJob) bool { return !o.filter.hasOwner(j.Owner) })
 	if len(list) > o.limit {
-		e.Note(listCut+"; in all, %s", o.limit, tasks.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
+		e.Note(listCut+"; note: slots in use by all jobs: %s"+listCutHint, o.limit, tasks.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
 		list = list[:o.limit]
 	}
 
@@ -69,7 +70,7 @@ func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
 func pointToPool(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	members, _ := cl.Members(ctx) // the list is complete without the hint
 	if slices.ContainsFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" && m.Busy > 0 }) {
-		e.Warn("slots on other hosts are busy; to see who is using them, run this on a host that may submit: scagent tasks -pool")
+		e.Messages().Print(message.Note, "other hosts are running tasks; hint: list their jobs, on a host that can submit, with: scagent tasks -pool")
 	}
 }
 

@@ -23,6 +23,18 @@ func reportOf(ctx context.Context, cl *client.Client, id tasks.ID, run *schema.R
 	return report
 }
 
+// showFailedRunsAsListed gives each failed run of a schedule the ID under which scagent tasks lists it.
+func showFailedRunsAsListed(ctx context.Context, cl *client.Client, r *schema.Report) {
+	for i, f := range r.Failures {
+		if f.Run.IsZero() {
+			continue
+		}
+		if run, err := cl.Run(ctx, f.Run); err == nil { // the agent may have removed it
+			r.Failures[i].Run = run.ShownID()
+		}
+	}
+}
+
 // addReport explains the times and the memory of a job.
 func addReport(b *render.Fields, r *schema.Report, several bool) {
 	for _, f := range r.Failures {
@@ -31,7 +43,7 @@ func addReport(b *render.Fields, r *schema.Report, several bool) {
 	}
 
 	if r.OnlyLast {
-		b.Add("Measured", fmt.Sprintf("the last %d tasks; -joblog has the times of all", r.Measured))
+		b.Add("Measured", fmt.Sprintf("only the last %d tasks (use -joblog to record every task's time)", r.Measured))
 	}
 
 	ofSample := render.If(r.Sampled, " (in a sample)")
@@ -46,8 +58,8 @@ func addReport(b *render.Fields, r *schema.Report, several bool) {
 		b.Add("Time spent", timeSpentText(r.Mean)+render.If(several, ", on average"+ofSample))
 	}
 	if t := r.Largest; t != nil {
-		peak := peakText(t) + render.If(several, " of "+taskText(t))
-		b.Add("Peak", peak+"; "+needText(t.PeakMemoryBytes, r.NeedMemoryBytes))
+		peak := peakText(t) + render.If(several, ", for "+taskText(t))
+		b.Add("Peak", peak+" ("+needText(t.PeakMemoryBytes, r.NeedMemoryBytes)+")")
 	}
 }
 
@@ -68,7 +80,7 @@ func addSlowest(b *render.Fields, r *schema.Report, ofSample string) {
 		hosts = append(hosts, fmt.Sprintf("%s %s (%d %s)", h.Worker, runTimeText(h.MedianSeconds), h.Tasks, tasks.Plural(h.Tasks, "task", "tasks")))
 	}
 	if len(hosts) > 1 {
-		b.Add("By host", "medians of the slowest"+ofSample+": "+strings.Join(hosts, ", "))
+		b.Add("By host", "median times on the slowest hosts"+ofSample+": "+strings.Join(hosts, ", "))
 	}
 }
 
@@ -96,7 +108,7 @@ func runTimeText(seconds float64) string {
 // needText compares a peak with the memory of -need, which may be 0.
 func needText(peak, need int64) string {
 	if need == 0 {
-		return "it has no -need memory"
+		return "no -need memory was set"
 	}
-	return fmt.Sprintf("%.0f%% of its -need of %s", 100*float64(peak)/float64(need), humanize.IBytes(uint64(need)))
+	return fmt.Sprintf("%.0f%% of the %s requested with -need", 100*float64(peak)/float64(need), humanize.IBytes(uint64(need)))
 }

@@ -172,7 +172,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 		}
 	}
 
-	parts = append(parts, render.If(r.Unsent > 0 && !r.Growing, fmt.Sprint(r.Unsent, " not sent")))
+	parts = append(parts, render.If(r.Unsent > 0 && !r.Growing, fmt.Sprint(r.Unsent, " not submitted")))
 	parts = append(parts, render.If(r.Interrupted && !r.Found, "interrupted"), render.If(r.Stopping, "stopping"), render.If(r.Found, "found"))
 	parts = append(parts, render.If(r.Held && r.Running > 0, "held")) // otherwise Waits says it
 	if r.Retries != nil {

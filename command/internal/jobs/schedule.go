@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
@@ -128,18 +129,18 @@ func lastRunOf(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.
 	last := run.Schedule.LastRun
 	switch {
 	case last.IsZero() && IsActiveSchedule(&run):
-		return id, fmt.Errorf("%s is a schedule that has not run yet (%s); to run it now: scagent retry %s", id.Short(), printable.Text(run.Waits), id)
+		return id, fmt.Errorf("schedule %s hasn't run yet (%s); hint: run it now with: scagent retry %s", id.Short(), printable.Text(message.Summary(run.Waits)), id)
 	case last.IsZero():
-		return id, fmt.Errorf("%s is a schedule that was cancelled before its first run, so it has no results", id.Short())
+		return id, fmt.Errorf("schedule %s has no results, because it was cancelled before its first run", id.Short())
 	}
 
 	described, err := cl.Run(ctx, last)
 	if cmdutil.HasCode(err, api.CodeUnknownTask) {
-		return id, fmt.Errorf("%s is a schedule, and its agent has removed the last run, %s; to run it now: scagent retry %s", id.Short(), last.Short(), id)
+		return id, fmt.Errorf("the agent no longer has the last run of schedule %s (%s); hint: run it now with: scagent retry %s", id.Short(), last.Short(), id)
 	}
 
 	shown := cmp.Or(described.RunSummary.ShownID(), last)
-	e.Note("%s is a schedule; its last run is %s", id.Short(), shown.Short())
+	e.Note("%s is a schedule, so using its last run, %s", id.Short(), shown.Short())
 	return last, nil
 }
 
@@ -153,7 +154,7 @@ func (w *waiter) noteMissing(ctx context.Context, id tasks.ID, s *api.Submitted)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, m := range run.Missing {
-		w.env.NoteOf(m.Text)
+		w.env.Messages().Advise(message.Warning, "%s", printable.Text(m.Text))
 	}
 	if run.LeftOut != "" {
 		w.env.NoteOf("left out: " + run.LeftOut)

@@ -69,7 +69,7 @@ func printSetups(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *Logs
 		return cmdutil.OldAgentError{What: "-stream setup", Forwarded: true}
 	}
 	if err == nil && len(p.setups) == 0 {
-		e.Note("%s has no output of a setup; a worker that reuses a setup leaves its output with the earlier job", id.Short())
+		e.Note("job %s has no setup output; hint: if the workers reused a cached setup, look at the job that first ran it", id.Short())
 	}
 	return err
 }
@@ -179,7 +179,7 @@ func (p *setupPrinter) printLocked(log tasks.SetupLog) {
 func (p *setupPrinter) writeLinesLocked(log tasks.SetupLog, missingBytes int64) {
 	prefix := "setup on " + printable.Text(log.Worker) + ": "
 	if missingBytes > 0 {
-		p.out.Warn("%s%d bytes are left out", prefix, missingBytes)
+		p.out.Warn("%s%d %s of output omitted", prefix, missingBytes, tasks.Plural(int(missingBytes), "byte", "bytes"))
 	}
 	if p.options.noPrefix {
 		prefix = ""

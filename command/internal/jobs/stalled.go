@@ -36,7 +36,7 @@ func (w *waiter) explainStall(ctx context.Context, id tasks.ID) {
 	explainStall(ctx, w.client, id, reasons, func(why string) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.env.Note("waiting: %s: %s", id.Short(), why)
+		w.env.Status("waiting: job %s: %s", id.Short(), why)
 	})
 }
 
@@ -45,7 +45,7 @@ func (a *attachment) explainFullDisk(ctx context.Context) {
 	explainStall(ctx, a.client, a.id, reasons, func(why string) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.env.Note("waiting: %s", why)
+		a.env.Status("waiting: %s", why)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
@@ -63,6 +64,9 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 
 	usages := measure(ctx, cl, id, &run)
 	report := reportOf(ctx, cl, id, &run)
+	if width > 0 {
+		showFailedRunsAsListed(ctx, cl, &report)
+	}
 	last := describeLastRun(ctx, cl, &run)
 	if run.Count != 1 || run.Several || len(run.Tasks) != 1 {
 		run.Waits = withListedID(run.Waits, &last)
@@ -75,6 +79,9 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 	t.Waits = withListedID(t.Waits, &last)
 	return formatTask(&t, &run, &report, usages[t.ID], time.Now(), width), err
 }
+
+// terminalLabels has clearer labels for a terminal. Pipes get the released ones, which scripts may look for.
+var terminalLabels = map[string]string{"Waits": "Waiting", "Peak": "Peak memory", "Not saved": "Save error", "Left out": "Excluded"}
 
 // jobLabel returns the label of a job's id. The width is 0 for files and pipes, where released scripts look for "Run".
 func jobLabel(width int) string {
@@ -111,7 +118,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 
 	b.Add("Cancelled", render.Prefixed("by ", t.CancelledBy))
 	b.Add("Notice", t.Notice)
-	addHints(b, *t)
+	addHints(b, width, *t)
 	addSettings(b, &run.RunSummary)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
@@ -139,16 +146,19 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 	addNoMemoryLimit(b, []api.TaskStatus{*t}, render.Usages{t.ID: usage})
 
 	if t.Reused {
-		b.Add("Reused", "the result of an earlier task; this one has not run")
+		b.Add("Reused", "an earlier task's result, so this task didn't run")
 	}
 	if why := t.Cause.OrZero().NotReusable; why != "" {
-		b.Add("Reuse", "not kept, because "+why)
+		b.Add("Reuse", "not saved for reuse, because "+why)
 	}
 	if len(t.Result) > 0 && string(t.Result) != "null" && !opaque.IsAnswer(t.Kind, t.Result) {
 		b.Add("Result", tasks.Shorten(string(t.Result), 1000))
 	}
 	addFiles(b, t)
 	addRemoval(b, run)
+	if width > 0 {
+		b.Rename(terminalLabels)
+	}
 
 	if len(t.Attempts) == 0 {
 		return b.String()
@@ -183,7 +193,7 @@ func formatAttempts(t *api.TaskStatus, now time.Time) render.Table {
 			StartedAt:  a.StartedAt,
 			FinishedAt: a.FinishedAt,
 		}
-		ended := outcome.CauseOf(&k)
+		ended := message.Summary(outcome.CauseOf(&k))
 		if a.Attempt == t.Attempt && a.FinishedAt == nil {
 			k.State = tasks.StateRunning
 			k.Phase = t.Phase
@@ -221,7 +231,7 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return k.Notice != "" }); i >= 0 {
 		b.Add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
 	}
-	addHints(b, r.Tasks...)
+	addHints(b, width, r.Tasks...)
 
 	addSettings(b, &r.RunSummary)
 	b.Add("Waits", r.Waits)
@@ -244,6 +254,9 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 	addReport(b, report, true)
 	addNoMemoryLimit(b, r.Tasks, usages)
 	addRemoval(b, r)
+	if width > 0 {
+		b.Rename(terminalLabels)
+	}
 	text := b.String()
 
 	failed := outcome.Summary{Of: "task", More: r.Failed + r.Lost, Total: r.Count}
@@ -277,5 +290,5 @@ func attemptText(t *api.TaskStatus) string {
 	case len(t.Attempts) > 0:
 		return ""
 	}
-	return "none has started"
+	return "not started yet"
 }

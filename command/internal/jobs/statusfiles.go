@@ -21,7 +21,7 @@ func addFiles(b *render.Fields, t *api.TaskStatus) {
 		// A large tree is not in the result, and a status is no reason to download it.
 		files, err := filesInTree(out.ContentBase64)
 		if err != nil {
-			b.Add("Files", fmt.Sprintf("packed into %d bytes; to get them: scagent fetch %s", out.Size, t.ID))
+			b.Add("Files", fmt.Sprintf("an archive of %d bytes. Download it with: scagent fetch %s", out.Size, t.ID))
 			continue
 		}
 
@@ -34,10 +34,10 @@ func addFiles(b *render.Fields, t *api.TaskStatus) {
 	}
 
 	for _, f := range t.Temp[:min(len(t.Temp), maxShown)] {
-		b.Add("File", fileText(f.Name, f.Size)+", left on "+t.Worker)
+		b.Add("File", fileText(f.Name, f.Size)+", stored on "+t.Worker)
 	}
 	if len(t.Temp) > maxShown {
-		b.Add("Files", fmt.Sprintf("%d more, left on %s", len(t.Temp)-maxShown, t.Worker))
+		b.Add("Files", fmt.Sprintf("%d more, stored on %s", len(t.Temp)-maxShown, t.Worker))
 	}
 }
 

@@ -27,9 +27,9 @@ func TestStatusNamesFilesOfTree(t *testing.T) {
 	}
 
 	for want, out := range map[string]api.OutputStatus{
-		"File: report.csv (12 bytes)":                           {Name: ".", Type: api.TypeTree, ContentBase64: packed.Bytes()},
-		"Files: packed into 900000 bytes; to get them: scagent": {Name: ".", Type: api.TypeTree, Size: 900000, Blob: "ab"},
-		"File: plain (3 bytes)":                                 {Name: "plain", Size: 3},
+		"File: report.csv (12 bytes)":                                  {Name: ".", Type: api.TypeTree, ContentBase64: packed.Bytes()},
+		"Files: an archive of 900000 bytes. Download it with: scagent": {Name: ".", Type: api.TypeTree, Size: 900000, Blob: "ab"},
+		"File: plain (3 bytes)":                                        {Name: "plain", Size: 3},
 	} {
 		text := formatTask(&api.TaskStatus{Outputs: []api.OutputStatus{out}}, &api.RunOverview{}, &schema.Report{}, nil, time.Now(), 0)
 		if got := strings.Join(strings.Fields(text), " "); !strings.Contains(got, want) {

@@ -4,17 +4,20 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 )
 
 // addHints adds the notices of some tasks, apart from those that the fields Notice and Reuse show.
-func addHints(b *render.Fields, list ...api.TaskStatus) {
+func addHints(b *render.Fields, width int, list ...api.TaskStatus) {
 	var current *api.TaskStatus
 	printer := notice.Printer{Write: func(n notice.Notice) {
 		switch {
 		case n.Code == notice.Omission, n.Code == notice.LeftOut, n.Code == notice.LeftProcesses:
 		case n.Code == notice.SetupWarning && current.Notice != "":
 		case n.Code == notice.NotReusable && len(list) == 1:
+		case width > 0 && message.HasHint(n.Text): // the remedy gets its own row
+			b.Add("Note", n.Text)
 		default:
 			b.Add("Hint", n.Text)
 		}

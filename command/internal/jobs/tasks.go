@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -52,16 +53,16 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 
 	f.Finish = func(operands []string) error {
 		if o.limit < 1 || o.limit > maxListed {
-			return fmt.Errorf("-limit is %d; want 1 to %d", o.limit, maxListed)
+			return fmt.Errorf("invalid -limit %d: expected 1 to %d", o.limit, maxListed)
 		}
 		if others := f.Given("state", "after", "mine", "owner", "since", "pool"); o.here && len(others) > 0 {
-			return fmt.Errorf("-here lists all tasks that run on this host; want it without %s", others[0])
+			return fmt.Errorf("%s can't be used with -here, which lists every task running on this host", others[0])
 		}
 		if others := f.Given("state", "after", "since"); o.pool && len(others) > 0 {
-			return fmt.Errorf("-pool lists the open jobs of all hosts; want it without %s", others[0])
+			return fmt.Errorf("%s can't be used with -pool, which lists the unfinished jobs of all hosts", others[0])
 		}
 		if o.mine && o.filter.owner != "" {
-			return errors.New("-mine and -owner exclude each other; leave one out")
+			return errors.New("-mine and -owner can't be used together")
 		}
 		return cmdflag.NoOperands(operands)
 	}
@@ -70,8 +71,11 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 // states are in the order in which a task goes through them.
 var states = []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
 
-// listCut says that a list is not complete.
-const listCut = "the list ends after %d %s; -limit shows more"
+// listCut says that a list is not complete, and listCutHint how to see more.
+const (
+	listCut     = "showing only %d %s"
+	listCutHint = "; hint: to see more, use a higher -limit"
+)
 
 // runTasks lists runs or tasks.
 func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions, _ []string) (int, error) {
@@ -103,11 +107,11 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		list, err = o.selectTasks(ctx, e, cl)
 	}
 
-	runs = narrow(e, o, "run", runs, listedRun)
+	runs = narrow(e, o, "job", runs, listedRun)
 	list = narrow(e, o, "task", list, listedTask)
 
 	if err == nil && incomplete {
-		e.Warn("the list omits the jobs of the keepers, which have not answered this host")
+		e.Warn("the list omits the keepers' jobs, because the keepers didn't respond")
 	}
 	switch {
 	case err != nil:
@@ -138,9 +142,9 @@ func noteKeepersOfList(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
 	k, err := cl.Keepers(ctx)
 	switch {
 	case cmdutil.HasCode(err, api.CodeWorkerToken):
-		e.Warn("the list omits the jobs of the keepers: %v", err)
+		e.Warn("the list omits the keepers' jobs: %v", err)
 	case err == nil && len(k.Keepers) > 0:
-		e.NoteOf(k.Summary())
+		e.NoteKeepers(&k)
 	}
 }
 
@@ -161,7 +165,7 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 	}
 
 	if empty && len(info.QueuesAside) == 0 {
-		e.Warn("agent %q has no tasks%s%s", info.Name, render.If(o.mine, " of "+info.Owner)+o.filter.String(), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
+		e.Messages().Print(message.Status, "agent %q has no tasks%s%s", info.Name, render.If(o.mine, " from "+info.Owner)+o.filter.String(), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
 		pointToHere(e, &info, o.states)
 		if len(o.states) == 0 {
 			pointToPool(ctx, e, cl)

@@ -50,7 +50,7 @@ func runWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *waitOpti
 	ctx, stop := e.Interruptible(ctx)
 	defer stop()
 	if o.timeout > 0 {
-		late := fmt.Errorf("not all tasks have ended after %s; they go on", render.Duration(o.timeout))
+		late := fmt.Errorf("timed out after %s; note: the unfinished tasks were not cancelled", render.Duration(o.timeout))
 		defer time.AfterFunc(o.timeout, func() { cancel(late) }).Stop()
 	}
 

@@ -75,5 +75,5 @@ func (w *Watch) Run(ctx context.Context) error {
 	if err := cmp.Or(err, w.Receiver.Sync()); err != nil {
 		return err
 	}
-	return follow.Explain(w.Broken, w.Submitted.Run)
+	return follow.Explain(w.Broken, w.Submitted.ShownID())
 }

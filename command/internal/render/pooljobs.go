@@ -35,7 +35,7 @@ func SlotsByOwner(jobs []schema.PoolJob) string {
 
 	owners := slices.SortedFunc(maps.Keys(slots), func(a, b string) int { return cmp.Or(slots[b]-slots[a], cmp.Compare(a, b)) })
 	for i, owner := range owners {
-		owners[i] = fmt.Sprintf("%s holds %d", owner, slots[owner])
+		owners[i] = fmt.Sprintf("%s uses %d", owner, slots[owner])
 	}
 	return firstNames(owners)
 }
@@ -43,10 +43,10 @@ func SlotsByOwner(jobs []schema.PoolJob) string {
 // UnlistedAgents returns a line for each reason for which a list lacks the jobs of agents.
 func UnlistedAgents(all *schema.PoolJobs) (lines []string) {
 	if len(all.Silent) > 0 {
-		lines = append(lines, "the list omits the jobs of agents that have not answered: "+firstNames(all.Silent))
+		lines = append(lines, "the list omits jobs on agents that didn't respond: "+firstNames(all.Silent))
 	}
 	if len(all.TooOld) > 0 {
-		lines = append(lines, "the list omits the jobs of agents that need an upgrade: "+firstNames(all.TooOld))
+		lines = append(lines, "the list omits jobs on agents that need an upgrade: "+firstNames(all.TooOld))
 	}
 	return lines
 }

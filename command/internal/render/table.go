@@ -93,6 +93,15 @@ func (t Table) shrink(widths []int, limit int) {
 // Fields are lines of a name and a value.
 type Fields struct{ Table }
 
+// Rename replaces each name that is a key of names.
+func (f *Fields) Rename(names map[string]string) {
+	for _, row := range f.Table {
+		if name, found := names[strings.TrimSuffix(row[0], ":")]; found {
+			row[0] = name + ":"
+		}
+	}
+}
+
 // Add adds a line unless the value is empty. Any hints and notes in the value get lines of their own.
 func (f *Fields) Add(name, value string) {
 	if value == "" {

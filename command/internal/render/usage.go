@@ -53,11 +53,11 @@ func UsageLine(u *api.TaskUsage) string {
 func NotMeasured(why api.Unmeasured) string {
 	switch why {
 	case api.UnmeasuredNoAnswer:
-		return "not measured: no answer from the worker"
+		return "not measured: the worker didn't respond"
 	case api.UnmeasuredOldWorker:
 		return "not measured: the worker's scagent is too old"
 	case api.UnmeasuredPlatform:
-		return "not measured: the worker does not run Linux"
+		return "not measured: the worker doesn't run Linux"
 	}
 	return "not measured"
 }

@@ -21,6 +21,7 @@ type numberPrompt struct {
 	label   string
 	typed   string
 	run     tasks.ID
+	what    string // the job, as notices name it
 	isLimit bool
 }
 
@@ -36,7 +37,7 @@ func ChangeText(c tasks.Change, job *api.RunSummary) string {
 
 	switch {
 	case c.Detach && job.FinishedAt != nil:
-		parts = append(parts, "has ended, and needs no command")
+		parts = append(parts, "already finished")
 	case c.Detach:
 		parts = append(parts, "detached")
 	}
@@ -48,7 +49,7 @@ func ChangeText(c tasks.Change, job *api.RunSummary) string {
 	switch {
 	case c.AtOnce == nil:
 	case *c.AtOnce == 0:
-		parts = append(parts, "no limit of tasks at once")
+		parts = append(parts, "no limit on tasks at once")
 	default:
 		allowed = *c.AtOnce
 		parts = append(parts, fmt.Sprintf("at most %d at once", allowed))
@@ -56,7 +57,7 @@ func ChangeText(c tasks.Change, job *api.RunSummary) string {
 
 	text := render.JoinNonEmpty(", ", parts...)
 	if job.Held && job.Running > 0 || job.Running > allowed {
-		text += fmt.Sprintf("; %d running %s", job.Running, tasks.Plural(job.Running, "task continues", "tasks continue"))
+		text += fmt.Sprintf(" (%d running %s)", job.Running, tasks.Plural(job.Running, "task continues", "tasks continue"))
 	}
 	return text
 }
@@ -73,21 +74,21 @@ func (r *run) settings() string {
 func (m *model) pressChange(k string) {
 	r := m.run()
 	if r == nil || m.output != nil || m.focus == paneMembers {
-		m.notice = k + " changes a job: choose one with tab and the arrows"
+		m.notice = k + " changes a job: select one with tab and the arrow keys"
 		return
 	}
 
 	what := "job " + r.ShownID().Short()
 	switch {
 	case r.FinishedAt != nil:
-		m.notice = what + " has ended: there is nothing to change"
+		m.notice = "nothing to change: " + what + " has finished"
 	case k == "h":
 		hold := !r.Held
-		m.wishChange(r.Run, tasks.Change{Hold: &hold})
+		m.wishChange(r.Run, what, tasks.Change{Hold: &hold})
 	case k == "p":
-		m.prompt = &numberPrompt{label: fmt.Sprintf("priority of %s (now %d): ", what, r.Priority), run: r.Run}
+		m.prompt = &numberPrompt{label: fmt.Sprintf("priority of %s (now %d): ", what, r.Priority), run: r.Run, what: what}
 	default:
-		m.prompt = &numberPrompt{label: fmt.Sprintf("limit of %s (now %d; 0: none): ", what, r.AtOnce), run: r.Run, isLimit: true}
+		m.prompt = &numberPrompt{label: fmt.Sprintf("-j limit of %s (now %d, 0 for none): ", what, r.AtOnce), run: r.Run, what: what, isLimit: true}
 	}
 }
 
@@ -114,16 +115,15 @@ func (m *model) submitNumber(p *numberPrompt) {
 	n, err := strconv.Atoi(p.typed)
 	switch {
 	case err != nil:
-		m.notice = "nothing was changed: want a whole number"
+		m.notice = "nothing was changed: expected a whole number"
 	case p.isLimit:
-		m.wishChange(p.run, tasks.Change{AtOnce: &n})
+		m.wishChange(p.run, p.what, tasks.Change{AtOnce: &n})
 	default:
-		m.wishChange(p.run, tasks.Change{Priority: &n})
+		m.wishChange(p.run, p.what, tasks.Change{Priority: &n})
 	}
 }
 
-func (m *model) wishChange(run tasks.ID, c tasks.Change) {
-	what := "job " + run.Short()
+func (m *model) wishChange(run tasks.ID, what string, c tasks.Change) {
 	m.notice = "changing " + what
 	m.wishes = append(m.wishes, wish{id: run, what: what, change: &c})
 }
@@ -132,7 +132,7 @@ func (m *model) wishChange(run tasks.ID, c tasks.Change) {
 func (k wish) sendChange(ctx context.Context, c *client.Client) string {
 	job, err := c.Change(ctx, k.id, *k.change)
 	if err != nil {
-		return fmt.Sprintf("%s is not changed: %v", k.what, err)
+		return fmt.Sprintf("can't change %s: %v", k.what, err)
 	}
 	return k.what + ": " + ChangeText(*k.change, &job)
 }

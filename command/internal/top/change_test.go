@@ -25,19 +25,19 @@ func (j *watchedJob) press(keys ...string) string {
 func TestKeysChangeSelectedRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := watchJob(t, 3)
-		if notice := j.press("h"); !strings.HasSuffix(notice, "there is nothing to change") {
+		if notice := j.press("h"); !strings.HasPrefix(notice, "nothing to change: ") {
 			t.Errorf("the notice is %q, want that the run has ended", notice)
 		}
 
 		j.bad.Store(badWaits)
 		j.confirm("r")
 		for _, step := range []struct{ keys, notice, detail string }{
-			{"h", ": held; 1 running task continues", "held"},
-			{"p - 3 4 Backspace Enter", "priority -3; 1 running task continues", "held, priority -3"},
+			{"h", ": held (1 running task continues)", "held"},
+			{"p - 3 4 Backspace Enter", "priority -3 (1 running task continues)", "held, priority -3"},
 			{"h", ": released", "retry, priority -3"},
 			{"j 2 Enter", ": at most 2 at once", "priority -3, at most 2 at once"},
 			{"j 5 Esc", "nothing was changed", "at most 2 at once"},
-			{"j x Enter", "want a whole number", "at most 2 at once"},
+			{"j x Enter", "expected a whole number", "at most 2 at once"},
 			{"j - 1 Enter", "or 0 for no limit", "at most 2 at once"},
 		} {
 			notice := j.press(strings.Fields(step.keys)...)

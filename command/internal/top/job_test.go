@@ -101,7 +101,7 @@ func TestRetriedJobIsOneRowWithNewestResults(t *testing.T) {
 		j := watchJob(t, 3)
 
 		j.bad.Store(badWaits)
-		if notice := j.confirm("r"); !strings.HasSuffix(notice, "runs again") {
+		if notice := j.confirm("r"); !strings.HasPrefix(notice, "retrying job ") || strings.Contains(notice, " as job ") {
 			t.Errorf("the notice is %q, want one without the id of the retry", notice)
 		}
 		if notice := j.confirm("c"); !strings.HasSuffix(notice, "cancelled 1 task") {

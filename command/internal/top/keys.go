@@ -98,7 +98,7 @@ func (m *model) pressPane(k string, now time.Time) {
 	case "Enter":
 		switch t := m.task(); {
 		case m.focus == paneMembers:
-			m.notice = "enter shows the output of a task: choose one with tab and the arrows"
+			m.notice = "enter shows a task's output: select one with tab and the arrow keys"
 		case m.focus == paneRuns && len(m.lists[paneTasks].rows) != 1:
 			m.focus = paneTasks
 		case t != nil:
@@ -169,18 +169,18 @@ func (m *model) askCancel() {
 
 	switch {
 	case m.output == nil && m.focus == paneMembers:
-		m.notice = "c cancels a job or a task: choose one with tab and the arrows"
+		m.notice = "c cancels a job or a task: select one with tab and the arrow keys"
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		m.askCancelRun(r)
 	case t == nil:
 		m.notice = "nothing is selected"
 	case t.State.Final():
-		m.notice = "task " + t.ID.Short() + " has ended: there is nothing to cancel"
+		m.notice = "nothing to cancel: task " + t.ID.Short() + " has finished"
 	default:
 		what := "task " + t.ID.Short()
 		text := fmt.Sprintf("Cancel %s (%s), which is queued?", what, t.label())
 		if t.State == tasks.StateRunning {
-			text = fmt.Sprintf("Cancel %s (%s), which runs on %s?", what, t.label(), t.Worker)
+			text = fmt.Sprintf("Cancel %s (%s), which is running on %s?", what, t.label(), t.Worker)
 		}
 		m.ask = &wish{text: text, id: t.ID, what: what}
 	}
@@ -197,16 +197,16 @@ func (m *model) askRetry() {
 	switch {
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		if n := r.Failed + r.Lost + r.Cancelled; n > 0 {
-			text := fmt.Sprintf("Run %d %s of %s (%s) once more?", n, tasks.Plural(n, "task", "tasks"), "job "+r.ShownID().Short(), r.label())
+			text := fmt.Sprintf("Retry %d %s of %s (%s)?", n, tasks.Plural(n, "task", "tasks"), "job "+r.ShownID().Short(), r.label())
 			m.ask = &wish{text: text, id: r.Run, what: "job " + r.ShownID().Short(), again: true}
 			return
 		}
-		m.notice = "no task of job " + r.ShownID().Short() + " has failed"
+		m.notice = "nothing to retry: job " + r.ShownID().Short() + " has no failed tasks"
 	case m.focus != paneMembers && t != nil && t.State.Final():
-		text := fmt.Sprintf("Run task %s (%s) once more?", t.ID.Short(), t.label())
+		text := fmt.Sprintf("Retry task %s (%s)?", t.ID.Short(), t.label())
 		m.ask = &wish{text: text, id: t.ID, what: "task " + t.ID.Short(), again: true}
 	default:
-		m.notice = "r runs once more what has failed: choose a job, or a task that has ended"
+		m.notice = "r retries failed tasks: select a job or a finished task"
 	}
 }
 
@@ -214,13 +214,13 @@ func (m *model) askCancelRun(r *run) {
 	open := r.Running + r.Queued
 	what := "job " + r.ShownID().Short()
 	if open == 0 && !r.Growing {
-		m.notice = what + " has ended: there is nothing to cancel"
+		m.notice = "nothing to cancel: " + what + " has finished"
 		return
 	}
 
 	text := fmt.Sprintf("Cancel %d %s of %s (%s): %d running, %d queued", open, tasks.Plural(open, "task", "tasks"), what, r.label(), r.Running, r.Queued)
 	if r.Growing {
-		text += ", and those still to come"
+		text += ", and any not yet submitted"
 	}
 	m.ask = &wish{text: text + "?", id: r.Run, what: what}
 }
@@ -229,11 +229,11 @@ func (m *model) answerQuestion(k string) {
 	yes := k == "y" || k == "Y" || k == "Enter"
 	switch {
 	case yes && m.ask.again:
-		m.notice = "submitting " + m.ask.what + " again"
+		m.notice = "retrying " + m.ask.what
 	case yes:
 		m.notice = "cancelling " + m.ask.what
 	case m.ask.again:
-		m.notice = "nothing was submitted"
+		m.notice = "nothing was retried"
 	default:
 		m.notice = "nothing was cancelled"
 	}

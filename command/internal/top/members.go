@@ -11,6 +11,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
@@ -70,7 +71,7 @@ func memberOf(m *api.Member) *member {
 		k.color = style
 		k.note = note
 	}
-	noWork := func(rank int, style tcell.Style, why string) { mark(rank, style, "no work: "+why) }
+	noWork := func(rank int, style tcell.Style, why string) { mark(rank, style, "no work: "+message.Summary(why)) }
 
 	isWorker := slices.Contains(m.Roles, "worker")
 	switch {
@@ -142,9 +143,9 @@ func (k *member) cells(time.Time) []string {
 }
 
 func (k *member) detail(time.Time) string {
-	text := fmt.Sprintf("%s at %s, port %d, %s, version %s", k.Name, k.Addr, k.Port, k.Status, cmp.Or(k.Version, "not known"))
+	text := fmt.Sprintf("%s at %s, port %d, %s, version %s", k.Name, k.Addr, k.Port, k.Status, cmp.Or(k.Version, "unknown"))
 	if k.Self {
-		text += ", the agent of this view"
+		text += ", this agent"
 	}
 	if has := k.Resources.Rounded(); has != "" {
 		text += ", has " + has
@@ -152,10 +153,10 @@ func (k *member) detail(time.Time) string {
 
 	relay, doctor := "", ""
 	if k.Relay != "" {
-		relay = "Others reach it through " + k.Relay
+		relay = "Other hosts reach it through " + k.Relay
 	}
 	if k.Reason != "" {
-		doctor = "For details, run scagent doctor there"
+		doctor = "For details, run scagent doctor on that host"
 	}
 	return sentences(text, capitalized(k.note), relay, doctor)
 }

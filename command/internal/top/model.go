@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -70,7 +71,8 @@ type wish struct {
 
 // newModel returns a model that shows nothing yet.
 func newModel(explain func(*api.TaskStatus) string) *model {
-	return &model{explain: explain, focus: paneRuns}
+	summarize := func(t *api.TaskStatus) string { return message.Summary(explain(t)) }
+	return &model{explain: summarize, focus: paneRuns}
 }
 
 // storeAnswer stores an answer of the agent.
@@ -90,7 +92,7 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 	}
 	if m.unreachable != "" {
 		m.unreachable = ""
-		m.notice = "the agent answers again"
+		m.notice = "reconnected to the agent"
 		m.noticeAt = now
 	}
 
@@ -137,7 +139,7 @@ func (m *model) noAnswer(err error, now time.Time) {
 	if m.unreachable == "" {
 		m.unreachableSince = now
 	}
-	m.unreachable = err.Error()
+	m.unreachable = message.Summary(err.Error())
 	m.known = false // another agent may answer next
 }
 

@@ -58,7 +58,7 @@ func TestInfoIsRequestedAfterReconnect(t *testing.T) {
 func TestRetryNeedsConfirmation(t *testing.T) {
 	m := failingPool()
 	m.handleKey("r", noon)
-	if m.ask == nil || !strings.HasPrefix(m.ask.text, "Run ") || !strings.HasSuffix(m.ask.text, "once more?") {
+	if m.ask == nil || !strings.HasPrefix(m.ask.text, "Retry ") || !strings.HasSuffix(m.ask.text, ")?") {
 		t.Fatalf("the question is %+v", m.ask)
 	}
 	m.handleKey("y", noon)
@@ -83,7 +83,7 @@ func TestCancelNeedsConfirmation(t *testing.T) {
 		t.Errorf("after enter %v are cancelled, want the run", c)
 	}
 	m = failingPool()
-	if m.handleKey("c", noon); m.ask != nil || !strings.Contains(m.notice, "has ended") {
+	if m.handleKey("c", noon); m.ask != nil || !strings.Contains(m.notice, "has finished") {
 		t.Errorf("a run that has ended: question %+v, notice %q", m.ask, m.notice)
 	}
 }

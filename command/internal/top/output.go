@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -100,7 +101,7 @@ func (o *output) draw(g *canvas, now time.Time, current *task, y, height int) {
 		}
 	}
 	if end == first {
-		g.put(1, row, g.width, "nothing was written yet", styleFaint)
+		g.put(1, row, g.width, "no output yet", styleFaint)
 	}
 }
 
@@ -250,11 +251,11 @@ func follow(ctx context.Context, connect func() (*client.Client, error), id task
 		case ctx.Err() != nil || err == nil:
 			return
 		case errors.As(err, &own):
-			to.addRemark("the output is not there: " + err.Error())
+			to.addRemark("can't show the output: " + message.Summary(err.Error()))
 			return
 		}
 
-		to.addRemark("the agent does not answer, trying again: " + err.Error())
+		to.addRemark("can't reach the agent, retrying: " + message.Summary(err.Error()))
 		if !wake.Wait(ctx, time.After(askEvery)) {
 			return
 		}
@@ -306,12 +307,12 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 // cause. That of a lost or moved one would mostly be there twice.
 func beginAttempt(to *tail, e *api.StreamEvent) {
 	if e.Failed {
-		to.addRemark("the task starts again; ignore its earlier output")
+		to.addRemark("the task restarted, so ignore the output above")
 		return
 	}
 
 	to.reset()
-	to.addRemark("the task has moved; scagent logs -attempt shows its earlier output")
+	to.addRemark("the task moved (for earlier output, use scagent logs -attempt N)")
 }
 
 // writeResult writes how a task ended. If the stream had no output of the task, writeResult first writes
@@ -328,9 +329,9 @@ func writeResult(to *tail, e *api.StreamEvent, written bool) {
 		to.write(false, append([]byte("result: "), t.Result...))
 	}
 
-	text := "the task has ended: " + string(t.State)
+	text := "the task finished: " + string(t.State)
 	if t.Error != "" {
-		text += ", " + t.Error
+		text += ", " + message.Summary(t.Error)
 	}
 	to.addRemark(text)
 }

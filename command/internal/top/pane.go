@@ -232,11 +232,11 @@ func (m *model) emptyText(p pane) string {
 	case m.lists[p].filter != "":
 		return fmt.Sprintf("no %s matches the filter", rowWords[p])
 	case p == paneMembers || m.info.ID == "" || awaitsTasks:
-		return "no answer yet"
+		return "loading…"
 	case p == paneRuns:
-		return fmt.Sprintf("nothing was submitted to the agent %s; try: scagent submit -all hostname", m.info.Name)
+		return fmt.Sprintf("agent %s has no jobs yet. Try: scagent submit -all hostname", m.info.Name)
 	case m.tab != 0:
-		return fmt.Sprintf("no task of the job is %s", tabs[m.tab])
+		return fmt.Sprintf("the job has no %s tasks", tabs[m.tab])
 	}
 	return r.counts()
 }

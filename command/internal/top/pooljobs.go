@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 )
 
@@ -78,12 +79,12 @@ func poolJobsErrorText(err error) string {
 	if errors.As(err, &refusal) {
 		switch refusal.Code {
 		case schema.CodeNotFound:
-			return "this agent needs an upgrade to list the jobs of the pool"
+			return "this agent needs an upgrade to list the pool's jobs"
 		case schema.CodeWorkerToken:
-			return "this host has only a worker token; list the jobs of the pool on a host that may submit"
+			return "this host has only a worker token, so list the pool's jobs on a host that can submit"
 		}
 	}
-	return "the jobs of the pool are unknown: " + err.Error()
+	return "can't list the pool's jobs: " + message.Summary(err.Error())
 }
 
 // pressPoolJobs handles a key while the view is open.
@@ -102,7 +103,7 @@ func (m *model) pressPoolJobs(k string, now time.Time) {
 	case "Enter":
 		m.showPoolJob(now)
 	case "c", "r", "h", "p", "j":
-		m.notice = "open the job with enter first"
+		m.notice = "press enter to open the job first"
 	default:
 		if by := rowsMoved(k, p.visible); by != 0 {
 			p.moved = true
@@ -118,13 +119,13 @@ func (m *model) showPoolJob(now time.Time) {
 		return
 	}
 	if j.ID.IsZero() {
-		m.notice = "this job cannot be opened here: the agent " + j.Agent + " does not list its id"
+		m.notice = "can't open this job here: agent " + j.Agent + " doesn't share its ID"
 		return
 	}
 
 	m.pool.open = false
 	m.focus = paneRuns
-	m.notice = "esc shows all jobs of this agent again"
+	m.notice = "press esc to see all of this agent's jobs again"
 
 	m.lists[paneRuns].filter = j.ID.Short()
 	m.answered[paneRuns] = lastAnswer{}

@@ -55,8 +55,8 @@ func wantOnScreen(t *testing.T, m *model, texts ...string) {
 
 func TestPoolJobsNameOwnersAndMissingAgents(t *testing.T) {
 	wantOnScreen(t, sharedPool(id(2, 0)),
-		"2 open jobs at 12:00:00: ann@n2 holds 6",
-		"have not answered: n7",
+		"2 unfinished jobs at 12:00:00: ann@n2 uses 6",
+		"didn't respond: n7",
 		"need an upgrade: n8",
 		`>ann@n2      6      120  1h00m  train\x1b`,
 		" bob@n1      0        1  1m00s  backup /data (held)",
@@ -78,12 +78,12 @@ func TestPoolJobsExplainErrors(t *testing.T) {
 	for want, err := range map[string]error{
 		"only a worker token": schema.ErrWorkerToken,
 		"needs an upgrade":    &schema.Error{Code: schema.CodeNotFound},
-		"unknown: broken":     errors.New("broken"),
+		"jobs: broken":        errors.New("broken"),
 	} {
 		m := sharedPool(id(2, 0))
 		m.pool.store(&schema.PoolJobs{}, err, noon)
 		pressKeys(m, "Down", "Enter")
-		wantOnScreen(t, m, want, "no open job is known")
+		wantOnScreen(t, m, want, "no unfinished jobs found")
 	}
 }
 
@@ -93,7 +93,7 @@ func TestOnlyPoolJobsWithAnIDOpen(t *testing.T) {
 	for _, own := range []tasks.ID{backup.Run, backup.singleTask().ID} {
 		m := sharedPool(own)
 		pressKeys(m, "Enter")
-		wantOnScreen(t, m, "cannot be opened here", "WAITING")
+		wantOnScreen(t, m, "can't open this job here", "WAITING")
 
 		pressKeys(m, "Down", "Enter")
 		wantOnScreen(t, m, ">queued", "1 job /"+own.Short())

@@ -50,7 +50,7 @@ func (j *poolJob) detail(time.Time) string {
 		what = "job " + j.ID.Short()
 	}
 
-	counts := fmt.Sprintf("%s of the agent %s: %d running, %d waiting", what, j.Agent, j.Running, j.Waiting)
+	counts := fmt.Sprintf("%s on agent %s: %d running, %d waiting", what, j.Agent, j.Running, j.Waiting)
 	return sentences(counts, j.Name, j.Command)
 }
 
@@ -84,9 +84,9 @@ func (p *poolJobs) summary() string {
 
 	n := len(p.unfiltered)
 	if n == 0 && len(p.warnings) > 0 {
-		return "no open job is known"
+		return "no unfinished jobs found"
 	}
-	text := fmt.Sprintf("%d open %s at %s", n, tasks.Plural(n, "job", "jobs"), p.answeredAt.Format(time.TimeOnly))
+	text := fmt.Sprintf("%d unfinished %s at %s", n, tasks.Plural(n, "job", "jobs"), p.answeredAt.Format(time.TimeOnly))
 	return text + render.Prefixed(": ", p.holders)
 }
 
@@ -121,5 +121,5 @@ func (p *poolJobs) keys() []string {
 	if j, isSelected := p.current().(*poolJob); isSelected && !j.ID.IsZero() {
 		keys = append(keys, "enter: open")
 	}
-	return append(keys, "arrows: choose", "/: filter")
+	return append(keys, "arrows: select", "/: filter")
 }

@@ -181,7 +181,7 @@ func (t *task) cells(now time.Time) []string {
 
 	why := render.JoinNonEmpty(": ", t.starts(), t.why)
 	if t.slow {
-		why = "slow: much longer than others"
+		why = "much slower than other tasks"
 	}
 	return []string{t.stateText(), cmp.Or(t.Worker, "-"), lasted, t.Input, why}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 	"github.com/gdamore/tcell/v3/color"
 
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -37,7 +38,7 @@ func (m *model) draw(screen tcell.Screen, now time.Time) {
 
 	if width < leastWidth || height < leastHeight {
 		g.put(0, 0, width, fmt.Sprintf("%dx%d is too small", width, height), stylePlain)
-		g.put(0, 1, width, fmt.Sprintf("want %dx%d", leastWidth, leastHeight), stylePlain)
+		g.put(0, 1, width, fmt.Sprintf("needs %dx%d", leastWidth, leastHeight), stylePlain)
 		g.put(0, 2, width, "q: quit", stylePlain)
 		return
 	}
@@ -67,11 +68,11 @@ func (m *model) drawHead(g *canvas, now time.Time) {
 	x := g.put(0, 0, g.width, "scagent", styleStrong)
 	g.put(g.width-len(clock), 0, len(clock), clock, styleFaint)
 
-	text := "asking the agent…"
+	text := "connecting to the agent…"
 	style := styleFaint
 	switch {
 	case m.unreachable != "":
-		text = fmt.Sprintf("no answer from the agent for %s, trying again: %s", durationText(now.Sub(m.unreachableSince)), m.unreachable)
+		text = fmt.Sprintf("no response from the agent for %s, retrying: %s", durationText(now.Sub(m.unreachableSince)), m.unreachable)
 		style = styleBad
 	case m.info.ID != "":
 		busy, all, without := m.slots()
@@ -143,17 +144,17 @@ func (m *model) drawFoot(g *canvas, now time.Time) {
 			g.fill(y-i, stylePlain)
 		}
 		g.paragraph(y-detailRows, detailRows, m.ask.text, styleWarn)
-		g.put(0, y, g.width, "enter: yes, cancel  esc: no", styleStrong)
+		g.put(0, y, g.width, "enter: yes  esc: no", styleStrong)
 	case m.prompt != nil:
 		x := g.put(0, y, g.width, m.prompt.label+m.prompt.typed, styleStrong)
 		g.ShowCursor(x, y)
-		g.put(x+2, y, g.width, "enter: change  esc: no", styleFaint)
+		g.put(x+2, y, g.width, "enter: apply  esc: back", styleFaint)
 	case m.typing:
 		x := g.put(0, y, g.width-30, "/"+m.focusedList().filter, styleStrong)
 		g.ShowCursor(x, y)
-		g.put(x+2, y, g.width, "enter: keep  esc: show all", styleFaint)
+		g.put(x+2, y, g.width, "enter: apply  esc: clear", styleFaint)
 	case m.notice != "" && now.Sub(m.noticeAt) < noticeFor:
-		g.put(0, y, g.width, m.notice, styleStrong)
+		g.put(0, y, g.width, message.Summary(m.notice), styleStrong)
 	default:
 		g.put(0, y, g.width, m.keyLine(g.width), styleFaint)
 	}
@@ -162,7 +163,7 @@ func (m *model) drawFoot(g *canvas, now time.Time) {
 // keyLine lists the keys that do something now, the most useful first. It has as many as fit,
 // and always those for help and to quit.
 func (m *model) keyLine(width int) string {
-	keys := []string{"enter: tasks", "c: cancel", "tab: next pane", "arrows: choose", "/: filter"}
+	keys := []string{"enter: tasks", "c: cancel", "tab: next pane", "arrows: select", "/: filter"}
 	switch {
 	case m.help:
 		keys = []string{"any key: back"}
@@ -171,7 +172,7 @@ func (m *model) keyLine(width int) string {
 	case m.output != nil:
 		keys = []string{"esc: back", "arrows: scroll", "end: follow", "c: cancel"}
 	case m.focus == paneMembers:
-		keys = []string{"arrows: choose", "tab: next pane", "/: filter"}
+		keys = []string{"arrows: select", "tab: next pane", "/: filter"}
 	case m.focus == paneTasks:
 		keys = []string{"enter: output", "c: cancel", "tab: next pane", "left, right: by state", "/: filter"}
 	}
@@ -307,13 +308,13 @@ func Open() (tcell.Screen, error) {
 	if err != nil { // without a controlling terminal, as in some containers
 		tty, ioErr := tcell.NewStdIoTty()
 		if ioErr != nil {
-			return nil, fmt.Errorf("open the terminal: %w", err)
+			return nil, fmt.Errorf("can't open the terminal: %w", err)
 		}
 		if s, ioErr = tcell.NewTerminfoScreenFromTty(tty, options...); ioErr == nil {
 			ioErr = s.Init()
 		}
 		if ioErr != nil {
-			return nil, fmt.Errorf("open the terminal: %w", errors.Join(err, ioErr))
+			return nil, fmt.Errorf("can't open the terminal: %w", errors.Join(err, ioErr))
 		}
 	}
 	return s, nil

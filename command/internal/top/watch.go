@@ -35,7 +35,7 @@ const (
 )
 
 // ErrTerminalGone is returned by Watch when the terminal was closed.
-var ErrTerminalGone = errors.New("the terminal is gone")
+var ErrTerminalGone = errors.New("the terminal was closed")
 
 // watcher connects a model to the agent. Its fields belong to the goroutine of Watch.
 type watcher struct {
@@ -191,20 +191,20 @@ func (k wish) fulfil(ctx context.Context, c *client.Client) string {
 	if k.again {
 		s, err := c.Retry(ctx, k.id, api.RetryRequest{})
 		if err != nil {
-			return fmt.Sprintf("%s does not run again: %v", k.what, err)
+			return fmt.Sprintf("can't retry %s: %v", k.what, err)
 		}
 		if o, err := c.Run(ctx, s.Run); err == nil && !o.RetryOf.IsZero() { // a retry has no row of its own
-			return k.what + " runs again"
+			return "retrying " + k.what
 		}
-		return k.what + " runs again as job " + s.ShownID().Short()
+		return "retrying " + k.what + " as job " + s.ShownID().Short()
 	}
 
 	stopped, err := c.Cancel(ctx, k.id, tasks.StopCancel)
 	switch {
 	case err != nil:
-		return fmt.Sprintf("%s is not cancelled: %v", k.what, err)
+		return fmt.Sprintf("can't cancel %s: %v", k.what, err)
 	case stopped == 0:
-		return k.what + " had ended: nothing was cancelled"
+		return "nothing to cancel: " + k.what + " had already finished"
 	}
 	return fmt.Sprintf("%s: cancelled %d %s", k.what, stopped, tasks.Plural(stopped, "task", "tasks"))
 }

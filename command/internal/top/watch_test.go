@@ -75,7 +75,7 @@ func TestWatchDrawsAndReadsKeys(t *testing.T) {
 		}
 		return text
 	}
-	for end := time.Now().Add(time.Minute); !strings.Contains(line(0), "trying again: 日本") || !strings.Contains(line(23), "q: quit"); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !strings.Contains(line(0), "retrying: 日本") || !strings.Contains(line(23), "q: quit"); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("the first line is %q and the last one %q", line(0), line(23))
 		}
