@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
@@ -35,16 +36,16 @@ func availableFlags(o *availableOptions, f *cmdflag.Set) {
 
 	f.Finish = func(operands []string) error {
 		if len(operands) != 1 || operands[0] != "on" && operands[0] != "off" {
-			return errors.New("want on or off" + render.If(len(operands) > 1, "; to change another host, name it with -on"))
+			return errors.New(`expected "on" or "off"` + render.If(len(operands) > 1, "; hint: to change another host, use -on HOST"))
 		}
 		o.on = operands[0] == "on"
 
 		inRange := o.period > 0 && o.period <= api.MaxUnavailable
 		switch {
 		case o.on && (o.now || f.IsSet("for")):
-			return errors.New("-now and -for take the worker out of use; want them with off")
+			return errors.New("-now and -for can only be used with: scagent available off")
 		case f.IsSet("for") && !inRange:
-			return fmt.Errorf("-for is %s; want more than 0 and at most %s", render.Duration(o.period), render.Duration(api.MaxUnavailable))
+			return fmt.Errorf("invalid -for %s: expected more than 0 and at most %s", render.Duration(o.period), render.Duration(api.MaxUnavailable))
 		}
 		return nil
 	}
@@ -85,13 +86,13 @@ func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ava
 // describeAvailability says when the worker comes back, and what happens to its tasks.
 func describeAvailability(e *cmdutil.Env, a *api.Availability) {
 	if !a.Until.IsZero() {
-		e.Note("this worker is available again at %s", a.Until.Local().Format(returnLayout))
+		e.Status("this worker will accept tasks again at %s", a.Until.Local().Format(returnLayout))
 	}
 	if n := a.Stopping; n > 0 {
-		e.Note("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
+		e.Status("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
 	}
 	if n := a.AtMostOnce; n > 0 {
-		e.Note("%d %s, because -attempts 1 forbids a second start", n, tasks.Plural(n, "task fails", "tasks fail"))
+		e.Messages().Advise(message.Warning, "%d %s will fail, because -attempts 1 doesn't allow a restart", n, tasks.Plural(n, "task", "tasks"))
 	}
 }
 
@@ -103,10 +104,10 @@ func describeRemoteAvailability(host api.HostOutcome) string {
 
 	text := "unavailable" + render.If(!a.Until.IsZero(), " until "+a.Until.Local().Format(returnLayout))
 	if n := a.Stopping; n > 0 {
-		text += fmt.Sprintf("; stopped %d %s", n, tasks.Plural(n, "task", "tasks"))
+		text += fmt.Sprintf(", stopped %d %s", n, tasks.Plural(n, "task", "tasks"))
 	}
 	if n := a.AtMostOnce; n > 0 {
-		text += fmt.Sprintf("; %d failed, because -attempts 1 forbids a second start", n)
+		text += fmt.Sprintf(" (%d failed, because -attempts 1 doesn't allow a restart)", n)
 	}
 	return text
 }
@@ -121,7 +122,7 @@ func awaitStopped(ctx context.Context, cl *client.Client) error {
 	for {
 		list, err := cl.TasksHere(ctx)
 		if err != nil {
-			return fmt.Errorf("wait for the stopped tasks: %w", err)
+			return fmt.Errorf("can't wait for the tasks to stop: %w", err)
 		}
 		if !slices.ContainsFunc(list, func(t api.HostTask) bool { return t.Stopping }) {
 			return nil

@@ -93,12 +93,12 @@ func (o *benchOptions) describe(metric string) string {
 	size := (*cmdflag.SizeValue)(&o.request.Size).String()
 	size += render.If(!strings.HasSuffix(size, "B"), " B")
 	return map[string]string{
-		"noop_latency_p50":   "a function that does nothing, one call at a time: the median",
-		"noop_latency_p99":   "the same: the 99th percentile",
-		"noop_throughput":    fmt.Sprintf("the same, %d under way at once", o.request.Inflight),
-		"command_throughput": fmt.Sprintf("the command true, %d under way at once", o.request.Inflight),
-		"payload_in":         size + " of random bytes to one worker",
-		"payload_out":        size + " of zeros that a command on one worker writes, and back",
-		"fanout_p50":         "the function on all workers, until the last has answered: the median",
+		"noop_latency_p50":   "median time of an empty function, one call at a time",
+		"noop_latency_p99":   "99th percentile of the same calls",
+		"noop_throughput":    fmt.Sprintf("an empty function, %d calls at once", o.request.Inflight),
+		"command_throughput": fmt.Sprintf(`the command "true", %d tasks at once`, o.request.Inflight),
+		"payload_in":         size + " of random bytes uploaded to one worker",
+		"payload_out":        size + " of zeros written on one worker and downloaded",
+		"fanout_p50":         "median time until all workers have run an empty function",
 	}[metric]
 }

@@ -41,7 +41,7 @@ func cacheFlags(o *cacheOptions, f *cmdflag.Set) {
 
 	f.Finish = func(operands []string) error {
 		if o.request.All && len(o.request.On) > 0 {
-			return errors.New("-on and -all exclude each other; give one of them")
+			return errors.New("-on and -all can't be used together")
 		}
 		return cmdflag.NoOperands(operands)
 	}
@@ -65,7 +65,7 @@ func runCache(e *cmdutil.Env, o *cacheOptions, _ []string) (int, error) {
 		if host.Error != "" {
 			status = e.Fail(errors.New(printable.Text(host.Name + ": " + host.Error)))
 		} else if !o.JSON {
-			e.NoteOf(summarizeCache(host, o.request.Clear))
+			e.Status("%s", printable.Text(summarizeCache(host, o.request.Clear)))
 		}
 	}
 	return status, nil
@@ -102,7 +102,7 @@ func (o *cacheOptions) requestCaches(ctx context.Context, e *cmdutil.Env) ([]api
 	return o.addOwnFiles(ctx, e, cl, hosts)
 }
 
-var errNoLocalAgent = errors.New("no agent runs on this host; start one, or select other hosts with -on or -all")
+var errNoLocalAgent = errors.New("no agent is running on this host; hint: select other hosts with -on or -all, or start an agent with: scagent agent")
 
 func withoutTemporaryAgent(ctx context.Context, cl *client.Client, hosts []api.HostCache) ([]api.HostCache, error) {
 	self, err := cl.Info(ctx)
@@ -112,7 +112,7 @@ func withoutTemporaryAgent(ctx context.Context, cl *client.Client, hosts []api.H
 
 	hosts = slices.DeleteFunc(hosts, func(host api.HostCache) bool { return host.ID == self.ID })
 	if len(hosts) == 0 {
-		return nil, errors.New("no other host was found; give -join, or see: scagent doctor")
+		return nil, errors.New("found no other hosts; hint: add -join ADDR, or find out why with: scagent doctor")
 	}
 	return hosts, nil
 }
@@ -138,13 +138,13 @@ func formatCaches(hosts []api.HostCache, columns int) string {
 
 func summarizeCache(host api.HostCache, cleared bool) string {
 	if cleared {
-		kept := render.If(host.Kept.Count > 0, "; still in use: "+formatCacheSum(host.Kept))
-		return fmt.Sprintf("%s has removed %s%s", host.Name, formatCacheSum(host.Removed), kept)
+		kept := render.If(host.Kept.Count > 0, ", and kept "+formatCacheSum(host.Kept)+" still in use")
+		return fmt.Sprintf("%s: deleted %s%s", host.Name, formatCacheSum(host.Removed), kept)
 	}
 
-	cut := render.If(host.Kept.Count > len(host.Entries), fmt.Sprintf("; the largest %d are listed", len(host.Entries)))
-	budget := render.If(host.ID != "", ", with a budget of "+formatBytes(host.BudgetBytes))
-	return fmt.Sprintf("%s keeps %s%s%s", host.Name, formatCacheSum(host.Kept), budget, cut)
+	cut := render.If(host.Kept.Count > len(host.Entries), fmt.Sprintf("; note: only the %d largest entries are listed", len(host.Entries)))
+	budget := render.If(host.ID != "", " (limit "+formatBytes(host.BudgetBytes)+")")
+	return fmt.Sprintf("%s: the cache contains %s%s%s", host.Name, formatCacheSum(host.Kept), budget, cut)
 }
 
 func formatCacheSum(sum api.CacheSum) string {

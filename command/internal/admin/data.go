@@ -38,7 +38,7 @@ func dataFlags(o *dataOptions, f *cmdflag.Set) {
 
 		switch {
 		case o.given.Replaces && len(o.hosts) > 0:
-			return errors.New("-on only sets and removes keys, and cannot replace all data; write KEY=VALUE or -unset KEY")
+			return errors.New("can't replace all data with -on; hint: change single keys with KEY=VALUE or -unset KEY")
 		case o.given.Replaces && len(o.keys.Unset) > 0:
 			o.given.Raw, err = o.keys.Apply(o.given.Raw)
 		case !o.given.Replaces && len(operands) > 0:
@@ -114,7 +114,7 @@ func printDataOfHosts(ctx context.Context, e *cmdutil.Env, cl *client.Client, o 
 			}
 		}
 		if !found {
-			return fmt.Errorf("no host of the pool has the name or id %.80q; see: scagent members", name)
+			return fmt.Errorf("no host matches %.80q; hint: list the hosts with: scagent members", name)
 		}
 	}
 	return e.Print(o.JSON, byName, lines)

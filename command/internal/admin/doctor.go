@@ -91,12 +91,12 @@ const aloneWait = 5 * time.Second
 
 // diagnoseAlone diagnoses with an agent that this command starts for itself.
 func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Diagnosis, error) {
-	list := []api.Finding{{Cause: api.CauseNoAgent, Text: "no agent runs on this host", Remedy: "start one", Command: "scagent agent"}}
+	list := []api.Finding{{Cause: api.CauseNoAgent, Text: "no agent is running on this host", Remedy: "start one", Command: "scagent agent"}}
 	if portTaken(ctx) {
 		list = append(list, api.Finding{
 			Cause:   api.CausePortTaken,
-			Text:    fmt.Sprintf("another program has port %d of this host", port.DefaultNumber),
-			Remedy:  "stop it, or give the agent another port with -bind, which the others then need in -join",
+			Text:    fmt.Sprintf("another program is using port %d on this host", port.DefaultNumber),
+			Remedy:  "stop it, or choose another port with -bind and use that port in -join on the other hosts. To find the program",
 			Command: fmt.Sprintf("ss -lntup 'sport = :%d'", port.DefaultNumber),
 		})
 	}
@@ -109,7 +109,7 @@ func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Dia
 		AwaitOthers:  true,
 	})
 	if err != nil {
-		list[0].Text += ", and none can start: " + err.Error()
+		list[0].Text += ", and a temporary one failed to start: " + err.Error()
 		found.Findings = list
 		return found, nil
 	}
@@ -121,7 +121,7 @@ func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Dia
 	}
 
 	if i := slices.IndexFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" }); i >= 0 {
-		list[0].Text += fmt.Sprintf("; %q at %s announces itself", members[i].Name, net.JoinHostPort(members[i].Addr, strconv.Itoa(members[i].Port)))
+		list[0].Text += fmt.Sprintf(", but %q was found at %s", members[i].Name, net.JoinHostPort(members[i].Addr, strconv.Itoa(members[i].Port)))
 	}
 	found.Findings = append(list, found.Findings...)
 	return found, err

@@ -18,7 +18,7 @@ func drainFlags(o *hostOptions, f *cmdflag.Set) {
 	o.define(f)
 	f.Finish = func(operands []string) error {
 		if len(operands) > 0 {
-			return fmt.Errorf("unexpected argument %q; to drain another host, name it with -on", tasks.Shorten(operands[0], 80))
+			return fmt.Errorf("unexpected argument %q; hint: to drain another host, use -on HOST", tasks.Shorten(operands[0], 80))
 		}
 		return nil
 	}

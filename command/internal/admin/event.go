@@ -56,13 +56,13 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 	f.Finish = func(operands []string) error {
 		switch {
 		case f.IsSet("timeout") && !o.send.Request:
-			return errors.New("-timeout goes with -request only")
+			return errors.New("-timeout can only be used with -request")
 		case o.timeout <= 0 || o.timeout > api.MaxReplySeconds*time.Second:
-			return fmt.Errorf("-timeout is %s; want more than 0, and at most %s", o.timeout, render.Duration(api.MaxReplySeconds*time.Second))
+			return fmt.Errorf("invalid -timeout %s: expected more than 0 and at most %s", o.timeout, render.Duration(api.MaxReplySeconds*time.Second))
 		case len(operands) == 0:
-			return errors.New("want the name of the event")
+			return errors.New("missing event name")
 		case len(operands) > 2:
-			return fmt.Errorf("unexpected argument %q; want a name and data; put data with spaces in quotes", tasks.Shorten(operands[2], 80))
+			return fmt.Errorf("unexpected argument %q after the event's name and data; hint: quote data that contains spaces", tasks.Shorten(operands[2], 80))
 		}
 
 		o.target.All = o.target.All || len(o.target.On) == 0 && o.target.Where == ""
@@ -87,7 +87,7 @@ func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
 	}
 
 	if err == nil && !utf8.Valid(content) { // only an argument can be invalid
-		err = fmt.Errorf("%s is neither JSON nor text in UTF-8", source)
+		err = fmt.Errorf("%s isn't valid JSON or UTF-8 text", source)
 	}
 	if err != nil {
 		return d, err
@@ -95,7 +95,7 @@ func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
 
 	d, err = bus.FromJSON(agentcmd.JsonValue(string(content)))
 	if err == nil && d.Len() > api.MaxEventDataBytes {
-		err = fmt.Errorf("%s has more than %d bytes; an event carries no more", source, api.MaxEventDataBytes)
+		err = fmt.Errorf("%s is too large: an event can carry at most %d bytes", source, api.MaxEventDataBytes)
 	}
 	return d, err
 }
@@ -145,7 +145,7 @@ func sendEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventO
 	status := cmdutil.ExitOK
 	labels := label.NewWorkers(&api.Submitted{})
 	for _, r := range sent.Failed {
-		e.Warn("%s: %s", printable.Text(labels.ForNode(r.Name, r.ID)), printable.Text(r.Error))
+		e.Error("%s: %s", printable.Text(labels.ForNode(r.Name, r.ID)), printable.Text(r.Error))
 		status = cmdutil.ExitFailed
 	}
 	return status, err
@@ -178,7 +178,7 @@ func requestEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eve
 
 		if r.Error != "" {
 			status = cmdutil.ExitFailed
-			out.Warn("%s: %s", label, printable.Text(r.Error))
+			out.Error("%s: %s", label, printable.Text(r.Error))
 		}
 		if err := out.Flush(); err != nil {
 			return 0, err

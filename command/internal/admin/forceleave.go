@@ -14,7 +14,7 @@ var ForceLeaveCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(checkMember), runFo
 
 func checkMember(operands []string) error {
 	if len(operands) != 1 || operands[0] == "" {
-		return errors.New("want the name or the id of one member")
+		return errors.New("expected the name or ID of one member")
 	}
 	return nil
 }
@@ -25,5 +25,5 @@ func runForceLeave(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cm
 	if err != nil {
 		return 0, err
 	}
-	return cmdutil.ExitOK, o.Report(e, m, "%s (%s) is removed from the list of members", printable.Text(m.Name), m.ID)
+	return cmdutil.ExitOK, o.Report(e, m, "removed %s (%s) from the member list", printable.Text(m.Name), m.ID)
 }

@@ -33,10 +33,10 @@ func runInfo(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.
 	if e.Terminal && !o.JSON {
 		info.Counters = nil
 	}
-	return cmdutil.ExitOK, e.Print(o.JSON, info, formatInfo(&info))
+	return cmdutil.ExitOK, e.Print(o.JSON, info, formatInfo(&info, e.Terminal))
 }
 
-func formatInfo(i *api.Info) string {
+func formatInfo(i *api.Info, isTerminal bool) string {
 	b := &render.Fields{}
 	b.Add("Name", i.Name)
 	b.Add("Id", i.ID)
@@ -61,7 +61,7 @@ func formatInfo(i *api.Info) string {
 	b.Add("Pid", fmt.Sprint(i.Pid))
 	b.Add("State", i.StateDir)
 	b.Add("Environments", formatCache(i.Environments))
-	b.Add("Images", formatCache(i.Images)+render.Prefixed("; this worker runs none: ", i.NoImages))
+	b.Add("Images", formatCache(i.Images)+render.Prefixed("; this worker can't run images: ", i.NoImages))
 	b.Add("Socket", i.Socket+render.Prefixed(", mode ", i.SocketMode)+render.Prefixed(", group ", i.SocketGroup))
 	b.Add("HTTP", render.If(i.HTTP != "", i.HTTP+", token in "+i.TokenFile))
 	b.Add("Started", render.Time(&api.Time{Time: i.StartedAt}))
@@ -73,7 +73,21 @@ func formatInfo(i *api.Info) string {
 	for _, k := range slices.Sorted(maps.Keys(i.Counters)) {
 		b.Add("Counter "+printable.Text(k), fmt.Sprint(i.Counters[k]))
 	}
+	if isTerminal {
+		b.Rename(terminalInfoLabels)
+	}
 	return b.String()
+}
+
+// terminalInfoLabels has clearer labels for a terminal. Pipes get the released ones, which scripts may look for.
+var terminalInfoLabels = map[string]string{
+	"Id":      "ID",
+	"Join":    "Join error",
+	"Posture": "Security",
+	"Access":  "Task access",
+	"Kinds":   "Task kinds",
+	"Pid":     "PID",
+	"State":   "State dir",
 }
 
 // formatCache returns "" for an agent without the cache.

@@ -50,8 +50,11 @@ func inviteFlags(o *inviteOptions, f *cmdflag.Set) {
 		}
 
 		o.Seconds = int(o.valid.Seconds())
-		if o.Uses < 1 || o.Seconds < 1 {
-			return fmt.Errorf("-uses is %d and -for is %s; want at least 1 and 1s", o.Uses, render.Duration(o.valid))
+		if o.Uses < 1 {
+			return fmt.Errorf("invalid -uses %d: expected at least 1", o.Uses)
+		}
+		if o.Seconds < 1 {
+			return fmt.Errorf("invalid -for %s: expected at least 1s", render.Duration(o.valid))
 		}
 		return cmdflag.NoOperands(operands)
 	}
@@ -71,7 +74,7 @@ func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteO
 		return 0, err
 	}
 
-	text := fmt.Sprintf("On the other host, within %g minutes:\n  scagent join %s\n", o.valid.Minutes(), tasks.QuoteWord(i.Code))
+	text := fmt.Sprintf("Run this on the other host within %s:\n  scagent join %s\n", validityText(o.valid), tasks.QuoteWord(i.Code))
 	if err := e.Print(o.JSON, i, text); err != nil {
 		return 0, err
 	}
@@ -80,6 +83,15 @@ func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteO
 		informOfAccess(e, &info)
 	}
 	return cmdutil.ExitOK, nil
+}
+
+// validityText spells out whole minutes up to an hour, as in "10 minutes".
+func validityText(d time.Duration) string {
+	if d%time.Minute != 0 || d > time.Hour {
+		return render.Duration(d)
+	}
+	n := int(d / time.Minute)
+	return fmt.Sprintf("%d %s", n, tasks.Plural(n, "minute", "minutes"))
 }
 
 // readCode returns the code for an operand of join.

@@ -21,9 +21,9 @@ import (
 func checkListOrWithdraw(o *inviteOptions, f *cmdflag.Set, operands []string) error {
 	switch {
 	case o.list && o.withdraw:
-		return errors.New("-list and -withdraw exclude each other; leave one out")
+		return errors.New("-list and -withdraw can't be used together")
 	case len(f.Given("worker", "for", "uses")) > 0:
-		return errors.New("-worker, -for and -uses are for a new invitation; leave them out with -list and -withdraw")
+		return errors.New("-worker, -for and -uses only apply to a new invitation, not to -list or -withdraw")
 	case o.list:
 		return cmdflag.NoOperands(operands)
 	}
@@ -74,7 +74,7 @@ func withdrawInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, 
 		chosen[n] = i
 
 		if !o.JSON {
-			e.Note("the invitation %s is withdrawn%s", i.ID, guestsStay(&i))
+			e.Status("withdrew invitation %s%s", i.ID, guestsStay(&i))
 		}
 	}
 
@@ -89,7 +89,7 @@ func guestsStay(i *api.OpenInvitation) string {
 	if i.Used == 0 {
 		return ""
 	}
-	count := fmt.Sprintf("; %d %s used it and %s in the pool", i.Used, tasks.Plural(i.Used, "host has", "hosts have"), tasks.Plural(i.Used, "stays", "stay"))
+	count := fmt.Sprintf("; note: %d %s already used it and %s in the pool", i.Used, tasks.Plural(i.Used, "host", "hosts"), tasks.Plural(i.Used, "stays", "stay"))
 	return count + render.Prefixed(": ", printable.Text(strings.Join(i.Hosts, ", ")))
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -23,8 +24,8 @@ import (
 var JoinCommand = cmdutil.WithOptions(joinFlags, runJoin)
 
 // accessOfNextAgent stands in for Info.TaskAccess on a host without an agent.
-const accessOfNextAgent = `tasks will be able to read every file on this host that the agent's user can, such as ~/.ssh; ` +
-	`to confine them to images on Linux, start the agent with -policy FILE, where FILE has {"images": "require"}`
+const accessOfNextAgent = `tasks will be able to read every file on this host that the agent's user can, such as ~/.ssh; hint: ` +
+	`to confine them to images (Linux only), put {"images": "require"} in a file and use -policy FILE`
 
 // informOfAccess says what tasks can read on this host. It says nothing for an agent that runs none, or for an older one.
 func informOfAccess(e *cmdutil.Env, info *api.Info) {
@@ -52,7 +53,7 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 		start += " -cluster " + tasks.QuoteWord(code.Cluster)
 	}
 
-	err = o.Report(e, api.Joined{Joined: 1, Pool: pool}, "the secret of the pool of %s is in %s; no agent runs here yet, start one: %s", printable.Text(pool), file, start)
+	err = o.Report(e, api.Joined{Joined: 1, Pool: pool}, "saved the secret of %s's pool in %s; hint: to finish joining, start an agent with: %s", printable.Text(pool), file, start)
 	e.Note("%s", accessOfNextAgent)
 	return cmdutil.ExitOK, err
 }
@@ -71,14 +72,14 @@ func joinInvited(ctx context.Context, e *cmdutil.Env, c *client.Client, o *joinP
 		members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Status != "alive" })
 
 		if info.Posture == "secured" && len(members) > 1 {
-			err := o.Report(e, api.Joined{Joined: 1, Pool: pool}, "%s belongs to the pool of %s now: %d members, all traffic encrypted; only hosts that were invited may run tasks",
+			err := o.Report(e, api.Joined{Joined: 1, Pool: pool}, "%s joined %s's pool (%d members); note: all traffic is encrypted, and only invited hosts can run tasks",
 				printable.Text(info.Name), printable.Text(pool), len(members))
 			informOfAccess(e, &info)
 			return cmdutil.ExitOK, err
 		}
 
 		if poll == patientPolls && !o.Quiet {
-			e.Warn("waiting for %s; -now interrupts those of this host, and ^C ends only the waiting", cmp.Or(info.Securing, "running tasks of "+printable.Text(pool)))
+			e.Status("waiting for %s; note: Ctrl-C stops the wait, but not the join; hint: to interrupt this host's tasks, add -now", cmp.Or(info.Securing, "running tasks on "+printable.Text(pool)))
 		}
 	}
 }
@@ -97,11 +98,11 @@ func joinFlags(o *joinPoolOptions, f *cmdflag.Set) {
 		o.invited = slices.ContainsFunc(operands, func(s string) bool { return s == "-" || invite.IsCode(s) })
 		switch {
 		case o.invited && len(operands) > 1:
-			return errors.New("an invitation stands alone; leave out the other operands")
+			return errors.New("too many arguments: expected only the invitation")
 		case o.now && !o.invited:
-			return errors.New("-now goes with an invitation, see: scagent invite")
+			return errors.New("-now can only be used with an invitation; hint: create one on a host in the pool with: scagent invite")
 		case len(operands) == 0:
-			return errors.New("want at least one address")
+			return errors.New("missing address or invitation")
 		}
 		return nil
 	}
@@ -124,13 +125,13 @@ func runJoin(e *cmdutil.Env, o *joinPoolOptions, addrs []string) (int, error) {
 
 	n, err := cl.Join(context.Background(), addrs...)
 	if err == nil && n == 0 {
-		err = fmt.Errorf("no member answered at %v", addrs)
+		err = fmt.Errorf("no agent responded at %s", strings.Join(addrs, ", "))
 	}
 	if err != nil {
 		return 0, err
 	}
 
-	err = o.Report(e, map[string]int{"joined": n}, "joined at %d of %d %s", n, len(addrs), tasks.Plural(len(addrs), "address", "addresses"))
+	err = o.Report(e, map[string]int{"joined": n}, "joined the pool through %d of %d %s", n, len(addrs), tasks.Plural(len(addrs), "address", "addresses"))
 	if info, err := cl.Info(context.Background()); err == nil { // the agent has joined without it
 		informOfAccess(e, &info)
 	}

@@ -26,10 +26,10 @@ func journalFlags(o *cmdutil.Common, f *cmdflag.Set) {
 func checkJournalOperands(operands []string) error {
 	switch {
 	case len(operands) != 2 || operands[1] == "":
-		return errors.New("want check or salvage, and the state directory of an agent; or backup, and a new directory")
+		return errors.New("expected check STATE-DIR, salvage STATE-DIR or backup NEW-DIR")
 	case operands[0] == "backup":
 	case journalVerbs[operands[0]] == nil:
-		return fmt.Errorf("%q is unknown; want backup, check or salvage", tasks.Shorten(operands[0], 40))
+		return fmt.Errorf("unknown subcommand %q: expected backup, check or salvage", tasks.Shorten(operands[0], 40))
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func checkOrSalvage(e *cmdutil.Env, verb, stateDir string) (int, error) {
 
 		hasLostAll := report.Kept != "" && report.Records == 0
 		if err == nil && hasLostAll {
-			err = errors.New("no record could be saved, so the journal is empty now; restore a backup, or start the agent without its jobs")
+			err = errors.New("no records could be recovered, so the journal is now empty; hint: restore a backup, or start the agent without its jobs")
 		}
 		if err != nil {
 			status = e.Fail(err)
@@ -101,7 +101,7 @@ func printReport(e *cmdutil.Env, r *journal.Report) {
 	}
 	fmt.Fprintf(e.Stdout, "%d records of node %s in %d files, %d bytes\n", r.Records, r.Node, r.Segments, r.Bytes)
 	if r.Torn > 0 {
-		fmt.Fprintf(e.Stdout, "the last write is incomplete: %d bytes, which the next start removes\n", r.Torn)
+		fmt.Fprintf(e.Stdout, "the last write is incomplete, so the agent will discard %d bytes when it starts\n", r.Torn)
 	}
 	for _, d := range r.Damage {
 		fmt.Fprintln(e.Stdout, d)
@@ -110,6 +110,6 @@ func printReport(e *cmdutil.Env, r *journal.Report) {
 		fmt.Fprintf(e.Stdout, "records %d to %d are missing\n", g.First, g.Last)
 	}
 	if r.Kept != "" {
-		fmt.Fprintf(e.Stdout, "the files as they were are in %s\n", r.Kept)
+		fmt.Fprintf(e.Stdout, "the original files are in %s\n", r.Kept)
 	}
 }

@@ -59,18 +59,18 @@ func describeBackup(e *cmdutil.Env, dir, node string, keepers *api.Keepers) erro
 	start := "start the agent with: -state-dir " + tasks.QuoteWord(dir)
 	switch {
 	case hasPool:
-		e.Note("the backup is complete, with the jobs of the pool; to use it, %s; if all keepers are lost, then run: scagent keep -recover", start)
+		e.Status("backup complete, including the keepers' jobs; hint: to restore it, %s; hint: if all keepers are lost, then run: scagent keep -recover", start)
 	case isKeeper:
-		return fmt.Errorf("the backup in %s lacks the jobs of the pool, because the agent of this keeper is too old; upgrade and restart it, and make a new backup", dir)
+		return fmt.Errorf("the backup in %s doesn't include the keepers' jobs, because this keeper's agent is too old; hint: upgrade and restart it, then back up again", dir)
 	default:
-		e.Note("the backup is complete; to use it, %s", start)
+		e.Status("backup complete; hint: to restore it, %s", start)
 	}
 
 	switch {
 	case hasPool && !keepers.Majority:
-		e.Warn("this keeper has no leader, so the backup may lack recent jobs; see: scagent keep")
+		e.Warn("recent jobs may be missing from the backup, because this keeper has no leader; hint: check the keepers with: scagent keep")
 	case !hasPool && len(keepers.Keepers) > 0:
-		e.Warn("the detached jobs of the pool are with its keepers; to save them, run this on %s", printable.Text(keepers.Keepers[0].Name))
+		e.Warn("the backup doesn't include detached jobs that the keepers store; hint: to back them up, run this command on %s", printable.Text(keepers.Keepers[0].Name))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -42,7 +43,7 @@ func keepFlags(o *keepOptions, f *cmdflag.Set) {
 		hasBothSwitches := o.None && o.Recover
 		hasHostsAndSwitch := len(hosts) > 0 && (o.None || o.Recover)
 		if hasBothSwitches || hasHostsAndSwitch {
-			return errors.New("names of hosts, -none and -recover exclude each other")
+			return errors.New("use only one of -none, -recover and a list of hosts")
 		}
 		return nil
 	}
@@ -83,11 +84,11 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 	case k.Problem != "":
 		return 0, errors.New(k.Problem)
 	case isIncomplete():
-		return 0, fmt.Errorf("the change is not complete after %s, and goes on; see: scagent keep", render.Duration(o.wait))
+		return 0, fmt.Errorf("the keepers still aren't ready after %s; note: the change continues in the background; hint: check on it with: scagent keep", render.Duration(o.wait))
 	case len(k.Keepers) == 0:
-		e.Note("the pool has no keepers, so each job needs the host where it was submitted; name one or three with: scagent keep HOST…")
+		e.Note("the pool has no keepers, so a job needs the host that submitted it to stay on; hint: choose one or three keepers with: scagent keep HOST…")
 	case len(k.Keepers) == 1:
-		e.Note("there is one copy of the jobs, on %s; three keepers survive the loss of any host", printable.Text(k.Keepers[0].Name))
+		e.Note("%s has the only copy of the jobs; hint: to survive the loss of any one host, choose three keepers", printable.Text(k.Keepers[0].Name))
 	}
 
 	if len(o.Hosts) > 0 {
@@ -102,9 +103,9 @@ func noteRetention(e *cmdutil.Env, before, after schema.KeeperRetention) {
 	switch {
 	case is == "":
 	case was == "" || was == is:
-		e.Note("the keepers retain ended jobs for %s", is)
+		e.Note("the keepers retain finished jobs for %s", is)
 	default:
-		e.Warn("the retention of the keepers has changed to that of this agent: %s; it was %s", is, was)
+		e.Warn("the keepers now use this agent's retention limits: %s; note: the previous limits were %s", is, was)
 	}
 }
 
@@ -131,20 +132,25 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	case err != nil:
 		return err
 	case k.Majority:
-		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all three again: scagent keep HOST HOST HOST")
+		return errors.New("nothing to recover: the keepers still have a majority; hint: to replace a keeper, list all three again: scagent keep HOST HOST HOST")
 	case i < 0:
-		return errors.New("this host is not a keeper; run this on a remaining keeper, see: scagent keep")
+		return errors.New("this host isn't a keeper; hint: run this command on a surviving keeper, which you can find with: scagent keep")
 	}
 
-	loss := fmt.Sprintf("the last entry of %s is %d; jobs and results that only the other keepers have will be lost, and jobs that have ended or were cancelled since may run", printable.Text(info.Name), k.Keepers[i].LastEntry)
+	loss := fmt.Sprintf("recovery loses any jobs and results that %s doesn't have (its last entry is %d)", printable.Text(info.Name), k.Keepers[i].LastEntry)
 	if k.Keepers[i].LastEntry == 0 { // its copy is not open, as after a backup or a salvage
-		loss = fmt.Sprintf("jobs and results that the copy of %s lacks will be lost, and jobs that have ended or were cancelled since may run", printable.Text(info.Name))
+		loss = fmt.Sprintf("recovery loses any jobs and results that %s doesn't have", printable.Text(info.Name))
 	}
+
+	loss += "; note: jobs that have since finished or been cancelled may run again"
 
 	if o.yes {
-		e.NoteOf(loss)
-	} else if !e.InTerminal || !e.Confirm(loss+". Continue with this host alone?") {
-		return errors.New("nothing was changed: " + loss + "; to accept that, add: -yes")
+		e.Messages().Advise(message.Warning, "%s", loss)
+		return nil
+	}
+	e.Warn("%s", loss)
+	if !e.InTerminal || !e.Confirm("Continue with this host as the only keeper?") {
+		return errors.New("nothing was changed; hint: to recover without being asked, add -yes")
 	}
 	return nil
 }
@@ -165,6 +171,6 @@ func formatKeepers(keepers []api.Keeper) string {
 // noteKeepers describes the keepers in a message, if the pool has any.
 func noteKeepers(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
 	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 { // a list is complete without it
-		e.NoteOf(k.Summary())
+		e.NoteKeepers(&k)
 	}
 }

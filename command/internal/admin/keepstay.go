@@ -47,8 +47,8 @@ func noteJobsThatStay(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 		return
 	}
 
-	what := render.JoinNonEmpty(" and ", countJobs(schedules, "schedule"), countJobs(others, "open job"))
-	e.Note("%s %s on %s, and %s that host; to move one to the keepers, cancel it and submit it again",
+	what := render.JoinNonEmpty(" and ", countJobs(schedules, "schedule"), countJobs(others, "unfinished job"))
+	e.Note("%s %s on %s and still %s that host; hint: to move a job to the keepers, cancel it and submit it again",
 		what, tasks.Plural(total, "stays", "stay"), printable.Text(info.Name), tasks.Plural(total, "needs", "need"))
 }
 

@@ -41,7 +41,7 @@ func runLeave(ctx context.Context, e *cmdutil.Env, cl *client.Client, _ *cmdutil
 		return 0, err
 	}
 	if canWait && !awaitRelease(&info) {
-		e.Warn("the agent has left the pool, but its process %d is still running; wait for it before you start another agent", info.Pid)
+		e.Warn("the agent has left the pool, but its process %d is still running; hint: wait for it to exit before you start another agent", info.Pid)
 	}
 	return cmdutil.ExitOK, nil
 }

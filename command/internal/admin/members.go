@@ -82,7 +82,7 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 
 	temporary := cl.Addr() == client.ThisProcess // the agent ends with this command, so it is not listed
 	if temporary {
-		e.Note("no agent is running on this host, so it is not listed; to add it: scagent agent")
+		e.Note("no agent is running on this host, so it isn't listed; hint: add it with: scagent agent")
 	}
 
 	for last := ""; ; {
@@ -213,9 +213,9 @@ func formatMembers(members []api.Member, width int) string {
 
 		switch {
 		case m.Closed && m.Relay != "":
-			note(fmt.Sprintf("others cannot connect to it, and reach it through %s; for direct connections, open port %d there for TCP and UDP", m.Relay, m.Port))
+			note(fmt.Sprintf("reachable only through %s (for direct connections, open its TCP and UDP port %d)", m.Relay, m.Port))
 		case m.Closed:
-			note(fmt.Sprintf("others cannot connect to it, and ask it to connect to them; open port %d there for TCP and UDP", m.Port))
+			note(fmt.Sprintf("accepts no connections, so it has to connect to other hosts (open its TCP and UDP port %d)", m.Port))
 		}
 		if !fits {
 			note(m.Reason)

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -61,7 +62,7 @@ func printEvents(ctx context.Context, e *cmdutil.Env, cl *client.Client, asJSON 
 		case !errors.Is(err, io.EOF):
 			return err
 		case last == seen:
-			return errors.New("the agent hung up")
+			return errors.New("the agent closed the connection")
 		}
 	}
 }
@@ -89,7 +90,7 @@ func formatEvent(ev *api.Event) string {
 	if t := ev.Task; t != nil {
 		words = append(words, t.ID.String(), string(t.Kind), string(t.State), render.Prefixed("on ", t.Worker))
 		if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
-			words = append(words, "("+outcome.FailureText(t)+")")
+			words = append(words, "("+message.Summary(outcome.FailureText(t))+")")
 		}
 	}
 

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -35,7 +36,7 @@ func removeFlags(o *removeOptions, f *cmdflag.Set) {
 	o.Common.Define(f)
 	f.Finish = func(hosts []string) error {
 		if len(hosts) == 0 {
-			return errors.New("want the name or the id of at least one host")
+			return errors.New("missing host name or ID")
 		}
 		return nil
 	}
@@ -63,15 +64,15 @@ func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *remove
 		return 0, err
 	}
 
-	noteOutdated(e, done.Stay, "copy the secret file of this host there (or the output of: scagent secret token), and start the agent again")
+	noteOutdated(e, done.Stay, "copy this host's secret file (or the output of scagent secret token) there, and restart the agent")
 	noteStaleFiles(e, done.Stay)
-	noteLeftOut(e, done.LeftOut, "to keep it in the pool, copy the secret file of this host there")
+	noteLeftOut(e, done.LeftOut, "to keep it in the pool, copy this host's secret file there")
 	noteJobsOfRemoved(ctx, e, cl, done.Removed)
 
 	if done.Repeated() {
-		e.Warn("%s is removed already; the secret stays as it is", hostNames(done.Removed, func(api.KnownHost) bool { return true }))
+		e.Messages().Print(message.Note, "the secret is unchanged, because you already removed %s", hostNames(done.Removed, func(api.KnownHost) bool { return true }))
 	} else {
-		e.Warn("open invitations end on each host that gets the new secret; a host that has joined and not yet started its agent must be invited again")
+		e.Messages().Print(message.Note, "open invitations expire on each host that gets the new secret; hint: if a host has joined but not yet started its agent, invite it again")
 	}
 	return cmdutil.ExitOK, checkConfirmed(done.Stay)
 }
@@ -81,30 +82,31 @@ func checkConfirmed(hosts []api.KnownHost) error {
 	var causes []string
 	for _, h := range hosts {
 		if h.Problem != "" {
-			causes = append(causes, fmt.Sprintf("%s (%s)", printable.Text(h.Name), printable.Text(h.Problem)))
+			causes = append(causes, fmt.Sprintf("%s (%s)", printable.Text(h.Name), printable.Text(message.Summary(h.Problem))))
 		}
 	}
 	if len(causes) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the secret is replaced, but these members have not confirmed it: %s; to ask them again, repeat this command", strings.Join(causes, ", "))
+	return fmt.Errorf("the secret was replaced, but these members haven't confirmed it: %s; hint: to try again, repeat this command", strings.Join(causes, ", "))
 }
 
 // noteLeftOut names the hosts that only other members know.
 func noteLeftOut(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 	for _, h := range hosts {
-		e.Warn("%s does not get the new secret: %s knows it, but this host does not; %s", printable.Text(h.Name), printable.Text(h.KnownTo), remedy)
+		e.Warn("%s won't get the new secret, because it is known to %s but not to this host; hint: %s", printable.Text(h.Name), printable.Text(h.KnownTo), remedy)
 	}
 }
 
 // confirmRemoval shows the plan, and returns an error unless the user accepts it.
 func confirmRemoval(e *cmdutil.Env, plan *api.Removal) error {
-	fmt.Fprint(e.Stderr, formatRemoval(plan, "will be removed", prospectOfHost))
+	table := strings.TrimSuffix(formatRemoval(plan, "will be removed", prospectOfHost), "\n")
+	e.Messages().Print(message.Status, "this will replace the pool's secret:\n%s", table)
 	noteOutdated(e, plan.Stay, "upgrade them first, or copy the new secret file there afterwards")
 	noteLeftOut(e, plan.LeftOut, "to keep it in the pool, run this command on a host that knows it")
 
-	if !e.InTerminal || !e.Confirm("Do you recognize all hosts that get the new secret, and remove the others?") {
-		return errors.New("nothing was changed; to remove the hosts without a question, add: -yes")
+	if !e.InTerminal || !e.Confirm("Check that you recognize every host that gets the new secret. Remove the others?") {
+		return errors.New("nothing was changed; hint: to remove the hosts without being asked, add -yes")
 	}
 	return nil
 }
@@ -156,7 +158,7 @@ func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) str
 // noteOutdated names the members whose version cannot receive the new secret.
 func noteOutdated(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 	if names := hostNames(hosts, func(h api.KnownHost) bool { return h.Outdated }); names != "" {
-		e.Warn("members of an older version cannot receive the new secret: %s; %s", names, remedy)
+		e.Warn("these members are too old to receive the new secret: %s; hint: %s", names, remedy)
 	}
 }
 
@@ -164,7 +166,7 @@ func noteOutdated(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 func noteStaleFiles(e *cmdutil.Env, hosts []api.KnownHost) {
 	for _, h := range hosts {
 		if h.Updated && h.FileProblem != "" {
-			e.Warn("%s has the new secret only in its state directory: %s; let its agent write the secret file, or replace that file", printable.Text(h.Name), printable.Text(h.FileProblem))
+			e.Warn("%s saved the new secret only in its state directory: %s; hint: make its secret file writable for the agent, or replace the file", printable.Text(h.Name), printable.Text(h.FileProblem))
 		}
 	}
 }
@@ -173,19 +175,19 @@ func noteStaleFiles(e *cmdutil.Env, hosts []api.KnownHost) {
 func noteJobsOfRemoved(ctx context.Context, e *cmdutil.Env, cl *client.Client, removed []api.KnownHost) {
 	runs, err := cl.Runs(ctx, maxJobsOfRemoved)
 	if err != nil {
-		e.Warn("the jobs of the removed hosts cannot be listed: %s; see: scagent tasks", printable.Text(err.Error()))
+		e.Warn("can't list the removed hosts' jobs: %s; hint: look for them with: scagent tasks", printable.Text(err.Error()))
 		return
 	}
 
 	for _, run := range runs {
 		i := slices.IndexFunc(removed, func(h api.KnownHost) bool { return h.ID == run.From })
 		if i >= 0 && run.FinishedAt == nil {
-			e.Warn("the keepers go on with a job of %s: %s; to end it: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(tasks.Shorten(run.Command, 60)), run.Run)
+			e.Warn("the keepers still have an unfinished job from %s: %s; hint: stop it with: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(tasks.Shorten(run.Command, 60)), run.ShownID())
 		}
 	}
 
 	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 && !k.Running {
-		e.Warn("the keepers do not answer, so they may have further jobs of the removed hosts; see later: scagent tasks")
+		e.Warn("the keepers aren't responding, and may have more jobs from the removed hosts; hint: check later with: scagent tasks")
 	}
 }
 

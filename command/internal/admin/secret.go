@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -39,15 +40,15 @@ func secretFlags(o *secretOptions, f *cmdflag.Set) {
 func checkSecretOperands(operands []string, now bool) error {
 	switch {
 	case len(operands) == 0:
-		return cmdflag.WantOneOf(secretVerbs)
+		return fmt.Errorf("missing subcommand: %w", cmdflag.WantOneOf(secretVerbs))
 	case !slices.Contains(secretVerbs, operands[0]):
-		return fmt.Errorf("%q is unknown; %w", tasks.Shorten(operands[0], 40), cmdflag.WantOneOf(secretVerbs))
+		return fmt.Errorf("unknown subcommand %q: %w", tasks.Shorten(operands[0], 40), cmdflag.WantOneOf(secretVerbs))
 	case now && operands[0] != "rotate":
-		return errors.New("-now goes with rotate only")
+		return errors.New("-now can only be used with: scagent secret rotate")
 	case operands[0] != "header":
 		return cmdflag.NoOperands(operands[1:])
 	case len(operands) != 3 && len(operands) != 4:
-		return errors.New("header wants METHOD URL, and the body if there is one")
+		return errors.New("expected header METHOD URL, optionally followed by the request body")
 	}
 	return nil
 }
@@ -85,19 +86,19 @@ func runSecret(e *cmdutil.Env, o *secretOptions, operands []string) (int, error)
 func secretPath(file string, getenv func(string) string) (string, error) {
 	path := cmp.Or(secret.Find(file, getenv), secret.DefaultPath(getenv))
 	if path == "" {
-		return "", errors.New("HOME is not set, so there is no place for the secret; name one with -secret-file")
+		return "", errors.New("can't locate the secret file, because HOME isn't set; hint: set SCAGENT_SECRET_FILE to its path")
 	}
 	return path, nil
 }
 
 func newSecret(e *cmdutil.Env, path string) error {
 	if _, err := os.Lstat(path); err == nil {
-		return fmt.Errorf("there is a secret in %s already; replace it with: scagent secret rotate", path)
+		return fmt.Errorf("%s already contains a secret; hint: replace it with: scagent secret rotate", path)
 	}
 	if err := (secret.Chain{{Secret: secret.New()}}).Save(path); err != nil {
 		return err
 	}
-	e.Warn("a new secret is in %s; copy that file to the other hosts (mode 0600), and restart any agents that are running", path)
+	e.Messages().Print(message.Status, "saved a new secret in %s; hint: copy that file to the other hosts (mode 0600), and restart any running agents", path)
 	return nil
 }
 
@@ -116,12 +117,13 @@ func rotateSecret(e *cmdutil.Env, path string, chain secret.Chain, now bool) err
 	}
 
 	if now {
-		e.Warn("a new secret is in %s, and the old one is no longer valid: copy the file (or its token, see scagent secret token) "+
-			"to the other nodes, which cannot connect until they have it", path)
+		e.Messages().Print(message.Status, "saved a new secret in %s; note: the old secret is no longer valid, so other hosts can't connect until they have the new one"+
+			"; hint: copy the file (or the output of scagent secret token) to them", path)
 		return nil
 	}
-	e.Warn("a new secret is in %s; the old one is accepted until %s. An agent on this host that uses the file sends the new one to the pool; "+
-		"if none runs, copy the file to the other nodes", path, chain[1].Until.UTC().Format(time.RFC3339))
+	e.Messages().Print(message.Status, "saved a new secret in %s; note: the old secret is accepted until %s"+
+		"; note: if an agent on this host uses the file, it sends the new secret to the pool"+
+		"; hint: otherwise, copy the file to the other hosts", path, chain[1].Until.UTC().Format(time.RFC3339))
 	return nil
 }
 
@@ -136,7 +138,7 @@ func secretText(current *secret.Secret, operands []string) (string, error) {
 	case "header":
 		u, err := url.Parse(operands[2])
 		if err != nil || u.Host == "" {
-			return "", fmt.Errorf("%q is not a URL; want one such as https://tracker:44201/hostsAvailable", tasks.Shorten(operands[2], 80))
+			return "", fmt.Errorf("invalid URL %q: expected a URL such as https://tracker:44201/hostsAvailable", tasks.Shorten(operands[2], 80))
 		}
 		body := strings.Join(operands[3:], "")
 		return "Authorization: " + current.SignRequest(strings.ToUpper(operands[1]), u.RequestURI(), []byte(body), time.Now()) + "\n", nil

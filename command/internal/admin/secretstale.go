@@ -33,6 +33,6 @@ func checkSecretInForce(e *cmdutil.Env, path string) error {
 	if !os.SameFile(named, stale) {
 		return nil
 	}
-	return fmt.Errorf("%s still has the secret from before scagent remove, which is no longer valid (%s); "+
-		"let the agent write the file, which it tries every few seconds, and run this again", path, printable.Text(info.StaleSecretFile.Cause))
+	return fmt.Errorf("%s still contains the old secret, which scagent remove has replaced; note: the agent can't update the file: %s"+
+		"; hint: make it writable for the agent, wait a few seconds, and try again", path, printable.Text(info.StaleSecretFile.Cause))
 }

@@ -22,7 +22,7 @@ func topFlags(o *cmdutil.Common, f *cmdflag.Set) {
 // runTop shows the pool in the terminal.
 func runTop(e *cmdutil.Env, o *cmdutil.Common, _ []string) (int, error) {
 	if !e.Terminal || e.Getenv("TERM") == "dumb" {
-		return 0, cmdutil.UsageError{Err: errors.New("standard output is not a terminal; use scagent members or scagent tasks, with -json for programs")}
+		return 0, cmdutil.UsageError{Err: errors.New("top needs a terminal; hint: in a script, use scagent members or scagent tasks, which also accept -json")}
 	}
 
 	connect := func() (*client.Client, error) { return e.Connect(o) }

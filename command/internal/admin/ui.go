@@ -85,7 +85,7 @@ func showPage(e *cmdutil.Env, o *uiOptions, address newAddress) error {
 	}
 
 	if err := openPage(e, address); err != nil {
-		e.Note("%v; open the address in a browser of this host within a minute", err)
+		e.Note("%v; hint: open the address in a browser on this host within a minute", err)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func StartPage(ctx context.Context, addr netip.AddrPort, cl *client.Client) (add
 func servePage(ctx context.Context, e *cmdutil.Env, o *uiOptions, cl *client.Client) error {
 	addr, err := api.ParseTCP(o.http)
 	if err != nil {
-		return fmt.Errorf("-http is %q; want 127.0.0.1:PORT", o.http)
+		return fmt.Errorf("invalid -http %q: expected 127.0.0.1:PORT", o.http)
 	}
 
 	if _, err := cl.Info(ctx); err != nil { // checked before the address is printed
@@ -135,12 +135,12 @@ func servePage(ctx context.Context, e *cmdutil.Env, o *uiOptions, cl *client.Cli
 	if err := showPage(e, o, address); err != nil {
 		return err
 	}
-	e.Note("serving the page until ^C")
+	e.Status("serving the page (press Ctrl-C to stop)")
 	<-ctx.Done()
 	return nil
 }
 
-var errNoBrowser = errors.New("no browser was found here")
+var errNoBrowser = errors.New("no browser found on this host")
 
 // openPage opens the page in the user's browser. Other users can see the arguments of programs. Therefore, on
 // Linux the address works for this user alone, and on macOS the program gets it on standard input.

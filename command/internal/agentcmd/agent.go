@@ -265,7 +265,7 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 
 	p.agent.BeginStop()
 	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
-		p.log().Warn("agent: tasks still run after the drain timeout, and are interrupted to run elsewhere",
+		p.log().Warn("agent: drain timed out, interrupting the remaining tasks so that they restart elsewhere",
 			"timeout", p.options.drainTimeout, "cause", err)
 		patience := interruptTimeout
 		if p.manager != nil {
@@ -290,14 +290,14 @@ func (p *agentProcess) warnIfAlone() {
 		return
 	}
 
-	why := "is another agent up? See: scagent doctor"
+	why := "; hint: if another agent is running, find out why with: scagent doctor"
 	for i := range found.Findings {
 		if f := &found.Findings[i]; doctor.OfNetwork(f.Cause) {
-			why = printable.Text(f.Text + "; " + Remedy(f))
+			why = printable.Text(": " + f.Text + render.Prefixed("; hint: ", Remedy(f)))
 			break
 		}
 	}
-	p.log().Warn(fmt.Sprintf("agent: no other member found in %s: %s", aloneAfter, why))
+	p.log().Warn(fmt.Sprintf("agent: no other member found in %s%s", aloneAfter, why))
 }
 
 func (p *agentProcess) log() *slog.Logger { return logs.From(p.logger) }
@@ -355,13 +355,13 @@ func (p *agentProcess) reloadConfig() {
 	}
 
 	if err != nil {
-		p.log().Error("agent: configuration not read again, the old one stays", "err", err)
+		p.log().Error("agent: can't reload the configuration, keeping the old one", "err", err)
 		return
 	}
 
-	p.log().Info("agent: configuration read again", "changed", cmp.Or(strings.Join(changed, ","), "nothing"))
+	p.log().Info("agent: configuration reloaded", "changed", cmp.Or(strings.Join(changed, ","), "nothing"))
 	if len(waiting) > 0 {
-		p.log().Warn("agent: the configuration has changes that need a restart of the agent", "keys", strings.Join(waiting, ","))
+		p.log().Warn("agent: some configuration changes only take effect after a restart", "keys", strings.Join(waiting, ","))
 	}
 }
 

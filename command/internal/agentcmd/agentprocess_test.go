@@ -124,7 +124,7 @@ func serveIn(t *testing.T, a *fakeAgent, reload func() (*Options, error), script
 	return strings.Join(a.calls, ", "), c.Err.String()
 }
 
-const upLine = "scagent: agent \"n1\" is up at 10.0.0.1:44201 as worker, master; anyone may run anything as nobody; API at unix:///run/1.sock\n"
+const upLine = "scagent: agent \"n1\" is up at 10.0.0.1:44201 as worker, master\nscagent: anyone may run anything as nobody\nscagent: local API at unix:///run/1.sock\n"
 
 func TestStoppingAgentWaitsForGraceOfTasks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -227,10 +227,10 @@ func TestWarningWhenAlone(t *testing.T) {
 
 func TestStartupLineNamesOtherPort(t *testing.T) {
 	i := api.Info{Name: "n1", Addr: "10.0.0.1:35261"}
-	if got := formatUp(&i, ""); !strings.Contains(got, "port 44201 was taken") {
+	if got := formatUp(&i, ""); !strings.Contains(got, "port 44201 is already in use") {
 		t.Errorf("%s; want that the default port was taken", got)
 	}
-	if got := formatUp(&i, "[::]:35261"); strings.Contains(got, "taken") {
+	if got := formatUp(&i, "[::]:35261"); strings.Contains(got, "in use") {
 		t.Errorf("%s; want nothing about a port that was chosen", got)
 	}
 }
@@ -241,14 +241,14 @@ func TestStartupLineNamesAPI(t *testing.T) {
 		change func(*api.Info)
 		want   string
 	}{
-		{func(*api.Info) {}, "no socket"},
-		{func(i *api.Info) { i.Socket = "/s" }, "API at unix:///s"},
-		{func(i *api.Info) { i.Socket, i.SocketGroup = "/s", "ops" }, `members of the group "ops" may submit tasks; API at unix:///s`},
-		{func(i *api.Info) { i.Socket, i.HTTP, i.TokenFile = "/s", "http://127.0.0.1:1", "/t" }, "HTTP at http://127.0.0.1:1 with the token in /t; API at unix:///s"},
+		{func(*api.Info) {}, "no local socket"},
+		{func(i *api.Info) { i.Socket = "/s" }, "local API at unix:///s"},
+		{func(i *api.Info) { i.Socket, i.SocketGroup = "/s", "ops" }, "members of the group \"ops\" can submit tasks\nscagent: local API at unix:///s"},
+		{func(i *api.Info) { i.Socket, i.HTTP, i.TokenFile = "/s", "http://127.0.0.1:1", "/t" }, "HTTP at http://127.0.0.1:1 with the token in /t\nscagent: local API at unix:///s"},
 	} {
 		i := up
 		c.change(&i)
-		if got, want := formatUp(&i, ""), `scagent: agent "n1" is up at 10.0.0.1:44201 as worker; who may; `+c.want; got != want {
+		if got, want := formatUp(&i, ""), "scagent: agent \"n1\" is up at 10.0.0.1:44201 as worker\nscagent: who may\nscagent: "+c.want+"\n"; got != want {
 			t.Errorf("formatUp = %s, want %s", got, want)
 		}
 	}

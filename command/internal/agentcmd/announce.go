@@ -26,12 +26,12 @@ func formatUp(i *api.Info, bind string) string {
 
 	say(message.Status, "agent %q is up at %s as %s", i.Name, i.Addr, strings.Join(i.Roles, ", "))
 	if _, chosen, _ := port.ParseBind(bind); !chosen && !strings.HasSuffix(i.Addr, fmt.Sprintf(":%d", port.DefaultNumber)) {
-		say(message.Note, "port %d was taken, so other hosts need the full address: -join %s", port.DefaultNumber, i.Addr)
+		say(message.Note, "port %d is already in use, so other hosts need the full address: -join %s", port.DefaultNumber, i.Addr)
 	}
 
 	say(message.Status, "%s", i.Trust)
 	if i.SocketGroup != "" {
-		say(message.Status, "members of the group %q may submit tasks", i.SocketGroup)
+		say(message.Status, "members of the group %q can submit tasks", i.SocketGroup)
 	}
 	if i.HTTP != "" {
 		say(message.Status, "HTTP at %s with the token in %s", i.HTTP, i.TokenFile)

@@ -109,7 +109,8 @@ func (all settings) explained(try func(settings) (*Options, error)) (*Options, e
 		}
 
 		where := all[name].Position()
-		if text := strings.TrimPrefix(err.Error(), "-"); strings.HasPrefix(text, name+" ") || strings.HasPrefix(text, name+":") {
+		text := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "invalid "), "-")
+		if strings.HasPrefix(text, name+" ") || strings.HasPrefix(text, name+":") {
 			where = all[name].Place
 		}
 		return nil, &settingError{name, where + ": " + err.Error()}
@@ -241,7 +242,7 @@ func runConfig(e *cmdutil.Env, args []string) (int, error) {
 			return 0, cmdflag.ErrHelp
 		}
 	}
-	return 0, cmdutil.UsageError{Err: errors.New("want check or show")}
+	return 0, cmdutil.UsageError{Err: errors.New("expected a subcommand: check or show")}
 }
 
 // checkConfig prints every mistake in the configuration, each with its file, line and key.
@@ -288,7 +289,7 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 
 	if err == nil {
 		for _, warning := range o.warnings() {
-			e.Warn("warning: %s", warning)
+			e.Warn("%s", warning)
 		}
 	}
 
@@ -296,7 +297,7 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 	case status != cmdutil.ExitOK:
 		return status, nil
 	case len(paths) == 0:
-		return cmdutil.ExitOK, e.Write(fmt.Sprintf("there is no configuration file at %s: an agent would start with the defaults\n", cmp.Or(defaultConfigPath(getenv), "-")))
+		return cmdutil.ExitOK, e.Write(fmt.Sprintf("there is no configuration file at %s, so an agent would start with the defaults\n", cmp.Or(defaultConfigPath(getenv), "-")))
 	}
 	return cmdutil.ExitOK, e.Write(fmt.Sprintf("an agent would start with %s\n", printable.Text(strings.Join(paths, ", "))))
 }

@@ -29,14 +29,14 @@ func (d *DataValue) String() string { return string(d.Raw) }
 // Set applies one argument.
 func (d *DataValue) Set(s string) error {
 	if !utf8.ValidString(s) {
-		return errors.New("it is not UTF-8; data about a node is text")
+		return errors.New("expected UTF-8 text")
 	}
 	if path, ok := strings.CutPrefix(s, "@"); ok {
 		b, err := text.ReadFile(path, maxDataFileBytes)
 		if err != nil {
 			return err
 		}
-		return d.replace(b, path+" is not JSON")
+		return d.replace(b, path+" isn't valid JSON")
 	}
 
 	if json.Valid([]byte(s)) {
@@ -45,7 +45,7 @@ func (d *DataValue) Set(s string) error {
 
 	key, value, ok := strings.Cut(s, "=")
 	if !ok || key == "" || strings.ContainsAny(key[:1], `{["`) {
-		return errors.New("want KEY=VALUE, JSON or @FILE")
+		return errors.New("expected KEY=VALUE, JSON or @FILE")
 	}
 	return d.merge(key, JsonValue(value))
 }
@@ -86,7 +86,7 @@ func JsonValue(s string) json.RawMessage {
 func (d *DataValue) Apply(changes []string) error {
 	for _, s := range changes {
 		if err := d.Set(s); err != nil {
-			return fmt.Errorf("%q: %w", tasks.Shorten(s, 80), err)
+			return fmt.Errorf("invalid data %q: %w", tasks.Shorten(s, 80), err)
 		}
 	}
 	return nil

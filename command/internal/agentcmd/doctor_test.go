@@ -32,7 +32,7 @@ func TestWarningWhenAloneNamesLikeliestCause(t *testing.T) {
 		k.warnIfAlone()
 		time.Sleep(time.Minute)
 		said := log.String()
-		if !strings.Contains(said, "[WARN] agent: no other member found in 10s: TCP is blocked; open it: ufw allow 44201\n") || strings.Contains(said, "full") {
+		if !strings.Contains(said, "[WARN] agent: no other member found in 10s: TCP is blocked; hint: open it: ufw allow 44201\n") || strings.Contains(said, "full") {
 			t.Errorf("the log says %s", said)
 		}
 	})

@@ -103,7 +103,7 @@ func (o *Options) Check() error {
 	for _, s := range o.onEvent {
 		h, err := hook.Parse(s)
 		if err != nil {
-			return fmt.Errorf("-on-event is %q; %w", tasks.Shorten(s, 80), err)
+			return fmt.Errorf("invalid -on-event %q: %w", tasks.Shorten(s, 80), err)
 		}
 		o.Hooks = append(o.Hooks, h)
 	}
@@ -111,15 +111,15 @@ func (o *Options) Check() error {
 	tls := o.flags.Given("tls-ca", "tls-cert", "tls-key")
 	switch {
 	case o.HookTimeout <= 0:
-		return fmt.Errorf("-hook-timeout is %s; want above 0", o.HookTimeout)
+		return fmt.Errorf("invalid -hook-timeout %s: expected more than 0", o.HookTimeout)
 	case o.Slots < 1:
-		return fmt.Errorf("-slots is %d; want at least 1", o.Slots)
+		return fmt.Errorf("invalid -slots %d: expected at least 1", o.Slots)
 	case o.Cluster == "":
-		return errors.New("-cluster is empty; want a name")
+		return errors.New("-cluster is empty: expected a name")
 	case o.Insecure && o.SecretFile != "":
-		return errors.New("-insecure and -secret-file exclude each other; leave one out")
+		return errors.New("-insecure and -secret-file can't be used together")
 	case len(tls) == 1 || len(tls) == 2:
-		return errors.New("-tls-ca, -tls-cert and -tls-key belong together; give all three or none")
+		return errors.New("-tls-ca, -tls-cert and -tls-key must be used together")
 	}
 
 	if len(o.roles) == 0 {
@@ -173,8 +173,8 @@ func (o *Options) warnings() (lines []string) {
 	}
 
 	if source := o.from["lease"]; source != "" {
-		lines = append(lines, fmt.Sprintf("the lease is set (%s), so even a task of hours starts again elsewhere when its worker is silent for %s; "+
-			"remove the setting to let long tasks wait up to 5m", source, o.Lease))
+		lines = append(lines, fmt.Sprintf("the lease is fixed (%s), so even long tasks restart elsewhere if their worker is silent for %s"+
+			"; hint: remove the setting to let long tasks wait up to 5m", source, o.Lease))
 	}
 	return lines
 }

@@ -85,7 +85,7 @@ func TestAgentRejectsInvalidConfiguration(t *testing.T) {
 		want string
 	}{
 		{"operand", []string{"x"}, "", `unexpected argument "x"`},
-		{"slots", []string{"-slots", "0"}, "", "-slots is 0; want at least 1"},
+		{"slots", []string{"-slots", "0"}, "", "invalid -slots 0: expected at least 1"},
 		{"slots in the environment", nil, "SCAGENT_SLOTS=abc", `SCAGENT_SLOTS is "abc"; want a whole number`},
 		{"role", []string{"-role", "boss"}, "", `-role is "boss"; want one of worker, master, tracker`},
 		{"profile", []string{"-profile", "moon"}, "", `-profile is "moon"; want one of lan, wan, local`},
@@ -93,8 +93,8 @@ func TestAgentRejectsInvalidConfiguration(t *testing.T) {
 		{"lease", []string{"-lease", "3"}, "", `-lease is "3"; want a duration`},
 		{"cluster", []string{"-cluster="}, "", "-cluster is empty"},
 		{"allow in a file", file(`{"allow": ["command", "dance"]}`), "", `c.json:1: allow is "dance"; want one of command, file, git, js, function`},
-		{"secret and insecure", []string{"-secret-file", "x", "-insecure"}, "", "-insecure and -secret-file exclude each other"},
-		{"half a PKI", []string{"-tls-ca", "x"}, "", "-tls-ca, -tls-cert and -tls-key belong together"},
+		{"secret and insecure", []string{"-secret-file", "x", "-insecure"}, "", "-insecure and -secret-file can't be used together"},
+		{"half a PKI", []string{"-tls-ca", "x"}, "", "-tls-ca, -tls-cert and -tls-key must be used together"},
 		{"no file", []string{"-config", "/nowhere/c.json"}, "", "-config: stat /nowhere/c.json"},
 		{"unknown key", file("{\n\"name\": \"x\",\n\t\"drain-timout\": \"1s\"}"), "", `c.json:3: unknown key "drain-timout"; did you mean "drain-timeout"?`},
 		{"strange key", file(`{"zzzzzz": 1}`), "", `c.json:1: unknown key "zzzzzz"`},
@@ -110,7 +110,7 @@ func TestAgentRejectsInvalidConfiguration(t *testing.T) {
 		{"no JSON", file(`{"name" "x"}`), "", "c.json:1: "},
 		{"two objects", file(`{} {}`), "", "c.json:1: there is something after the object"},
 		{"large", file(strings.Repeat(" ", flagfile.MaxBytes+1)), "", "has more than 1048576 bytes"},
-		{"data", []string{"-data", "x"}, "", `-data is "x"; want KEY=VALUE, JSON or @FILE`},
+		{"data", []string{"-data", "x"}, "", `-data is "x"; expected KEY=VALUE, JSON or @FILE`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := ParseAgent(c.args, cmdtest.Getenv(c.env))

@@ -55,7 +55,7 @@ func (o *LocalOptions) SecretFile(e *cmdutil.Env) string { return secret.Find(o.
 // the submission waits for the workers that it needs. The caller must call leave.
 func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.Client, leave func(), err error) {
 	if o.NoMulticast && len(o.Join) == 0 {
-		return nil, nil, errors.New("-no-multicast finds no member without -join; add the address of a member")
+		return nil, nil, errors.New("-no-multicast needs -join to find the pool; hint: add -join ADDR with the address of any member")
 	}
 
 	cfg := commandConfig()
@@ -76,7 +76,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 		return nil, nil, err
 	}
 	if err := a.Start(ctx); err != nil {
-		return nil, nil, fmt.Errorf("no agent runs here, and joining the pool from this command failed: %w", withSecretRemedy(err, cfg.SecretFile))
+		return nil, nil, fmt.Errorf("no agent is running on this host, and a temporary one failed to start: %w", withSecretRemedy(err, cfg.SecretFile))
 	}
 
 	c = client.ForHandler(a.APIHandler())
@@ -86,7 +86,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 		a.Leave(ctx) // members that miss the message notice by themselves
 		c.Close()
 		if err := a.Close(); err != nil {
-			logs.From(cfg.Logger).Warn("command: the agent of this command did not close cleanly", "err", err)
+			logs.From(cfg.Logger).Warn("command: the temporary agent did not shut down cleanly", "err", err)
 		}
 	}
 
@@ -135,8 +135,8 @@ func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *L
 		}
 
 		c.Close()
-		return nil, nil, fmt.Errorf("%s %s only where no agent runs, and one does at %s; leave %s out, or stop it",
-			strings.Join(given, " "), tasks.Plural(len(given), "is", "are"), c.Addr(), tasks.Plural(len(given), "it", "them"))
+		return nil, nil, fmt.Errorf("can't use %s, because an agent is already running at %s; hint: remove the %s, or stop the agent",
+			strings.Join(given, ", "), c.Addr(), tasks.Plural(len(given), "flag", "flags"))
 	case !e.MayStart(o, err):
 		return nil, nil, err
 	case l.Refuse != nil:
@@ -174,14 +174,14 @@ func (o *LocalStart) awaitMembers(ctx context.Context, a *agent.Agent) error {
 
 // unanswered returns the error for -join without an answer, with the reason if there is one.
 func (o *LocalStart) unanswered(ctx context.Context, a *agent.Agent) error {
-	text := fmt.Sprintf("no agent runs here, and no member answered at %s within %s", strings.Join(o.Join, ", "), render.Duration(o.Wait))
+	text := fmt.Sprintf("no agent is running on this host, and joining %s failed after %s", strings.Join(o.Join, ", "), render.Duration(o.Wait))
 
 	ctx, cancel := context.WithTimeout(ctx, reasonTimeout)
 	defer cancel()
 	if _, err := a.Join(ctx, o.Join...); err != nil && !errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%s: %s", text, strings.ReplaceAll(err.Error(), "\n", "; "))
+		return fmt.Errorf("%s: %s", text, strings.ReplaceAll(err.Error(), "\n", "; note: "))
 	}
-	return errors.New(text + "; is an agent running there, and is its port 44201 (TCP and UDP) open?")
+	return errors.New(text + ": no response; hint: check that an agent is running there, and that its TCP and UDP port (44201 by default) is open")
 }
 
 // LocalOptions configure the agent that a command starts where none runs.

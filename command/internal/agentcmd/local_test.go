@@ -95,8 +95,8 @@ func TestLocalMasterStartErrors(t *testing.T) {
 		set  func(*LocalStart)
 		want string
 	}{
-		{"no answer", func(o *LocalStart) { o.Join, o.Bind = []string{silent}, "127.0.0.1" }, "no member answered at " + silent + " within 50ms"},
-		{"no multicast and no address", func(o *LocalStart) {}, "-no-multicast finds no member without -join"},
+		{"no answer", func(o *LocalStart) { o.Join, o.Bind = []string{silent}, "127.0.0.1" }, "joining " + silent + " failed after 50ms"},
+		{"no multicast and no address", func(o *LocalStart) {}, "-no-multicast needs -join"},
 		{"secret", func(o *LocalStart) { o.Join, o.secretFile = []string{silent}, "/nowhere/x" }, "secret file /nowhere/x: no such file"},
 		{"remedy for the secret", func(o *LocalStart) { o.Join, o.secretFile = []string{silent}, "/nowhere/x" }, "SCAGENT_SECRET_FILE=/nowhere/x scagent join CODE"},
 		{"bad address", func(o *LocalStart) { o.Join, o.Bind = []string{silent}, "nonsense" }, "nonsense"},

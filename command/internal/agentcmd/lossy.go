@@ -62,7 +62,7 @@ func (l *lossy) run() {
 
 		if dropped > 0 {
 			now := time.Now().UTC().Format("2006/01/02 15:04:05")
-			text = fmt.Appendf(text, "%s [WARN] agent: lines of this log were dropped, because no program read them: lines=%d\n", now, dropped)
+			text = fmt.Appendf(text, "%s [WARN] agent: dropped log lines because nothing was reading them: lines=%d\n", now, dropped)
 		}
 		l.w.Write(text) // an error means that the reader is gone
 

@@ -16,6 +16,6 @@ func withSecretRemedy(err error, file string) error {
 		return err
 	}
 
-	return fmt.Errorf("%w; to get the secret of a pool: SCAGENT_SECRET_FILE=%s scagent join CODE; for a new pool: scagent secret new -secret-file %[2]s",
+	return fmt.Errorf("%w; hint: join an existing pool with: SCAGENT_SECRET_FILE=%s scagent join CODE; hint: or create a secret with: scagent secret new -secret-file %[2]s",
 		err, tasks.QuoteWord(file))
 }

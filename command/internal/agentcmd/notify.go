@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
@@ -94,7 +95,7 @@ func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 	}
 
 	info := p.agent.Info()
-	p.manager.notify("READY=1", fmt.Sprintf("STATUS=Up at %s as %s; %s", info.Addr, strings.Join(info.Roles, ", "), info.Trust))
+	p.manager.notify("READY=1", fmt.Sprintf("STATUS=Up at %s as %s; %s", info.Addr, strings.Join(info.Roles, ", "), message.Summary(info.Trust)))
 	if p.manager.watchdog == 0 {
 		return
 	}
@@ -141,7 +142,7 @@ func (p *agentProcess) notifyStopping() {
 		lines[1] = fmt.Sprintf("STATUS=Stopping; waiting up to %s for %d running %s", p.options.drainTimeout, n, tasks.Plural(n, "task", "tasks"))
 	}
 	if p.agent.StartsAgain() { // the service continues
-		lines = []string{"STATUS=Starting again"}
+		lines = []string{"STATUS=Restarting"}
 	}
 
 	need := p.stopTime() + p.agent.LongestGrace()

@@ -154,7 +154,7 @@ func TestServiceStaysUpWhenAgentRestartsItself(t *testing.T) {
 			time.Sleep(time.Second)
 			close(a.done)
 		})
-		wantTold(t, told, "0s: "+readyLines, "1s: STATUS=Starting again|EXTEND_TIMEOUT_USEC=27000000")
+		wantTold(t, told, "0s: "+readyLines, "1s: STATUS=Restarting|EXTEND_TIMEOUT_USEC=27000000")
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 func (o *LocalOptions) CheckPrivate(f *cmdflag.Set) error {
 	given := append(f.Given("addr"), f.Given(localFlags...)...)
 	if o.Private && len(given) > 0 {
-		return fmt.Errorf("-local and %s exclude each other: a private agent is in no pool", given[0])
+		return fmt.Errorf("%s can't be used with -local, which doesn't connect to a pool", given[0])
 	}
 	return nil
 }
@@ -37,7 +37,7 @@ func startPrivate(ctx context.Context, e *cmdutil.Env, o *LocalOptions) (c *clie
 	}
 	if err != nil {
 		os.RemoveAll(dir)
-		return nil, nil, fmt.Errorf("start a private agent: %w", err)
+		return nil, nil, fmt.Errorf("can't start a private agent: %w", err)
 	}
 
 	c = client.ForHandler(a.APIHandler())

@@ -100,7 +100,7 @@ func TestReloadReportsKeysThatNeedRestart(t *testing.T) {
 				t.Errorf("said %s; want %s", said, keys)
 			}
 		}
-		if n := strings.Count(said, "need a restart"); n != 3 {
+		if n := strings.Count(said, "after a restart"); n != 3 {
 			t.Errorf("said %d times that a restart is needed, want 3: what was taken back needs none\n%s", n, said)
 		}
 	})

@@ -13,7 +13,7 @@ import (
 func readPrograms(path string) ([]*program, error) {
 	info, err := os.Stat(path)
 	if err != nil {
-		return nil, fmt.Errorf("%w; want a program, an archive of a release, or a directory of these", err)
+		return nil, fmt.Errorf("%w; hint: use a scagent binary, a release archive, or a directory that contains them", err)
 	}
 	if info.IsDir() {
 		return readDirectory(path)
@@ -53,7 +53,7 @@ func readDirectory(dir string) ([]*program, error) {
 
 	programs := slices.Concat(linux, others)
 	if len(programs) == 0 {
-		return nil, fmt.Errorf("%s has no program of scagent; want archives or programs whose names begin with scagent, such as scagent_1.2.3_linux_arm64.tar.gz", dir)
+		return nil, fmt.Errorf("%s contains no scagent binary or archive; note: their names must begin with scagent, such as scagent_1.2.3_linux_arm64.tar.gz", dir)
 	}
 	return onePerKind(programs)
 }
@@ -92,7 +92,7 @@ func onePerKind(programs []*program) ([]*program, error) {
 	var kept []*program
 	for _, p := range programs {
 		if p.version != first.version {
-			return nil, fmt.Errorf("%s has version %s, and %s has version %s; keep one version in the directory, or name each file with -binary",
+			return nil, fmt.Errorf("%s is version %s, but %s is version %s; hint: keep one version in the directory, or use -binary for each file",
 				first.path, first.version, p.path, p.version)
 		}
 

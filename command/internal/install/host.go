@@ -19,6 +19,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -66,7 +67,8 @@ type installed struct {
 
 // String returns a line, and below it the log.
 func (r *installed) String() string {
-	text := r.Host + ": " + r.Error
+	lines := message.Split(message.Status, r.Error)
+	text := r.Host + ": " + lines[0].Text
 	if r.Up {
 		news := cmp.Or(render.Prefixed("new: ", strings.Join(r.Changed, ", ")), "nothing is new")
 		text = fmt.Sprintf("%s: agent %q is up at %s, version %s; %s", r.Host, r.Name, r.Addr, r.Version, render.JoinNonEmpty("; ", news, r.Note))
@@ -75,6 +77,9 @@ func (r *installed) String() string {
 	text = printable.Text(text) + render.If(len(r.Log) > 0, ":") + "\n"
 	for _, l := range r.Log {
 		text += "  " + printable.Text(l) + "\n"
+	}
+	for _, l := range lines[1:] {
+		text += "  " + string(l.Level) + ": " + printable.Text(l.Text) + "\n"
 	}
 	return text
 }
@@ -100,7 +105,7 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	}
 	f := parseFacts(out)
 	if f.system == "" || f.as == "" {
-		return errors.New("no POSIX shell answers there; install scagent by hand")
+		return errors.New("the host has no working POSIX shell; hint: install scagent there manually")
 	}
 
 	p, err := chooseProgram(in.programs, kindOfHost(f.system, f.cpuFlags))
@@ -134,7 +139,7 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	}
 
 	if pl.as == "user" && pl.manager != "" {
-		r.Note = "installed for that user only, because it is not root and cannot use sudo without a password"
+		r.Note = "installed for this user only, who isn't root and can't use sudo without a password"
 	}
 	r.readOutput(out)
 	switch {
@@ -142,10 +147,10 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 		return nil
 	case pl.manager == "":
 		background := "nohup " + shellLine(append([]string{pl.bin, "agent"}, options...)) + " >scagent.log 2>&1 </dev/null &"
-		return fmt.Errorf("the program is there, but no service manager was found to run it; start the agent with: %s",
+		return fmt.Errorf("installed the binary, but found no service manager to run it; hint: start the agent with: %s",
 			shellLine(slices.Concat(in.ssh, []string{r.Host, background})))
 	}
-	return errors.New("the agent does not report that it is up; run there: scagent info")
+	return errors.New("can't confirm that the agent is up; hint: check it on that host with: scagent info")
 }
 
 // readOutput reads the output of a plan's script, which has the output of scagent info.
@@ -209,27 +214,27 @@ func (in *installer) explain(r *installed, status int, stderr string) error {
 	case status == sshFailed:
 		return in.explainSSH(r.Host, stderr, lines)
 	case status == agentDown && len(lines) == 0:
-		return errors.New("the agent does not come up, and has no log; run it there by hand to see why: scagent agent")
+		return errors.New("the agent didn't start, and wrote no log; hint: to see why, run this on that host: scagent agent")
 	case strings.Contains(stderr, "Read-only file system"):
-		return fmt.Errorf("%s; for another directory add -prefix, such as: -prefix /opt", lines[0])
+		return fmt.Errorf("%s; hint: install in another directory, for example with -prefix /opt", lines[0])
 	case status != agentDown && len(lines) < 2:
-		return fmt.Errorf("a command failed there with exit status %d: %s", status, append(lines, "it wrote no error")[0])
+		return fmt.Errorf("a remote command failed with exit status %d: %s", status, append(lines, "no error message")[0])
 	}
 
 	r.Log = lines
 	if status == agentDown {
-		return errors.New("the agent does not come up; the last lines of its log are")
+		return errors.New("the agent didn't start, and its log ends with")
 	}
-	return fmt.Errorf("a command failed there with exit status %d", status)
+	return fmt.Errorf("a remote command failed with exit status %d", status)
 }
 
 // explainSSH returns the error for a failure of ssh itself. lines are the last ones of stderr.
 func (in *installer) explainSSH(host, stderr string, lines []string) error {
 	byHand := shellLine(append(slices.Clone(in.ssh), host))
 	for _, known := range []struct{ message, remedy string }{
-		{"IDENTIFICATION HAS CHANGED", "its host key is not the one that is known here; if the host was reinstalled, remove the old key with ssh-keygen -R, and connect once by hand: "},
-		{"Host key verification failed", "its host key is unknown here; connect once by hand to check and keep it: "},
-		{"Permission denied", "it accepts no key of yours; if your key has a passphrase, run ssh-add; otherwise give the host a key with ssh-copy-id, until this asks for nothing: "},
+		{"IDENTIFICATION HAS CHANGED", "its ssh host key has changed; hint: if the host was reinstalled, remove the old key with ssh-keygen -R, then connect once with: "},
+		{"Host key verification failed", "its ssh host key is unknown; hint: check and save the key by connecting once with: "},
+		{"Permission denied", "the host accepted none of your ssh keys; hint: run ssh-add if your key has a passphrase, or copy a key there with ssh-copy-id; hint: then check that this logs in without a prompt: "},
 	} {
 		if strings.Contains(stderr, known.message) {
 			return errors.New(known.remedy + byHand)
@@ -237,7 +242,7 @@ func (in *installer) explainSSH(host, stderr string, lines []string) error {
 	}
 
 	if len(lines) == 0 {
-		return errors.New("ssh failed without a message; try by hand: " + byHand)
+		return errors.New("ssh failed without a message; hint: try connecting with: " + byHand)
 	}
 	return errors.New(lines[len(lines)-1])
 }
@@ -246,11 +251,11 @@ func (in *installer) explainSSH(host, stderr string, lines []string) error {
 // there.
 func (in *installer) dryRun(hosts []string) string {
 	var b strings.Builder
-	b.WriteString(`# For hosts with systemd on which nothing is installed. On other hosts, steps that are done already are
-# left out; scagent install -h lists the files.
+	b.WriteString(`# These commands are for a host with systemd and no scagent yet. On other hosts, install skips the steps
+# that are already done. For the files that it writes, see: scagent help install
 `)
 	if in.options.given == nil {
-		b.WriteString("# A host that has the service keeps its options, instead of getting those below.\n")
+		b.WriteString("# A host that already has the service keeps its options instead of the ones below.\n")
 	}
 
 	p := in.programs[0]
@@ -262,7 +267,7 @@ func (in *installer) dryRun(hosts []string) string {
 	}
 
 	fmt.Fprintf(&b, `
-# Print the system of each host, and what is installed there.
+# Print each host's system and what is already installed.
 for host in %s; do
 %s <<'LOOK'
 %sLOOK
@@ -280,7 +285,7 @@ done
 		}
 
 		fmt.Fprintf(&b, `
-# Copy the program, then install it and start the agent.
+# Upload the binary, then install it and start the agent.
 for host in %s; do
 %s
 %s <<'INSTALL'
@@ -390,7 +395,7 @@ func newPlan(f hostFacts, p *program, prefix, secretText string, options []strin
 		pl.bin = ".local/bin/scagent"
 		pl.secret = ".config/scagent/secret"
 	case f.packaged:
-		return nil, errors.New("a package of scagent is installed there; upgrade that package, or remove it and install again")
+		return nil, errors.New("scagent is already installed there as a package; hint: upgrade the package, or remove it and try again")
 	}
 
 	switch {

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Command is "scagent install".
@@ -63,7 +64,7 @@ func (o *installOptions) check(hosts []string) error {
 	isOdd := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }
 	for _, h := range hosts {
 		if h == "" || strings.HasPrefix(h, "-") || strings.ContainsFunc(h, isOdd) {
-			return fmt.Errorf("%q is not a host; want an argument of ssh, such as root@web1", tasks.Shorten(h, 80))
+			return fmt.Errorf("invalid host %q: expected an ssh destination, such as root@web1", tasks.Shorten(h, 80))
 		}
 		if !slices.Contains(o.hosts, h) {
 			o.hosts = append(o.hosts, h)
@@ -72,19 +73,19 @@ func (o *installOptions) check(hosts []string) error {
 
 	switch {
 	case len(o.hosts) == 0:
-		return errors.New("want at least one host")
+		return errors.New("missing host: expected an ssh destination, such as root@web1")
 	case o.parallel < 1:
-		return fmt.Errorf("-j is %d; want at least 1", o.parallel)
+		return fmt.Errorf("invalid -j %d: expected at least 1", o.parallel)
 	case !path.IsAbs(o.prefix) || !plainWord.MatchString(o.prefix):
-		return fmt.Errorf("-prefix is %q; want an absolute path without special characters, such as /opt", o.prefix)
+		return fmt.Errorf("invalid -prefix %q: expected an absolute path without special characters, such as /opt", o.prefix)
 	case len(shellwords.Split(o.ssh)) == 0:
-		return errors.New("-ssh is empty; want a command")
+		return errors.New("-ssh is empty: expected a command, such as 'ssh -F FILE'")
 	case o.noSecret && o.secretFile != "":
-		return errors.New("-no-secret and -secret-file exclude each other; leave one out")
+		return errors.New("-no-secret and -secret-file can't be used together")
 	}
 
 	if _, err := parseAgentOptions(o.agent); err != nil {
-		return fmt.Errorf("after --: %w", err)
+		return fmt.Errorf("in the agent options after --: %w", err)
 	}
 	return nil
 }
@@ -94,7 +95,7 @@ func (o *installOptions) check(hosts []string) error {
 func parseAgentOptions(args []string) (*agentcmd.Options, error) {
 	for _, a := range args {
 		if strings.ContainsFunc(a, unicode.IsControl) {
-			return nil, fmt.Errorf("%q has a control character, which a service cannot pass on", tasks.Shorten(a, 80))
+			return nil, fmt.Errorf("%q contains a control character, which isn't allowed in a service file", tasks.Shorten(a, 80))
 		}
 	}
 
@@ -145,7 +146,7 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 		}
 
 		if settings := r.settings(); settings != "" {
-			e.NoteOf(r.Host + ": " + settings)
+			e.Status("%s: %s", r.Host, printable.Text(settings))
 		}
 		return nil
 	})
@@ -153,7 +154,7 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 		return 0, unwritten[0]
 	}
 
-	e.Note("the agent is up on %d of %d %s", up, len(o.hosts), tasks.Plural(len(o.hosts), "host", "hosts"))
+	e.Status("the agent is up on %d of %d %s", up, len(o.hosts), tasks.Plural(len(o.hosts), "host", "hosts"))
 	if up < len(o.hosts) {
 		return cmdutil.ExitFailed, nil
 	}
@@ -213,7 +214,7 @@ func poolOptions(ctx context.Context, e *cmdutil.Env, o *installOptions, secured
 		info, err = cl.Info(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the agent of this host does not return the address of its pool: %w; name a member after --, as in: -- -join ADDR", err)
+		return nil, fmt.Errorf("can't get the pool's address from this host's agent: %w; hint: give a member's address by adding: -- -join ADDR", err)
 	}
 	return joinOptions(&info, secured), nil
 }

@@ -242,22 +242,22 @@ func TestJoinOptions(t *testing.T) {
 
 func TestInstallUsageErrors(t *testing.T) {
 	for args, want := range map[string]string{
-		"":                               "want at least one host",
-		"-- -join x":                     "want at least one host",
-		"web1 -j 0":                      "-j is 0; want at least 1",
-		"web1 -prefix opt":               `-prefix is "opt"; want an absolute path without special characters, such as /opt`,
-		"web1 -prefix /a;b":              `-prefix is "/a;b"; want an absolute path without special characters, such as /opt`,
+		"":                               "missing host: expected an ssh destination, such as root@web1",
+		"-- -join x":                     "missing host: expected an ssh destination, such as root@web1",
+		"web1 -j 0":                      "invalid -j 0: expected at least 1",
+		"web1 -prefix opt":               `invalid -prefix "opt": expected an absolute path without special characters, such as /opt`,
+		"web1 -prefix /a;b":              `invalid -prefix "/a;b": expected an absolute path without special characters, such as /opt`,
 		"web1 -binray x":                 "unknown flag -binray; did you mean -binary?",
-		"web1 -":                         `"-" is not a host; want an argument of ssh, such as root@web1`,
-		"web1 -ssh=":                     "-ssh is empty; want a command",
-		"web1 -no-secret -secret-file x": "-no-secret and -secret-file exclude each other; leave one out",
-		"web1 -- -jion x":                "after --: unknown flag -jion; did you mean -join?",
-		"web1 -- x":                      `after --: unexpected argument "x"; want none`,
-		"web1 -- -role boss":             `after --: -role is "boss"; want one of worker, master, tracker`,
-		"web1 -- -name a\x01":            `after --: "a\x01" has a control character, which a service cannot pass on`,
+		"web1 -":                         `invalid host "-": expected an ssh destination, such as root@web1`,
+		"web1 -ssh=":                     "-ssh is empty: expected a command",
+		"web1 -no-secret -secret-file x": "-no-secret and -secret-file can't be used together",
+		"web1 -- -jion x":                "in the agent options after --: unknown flag -jion; did you mean -join?",
+		"web1 -- x":                      `in the agent options after --: unexpected argument "x"; want none`,
+		"web1 -- -role boss":             `in the agent options after --: -role is "boss"; want one of worker, master, tracker`,
+		"web1 -- -name a\x01":            `in the agent options after --: "a\x01" contains a control character, which isn't allowed in a service file`,
 	} {
 		c := cmdtest.NewConsole("")
-		if status := cmdtest.Run(&c.Env, append([]string{"install"}, strings.Fields(args)...)); status != 2 || !strings.HasPrefix(c.Err.String(), "scagent install: "+want) || strings.Count(c.Err.String(), "\n") != 1 || c.Out.String() != "" {
+		if status := cmdtest.Run(&c.Env, append([]string{"install"}, strings.Fields(args)...)); status != 2 || !strings.HasPrefix(c.Err.String(), "scagent: error: "+want) || strings.Count(c.Err.String(), "\n") != 2 || c.Out.String() != "" {
 			t.Errorf("install %s = %d, %q, %q; want 2 and %q", args, status, c.Out.String(), c.Err.String(), want)
 		}
 	}
@@ -273,8 +273,9 @@ func TestProgramForAnotherPlatform(t *testing.T) {
 	if p, err := chooseProgram(programs, kindOfHost("Linux x86_64", "")); p != testProgram || err != nil {
 		t.Errorf("program for the same platform: %v, %v", p, err)
 	}
-	const want = "it is linux/arm64, and the program here is for linux/amd64; add -binary DIR with the archives of a release, or in the source of scagent run: " +
-		"CGO_ENABLED=0 GOOS=linux GOARCH=arm64 go build -o scagent-linux-arm64 . Then add: -binary scagent-linux-arm64"
+	const want = "the host needs a binary for linux/arm64, but you only have linux/amd64; hint: add -binary DIR, where DIR contains the release archives" +
+		"; hint: or build one in scagent's source directory with: " +
+		"CGO_ENABLED=0 GOOS=linux GOARCH=arm64 go build -o scagent-linux-arm64 .; hint: then add -binary scagent-linux-arm64"
 	if _, err := chooseProgram(programs, kindOfHost("Linux aarch64", "")); err == nil || err.Error() != want {
 		t.Errorf("program for another platform: %v\nwant %s", err, want)
 	}
@@ -282,10 +283,10 @@ func TestProgramForAnotherPlatform(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := readProgram(own); err == nil || !strings.Contains(err.Error(), "is another program") {
+	if _, err := readProgram(own); err == nil || !strings.Contains(err.Error(), "isn't a scagent binary") {
 		t.Errorf("-binary with another program: %v", err)
 	}
-	if _, err := readProgram("install_test.go"); err == nil || !strings.Contains(err.Error(), "not a Go program") {
+	if _, err := readProgram("install_test.go"); err == nil || !strings.Contains(err.Error(), "isn't a Go binary") {
 		t.Errorf("-binary with a text: %v", err)
 	}
 }
@@ -331,7 +332,7 @@ func TestInstallReportsEachHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmdtest.NewConsole("").Want(t, []string{"secret", "new", "-secret-file", secretFile}, 0, "",
-		"scagent: a new secret is in "+secretFile+"; copy that file to the other hosts (mode 0600), and restart any agents that are running\n")
+		"scagent: saved a new secret in "+secretFile+"\nscagent: hint: copy that file to the other hosts (mode 0600), and restart any running agents\n")
 	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	b.Self = api.Info{Cluster: "render", Posture: "secured", Addr: "10.0.0.1:44201"}
 	install := func(args ...string) (*cmdtest.Console, int) {
@@ -344,17 +345,22 @@ func TestInstallReportsEachHost(t *testing.T) {
 	slices.Sort(lines)
 	want := []string{
 		"  agent starts",
+		"  hint: check and save the key by connecting once with: " + ssh + " -x key",
+		"  hint: install in another directory, for example with -prefix /opt",
+		"  hint: run ssh-add if your key has a passphrase, or copy a key there with ssh-copy-id",
+		"  hint: then check that this logs in without a prompt: " + ssh + " -x password",
+		"  hint: upgrade the package, or remove it and try again",
 		"  no room",
-		"broken: the agent does not come up; the last lines of its log are:",
+		"broken: the agent didn't start, and its log ends with:",
 		"down: ssh: connect to host down port 22: Connection refused",
-		"key: its host key is unknown here; connect once by hand to check and keep it: " + ssh + " -x key",
-		"package: a package of scagent is installed there; upgrade that package, or remove it and install again",
-		"password: it accepts no key of yours; if your key has a passphrase, run ssh-add; otherwise give the host a key with ssh-copy-id, until this asks for nothing: " + ssh + " -x password",
-		"readonly: mkdir: Read-only file system; for another directory add -prefix, such as: -prefix /opt",
+		"key: its ssh host key is unknown",
+		"package: scagent is already installed there as a package",
+		"password: the host accepted none of your ssh keys",
+		"readonly: mkdir: Read-only file system",
 		`web1: agent "web1" is up at 10.0.0.7:44201, version v1; new: program, secret, service`,
-		"windows: a command failed there with exit status 1: 'sh' is not recognized",
+		"windows: a remote command failed with exit status 1: 'sh' is not recognized",
 	}
-	const wantErr = "scagent: web1: options: -cluster render -join 10.0.0.1:44201; tasks run as user root\n" +
+	const wantErr = "scagent: web1: options: -cluster render -join 10.0.0.1:44201 (tasks run as user root)\n" +
 		"scagent: the agent is up on 1 of 8 hosts\n"
 	if status != 1 || !slices.Equal(lines, want) || c.Err.String() != wantErr {
 		t.Errorf("install = %d, want 1\nstdout:\n%s\nwant:\n%s\nstderr: %s", status, strings.Join(lines, "\n"), strings.Join(want, "\n"), c.Err.String())

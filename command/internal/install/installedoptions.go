@@ -14,7 +14,7 @@ import (
 // An administrator may have edited a service. Text that the service manager would expand is an error here, because
 // its meaning would change when it is quoted again.
 
-var errNoAgentLine = errors.New(`it has no single line that starts "scagent agent"`)
+var errNoAgentLine = errors.New(`the service doesn't have exactly one line that runs "scagent agent"`)
 
 // installedOptions returns the options of the agent in a service that systemdUnit or openrcScript has made.
 // It sees only the service's own file, not the drop-ins that systemctl edit creates.
@@ -86,5 +86,5 @@ func openrcOptions(script string) ([]string, error) {
 }
 
 func notLiteral(word string) error {
-	return fmt.Errorf("only the service manager knows the meaning of %s", tasks.Shorten(word, 80))
+	return fmt.Errorf("only the service manager can expand %s", tasks.Shorten(word, 80))
 }

@@ -59,7 +59,7 @@ restart() {
 # ended. It prints the output of scagent info, or the end of the log to standard error.
 start() {
 	if [ "$user" ]; then
-		loginctl enable-linger 2>/dev/null || echo "scagent-install note the agent ends when the last session of $(id -un) does; root can change that: loginctl enable-linger $(id -un)"
+		loginctl enable-linger 2>/dev/null || echo "scagent-install note the agent stops when $(id -un) logs out, unless root runs: loginctl enable-linger $(id -un)"
 	fi
 	if [ "$new" ] || ! runs; then
 		restart

@@ -133,7 +133,8 @@ func chooseProgram(programs []*program, host kind) (*program, error) {
 	kinds := lists.Map(programs, func(p *program) string { return p.kind.String() })
 	slices.Sort(kinds)
 	file := "scagent-" + strings.ReplaceAll(host.String(), "/", "-")
-	return nil, fmt.Errorf("it is %s, and the program here is for %s; add -binary DIR with the archives of a release, or in the source of scagent run: %s go build -o %s . Then add: -binary %s",
+	return nil, fmt.Errorf("the host needs a binary for %s, but you only have %s; hint: add -binary DIR, where DIR contains the release archives"+
+		"; hint: or build one in scagent's source directory with: %s go build -o %s .; hint: then add -binary %s",
 		host, strings.Join(slices.Compact(kinds), " and "), host.buildVariables(), file, file)
 }
 
@@ -143,7 +144,7 @@ func describeChoice(programs []*program) string {
 		return ""
 	}
 
-	text := "# The commands copy the first of these programs. Without -dry-run, each host gets the one for its kind.\n"
+	text := "# These commands upload the first binary below. Without -dry-run, each host gets the one for its platform.\n"
 	for _, p := range programs {
 		text += fmt.Sprintf("#   %-15s %q\n", p.kind, p.path)
 	}

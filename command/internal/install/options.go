@@ -35,7 +35,7 @@ func (r *optionRules) forHost(f hostFacts) (options, before []string, err error)
 		return r.forNewHost(), before, nil
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("the options of its service cannot be kept, because %w; name them after --, or end with -- for none", err)
+		return nil, nil, fmt.Errorf("can't keep the installed agent's options: %w; hint: list the options after --, or end the command with -- for none", err)
 	}
 
 	options = before
@@ -75,7 +75,7 @@ func (r *installed) settings() string {
 	var options string
 	switch {
 	case isKnown && !slices.Equal(r.OptionsBefore, r.Options):
-		options = fmt.Sprintf("options before: %s; now: %s", list(r.OptionsBefore), list(r.Options))
+		options = fmt.Sprintf("options changed from %s to %s", list(r.OptionsBefore), list(r.Options))
 	case !r.Up:
 		return ""
 	case isKnown:
@@ -87,5 +87,5 @@ func (r *installed) settings() string {
 	if !r.Up {
 		return options
 	}
-	return options + "; " + cmp.Or(render.Prefixed("tasks run as user ", r.RunAs), "it runs no tasks")
+	return options + " (" + cmp.Or(render.Prefixed("tasks run as user ", r.RunAs), "the agent runs no tasks") + ")"
 }

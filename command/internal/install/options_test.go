@@ -53,11 +53,11 @@ func TestEditedServiceIsReadOrRefused(t *testing.T) {
 		"#ExecStart=/bin/scagent agent -x\nExecStart=/bin/scagent agent\n": "",
 		"command_args=\"agent -slots 2\"\n":                                "-slots 2",
 
-		"ExecStart=/bin/scagent agent $OPTIONS\n":           "the meaning of $OPTIONS; name them after --",
-		"ExecStart=/bin/scagent agent -name %H\n":           "the meaning of %H; name them after --",
-		"ExecStart=/bin/nice /bin/scagent agent -slots 2\n": "no single line",
-		"command_args='agent $more'\n":                      "the meaning of $more; name them after --",
-		"":                                                  "no single line",
+		"ExecStart=/bin/scagent agent $OPTIONS\n":           "can expand $OPTIONS; hint: list the options after --",
+		"ExecStart=/bin/scagent agent -name %H\n":           "can expand %H; hint: list the options after --",
+		"ExecStart=/bin/nice /bin/scagent agent -slots 2\n": "doesn't have exactly one line",
+		"command_args='agent $more'\n":                      "can expand $more; hint: list the options after --",
+		"":                                                  "doesn't have exactly one line",
 	} {
 		options, _, err := (&optionRules{}).forHost(factsWith(service))
 		if err != nil && (want == "" || !strings.Contains(err.Error(), want)) || err == nil && shellLine(options) != want {
@@ -132,14 +132,14 @@ func TestUpgradeKeepsOptionsUnlessTheyAreGiven(t *testing.T) {
 	}{
 		{[]string{"--", "-name", "5% off"}, "options: -name '5% off'", `-name "5%% off"`, "new: program, service"},
 		{nil, "options kept: -name '5% off'", `-name "5%% off"`, "nothing is new"},
-		{[]string{"-guest"}, "options before: -name '5% off'; now: -name '5% off' -guest", "-guest", "new: service"},
+		{[]string{"-guest"}, "options changed from -name '5% off' to -name '5% off' -guest", "-guest", "new: service"},
 		{nil, "options kept: -name '5% off' -guest", "CPUWeight=5", "nothing is new"},
-		{[]string{"--"}, "options before: -name '5% off' -guest; now: none", "scagent agent", "new: service"},
+		{[]string{"--"}, "options changed from -name '5% off' -guest to none", "scagent agent", "new: service"},
 	} {
 		c := cmdtest.NewConsole("")
 		status := cmdtest.Run(&c.Env, append([]string{"install", "-addr", addr, "-no-secret", "-ssh", home + "/ssh", "web1"}, step.args...))
 
-		said := "scagent: web1: " + step.said + "; tasks run as user ann\n"
+		said := "scagent: web1: " + step.said + " (tasks run as user ann)\n"
 		if status != 0 || !strings.HasPrefix(c.Err.String(), said) || !strings.Contains(c.Out.String(), step.news) {
 			t.Fatalf("install %q = %d, %q, %q; want %q and %q", step.args, status, c.Out.String(), c.Err.String(), step.news, said)
 		}

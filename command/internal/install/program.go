@@ -29,7 +29,7 @@ const archiveSuffix = ".tar.gz"
 const maxProgramBytes = 256 << 20
 
 // errNoProgram means that an archive is intact, and has no file named scagent.
-var errNoProgram = errors.New("the archive has no program scagent")
+var errNoProgram = errors.New("the archive contains no scagent binary")
 
 // program is an executable file of scagent for one kind of host.
 type program struct {
@@ -44,7 +44,7 @@ type program struct {
 func ownProgram() (*program, error) {
 	file, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find the file of this program: %w", err)
+		return nil, fmt.Errorf("can't locate the running scagent binary: %w", err)
 	}
 
 	p := &program{
@@ -68,7 +68,7 @@ func readProgram(file string) (*program, error) {
 
 	info, err := buildinfo.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a Go program: %w", file, err)
+		return nil, fmt.Errorf("%s isn't a Go binary: %w", file, err)
 	}
 	return newProgram(file, "", info)
 }
@@ -77,19 +77,19 @@ func readProgram(file string) (*program, error) {
 func readArchive(file string) (*program, error) {
 	member, contents, err := unpackProgram(file)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w; download the archive of a release again", file, err)
+		return nil, fmt.Errorf("can't read %s: %w; hint: download the release archive again", file, err)
 	}
 
 	info, err := buildinfo.Read(bytes.NewReader(contents))
 	if err != nil {
-		return nil, fmt.Errorf("scagent in %s is not a Go program: %w", file, err)
+		return nil, fmt.Errorf("scagent in %s isn't a Go binary: %w", file, err)
 	}
 	return newProgram(file, member, info)
 }
 
 func newProgram(file, member string, info *debug.BuildInfo) (*program, error) {
 	if info.Path != mainPath {
-		return nil, fmt.Errorf("%s is another program: %s; want %s", file, info.Path, mainPath)
+		return nil, fmt.Errorf("%s isn't a scagent binary: it was built from %s, not %s", file, info.Path, mainPath)
 	}
 
 	version := cmp.Or(strings.Trim(info.Main.Version, "()"), "devel") // Go writes (devel)
@@ -168,7 +168,7 @@ func skipToProgram(f *os.File) (*archiveReader, error) {
 			continue
 		}
 		if header.Size > maxProgramBytes {
-			return nil, fmt.Errorf("its program has %d bytes; want at most %d", header.Size, maxProgramBytes)
+			return nil, fmt.Errorf("its binary is too large (%d bytes, limit %d)", header.Size, maxProgramBytes)
 		}
 		return &archiveReader{Reader: files, Closer: f, member: header.Name, unzipped: unzipped}, nil
 	}

@@ -150,7 +150,7 @@ func TestProgramAboveLevelOfHostIsRejected(t *testing.T) {
 	programs := []*program{{kind: kind{"linux", "arm", 7}}, {kind: kind{"linux", "amd64", 3}}}
 	for host, want := range map[kind]string{
 		kindOfHost("Linux armv6l", ""):      "GOARCH=arm GOARM=6 go build -o scagent-linux-armv6 ",
-		kindOfHost("Linux x86_64", flagsV2): "it is linux/amd64v2, and the program here is for linux/amd64v3 and linux/armv7;",
+		kindOfHost("Linux x86_64", flagsV2): "the host needs a binary for linux/amd64v2, but you only have linux/amd64v3 and linux/armv7;",
 	} {
 		if _, err := chooseProgram(programs, host); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("chooseProgram for %s = %v; want %q", host, err, want)
@@ -177,8 +177,8 @@ func TestUnusableDirectoryError(t *testing.T) {
 		files map[string][]byte
 		want  string
 	}{
-		{"no program", map[string][]byte{"scagent.deb": nil}, "has no program of scagent"},
-		{"truncated archive", map[string][]byte{"scagent": forAMD64, "scagent.tar.gz": whole[:len(whole)/2]}, "download the archive of a release again"},
+		{"no program", map[string][]byte{"scagent.deb": nil}, "contains no scagent binary"},
+		{"truncated archive", map[string][]byte{"scagent": forAMD64, "scagent.tar.gz": whole[:len(whole)/2]}, "download the release archive again"},
 		{"wrong checksum", map[string][]byte{"scagent.tar.gz": wrongChecksum}, "invalid checksum"},
 		{"two versions", map[string][]byte{"scagent": forAMD64, "scagent-old": built("v1.0.0", "GOOS=linux GOARCH=arm64")}, "keep one version"},
 	} {
