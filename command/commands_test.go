@@ -42,41 +42,41 @@ func TestRunWithoutCommandIsUsageError(t *testing.T) {
 func TestUnknownCommands(t *testing.T) {
 	t.Parallel()
 	for arg, want := range map[string]string{
-		"sumbit":       "scagent: unknown command \"sumbit\"; did you mean submit?\n",
-		"member":       "scagent: unknown command \"member\"; did you mean members?\n",
-		"jobs":         "scagent: unknown command \"jobs\"; to list jobs: scagent tasks\n",
-		"gofmt":        "scagent: unknown command \"gofmt\"; to run that program on a worker: scagent submit gofmt\n", // go test puts it in PATH
-		"-x":           "scagent: unknown flag -x; flags go after the command's name, see: scagent help\n",
-		"two words":    "scagent: unknown command \"two words\"; for a list of commands, see: scagent help\n",
-		"evil\x1b[2J!": "scagent: unknown command \"evil\\x1b[2J!\"; for a list of commands, see: scagent help\n",
+		"sumbit":       "scagent: error: unknown command \"sumbit\"\nscagent: hint: did you mean submit?\n",
+		"member":       "scagent: error: unknown command \"member\"\nscagent: hint: did you mean members?\n",
+		"jobs":         "scagent: error: unknown command \"jobs\"\nscagent: hint: to list jobs: scagent tasks\n",
+		"gofmt":        "scagent: error: unknown command \"gofmt\"\nscagent: hint: to run that program on a worker: scagent submit gofmt\n", // go test puts it in PATH
+		"-x":           "scagent: error: unknown flag -x\nscagent: hint: put flags after the command, as in: scagent COMMAND -FLAG\n",
+		"two words":    "scagent: error: unknown command \"two words\"\nscagent: hint: for a list of commands, see: scagent help\n",
+		"evil\x1b[2J!": "scagent: error: unknown command \"evil\\x1b[2J!\"\nscagent: hint: for a list of commands, see: scagent help\n",
 	} {
 		cmdtest.NewConsole("").Want(t, []string{arg}, 2, "", want)
 	}
 }
 
-func TestUsageErrorsAreOneLine(t *testing.T) {
+func TestUsageErrorsEndWithHint(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		args   string
 		status int
 		want   string
 	}{
-		{"members -wehre x", 2, "scagent members: unknown flag -wehre; did you mean -where? (see: scagent members -h)\n"},
-		{"members --stauts=x", 2, "scagent members: unknown flag --stauts; did you mean -status? (see: scagent members -h)\n"},
-		{"members -where", 2, "scagent members: flag -where needs a value (see: scagent members -h)\n"},
-		{"members -role boss", 2, "scagent members: -role is \"boss\"; want one of worker, master, tracker (see: scagent members -h)\n"},
-		{"members x", 2, "scagent members: unexpected argument \"x\"; want none (see: scagent members -h)\n"},
-		{"available maybe", 2, "scagent available: want on or off (see: scagent available -h)\n"},
-		{"cancel", 2, "scagent cancel: want at least one id of a task or a job; scagent tasks lists the ids (see: scagent cancel -h)\n"},
-		{"invite -for 0s", 2, "scagent invite: -uses is 1 and -for is 0s; want at least 1 and 1s (see: scagent invite -h)\n"},
-		{"join", 2, "scagent join: want at least one address (see: scagent join -h)\n"},
-		{"data {", 2, "scagent data: \"{\": want KEY=VALUE, JSON or @FILE (see: scagent data -h)\n"},
-		{"help targest", 2, "scagent help: no help on \"targest\"; did you mean targets? (see: scagent help -h)\n"},
-		{"submit", 125, "scagent submit: there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js, -func or -task (see: scagent submit -h)\n"},
-		{"submit -xyzzy df", 125, "scagent submit: unknown flag -xyzzy (see: scagent submit -h)\n"},
-		{"agent -on-event a", 2, "scagent agent: -on-event is \"a\"; there is no =; want NAME=COMMAND, such as workerAvailable=./script (see: scagent agent -h)\n"},
-		{"agent -on-event a*=b", 2, "scagent agent: -on-event is \"a*=b\"; not the name of an event: \"a*\"; * stands for a whole part, and ** for one or more at the end, as in build.* and build.** (see: scagent agent -h)\n"},
-		{"agent -hook-timeout 0s", 2, "scagent agent: -hook-timeout is 0s; want above 0 (see: scagent agent -h)\n"},
+		{"members -wehre x", 2, "scagent: error: unknown flag -wehre; did you mean -where?\nscagent: hint: for usage, see: scagent members -h\n"},
+		{"members --stauts=x", 2, "scagent: error: unknown flag --stauts; did you mean -status?\nscagent: hint: for usage, see: scagent members -h\n"},
+		{"members -where", 2, "scagent: error: flag -where needs a value\nscagent: hint: for usage, see: scagent members -h\n"},
+		{"members -role boss", 2, "scagent: error: -role is \"boss\"; want one of worker, master, tracker\nscagent: hint: for usage, see: scagent members -h\n"},
+		{"members x", 2, "scagent: error: unexpected argument \"x\"; want none\nscagent: hint: for usage, see: scagent members -h\n"},
+		{"available maybe", 2, "scagent: error: expected \"on\" or \"off\"\nscagent: hint: for usage, see: scagent available -h\n"},
+		{"cancel", 2, "scagent: error: missing job or task ID\nscagent: hint: use last for your latest job, or find an ID with: scagent tasks\n"},
+		{"invite -for 0s", 2, "scagent: error: invalid -for 0s: expected at least 1s\nscagent: hint: for usage, see: scagent invite -h\n"},
+		{"join", 2, "scagent: error: missing address or invitation\nscagent: hint: for usage, see: scagent join -h\n"},
+		{"data {", 2, "scagent: error: invalid data \"{\": expected KEY=VALUE, JSON or @FILE\nscagent: hint: for usage, see: scagent data -h\n"},
+		{"help targest", 2, "scagent: error: no command or help topic matches \"targest\"\nscagent: hint: did you mean targets?\n"},
+		{"submit", 125, "scagent: error: there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js, -func or -task\nscagent: hint: for usage, see: scagent submit -h\n"},
+		{"submit -xyzzy df", 125, "scagent: error: unknown flag -xyzzy\nscagent: hint: for usage, see: scagent submit -h\n"},
+		{"agent -on-event a", 2, "scagent: error: invalid -on-event \"a\": there is no =; want NAME=COMMAND, such as workerAvailable=./script\nscagent: hint: for usage, see: scagent agent -h\n"},
+		{"agent -on-event a*=b", 2, "scagent: error: invalid -on-event \"a*=b\": not the name of an event: \"a*\"; * stands for a whole part, and ** for one or more at the end, as in build.* and build.**\nscagent: hint: for usage, see: scagent agent -h\n"},
+		{"agent -hook-timeout 0s", 2, "scagent: error: invalid -hook-timeout 0s: expected more than 0\nscagent: hint: for usage, see: scagent agent -h\n"},
 	} {
 		cmdtest.NewConsole("").Want(t, strings.Fields(c.args), c.status, "", c.want)
 	}

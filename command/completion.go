@@ -42,7 +42,7 @@ func runCompletion(e *cmdutil.Env, args []string) (int, error) {
 
 	script, err := completionFiles.ReadFile("completion/scagent." + strings.Join(operands, " "))
 	if err != nil {
-		return 0, cmdutil.UsageError{Err: errors.New("want bash, zsh or fish")}
+		return 0, cmdutil.UsageError{Err: errors.New("expected the name of one shell: bash, zsh or fish")}
 	}
 	return cmdutil.ExitOK, e.Write(string(script))
 }

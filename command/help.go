@@ -171,7 +171,7 @@ func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) 
 	case len(words) == 0:
 		return cmdutil.ExitOK, e.Write(overview())
 	case len(words) > 1:
-		return 0, cmdutil.UsageError{Err: errors.New("too many arguments; want one command or topic")}
+		return 0, cmdutil.UsageError{Err: errors.New("too many arguments: expected one command or topic")}
 	}
 
 	about, isTopic := topic(words[0])
@@ -190,14 +190,14 @@ func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) 
 		return cmdutil.ExitOK, e.Write(text)
 	}
 
-	hint := "the topics are " + strings.Join(topicNames(), ", ")
+	hint := "choose one of these topics: " + strings.Join(topicNames(), ", ")
 	if near := text.Nearest(words[0], append(commandNames(), topicNames()...)); near != "" {
 		hint = "did you mean " + near + "?"
 	}
 	if known := hintForWord(words[0]); known != "" {
 		hint = known
 	}
-	return 0, cmdutil.UsageError{Err: fmt.Errorf("there is no help on %q; hint: %s", tasks.Shorten(words[0], 40), hint)}
+	return 0, cmdutil.UsageError{Err: fmt.Errorf("no command or help topic matches %q; hint: %s", tasks.Shorten(words[0], 40), hint)}
 }
 
 //go:embed topics/*.txt

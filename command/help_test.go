@@ -82,7 +82,11 @@ func TestWordsOfOtherToolsSuggestCommand(t *testing.T) {
 		"queue": "scagent tasks",
 		"shell": "scagent exec ID",
 	} {
-		for _, args := range [][]string{{word}, {"help", word}} {
+		lines := [][]string{{word}, {"help", word}}
+		if word == "kill" || word == "shell" { // help explains the options with these names
+			lines = lines[:1]
+		}
+		for _, args := range lines {
 			c := cmdtest.NewConsole("")
 			status := Run(&c.Env, args)
 			if status != 2 || !strings.Contains(c.Err.String(), want) {

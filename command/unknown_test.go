@@ -42,7 +42,7 @@ func TestHintsTranslateOtherTools(t *testing.T) {
 		"agent --port 1":              "use -bind",
 		"agent --label a=b":           "use -data",
 		"submit --projcet make":       "did you mean -project?",
-		"submit --unheard-of-it true": "unknown flag --unheard-of-it (see: ",
+		"submit --unheard-of-it true": "unknown flag --unheard-of-it\nscagent: hint: for usage, see: ",
 		"frobnicate":                  "for a list of commands",
 	} {
 		if got := errorOf(line); !strings.Contains(got, want) {
