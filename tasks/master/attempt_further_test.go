@@ -171,7 +171,7 @@ func TestFailureOfSilentAttemptLeavesThePlannedRetryAlone(t *testing.T) {
 
 		// All three retries are left for attempts 3 to 5.
 		for number := range uint32(2) {
-			p.end(3+number) <- tasks.Outcome{Code: tasks.Exit, Exit: 1}
+			p.end(3 + number) <- tasks.Outcome{Code: tasks.Exit, Exit: 1}
 		}
 		p.end(5) <- succeeded()
 		time.Sleep(3 * time.Hour)

@@ -2,7 +2,6 @@ package master
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -26,10 +25,6 @@ type selection struct {
 // resolveLocked resolves a target with the present workers. The result is provisional if the
 // documents of some workers have not arrived yet, and could change it.
 func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers mountAnswers) (sel selection, provisional bool, err error) {
-	if s.Task.Kind == tasks.Python {
-		defer func() { err = prefixedForPython(err) }()
-	}
-
 	if s.Options.ExpectAll {
 		if missing := ro.missingLocked(s, c); len(missing) > 0 {
 			return selection{mounts: answers}, false, errMissing(missing)
@@ -99,15 +94,6 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers 
 		provisional = false
 	}
 	return sel, provisional, nil
-}
-
-// prefixedForPython makes an ErrNoMatch begin with "no worker". Released Python clients look for these words
-// before they add their own advice.
-func prefixedForPython(err error) error {
-	if !errors.Is(err, tasks.ErrNoMatch) || strings.HasPrefix(err.Error(), "no worker") {
-		return err
-	}
-	return fmt.Errorf("%w: %v", tasks.ErrNoMatch, err)
 }
 
 func errTooFew(found, expected int) error {

@@ -208,7 +208,7 @@ if ! from_windows demo </dev/null 2>&1 | cat >"$work/demo.log"; then
   cat "$work/demo.log"
   failures=$((failures + 1))
 fi
-tail -n 22 "$work/demo.log"
+tail -n 2 "$work/demo.log"
 
 step "$failures failed"
 [ "$failures" = 0 ]

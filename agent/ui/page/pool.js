@@ -39,7 +39,8 @@ function toggle(m) {
 function draw() {
 	if (!now.info || !home.checkVisibility()) return;
 	const own = Map.groupBy(running.values(), (t) => t.worker_id);
-	let all = [...members.values()].map((m) => withTasks(m, own.get(m.id)));
+	const isFinishedCommand = (m) => m.temporary && m.status === 'left' && !m.roles?.includes('worker');
+	let all = [...members.values()].filter((m) => !isFinishedCommand(m)).map((m) => withTasks(m, own.get(m.id)));
 	drawHome(home);
 	drawFigures(all);
 	const hosts = all.filter((m) => chosen.has(m.id));

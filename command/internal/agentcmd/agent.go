@@ -187,7 +187,7 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	case errors.Is(err, agent.ErrCopied):
 		return true, nil
 	case err != nil:
-		return false, withSecretRemedy(err, cfg.SecretFile)
+		return false, withPortOwner(withSecretRemedy(err, cfg.SecretFile), p.options.Bind, runningAgents)
 	}
 
 	debug.FreeOSMemory() // else the memory for reading the journal stays allocated for minutes

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
@@ -41,6 +42,8 @@ const (
 // abort a submission in progress, because its run could continue unnoticed. Another signal, such as SIGTERM,
 // aborts it if the agent does not answer within termAnswer.
 type Interrupter struct {
+	shownID atomic.Pointer[tasks.ID] // see ShowAs
+
 	env   *Env
 	abort context.CancelCauseFunc // ends the context that submit works with
 	wg    sync.WaitGroup          // requests to cancel
@@ -110,6 +113,12 @@ func (i *Interrupter) Submitted(run tasks.ID) {
 		i.requestStop()
 	}
 }
+
+// ShowAs sets the ID by which messages name the job, if that isn't the ID of its run.
+func (i *Interrupter) ShowAs(id tasks.ID) { i.shownID.Store(&id) }
+
+// shown returns the ID that messages use for a run.
+func (i *Interrupter) shown(run tasks.ID) tasks.ID { return *cmp.Or(i.shownID.Load(), &run) }
 
 // Detach records that the run no longer belongs to this command. A signal then ends only the command.
 func (i *Interrupter) Detach() {
@@ -199,7 +208,7 @@ func (i *Interrupter) endIfUnanswered() {
 func (i *Interrupter) endLate() {
 	i.endCommand()
 	if run, ok := i.submittedRun(); ok {
-		i.env.Warn("some tasks still haven't stopped after %s; hint: check on them with: scagent status %s", render.Duration(i.endWithin()), run)
+		i.env.Warn("some tasks still haven't stopped after %s; hint: check on them with: scagent status %s", render.Duration(i.endWithin()), i.shown(run))
 	}
 }
 
@@ -249,8 +258,8 @@ func (i *Interrupter) cancel(reason tasks.StopReason, timeout time.Duration) err
 func (i *Interrupter) sayNotStopped(err error) {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		i.env.Error("can't stop job %s: the agent isn't responding", i.run)
+		i.env.Error("can't stop job %s: the agent isn't responding", i.shown(i.run))
 	case err != nil:
-		i.env.Error("can't stop job %s: %s", i.run, printable.Text(err.Error()))
+		i.env.Error("can't stop job %s: %s", i.shown(i.run), printable.Text(err.Error()))
 	}
 }

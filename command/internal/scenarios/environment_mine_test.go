@@ -68,8 +68,8 @@ func (p *minePool) useSystem(e *command.Env) {
 	e.FindAgent = func(string) (*client.Client, error) { return p.connect() }
 }
 
-// connect returns a client of the submitter's agent. The command cache takes that of client.ForHandler for a temporary agent.
-func (p *minePool) connect() (*client.Client, error) {
+// connect returns a client of the submitter's agent. With client.ForHandler, commands would take the agent for a temporary one.
+func (p *savingPool) connect() (*client.Client, error) {
 	const addr = "127.0.0.1:80"
 
 	loopback := memnet.New()

@@ -121,7 +121,7 @@ func runEveryday(t *testing.T, isTerminal bool) (outputs []string) {
 
 		for _, line := range everyday {
 			c := cmdtest.NewConsole("")
-			c.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(p.api), nil }
+			c.FindAgent = func(string) (*client.Client, error) { return p.connect() }
 			c.Vars["XDG_CACHE_HOME"] = os.Getenv("XDG_CACHE_HOME")
 			if isTerminal {
 				c.Terminal, c.ErrTerminal = true, true

@@ -141,6 +141,7 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 	})
 
 	// Tell the interrupter which run a signal stops.
+	s.Stop.ShowAs(run.ShownID())
 	switch {
 	case err != nil:
 		return 0, err

@@ -1,0 +1,51 @@
+package agentcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/tasks/errno"
+)
+
+// withPortOwner names the agent that already has the port in bind, if that is why a start has failed.
+// It returns any other error as it is.
+func withPortOwner(err error, bind string, running func() []api.Info) error {
+	addr, isChosen, _ := port.ParseBind(bind)
+	if !isChosen || !errno.Is(err, syscall.EADDRINUSE) {
+		return err
+	}
+
+	for _, other := range running() {
+		if strings.HasSuffix(other.Addr, fmt.Sprintf(":%d", addr.Port())) {
+			return fmt.Errorf("your agent %q is already using port %d; hint: stop it with scagent leave, or choose another port with -bind",
+				other.Name, addr.Port())
+		}
+	}
+	return err
+}
+
+// runningAgents describes the agents on this host that answer within a second.
+func runningAgents() (agents []api.Info) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+
+	for _, a := range home.Running() {
+		cl, err := client.New("unix://" + a.Socket)
+		if err != nil {
+			continue
+		}
+
+		if info, err := cl.Info(ctx); err == nil {
+			agents = append(agents, info)
+		}
+		cl.Close()
+	}
+	return agents
+}
