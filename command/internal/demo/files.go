@@ -10,35 +10,27 @@ import (
 	"strings"
 )
 
-// inputFiles are the files that the steps of the demo send.
-var inputFiles = map[string]string{
-	"in.txt":    "spread the work\n",
-	"greet.sh":  "#!/bin/sh\necho hello $1, says a file on $SCAGENT_NODE\n",
-	"greet.bat": "@echo hello %1, says a file on %SCAGENT_NODE%\r\n",
+// sampleFiles are the files that the checks use, by their paths in the demo's directory.
+var sampleFiles = map[string]string{
+	"in.txt":           "spread the work\n",
+	"greet.sh":         "#!/bin/sh\necho hello $1, says a file on $SCAGENT_NODE\n",
+	"greet.bat":        "@echo hello %1, says a file on %SCAGENT_NODE%\r\n",
+	"fruit/fruit.txt":  "cherry\napple\nbanana\n",
+	"project/page.txt": "a page\n",
 }
 
-// writeTexts writes files into a directory, by their names.
+// writeTexts writes files below dir, and creates their parent directories.
 func writeTexts(dir string, files map[string]string) error {
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// enterProject makes a small project below a directory the current directory.
-func enterProject(parent string) (leave func(), _ error) {
-	dir := filepath.Join(parent, "project")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, err
-	}
-	if err := writeTexts(dir, map[string]string{"page.txt": "a page\n"}); err != nil {
-		return nil, err
-	}
-
-	before, _ := os.Getwd() // it may have been removed
-	return func() { os.Chdir(before) }, os.Chdir(dir)
 }
 
 // makeRepository makes the git repository of the demo in a directory, with a tag for each of two versions.
