@@ -23,7 +23,7 @@ func CheckWhere(f *Set, where string) error {
 		return nil
 	}
 	if where == "" {
-		return errors.New("-where is empty; want an expression, or -all")
+		return errors.New("-where is empty; hint: give it an expression, or remove it")
 	}
 	if _, err := query.Compile(where); err != nil {
 		return fmt.Errorf("-where: %w", err)

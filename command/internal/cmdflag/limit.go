@@ -18,7 +18,7 @@ func (v *SizeLimitValue) Set(s string) error {
 		return err
 	}
 	if size < 0 {
-		return errors.New("want 0 or more bytes, such as 500MiB or 20GiB")
+		return errors.New("expected 0 or more bytes, such as 500MiB or 20GiB")
 	}
 
 	*v = SizeLimitValue(size)

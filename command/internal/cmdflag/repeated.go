@@ -33,9 +33,9 @@ func (f *Set) RepeatWarnings() (warnings []string) {
 			continue
 		}
 
-		warning := fmt.Sprintf("-%s was given more than once, and only the last value applies: %s", name, tasks.QuoteWord(values[len(values)-1]))
+		warning := fmt.Sprintf("-%s was given more than once, so only the last value applies: %s", name, tasks.QuoteWord(values[len(values)-1]))
 		if name == "where" || name == "prefer" {
-			warning += fmt.Sprintf("; to combine them, write -%s %s", name, tasks.QuoteWord("("+strings.Join(values, ") and (")+")"))
+			warning += fmt.Sprintf("; hint: to combine them, use -%s %s", name, tasks.QuoteWord("("+strings.Join(values, ") and (")+")"))
 		}
 		warnings = append(warnings, warning)
 	}

@@ -26,11 +26,11 @@ func (f *Set) ScriptNotice() string {
 
 	switch {
 	case taken != "" && first != "":
-		return fmt.Sprintf("scagent takes %s, and %s gets %s and what follows; write -- before the arguments of the script", taken, path, first)
+		return fmt.Sprintf("%s went to scagent, but %s gets %s and everything after it; hint: put -- before the script's arguments", taken, path, first)
 	case taken != "":
-		return fmt.Sprintf("scagent takes %s, and %s does not; write -- before the arguments of the script", taken, path)
+		return fmt.Sprintf("%s went to scagent, not to %s; hint: put -- before the script's arguments", taken, path)
 	case first != "":
-		return fmt.Sprintf("%s gets %s and what follows; write -- before the arguments of the script", path, first)
+		return fmt.Sprintf("%s gets %s and everything after it; hint: put -- before the script's arguments", path, first)
 	}
 	return ""
 }
@@ -41,5 +41,5 @@ func (f *Set) WithScriptAdvice(err error) error {
 	if notice == "" || errors.Is(err, ErrHelp) {
 		return err
 	}
-	return fmt.Errorf("%w; %s", err, notice)
+	return fmt.Errorf("%w; note: %s", err, notice)
 }

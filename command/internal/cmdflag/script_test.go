@@ -24,11 +24,11 @@ func TestOptionsAfterPathOfScript(t *testing.T) {
 		line, operands, said string
 		all                  bool
 	}{
-		{line: "-file s --port 9997", operands: "--port 9997", said: "s gets --port and what follows; write -- "},
+		{line: "-file s --port 9997", operands: "--port 9997", said: "s gets --port and everything after it; hint: put -- "},
 		{line: "-file s --port=1 --all -- x", operands: "--port=1 --all -- x", said: "s gets --port and"},
-		{line: "-file s --all", all: true, said: "scagent takes --all, and s does not; write -- "},
-		{line: "-file s --all --port 1", all: true, operands: "--port 1", said: "scagent takes --all, and s gets --port"},
-		{line: "-file s --slots many", said: "scagent takes --slots"},
+		{line: "-file s --all", all: true, said: "--all went to scagent, not to s; hint: put -- "},
+		{line: "-file s --all --port 1", all: true, operands: "--port 1", said: "--all went to scagent, but s gets --port"},
+		{line: "-file s --slots many", said: "--slots went to scagent"},
 		{line: "-file s -all", all: true},
 		{line: "--all --file s", all: true},
 		{line: "-file s -- --all", operands: "--all"},

@@ -150,7 +150,7 @@ func (f *Set) Parse(args []string) (operands []string, err error) {
 // NoOperands returns an error if there are operands.
 func NoOperands(operands []string) error {
 	if len(operands) > 0 {
-		return fmt.Errorf("unexpected argument %q; want none", tasks.Shorten(operands[0], 80))
+		return fmt.Errorf("unexpected argument %q", tasks.Shorten(operands[0], 80))
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ func NoOperands(operands []string) error {
 // NoValueError is the error for a flag whose value is missing at the end.
 type NoValueError struct{ *flag.Flag }
 
-func (e NoValueError) Error() string { return "flag -" + e.Name + " needs a value" }
+func (e NoValueError) Error() string { return "-" + e.Name + " needs a value" }
 
 // Scan returns the operands of args, and calls set with each flag and its value. An unknown flag is nil, and its
 // value is the whole argument.
@@ -245,12 +245,20 @@ func (f *Set) joined(arg string) (*flag.Flag, string) {
 	return fl, arg[1:]
 }
 
-// SetValue gives the flag a value. An error begins with where, the source of the value.
+// SetValue gives the flag a value. An error includes where, the source of the value.
 func (f *Set) SetValue(where, name, value string) error {
 	if err := f.Std.Set(name, value); err != nil {
-		return fmt.Errorf("%s is %q; %w", where, tasks.Shorten(value, 80), err)
+		return InvalidValue(where, value, err)
 	}
-
 	f.seen[name] = true
 	return nil
+}
+
+// InvalidValue returns the error for a rejected value. where is a flag with its dash, an environment
+// variable, or a position in a file.
+func InvalidValue(where, value string, reason error) error {
+	if strings.HasPrefix(where, "-") {
+		return fmt.Errorf("invalid %s %q: %w", where, tasks.Shorten(value, 80), reason)
+	}
+	return fmt.Errorf("%s: invalid value %q: %w", where, tasks.Shorten(value, 80), reason)
 }

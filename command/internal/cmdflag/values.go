@@ -3,6 +3,7 @@ package cmdflag
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -25,7 +26,7 @@ func (v *BoolValue) IsBoolFlag() bool { return true }
 func (v *BoolValue) Set(s string) error {
 	b, err := strconv.ParseBool(s)
 	if err != nil {
-		return errors.New("want true or false")
+		return errors.New("expected true or false")
 	}
 	*v = BoolValue(b)
 	return nil
@@ -38,7 +39,7 @@ func (v *IntValue) String() string { return strconv.Itoa(int(*v)) }
 func (v *IntValue) Set(s string) error {
 	n, err := strconv.ParseInt(s, 10, 32)
 	if err != nil {
-		return errors.New("want a whole number")
+		return errors.New("expected a whole number")
 	}
 	*v = IntValue(n)
 	return nil
@@ -75,7 +76,7 @@ func (v *durationValue) String() string { return render.Duration(time.Duration(*
 func (v *durationValue) Set(s string) error {
 	d, err := time.ParseDuration(s)
 	if err != nil || d < 0 {
-		return errors.New("want a duration such as 500ms, 10s, 5m or 24h")
+		return errors.New("expected a duration such as 500ms, 10s, 5m or 24h")
 	}
 	*v = durationValue(d)
 	return nil
@@ -113,7 +114,7 @@ func (v *SizeValue) Set(s string) error {
 		*v = SizeValue(n * u.bytes)
 		return nil
 	}
-	return errors.New("want bytes, such as 1000000, 64KiB, 64MiB or 1GiB")
+	return errors.New("expected a size such as 1000000, 64KiB, 64MiB or 1GiB")
 }
 
 // TextValue is any text or, if allowed is not nil, one of these words, whose case does not matter.
@@ -136,7 +137,10 @@ func (v *TextValue) Set(s string) error {
 }
 
 func WantOneOf(words []string) error {
-	return errors.New("want " + tasks.Plural(len(words), "", "one of ") + strings.Join(words, ", "))
+	if len(words) == 1 {
+		return fmt.Errorf("expected %q", words[0])
+	}
+	return errors.New("expected one of " + strings.Join(words, ", "))
 }
 
 // ListValue collects the values of a flag that can be repeated.
@@ -165,7 +169,7 @@ func (v *ListValue) Set(s string) error {
 		words[i] = strings.TrimSpace(w)
 		switch {
 		case words[i] == "":
-			return errors.New("want names separated by commas")
+			return errors.New("expected names separated by commas")
 		case v.Allowed != nil && !slices.Contains(v.Allowed, words[i]):
 			return WantOneOf(v.Allowed)
 		}

@@ -20,14 +20,14 @@ func Parse(file string, b []byte, names []string) ([]Setting, error) {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	at := func() string { return fmt.Sprintf("%s:%d", file, text.Line(b, int(dec.InputOffset()))) }
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
-		return nil, fmt.Errorf("%s: want a JSON object", at())
+		return nil, fmt.Errorf("%s: expected a JSON object", at())
 	}
 
 	// The decoder does not know the position of a syntax error.
 	objectErr := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
 	if line, err := text.JSONSyntax(b); err != nil {
 		if objectErr == nil {
-			err = errors.New("there is something after the object")
+			err = errors.New("unexpected text after the JSON object")
 		}
 		return nil, fmt.Errorf("%s:%d: %w", file, line, err)
 	}
@@ -51,11 +51,11 @@ func Parse(file string, b []byte, names []string) ([]Setting, error) {
 		case !slices.Contains(names, name):
 			hint := ""
 			if near := text.Nearest(name, names); near != "" {
-				hint = fmt.Sprintf("; did you mean %q?", near)
+				hint = fmt.Sprintf("; hint: did you mean %q?", near)
 			}
 			return nil, fmt.Errorf("%s: unknown key %q%s", where, tasks.Shorten(key, 40), hint)
 		case seen[name]:
-			return nil, fmt.Errorf("%s: the key %q occurs twice", where, key)
+			return nil, fmt.Errorf("%s: duplicate key %q", where, key)
 		}
 
 		if err := dec.Decode(&value); err != nil {

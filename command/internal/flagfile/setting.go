@@ -35,7 +35,7 @@ func (s Setting) Texts(repeatable bool) ([]string, error) {
 		}
 
 		oneLine := strings.Join(strings.Fields(text), " ")
-		return nil, fmt.Errorf("%s is %s; want %s", s.Position(), tasks.Shorten(oneLine, 80), want)
+		return nil, fmt.Errorf("%s: invalid value %s: expected %s", s.Position(), tasks.Shorten(oneLine, 80), want)
 	}
 	return []string{text}, nil
 }

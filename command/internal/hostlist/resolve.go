@@ -52,7 +52,7 @@ func (u Use) resolve(t *tasks.Target, members []api.Member) error {
 		return err
 	}
 	if len(on) == 0 && len(t.On) > 0 {
-		return fmt.Errorf("-on %q contains no names; list at least one host", tasks.Shorten(strings.Join(t.On, ","), 80))
+		return fmt.Errorf("-on %q contains no names; hint: list at least one host", tasks.Shorten(strings.Join(t.On, ","), 80))
 	}
 
 	except, err := expand("-except", t.Except, members)
@@ -100,7 +100,7 @@ func (u Use) checkExcept(names []string, members []api.Member) {
 
 		if len(further) > 0 {
 			slices.Sort(further)
-			u.Warn(fmt.Sprintf("-except %s also excludes %s; to exclude only %[1]s, use its ID from: scagent members -json",
+			u.Warn(fmt.Sprintf("-except %s also excludes %s; hint: to exclude only %[1]s, use its ID from: scagent members -json",
 				name, strings.Join(slices.Compact(further), ", ")))
 		}
 	}
@@ -143,12 +143,12 @@ func (u Use) warnOf(flag string, unmatched []string, members []api.Member) {
 		return
 	}
 
-	advice := "see: scagent members"
+	advice := "list the hosts with: scagent members"
 	for _, m := range members {
 		if tasks.NameExcludes(unmatched[0], m.Name) {
 			advice = "did you mean " + m.Name + "?"
 			break
 		}
 	}
-	u.Warn(fmt.Sprintf("%s: no member matches %s; %s", flag, tasks.Shorten(strings.Join(unmatched, ", "), 200), advice))
+	u.Warn(fmt.Sprintf("%s: no host matches %s; hint: %s", flag, tasks.Shorten(strings.Join(unmatched, ", "), 200), advice))
 }
