@@ -274,7 +274,8 @@ func (j *Job) GapError() error {
 	if j.Gaps == 0 {
 		return nil
 	}
-	return fmt.Errorf("the output of %d %s is not whole, because the agent has not kept all of it; check its -retain-bytes and its disk, and run the job again",
+	return fmt.Errorf("the output of %d %s is incomplete, because the agent didn't keep all of it; "+
+		"hint: check the agent's -retain-bytes and free disk space, then run the job again",
 		j.Gaps, tasks.Plural(j.Gaps, "task", "tasks"))
 }
 

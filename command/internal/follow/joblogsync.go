@@ -83,11 +83,11 @@ func (s *rowSyncer) writeGroups() {
 
 func (s *rowSyncer) write(rows []byte) error {
 	if err := s.results.Sync(); err != nil {
-		return fmt.Errorf("%v, so their tasks are not logged", err)
+		return fmt.Errorf("finished tasks weren't logged: %v", err)
 	}
 	if s.stdout != nil {
 		if err := fsutil.SyncOpen(s.stdout); err != nil {
-			return fmt.Errorf("the output has not reached the disk, so its tasks are not logged: %v", err)
+			return fmt.Errorf("finished tasks weren't logged, because their output couldn't be saved to disk: %v", err)
 		}
 	}
 

@@ -21,7 +21,7 @@ func (s *Streams) NotePreparation(progress string) {
 		s.preparingSince = time.Now()
 	case !s.preparationNoted && time.Since(s.preparingSince) >= longPreparation:
 		s.preparationNoted = true
-		s.Note("waiting: %s", progress)
+		s.Status("waiting: %s", progress)
 	}
 }
 

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
 )
@@ -33,6 +34,6 @@ func nilIfZero(c tasks.Cause) *tasks.Cause {
 // reportBuilds is called after the last result.
 func (w *programWatch) reportBuilds(out *Streams) {
 	if line := w.builds.Line(); line != "" {
-		out.Note("%s", line)
+		out.Advise(message.Warning, "%s", line)
 	}
 }

@@ -31,7 +31,7 @@ func followResults(t *testing.T, job *Job, format Format, results ...api.TaskSta
 }
 
 func TestProgramThatOnlyThisHostHasIsNamedOnce(t *testing.T) {
-	const hint = "scagent: cat is missing on n1" + adviceOnImage
+	const hint = "scagent: note: cat is missing on n1" + adviceOnImage
 	exited := func(status int, line string) api.TaskStatus {
 		return api.TaskStatus{Reason: tasks.Exit, ExitCode: status, LastLine: line}
 	}
@@ -58,11 +58,11 @@ func TestProgramThatOnlyThisHostHasIsNamedOnce(t *testing.T) {
 		},
 		"library": {
 			task: exited(127, "./sim: error while loading shared libraries: libgsl.so.27: cannot open shared object file"),
-			want: "scagent: libgsl.so.27 is missing on n1" + adviceOnImage,
+			want: "scagent: note: libgsl.so.27 is missing on n1" + adviceOnImage,
 		},
 		"pipe": {
 			task: api.TaskStatus{State: tasks.StateDone, Cause: &tasks.Cause{MissingProgram: "cat"}},
-			want: "scagent: cat is missing on n1, and the command continued without it" + adviceOnImage,
+			want: "scagent: warning: cat is missing on n1, and the command continued without it" + adviceOnImage,
 		},
 	} {
 		c.task.Worker = "n1"
@@ -80,7 +80,7 @@ func TestDifferentBuildsAreNamedWithTheirWorkers(t *testing.T) {
 	results := []api.TaskStatus{ranWith("n3", "jq=b wc=c"), ranWith("n2", "jq=a wc=c"), ranWith("n1", "jq=a wc=c"), ranWith("n1", "jq=a wc=c")}
 	stdout, stderr := followResults(t, &Job{}, Format{JSON: true, Several: true}, results...)
 
-	const want = "scagent: the tasks have run different builds of jq (one on n1, n2; another on n3)" + adviceOnImage
+	const want = "scagent: warning: tasks ran different builds of jq (one on n1, n2, and another on n3)" + adviceOnImage
 	if stderr != want {
 		t.Errorf("standard error is %q, want %q", stderr, want)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -90,7 +91,7 @@ func (p *repeatFilter) expectRepeat(label string, e *api.StreamEvent) {
 	if p.continues(e) {
 		p.noteCheckpoint(label, e)
 	} else {
-		p.s.Note("%s: %s; output that it repeats is printed only once", label, p.newest.turnText(e))
+		p.s.Note("%s: %s; note: output that it repeats is printed only once", label, p.newest.turnText(e))
 	}
 
 	lists.Entry(p.tasks, e.Index).turnTo(e.Attempt)
@@ -163,10 +164,10 @@ func (p *repeatFilter) output(label string, e *api.StreamEvent) {
 	rest, same := stream.repeat.add(fresh.DataBase64)
 	switch {
 	case fresh.CutBytes > 0:
-		p.printAgain(label, stream, e, "which cannot be compared because a part of the new output was not kept")
+		p.printAgain(label, stream, e, "part of its new output was lost")
 		p.print(label, stream, e)
 	case !same:
-		p.printAgain(label, stream, e, "which differs")
+		p.printAgain(label, stream, e, "its new output is different")
 		p.print(label, stream, e)
 	case stream.repeat.complete():
 		stream.stopComparing()
@@ -176,7 +177,7 @@ func (p *repeatFilter) output(label string, e *api.StreamEvent) {
 		stream.buffered.Add(e.Stream, e.DataBase64)
 		stream.bufferedCut += e.CutBytes
 		if stream.buffered.full { // it would grow in memory
-			p.printAgain(label, stream, e, "which cannot be compared without room in the temporary directory")
+			p.printAgain(label, stream, e, "the temporary directory has no space to compare the outputs")
 		}
 	}
 }
@@ -196,7 +197,7 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 		}
 
 		e := api.StreamEvent{Type: api.StreamOutput, Index: end.Index, Attempt: t.attempt, Stream: name}
-		p.printAgain(label, stream, &e, "which differs")
+		p.printAgain(label, stream, &e, "its new output is different")
 	}
 }
 
@@ -204,10 +205,10 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 // stream.
 func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api.StreamEvent, why string) {
 	if p.format.Advice != "" {
-		why += "; " + p.format.Advice
+		why += "; hint: " + p.format.Advice
 	}
 	if !p.continues(like) {
-		p.s.Note("%s: %s; ignore its earlier output on %s, %s", label, p.newest.turnText(like), streamNames[StreamIndex(like.Stream)], why)
+		p.s.Advise(message.Warning, "%s: %s; note: ignore its earlier output on %s, because %s", label, p.newest.turnText(like), streamNames[StreamIndex(like.Stream)], why)
 	}
 	p.inner.Event(label, &api.StreamEvent{Type: api.StreamAgain, Index: like.Index, Stream: like.Stream})
 

@@ -133,7 +133,7 @@ func TestOutputIsPrintedAgainWithoutTemporaryFile(t *testing.T) {
 
 	piece := strings.Repeat("x", maxUnspilledBytes+1)
 	stdout, stderr := printSteps(Format{}, piece, piece, "lost", piece, piece, "done")
-	if len(stdout) != 4*len(piece) || !strings.Contains(stderr, "cannot be compared") {
+	if len(stdout) != 4*len(piece) || !strings.Contains(stderr, "no space to compare") {
 		t.Errorf("the output has %d bytes, and the messages are %q; want both attempts, and a warning", len(stdout), stderr)
 	}
 }

@@ -22,6 +22,6 @@ func (c *reuseCount) add(t *api.TaskStatus) {
 // report prints the counts if any task shows that the job has -reuse, or always.
 func (c *reuseCount) report(out *Streams, always bool) {
 	if c.Reused > 0 || c.Ran > 0 && (always || c.HasReasons()) {
-		out.Note("%s", &c.Tally)
+		out.Status("%s", &c.Tally)
 	}
 }

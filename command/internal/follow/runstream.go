@@ -18,9 +18,9 @@ import (
 // CutShort is the error of a stream that broke before the tasks of a run had ended.
 func CutShort(broken error, run tasks.ID) error {
 	if broken == nil || errors.Is(broken, io.EOF) {
-		broken = errors.New("the agent hung up")
+		broken = errors.New("lost the connection to the agent")
 	}
-	return fmt.Errorf("%w; job %s may go on, see: scagent status %s", broken, run, run)
+	return fmt.Errorf("%w; hint: job %s may still be running, so check it with: scagent status %s", broken, run, run)
 }
 
 const (
@@ -34,10 +34,10 @@ const (
 // NoteWaiting says that the command waits for an answer about a run. failure is that of the last request.
 func NoteWaiting(e *cmdutil.Env, run tasks.ID, failure error) {
 	if api.IsAboutKeepers(failure) {
-		e.Warn("no answer about job %s; waiting for the leader of the keepers, see: scagent keep", run)
+		e.Warn("can't reach job %s, so waiting for the keepers' leader; hint: check the keepers with: scagent keep", run)
 		return
 	}
-	e.Warn("no answer about job %s; waiting for its agent to be back", run)
+	e.Warn("can't reach job %s, so waiting for its agent to return", run)
 }
 
 // SubmitterPatience is how long the command that has submitted a job waits for its agent.

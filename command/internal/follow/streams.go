@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -116,7 +117,7 @@ func (s *Streams) NoteTemp(job tasks.ID, t *api.TaskStatus) {
 
 // noteTurn reports another attempt at a task whose earlier output was printed. turn is a turnText.
 func (s *Streams) noteTurn(label, turn string) {
-	s.Note("%s: %s; ignore its earlier output", label, turn)
+	s.Advise(message.Warning, "%s: %s, so ignore its earlier output", label, turn)
 }
 
 // noteEarlierRound says once that output is not from the retry whose result follows.
@@ -124,13 +125,21 @@ func (s *Streams) noteEarlierRound(e *api.StreamEvent) {
 	isInherited := e.Type == api.StreamOutput && !e.Retry.IsZero() && e.Attempt == 0
 	if isInherited && !s.earlierRoundNoted {
 		s.earlierRoundNoted = true
-		s.Note("the retry of task %s has not run, so its output is that of an earlier round", e.Task.Short())
+		s.Note("the retry of task %s didn't run, so this output is from an earlier round", e.Task.Short())
 	}
 }
 
 // noteCut says how many bytes are missing in the output of an event, if any, even with -q.
 func (s *Streams) noteCut(label string, e *api.StreamEvent) {
 	if e.CutBytes > 0 {
-		s.Warn("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
+		s.Warn("%s: %d bytes are missing from the middle of %s", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
 	}
+}
+
+// LevelOfNotice returns the level for a notice from the agent. The reason for a wait gets no label.
+func LevelOfNotice(text string) message.Level {
+	if strings.HasPrefix(text, "waiting") {
+		return message.Status
+	}
+	return message.Note
 }

@@ -23,7 +23,7 @@ func (n newestAttempts) record(e *api.StreamEvent) {
 // all the time.
 func (n newestAttempts) turnText(e *api.StreamEvent) string {
 	if e.Attempt < n[e.Index] {
-		return fmt.Sprintf("returns to attempt %d, which has kept running", e.Attempt)
+		return fmt.Sprintf("switched back to attempt %d, which kept running", e.Attempt)
 	}
-	return fmt.Sprintf("starts again, attempt %d", e.Attempt)
+	return fmt.Sprintf("the task restarted (attempt %d)", e.Attempt)
 }

@@ -53,7 +53,7 @@ func (b *Builds) Line() string {
 	if len(mixed) == 0 {
 		return ""
 	}
-	return "the tasks have run different builds of " + strings.Join(mixed, " and of ") + notice.AdviceOnPrograms()
+	return "tasks ran different builds of " + strings.Join(mixed, " and of ") + notice.AdviceOnPrograms()
 }
 
 func describeBuilds(byBuild map[string][]string) string {
@@ -63,5 +63,5 @@ func describeBuilds(byBuild map[string][]string) string {
 	}
 
 	slices.Sort(groups)
-	return "one on " + strings.Join(groups, "; another on ")
+	return "one on " + strings.Join(groups, ", and another on ")
 }

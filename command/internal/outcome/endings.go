@@ -45,8 +45,8 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
 		n.Causes.AddTask(FailedTask(t), t.Worker, CauseAndLine(t), t)
 	case ExitStatus(t) != cmdutil.ExitOK:
-		n.addLine(index, levelOf(t), label+": "+failureWithAdvice(t))
-		if line := keptLine(t); line != "" {
+		n.addLine(index, levelOf(t), label+": "+withAdvice(targetText(t), t))
+		if line := keptLine("the task", t); line != "" {
 			n.addLine(index, message.Note, line)
 		}
 	case err != nil:
@@ -73,9 +73,9 @@ func (n *Endings) Report(p message.Printer) {
 			return
 		}
 		if needsMessage(n.Last, p.Quiet) {
-			p.Print(levelOf(n.Last), "%s: %s", n.label, failureWithAdvice(n.Last))
+			p.Print(levelOf(n.Last), "%s: %s", n.label, withAdvice(FailureText(n.Last), n.Last))
 		}
-		if line := keptLine(n.Last); line != "" {
+		if line := keptLine("the task", n.Last); line != "" {
 			p.Note("%s", line)
 		}
 	case !p.Quiet:
@@ -128,12 +128,12 @@ func printEach(p message.Printer, messages []message.Line) {
 // HasReported reports whether Report prints err, an error that was passed to Add.
 func (n *Endings) HasReported(err error) bool { return err != nil && errors.Is(err, n.reported) }
 
-// failureWithAdvice is FailureText, which has only the status of a program that has exited.
-func failureWithAdvice(t *api.TaskStatus) string {
+// withAdvice adds advice to the text of a failure, which has only the status of a program that has exited.
+func withAdvice(text string, t *api.TaskStatus) string {
 	if t.Reason == tasks.Exit && t.Cause.OrZero().WithoutEntrypoint {
-		return FailureText(t) + ": " + entrypointLine
+		return text + ": " + entrypointLine
 	}
-	return FailureText(t)
+	return text
 }
 
 // needsMessage reports whether the exit status needs an explanation.

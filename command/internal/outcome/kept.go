@@ -13,10 +13,16 @@ import (
 
 // KeptText says what -keep-failed has done with the directory of a task. It is "" without that option, and after its time.
 func KeptText(t *api.TaskStatus, now time.Time) string {
+	text, hint := describeKept(t, now)
+	return text + render.If(hint != "", " ("+hint+")")
+}
+
+// describeKept returns the two parts of KeptText. hint is empty unless the directory was kept.
+func describeKept(t *api.TaskStatus, now time.Time) (text, hint string) {
 	cause := t.Cause.OrZero()
 	worker := printable.Text(cmp.Or(t.Worker, "its worker"))
 	if why := cause.NotKept; why != "" {
-		return fmt.Sprintf("not kept on %s: %s", worker, printable.Text(schema.WhyNotKept(why)))
+		return fmt.Sprintf("not kept on %s: %s", worker, printable.Text(schema.WhyNotKept(why))), ""
 	}
 
 	left := time.Duration(cause.KeptSeconds) * time.Second
@@ -24,18 +30,19 @@ func KeptText(t *api.TaskStatus, now time.Time) string {
 		left -= max(0, now.Sub(t.FinishedAt.Time)).Truncate(time.Second)
 	}
 	if left <= 0 {
-		return ""
+		return "", ""
 	}
 
 	if left > time.Minute {
 		left = left.Round(time.Minute)
 	}
-	return fmt.Sprintf("kept on %s for up to %s; to enter it: scagent exec %s", worker, render.Duration(left), cmp.Or(t.Retry, t.ID).Short())
+	return fmt.Sprintf("kept on %s for up to %s", worker, render.Duration(left)), "inspect it with: scagent exec " + cmp.Or(t.Retry, t.ID).Short()
 }
 
-// keptLine is KeptText as a sentence.
-func keptLine(t *api.TaskStatus) string {
-	return render.Prefixed("the directory is ", KeptText(t, time.Now()))
+// keptLine is KeptText as a message about the task with the given name.
+func keptLine(name string, t *api.TaskStatus) string {
+	text, hint := describeKept(t, time.Now())
+	return render.Prefixed("the directory of "+name+" is ", text) + render.Prefixed("; hint: ", hint)
 }
 
 // keptExample has the line about one directory among those of several failures.
@@ -46,12 +53,12 @@ type keptExample struct {
 
 // add prefers the latest kept directory, because workers remove the oldest first. name describes the task.
 func (e *keptExample) add(name string, t *api.TaskStatus) {
-	text := KeptText(t, time.Now())
+	text := keptLine(name, t)
 	isKept := t.Cause.OrZero().KeptSeconds > 0
 	if text == "" || e.isKept && !isKept {
 		return
 	}
 
-	e.line = fmt.Sprintf("the directory of %s is %s", name, text)
+	e.line = text
 	e.isKept = isKept
 }

@@ -56,7 +56,7 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 }
 
 // entrypointLine is the line for tasks.Cause.WithoutEntrypoint.
-const entrypointLine = "a program was not found; " + tasks.EntrypointAdvice
+const entrypointLine = "a program wasn't found; hint: " + tasks.EntrypointAdvice
 
 // line returns the hosts and the remedy, or "" if no program was missing.
 func (m *missingProgram) line() string {
@@ -66,15 +66,15 @@ func (m *missingProgram) line() string {
 
 	name := printable.Text(tasks.Shorten(m.name, 80))
 	if m.image != "" {
-		remedy := "use an image that has it"
+		remedy := "use an image that includes it"
 		if m.image == "mine" {
 			remedy = "put it on your PATH, or add it with -image-in"
 		}
-		return fmt.Sprintf("the image %s lacks %s; %s", printable.Text(m.image), cmp.Or(name, "a program"), remedy)
+		return fmt.Sprintf("the image %s doesn't include %s; hint: %s", printable.Text(m.image), cmp.Or(name, "a program"), remedy)
 	}
 
 	check := tasks.QuoteWord("command -v " + cmp.Or(name, "NAME"))
-	return fmt.Sprintf("%s is missing on %s; if other hosts have it, choose them by: -setup %s", cmp.Or(name, "a program"), joinHosts(m.hosts), check)
+	return fmt.Sprintf("%s is missing on %s; hint: to use only hosts that have it, add -setup %s", cmp.Or(name, "a program"), joinHosts(m.hosts), check)
 }
 
 // joinHosts lists the first few hosts, and counts the others.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
-	const tool = "tool is missing on n1, n2; if other hosts have it, choose them by: -setup 'command -v tool'"
+	const tool = "tool is missing on n1, n2\nhint: to use only hosts that have it, add -setup 'command -v tool'"
 	exited := func(status int, line string) api.TaskStatus {
 		return api.TaskStatus{Reason: tasks.Exit, ExitCode: status, LastLine: line}
 	}
@@ -27,7 +27,7 @@ func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
 		"command":        {api.TaskStatus{Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "tool"}}, tool},
 		"interpreter":    {api.TaskStatus{Reason: tasks.NotExecutable, Cause: &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: "tool"}}, tool},
 		"shell line":     {api.TaskStatus{Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "ls | wc"}}, ""},
-		"no message":     {exited(127, ""), "a program is missing on n1, n2; if other hosts have it, choose them by: -setup 'command -v NAME'"},
+		"no message":     {exited(127, ""), "a program is missing on n1, n2\nhint: to use only hosts that have it, add -setup 'command -v NAME'"},
 		"unsent script":  {exited(127, "sh: 1: ./tool: not found"), ""},
 		"CRLF":           {exited(127, `env: ‘sh\r’: No such file or directory`), ""},
 		"CRLF, busybox":  {exited(127, tasks.Line("env: can't execute 'sh\r': No such file or directory")), ""},
@@ -49,7 +49,7 @@ func TestSummaryNamesImageWithoutProgram(t *testing.T) {
 	var s Summary
 	s.AddTask(FailedTask(&task), "n1", CauseOf(&task), &task)
 
-	const want = `"tool" not found in the image app:1` + "\nthe image app:1 lacks tool; use an image that has it"
+	const want = `"tool" not found in the image app:1` + "\nthe image app:1 doesn't include tool\nhint: use an image that includes it"
 	if got := strings.Join(s.Lines(), "\n"); !strings.HasSuffix(got, want) {
 		t.Errorf("the summary is %q, want the ending %q", got, want)
 	}

@@ -24,6 +24,7 @@ var reasons = map[tasks.Code]struct {
 	tasks.NotFound:      {cmdutil.ExitNotFound, "exit 127"},
 	tasks.Failed:        {status: cmdutil.ExitFailed},
 	tasks.Panic:         {status: cmdutil.ExitFailed},
+	tasks.Internal:      {words: "internal error"},
 	tasks.SetupFailed:   {words: "setup failed"},
 	tasks.NeverReached:  {words: "never reached"},
 	tasks.NoMatch:       {words: "never reached"},
@@ -120,8 +121,25 @@ func (n *Tally) ExitStatus() int {
 	return n.Bad
 }
 
-// FailureText returns a short text about how a failed task ended.
+// FailureText returns a short text about how a failed task ended. It omits a word such as "refused"
+// if the task's error explains the failure.
 func FailureText(t *api.TaskStatus) string {
+	if t.Reason == tasks.Timeout && !Cancelled(t) {
+		return cmp.Or(printable.Text(t.Error), "timed out")
+	}
+
+	text := targetText(t)
+	for _, kind := range []string{"failed: ", "refused: ", "never reached: "} {
+		if explanation, found := strings.CutPrefix(text, kind); found {
+			return explanation
+		}
+	}
+	return text
+}
+
+// targetText is FailureText for one of several targets. Scripts look for the words that it begins
+// with: exit N, signal, timeout, refused, never reached, or lost while running.
+func targetText(t *api.TaskStatus) string {
 	words := cmp.Or(reasons[t.Reason].words, t.Reason.String())
 	switch {
 	case Cancelled(t):
@@ -131,11 +149,13 @@ func FailureText(t *api.TaskStatus) string {
 	case t.Reason == tasks.Exit && t.Cause.Is(tasks.CauseOverlay):
 		return printable.Text(errorWithoutWarning(t))
 	case t.Reason == tasks.Internal && lackedSpace(t):
-		return "no space on the worker: " + printable.Text(t.Error)
+		return "the worker's disk is full: " + printable.Text(t.Error)
 	case t.Reason == tasks.Exit:
-		return "exit " + strconv.Itoa(t.ExitCode) + render.If(lackedSpace(t), " with a full disk")
+		return "exit " + strconv.Itoa(t.ExitCode) + render.If(lackedSpace(t), " (the worker's disk was full)")
 	case t.Reason == tasks.Signalled:
-		return "signal " + printable.Text(t.Signal)
+		return "signal " + printable.Text(strings.TrimPrefix(t.Signal, "signal "))
+	case t.Reason == tasks.Timeout && strings.HasPrefix(t.Error, "timed out"):
+		return words + printable.Text(strings.TrimPrefix(t.Error, "timed out"))
 	case strings.HasPrefix(t.Error, words):
 		return printable.Text(t.Error)
 	}

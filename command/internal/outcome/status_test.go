@@ -1,9 +1,12 @@
 package outcome
 
 import (
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -16,25 +19,25 @@ func TestExitStatusOfOneTarget(t *testing.T) {
 	}{
 		{"done", api.TaskStatus{State: tasks.StateDone}, 0, ""},
 		{"own status", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 3, Error: "exit status 3"}, 3, "exit 3"},
-		{"full disk", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 1, Cause: &tasks.Cause{Code: tasks.CauseDiskFull}}, 1, "exit 1 with a full disk"},
+		{"full disk", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 1, Cause: &tasks.Cause{Code: tasks.CauseDiskFull}}, 1, "exit 1 (the worker's disk was full)"},
 		{"own status 130", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 130}, 130, "exit 130"},
 		{"status of windows", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 256}, 255, "exit 256"},
 		{"killed", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Signalled, Signal: "SIGKILL"}, 137, "signal SIGKILL"},
 		{"segfault", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Signalled, Signal: "SIGSEGV"}, 139, "signal SIGSEGV"},
-		{"realtime signal", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Signalled, Signal: "signal 34"}, 162, "signal signal 34"},
+		{"realtime signal", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Signalled, Signal: "signal 34"}, 162, "signal 34"},
 		{"signal nobody knows", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Signalled, Signal: "\x1b"}, 255, `signal \x1b`},
-		{"timeout", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Timeout, Signal: "SIGKILL", Error: "timed out after 1s"}, 124, "timeout: timed out after 1s"},
+		{"timeout", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Timeout, Signal: "SIGKILL", Error: "timed out after 1s"}, 124, "timed out after 1s"},
 		{"not executable", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.NotExecutable, ExitCode: 126, Error: "permission denied"}, 126, "exit 126: permission denied"},
 		{"not found", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.NotFound, ExitCode: 127}, 127, "exit 127"},
-		{"threw", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Failed, Error: "no"}, 1, "failed: no"},
+		{"threw", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Failed, Error: "no"}, 1, "no"},
 		{"panicked", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Panic, Error: "panic: x"}, 1, "panic: x"},
 		{"cancelled", api.TaskStatus{State: tasks.StateCancelled, Reason: tasks.Cancelled}, 130, "cancelled"},
-		{"refused", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Refused, Error: "kind git"}, 125, "refused: kind git"},
+		{"refused", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Refused, Error: "kind git"}, 125, "kind git"},
 		{"no such function", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.NoFunction}, 125, "refused"},
-		{"never reached", api.TaskStatus{State: tasks.StateLost, Reason: tasks.NeverReached, Error: "never reached: x"}, 125, "never reached: x"},
+		{"never reached", api.TaskStatus{State: tasks.StateLost, Reason: tasks.NeverReached, Error: "never reached: x"}, 125, "x"},
 		{"lost", api.TaskStatus{State: tasks.StateLost, Reason: tasks.Lost}, 125, "lost while running"},
 		{"poison", api.TaskStatus{State: tasks.StateLost, Reason: tasks.Poison}, 125, "lost while running"},
-		{"internal", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Internal, Error: "disk\nfull"}, 125, `internal: disk\nfull`},
+		{"internal", api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Internal, Error: "disk\nfull"}, 125, `internal error: disk\nfull`},
 		{"failed without a reason", api.TaskStatus{State: tasks.StateFailed}, 125, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -45,6 +48,33 @@ func TestExitStatusOfOneTarget(t *testing.T) {
 				t.Errorf("failureText = %q, want %q", got, c.text)
 			}
 		})
+	}
+}
+
+func TestLinesOfSeveralTargetsSayHowEachEnded(t *testing.T) {
+	for want, task := range map[string]api.TaskStatus{
+		"exit 3":                  {Reason: tasks.Exit, ExitCode: 3},
+		"signal SIGKILL":          {Reason: tasks.Signalled, Signal: "SIGKILL"},
+		"timeout after 1s":        {Reason: tasks.Timeout, Error: "timed out after 1s"},
+		"refused: why":            {Reason: tasks.Refused, Error: "why"},
+		"never reached: why":      {Reason: tasks.NeverReached, Error: "why"},
+		"lost while running: why": {Reason: tasks.Lost, Error: "why"},
+	} {
+		var report strings.Builder
+		endings := Endings{Several: true}
+		endings.Add(0, "n2", &task, nil)
+		endings.Report(message.Printer{Writer: func() io.Writer { return &report }})
+
+		if want = "scagent: error: n2: " + want + "\n"; report.String() != want {
+			t.Errorf("the report is %q, want %q", report.String(), want)
+		}
+	}
+}
+
+func TestLastLinePrecedesHints(t *testing.T) {
+	task := &api.TaskStatus{Reason: tasks.Failed, Error: "what; hint: remedy", LastLine: "last"}
+	if got, want := CauseAndLine(task), "what: last; hint: remedy"; got != want {
+		t.Errorf("CauseAndLine = %q, want %q", got, want)
 	}
 }
 

@@ -66,17 +66,13 @@ type cause struct {
 	kept    keptExample
 }
 
-// CauseOf returns FailureText without the parts that repeat the state.
+// CauseOf is FailureText with a shorter text for a missing program.
 func CauseOf(t *api.TaskStatus) string {
 	if c := t.Cause; c.Is(tasks.CauseNoProgram) {
 		return strconv.Quote(printable.Text(c.Program)) + " not found" + render.Prefixed(" in the image ", printable.Text(c.Image))
 	}
 
-	text := FailureText(t)
-	for _, said := range []string{"timeout: ", "failed: "} {
-		text = strings.TrimPrefix(text, said)
-	}
-	return text
+	return FailureText(t)
 }
 
 // numbers matches what may differ between messages with the same cause.
@@ -84,7 +80,10 @@ var numbers = text.MustCompile(`[0-9]+`)
 
 // CauseAndLine returns the cause with the last line that the program wrote to standard error.
 func CauseAndLine(t *api.TaskStatus) string {
-	return render.JoinNonEmpty(": ", CauseOf(t), printable.Text(t.LastLine))
+	cause := CauseOf(t)
+	summary := message.Summary(cause)
+	hints := cause[len(summary):]
+	return render.JoinNonEmpty(": ", summary, printable.Text(t.LastLine)) + hints
 }
 
 // SetImage names the image of all tasks, for results that do not name it. It may be empty.
