@@ -43,7 +43,7 @@ func WarnOfUnknownColumns(parser *replacement.Parser, texts []string, warn func(
 
 			warned[name] = true
 			word := parser.Left + name + parser.Right
-			warn(fmt.Sprintf("%s is not a column and stays as plain text%s (columns: %s)", word, render.Prefixed("; ", advice), columns))
+			warn(fmt.Sprintf("%s isn't a column, so it's left unchanged (columns: %s)%s", word, columns, render.Prefixed("; hint: ", advice)))
 		}
 	}
 }
@@ -52,7 +52,7 @@ func WarnOfUnknownColumns(parser *replacement.Parser, texts []string, warn func(
 func columnAdvice(name string, columns []string) string {
 	isSimilar := func(parts []string) bool { return similarName(name, parts) != "" }
 	if column, separator := FindUnsplit(columns, isSimilar); column != "" {
-		return fmt.Sprintf("the header has the column %q, which %s would split", tasks.Shorten(column, 80), ColsepFlag(separator))
+		return fmt.Sprintf("to split the column %q, use %s", tasks.Shorten(column, 80), ColsepFlag(separator))
 	}
 
 	if column := similarName(name, columns); column != "" {

@@ -14,11 +14,11 @@ func HowToKeep(e *cmdutil.Env, o *jobflags.Job) func(name string) string {
 	return func(name string) string {
 		switch {
 		case o.WorksAsProject():
-			return "name results with -out, or get all changes by: " + e.LineWith("-project")
+			return "list the results with -out, or download all changes with: " + e.LineWith("-project")
 		case o.IsList: // the other tasks may make other names
-			return "to get files back, name them with -out, as in: " + e.LineWith("-out", "*")
+			return "to download files, list them with -out, as in: " + e.LineWith("-out", "*")
 		}
-		return "to get it back: " + e.LineWith("-out", jobflags.PatternQuoter.Replace(name))
+		return "download it with: " + e.LineWith("-out", jobflags.PatternQuoter.Replace(name))
 	}
 }
 

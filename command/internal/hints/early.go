@@ -48,11 +48,11 @@ func Early(o *jobflags.Job, c *CommandWords) string {
 		isProgram := i == 0 && namesProgram
 		switch {
 		case isProgram && strings.Contains(w, "/") && staysHere(o, w):
-			return fmt.Sprintf("%s is a file here, and is not sent to the worker; %s", name, c.How(i))
+			return fmt.Sprintf("%s is a local file, and won't be uploaded to the worker; hint: %s", name, c.How(i))
 		case !isProgram && !c.isWritten(i) && staysHere(o, w):
-			return fmt.Sprintf("%s is a file here, and is not sent to the worker; if the command reads it, %s", name, c.How(i))
+			return fmt.Sprintf("%s is a local file, and won't be uploaded to the worker; hint: if the command reads it, %s", name, c.How(i))
 		case c.isPattern(i):
-			return fmt.Sprintf("no shell will expand %s; %s", printable.Text(tasks.Shorten(c.Typed[i], 200)), asShellLine(c.Typed, i))
+			return fmt.Sprintf("%s won't be expanded, because the command doesn't run in a shell; hint: %s", printable.Text(tasks.Shorten(c.Typed[i], 200)), asShellLine(c.Typed, i))
 		}
 	}
 	return ""

@@ -20,7 +20,7 @@ func ForHome(t *tasks.Task, line string) string {
 	if choseHome || hasFiles || hasEnvironment || !shell.UsesHome(line) && !shell.UsesHome(scriptOf(t.Argv)) {
 		return ""
 	}
-	return "on a worker, ~ and $HOME are the task's empty work directory; add -host-home to use the real home"
+	return "on a worker, ~ and $HOME are the task's empty work directory; hint: to use the real home directory, add -host-home"
 }
 
 // scriptOf returns the script in a command such as sh -c SCRIPT, or "".

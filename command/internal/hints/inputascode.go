@@ -18,11 +18,11 @@ func WarnOfInputAsCode(parser *replacement.Parser, o *jobflags.Program, note fun
 	case o.Shell == "":
 		warnOfInputInScript(parser, o.Operands, note)
 	case shell.QuotesPlaceholder(markInputs(parser, o.Shell)):
-		note("-shell has a replacement string inside quotes, where an input such as $(…) can run as code; " +
-			`map quotes each input itself, so end the quotes before it: "text "{}`)
+		note("-shell has a placeholder inside quotes, where an input such as $(…) can run as code; " +
+			`hint: map quotes each input for you, so close the quotes first, as in: "text "{}`)
 	case shell.ComputesPlaceholder(markInputs(parser, o.Shell)):
-		note("-shell has a replacement string inside $((…)) or other arithmetic, where an input such as $(…) can run as code; " +
-			"unless all inputs are numbers, use expr: $(expr {} + 1)")
+		note("-shell has a placeholder in arithmetic, where an input such as $(…) can run as code; " +
+			"hint: unless all inputs are numbers, use expr, as in: $(expr {} + 1)")
 	}
 }
 
@@ -47,8 +47,8 @@ func warnOfInputInScript(parser *replacement.Parser, command []string, note func
 	script := markInputs(parser, args[flag+1])
 	inputIsScript := script == shell.Placeholder // the inputs are meant as commands
 	if strings.Contains(script, shell.Placeholder) && !inputIsScript {
-		note("the script of " + path.Base(command[at]) + " -c has a replacement string, so an input such as $(…) can run as code, " +
-			`even inside quotes; pass it as an argument: sh -c 'echo "$1"' sh ` + cmp.Or(parser.Whole, "{}"))
+		note("the " + path.Base(command[at]) + " -c script has a placeholder, so an input such as $(…) can run as code, even in quotes; " +
+			`hint: pass the input as an argument, as in: sh -c 'echo "$1"' sh ` + cmp.Or(parser.Whole, "{}"))
 	}
 }
 

@@ -48,9 +48,9 @@ func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile
 	case h.o.ImageName() != "" || !canRun(interpreter):
 		return ""
 	}
-	return printable.Text(fmt.Sprintf("%s needs %s, which %s may lack%s", file, interpreter, t.Worker, notice.AdviceOnPrograms()))
+	return printable.Text(fmt.Sprintf("%s needs %s, which may be missing on %s%s", file, interpreter, t.Worker, notice.AdviceOnPrograms()))
 }
 
 func aboutLineEnds(script string) string {
-	return "the #! line of " + printable.Text(script) + " ends with CRLF; save the file with LF"
+	return "the #! line of " + printable.Text(script) + " ends with CRLF; hint: save the file with Unix (LF) line endings"
 }

@@ -129,12 +129,12 @@ func isMissing(word string, program bool, t *api.TaskStatus, tail []byte) bool {
 func HowToSend(file string) string {
 	name := path.Clean(filepath.ToSlash(file))
 	if !jobflags.StaysInside(file) {
-		return fmt.Sprintf("-in %s sends it, and the command has to name it %s", tasks.QuoteWord(file), tasks.QuoteWord(path.Base(name)))
+		return fmt.Sprintf("upload it with -in %s, and refer to it as %s in the command", tasks.QuoteWord(file), tasks.QuoteWord(path.Base(name)))
 	}
 	if strings.Contains(name, "/") {
 		name += ":" + name
 	}
-	return fmt.Sprintf("-in %s sends it", tasks.QuoteWord(name))
+	return fmt.Sprintf("upload it with -in %s", tasks.QuoteWord(name))
 }
 
 // expansions matches the parts of a word that a shell is meant to expand: variables, and the characters of patterns.
@@ -168,13 +168,13 @@ func isOutputBelowBrackets(o *jobflags.Job, word string) bool {
 // howToEscape returns a message about an output whose brackets are part of its name.
 func howToEscape(output string) string {
 	literal := tasks.QuoteWord(strings.ReplaceAll(output, "[", `\[`))
-	return fmt.Sprintf("-out reads %s as a pattern, so its directory was not made; for that exact name, use: -out %s",
+	return fmt.Sprintf("-out treats %s as a pattern, so its directory wasn't created; hint: to match that exact name, use: -out %s",
 		printable.Text(output), printable.Text(literal))
 }
 
 // howToExpand returns a message about the pattern at a place in a command.
 func howToExpand(words []string, at int) string {
-	return fmt.Sprintf("no shell has expanded %s; %s", printable.Text(tasks.Shorten(words[at], 200)), asShellLine(words, at))
+	return fmt.Sprintf("%s wasn't expanded, because the command didn't run in a shell; hint: %s", printable.Text(tasks.Shorten(words[at], 200)), asShellLine(words, at))
 }
 
 // asShellLine returns the advice to run a command in a shell that expands the pattern at a place. Other words may be
@@ -187,7 +187,7 @@ func asShellLine(words []string, at int) string {
 			line[i] = quoteExceptExpansions(w)
 		}
 	}
-	return "to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(strings.Join(line, " ")))
+	return "run it in a shell with: -shell " + printable.Text(tasks.QuoteWord(strings.Join(line, " ")))
 }
 
 // plainBraces matches replacement strings that a shell leaves as they are.

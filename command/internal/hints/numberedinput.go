@@ -15,7 +15,7 @@ func WarnOfNumberedInput(parser *replacement.Parser, command []string, note func
 	for _, word := range command {
 		isFormat := strings.Contains(word, "{0") // as in Python
 		if parser.LargestUnknownNumber(word) == 1 && !isFormat {
-			note("{1} is passed on as text, because there is only one list of inputs; write {} for the input")
+			note("{1} is left unchanged, because there is only one list of inputs; hint: use {} for the input")
 			return
 		}
 	}

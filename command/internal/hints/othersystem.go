@@ -49,7 +49,7 @@ func (h *MissingFiles) aboutMacFile(stderr string, words []string, t *api.TaskSt
 	}
 
 	name = tasks.QuoteWord(tasks.Shorten(name, 200))
-	return printable.Text(fmt.Sprintf("%s was built for another system: it is for macOS, and %s runs %s; leave it out with -exclude, and %s on the worker with -setup",
+	return printable.Text(fmt.Sprintf("%s was built for macOS, but %s runs %s; hint: skip it with -exclude, and %s on the worker with -setup",
 		name, t.Worker, system, remedy))
 }
 

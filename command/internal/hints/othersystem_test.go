@@ -68,7 +68,7 @@ func TestFailureOnFileOfMacPointsToSetup(t *testing.T) {
 		words := strings.Fields(c.command)
 
 		got := h.aboutMacFile(c.message, words, &api.TaskStatus{Worker: "linux"})
-		if name, _, _ := strings.Cut(got, " was built for another system"); name != c.want || got != "" && !strings.Contains(got, "-setup") {
+		if name, _, _ := strings.Cut(got, " was built for macOS"); name != c.want || got != "" && !strings.Contains(got, "-setup") {
 			t.Errorf("after %q the hint is %q, want one about %q", c.message, got, c.want)
 		}
 

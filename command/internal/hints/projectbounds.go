@@ -57,7 +57,7 @@ func (h *MissingFiles) aboutToolsAbove(stderr string, words []string, t *api.Tas
 	for _, name := range wanted {
 		if dir := projectdir.DirAboveWith(h.project.Project.Path, name); dir != "" {
 			dir = fromHere(dir)
-			return fmt.Sprintf("%s lies above the project, and was not sent; to send it too: %s",
+			return fmt.Sprintf("%s is outside the project, so it wasn't uploaded; hint: include it with: %s",
 				printable.Text(filepath.Join(dir, name)), h.env.LineWith("-project-root", dir))
 		}
 	}
@@ -84,8 +84,8 @@ func (h *MissingFiles) aboutEmptiedDir(stderr string, words []string) string {
 		i := slices.IndexFunc(emptied, func(dir string) bool { return strings.HasPrefix(name, dir+"/") })
 
 		if isTool := strings.HasSuffix(path.Dir(name), "bin"); i >= 0 && isTool && jobflags.Exists(file) {
-			return printable.Text(fmt.Sprintf("%s was left out, and is an empty directory on the worker, which make takes as built; "+
-				"send it, or make it there with -setup", tasks.Shorten(emptied[i], 200)))
+			return printable.Text(fmt.Sprintf("%s was excluded, so it's an empty directory on the worker, which make treats as already built; "+
+				"hint: upload it, or create it on the worker with -setup", tasks.Shorten(emptied[i], 200)))
 		}
 	}
 	return ""

@@ -33,8 +33,8 @@ func setupHint(o *jobflags.Job, t *api.TaskStatus) string {
 		}
 
 		if _, err := os.Stat(w); err == nil {
-			how := flag + strings.TrimPrefix(HowToSend(w), "-in")
-			return fmt.Sprintf("%s is a file here, and the setup does not see it; %s", printable.Text(tasks.Shorten(w, 200)), how)
+			how := strings.Replace(HowToSend(w), "-in", flag, 1)
+			return fmt.Sprintf("%s is a local file, and wasn't uploaded for the setup; hint: %s", printable.Text(tasks.Shorten(w, 200)), how)
 		}
 	}
 	return ""

@@ -33,7 +33,7 @@ func ForCommandLine(o *jobflags.Job, t *api.TaskStatus) string {
 	if len(o.Operands) != 1 || !strings.ContainsAny(o.Operands[0], " |;&<>") {
 		return cmp.Or(aboutFirstWord(t.Cause.OrZero().Program), aboutHostName(o))
 	}
-	return "this was taken as the name of one program; to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(o.Operands[0]))
+	return "the whole command was treated as a program name; hint: run it in a shell with: -shell " + printable.Text(tasks.QuoteWord(o.Operands[0]))
 }
 
 // ownFlags are flags of scagent that other programs are unlikely to have.
@@ -45,7 +45,7 @@ func aboutLateFlag(o *jobflags.Job) string {
 	if i <= 0 || o.Operands[0] == "scagent" {
 		return ""
 	}
-	return o.Operands[i] + " was passed to the command; if it is meant for scagent, put it before the command"
+	return o.Operands[i] + " was passed to your command; hint: if it's meant for scagent, put it before the command"
 }
 
 // aboutHostName returns advice for a command that begins with a host, as it would for ssh.
@@ -55,7 +55,7 @@ func aboutHostName(o *jobflags.Job) string {
 	}
 
 	name := printable.Text(tasks.QuoteWord(o.Operands[0]))
-	return "if " + name + " is a host, use: -on " + name
+	return name + " was treated as the command; hint: if it's a host, use: -on " + name
 }
 
 const assignment = `^[A-Za-z_]\w*=`
@@ -67,11 +67,11 @@ func aboutFirstWord(word string) string {
 	shown := printable.Text(tasks.QuoteWord(word))
 	switch {
 	case regexp.MustCompile(assignment).MatchString(word):
-		return "only a shell sets a variable before a command; use: -env " + shown
+		return "only a shell can set a variable before a command; hint: set it with: -env " + shown
 	case slices.Contains(shellBuiltins, word):
-		return shown + " is a command of the shell; to run a shell line, use: -shell 'LINE'"
+		return shown + " is a shell builtin; hint: run it in a shell with: -shell 'LINE'"
 	case !canRun(word) && canRun("./"+word):
-		return "this directory is not in the PATH; write: ./" + shown
+		return "the current directory isn't on the PATH; hint: run the program as: ./" + shown
 	}
 	return ""
 }

@@ -62,14 +62,14 @@ func (h *MissingFiles) aboutUnsentFile(stderr string, sent []transfer.InputFile)
 		}
 
 		if file == ".git" && h.project != nil { // -in would send its credentials too
-			return "the repository was not sent; it travels unless -gitignore or -exclude leaves it out"
+			return "the git repository wasn't uploaded; hint: to upload it, don't skip .git with -gitignore or -exclude"
 		}
 
 		flag := file
 		if h.project == nil && strings.Contains(path.Clean(file), "/") {
 			flag += ":" + file
 		}
-		return h.unsentText(file, "-in "+tasks.QuoteWord(flag)+" sends it", flag)
+		return h.unsentText(file, "upload it with -in "+tasks.QuoteWord(flag), flag)
 	}
 	return ""
 }
@@ -93,14 +93,15 @@ func (h *MissingFiles) unsentText(file, how, in string) string {
 		kind = "directory"
 	}
 
-	message := printable.Text(fmt.Sprintf("%s is a %s here, and not on the worker; %s", tasks.Shorten(file, 200), kind, how))
+	message := printable.Text(fmt.Sprintf("%s is a local %s, and wasn't uploaded to the worker; hint: ", tasks.Shorten(file, 200), kind))
+	how = printable.Text(how)
 	switch {
 	case jobflags.StaysInside(file) && file != ".git" && h.o.WorksAsProject():
-		return message + "; to send this whole directory: " + h.env.LineWith("-project")
+		return message + how + "; hint: or upload the whole directory with: " + h.env.LineWith("-project")
 	case in != "":
-		return message + ": " + h.env.LineWith("-in", in)
+		return message + "upload it with: " + h.env.LineWith("-in", in)
 	}
-	return message
+	return message + how
 }
 
 // aboutFileAbove returns advice if a failure in a project names a relative path that leaves it. Otherwise it returns "".
@@ -112,7 +113,7 @@ func (h *MissingFiles) aboutFileAbove(stderr string) string {
 		}
 
 		top := path.Clean(strings.Repeat("../", strings.Count(file, "../")))
-		return fmt.Sprintf("%s is a file here, and outside of the project; to send it too: %s",
+		return fmt.Sprintf("%s is outside the project, so it wasn't uploaded; hint: include it with: %s",
 			printable.Text(tasks.Shorten(file, 200)), h.env.LineWith("-project-root", top))
 	}
 	return ""

@@ -44,32 +44,32 @@ func (o *Program) splitCallee() (file, function string) {
 
 // notWithCallee are the flags that cannot work in a warm process, with the reasons.
 var notWithCallee = []struct{ flag, why string }{
-	{"dir", "the process has a work directory of its own; send files with -in"},
-	{"stdin", "the process serves many calls; pass an argument, or a file with -in"},
-	{"checkpoint", "the process serves many calls; run a command"},
-	{"pre", "the process serves many calls; use -setup"},
-	{"post", "the process serves many calls; run a command"},
+	{"dir", "the function's process has its own work directory; hint: upload files with -in"},
+	{"stdin", "one process handles many calls; hint: pass the data as an argument, or upload it with -in"},
+	{"checkpoint", "one process handles many calls; hint: run a command instead"},
+	{"pre", "one process handles many calls; hint: use -setup instead"},
+	{"post", "one process handles many calls; hint: run a command instead"},
 }
 
 // CheckCallee checks the flags of CalleeFlags, and rejects those that contradict them.
 func (o *Job) CheckCallee() error {
 	if !o.HasCallee() {
 		if o.interpreter != "" && o.Script == "" && o.Shell == "" {
-			return errors.New("-interpreter goes with -shell, -file, -py and -node only")
+			return errors.New("-interpreter needs -shell, -file, -py or -node")
 		}
 		return nil
 	}
 
 	switch file, function := o.splitCallee(); {
 	case o.python != "" && (file == "" || function == ""):
-		return fmt.Errorf("-py is %q; want FILE:FUNCTION, such as fit.py:score", tasks.Shorten(o.python, 80))
+		return fmt.Errorf("invalid -py %q: expected FILE:FUNCTION, such as fit.py:score", tasks.Shorten(o.python, 80))
 	case file == "":
-		return fmt.Errorf("-node is %q; want FILE or FILE:EXPORT, such as render.js:page", tasks.Shorten(o.node, 80))
+		return fmt.Errorf("invalid -node %q: expected FILE or FILE:EXPORT, such as render.js:page", tasks.Shorten(o.node, 80))
 	}
 
 	for _, other := range notWithCallee {
 		if o.Flags.IsSet(other.flag) {
-			return fmt.Errorf("-%s and %s exclude each other: %s", other.flag, o.CalleeFlag(), other.why)
+			return fmt.Errorf("-%s can't be used with %s, because %s", other.flag, o.CalleeFlag(), other.why)
 		}
 	}
 	return nil

@@ -30,7 +30,7 @@ func (o *Results) HasCheckpoint() bool { return len(o.checkpoint.paths) > 0 }
 
 func (o *Results) addCheckpoint(name string) error {
 	if strings.ContainsAny(name, "*?") {
-		return errors.New("want a file or directory, not a pattern; let the task write its files into one directory")
+		return errors.New("expected a file or directory, not a pattern; hint: have the task write its files into one directory")
 	}
 
 	name = filepath.ToSlash(name)
@@ -41,7 +41,7 @@ func (o *Results) addCheckpoint(name string) error {
 // checkCheckpoint checks the flags of a checkpoint, and those that it excludes.
 func (o *Job) checkCheckpoint() error {
 	if o.checkpoint.every < tasks.MinCheckpointEvery && o.Flags.IsSet("checkpoint-every") {
-		return fmt.Errorf("-checkpoint-every is %v; want at least %v", o.checkpoint.every, tasks.MinCheckpointEvery)
+		return fmt.Errorf("invalid -checkpoint-every %v: expected at least %v", o.checkpoint.every, tasks.MinCheckpointEvery)
 	}
 
 	if !o.Flags.IsSet("checkpoint") {
@@ -52,10 +52,10 @@ func (o *Job) checkCheckpoint() error {
 	}
 
 	if given := o.Flags.Given("js", "func"); len(given) > 0 {
-		return fmt.Errorf("-checkpoint and %s exclude each other: a function has no work directory", given[0])
+		return fmt.Errorf("-checkpoint can't be used with %s, because the function has no work directory", given[0])
 	}
 	if o.Flags.IsSet("dir") {
-		return errors.New("-checkpoint and -dir exclude each other: a checkpoint is in the work directory")
+		return errors.New("-checkpoint can't be used with -dir, because checkpoints are saved from the work directory")
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (o *Environment) UsesEntrypoint() bool { return o.image.entrypoint }
 func (o *Environment) setDir(dir string) error {
 	o.Dir = dir
 	if dir != "" && !filename.IsAbsSomewhere(dir) {
-		return errors.New("want an absolute path on the worker")
+		return errors.New("expected an absolute path on the worker")
 	}
 	return nil
 }
@@ -44,7 +44,7 @@ func (o *Environment) inImageFlags(f *cmdflag.Set) {
 func (o *Environment) addMount(s string) error {
 	dir, path, _ := strings.Cut(s, ":")
 	if strings.Contains(path, ":") {
-		return errors.New("want DIR or DIR:PATH, without options; a mount is always read-only")
+		return errors.New("expected DIR or DIR:PATH, without options; note: mounts are always read-only")
 	}
 
 	o.image.mounts = append(o.image.mounts, tasks.Mount{Dir: dir, Path: path})
@@ -63,17 +63,17 @@ func (o *Job) checkEnvironmentFlags() error {
 	ofImage := o.Flags.Given("entrypoint", "mount")
 	switch {
 	case len(ofProgram) > 0 && len(functions) > 0:
-		return fmt.Errorf("%s and %s exclude each other: such a function has no home and no variables; run a command", ofProgram[0], functions[0])
+		return fmt.Errorf("%s can't be used with %s, because the function has no home or environment; hint: run a command instead", ofProgram[0], functions[0])
 	case o.hostHome && o.image.name != "":
-		return errors.New("-host-home and -image exclude each other: a task in an image does not see the host's files; add the directory with -mount")
+		return errors.New("-host-home can't be used with -image, which hides the host's files; hint: mount the directory with -mount")
 	case o.hostHome && o.ownHome:
-		return errors.New("-host-home and -own-home exclude each other; choose one")
+		return errors.New("-host-home can't be used with -own-home")
 	case len(ofImage) > 0 && o.image.name == "":
-		return fmt.Errorf("%s needs -image; without an image, leave it out", ofImage[0])
+		return fmt.Errorf("%s needs -image", ofImage[0])
 	case o.image.entrypoint && len(inProject) > 0:
-		return fmt.Errorf("-entrypoint and %s exclude each other: an ENTRYPOINT runs only a command or a -file; for the image's HOME, use -own-home", inProject[0])
+		return fmt.Errorf("-entrypoint can't be used with %s, because it runs only a command or -file; hint: for the image's HOME, use -own-home", inProject[0])
 	case o.Setup.copy && o.image.name != "":
-		return errors.New("-setup-copy and -image exclude each other: a task in an image always runs in an overlay")
+		return errors.New("-setup-copy can't be used with -image, because tasks in an image always use an overlay")
 	case o.Setup.Line == "":
 		return o.checkWithoutSetup()
 	}
@@ -83,7 +83,7 @@ func (o *Job) checkEnvironmentFlags() error {
 // checkWithoutSetup checks the flags of a task that has no setup.
 func (o *Job) checkWithoutSetup() error {
 	if given := o.Flags.Given("setup-timeout", "setup-copy"); len(given) > 0 {
-		return fmt.Errorf("%s needs -setup; without a setup, leave it out", given[0])
+		return fmt.Errorf("%s needs -setup", given[0])
 	}
 	return nil
 }

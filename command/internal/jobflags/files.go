@@ -58,7 +58,7 @@ func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 		}
 	}
 	if in.Path == "" {
-		return errors.New("want FILE or FILE:NAME")
+		return errors.New("expected FILE or FILE:NAME")
 	}
 
 	if _, err := os.Lstat(in.Path); err != nil && tree.IsPattern(filepath.ToSlash(in.Path)) {
@@ -88,7 +88,7 @@ func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 	listed := listedName{list, in.Name}
 	mayRepeat := in.Pattern != "" || o.Relative || o.NamesFollow // the builder rejects different files with one name
 	if other, isTaken := o.inputNames[listed]; isTaken && !mayRepeat && other != filepath.Clean(in.Path) {
-		return fmt.Errorf("the name %q occurs twice; give one file another name with FILE:NAME", in.Name)
+		return fmt.Errorf("two files would be uploaded as %q; hint: rename one of them with FILE:NAME", in.Name)
 	}
 
 	if o.inputNames == nil {

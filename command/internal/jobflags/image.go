@@ -50,13 +50,13 @@ func (o *Job) CheckImage() error {
 
 	switch functions := o.Flags.Given("js", "func"); {
 	case o.image.name == "":
-		return errors.New("-image is empty; want mine, a reference in a registry, or a file")
+		return errors.New(`-image is empty: expected "mine", an image in a registry, or a file`)
 	case len(functions) > 0:
-		return fmt.Errorf("-image and %s exclude each other: a function runs in the agent; use a command", functions[0])
+		return fmt.Errorf("-image can't be used with %s, because the function runs inside the agent; hint: run a command instead", functions[0])
 	case o.Flags.IsSet("dir"):
-		return errors.New("-image and -dir exclude each other: a task in an image does not see the worker's directories; send files with -in")
+		return errors.New("-image can't be used with -dir, because it hides the worker's directories; hint: upload files with -in")
 	case o.need[tasks.GPU] > 0:
-		return errors.New("-image and -need gpu exclude each other: a task in an image sees no GPU; use -setup without -image")
+		return errors.New("-image can't be used with -need gpu, because tasks in an image can't use a GPU; hint: use -setup instead of -image")
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (o *Job) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Client) 
 
 	if e.ErrTerminal && !e.Quiet {
 		line := &pullLine{to: e.Stderr}
-		line.draw("reads the image")
+		line.draw("scagent: reading the image")
 		defer line.clear()
 		o.image.line = line
 		source.Progress = line.update
@@ -140,7 +140,7 @@ func (l *pullLine) update(p image.Progress) {
 	}
 
 	l.drawn = time.Now()
-	l.draw(fmt.Sprintf("fetches the image: %d of %d layers, %s of %s", p.LayersDone, p.Layers, humanize.Bytes(uint64(p.BytesDone)), humanize.Bytes(uint64(p.Bytes))))
+	l.draw(fmt.Sprintf("scagent: fetching the image: %d of %d layers, %s of %s", p.LayersDone, p.Layers, humanize.Bytes(uint64(p.BytesDone)), humanize.Bytes(uint64(p.Bytes))))
 }
 
 // clear removes the line, or the bar of a freeze in its place. l may be nil.

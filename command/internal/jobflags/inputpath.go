@@ -124,7 +124,7 @@ func FilesOf(paths []InputPath, in *replacement.Input) (files []transfer.InputFi
 		}
 
 		if file.Path == "" {
-			return nil, errors.New("-in: the name of the file is empty")
+			return nil, errors.New("-in: the file name is empty")
 		}
 		if !StaysInside(file.Name) && !f.InProject {
 			return nil, OutsideError{file.Name}
@@ -143,5 +143,5 @@ func FilesOf(paths []InputPath, in *replacement.Input) (files []transfer.InputFi
 type OutsideError struct{ Name string }
 
 func (e OutsideError) Error() string {
-	return tasks.Shorten(printable.Text(e.Name), 200) + " is outside of this directory"
+	return tasks.Shorten(printable.Text(e.Name), 200) + " is outside the current directory"
 }

@@ -111,7 +111,7 @@ func (o *Job) CheckRest() error {
 	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always", "out-temp", "task", "project", "project-root")) == 0:
 		return ErrOutDirAlone
 	case o.Flags.IsSet("out-temp") && o.RunOptions.AtMostOnce():
-		return errors.New("-out-temp and -attempts 1 exclude each other, because a task runs again if its files are lost; use -out")
+		return errors.New("-out-temp can't be used with -attempts 1, because a task reruns if its files are lost; hint: use -out instead")
 	case o.Flags.IsSet("detach") && o.Detach && o.DryRun && !o.RunOptions.Reuse:
 		return errors.New("-detach can't be used with -dry-run; hint: drop -detach to see what would run")
 	}
@@ -123,13 +123,13 @@ func (o *Job) CheckRest() error {
 func (o *Job) checkText() error {
 	for _, flag := range o.Flags.Given("js", "func", "py", "node", "git", "interpreter", "where", "prefer", "on", "except") {
 		if v := o.valueOf(flag); !utf8.ValidString(v) {
-			return fmt.Errorf("%s is %q; want UTF-8", flag, tasks.Shorten(v, 80))
+			return fmt.Errorf("invalid %s %q: expected UTF-8", flag, tasks.Shorten(v, 80))
 		}
 	}
 	if o.CallsFunction() {
 		for i, a := range o.Operands {
 			if !utf8.ValidString(a) {
-				return fmt.Errorf("argument %d, %q, is not UTF-8, as JSON is", i+1, tasks.Shorten(a, 80))
+				return fmt.Errorf("argument %d (%q) isn't valid UTF-8, which JSON requires", i+1, tasks.Shorten(a, 80))
 			}
 		}
 	}

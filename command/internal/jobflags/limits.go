@@ -42,7 +42,7 @@ func (o *Limits) setSlots(s string) error {
 	case s == "all":
 		o.RunOptions.Slots = tasks.AllSlots
 	case err != nil:
-		return errors.New("want a number from 0, or all")
+		return errors.New(`expected 0 or more, or "all"`)
 	default:
 		o.RunOptions.Slots = cmp.Or(int(n), tasks.NoSlot)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/mine"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -38,12 +39,12 @@ func (o *Job) checkMine() error {
 		return fmt.Errorf("-image mine: %w", err)
 	}
 	if o.image.entrypoint {
-		return errors.New("-entrypoint and -image mine exclude each other: this host has no ENTRYPOINT; give a command")
+		return errors.New("-entrypoint can't be used with -image mine, which has no ENTRYPOINT; hint: give a command instead")
 	}
 
 	for _, path := range o.image.exclude {
 		if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("-image-exclude %s: there is no such file or directory; want a path without wildcards", printable.Text(path))
+			return fmt.Errorf("-image-exclude %s: no such file or directory; hint: give a path without wildcards", printable.Text(path))
 		}
 	}
 	return nil
@@ -51,7 +52,7 @@ func (o *Job) checkMine() error {
 
 func ifFileHidesMine(name string) string {
 	if name == mine.Name {
-		return ", and here that is the name of a file; rename it"
+		return `, but here "mine" is the name of a file; hint: rename that file`
 	}
 	return ""
 }
@@ -78,11 +79,11 @@ func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 		Private:  []string{o.Local.SecretFile(e)},
 		Getenv:   e.Getenv,
 		System:   e.SystemDirs,
-		Waiting:  func() { e.Note("waiting for another command, which freezes the programs of this host") },
+		Waiting:  func() { e.Status("waiting for another command to finish its snapshot of this host's programs") },
 
-		Entered:   func(dirs []catalog.DirSize) { o.informOf(e, enteredNotice(dirs)) },
+		Entered:   func(dirs []catalog.DirSize) { o.informOf(e, message.Note, enteredNotice(dirs)) },
 		Unsettled: func(paths []string) { o.warnOf(e, unsettledNotice(paths)) },
-		Unsent:    func(variables []mine.UnsentVariable) { o.informOf(e, o.unsentNotice(variables)) },
+		Unsent:    func(variables []mine.UnsentVariable) { o.informOf(e, message.Warning, o.unsentNotice(variables)) },
 	}
 	if o.located != nil {
 		options.Project = o.located.Path
@@ -99,7 +100,7 @@ func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 
 // freezeProgress shows the progress of a freeze. Before the first file is read, it says if no worker could use the result.
 func (o *Job) freezeProgress(ctx context.Context, e *cmdutil.Env, c *client.Client) func(mine.Progress) {
-	checkWorkers := sync.OnceFunc(func() { o.informOf(e, unableWorkersNotice(ctx, c, o.Target)) })
+	checkWorkers := sync.OnceFunc(func() { o.informOf(e, message.Warning, unableWorkersNotice(ctx, c, o.Target)) })
 	bar := &freezeBar{env: e}
 
 	return func(p mine.Progress) {

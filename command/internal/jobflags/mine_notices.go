@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/mine"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -30,23 +31,28 @@ func describeSnapshot(e *cmdutil.Env, parts, largest []catalog.DirSize) {
 			if d.Path == "/" {
 				d.Path = "single files and links"
 			}
-			fmt.Fprintf(e.Stderr, "%10s  %s\n", humanize.Bytes(uint64(d.Bytes)), printable.Text(d.Path))
+			printRow(e, humanize.Bytes(uint64(d.Bytes)), d.Path)
 		}
 	}
 
-	e.Warn("-image mine has %s, of which a worker with FUSE fetches only what its tasks read:", humanize.Bytes(uint64(total)))
+	e.Messages().Print(message.Note, "-image mine contains %s (a worker with FUSE downloads only what its tasks read):", humanize.Bytes(uint64(total)))
 	list(parts)
-	e.Warn("its largest directories, for -image-exclude:")
+	e.Messages().Print(message.Note, "its largest directories, which you can skip with -image-exclude:")
 	list(largest)
+}
+
+// printRow prints a row of a dry run's lists. It bypasses the printer, which would remove the alignment.
+func printRow(e *cmdutil.Env, size, path string) {
+	fmt.Fprintf(e.Stderr, "scagent: %10s  %s\n", size, printable.Text(path))
 }
 
 // describeWithheld continues describeSnapshot.
 func describeWithheld(e *cmdutil.Env, paths []string) {
 	const maxLines = 50
 
-	e.Warn("these stay here, because other users may not read them; -image-in PATH adds one:")
+	e.Messages().Print(message.Note, "these paths are private, so they are skipped unless you add them with -image-in:")
 	for _, path := range abridged(paths, maxLines) {
-		fmt.Fprintf(e.Stderr, "%10s  %s\n", "", printable.Text(path))
+		printRow(e, "", path)
 	}
 }
 
@@ -55,14 +61,14 @@ func enteredNotice(dirs []catalog.DirSize) string {
 	for _, d := range dirs {
 		names = append(names, fmt.Sprintf("%s (%s)", d.Path, humanize.Bytes(uint64(d.Bytes))))
 	}
-	return "-image mine now includes " + strings.Join(names, ", ") + "; -image-exclude PATH leaves a directory out"
+	return "-image mine now includes " + strings.Join(names, ", ") + "; hint: to skip a directory, use -image-exclude PATH"
 }
 
 func unsettledNotice(paths []string) string {
 	const maxNames = 5
 
-	return "files kept changing while -image mine was frozen, so tasks may lack them or see mixed versions: " +
-		strings.Join(abridged(paths, maxNames), ", ") + "; submit again after an upgrade, or leave them out with -image-exclude"
+	return "tasks may see missing or mixed versions of files that changed during the -image mine snapshot: " +
+		strings.Join(abridged(paths, maxNames), ", ") + "; hint: submit again once they stop changing, or skip them with -image-exclude"
 }
 
 // unsentNotice returns "" if the line gives all variables.
@@ -82,7 +88,7 @@ func (o *Job) unsentNotice(variables []mine.UnsentVariable) string {
 	if flags == "" {
 		return ""
 	}
-	return "the command can read variables of yours that -image mine lacks, so results may differ; add:" + flags
+	return "results may differ, because -image mine omits some of your environment variables; hint: add" + flags
 }
 
 // abridged replaces the items beyond a limit with their number.
@@ -95,7 +101,7 @@ func abridged(items []string, limit int) []string {
 
 // unableWorkersNotice returns "" unless the pool has no workers, or the snapshot rules out all that match a target.
 func unableWorkersNotice(ctx context.Context, c *client.Client, target tasks.Target) string {
-	const begin = "no worker can run -image mine yet, but the freeze goes on: "
+	const begin = "no worker can run -image mine yet: "
 
 	probe := api.SubmitRequest{Target: target, Wait: time.Nanosecond}
 	probe.Task.Task = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
@@ -104,7 +110,7 @@ func unableWorkersNotice(ctx context.Context, c *client.Client, target tasks.Tar
 		return ""
 	}
 	if len(plain.Workers) == 0 {
-		return begin + "the pool has no workers; see: scagent doctor"
+		return begin + "the pool has no workers; note: the snapshot continues anyway; hint: find out why with: scagent doctor"
 	}
 
 	variant := tasks.ImageVariant{Platform: tasks.Platform, Layers: []tasks.Content{{Blob: strings.Repeat("0", 64), Size: 1}}, Snapshot: true}
@@ -116,8 +122,9 @@ func unableWorkersNotice(ctx context.Context, c *client.Client, target tasks.Tar
 
 	for _, w := range withImage.Workers {
 		if slices.ContainsFunc(plain.Workers, func(p api.DryRunWorker) bool { return p.ID == w.ID && p.Takes }) {
-			return begin + w.Name + " is " + w.Why + "; an agent needs the right to mount, as root on its host or in a privileged container; " +
-				"scagent doctor on " + w.Name + " gives the remedy there, and -setup needs no image"
+			return begin + w.Name + " is " + w.Why + "; note: the snapshot continues anyway; " +
+				"note: the agent must be able to mount, as root on its host or in a privileged container; " +
+				`hint: run "scagent doctor" on ` + w.Name + " for a fix, or use -setup instead of an image"
 		}
 	}
 	return ""

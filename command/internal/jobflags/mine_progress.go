@@ -43,7 +43,7 @@ func (b *freezeBar) draw(p mine.Progress) {
 
 	done := int(width * p.BytesDone / p.Bytes)
 	bar := strings.Repeat("#", done) + strings.Repeat(".", width-done)
-	fmt.Fprintf(b.env.Stderr, "\r[%s] freezes my programs: %s\x1b[K", bar, frozenShare(p))
+	fmt.Fprintf(b.env.Stderr, "\r[%s] snapshotting programs: %s\x1b[K", bar, frozenShare(p))
 }
 
 func (b *freezeBar) writeLine(p mine.Progress) {
@@ -54,9 +54,9 @@ func (b *freezeBar) writeLine(p mine.Progress) {
 	b.shown = time.Now()
 
 	if !isFirst {
-		b.env.Note("freezing programs: %s", frozenShare(p))
+		b.env.Status("snapshotting programs: %s", frozenShare(p))
 	} else if p.Bytes >= slowFreezeBytes {
-		b.env.Note("freezing %s of programs; later jobs store only what has changed", humanize.Bytes(uint64(p.Bytes)))
+		b.env.Status("snapshotting %s of programs; note: later jobs store only what has changed", humanize.Bytes(uint64(p.Bytes)))
 	}
 }
 

@@ -19,7 +19,7 @@ func TestFreezeShowsProgressWithoutTerminal(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 
-		const want = "scagent: freezing programs: 15 MB of 40 MB\nscagent: freezing programs: 30 MB of 40 MB\n"
+		const want = "scagent: snapshotting programs: 15 MB of 40 MB\nscagent: snapshotting programs: 30 MB of 40 MB\n"
 		if got.String() != want {
 			t.Errorf("the output is %q, want %q", &got, want)
 		}

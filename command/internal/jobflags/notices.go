@@ -6,25 +6,34 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/once"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // warnOf shows a notice about the preparation of the job, even with -q.
-func (o *Job) warnOf(e *cmdutil.Env, text string) {
+func (o *Job) warnOf(e *cmdutil.Env, text string) { o.show(e, message.Warning, text) }
+
+func (o *Job) show(e *cmdutil.Env, level message.Level, text string) {
 	if o.Notify != nil {
 		o.Notify(text)
 		return
 	}
 
 	o.image.line.clear()
-	e.WarnOf(text)
+	e.Messages().Print(level, "%s", printable.Text(text))
 }
 
 // informOf is warnOf for a notice that -q hides. The text may be empty.
-func (o *Job) informOf(e *cmdutil.Env, text string) {
+func (o *Job) informOf(e *cmdutil.Env, level message.Level, text string) {
 	if text != "" && (o.Notify != nil || !e.Quiet) {
-		o.warnOf(e, text)
+		o.show(e, level, text)
 	}
+}
+
+// Warner returns a function that prints a warning, except with -q. Its text may come from another host.
+func Warner(e *cmdutil.Env) func(text string) {
+	return func(text string) { e.Messages().Advise(message.Warning, "%s", printable.Text(text)) }
 }
 
 // WarnOfOpenPool warns that any host could get the project or the programs of this host. It stays silent if the user
@@ -44,6 +53,6 @@ func (o *Job) WarnOfOpenPool(ctx context.Context, e *cmdutil.Env, c *client.Clie
 	}
 
 	if info, err := c.Info(ctx); err == nil && once.OpenPoolIsNew(e, &info) {
-		o.warnOf(e, "this pool has no secret, so any host that joins it can "+strings.Join(risks, ", and ")+"; to secure it: scagent invite")
+		o.warnOf(e, "this pool has no secret, so any host that joins it can "+strings.Join(risks, ", and ")+"; hint: secure it with: scagent invite")
 	}
 }

@@ -40,9 +40,9 @@ func (file *optionsFile) load(f *cmdflag.Set, args []string) error {
 	case !isValid || len(paths) == 0: // Parse explains an invalid line
 		return nil
 	case len(paths) > 1:
-		return errors.New("-options occurs twice; want one file")
+		return errors.New("-options can be given only once")
 	case paths[0] == "":
-		return errors.New("-options is empty; want a file with a JSON object")
+		return errors.New("-options is empty: expected the name of a JSON file")
 	}
 
 	file.path = paths[0]
@@ -84,9 +84,9 @@ func (file *optionsFile) apply(f *cmdflag.Set) error {
 func (file *optionsFile) applySetting(f *cmdflag.Set, s flagfile.Setting) error {
 	switch {
 	case s.Flag == "options":
-		return fmt.Errorf("%s: a file cannot include another; copy its keys", s.Position())
+		return fmt.Errorf("%s: an options file can't include another one; hint: copy its keys into this file", s.Position())
 	case choosesPool(s.Flag):
-		return fmt.Errorf("%s: a file cannot choose the agent or the pool; give -%s on the command line", s.Position(), s.Flag)
+		return fmt.Errorf("%s: an options file can't choose the agent or the pool; hint: pass -%s on the command line", s.Position(), s.Flag)
 	}
 
 	values, err := s.Texts(slices.Contains(repeatableFlags, s.Flag))
@@ -94,13 +94,13 @@ func (file *optionsFile) applySetting(f *cmdflag.Set, s flagfile.Setting) error 
 		return err
 	}
 	if s.Flag == "on" && len(values) == 0 && !file.line.overrides(s.Flag, "") {
-		return fmt.Errorf("%s: the list is empty; name at least one host, or remove the key", s.Position())
+		return fmt.Errorf("%s: the list is empty; hint: list at least one host, or remove the key", s.Position())
 	}
 
 	for _, value := range values {
 		value, err := expandHome(s.Flag, value)
 		if err != nil {
-			return fmt.Errorf("%s: ~/ needs a home directory: %w", s.Position(), err)
+			return fmt.Errorf("%s: can't expand ~/: %w", s.Position(), err)
 		}
 		if file.line.overrides(s.Flag, value) {
 			continue

@@ -146,7 +146,7 @@ func (r *Reach) AddTaskFile(t *tasks.Task, script string) {
 func (r *Reach) Report(e *cmdutil.Env) {
 	var parts []string
 	if list := r.Sent.Take(); list != "" {
-		parts = append(parts, "sends "+list)
+		parts = append(parts, "uploads "+list)
 	}
 	if n := len(r.variables); n > 0 {
 		parts = append(parts, fmt.Sprintf("sends the %s %s", tasks.Plural(n, "variable", "variables"), strings.Join(r.variables, ", ")))
@@ -157,7 +157,7 @@ func (r *Reach) Report(e *cmdutil.Env) {
 	}
 
 	if len(parts) > 0 {
-		line := fmt.Sprintf("%s reaches outside this directory: it %s", r.o.preset.path, strings.Join(parts, "; it "))
+		line := fmt.Sprintf("%s reaches outside this directory: it %s", r.o.preset.path, strings.Join(parts, ", and "))
 		e.Warn("%s", printable.Text(line))
 	}
 }

@@ -36,7 +36,7 @@ func (o *Program) FileFlag(f *cmdflag.Set) {
 }
 
 // ErrNothingToRun is the error of KindOf for a job without a command.
-var ErrNothingToRun = errors.New("there is nothing to run")
+var ErrNothingToRun = errors.New("nothing to run")
 
 // KindOf returns which of the flags was given, with its dash; empty for a command. want lists the
 // flags in an error.
@@ -48,7 +48,7 @@ func (o *Job) KindOf(want string, flags ...string) (string, error) {
 
 	switch {
 	case len(given) > 1:
-		return "", fmt.Errorf("%s exclude each other", strings.Join(given, " and "))
+		return "", fmt.Errorf("%s can't be used together", strings.Join(given, " and "))
 	case len(given) == 1 && o.valueOf(given[0]) == "":
 		return "", fmt.Errorf("%s is empty", given[0])
 	case len(given) == 1:
@@ -56,9 +56,9 @@ func (o *Job) KindOf(want string, flags ...string) (string, error) {
 	case len(o.Operands) == 0 && o.Flags.IsSet("image"): // the image has a command
 		return "", nil
 	case len(o.Operands) == 0:
-		return "", fmt.Errorf("%w; want a command, %s", ErrNothingToRun, want)
+		return "", fmt.Errorf("%w: expected a command, %s", ErrNothingToRun, want)
 	case o.Operands[0] == "":
-		return "", errors.New("the command is empty; want the program to run")
+		return "", errors.New("the command is empty: expected a program to run")
 	}
 	return "", nil
 }

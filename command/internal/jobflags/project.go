@@ -51,22 +51,22 @@ func (o *ProjectOptions) HasProject() bool { return o.project || o.projectRoot !
 func (o *Job) checkProject() error {
 	switch {
 	case o.Flags.IsSet("project-root") && o.projectRoot == "":
-		return errors.New("-project-root is empty; want a directory above this one")
+		return errors.New("-project-root is empty: expected a directory above the current one")
 	case !o.HasProject() && o.Flags.IsSet("project-max"):
-		return errors.New("-project-max needs -project; without a project, leave it out")
+		return errors.New("-project-max needs -project")
 	case !o.HasProject() && o.always:
-		return errors.New("-always needs -project; without a project, use -out-always")
+		return errors.New("-always needs -project; hint: without a project, use -out-always")
 	case !o.HasProject() && len(o.discard) > 0:
-		return errors.New("-discard needs -project; without a project, only the files of -out are downloaded")
+		return errors.New("-discard needs -project; note: without a project, only -out files are downloaded")
 	case !o.HasProject():
 		return o.outsideErr
 	case o.projectMax <= 0:
-		return errors.New("-project-max is 0; want a size such as 10GiB")
+		return errors.New("invalid -project-max: expected a size above 0, such as 10GiB")
 	}
 
 	for _, pattern := range o.discard {
 		if omit.CheckPatterns([]string{pattern}) != nil || strings.HasPrefix(pattern, "../") || strings.Contains(pattern, "{}") {
-			return fmt.Errorf("-discard is %.80q; want a pattern inside the project, such as .cache or *.log", pattern)
+			return fmt.Errorf("invalid -discard %.80q: expected a pattern inside the project, such as .cache or *.log", pattern)
 		}
 	}
 
@@ -93,7 +93,12 @@ func (o *Job) whyNoProject() error {
 	}
 
 	if err := s.CheckProject(); err != nil {
-		return errors.New(strings.TrimPrefix(err.Error(), tasks.ErrBadOptions.Error()+": "))
+		// The agent doesn't know that -project and -reuse may be implied by other flags.
+		text := strings.TrimPrefix(err.Error(), tasks.ErrBadOptions.Error()+": ")
+		if o.projectRoot != "" {
+			text = strings.Replace(text, "-project", "-project-root", 1)
+		}
+		return errors.New(strings.Replace(text, "-reuse", o.TypedReuseFlag(), 1))
 	}
 	return nil
 }
@@ -101,7 +106,7 @@ func (o *Job) whyNoProject() error {
 // checkLocal rejects the flags that contradict -local.
 func (o *Job) checkLocal() error {
 	if flag := o.LastingFlag(); o.Local.Private && flag != "" {
-		return fmt.Errorf("-local and %s exclude each other: a private agent ends with this command; start one that stays: scagent agent", flag)
+		return fmt.Errorf("-local can't be used with %s, because its agent ends with this command; hint: drop -local, and start an agent with: scagent agent", flag)
 	}
 	return o.Local.CheckPrivate(o.Flags)
 }
@@ -170,15 +175,15 @@ func ExplainSize(e *cmdutil.Env, err error) error {
 		flags = append(flags, "-exclude", pattern)
 	}
 	if !large.HasTooManyEntries() && e.Command != "retry" {
-		remedies = append(remedies, fmt.Sprintf("-project-max %dGiB sends all", large.Bytes>>30+1))
+		remedies = append(remedies, fmt.Sprintf("to upload everything, add -project-max %dGiB", large.Bytes>>30+1))
 	}
 
 	if len(flags) > 0 {
-		remedies = append(remedies, "to send less: "+e.LineWith(flags...))
+		remedies = append(remedies, "upload less with: "+e.LineWith(flags...))
 	} else {
-		remedies = append(remedies, "-exclude PATTERN and -gitignore send less")
+		remedies = append(remedies, "upload less with -exclude PATTERN or -gitignore")
 	}
-	return fmt.Errorf("%w; %s", err, strings.Join(remedies, "; "))
+	return fmt.Errorf("%w; hint: %s", err, strings.Join(remedies, "; hint: "))
 }
 
 // WorksAsProject reports whether the job could have -project, and would find its files under the same names.

@@ -38,10 +38,10 @@ func (o *Program) GitFlags(f *cmdflag.Set) {
 // CheckGit checks the combination of the flags of GitFlags.
 func (o *Job) CheckGit() error {
 	if o.Git != "" && len(o.Operands) == 0 && !o.HasCallee() {
-		return errors.New("-git needs a command to run in the repository; write it after --")
+		return errors.New("-git needs a command to run in the repository; hint: add the command after --")
 	}
 	if extra := o.Flags.Given("ref", "no-submodules", "pre", "post"); len(extra) > 0 && o.Git == "" {
-		return fmt.Errorf("%s goes with -git only", extra[0])
+		return fmt.Errorf("%s needs -git", extra[0])
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func warnOfChanges(dir string, note func(string)) {
 	if more := len(entries) - 1; more > 0 {
 		changed += fmt.Sprintf(" and %d more", more)
 	}
-	note(fmt.Sprintf("%s has uncommitted changes that will not run: %s; commit them, or send the directory with -in instead of -git", dir, changed))
+	note(fmt.Sprintf("tasks won't see the uncommitted changes in %s: %s; hint: commit them, or upload the directory with -in instead of -git", dir, changed))
 }
 
 // PinCommit replaces the ref of a git task by the commit that it names now, so that all tasks of a run get
@@ -140,12 +140,12 @@ func (o *Job) PinCommit(t *tasks.Task, note func(string)) error {
 		}
 	case isCommit, git.MayBeID(t.Ref): // only a worker's mirror can complete it, and it does not move
 	case err != nil:
-		note(fmt.Sprintf("this host cannot read %s, so each task gets the commit that %s names when it starts; give -ref a full commit id to run only one",
+		note(fmt.Sprintf("can't read %s from this host, so tasks may get different commits if %s moves; hint: to pin one, pass a full commit ID to -ref",
 			repository, cmp.Or(t.Ref, "HEAD")))
 	case t.Ref == "" || t.Ref == "HEAD":
-		return fmt.Errorf("repository %.200s: it has no commits, or its HEAD leads nowhere; name a branch, tag or commit", repository)
+		return fmt.Errorf("repository %.200s has no commits, or its HEAD is invalid; hint: choose a branch, tag or commit with -ref", repository)
 	default:
-		return fmt.Errorf("repository %.200s: it has no branch, tag or commit %q", repository, tasks.Shorten(t.Ref, 80))
+		return fmt.Errorf("repository %.200s has no branch, tag or commit %q", repository, tasks.Shorten(t.Ref, 80))
 	}
 	return nil
 }

@@ -2,10 +2,10 @@ package jobflags
 
 import (
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 
+	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
 )
@@ -22,7 +22,7 @@ type Results struct {
 }
 
 // ErrOutDirAlone is the error of a job with -out-dir and no outputs.
-var ErrOutDirAlone = errors.New("-out-dir needs -out, which selects the files to bring back")
+var ErrOutDirAlone = errors.New("-out-dir needs -out, which selects the files to download")
 
 var outputFlags = [...]string{outputs.Plain: "out", outputs.Always: "out-always", outputs.Temp: "out-temp"}
 
@@ -41,7 +41,7 @@ func (o *Results) outputAdder(mode outputs.Mode) func(string) error {
 		// A later flag may name a project in which the path lies.
 		err := tasks.CheckRemotePath(value)
 		if err != nil && !StaysInside(value) {
-			o.outsideErr = fmt.Errorf("-%s is %q; %w", outputFlags[mode], tasks.Shorten(value, 80), err)
+			o.outsideErr = cmdflag.InvalidValue("-"+outputFlags[mode], value, err)
 			return nil
 		}
 		return err

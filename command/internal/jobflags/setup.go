@@ -21,8 +21,8 @@ type SetupOptions struct {
 
 // Errors about -setup and -setup-in.
 var (
-	ErrSetupInDiffers = errors.New("one setup serves all tasks, so its files have no replacement strings; send the file of an input with -in")
-	errSetupInAlone   = errors.New("-setup-in needs -setup, the line that reads these files; to send a file to the task, use -in")
+	ErrSetupInDiffers = errors.New("placeholders aren't allowed, because all tasks share one setup; hint: upload each input's file with -in")
+	errSetupInAlone   = errors.New("-setup-in needs -setup; hint: to upload a file for the task, use -in")
 )
 
 // setupFlags defines the flags of a setup.
@@ -48,7 +48,7 @@ func PlainWord(s string) replacement.Word { return replacement.Word{{Text: s}} }
 // CheckSetupLine rejects a -setup that has no command.
 func (o *Job) CheckSetupLine() error {
 	if o.Flags.IsSet("setup") && strings.TrimSpace(o.Setup.Line) == "" {
-		return errors.New("-setup is empty; want a line for the shell, such as 'npm ci'")
+		return errors.New("-setup is empty: expected a shell command, such as 'npm ci'")
 	}
 	return nil
 }
@@ -65,9 +65,9 @@ func (o *Job) checkSetup() error {
 	case !hasSetup && o.Flags.IsSet("setup-in") && !o.hasTaskFile():
 		return errSetupInAlone
 	case hasSetup && len(functions) > 0:
-		return fmt.Errorf("-setup and %s exclude each other: a function has no work directory to set up; run a command", functions[0])
+		return fmt.Errorf("-setup can't be used with %s, because the function has no work directory; hint: run a command instead", functions[0])
 	case hasSetup && o.Flags.IsSet("dir"):
-		return errors.New("-setup and -dir exclude each other: a task runs in its copy of the directory that was set up; leave out -dir")
+		return errors.New("-setup can't be used with -dir, because each task runs in a copy of the setup's directory")
 	}
 	return nil
 }

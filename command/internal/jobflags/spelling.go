@@ -36,7 +36,7 @@ func (s *Speller) Word(word string) string {
 	onDisk := s.spellings.OnDisk(word)
 	if onDisk != word {
 		s.noted.Do(func() {
-			s.note(fmt.Sprintf("the accents in %s are encoded differently on the disk, so tasks get the name as it is stored there", tasks.Shorten(word, 200)))
+			s.note(fmt.Sprintf("the accents in %s are encoded differently on disk, so tasks get the name as it's stored", tasks.Shorten(word, 200)))
 		})
 	}
 	return onDisk

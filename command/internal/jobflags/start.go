@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -44,12 +45,20 @@ type JobInput struct {
 func (o *Job) LastingFlag() string {
 	flags := o.Flags.Given("at", "every")
 	if isImplied := len(o.Flags.Given("key", "limit")) > 0 && !o.Flags.IsSet("detach"); o.Detach && !isImplied {
-		flags = append(flags, "-detach")
+		flags = append(flags, cmp.Or(render.If(o.Flags.IsSet("detach"), "-detach"), "the schedule in -task"))
 	}
 	if o.RunOptions.Reuse {
-		flags = append(flags, "-reuse")
+		flags = append(flags, o.TypedReuseFlag())
 	}
 	return cmp.Or(append(flags, o.Flags.Given("after", "after-any", "key", "limit", "out-temp", "keep-failed")...)...)
+}
+
+// TypedReuseFlag returns the flag that turned on reuse, for messages.
+func (o *Job) TypedReuseFlag() string {
+	if o.RunOptions.Renew {
+		return "-renew"
+	}
+	return "-reuse"
 }
 
 // StartFlags defines the flags of Start.
@@ -66,7 +75,7 @@ func (o *Job) StartFlags(f *cmdflag.Set) {
 // addLimits reads one -limit.
 func (o *Job) addLimits(text string) error {
 	if strings.Contains(text, "{") && strings.Contains(text, "}") {
-		return errors.New("want the same name for all tasks of the job, without {}; submit a job for each name")
+		return errors.New("a limit's name can't contain placeholders; hint: submit a separate job for each name")
 	}
 
 	if o.RunOptions.Limits != "" {
@@ -92,11 +101,11 @@ func (o *Job) CheckStart() error {
 
 	for _, flag := range o.Flags.Given("at", "every", "key") {
 		if o.valueOf(flag) == "" {
-			return fmt.Errorf("%s is empty; give it a value, or leave it out", flag)
+			return fmt.Errorf("%s is empty; hint: give it a value, or remove it", flag)
 		}
 	}
 	if o.RunOptions.Limits != "" && o.keepAt != "" {
-		return errors.New("-limit and -keep here exclude each other: the job must be stored where its limit is counted")
+		return errors.New("-limit can't be used with -keep here, because the job must be stored where its limit is counted")
 	}
 
 	o.Detach = o.Detach || o.At != "" || o.Every != ""

@@ -36,6 +36,6 @@ func (o *Job) Unquoted() (advice string, sure bool) {
 
 	at, _ := filepath.Abs(file) // with a path, LookPath finds programs outside of PATH
 	_, err = exec.LookPath(at)
-	return fmt.Sprintf("%s is a file here, and was taken as the command; to send several files, quote the pattern: -in %s",
+	return fmt.Sprintf("the local file %s was treated as the command; hint: to upload several files, quote the pattern: -in %s",
 		printable.Text(tasks.Shorten(file, 200)), printable.Text(tasks.QuoteWord(filepath.Join(dir, "*"+ext)))), alike && err != nil
 }

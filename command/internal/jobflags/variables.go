@@ -19,12 +19,12 @@ func (o *Environment) EnvFlags(f *cmdflag.Set) {
 func (o *Environment) addEnv(s string) error {
 	k, v, ok := strings.Cut(s, "=")
 	if k == "" {
-		return errors.New("want NAME=VALUE, or the NAME of a variable that is set here")
+		return errors.New("expected NAME=VALUE, or the name of one of your environment variables")
 	}
 
 	if !ok {
 		if v, ok = os.LookupEnv(k); !ok {
-			return errors.New("there is no such variable here; want NAME=VALUE, or the NAME of one that is set")
+			return errors.New("that variable isn't set; hint: export it, or use NAME=VALUE")
 		}
 	}
 	o.env[k] = v
@@ -40,10 +40,10 @@ func (o *Environment) CheckSecretEnv() error {
 		}
 
 		if _, isSet := os.LookupEnv(name); !isSet {
-			return fmt.Errorf("%s names no variable that is set here; export the variable, and give only its name, without $ or a value", flag)
+			return fmt.Errorf("the variable given to %s isn't set; hint: export it, and pass only its name, without $ or a value", flag)
 		}
 		if _, isPlain := o.env[name]; isPlain {
-			return fmt.Errorf("-env and -secret-env both set %s; leave out one of them", name)
+			return fmt.Errorf("-env and -secret-env both set %s; hint: remove one of them", name)
 		}
 	}
 	return nil

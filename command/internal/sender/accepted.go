@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -16,19 +17,19 @@ import (
 // NoteAccepted says if workers are left out of a job, if no worker matches it, or if an earlier job stands for it.
 func NoteAccepted(e *cmdutil.Env, s *api.Submitted, mayBeReused bool) {
 	if s.LeftOut != "" {
-		e.Note("left out: %s", printable.Text(s.LeftOut))
+		e.Messages().Advise(message.Warning, "skipping some workers: %s", printable.Text(s.LeftOut))
 	}
 
 	switch why := printable.Text(s.Unmatched); {
 	case why == "":
 	case mayBeReused:
-		e.Note("%s; the job is accepted, and needs a worker unless it is reused", why)
+		e.Note("unless its results can be reused, the job will wait for a worker: %s", why)
 	default:
-		e.Note("waiting: %s; the job is accepted, and waits for a worker; to drop it: scagent cancel %s", why, s.ShownID().Short())
+		e.Status("waiting: %s; hint: the job stays queued until a worker matches, or cancel it with: scagent cancel %s", why, s.ShownID().Short())
 	}
 
 	if s.Duplicate {
-		e.Note("nothing was submitted: %s has the same -key", s.ShownID().Short())
+		e.Note("nothing was submitted, because job %s has the same -key", s.ShownID().Short())
 	}
 }
 
@@ -40,7 +41,7 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 
 	if run.Duplicate {
 		if _, err := cl.Run(ctx, run.ShownID()); cmdutil.HasCode(err, api.CodeUnknownTask) {
-			e.Note("that job has succeeded, and has since been removed; to run it again, give another -key")
+			e.Note("that job succeeded, and has since been removed; hint: to run it again, use a different -key")
 			return nil
 		}
 	}
@@ -52,7 +53,7 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 
 	noteHostMustStayOn(ctx, e, cl, run, savesCheckpoints)
 	if run.OlderWorkers != "" {
-		e.Warn("older workers stop their tasks if this host is off for 10 minutes; upgrade %s", printable.Text(run.OlderWorkers))
+		e.Warn("older workers stop their tasks if this host is off for 10 minutes; hint: upgrade %s", printable.Text(run.OlderWorkers))
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func (s *Sender) WarnOfNamesakes(ctx context.Context, job *api.OptionsSpec, run 
 	}
 
 	if len(others) > 0 {
-		e.Warn("%s named %q, and will keep running beside the new one; to stop %s: scagent cancel %s",
+		e.Warn("%s named %q, and will keep running alongside the new one; hint: stop %s with: scagent cancel %s",
 			tasks.Plural(len(others), "an earlier schedule is also", "earlier schedules are also"), printable.Text(job.Name),
 			tasks.Plural(len(others), "it", "them"), strings.Join(others, " "))
 	}
@@ -96,7 +97,7 @@ func noteHostMustStayOn(ctx context.Context, e *cmdutil.Env, cl *client.Client, 
 
 	info, _ := cl.Info(ctx) // the job is accepted all the same
 	if once.IsNew(e, "host must stay on", info.ID, until) {
-		e.Warn("%s stores this job, and must stay on until %s; to store jobs on other hosts, see: scagent help keep",
+		e.Note("%s stores this job, and must stay on until %s; hint: to store jobs on other hosts, see: scagent help keep",
 			cmp.Or(printable.Text(info.Name), "this host"), until)
 	}
 }

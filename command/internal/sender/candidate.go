@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -69,7 +70,8 @@ func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req schema.Reusa
 	req.Detached = !req.Detached
 	if _, err := ask(ctx, s, req, list); err != nil && req.Detached && ctx.Err() == nil {
 		r.missesKeepers = true
-		s.Env.Note("the keepers may still have earlier results of these tasks; to remove them: scagent cache -clear -all")
+		s.Env.Messages().Advise(message.Warning,
+			"the keepers may still have old results for these tasks; hint: remove them with: scagent cache -clear -all")
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/tree"
@@ -38,7 +39,7 @@ func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c 
 
 	err := uploadAllOrNone(ctx, c, files)
 	if err != nil && o.RunOptions.Reuse && ctx.Err() == nil {
-		e.Note("%v; only tasks that are reused can do without it", err)
+		e.Messages().Advise(message.Warning, "%v; note: tasks that need this file will fail unless they are reused", err)
 		return nil
 	}
 	return err
@@ -49,7 +50,7 @@ func uploadAllOrNone(ctx context.Context, c *client.Client, files []delivery.Pre
 	for _, f := range files {
 		if err := f.Upload(ctx, c); err != nil {
 			transfer.DropBlobs(c, uploaded)
-			return fmt.Errorf("-in: the agent no longer has the result %s, and cannot get it from here: %w", printable.Text(f.Path), err)
+			return fmt.Errorf("-in: the agent no longer has the result %s, and your copy can't be uploaded: %w", printable.Text(f.Path), err)
 		}
 		uploaded = append(uploaded, f.Blob)
 	}

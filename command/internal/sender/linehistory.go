@@ -76,7 +76,7 @@ func (h *lineHistory) compare(s *tasks.Submission, outputs []string) (notice str
 	if len(changed) == 0 {
 		return ""
 	}
-	return "changed since the last run: " + firstNames(changed)
+	return "changed since the last job: " + firstNames(changed)
 }
 
 func (h *lineHistory) inputsFile(l pastLine) string {

@@ -39,8 +39,8 @@ func (s *Sender) ChooseShell(t *tasks.Task, line string) error {
 
 	chosen := *t
 	if misread := programs.RecordBashSyntax(&chosen, line); misread != "" {
-		s.Env.Warn("%s needs bash, but the command runs in sh, because bash's echo would not expand its backslashes; "+
-			"use printf instead of echo, or choose the shell with -interpreter", misread)
+		s.Env.Warn("%s needs bash, but the command runs in sh, because bash's echo wouldn't expand its backslashes; "+
+			"hint: use printf instead of echo, or choose the shell with -interpreter", misread)
 	}
 	if len(chosen.Metadata) > len(t.Metadata) && s.AgentHas(release.ShellChoice) {
 		t.Metadata = chosen.Metadata

@@ -29,7 +29,7 @@ func checkProject(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *clien
 	}
 
 	if job := o.IgnoresEarlierFiles(); job != "" {
-		e.NoteOf(fmt.Sprintf("the project is uploaded as it is now, without the results of %s; to include them, add: -in %s", job, tasks.QuoteWord(job+":*")))
+		jobflags.Warner(e)(fmt.Sprintf("the project is uploaded as it is now, without the results of %s; hint: to include them, add -in %s", job, tasks.QuoteWord(job+":*")))
 	}
 	return nil
 }
@@ -42,6 +42,6 @@ func NoteProject(e *cmdutil.Env, b *taskbuild.Builder) {
 
 	top := b.Listing.Project.Path
 	if above := projectdir.RepositoryAbove(top); above != "" && once.IsNew(e, "repository above", top) {
-		e.NoteOf("the git repository is above this directory, so it was not uploaded; if tasks need it, add -project-root " + tasks.QuoteWord(above))
+		e.NoteOf("the git repository starts above this directory, so it wasn't uploaded; hint: if tasks need it, add -project-root " + tasks.QuoteWord(above))
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -34,7 +35,8 @@ func NoteTokenHosts(e *cmdutil.Env, names []string) {
 	if more := len(names) - maxNamedHosts; more > 0 {
 		hosts += fmt.Sprintf(" and %d more", more)
 	}
-	e.NoteOf(fmt.Sprintf("-secret-env may reach %s, which %s only a worker token; to leave out such hosts, submit the job with -trusted",
+	jobflags.Warner(e)(fmt.Sprintf("-secret-env values may be sent to %s, which %s only a worker token; "+
+		"hint: to avoid such hosts, submit the job with -trusted",
 		hosts, tasks.Plural(len(names), "has", "have")))
 }
 

@@ -44,7 +44,7 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 		l.Settle = agentcmd.SettleTime // half a list of members would miss workers, their slots and their platforms
 	}
 	if flag := o.LastingFlag(); flag != "" {
-		l.Refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
+		l.Refuse = errors.New(flag + " needs an agent running on this host; hint: start one with: scagent agent -role master")
 	}
 
 	return cmdutil.Interruptibly(e, func(ctx context.Context, stop *cmdutil.Interrupter) (int, error) {

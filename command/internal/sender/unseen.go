@@ -61,7 +61,7 @@ func (u *unseenFinder) check(t *tasks.Task, values []string) {
 
 	for _, link := range links {
 		if target, err := filepath.EvalSymlinks(link); err == nil && u.isUnsent(target) {
-			u.notice = unseenNotice(target+", to which "+link+" leads", "add -links copy")
+			u.notice = unseenNotice(target+" (the target of "+link+")", "add -links copy")
 			return
 		}
 	}
@@ -87,7 +87,7 @@ func (u *unseenFinder) check(t *tasks.Task, values []string) {
 }
 
 func unseenNotice(file, remedy string) string {
-	return printable.Text(fmt.Sprintf("-reuse cannot see changes of %s, because it is not sent; %s, or use -renew after a change", file, remedy))
+	return printable.Text(fmt.Sprintf("%s isn't uploaded, so results are reused even if it changes; hint: %s, or use -renew after each change", file, remedy))
 }
 
 func howToSend(file string, values []string) string {
