@@ -112,7 +112,7 @@ func TestJobSaysWhyItWaits(t *testing.T) {
 		c.read() // ready
 
 		var next reply
-		if err := c.stdout.Decode(&next); !strings.HasPrefix(next.Notice, "the job waits: ") {
+		if err := c.stdout.Decode(&next); !strings.HasPrefix(next.Notice, "waiting: ") {
 			c.Errorf("the next line is %+v (%v), want the reason", next, err)
 		}
 	})

@@ -73,7 +73,7 @@ func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 		answer.File, err = s.saveReturned(ctx, &t.Outputs[i])
 		if err != nil {
 			answer.Result = nil
-			answer.Error = newFailure(reasonLost, "receive the result: %v", err)
+			answer.Error = newFailure(reasonLost, "can't download the result: %v", err)
 		}
 
 		s.ledger.finish(index, answer)
@@ -117,7 +117,7 @@ func (s *session) fetch(ctx context.Context, r *request) {
 		path, err := s.save(ctx, func(to io.Writer) error { return s.copyHeld(ctx, to, r.Fetch) })
 		switch {
 		case errors.As(err, new(*fs.PathError)):
-			s.ledger.reject(r, newFailure(reasonLost, "receive the result: %v", err))
+			s.ledger.reject(r, newFailure(reasonLost, "can't download the result: %v", err))
 		case err != nil:
 			s.ledger.reject(r, newFailure(reasonHeldLost, "%v", err))
 		default:
@@ -141,7 +141,7 @@ func (s *session) copyHeld(ctx context.Context, to io.Writer, held *opaque.Held)
 	}
 
 	if hex.EncodeToString(sum.Sum(nil)) != held.Blob {
-		return errors.New("its worker has sent other bytes than the call has made")
+		return errors.New("the result that the worker sent doesn't match its checksum")
 	}
 	return nil
 }

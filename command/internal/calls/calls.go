@@ -112,7 +112,7 @@ func (b *bridge) readRequests(stdin io.Reader) {
 			err = b.ledger.accept(r)
 		}
 		if err != nil {
-			b.abort(newFailure(reasonProtocol, "line %d for scagent calls: %v; use a package and a program of the same release", number, err))
+			b.abort(newFailure(reasonProtocol, "invalid line %d for scagent calls: %v; hint: use the same release of the package and the scagent binary", number, err))
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 		size += len(arg)
 	}
 	if size > maxArgsBytes {
-		return nil, fmt.Errorf("the arguments have %d bytes, and the limit is %d; send large data as a file", size, maxArgsBytes)
+		return nil, fmt.Errorf("the arguments are %d bytes, but the limit is %d; hint: upload large data as a file", size, maxArgsBytes)
 	}
 
 	t := *f.common

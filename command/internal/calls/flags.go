@@ -77,14 +77,14 @@ func (o *options) check(operands []string) error {
 	}
 
 	if !o.HasCallee() || len(o.Flags.Given("py", "node")) > 1 {
-		return errors.New("want one of -py and -node")
+		return errors.New("expected either -py or -node")
 	}
 	if o.Flags.IsSet("j") && o.AtOnce < 1 {
-		return fmt.Errorf("-j is %d; want at least 1", o.AtOnce)
+		return fmt.Errorf("invalid -j %d: expected at least 1", o.AtOnce)
 	}
 
 	if o.Flags.IsSet("limit") {
-		return errors.New("-limit is for stored jobs, not for calls; use -j or max_workers to bound these calls, or scagent map -limit")
+		return errors.New("-limit can't be used with calls; hint: limit them with -j or max_workers, or use scagent map -limit")
 	}
 
 	o.IsList = true

@@ -73,7 +73,7 @@ func (b *bridge) explainWaits(ctx context.Context, c *client.Client, id tasks.ID
 
 		works := func(t api.TaskStatus) bool { return t.State == tasks.StateRunning && t.Wait == nil }
 		if run.Wait != nil && !slices.ContainsFunc(run.Tasks, works) {
-			b.out.noticeOnce(string(run.Wait.Code), "the job waits: "+run.Waits)
+			b.out.noticeOnce(string(run.Wait.Code), "waiting: "+run.Waits)
 		}
 	}
 }
@@ -83,9 +83,9 @@ func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *repl
 	answer := answerOf(t)
 	switch {
 	case t.Kind != tasks.Python && answer.Error == nil:
-		return &reply{Error: newFailure(reasonUsage, "the job is no sweep of the package; use: scagent attach %s", t.Run.Short())}
+		return &reply{Error: newFailure(reasonUsage, "this job wasn't created with detach(); hint: get its output with: scagent attach %s", t.Run.Short())}
 	case f.options.Target.Trusted && !t.TrustedWorker && answer.Error == nil:
-		const text = "the result was not read: either %s has only a worker token, or the agent that keeps the job is too old to say"
+		const text = "refusing to read the result: either %s has only a worker token, or the job's agent is too old to tell"
 		return &reply{Worker: t.Worker, Error: newFailure(reasonUntrusted, text, t.Worker)}
 	}
 

@@ -77,7 +77,7 @@ func (s *session) noteUnable(matching, withPath []api.DryRunWorker) {
 		return
 	}
 	s.project.lacksPath = true
-	s.out.notice("no worker can run the project at its own path, so use relative paths in your functions: " + example)
+	s.out.notice("no worker can mount the project at its original path: " + example + "; hint: use relative paths in your functions")
 }
 
 // countScan numbers a request for a scan when it is read.
@@ -125,10 +125,10 @@ func explainSize(err error) error {
 	for _, pattern := range large.Exclude {
 		flags = append(flags, strconv.Quote("-exclude="+pattern))
 	}
-	err = fmt.Errorf("%w; flags=[%s] sends less", err, cmp.Or(strings.Join(flags, ", "), `"-gitignore"`))
+	err = fmt.Errorf("%w; hint: to upload less, pass flags=[%s]", err, cmp.Or(strings.Join(flags, ", "), `"-gitignore"`))
 
 	if !large.HasTooManyEntries() {
-		err = fmt.Errorf(`%w, and flags=["-project-max=%dGiB"] sends all`, err, large.Bytes>>30+1)
+		err = fmt.Errorf(`%w; hint: to upload everything, pass flags=["-project-max=%dGiB"]`, err, large.Bytes>>30+1)
 	}
 	return err
 }

@@ -63,7 +63,7 @@ func parseRequest(line []byte) (*request, error) {
 	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:
 		return nil, errors.New("text follows the object")
 	case r.purposes() != 1:
-		return nil, errors.New("want exactly one of id, inputs, forget, drop, cancel, scan and end")
+		return nil, errors.New("expected exactly one of id, inputs, forget, drop, cancel, scan and end")
 	case r.ID == nil && (r.Args != nil || r.Files != nil):
 		return nil, errors.New("args and files need an id")
 	}

@@ -73,12 +73,12 @@ func failureOfDelivery(err error) *failure {
 	if errors.As(err, new(*inplace.ConflictError)) {
 		return newFailure(reasonConflict, "%v", err)
 	}
-	return newFailure(reasonLost, "receive the files: %v", err)
+	return newFailure(reasonLost, "can't download the files: %v", err)
 }
 
 func (f *resultFiles) noteWritten(name string) {
 	if f.written[name] {
-		f.out.noticeOnce("replaced", fmt.Sprintf("several calls have returned %s, and the last one stays; give each file its own name", name))
+		f.out.noticeOnce("replaced", fmt.Sprintf("several calls returned %s, and only the last version was kept; hint: give each file its own name", name))
 	}
 	f.written[name] = true
 }
@@ -91,7 +91,7 @@ func (b *bridge) showNotices(t *api.TaskStatus) {
 // howToKeep names the option of the caller's package that brings a file back.
 func (b *bridge) howToKeep(name string) string {
 	if len(b.options.Flags.Given("node")) > 0 {
-		return fmt.Sprintf(`flags: ["-out", %q] brings it back`, name)
+		return fmt.Sprintf(`to download it, pass flags: ["-out", %q]`, name)
 	}
-	return fmt.Sprintf("project=True or outputs=[%q] brings it back", name)
+	return fmt.Sprintf("to download it, pass project=True or outputs=[%q]", name)
 }

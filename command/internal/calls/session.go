@@ -128,7 +128,7 @@ func (s *session) feed(ctx context.Context) {
 // send adds the task of a call to the batch.
 func (s *session) send(ctx context.Context, r *request) {
 	if given := s.options.Flags.Given("at", "key"); len(given) > 0 {
-		s.ledger.reject(r, newFailure(reasonUsage, "%s is only for a detached sweep", given[0]))
+		s.ledger.reject(r, newFailure(reasonUsage, "%s works only with detach()", given[0]))
 		return
 	}
 

@@ -52,7 +52,7 @@ func (s *session) matchingSlots(ctx context.Context, probe api.SubmitRequest) (s
 		}
 	}
 	if len(matches) == 0 && len(names) > 0 {
-		return 0, fmt.Errorf("%w: %s; see: scagent members", errNamedAbsent, strings.Join(names, ", "))
+		return 0, fmt.Errorf("%w: %s; hint: list the hosts with: scagent members", errNamedAbsent, strings.Join(names, ", "))
 	}
 
 	members, err := s.client.Members(ctx)

@@ -29,14 +29,14 @@ func (s *session) detach(ctx context.Context, r *request) {
 		s.out.noticeOnce("keeper", "this host stores the job, and must stay on until all calls have started")
 	}
 	if job.Duplicate {
-		s.out.notice(fmt.Sprintf("nothing was submitted: %s has the same -key", job.Run.Short()))
+		s.out.notice(fmt.Sprintf("nothing was submitted, because job %s has the same -key", job.Run.Short()))
 	}
 	s.ledger.answer(r, &reply{Job: job.Run})
 }
 
 func (s *session) handOver(ctx context.Context, r *request) (none api.Submitted, _ error) {
 	if s.client.Addr() == client.ThisProcess {
-		return none, errors.New("a detached sweep needs an agent that outlives this program; start one: scagent agent -role master")
+		return none, errors.New("detach() needs an agent running on this host; hint: start one with: scagent agent -role master")
 	}
 
 	defer s.files.branch()()

@@ -147,7 +147,7 @@ var followingFlags = []string{"lb", "json-stream", "joblog", "resume", "resume-f
 // check separates the command from its inputs, and rejects contradictions.
 func (o *mapOptions) check(operands []string) (err error) {
 	if bad := o.Flags.Given(notOfMap...); len(bad) > 0 {
-		return fmt.Errorf("%s is for submit; map gives each input to one worker", bad[0])
+		return fmt.Errorf("%s works only with submit, because map runs each input on one worker", bad[0])
 	}
 	if o.Operands, o.sources, err = splitSources(operands, o.from); err != nil {
 		return err
@@ -189,11 +189,11 @@ func (o *mapOptions) checkTask() error {
 	kind, err := o.KindOf("-shell, -file, -git, -py, -node, -js or -func", "shell", "file", "git", "py", "node", "js", "func")
 	switch {
 	case errors.Is(err, jobflags.ErrNothingToRun) && slices.ContainsFunc(o.sources, func(s source) bool { return s.file != "" }):
-		return fmt.Errorf("%w; to run each line of a file as a command, use: scagent map sh -c <FILE", err)
+		return fmt.Errorf("%w; hint: run each line of a file as a command with: scagent map sh -c <FILE", err)
 	case err != nil || kind == "" || kind == "-git" || kind == "-file":
 		return err
 	case kind == "-shell" && len(o.Operands) > 0:
-		return fmt.Errorf("unexpected argument %q after -shell; write ::: before the inputs", tasks.Shorten(o.Operands[0], 80))
+		return fmt.Errorf("unexpected argument %q after -shell; hint: put ::: before the inputs", tasks.Shorten(o.Operands[0], 80))
 	case kind == "-shell" || o.colsep != nil: // open checks them, when it knows the columns
 		return nil
 	}
@@ -204,7 +204,7 @@ func (o *mapOptions) checkTask() error {
 func (o *mapOptions) checkArgs() error {
 	for i, a := range o.Operands {
 		if !json.Valid([]byte(a)) && !o.parseWord(a).IsReplacement() {
-			return fmt.Errorf("argument %d, %q, is neither JSON nor a replacement string; write ::: before the inputs", i+1, tasks.Shorten(a, 80))
+			return fmt.Errorf("argument %d (%q) isn't valid JSON or a placeholder; hint: put ::: before the inputs", i+1, tasks.Shorten(a, 80))
 		}
 	}
 	return nil
@@ -220,29 +220,42 @@ func (o *mapOptions) checkInputs() error {
 	files := o.array == nil && slices.ContainsFunc(o.sources, func(s source) bool { return s.file != "" })
 	switch {
 	case o.array != nil && mark != "":
-		return fmt.Errorf("-array and %s exclude each other", mark)
+		return fmt.Errorf("-array can't be used with %s", mark)
 	case o.null && !files:
-		return errors.New("-0 goes with -a and standard input only")
+		return errors.New("-0 applies only to inputs from a file or standard input")
 	case (o.resume || o.resumeFailed) && o.joblog == "":
-		return errors.New("-resume needs the -joblog of the earlier job")
+		return fmt.Errorf("%s needs the -joblog of the earlier job", o.typed("resume", "resume-failed"))
 	case o.AtOnce > master.MaxBatchLimit:
-		return fmt.Errorf("-j is %d; want at most %d", o.AtOnce, master.MaxBatchLimit)
+		return fmt.Errorf("invalid -j %d: expected at most %d", o.AtOnce, master.MaxBatchLimit)
 	case o.RunOptions.Hedge && o.RunOptions.AtMostOnce():
-		return errors.New("-hedge and -attempts 1 exclude each other: -hedge starts a task twice")
+		return errors.New("-hedge can't be used with -attempts 1, because it may start a task twice")
 	case o.keep && (o.lines || o.JSONStream):
-		return errors.New("-k excludes -lb and -json-stream, which print as things happen")
+		return fmt.Errorf("-k can't be used with %s, which prints output immediately", o.typed("lb", "json-stream"))
 	case o.lines && (o.JSON || o.JSONStream):
-		return errors.New("-lb and -json exclude each other")
+		return fmt.Errorf("-lb can't be used with %s", o.typed("json", "json-stream"))
 	case o.Detach && len(following) > 0:
-		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the job; scagent attach follows it", o.LastingFlag(), following[0])
+		return o.detachedError(following[0])
 	case o.RunOptions.Key != "" && (o.resume || o.resumeFailed):
-		return errors.New("-key and -resume exclude each other: a key stands for the whole list; scagent retry runs what is left")
+		return fmt.Errorf("-key can't be used with %s, because a key identifies the whole list; hint: run the remaining tasks with: scagent retry ID",
+			o.typed("resume", "resume-failed"))
 	case o.RunOptions.Limits != "" && (o.resume || o.resumeFailed):
-		return errors.New("-limit and -resume exclude each other: the job is stored, so scagent retry runs what is left")
+		return fmt.Errorf("-limit can't be used with %s; hint: run the remaining tasks with: scagent retry ID", o.typed("resume", "resume-failed"))
 	case o.DryRun && (o.JSON || o.JSONStream):
-		return errors.New("-dry-run and -json exclude each other")
+		return fmt.Errorf("-dry-run can't be used with %s", o.typed("json", "json-stream"))
 	}
 	return o.checkShape()
+}
+
+// typed returns the first of the flags that was given, for messages.
+func (o *mapOptions) typed(flags ...string) string { return cmp.Or(o.Flags.Given(flags...)...) }
+
+// detachedError returns the error for a flag that doesn't work with a detached job.
+func (o *mapOptions) detachedError(flag string) error {
+	if flag == "-dry-run" {
+		return fmt.Errorf("%s can't be used with -dry-run; hint: drop %[1]s to see what would run", o.LastingFlag())
+	}
+	return fmt.Errorf("%s can't be used with %s, because the job runs in the background; hint: follow the job with: scagent attach ID",
+		o.LastingFlag(), flag)
 }
 
 // limit returns how many tasks the agent may have open. Without -j, the command bounds them itself, see mapper.window.

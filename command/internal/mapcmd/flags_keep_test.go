@@ -14,7 +14,7 @@ func TestKeepHereIsSent(t *testing.T) {
 	if err != nil || o.batch().Options.Keep != api.KeepHere {
 		t.Errorf("map -keep here: %v, %+v", err, o.batch().Options)
 	}
-	if _, err := cmdtest.Parsed(submit.Flags, []string{"-keep", "nas", "true"}); err == nil || !strings.HasSuffix(err.Error(), "want here") {
+	if _, err := cmdtest.Parsed(submit.Flags, []string{"-keep", "nas", "true"}); err == nil || !strings.HasSuffix(err.Error(), `expected "here"`) {
 		t.Errorf("submit -keep nas: %v", err)
 	}
 }

@@ -179,50 +179,55 @@ func TestArrayInputs(t *testing.T) {
 
 func TestMapUsageErrors(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
-		{"", "there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js or -func; to run each line of a file as a command, use: scagent map sh -c <FILE"},
-		{"::: a", "there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js or -func"},
-		{"-all x", "-all is for submit; map gives each input to one worker"},
-		{"-detach -joblog l x", "-detach and -joblog exclude each other: the command prints only the id of the job; scagent attach follows it"},
-		{"-all x", "-all is for submit; map gives each input to one worker"},
-		{"-n=2 x", "-n is for submit; map gives each input to one worker"},
-		{"-expect=2 x", "-expect is for submit; map gives each input to one worker"},
-		{"-shell a -func f", "-shell and -func exclude each other"},
-		{"-shell a b", `unexpected argument "b" after -shell; write ::: before the inputs`},
-		{"-func f word", `argument 1, "word", is neither JSON nor a replacement string; write ::: before the inputs`},
-		{"-array 1-2 -a f x", "-array and -a exclude each other"},
-		{"-array 1-2 x ::: y", "-array and ::: exclude each other"},
-		{"-a= x", "a name after -a is empty; want names of files"},
-		{"-a - x :::: -", "standard input occurs twice as a source of inputs; write - only once"},
-		{"-array 2-1 x", `-array is "2-1"; want a first number that is at most the last; there is nothing from 2 to 1`},
-		{"-0 x ::: y", "-0 goes with -a and standard input only"},
-		{"x :::+ y", ":::+ links to the inputs before it, and there are none; write it without the plus"},
-		{"x ::: y ::::", ":::: has no file after it; want names of files, or - for standard input"},
-		{"x :::: - :::: -", "standard input occurs twice as a source of inputs; write - only once"},
+		{"", "nothing to run: expected a command, -shell, -file, -git, -py, -node, -js or -func; hint: run each line of a file as a command with: scagent map sh -c <FILE"},
+		{"::: a", "nothing to run: expected a command, -shell, -file, -git, -py, -node, -js or -func"},
+		{"-all x", "-all works only with submit, because map runs each input on one worker"},
+		{"-detach -joblog l x", "-detach can't be used with -joblog, because the job runs in the background; hint: follow the job with: scagent attach ID"},
+		{"-all x", "-all works only with submit, because map runs each input on one worker"},
+		{"-n=2 x", "-n works only with submit, because map runs each input on one worker"},
+		{"-expect=2 x", "-expect works only with submit, because map runs each input on one worker"},
+		{"-shell a -func f", "-shell and -func can't be used together"},
+		{"-shell a b", `unexpected argument "b" after -shell; hint: put ::: before the inputs`},
+		{"-func f word", `argument 1 ("word") isn't valid JSON or a placeholder; hint: put ::: before the inputs`},
+		{"-array 1-2 -a f x", "-array can't be used with -a"},
+		{"-array 1-2 x ::: y", "-array can't be used with :::"},
+		{"-a= x", "a file name after -a is empty"},
+		{"-a - x :::: -", "standard input can be read only once; hint: give - only once"},
+		{"-array 2-1 x", `invalid -array "2-1": the first number (2) is larger than the last (1)`},
+		{"-0 x ::: y", "-0 applies only to inputs from a file or standard input"},
+		{"x :::+ y", ":::+ has no earlier list of inputs to link to; hint: remove the +"},
+		{"x ::: y ::::", ":::: needs a file name, or - for standard input"},
+		{"x :::: - :::: -", "standard input can be read only once; hint: give - only once"},
 		{"-colsep ( x", ""},
-		{"-colsep | x", `-colsep is "|"; want a regular expression that matches some text; a bar is written \|`},
-		{"-header : x", "-header has no value; leave out the colon"},
-		{"-N2 -array 1-4 x", "-array and -N exclude each other"},
-		{"-N -1 x", "-N is -1; want 0 to 1000000"},
-		{"-I= x", `-I is ""; want the text that stands for the input, such as ,, or []`},
-		{"-text x", "-text goes with -py, -node, -js and -func only"},
-		{"-dry-run -json x", "-dry-run and -json exclude each other"},
-		{"-func f {2} ::: 1", `argument 1, "{2}", is neither JSON nor a replacement string; write ::: before the inputs`},
+		{"-colsep | x", `invalid -colsep "|": the regular expression matches the empty string; hint: to split at a vertical bar, use '\|'`},
+		{"-header : x", "-header doesn't take a value; hint: remove the colon"},
+		{"-N2 -array 1-4 x", "-array can't be used with -N"},
+		{"-N -1 x", "invalid -N -1: expected 0 to 1000000"},
+		{"-I= x", `invalid -I "": expected a placeholder for the input, such as ,, or []`},
+		{"-text x", "-text needs -py, -node, -js or -func"},
+		{"-dry-run -json x", "-dry-run can't be used with -json"},
+		{"-func f {2} ::: 1", `argument 1 ("{2}") isn't valid JSON or a placeholder; hint: put ::: before the inputs`},
 		{"-resume x", "-resume needs the -joblog of the earlier job"},
-		{"-j 0 x", `-j is "0"; want a number from 1, or a share such as 50%`},
-		{"-j 0% x", `-j is "0%"; want a number from 1, or a share such as 50%`},
-		{"-j 1000001 x", "-j is 1000001; want at most 1000000"},
-		{"-k -lb x", "-k excludes -lb and -json-stream, which print as things happen"},
-		{"-lb -json x", "-lb and -json exclude each other"},
-		{"-halt soon x", `-halt is "soon"; want never, or a condition such as now,fail=1, soon,fail=10%, now,success=1 or soon,done=5`},
+		{"-j 0 x", `invalid -j "0": want a number from 1, or a share such as 50%`},
+		{"-j 0% x", `invalid -j "0%": want a number from 1, or a share such as 50%`},
+		{"-j 1000001 x", "invalid -j 1000001: expected at most 1000000"},
+		{"-k -lb x", "-k can't be used with -lb, which prints output immediately"},
+		{"-lb -json x", "-lb can't be used with -json"},
+		{"-halt soon x", `invalid -halt "soon": want never, or a condition such as now,fail=1, soon,fail=10%, now,success=1 or soon,done=5`},
+		{"-resume-failed x", "-resume-failed needs the -joblog of the earlier job"},
+		{"-lb -json-stream x", "-lb can't be used with -json-stream"},
+		{"-every 1h -dry-run x", "-every can't be used with -dry-run; hint: drop -every to see what would run"},
 		{"-where ( x", ""},
-		{"-ressume x", "unknown flag -ressume; did you mean -resume?"},
+		{"-ressume x", "unknown flag -ressume; hint: did you mean -resume?"},
 	} {
 		_, err := cmdtest.Parsed(mapFlags, strings.Fields(c.args))
 		if err == nil || strings.Contains(err.Error(), "\n") || c.want != "" && err.Error() != c.want {
 			t.Errorf("map %s: %v; want %s", c.args, err, c.want)
 		}
 	}
-	cmdtest.NewConsole("").Want(t, []string{"map", ":::", "a"}, 125, "", "scagent map: there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js or -func (see: scagent map -h)\n")
+	cmdtest.NewConsole("").Want(t, []string{"map", ":::", "a"}, 125, "",
+		"scagent: error: nothing to run: expected a command, -shell, -file, -git, -py, -node, -js or -func\n"+
+			"scagent: hint: for usage, see: scagent map -h\n")
 }
 
 func TestShareOfSlotsLimitsTasks(t *testing.T) {
@@ -251,7 +256,7 @@ func TestShareOfSlotsLimitsTasks(t *testing.T) {
 	}
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-j", "50%", "-k", "echo", ":::", "a", "b"}, 0, "ab", "")
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-j", "50%", "-on", "w9", "-wait-workers", "1ms", "echo", ":::", "a"}, 125, "",
-		"scagent: no worker matches: 0 of 2 workers match: 2 are not named\n")
+		"scagent: error: no worker matches: 0 of 2 workers match: 2 are not named\n")
 }
 
 func TestJoblogLines(t *testing.T) {
@@ -313,7 +318,7 @@ func TestJoblogLines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openJoblog(o, newTemplate(o, &tasks.Task{})); err == nil || !strings.Contains(err.Error(), "line 1 is \"something else\"; want the columns") {
+	if _, err := openJoblog(o, newTemplate(o, &tasks.Task{})); err == nil || !strings.Contains(err.Error(), "line 1 isn't a job log row: \"something else\"") {
 		t.Errorf("a file that is no log: %v", err)
 	}
 	if b, _ := os.ReadFile(file); string(b) != "something else\n" {
@@ -323,7 +328,7 @@ func TestJoblogLines(t *testing.T) {
 
 func TestInputTooLong(t *testing.T) {
 	for in, err := range new(mapOptions).readList("standard input", strings.NewReader("x\n"+strings.Repeat("y", maxInputBytes+2)), nil) {
-		if err != nil && err.Error() != fmt.Sprintf("input 2 of standard input is longer than %d bytes; send it as a file", maxInputBytes) || err == nil && in != "x" {
+		if err != nil && err.Error() != fmt.Sprintf("input 2 of standard input is longer than %d bytes; hint: put the data in a file, and upload it with -in", maxInputBytes) || err == nil && in != "x" {
 			t.Errorf("input %+v, %v", in, err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
@@ -29,7 +30,7 @@ func (m *mapper) sayEarlyHint(first *openJob) {
 	}
 
 	if hint := hints.Early(&m.o.Job, c); hint != "" {
-		m.Env.Note("%s", hint)
+		m.Env.Messages().Advise(message.Warning, "%s", hint)
 	}
 }
 
@@ -77,9 +78,9 @@ func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int)
 			flag = m.o.Operands[i]
 		}
 		if jobflags.StaysInside(words[i]) {
-			return "-in " + hints.QuoteFlag(flag) + " sends each task its own"
+			return "upload each task's file with -in " + hints.QuoteFlag(flag)
 		}
-		return fmt.Sprintf("-in %s sends each task its own, and the command has to say %s", hints.QuoteFlag(flag+":"+jobflags.WithBaseNames(flag)), hints.QuoteFlag(jobflags.WithBaseNames(flag)))
+		return fmt.Sprintf("upload each task's file with -in %s, and refer to it as %s in the command", hints.QuoteFlag(flag+":"+jobflags.WithBaseNames(flag)), hints.QuoteFlag(jobflags.WithBaseNames(flag)))
 	}
 }
 
@@ -91,6 +92,6 @@ func (o *mapOptions) noteUnsentInput(e *cmdutil.Env) {
 	}
 
 	if hints.HasUnreadInput(e) {
-		e.Note("the data on standard input is not sent; to give each task a file: %s", e.LineWith("-stdin", "FILE"))
+		e.Messages().Advise(message.Warning, "standard input isn't sent to the tasks; hint: give each task a file with: %s", e.LineWith("-stdin", "FILE"))
 	}
 }

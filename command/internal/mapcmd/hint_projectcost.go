@@ -50,9 +50,9 @@ func (o *mapOptions) noteProjectCost(e *cmdutil.Env, stdin io.Reader) {
 		return
 	}
 
-	cost := fmt.Sprintf("each worker needs the whole project before its first task: %s, of which the inputs are %s",
+	cost := fmt.Sprintf("each worker must receive the whole project (%s, including %s of inputs) before it starts",
 		humanize.IBytes(uint64(listing.Size.Bytes+listing.RepositoryBytes)), humanize.IBytes(uint64(inputBytes)))
-	e.Note("%s; if a task reads only its own input, %s", cost, o.adviceOnInputs(e, inputs, columns))
+	e.Note("%s; hint: if each task reads only its own input, %s", cost, o.adviceOnInputs(e, inputs, columns))
 }
 
 // findFileColumns reads the inputs ahead. It returns nothing for a list that cannot be read twice.
@@ -164,12 +164,12 @@ func (o *mapOptions) adviceOnInputs(e *cmdutil.Env, inputs *hints.ProjectInputs,
 
 	exclude := inputs.ExcludeFlags(o.flagsToSend)
 	if exclude == nil || changesCommand {
-		return fmt.Sprintf("leave the inputs out with -exclude, and send each with -in %s", hints.QuoteFlag(columns[0].text))
+		return fmt.Sprintf("skip the inputs with -exclude, and upload each one with -in %s", hints.QuoteFlag(columns[0].text))
 	}
 
-	advice := "this line sends each task its own"
+	advice := "upload the inputs separately with this command"
 	if slices.ContainsFunc(o.sources, source.isStdin) {
-		advice += ", given the same standard input"
+		advice += " and the same standard input"
 	}
 	return advice + ":\n  " + lineWithInputs(e, slices.Concat(exclude, sendOwn))
 }

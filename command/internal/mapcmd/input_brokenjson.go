@@ -33,8 +33,8 @@ func (b *brokenJSONWatch) check(p *taskTemplate, in *replacement.Input, warn fun
 			}
 
 			b.warned = true
-			warn(fmt.Sprintf("input %d, %q, is not JSON, so the function gets it as a string: %v at byte %d; "+
-				"correct it, or add -text to pass all inputs as strings", in.Seq, tasks.Shorten(value, 80), fault, fault.Offset))
+			warn(fmt.Sprintf("input %d (%q) isn't valid JSON, so it's passed as a string: %v at byte %d; "+
+				"hint: fix it, or add -text to pass all inputs as strings", in.Seq, tasks.Shorten(value, 80), fault, fault.Offset))
 			return
 		}
 	}

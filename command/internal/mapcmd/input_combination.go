@@ -103,7 +103,7 @@ func (t *inputTable) readColumns(l *valueList, again bool) error {
 		l.width = len(columns)
 		if t.o.header {
 			if !ok {
-				return fmt.Errorf("%s has no inputs; with -header the first is the name of its column", l.name)
+				return fmt.Errorf("%s is empty, but -header expects column names in its first input", l.name)
 			}
 			t.names = append(t.names, columns...)
 			l.kept.Close() // the header is no value
@@ -147,7 +147,7 @@ func (t *inputTable) splitColumns(l *valueList, value string) []string {
 	columns, state := t.format.split(value)
 	if state != quotesClosed && !t.stray {
 		t.stray = true
-		t.note(fmt.Sprintf("%s: the input %q has a cell that begins with a quote and does not end with one, so its quotes are plain text",
+		t.note(fmt.Sprintf("%s: a cell in %q starts with a quote but doesn't end with one, so its quotes are kept",
 			l.name, tasks.Shorten(value, 40)))
 	}
 	return columns
@@ -230,7 +230,7 @@ func (t *inputTable) addRow(in *replacement.Input, row [][]string) {
 		l := t.lists[i]
 		if len(columns) > l.width && !t.ragged {
 			t.ragged = true
-			t.note(fmt.Sprintf("%s: the input that begins with %q has %d columns, more than the first line; only {} has the others",
+			t.note(fmt.Sprintf("%s: the row starting with %q has %d columns, more than the first row; note: only {} includes the extra columns",
 				l.name, tasks.Shorten(columns[0], 40), len(columns)))
 		}
 
@@ -314,9 +314,9 @@ func (o *shape) setColsep(s string) error {
 	re, err := regexp.Compile(s)
 	switch {
 	case err != nil:
-		return fmt.Errorf("want a regular expression: %w", err)
+		return fmt.Errorf("expected a regular expression: %w", err)
 	case re.MatchString(""):
-		return errors.New(`want a regular expression that matches some text; a bar is written \|`)
+		return errors.New(`the regular expression matches the empty string; hint: to split at a vertical bar, use '\|'`)
 	}
 	o.colsep = re
 	return nil
@@ -324,7 +324,7 @@ func (o *shape) setColsep(s string) error {
 
 func (o *shape) setStandIn(s string) error {
 	if s == "" {
-		return errors.New("want the text that stands for the input, such as ,, or []")
+		return errors.New("expected a placeholder for the input, such as ,, or []")
 	}
 	o.standIn = s
 	return nil
@@ -356,13 +356,13 @@ func (o *mapOptions) checkShape() error {
 	more := o.Flags.Given("colsep", "header", "N")
 	switch {
 	case o.Flags.IsSet("header") && len(o.Operands) > 0 && o.Operands[0] == ":":
-		return errors.New("-header has no value; leave out the colon")
+		return errors.New("-header doesn't take a value; hint: remove the colon")
 	case o.array != nil && len(more) > 0:
-		return fmt.Errorf("-array and %s exclude each other", more[0])
+		return fmt.Errorf("-array can't be used with %s", more[0])
 	case o.grouped && (o.perTask < 0 || o.perTask > master.MaxBatchLimit):
-		return fmt.Errorf("-N is %d; want 0 to %d", o.perTask, master.MaxBatchLimit)
+		return fmt.Errorf("invalid -N %d: expected 0 to %d", o.perTask, master.MaxBatchLimit)
 	case o.asText && !o.CallsFunction():
-		return errors.New("-text goes with -py, -node, -js and -func only")
+		return errors.New("-text needs -py, -node, -js or -func")
 	}
 	return nil
 }
@@ -423,7 +423,7 @@ var arrayForm = text.MustCompile(`^(\d+)-(\d+)(?::(\d+))?$`)
 func parseArray(s string) (array, error) {
 	numbers := arrayForm.FindStringSubmatch(s)
 	if numbers == nil {
-		return array{}, errors.New("want A-B or A-B:STEP, in whole numbers")
+		return array{}, errors.New("expected A-B or A-B:STEP, in whole numbers")
 	}
 
 	from, _ := strconv.ParseInt(numbers[1], 10, 64) // the largest number if there are too many digits
@@ -431,13 +431,13 @@ func parseArray(s string) (array, error) {
 	step, _ := strconv.ParseInt(cmp.Or(numbers[3], "1"), 10, 64)
 	switch {
 	case from > to:
-		return array{}, fmt.Errorf("want a first number that is at most the last; there is nothing from %d to %d", from, to)
+		return array{}, fmt.Errorf("the first number (%d) is larger than the last (%d)", from, to)
 	case step < 1:
-		return array{}, errors.New("want a step of at least 1")
+		return array{}, errors.New("expected a step of at least 1")
 	case to > math.MaxInt32:
-		return array{}, fmt.Errorf("want numbers up to %d", math.MaxInt32)
+		return array{}, fmt.Errorf("expected numbers up to %d", math.MaxInt32)
 	case (to-from)/step >= math.MaxInt:
-		return array{}, fmt.Errorf("want at most %d numbers on a system with 32 bits", math.MaxInt32)
+		return array{}, fmt.Errorf("expected at most %d numbers on a 32-bit system", math.MaxInt32)
 	}
 
 	if step > to-from { // it may not fit into an int

@@ -47,7 +47,7 @@ func (c *conversionWatch) check(p *taskTemplate, in *replacement.Input, note fun
 			}
 
 			c.warned = true
-			note(fmt.Sprintf("the input %s is valid JSON, so the function gets that value and not the text; to pass all inputs as strings, add -text",
+			note(fmt.Sprintf("the input %s is valid JSON, so it isn't passed as a string; hint: to pass all inputs as strings, add -text",
 				tasks.Shorten(suspect, 80)))
 			return
 		}

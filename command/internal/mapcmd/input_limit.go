@@ -33,11 +33,11 @@ func (t *inputTable) checkDetachedSize() error {
 		return nil
 	}
 
-	subject := "-array gives"
+	subject := "-array produces"
 	if isProduct {
-		subject = "the combinations of the sources give"
+		subject = "combining the lists produces"
 	}
-	return fmt.Errorf("%s more than %d tasks, the limit with %s, which stores them all on disk; split the inputs into several jobs, or let each task do more",
+	return fmt.Errorf("%s more than %d tasks, which is the limit with %s; hint: split the inputs into several jobs, or give each task more work",
 		subject, maxDetachedTasks, t.o.LastingFlag())
 }
 

@@ -35,20 +35,20 @@ func TestInputListNormalization(t *testing.T) {
 	}{
 		{name: "plain", text: "a\nb c\n", want: "[a][b c]"},
 		{name: "no last newline", text: "a\nb", want: "[a][b]"},
-		{name: "of Notepad", text: "\ufeffa\r\nb\r\n\r\n", want: "[a][b]", notes: "l: left out the byte-order mark of UTF-8, CRLF line ends and 1 empty line at the end"},
-		{name: "of PowerShell", text: utf16, want: "[a][ü]", notes: "l: left out the byte-order mark of UTF-16, little-endian and CRLF line ends"},
-		{name: "empty lines at the end", text: "a\n\n\n", want: "[a]", notes: "l: left out 2 empty lines at the end"},
-		{name: "an empty line between", text: "a\n\n\nb\n\nc", want: "[a][][][b][][c]", notes: "l: line 2 is empty, and so is its input; -r leaves out such lines"},
+		{name: "of Notepad", text: "\ufeffa\r\nb\r\n\r\n", want: "[a][b]", notes: "l: removed the byte-order mark (UTF-8), CRLF line endings and 1 empty line at the end"},
+		{name: "of PowerShell", text: utf16, want: "[a][ü]", notes: "l: removed the byte-order mark (UTF-16, little-endian) and CRLF line endings"},
+		{name: "empty lines at the end", text: "a\n\n\n", want: "[a]", notes: "l: removed 2 empty lines at the end"},
+		{name: "an empty line between", text: "a\n\n\nb\n\nc", want: "[a][][][b][][c]", notes: "l: line 2 is empty, so its task gets an empty input; hint: to skip empty lines, add -r"},
 		{name: "an empty line between, with -r", text: "\na\n\nb\n\n", want: "[a][b]", o: mapOptions{noEmpty: true}},
-		{name: "a code page", text: "a\nM\xfcller\n\xe4", want: "[a][M\xfcller][\xe4]", notes: "l: line 2 is not UTF-8; its bytes are passed on as they are"},
-		{name: "a spreadsheet's quotes", text: "a\r\n\"b, \"\"c\"\"\"\r\n", want: `[a][b, "c"]`, notes: "l: left out CRLF line ends and the quotes of a spreadsheet"},
+		{name: "a code page", text: "a\nM\xfcller\n\xe4", want: "[a][M\xfcller][\xe4]", notes: "l: line 2 isn't valid UTF-8, so its bytes are passed on unchanged"},
+		{name: "a spreadsheet's quotes", text: "a\r\n\"b, \"\"c\"\"\"\r\n", want: `[a][b, "c"]`, notes: "l: removed CRLF line endings and spreadsheet quotes"},
 		{name: "quotes", text: "\"a\"\n\"b\" \"c\"\n", want: `["a"]["b" "c"]`, notes: "l: line 1 is in quotes, which are part of the input"},
 		{name: "a space at an end", text: "a \n  b\n  \n", want: "[a ][  b][  ]", notes: "l: line 1 ends with a space, which is part of the input"},
-		{name: "JSON", text: "\"a\"\r\n", want: `["a"]`, notes: "l: left out CRLF line ends", o: mapOptions{Job: jobflags.Job{Program: jobflags.Program{Function: "f"}}}},
-		{name: "ends of old Macs", text: "a\rb\r", notes: "error: l: line 1 has carriage returns inside, as if all lines ended as on old Macs; save it with other line ends, or end inputs with a NUL and use -0"},
-		{name: "UTF-16 without a mark", text: utf16[2:], notes: "error: l: line 1 has a NUL: if inputs end with one, use -0; if this is UTF-16, save it as UTF-8"},
-		{name: "UTF-16 whose first line has no NUL", text: "\x1f\x04@\x04\n\x00a\x00", notes: "error: l: line 2 has a NUL: if inputs end with one, use -0; if this is UTF-16, save it as UTF-8"},
-		{name: "a NUL far down", text: strings.Repeat("a", 5000) + "\nb\x00", want: "[" + strings.Repeat("a", 5000) + "]", notes: "error: l: line 2 has a NUL: if inputs end with one, use -0; if this is UTF-16, save it as UTF-8"},
+		{name: "JSON", text: "\"a\"\r\n", want: `["a"]`, notes: "l: removed CRLF line endings", o: mapOptions{Job: jobflags.Job{Program: jobflags.Program{Function: "f"}}}},
+		{name: "ends of old Macs", text: "a\rb\r", notes: "error: l: line 1 contains carriage returns; hint: save the file with LF or CRLF line endings, or end each input with NUL and add -0"},
+		{name: "UTF-16 without a mark", text: utf16[2:], notes: "error: l: line 1 contains a NUL byte; hint: if inputs end with NUL, add -0; hint: if the file is UTF-16, save it as UTF-8"},
+		{name: "UTF-16 whose first line has no NUL", text: "\x1f\x04@\x04\n\x00a\x00", notes: "error: l: line 2 contains a NUL byte; hint: if inputs end with NUL, add -0; hint: if the file is UTF-16, save it as UTF-8"},
+		{name: "a NUL far down", text: strings.Repeat("a", 5000) + "\nb\x00", want: "[" + strings.Repeat("a", 5000) + "]", notes: "error: l: line 2 contains a NUL byte; hint: if inputs end with NUL, add -0; hint: if the file is UTF-16, save it as UTF-8"},
 		{name: "UTF-8 after all", text: "\ufeffa\n\xff\n", want: "[a]", notes: "error: l: line 2 is not UTF-8 (byte 0xff): it looks like a code page such as Windows-1252; save it as UTF-8"},
 		{name: "with -0", text: "\ufeffa\r\x00\x00\xff\n\x00", want: "[\ufeffa\r][][\xff\n]", o: mapOptions{null: true}},
 		{name: "with -0 and -r", text: "a\x00\x00b", want: "[a][b]", o: mapOptions{null: true, noEmpty: true}},
@@ -106,7 +106,7 @@ func TestJoblogWithCRLineEndsIsRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := openJoblog(&mapOptions{joblog: path, resume: true}, newTemplate(&mapOptions{}, &tasks.Task{}))
-	if err == nil || !strings.Contains(err.Error(), "old Macs") {
+	if err == nil || !strings.Contains(err.Error(), "contains carriage returns") {
 		t.Errorf("openJoblog = %v, want an error about the line ends", err)
 	}
 	if b, _ := os.ReadFile(path); string(b) != text {

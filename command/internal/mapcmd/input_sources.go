@@ -54,11 +54,11 @@ func splitSources(args, files []string) (command []string, sources []source, err
 
 		switch {
 		case linked && len(sources) == 0:
-			return nil, nil, fmt.Errorf("%s links to the inputs before it, and there are none; write it without the plus", rest[0])
+			return nil, nil, fmt.Errorf("%s has no earlier list of inputs to link to; hint: remove the +", rest[0])
 		case mark == ":::":
 			sources = append(sources, source{mark: mark, values: values, linked: linked})
 		case len(values) == 0:
-			return nil, nil, fmt.Errorf("%s has no file after it; want names of files, or - for standard input", rest[0])
+			return nil, nil, fmt.Errorf("%s needs a file name, or - for standard input", rest[0])
 		default:
 			for _, file := range values {
 				sources = append(sources, source{mark: mark, file: file, linked: linked})
@@ -73,11 +73,11 @@ func splitSources(args, files []string) (command []string, sources []source, err
 			stdins++
 		}
 		if s.file == "" && s.mark != ":::" {
-			return nil, nil, fmt.Errorf("a name after %s is empty; want names of files", s.mark)
+			return nil, nil, fmt.Errorf("a file name after %s is empty", s.mark)
 		}
 	}
 	if stdins > 1 {
-		return nil, nil, errors.New("standard input occurs twice as a source of inputs; write - only once")
+		return nil, nil, errors.New("standard input can be read only once; hint: give - only once")
 	}
 	return args[:first], sources, nil
 }
@@ -260,7 +260,7 @@ func (l *inputList) scan(yield func(string, error) bool) error {
 	}
 	switch err := s.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return fmt.Errorf("input %d of %s is longer than %d bytes; send it as a file", l.seq+1, l.name, maxInputBytes)
+		return fmt.Errorf("input %d of %s is longer than %d bytes; hint: put the data in a file, and upload it with -in", l.seq+1, l.name, maxInputBytes)
 	case err != nil:
 		return fmt.Errorf("read %s: %w", l.name, err)
 	}
@@ -331,7 +331,7 @@ func (l *inputList) inputOf(row tableRow) string {
 
 	if l.rows.mayHideRows(row) {
 		l.joined++
-		l.noteOnce("joined", fmt.Sprintf("lines %d to %d are one row, because a cell in quotes spans them; if the quotes are text, add -no-quotes",
+		l.noteOnce("joined", fmt.Sprintf("lines %d to %d form one row, because a quoted cell spans them; hint: if the quotes are plain text, add -no-quotes",
 			row.line, row.lastLine()))
 	}
 
@@ -341,7 +341,7 @@ func (l *inputList) inputOf(row tableRow) string {
 	if l.o.noEmpty {
 		return ""
 	}
-	l.noteOnce("cells", fmt.Sprintf("line %d has only empty cells; -r leaves out such lines", row.line))
+	l.noteOnce("cells", fmt.Sprintf("line %d has only empty cells; hint: to skip such lines, add -r", row.line))
 	return row.text
 }
 
@@ -368,7 +368,7 @@ func (l *inputList) peek(b *bufio.Reader) error {
 }
 
 // errNUL continues a message that ends with the number of a line.
-var errNUL = errors.New("has a NUL: if inputs end with one, use -0; if this is UTF-16, save it as UTF-8")
+var errNUL = errors.New("contains a NUL byte; hint: if inputs end with NUL, add -0; hint: if the file is UTF-16, save it as UTF-8")
 
 func (l *inputList) split(data []byte, last bool) (int, []byte, error) {
 	delimiter := byte('\n')
@@ -393,7 +393,7 @@ func (l *inputList) yieldEmpty(yield func(string, error) bool) bool {
 	}
 
 	if n > 0 {
-		l.noteOnce("empty", fmt.Sprintf("line %d is empty, and so is its input; -r leaves out such lines", l.emptyAt))
+		l.noteOnce("empty", fmt.Sprintf("line %d is empty, so its task gets an empty input; hint: to skip empty lines, add -r", l.emptyAt))
 	}
 	for ; n > 0; n-- {
 		if !yield("", nil) {
@@ -418,11 +418,11 @@ func (l *inputList) clean(content string) (string, error) {
 			return "", err
 		}
 	case !utf8.ValidString(line):
-		l.noteOnce("bytes", fmt.Sprintf("line %d is not UTF-8; its bytes are passed on as they are", l.line))
+		l.noteOnce("bytes", fmt.Sprintf("line %d isn't valid UTF-8, so its bytes are passed on unchanged", l.line))
 	}
 
 	if strings.ContainsRune(line, '\r') {
-		return "", errors.New("has carriage returns inside, as if all lines ended as on old Macs; save it with other line ends, or end inputs with a NUL and use -0")
+		return "", errors.New("contains carriage returns; hint: save the file with LF or CRLF line endings, or end each input with NUL and add -0")
 	}
 	if line != strings.TrimRight(line, " \t") && l.o.colsep == nil {
 		l.noteOnce("spaces", fmt.Sprintf("line %d ends with a space, which is part of the input", l.line))
@@ -462,27 +462,27 @@ func (l *inputList) noteOnce(kind, text string) {
 // summary reports which parts of the file were no inputs.
 func (l *inputList) summary() {
 	if l.joined > 1 {
-		l.note(fmt.Sprintf("%s: quotes have joined lines into %d such rows", l.name, l.joined))
+		l.note(fmt.Sprintf("%s: quoted cells span several lines in %d rows", l.name, l.joined))
 	}
 
 	var parts []string
 	if l.mark != text.None {
-		parts = append(parts, "the byte-order mark of "+string(l.mark))
+		parts = append(parts, "the byte-order mark ("+string(l.mark)+")")
 	}
 	if l.sepLine {
-		parts = append(parts, "the line sep=")
+		parts = append(parts, "the sep= line")
 	}
 	if l.crlf {
-		parts = append(parts, "CRLF line ends")
+		parts = append(parts, "CRLF line endings")
 	}
 	if l.unquoted {
-		parts = append(parts, "the quotes of a spreadsheet")
+		parts = append(parts, "spreadsheet quotes")
 	}
 	if l.empty > 0 && !l.o.noEmpty {
 		parts = append(parts, fmt.Sprintf("%d empty %s at the end", l.empty, tasks.Plural(l.empty, "line", "lines")))
 	}
 
 	if n := len(parts); n > 0 {
-		l.note(l.name + ": left out " + render.JoinNonEmpty(" and ", strings.Join(parts[:n-1], ", "), parts[n-1]))
+		l.note(l.name + ": removed " + render.JoinNonEmpty(" and ", strings.Join(parts[:n-1], ", "), parts[n-1]))
 	}
 }

@@ -105,7 +105,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	case err != nil:
 		return none, err
 	case sent == 0 && !o.noEmpty:
-		m.noteAtOnce("there were no inputs; on the command line they come after :::")
+		m.adviseAtOnce(noInputsText)
 	}
 
 	m.reportOmitted(sent > 0)

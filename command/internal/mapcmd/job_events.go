@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/message"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -75,16 +76,18 @@ type mapper struct {
 	openJobs       map[int]*openJob // by the index of the task
 	current        *openJob         // of the event that is being handled
 	conflicts      int              // tasks
-	saidNumbered   bool             // see noteNumberedDirs
-	sent           int              // tasks
-	matchingSlots  int              // 0 until the window was full
-	waitingBytes   int64            // bytes of files whose tasks have not started
-	skipped        int              // inputs
-	unsent         int              // inputs that failed before they had a task
-	handsOver      bool             // the job is being detached, and needs all inputs now
-	listed         int              // tasks in the stored list; 0: the agent has none
-	allRead        bool             // all inputs were read
-	inputErr       error            // why the inputs could not be read or sent
+	sameConflicts  int              // earlier tasks in a row with the conflict in failed
+	fileWarnings   fileWarnings
+	saidNumbered   bool  // see noteNumberedDirs
+	sent           int   // tasks
+	matchingSlots  int   // 0 until the window was full
+	waitingBytes   int64 // bytes of files whose tasks have not started
+	skipped        int   // inputs
+	unsent         int   // inputs that failed before they had a task
+	handsOver      bool  // the job is being detached, and needs all inputs now
+	listed         int   // tasks in the stored list; 0: the agent has none
+	allRead        bool  // all inputs were read
+	inputErr       error // why the inputs could not be read or sent
 
 	slots       slotCount       // only feed uses it
 	conversions conversionWatch // only taskWithFiles uses it
@@ -118,7 +121,7 @@ func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper 
 	m.Out.Bar = m.bar
 	m.progress.L = &m.mu
 	m.summary.SetImage(o.ImageName())
-	o.table.note = m.noteAtOnce
+	o.table.note = m.adviseAtOnce
 	o.builder.Note = m.noteAtOnce
 	return m
 }
@@ -280,7 +283,7 @@ func (m *mapper) notice(e *api.StreamEvent) {
 		}
 		m.handsOver = false
 	}
-	m.Out.Note("%s", printable.Text(e.Text))
+	m.Out.Advise(follow.LevelOfNotice(e.Text), "%s", printable.Text(e.Text))
 	m.noticed.Send()
 }
 
@@ -330,10 +333,10 @@ func (m *mapper) rejected(job *openJob, err error) {
 		m.sealed = true
 	} else {
 		if job != nil && !errors.Is(err, tasks.ErrNoMatch) {
-			err = fmt.Errorf("input %d, %q: %w", job.Seq, tasks.Shorten(job.Text, 80), err)
+			err = fmt.Errorf("input %d (%q): %w", job.Seq, tasks.Shorten(job.Text, 80), err)
 		}
 		if m.o.pipe.on && errors.Is(err, tasks.ErrNoMatch) {
-			err = fmt.Errorf("%w; -wait-workers sets how long a block waits for a worker", err)
+			err = fmt.Errorf("%w; hint: to let blocks wait longer for a worker, raise -wait-workers", err)
 		}
 		m.refused = err
 	}
@@ -382,7 +385,7 @@ func (m *mapper) result(end follow.Ending) {
 		if dropped := outcome.DroppedFiles(t); dropped != "" {
 			m.Out.Warn("input %d: %s", job.Seq, dropped)
 		} else if why := outcome.WhyCancelled(t); why != "" && m.tally.Cancelled == 0 && !outcome.Halted(t) {
-			m.Out.Note("%s", why)
+			m.Out.Advise(message.Error, "%s", why)
 		}
 		if t.StartedAt == nil {
 			m.neverStarted++
@@ -398,9 +401,7 @@ func (m *mapper) result(end follow.Ending) {
 		m.noteNumberedDirs(job, t)
 	}
 	m.Out.NoteTemp(t.Run, t)
-	for _, n := range notes {
-		m.Out.Warn("input %d: %s", job.Seq, n)
-	}
+	m.fileWarnings.print(m.Out.Printer, job.Seq, notes)
 
 	m.tally.Add(t)
 	m.closing.Add(t)
@@ -428,14 +429,15 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		m.Out.Bar = nil // its last drawing stays
 	}
 
+	m.fileWarnings.printRepeats(m.Out.Printer)
 	m.summary.Total = m.ended
 	m.summary.Print(m.Out.Printer)
 
 	wasStopped := m.Stop.Signalled() || m.runCancelled() || m.tasksCancelled
 	if broken != nil && m.Stop.Detached() {
-		m.Out.Note("the job is still running; to follow it: scagent attach %s", m.batch.Run.Short())
+		m.Out.Status("the job is still running; hint: follow it with: scagent attach %s", m.batch.Run.Short())
 	} else if wasStopped || broken != nil {
-		m.Out.Note("%s", m.stopped(broken == nil))
+		m.Out.Status("%s", m.stopped(broken == nil))
 	}
 
 	m.noteDropped()
@@ -443,7 +445,7 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 	halt := m.haltMessage()
 	halted := halt != ""
 	if halted {
-		m.Out.Note("%s", halt)
+		m.Out.Status("%s", halt)
 	}
 	m.Out.Flush() // standard error; a failure cannot be reported anywhere
 	m.failed = cmp.Or(m.failed, follow.FinishFiles(ctx, m.Env, m.files, nil))
@@ -461,7 +463,7 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 	case err != nil:
 		return 0, err
 	case len(m.openJobs) > 0 && !halted && m.tally.Cancelled == 0:
-		return 0, errors.New("the agent hung up; the running tasks are cancelled")
+		return 0, errors.New("lost the connection to the agent, so the running tasks are cancelled")
 	case halted && m.o.Halt.What == "success":
 		return cmdutil.ExitOK, nil
 	}

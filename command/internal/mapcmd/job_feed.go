@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -48,7 +49,7 @@ func (m *mapper) feed(ctx context.Context) {
 	namesSources := len(m.o.sources) > 1 || len(m.o.sources) == 1 && m.o.sources[0].file != ""
 	mayBeEmpty := m.o.noEmpty || m.o.pipe.on
 	if !found && !mayBeEmpty && namesSources {
-		m.noteAtOnce("there were no inputs; on the command line they come after :::")
+		m.adviseAtOnce(noInputsText)
 	}
 }
 
@@ -132,7 +133,7 @@ func (m *mapper) taskWithFiles(ctx context.Context, job *openJob) (*tasks.Task, 
 	if err != nil {
 		return nil, err
 	}
-	m.conversions.check(m.template, &job.Input, m.noteAtOnce)
+	m.conversions.check(m.template, &job.Input, m.adviseAtOnce)
 
 	if err := m.firstResult(job); err != nil {
 		return nil, err
@@ -169,19 +170,30 @@ func (m *mapper) reportOmitted(hasSeenAll bool) {
 	}
 }
 
-// noteAtOnce prints a message about the inputs at once, and not in order with the output of tasks.
+const noInputsText = "no inputs were given; hint: to give inputs on the command line, put them after :::"
+
+// noteAtOnce prints a note about the inputs at once, and not in order with the output of tasks.
 func (m *mapper) noteAtOnce(text string) {
+	if !m.o.Quiet {
+		m.printAtOnce(message.Note, text)
+	}
+}
+
+// adviseAtOnce is noteAtOnce for a warning.
+func (m *mapper) adviseAtOnce(text string) {
 	if !m.o.Quiet {
 		m.warnAtOnce(text)
 	}
 }
 
-// warnAtOnce is noteAtOnce for a message that -q does not hide.
-func (m *mapper) warnAtOnce(text string) {
+// warnAtOnce is adviseAtOnce for a warning that -q does not hide.
+func (m *mapper) warnAtOnce(text string) { m.printAtOnce(message.Warning, text) }
+
+func (m *mapper) printAtOnce(level message.Level, text string) {
 	if m.bar != nil {
 		io.WriteString(m.Env.Stderr, "\r\x1b[K")
 	}
-	m.Env.Warn("%s", printable.Text(text))
+	m.Env.Messages().Print(level, "%s", printable.Text(text))
 }
 
 // reportUnsent handles an input whose task could not be made, and reports whether more inputs are needed.

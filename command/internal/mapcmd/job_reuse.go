@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client/jobstream"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
@@ -167,7 +168,7 @@ func (m *mapper) describeGroup(ctx context.Context, in replacement.Input, more <
 
 func (m *mapper) sayUnseen(c *sender.Candidate) {
 	if notice := m.o.reuser.UnseenNotice(c); notice != "" {
-		m.noteAtOnce(notice)
+		m.adviseAtOnce(notice)
 	}
 }
 
@@ -242,7 +243,7 @@ func (m *mapper) sendShared(ctx context.Context) error {
 
 	edited := m.Builder.Outdated()
 	if edited != "" && r.sentPlaceholders {
-		return flagError{fmt.Errorf("%s changed while this command ran, so its results would mix two versions; run the same line again", printable.Text(edited))}
+		return flagError{fmt.Errorf("%s changed during the job, so the results would mix two versions; hint: run the same command again", printable.Text(edited))}
 	}
 
 	r.isOutdated = edited != ""
@@ -264,7 +265,7 @@ func (m *mapper) sayWhy() {
 // printChanged is the dry run with -reuse.
 func (m *mapper) printChanged(ctx context.Context) (int, error) {
 	if len(m.o.JobInputs) > 0 || m.o.pipe.on {
-		m.noteAtOnce("all tasks are listed, because a dry run knows neither the files of other jobs nor blocks")
+		m.noteAtOnce("listing all tasks, because a dry run can't check files from other jobs or -pipe blocks")
 	}
 
 	var tally reuse.Tally
@@ -276,8 +277,8 @@ func (m *mapper) printChanged(ctx context.Context) (int, error) {
 		return c.IsFound
 	})
 
-	if err == nil {
-		m.noteAtOnce(tally.Forecast())
+	if err == nil && !m.o.Quiet {
+		m.printAtOnce(message.Status, tally.Forecast())
 	}
 	return status, err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -50,7 +51,7 @@ func (m *mapper) stopped(complete bool) string {
 	hasRest := total < 0 && m.listed == 0 && !m.allRead
 
 	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.Bad, m.tally.Bad-m.tally.Cancelled,
-		cancelled, m.neverStarted+unsubmitted, render.If(hasRest, ", the rest was not read"))
+		cancelled, m.neverStarted+unsubmitted, render.If(hasRest, ", and the remaining inputs weren't read"))
 	if m.cancelledElsewhere() {
 		text = "cancelled" + render.Prefixed(" by ", m.cancelledBy) + ": " + text
 	}
@@ -75,20 +76,21 @@ func (m *mapper) canRetry(cancelled int) bool {
 // hasRest says that an unknown number of others follows them.
 func (m *mapper) howToContinue(canRetry bool, unsubmitted int, hasRest bool) (text string) {
 	if canRetry {
-		text = fmt.Sprintf("; scagent retry %s runs all that are not done", m.batch.Run)
+		text = "; hint: run the unfinished tasks"
 		if hasRest {
-			text += ", except those that the agent did not get"
+			text += " (except inputs that were never submitted)"
 		} else if unsubmitted > 0 {
-			text += fmt.Sprintf(", except %d that the agent did not get", unsubmitted)
+			text += fmt.Sprintf(" (except %d that %s never submitted)", unsubmitted, tasks.Plural(unsubmitted, "was", "were"))
 		}
+		text += " with: scagent retry " + m.batch.Run.String()
 	}
 
 	retrySuffices := canRetry && unsubmitted == 0 && !hasRest
 	switch {
 	case m.o.joblog != "":
-		return text + "; the same command with -resume continues"
+		return text + "; hint: to continue, run the same command with -resume"
 	case retrySuffices:
 		return text
 	}
-	return text + "; with -joblog FILE, a later job can continue with -resume"
+	return text + "; hint: next time, add -joblog FILE so that you can continue with -resume"
 }

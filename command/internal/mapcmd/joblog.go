@@ -118,8 +118,8 @@ func (l *joblog) noteSkipped() {
 		return
 	}
 
-	l.note(fmt.Sprintf("it has another command, %q; %d %s skipped",
-		tasks.Shorten(l.done.otherCommand, 80), n, tasks.Plural(n, "input that is done there is", "inputs that are done there are")))
+	l.note(fmt.Sprintf("skipped %[2]d %[3]s with a different command, %[1]q",
+		tasks.Shorten(l.done.otherCommand, 80), n, tasks.Plural(n, "input that was run", "inputs that were run")))
 }
 
 // read reads which inputs are done. Unless DryRun is set, it prepares the file for more lines.
@@ -177,7 +177,7 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 
 		text := strings.TrimRight(string(line), "\r\n")
 		if n == 1 && strings.Contains(text, "\r") { // the jobs would count as a part of the head
-			return 0, errors.New("line 1 has carriage returns inside, as if all lines ended as on old Macs; save it with other line ends")
+			return 0, errors.New("line 1 contains carriage returns; hint: save the file with LF or CRLF line endings")
 		}
 
 		if strings.TrimSpace(text) != "" && (n > 1 || !strings.HasPrefix(text, "Seq\t")) {
@@ -229,7 +229,7 @@ func parseJob(line string) (seq int, ok bool, command string, err error) {
 			return seq, exit == 0 && signal == 0, strings.ReplaceAll(f[commandColumn], "\x00", "\n"), nil
 		}
 	}
-	return 0, false, "", fmt.Errorf("is %q; want the columns of a joblog, as map writes it", tasks.Shorten(strings.TrimSpace(line), 40))
+	return 0, false, "", fmt.Errorf("isn't a job log row: %q", tasks.Shorten(strings.TrimSpace(line), 40))
 }
 
 // nameJoblog tells the agent which checkpoints belong to the joblog. It must be called before that file is made.
@@ -242,7 +242,7 @@ func (m *mapper) nameJoblog(ctx context.Context, r *api.BatchRequest) {
 	resumes := (o.resume || o.resumeFailed) && isRegular(o.joblog)
 	if o.pipe.on || !m.AgentHas(release.Resuming) {
 		if resumes {
-			m.noteAtOnce("tasks start without their checkpoints, because -resume finds none with -pipe or an older agent")
+			m.adviseAtOnce("tasks start from the beginning, because checkpoints can't be resumed with -pipe or an older agent")
 		}
 		return
 	}

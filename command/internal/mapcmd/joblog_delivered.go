@@ -52,8 +52,8 @@ func (l *joblog) writeDelivered() {
 	}
 
 	l.out.WriteString(strings.Join(l.deliveredRows(), ""))
-	l.note(fmt.Sprintf("%d more %s changed the project, and %s not run again",
-		n, tasks.Plural(n, "task has", "tasks have"), tasks.Plural(n, "does", "do")))
+	l.note(fmt.Sprintf("%d more %s already changed the project, so %s won't run again",
+		n, tasks.Plural(n, "task has", "tasks have"), tasks.Plural(n, "it", "they")))
 }
 
 func (l *joblog) deliveredRows() []string {

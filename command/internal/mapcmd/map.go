@@ -23,13 +23,13 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 	readsLists := o.array == nil && !o.pipe.on
 	if e.InTerminal && readsLists && slices.ContainsFunc(o.sources, source.isStdin) {
-		e.NoteOf("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
+		e.NoteOf("reading inputs from the terminal, one per line, until Ctrl-D; hint: to give inputs on the command line, put them after :::")
 	}
 
 	o.stdinAgain = secondReader(e.Stdin)
 	stdinAhead := secondReader(e.Stdin)
 	stdinForCost := secondReader(e.Stdin)
-	err := o.openSources(transfer.WithLateEnd(e.Stdin), e.NoteOf)
+	err := o.openSources(transfer.WithLateEnd(e.Stdin), jobflags.Warner(e))
 	defer o.table.closeUnread()
 	if err != nil {
 		return 0, err
@@ -60,7 +60,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		}
 		return printLines(e, o, template, o.table.inputs, func() bool { return false })
 	}
-	if err := o.PinCommit(common, e.NoteOf); err != nil {
+	if err := o.PinCommit(common, jobflags.Warner(e)); err != nil {
 		return 0, err
 	}
 
@@ -86,7 +86,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 		runsOnNamedHosts := len(o.each.on) > 0 && len(o.each.files)+len(o.each.results) == 0
 		if hint := hints.ForHome(common, template.lineWithoutInputs()); hint != "" && runsOnNamedHosts {
-			e.NoteOf(hint)
+			jobflags.Warner(e)(hint)
 		}
 
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
@@ -146,7 +146,7 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 
 	m.Stop.Submitted(m.batch.Run)
 	if request.Resumes && !m.batch.IsStored() {
-		m.noteAtOnce("tasks start without their checkpoints; only an agent with a state directory keeps them for -resume")
+		m.adviseAtOnce("tasks start from the beginning, because only an agent with a state directory keeps checkpoints")
 	}
 
 	stopLister := m.startLister(ctx, list)

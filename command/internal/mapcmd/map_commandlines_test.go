@@ -3,6 +3,7 @@ package mapcmd
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ func TestCommandLinesGiveTheirOutputAndStatus(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const isConverted = " is valid JSON, so the function gets that value and not the text; to pass all inputs as strings, add -text\n"
+	const isConverted = " is valid JSON, so it isn't passed as a string\nscagent: hint: to pass all inputs as strings, add -text\n"
 	for _, c := range []struct {
 		name           string
 		args           []string
@@ -29,27 +30,30 @@ func TestCommandLinesGiveTheirOutputAndStatus(t *testing.T) {
 		{"no inputs", []string{"show", ":::"}, "no", 0, "", ""},
 		{"inputs of standard input", []string{"-k", "show", "{#}", "{/.}", "-{}-"}, "d/a.b\n\nlast", 0,
 			"[\"1\" \"a\" \"-d/a.b-\"]\n[\"2\" \"\" \"--\"]\n[\"3\" \"last\" \"-last-\"]\n",
-			"scagent: standard input: line 2 is empty, and so is its input; -r leaves out such lines\n"},
+			"scagent: warning: standard input: line 2 is empty, so its task gets an empty input\nscagent: hint: to skip empty lines, add -r\n"},
 		{"inputs of a file", []string{"-k", "-0", "-a", file, "show"}, "no", 0, "[\"x\"]\n[\"y\\nz\"]\n", ""},
-		{"no such file", []string{"-a", file + "x", "show"}, "", 125, "", "scagent: -a: open " + file + "x: no such file or directory\n"},
+		{"no such file", []string{"-a", file + "x", "show"}, "", 125, "", "scagent: error: -a: open " + file + "x: no such file or directory\n"},
 		{"numbers", []string{"-k", "-array", "3-8:2", "index"}, "", 0, "3 []\n5 []\n7 []\n", ""},
 		{"indexes", []string{"-k", "index"}, "a\nb", 0, "0 [a]\n1 [b]\n", ""},
 		{"a line of the shell", []string{"-k", "-shell", "cat {} | wc"}, "it's\nb c\nplain", 0, "cat 'it'\\''s' | wc\ncat 'b c' | wc\ncat plain | wc\n", ""},
-		{"a function", []string{"-k", "-func", "f"}, "1\n{\"a\": 2}\nword", 0, "1\n{\"a\":2}\n\"word\"\n", "scagent: the input 1" + isConverted},
+		{"a function", []string{"-k", "-func", "f"}, "1\n{\"a\": 2}\nword", 0, "1\n{\"a\":2}\n\"word\"\n", "scagent: warning: the input 1" + isConverted},
 		{"broken JSON, quietly", []string{"-q", "-k", "-func", "f"}, "[1]\n[NaN]\n{x", 0, "[1]\n\"[NaN]\"\n\"{x\"\n",
-			`scagent: input 2, "[NaN]", is not JSON, so the function gets it as a string: invalid character 'N' looking for ` +
-				"beginning of value at byte 2; correct it, or add -text to pass all inputs as strings\n"},
+			`scagent: warning: input 2 ("[NaN]") isn't valid JSON, so it's passed as a string: invalid character 'N' looking for ` +
+				"beginning of value at byte 2\nscagent: hint: fix it, or add -text to pass all inputs as strings\n"},
 		{"a function's argument", []string{"-k", "-func", "f", "[3]", "{}"}, "1", 0, "[3]\n", ""},
 		{"combinations", []string{"-k", "show", "-{}-", ":::", "a b", "c", ":::", "1"}, "", 0, "[\"-a b 1-\"]\n[\"-c 1-\"]\n", ""},
 		{"a value per argument", []string{"-k", "show", ":::", "a b", "c", ":::", "1"}, "", 0, "[\"a b\" \"1\"]\n[\"c\" \"1\"]\n", ""},
-		{"a function of several inputs", []string{"-k", "-func", "f", "-colsep", ",", "{2}"}, "1,12e5\nx,y", 0, "12e5\n\"y\"\n", "scagent: the input 12e5" + isConverted},
+		{"a function of several inputs", []string{"-k", "-func", "f", "-colsep", ",", "{2}"}, "1,12e5\nx,y", 0, "12e5\n\"y\"\n", "scagent: warning: the input 12e5" + isConverted},
 		{"by lines", []string{"-lb", "echo", "a\nb"}, "x", 0, "a\nb\n", ""},
 		{"as they are written", []string{"echo"}, "x", 0, "x", ""},
-		{"failures", []string{"-k", "exit"}, "1\n0\n2", 2, "", "scagent: input 1, \"1\", on w: exit 1\nscagent: input 3, \"2\", on w: exit 2\n"},
+		{"failures", []string{"-k", "exit"}, "1\n0\n2", 2, "",
+			"scagent: error: 1 of 3 tasks failed on w with exit status 1 (input \"1\")\n" +
+				"scagent: error: 1 of 3 tasks failed on w with exit status 2 (input \"2\")\n" +
+				"scagent: hint: see the failures with: scagent status ID\nscagent: hint: rerun them with: scagent retry -wait ID\n"},
 		{"failures, quietly", []string{"-q", "exit"}, "1\n0\n2", 2, "", ""},
 		{"retried", []string{"-retry", "1", "flaky"}, "x", 0, "x 2\n", ""},
-		{"no such worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, "x", 125, "", "scagent: no worker matches: 0 of 2 workers match: 2 are not named\n"},
-		{"a bad input", []string{"-q", "-k", "{}"}, "echo\n\ny", 125, "", "scagent: input 2, \"\": bad task: argv[0] is empty; want the program to run\n"},
+		{"no such worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, "x", 125, "", "scagent: error: no worker matches: 0 of 2 workers match: 2 are not named\n"},
+		{"a bad input", []string{"-q", "-k", "{}"}, "echo\n\ny", 125, "", "scagent: error: input 2 (\"\"): bad task: argv[0] is empty; want the program to run\n"},
 		{"bar", []string{"-bar", "echo", ":::", "x"}, "", 0, "x", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -63,9 +67,9 @@ func TestCommandLinesGiveTheirOutputAndStatus(t *testing.T) {
 				errors = ""
 			}
 			errors = strings.NewReplacer("on w1", "on w", "on w2", "on w").Replace(errors)
-			lines := strings.SplitAfter(errors, "\n")
-			slices.Sort(lines)
-			if errors = strings.Join(lines, ""); status != c.status || con.Out.String() != c.stdout || errors != c.stderr {
+			errors = regexp.MustCompile(`(status|-wait) \w{8}\n`).ReplaceAllString(errors, "$1 ID\n")
+			sorted := func(text string) []string { return slices.Sorted(strings.Lines(text)) }
+			if status != c.status || con.Out.String() != c.stdout || !slices.Equal(sorted(errors), sorted(c.stderr)) {
 				t.Errorf("scagent map %q = %d, want %d\nstdout %q\n  want %q\nstderr %q\n  want %q", c.args, status, c.status, con.Out.String(), c.stdout, errors, c.stderr)
 			}
 		})

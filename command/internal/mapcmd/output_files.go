@@ -11,6 +11,8 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 
@@ -42,9 +44,7 @@ func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus
 
 // noteSavedFiles says where the files of a cancelled task are, or why they could not be written.
 func (m *mapper) noteSavedFiles(job *openJob, notes []string, err error) {
-	for _, n := range notes {
-		m.Out.Warn("input %d: %s", job.Seq, n)
-	}
+	m.fileWarnings.print(m.Out.Printer, job.Seq, notes)
 	if err != nil {
 		m.Out.Warn("input %d: %s", job.Seq, printable.Text(err.Error()))
 	}
@@ -61,31 +61,39 @@ func (m *mapper) noteNumberedDirs(job *openJob, t *api.TaskStatus) {
 
 	// Files with one name for all tasks would conflict in a project.
 	first := m.o.Outputs[0]
-	remedy := "an -out with {} or {#} gives each a path of its own"
+	remedy := "to choose their paths, put {} or {#} in -out"
 	if tree.IsPattern(first) && m.o.WorksAsProject() && !m.o.Flags.IsSet("out-dir") {
-		remedy = "if each task has its own names, get them in place by: " + m.Env.LineWith("-project")
+		remedy = "if each task writes different file names, download them in place with: " + m.Env.LineWith("-project")
 	} else if !tree.IsPattern(first) {
-		remedy = "to choose their paths, write: -out " + tasks.QuoteWord(first+":"+path.Join(path.Dir(first), "{#}-"+path.Base(first)))
+		remedy = "to choose their paths, use: -out " + tasks.QuoteWord(first+":"+path.Join(path.Dir(first), "{#}-"+path.Base(first)))
 	}
 
 	example := filepath.Join(m.o.OutDir, strconv.Itoa(job.Seq), first)
-	m.Out.Note("%s", printable.Text(fmt.Sprintf("the results go into numbered directories, as in %s; %s", example, remedy)))
+	m.Out.Note("%s", printable.Text(fmt.Sprintf("results are saved in numbered directories, such as %s; hint: %s", example, remedy)))
 }
 
 // maxNamedConflicts is how many conflicts are printed before the last one.
 const maxNamedConflicts = 10
 
-// noteUnwritten makes an error about the files of a task that of the command. The user must look at each conflict.
+// noteUnwritten makes an error about the files of a task that of the command. The user must look at each conflict,
+// but tasks in a row that have the same conflict share one message.
 func (m *mapper) noteUnwritten(job *openJob, err error) {
-	if errors.As(m.failed, new(*inplace.ConflictError)) {
+	var last *inplace.ConflictError
+	switch {
+	case !errors.As(m.failed, &last):
+	case message.Summary(last.Error()) == message.Summary(err.Error()):
+		m.sameConflicts++
+	default:
+		m.sameConflicts = 0
 		m.conflicts++
 		if m.conflicts <= maxNamedConflicts {
-			m.Out.Warn("%s", m.failed)
+			m.Out.Error("%s", m.failed)
 		}
 	}
 
-	m.failed = fmt.Errorf("input %d: %w", job.Seq, err)
+	others := fmt.Sprintf(" and %d %s", m.sameConflicts, tasks.Plural(m.sameConflicts, "other", "others"))
+	m.failed = fmt.Errorf("input %d%s: %w", job.Seq, render.If(m.sameConflicts > 0, others), err)
 	if unnamed := m.conflicts - maxNamedConflicts; unnamed > 0 {
-		m.failed = fmt.Errorf("%w; %d more %s conflicts", m.failed, unnamed, tasks.Plural(unnamed, "task has", "tasks have"))
+		m.failed = fmt.Errorf("%w; note: %d more %s conflicts", m.failed, unnamed, tasks.Plural(unnamed, "task has", "tasks have"))
 	}
 }

@@ -19,7 +19,7 @@ func newMapPrinter(o *mapOptions, s *follow.Streams, log *follow.Joblog) follow.
 		log.Printer = follow.NewJSONPrinter(s, true)
 		return log
 	case o.lines:
-		format := follow.Format{Continues: o.HasCheckpoint(), Advice: "without -lb, map prints only the attempt that counts"}
+		format := follow.Format{Continues: o.HasCheckpoint(), Advice: "to print only the final attempt, drop -lb"}
 		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(s, false, false), s, format)
 		return log
 	}

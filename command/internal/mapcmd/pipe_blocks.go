@@ -14,7 +14,7 @@ import (
 const maxBlockBytes = 1 << 30
 
 var (
-	errLargeBlock = errors.New("a block would be larger than 1GiB; -pipe needs shorter lines, or a smaller -N")
+	errLargeBlock = errors.New("a block would be larger than 1GiB; hint: use shorter lines, or a smaller -N")
 	newline       = []byte("\n")
 )
 

@@ -64,17 +64,17 @@ func TestPipeSendsNoPartOfBrokenBlock(t *testing.T) {
 
 func TestPipeRejectsContradictions(t *testing.T) {
 	for line, want := range map[string]string{
-		"-block 1M cat":               "goes with -pipe",
-		"-pipe -block 0 cat":          "want a size",
-		"-pipe -block 2G cat":         "want a size",
+		"-block 1M cat":               "needs -pipe",
+		"-pipe -block 0 cat":          "expected a size",
+		"-pipe -block 2G cat":         "expected a size",
 		"-pipe -N 0 cat":              "at least 1 line",
-		"-pipe cat ::: a":             "-pipe and :::",
-		"-pipe -detach cat":           "not stored",
+		"-pipe cat ::: a":             "-pipe can't be used with :::",
+		"-pipe -detach cat":           "aren't stored",
 		"-pipe -func f":               "no standard input",
-		"-pipe -header : cat":         "leave out the colon",
+		"-pipe -header : cat":         "remove the colon",
 		"-pipe -halt now,fail=5% cat": "give a number",
-		"-pipe cat {}":                "names an input",
-		"-pipe -out {/.}.gz cat":      "names an input",
+		"-pipe cat {}":                "refers to an input",
+		"-pipe -out {/.}.gz cat":      "refers to an input",
 	} {
 		if _, err := cmdtest.Parsed(mapFlags, strings.Fields(line)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("map %s = %v, want %q", line, err, want)

@@ -37,7 +37,7 @@ func (p *pipeOptions) setBlock(s string) error {
 
 	var size cmdflag.SizeValue
 	if err := size.Set(s); err != nil || size < 1 || size > maxBlockBytes {
-		return errors.New("want a size from 1 to 1G, such as 500000, 64K or 10M")
+		return errors.New("expected a size from 1 to 1G, such as 500000, 64K or 10M")
 	}
 	p.blockBytes = int(size)
 	return nil
@@ -49,33 +49,33 @@ var notOfPipe = []struct {
 	why   string
 }{
 	{[]string{"array", "stdin"}, "each task reads a block of standard input"},
-	{[]string{"0", "r", "colsep", "no-quotes"}, "a block has the lines as they are"},
+	{[]string{"0", "r", "colsep", "no-quotes"}, "lines are passed on unchanged"},
 	{[]string{"py", "node", "js", "func"}, "a function has no standard input"},
-	{[]string{"detach", "at", "every", "key", "limit", "out-temp"}, "blocks are not stored; split the data into files, and use -stdin {}"},
+	{[]string{"detach", "at", "every", "key", "limit", "out-temp"}, "blocks aren't stored; hint: split the data into files, and use -stdin {}"},
 }
 
 // checkPipe checks the flags of -pipe. It moves -N and -header there, because they do not describe a table then.
 func (o *mapOptions) checkPipe() error {
 	if !o.pipe.on {
 		if o.Flags.IsSet("block") {
-			return errors.New("-block goes with -pipe only")
+			return errors.New("-block needs -pipe")
 		}
 		return nil
 	}
 
 	for _, excluded := range notOfPipe {
 		if given := o.Flags.Given(excluded.flags...); len(given) > 0 {
-			return fmt.Errorf("-pipe and %s exclude each other: %s", given[0], excluded.why)
+			return fmt.Errorf("-pipe can't be used with %s, because %s", given[0], excluded.why)
 		}
 	}
 
 	switch mark := o.sources[0].mark; {
 	case mark != "":
-		return fmt.Errorf("-pipe and %s exclude each other: it reads standard input, as from <FILE", mark)
+		return fmt.Errorf("-pipe can't be used with %s, because it reads standard input; hint: redirect a file with <FILE", mark)
 	case o.grouped && o.perTask < 1:
-		return fmt.Errorf("-N is %d; with -pipe, want at least 1 line", o.perTask)
+		return fmt.Errorf("invalid -N %d: expected at least 1 line with -pipe", o.perTask)
 	case o.Halt.Percent > 0:
-		return errors.New("-halt has a share, but -pipe does not know how many blocks will come; give a number")
+		return errors.New("-halt can't use a percentage with -pipe, because the number of blocks is unknown; hint: give a number instead")
 	}
 
 	o.pipe.lines = o.perTask
@@ -93,7 +93,7 @@ func (o *mapOptions) checkNoInputUsed() error {
 
 	for _, text := range o.replacedTexts() {
 		if w := o.parseWord(text); w.Fill(one, asIs) != w.Fill(other, asIs) {
-			return fmt.Errorf("%q names an input, but -pipe has only {#} and {%%}; if the braces are plain text, add -I ,,", tasks.Shorten(text, 80))
+			return fmt.Errorf("%q refers to an input, but -pipe supports only {#} and {%%}; hint: if the braces are plain text, add -I ,,", tasks.Shorten(text, 80))
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package mapcmd
 import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/tasks"
 )
 
 // printsPrefix reports whether the output must have no gap. A run that halts on success wants only some of its blocks.
@@ -48,7 +49,8 @@ func (m *mapper) setPrinter() {
 // noteDropped prints how many blocks ended after a gap.
 func (m *mapper) noteDropped() {
 	if m.prefix != nil && len(m.prefix.finished) > 0 {
-		m.Out.Warn("the output ends before the first unfinished block; later blocks that ended and must run again: %d", len(m.prefix.finished))
+		n := len(m.prefix.finished)
+		m.Out.Warn("the output stops at the first unfinished block, so %d later %s must run again", n, tasks.Plural(n, "block", "blocks"))
 	}
 }
 

@@ -103,8 +103,8 @@ func (w *cutCellWatch) closeCell() {
 	}
 
 	w.state = finished
-	w.note(fmt.Sprintf("-pipe has cut a quoted cell of CSV after line %d, so tasks get parts of its row; "+
-		"split the data into files with a program that reads CSV and use -stdin {}, or use -colsep without -pipe", w.cutAfter))
+	w.note(fmt.Sprintf("-pipe split a quoted CSV cell after line %d, so tasks get incomplete rows; "+
+		"hint: split the data into files with a CSV tool and use -stdin {}, or use -colsep without -pipe", w.cutAfter))
 }
 
 func isCellBorder(b byte) bool { return strings.IndexByte(cellBorders, b) >= 0 }

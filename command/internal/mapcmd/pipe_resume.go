@@ -44,8 +44,8 @@ func (r *blockReader) checkLogged(b blockSpan) error {
 	}
 
 	logged := r.logged[i]
-	return fmt.Errorf("the joblog has lines %d-%d as block %d, but this job cuts the stream elsewhere; "+
-		"resume with the same stream, -N, -block and -header", logged.first, logged.last, logged.seq)
+	return fmt.Errorf("the job log has lines %d-%d as block %d, but this job splits the input differently; "+
+		"hint: resume with the same input, -N, -block and -header", logged.first, logged.last, logged.seq)
 }
 
 // leadsTo reports whether logged can be b, or a later block of the same run.

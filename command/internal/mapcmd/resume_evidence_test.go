@@ -13,7 +13,7 @@ func TestResumeSkipsOnlyInputsThatTheLogShows(t *testing.T) {
 	names := jobLines("test data1 != data2", "!test data2 != data2", "test data3 != data2")
 	pairs := jobLines("test a != b; : 1", "!test b != b; : 1")
 	stems := jobLines("test a != b", "!test b != b")
-	const one, two = "; 1 input that is done there is skipped", "; 2 inputs that are done there are skipped"
+	const one, two = "skipped 1 input that was run", "skipped 2 inputs that were run"
 
 	for _, c := range []struct{ name, log, args, want, said string }{
 		{"ends of numbers", numbers, "-resume-failed x ::: 1 2 3", "1|2|3|", ""},

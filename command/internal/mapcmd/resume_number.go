@@ -240,5 +240,5 @@ func hasParts(line string, parts []string) bool {
 
 // describe returns the message about a line that does not belong to the input with its number.
 func (l *foreignLine) describe(seq int) string {
-	return fmt.Sprintf("number %d has another command or input, %q; inputs that the log does not show run", seq, tasks.Shorten(l.text, 80))
+	return fmt.Sprintf("task %d was logged with a different command or input, %q; note: inputs that aren't in the log will run", seq, tasks.Shorten(l.text, 80))
 }

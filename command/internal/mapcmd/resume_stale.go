@@ -154,7 +154,7 @@ func (s *staleCheck) report(note func(string)) {
 		return
 	}
 
-	note(fmt.Sprintf("inputs are skipped although their files have changed since they ran: %s; %s", strings.Join(parts, ", "), s.remedy()))
+	note(fmt.Sprintf("skipped inputs whose files have changed since they ran: %s; hint: %s", strings.Join(parts, ", "), s.remedy()))
 }
 
 func (s *staleCheck) remedy() string {

@@ -25,7 +25,7 @@ func (f *rowFormat) isSeparatorLine(line string) (bool, error) {
 	case named == nil || f.separator.MatchString("="):
 		return false, nil
 	case !f.separator.MatchString(named[1]):
-		return false, fmt.Errorf("line 1 is %q, so the table has another separator; use %s", line, hints.ColsepFlag(named[1]))
+		return false, fmt.Errorf("line 1 (%q) declares a different separator; hint: use %s", line, hints.ColsepFlag(named[1]))
 	}
 	return true, nil
 }
@@ -109,7 +109,7 @@ func (t *inputTable) checkList(l *valueList, use *columnUse) error {
 		return err
 	}
 	if word := use.nameFor(l.first); word != "" && !t.o.header && !use.usesInput {
-		return fmt.Errorf("%s: %s is not a column; add -header, so that the first row names the columns", l.name, word)
+		return fmt.Errorf("%s: %s isn't a column; hint: if the first row has the column names, add -header", l.name, word)
 	}
 	if err := t.checkFirstRow(l, use); err != nil {
 		return err
@@ -132,7 +132,7 @@ func checkSeparator(l *valueList, use *columnUse) error {
 	if cell == "" {
 		return nil
 	}
-	return fmt.Errorf("%s: %s is not a column; the first row has the cell %q, which %s would split",
+	return fmt.Errorf("%s: %s isn't a column; hint: to split the cell %q, use %s",
 		l.name, wordFor(strings.Split(cell, separator)), tasks.Shorten(cell, 80), hints.ColsepFlag(separator))
 }
 
@@ -154,7 +154,7 @@ func (t *inputTable) checkFirstRow(l *valueList, use *columnUse) error {
 
 		cells, _ := t.format.split(row)
 		if word := use.wordInTitledTable(l, cells); word != "" {
-			return fmt.Errorf("%s: %s is not a column of the first row, but of the row %q; %s, or use -I if the word is plain text",
+			return fmt.Errorf("%s: %s is a column in the row %q, but not in the first row; hint: %s; hint: if it's plain text, choose another placeholder with -I",
 				l.name, word, tasks.Shorten(row, 40), t.remedyForTitle())
 		}
 
@@ -173,7 +173,7 @@ func (t *inputTable) remedyForTitle() string {
 	if t.o.header {
 		return "remove the lines above that row"
 	}
-	return "if the first row is data, add separators for its missing cells; otherwise remove the lines above that row"
+	return "remove the lines above that row, or if the first row is data, add its missing separators"
 }
 
 // wordInTitledTable returns the word in braces which shows that the table of a list begins only with these cells, or "".
@@ -201,9 +201,9 @@ func (t *inputTable) warnOfOddHeader(l *valueList) {
 	cell, separator := hints.FindUnsplit(l.first, func([]string) bool { return true })
 	switch {
 	case l.width == 1 && cell != "":
-		t.note(fmt.Sprintf("%s: the header is the single column %q, which %s would split", l.name, header, hints.ColsepFlag(separator)))
+		t.note(fmt.Sprintf("%s: the header has only one column, %q; hint: to split it, use %s", l.name, header, hints.ColsepFlag(separator)))
 	case l.width > 1 && countFilled(l.first[1:]) == 0:
-		t.note(fmt.Sprintf("%s: the header has no other name than %q; if it is a title, remove the lines above the names", l.name, header))
+		t.note(fmt.Sprintf("%s: the header has only one name, %q; hint: if that's a title, remove the lines above the column names", l.name, header))
 	}
 }
 

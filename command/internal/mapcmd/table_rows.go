@@ -50,13 +50,13 @@ func (j *rowJoiner) beginRow(line tableRow) []tableRow {
 func (j *rowJoiner) continueCell(line tableRow) ([]tableRow, error) {
 	j.size += 1 + len(line.text)
 	if j.size > maxInputBytes {
-		rows, err := j.giveUp(fmt.Sprintf("is not closed within %d bytes", maxInputBytes))
+		rows, err := j.giveUp(fmt.Sprintf("isn't closed within %d bytes", maxInputBytes))
 		return append(rows, j.beginRow(line)...), err
 	}
 
 	cells, state := j.format.readCSV(`"` + line.text)
 	if state == quoteStray {
-		rows, err := j.giveUp(fmt.Sprintf("is not closed before the quote in line %d", line.line))
+		rows, err := j.giveUp(fmt.Sprintf("isn't closed before the quote in line %d", line.line))
 		return append(rows, j.beginRow(line)...), err
 	}
 
@@ -99,7 +99,8 @@ func (j *rowJoiner) giveUp(fault string) ([]tableRow, error) {
 	if j.format.mayLackQuoting() {
 		return rows, nil
 	}
-	return nil, fmt.Errorf(`line %d has a quote that %s; end the cell with a quote, and write each quote inside it as "", or add -no-quotes if quotes are text`,
+	return nil, fmt.Errorf(`line %d has a quote that %s; hint: end the cell with a quote, and write quotes inside it as ""; `+
+		"hint: if the quotes are plain text, add -no-quotes",
 		j.opened, fault)
 }
 

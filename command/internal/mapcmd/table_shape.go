@@ -38,7 +38,7 @@ func (s *shortRows) check(row string) string {
 	}
 
 	s.format = nil
-	return fmt.Sprintf("%q has %d of the %d columns of the header; the others are empty in its command",
+	return fmt.Sprintf("%q has only %d of the header's %d columns, so the rest are empty",
 		tasks.Shorten(row, 40), len(columns), s.width)
 }
 
@@ -68,7 +68,7 @@ func (t *inputTable) needsEmptyCells(in, full *replacement.Input) bool {
 
 	if !t.padded {
 		t.padded = true
-		t.note(fmt.Sprintf("the input that begins with %q has fewer columns than the first line; the others are empty in its command",
+		t.note(fmt.Sprintf("the row starting with %q has fewer columns than the first row, so the rest are empty",
 			tasks.Shorten(in.Values[0], 40)))
 	}
 	return true
@@ -120,7 +120,7 @@ func (t *inputTable) warnOfEqualNames() {
 		}
 
 		warned[name] = true
-		t.note(fmt.Sprintf("columns %d and %d are both named %q, and the name stands for the first; rename the other, or use its number",
+		t.note(fmt.Sprintf("columns %d and %d are both named %q, so the name refers to the first; hint: rename the second, or use its number",
 			first[name], i+1, tasks.Shorten(name, 40)))
 	}
 }

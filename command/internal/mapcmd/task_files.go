@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/outputs"
@@ -54,20 +55,20 @@ func (o *mapOptions) readRaw() error {
 	o.findFileWords(raw)
 	for _, r := range raw {
 		if err := o.readFlag(&r); err != nil {
-			return fmt.Errorf("-%s is %q; %w", r.name, tasks.Shorten(r.value, 80), err)
+			return cmdflag.InvalidValue("-"+r.name, r.value, err)
 		}
 	}
 
 	if i := slices.IndexFunc(o.Target.On, func(s string) bool { return o.parseWord(s).HasReplacement() }); i >= 0 {
 		if len(o.Target.On) > 1 {
-			return errors.New("-on with a replacement string names the one worker of each task; leave out the other names")
+			return errors.New("-on can't combine a placeholder with other names, because the input chooses each task's worker")
 		}
 		o.each.on = o.parseWord(o.Target.On[i])
 		o.Target.On = nil
 	}
 
 	if len(o.Outputs) > 0 && !o.HasProject() && slices.ContainsFunc(o.each.results, jobflags.InputPath.IsPattern) {
-		return errors.New("-out has a pattern with a replacement string and one without, and a file may match both; give all of them one, or none")
+		return errors.New("a file could match -out patterns both with and without a placeholder; hint: use a placeholder in all of them, or in none")
 	}
 	return nil
 }
@@ -93,7 +94,7 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 		}
 		o.each.env[key] = w
 	case "mount":
-		return errors.New("all tasks have the same mounts, without replacement strings; mount the directory above")
+		return errors.New("placeholders aren't allowed, because all tasks have the same mounts; hint: mount the parent directory")
 	case "in":
 		o.each.files = append(o.each.files, o.newInputPath(r.value, w))
 	case "out", "out-always":
@@ -102,10 +103,10 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 			result.Mode = outputs.Always
 		}
 		if o.HasProject() && len(result.To) > 0 {
-			return errors.New("with -project, results arrive where the task writes them; leave out the part after the colon")
+			return errors.New("a project's results are downloaded to where the task wrote them; hint: remove the part after the colon")
 		}
 		if result.IsPattern() && len(result.To) > 0 {
-			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
+			return errors.New("a pattern can match several files, so it can't have a single destination; hint: remove the part after the colon")
 		}
 		o.each.results = append(o.each.results, result)
 	case "out-temp":
@@ -226,7 +227,7 @@ func (p *perInput) outsideError(flag, path string) error {
 			flags = append(flags, "-"+resultFlag(r)+" "+tasks.QuoteWord(jobflags.WithBaseNames(r.Flag)+":"+r.Flag))
 		}
 	}
-	return flagError{fmt.Errorf("-%s: %s is outside of this directory, and so has no path in the work directory; give it one, also in the command: %s",
+	return flagError{fmt.Errorf("-%s: %s is outside the current directory, so it needs a name on the worker; hint: use that name in the command, and give it with: %s",
 		flag, tasks.Shorten(printable.Text(path), 200), strings.Join(flags, " "))}
 }
 
@@ -252,9 +253,9 @@ func (p *perInput) stdinOf(in *replacement.Input) (string, error) {
 	file := p.stdin.Fill(in, asIs)
 	switch n := len(p.stdin.Split(in)); {
 	case n > 1 && !jobflags.Exists(file):
-		return "", flagError{fmt.Errorf("-stdin takes one file, and the task has %d values; name one, as in -stdin {1}, or send all with -in {}", n)}
+		return "", flagError{fmt.Errorf("-stdin takes one file, but the task has %d values; hint: choose one, as in -stdin {1}, or upload all of them with -in {}", n)}
 	case file == "":
-		return "", errors.New("-stdin: the name of the file is empty")
+		return "", errors.New("-stdin: the file name is empty")
 	}
 	return file, nil
 }
@@ -264,7 +265,7 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input) error {
 	if len(p.dir) > 0 {
 		t.Dir = p.dir.Fill(in, asIs)
 		if !filename.IsAbsSomewhere(t.Dir) {
-			return fmt.Errorf("-dir is %q; want an absolute path on the worker", t.Dir)
+			return fmt.Errorf("invalid -dir %q: expected an absolute path on the worker", t.Dir)
 		}
 	}
 

@@ -59,11 +59,11 @@ func (m *taskMaker) itemOf(job *openJob) (item taskbuild.Item, err error) {
 // bareTask returns the task of an input, without the parts that the builder adds.
 func (m *taskMaker) bareTask(in *replacement.Input) (*tasks.Task, error) {
 	if m.template.name != "" && !utf8.ValidString(in.Text) {
-		return nil, flagError{fmt.Errorf("%q is not UTF-8, as the arguments of functions are", tasks.Shorten(in.Text, 80))}
+		return nil, flagError{fmt.Errorf("%q isn't valid UTF-8, which function arguments must be", tasks.Shorten(in.Text, 80))}
 	}
 
 	if m.template.common.Kind == tasks.File && !utf8.ValidString(in.Text) {
-		return nil, errors.New("it is not UTF-8, as the arguments of -file are; send the script with -in")
+		return nil, errors.New("the input isn't valid UTF-8, which -file requires; hint: upload the script with -in instead")
 	}
 
 	t := m.template.task(in)
@@ -76,7 +76,7 @@ func (m *taskMaker) bareTask(in *replacement.Input) (*tasks.Task, error) {
 		}
 	}
 	if len(m.o.each.on) > 0 && m.o.each.on.Fill(in, asIs) == "" {
-		return nil, errors.New("-on names no worker for an empty input")
+		return nil, errors.New("the input is empty, so -on has no worker to run it on")
 	}
 
 	m.o.speller.Task(t)
@@ -166,7 +166,7 @@ func (m *taskMaker) firstResult(job *openJob) error {
 	for _, p := range job.places {
 		hash := maphash.String(m.seed, p.Here)
 		if first, twice := m.results[hash]; twice && int(first) != job.Seq {
-			return fmt.Errorf("its result %s is also the result of input %d", tasks.Shorten(printable.Text(p.Here), 200), first)
+			return fmt.Errorf("its result %s would overwrite the result of input %d", tasks.Shorten(printable.Text(p.Here), 200), first)
 		}
 		m.results[hash] = int32(job.Seq)
 	}

@@ -73,7 +73,7 @@ func TestMessagesForUsersOfBashAndParallel(t *testing.T) {
 	lab.Self.Release = release.Current
 
 	for line, want := range map[string]string{
-		"map cat {1} ::: a":       "{1} is passed on as text",
+		"map cat {1} ::: a":       "{1} is left unchanged",
 		"map cat {1} ::: a ::: b": "",
 		"map grep a{1} ::: a":     "",
 		"map say {0}-{1} ::: a":   "",

@@ -14,7 +14,7 @@ import (
 // addTemp adds a value of -out-temp that has replacement strings.
 func (p *perInput) addTemp(f jobflags.InputPath) error {
 	if len(f.To) > 0 {
-		return errors.New("these files stay on the worker, and have no path here; leave out the part after the colon")
+		return errors.New("temporary files stay on the worker, so they have no destination; hint: remove the part after the colon")
 	}
 
 	p.temp = append(p.temp, f)

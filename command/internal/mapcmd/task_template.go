@@ -89,7 +89,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 }
 
 // unappendedText tells the user of a template with unappended why the command has no input.
-const unappendedText = "the input is not appended to the command, because -env or -dir uses it; if the command needs it too, add {}"
+const unappendedText = "the input isn't appended to the command, because -env or -dir uses it; hint: if the command needs it too, add {}"
 
 // task returns the task of an input.
 func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {

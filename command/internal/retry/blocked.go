@@ -39,7 +39,7 @@ func (r *retrier) noteBlockedJobs(ctx context.Context, rounds []retried) {
 	}
 
 	if len(whole) > 0 {
-		r.env.Warn("%s %s cancelled because of this job; to repeat %s in order: scagent retry %s", strings.Join(short, ", "),
+		r.env.Warn("%s %s cancelled because of this job; hint: rerun %s with: scagent retry %s", strings.Join(short, ", "),
 			tasks.Plural(len(whole), "was", "were"), tasks.Plural(len(whole), "it", "them"), strings.Join(whole, " "))
 	}
 }

@@ -44,8 +44,8 @@ func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 		flags = append(flags[:maxChangedNamed], "…")
 	}
 
-	r.env.Warn("%s %s changed here, but the old %s with %s; to send the new %s, add to retry: %s", names,
-		tasks.Plural(len(changed), "has", "have"), tasks.Plural(len(changed), "file runs", "files run"), j.id.Short(),
+	r.env.Warn("%s %s changed, but the retry of %[4]s uses the old %[3]s; hint: to upload the new %[5]s, retry with: %[6]s", names,
+		tasks.Plural(len(changed), "has", "have"), tasks.Plural(len(changed), "version", "versions"), j.id.Short(),
 		tasks.Plural(len(changed), "one", "ones"), strings.Join(flags, " "))
 }
 

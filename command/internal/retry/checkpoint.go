@@ -27,7 +27,7 @@ func (r *retrier) warnOfCheckpoint(ctx context.Context, job tasks.ID, paths []st
 		return
 	}
 
-	r.env.Warn("the saved checkpoint of %s replaces the %s that you send; to start from yours, cancel this retry and submit the job again with it",
+	r.env.Warn("the saved checkpoint of %s overrides the %s that you uploaded; hint: to start from your copy, cancel this retry and submit the job again",
 		job.Short(), printable.Text(name))
 }
 

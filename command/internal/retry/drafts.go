@@ -46,7 +46,7 @@ func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint3
 	}
 
 	if elsewhere != "" {
-		r.env.Warn("tasks whose files were never sent fail again; to send them, run retry as %s", printable.Text(elsewhere))
+		r.env.Warn("tasks whose files were never uploaded will fail again; hint: to upload them, run retry as %s", printable.Text(elsewhere))
 	}
 	return all, nil
 }

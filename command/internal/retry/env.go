@@ -20,7 +20,7 @@ func (o *retryOptions) envFlags(f *cmdflag.Set) {
 	set := flag.Value.Set
 	flag.Value = cmdflag.FuncValue(func(s string) error {
 		if replacement.UnknownSyntax().OccursIn(s) {
-			return errors.New("a retry gives all tasks one value, without replacement strings; to pass braces, export the variable and give only its name")
+			return errors.New("placeholders aren't allowed, because a retry gives all tasks the same value; hint: to pass braces, export the variable and give only its name")
 		}
 		return set(s)
 	})
@@ -32,7 +32,7 @@ func (o *retryOptions) checkVariables() error {
 	for _, variables := range []map[string]string{plain, secret} {
 		for name, value := range variables {
 			if !utf8.ValidString(value) {
-				return fmt.Errorf("the value of %s is not UTF-8, as a retry needs it; submit the tasks again", name)
+				return fmt.Errorf("the value of %s isn't valid UTF-8, which retry requires; hint: submit the tasks as a new job", name)
 			}
 		}
 	}

@@ -26,7 +26,7 @@ func (o *retryOptions) addRetryInput(s string) error {
 	_, err := os.Lstat(s)
 	if job, _, found := strings.Cut(s, ":"); err != nil && found {
 		if _, notID := tasks.ParseID(job); notID == nil {
-			return errors.New("a retry takes the files of earlier jobs again by itself, and cannot take others; want a file of this host")
+			return errors.New("expected a local file; note: a retry gets the same files from earlier jobs automatically, and can't add others")
 		}
 	}
 	return o.AddInput(s)
@@ -96,7 +96,7 @@ func (r *retrier) build(ctx context.Context, flag string, item *taskbuild.Item) 
 // packPerInput packs the files of -in with replacement strings for each input.
 func (r *retrier) packPerInput(ctx context.Context, preview *api.RetryPreview) (map[uint32]*api.RetryFiles, error) {
 	if len(preview.Inputs) == 0 {
-		return nil, fmt.Errorf("-in %s: there is no such file, and replacement strings are for jobs of map", r.perInput[0])
+		return nil, fmt.Errorf("-in %s: no such file; note: placeholders work only when retrying a map job", r.perInput[0])
 	}
 	absent := findAbsentFiles(preview.Files)
 
@@ -119,7 +119,7 @@ func (r *retrier) packPerInput(ctx context.Context, preview *api.RetryPreview) (
 	}
 
 	if absent.looks > maxLooks {
-		r.env.Warn("the tasks have too many files to look for deleted ones, so they keep those; to drop them, submit a new job")
+		r.env.Warn("the job has too many files to check for deleted ones, so tasks still get them; hint: to drop them, submit a new job")
 	}
 	return all, nil
 }
@@ -132,7 +132,7 @@ func (r *retrier) filesOfInput(flags []string, input *api.RetryInput) (files []t
 
 		named, err := jobflags.FilesOf([]jobflags.InputPath{path}, inputOf(input))
 		if errors.As(err, new(jobflags.OutsideError)) {
-			return nil, fmt.Errorf("-in: %w; give it the name that it has in the job, as in: -in %s",
+			return nil, fmt.Errorf("-in: %w; hint: give it the name that it has in the job, as in: -in %s",
 				err, tasks.QuoteWord(flag+":"+jobflags.WithBaseNames(flag)))
 		}
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -96,7 +97,8 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 	mayHaveFiles := len(preview.Files) > 0 || jobs.IsActiveSchedule(&j.job)
 	mayLackPatterns := mayHaveFiles && !record.Complete && len(r.o.Exclude) == 0
 	if mayLackPatterns && slices.ContainsFunc(r.sent, transfer.IsDir) {
-		r.env.Note("the agent has no record of the -exclude of %s, so the directories travel without it; if the job had one, cancel the retry and give it again", j.id.Short())
+		r.env.Messages().Advise(message.Warning, "uploading whole directories, because the agent didn't record which files %s excluded; "+
+			"hint: if the job used -exclude, cancel this retry and pass it again", j.id.Short())
 	}
 
 	request.Files = transfer.WithoutDeletedFiles(request.Files, preview.Files, r.sent)

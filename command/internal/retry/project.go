@@ -70,22 +70,22 @@ func (r *retrier) checkPlace(j *retried, p *tasks.Project) error {
 	namesFiles := len(r.o.in)+len(r.o.setupIn) > 0
 	switch {
 	case p == nil && r.o.sendsProject:
-		return fmt.Errorf("%s has no project; submit it again with -project, or send single files with -in", j.id.Short())
+		return fmt.Errorf("job %s has no project; hint: submit it again with -project, or upload individual files with -in", j.id.Short())
 	case p == nil || !r.o.sendsProject && !namesFiles:
 		return nil
 	case r.o.sendsProject && inplace.HasLaterRun(p):
-		return fmt.Errorf("a later map has used the -joblog of %s, so a task could change its files twice; repeat that map with -resume-failed", j.id.Short())
+		return fmt.Errorf("a later map used the job log of %s, so a retry could apply changes twice; hint: rerun that map with -resume-failed", j.id.Short())
 	}
 
 	here, err := projectdir.Locate(".", p.Path)
 	if err != nil || namesFiles && here.Start != p.Start {
-		return fmt.Errorf("%s was sent from %s; run retry there", j.id.Short(), path.Join(p.Path, p.Start))
+		return fmt.Errorf("job %s was submitted from %s; hint: run retry in that directory", j.id.Short(), path.Join(p.Path, p.Start))
 	}
 	return nil
 }
 
 func (r *retrier) warnOfOldProject(j *retried, preview *api.RetryPreview) {
 	if preview.Project != nil && !r.o.sendsProject {
-		r.env.Note("%s is repeated with the files that were first uploaded; to use your current files, add -project to retry", j.id.Short())
+		r.env.Note("retrying %s with the files that were originally uploaded; hint: to use your current files, retry with -project", j.id.Short())
 	}
 }

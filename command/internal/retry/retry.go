@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
@@ -44,7 +45,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Rest = &o.Operands
 	f.Others = map[string]string{
 		"shell": "scagent retry ID -- sh -c LINE",
-		"limit": "submit or map; a retry keeps the limits of its job",
+		"limit": "submit or map, because a retry keeps its job's limits",
 	}
 
 	f.Bool(&o.wait, "wait", "wait for the retry to finish, print its output, download its files, and exit as map does")
@@ -76,7 +77,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 		}
 
 		if err := jobs.CheckIDs(ids); err != nil {
-			return fmt.Errorf("%w%s", err, render.If(len(ids) > 1, "; a new command follows --"))
+			return fmt.Errorf("%w%s", err, render.If(len(ids) > 1, "; hint: to give a new command, put -- before it"))
 		}
 		return o.checkRetry(ids)
 	}
@@ -99,7 +100,7 @@ func (o *retryOptions) cleared() (names []string) {
 
 func (o *retryOptions) checkRetry(ids []string) error {
 	if o.Flags.IsSet("out-dir") && !o.wait {
-		return errors.New("-out-dir needs -wait; without it, get the files by: scagent fetch -out-dir DIR " + tasks.QuoteWord(ids[0]))
+		return errors.New("-out-dir needs -wait; hint: or download the files later with: scagent fetch -out-dir DIR " + tasks.QuoteWord(ids[0]))
 	}
 	if err := o.checkVariables(); err != nil {
 		return err
@@ -155,7 +156,7 @@ type retried struct {
 func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (named, rounds []retried, err error) {
 	ids, err := jobs.FindIDs(ctx, e, cl, jobs.ToChange, operands)
 	if errors.As(err, new(cmdutil.UsageError)) && len(operands) > 1 {
-		return nil, nil, cmdutil.UsageError{Err: fmt.Errorf("%w; a new command follows --", err)}
+		return nil, nil, cmdutil.UsageError{Err: fmt.Errorf("%w; hint: to give a new command, put -- before it", err)}
 	}
 	if err != nil {
 		return nil, nil, err
@@ -280,19 +281,19 @@ func (r *retrier) close() { transfer.DropBlobs(r.client, r.uploaded) }
 // retry starts the next round of a job, unless there is nothing to repeat.
 func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err error) {
 	if j.job.Interrupted && !j.job.Found && j.job.Unsent == 0 {
-		r.env.Warn("%s was interrupted; inputs that it had not read by then are not repeated", j.id.Short())
+		r.env.Warn("job %s was interrupted, so the retry doesn't include inputs that it never read", j.id.Short())
 	}
 	if j.job.Stopping {
-		return false, fmt.Errorf("%s was cancelled and is still stopping; repeat it when it has ended: scagent wait %s; scagent retry %[2]s", j.id.Short(), j.id)
+		return false, fmt.Errorf("job %s was cancelled and is still stopping; hint: retry it once it has stopped, with: scagent wait %s; scagent retry %[2]s", j.id.Short(), j.id)
 	}
 	if why := whyNotRepeated(j); why != "" {
-		r.env.Warn("%s, so there is nothing to repeat", why)
+		r.env.Messages().Print(message.Status, "nothing to retry: %s", why)
 		return false, nil
 	}
 
 	preview, err := r.preview(ctx, j)
 	if isNothingToRepeat(err) && len(r.perInput) == 0 {
-		r.env.Warn("%s", printable.Text(err.Error()))
+		r.env.Messages().Print(message.Status, "%s", printable.Text(err.Error()))
 		return false, nil
 	}
 	if err != nil {
@@ -318,25 +319,25 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, cmdutil.OldAgentError{What: "a value of 0 in retry", Forwarded: true}
 	}
 	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {
-		r.env.Warn("%s", printable.Text(err.Error()))
+		r.env.Messages().Print(message.Status, "%s", printable.Text(err.Error()))
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
 	if j.round.Duplicate {
-		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), j.round.ShownID().Short())
+		return false, fmt.Errorf("can't retry %s, because the later job %s has the same -key and hasn't failed", j.id.Short(), j.round.ShownID().Short())
 	}
 
 	j.savesCheckpoints = len(preview.Checkpoint) > 0
 	if j.job.Schedule != nil && !jobs.IsActiveSchedule(&j.job) {
-		r.env.Warn("%s is a schedule that was cancelled; it runs this once, and not at its times", j.id.Short())
+		r.env.Warn("schedule %s was cancelled, so this retry runs it only once", j.id.Short())
 	}
 	if jobs.IsActiveSchedule(&j.job) && r.o.replaces {
-		r.env.Warn("the changes hold for this run only; to change the schedule %s, cancel it and submit it again", j.id.Short())
+		r.env.Warn("your changes apply only to this run; hint: to change schedule %s, cancel it and submit it again", j.id.Short())
 	}
 	if preview.PickledCode {
-		r.env.Warn("%s runs its function and your modules as they were submitted, even with -in; to run edited code, detach the calls again", j.id.Short())
+		r.env.Warn("job %s uses your function and modules as originally submitted, even with -in; hint: to run edited code, detach the calls again", j.id.Short())
 	}
 	if r.submittedHere(ctx, &j.round) {
 		r.warnOfChangedFiles(j, preview.Files)
@@ -353,15 +354,17 @@ func whyNotRepeated(j *retried) string {
 	case jobs.IsActiveSchedule(&j.job):
 		return ""
 	case job.Found:
-		return j.id.Short() + " has found what it searched for"
+		return j.id.Short() + " already met its -halt success condition"
 	case unsuccessful(job) > 0, job.Unsent > 0 && !job.Growing:
 		return ""
 	case job.Retries != nil && job.FinishedAt == nil:
-		return "the tasks of " + j.id.Short() + " that did not succeed are being repeated"
+		return "the failed tasks of " + j.id.Short() + " are already being retried"
 	case job.Retries != nil:
-		return "each task of " + j.id.Short() + " has succeeded by now"
+		return "every task of " + j.id.Short() + " has since succeeded"
+	case job.Growing || job.Queued+job.Running > 0:
+		return "no task of " + j.id.Short() + " has failed so far"
 	}
-	return "no task of " + j.id.Short() + " has ended without success"
+	return "every task of " + j.id.Short() + " succeeded"
 }
 
 // unsuccessful returns how many tasks of a run have ended without success.

@@ -63,7 +63,7 @@ func (r *retrier) warnOfWords(preview *api.RetryPreview) {
 
 	plain, _ := r.o.Variables()
 	if whole != "" && r.syntax.OccursIn(slices.Collect(maps.Values(plain))...) {
-		note(whole + " is plain text in -env, because a retry gives all tasks one value")
+		note(whole + " is left unchanged in -env, because a retry gives all tasks the same value")
 	}
 
 	if len(preview.Inputs) == 0 { // older agents have no preview, and the retry works without it
@@ -73,7 +73,7 @@ func (r *retrier) warnOfWords(preview *api.RetryPreview) {
 
 	syntax := r.syntaxFor(first, r.o.Operands...)
 	if syntax.Whole != whole && r.syntax.OccursIn(r.o.Operands...) {
-		note("braces stand for the input in this command, so " + whole + " is plain text; for braces as text, submit a new job")
+		note("this command uses braces as placeholders, so " + whole + " is left unchanged; hint: to use braces as plain text, submit a new job")
 	}
 
 	syntax.Width = len(first.Values)

@@ -72,14 +72,14 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	}
 
 	if n := files.Tally().Written; n > 0 {
-		f.env.Note("fetched %d %s of the tasks of %s that had succeeded before", n, tasks.Plural(n, "file", "files"), j.id.Short())
+		f.env.Status("downloaded %d %s from tasks of %s that succeeded earlier", n, tasks.Plural(n, "file", "files"), j.id.Short())
 	}
 	if leftOut > 0 {
-		f.env.Warn("-out-dir has only the files of this retry; for those of %d earlier %s: scagent fetch -out-dir %s %s",
+		f.env.Warn("-out-dir contains only this retry's files; hint: download the files of %d earlier %s with: scagent fetch -out-dir %s %s",
 			leftOut, tasks.Plural(leftOut, "task", "tasks"), tasks.QuoteWord(f.o.OutDir), j.id.Short())
 	}
 	if elsewhere > 0 {
-		f.env.Warn("the files of %d earlier %s went to another directory, and the agent has removed them", elsewhere, tasks.Plural(elsewhere, "task", "tasks"))
+		f.env.Warn("the files of %d earlier %s were downloaded to another directory, and the agent no longer has them", elsewhere, tasks.Plural(elsewhere, "task", "tasks"))
 	}
 	if gone > 0 {
 		return jobs.ExplainRemoval(ctx, f.client, j.id, jobs.FilesGoneError(gone))

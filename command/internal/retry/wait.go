@@ -72,10 +72,10 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 	for _, j := range named {
 		isOpen := j.job.Growing || j.job.Queued+j.job.Running > 0
 		if isOpen && !j.hasRound && !j.job.Found {
-			return fmt.Errorf("%s has not ended; to follow it: scagent attach %[1]s", j.id.Short())
+			return fmt.Errorf("job %s hasn't finished; hint: follow it with: scagent attach %[1]s", j.id.Short())
 		}
 		if isOpen && j.hasRound && !jobs.IsActiveSchedule(&j.job) {
-			e.Warn("the exit status leaves out the tasks of %s that had not ended; to follow them: scagent attach %[1]s", j.id.Short())
+			e.Warn("the exit status doesn't cover the tasks of %s that were still unfinished; hint: follow them with: scagent attach %[1]s", j.id.Short())
 		}
 		if !j.job.Interrupted || j.job.Growing {
 			continue
@@ -103,7 +103,7 @@ func (f *roundFollower) reportCounts() {
 
 	n := &f.tally
 	cancelled := render.If(n.Cancelled > 0, fmt.Sprintf(", %d cancelled", n.Cancelled))
-	f.env.Note("this retry: %d done, %d failed%s", n.Good, n.Bad-n.Cancelled, cancelled)
+	f.env.Status("this retry: %d done, %d failed%s", n.Good, n.Bad-n.Cancelled, cancelled)
 }
 
 // hasFound reports whether a round is a search that has had its successes.

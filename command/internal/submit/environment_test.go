@@ -13,12 +13,12 @@ func TestInvalidEnvironmentFlagsShowNoSecret(t *testing.T) {
 	t.Setenv("TOKEN", "s3cret")
 
 	for line, want := range map[string]string{
-		"-secret-env s3cret x":               "names no variable",
-		"-secret-env TOKEN=s3cret x":         "give only its name",
+		"-secret-env s3cret x":               "isn't set",
+		"-secret-env TOKEN=s3cret x":         "pass only its name",
 		"-secret-env TOKEN -env TOKEN x":     "both set TOKEN",
-		"-secret-env TOKEN -func f":          "exclude each other",
+		"-secret-env TOKEN -func f":          "can't be used with",
 		"-entrypoint x":                      "needs -image",
-		"-image i -entrypoint -git a/b x":    "exclude each other",
+		"-image i -entrypoint -git a/b x":    "can't be used with",
 		"-mount /a x":                        "needs -image",
 		"-image i -mount a":                  "absolute path on the worker",
 		"-image i -mount /a:b":               "absolute path in the image",
@@ -26,7 +26,7 @@ func TestInvalidEnvironmentFlagsShowNoSecret(t *testing.T) {
 		"-image i -mount /a:/b/../proc/1":    "would hide",
 		"-image i -mount /a -mount /b:/a/":   "two mounts",
 		"-setup-timeout 1m x":                "needs -setup",
-		"-setup make -setup-copy -image i x": "exclude each other",
+		"-setup make -setup-copy -image i x": "can't be used with",
 	} {
 		_, err := cmdtest.Parsed(Flags, strings.Fields(line))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {

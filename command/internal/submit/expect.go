@@ -16,7 +16,7 @@ func checkExpected(ctx context.Context, s *sender.Sender, o *Options, req *api.S
 		return nil
 	}
 	if !s.AgentHas(release.ExpectWithNames) {
-		s.Env.Warn("the agent of this host is too old to check -expect with -on; upgrade and restart it")
+		s.Env.Warn("this host's agent is too old to check -expect with -on; hint: upgrade and restart it")
 		return nil
 	}
 	if !o.Detach || o.RunOptions.Key != "" { // a key may select an earlier job, which needs no hosts

@@ -10,7 +10,7 @@ import (
 )
 
 func TestFlagsNeverConflictWithTargetOfTaskFile(t *testing.T) {
-	const replaced = "replace the workers that the file names"
+	const replaced = "replace the workers listed in the -task file"
 
 	for _, c := range []struct {
 		target, flags string

@@ -89,11 +89,11 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Finish = func(operands []string) error {
 		if one {
 			if f.IsSet("n") {
-				return errors.New("-one and -n exclude each other")
+				return errors.New("-one can't be used with -n")
 			}
 			o.Target.N = 1
 		} else if f.IsSet("n") && o.Target.N < 1 && o.Target.Percent == 0 {
-			return fmt.Errorf("-n is %d; want at least 1", o.Target.N)
+			return fmt.Errorf("invalid -n %d: expected at least 1", o.Target.N)
 		}
 
 		o.Operands = operands
@@ -102,12 +102,12 @@ func Flags(o *Options, f *cmdflag.Set) {
 				continue
 			}
 			if err := o.AddInput(in); err != nil {
-				return fmt.Errorf("-in is %q; %w", tasks.Shorten(in, 80), err)
+				return cmdflag.InvalidValue("-in", in, err)
 			}
 		}
 		for _, in := range setupInputs {
 			if err := o.AddSetupInput(in); err != nil {
-				return fmt.Errorf("-setup-in is %q; %w", tasks.Shorten(in, 80), err)
+				return cmdflag.InvalidValue("-setup-in", in, err)
 			}
 		}
 		return cmp.Or(o.checkKind(), o.CheckStart(), o.CheckRest(), o.checkStreams(), o.checkTTY())
@@ -134,7 +134,7 @@ func (o *Options) checkKind() error {
 	if o.CallsFunction() {
 		for i, a := range o.Operands {
 			if !json.Valid([]byte(a)) {
-				return fmt.Errorf("argument %d, %q, is not JSON; a string is written '\"…\"'", i+1, tasks.Shorten(a, 80))
+				return fmt.Errorf(`argument %d (%q) isn't valid JSON; hint: to pass a string, quote it twice, as in '"text"'`, i+1, tasks.Shorten(a, 80))
 			}
 		}
 	}
@@ -159,7 +159,7 @@ func (o *Options) expect(s string) error {
 
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 0 {
-		return fmt.Errorf("%q is neither a number of workers nor all", s)
+		return errors.New(`expected a number of workers, or "all"`)
 	}
 	o.RunOptions.Expect = n
 	return nil
@@ -169,13 +169,13 @@ func (o *Options) expect(s string) error {
 func (o *Options) checkStreams() error {
 	switch {
 	case o.RunOptions.Reuse && o.tty:
-		return errors.New("-reuse cannot see the keys of -tty; leave one of them out")
+		return fmt.Errorf("%s can't be used with -tty, because the result depends on what you type", o.TypedReuseFlag())
 	case o.fold && (o.JSON || o.JSONStream):
-		return errors.New("-fold and -json exclude each other")
+		return fmt.Errorf("-fold can't be used with %s", cmp.Or(o.Flags.Given("json", "json-stream")...))
 	case o.group && o.JSONStream:
-		return errors.New("-group and -json-stream exclude each other; -json prints only the attempt that counts")
+		return errors.New("-group can't be used with -json-stream; hint: to print only the final attempt, use -json")
 	case o.stdin && o.task == "-":
-		return errors.New("-stdin and -task - exclude each other: there is one standard input")
+		return errors.New("-stdin can't be used with -task -, because both read standard input")
 	}
 	return nil
 }

@@ -120,9 +120,9 @@ func TestSubmitTaskFiles(t *testing.T) {
 		})
 	}
 	for in, want := range map[string]string{
-		``:   "want a JSON object",
-		`[]`: "want a JSON object",
-		`{}`: `want an object with "task" or "kind"`,
+		``:   "expected a JSON object",
+		`[]`: "expected a JSON object",
+		`{}`: `expected an object with "task" or "kind"`,
 		`{"task":{"kind":"command","argvv":["x"]}}`: `unknown field "argvv"`,
 		`{"type":"perl"}`:             `type is "perl"`,
 		`{"type":"file"}`:             `needs fileName`,
@@ -140,39 +140,39 @@ func TestSubmitUsageErrors(t *testing.T) {
 		args string
 		want string
 	}{
-		{"-timeout 1d x", `-timeout is "1d"; want a duration such as`},
-		{"-timeout -5s x", `-timeout is "-5s"; want a duration`},
-		{"-timeout 1e9h x", "want a duration"},
+		{"-timeout 1d x", `invalid -timeout "1d": expected a duration such as`},
+		{"-timeout -5s x", `invalid -timeout "-5s": expected a duration`},
+		{"-timeout 1e9h x", "expected a duration"},
 		{"-n 0% y", "a share such as 50%"},
 		{"-n 101% y", "want 1 to 100"},
-		{"-slots -1 y", "want a number from 0, or all"},
+		{"-slots -1 y", `expected 0 or more, or "all"`},
 		{"-need gpu y", "want gpu=N"},
 		{"-need memory=8 y", "such as memory=8GB"},
-		{"-n x y", `-n is "x"; want a whole number`},
-		{"-n 99999999999 y", "want a whole number"},
-		{"-n 0 y", "-n is 0; want at least 1"},
-		{"-n -1 y", "-n is -1; want at least 1"},
-		{"-one -n 2 x", "-one and -n exclude each other"},
-		{"-all=maybe x", "want true or false"},
+		{"-n x y", `invalid -n "x": expected a whole number`},
+		{"-n 99999999999 y", "expected a whole number"},
+		{"-n 0 y", "invalid -n 0: expected at least 1"},
+		{"-n -1 y", "invalid -n -1: expected at least 1"},
+		{"-one -n 2 x", "-one can't be used with -n"},
+		{"-all=maybe x", "expected true or false"},
 		{"-all -on n1 x", "all excludes on"},
-		{"-on a,,b x", "want names separated by commas"},
+		{"-on a,,b x", "expected names separated by commas"},
 		{"-force x", "force reaches unavailable workers by name only"},
 		{"-attempts 0 x", "attempts is 0"},
 		{"-where ( x", "-where: "},
 		{"-where= x", "-where is empty"},
 		{"-prefer name x", "-prefer: "},
-		{"-shell a -func b", "-shell and -func exclude each other"},
+		{"-shell a -func b", "-shell and -func can't be used together"},
 		{"-shell a b", `unexpected argument "b" after -shell`},
 		{"-func= x", "-func is empty"},
-		{"-func f hello", `argument 1, "hello", is not JSON`},
+		{"-func f hello", `argument 1 ("hello") isn't valid JSON`},
 		{"-git u/r", "-git needs a command"},
-		{"-ref v1 x", "-ref goes with -git only"},
-		{"-interpreter sh x", "-interpreter goes with -shell, -file, -py and -node only"},
-		{"-env NO_SUCH_VARIABLE x", "want NAME=VALUE"},
-		{"-in : x", "want FILE or FILE:NAME"},
+		{"-ref v1 x", "-ref needs -git"},
+		{"-interpreter sh x", "-interpreter needs -shell, -file, -py or -node"},
+		{"-env NO_SUCH_VARIABLE x", "use NAME=VALUE"},
+		{"-in : x", "expected FILE or FILE:NAME"},
 		{"-in f:../x x", `the file name "../x" leaves the work directory`},
 		{"-in f:/x x", "leaves the work directory"},
-		{"-in a/f -in b/f x", `the name "f" occurs twice`},
+		{"-in a/f -in b/f x", `two files would be uploaded as "f"`},
 		{"-in /dev/null x", "is not a regular file"},
 		{"-in flags_test.go:. x", "want -in FILE:NAME"},
 		{"-in /nowhere/f x", "no such file"},
@@ -180,9 +180,14 @@ func TestSubmitUsageErrors(t *testing.T) {
 		{"-js @/nowhere/f", "-js: open /nowhere/f"},
 		{"-out /etc/x x", "leaves the work directory"},
 		{"-out-dir d x", "-out-dir needs -out"},
-		{"-dir rel x", "want an absolute path"},
-		{"-fold -json x", "-fold and -json exclude each other"},
-		{"-stdin -task -", "there is one standard input"},
+		{"-dir rel x", "expected an absolute path"},
+		{"-fold -json x", "-fold can't be used with -json"},
+		{"-fold -json-stream x", "-fold can't be used with -json-stream"},
+		{"-renew -tty x", "-renew can't be used with -tty"},
+		{"-renew -local x", "-local can't be used with -renew"},
+		{"-renew -project x", " -renew"},
+		{"-project-root .. -reuse x", "-project-root "},
+		{"-stdin -task -", "both read standard input"},
 	} {
 		_, _, err := requestOf(t, "", strings.Fields(c.args)...)
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "\n") {
@@ -191,6 +196,14 @@ func TestSubmitUsageErrors(t *testing.T) {
 	}
 	if _, _, err := requestOf(t, "", ""); err == nil || !strings.Contains(err.Error(), "the command is empty") {
 		t.Errorf(`submit "" = %v`, err)
+	}
+}
+
+func TestDryRunAcceptsFlagsThatImplyDetach(t *testing.T) {
+	for _, args := range []string{"-every 1h -dry-run x", "-at +1h -dry-run x"} {
+		if _, _, err := requestOf(t, "", strings.Fields(args)...); err != nil {
+			t.Errorf("submit %s: %v", args, err)
+		}
 	}
 }
 

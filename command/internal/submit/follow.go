@@ -190,7 +190,7 @@ func (f *follower) notice(e *api.StreamEvent) {
 
 	switch text := printable.Text(e.Text); {
 	case e.Progress == nil:
-		f.Out.Note("%s", text)
+		f.Out.Advise(follow.LevelOfNotice(text), "%s", text)
 	case e.Progress.Detail != "":
 		f.inputProgress = text
 		f.showProgress(text)
@@ -264,9 +264,9 @@ func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
 		return err
 	}
 	if f.o.HasProject() {
-		return fmt.Errorf("%w; make room, and then: scagent fetch %s", err, t.ID)
+		return fmt.Errorf("%w; hint: free some space, then download the files with: scagent fetch %s", err, t.ID)
 	}
-	return fmt.Errorf("%w; the agent still has the files: scagent fetch -out-dir DIR %s", err, t.ID)
+	return fmt.Errorf("%w; hint: download the files to another directory with: scagent fetch -out-dir DIR %s", err, t.ID)
 }
 
 // printFormat returns the format of the output. several reports whether the target can be several workers.
@@ -281,7 +281,7 @@ func (o *Options) printFormat(several, color bool) follow.Format {
 		Color:      color,
 		Group:      o.group,
 		Continues:  o.HasCheckpoint(),
-		Advice:     "-group prints only the attempt that counts",
+		Advice:     "to print only the final attempt, add -group",
 	}
 }
 

@@ -13,12 +13,12 @@ import (
 )
 
 func TestProgressIsOneLineOnATerminal(t *testing.T) {
-	const erase, line, other = "\r\x1b[K", "scagent: sending an input: ", "scagent: other\n"
+	const erase, line, other = "\r\x1b[K", "scagent: sending an input: ", "scagent: waiting: other\n"
 	sending := func(detail string) *api.StreamEvent {
 		progress := &tasks.Progress{Code: tasks.ProgressInput, Detail: detail}
 		return &api.StreamEvent{Type: api.StreamNotice, Text: tasks.ProgressText + detail, Progress: progress}
 	}
-	notices := []*api.StreamEvent{sending("1"), sending("2"), {Type: api.StreamNotice, Text: "other"}, sending("3"), sending("")}
+	notices := []*api.StreamEvent{sending("1"), sending("2"), {Type: api.StreamNotice, Text: "waiting: other"}, sending("3"), sending("")}
 
 	for _, c := range []struct {
 		name, before, want string

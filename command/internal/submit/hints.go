@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/command/internal/shellwords"
 )
@@ -26,7 +27,7 @@ func sayEarlyHint(s *sender.Sender, o *Options) {
 	c.How = func(i int) string { return hints.HowToSend(c.Words[i]) }
 
 	if hint := hints.Early(&o.Job, c); hint != "" {
-		s.Env.Note("%s", hint)
+		s.Env.Messages().Advise(message.Warning, "%s", hint)
 	}
 }
 
@@ -54,6 +55,6 @@ func (o *Options) noteUnsentInput(e *cmdutil.Env) bool {
 		return false
 	}
 
-	e.Note("the data on standard input is not sent; to send it: %s", e.LineWith("-stdin"))
+	e.Messages().Advise(message.Warning, "standard input isn't sent to the task; hint: send it with: %s", e.LineWith("-stdin"))
 	return true
 }

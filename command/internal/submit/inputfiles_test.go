@@ -29,7 +29,7 @@ func TestPatternsOfIn(t *testing.T) {
 		{"-in */x.csv:y/ -in d/x.csv:y/e/x.csv x", "-in: e/x.csv and d/x.csv both get the name y/e/x.csv; give one another with FILE:NAME"},
 		{"-in [a x", "-in: [a: syntax error in pattern"},
 		{"-in *.csv:../x x", "leaves the work directory"},
-		{"-in a.csv b.csv -- cat a.csv", "b.csv is a file here, and was taken as the command; to send several files, quote the pattern: -in '*.csv'"},
+		{"-in a.csv b.csv -- cat a.csv", "the local file b.csv was treated as the command; hint: to upload several files, quote the pattern: -in '*.csv'"},
 		{"-in d/x.csv d/x.csv", "x.csv"}, // the same file
 		{"-in a.csv run.py", "a.csv"},    // perhaps a program of the worker
 	} {

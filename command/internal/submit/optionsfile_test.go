@@ -64,18 +64,18 @@ func TestInvalidOptionsFileError(t *testing.T) {
 		}
 	}
 
-	wantError(`[]`, "-options o x", "o:1: want a JSON object")
-	wantError("{\n\"reuze\": true}", "-options o x", `o:2: unknown key "reuze"; did you mean "reuse"?`)
-	wantError(`{"timeout": 5}`, "-options o x", `o:1: timeout is "5"; want a duration`)
-	wantError("{\"retry\": [1,\n2]}", "-options o x", "retry is [1, 2]; want one value")
-	wantError(`{"options": "o"}`, "-options o x", "cannot include another")
-	wantError(`{"setup": "s"}`, "-dir / -options o x", "with -options o: -setup and -dir exclude each other")
-	wantError(`{}`, "-options o -options o x", "occurs twice")
+	wantError(`[]`, "-options o x", "o:1: expected a JSON object")
+	wantError("{\n\"reuze\": true}", "-options o x", `o:2: unknown key "reuze"; hint: did you mean "reuse"?`)
+	wantError(`{"timeout": 5}`, "-options o x", `o:1: timeout: invalid value "5": expected a duration`)
+	wantError("{\"retry\": [1,\n2]}", "-options o x", "retry: invalid value [1, 2]: expected one value")
+	wantError(`{"options": "o"}`, "-options o x", "can't include another")
+	wantError(`{"setup": "s"}`, "-dir / -options o x", "with -options o: -setup can't be used with -dir")
+	wantError(`{}`, "-options o -options o x", "only once")
 	wantError(`{}`, "-options= x", "-options is empty")
 	wantError(`{}`, "-options missing x", "-options: open missing")
 	wantError(`{}`, "-options missing -h", "help")
 
 	for key := range strings.FieldsSeq("addr join cluster secret-file secret_file insecure bind advertise iface no-multicast") {
-		wantError(`{"`+key+`": true}`, "-options o x", "cannot choose the agent or the pool")
+		wantError(`{"`+key+`": true}`, "-options o x", "can't choose the agent or the pool")
 	}
 }

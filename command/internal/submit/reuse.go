@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks/reuse"
 )
@@ -26,7 +27,7 @@ func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.Su
 	}
 
 	if unseen := o.reuser.UnseenNotice(c); unseen != "" {
-		s.Env.NoteOf(unseen)
+		jobflags.Warner(s.Env)(unseen)
 	}
 	if why != "" && !c.IsFound {
 		s.Env.NoteOf(why)
@@ -46,7 +47,7 @@ func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.Su
 func printUnlessReused(e *cmdutil.Env, o *Options, c *sender.Candidate) error {
 	var tally reuse.Tally
 	c.CountIn(&tally)
-	defer e.NoteOf(tally.Forecast())
+	defer e.Status("%s", tally.Forecast())
 
 	if c.IsFound {
 		return nil

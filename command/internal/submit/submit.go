@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Command is "scagent submit".
@@ -94,13 +95,13 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		}
 
 		if hint := hints.ForHome(t, t.Shell); hint != "" && (len(req.Target.On) > 0 || req.Target.Several()) {
-			e.NoteOf(hint)
+			jobflags.Warner(e)(hint)
 		}
 
 		needsFetch := o.Detach || len(t.OutputsTemp) > 0
 		placesLost := s.FitToAgent(t)
 		if placesLost && needsFetch {
-			e.Warn("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
+			e.Warn("this host's agent is too old to store -out-dir; hint: pass -out-dir to scagent fetch instead")
 		}
 
 		if err := checkExpected(ctx, s, o, req); err != nil {
@@ -157,7 +158,7 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 	}
 
 	for _, w := range run.Missing { // they would be targets if they had not failed or left
-		s.Env.NoteOf(w.Text)
+		jobflags.Warner(s.Env)(w.Text)
 	}
 	sender.NoteAccepted(s.Env, &run, o.RunOptions.Reuse)
 	if !startsLater(&req.Options) {
@@ -229,7 +230,7 @@ func submitWhenMatched(s *sender.Sender, req *api.SubmitRequest, submit func(api
 
 		if !said && (time.Since(start) >= jobs.WaitUnsaid || req.Options.Need != nil) {
 			said = true
-			s.Env.NoteOf("waiting: " + err.Error())
+			s.Env.Status("waiting: %s", printable.Text(err.Error()))
 		}
 	}
 }

@@ -102,7 +102,7 @@ func (n *namedInputs) moveLocal(inputs []tasks.Input, files *[]transfer.InputFil
 
 		others = append(others, in)
 		if !isRepeated {
-			n.note(fmt.Sprintf(`-task: there is no file %s, so the task gets an empty one; if that is intended, give the input "content_base64": ""`,
+			n.note(fmt.Sprintf(`-task: %s doesn't exist, so the task gets an empty file; hint: if you meant that, add "content_base64": "" to the input`,
 				filepath.Join(n.dir, filepath.FromSlash(in.Name))))
 		}
 	}
@@ -153,7 +153,7 @@ func (o *Options) overrideTarget(target tasks.Target, note func(string)) tasks.T
 		target.On = o.remainingNames(target.On)
 		if len(target.On) == 0 {
 			target.Force = false
-			note("-task: the options replace the workers that the file names; to choose among those, use -on")
+			note("your flags replace the workers listed in the -task file; hint: to choose among those workers, use -on")
 		}
 	}
 

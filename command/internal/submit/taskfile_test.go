@@ -60,7 +60,7 @@ func TestTaskFileOptionsAlsoApplyToTheCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	cmdtest.WantMessage(t, said, "there is no file gone, so the task gets an empty one")
+	cmdtest.WantMessage(t, said, "gone doesn't exist, so the task gets an empty file")
 	if want := (tasks.Target{Where: "true", N: 1, Except: []string{"a", "b"}}); !reflect.DeepEqual(r.Target, want) {
 		t.Errorf("the target is %+v, want %+v", r.Target, want)
 	}

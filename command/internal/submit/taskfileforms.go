@@ -40,7 +40,7 @@ func (o *Options) readTaskFile(path string, stdin io.Reader, r *api.SubmitReques
 		Type *string         `json:"type"`
 	}
 	if err := json.Unmarshal(b, &form); err != nil {
-		return fmt.Errorf("-task: %s: want a JSON object: %w", path, atLine(b, err))
+		return fmt.Errorf("-task: %s: expected a JSON object: %w", path, atLine(b, err))
 	}
 
 	switch {
@@ -51,7 +51,7 @@ func (o *Options) readTaskFile(path string, stdin io.Reader, r *api.SubmitReques
 	case form.Type != nil:
 		r.Task.Task, err = o.originalTask(b, filepath.Dir(path))
 	default:
-		err = errors.New(`want an object with "task" or "kind", or with "type" for a task of the original supercluster`)
+		err = errors.New(`expected an object with "task" or "kind", or with "type" for a supercluster task`)
 	}
 	if err != nil {
 		return fmt.Errorf("-task: %s: %v", path, err) // not wrapped: it would pass for the answer of an older agent

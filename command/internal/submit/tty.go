@@ -22,11 +22,11 @@ var notWithTTY = []struct {
 	flags []string
 	why   string
 }{
-	{[]string{"js", "func", "py", "node", "task"}, "only a command, -shell, -file and -git run on a terminal"},
-	{[]string{"detach", "every", "key", "limit"}, "the task ends with this command; to enter a detached task, use: scagent exec ID"},
-	{[]string{"json", "json-stream", "group", "fold"}, "the output goes to the terminal as it is"},
-	{[]string{"stdin"}, "-tty already sends the keys"},
-	{[]string{"retry", "attempts", "out-temp"}, "a task on a terminal runs only once"},
+	{[]string{"js", "func", "py", "node", "task"}, "only a command, -shell, -file or -git can have a terminal"},
+	{[]string{"detach", "every", "key", "limit"}, "the task ends with this command; hint: open a shell in a detached task with: scagent exec ID"},
+	{[]string{"json", "json-stream", "group", "fold"}, "the output goes straight to the terminal"},
+	{[]string{"stdin"}, "-tty already sends what you type"},
+	{[]string{"retry", "attempts", "out-temp"}, "a task with a terminal runs only once"},
 }
 
 // checkTTY checks the combination of -tty with other flags.
@@ -37,11 +37,11 @@ func (o *Options) checkTTY() error {
 
 	for _, not := range notWithTTY {
 		if given := o.Flags.Given(not.flags...); len(given) > 0 {
-			return fmt.Errorf("-tty and %s exclude each other: %s", given[0], not.why)
+			return fmt.Errorf("-tty can't be used with %s, because %s", given[0], not.why)
 		}
 	}
 	if o.Target.Several() {
-		return errors.New("-tty needs one worker; name one with -on, or add -one to -where")
+		return errors.New("-tty works with only one worker; hint: name a single worker with -on, or add -one")
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (o *Options) openTTY(e *cmdutil.Env) (*ttySession, error) {
 
 	c, err := console.Open(e)
 	if err != nil {
-		return nil, fmt.Errorf("-tty: %w; for a pipe or a file, use -stdin", err)
+		return nil, fmt.Errorf("-tty: %w; hint: to send a pipe or a file, use -stdin", err)
 	}
 
 	name := make([]byte, 32)
