@@ -111,7 +111,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 	b.Add("Phase", string(t.Phase))
 
 	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
-		b.Add("Ended with", strings.TrimPrefix(outcome.FailureText(t), "timeout: "))
+		b.Add("Ended with", outcome.FailureText(t))
 		b.Add("Last line", t.LastLine) // of standard error
 		b.Add("Directory", outcome.KeptText(t, now))
 	}

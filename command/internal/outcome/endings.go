@@ -43,7 +43,7 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 
 	switch {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
-		n.Causes.AddTask(FailedTask(t), t.Worker, CauseAndLine(t), t)
+		n.Causes.AddTask(n.Causes.failureOf(t), t.Worker, CauseAndLine(t), t)
 	case ExitStatus(t) != cmdutil.ExitOK:
 		n.addLine(index, levelOf(t), label+": "+withAdvice(targetText(t), t))
 		if line := keptLine("the task", t); line != "" {

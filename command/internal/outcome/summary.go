@@ -56,6 +56,16 @@ func FailedTask(t *api.TaskStatus) failure {
 	return failure{t.Index, name}
 }
 
+// failureOf is FailedTask for a command that follows a list. Like map, it names a task by its input, if it has one.
+func (s *Summary) failureOf(t *api.TaskStatus) failure {
+	if t.Input == "" {
+		return FailedTask(t)
+	}
+
+	s.Of = "input"
+	return failure{t.Index, strconv.Quote(tasks.Shorten(t.Input, 40))}
+}
+
 // cause is a reason with the failures that have it.
 type cause struct {
 	text    string
