@@ -31,7 +31,7 @@ import (
 
 // ErrNotMaster is returned by submissions to an agent without the role master.
 var ErrNotMaster error = &api.Error{Code: "not_master", Status: http.StatusConflict,
-	Message: "this agent doesn't have the master role; hint: restart it with -role worker,master"}
+	Message: "this agent doesn't have the master role; hint: restart it with master added to its roles, as in -role worker,master"}
 
 // ErrWorkerToken is returned by submissions to an agent that has only a worker token, or a
 // certificate with the same rights.

@@ -132,7 +132,7 @@ func (r *Run) needOfClientLocked() string {
 	case r.hasEndedLocked():
 		return ""
 	case !r.durable:
-		return "it isn't stored, because it uses -pipe or its agent has no state directory"
+		return "it isn't stored (for example, because it uses -pipe or its agent has no state directory)"
 	case r.batch != nil && !o.Detached && !(o.Rejoinable && o.Detachable):
 		return "it depends on the program or the older scagent that submitted it"
 	}

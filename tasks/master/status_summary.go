@@ -343,7 +343,8 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	}
 
 	s := r.summarize()
-	if s.Waits != "" && s.Preparing == 0 && !s.Wait.Is(tasks.WaitLimit) {
+	explainsItself := s.Wait.Is(tasks.WaitLimit) || s.Wait.Is(tasks.WaitDisk)
+	if s.Waits != "" && s.Preparing == 0 && !explainsItself {
 		m.mu.Lock()
 		if t := r.queuedLocked(); t != nil && r.phase != life.RunPending && !r.onHoldLocked() {
 			s.Waits += t.slotsHeldBy()

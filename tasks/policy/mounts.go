@@ -35,7 +35,7 @@ func (p *Policy) ResolveMount(dir string) (string, error) {
 	}
 
 	if list := p.listWithout(resolved, resolveLinks); list != "" {
-		return "", &Refusal{MountNotAllowed, fmt.Sprintf("it is a link that leads outside %s, and the worker's policy doesn't list its target", list)}
+		return "", &Refusal{MountNotAllowed, fmt.Sprintf("a link in its path leads outside %s, and the worker's policy doesn't list the target", list)}
 	}
 	return resolved, nil
 }

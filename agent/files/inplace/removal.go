@@ -161,7 +161,7 @@ func (v *delivery) save(s *subject) error {
 
 	isExpendable := s.Holds(decide.MadeByJob) && !v.IsDoubtful
 	if err := v.bin.Take(filepath.Join(v.top, s.name), filepath.FromSlash(s.name), isExpendable); err != nil {
-		return fmt.Errorf("back it up in %s: %w", v.bin.Dir(), err)
+		return fmt.Errorf("saving its old version in %s failed: %w", v.bin.Dir(), err)
 	}
 
 	v.hasChanged = true

@@ -88,7 +88,7 @@ func (f *Filter) ReportUnmatched(note func(string)) {
 	}
 
 	if len(unmatched) > 0 {
-		note(fmt.Sprintf("-exclude %s %s none of the files selected by -in",
+		note(fmt.Sprintf("-exclude %s %s no file in the -in directories and patterns",
 			strings.Join(unmatched, ", "), tasks.Plural(len(unmatched), "matches", "match")))
 	}
 }

@@ -45,7 +45,7 @@ func (w Work) String() string {
 	if w == (Work{}) {
 		return ""
 	}
-	return fmt.Sprintf("tasks running here (%d), tasks submitted here (%d), map commands (%d)", w.Here, w.Sent, w.InMemory)
+	return fmt.Sprintf("tasks running here (%d), this host's tasks on workers (%d), map commands (%d)", w.Here, w.Sent, w.InMemory)
 }
 
 // Waits lists the work that delays the change to the secured pool, or returns "".

@@ -138,7 +138,7 @@ func (k *Keeper) Start() error {
 		return nil
 	}
 	if isLoss(err) {
-		return fmt.Errorf("keeper: %w (the other keepers will replace this copy if they have a majority, see: scagent keep)", err)
+		return fmt.Errorf("keeper: %w; note: the other keepers will replace this copy if they have a majority (see: scagent keep)", err)
 	}
 	return fmt.Errorf("keeper: %w (fix the cause, and restart the agent)", err)
 }

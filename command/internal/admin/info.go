@@ -74,6 +74,7 @@ func formatInfo(i *api.Info, isTerminal bool) string {
 		b.Add("Counter "+printable.Text(k), fmt.Sprint(i.Counters[k]))
 	}
 	if isTerminal {
+		b.SplitHints("Join")
 		b.Rename(terminalInfoLabels)
 	}
 	return b.String()

@@ -128,7 +128,8 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	info, _ := cl.Info(ctx) // the list is complete without it
 
-	isOpen := info.Posture != "" && info.Posture != "secured"
+	// A temporary agent without a secret can't tell whether the pool that it looks for has one.
+	isOpen := info.Posture != "" && info.Posture != "secured" && cl.Addr() != client.ThisProcess
 	if isOpen && !o.JSON && (e.ErrTerminal || once.IsNew(e, "members without a secret", info.Cluster, info.Trust)) {
 		e.Note("this pool has no secret, so anyone who can join it can run tasks; hint: to secure it, run: scagent invite")
 	}

@@ -90,7 +90,7 @@ func formatEvent(ev *api.Event) string {
 	if t := ev.Task; t != nil {
 		words = append(words, t.ID.String(), string(t.Kind), string(t.State), render.Prefixed("on ", t.Worker))
 		if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
-			words = append(words, "("+message.Summary(outcome.FailureText(t))+")")
+			words = append(words, "("+message.Summary(outcome.TargetText(t))+")")
 		}
 	}
 

@@ -24,8 +24,8 @@ func withPortOwner(err error, bind string, running func() []api.Info) error {
 
 	for _, other := range running() {
 		if strings.HasSuffix(other.Addr, fmt.Sprintf(":%d", addr.Port())) {
-			return fmt.Errorf("your agent %q is already using port %d; hint: stop it with scagent leave, or choose another port with -bind",
-				other.Name, addr.Port())
+			return fmt.Errorf("your agent %q is already using port %d; hint: choose another port with -bind; "+
+				"hint: or stop that agent with: scagent leave -addr unix://%s", other.Name, addr.Port(), other.Socket)
 		}
 	}
 	return err

@@ -80,6 +80,9 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 	return formatTask(&t, &run, &report, usages[t.ID], time.Now(), width), err
 }
 
+// messageFields are the fields that contain scagent's own messages.
+var messageFields = []string{"Ended with", "Cancelled", "Notice", "Note", "Hint", "Waits", "Missing", "Left out", "Not saved", "Failed run"}
+
 // terminalLabels has clearer labels for a terminal. Pipes get the released ones, which scripts may look for.
 var terminalLabels = map[string]string{"Waits": "Waiting", "Peak": "Peak memory", "Not saved": "Save error", "Left out": "Excluded"}
 
@@ -111,7 +114,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 	b.Add("Phase", string(t.Phase))
 
 	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
-		b.Add("Ended with", outcome.FailureText(t))
+		b.Add("Ended with", endText(t, width))
 		b.Add("Last line", t.LastLine) // of standard error
 		b.Add("Directory", outcome.KeptText(t, now))
 	}
@@ -157,6 +160,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 	addFiles(b, t)
 	addRemoval(b, run)
 	if width > 0 {
+		b.SplitHints(messageFields...)
 		b.Rename(terminalLabels)
 	}
 
@@ -255,6 +259,7 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 	addNoMemoryLimit(b, r.Tasks, usages)
 	addRemoval(b, r)
 	if width > 0 {
+		b.SplitHints(messageFields...)
 		b.Rename(terminalLabels)
 	}
 	text := b.String()
@@ -291,4 +296,12 @@ func attemptText(t *api.TaskStatus) string {
 		return ""
 	}
 	return "not started yet"
+}
+
+// endText says how a task failed. For a pipe it keeps the first words, such as "refused", which scripts may look for.
+func endText(t *api.TaskStatus, width int) string {
+	if width > 0 || t.Reason == tasks.Timeout {
+		return outcome.FailureText(t)
+	}
+	return outcome.TargetText(t)
 }

@@ -45,7 +45,7 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
 		n.Causes.AddTask(n.Causes.failureOf(t), t.Worker, CauseAndLine(t), t)
 	case ExitStatus(t) != cmdutil.ExitOK:
-		n.addLine(index, levelOf(t), label+": "+withAdvice(targetText(t), t))
+		n.addLine(index, levelOf(t), label+": "+withAdvice(TargetText(t), t))
 		if line := keptLine("the task", t); line != "" {
 			n.addLine(index, message.Note, line)
 		}

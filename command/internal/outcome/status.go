@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -128,7 +129,7 @@ func FailureText(t *api.TaskStatus) string {
 		return cmp.Or(printable.Text(t.Error), "timed out")
 	}
 
-	text := targetText(t)
+	text := TargetText(t)
 	for _, kind := range []string{"failed: ", "refused: ", "never reached: "} {
 		if explanation, found := strings.CutPrefix(text, kind); found {
 			return explanation
@@ -137,15 +138,15 @@ func FailureText(t *api.TaskStatus) string {
 	return text
 }
 
-// targetText is FailureText for one of several targets. Scripts look for the words that it begins
+// TargetText is FailureText for one of several targets, and for output that programs read. Scripts look for the words that it begins
 // with: exit N, signal, timeout, refused, never reached, or lost while running.
-func targetText(t *api.TaskStatus) string {
+func TargetText(t *api.TaskStatus) string {
 	words := cmp.Or(reasons[t.Reason].words, t.Reason.String())
 	switch {
 	case Cancelled(t):
 		return render.JoinNonEmpty(": ", "cancelled", WhyCancelled(t))
 	case t.Cause.Is(tasks.CauseOutOfMemory), t.Cause.Is(tasks.CauseMoved), t.Cause.Is(tasks.CauseNoMount):
-		return printable.Text(t.Error)
+		return errorText(t)
 	case t.Reason == tasks.Exit && t.Cause.Is(tasks.CauseOverlay):
 		return printable.Text(errorWithoutWarning(t))
 	case t.Reason == tasks.Internal && lackedSpace(t):
@@ -157,9 +158,22 @@ func targetText(t *api.TaskStatus) string {
 	case t.Reason == tasks.Timeout && strings.HasPrefix(t.Error, "timed out"):
 		return words + printable.Text(strings.TrimPrefix(t.Error, "timed out"))
 	case strings.HasPrefix(t.Error, words):
-		return printable.Text(t.Error)
+		return errorText(t)
 	}
-	return render.JoinNonEmpty(": ", words, printable.Text(t.Error))
+	return render.JoinNonEmpty(": ", words, errorText(t))
+}
+
+// errorText returns the error of a task, safe to print. If no worker is left, the error ends with the
+// workers that have failed, because older commands look for them there. They belong before any hint.
+func errorText(t *api.TaskStatus) string {
+	text := printable.Text(t.Error)
+	summary := message.Summary(text)
+
+	workers := strings.LastIndex(text, " (on ")
+	if !t.Cause.Is(tasks.CauseNoWorkerLeft) || workers < len(summary) {
+		return text
+	}
+	return summary + text[workers:] + text[len(summary):workers]
 }
 
 // errorWithoutWarning returns the error of a task without the warning about its setup, which a run shows once.

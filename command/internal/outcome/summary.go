@@ -168,7 +168,7 @@ func (s *Summary) messages() (messages []message.Line) {
 		add(message.Error, s.describe(c))
 	}
 	if s.More > 0 {
-		add(message.Error, fmt.Sprintf("%d more %s for other reasons", s.More, tasks.Plural(s.More, "task failed", "tasks failed")))
+		add(message.Error, fmt.Sprintf("%d more %s", s.More, tasks.Plural(s.More, "task failed", "tasks failed")))
 	}
 
 	for _, c := range s.causes {
@@ -200,7 +200,12 @@ func (s *Summary) describe(c *cause) string {
 	}
 	noun := cmp.Or(s.Of, "input") + render.If(c.count > 1, "s")
 
-	text := count + " failed" + render.Prefixed(" on ", joinWithAnd(workers))
+	verb := " failed"
+	if strings.HasPrefix(c.text, "cancelled") {
+		verb = " didn't finish"
+	}
+
+	text := count + verb + render.Prefixed(" on ", joinWithAnd(workers))
 	which := fmt.Sprintf(" (%s %s)", noun, joinWithAnd(names))
 	why := c.text
 	if status, isExit := strings.CutPrefix(why, "exit "); isExit {

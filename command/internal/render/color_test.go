@@ -18,8 +18,10 @@ func TestColorStatesColorsOnlyStates(t *testing.T) {
 func TestHintInFieldGetsItsOwnLine(t *testing.T) {
 	fields := &Fields{}
 	fields.Add("Waits", "the disk is full; hint: free some space")
+	fields.Add("Input", "a; hint: b")
+	fields.SplitHints("Waits")
 
-	if got, want := fields.String(), "Waits:  the disk is full\nHint:   free some space\n"; got != want {
+	if got, want := fields.String(), "Waits:  the disk is full\nHint:   free some space\nInput:  a; hint: b\n"; got != want {
 		t.Errorf("the fields are %q, want %q", got, want)
 	}
 }

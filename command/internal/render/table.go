@@ -1,7 +1,9 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -102,14 +104,28 @@ func (f *Fields) Rename(names map[string]string) {
 	}
 }
 
-// Add adds a line unless the value is empty. Any hints and notes in the value get lines of their own.
+// Add adds a line unless the value is empty.
 func (f *Fields) Add(name, value string) {
-	if value == "" {
-		return
+	if value != "" {
+		f.Table = append(f.Table, []string{name + ":", value})
 	}
+}
 
-	labels := map[message.Level]string{message.Status: name, message.Hint: "Hint", message.Note: "Note"}
-	for _, line := range message.Split(message.Status, value) {
-		f.Table = append(f.Table, []string{labels[line.Level] + ":", line.Text})
+// SplitHints gives the hints and notes in the named fields lines of their own. These fields must contain
+// scagent's own messages, because a user's text could contain the markers by chance.
+func (f *Fields) SplitHints(names ...string) {
+	labels := map[message.Level]string{message.Hint: "Hint:", message.Note: "Note:"}
+
+	var rows Table
+	for _, row := range f.Table {
+		if !slices.Contains(names, strings.TrimSuffix(row[0], ":")) {
+			rows = append(rows, row)
+			continue
+		}
+
+		for _, line := range message.Split(message.Status, row[1]) {
+			rows = append(rows, []string{cmp.Or(labels[line.Level], row[0]), line.Text})
+		}
 	}
+	f.Table = rows
 }

@@ -37,7 +37,7 @@ func (s *Spec) startFromPath(start func(path string, argv []string) error) error
 			notExecutable = &Error{
 				Code: tasks.NotExecutable,
 				Err:  unix.EACCES,
-				Text: explainNotExecutable(file),
+				Text: file + " isn't executable; hint: check its permissions, and look for a noexec mount",
 			}
 			continue
 		}

@@ -69,6 +69,13 @@ func (c *Collected) Text() string {
 	if n := len(lines) + c.unnoted; n > most {
 		lines = append(lines[:most], fmt.Sprintf("and %d more", n-most))
 	}
+
+	// A fact that follows a hint must not become part of it.
+	for i := 1; i < len(lines); i++ {
+		if strings.Contains(lines[i-1], "; hint: ") {
+			lines[i] = "note: " + lines[i]
+		}
+	}
 	return strings.Join(lines, "; ")
 }
 

@@ -154,7 +154,7 @@ func (d *Dir) warnOfOtherCopy(name string, sentAt time.Time) {
 
 	if file := search.found.Load().(string); file != "" {
 		d.Warn(fmt.Sprintf("%.200q contains the path of a task that is still running or was kept by -keep-failed, "+
-			"so the result may use that task's files; hint: use -j 1, or -exclude the file", file))
+			"so the result may use that task's files; hint: run one task at a time, or -exclude the file", file))
 	}
 }
 

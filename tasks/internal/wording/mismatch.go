@@ -235,7 +235,7 @@ func condition(m tasks.Mismatch) string {
 	case tasks.MismatchImagePlatform:
 		return "on " + m.Has + " (the image is for " + m.Needs + ")"
 	case tasks.MismatchNoMount:
-		return "unable to mount " + m.Needs + inParentheses(m.Detail)
+		return "unable to mount " + m.Needs + inParentheses(strings.ReplaceAll(m.Detail, "; hint: ", ": "))
 	}
 	return m.Detail
 }

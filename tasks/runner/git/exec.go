@@ -149,7 +149,7 @@ func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 	var start *process.Error
 	switch {
 	case errors.As(err, &start) && (start.Code == tasks.NotFound || start.Code == tasks.NotExecutable):
-		err = notFound("git isn't available on this worker (%s); hint: install it, or choose workers that have it", start.Text)
+		err = notFound("git isn't available on this worker: %s; hint: install it, or choose workers that have it", start.Text)
 	case err != nil:
 	case ex.Stopped != 0:
 		stopped := outcomeError(ex.Outcome(j.ctx))

@@ -66,7 +66,8 @@ func (r *Runner) loadInFirstFitting(ctx context.Context, a *tasks.Attempt, h *ho
 		case tasks.SetupFailed:
 			reasons = append(reasons, program+" "+out.Text)
 		case tasks.NotExecutable:
-			reasons = append(reasons, out.Text)
+			reason, _, _ := strings.Cut(out.Text, "; hint: ")
+			reasons = append(reasons, reason)
 		default:
 			return w, out
 		}

@@ -63,7 +63,7 @@ fail() {
 %(system_check)s
 %(libc_check)s
 %(find_python)s
-echo 'upload complete' >&2
+echo 'all files have arrived' >&2
 "$python" -I -S -B "$venv/.scagent/relocate.py" move || exit
 export VIRTUAL_ENV="$venv" PATH="$venv/bin:$PATH"
 python -I -B -W ignore "$venv/.scagent/relocate.py" complete || exit

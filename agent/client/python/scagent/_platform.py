@@ -44,7 +44,7 @@ fi
 
 GLIBC_CHECK = """\
 libc=$(getconf GNU_LIBC_VERSION 2>/dev/null) ||
-  libc='another libc or no getconf (use image="mine" instead of environment=)'
+  libc='another libc, or no getconf; use image="mine" in place of environment='
 minor=${libc#glibc 2.}
 [ "${minor%%%%.*}" -ge %(minor)d ] 2>/dev/null ||
   fail "needs glibc 2.%(minor)d or later, and this host has $libc"
