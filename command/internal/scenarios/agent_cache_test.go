@@ -39,7 +39,7 @@ func TestCacheListsInputWithoutHash(t *testing.T) {
 		p.cacheInput("n2")
 
 		table := p.run(0, "cache -on n[2,3]")
-		if !regexp.MustCompile(`(?s)\nn2 +input +1.* 2000-01-01.*n3 keeps nothing`).MatchString(table) {
+		if !regexp.MustCompile(`(?s)\nn2 +input +1.* 2000-01-01.*n3: the cache contains nothing`).MatchString(table) {
 			t.Errorf("cache prints %q, want the input of n2, and nothing for n3", table)
 		}
 		if listed := p.run(0, "cache -all -json"); regexp.MustCompile(`[0-9a-f]{32}`).MatchString(listed) {
@@ -83,7 +83,7 @@ func TestCacheNamesHostThatWasNotCleared(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		said := p.run(1, "cache -clear -all")
-		for _, want := range []string{"n2 has removed 2", "n3: its agent does not answer", "n4 has removed"} {
+		for _, want := range []string{"n2: deleted 2", "n3: its agent isn't responding", "n4: deleted"} {
 			if !strings.Contains(said, want) {
 				t.Errorf("cache says %q, want %q", said, want)
 			}

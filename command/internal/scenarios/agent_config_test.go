@@ -35,25 +35,25 @@ func TestConfigCheckReportsEveryMistakeWithLine(t *testing.T) {
 		t.Errorf("check of a bad file = %d, %q, %q; want 1 and a line for each of four mistakes", status, out, said)
 	}
 	for _, want := range []string{
-		bad + `:2: slots is "x"; want a whole number`,
-		bad + `:3: profile is "moon"; want one of lan, wan, local`,
-		bad + `:4: lease: agent: Lease is 1ms; want at least 100ms`,
-		bad + `:5: -run-as: there is no user "no-such-user" on this host`,
+		bad + `:2: slots: invalid value "x": expected a whole number`,
+		bad + `:3: profile: invalid value "moon": expected one of lan, wan, local`,
+		bad + `:4: lease: agent: invalid Lease 1ms: expected at least 100ms`,
+		bad + `:5: -run-as: user "no-such-user" doesn't exist on this host`,
 	} {
 		if !strings.Contains(said, want+"\n") {
 			t.Errorf("said %s; want %s", said, want)
 		}
 	}
 	for content, want := range map[string]string{
-		"{\n\"slot\": 1}":            `:2: unknown key "slot"; did you mean "slots"?`,
+		"{\n\"slot\": 1}":            `:2: unknown key "slot"` + "\nscagent: hint: " + `did you mean "slots"?`,
 		"{\n\"name\": \"x\"\n\"a\"}": ":3: ",
 	} {
 		file := cmdtest.WriteFile(t, "c.json", content)
-		if status, _, said := checkedConfig(t, nil, "check", file); status != 1 || !strings.HasPrefix(said, "scagent: "+file+want) || strings.Count(said, "\n") != 1 {
+		if status, _, said := checkedConfig(t, nil, "check", file); status != 1 || !strings.HasPrefix(said, "scagent: error: "+file+want) || strings.Count(said, "\n") != 1+strings.Count(want, "\n") {
 			t.Errorf("check of %s = %d, %q; want 1 and %s", content, status, said, want)
 		}
 	}
-	if status, _, said := checkedConfig(t, nil, "chekc"); status != 2 || said != "scagent config: want check or show (see: scagent config -h)\n" {
+	if status, _, said := checkedConfig(t, nil, "chekc"); status != 2 || said != "scagent: error: expected a subcommand: check or show\nscagent: hint: for usage, see: scagent config -h\n" {
 		t.Errorf("config chekc = %d, %q", status, said)
 	}
 }

@@ -33,12 +33,12 @@ func TestAgentWarnsOfEmptyListsBeforeItStarts(t *testing.T) {
 
 func TestJSONFilesAreRejectedInTheirOwnWords(t *testing.T) {
 	for _, c := range []struct{ line, content, want string }{
-		{"config check ", "{\"slots\": 1,\n}", ":2: there is a comma before }"},
-		{"config show -data @", "{gpu: 1}", "line 1: unexpected 'g'; want a key in double quotes"},
-		{"submit -task ", `[]`, "the file is a list; want an object"},
-		{"submit -task ", `{"kind": 1}`, "kind is a number; want a string"},
-		{"submit -task ", `{"type": "file", "args": "a"}`, "args is a string; want a list"},
-		{"submit -task ", `{"kind": "command", "argv": ["a", 1]}`, "task.argv[1] is a number; want a string"},
+		{"config check ", "{\"slots\": 1,\n}", ":2: JSON doesn't allow a comma before }"},
+		{"config show -data @", "{gpu: 1}", "line 1: unexpected 'g', expected a key in double quotes"},
+		{"submit -task ", `[]`, "the file is a list, expected an object"},
+		{"submit -task ", `{"kind": 1}`, "kind is a number, expected a string"},
+		{"submit -task ", `{"type": "file", "args": "a"}`, "args is a string, expected a list"},
+		{"submit -task ", `{"kind": "command", "argv": ["a", 1]}`, "task.argv[1] is a number, expected a string"},
 	} {
 		console := cmdtest.NewConsole("")
 		_, console.Vars["SCAGENT_ADDR"] = cmdtest.NewAgent(t, cmdtest.Script)

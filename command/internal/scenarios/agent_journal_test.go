@@ -42,8 +42,8 @@ func TestJournalCheckAndSalvage(t *testing.T) {
 			t.Errorf("journal %q = %d, want %d and %q\n%s%s", args, got, status, want, c.Out.String(), c.Err.String())
 		}
 	}
-	run(2, "want check or salvage", "check")
-	run(2, `"mend" is unknown`, "mend", dir)
+	run(2, "expected check STATE-DIR, salvage STATE-DIR or backup NEW-DIR", "check")
+	run(2, `unknown subcommand "mend"`, "mend", dir)
 	run(1, "there is no journal", "check", t.TempDir())
 	run(0, "10 records of node n", "check", dir)
 	files, _ := filepath.Glob(filepath.Join(cfg.Dir, "*.db"))
@@ -59,19 +59,19 @@ func TestJournalCheckAndSalvage(t *testing.T) {
 	if _, err := journal.Open(cfg); err == nil {
 		t.Fatal("a damaged journal was opened")
 	}
-	run(0, "the files as they were are in", "salvage", dir)
+	run(0, "the original files are in", "salvage", dir)
 	run(0, "9 records of node n", "check", dir)
 
 	if err := os.Truncate(files[0], 100); err != nil {
 		t.Fatal(err)
 	}
-	run(1, "no record could be saved", "salvage", dir)
+	run(1, "no records could be recovered", "salvage", dir)
 }
 
 func TestBackupNamesOlderAgent(t *testing.T) {
 	t.Parallel()
 	args := []string{"journal", "backup", "-addr", cmdtest.KeptAgent(t, nil, nil), t.TempDir()}
-	cmdtest.NewConsole("").Want(t, args, 1, "", "scagent: journal backup needs a newer scagent on the agent of this host; upgrade and restart the agent\n")
+	cmdtest.NewConsole("").Want(t, args, 1, "", "scagent: error: journal backup needs a newer scagent on this host's agent\nscagent: hint: upgrade and restart the agent\n")
 }
 
 func TestSalvageRefusesCopyOfKeeperWhoseAgentRuns(t *testing.T) {

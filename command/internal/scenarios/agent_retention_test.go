@@ -26,15 +26,15 @@ func (p *savingPool) makeModel(flags string) string {
 func TestForgetRefusesJobsThatAreStillWanted(t *testing.T) {
 	withAndWithoutKeepers(t, func(t *testing.T, p *savingPool) {
 		id := p.makeModel("")
-		p.wantSaid(1, "forget "+id, "unread files")
+		p.wantSaid(1, "forget "+id, "files that haven't been downloaded")
 
 		later := p.run(0, "submit -q -at +1h -after %s -in %[1]s:model test", id)
-		p.wantSaid(1, "forget -force "+later, "has not ended")
+		p.wantSaid(1, "forget -force "+later, "hasn't ended")
 		p.wantSaid(1, "forget -force "+id, "is needed by "+later[len(later)-8:])
 
 		p.run(0, "cancel %s", later)
 		p.run(0, "fetch %s", id)
-		p.wantSaid(0, "forget "+id, "removed")
+		p.wantSaid(0, "forget "+id, "deleted job")
 		p.run(1, "status %s", id)
 	})
 }
@@ -88,7 +88,7 @@ func TestNameInSeveralDirectoriesIsReported(t *testing.T) {
 		t.Chdir(t.TempDir())
 		id := p.makeModel("-name train")
 
-		p.wantSaid(0, "fetch train", "this command takes "+id[len(id)-8:])
+		p.wantSaid(0, "fetch train", "using job "+id[len(id)-8:])
 	})
 }
 
@@ -102,7 +102,7 @@ func TestUnfetchedFilesAboveLimitRemoveOnlyDeliveredOnes(t *testing.T) {
 		p.makeModel("-name second")
 		time.Sleep(time.Minute)
 
-		if got := p.scagent("doctor").stdout; !strings.Contains(got, "unread results") || !strings.Contains(got, "second") {
+		if got := p.scagent("doctor").stdout; !strings.Contains(got, "results that haven't been downloaded") || !strings.Contains(got, "second") {
 			t.Errorf("doctor does not name the jobs:\n%s", got)
 		}
 
@@ -121,7 +121,7 @@ func TestScheduleIsForgottenWithItsRuns(t *testing.T) {
 		p.wantCopiesOn(submitter, 1)
 
 		p.run(0, "cancel %s", id)
-		p.wantSaid(1, "forget "+id, "unread files")
+		p.wantSaid(1, "forget "+id, "files that haven't been downloaded")
 		p.run(0, "forget -force %s", id)
 		p.wantCopiesOn(submitter, 0)
 	})

@@ -23,7 +23,7 @@ func TestFetchOfCheckpointKeepsFileOfUser(t *testing.T) {
 		said := p.run(0, "fetch %s", id)
 		p.wantFiles(map[string]string{"state": "mine", "state.failed": "bad", aside + "/state": "bad"})
 
-		if !strings.Contains(said, "kept state; the checkpoint is in "+aside) || !strings.Contains(said, "2 files of 1 task") {
+		if !strings.Contains(said, "kept the existing state, and wrote the checkpoint to "+aside) || !strings.Contains(said, "2 files from 1 task") {
 			t.Errorf("fetch does not name the checkpoint's directory and one task:\n%s", said)
 		}
 	})
@@ -84,7 +84,7 @@ func TestFetchOfCheckpointThroughOlderAgentSaysToUpgrade(t *testing.T) {
 			r.URL.Path = strings.Replace(r.URL.Path, "/checkpoints", "/unknown", 1)
 			newer.ServeHTTP(w, r)
 		})
-		p.wantSaid(1, "fetch "+id, "fetching a checkpoint needs a newer scagent")
+		p.wantSaid(1, "fetch "+id, "downloading a checkpoint needs a newer scagent")
 	})
 }
 

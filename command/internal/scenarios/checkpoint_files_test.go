@@ -50,7 +50,7 @@ func TestTaskThatFailsAfterItsProgramKeepsLastCheckpoint(t *testing.T) {
 }
 
 func TestStatusNamesCheckpointPathWithoutFile(t *testing.T) {
-	const want = `no file at "typo"`
+	const want = `"typo" doesn't exist in the work directory`
 
 	for _, line := range []string{
 		"submit -q -detach -checkpoint-every 10s -checkpoint typo train",
@@ -86,7 +86,7 @@ func TestStatusOfLostTaskWithCheckpointNamesRetry(t *testing.T) {
 
 		p.Kill(r.node)
 		p.run(125, "wait %s", id)
-		p.wantSaid(0, "status "+id, "from the checkpoint, by: scagent retry")
+		p.wantSaid(0, "status "+id, "from the checkpoint with: scagent retry")
 	})
 }
 

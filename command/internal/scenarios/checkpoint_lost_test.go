@@ -60,7 +60,7 @@ func TestCorrectedRetryKeepsEarlierFilesAndNamesThem(t *testing.T) {
 		r.write("2.png", "")
 		r.exit <- 0
 
-		p.wantSaid(0, "attach -q "+id, `keeps "1.png" from before`)
+		p.wantSaid(0, "attach -q "+id, `kept "1.png" from before`)
 		p.wantFrames("1.png", "2.png")
 	})
 }
@@ -84,7 +84,7 @@ func TestTaskWhoseEarlierFileIsGoneFailsAndItsRetryStartsOver(t *testing.T) {
 					r.write("2.png", "")
 					r.exit <- 0
 
-					p.wantSaid(1, "attach -q "+id, `lacks "1.png" of earlier attempts; run it again from the beginning, by: scagent retry`)
+					p.wantSaid(1, "attach -q "+id, `lost "1.png" from earlier attempts`+"\nscagent: hint: run it again from the beginning with: scagent retry")
 					p.wantFrames("2.png.failed")
 
 					p.run(0, "retry %s", id)

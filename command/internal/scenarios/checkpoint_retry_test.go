@@ -36,7 +36,7 @@ func TestRetryWarnsOfInputThatCheckpointReplaces(t *testing.T) {
 
 				p.must(os.WriteFile("state", []byte("edited"), 0o644))
 				said := p.run(0, "retry -in %s %s", c.in, id)
-				if got := strings.Contains(said, "replaces the state that you send"); got != c.warns {
+				if got := strings.Contains(said, "overrides the state that you uploaded"); got != c.warns {
 					t.Errorf("retry warns = %v, want %v:\n%s", got, c.warns, said)
 				}
 			})

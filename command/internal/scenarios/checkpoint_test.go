@@ -271,7 +271,7 @@ func TestStatusShowsAgeOfCheckpoint(t *testing.T) {
 		p.next("").save("1")
 		time.Sleep(100 * time.Second)
 
-		want := "saved 1m30s ago by attempt 1 on n2, after 10s of running time"
+		want := "saved 1m30s ago by attempt 1 on n2, after running for 10s"
 		if status := p.run(0, "status %s", id); !strings.Contains(status, want) {
 			t.Errorf("the status lacks %q:\n%s", want, status)
 		}
@@ -300,7 +300,7 @@ func TestRetryOfMapGivesEachInputItsCheckpoint(t *testing.T) {
 			if round == 0 {
 				p.run(0, "fetch %s", id)
 				p.wantFiles(map[string]string{"2/b.ckpt": "b.ckpt", "3/c.ckpt": "c.ckpt"})
-				if status := p.run(0, "status %s", id); !strings.Contains(status, "of 2 tasks, the oldest saved") {
+				if status := p.run(0, "status %s", id); !strings.Contains(status, "for 2 tasks, the oldest saved") {
 					t.Errorf("the status lacks the checkpoints:\n%s", status)
 				}
 			}
@@ -379,18 +379,18 @@ func TestCheckpointWithoutJournalEndsWithItsTask(t *testing.T) {
 func TestBadCheckpointFlagsAreOneLine(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 		for line, want := range map[string]string{
-			"submit -checkpoint /tmp/x train":                   "leaves the work directory",
+			"submit -checkpoint /tmp/x train":                   "points outside the work directory",
 			"submit -checkpoint . train":                        "the work directory itself",
 			"submit -checkpoint *.pt train":                     "not a pattern",
 			"submit -checkpoint-every 1m train":                 "needs -checkpoint",
-			"submit -checkpoint x -checkpoint-every 0s train":   "want at least 100ms",
-			"submit -checkpoint x -dir /tmp train":              "-checkpoint and -dir exclude each other",
-			"submit -checkpoint x -func f":                      "-checkpoint and -func exclude each other",
-			"map -checkpoint {} -dir /tmp/{} train ::: a":       "-checkpoint and -dir exclude each other",
-			"map -detach -checkpoint {}.pt train ::: ../parent": "leaves the work directory",
+			"submit -checkpoint x -checkpoint-every 0s train":   "expected at least 100ms",
+			"submit -checkpoint x -dir /tmp train":              "-checkpoint can't be used with -dir",
+			"submit -checkpoint x -func f":                      "-checkpoint can't be used with -func",
+			"map -checkpoint {} -dir /tmp/{} train ::: a":       "-checkpoint can't be used with -dir",
+			"map -detach -checkpoint {}.pt train ::: ../parent": "points outside the work directory",
 		} {
-			if said := p.run(125, "%s", line); !strings.Contains(said, want) || strings.Contains(said, "\n") {
-				t.Errorf("scagent %s says %q, want one line with %q", line, said, want)
+			if said := p.run(125, "%s", line); !isErrorWithHint(said, want) {
+				t.Errorf("scagent %s says %q, want one error with %q and a hint", line, said, want)
 			}
 		}
 	})

@@ -106,7 +106,7 @@ func TestOldAgentCannotStoreOutDir(t *testing.T) {
 
 	id, said := l.RunLine("submit -detach -out made -out-dir results make made", cmdutil.ExitOK)
 
-	cmdtest.WantMessage(t, said, "too old to store -out-dir; give that option to scagent fetch")
+	cmdtest.WantMessage(t, said, "too old to store -out-dir\nscagent: hint: pass -out-dir to scagent fetch")
 	l.RunLine("wait "+id, cmdutil.ExitOK)
 }
 
@@ -145,9 +145,11 @@ func TestOptionThatOldAgentLacksIsNamed(t *testing.T) {
 	} {
 		_, said := l.RunLine(c.line, c.status)
 
-		said = strings.TrimPrefix(said, "scagent: -except: no member matches w*; see: scagent members\n")
-		namesOption := strings.HasPrefix(said, "scagent: "+c.what+" needs a newer scagent")
-		if !namesOption || !strings.HasSuffix(said, "upgrade and restart the agent\n") {
+		said = strings.TrimPrefix(said, "scagent: warning: -except: no host matches w*\nscagent: hint: list the hosts with: scagent members\n")
+		namesOption := strings.HasPrefix(said, "scagent: error: "+c.what+" needs a newer scagent")
+		advises := strings.HasSuffix(said, "this host's agent\nscagent: hint: upgrade and restart the agent\n") ||
+			strings.HasSuffix(said, "the agent that stores the job\nscagent: hint: upgrade and restart them\n")
+		if !namesOption || !advises {
 			t.Errorf("%s says %q, want %s and the advice to restart", c.line, said, c.what)
 		}
 	}
@@ -168,7 +170,7 @@ func TestJobThatWaitedNamesOldWorkers(t *testing.T) {
 	const want = "w2 is too old for facts.release"
 
 	id, said := l.RunLine(`submit -detach -where name=="w1"||facts.release=="12" -after `+first+" true", cmdutil.ExitOK)
-	cmdtest.WantMessage(t, said, "left out: "+want)
+	cmdtest.WantMessage(t, said, "skipping some workers: "+want)
 
 	_, said = l.RunLine("wait "+id, cmdutil.ExitOK)
 	cmdtest.WantMessage(t, said, "left out: "+want)

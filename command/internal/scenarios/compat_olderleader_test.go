@@ -100,12 +100,12 @@ func TestOptionThatOldLeaderLacksFailsAndNamesKeepers(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		own := u.run(0, "submit -detach slow")
 		agent := u.agentWithOldLeader()
-		const remedy = " needs a newer scagent on the leader of the keepers; upgrade all keepers"
+		const remedy = " needs a newer scagent on the keepers' leader\nscagent: hint: upgrade all keepers"
 
 		u.runWith(agent, 1, "-mine"+remedy, "cancel", "-mine")
 		u.runWith(agent, 1, "-mine"+remedy, "tasks", "-mine", "-json")
-		u.runWith(agent, 125, "-setup"+remedy+", see: scagent keep; or add: -keep here", "submit", "-detach", "-setup", "make", "true")
-		u.runWith(agent, 125, "on other days; upgrade all keepers", "submit", "-every", "0 4 */10 * 1", "true")
+		u.runWith(agent, 125, "-setup"+remedy+", which you can list with: scagent keep\nscagent: hint: or store the job on this host by adding -keep here", "submit", "-detach", "-setup", "make", "true")
+		u.runWith(agent, 125, "on the wrong days\nscagent: hint: upgrade the hosts listed by: scagent keep", "submit", "-every", "0 4 */10 * 1", "true")
 
 		u.runWith(agent, 0, "", "tasks")
 		u.run(0, "wait %s", own) // the failed command has cancelled nothing
@@ -116,7 +116,7 @@ func TestCancelMineCountsJobsWithoutOwner(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		u.run(0, "submit -detach slow")
 
-		u.runWith(server.NewHandler(usersBackend{u.backend}, server.Options{OwnerName: annHere}), 0, "-mine leaves out 1 job", "cancel", "-mine")
+		u.runWith(server.NewHandler(usersBackend{u.backend}, server.Options{OwnerName: annHere}), 0, "-mine skips 1 job", "cancel", "-mine")
 	})
 }
 
@@ -127,7 +127,7 @@ func TestOldAgentDoesNotMissRetriesOfNewerOne(t *testing.T) {
 		u.runWith(old, 3, "", "wait", id)
 		round := u.run(0, "retry %s -- slow", id)
 
-		const remedy = "a job with retries needs a newer scagent on the agent of this host"
+		const remedy = "a job with retries needs a newer scagent on this host's agent"
 		u.runWith(old, 1, remedy, "cancel", id)
 		u.runWith(old, 1, remedy, "logs", id)
 		u.runWith(old, 125, remedy, "wait", id)

@@ -35,7 +35,7 @@ func TestDeliveryThatCannotKeepItsVersionsDoesNotBlock(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,a,0")
 		p.meanwhile = func() { p.edit("write,a,mine write,.scagent-conflicts") }
-		p.says(125, "submit -project edit write,a,its pause", "the task's versions are in .scagent-unplaced-")
+		p.says(125, "submit -project edit write,a,its pause", "the task's versions were saved in .scagent-unplaced-")
 
 		p.run(0, "submit -project edit write,b,1")
 		kept, _ := filepath.Glob(".scagent-unplaced-*")

@@ -123,7 +123,7 @@ func TestUnchangedInputReplacesNoEdit(t *testing.T) {
 			said := l.Deliver(c.line, 0)
 
 			cmdtest.WantFiles(t, map[string]string{c.edited: "edit"})
-			if !strings.Contains(said, "kept "+c.edited+":") {
+			if !strings.Contains(said, "kept "+c.edited+", which") {
 				t.Errorf("the messages are %q, want one about %s", said, c.edited)
 			}
 		})

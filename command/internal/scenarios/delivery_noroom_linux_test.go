@@ -42,13 +42,13 @@ func TestFetchOntoFullDiskWritesFilesThatFit(t *testing.T) {
 	id := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "-out", "*", "big"))
 	l.call(0, "", "wait", id)
 
-	l.call(1, `write "big": no space left on device`+"\nscagent: fetched 1 file of 1 task\n", "fetch", "-out-dir", dir, id)
+	l.call(1, `write "big": no space left on device`+"\nscagent: downloaded 1 file from 1 task\n", "fetch", "-out-dir", dir, id)
 	if files, _ := os.ReadDir(dir); len(files) != 1 || files[0].Name() != "small" {
 		t.Errorf("the disk has %v, want small", files)
 	}
 
-	l.call(0, "fetched 1 file of 1 task\n", "fetch", "-out-dir", dir, id, "small")
-	l.call(0, "fetched 2 files of 1 task\n", "fetch", id)
+	l.call(0, "downloaded 1 file from 1 task\n", "fetch", "-out-dir", dir, id, "small")
+	l.call(0, "downloaded 2 files from 1 task\n", "fetch", id)
 }
 
 func TestSubmitOntoFullDiskAdvisesFetch(t *testing.T) {
@@ -65,5 +65,5 @@ func TestSubmitOntoFullDiskAdvisesFetch(t *testing.T) {
 		t.Error(err)
 	}
 
-	l.call(0, "fetched 2 files of 1 task\n", "fetch", strings.TrimSpace(id))
+	l.call(0, "downloaded 2 files from 1 task\n", "fetch", strings.TrimSpace(id))
 }

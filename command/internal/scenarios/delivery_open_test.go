@@ -64,7 +64,7 @@ func TestRewrittenLogIsNotMerged(t *testing.T) {
 		p.edit("write,log,old")
 		p.holdOpen("log", forAppending)
 
-		p.says(125, "submit -project edit write,log,newer", "is open for writing here")
+		p.says(125, "submit -project edit write,log,newer", "is open in another program")
 		p.wantFiles("CONFLICT/log=newer log=old")
 	})
 }
@@ -75,7 +75,7 @@ func TestOpenFileThatWasNotSentStays(t *testing.T) {
 		p.holdOpen("log", forAppending)
 		p.edit("")
 
-		p.says(0, "submit -q -project -exclude log edit write,log,T", `"log" is open for writing here`)
+		p.says(0, "submit -q -project -exclude log edit write,log,T", `"log" is open in another program`)
 		p.wantFiles("CONFLICT/log=T log=old")
 	})
 }
@@ -85,7 +85,7 @@ func TestWritesToReplacedOutputAreSaved(t *testing.T) {
 		p.edit("write,notes,a")
 		notes := p.holdOpen("notes", forAppending)
 
-		p.says(0, "submit -q -in notes -out notes edit write,notes,its", "it now writes to the old versions")
+		p.says(0, "submit -q -in notes -out notes edit write,notes,its", "it's now writing to the old versions")
 		notes.WriteString("b")
 		p.wantFiles("notes=its")
 		p.wantSaved("ab")
@@ -96,8 +96,8 @@ func TestTasksThatShareFileAreToldTheCure(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,log,a")
 
-		p.says(0, "map -q -project edit append,log,T mkdir,{} rm,{} ::: x y z", `the same text to "log", and it was added only once; give each task`)
+		p.says(0, "map -q -project edit append,log,T mkdir,{} rm,{} ::: x y z", `the same text to "log", and it was added only once`+"\nscagent: hint: give each task")
 		p.wantFiles("log=aT")
-		p.says(125, "map -q -project edit append,log,{} ::: x y", "give each task a file of its own")
+		p.says(125, "map -q -project edit append,log,{} ::: x y", "give each task its own file")
 	})
 }

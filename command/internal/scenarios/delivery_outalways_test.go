@@ -37,7 +37,7 @@ func TestOutAlwaysKeepsNamesWhenTaskFails(t *testing.T) {
 			said := l.Deliver(c.line, 1+strings.Count(c.line, "-all"))
 
 			cmdtest.WantFiles(t, map[string]string{c.report: "new", c.other: "new"})
-			if !strings.Contains(said, "is in "+c.other) {
+			if !strings.Contains(said, "was saved in "+c.other) {
 				t.Errorf("the messages are %q, want one about %s", said, c.other)
 			}
 		})
@@ -96,7 +96,7 @@ func TestSavedFilesArriveAfterInterrupt(t *testing.T) {
 			}
 
 			cmdtest.WantFiles(t, map[string]string{"state.failed": "new"})
-			if !strings.Contains(c.Err.String(), "is in state.failed") {
+			if !strings.Contains(c.Err.String(), "was saved in state.failed") {
 				t.Errorf("the messages are %q, want one about state.failed", &c.Err)
 			}
 		})

@@ -144,7 +144,7 @@ func TestFailedSyncFailsTheCommandAndKeepsTheFiles(t *testing.T) {
 		disk := p.withVolatileDisk()
 
 		disk.failAfter(0)
-		p.says(125, "submit -out b edit large,b,2", "results have not reached the disk")
+		p.says(125, "submit -out b edit large,b,2", "can't flush the results to disk")
 		disk.cutPower()
 
 		p.run(0, "fetch last") // a receipt would have removed the file

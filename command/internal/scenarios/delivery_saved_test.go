@@ -34,7 +34,7 @@ func TestSecondAttachSavesEditedResult(t *testing.T) {
 		p.saysNothing("attach -q last")
 
 		p.edit("append,notes,+mine")
-		p.says(0, "attach -q last", `replaced files that you had changed: "notes"; the old versions are kept for 7 days in /`)
+		p.says(0, "attach -q last", `replaced files that you had changed: "notes"`+"\nscagent: note: the old versions are kept for 7 days in /")
 		p.wantFiles("notes=its")
 		p.wantSaved("its+mine")
 	})
@@ -50,7 +50,7 @@ func TestFileOfUserIsSavedAfterTaskHasChangedIt(t *testing.T) {
 				before, _ := os.ReadFile("notes")
 
 				p.edit("")
-				p.says(0, "submit -q "+leaving+" edit write,notes,new", `"notes"; the old versions are kept`)
+				p.says(0, "submit -q "+leaving+" edit write,notes,new", `"notes"`+"\nscagent: note: the old versions are kept")
 				p.wantSaved(string(before))
 			})
 		}
@@ -60,7 +60,7 @@ func TestFileOfUserIsSavedAfterTaskHasChangedIt(t *testing.T) {
 func TestExcludedFileBelowInputIsSaved(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,d/notes,mine write,d/other")
-		p.says(0, "submit -q -in d -exclude notes -out d/notes edit write,d/notes,its", `"d/notes"; the old versions are kept`)
+		p.says(0, "submit -q -in d -exclude notes -out d/notes edit write,d/notes,its", `"d/notes"`+"\nscagent: note: the old versions are kept")
 		p.wantSaved("mine")
 	})
 }
@@ -70,7 +70,7 @@ func TestCopyOfProjectSavesFileInItsWay(t *testing.T) {
 		p.runDetached("-project", "write,notes,its")
 		p.edit("write,peek/notes,mine")
 
-		p.says(0, "fetch -q -out-dir peek last", `"notes"; the old versions are kept`)
+		p.says(0, "fetch -q -out-dir peek last", `"notes"`+"\nscagent: note: the old versions are kept")
 		p.wantFiles("peek/notes=its")
 		p.wantSaved("mine")
 	})
@@ -84,7 +84,7 @@ func TestNoticesOfLongListAreLimited(t *testing.T) {
 			p.must(os.WriteFile(names[i], []byte("mine"), 0o644))
 		}
 
-		said := p.says(0, "map -q -out {} edit write,{},its ::: "+strings.Join(names, " "), "3 more tasks have notices like those above")
+		said := p.says(0, "map -q -out {} edit write,{},its ::: "+strings.Join(names, " "), "3 more tasks have warnings like those above")
 		if n := strings.Count(said, "the old versions are kept"); n != 100 {
 			t.Errorf("%d tasks have a notice, want 100", n)
 		}

@@ -157,7 +157,7 @@ func (p *deliveryPool) linkOutside(name string) string {
 
 func (p *deliveryPool) wantRefused(err error, outside string) {
 	p.t.Helper()
-	if written, _ := os.ReadDir(outside); !strings.Contains(fmt.Sprint(err), "leads outside") || len(written) > 0 {
+	if written, _ := os.ReadDir(outside); !strings.Contains(fmt.Sprint(err), "points outside the output directory") || len(written) > 0 {
 		p.t.Errorf("the error is %v, and the directory outside has %v; want a refusal", err, written)
 	}
 }

@@ -147,7 +147,7 @@ func TestTerminalShowsTheProgressOfAPull(t *testing.T) {
 
 		u.terminal = true
 		u.run(true, "submit -detach -image "+registrytest.Reference+" true")
-		u.wantSaid("\rfetches the image: 0 of 2 layers, 0 B of 10 kB\x1b[K\r\x1b[K")
+		u.wantSaid("\rscagent: fetching the image: 0 of 2 layers, 0 B of 10 kB\x1b[K\r\x1b[K")
 	})
 }
 
@@ -164,7 +164,7 @@ func TestJobKeepsItsDigestUnlessRetryNamesAnImage(t *testing.T) {
 			u.wantDigest(u.run(true, "retry -image "+registrytest.Reference+" "+job), second)
 
 			u.run(false, "retry -need gpu=1 "+job)
-			u.wantSaid("sees no GPU")
+			u.wantSaid("can't use a GPU")
 		})
 	}
 }
@@ -173,11 +173,11 @@ func TestFlagsThatExcludeAnImageAreRefusedBeforeThePull(t *testing.T) {
 	registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {
 		u := newImageUser(t, 1)
 		for line, want := range map[string]string{
-			"submit -image %s -dir /srv true":       "-image and -dir exclude each other",
-			"map -image %s -dir /srv/{} true ::: a": "-image and -dir exclude each other",
-			"submit -image %s -js x=>x":             "-image and -js exclude each other",
-			"map -image %s -func f ::: 1":           "-image and -func exclude each other",
-			"submit -image %s -need gpu=1 true":     "-image and -need gpu exclude each other",
+			"submit -image %s -dir /srv true":       "-image can't be used with -dir",
+			"map -image %s -dir /srv/{} true ::: a": "-image can't be used with -dir",
+			"submit -image %s -js x=>x":             "-image can't be used with -js",
+			"map -image %s -func f ::: 1":           "-image can't be used with -func",
+			"submit -image %s -need gpu=1 true":     "-image can't be used with -need gpu",
 			"submit -image %s.tar true":             "no such file",
 		} {
 			u.run(false, fmt.Sprintf(line, registrytest.Reference))
@@ -214,7 +214,7 @@ func TestAgentResolvesAReferenceOnlyWithAResolver(t *testing.T) {
 
 		check("", `"/srv/app.tar"`, "is a path")
 		check("", `"registry.test/app:2"`, `"bad_image"`)
-		check("", `7`, "want a reference in a registry, or an object")
+		check("", `7`, "expected a registry reference, or an object")
 		check("", `{"name":"app"}`, "no variants")
 		check("", `{"name":"app","varients":[]}`, "unknown field")
 
@@ -223,7 +223,7 @@ func TestAgentResolvesAReferenceOnlyWithAResolver(t *testing.T) {
 
 		u.at = 2
 		check("", object, "task.image.variants[0].layers[0].blob")
-		check("", registrytest.JSON(registrytest.Reference), "this agent does not ask registries")
+		check("", registrytest.JSON(registrytest.Reference), "this agent can't pull the image")
 	})
 }
 
@@ -278,7 +278,7 @@ func TestJobWithoutAWorkerWaitsWithThePlatformOfItsImage(t *testing.T) {
 
 		r.Push(registrytest.NewImage("windows/other", ""))
 		u.run(false, line)
-		u.wantSaid("it is for windows/other")
+		u.wantSaid("it was built for windows/other")
 	})
 }
 

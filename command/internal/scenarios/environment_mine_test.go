@@ -266,11 +266,11 @@ var packFaults = map[string]struct {
 }{
 	"damaged": {
 		func(path string, size int) error { return os.WriteFile(path, make([]byte, size), 0o600) },
-		"its frozen copy is damaged",
+		"the snapshot is damaged",
 	},
 	"missing": {
 		func(path string, _ int) error { return os.Remove(path) },
-		"n1 no longer has the snapshot",
+		"n1 has no intact snapshot",
 	},
 }
 
@@ -285,7 +285,7 @@ func TestUnreadFileLosesSingleAttemptAlthoughProgramSucceeds(t *testing.T) {
 				if state := p.status(id).State; got.status == 0 || state != tasks.StateLost {
 					t.Errorf("wait = %+v, and the task is %s; want it lost", got, state)
 				}
-				p.wantText(got.stderr, "a file of the image did not arrive", fault.message)
+				p.wantText(got.stderr, "can't download a file from the image", fault.message)
 				p.wantStarts(1)
 
 				// The next job freezes the damaged files again.
@@ -327,7 +327,7 @@ func TestDetachedTaskWaitsForFileWhileMasterIsOff(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 
 		p.wantText(p.runOn(2, 0, "tasks -here"), "waiting")
-		p.wantText(p.runOn(2, 1, "status %s", id), "it needs a file of the image mine from n1, which is away")
+		p.wantText(p.runOn(2, 1, "status %s", id), "it needs a file of -image mine from n1, which is unreachable")
 
 		p.restartSubmitter()
 		p.run(0, "wait %s", id)
@@ -486,7 +486,7 @@ func TestCommandSaysWhatASnapshotExposesAndWithholds(t *testing.T) {
 			p.must(os.WriteFile(path, []byte("text"), mode))
 		}
 
-		p.wantText(p.run(0, "submit -dry-run -image mine %s/bin/load", tool), "these stay here", tool+"/lib/token",
+		p.wantText(p.run(0, "submit -dry-run -image mine %s/bin/load", tool), "these paths are private", tool+"/lib/token",
 			"any host that joins it can read the files of -image mine")
 
 		got := p.run(0, "submit -image mine %s/bin/load", tool)
@@ -502,6 +502,6 @@ func TestFreezeSaysThatNoWorkerRunsImagesAndJobWaits(t *testing.T) {
 
 	inMinePool(t, nil, func(t *testing.T, p *minePool) {
 		got := p.run(0, "map -detach -image mine -on n3 load ::: a")
-		p.wantText(got, "no worker can run -image mine yet", "n3 is not running images", "scagent doctor on n3")
+		p.wantText(got, "no worker can run -image mine yet", "n3 is not running images", `"scagent doctor" on n3`)
 	}, withoutImages)
 }

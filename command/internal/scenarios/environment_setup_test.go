@@ -171,12 +171,12 @@ func TestSetupFlagErrors(t *testing.T) {
 		"submit -setup-in lock run":                 "-setup-in needs -setup",
 		"map -setup-in lock run ::: 1":              "-setup-in needs -setup",
 		"submit -setup= run":                        "-setup is empty",
-		"submit -setup make -dir /tmp run":          "-setup and -dir exclude each other",
-		"map -setup make -dir /{} run ::: 1":        "-setup and -dir exclude each other",
-		"submit -setup make -js f":                  "-setup and -js exclude each other",
-		"map -setup make -func f ::: 1":             "-setup and -func exclude each other",
-		"map -setup make -setup-in {} run ::: a":    "its files have no replacement strings",
-		"submit -setup make -setup-in nothing* run": "-setup-in: no file here matches nothing*",
+		"submit -setup make -dir /tmp run":          "-setup can't be used with -dir",
+		"map -setup make -dir /{} run ::: 1":        "-setup can't be used with -dir",
+		"submit -setup make -js f":                  "-setup can't be used with -js",
+		"map -setup make -func f ::: 1":             "-setup can't be used with -func",
+		"map -setup make -setup-in {} run ::: a":    "placeholders aren't allowed",
+		"submit -setup make -setup-in nothing* run": "-setup-in: no local file matches nothing*",
 	} {
 		if _, said := l.RunLine(line, cmdutil.ExitOwn); !strings.Contains(said, want) {
 			t.Errorf("%s says %q, want %q", line, said, want)
@@ -195,8 +195,8 @@ func TestSetupOnOlderAgentSaysToUpgrade(t *testing.T) {
 
 	l := &cmdtest.ResultLab{T: t, Addr: older}
 	for _, line := range []string{"submit -setup make run", "map -setup make run ::: 1", "map -detach -setup make run ::: 1"} {
-		if _, said := l.RunLine(line, cmdutil.ExitOwn); strings.Count(said, "\n") != 1 || !strings.Contains(said, "upgrade and restart") {
-			t.Errorf("%s says %q, want one line with the remedy", line, said)
+		if _, said := l.RunLine(line, cmdutil.ExitOwn); !isErrorWithHint(said, "hint: upgrade and restart") {
+			t.Errorf("%s says %q, want one error with the remedy", line, said)
 		}
 	}
 }
@@ -212,7 +212,7 @@ func (r renamedSetup) Read(p []byte) (int, error) {
 
 func TestRetryChangesSetup(t *testing.T) {
 	for _, c := range []struct{ first, changes, want, said string }{
-		{"submit -setup make -setup-in lock -in a fail", "", "make sees [lock]; task [a]", "lock has changed here"},
+		{"submit -setup make -setup-in lock -in a fail", "", "make sees [lock]; task [a]", "lock has changed, but"},
 		{"submit -setup make -setup-in lock -in a fail", "-setup other -in lock", "other sees [lock=new]; task [a]", ""},
 		{"submit -setup make -setup-in lock -in a fail", "-setup-in lock -setup-in src/n:n", "make sees [lock=new n=new]; task [a]", ""},
 		{"submit -setup make -in lock -in a fail", "-in lock", "make; task [a lock=new]", ""},
@@ -262,7 +262,7 @@ func TestFailedSetupExitStatus(t *testing.T) {
 		if status != want || !strings.Contains(said, "setup failed with exit 1") {
 			t.Errorf("%s = %d, and says %q; want %d and the failure", line, status, said, want)
 		}
-		if strings.Count(said, "lock is a file here, and the setup does not see it; -in lock sends it") != 1 {
+		if strings.Count(said, "lock is a local file, and wasn't uploaded for the setup\nscagent: hint: upload it with -in lock\n") != 1 {
 			t.Errorf("%s says %q, want one hint about the file", line, said)
 		}
 
@@ -273,7 +273,7 @@ func TestFailedSetupExitStatus(t *testing.T) {
 
 func TestFileThatSetupMakesGetsNoEarlyHint(t *testing.T) {
 	l := newSetupLab(t)
-	if _, said := l.RunLine("submit -at +1h -setup make src/m", 0); strings.Contains(said, "is a file here") {
+	if _, said := l.RunLine("submit -at +1h -setup make src/m", 0); strings.Contains(said, "is a local file") {
 		t.Errorf("submit says %q, want no hint", said)
 	}
 }

@@ -109,7 +109,7 @@ func TestSetupOutputIsShownWhileItHangsAndAfterCancel(t *testing.T) {
 		sharing := p.runWords("submit -q -detach -slots 0 -setup 1h work").stdout
 		time.Sleep(5 * time.Second)
 
-		missing := "scagent: 3 of 3 results are missing, because tasks had not ended; to follow them: scagent attach " + id[len(id)-9:]
+		missing := "scagent: warning: missing 3 of 3 results, because the job hasn't finished\nscagent: hint: follow it with: scagent attach " + id[len(id)-9:]
 		p.wantStreams("logs "+id, "", setupBegun+missing)
 		p.wantStreams("logs "+sharing, "", setupBegun)
 		if got := p.runWords("status " + id).stdout; !strings.Contains(got, " s: resolving\n") {
@@ -152,7 +152,7 @@ func TestSetupOutputKeepsItsEnd(t *testing.T) {
 
 		got := p.runWords("logs -stream setup -no-prefix " + id)
 		hasEnd := len(got.stdout) == tasks.MaxSetupLogBytes && strings.HasSuffix(got.stdout, "installed\n")
-		if !hasEnd || !strings.Contains(got.stderr, "934484 bytes are left out") {
+		if !hasEnd || !strings.Contains(got.stderr, "934484 bytes of output omitted") {
 			t.Errorf("logs prints %d bytes and says %q, want the last 64 KiB and a note", len(got.stdout), got.stderr)
 		}
 	})

@@ -15,7 +15,8 @@ import (
 
 func TestReplacedFileOfSetupIsNamedOnceInRun(t *testing.T) {
 	t.Parallel()
-	const warning = tasks.ReplacedText + "out, which the setup made; leave it out with -exclude"
+	const replaced, hint = tasks.ReplacedText + "out, which the setup made", "hint: leave it out with -exclude"
+	const warning = replaced + "; " + hint
 	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "fail" {
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1, Text: "exit status 1; " + warning}
@@ -26,7 +27,7 @@ func TestReplacedFileOfSetupIsNamedOnceInRun(t *testing.T) {
 	l := &cmdtest.ResultLab{T: t, Addr: addr}
 	for line, status := range map[string]int{"map run ::: 1 2 3": 0, "map fail ::: 1 2 3": 3, "submit -all run": 0, "submit fail": 1} {
 		_, said := l.RunLine(line, status)
-		if strings.Count(said, tasks.ReplacedText) != 1 || !strings.Contains(said, "scagent: "+warning) {
+		if strings.Count(said, tasks.ReplacedText) != 1 || !strings.Contains(said, "scagent: warning: "+replaced+"\nscagent: "+hint+"\n") {
 			t.Errorf("%s says %q, want the warning once", line, said)
 		}
 	}

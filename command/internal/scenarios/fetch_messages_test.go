@@ -25,17 +25,17 @@ func withoutOutputs(**apitest.Backend) apitest.Run {
 func TestFetchSaysThatNoFileMatches(t *testing.T) {
 	l := newFetchLab(t)
 	l.done(1)
-	l.call(1, `no file that matches "*.gz" or "x"; it has made "a.out"; 1 of its tasks has not ended`+"\n", "fetch", l.run, "*.gz", "x")
+	l.call(1, `no file that matches "*.gz" or "x"`+"\nscagent: note: it produced \"a.out\"\nscagent: note: 1 of its tasks hasn't finished yet\n", "fetch", l.run, "*.gz", "x")
 }
 
 func TestFetchSaysThatNoFilesWereMade(t *testing.T) {
 	l := newDurableLab(t, withoutOutputs)
 	ended := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "x"))
 	l.call(0, "", "wait", ended)
-	l.call(1, "has made no files to fetch; submit and map keep those that match -out\n", "fetch", ended, "*.gz")
+	l.call(1, "has no files to fetch\nscagent: hint: to keep a job's files, list them with -out when you submit it\n", "fetch", ended, "*.gz")
 
 	waiting := strings.TrimSpace(l.call(0, "", "submit", "-q", "-at", "+1h", "-out", "f", "x"))
-	l.call(1, "has made no files so far; 1 of its tasks has not ended\n", "fetch", waiting)
+	l.call(1, "hasn't produced any files yet\nscagent: note: 1 of its tasks hasn't finished yet\n", "fetch", waiting)
 }
 
 func TestSecondSubmitWithKeySaysThatFilesWereFetched(t *testing.T) {
@@ -46,13 +46,20 @@ func TestSecondSubmitWithKeySaysThatFilesWereFetched(t *testing.T) {
 	if err := l.DropFiles(l.done(1)[0].ID); err != nil {
 		t.Fatal(err)
 	}
-	l.call(cmdutil.ExitOwn, "were fetched before, and the agent has removed them; to make them again, give another -key (removed on request)\n", "submit", "-key", "k", "-out", "f", "f")
+
+	c := cmdtest.NewConsole("")
+	status := cmdtest.Run(&c.Env, []string{"submit", "-addr", l.addr, "-key", "k", "-out", "f", "f"})
+	if status != cmdutil.ExitOwn {
+		t.Errorf("submit = %d, want %d", status, cmdutil.ExitOwn)
+	}
+	cmdtest.WantMessage(t, c.Err.String(), "were already downloaded, and the agent has removed its copy\n")
+	cmdtest.WantMessage(t, c.Err.String(), "a user or a program requested it\nscagent: hint: to run the job again, use a different -key\n")
 }
 
 func TestSecondSubmitWithKeySaysThatNoFilesWereMade(t *testing.T) {
 	l := newDurableLab(t, withoutOutputs)
 	l.call(0, "", "submit", "-key", "k", "x")
-	l.call(0, "has made no files; it ran with the -out of its own submission\n", "submit", "-key", "k", "-out", "f", "x")
+	l.call(0, "produced no files\nscagent: note: it ran with the -out flags that it was first submitted with\n", "submit", "-key", "k", "-out", "f", "x")
 }
 
 // The keepers have the files of a job with a key, so the local agent finds them only by their task.

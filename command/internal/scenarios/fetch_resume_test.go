@@ -83,7 +83,7 @@ func TestFetchContinuesWithNextLeader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := fetchLabBehind(t, c)
-			l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
+			l.call(0, "downloaded 2 files from 2 tasks\n", "fetch", l.run)
 
 			for _, file := range []string{"a.out", "b.out"} {
 				want, _ := os.ReadFile("whole/" + file)
@@ -108,12 +108,12 @@ func TestFetchWithoutNextLeaderFailsAndKeepsFiles(t *testing.T) {
 	e := cmdtest.NewConsole("")
 	e.Patience = 10 * time.Millisecond
 	status := command.Run(&e.Env, []string{"fetch", "-addr", l.addr, l.run})
-	if said := e.Err.String(); status != 1 || strings.Count(said, "no leader") != 1 || !strings.Contains(said, "repeat it later") {
+	if said := e.Err.String(); status != 1 || strings.Count(said, "no leader") != 1 || !strings.Contains(said, "fetch them again later") {
 		t.Errorf("fetch = %d, %q; want 1, with the reason once", status, said)
 	}
 
 	l.addr = cmdtest.Serve(t, c.agent)
-	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
+	l.call(0, "downloaded 2 files from 2 tasks\n", "fetch", l.run)
 }
 
 func TestListWithoutJobsOfKeepersIsNotTakenForEmpty(t *testing.T) {
@@ -128,7 +128,7 @@ func TestListWithoutJobsOfKeepersIsNotTakenForEmpty(t *testing.T) {
 		w.Write([]byte("[]"))
 	}))
 
-	for line, want := range map[string]string{"tasks": "omits the jobs of the keepers", "cancel -all": "nothing was cancelled"} {
+	for line, want := range map[string]string{"tasks": "omits the keepers' jobs", "cancel -all": "nothing was cancelled"} {
 		e := cmdtest.NewConsole("")
 		command.Run(&e.Env, append(strings.Fields(line), "-addr", addr))
 		if said := e.Err.String(); !strings.Contains(said, want) || strings.Contains(said, "has no tasks") {
@@ -153,7 +153,7 @@ func TestTasksSaysThatWorkerTokenHidesJobsOfKeepers(t *testing.T) {
 
 	e := cmdtest.NewConsole("")
 	command.Run(&e.Env, []string{"tasks", "-addr", addr})
-	if said := e.Err.String(); !strings.Contains(said, "the list omits the jobs of the keepers: the token") {
+	if said := e.Err.String(); !strings.Contains(said, "the list omits the keepers' jobs: the token") {
 		t.Errorf("tasks says %q, want the reason for the gap", said)
 	}
 }

@@ -4,6 +4,7 @@ package scenarios
 
 import (
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
@@ -19,6 +20,13 @@ func waitFor(t *testing.T, done func() bool) {
 		}
 		runtime.Gosched()
 	}
+}
+
+// isErrorWithHint reports whether said is one error followed by one hint, and contains want.
+func isErrorWithHint(said, want string) bool {
+	lines := strings.Split(strings.TrimSuffix(said, "\n"), "\n")
+	return len(lines) == 2 && strings.HasPrefix(lines[0], "scagent: error: ") && strings.HasPrefix(lines[1], "scagent: hint: ") &&
+		strings.Contains(said, want)
 }
 
 // waitRunning waits until the agent knows that the task runs. The worker reports the start only after the

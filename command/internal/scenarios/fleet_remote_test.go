@@ -40,7 +40,7 @@ func TestRemoteCommandCannotUndoLocalSetting(t *testing.T) {
 
 		f.run(0, "available -on n2,n3 -for 1m off")
 		time.Sleep(2 * time.Minute)
-		f.wantSaid(1, "available -on n2,n3 on", "n3: it stays out of use")
+		f.wantSaid(1, "available -on n2,n3 on", "n3: it was made unavailable on the host itself")
 		f.wantAvailable(2, false)
 		f.wantAvailable(3, false)
 
@@ -90,13 +90,13 @@ func TestRemoteChangeReportsEachHost(t *testing.T) {
 
 		said := f.run(1, "data -on n[2-3] -unset old rack=4")
 		wantText(t, said, "n2: updated")
-		wantText(t, said, "n3: its agent does not answer")
+		wantText(t, said, "n3: its agent isn't responding")
 
 		time.Sleep(time.Minute)
 		f.wantSaid(0, "data -on n2", `n2: {"rack":4,"zone":"north"}`)
 		f.run(0, `data -on n2 Instance-Type={"A.b":1}`)
 		f.run(0, `data Instance-Type={"A.b":1}`)
-		f.wantSaid(2, "data -on n2 {}", "cannot replace all data")
+		f.wantSaid(2, "data -on n2 {}", "can't replace all data")
 	})
 }
 
@@ -119,7 +119,7 @@ func TestGuestAndRestrictedHostRefuseRemoteChanges(t *testing.T) {
 	inFleet(t, "n2", "n3", func(t *testing.T, f *fleet) {
 		said := f.run(1, "data -on n2,n3 rack=4")
 		wantText(t, said, "n2: it is a guest")
-		wantText(t, said, "n3: its policy allows no plain commands")
+		wantText(t, said, "n3: its policy forbids commands")
 
 		if data := string(f.Agent(2).Data()) + string(f.Agent(3).Data()); strings.Contains(data, "rack") {
 			t.Errorf("the hosts have the data %s", data)
@@ -131,7 +131,7 @@ func TestOpenPoolAllowsNoRemoteChanges(t *testing.T) {
 	withoutSecret := func(_ int, cfg *agent.Config) { cfg.SecretFile = "" }
 
 	inFleet(t, "n2", "n3", func(t *testing.T, f *fleet) {
-		f.wantSaid(1, "available -on n2 off", "needs a pool with a secret")
+		f.wantSaid(1, "available -on n2 off", "in a pool without a secret")
 		f.wantAvailable(2, true)
 	}, withoutSecret)
 }

@@ -107,7 +107,7 @@ func TestHostsComeFromWhiteSpaceAndFiles(t *testing.T) {
 		f.wantRun(0, []int{3}, "submit", "-all", "-except", "n1\nweb1", "train")
 		f.wantRun(0, []int{3}, "submit", "-on", "@both,retired", "-except", "web1 retired", "train")
 		f.run(0, "event -on @both hello")
-		f.wantSaid(0, "cache -on @both", "web2 keeps")
+		f.wantSaid(0, "cache -on @both", "web2: the cache contains")
 
 		wantText(t, f.wantRun(125, nil, "submit", "-on", "@none", "train"), "contains no names")
 		wantText(t, f.wantRun(125, nil, "submit", "-all", "-except", "@missing", "train"), "missing")
@@ -126,10 +126,10 @@ func TestExactNameWinsOverListAndFile(t *testing.T) {
 
 func TestSelectorWithoutEffectWarnsDespiteQuiet(t *testing.T) {
 	inFleet(t, "web1", "web2", func(t *testing.T, f *fleet) {
-		wantText(t, f.wantRun(0, []int{2, 3}, "submit", "-q", "-all", "-except", "wbe1", "train"), "-except: no member matches wbe1")
-		wantText(t, f.wantRun(0, []int{2}, "submit", "-q", "-on", "web1,db*", "train"), "-on: no member matches db*")
-		wantText(t, f.wantRun(0, []int{2}, "map", "-q", "-on", "web1,db1", "train", ":::", "a"), "-on: no member matches db1")
-		f.wantSaid(0, "event -q -on web* -except gone hello", "-except: no member matches gone")
+		wantText(t, f.wantRun(0, []int{2, 3}, "submit", "-q", "-all", "-except", "wbe1", "train"), "-except: no host matches wbe1")
+		wantText(t, f.wantRun(0, []int{2}, "submit", "-q", "-on", "web1,db*", "train"), "-on: no host matches db*")
+		wantText(t, f.wantRun(0, []int{2}, "map", "-q", "-on", "web1,db1", "train", ":::", "a"), "-on: no host matches db1")
+		f.wantSaid(0, "event -q -on web* -except gone hello", "-except: no host matches gone")
 
 		said := f.wantRun(0, []int{3}, "submit", "-q", "-where", "slots > 0", "-where", `name == "web2"`, "train")
 		wantText(t, said, `-where '(slots > 0) and (name == "web2")'`)
@@ -142,8 +142,14 @@ func TestExpectAppliesToEverySelection(t *testing.T) {
 		f.Kill(3)
 		time.Sleep(time.Minute)
 
-		for _, flags := range []string{"-on web* -expect 2", "-on web* -expect all", "-n 1 -expect all", "-detach -on web1,web2 -expect 2"} {
-			wantText(t, f.wantRun(125, nil, strings.Fields("submit "+flags+" train")...), "expected")
+		const tooFew, down = "expected 2 matching workers, but found 1", "web2 is down"
+		for _, c := range []struct{ flags, want string }{
+			{"-on web* -expect 2", tooFew},
+			{"-on web* -expect all", down},
+			{"-n 1 -expect all", down},
+			{"-detach -on web1,web2 -expect 2", tooFew},
+		} {
+			wantText(t, f.wantRun(125, nil, strings.Fields("submit "+c.flags+" train")...), c.want)
 		}
 		f.wantRun(0, []int{2}, "submit", "-on", "web*", "-except", "web2", "-expect", "all", "train")
 	})

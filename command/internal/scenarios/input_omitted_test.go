@@ -92,14 +92,14 @@ func TestFormsOfExcludeWorkOrWarn(t *testing.T) {
 			{"d/*", "p/a p/x", ""},
 			{"d/**", "p/a p/x", ""},
 			{"d/**/x", "p/a p/x", ""},
-			{"*/x", "p/a p/d/e/x p/x", `for any depth, write "**/x"`},
-			{"e/x", all, `for any depth, write "**/e/x"`},
-			{"!x", all, "makes no exception"},
+			{"*/x", "p/a p/d/e/x p/x", `to match at any depth, use "**/x"`},
+			{"e/x", all, `to match at any depth, use "**/e/x"`},
+			{"!x", all, "a leading ! doesn't negate a pattern"},
 			{"a,x", all, "one -exclude for each pattern"},
 			{"{a,x}", all, "one -exclude for each pattern"},
-			{"[!a]", "p/d/e/x p/d/x p/x", "write [^"},
-			{"nothing", all, `-exclude "nothing" matches no file`},
-			{"/elsewhere/x", all, "matches no file"},
+			{"[!a]", "p/d/e/x p/d/x p/x", "use [^"},
+			{"nothing", all, `-exclude "nothing" matches none of the files`},
+			{"/elsewhere/x", all, "matches none of the files"},
 		} {
 			u.wantSent("submit -in p -exclude "+c.pattern+" ok", c.files, c.message)
 		}
@@ -120,7 +120,7 @@ func TestExcludeAppliesToEachPartOfAPatternOfIn(t *testing.T) {
 		u.wantSent("submit -in * -exclude a/key ok", "a/f b/key", "")
 
 		u.run(125, "submit -in */key -exclude key ok")
-		cmdtest.WantMessage(u.t, u.stderr, "apart from those that -exclude")
+		cmdtest.WantMessage(u.t, u.stderr, "is left out by -exclude")
 	})
 }
 
@@ -129,7 +129,7 @@ func TestMapWarnsOnlyOfPatternsThatMatchInNoInput(t *testing.T) {
 		u.makeEmpty("a/f b/f b/key")
 		for _, mode := range []string{"-k", "-detach"} {
 			u.run(0, "map %s -in {} -exclude key -exclude none ok ::: a b", mode)
-			if strings.Count(u.stderr, "-exclude") != 1 || !strings.Contains(u.stderr, `-exclude "none" matches no file`) {
+			if strings.Count(u.stderr, "-exclude") != 1 || !strings.Contains(u.stderr, `-exclude "none" matches none of the files`) {
 				u.t.Errorf("map %s says %q, want one warning, about none", mode, u.stderr)
 			}
 		}
@@ -226,7 +226,7 @@ func TestRetrySaysThatPatternsWereNotRecorded(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		u.makeEmpty("f")
 		id := u.failedJob(3, "submit -detach -in . -exclude "+strings.Repeat("x", tasks.MaxPackingBytes)+" fail")
-		u.wantSent("retry -wait -in . "+id+" -- ok", "f", "no record of the -exclude")
+		u.wantSent("retry -wait -in . "+id+" -- ok", "f", "the agent didn't record which files")
 	})
 }
 
@@ -245,7 +245,7 @@ func TestGitignoreLeavesOutWhatGitIgnores(t *testing.T) {
 		u.wantSent("submit -gitignore -in logs/deep ok", "", "")
 		u.wantSent("submit -gitignore -in **/*.log ok", "tracked.log", "")
 		u.wantSent("submit -gitignore -in .env ok", ".env", "")
-		u.wantSent("submit -gitignore -in build/deep ok", "deep/o", "but -in names it")
+		u.wantSent("submit -gitignore -in build/deep ok", "deep/o", "because you listed it with -in")
 		u.wantSent("map -gitignore -in {} ok ::: new", "new/g", "")
 
 		id := u.failedJob(3, "submit -detach -gitignore -in . fail")
@@ -280,7 +280,7 @@ func TestGitignoreWithoutGitSendsNothing(t *testing.T) {
 		u.run(125, "submit -gitignore -in . ok")
 		cmdtest.WantMessage(u.t, u.stderr, "git is not installed")
 
-		u.wantSent("submit -in . ok", ".gitignore f", "has a .gitignore")
+		u.wantSent("submit -in . ok", ".gitignore f", "listed in the .gitignore")
 	})
 }
 
@@ -290,7 +290,7 @@ func TestOneLineNamesIgnoredFilesThatTravel(t *testing.T) {
 		cmdtest.WriteText(u.t, ".gitignore", ".env\nbuild\n")
 		u.git("init -q")
 
-		line := fmt.Sprintf("scagent: files that git ignores travel too: %q, %q; leave them out with -gitignore\n", filepath.Join("b", ".env"), filepath.Join("b", "build"))
+		line := fmt.Sprintf("scagent: note: files that git ignores are uploaded too: %q, %q\nscagent: hint: leave them out with -gitignore\n", filepath.Join("b", ".env"), filepath.Join("b", "build"))
 		for _, command := range []string{"submit -in b ok", "map -in {} ok ::: a b c"} {
 			u.run(0, "%s", command)
 			u.wantText("the messages of "+command, u.stderr, line)

@@ -31,7 +31,13 @@ func TestMapPatternsOfIn(t *testing.T) {
 			t.Errorf("map %s sends %q, want %q; stderr %s", c.args, con.Out.String(), c.want, &con.Err)
 		}
 	}
-	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-in", "{}.*", "x", ":::", "c"}, 1, "", "scagent: input 1, \"c\": -in: no file here matches c.*\n")
+	con := cmdtest.NewConsole("")
+	status := command.Run(&con.Env, []string{"map", "-addr", addr, "-in", "{}.*", "x", ":::", "c"})
+	said, _, _ := strings.Cut(con.Err.String(), "scagent: hint: ") // the hints name the job
+	const want = "scagent: error: 1 task failed (input \"c\"): -in: no local file matches c.*\n"
+	if status != 1 || con.Out.String() != "" || said != want {
+		t.Errorf("map = %d, %q, %q; want 1 and %q", status, &con.Out, &con.Err, want)
+	}
 }
 
 // The shell replaces a pattern without quotes by the names of the files.
@@ -41,5 +47,5 @@ func TestAdviceForPatternWithoutQuotes(t *testing.T) {
 	})
 	cmdtest.EnterDir(t, "d/a", "d/b")
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "-on", "w1", "-in", "d/a", "d/b", "--", "cat", "a"}, 127, "",
-		"scagent: w1: exit 127: no such program\nscagent: d/b is a file here, and was taken as the command; to send several files, quote the pattern: -in 'd/*'\n")
+		"scagent: error: w1: exit 127: no such program\nscagent: note: the local file d/b was treated as the command\nscagent: hint: to upload several files, quote the pattern: -in 'd/*'\n")
 }

@@ -42,7 +42,7 @@ func TestRelativeRejectsInputsWithoutPlace(t *testing.T) {
 
 		u.run(125, "submit -relative -in . -in missing ok")
 		u.run(125, "submit -relative -in f -in g:f ok")
-		u.wantMessage("both get the name f")
+		u.wantMessage("would both be uploaded as f")
 	})
 }
 
@@ -82,7 +82,7 @@ func TestRetryRejectsRepeatedNameAsUsage(t *testing.T) {
 
 		for _, command := range []string{"retry", "retry -wait"} {
 			u.run(2, "%s -in a/f -in b/f %s", command, id)
-			u.wantMessage(`the name "f" occurs twice`)
+			u.wantMessage(`two files would be uploaded as "f"`)
 		}
 	})
 }

@@ -28,7 +28,9 @@ func TestCancelledTaskIsStoppingUntilItEnds(t *testing.T) {
 
 	c := cmdtest.NewConsole("")
 	c.ErrTerminal = true
-	c.Want(t, []string{"cancel", "-addr", addr, task}, 0, "", "scagent: cancelled 1 task; 1 of them is still stopping, see: scagent tasks\n")
+	c.Want(t, []string{"cancel", "-addr", addr, task}, 0, "", "scagent: cancelled 1 task\n"+
+		"scagent: \x1b[1;32mnote:\x1b[0m 1 is still stopping\n"+
+		"scagent: \x1b[1;36mhint:\x1b[0m check the progress with: scagent tasks\n")
 	a.run("status "+task, 0, "running, stopping\n")
 	a.run("status -json "+task, 0, `"stopping":true`)
 	a.run("tasks -state running", 0, "  stopping\n")

@@ -21,10 +21,11 @@ func TestChangeShowsInStatusAndLists(t *testing.T) {
 		a.run("change -hold -priority -5 -j 2 "+id, 0, ": held, priority -5, at most 2 at once\n")
 		a.run("status "+id, 0, " at most 2\n")
 		a.run("status "+id, 0, " -5\n")
-		a.run("tasks", 0, "it is held; to continue: scagent change -release")
+		a.run("status "+id, 0, "release it with: scagent change -release")
+		a.run("tasks", 0, "it is held\n")
 
 		a.run("change -json -priority 1 "+id, 0, `"held":true,"priority":1,"at_once":2`)
-		a.run("change -release -j 0 "+id, 0, ": released, no limit of tasks at once\n")
+		a.run("change -release -j 0 "+id, 0, ": released, no limit on tasks at once\n")
 
 		a.run("cancel "+id, 0, "")
 		a.run("wait "+id, 130, "")
@@ -38,14 +39,14 @@ func TestChangeRejectsBadInput(t *testing.T) {
 	a := jobAgent{t, cmdtest.Serve(t, server.NewHandler(backend, server.Options{}))}
 	id := a.run("map -detach -at +1h x ::: 1 2", 0, "")
 
-	a.run("change "+id, 2, "want at least one of -hold")
-	a.run("change -hold", 2, "want at least one id")
-	a.run("change -hold -release "+id, 2, "exclude each other")
-	a.run("change -priority 32768 "+id, 2, "want -32768 to 32767")
+	a.run("change "+id, 2, "nothing to change\nscagent: hint: add -hold")
+	a.run("change -hold", 2, "missing job or task ID")
+	a.run("change -hold -release "+id, 2, "can't be used together")
+	a.run("change -priority 32768 "+id, 2, "expected -32768 to 32767")
 	a.run("change -j -1 "+id, 2, "or 0 for no limit")
 
 	waitFor(t, func() bool { return len(backend.Tasks(tasks.ID{}, nil, 1)) > 0 })
-	a.run("change -hold "+backend.Tasks(tasks.ID{}, nil, 1)[0].ID.String(), 1, "give the id of the job, "+id)
+	a.run("change -hold "+backend.Tasks(tasks.ID{}, nil, 1)[0].ID.String(), 1, "use the job's ID, "+id)
 }
 
 func TestChangeAsksToRestartOlderAgent(t *testing.T) {
@@ -56,5 +57,5 @@ func TestChangeAsksToRestartOlderAgent(t *testing.T) {
 		w.WriteHeader(http.StatusNotFound)
 		io.WriteString(w, `{"error":{"code":"not_found","message":"there is nothing there"}}`)
 	}))}
-	older.run("change -hold "+id, 1, "too old to change jobs; restart it")
+	older.run("change -hold "+id, 1, "too old to change jobs\nscagent: hint: restart it")
 }

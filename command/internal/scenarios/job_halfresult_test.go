@@ -33,7 +33,7 @@ func TestLogsAndFetchSayHowMuchOfListIsMissing(t *testing.T) {
 		c.hangUp()
 		time.Sleep(time.Minute)
 		for _, line := range []string{"logs -q last", "logs -f last", "fetch -q last"} {
-			p.wantSaid(0, line, "3 of 4 results are missing, because tasks were cancelled")
+			p.wantSaid(0, line, "missing 3 of 4 results, because tasks were cancelled")
 		}
 	})
 }
@@ -65,7 +65,7 @@ func TestOutDirOfRetryGetsOnlyItsRound(t *testing.T) {
 		p.run(1, "wait last")
 
 		go p.succeed(1, "failed")
-		p.wantSaid(0, "retry -q -wait -out-dir r last", "1 earlier task: scagent fetch -out-dir r")
+		p.wantSaid(0, "retry -q -wait -out-dir r last", "1 earlier task with: scagent fetch -out-dir r")
 		if files, _ := os.ReadDir("r"); len(files) != 1 || files[0].Name() != "failed" {
 			t.Errorf("-out-dir has %v, want only the file of the round", files)
 		}
@@ -109,8 +109,8 @@ func TestSuccessOfPipeOutlastsItsAgent(t *testing.T) {
 		p.restartSubmitter()
 		p.run(0, "wait last")
 		p.wantSaid(0, "status last", "2/2 done")
-		p.wantSaid(1, "logs last", "has not kept the results")
-		p.wantSaid(125, "attach last", "has not kept the results")
+		p.wantSaid(1, "logs last", "didn't keep the results")
+		p.wantSaid(125, "attach last", "didn't keep the results")
 
 		time.Sleep(2 * retain)
 		p.restartSubmitter()

@@ -60,7 +60,7 @@ func TestAvailableNowWaitsForStoppedTasks(t *testing.T) {
 	}))
 
 	cmdtest.NewConsole("").Want(t, []string{"available", "-now", "-for", "2h", "off", "-addr", addr}, 0, "",
-		"scagent: stopping 2 tasks\nscagent: 1 task fails, because -attempts 1 forbids a second start\n")
+		"scagent: stopping 2 tasks\nscagent: warning: 1 task will fail, because -attempts 1 doesn't allow a restart\n")
 	if want := `{"available":false,"now":true,"for_seconds":7200}`; body.Load() != want || lists.Load() != 2 {
 		t.Errorf("the request was %s, followed by %d lists; want %s and 2", body.Load(), lists.Load(), want)
 	}
@@ -86,16 +86,16 @@ func TestErrorsOfHereAndAvailableAreOneLine(t *testing.T) {
 	}{
 		{"tasks -here", 1, "restart"},
 		{"available -now off", 1, "restart"},
-		{"tasks -here -state done", 2, "without -state"},
-		{"available -now on", 2, "with off"},
-		{"available -for 1h on", 2, "with off"},
+		{"tasks -here -state done", 2, "-state can't be used with -here"},
+		{"available -now on", 2, "only be used with: scagent available off"},
+		{"available -for 1h on", 2, "only be used with: scagent available off"},
 		{"available -for 0s off", 2, "more than 0"},
 		{"available -for 9000h off", 2, "at most"},
 	} {
 		console := cmdtest.NewConsole("")
 		status := command.Run(&console.Env, append(strings.Fields(c.line), "-addr", olderAgent))
-		if said := console.Err.String(); status != c.status || !strings.Contains(said, c.says) || strings.Count(said, "\n") != 1 {
-			t.Errorf("%s = %d, %q; want %d and one line with %q", c.line, status, said, c.status, c.says)
+		if said := console.Err.String(); status != c.status || !isErrorWithHint(said, c.says) {
+			t.Errorf("%s = %d, %q; want %d and one error and a hint with %q", c.line, status, said, c.status, c.says)
 		}
 	}
 }

@@ -35,8 +35,8 @@ func TestLimitRejectsJobsThatAreNotCounted(t *testing.T) {
 		for line, want := range map[string]string{
 			"submit -limit api train":                      "NAME=N",
 			"submit -limit api=1 -keep here train":         "-keep here",
-			"map -limit c-{}=1 train ::: a":                "without {}",
-			"retry -limit api=1 last":                      "keeps the limits",
+			"map -limit c-{}=1 train ::: a":                "can't contain placeholders",
+			"retry -limit api=1 last":                      "keeps its job's limits",
 			"submit -limit api=1 -tty train":               "-limit",
 			"map -limit api=1 -pipe train":                 "-limit",
 			"map -limit a=1 -joblog j -resume train ::: a": "scagent retry",

@@ -73,25 +73,27 @@ func TestTasksAreListedNewestLast(t *testing.T) {
 func TestIDCommandsUsageErrors(t *testing.T) {
 	t.Parallel()
 	const id = "aaaaaaaaaaaaaaaaaaaaaaaaae"
+	const usage = "\nscagent: hint: for usage, see: scagent "
+	const missingID = "missing job or task ID\nscagent: hint: use last for your latest job, or find an ID with: scagent tasks"
 	for _, c := range []struct {
 		args   string
 		status int
 		want   string
 	}{
-		{"tasks x", 2, `scagent tasks: unexpected argument "x"; want none (see: scagent tasks -h)`},
-		{"ps x", 2, `scagent tasks: unexpected argument "x"; want none (see: scagent tasks -h)`},
-		{"tasks -state open", 2, `scagent tasks: -state is "open"; want one of queued, running, done, failed, cancelled, lost (see: scagent tasks -h)`},
-		{"tasks -limit 0", 2, `scagent tasks: -limit is 0; want 1 to 10000 (see: scagent tasks -h)`},
-		{"tasks -limit 10001", 2, `scagent tasks: -limit is 10001; want 1 to 10000 (see: scagent tasks -h)`},
-		{"logs", 2, `scagent logs: want one id of a task or a job; scagent tasks lists the ids (see: scagent logs -h)`},
-		{"logs " + id + " " + id, 2, `scagent logs: want one id of a task or a job; scagent tasks lists the ids (see: scagent logs -h)`},
-		{"logs -stream all " + id, 2, `scagent logs: -stream is "all"; want one of stdout, stderr, both, setup (see: scagent logs -h)`},
-		{"wait", 125, `scagent wait: want at least one id of a task or a job; scagent tasks lists the ids (see: scagent wait -h)`},
-		{"wait -timeout soon " + id, 125, `scagent wait: -timeout is "soon"; want a duration such as 500ms, 10s, 5m or 24h (see: scagent wait -h)`},
-		{"status", 2, `scagent status: want at least one id of a task or a job; scagent tasks lists the ids (see: scagent status -h)`},
-		{"cancel", 2, `scagent cancel: want at least one id of a task or a job; scagent tasks lists the ids (see: scagent cancel -h)`},
+		{"tasks x", 2, `unexpected argument "x"` + usage + "tasks -h"},
+		{"ps x", 2, `unexpected argument "x"` + usage + "tasks -h"},
+		{"tasks -state open", 2, `invalid -state "open": expected one of queued, running, done, failed, cancelled, lost` + usage + "tasks -h"},
+		{"tasks -limit 0", 2, "invalid -limit 0: expected 1 to 10000" + usage + "tasks -h"},
+		{"tasks -limit 10001", 2, "invalid -limit 10001: expected 1 to 10000" + usage + "tasks -h"},
+		{"logs", 2, missingID},
+		{"logs " + id + " " + id, 2, "too many arguments: expected one job or task ID" + usage + "logs -h"},
+		{"logs -stream all " + id, 2, `invalid -stream "all": expected one of stdout, stderr, both, setup` + usage + "logs -h"},
+		{"wait", 125, missingID},
+		{"wait -timeout soon " + id, 125, `invalid -timeout "soon": expected a duration such as 500ms, 10s, 5m or 24h` + usage + "wait -h"},
+		{"status", 2, missingID},
+		{"cancel", 2, missingID},
 	} {
-		cmdtest.NewConsole("").Want(t, strings.Fields(c.args), c.status, "", c.want+"\n")
+		cmdtest.NewConsole("").Want(t, strings.Fields(c.args), c.status, "", "scagent: error: "+c.want+"\n")
 	}
 }
 
@@ -102,7 +104,7 @@ func TestUnknownIDErrors(t *testing.T) {
 	cmdtest.NewConsole("").Want(t, []string{"wait", "-addr", addr, known}, 0, "", "")
 	a, b := "aaaaaaaaaaaaaaaaaaaaaaaaae", "baaaaaaaaaaaaaaaaaaaaaaaae"
 	line := func(id string) string {
-		return "scagent: no task or job " + id + " is known to the agent of node " + id[:8] + ", which forgets the oldest\n"
+		return "scagent: error: no job on " + id[:8] + " matches " + id + "\nscagent: note: old jobs are removed automatically\n"
 	}
 	cmdtest.NewConsole("").Want(t, []string{"cancel", "-addr", addr, a, known, b}, 1, "", line(a)+line(b))
 	cmdtest.NewConsole("").Want(t, []string{"logs", "-f", "-addr", addr, a}, 1, "", line(a))
@@ -122,6 +124,6 @@ func TestTasksReportsIdleQueues(t *testing.T) {
 	b, addr := cmdtest.NewAgent(t, nil)
 	b.Self.QueuesAside = []string{"2 queued tasks do not run: start it with -role worker,master"}
 	const table = "ID  COMMAND  STATE  WORKER  AGE  TOOK  DETAILS\n"
-	cmdtest.NewConsole("").Want(t, []string{"tasks", "-addr", addr}, 0, table, "scagent: "+b.Self.QueuesAside[0]+"\n")
+	cmdtest.NewConsole("").Want(t, []string{"tasks", "-addr", addr}, 0, table, "scagent: warning: "+b.Self.QueuesAside[0]+"\n")
 	cmdtest.NewConsole("").Want(t, []string{"tasks", "-addr", addr, "-q"}, 0, table, "")
 }

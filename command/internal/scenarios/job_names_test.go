@@ -45,8 +45,8 @@ func TestNameMeansNewestOrOnlyOpenJob(t *testing.T) {
 			p.wantSaid(1, command+" nightly", older+", "+newer)
 		}
 
-		p.wantSaid(2, "cancel last x", "none of your jobs has that name")
-		p.wantSaid(2, "retry last echo", "a new command follows --")
+		p.wantSaid(2, "cancel last x", `no job matches "x"`)
+		p.wantSaid(2, "retry last echo", "to give a new command, put -- before it")
 		p.wantSaid(0, "cancel last", "cancelled 1 task")
 
 		// The first list has the older job, which is open, and lacks the newer one.
@@ -80,7 +80,7 @@ func TestEndOfIDWinsOverName(t *testing.T) {
 
 		short := id[len(id)-8:]
 		named := p.submitNamed(short)
-		p.wantSaid(0, "cancel "+short, "give its id "+named)
+		p.wantSaid(0, "cancel "+short, "use the ID "+named)
 		p.run(130, "wait first")
 	})
 }
@@ -117,7 +117,7 @@ func TestInputNamesJobOnlyWithAfter(t *testing.T) {
 func TestWordThatIsNeitherIDNorNameIsUsageError(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 		for command, status := range map[string]int{"status": 2, "logs": 2, "fetch": 2, "cancel": 2, "tasks -after": 2, "wait": 125} {
-			p.wantSaid(status, command+" x", `not an id: "x"; want the 26 letters`)
+			p.wantSaid(status, command+" x", `no job matches "x"`+"\nscagent: hint: use an ID that scagent tasks lists")
 		}
 	})
 }

@@ -29,8 +29,8 @@ func TestScheduleIDLeadsToLastRun(t *testing.T) {
 		t.Chdir(t.TempDir())
 		a := jobAgent{t, cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, reportScript), server.Options{}))}
 		id := a.run(line, 0, "")
-		a.run("logs "+id, 1, "is a schedule that has not run yet")
-		a.run("fetch "+id, 1, "to run it now: scagent retry "+id)
+		a.run("logs "+id, 1, "schedule "+id[len(id)-8:]+" hasn't run yet")
+		a.run("fetch "+id, 1, "run it now with: scagent retry "+id)
 
 		changed, file := "new 1", "report"
 		if strings.HasPrefix(line, "map") {
@@ -42,7 +42,7 @@ func TestScheduleIDLeadsToLastRun(t *testing.T) {
 		a.run("wait "+a.run("retry "+id, 0, ""), 0, "")
 		a.run("cancel "+id, 0, "")
 		a.run("logs "+id, 0, "old 1\n")
-		a.run("fetch "+id, 0, "is a schedule; its last run is")
+		a.run("fetch "+id, 0, "is a schedule, so using its last run")
 		if got, err := os.ReadFile(file); string(got) != "old 1" {
 			t.Errorf("after %s, fetch has written %q, %v; want old 1", line, got, err)
 		}
@@ -54,7 +54,7 @@ func TestRetryOfScheduleRefusedWhileItsRunGoesOn(t *testing.T) {
 	a := newJobAgent(t)
 	id := a.run("submit -every 1h hang", 0, "")
 	run := a.run("retry "+id, 0, "")
-	a.run("retry "+id, 1, "its last run has not ended")
+	a.run("retry "+id, 1, "its last run hasn't ended")
 	a.run("cancel "+run, 0, "")
 }
 
@@ -68,7 +68,7 @@ func TestWaitAndStatusNameHostThatFailedBeforeStart(t *testing.T) {
 	backend.Remove("gone")
 
 	run := a.run("retry "+id, 0, "")
-	const want = "w3: not reached, failed"
+	const want = "w3 was down (failed"
 	a.run("wait "+run, 0, want)
 	a.run("status "+run, 0, want)
 	a.run("status "+id, 0, want)
@@ -83,7 +83,7 @@ func TestRetryOfScheduleSaysThatChangesHoldOnce(t *testing.T) {
 		e := cmdtest.NewConsole("")
 		args := strings.Fields(strings.Replace(line, "ID", id, 1))
 		status := command.Run(&e.Env, append([]string{"retry", "-addr", a.addr, "-wait"}, args...))
-		if said := strings.Contains(e.Err.String(), "hold for this run only"); status != 0 || said != want {
+		if said := strings.Contains(e.Err.String(), "apply only to this run"); status != 0 || said != want {
 			t.Errorf("retry %s = %d, %q; want the message: %v", line, status, &e.Err, want)
 		}
 	}
@@ -99,7 +99,7 @@ func TestScheduleNamesLastRunAsItIsListed(t *testing.T) {
 	short := run[len(run)-8:]
 	a.run("tasks", 0, "\n"+run)
 	a.run("tasks", 0, "; last "+short)
-	a.run("logs "+id, 0, "its last run is "+short)
+	a.run("logs "+id, 0, "its last run, "+short)
 	if status := a.run("status "+id, 0, "; last "+short); strings.Contains(status, "Attempt") {
 		t.Errorf("the status of a schedule is %q, want no attempt", status)
 	}
@@ -116,5 +116,5 @@ func TestNameInPlaceOfIDKeepsErrorOfAgentWithoutListOfRuns(t *testing.T) {
 	}))}
 
 	a.run("submit -detach -name nightly x", 0, "")
-	a.run("status nightly", 1, `no task or job whose id ends in "nightly"`)
+	a.run("status nightly", 1, `no job matches "nightly"`)
 }

@@ -33,7 +33,7 @@ func TestTasksTableColumns(t *testing.T) {
 		t.Fatalf("tasks prints\n%s", list)
 	}
 	status := run("status", match[1])
-	for _, want := range []string{"Name:        letters", "Command:     {} 4", "2/5 done, 3 failed", "3 failed: exit 4, on ", `, "exit"; `, "INPUT"} {
+	for _, want := range []string{"Name:        letters", "Command:     {} 4", "2/5 done, 3 failed", "3 of 5 tasks failed on ", " with exit status 4 (", ` for "exit")`, "INPUT"} {
 		if !strings.Contains(status, want) {
 			t.Errorf("status of the run lacks %q:\n%s", want, status)
 		}
@@ -49,7 +49,8 @@ func TestTasksTableColumns(t *testing.T) {
 		t.Errorf("status of a task of map:\n%s", one)
 	}
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "-name", "a\nb", "echo"}, 125, "",
-		"scagent submit: bad options: name is \"a\\nb\"; want one line of at most 200 bytes, without spaces at its ends or two in a row (see: scagent submit -h)\n")
+		"scagent: error: invalid options: name is \"a\\nb\", expected one line of at most 200 bytes, without leading, trailing or double spaces\n"+
+			"scagent: hint: for usage, see: scagent submit -h\n")
 }
 
 // The last line on standard error usually says why a program failed.

@@ -33,15 +33,15 @@ func TestWaitExitStatus(t *testing.T) {
 	}{
 		{"one", []string{good}, 0, ""},
 		{"one that failed", []string{bad}, 3, ""},
-		{"in eight bits", []string{one("-on", "w1", "exit", "1000")}, 255, "scagent: w1: exit 1000\n"},
-		{"a function that failed", []string{one("-on", "w1", "-func", "f")}, 1, "scagent: w1: failed: no arguments\n"},
-		{"a run of several", []string{all}, 2, "scagent: w1: exit 1\nscagent: w2: exit 1\n"},
+		{"in eight bits", []string{one("-on", "w1", "exit", "1000")}, 255, "scagent: error: w1: exit 1000\n"},
+		{"a function that failed", []string{one("-on", "w1", "-func", "f")}, 1, "scagent: error: w1: no arguments\n"},
+		{"a run of several", []string{all}, 2, "scagent: error: w1: exit 1\nscagent: error: w2: exit 1\n"},
 		{"a run of several, quietly", []string{"-q", all}, 2, ""},
-		{"one of several by its flags", []string{one("-where", `name == "w2"`, "exit", "9")}, 1, "scagent: w2: exit 9\n"},
-		{"several ids", []string{worse, good, bad}, 2, "scagent: " + worse + ": exit 4\nscagent: " + bad + ": exit 3\n"},
+		{"one of several by its flags", []string{one("-where", `name == "w2"`, "exit", "9")}, 1, "scagent: error: w2: exit 9\n"},
+		{"several ids", []string{worse, good, bad}, 2, "scagent: error: " + worse + ": exit 4\nscagent: error: " + bad + ": exit 3\n"},
 		{"the same twice", []string{bad, bad}, 3, ""},
 		{"one that is not known", []string{good, "aaaaaaaaaaaaaaaaaaaaaaaaae"}, 125,
-			"scagent: no task or job aaaaaaaaaaaaaaaaaaaaaaaaae is known to the agent of node aaaaaaaa, which forgets the oldest\n"},
+			"scagent: error: no job on aaaaaaaa matches aaaaaaaaaaaaaaaaaaaaaaaaae\nscagent: note: old jobs are removed automatically\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cmdtest.NewConsole("").Want(t, append([]string{"wait", "-addr", addr}, c.args...), c.status, "", c.stderr)
@@ -88,7 +88,7 @@ func TestWaitInterruptAndTimeout(t *testing.T) {
 	id := cmdtest.SubmitMany(t, addr, 1, "-on", "w1", "sleep")[0]
 	<-started
 	waitRunning(t, b, id)
-	cmdtest.NewConsole("").Want(t, []string{"wait", "-timeout", "50ms", "-addr", addr, id}, 125, "", "scagent: not all tasks have ended after 50ms; they go on\n")
+	cmdtest.NewConsole("").Want(t, []string{"wait", "-timeout", "50ms", "-addr", addr, id}, 125, "", "scagent: error: timed out after 50ms\nscagent: note: the unfinished tasks were not cancelled\n")
 
 	c := cmdtest.NewConsole("")
 	c.SignalQueue <- os.Interrupt
@@ -108,11 +108,13 @@ func TestWaitInterruptAndTimeout(t *testing.T) {
 	}
 }
 
+var hungUpRun = tasks.ID{1, 2, 3}
+
 // hangUp answers the first request for the events of a run with the beginning of a stream and then hangs up. It answers
 // other requests with an error.
 func hangUp(t *testing.T, code string) (addr, id string) {
 	t.Helper()
-	run := tasks.ID{1, 2, 3}
+	run := hungUpRun
 	asked := false
 	return cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if asked || !strings.HasSuffix(r.URL.Path, "/events") {
@@ -139,10 +141,12 @@ func TestBrokenStreamErrors(t *testing.T) {
 			return e
 		}
 		addr, id := hangUp(t, api.CodeOwnerAway)
-		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "", "scagent: the owner is away\n")
+		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "", "scagent: error: the owner is away\n")
 		addr, id = hangUp(t, api.CodeClosing)
+		task := hungUpRun.Follow().String() // users know a job with one task by the task's ID
 		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "",
-			"scagent: the agent at "+addr+" hung up: unexpected EOF; job "+id+" may go on, see: scagent status "+id+"\n")
+			"scagent: error: the agent at "+addr+" closed the connection: unexpected EOF\n"+
+				"scagent: hint: job "+task+" may still be running, so check it with: scagent status "+task+"\n")
 	}
 }
 

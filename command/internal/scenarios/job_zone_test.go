@@ -14,7 +14,7 @@ func TestUnknownZoneWarning(t *testing.T) {
 	a := newJobAgent(t)
 	t.Setenv("TZ", "Europe/Berlim")
 
-	const warning = `the time zone of this host is unknown, so times are in UTC: TZ is "Europe/Berlim"`
+	const warning = `can't determine this host's time zone, so times are in UTC: TZ is "Europe/Berlim"`
 	a.run("submit -at 2200-01-01T06:00 x", 0, warning)
 	a.run("map -every @daily x ::: 1", 0, warning)
 

@@ -17,7 +17,7 @@ import (
 func TestCancelAllFailsWhileJobsOfKeepersAreNotListed(t *testing.T) {
 	t.Parallel()
 	addr := cmdtest.KeptAgent(t, &cmdtest.FakeKeepers{Reports: []api.Keepers{cmdtest.NoMajority}}, nil)
-	cmdtest.NewConsole("").Want(t, []string{"cancel", "-addr", addr, "-all"}, 1, "", "scagent: nothing was cancelled: no majority; start pi\n")
+	cmdtest.NewConsole("").Want(t, []string{"cancel", "-addr", addr, "-all"}, 1, "", "scagent: error: nothing was cancelled: no majority; start pi\n")
 }
 
 func TestKeepListsWaitsAndAsks(t *testing.T) {
@@ -36,18 +36,18 @@ func TestKeepListsWaitsAndAsks(t *testing.T) {
 		{"no keepers", "", "", []api.Keepers{{}}, 0, 0, "", "has no keepers"},
 		{"problem", "", "", []api.Keepers{cmdtest.NoMajority}, 1, 0, "pi    away      2026-05-04 12:00:00  an answer\n", "no majority; start pi"},
 		{"json", "-json", "", []api.Keepers{cmdtest.OneKeeper}, 0, 0, `"majority":true`, ""},
-		{"waits for the copy", "nas", "", []api.Keepers{{}, copying, cmdtest.OneKeeper}, 0, 1, "nas   leader  -      nothing\n", "there is one copy"},
-		{"limit of the wait", "-wait 1ms nas", "", []api.Keepers{copying}, 1, 1, "3 files", "not complete after 1ms"},
+		{"waits for the copy", "nas", "", []api.Keepers{{}, copying, cmdtest.OneKeeper}, 0, 1, "nas   leader  -      nothing\n", "nas has the only copy"},
+		{"limit of the wait", "-wait 1ms nas", "", []api.Keepers{copying}, 1, 1, "3 files", "still aren't ready after 1ms"},
 		{"retention", "", "", []api.Keepers{day}, 0, 0, "", "for 24h, up to 9 tasks and 1.0 GiB\n"},
-		{"changed retention", "-q nas", "", []api.Keepers{day, hour}, 0, 1, "", "1h, up to 9 tasks and 1.0 GiB; it was 24h"},
+		{"changed retention", "-q nas", "", []api.Keepers{day, hour}, 0, 1, "", "1h, up to 9 tasks and 1.0 GiB\nscagent: note: the previous limits were 24h"},
 		{"none", "-none", "", []api.Keepers{cmdtest.OneKeeper, {}}, 0, 1, "", "has no keepers"},
-		{"none and names", "-none nas", "", []api.Keepers{cmdtest.OneKeeper}, 2, 0, "", "exclude each other"},
-		{"recover without a terminal", "-recover", "", recovered, 1, 0, "", "add: -yes"},
-		{"recover with -yes", "-recover -yes", "", recovered, 0, 1, "leader", "last entry of nas is 71"},
-		{"recover confirmed", "-recover", "y\n", recovered, 0, 1, "leader", "Continue with this host alone? [y/N]"},
+		{"none and names", "-none nas", "", []api.Keepers{cmdtest.OneKeeper}, 2, 0, "", "use only one of -none, -recover and a list of hosts"},
+		{"recover without a terminal", "-recover", "", recovered, 1, 0, "", "add -yes"},
+		{"recover with -yes", "-recover -yes", "", recovered, 0, 1, "leader", "nas doesn't have (its last entry is 71)"},
+		{"recover confirmed", "-recover", "y\n", recovered, 0, 1, "leader", "Continue with this host as the only keeper? [y/N]"},
 		{"recover declined", "-recover", "n\n", recovered, 1, 0, "", "nothing was changed"},
 		{"recover with a majority", "-recover -yes", "", []api.Keepers{cmdtest.OneKeeper}, 1, 0, "", "nothing to recover"},
-		{"recover on another host", "-recover -yes", "", []api.Keepers{{}}, 1, 0, "", "not a keeper"},
+		{"recover on another host", "-recover -yes", "", []api.Keepers{{}}, 1, 0, "", "isn't a keeper"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f, e := &cmdtest.FakeKeepers{Reports: c.reports}, cmdtest.NewConsole(c.typed)
@@ -63,7 +63,7 @@ func TestKeepListsWaitsAndAsks(t *testing.T) {
 func TestListsShowKeepers(t *testing.T) {
 	t.Parallel()
 	addr := cmdtest.KeptAgent(t, &cmdtest.FakeKeepers{Reports: []api.Keepers{cmdtest.NoMajority}}, map[string]any{"/v1/members": []api.Member{{Name: "nas", Keeper: true}}})
-	const want = "scagent: no majority; start pi; keepers: nas (follower, lacks a leader), pi (away, does not answer)\n"
+	const want = "scagent: warning: no majority; start pi\nscagent: note: keepers: nas (follower, lacks a leader), pi (away, not responding)\n"
 	for _, command := range []string{"members", "tasks"} {
 		e := cmdtest.NewConsole("")
 		if status := cmdtest.Run(&e.Env, []string{command, "-addr", addr}); status != 0 || !strings.HasSuffix(e.Err.String(), want) {
@@ -78,7 +78,7 @@ func TestDetachNamesOlderWorkers(t *testing.T) {
 
 	e := cmdtest.NewConsole("")
 	status := command.Run(&e.Env, []string{"submit", "-addr", addr, "-detach", "true"})
-	if status != 0 || !strings.HasSuffix(e.Err.String(), "10 minutes; upgrade n2, n3\n") {
+	if status != 0 || !strings.HasSuffix(e.Err.String(), "10 minutes\nscagent: hint: upgrade n2, n3\n") {
 		t.Errorf("submit = %d, %q; want the names of the older workers", status, &e.Err)
 	}
 }
@@ -93,7 +93,7 @@ func TestDetachSaysWhichHostMustStayOn(t *testing.T) {
 	}{{here, "-keep=here", true}, {here, "-q", false}, {kept, "-q=false", false}} {
 		e := cmdtest.NewConsole("")
 		status := command.Run(&e.Env, []string{"submit", "-addr", c.addr, "-detach", "-checkpoint", "state", c.flag, "true"})
-		if said := strings.HasPrefix(e.Err.String(), "scagent: nas stores this job, and must stay on"); status != 0 || said != c.said {
+		if said := strings.HasPrefix(e.Err.String(), "scagent: note: nas stores this job, and must stay on"); status != 0 || said != c.said {
 			t.Errorf("submit %s = %d, %q; want the message: %v", c.flag, status, &e.Err, c.said)
 		}
 	}
@@ -106,9 +106,9 @@ func TestKeepNamesJobsThatStayOnThisHost(t *testing.T) {
 	here := append([]api.RunSummary{{Run: schedule, Waits: "every 1h: next at noon"}, {Run: job}}, elsewhere...)
 
 	for want, runs := range map[string][]api.RunSummary{
-		"1 schedule (" + schedule.Short() + ") and 1 open job (" + job.Short() + ") stay on laptop, and need that host; " +
-			"to move one to the keepers, cancel it and submit it again\n": here,
-		"three keepers survive the loss of any host\n": elsewhere,
+		"1 schedule (" + schedule.Short() + ") and 1 unfinished job (" + job.Short() + ") stay on laptop and still need that host\n" +
+			"scagent: hint: to move a job to the keepers, cancel it and submit it again\n": here,
+		"to survive the loss of any one host, choose three keepers\n": elsewhere,
 	} {
 		fixed := map[string]any{"/v1/info": api.Info{ID: schedule.Owner(), Name: "laptop"}, "/v1/runs": runs}
 		addr := cmdtest.KeptAgent(t, &cmdtest.FakeKeepers{Reports: []api.Keepers{cmdtest.OneKeeper}}, fixed)

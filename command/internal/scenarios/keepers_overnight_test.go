@@ -62,11 +62,11 @@ func TestPoolListShowsOthersJobsWithoutGivingAccess(t *testing.T) {
 		}
 
 		p.wantLines("tasks -pool -mine -json", `^\[\]$`)
-		p.wantLines("tasks -pool -limit 1", `@n1 holds 8`)
+		p.wantLines("tasks -pool -limit 1", `@n1 uses 8`)
 		p.wantLines("tasks -pool -json -owner other", `^\[\]$`)
 
 		p.Cut(1, 4)
-		p.wantLines("tasks -pool", `evaluate`, `not answered: n1$`)
+		p.wantLines("tasks -pool", `evaluate`, `didn't respond: n1$`)
 	}, fourSlots)
 }
 
@@ -152,10 +152,10 @@ func TestPeakIsComparedWithTheNeedOfItsOwnRound(t *testing.T) {
 		p.run(1, "wait %s", id)
 
 		p.run(1, "retry -wait -need memory=16MiB %s", id)
-		p.wantLines("status "+id, `2.0 MiB in the largest process of input a .* 50% of its -need of 4.0 MiB`)
+		p.wantLines("status "+id, `2.0 MiB in the largest process, for input a .* \(50% of the 4.0 MiB requested with -need`)
 
 		p.run(1, "retry -wait -need memory=32MiB %s", id)
-		p.wantLines("status "+id, `of input b .* 25% of its -need of 32 MiB`)
+		p.wantLines("status "+id, `for input b .* \(25% of the 32 MiB requested with -need`)
 	}, func(_ int, cfg *agent.Config) { cfg.Resources = tasks.Resources{tasks.Memory: 1 << 30} })
 }
 
@@ -212,7 +212,7 @@ func TestPoolListDoesNotMissKilledCommand(t *testing.T) {
 		p.Kill(added)
 		time.Sleep(time.Minute)
 
-		if said := p.wantLines("tasks -pool"); strings.Contains(said, "not answered") {
+		if said := p.wantLines("tasks -pool"); strings.Contains(said, "didn't respond") {
 			t.Errorf("tasks -pool says %q, want no warning", said)
 		}
 	}, asCommand)
