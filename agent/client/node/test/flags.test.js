@@ -40,7 +40,7 @@ test('the notice of a discarded file names the flag that keeps it', async (t) =>
   const notice = new Promise((resolve) => master.once('notice', resolve));
 
   await master.sendTaskTo(undefined, () => require('node:fs').writeFileSync('a.txt', ''));
-  assert.match(await notice, /flags: \["-out", "a.txt"\] brings it back/);
+  assert.match(await notice, /to download it, pass flags: \["-out", "a.txt"\]/);
 });
 
 test('an invalid flag is named', async (t) => {

@@ -150,6 +150,6 @@ test('invalid options are errors', async () => {
   assert.throws(() => scagent.createMaster({ tracker: 'host' }), /"tracker" option must be of type object, not string/);
   assert.throws(() => scagent.createMaster({ local: true, port: 1 }), /"local" and "port" can't be used together/);
 
-  await assert.rejects(scagent.createWorker({ ...loopback(), slots: 0 }).ready(), /slots is 0/);
+  await assert.rejects(scagent.createWorker({ ...loopback(), slots: 0 }).ready(), /invalid -slots 0/);
   await assert.rejects(scagent.createMaster({ addr: `unix://${__dirname}/absent` }).ready(), { code: 'no_agent' });
 });

@@ -32,7 +32,7 @@ class DifferenceTest(Case):
             while all(pool.map(other, range(4))): pass
             assert pool.submit(late).exception().name == "absent"
         """)
-        warning = r"\A.*bare gets no more calls of work.*\n"
+        warning = r"\A.*bare won't get any more calls of work.*\n"
         self.assertRegex(output, warning + r"(scagent: (hint|note): .*\n)*\Z")
 
     def test_other_version_gets_one_warning(self) -> None:

@@ -85,8 +85,8 @@ class JobTest(Case):
                 os.system(f"$SCAGENT_PROGRAM {command} last 2>&1")
         """)
         self.assertIn("fit(1, <object>): epoch", said)
-        self.assertIn("as they were submitted", said)
-        self.assertNotRegex(said, "scagent-returned|changed here")
+        self.assertIn("as originally submitted", said)
+        self.assertNotRegex(said, "scagent-returned|changed(,| locally)")
 
     def test_private_agent_and_other_jobs_are_refused(self) -> None:
         self.agent("one")
@@ -95,9 +95,9 @@ class JobTest(Case):
             import unittest
             raises = unittest.TestCase().assertRaisesRegex
 
-            with raises(scagent.TaskError, "outlives"):
+            with raises(scagent.TaskError, "needs an agent running"):
                 scagent.Executor(local=True).detach(abs, [1])
-            with raises(scagent.TaskError, "no sweep"):
+            with raises(scagent.TaskError, "created with detach"):
                 next(scagent.Job("last").results())
             with raises(scagent.BrokenPool, "unheard"):
                 scagent.Job("unheard").futures()

@@ -194,7 +194,7 @@ class FilesTest(ProjectCase):
                 os.remove("large")
                 pool.submit(int).result()
         """)
-        self.assertIn('flags=["-exclude=/large"] sends less', output)
+        self.assertIn('upload less, pass flags=["-exclude=/large"]', output)
 
     def test_calls_avoid_a_worker_that_cannot_show_the_path(self) -> None:
         self.agent("able", "-slots=1")
