@@ -65,7 +65,7 @@ await() {
 startScagent() {
 	./scagent agent -state-dir "$tmp/state" -bind 127.0.0.1:0 -no-multicast -slots 2 2>scagent.log &
 	servers+=($!)
-	await scagent.log grep -q 'is up' scagent.log
+	await scagent.log grep -q unix:// scagent.log
 
 	SCAGENT_ADDR=$(grep -o 'unix://[^ ,;]*' scagent.log | head -1)
 	export SCAGENT_ADDR

@@ -96,7 +96,7 @@ measure() {
 	setsid "${scagent[@]}" agent -state-dir "$home/state" -secret-file "$home/secret" -cluster "guest$$" \
 		-bind 127.0.0.1:0 -no-multicast -slots "$cpus" -drain-timeout 1ms "$@" 2>>"$tmp/log" &
 	agent=$!
-	await grep -q 'is up' "$tmp/log"
+	await grep -q unix:// "$tmp/log"
 	scagent=(env SCAGENT_ADDR="$(grep -o 'unix://[^ ,;]*' "$tmp/log" | head -1)" "$tmp/scagent")
 
 	install -m 666 /dev/null "$home/pids"

@@ -89,7 +89,7 @@ check_upgrade() {
   sc available off
   waiting=$(sc submit -q -detach -- id -un)
 
-  prints "-slots 3 -name 'the \"50%\" guest'; tasks run as user $task_user" install_with "$new"
+  prints "-slots 3 -name 'the \"50%\" guest' (tasks run as user $task_user)" install_with "$new"
   [ "$(as "$user" "sha256sum </proc/\$(pgrep -o -u $user -f 'scagent agent')/exe")" = "$(sha256sum <"$new")" ] ||
     fail 'the old program still runs'
   holds ".id == $identity and .slots == 3 and .name == \"the \\\"50%\\\" guest\"" info || fail "the agent has changed: $(sc info)"
@@ -116,7 +116,7 @@ check_memory_limit() {
 
 check_missing_memory_limit() {
   local id
-  prints '-need memory is only a reservation' sc_doctor
+  prints "-need memory, but can't enforce the limit" sc_doctor
 
   id=$(sc submit -q -detach -need memory=50MB -- "${gated[@]}" /tmp/measured)
   eventually status_has 'only a reservation' "$id"
@@ -245,7 +245,7 @@ step "root's service after a power cut"
 check_power_cut
 
 step '-- removes the options'
-prints 'now: none; tasks run as user root' install_with "$new" --
+prints ' to none (tasks run as user root)' install_with "$new" --
 uninstall 1
 
 # The guest has no polkit, so only root can let a service outlast the sessions of its user.

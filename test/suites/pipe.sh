@@ -30,7 +30,7 @@ start_agent() {
   local log=$tmp/pool/$1.log
   "$scagent" agent -name "$1" -state-dir "$tmp/pool/$1" -secret-file "$tmp/secret" \
     -bind 127.0.0.1:0 -no-multicast "${@:2}" 2>"$log" &
-  until grep -qs 'is up' "$log"; do
+  until grep -qs unix:// "$log"; do
     kill -0 $! || { cat "$log" >&2; exit 1; }
     sleep 0.1
   done

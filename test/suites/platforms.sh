@@ -99,7 +99,7 @@ arm_pool() {
     on "$from" submit -on "$to" -in large -out "$to.copy" -- cp large "$to.copy" </dev/null
     expect "a file from $from, and back" '' cmp large "$to.copy"
   done
-  expect 'a number that overflows' '*want numbers up to 2147483647*' on arm map -array 3000000000-3000000002 echo
+  expect 'a number that overflows' '*expected numbers up to 2147483647*' on arm map -array 3000000000-3000000002 echo
 
   step "arm: a shipped program"
   expect 'it runs on ARMv7' '*arm drew 8 rows*' ip netns exec arm ./render -join 10.79.0.2 -size 8 -o set.png

@@ -215,7 +215,7 @@ cp "$root/usr/bin/scagent" "$work/scagent"
 chmod +x "$work/ssh"
 install() { "$work/scagent" install -no-secret -ssh "$work/ssh" n1 "$@" | tee "$work/install"; }
 ! install -- || fail 'it installed a second agent'
-grep -q 'upgrade that package' "$work/install" || fail 'it does not say what to do'
+grep -q 'upgrade the package' "$work/install" || fail 'it does not say what to do'
 
 step 'the package is removed cleanly'
 stop_peer

@@ -146,4 +146,4 @@ work_off COMPLETED --batch --signal TERM
 echo "No member answers"
 lonely=$(as_user sbatch --parsable "$work/worker.sbatch" 127.0.0.1:1 token -bind 127.0.0.1:0 -idle-exit 1s)
 await has_state "$lonely" FAILED
-expect "the allocation fails with one line" "$(grep -c 'has not joined' "slurm-$lonely.out")" 1
+expect "the allocation fails with one error" "$(grep -c "couldn't join the pool" "slurm-$lonely.out")" 1

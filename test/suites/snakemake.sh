@@ -50,7 +50,7 @@ pool() { snakemake "${on_pool[@]}" "$@" >"$work/log" 2>&1; }
 fails() { ! "$@"; }
 
 scagent agent -name m -role master -no-multicast -bind 127.0.0.1:7001 -state-dir "$HOME/state" 2>"$work/master" &
-await "grep 'is up' $work/master"
+await "grep unix:// $work/master"
 unshare --mount sh -ec 'mount -t tmpfs tmpfs "$HOME"; mount -t tmpfs tmpfs /run; exec "$@"' sh \
   scagent agent -name w -no-multicast -bind 127.0.0.1:7002 -join 127.0.0.1:7001 -state-dir "$work/state" \
   -slots 4 -resource gpu=1 2>"$work/worker" &
@@ -165,7 +165,7 @@ grep -q 'rule renamed has different inputs' "$work/log"
 grep -q 'rule tuned has different params' "$work/log"
 test ! -e out/tuned
 test ! -e out/starred
-grep -q 'outside cannot travel' "$work/log"
+grep -q 'outside cannot be copied' "$work/log"
 
 echo "^C stops the task, and the next call continues"
 setsid env --default-signal=INT snakemake "${on_pool[@]}" slow --config seconds=9999 >"$work/log" 2>&1 &

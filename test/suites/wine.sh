@@ -116,9 +116,9 @@ expect 'double quotes arrive as typed' '"a b" '"'c'" to_windows submit -shell "e
 expect 'an operator in an input is text' '"x&echo injected"' to_windows map -shell 'echo {}' ::: 'x&echo injected'
 expect 'also between typed quotes, after a warning' 'scagent: *inside quotes*"to x&echo injected"' to_windows map -shell 'echo "to {}"' ::: 'x&echo injected'
 expect 'a percent sign in an input is text' '"a%20b%20c"' to_windows map -shell 'echo {}' ::: 'a%20b%20c'
-expect 'an input is one argument of a program' '*unknown command "a \\"b\\" &c\\\\";*' to_windows map -shell 'C:\scagent.exe {}' ::: 'a "b" &c\'
+expect 'an input is one argument of a program' '*unknown command "a \\"b\\" &c\\\\"*' to_windows map -shell 'C:\scagent.exe {}' ::: 'a "b" &c\'
 expect 'a quote that would end the word is rejected' '*would misread*' to_windows map -shell 'echo {}' ::: 'x"&echo injected'
-expect 'a line break is rejected' '*has a line break*' to_windows map -shell 'echo {}' ::: $'a\nb'
+expect 'a line break is rejected' '*contains a line break*' to_windows map -shell 'echo {}' ::: $'a\nb'
 expect 'inputs from Windows are quoted for sh' 'x;echo $HOME' to_linux map -shell 'echo {}' ::: 'x;echo $HOME'
 from_linux event greet >/dev/null 2>&1
 until_true test -s "$c/hook.txt"
@@ -135,21 +135,21 @@ done
 step paths
 expect 'a directory of Windows' 'C:\\data' to_windows submit -dir 'C:\data' -shell 'echo %CD%'
 expect 'a directory of Linux' /usr to_linux submit -dir /usr -- pwd
-expect 'a path of the other system' '*not an absolute path on this worker (windows)*' to_windows submit -dir /usr -shell cd
+expect 'a path of the other system' "*isn't an absolute path on this worker (windows)*" to_windows submit -dir /usr -shell cd
 echo text >"$work/here/a:b"
 mkdir -p "$work/here/shared"
 for i in $(seq 20); do echo input >"$work/here/shared/$i"; done
 expect 'a task finds nothing of the one before' $'input\ninput\ninput' to_windows map -q -j 1 -in shared -array 1-3 -shell 'type shared\1& echo other>shared\1'
 expect 'its directory stays' '*directory*shared/1*' to_windows cache
-expect 'an input that Windows cannot name' '*does not allow the name*' to_windows submit -in a:b -shell rem
+expect 'an input that Windows cannot name' "*doesn't allow that name*" to_windows submit -in a:b -shell rem
 
 step results
 to_windows submit -out r.txt -out sub -shell 'echo x>r.txt& mkdir sub& copy C:\scagent.exe sub\large' >/dev/null </dev/null
 expect 'results get the umask' $'640\n750\n640' stat -c %a "$work"/here/{r.txt,sub,sub/large}
-expect 'names that collide or are not allowed get a message' '*"d/a" arrives as*"d/aux.c" arrives as*"d/x:y" arrives as*' \
+expect 'names that collide or are not allowed get a message' '*saved "d/a" as*saved "d/aux.c" as*saved "d/x:y" as*' \
   to_linux submit -out d -shell 'mkdir d; cd d; for name in A a aux.c x:y; do echo $name >$name; done'
 expect 'and none is lost' $'A\na\naux.c\nx:y' cat "$c"/here/d/{A,a.scagent-2,%61ux.c,x%3Ay}
-expect 'the same between the tasks of map' '*arrives as*' to_linux map -j 1 -out '{}.txt' -shell 'echo {} >{}.txt' ::: N n
+expect 'the same between the tasks of map' '*saved "*" as*' to_linux map -j 1 -out '{}.txt' -shell 'echo {} >{}.txt' ::: N n
 expect 'and none is lost' $'N\nn' cat "$c"/here/{N.txt,n.scagent-2.txt}
 to_linux map -out '{}.1' -out '{}.2:D:\{}.2' -shell 'echo 1 >{}.1; echo 2 >{}.2' ::: r </dev/null 2>&1 | cat || true
 expect 'results go to two drives' $'1\n2' cat "$c/here/r.1" "$work/small/r.2"

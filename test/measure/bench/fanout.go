@@ -316,15 +316,15 @@ func shellRow(k int) row {
 	}}
 }
 
-// readLine returns the first line that contains words. It then discards the rest of the input.
-func readLine(r io.Reader, words string) (string, error) {
+// readThrough returns the input up to and including the first line that contains words. It then discards the rest.
+func readThrough(r io.Reader, words string) (string, error) {
 	var all strings.Builder
 	for s := bufio.NewScanner(r); s.Scan(); {
+		fmt.Fprintln(&all, s.Text())
 		if strings.Contains(s.Text(), words) {
 			go io.Copy(io.Discard, r)
-			return s.Text(), nil
+			return all.String(), nil
 		}
-		fmt.Fprintln(&all, s.Text())
 	}
 	return "", fmt.Errorf("it ended without a line with %q: %s", words, all.String())
 }

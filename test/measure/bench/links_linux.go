@@ -175,7 +175,7 @@ func startServer(cmd *exec.Cmd, ready string) error {
 		cmd.Wait()
 	})
 
-	if _, err := readLine(messages, ready); err != nil {
+	if _, err := readThrough(messages, ready); err != nil {
 		return fmt.Errorf("%s: %w", cmd, err)
 	}
 	return nil

@@ -361,14 +361,15 @@ func newRealAgent(ctx context.Context, args ...string) (*realAgent, error) {
 		return nil, err
 	}
 	atEnd(a.stop)
-	line, err := readLine(errs, " is up at ")
+	// The addresses are on separate lines, or on one line in older releases.
+	text, err := readThrough(errs, "unix://")
 	if err != nil {
 		a.stop()
 		return nil, err
 	}
-	_, rest, _ := strings.Cut(line, " is up at ")
+	_, rest, _ := strings.Cut(text, " is up at ")
 	a.addr, _, _ = strings.Cut(rest, " ")
-	a.api = "unix://" + line[strings.LastIndex(line, "unix://")+len("unix://"):]
+	a.api = strings.TrimSpace(text[strings.LastIndex(text, "unix://"):])
 	return a, nil
 }
 

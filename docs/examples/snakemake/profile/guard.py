@@ -48,8 +48,8 @@ def require_same(job: Any, part: str, text: str) -> None:
         return
 
     print(f"scagent profile: rule {job.name} has different {part} on the "
-          "worker; declare the files and envvars that they depend on, "
-          "sort lists of files, or add the rule to localrules",
+          "worker. Declare the files and envvars that they depend on, "
+          "sort any lists of files, or add the rule to localrules.",
           file=sys.stderr, flush=True)
     os._exit(1)  # Snakemake would catch SystemExit
 

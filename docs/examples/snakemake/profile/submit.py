@@ -64,8 +64,9 @@ def in_project(path: str) -> Path:
     """Returns a path, which must be relative and inside the project."""
     clean = Path(os.path.normpath(path))
     if clean.is_absolute() or ".." in clean.parts:
-        sys.exit(f"scagent profile: {path} cannot travel; use a relative path "
-                 "inside the working directory, or add the rule to localrules")
+        sys.exit(f"scagent profile: {path} cannot be copied to or from a "
+                 "worker. Use a relative path inside the working directory, "
+                 "or add the rule to localrules.")
     return clean
 
 
@@ -156,7 +157,7 @@ def failed_files(outputs: list[Path]) -> set[Path]:
 def main() -> int:
     args = parse_arguments()
     if not shutil.which("scagent"):
-        sys.exit("scagent profile: scagent is not in the PATH; add it")
+        sys.exit("scagent profile: cannot find the scagent binary in PATH.")
 
     job, envvars, words = read_jobscript(args.jobscript)
     further = resource_options(job)
