@@ -189,15 +189,19 @@ func ParseChain(b []byte) (Chain, error) {
 	}
 
 	if len(c) == 0 {
-		_, err := Parse("")
-		return nil, err
+		return nil, errEmpty
 	}
 	return c, nil
 }
 
+var errEmpty = errors.New("the secret is empty")
+
 // Load reads a secret file. No other user may have access to the file.
 func Load(path string) (Chain, error) {
 	c, err := load(path)
+	if errors.Is(err, errEmpty) {
+		return nil, fmt.Errorf("secret file %s: %w; hint: remove the file, then create a secret with: scagent secret new -secret-file %s", path, err, tasks.QuoteWord(path))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("secret file %s: %w", path, home.Cause(err))
 	}

@@ -48,7 +48,7 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 		return 0, err
 	}
 
-	start := "scagent agent"
+	start := "scagent agent" + secretFileFlag(e, file)
 	if code.Cluster != "default" {
 		start += " -cluster " + tasks.QuoteWord(code.Cluster)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -44,7 +45,7 @@ func checkSecretOperands(operands []string, now bool) error {
 	case !slices.Contains(secretVerbs, operands[0]):
 		return fmt.Errorf("unknown subcommand %q: %w", tasks.Shorten(operands[0], 40), cmdflag.WantOneOf(secretVerbs))
 	case now && operands[0] != "rotate":
-		return errors.New("-now can only be used with: scagent secret rotate")
+		return errors.New("-now can only be used with rotate")
 	case operands[0] != "header":
 		return cmdflag.NoOperands(operands[1:])
 	case len(operands) != 3 && len(operands) != 4:
@@ -91,14 +92,22 @@ func secretPath(file string, getenv func(string) string) (string, error) {
 	return path, nil
 }
 
+// secretFileFlag returns the flag, after a space, that makes a command use path. It is empty for the default file.
+// Hints also need it for a path from SCAGENT_SECRET_FILE, which may have been set for only one command.
+func secretFileFlag(e *cmdutil.Env, path string) string {
+	isDefault := path == secret.DefaultPath(e.Getenv) && path == cmp.Or(e.Getenv("SCAGENT_SECRET_FILE"), path)
+	return render.If(!isDefault, " -secret-file "+tasks.QuoteWord(path))
+}
+
 func newSecret(e *cmdutil.Env, path string) error {
 	if _, err := os.Lstat(path); err == nil {
-		return fmt.Errorf("%s already contains a secret; hint: replace it with: scagent secret rotate", path)
+		return fmt.Errorf("%s already contains a secret; hint: replace it with: scagent secret rotate%s", path, secretFileFlag(e, path))
 	}
 	if err := (secret.Chain{{Secret: secret.New()}}).Save(path); err != nil {
 		return err
 	}
-	e.Messages().Print(message.Status, "saved a new secret in %s; hint: copy that file to the other hosts (mode 0600), and restart any running agents", path)
+	e.Messages().Print(message.Status, "saved a new secret in %s; hint: copy that file to the other hosts (mode 0600), and restart any running agents%s",
+		path, render.Prefixed(" with", secretFileFlag(e, path)))
 	return nil
 }
 
@@ -118,7 +127,7 @@ func rotateSecret(e *cmdutil.Env, path string, chain secret.Chain, now bool) err
 
 	if now {
 		e.Messages().Print(message.Status, "saved a new secret in %s; note: the old secret is no longer valid, so other hosts can't connect until they have the new one"+
-			"; hint: copy the file (or the output of scagent secret token) to them", path)
+			"; hint: copy the file (or the output of scagent secret token%s) to them", path, secretFileFlag(e, path))
 		return nil
 	}
 	e.Messages().Print(message.Status, "saved a new secret in %s; note: the old secret is accepted until %s"+

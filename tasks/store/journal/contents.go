@@ -11,7 +11,7 @@ import (
 )
 
 // remedy is the advice in each ErrDamaged.
-const remedy = "note: nothing was changed; hint: restore the directory from a backup, or save the intact records with: scagent journal salvage"
+const remedy = "note: nothing was changed; hint: restore the directory from a backup, or save the intact records with: scagent journal salvage STATE-DIR"
 
 // damaged is ErrDamaged with a description of the damage.
 type damaged string
