@@ -40,7 +40,7 @@ func inviteFlags(o *inviteOptions, f *cmdflag.Set) {
 	f.Bool(&o.Worker, "worker", "let the other host run tasks, but not submit any")
 	f.Duration(&o.valid, "for", "keep the invitation valid for `DURATION`")
 	f.Int(&o.Uses, "uses", "let up to `NUMBER` hosts use the invitation")
-	f.Bool(&o.list, "list", "list this host's invitations that can still be used")
+	f.Bool(&o.list, "list", "list this host's invitations and who has used them, apart from expired and withdrawn ones")
 	f.Bool(&o.withdraw, "withdraw", "withdraw the invitations whose IDs or CODEs you give, or all of this host's invitations if you give none")
 	o.Common.Define(f)
 

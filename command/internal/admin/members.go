@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership/wake"
@@ -94,7 +95,8 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 			members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Self })
 		}
 
-		if text := o.format(o.selectMembers(members), e.Columns()); text != last {
+		selected := o.selectMembers(members)
+		if text := o.format(selected, e.Columns()); text != last {
 			if last != "" && !o.JSON {
 				if err := e.Write(separator(e)); err != nil {
 					return err
@@ -105,8 +107,12 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 			}
 
 			wantsNotes := !o.JSON && !o.Quiet
+			noMatch := o.where != nil && len(selected) == 0
+			if wantsNotes && noMatch {
+				e.NoteOf(o.explainNoMatch(members))
+			}
 			if last == "" && !o.Quiet {
-				o.noteAgent(ctx, e, cl)
+				o.noteAgent(ctx, e, cl, noMatch)
 			}
 			if wantsNotes && slices.ContainsFunc(members, api.Member.OfKeepers) {
 				noteKeepers(e, ctx, cl)
@@ -124,13 +130,13 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 }
 
 // noteAgent says if the pool has no secret: always on a terminal, and otherwise once. It also warns if this host's
-// agent has failed to join.
-func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
+// agent has failed to join. With noMatch it omits the secret, which would look like the reason for the empty list.
+func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client, noMatch bool) {
 	info, _ := cl.Info(ctx) // the list is complete without it
 
 	// A temporary agent without a secret can't tell whether the pool that it looks for has one.
 	isOpen := info.Posture != "" && info.Posture != "secured" && cl.Addr() != client.ThisProcess
-	if isOpen && !o.JSON && (e.ErrTerminal || once.IsNew(e, "members without a secret", info.Cluster, info.Trust)) {
+	if isOpen && !o.JSON && !noMatch && (e.ErrTerminal || once.IsNew(e, "members without a secret", info.Cluster, info.Trust)) {
 		e.Note("this pool has no secret, so anyone who can join it can run tasks; hint: to secure it, run: scagent invite")
 	}
 	e.NoteJoinError(&info)
@@ -160,6 +166,23 @@ func (o *membersOptions) selectMembers(members []api.Member) []api.Member {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 	})
 	return picked
+}
+
+// explainNoMatch says why -where matches none of the members that -role and -status allow.
+func (o *membersOptions) explainNoMatch(members []api.Member) string {
+	others := membersOptions{roles: o.roles, statuses: o.statuses}
+	nodes := lists.Map(others.selectMembers(members), func(m api.Member) query.Node { return *queryNode(&m) })
+
+	isFiltered := len(o.roles)+len(o.statuses) > 0
+	if isFiltered && len(nodes) == 0 {
+		return "no member has the given " + render.JoinNonEmpty(" and ", render.If(len(o.roles) > 0, "-role"), render.If(len(o.statuses) > 0, "-status"))
+	}
+
+	why := o.where.Explain(render.If(isFiltered, "remaining ")+"member", nodes)
+	if strings.Contains(why, " matches: ") { // it already says so
+		return why
+	}
+	return "no member matches: " + why
 }
 
 // queryNode converts a member for a query.
