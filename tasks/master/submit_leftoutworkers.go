@@ -89,7 +89,7 @@ func (r *Run) noticeLeftOutLocked(c *schedule.Class, workers ...*schedule.Worker
 	}
 
 	if len(list) > 0 {
-		text := "left out: " + list.line()
+		text := "skipping some workers: " + list.line()
 		r.noticeLocked(text, text)
 	}
 }

@@ -76,7 +76,10 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 	stopped, running := c.stopped, c.running
 
 	allCancelled := c.status == cmdutil.ExitOK && err == nil
-	if o.JSON || allCancelled { // -json reports the count also after an error
+	switch {
+	case !o.JSON && allCancelled && stopped == 0:
+		e.Status("nothing to cancel: %s", o.whyNothing(len(ids)))
+	case o.JSON || allCancelled: // -json reports the count also after an error
 		stopping := render.If(running > 0, fmt.Sprintf("; note: %d %s stopping; hint: check the progress with: scagent tasks", running, tasks.Plural(running, "is still", "are still")))
 		reportErr := o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"), stopping)
 		err = cmp.Or(err, reportErr)
@@ -84,6 +87,17 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 
 	noteSilentWorkers(e, c.silent)
 	return c.status, err
+}
+
+// whyNothing returns the reason why no task was stopped.
+func (o *cancelOptions) whyNothing(jobs int) string {
+	switch {
+	case jobs > 0:
+		return "all tasks have already finished or been cancelled"
+	case o.mine:
+		return "you have no unfinished jobs from this host"
+	}
+	return "there are no unfinished jobs from this host"
 }
 
 // noteSilentWorkers names the workers that the cancellation has not reached.

@@ -157,6 +157,6 @@ func (w *waiter) noteMissing(ctx context.Context, id tasks.ID, s *api.Submitted)
 		w.env.Messages().Advise(message.Warning, "%s", printable.Text(m.Text))
 	}
 	if run.LeftOut != "" {
-		w.env.NoteOf("left out: " + run.LeftOut)
+		w.env.Messages().Advise(message.Warning, "skipped some workers: %s", printable.Text(run.LeftOut))
 	}
 }

@@ -143,6 +143,8 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 	}
 	if t.MaxRSSBytes > 0 {
 		b.Add("CPU", fmt.Sprintf("%.3fs user, %.3fs system", t.UserSeconds, t.SystemSeconds))
+	}
+	if hasPeakField := width > 0 && report.Largest != nil; t.MaxRSSBytes > 0 && !hasPeakField { // scripts may look for either
 		b.Add("Memory", fmt.Sprintf("%.1f MB at its peak", float64(t.MaxRSSBytes)/1e6)+render.If(t.PeakMemoryBytes > t.MaxRSSBytes, ", in its largest process"))
 	}
 	addReport(b, report, false)
