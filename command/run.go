@@ -32,7 +32,7 @@ func (c *subcommand) Run(args []string) int {
 	case err == nil:
 		return status
 	case errors.As(err, new(cmdutil.UsageError)):
-		text := printable.Text(err.Error())
+		text := printable.Text(cmdutil.InTermsOfFlags(err.Error(), args))
 		if !message.HasHint(text) {
 			text += "; hint: for usage, see: scagent " + c.name + " -h"
 		}

@@ -61,15 +61,15 @@ func (t Target) Validate() error {
 
 	switch {
 	case t.All && (len(t.On) > 0 || t.Where != ""):
-		return fmt.Errorf("%w: all can't be combined with on or where", ErrBadTarget)
+		return fmt.Errorf("%w: -all can't be combined with -on or -where", ErrBadTarget)
 	case len(t.On) > 0 && (t.Where != "" || hasNumber):
-		return fmt.Errorf("%w: on can't be combined with where or n, because it already names the workers", ErrBadTarget)
+		return fmt.Errorf("%w: -on can't be combined with -where or -n, because it already names the workers", ErrBadTarget)
 	case t.N < 0:
 		return fmt.Errorf("%w: n is %d, expected at least 1, or 0 for every match", ErrBadTarget, t.N)
 	case !shareInRange || t.Percent > 0 && t.N > 0:
 		return fmt.Errorf("%w: the percentage is %d%%, expected 1 to 100, without n", ErrBadTarget, t.Percent)
 	case t.Force && len(t.On) == 0:
-		return fmt.Errorf("%w: force works only for named workers; hint: add on", ErrBadTarget)
+		return fmt.Errorf("%w: -force works only for named workers; hint: add -on", ErrBadTarget)
 	case slices.Contains(t.On, ""):
 		return fmt.Errorf("%w: on has an empty name", ErrBadTarget)
 	}

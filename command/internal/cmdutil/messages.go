@@ -43,6 +43,6 @@ func (e *Env) Fail(err error) int {
 	if errors.Is(err, ErrClosed) {
 		return ExitPipe
 	}
-	e.Error("%s", printable.Text(explainOldAgent(err, e.Command).Error()))
+	e.Error("%s", printable.Text(InTermsOfFlags(explainOldAgent(err, e.Command).Error(), e.Args)))
 	return ExitFailed
 }

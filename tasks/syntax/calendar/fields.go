@@ -2,6 +2,7 @@ package calendar
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,6 +30,15 @@ const (
 // firstValues has the value at which * begins in each field.
 var firstValues = [fieldCount]string{"0", "0", "1", "1", "0"}
 
+// fieldTexts has the name and the usual values of each field.
+var fieldTexts = [fieldCount]struct{ name, values string }{
+	{"minute", "0 to 59"},
+	{"hour", "0 to 23"},
+	{"day of the month", "1 to 31"},
+	{"month", "1 to 12"},
+	{"day of the week", "0 to 7"},
+}
+
 var errFields = errors.New("expected a duration such as 15m, or a five-field cron schedule such as '0 2 * * 1-5'")
 
 // parseFields reads the fields of cron, or a word such as @daily. The result works on clock readings, see clockOf.
@@ -39,6 +49,10 @@ func parseFields(text string) (*cron.SpecSchedule, error) {
 		eitherDay = restricts(fields[dayField]) && restricts(fields[weekdayField])
 		for position, field := range fields {
 			fields[position] = withoutLongSteps(position, field)
+			if !isValid(position, fields[position]) {
+				text := fieldTexts[position]
+				return nil, fmt.Errorf("the %s is %.40q, expected %s, *, or a list, range or step", text.name, field, text.values)
+			}
 		}
 	}
 
