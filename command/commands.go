@@ -82,7 +82,7 @@ func commandGroups() []commandGroup {
 			{name: "remove", synopsis: "permanently exclude hosts from a pool that has a secret", action: admin.RemoveCommand},
 		}},
 		{title: "About scagent", commands: []subcommand{
-			{name: "help", synopsis: "print help on a command or a topic", action: cmdutil.WithOptions(cmdutil.NoFlags, runHelp)},
+			{name: "help", synopsis: "print help on a command or a topic", action: cmdutil.WithOwnParser(cmdutil.NoFlags, parseHelp)},
 			{name: "man", synopsis: "print the manual as a man page or as Markdown", action: cmdutil.WithOptions(cmdutil.OnlySwitch("markdown", "print Markdown instead"), runMan)},
 			{name: "completion", synopsis: "print a shell completion script", action: cmdutil.WithOwnParser(cmdutil.NoFlags, runCompletion)},
 			{name: "version", synopsis: "print the version", action: cmdutil.WithOptions(cmdutil.OnlySwitch("json", "print JSON"), runVersion)},

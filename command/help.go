@@ -165,8 +165,21 @@ func wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
+// parseHelp runs help. It takes a single word with a dash, other than -h, as the name of an option to explain.
+func parseHelp(e *cmdutil.Env, args []string) (int, error) {
+	words, err := cmdflag.New(cmdutil.NoFlags, &cmdutil.NoOptions{}).Parse(args)
+	switch {
+	case err == nil:
+	case len(args) == 1 && !errors.Is(err, cmdflag.ErrHelp):
+		words = args
+	default:
+		return 0, cmdutil.UsageError{Err: err}
+	}
+	return runHelp(e, words)
+}
+
 // runHelp prints help on a command or a topic.
-func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) {
+func runHelp(e *cmdutil.Env, words []string) (int, error) {
 	switch {
 	case len(words) == 0:
 		return cmdutil.ExitOK, e.Write(overview())
