@@ -355,7 +355,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 	case !w.draining:
 		return ErrResumed
 	case w.holders > 0:
-		return fmt.Errorf("drain: %d slots are still in use: %w", w.busy, context.Cause(ctx))
+		return fmt.Errorf("drain: %d %s still running: %w", w.holders, tasks.Plural(w.holders, "task is", "tasks are"), context.Cause(ctx))
 	case !w.drainedLocked():
 		return fmt.Errorf("drain: a task's output or files are still being downloaded: %w", context.Cause(ctx))
 	}

@@ -121,6 +121,7 @@ type runningAgent interface {
 	LongestGrace() time.Duration
 	Drain(context.Context) error
 	Interrupt(context.Context) error
+	TasksHere(context.Context) ([]api.HostTask, error)
 	Leave(context.Context) error
 	Done() <-chan struct{} // closed when a client asked the agent to leave
 	StartsAgain() bool     // after Close
@@ -211,7 +212,8 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 		json.NewEncoder(p.env.Stdout).Encode(info) // a parent that cannot read it has closed the input too
 	}
 	stopNotifying := p.startNotifying()
-	if p.env.ErrTerminal && p.options.logFormat == "text" {
+	isWatched := p.env.ErrTerminal && p.options.logFormat == "text"
+	if isWatched {
 		defer p.announceMembers()()
 	}
 
@@ -226,6 +228,10 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 				defer endSupervisor(signals)
 			}
 		case s := <-signals:
+			if s == os.Interrupt && isWatched {
+				p.announceStop()
+			}
+
 			stop = !p.isReload(s)
 			if !stop {
 				p.manager.notify("RELOADING=1", fmt.Sprintf("MONOTONIC_USEC=%d", monotonic().Microseconds()))
@@ -265,8 +271,10 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 
 	p.agent.BeginStop()
 	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
-		p.log().Warn("agent: drain timed out, interrupting the remaining tasks so that they restart elsewhere",
-			"timeout", p.options.drainTimeout, "cause", err)
+		cause := strings.TrimSuffix(strings.TrimPrefix(err.Error(), "drain: "), ": "+context.DeadlineExceeded.Error())
+		p.log().Warn("agent: -drain-timeout has passed, interrupting the remaining tasks so that they restart elsewhere",
+			"timeout", p.options.drainTimeout, "cause", cause)
+
 		patience := interruptTimeout
 		if p.manager != nil {
 			patience = interruptTimeoutManaged

@@ -12,7 +12,9 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -43,6 +45,19 @@ func formatUp(i *api.Info, bind string) string {
 		say(message.Status, "no local socket")
 	}
 	return b.String()
+}
+
+// announceStop says after Ctrl-C what the agent waits for.
+func (p *agentProcess) announceStop() {
+	running, _ := p.agent.TasksHere(context.Background()) // the agent stops all the same
+	n := len(running)
+	if n == 0 || p.options.drainTimeout == 0 {
+		p.env.Status("stopping")
+		return
+	}
+
+	p.env.Status("stopping: waiting up to %s for %d running %s (press Ctrl-C again to stop immediately)",
+		render.Duration(p.options.drainTimeout), n, tasks.Plural(n, "task", "tasks"))
 }
 
 // announceMembers prints a line whenever a host joins or leaves, until stop is called.
