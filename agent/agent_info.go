@@ -10,6 +10,7 @@ import (
 	"os/user"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/metrics"
@@ -98,14 +99,14 @@ func (a *Agent) Info() api.Info {
 
 // mayRun returns the part of Info.Trust that says what others can run here, and as which user.
 func (d *ownDocument) mayRun(runAs *process.User) string {
-	user := nameOf(runAs)
+	user := describeUser(runAs)
 	switch {
 	case slices.Equal(d.Kinds, []string{string(tasks.Function)}):
-		return " can call functions here as user " + nameOf(nil)
+		return " can call functions here as " + describeUser(nil)
 	case runAs != nil && slices.ContainsFunc(d.Functions, function.IsUsers):
-		user += ", and registered functions as user " + nameOf(nil)
+		user += ", and registered functions as " + describeUser(nil)
 	}
-	return " can run tasks here as user " + user
+	return " can run tasks here as " + user
 }
 
 // warnTrust warns that others may run more than registered functions here, because a program that
@@ -142,6 +143,9 @@ func nameOf(u *process.User) string {
 	}
 	return fmt.Sprintf("uid %d", os.Getuid())
 }
+
+// describeUser is nameOf for a sentence: "user alice", or "user 4153" for one without a name.
+func describeUser(u *process.User) string { return "user " + strings.TrimPrefix(nameOf(u), "uid ") }
 
 // metricsHandler serves the metrics of an agent while it is ready. It is nil in a small program.
 func metricsHandler(p *metrics.Parts, ready func() bool) http.Handler {

@@ -127,7 +127,7 @@ func (a *Agent) taskAccess() string {
 		return "tasks run programs only in images, so they can't read this host's files, but they share its kernel and network"
 	}
 
-	access := fmt.Sprintf("tasks can read every file on this host that user %s can", nameOf(a.runAs))
+	access := fmt.Sprintf("tasks can read every file on this host that %s can", describeUser(a.runAs))
 	if a.runAs == nil {
 		access += ", such as ~/.ssh"
 	}

@@ -1,8 +1,6 @@
 package agent
 
 import (
-	"runtime"
-
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
@@ -17,9 +15,5 @@ func (a *Agent) diagnoseMemoryLimit(d *api.Diagnosis) {
 		return
 	}
 
-	remark := "this host reserves memory for -need memory, but can't enforce the limit: " + why
-	if runtime.GOOS == "linux" {
-		remark += " (that needs cgroups v2 and a systemd service with Delegate=yes, which scagent install sets up)"
-	}
-	d.Remarks = append(d.Remarks, remark)
+	d.Remarks = append(d.Remarks, "tasks on this host can exceed their -need memory: "+why)
 }

@@ -112,6 +112,6 @@ func errMissing(missing []Missing) error {
 		hint = cmp.Or(hint, a.hint())
 	}
 
-	return wording.NoMatch("nothing was started, because %s %s down; note: %s%s",
+	return wording.NoMatch("all workers are expected, but %s %s down; note: %s%s",
 		strings.Join(names, ", "), tasks.Plural(len(names), "is", "are"), strings.Join(departures, ", "), hint)
 }

@@ -48,7 +48,7 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers 
 	match := ro.m.sched.Matching(c)
 	if s.Options.ExpectAll {
 		if old := ro.leftOutLocked(&s.Target, c, nil).tooOld(); len(old) > 0 {
-			return sel, false, wording.NoMatch("nothing was started, because %s; hint: upgrade scagent there, or use -except", old.line())
+			return sel, false, wording.NoMatch("all workers are expected, but %s; hint: upgrade scagent there, or use -except", old.line())
 		}
 	}
 

@@ -108,7 +108,7 @@ func verb(n int, one, many string) string {
 // noneOf returns a subject such as "none of the 3 workers". n is at least 2.
 func noneOf(n int, what string) string {
 	if n == 2 {
-		return "neither of the 2 " + what + "s"
+		return "neither " + what
 	}
 	return fmt.Sprintf("none of the %d %ss", n, what)
 }

@@ -97,6 +97,9 @@ func (s *Scheduler) Explain(c *Class) string {
 	var parts []string
 	for why, names := range lacking {
 		if len(names) == n {
+			if why.Code == tasks.MismatchNotNamed {
+				why.Needs = tasks.Shorten(strings.Join(c.only, " or "), 100)
+			}
 			return wording.Shared(why, names)
 		}
 		parts = append(parts, wording.Counted(why, names))

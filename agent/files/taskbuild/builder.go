@@ -1,8 +1,10 @@
 package taskbuild
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -245,5 +247,17 @@ func about(term string, err error) error {
 	if err == nil || term == "" {
 		return err
 	}
+
+	if file, ok := err.(*fs.PathError); ok && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)) {
+		err = unreadableError{file}
+	}
 	return fmt.Errorf("%s: %w", term, err)
 }
+
+// unreadableError describes the error of a file without the name of the system call.
+type unreadableError struct{ file *fs.PathError }
+
+func (e unreadableError) Error() string {
+	return fmt.Sprintf("can't read %s: %v", e.file.Path, e.file.Err)
+}
+func (e unreadableError) Unwrap() error { return e.file }

@@ -23,6 +23,9 @@ func Predicate(m tasks.Mismatch, workers int) string {
 
 	switch m.Code {
 	case tasks.MismatchNotNamed:
+		if m.Needs != "" {
+			return tasks.Plural(workers, "isn't", "aren't") + " named " + m.Needs
+		}
 		return has + "a different name"
 	case tasks.MismatchUndescribed:
 		return tasks.Plural(workers, "hasn't reported its", "haven't reported their") + " details yet"
@@ -56,7 +59,7 @@ func Predicate(m tasks.Mismatch, workers int) string {
 func requirement(m tasks.Mismatch) string {
 	switch m.Code {
 	case tasks.MismatchNotNamed:
-		return "has a name that you asked for"
+		return "is named " + m.Needs
 	case tasks.MismatchUndescribed:
 		return "has reported its details yet"
 	case tasks.MismatchKind:
@@ -105,7 +108,7 @@ func Shared(m tasks.Mismatch, workers []string) string {
 // NoneOf returns a subject such as "none of the 3 workers". n is at least 2.
 func NoneOf(n int, noun string) string {
 	if n == 2 {
-		return "neither of the 2 " + noun + "s"
+		return "neither " + noun
 	}
 	return fmt.Sprintf("none of the %d %ss", n, noun)
 }
