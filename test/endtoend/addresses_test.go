@@ -3,6 +3,7 @@
 package endtoend
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -77,7 +78,7 @@ ip link set br-lan up && ip addr add 10.77.0.1/24 dev br-lan && ip route replace
 	assemble(t, patience, hosts[0].agent("-name", "a"), hosts[1].agent("-name", "b"))
 }
 
-// Neither containers on a bridge with a name of its own nor hosts of a VPN may run tasks here. Their
+// Neither containers on a bridge with a name of its own nor hosts of a VPN can run tasks here. Their
 // interfaces do not identify the host either, since other hosts may have the same.
 func TestContainersAndVPNsAreNotOnLAN(t *testing.T) {
 	suite.Long(t)
@@ -86,7 +87,7 @@ func TestContainersAndVPNsAreNotOnLAN(t *testing.T) {
 ip addr add 172.30.32.1/23 dev hassio && ip link set hassio up &&
 ip tuntap add nordlynx mode tun && ip addr add 10.5.0.2/16 dev nordlynx && ip link set nordlynx up &&
 ip tuntap add office mode tap && ip addr add 10.6.0.2/16 dev office && ip link set office up`).ok(t)
-	h.agent("-name", "h").err.await(t, "no secret: every host on 10.77.0.0/24 may run tasks here")
+	h.agent("-name", "h").err.await(t, "no secret, so any host on 10.77.0.0/24 can run tasks here")
 	if id := h.sh("find /var/lib/scagent -name host -exec cat {} +").ok(t); !strings.Contains(id, `"cards":["02:00:0a:4d:00:01"]`) {
 		t.Errorf("the host is identified by %s; want the address of eth0 alone", id)
 	}
@@ -118,9 +119,10 @@ add rule inet f i tcp dport 44201 drop'`).ok(t)
 	behind := home.agent(append(secret, "-name", "behind", "-join", "10.77.0.1")...)
 	assemble(t, patience, a, walled, behind)
 	eventually(t, patience, "the address at the router is found", func() (bool, any) { at := a.at("behind"); return at == "10.77.0.3 alive", at })
+	walledNote := regexp.MustCompile(`walled at 10\.77\.0\.2:44201: (accepts no connections|reachable only through)`)
 	eventually(t, patience, "the firewall is noticed", func() (bool, any) {
 		out := a.call("members").ok(t)
-		return strings.Contains(out, "walled at 10.77.0.2:44201: others cannot connect to it") && strings.Count(out, "cannot connect") == 1, out
+		return walledNote.MatchString(out) && strings.Count(out, "open its TCP and UDP port") == 1, out
 	})
 	a.call("submit", "-on", "behind", "--", "true").ok(t)
 }

@@ -4,6 +4,7 @@ package endtoend
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -130,8 +131,9 @@ func TestSubmitReportsThatItsAgentWasKilled(t *testing.T) {
 	killed := time.Now()
 	m.signal(syscall.SIGKILL)
 	r := p.awaitWithoutAgent()
-	if r.status != 125 || !strings.HasPrefix(r.stderr, "scagent: ") || strings.Count(r.stderr, "\n") != 2 {
-		t.Errorf("%s\nwant status 125, a line about the wait, and one with the error", r)
+	want := regexp.MustCompile(`^scagent: warning: .*waiting for its agent.*\nscagent: error: .*\nscagent: hint: .*scagent status \w+\n$`)
+	if r.status != 125 || !want.MatchString(r.stderr) {
+		t.Errorf("%s\nwant status 125, a warning about the wait, and the error with a hint", r)
 	}
 	t.Logf("the submitter says so after %s", p.ended.Sub(killed).Round(time.Millisecond)) // before the task ends
 	took := eventually(t, patience, "the others know", func() (bool, any) {

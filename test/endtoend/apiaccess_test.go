@@ -53,7 +53,7 @@ func TestSocketOfRootIsForItsGroup(t *testing.T) {
 	t.Parallel()
 	h := newLab(t).hosts(1)[0]
 	a := h.agent("-name", "n1", "-api-group", "4242")
-	a.err.await(t, " is up at ", `members of the group "4242" may submit tasks`)
+	a.err.await(t, `scagent: members of the group "4242" can submit tasks`)
 	if out := a.call("info").ok(t); !regexp.MustCompile(`Socket: +/run/scagent/1\.sock, mode 0660, group 4242\n`).MatchString(out) {
 		t.Errorf("info says %s", out)
 	}
@@ -76,15 +76,15 @@ func TestSocketOfRootIsForItsGroup(t *testing.T) {
 	// Even if the mode of the socket lets everybody connect, the agent checks the user that the
 	// kernel reports.
 	h.sh("chmod 666 " + a.socket).ok(t)
-	other.scagent("members").complains(t, 1, "hung up")
-	other.scagent("submit", "--", "true").complains(t, 125, "hung up")
+	other.scagent("members").complains(t, 1, "closed the connection")
+	other.scagent("submit", "--", "true").complains(t, 125, "closed the connection")
 	h.user("4242").scagent("submit", "--", "echo", "still").want(t, 0, "still\n")
 	info := decode[struct{ Counters map[string]uint64 }](t, a.call("info", "-json").ok(t))
 	if n := info.Counters["api_refused_peers"]; n < 2 {
 		t.Errorf("%d connections were refused, want at least 2", n)
 	}
 	for _, group := range []string{"no-such-group", "4294967295"} {
-		h.scagent("agent", "-api-group", group).complains(t, 1, "no group", group, "-api-group")
+		h.scagent("agent", "-api-group", group).complains(t, 1, "doesn't exist", group, "-api-group")
 	}
 }
 
@@ -93,9 +93,9 @@ func TestWithoutAGroupTheSocketIsForRoot(t *testing.T) {
 	t.Parallel()
 	h := newLab(t).hosts(1)[0]
 	a := h.agent()
-	h.user("0,4242").scagent("members").complains(t, 1, a.socket, "its owner alone", "-api-group")
+	h.user("0,4242").scagent("members").complains(t, 1, a.socket, "restricted to its owner", "-api-group")
 	h.sh("chmod 777 " + a.socket).ok(t)
-	h.user("0,4242").scagent("members").complains(t, 1, "hung up")
+	h.user("0,4242").scagent("members").complains(t, 1, "closed the connection")
 }
 
 // curl asks the API and returns status and body.
@@ -106,17 +106,13 @@ func (h *host) curl(args ...string) (status, body string) {
 	return out[i+1:], out[:i]
 }
 
-var httpAt = regexp.MustCompile(`HTTP at (http://\S+) with the token in (\S+);`)
+var httpAt = regexp.MustCompile(`^scagent: HTTP at (http://\S+) with the token in (\S+)$`)
 
 // webAgent starts an agent with -http, and returns the URL and the file with the token.
 func (h *host) webAgent(args ...string) (a *agent, url, file string) {
 	h.lab.t.Helper()
 	a = h.launch(args...)
-	line := a.err.await(h.lab.t, " is up at ")
-	m := httpAt.FindStringSubmatch(line)
-	if m == nil {
-		h.lab.t.Fatalf("the agent printed %q; want %s", line, httpAt)
-	}
+	m := a.awaitMatch("scagent: HTTP at ", httpAt)
 	return a.up(), m[1], m[2]
 }
 
@@ -175,14 +171,14 @@ func TestAPIOverTCP(t *testing.T) {
 		h.sh("chmod 644 /run/n/token").ok(t)
 		u.scagent("members", "-addr", url).complains(t, 1, "SCAGENT_TOKEN_FILE", "/run/n/token", "chmod 600")
 		h.sh("chmod 600 /run/n/token && tr 0-9 1-90 < " + file + " > /run/n/token").ok(t)
-		u.scagent("members", "-addr", url).complains(t, 1, url, "rejects the token in /run/n/token")
+		u.scagent("members", "-addr", url).complains(t, 1, url, "rejected the token in /run/n/token")
 	})
 	l.run(t, "addresses that are refused", func(t *testing.T) {
-		h.scagent("members", "-addr", "http://10.77.0.1:1").complains(t, 1, "not on this host", "ssh -L")
-		h.scagent("members", "-addr", url+"/?token=x").complains(t, 1, "SCAGENT_TOKEN_FILE", "never from the address")
-		h.scagent("members", "-addr", "https"+url[4:]).complains(t, 1, "TLS")
+		h.scagent("members", "-addr", "http://10.77.0.1:1").complains(t, 1, "isn't on this host", "ssh -L")
+		h.scagent("members", "-addr", url+"/?token=x").complains(t, 1, "SCAGENT_TOKEN_FILE", "only a host and a port")
+		h.scagent("members", "-addr", "https"+url[4:]).complains(t, 1, "doesn't support https")
 		h.scagent("agent", "-http", "0.0.0.0:8080").complains(t, 1, "-http", "0.0.0.0:8080", "127.0.0.1:PORT", "ssh -L")
-		h.scagent("agent", "-http", url[len("http://"):]).complains(t, 1, "-http", "is taken")
+		h.scagent("agent", "-http", url[len("http://"):]).complains(t, 1, "-http", "is already in use")
 	})
 	l.run(t, "the token goes to an agent that lives", func(t *testing.T) {
 		a.process.kill()
@@ -239,7 +235,7 @@ func TestAgentsOfAnyUmask(t *testing.T) {
 			}{{"root", "/run/scagent", "755", h.Command}, {"nobody", "/run/n/scagent", "700", u.command}} {
 				for range 2 {
 					p := start(t, as.command("sh", "-c", "umask "+umask+"; exec /run/program agent -no-multicast -http 127.0.0.1:0"))
-					p.err.await(t, " is up at ", "API at unix://"+as.dir+"/1.sock")
+					p.err.await(t, "scagent: local API at unix://"+as.dir+"/1.sock")
 					start(t, as.command("/run/program", "submit", "--", "id", "-u")).await().want(t, 0, "65534\n")
 					want := as.mode + "\n600\n600\n"
 					if got := h.sh("stat -c %a " + as.dir + " " + as.dir + "/1.sock " + as.dir + "/1.lock").ok(t); got != want {

@@ -26,11 +26,11 @@ func TestTrackerIsReachedByItsName(t *testing.T) {
 	tracker.scagent("secret", "new", "-secret-file", secret).ok(t)
 	tracker.agent("-name", "first", "-role", "tracker,worker", "-secret-file", secret)
 
-	l.run(t, "without a secret, the cure comes first", func(t *testing.T) {
+	l.run(t, "without a secret, the cure is named", func(t *testing.T) {
 		open := far.agent("-join", "tracker.host")
-		open.err.await(t, "membership: to join, give all hosts one secret")
+		open.err.await(t, "membership: can't join: ", "hint: give all hosts the same secret")
 
-		if r := open.call("members"); !strings.Contains(r.stderr, "has not joined tracker.host: give all hosts one secret") {
+		if r := open.call("members"); !containsAll(r.stderr, []string{"can't join tracker.host: ", "\nscagent: hint: give all hosts the same secret"}) {
 			t.Errorf("%s\nwant the cure", r)
 		}
 	})

@@ -73,7 +73,7 @@ func TestEventsOverANetworkThatLosesPackets(t *testing.T) {
 	for range 5 {
 		// No program handles these requests, but each node must say so.
 		r := agents[2].call("event", "-request", "-timeout", "20s", "who")
-		if n := strings.Count(r.stderr, "nothing there answers such requests"); n != len(agents) || r.status != 1 {
+		if n := strings.Count(r.stderr, "nothing on that host answers this request"); n != len(agents) || r.status != 1 {
 			t.Errorf("a request to all ended with %d, stderr:\n%s\nwant a line for each", r.status, r.stderr)
 		}
 	}

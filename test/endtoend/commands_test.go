@@ -70,7 +70,7 @@ func TestDetachedTasksAreFollowedByTheirID(t *testing.T) {
 		t.Errorf("%s\nwant it to say that 2 were cancelled", r)
 	}
 	eventually(t, patience, "both are cancelled", both("cancelled"))
-	master.call("status", "no id").complains(t, 2, `not an id: "no id"`)
+	master.call("status", "no id").complains(t, 2, `no job matches "no id"`)
 	unknown := "a" + id[1:]
 	if unknown == id {
 		unknown = "b" + id[1:]
@@ -89,7 +89,7 @@ func TestUnavailableWorkerGetsTasksOnlyWithForce(t *testing.T) {
 	master.call("submit", "-on", "w1", "-force", "--", "echo", "hi").want(t, 0, "hi\n")
 	ws[0].call("available", "on").want(t, 0, "")
 	master.call("submit", "-on", "w1", "--", "echo", "hi").want(t, 0, "hi\n") // waits until the master knows
-	ws[0].call("available", "maybe").complains(t, 2, "on or off")
+	ws[0].call("available", "maybe").complains(t, 2, `"on" or "off"`)
 }
 
 func TestDrainedWorkerFinishesItsTasksAndTakesNoOthers(t *testing.T) {

@@ -32,8 +32,11 @@ func TestMorningAfterRunWithThreeCausesOfFailure(t *testing.T) {
 	if got := a.call("tasks").ok(t); !containsAll(got, []string{run, "night", "4941/5000 done, 59 failed"}) {
 		t.Errorf("tasks printed\n%s\nwant the run with its totals", got)
 	}
-	if got := a.call("status", run).stdout; !containsAll(got, []string{"50 failed: exit 1: no room", "4 failed: exit 3", "5 failed: timed out after 10s"}) {
-		t.Errorf("status printed\n%.2000s\nwant three causes", got)
+	status := a.call("status", run).stdout
+	for count, cause := range map[int]string{50: "exit status 1: no room", 4: "exit status 3", 5: "timed out after 10s"} {
+		if line := regexp.MustCompile(fmt.Sprintf(`\b%d of 5000 tasks failed .*%s`, count, cause)); !line.MatchString(status) {
+			t.Errorf("status printed\n%.2000s\nwant a line like %s", status, line)
+		}
 	}
 	back := filepath.Join(l.dir, "back")
 	a.call("fetch", "-out-dir", back, run).ok(t)

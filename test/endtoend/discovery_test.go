@@ -78,7 +78,7 @@ func TestThreeHosts(t *testing.T) {
 		hosts[2].scagent("submit", "-where", where, "--", "sh", "-c", "echo $SCAGENT_NODE").
 			want(t, 0, fmt.Sprintf("%s: %s\n", agents[1].name, agents[1].name))
 		hosts[2].scagent("submit", "-where", fmt.Sprintf(`data.gpu == "a100" and facts.cpus > %d`, runtime.NumCPU()), "-wait-workers", "100ms", "true").
-			complains(t, 125, "no worker matches", "1 has", "facts.cpus", "2 have no data.gpu")
+			complains(t, 125, "none of the 3 workers matches", "1 doesn't satisfy facts.cpus", "2 have no data.gpu")
 	})
 	l.run(t, "on", func(t *testing.T) {
 		host1.scagent("submit", "-on", agents[2].name, "--", "sh", "-c", "echo $SCAGENT_NODE").want(t, 0, agents[2].name+"\n")

@@ -108,7 +108,7 @@ func TestDoctorWithoutAnAgent(t *testing.T) {
 	a, b, _ := newLab(t).bridged()
 	b.agent("-name", "b")
 	f := a.finds("no-agent")
-	if f.Command != "scagent agent" || !strings.Contains(f.Text, `"b" at 10.77.0.2:44201 announces itself`) {
+	if f.Command != "scagent agent" || !strings.Contains(f.Text, `"b" was found at 10.77.0.2:44201`) {
 		t.Errorf("finding %+v; want how an agent is started, and that b is there", f)
 	}
 	a.occupy("0.0.0.0:44201")
@@ -132,7 +132,7 @@ func TestDoctorFindsNothingInAHealthyPool(t *testing.T) {
 			t.Errorf("with a secret %t: findings %+v, want none", secret, list)
 		}
 		r := a.scagent("doctor")
-		if r.status != 0 || !strings.HasPrefix(r.stdout, "Nothing was found.") || !strings.Contains(r.stdout, "1 of 1 other members") {
+		if r.status != 0 || !strings.HasPrefix(r.stdout, "Nothing was found.") || !strings.Contains(r.stdout, "1 of 1 other member:") {
 			t.Errorf("%s\nwant a list of what was checked", r)
 		}
 	}
@@ -172,7 +172,7 @@ func TestDoctorFindsWhatIsBlocked(t *testing.T) {
 		if f := a.finds("tcp-blocked"); f.Addr != "10.77.0.2:44201" || !strings.Contains(f.Text, `"b"`) {
 			t.Errorf("finding %+v; want the node that announces itself", f)
 		}
-		x.err.await(t, "[WARN] agent: no other member found in 10s: ", "TCP port 44201 is blocked", "ufw allow 44201")
+		x.err.await(t, "[WARN] agent: no other member found in 10s: ", "blocks TCP port 44201", "ufw allow 44201")
 		a.sh("nft flush ruleset").ok(t)
 		assemble(t, patience, x, y)
 		b.cure(b.finds("tcp-blocked")) // members have tried to connect to it
@@ -208,7 +208,7 @@ func TestDoctorFindsWhatDiffers(t *testing.T) {
 	}{
 		{"the cluster", nil, []string{"-cluster", "other"}, "cluster", "cluster", `"default"`},
 		{"a secret there", nil, []string{"-secret-file", one}, "secret-missing", "secret-alone", "has a secret"},
-		{"the secret", []string{"-secret-file", one}, []string{"-secret-file", other}, "secret-differs", "secret-differs", "another secret"},
+		{"the secret", []string{"-secret-file", one}, []string{"-secret-file", other}, "secret-differs", "secret-differs", "different secrets"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a, b, _ := newLab(t).bridged()

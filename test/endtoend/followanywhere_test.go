@@ -72,17 +72,17 @@ func TestTaskCanBeFollowedFromAnyHost(t *testing.T) {
 			}
 
 			nobody := strings.Repeat("a", 25) + "e"
-			b.call("status", nobody).complains(t, 1, nobody, "node aaaaaaaa, which is not in the pool now")
-			b.call("wait", nobody).complains(t, 125, nobody, "node aaaaaaaa, which is not in the pool now")
-			b.call("logs", "x").complains(t, 2, "not an id")
+			b.call("status", nobody).complains(t, 1, nobody, "on aaaaaaaa, which is not in the pool right now")
+			b.call("wait", nobody).complains(t, 125, nobody, "on aaaaaaaa, which is not in the pool right now")
+			b.call("logs", "x").complains(t, 2, `no job matches "x"`)
 
 			// The host of the task's owner is unreachable for a while.
 			long := strings.TrimSpace(a.call("submit", "-on", "b", "-detach", "-shell", "echo up; exec sleep 3600").ok(t))
 			follow = b.begin("logs", "-f", long)
 			follow.out.await(t, "up")
 			a.signal(syscall.SIGSTOP)
-			follow.err.await(t, "waiting for its agent to be back")
-			b.call("status", long).complains(t, 1, long, "not in the pool now; its tasks go on when it is back")
+			follow.err.await(t, "waiting for its agent to return")
+			b.call("status", long).complains(t, 1, long, "not in the pool right now", "note: its tasks continue when it is back")
 			a.signal(syscall.SIGCONT)
 			eventually(t, patience, "it is known again", func() (bool, any) {
 				r := b.call("cancel", long)

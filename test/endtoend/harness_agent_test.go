@@ -40,18 +40,32 @@ func (h *host) agent(args ...string) *agent {
 	return h.launch(args...).up()
 }
 
-var upLine = regexp.MustCompile(`^scagent: agent "([^"]*)" is up at (\S+) as .* API at unix://(\S+)$`)
+// Release 10 and earlier ones print both parts in one line.
+var (
+	upLine     = regexp.MustCompile(`^scagent: agent "([^"]*)" is up at (\S+) as `)
+	socketLine = regexp.MustCompile(`^scagent: (?:local|agent .*;) API at unix://(\S+)$`)
+)
 
-// up waits for the line that an agent prints when it is up.
+// up waits for the lines that an agent prints when it is up.
 func (a *agent) up() *agent {
 	a.host.lab.t.Helper()
-	line := a.err.await(a.host.lab.t, " is up at ")
-	m := upLine.FindStringSubmatch(line)
-	if m == nil {
-		a.host.lab.t.Fatalf("an agent printed %q; want %s", line, upLine)
-	}
-	a.name, a.addr, a.socket = m[1], m[2], m[3]
+	m := a.awaitMatch(" is up at ", upLine)
+	a.name, a.addr = m[1], m[2]
+	a.socket = a.awaitMatch(" API at unix://", socketLine)[1]
 	return a
+}
+
+// awaitMatch waits for a line with the words, and returns the submatches of the pattern in it.
+func (a *agent) awaitMatch(words string, pattern *regexp.Regexp) []string {
+	t := a.host.lab.t
+	t.Helper()
+
+	line := a.err.await(t, words)
+	m := pattern.FindStringSubmatch(line)
+	if m == nil {
+		t.Fatalf("an agent printed %q; want %s", line, pattern)
+	}
+	return m
 }
 
 // call runs a command of the program that talks to this agent.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -275,18 +276,29 @@ func (r *result) ok(t testing.TB) string {
 	return r.stdout
 }
 
-// complains fails the test unless the command ended with the status, printed nothing on standard
-// output, and reported the error in one line that contains all the words.
+// oneMessage matches a line of scagent with its hints and notes.
+var oneMessage = regexp.MustCompile(`^scagent: .*\n(scagent: (hint|note): .*\n)*$`)
+
+// complains is says for an error.
 func (r *result) complains(t testing.TB, status int, words ...string) {
 	t.Helper()
-	line, more, whole := strings.Cut(r.stderr, "\n")
+	r.says(t, status, words...)
+	if !strings.HasPrefix(r.stderr, "scagent: error: ") {
+		t.Errorf("%s\nwant an error on stderr", r)
+	}
+}
+
+// says fails the test unless the command ended with the status, printed nothing on standard
+// output, and printed one message that contains all the words.
+func (r *result) says(t testing.TB, status int, words ...string) {
+	t.Helper()
 	switch {
 	case r.status != status:
 		t.Errorf("%s\nwant status %d", r, status)
 	case r.stdout != "":
 		t.Errorf("%s\nwant nothing on stdout", r)
-	case !whole || more != "" || !strings.HasPrefix(line, "scagent") || !containsAll(line, words):
-		t.Errorf("%s\nwant one line on stderr with %q", r, words)
+	case !oneMessage.MatchString(r.stderr) || !containsAll(r.stderr, words):
+		t.Errorf("%s\nwant one message on stderr with %q", r, words)
 	}
 }
 

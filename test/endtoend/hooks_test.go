@@ -30,7 +30,7 @@ func TestHooks(t *testing.T) {
 	if n := info.Counters["hook_runs"]; n < 2 || info.Counters["hook_runs_failed"] != 1 {
 		t.Errorf("info counts %d runs of hooks and %d failures, want at least 2 and 1", n, info.Counters["hook_runs_failed"])
 	}
-	h.scagent("agent", "-on-event", "x").complains(t, 2, `-on-event is "x"`, "want NAME=COMMAND")
+	h.scagent("agent", "-on-event", "x").complains(t, 2, `invalid -on-event "x"`, "expected NAME=COMMAND")
 }
 
 func TestNoHookSurvivesAKilledAgent(t *testing.T) {

@@ -176,7 +176,7 @@ func TestInstallStartsAnAgentOverSSH(t *testing.T) {
 	s := newSite(t, 1)
 	web1 := s.web[0]
 	r := s.install("root@web1")
-	if out := r.ok(t); !containsAll(out, []string{"root@web1: agent ", " is up at 10.77.0.2:44201, version ", "; new: program, service\n"}) || r.stderr != "scagent: root@web1: options: none; tasks run as user nobody\nscagent: the agent is up on 1 of 1 host\n" {
+	if out := r.ok(t); !containsAll(out, []string{"root@web1: agent ", " is up at 10.77.0.2:44201, version ", "; new: program, service\n"}) || r.stderr != "scagent: root@web1: options: none (tasks run as user nobody)\nscagent: the agent is up on 1 of 1 host\n" {
 		t.Fatal(r)
 	}
 	pid := web1.sh("cat /run/scagent.pid").ok(t)
@@ -204,7 +204,7 @@ chmod 440 /etc/sudoers.d/bob`).ok(t)
 	r := s.install("root@web1", "bob@web2", "root@stranger", "eve@web2")
 	if r.status != 1 || !strings.HasSuffix(r.stderr, "scagent: the agent is up on 2 of 4 hosts\n") || !containsAll(r.stdout, []string{
 		"root@web1: agent ", "is up at 10.77.0.2:44201", "bob@web2: agent ", "is up at 10.77.0.3:44201", "; new: program, secret, service\n",
-		"root@stranger: its host key is unknown here; ", "eve@web2: it accepts no key of yours; "}) {
+		"root@stranger: its ssh host key is unknown\n  hint: ", "eve@web2: the host accepted none of your ssh keys\n  hint: "}) {
 		t.Fatal(r)
 	}
 	for _, h := range s.web {
@@ -234,7 +234,7 @@ chmod 440 /etc/sudoers.d/bob`).ok(t)
 	// If an agent does not come up, install shows the reason from its log.
 	web1.sh("mkdir -p /run/nowhere && touch /run/nowhere/file").ok(t)
 	r = s.install("root@web1", "--", "-state-dir", "/run/nowhere/file")
-	if r.status != 1 || !containsAll(r.stdout, []string{"root@web1: the agent does not come up; the last lines of its log are:\n", "\n  ", "/run/nowhere/file"}) {
+	if r.status != 1 || !containsAll(r.stdout, []string{"root@web1: the agent didn't start, and its log ends with:\n", "\n  ", "/run/nowhere/file"}) {
 		t.Errorf("an agent that does not come up: %s", r)
 	}
 }
@@ -248,7 +248,7 @@ echo 'ann:x:4243:4243::/home/ann:/bin/sh' >>/etc/passwd
 echo 'ann:*:1::::::' >>/etc/shadow
 install -d -o 4243 /home/ann`).ok(t)
 	r := s.install("ann@web1")
-	if r.status != 1 || !containsAll(r.stdout, []string{"ann@web1: the program is there, but no service manager was found", "nohup .local/bin/scagent agent"}) {
+	if r.status != 1 || !containsAll(r.stdout, []string{"ann@web1: installed the binary, but found no service manager", "nohup .local/bin/scagent agent"}) {
 		t.Fatalf("without a user manager: %s", r)
 	}
 	web1.sh("install -d -m 700 -o 4243 /run/user/4243").ok(t) // makes the fake user manager answer

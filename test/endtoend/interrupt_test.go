@@ -36,7 +36,7 @@ func TestInterruptReachesTheTask(t *testing.T) {
 		p := master.begin("submit", "-shell", `trap '' INT TERM; echo $$; exec 2>/dev/null; while :; do sleep 0.05; done`)
 		pid := p.out.await(t)
 		p.signal(syscall.SIGINT)
-		p.err.await(t, "once more to kill")
+		p.err.await(t, "Ctrl-C again to kill")
 		begin := time.Now()
 		p.signal(syscall.SIGINT)
 		if r := p.await(); r.status != 130 {

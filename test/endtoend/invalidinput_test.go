@@ -11,7 +11,7 @@ import (
 )
 
 // Commands report invalid input in one line and change nothing.
-func TestInvalidInputIsReportedInOneLine(t *testing.T) {
+func TestInvalidInputIsReportedInOneMessage(t *testing.T) {
 	t.Parallel()
 	need(t, "curl")
 	master, ws := workers(t, 1)
@@ -61,7 +61,7 @@ func TestInvalidInputIsReportedInOneLine(t *testing.T) {
 		{"members, an argument", 2, []string{"members", "who"}, []string{"who"}},
 		{"join, an invalid address", 1, []string{"join", "a b"}, []string{"a b"}},
 		{"join, no address", 2, []string{"join"}, []string{"address"}},
-		{"status, no id", 2, []string{"status"}, []string{"id"}},
+		{"status, no id", 2, []string{"status"}, []string{"missing job or task ID"}},
 		{"data, a file that is no JSON", 2, []string{"data", "@" + file}, []string{file}},
 	} {
 		l.run(t, c.name, func(t *testing.T) {
@@ -109,7 +109,7 @@ func (l *lab) state(t *testing.T, master, worker *agent) (lines []string) {
 	return append(lines, worker.host.sh("find /var/lib/scagent/*/work -mindepth 1 -name '.probe-*' -prune -o -print 2>/dev/null || true").ok(t))
 }
 
-func TestAgentThatCannotStartSaysWhyInOneLine(t *testing.T) {
+func TestAgentThatCannotStartSaysWhyInOneMessage(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	h := l.hosts(1)[0]
@@ -131,8 +131,8 @@ func TestAgentThatCannotStartSaysWhyInOneLine(t *testing.T) {
 		{"no slots", 2, []string{"-slots", "0"}, []string{"-slots"}},
 		{"an unknown profile", 2, []string{"-profile", "x"}, []string{"-profile"}},
 		{"invalid data", 2, []string{"-data", "{"}, []string{"-data"}},
-		{"a port that is taken", 1, []string{"-bind", "10.77.0.1:44201"}, []string{"44201", "is taken"}},
-		{"a tracker's port that is taken", 1, []string{"-role", "tracker"}, []string{"44201", "is taken"}},
+		{"a port that is taken", 1, []string{"-bind", "10.77.0.1:44201"}, []string{`"first" is already using port 44201`}},
+		{"a tracker's port that is taken", 1, []string{"-role", "tracker"}, []string{"44201", "is already in use"}},
 		{"an address of another host", 1, []string{"-bind", "10.77.0.9"}, []string{"10.77.0.9"}},
 		{"an invalid address", 1, []string{"-bind", "here:there"}, []string{"here:there"}},
 		{"a state directory in use", 1, []string{"-state-dir", l.dir + "/first"}, []string{l.dir + "/first"}},

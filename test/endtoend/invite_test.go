@@ -28,7 +28,7 @@ func TestInvitedHostsLeaveOpenPool(t *testing.T) {
 		ids = append(ids, strings.TrimSpace(from.call("submit", "-detach", "-on", to, "--", "sh", "-c", "echo started >>"+l.dir+"/"+to+"; sleep 3; id -un").ok(t)))
 	}
 	_, line, _ := strings.Cut(a.call("invite").ok(t), "scagent join ")
-	if out := b.call("join", strings.TrimSpace(line)); !strings.Contains(out.stderr, "belongs to the pool of a now: 2 members") {
+	if out := b.call("join", strings.TrimSpace(line)); !strings.Contains(out.stderr, "joined a's pool (2 members)") {
 		t.Errorf("join printed %q", out.stderr)
 	}
 	for i, from := range pool {
@@ -42,7 +42,7 @@ func TestInvitedHostsLeaveOpenPool(t *testing.T) {
 	if out := a.call("submit", "-on", "b", "--", "id", "-un").ok(t); out != "nobody\n" {
 		t.Errorf("tasks in the secured pool run as %q, want nobody", out)
 	}
-	if out := a.call("members").ok(t); !strings.Contains(out, "c at 10.77.0.3:44201: it was in the open pool, and is not invited yet") {
+	if out := a.call("members").ok(t); !strings.Contains(out, "c at 10.77.0.3:44201: not invited since the pool was secured") {
 		t.Errorf("members of a:\n%s", out)
 	}
 	if out := c.call("submit", "-on", "a", "-wait-workers", "1s", "--", "true"); out.status == 0 {

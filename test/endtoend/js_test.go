@@ -45,12 +45,12 @@ func TestScriptCrashesItsOwnProcessNotTheAgent(t *testing.T) {
 		t.Errorf("before the first script the agent has the processes %v", pids)
 	}
 	for _, c := range []struct{ name, source, says string }{
-		{"huge string", "()=>'x'.repeat(2**40)", "failed: the script used more than 512 MiB of memory"},
-		{"array that grows", "()=>{ let a = []; while(1) a.push({a: 1}) }", "failed: the script used more than 512 MiB of memory"},
-		{"deep recursion", "()=>JSON.parse('['.repeat(1e6))", "failed: the script nests too deep: the engine's stack is full"},
+		{"huge string", "()=>'x'.repeat(2**40)", "w1: the script used more than 512 MiB of memory"},
+		{"array that grows", "()=>{ let a = []; while(1) a.push({a: 1}) }", "w1: the script used more than 512 MiB of memory"},
+		{"deep recursion", "()=>JSON.parse('['.repeat(1e6))", "w1: the script is nested too deeply: the engine's stack overflowed"},
 	} {
 		l.run(t, c.name, func(t *testing.T) {
-			master.call("submit", "-js", c.source).complains(t, 1, "w1", c.says)
+			master.call("submit", "-js", c.source).complains(t, 1, c.says)
 			master.call("submit", "-js", `()=>"well"`).want(t, 0, "\"well\"\n")
 		})
 	}

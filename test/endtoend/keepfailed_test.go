@@ -14,7 +14,7 @@ func TestPrintedLineEntersFailedTaskOfEachKind(t *testing.T) {
 	pool := newExamplePool(t, nil)
 
 	got := pool.script(openDir(t), []string{
-		`fail() { enter=$( (scagent "$1" -keep-failed 1h "${@:2}" 2>&1 || true) | tee /dev/stderr | sed -n 's/.*to enter it: //p'); }`,
+		`fail() { enter=$( (scagent "$1" -keep-failed 1h "${@:2}" 2>&1 || true) | tee /dev/stderr | sed -n 's/.*inspect it with: //p'); }`,
 
 		`fail submit -timeout 3s -env A=timeout -- sleep 1000`,
 		`$enter -- printenv A`,

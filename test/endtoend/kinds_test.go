@@ -28,7 +28,7 @@ func TestJavaScriptFunctionsRun(t *testing.T) {
 	})
 	l.run(t, "throws", func(t *testing.T) {
 		r := master.call("submit", "-js", `function(){ throw new TypeError("not this way") }`)
-		if r.status != 1 || !strings.HasSuffix(r.stderr, "scagent: w1: failed: TypeError: not this way (at line 1:19)\n") {
+		if r.status != 1 || !strings.HasSuffix(r.stderr, "scagent: error: w1: TypeError: not this way (at line 1:19)\n") {
 			t.Errorf("%s\nwant status 1, and after its stack one line that says what and where", r)
 		}
 	})
@@ -85,7 +85,7 @@ func TestFileRunsOnWorkerWithItsInterpreter(t *testing.T) {
 	two.await()
 	eventually(t, patience, "nobody has python3 any more", func() (bool, any) {
 		r := master.call("submit", "-wait-workers", "0s", "-file", h.lab.dir+"/y")
-		return strings.Contains(r.stderr, "0 of 1 workers match: 1 is without interpreter python3") && r.status == 125, r
+		return strings.Contains(r.stderr, "the only worker has no python3") && r.status == 125, r
 	})
 }
 

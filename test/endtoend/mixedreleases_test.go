@@ -63,7 +63,7 @@ func checkCommandsWithOldAgent(t *testing.T, old *agent) {
 	old.call("map", "-array", "7-7", "echo", "{}").want(t, 0, "7\n")
 	old.call("map", "-shell", "echo {}", ":::", "a;b").want(t, 0, "a;b\n")
 
-	const remedy = "restart the agent"
+	const remedy = "hint: upgrade and restart"
 	old.call("map", "-on", "{}", "true", ":::", old.name).complains(t, 125, "-on with a replacement string", remedy)
 	old.call("map", "-detach", "true", ":::", "a").complains(t, 125, "-detach of map", remedy)
 	old.call("submit", "-slots", "0", "true").complains(t, 125, "-slots 0", remedy)

@@ -67,11 +67,11 @@ func TestMountShowsOnlyAllowedData(t *testing.T) {
 
 			for dir, want := range map[string]string{
 				"/../other": "mounts only",
-				"/out":      "through a link",
+				"/out":      "a link that leads outside",
 				"/missing":  "no such directory",
-				"/keys":     "files of the agent",
-				"/alias":    "files of the agent",
-				"/jail":     "processes of the host",
+				"/keys":     "the agent's own files",
+				"/alias":    "the agent's own files",
+				"/jail":     "the host's processes",
 			} {
 				r := a.call("submit", "-image", image, "-mount", data+dir+":/d", "-shell", "echo ran")
 				r.want(t, 125, "")
@@ -100,7 +100,7 @@ func TestTasksGoToTheWorkerWithTheMountedDirectory(t *testing.T) {
 	image := savedImage(t, l, "cat")
 	r := a.call("map", "-image", image, "-mount", l.dir+"/disk/data:/d", "--", "cat", "/d/{}", ":::", "a", "a", "a", "a", "a", "a")
 	r.want(t, 0, strings.Repeat("x\n", 6))
-	if strings.Count(r.stderr, "without gets no more tasks") != 1 {
+	if strings.Count(r.stderr, "without won't get any more tasks") != 1 {
 		t.Errorf("%s\nwant one notice about the worker without the directory", r)
 	}
 
@@ -108,7 +108,7 @@ func TestTasksGoToTheWorkerWithTheMountedDirectory(t *testing.T) {
 	for _, master := range []*agent{a, b} {
 		r = master.call("submit", "-all", "-image", image, "-mount", l.dir+"/disk/data:/d", "--", "cat", "/d/a")
 		r.ok(t)
-		if !strings.Contains(r.stderr, "left out: without is unable to mount") {
+		if !strings.Contains(r.stderr, "skipping some workers: without is unable to mount") {
 			t.Errorf("%s\nwant that the worker without the directory is left out", r)
 		}
 	}

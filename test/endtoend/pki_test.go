@@ -134,8 +134,8 @@ func TestCertificatesOfOwnAuthority(t *testing.T) {
 		args   []string
 		words  []string
 	}{
-		{"not all three", 2, with(tls[:4]), []string{"-tls-ca, -tls-cert and -tls-key belong together"}},
-		{"no secret", 1, tls, []string{"need a secret too", "scagent secret new"}},
+		{"not all three", 2, with(tls[:4]), []string{"-tls-ca, -tls-cert and -tls-key must be used together"}},
+		{"no secret", 1, tls, []string{"also need a secret", "scagent secret new"}},
 		{"a certificate of another authority", 1, with(append(own.issue("e", "10.77.0.4"), "-tls-ca", l.dir+"/other.ca")), []string{"-tls-cert", "-tls-ca"}},
 		{"an invalid certificate", 1, with(append(tls[:4:4], "-tls-key", l.dir+"/own.ca")), []string{"-tls-key"}},
 		{"no such file", 1, with(append(tls[:4:4], "-tls-key", l.dir+"/nowhere")), []string{"-tls-key", "/nowhere"}},

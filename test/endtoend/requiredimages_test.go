@@ -104,7 +104,7 @@ func TestRequiredImagesConfineTasks(t *testing.T) {
 			a := &agent{host: h, process: start(t, h.Command("setpriv", "--reuid", u.Uid, "--regid", u.Gid, "--clear-groups",
 				program, "agent", "-state-dir", home+"/state", "-secret-file", secret, "-policy", policy, "-slots", "2"))}
 			a.up()
-			if strings.Contains(a.err.String(), "cannot run any") {
+			if strings.Contains(a.err.String(), "its policy requires images") {
 				t.Fatalf("the agent of %s has no images: %s", name, a.err)
 			}
 

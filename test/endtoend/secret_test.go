@@ -53,7 +53,7 @@ func TestTheSecretIsMadeShownAndReplaced(t *testing.T) {
 	show := func() string { return h.scagent("secret", "show").ok(t) }
 
 	h.scagent("secret", "show").complains(t, 1, path)
-	h.scagent("secret", "new").complains(t, 0, "a new secret is in "+path)
+	h.scagent("secret", "new").says(t, 0, "saved a new secret in "+path)
 	h.sh("stat -c %a "+path+" "+filepath.Dir(path)).want(t, 0, "600\n700\n")
 	first := show()
 	if !regexp.MustCompile(`^sck1-[a-z2-7]{52}-[a-z2-7]+\n$`).MatchString(first) {
@@ -76,7 +76,7 @@ func TestTheSecretIsMadeShownAndReplaced(t *testing.T) {
 	if out := h.scagent("secret", "header", "GET", "https://t:44201/hostsAvailable").ok(t); !strings.HasPrefix(out, "Authorization: SC1 ts=") || strings.Count(out, "\n") != 1 {
 		t.Errorf("secret header prints %q", out)
 	}
-	h.scagent("secret", "rotate").complains(t, 0, path, "accepted until")
+	h.scagent("secret", "rotate").says(t, 0, path, "accepted until")
 	if second := show(); second == first || !strings.HasPrefix(second, "sck1-") {
 		t.Errorf("after secret rotate, show prints %q, before %q", second, first)
 	}
@@ -95,7 +95,7 @@ func TestTheSecretIsMadeShownAndReplaced(t *testing.T) {
 	h.scagent("secret", "header", "GET").complains(t, 2, "METHOD URL")
 }
 
-func TestInvalidSecretFileIsReportedInOneLine(t *testing.T) {
+func TestInvalidSecretFileIsReportedInOneMessage(t *testing.T) {
 	suite.Long(t)
 	t.Parallel()
 	l := newLab(t)
@@ -129,7 +129,7 @@ func TestInvalidSecretFileIsReportedInOneLine(t *testing.T) {
 		{"a directory", l.dir, []string{"not a regular file"}},
 		{"a device", "/dev/zero", []string{"not a regular file"}},
 		{"empty", put("empty", "", 0o600), []string{"empty"}},
-		{"16 MB", put("large", strings.Repeat("x", 16<<20), 0o600), []string{"at most 16384"}},
+		{"16 MB", put("large", strings.Repeat("x", 16<<20), 0o600), []string{"the limit is 16384"}},
 		{"binary", put("binary", noise(300), 0o600), nil},
 		{"another's", put("other", text[:20]+another+text[21:], 0o600), []string{"checksum"}},
 		{"cut off", put("short", text[:30], 0o600), nil},
@@ -180,7 +180,7 @@ func TestHostsWithTheSecretMeetAcrossNetworks(t *testing.T) {
 
 	w := three.agent("-name", "three", "-secret-file", token, "-join", at)
 	l.run(t, "a worker token", func(t *testing.T) {
-		if line := w.err.await(t, " is up at "); !strings.Contains(line, " as worker;") {
+		if line := w.err.await(t, " is up at "); !strings.HasSuffix(line, " as worker") {
 			t.Errorf("with a worker token, the agent says %q; want it to be a worker alone", line)
 		}
 		assemble(t, patience, a, b, w)
@@ -196,7 +196,7 @@ func TestHostsWithTheSecretMeetAcrossNetworks(t *testing.T) {
 		s.err.await(t, "[WARN]", at, "same secret")
 		a.err.await(t, "[WARN]", "10.77.4.2", "secret")
 		r := four.scagent("submit", "-addr", "unix://"+s.socket, "-on", "one", "-wait-workers", "100ms", "true").want(t, 125, "")
-		if words := []string{"has not joined " + at, "same secret", `no worker is named "one"`}; !containsAll(r.stderr, words) {
+		if words := []string{"can't join " + at, "same secret", `no worker is named "one"`}; !containsAll(r.stderr, words) {
 			t.Errorf("%s\nwant %q", r, words)
 		}
 		s.call("join", at).complains(t, 1, at, "same secret")
@@ -247,9 +247,9 @@ func TestHostsWithTheSecretMeetAcrossNetworks(t *testing.T) {
 		}
 		const code = ` -w ' %{http_code}'`
 		for line, want := range map[string][]string{
-			"curl -sS --cacert ca.pem https://" + at + ":44201/hostsAvailable": {"this pool has a secret", "scagent secret header", " 401"},
-			"url=https://" + at + ":44201/hostsAvailable; h=$(scagent secret header GET $url); curl -sS -o once --cacert ca.pem -H \"$h\" $url; curl -sS --cacert ca.pem -H \"$h\" $url": {"already accepted", " 401"},
-			"SCAGENT_SECRET_FILE=" + l.dir + "/other; export SCAGENT_SECRET_FILE; url=https://" + at + ":44201/hostsAvailable; " + ask:                                                   {"signature is wrong", " 401"},
+			"curl -sS --cacert ca.pem https://" + at + ":44201/hostsAvailable": {"this pool requires a secret", "scagent secret header", " 401"},
+			"url=https://" + at + ":44201/hostsAvailable; h=$(scagent secret header GET $url); curl -sS -o once --cacert ca.pem -H \"$h\" $url; curl -sS --cacert ca.pem -H \"$h\" $url": {"already used", " 401"},
+			"SCAGENT_SECRET_FILE=" + l.dir + "/other; export SCAGENT_SECRET_FILE; url=https://" + at + ":44201/hostsAvailable; " + ask:                                                   {"invalid signature", " 401"},
 			"curl -sS http://" + at + ":44201/hostsAvailable": {"use https instead", " 400"},
 		} {
 			if out := sh(line + code).ok(t); !containsAll(out, want) || strings.Contains(out, "masters") {

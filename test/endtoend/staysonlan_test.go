@@ -34,7 +34,7 @@ func TestAgentWithoutSecretStaysOnItsLAN(t *testing.T) {
 		{"joining an address of IPv6", 1, agentArgs("-join", "[2001:db8::1]:44201"), append(remedy, "2001:db8::1")},
 		{"a command that joins", 125, []string{"submit", "-join", "192.0.2.1", "true"}, append(remedy, "join 192.0.2.1")},
 		{"joining later", 1, []string{"join", "-addr", "unix://" + running.socket, "192.0.2.1"}, append(remedy, "192.0.2.1")},
-		{"both ways out", 2, agentArgs("-insecure", "-secret-file", secret), []string{"-insecure and -secret-file exclude each other"}},
+		{"both ways out", 2, agentArgs("-insecure", "-secret-file", secret), []string{"-insecure and -secret-file can't be used together"}},
 	} {
 		l.run(t, c.name, func(t *testing.T) {
 			from := h
@@ -62,7 +62,7 @@ func TestAgentWithoutSecretStaysOnItsLAN(t *testing.T) {
 		l.connect("203.0.113", public)
 		public.sh("ip route add default via 203.0.113.254").ok(t)
 		a := public.agent()
-		a.err.await(t, "[WARN] agent: without a secret only agents on this host are reached", "203.0.113.1 is on another subnet", "scagent secret new")
+		a.err.await(t, "[WARN] agent: without a secret, only agents on this host can be reached", "203.0.113.1 is on another subnet", "scagent secret new")
 		if a.addr != "127.0.0.1:44201" {
 			t.Errorf("the agent is at %s, want it on loopback", a.addr)
 		}

@@ -25,7 +25,7 @@ func TestSubmitEndsAsItsTaskDoes(t *testing.T) {
 		name           string
 		args           []string
 		status         int
-		stdout, stderr string // stderr: part of its only line, or "=" and the complete text
+		stdout, stderr string // stderr: part of its only message, or "=" and the complete text
 	}{
 		{"both streams and a status", []string{"--", "sh", "-c", "echo out; echo err >&2; exit 7"}, 7, "out\n", "=err\n"},
 		{"a shell line", []string{"-shell", "echo a | tr a b; exit 3"}, 3, "b\n", "="},
@@ -37,14 +37,14 @@ func TestSubmitEndsAsItsTaskDoes(t *testing.T) {
 		{"not executable", []string{plain}, 126, "", plain},
 		{"a directory", []string{dir}, 126, "", dir},
 		{"a function", []string{"-func", "scagent.echo", `{"a":[1,null]}`}, 0, `{"a":[1,null]}` + "\n", "="},
-		{"no such function", []string{"-wait-workers", "100ms", "-func", "nope"}, 125, "", `without function "nope"`},
-		{"a query that nobody matches", []string{"-wait-workers", "100ms", "-where", "data.a > 1 and facts.cpus >= 1", "true"}, 125, "", "3 have no data.a"},
+		{"no such function", []string{"-wait-workers", "100ms", "-func", "nope"}, 125, "", `none of the 3 workers has the function "nope"`},
+		{"a query that nobody matches", []string{"-wait-workers", "100ms", "-where", "data.a > 1 and facts.cpus >= 1", "true"}, 125, "", "none of the 3 workers has data.a"},
 		{"too few", []string{"-wait-workers", "100ms", "-all", "-expect", "4", "true"}, 125, "", "4"},
 		{"several, with prefix", []string{"-on", "w1,w2", "--", "printf", "a\\nb"}, 0, "w1: a\nw1: b\nw2: a\nw2: b\n", "="},
 		{"several, no prefix", []string{"-all", "-no-prefix", "echo", "a"}, 0, "a\na\na\n", "="},
 		{"several, folded", []string{"-all", "-fold", "echo", "a"}, 0, "", "="},
-		{"several that fail", []string{"-all", "-shell", `test $SCAGENT_NODE = w2 && exit 0; test $SCAGENT_NODE = w1 && exit 4; kill -9 $$`}, 2, "", "=scagent: w1: exit 4\nscagent: w3: signal SIGKILL\n"},
-		{"n of them", []string{"-n", "2", "-prefer", `name != "w1"`, "-shell", "exit 1"}, 2, "", "=scagent: w2: exit 1\nscagent: w3: exit 1\n"},
+		{"several that fail", []string{"-all", "-shell", `test $SCAGENT_NODE = w2 && exit 0; test $SCAGENT_NODE = w1 && exit 4; kill -9 $$`}, 2, "", "=scagent: error: w1: exit 4\nscagent: error: w3: signal SIGKILL\n"},
+		{"n of them", []string{"-n", "2", "-prefer", `name != "w1"`, "-shell", "exit 1"}, 2, "", "=scagent: error: w2: exit 1\nscagent: error: w3: exit 1\n"},
 	} {
 		master.host.lab.run(t, c.name, func(t *testing.T) {
 			r := master.call("submit", c.args...)

@@ -59,7 +59,7 @@ func TestUserOfTasksDependsOnSecretAndRunAs(t *testing.T) {
 			h.scagent("submit", "-git", "file://"+l.dir+"/repository", "--", "sh", "whoami.sh").want(t, 0, want)
 
 			trust := "as user " + c.user
-			if line := a.err.await(t, " is up at "); !strings.Contains(line, " may run tasks here (command, file, function, git, js, node, python) "+trust+";") {
+			if line := a.err.await(t, "scagent: ", " can run tasks here "); !strings.HasSuffix(strings.TrimSuffix(line, " (secure the pool with: scagent invite)"), trust) {
 				t.Errorf("at its start the agent says %q, want %q in it", line, trust)
 			}
 			if out := h.scagent("info").ok(t); !strings.Contains(out, trust) {
@@ -107,7 +107,7 @@ func TestOnlyRootRunsTasksAsOthers(t *testing.T) {
 	as := func(args ...string) *process {
 		return start(t, h.Command(append([]string{"setpriv", "--reuid", u.Uid, "--regid", u.Gid, "--clear-groups", binary(t), "agent", "-state-dir", run + "/state"}, args...)...))
 	}
-	as("-run-as", "nobody").await().complains(t, 1, "-run-as nobody", "only an agent of root")
+	as("-run-as", "nobody").await().complains(t, 1, "-run-as nobody", "must run as root")
 	as("-run-as", "no such user").await().complains(t, 1, "-run-as", "no such user")
 	h.scagent("agent", "-run-as", "no such user").complains(t, 1, "-run-as", "no such user")
 	a := &agent{process: as("-run-as", "daemon"), host: h} // runs tasks as its own user

@@ -61,7 +61,7 @@ func TestTop(t *testing.T) {
 		s, p := a.top(t)
 		s.await("n1", "slots busy")
 		a.signal(syscall.SIGKILL)
-		s.await("no answer from the agent")
+		s.await("no response from the agent")
 		a.await()
 		l.t = t
 		b := h.agent(args...)

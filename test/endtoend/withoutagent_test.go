@@ -30,7 +30,7 @@ func TestDoctorDoesNotMissAgentsOfEndedCommands(t *testing.T) {
 	}
 	eventually(t, patience, "the commands have left", func() (bool, any) { return len(alive(w.members())) == 1, w.members() })
 
-	if r := w.call("doctor"); strings.Contains(r.stdout, "no agent listens") {
+	if r := w.call("doctor"); strings.Contains(r.stdout, "no agent is listening") {
 		t.Errorf("%s\nwant no word of the commands", r)
 	}
 }
@@ -79,7 +79,7 @@ func TestCommandWithoutAgentIsItsOwnMaster(t *testing.T) {
 	l.run(t, "members", func(t *testing.T) {
 		eventually(t, patience, "members are two workers, without the command itself", func() (bool, any) {
 			r := h.scagent("members", "-json")
-			if r.stderr != "scagent: no agent is running on this host, so it is not listed; to add it: scagent agent\n" {
+			if r.stderr != "scagent: note: no agent is running on this host, so it isn't listed\nscagent: hint: add it with: scagent agent\n" {
 				t.Error(r)
 			}
 			live := alive(decode[[]member](t, r.ok(t)))
